@@ -52,10 +52,17 @@ member_pid() {
     printf '%s\n' "$pid"
 }
 
-# Without root, a core may be unable to lock its memory, and then refuses a machine with swap. Pass this, unquoted, to
-# every launcher of a development or test cluster.
+# Whether a core may lock its 384 MiB, by its limit or by CAP_IPC_LOCK, which has no effect in a user namespace.
+can_lock_memory() {
+    local capabilities ipc_lock=14
+    (ulimit -l 393216) 2>/dev/null && return
+    capabilities=$(sed -n 's/^CapEff:\s*/0x/p' /proc/self/status)
+    ((capabilities >> ipc_lock & 1)) && ! grep -qsv ' 4294967295$' /proc/self/uid_map
+}
+# A core that cannot lock its memory refuses a machine with swap. Pass this, unquoted, to every launcher of a development
+# or test cluster.
 SWAP_OPTION=
-if [ "$EUID" -ne 0 ] && [ "$(ulimit -l)" != unlimited ] && [ "$(ulimit -l)" -lt 393216 ]; then SWAP_OPTION=--allow-swap; fi
+can_lock_memory || SWAP_OPTION=--allow-swap
 export SWAP_OPTION
 
 # start_member m1 [MORE OPTIONS OF ringkeep-run]: starts a member's launcher in the background.

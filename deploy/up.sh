@@ -11,12 +11,13 @@ BASE=${BASE:-0} # added to every port, so that two clusters can run side by side
 [ ! -e "$DIR/compose.env" ] || fail "$DIR holds a cluster of make compose-up; give another DIR"
 [[ $MEMBERS =~ ^[1-9]$ ]] || fail "MEMBERS is a number from 1 to 9, not '$MEMBERS'"
 
+if [ -n "$SWAP_OPTION" ]; then
+    echo "warning: you may lock only $(ulimit -Hl) KiB of memory, so keys may be written to swap;" \
+        "for real keys, use 'sudo make up', and start a container with '--cap-add IPC_LOCK'"
+fi
 if [ "$(id -u)" -eq 0 ]; then
     add_users
 else
-    if [ -n "$SWAP_OPTION" ]; then
-        echo "not root: you may lock only $(ulimit -l) KiB of memory, so keys may be written to swap; for real keys, use 'sudo make up'"
-    fi
     echo "not root: daemon and core share your uid, so the core is not isolated from the daemon"
 fi
 

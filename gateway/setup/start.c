@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Starts a gateway through systemd or, without that, in the background. */
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
@@ -15,6 +16,7 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/log.h"
+#include "base/parse.h"
 #include "base/syserr.h"
 #include "gateway/gateway.h"
 #include "gateway/setup/setup.h"
@@ -63,6 +65,22 @@ enum err setup_become_service(const char *config_path)
     return ERR_OK;
 }
 
+/* The gateway must not inherit the caller's pipes and locks. Linux 5.10 lacks CLOSE_RANGE_CLOEXEC.
+ */
+static enum err withhold_descriptors(void)
+{
+    DIR *all = opendir("/proc/self/fd");
+    REQUIRE(all != NULL, syserr("list /proc/self/fd"));
+    for (const struct dirent *d = readdir(all); d != NULL; d = readdir(all)) {
+        const int fd = (int)decimal_prefix(d->d_name, NULL);
+        if (fd > STDERR_FILENO) {
+            (void)fcntl(fd, F_SETFD, FD_CLOEXEC);
+        }
+    }
+    (void)closedir(all);
+    return ERR_OK;
+}
+
 static enum err spawn(struct start *x)
 {
     const char *config = x->gateway.config_path;
@@ -81,7 +99,7 @@ static enum err spawn(struct start *x)
                                          .environment = x->service ? no_variables : NULL,
                                          .directory = "/",
                                          .stdio = { nothing, log, log } };
-    (void)close_range(STDERR_FILENO + 1, ~0u, CLOSE_RANGE_CLOEXEC);
+    TRY(withhold_descriptors());
     const int error = child_start(&child, &x->pid);
     REQUIRE(error == 0, syserr_code(error, "run setsid"));
     (void)snprintf(text, sizeof text, "%d\n", (int)x->pid);

@@ -22,7 +22,7 @@
 #include "base/limits.h"
 
 #define FDS_MAX (3u * LIMIT_WORKERS + 1u) /* rings and the heartbeat */
-#define FD_PARK (3 + (int)FDS_MAX) /* temporary copies start here, above all final descriptors */
+#define FD_PARK (4 + (int)FDS_MAX) /* temporary copies start here, above all final descriptors */
 #define EXIT_CONFIG 2
 
 /* Keeps CAP_IPC_LOCK after the change of uid and across exec. */
@@ -56,7 +56,8 @@ static bool switch_user(const struct run_child *c)
     return setuid(0) != 0 && seteuid(0) != 0;
 }
 
-/* Redirects output to the log and renumbers c->fds as 3, 4, ... All others close on exec. */
+/* Redirects output to the log and renumbers c->fds as 3, 4, ... The executable follows them until
+ * exec. All others are closed at once, because Linux 5.10 lacks CLOSE_RANGE_CLOEXEC. */
 static bool renumber_fds(const struct run_child *c, int *bin_fd)
 {
     int parked[FDS_MAX];
@@ -77,7 +78,8 @@ static bool renumber_fds(const struct run_child *c, int *bin_fd)
             return false;
         }
     }
-    return close_range(3 + c->count, ~0u, CLOSE_RANGE_CLOEXEC) == 0;
+    *bin_fd = dup3(*bin_fd, 3 + (int)c->count, O_CLOEXEC);
+    return *bin_fd >= 0 && close_range((unsigned)*bin_fd + 1, ~0u, 0) == 0;
 }
 
 __attribute__((noreturn)) static void exec_child(const struct run_child *c, pid_t parent)

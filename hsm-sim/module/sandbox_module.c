@@ -2,6 +2,8 @@
 /* Sets a module process's resource limits and system call filter. */
 #include "hsm-sim/module/sandbox_module.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <seccomp.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -33,6 +35,20 @@ static bool set_limits(void)
             mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) == 0);
 }
 
+/* glibc's allocator tries these calls and can do without them, so they fail instead of killing:
+ * madvise asks for huge pages, openat reads their setting, prctl names a mapping, and mremap saves
+ * a copy. On arm64, glibc 2.43 uses huge pages by default. */
+static int decline_optional_calls(scmp_filter_ctx filter)
+{
+    static const int declined[] = { SCMP_SYS(madvise), SCMP_SYS(prctl), SCMP_SYS(mremap) };
+    const struct scmp_arg_cmp reading = SCMP_CMP(2, SCMP_CMP_EQ, O_RDONLY);
+    int rc = seccomp_rule_add_array(filter, SCMP_ACT_ERRNO(ENOSYS), SCMP_SYS(openat), 1, &reading);
+    for (size_t i = 0; rc == 0 && i < sizeof declined / sizeof declined[0]; i++) {
+        rc = seccomp_rule_add_array(filter, SCMP_ACT_ERRNO(ENOSYS), declined[i], 0, NULL);
+    }
+    return rc;
+}
+
 static bool install_filter(void)
 {
     /* getrandom: malloc may ask for it on first use. */
@@ -45,6 +61,9 @@ static bool install_filter(void)
     int rc = seccomp_rule_add_array(filter, SCMP_ACT_ALLOW, SCMP_SYS(mmap), 1, &no_code);
     for (size_t i = 0; rc == 0 && i < sizeof allowed / sizeof allowed[0]; i++) {
         rc = seccomp_rule_add_array(filter, SCMP_ACT_ALLOW, allowed[i], 0, NULL);
+    }
+    if (rc == 0) {
+        rc = decline_optional_calls(filter);
     }
     if (rc == 0) {
         rc = seccomp_load(filter);

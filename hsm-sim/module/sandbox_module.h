@@ -6,8 +6,9 @@
 #include <stdbool.h>
 
 /* Closes all descriptors but fd. From then on the process can only use fd, read the clock, manage
- * a limited amount of locked memory that is not executable, and exit. Any other system call kills
- * it. With RINGKEEP_ASAN, only the descriptors are closed. */
+ * a limited amount of locked memory that is not executable, and exit. The allocator's optional
+ * system calls fail, and any other kills it. With RINGKEEP_ASAN, only the descriptors are closed.
+ */
 bool module_confine(int fd);
 
 #endif

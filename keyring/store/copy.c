@@ -69,6 +69,8 @@ static enum err open_file(struct store_env *v, const char *path, bool all)
 {
     MDB_txn *txn = NULL;
     TRY(store_err(mdb_env_create(&v->env)));
+    /* LMDB raises this to the data's size. The default is the writer's map, which may not fit. */
+    TRY(store_err(mdb_env_set_mapsize(v->env, 1)));
     TRY(store_err(mdb_env_set_maxdbs(v->env, STORE_TABLES)));
     TRY(store_err(mdb_env_open(v->env, path, MDB_NOSUBDIR | MDB_RDONLY | MDB_NOLOCK, 0600)));
     TRY(store_err(mdb_txn_begin(v->env, NULL, MDB_RDONLY, &txn)));

@@ -14,6 +14,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/auxv.h>
+#include <sys/resource.h>
 
 #include "base/mutant.h"
 #include "base/syserr.h"
@@ -25,9 +27,12 @@
 #include "keyring/store/pages.h"
 
 #define READERS_MAX 1024u
+/* A map takes at most one such share of the address space, which is fragmented. The current store
+ * may be open together with its predecessor, a staged one and a backup's. */
+#define ADDRESS_SHARES 8u
 #define STATE_SIZE (8u + 8u + DIGEST_SIZE) /* applied index, timestamp, digest */
 
-_Static_assert(sizeof(size_t) == 8, "the map takes 1 TiB of address space");
+_Static_assert(sizeof(size_t) == 8, "the map takes up to 1 TiB of address space");
 
 static const char format_key[] = "format";
 static const char state_key[] = "state";
@@ -175,16 +180,36 @@ static enum err open_first(struct store_env *v)
     return store_err(mdb_txn_commit(txn));
 }
 
+/* The kernel puts the initial stack, to which AT_RANDOM points, in the upper half of the address
+ * space. Some arm64 kernels offer only 512 GiB. */
+static size_t fitting_map_size(void)
+{
+    struct rlimit limit = { RLIM_INFINITY, RLIM_INFINITY };
+    (void)getrlimit(RLIMIT_AS, &limit);
+    size_t space = ADDRESS_SHARES * STORE_MAP_SIZE;
+    while (space > limit.rlim_cur || space / 2 > getauxval(AT_RANDOM)) {
+        space /= 2;
+    }
+    return space / ADDRESS_SHARES;
+}
+
 static enum err open_env(struct store_env *v, const char *path, const struct store_test *test)
 {
     int dead = 0;
-    const size_t map = test->map_size != 0 ? test->map_size : STORE_MAP_SIZE;
+    size_t map = test->map_size;
+    if (map == 0) {
+        map = fitting_map_size();
+    }
     const unsigned flags = MDB_NOTLS | (test->no_sync ? MDB_NOSYNC : 0u);
     TRY(store_err(mdb_env_create(&v->env)));
     TRY(store_err(mdb_env_set_mapsize(v->env, map)));
     TRY(store_err(mdb_env_set_maxreaders(v->env, READERS_MAX)));
     TRY(store_err(mdb_env_set_maxdbs(v->env, STORE_TABLES)));
     const int code = mdb_env_open(v->env, path, flags, 0600);
+    if (code == ENOMEM) {
+        return syserr_code(code, "reserve %zu MiB of address space for %s (check ulimit -v)",
+                           map >> 20, path);
+    }
     const enum err e = store_err(code);
     if (e == ERR_IO && code > 0) {
         return syserr_code(code, "open the store in %s", path);

@@ -33,7 +33,8 @@ t "setup refuses another address" refused_text 2 'another address' setup gateway
 t "the repetitions have changed nothing" is "$(state)" "$before"
 t "the password has one copy, which is private" is "$(grep -rlFf gateway/transit.pin gateway | xargs stat -c '%n %a')" "gateway/transit.pin 600"
 gateway_stop gateway
-t "setup starts a stopped gateway" refused_text 0 'in the background' setup gateway
+t "setup starts a stopped gateway" refused_text 0 'in the background' setup gateway 99>lock
+t "the gateway inherits no stray descriptor" test ! "/proc/$(gateway_pid gateway)/fd/99" -ef lock
 
 # -- an application's rights --
 app() { "$BUILD/ringkeep" app "$@" --transit --gateway gateway/gateway.conf; }

@@ -5,6 +5,7 @@
 #include <p11-kit/pkcs11.h>
 #include <signal.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -156,5 +157,24 @@ Test(module_rules, the_module_sandbox_kills_on_a_forbidden_system_call)
         cr_assert_eq(waitpid(pid, &status, 0), pid);
         cr_expect_eq(status, which == 0 ? 0 : SIGSYS, "attempt %u: %#x", which, (unsigned)status);
     }
+}
+
+static bool optional_calls_fail(void)
+{
+    void *page = mmap(NULL, 1, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    return page != MAP_FAILED && madvise(page, 1, MADV_HUGEPAGE) != 0 &&
+           mremap(page, 1, 2, MREMAP_MAYMOVE) == MAP_FAILED && open("/dev/null", O_RDONLY) < 0 &&
+           prctl(PR_SET_DUMPABLE, 1, 0, 0, 0) != 0;
+}
+
+Test(module_rules, the_allocators_optional_system_calls_fail_without_killing_a_module)
+{
+    int status = -1;
+    const pid_t pid = fork();
+    if (pid == 0) {
+        _exit(module_confine(3) && optional_calls_fail() ? 0 : 1);
+    }
+    cr_assert_eq(waitpid(pid, &status, 0), pid);
+    cr_expect_eq(status, 0, "%#x", (unsigned)status);
 }
 #endif
