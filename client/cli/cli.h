@@ -28,7 +28,11 @@ struct cli_command {
     const char *options; /* the command's own options, as local.def lists them */
     enum answer_effect effect;
     bool local; /* it has a row in local.def */
+    bool client; /* that row is a CLIENT row */
 };
+/* Whether the administrative commands are linked (member.c, or main/windows_main.c). */
+extern const bool cli_administers;
+bool command_is_available(const struct cli_command *v);
 /* Another name of a command (aliases.def). */
 struct command_alias {
     const char *typed, *name;
@@ -103,6 +107,8 @@ struct cli {
 enum err options_parse(struct cli *s, int argc, char **argv) MUST_USE;
 /* Suggests the commands that these words may mean. Returns ERR_USAGE. */
 enum err options_unknown(struct cli *s, const char *const *words, size_t count) MUST_USE;
+/* Reports that this program lacks a command or a group of commands. Returns ERR_USAGE. */
+enum err options_unavailable(struct cli *s, const char *name) MUST_USE;
 /* Accepts name, user@name or ssh://user@name:port, without characters special to a shell or ssh. */
 bool options_is_host(const char *text);
 /* Turns the options that stand for arguments into those arguments. Reports ERR_USAGE if the command
@@ -114,7 +120,9 @@ struct option_row {
     bool valued; /* it takes a value */
     bool common; /* every command accepts it */
     bool remote; /* allowed in an account's SSH shell */
+    bool admin; /* only administrative commands read it */
 };
+bool option_is_available(const struct option_row *row);
 /* Row n of options.def, NULL past the end. */
 const struct option_row *option_at(size_t n);
 /* Whether the command declares this option as its own. */
@@ -130,13 +138,15 @@ void options_set_source(struct cli_options *o,
                         const char *file,
                         const struct cli_password *known);
 
-/* -- running (main/run.c) --------------------------------------------------------------- */
+/* -- running (main/run.c, main/handlers.c) ---------------------------------------------- */
 /* Parses and runs a command line, and returns its exit code. */
 int cli_main(int argc, char **argv, FILE *out, FILE *err);
 /* Like cli_main, but starts from the state already in *s. */
 int cli_run(struct cli *s, int argc, char **argv);
 /* Runs `ringkeep-shell`, the confined login shell of an account, and returns its exit code. */
 int cli_login_shell(int argc, char **argv, FILE *out, FILE *err);
+/* Runs a parsed command, with the steps that precede and follow its handler. */
+enum err cli_execute(struct cli *s) MUST_USE;
 /* Calls the handler of s->command. Only the front end may: commands share the functions below their
  * handlers, and client/cli/admin/. */
 enum err cli_dispatch(struct cli *s) MUST_USE;
@@ -164,9 +174,11 @@ int cli_exit_code(enum err e);
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wredundant-decls" /* commands may share a handler */
 #define LOCAL(name, handler, ...) enum err handler(struct cli *s);
+#define CLIENT LOCAL
 #define WRAP(name, handler, options) enum err handler(struct cli *s);
 #include "client/cli/local.def"
 #undef LOCAL
+#undef CLIENT
 #undef WRAP
 #pragma GCC diagnostic pop
 enum err cli_app_transit(struct cli *s);  /* any `app` command with --transit */

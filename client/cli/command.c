@@ -8,20 +8,20 @@
 
 /* Not const: prepare() completes both tables on first use. */
 static struct cli_command local_commands[] = {
-#define LOCAL(name, handler, logins, help, arguments, example, does, options)                      \
-    {                                                                                              \
-        (name),    ANSWER_LOGINS(logins), (help), (arguments), (example),                          \
-        (options), ANSWER_##does,         true                                                     \
-    },
+#define LOCAL(name, handler, logins, help, arguments, example, does, options) \
+    { (name), ANSWER_LOGINS(logins), (help), (arguments), (example), (options), ANSWER_##does, true, false },
+#define CLIENT(name, handler, logins, help, arguments, example, does, options) \
+    { (name), ANSWER_LOGINS(logins), (help), (arguments), (example), (options), ANSWER_##does, true, true },
 #define WRAP(name_, handler, options_) { .name = (name_), .options = (options_), .local = true },
 #include "client/cli/local.def"
 #undef LOCAL
+#undef CLIENT
 #undef WRAP
 };
 
 static struct cli_command admin_commands[] = {
 #define ADMIN(command, handler, state, may, logins, help, arguments, example, does, ...)           \
-    { (command), ANSWER_LOGINS(logins), (help), (arguments), (example), "", ANSWER_##does, false },
+    { (command), ANSWER_LOGINS(logins), (help), (arguments), (example), "", ANSWER_##does, false, false },
 #include "proto/table/admin.def"
 };
 
@@ -83,6 +83,12 @@ const struct cli_command *command_admin(const char *name)
 {
     prepare();
     return find_admin(answer_public_name(name));
+}
+
+/* A client answers `keyring roles` with the handler of its former name, `role list`. */
+bool command_is_available(const struct cli_command *v)
+{
+    return cli_administers || v->client || command_is(v, "keyring roles");
 }
 
 bool command_is(const struct cli_command *v, const char *name)

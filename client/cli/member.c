@@ -13,6 +13,8 @@
 #include "proto/answer_json.h"
 #include "proto/client_files.h"
 
+const bool cli_administers = true;
+
 static void print_notice(void *arg, const char *text)
 {
     (void)fprintf(arg, "ringkeep: note: %s\n", text);

@@ -6,9 +6,9 @@
 
 #include "client/cli/cli.h"
 
-enum { OWN = 0, COMMON = 1, REMOTE = 2 };
+enum { OWN = 0, COMMON = 1, REMOTE = 2, ADMIN = 4 };
 #define ROW(name, scope, help, valued)                                                             \
-    { name, help, valued, ((scope)&COMMON) != 0, ((scope)&REMOTE) != 0 },
+    { name, help, valued, ((scope)&COMMON) != 0, ((scope)&REMOTE) != 0, ((scope)&ADMIN) != 0 },
 
 static const struct option_row rows[] = {
 #define OPTION(name, field, scope, help) ROW(name, scope, help, true)
@@ -24,6 +24,11 @@ const struct option_row *option_at(size_t n)
         return NULL;
     }
     return &rows[n];
+}
+
+bool option_is_available(const struct option_row *row)
+{
+    return cli_administers || !row->admin;
 }
 
 static bool is_word(const char *name, const char *word, size_t size)
@@ -93,10 +98,14 @@ static enum err check_one(struct cli *s, const char *name)
 enum err options_check(struct cli *s)
 {
     for (size_t n = 0; n < ROWS; n++) {
-        if (rows[n].common || !is_given(&s->options, rows[n].name, strlen(rows[n].name))) {
+        if (!is_given(&s->options, rows[n].name, strlen(rows[n].name))) {
             continue;
         }
-        TRY(check_one(s, rows[n].name));
+        REQUIRE(option_is_available(&rows[n]),
+                cli_error(s, ERR_USAGE, "options for administrators, such as --member and --secrets, are not available on Windows; select the cluster with --config"));
+        if (!rows[n].common) {
+            TRY(check_one(s, rows[n].name));
+        }
     }
     return ERR_OK;
 }

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "admin.pb-c.h"
+#include "base/os/command.h"
 #include "base/utc.h"
 #include "proto/state.h"
 #include "proto/wire.h"
@@ -77,7 +78,7 @@ enum err output_preview(struct cli *s, const char *format, ...)
 
 bool output_is_terminal(const struct cli *s)
 {
-    return isatty(fileno(s->out)) == 1;
+    return os_is_terminal(fileno(s->out));
 }
 
 void output_table(struct cli *s, const char *const *cells, size_t columns, size_t rows)
@@ -144,14 +145,11 @@ void output_step(struct cli *s, const char *text)
         (void)fprintf(s->out, "%s\n", text);
         return;
     }
-    char *resolved = NULL;
-    if (o->via == NULL) {
-        resolved = realpath(o->socket, NULL);
-    }
+    char resolved[PATH_MAX];
     const char *how;
     if (o->via != NULL) {
         how = o->via;
-    } else if (resolved != NULL) {
+    } else if (os_path_resolve(o->socket, resolved)) {
         how = resolved;
     } else {
         how = o->socket;
@@ -159,7 +157,6 @@ void output_step(struct cli *s, const char *text)
     at += sizeof(run) - 1;
     (void)fprintf(s->out, "%.*s%s '%s' %s\n", (int)(at - text), text,
                   o->via != NULL ? "--via" : "--socket", how, at);
-    free(resolved);
 }
 
 static void show_fields(struct cli *s, const Ringkeep__AdminReply *reply)
@@ -274,7 +271,7 @@ static int compare_rows(const void *a, const void *b, void *columns)
     const char *const *one = a, *const *two = b;
     int order = 0;
     for (size_t c = 0; order == 0 && c < *(const size_t *)columns; c++) {
-        order = strverscmp(one[c], two[c]);
+        order = os_compare_names(one[c], two[c]);
     }
     return order;
 }

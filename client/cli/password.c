@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads passwords from a file, a descriptor, the secrets file or the terminal, never from an
  * argument or the environment. A password stays in one struct that is wiped on every return. */
-#include <bsd/readpassphrase.h>
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/crypt/crypt.h"
 #include "base/file.h"
+#include "base/os/command.h"
+#include "base/os/os.h"
 #include "client/cli/internal.h"
 #include "client/cli/quorum.h"
 #include "client/cli/secrets_file.h"
@@ -108,36 +108,20 @@ static enum err read_fd(struct cli *s, int fd, const char *name, struct cli_pass
     return ERR_OK;
 }
 
-/* Root may use the password in an application's directory, as it may use the client's key there. */
-static bool is_applications(const char *path, uid_t owner)
-{
-    char beside[CLI_PATH];
-    struct stat st;
-    const char *slash = strrchr(path, '/'), *name = slash == NULL ? path : slash + 1;
-    (void)snprintf(beside, sizeof beside, "%.*sringkeep.conf", (int)(name - path), path);
-    if (geteuid() != 0 || strcmp(name, "pin") != 0 || access(beside, F_OK) != 0) {
-        return false;
-    }
-    (void)snprintf(beside, sizeof beside, "%.*s.", (int)(name - path), path);
-    return stat(beside, &st) == 0 && st.st_uid == owner;
-}
-
 static enum err check_file(struct cli *s, int fd, const char *path)
 {
-    struct stat info;
-    if (fstat(fd, &info) != 0 || !S_ISREG(info.st_mode)) {
+    uint64_t size = 0;
+    if (!os_file_size(fd, &size)) {
         return cli_error(s, ERR_USAGE,
                          "password file %s is not a regular file; pass a pipe or terminal by "
                          "descriptor, as in --pin-fd N",
                          path);
     }
-    if (!file_is_private(&info)) {
-        return cli_error(s, ERR_USAGE,
-                         "cannot use password file %s: others may read it; chmod 0600 it (0640 is "
-                         "allowed if root owns it)",
-                         path);
+    if (!os_file_is_private(fd)) {
+        return cli_error(s, ERR_USAGE, "cannot use password file %s: others may read it; %s", path,
+                         os_wording.restrict_password);
     }
-    if (info.st_uid != geteuid() && info.st_uid != 0 && !is_applications(path, info.st_uid)) {
+    if (!os_password_owner_is_trusted(fd, path)) {
         return cli_error(
             s, ERR_USAGE,
             "password file %s belongs neither to you nor to root; copy it or change its owner",
@@ -171,7 +155,7 @@ static enum err ask(struct cli *s,
     char line[LIMIT_PASSWORD + 2] = "";
     const char *dash = purpose[0] == '\0' ? "" : "-";
     const bool read =
-        readpassphrase(prompt, line, sizeof(line), RPP_ECHO_OFF | RPP_REQUIRE_TTY) != NULL;
+        os_read_password(prompt, line, sizeof(line));
     const size_t size = strlen(line);
     const bool good = read && size > 0 && size <= LIMIT_PASSWORD;
     if (good) {

@@ -3,10 +3,9 @@
 #include "client/cli/progress.h"
 
 #include <errno.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "base/clock.h"
+#include "base/os/command.h"
 #include "client/base/limits.h"
 
 #define MIB 1048576.0
@@ -40,7 +39,7 @@ bool progress_show(struct progress *p, uint64_t done)
 {
     const int saved = errno; /* the caller may be about to report it */
     const bool shows =
-        p->s->attempt == NULL && (visible.terminal != NULL || isatty(fileno(p->s->err)) == 1);
+        p->s->attempt == NULL && (visible.terminal != NULL || os_is_terminal(fileno(p->s->err)));
     uint64_t now_ms = 0;
     if (shows) {
         now_ms = clock_mono_ms(clock_system());
@@ -74,9 +73,9 @@ void progress_end(struct progress *p)
 
 uint64_t progress_file_size(int fd)
 {
-    struct stat st;
-    if (fstat(fd, &st) == 0 && S_ISREG(st.st_mode)) {
-        return (uint64_t)st.st_size;
+    uint64_t size = 0;
+    if (os_file_size(fd, &size)) {
+        return size;
     }
     return 0;
 }

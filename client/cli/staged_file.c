@@ -3,8 +3,9 @@
 #include "client/cli/staged_file.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <string.h>
+
+#include "base/os/command.h"
 
 static enum err fail(struct cli *s, const struct staged_file *f)
 {
@@ -16,7 +17,7 @@ enum err staged_open(struct cli *s, const char *path, struct staged_file *f)
     f->direct = path == NULL || strcmp(path, "-") == 0;
     f->path = f->direct ? "standard output" : path;
     if (f->direct) {
-        f->writer.fd = fcntl(fileno(s->out), F_DUPFD_CLOEXEC, 0);
+        f->writer.fd = os_file_duplicate(fileno(s->out));
         s->out = s->err; /* messages must not mix with the data */
         if (f->writer.fd >= 0) {
             return ERR_OK;

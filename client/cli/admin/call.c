@@ -14,31 +14,9 @@
 
 /* -- passwords -- */
 
-void password_wipe(struct cli_password *p)
-{
-    bytes_wipe(p, sizeof *p);
-}
-
 void admin_passwords_wipe(struct admin_passwords *p)
 {
     bytes_wipe(p, sizeof *p);
-}
-
-const char *password_name(const struct answer_login *login)
-{
-    switch (login->role) {
-        case 0:
-            if (strcmp(login->purpose, "secret") == 0) {
-                return "cloning secret";
-            }
-            return "cluster secret";
-        case ROLE_HSM_SO: return "HSM SO password";
-        case ROLE_AUDITOR: return "Auditor password";
-        case ROLE_PO: return "PO password";
-        case ROLE_CO: return "CO password";
-        case ROLE_KRSO: return "KRSO password";
-        default: return "keyring password";
-    }
 }
 
 enum err admin_passwords_begin(struct failure *f,

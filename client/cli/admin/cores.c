@@ -267,24 +267,6 @@ enum err admin_cores_suite(struct admin_link *link,
     return ERR_OK;
 }
 
-void format_fingerprint(const uint8_t id_pub[32], char out[FINGERPRINT_TEXT])
-{
-    uint8_t hash[DIGEST_SIZE];
-    char words[ENVELOPE_WORDS_TEXT(FINGERPRINT_HASH)], hex[2 * FINGERPRINT_KEY + 1];
-    const struct bytes id = bytes_of(id_pub, 32);
-    digest_sha256(&id, 1, hash);
-    envelope_words(hash, FINGERPRINT_HASH, words);
-    (void)snprintf(out, FINGERPRINT_TEXT, "%s (%s)", words,
-                   hex_from(bytes_of(id_pub, FINGERPRINT_KEY), hex));
-}
-
-bool fingerprint_matches(const char *reported, const char *shown)
-{
-    const size_t words = strcspn(shown, " ");
-    return strcasecmp(reported, shown) == 0 ||
-           (strlen(reported) == words && strncasecmp(reported, shown, words) == 0);
-}
-
 enum err admin_cores_check(struct admin_link *link, const struct known_core *core)
 {
     char path[PATH_MAX], socket[PATH_MAX], fingerprint[FINGERPRINT_TEXT];

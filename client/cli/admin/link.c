@@ -35,12 +35,6 @@ bool admin_socket_is_account(void)
     return getuid() >= ACCOUNT_UID_FIRST && getuid() < ACCOUNT_UID_FIRST + LIMIT_ACCOUNT_NUMBERS;
 }
 
-bool cli_stdin_is(const char *what)
-{
-    const char *value = secure_getenv(CLIENT_STDIN);
-    return value != NULL && strcmp(value, what) == 0;
-}
-
 /* The default is the system service's socket, unless only the one in /var/lib/ringkeep exists.
  * Accounts use a different socket than root. */
 const char *admin_link_path(const char *socket)

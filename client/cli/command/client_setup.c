@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Creates and registers a client directory. The private key is generated here and never leaves. The
- * cluster receives the public key and returns the certificate, CA, login key and identities. */
+/* Registers a client and writes its directory. The cluster receives the public key and returns the
+ * certificate, CA, login key and identities. */
 #include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -11,10 +11,8 @@
 #include <jansson.h>
 
 #include "admin.pb-c.h"
-#include "base/crypt/crypt.h"
 #include "base/crypt/x509_chain.h"
 #include "base/syserr.h"
-#include "base/text.h"
 #include "client/base/owned_file.h"
 #include "client/cli/command/operations.h"
 #include "proto/wire.h"
@@ -28,114 +26,6 @@
 #include "proto/suite.h"
 
 #define SPKI_LIMIT 1024u
-
-static enum err in_directory(struct cli *s,
-                             const char *directory,
-                             const char *name,
-                             char out[PATH_MAX])
-{
-    const int n = snprintf(out, PATH_MAX, "%s/%s", directory, name);
-    REQUIRE(n > 0 && n < PATH_MAX,
-            cli_error(s, ERR_USAGE, "the directory path is too long: %.200s", directory));
-    return ERR_OK;
-}
-
-enum err client_setup_write(struct cli *s, const char *path, struct bytes content, unsigned mode)
-{
-    const enum err e = owned_file_save(path, content, mode, OWNED_FOLLOW);
-    REQUIRE(e == ERR_OK, cli_error(s, e, "%s", syserr_text(e)));
-    return ERR_OK;
-}
-
-/* -- the key --------------------------------------------------------------------------- */
-
-/* Validates a client name. It becomes the certificate's common name, which X.509 limits to 64
- * characters. */
-static enum err check_name(struct cli *s, const char *name)
-{
-    const size_t size = strlen(name);
-    if (text_has_control(bytes_of(name, size))) {
-        return cli_error(s, ERR_USAGE,
-                         "the client name contains a control character: type it again");
-    }
-    REQUIRE(size > 0 && size <= LIMIT_NAME,
-            cli_error(s, ERR_USAGE, "a client name must have 1 to %u bytes, not %zu", LIMIT_NAME,
-                      size));
-    return ERR_OK;
-}
-
-/* Explains why a file in the client directory cannot be read or written. */
-static enum err report_file_error(struct cli *s, const char *path, enum err e)
-{
-    struct stat info;
-    if (e != ERR_IO) {
-        return cli_error(s, e, "%s: cannot create or read the client key: %s", path,
-                         e == ERR_MALFORMED ? "it is not a PEM key" : err_text(e));
-    }
-    if (stat(path, &info) == 0 && access(path, R_OK) != 0) {
-        return cli_error(s, ERR_USAGE,
-                         "%s belongs to user %u and you may not read it: run this as that user, or "
-                         "choose another directory",
-                         path, (unsigned)info.st_uid);
-    }
-    e = syserr_classify(e);
-    return cli_error(s, e, "%s", syserr_text(ERR_IO));
-}
-
-static enum err save_identity(const char *path, struct bytes pem, mode_t mode)
-{
-    return owned_file_save(path, pem, mode, 0);
-}
-
-/* Generates a P-256 key unless one exists, and writes its SubjectPublicKeyInfo to *spki and to
- * client.spki. */
-enum err client_setup_key(struct cli *s, const char *directory, const char *name, struct buf *spki)
-{
-    char key[PATH_MAX], certificate[PATH_MAX], hash_file[PATH_MAX];
-    uint8_t hash[X509_SPKI_HASH];
-    TRY(check_name(s, name));
-    TRY(cli_file_directory(s, directory));
-    TRY(in_directory(s, directory, "client.key", key));
-    TRY(in_directory(s, directory, "client.crt", certificate));
-    TRY(in_directory(s, directory, "client.spki", hash_file));
-    enum err e = crypt_init();
-    if (e == ERR_OK) {
-        e = x509_make_identity_with(save_identity, key, certificate, name);
-    }
-    if (e == ERR_OK) {
-        e = x509_key_spki(key, spki, hash);
-    }
-    if (e != ERR_OK) {
-        return report_file_error(s, key, e);
-    }
-    return client_setup_write(s, hash_file, buf_bytes(spki), 0644);
-}
-
-enum err cli_client_init(struct cli *s)
-{
-    BUF_SCOPED spki = { 0 };
-    char hex[2 * X509_SPKI_HASH + 1];
-    uint8_t hash[X509_SPKI_HASH];
-    TRY(client_setup_key(s, s->argument[0], "client", &spki));
-    x509_spki_hash(buf_bytes(&spki), hash);
-    (void)hex_from(bytes_of(hash, sizeof(hash)), hex);
-    if (s->options.json) {
-        json_t *object = json_object();
-        (void)json_object_set_new(object, "ok", json_true());
-        (void)json_object_set_new(object, "spki_sha256", json_string(hex));
-        output_json(s, object);
-        return ERR_OK;
-    }
-    (void)fprintf(
-        s->out,
-        "key hash  %s\n"
-        "next      on a member: ringkeep client register NAME '%s/client.spki' --out '%s'\n"
-        "next      or remotely, by adding --via 'ssh HOST ringkeep relay'\n",
-        hex, s->argument[0], s->argument[0]);
-    return ERR_OK;
-}
-
-/* -- registration ------------------------------------------------------------------------ */
 
 static enum err write_certificate(struct cli *s,
                                   const struct cli_reply *r,
@@ -303,13 +193,13 @@ enum err client_setup_directory(struct cli *s, const char *directory, const stru
     TRY(cli_file_directory(s, directory));
     TRY(challenge_get(s, &c));
     TRY(known_cores_check(s, &c.core)); /* the client's pins will come from this core */
-    TRY(in_directory(s, directory, "client.crt", path));
+    TRY(client_setup_path(s, directory, "client.crt", path));
     TRY(write_certificate(s, r, "certificate", path));
-    TRY(in_directory(s, directory, "ca.crt", path));
+    TRY(client_setup_path(s, directory, "ca.crt", path));
     TRY(write_certificate(s, r, "ca", path));
-    TRY(in_directory(s, directory, "login.state", path));
+    TRY(client_setup_path(s, directory, "login.state", path));
     TRY(write_pins(s, &c, path));
-    TRY(in_directory(s, directory, "ringkeep.conf", path));
+    TRY(client_setup_path(s, directory, "ringkeep.conf", path));
     return write_config(s, &c, r, path);
 }
 
@@ -344,10 +234,10 @@ static enum err write_slots(struct cli *s, const char *directory, struct client_
     uint8_t hash[X509_SPKI_HASH];
     char path[PATH_MAX], where[CLIENT_PATH], why[512], hex[2 * X509_SPKI_HASH + 1];
     REQUIRE(list->slot != NULL, ERR_NOMEM);
-    TRY(in_directory(s, directory, "ringkeep.conf", path));
+    TRY(client_setup_path(s, directory, "ringkeep.conf", path));
     TRY(client_config_find(path, where, why, sizeof why));
     TRY(client_config_read(where, 0, &config, why, sizeof why));
-    TRY(in_directory(s, directory, "client.crt", path));
+    TRY(client_setup_path(s, directory, "client.crt", path));
     TRY(x509_cert_read(path, &certificate));
     TRY(x509_cert_spki_hash(buf_bytes(&certificate), hash));
     const char *client = hex_from(bytes_of(hash, sizeof hash), hex);
@@ -356,7 +246,7 @@ static enum err write_slots(struct cli *s, const char *directory, struct client_
                                      .argument_count = 1 };
     TRY(admin_call_pages(&link, &call, &r));
     TRY(take_slots(&r, list));
-    TRY(in_directory(s, directory, "login.state", path));
+    TRY(client_setup_path(s, directory, "login.state", path));
     return client_slots_write(path, config.cluster_id, hash, list);
 }
 
@@ -422,7 +312,7 @@ enum err cli_client_register(struct cli *s)
         return cli_error(s, ERR_USAGE,
                          "give --out DIR to generate the client's key here, or give its spki file");
     }
-    TRY(check_name(s, c.name));
+    TRY(client_setup_check_name(s, c.name));
     if (!c.generates) {
         TRY(read_spki(s, s->argument[1], &spki));
         c.spki = buf_bytes(&spki);

@@ -4,10 +4,10 @@
 #include "client/cli/command/doctor.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include <jansson.h>
 #include <unistd.h>
@@ -15,6 +15,8 @@
 #include "base/clock.h"
 #include "base/crypt/x509.h"
 #include "base/file.h"
+#include "base/os/command.h"
+#include "base/os/os.h"
 #include "base/syserr.h"
 #include "client/base/limits.h"
 #include "client/link/pins.h"
@@ -29,7 +31,6 @@
 
 #define REGISTER_ADVICE                                                                            \
     "correct the file, or register this client: ringkeep client register NAME --out DIR"
-#define OWNER_ADVICE "give the directory and its files to the application's user: chown -R USER DIR"
 #define REGISTER_AGAIN_ADVICE                                                                      \
     "register this client again, on a member: ringkeep client revoke NAME; ringkeep "              \
     "client register NAME --out DIR; ringkeep keyring assign KEYRING NAME; then use the "          \
@@ -89,7 +90,7 @@ static bool check_readable(struct doctor *d, const char *what, const char *path)
         doctor_add_finding(
             d, DOCTOR_FAIL, ERR_CONFIG, what,
             errno == EACCES
-                ? OWNER_ADVICE
+                ? os_wording.give_directory
                 : "correct the path in the configuration, or register this client again",
             "%s cannot be read: %s", path, strerror(errno));
         return false;
@@ -100,17 +101,17 @@ static bool check_readable(struct doctor *d, const char *what, const char *path)
 
 static void check_file_modes(struct doctor *d)
 {
-    struct stat info;
-    if (stat(d->config.key, &info) == 0 && !file_is_private(&info)) {
-        doctor_add_finding(d, DOCTOR_WARN, ERR_OK, "key",
-                           "run chmod 600 on it; anyone who can read it can act as this client",
-                           "%s is accessible to other users (mode %03o)", d->config.key,
-                           (unsigned)info.st_mode & 0777u);
+    char advice[sizeof d->finding[0].advice], who[64], path[HA_PATH];
+    FD_SCOPED key = open(d->config.key, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (key >= 0 && !os_file_is_private(key)) {
+        os_file_access_text(key, who, sizeof who);
+        (void)snprintf(advice, sizeof advice, "%s; anyone who can read it can act as this client", os_wording.restrict_file);
+        doctor_add_finding(d, DOCTOR_WARN, ERR_OK, "key", advice,
+                           "%s is accessible to other users (%s)", d->config.key, who);
     }
-    char path[HA_PATH];
     if (ha_file_is_exposed(d->config.path, path)) {
-        doctor_add_finding(d, DOCTOR_WARN, ERR_OK, "HA groups",
-                           "run chmod 600 on it; its secrets authenticate deletions",
+        (void)snprintf(advice, sizeof advice, "%s; its secrets authenticate deletions", os_wording.restrict_file);
+        doctor_add_finding(d, DOCTOR_WARN, ERR_OK, "HA groups", advice,
                            "every user can access the group file %s", path);
     }
 }
@@ -203,7 +204,7 @@ static void check_pins(struct doctor *d)
                            "copy login.state from the registration", "%s does not exist",
                            d->config.state);
     } else if (e == ERR_IO && errno == EACCES) {
-        doctor_add_finding(d, DOCTOR_FAIL, e, "login key", OWNER_ADVICE, "%s", syserr_text(e));
+        doctor_add_finding(d, DOCTOR_FAIL, e, "login key", os_wording.give_directory, "%s", syserr_text(e));
     } else if (e != ERR_OK) {
         doctor_add_finding(
             d, DOCTOR_FAIL, e, "login key",
@@ -301,7 +302,7 @@ static void check_login(struct doctor *d,
     const char *advice = REGISTER_AGAIN_ADVICE;
     if (e == ERR_CONFIG && access(client_route(c, slot->keyring_id)->config.state, R_OK) != 0 &&
         errno == EACCES) {
-        advice = OWNER_ADVICE;
+        advice = os_wording.give_directory;
     } else if (e != ERR_IDENTITY && e != ERR_CONFIG) {
         if (e == ERR_SUITE) {
             advice = "upgrade this host to OpenSSL 3.5";

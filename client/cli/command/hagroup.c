@@ -3,14 +3,14 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <stdlib.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #include <jansson.h>
 
 #include "base/file.h"
+#include "base/os/command.h"
+#include "base/os/os.h"
 #include "base/random.h"
 #include "client/cli/command/client_setup.h"
 #include "client/cli/internal.h"
@@ -70,17 +70,15 @@ static enum err begin(struct cli *s, struct edit *x, bool named)
     x->differences = json_array();
     TRY(client_use_open(s, &x->client));
     x->lock = open(x->client->config.path, O_RDONLY | O_CLOEXEC);
-    if (s->command->effect != ANSWER_READS && flock(x->lock, LOCK_EX | LOCK_NB) != 0 &&
-        errno == EWOULDBLOCK) {
+    if (s->command->effect != ANSWER_READS && !os_file_try_lock(x->lock) &&
+        errno == EAGAIN) {
         return cli_error(s, ERR_BUSY,
                          "another hagroup command is running; try again when it has ended");
     }
     TRY(result(x, ha_file_read(x->client->config.path, x->path, &x->file)));
     if (ha_file_is_exposed(x->client->config.path, x->path)) {
         (void)fprintf(s->err,
-                      "ringkeep: warning: every user can access the group secrets in %s; run chmod "
-                      "600 on it\n",
-                      x->path);
+                      "ringkeep: warning: every user can access the group secrets in %s; %s\n", x->path, os_wording.restrict_file);
     }
     if (named) {
         x->d = find_group(x, s->argument[0]);
@@ -100,13 +98,9 @@ static enum err begin(struct cli *s, struct edit *x, bool named)
 static enum err save(struct edit *x)
 {
     BUF_SCOPED text = { 0 };
-    struct stat key, parent;
-    char directory[HA_PATH];
-    memcpy(directory, x->path, sizeof directory);
     TRY(ha_file_format(&x->file, &text));
     TRY(client_setup_write(x->s, x->path, buf_bytes(&text), 0600));
-    if (geteuid() == 0 && stat(dirname(directory), &parent) == 0 && parent.st_uid == 0 &&
-        stat(x->client->config.key, &key) == 0 && lchown(x->path, key.st_uid, key.st_gid) != 0) {
+    if (!os_file_share_like(x->path, x->client->config.key)) {
         return cli_error(x->s, ERR_IO, "%s was saved; give it to the owner of the client's key",
                          x->path);
     }

@@ -261,11 +261,3 @@ enum err cli_role_list(struct cli *s)
     }
     return ERR_OK;
 }
-
-enum err cli_keyring_roles(struct cli *s)
-{
-    if (admin_socket_answers(s, true)) {
-        return admin_command_run(s);
-    }
-    return cli_role_list(s);
-}

@@ -9,7 +9,6 @@
 
 #include "base/crypt/x509.h"
 #include "client/cli/attempts.h"
-#include "client/config.h"
 #include "client/stc_identities.h"
 
 #define FILE_MAX 65536u
@@ -69,9 +68,7 @@ static enum err read_fingerprint(struct cli *s, const char *named, uint8_t out[S
                      named);
 }
 
-/* Registers an STC identity with the keyring, as its KRSO. If `key` is NULL, this client's own key
- * is used. */
-static enum err add(struct cli *s, const char *keyring, const char *name, const char *key)
+enum err cli_stc_add(struct cli *s, const char *keyring, const char *name, const char *key)
 {
     CLIENT_SCOPED *c = NULL;
     uint8_t id[ID_SIZE], fingerprint[STC_FINGERPRINT];
@@ -110,7 +107,7 @@ static enum err add(struct cli *s, const char *keyring, const char *name, const 
 enum err cli_stc_register(struct cli *s)
 {
     const char *third = s->argument_count > 2 ? s->argument[2] : NULL;
-    TRY(add(s, s->argument[0], s->argument[1], third));
+    TRY(cli_stc_add(s, s->argument[0], s->argument[1], third));
     client_use_ok(s);
     return ERR_OK;
 }
@@ -182,59 +179,4 @@ enum err cli_stc_list(struct cli *s)
         output_table(s, cells, 2, all.count + 1);
     }
     return ERR_OK;
-}
-
-/* -- client register --stc ------------------------------------------------------------------ */
-
-/* Checks that the configuration enables STC. One that was kept from an earlier registration may
- * not. */
-static enum err check_config(struct cli *s, const char *path)
-{
-    struct client_config config;
-    char why[512];
-    if (strlen(path) < CLIENT_PATH &&
-        client_config_read(path, 0, &config, why, sizeof why) == ERR_OK && config.stc) {
-        return ERR_OK;
-    }
-    return cli_error(s, ERR_CONFIG,
-                     "the client is registered, but %s existed already: set stc = yes under "
-                     "[client], then run 'ringkeep stc register'",
-                     path);
-}
-
-static enum err join_keyring(struct cli *s, const char *path)
-{
-    REPLY_SCOPED r = { 0 };
-    const char *arguments[] = { s->options.keyring, s->argument[0] };
-    const char *config = s->options.config;
-    struct cli_ask ask = { .command = command_admin("keyring assign"),
-                           .argument = arguments,
-                           .argument_count = 2 };
-    TRY(admin_command_ask(s, &ask, &r));
-    s->options.config = path;
-    const enum err e = add(s, s->options.keyring, s->argument[0], NULL);
-    s->options.config = config;
-    return e;
-}
-
-enum err cli_stc_set_up(struct cli *s, const char *directory)
-{
-    char path[CLI_PATH];
-    const char *keyring = s->options.keyring;
-    (void)snprintf(path, sizeof path, "%s/ringkeep.conf", directory);
-    TRY(check_config(s, path));
-    enum err e = ERR_OK;
-    if (keyring != NULL) {
-        e = join_keyring(s, path);
-    }
-    if (keyring != NULL && e == ERR_OK) {
-        (void)fprintf(s->err, "ringkeep: %s is ready, and reaches keyring %s through STC\n", path,
-                      keyring);
-    } else {
-        (void)fprintf(s->err,
-                      "ringkeep: the client is registered; once a keyring is assigned to it, its "
-                      "KRSO runs: ringkeep --config '%s' stc register %s '%s'\n",
-                      path, keyring != NULL ? keyring : "KEYRING", s->argument[0]);
-    }
-    return e;
 }

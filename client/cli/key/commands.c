@@ -5,6 +5,7 @@
 
 #include <jansson.h>
 
+#include "base/os/command.h"
 #include "client/cli/key/match.h"
 #include "proto/state.h"
 
@@ -43,7 +44,7 @@ static void show_slots(struct cli *s, const struct ringkeep_slot *slots, size_t 
 static int by_label(const void *a, const void *b)
 {
     const struct ringkeep_slot *one = a, *two = b;
-    const int order = strverscmp(one->label, two->label);
+    const int order = os_compare_names(one->label, two->label);
     if (order != 0) {
         return order;
     }

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/os/command.h"
 #include "client/cli/key/hash.h"
 #include "client/cli/key/owner.h"
 #include "client/cli/key/version.h"
@@ -49,7 +50,7 @@ static enum err open_files(struct job *j)
 {
     struct cli *s = j->s;
     const bool standard = s->options.in == NULL || strcmp(s->options.in, "-") == 0;
-    if (s->options.in == NULL && isatty(STDIN_FILENO) == 1) {
+    if (s->options.in == NULL && os_is_terminal(STDIN_FILENO)) {
         return cli_error(s, ERR_USAGE, "the input is missing; use --in FILE or a pipe");
     }
     if (s->options.out == NULL && (s->options.json || (j->encrypts && output_is_terminal(s)))) {
@@ -57,7 +58,7 @@ static enum err open_files(struct job *j)
     }
     j->input_name = standard ? "standard input" : s->options.in;
     if (standard) {
-        j->input = fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0);
+        j->input = os_file_duplicate(STDIN_FILENO);
     } else {
         j->input = open(s->options.in, O_RDONLY | O_CLOEXEC);
     }

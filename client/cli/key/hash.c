@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/os/command.h"
 #include "proto/key/pkcs11_numbers.h"
 
 #define INPUT_MAX 128u
@@ -55,7 +56,7 @@ enum err key_hash_file(int fd, enum digest_kind kind, uint8_t out[DIGEST_KIND_SI
     uint8_t chunk[16384];
     size_t size = sizeof chunk;
     struct digest_run *run = digest_run_begin(kind);
-    const off_t start = lseek(fd, 0, SEEK_CUR);
+    const int64_t start = os_file_seek(fd, 0, SEEK_CUR);
     enum err e = start >= 0 ? ERR_OK : ERR_IO;
     while (e == ERR_OK && size == sizeof chunk) {
         e = file_read(fd, chunk, sizeof chunk, &size);
@@ -63,7 +64,7 @@ enum err key_hash_file(int fd, enum digest_kind kind, uint8_t out[DIGEST_KIND_SI
     }
     digest_run_end(run, out);
     bytes_wipe(chunk, sizeof chunk);
-    if (e == ERR_OK && lseek(fd, start, SEEK_SET) != start) {
+    if (e == ERR_OK && os_file_seek(fd, start, SEEK_SET) != start) {
         return ERR_IO;
     }
     return e;

@@ -11,6 +11,7 @@
 
 #include "base/crypt/signature.h"
 #include "base/file.h"
+#include "base/os/command.h"
 #include "client/external_mu.h"
 #include "client/link/internal.h"
 #include "client/cli/key/hash.h"
@@ -375,7 +376,7 @@ static enum err verify_versions(struct cli *s,
     while (e == ERR_SIGNATURE_INVALID && m->any_version &&
            v->version > m->named->settings.min_decryption_version) {
         if (u->multipart &&
-            (lseek(u->file, -(off_t)u->done, SEEK_CUR) < 0 || read_data(s, u) != ERR_OK)) {
+            (os_file_seek(u->file, -(int64_t)u->done, SEEK_CUR) < 0 || read_data(s, u) != ERR_OK)) {
             return cli_error(s, e,
                              "%s: no match with version %u; a pipe cannot be read again, so name "
                              "an older version as NAME@N",

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/os/command.h"
 #include "client/guard.h"
 #include "client/named/record.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -90,7 +91,7 @@ static int by_name(const void *a, const void *b, void *arg)
 {
     const struct inventory_item *items = arg, *one = &items[*(const size_t *)a],
                                 *two = &items[*(const size_t *)b];
-    const int order = strverscmp(one->name, two->name);
+    const int order = os_compare_names(one->name, two->name);
     if (order != 0) {
         return order;
     }

@@ -661,16 +661,53 @@ enum err transit_file_add_hmac(struct buf *text, struct transit_file *f)
 
 /* -- descriptions -- */
 
+/* Reads a number of at most `max` and the character after it. *text becomes "" on failure. */
+static int take_time_part(const char **text, unsigned max, char after)
+{
+    char *rest = NULL;
+    const uint64_t value = decimal_prefix(*text, &rest);
+    if (rest == *text || value > max || *rest != after) {
+        *text = "";
+        return 0;
+    }
+    *text = rest + 1;
+    return (int)value;
+}
+
+/* Returns the Unix time of a date in RFC 3339, or 0. */
+static int64_t parse_time(const char *text)
+{
+    struct tm parts = { 0 };
+    parts.tm_year = take_time_part(&text, 9999, '-') - 1900;
+    parts.tm_mon = take_time_part(&text, 12, '-') - 1;
+    parts.tm_mday = take_time_part(&text, 31, 'T');
+    parts.tm_hour = take_time_part(&text, 23, ':');
+    parts.tm_min = take_time_part(&text, 59, ':');
+    const uint64_t second = decimal_prefix(text, NULL);
+    text += strspn(text, ".0123456789");
+    const char zone = *text++;
+    if (second > 60 || (zone != 'Z' && zone != '+' && zone != '-')) {
+        return 0;
+    }
+    const int64_t local = (int64_t)timegm(&parts) + (int64_t)second;
+    if (zone == 'Z') {
+        return local;
+    }
+    const int64_t hours = take_time_part(&text, 23, ':');
+    uint64_t minutes = 0;
+    if (!decimal_parse(text, 59, &minutes)) {
+        return 0;
+    }
+    const int64_t offset = 3600 * hours + 60 * (int64_t)minutes;
+    return zone == '+' ? local - offset : local + offset;
+}
+
 /* A secret key's version is a Unix time, and a key pair's has one in RFC 3339. 0 if unknown. */
 static uint64_t creation_of(const json_t *version)
 {
-    struct tm parts = { 0 };
     json_int_t seconds = json_integer_value(version);
-    const char *rest =
-        strptime(text_of(json_object_get(version, "creation_time")), "%FT%T", &parts);
-    if (rest != NULL && strptime(rest + strspn(rest, ".0123456789"), "%z", &parts) != NULL) {
-        const long offset = parts.tm_gmtoff;
-        seconds = timegm(&parts) - offset;
+    if (json_is_object(version)) {
+        seconds = parse_time(text_of(json_object_get(version, "creation_time")));
     }
     return (uint64_t)seconds > TIME_MAX_S ? 0 : (uint64_t)seconds;
 }

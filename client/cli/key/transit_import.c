@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "base/os/command.h"
 #include "client/base/limits.h"
 #include "client/certificate/version_chain.h"
 #include "client/cli/key/show.h"
@@ -29,7 +30,7 @@ static enum err read_hmac_keys(struct cli *s, struct transit_file *f)
     const char *path = s->options.hmac_keys;
     int fd;
     if (strcmp(path, "-") == 0) {
-        fd = dup(STDIN_FILENO);
+        fd = os_file_duplicate(STDIN_FILENO);
     } else {
         fd = open(path, O_RDONLY | O_CLOEXEC);
     }

@@ -5,6 +5,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "base/os/command.h"
 #include "client/cli/internal.h"
 
 #define TEXT 1024u
@@ -30,6 +31,11 @@ static void put_heading(struct cli *s, const struct help_topic *topic)
 static void show_overview(struct cli *s)
 {
     (void)fputs("Usage: ringkeep COMMAND [arguments] [options]\n", s->out);
+    if (!cli_administers) { /* the topics describe commands that are missing */
+        help_list(s, NULL, NULL);
+        (void)fputs("More: ringkeep help key, help key create, help options\n", s->out);
+        return;
+    }
     for (size_t n = 0; help_topic_at(n) != NULL; n++) {
         put_heading(s, help_topic_at(n));
         put_entry(s, help_topic_at(n)->words, TOPIC_INDENT, help_topic_at(n)->text);
@@ -69,13 +75,13 @@ static void show_common_options(struct cli *s)
     (void)fputs("Options of every command:\n", s->out);
     for (size_t n = 0; option_at(n) != NULL; n++) {
         struct help_option o;
-        if (option_at(n)->common) {
+        if (option_at(n)->common && option_is_available(option_at(n))) {
             help_option_of(option_at(n), &o);
             put_entry(s, o.usage, COMMAND_INDENT, o.text);
         }
     }
     (void)fputc('\n', s->out);
-    output_wrapped(s->out, 0, 0, help_passwords);
+    output_wrapped(s->out, 0, 0, help_passwords());
     (void)fputs("\nExit codes:\n", s->out);
     for (size_t n = 0; help_exit_at(n) != NULL; n++) {
         (void)fprintf(s->out, "  %-4d%s\n", help_exit_at(n)->code, help_exit_at(n)->text);
@@ -99,7 +105,7 @@ static void show_group(struct cli *s, const char *group)
                   example, group);
 }
 
-/* Prints an example. A long one is broken before an option, with a backslash as in a shell. */
+/* Prints an example. A long one is broken before an option, as in a shell. */
 static void put_example(struct cli *s, const char *example)
 {
     size_t column = (size_t)fprintf(s->out, "\nExample:\n  ringkeep ") - strlen("\nExample:\n");
@@ -113,7 +119,7 @@ static void put_example(struct cli *s, const char *example)
         if (end == NULL) {
             break;
         }
-        (void)fprintf(s->out, "%.*s \\\n      ", (int)(end - example), example);
+        (void)fprintf(s->out, "%.*s %c\n      ", (int)(end - example), example, os_wording.continuation);
         example = end + 1;
         column = 6;
     }
@@ -188,7 +194,7 @@ static void show_json(struct cli *s, const char *group)
     }
     for (n = 0; option_at(n) != NULL; n++) {
         struct help_option o;
-        if (option_at(n)->common) {
+        if (option_at(n)->common && option_is_available(option_at(n))) {
             help_option_of(option_at(n), &o);
             (void)json_array_append_new(common, option_json(&o));
         }
@@ -210,9 +216,8 @@ enum err cli_help(struct cli *s)
                                       : command_find(s->argument, s->argument_count, &used);
     const char *word = s->argument_count == 1 ? s->argument[0] : "";
     const bool general = s->argument_count == 0 || help_is_page(word);
-    if (v == NULL) {
-        v = NULL;
-    } else {
+    if (v != NULL) {
+        REQUIRE(command_is_available(v), options_unavailable(s, v->name));
         v = command_named(command_current_name(v->name));
     }
     if (v == NULL && !general &&

@@ -43,7 +43,7 @@ size_t help_options(const struct cli_command *v, struct help_option out[HELP_OPT
 /* An option as options.def describes it. */
 void help_option_of(const struct option_row *row, struct help_option *out);
 /* The help paragraph that explains how to supply passwords. */
-extern const char help_passwords[];
+const char *help_passwords(void);
 
 /* -- on the screen (help.c) ------------------------------------------------------------------ */
 /* Lists by topic the names of all commands that `may` allows; NULL allows all. */

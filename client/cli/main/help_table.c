@@ -4,6 +4,8 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "base/os/command.h"
+#include "base/os/os.h"
 #include "client/cli/main/help.h"
 #include "client/cli/internal.h"
 
@@ -33,10 +35,15 @@ static const struct meaning {
 #include "client/cli/main/help.def"
 };
 
-const char help_passwords[] =
+const char *help_passwords(void)
+{
+    static char text[320];
+    (void)snprintf(text, sizeof text,
     "Passwords are never given on the command line. An option that ends in pin-file names a file "
-    "that other users cannot read (mode 0600); the same option with pin-fd names a file "
-    "descriptor. Without either, ringkeep prompts on the terminal.";
+    "that other users cannot read (%s); the same option with pin-fd names a file "
+    "descriptor. Without either, ringkeep prompts on the terminal.", os_wording.private_file);
+    return text;
+}
 
 const struct help_topic *help_topic_at(size_t n)
 {
@@ -75,7 +82,7 @@ const struct cli_command *help_next_command(const char *group, size_t *n)
 {
     for (; command_at(*n) != NULL; (*n)++) {
         const struct cli_command *v = command_at(*n);
-        bool shown = v->help[0] != '\0' && (group == NULL || is_in_group(v, group));
+        bool shown = v->help[0] != '\0' && command_is_available(v) && (group == NULL || is_in_group(v, group));
         for (size_t i = 0; i < *n && shown; i++) { /* a local command hides its row in admin.def */
             shown = strcmp(command_at(i)->name, v->name) != 0;
         }
@@ -115,6 +122,9 @@ static void describe(const char *name, const char *help, struct help_option *out
 void help_option_of(const struct option_row *row, struct help_option *out)
 {
     describe(row->name, row->help, out);
+    if (!cli_administers && strcmp(row->name, "config") == 0) {
+        (void)snprintf(out->text, sizeof(out->text), "Client configuration (default: %%RINGKEEP_CONF%%, else %s)", os_config_name(OS_SCOPE_USER));
+    }
 }
 
 static const struct meaning *find_meaning(const struct cli_command *v, const char *option)
@@ -197,7 +207,7 @@ size_t help_options(const struct cli_command *v, struct help_option out[HELP_OPT
         const struct option_row *row = option_at(n);
         if (option_is_own(v, row->name)) {
             add(&l, row->name, row->help);
-        } else if (row->common) {
+        } else if (row->common && option_is_available(row)) {
             add(&l, row->name, NULL);
         }
     }

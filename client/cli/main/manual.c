@@ -76,7 +76,7 @@ static enum err write_page(struct cli *s)
                   "Administrative commands go to a member through its admin socket.\n"
                   "Commands that use keys connect to the cluster as a client.\n.PP\n",
                   RINGKEEP_VERSION);
-    put(s, help_passwords);
+    put(s, help_passwords());
     (void)fputs("\n.SH COMMANDS\n", s->out);
     for (size_t n = 0; help_topic_at(n) != NULL; n++) {
         put_topic(s, help_topic_at(n));

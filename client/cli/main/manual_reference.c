@@ -96,7 +96,7 @@ enum err manual_reference(struct cli *s)
                   "`ringkeep help COMMAND` shows one command with its options and an example. "
                   "`<name>` is a required argument and `[name]` an optional one. Options may "
                   "appear anywhere. [renamed.md](renamed.md) lists former names.\n\n%s\n\n%s\n",
-                  help_passwords, conventions);
+                  help_passwords(), conventions);
     for (size_t n = 0; help_topic_at(n) != NULL; n++) {
         put_topic(s, help_topic_at(n));
     }

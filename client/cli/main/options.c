@@ -269,6 +269,24 @@ static void accept_luna_version(int argc, char **argv)
     }
 }
 
+enum err options_unavailable(struct cli *s, const char *name)
+{
+    return cli_error(s, ERR_USAGE,
+                     "'%s' is not available on Windows, which has only the client commands; run it on Linux, for example on a member over SSH", name);
+}
+
+static bool starts_unavailable(const char *word)
+{
+    const size_t size = strlen(word);
+    for (size_t n = 0; command_at(n) != NULL; n++) {
+        const struct cli_command *v = command_at(n);
+        if (!command_is_available(v) && strncmp(v->name, word, size) == 0 && v->name[size] == ' ') {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum err options_unknown(struct cli *s, const char *const *words, size_t count)
 {
     char suggestion[LIMIT_NAME], all[512] = "";
@@ -281,6 +299,9 @@ enum err options_unknown(struct cli *s, const char *const *words, size_t count)
                        v->name + strlen(group));
     }
     const bool is_group = all[0] != '\0';
+    if (!is_group && starts_unavailable(words[0])) {
+        return options_unavailable(s, words[0]);
+    }
     if (is_group && count == named) {
         return cli_error(s, ERR_USAGE, "'%s' requires a subcommand:%s", group, all);
     }
@@ -345,6 +366,7 @@ enum err options_parse(struct cli *s, int argc, char **argv)
     if (s->command == NULL) {
         return options_unknown(s, rest, words);
     }
+    REQUIRE(command_is_available(s->command), options_unavailable(s, s->command->name));
     s->words = rest + used;
     s->word_count = words - used;
     if (s->word_count > CLI_ARGUMENTS && !command_is(s->command, "dev")) {

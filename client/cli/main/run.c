@@ -6,7 +6,6 @@
 #include "base/syserr.h"
 #include "client/cli/main/help.h"
 #include "client/cli/internal.h"
-#include "client/cli/quorum.h"
 
 static enum err run_command(struct cli *s)
 {
@@ -17,17 +16,7 @@ static enum err run_command(struct cli *s)
     if (s->options.help) {
         return cli_help(s);
     }
-    if (s->options.transit && option_is_own(s->command, "transit")) {
-        return cli_app_transit(s); /* it needs neither a member nor an account */
-    }
-    TRY(rights_check(s));
-    TRY(ped_check_options(s));
-    enum err e = cli_dispatch(s);
-    while (ped_repeats(s, &e)) { /* rerun once the key holders have answered */
-        e = cli_dispatch(s);
-    }
-    ped_finish(s, e);
-    return e;
+    return cli_execute(s);
 }
 
 int cli_run(struct cli *s, int argc, char **argv)
@@ -54,15 +43,4 @@ int cli_run(struct cli *s, int argc, char **argv)
         return CLI_PROBLEM;
     }
     return cli_exit_code(e);
-}
-
-int cli_main(int argc, char **argv, FILE *out, FILE *err)
-{
-    struct cli s = { .out = out, .err = err };
-    if (argc == 3 && strcmp(argv[1], COMPLETE_COMMAND) == 0) {
-        return complete_line(argv[2], out) ? 0 : 1;
-    }
-    const int code = cli_run(&s, argc, argv);
-    admin_socket_end();
-    return code;
 }

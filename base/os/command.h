@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What only the command line needs from the operating system. The conventions are those of
+ * base/os/os.h, but these functions are for one thread. */
+#ifndef RINGKEEP_BASE_OS_COMMAND_H
+#define RINGKEEP_BASE_OS_COMMAND_H
+
+#include <stdio.h>
+
+#include "base/file.h"
+
+/* Call first. Turns crash dumps off, since they could contain passwords, and makes the standard
+ * streams binary. Returns the arguments in UTF-8, or NULL if they cannot be converted. */
+char **os_command_start(char **argv);
+
+/* The parts of help and messages that depend on the system. */
+struct os_wording {
+    char continuation;        /* ends a shell's line that continues */
+    const char *private_file; /* what makes a file private */
+    const char *restrict_file, *restrict_password, *give_directory; /* remedies */
+};
+extern const struct os_wording os_wording;
+
+/* -- the terminal -- */
+
+bool os_is_terminal(int fd);
+/* Prompts on the terminal, even if the standard streams are redirected, and reads a line without
+ * echo. A longer line fills the buffer. False without a terminal. */
+bool os_read_password(const char *prompt, char *out, size_t capacity);
+/* Orders names like strcmp, but numbers in them by their value. */
+int os_compare_names(const char *a, const char *b);
+
+/* -- files -- */
+
+int os_file_duplicate(int fd);
+/* False unless this is a regular file. */
+bool os_file_size(int fd, uint64_t *out);
+/* Like lseek. It fails on a pipe. */
+int64_t os_file_seek(int fd, int64_t offset, int whence);
+/* Whether the owner of this private file may choose the caller's password. */
+bool os_password_owner_is_trusted(int fd, const char *path);
+/* Lets the user of the file `model` read a private file that an administrator has saved beside it.
+ */
+bool os_file_share_like(const char *path, const char *model);
+/* Describes who has access to the open file, for a message. */
+void os_file_access_text(int fd, char *out, size_t capacity);
+/* Writes the absolute path of an existing file, without symbolic links. */
+bool os_path_resolve(const char *path, char out[PATH_MAX]);
+
+/* Where the output for a path goes. */
+struct os_output {
+    int fd;                /* of a device, pipe or open file, which the caller closes; or -1 */
+    bool is_standard;      /* fd is a duplicate of `standard` */
+    char target[PATH_MAX]; /* without fd: the file to replace, after following a symbolic link */
+};
+/* The path must be shorter than PATH_MAX. */
+bool os_output_find(const char *path, FILE *standard, struct os_output *out);
+
+#endif

@@ -1,0 +1,194 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The command line's terminal and files on Linux. */
+#include <bsd/readpassphrase.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/os/command.h"
+#include "base/parse.h"
+
+const struct os_wording os_wording = {
+    .continuation = '\\',
+    .private_file = "mode 0600",
+    .restrict_file = "run chmod 600 on it",
+    .restrict_password = "chmod 0600 it (0640 is allowed if root owns it)",
+    .give_directory = "give the directory and its files to the application's user: chown -R USER DIR",
+};
+
+char **os_command_start(char **argv)
+{
+    const struct rlimit none = { 0, 0 };
+    (void)setrlimit(RLIMIT_CORE, &none);
+#ifndef RINGKEEP_ASAN                    /* ASan's leak check needs ptrace */
+    (void)prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);
+#endif
+    return argv;
+}
+
+/* -- the terminal -- */
+
+bool os_is_terminal(int fd)
+{
+    return isatty(fd) == 1;
+}
+
+bool os_read_password(const char *prompt, char *out, size_t capacity)
+{
+    return readpassphrase(prompt, out, capacity, RPP_ECHO_OFF | RPP_REQUIRE_TTY) != NULL;
+}
+
+int os_compare_names(const char *a, const char *b)
+{
+    return strverscmp(a, b);
+}
+
+/* -- files -- */
+
+int os_file_duplicate(int fd)
+{
+    return fcntl(fd, F_DUPFD_CLOEXEC, 0);
+}
+
+bool os_file_size(int fd, uint64_t *out)
+{
+    struct stat st;
+    if (fstat(fd, &st) != 0 || !S_ISREG(st.st_mode)) {
+        return false;
+    }
+    *out = (uint64_t)st.st_size;
+    return true;
+}
+
+int64_t os_file_seek(int fd, int64_t offset, int whence)
+{
+    return lseek(fd, (off_t)offset, whence);
+}
+
+/* Root may use the password in an application's directory, as it may use the client's key there. */
+static bool is_applications(const char *path, uid_t owner)
+{
+    char beside[PATH_MAX];
+    struct stat st;
+    const char *slash = strrchr(path, '/'), *name = slash == NULL ? path : slash + 1;
+    (void)snprintf(beside, sizeof beside, "%.*sringkeep.conf", (int)(name - path), path);
+    if (geteuid() != 0 || strcmp(name, "pin") != 0 || access(beside, F_OK) != 0) {
+        return false;
+    }
+    (void)snprintf(beside, sizeof beside, "%.*s.", (int)(name - path), path);
+    return stat(beside, &st) == 0 && st.st_uid == owner;
+}
+
+bool os_password_owner_is_trusted(int fd, const char *path)
+{
+    struct stat st;
+    return fstat(fd, &st) == 0 &&
+           (st.st_uid == geteuid() || st.st_uid == 0 || is_applications(path, st.st_uid));
+}
+
+/* In any directory but root's, the file already belongs to the directory's owner. */
+bool os_file_share_like(const char *path, const char *model)
+{
+    struct stat st, parent;
+    char directory[PATH_MAX];
+    (void)snprintf(directory, sizeof directory, "%s", path);
+    if (geteuid() == 0 && stat(dirname(directory), &parent) == 0 && parent.st_uid == 0 &&
+        stat(model, &st) == 0) {
+        return lchown(path, st.st_uid, st.st_gid) == 0;
+    }
+    return true;
+}
+
+void os_file_access_text(int fd, char *out, size_t capacity)
+{
+    struct stat st = { 0 };
+    (void)fstat(fd, &st);
+    (void)snprintf(out, capacity, "mode %03o", (unsigned)st.st_mode & 0777u);
+}
+
+bool os_path_resolve(const char *path, char out[PATH_MAX])
+{
+    return realpath(path, out) != NULL;
+}
+
+/* -- resolving an output path -- */
+
+#define MAX_SYMLINKS 40u /* the kernel's limit */
+
+/* Returns true if `at` is the file behind standard output. Character devices are excluded, because
+ * they can safely be reopened by name. */
+static bool is_output(FILE *standard, const struct stat *at)
+{
+    struct stat out;
+    return !S_ISCHR(at->st_mode) && fstat(fileno(standard), &out) == 0 && out.st_dev == at->st_dev &&
+           out.st_ino == at->st_ino;
+}
+
+/* Returns N if the path resolves to this process's descriptor N, as /dev/stderr and /dev/fd/N do,
+ * and otherwise -1. */
+static int descriptor_of(const char *path)
+{
+    char own[PATH_MAX], directory[PATH_MAX], at[PATH_MAX], next[PATH_MAX];
+    (void)snprintf(at, sizeof(at), "%s", path);
+    for (unsigned links = 0; links < MAX_SYMLINKS && realpath("/proc/self/fd", own) != NULL;
+         links++) {
+        char *name = strrchr(at, '/');
+        name = name == NULL ? at : name + 1;
+        const int size = (int)(name - at);
+        (void)snprintf(next, sizeof(next), "%.*s", size, at);
+        if (realpath(size == 0 ? "." : next, directory) == NULL) {
+            return -1;
+        }
+        if (strcmp(directory, own) == 0) {
+            if (name[0] != '\0' && name[strspn(name, "0123456789")] == '\0') {
+                return (int)decimal_prefix(name, NULL);
+            }
+            return -1;
+        }
+        const ssize_t n = readlink(at, next, sizeof(next) - 1);
+        if (n <= 0 || (next[0] != '/' && (size_t)size + (size_t)n >= sizeof(at))) {
+            return -1;
+        }
+        next[n] = '\0';
+        memcpy(next[0] == '/' ? at : name, next, (size_t)n + 1);
+    }
+    return -1;
+}
+
+/* An open descriptor is duplicated instead of reopened, which preserves its offset and append mode.
+ */
+bool os_output_find(const char *path, FILE *standard, struct os_output *out)
+{
+    struct stat at;
+    *out = (struct os_output){ .fd = -1 };
+    (void)snprintf(out->target, sizeof out->target, "%s", path);
+    if (lstat(path, &at) != 0 || S_ISREG(at.st_mode)) {
+        return true;
+    }
+    /* Create a dangling link's target, as a shell's > does. */
+    if (stat(path, &at) != 0 && errno == ENOENT) {
+        FD_SCOPED fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    }
+    if (stat(path, &at) != 0) {
+        return false;
+    }
+    const int named = descriptor_of(path);
+    out->is_standard = is_output(standard, &at);
+    if (out->is_standard) {
+        (void)fflush(standard);
+        out->fd = os_file_duplicate(fileno(standard));
+    } else if (named >= 0) {
+        out->fd = os_file_duplicate(named);
+    } else if (S_ISREG(at.st_mode)) {
+        return os_path_resolve(path, out->target);
+    } else {
+        out->fd = open(path, O_WRONLY | O_CLOEXEC | O_NOCTTY);
+    }
+    return out->fd >= 0;
+}

@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `ringkeep.exe`, which has only the client commands. This file takes the place of those that
+ * client/cli/windows.txt leaves out. */
+#include "base/os/command.h"
+#include "client/cli/command/doctor.h"
+#include "client/cli/quorum.h"
+
+const bool cli_administers = false;
+
+static const struct {
+    const char *name;
+    cli_command_cb run;
+} handlers[] = {
+    { "keyring roles", cli_role_list },
+#define CLIENT(name, handler, ...) { name, handler },
+#define LOCAL(...)
+#define WRAP(...)
+#include "client/cli/local.def"
+};
+
+enum err cli_execute(struct cli *s)
+{
+    for (size_t i = 0; i < sizeof handlers / sizeof handlers[0]; i++) {
+        if (command_is(s->command, handlers[i].name)) {
+            return handlers[i].run(s);
+        }
+    }
+    return options_unavailable(s, s->command->name);
+}
+
+/* Key holders replace only the passwords of administrative commands. */
+bool ped_replaces(const struct cli *s, const char *purpose)
+{
+    (void)s;
+    (void)purpose;
+    return false;
+}
+
+/* NOLINTNEXTLINE(readability-non-const-parameter): quorum.h declares it */
+enum err ped_replacement(struct cli *s, const char *purpose, struct cli_password *out, uint8_t *owner_id)
+{
+    (void)purpose;
+    (void)out;
+    (void)owner_id;
+    return options_unavailable(s, "--ped");
+}
+
+/* On Windows, even an administrator cannot become another user without that user's password. */
+void doctor_as_owner(struct doctor *d, const char *path, void (*check)(struct doctor *d, const char *path))
+{
+    check(d, path);
+}
+
+int main(int argc, char **argv)
+{
+    struct cli s = { .out = stdout, .err = stderr };
+    argv = os_command_start(argv);
+    if (argv == NULL) {
+        return cli_exit_code(cli_error(&s, ERR_USAGE, "an argument is not valid Unicode; type it again"));
+    }
+    argc = 0;
+    while (argv[argc] != NULL) {
+        argc++;
+    }
+    return cli_run(&s, argc, argv);
+}
