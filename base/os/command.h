@@ -26,6 +26,13 @@ bool os_is_terminal(int fd);
 /* Prompts on the terminal, even if the standard streams are redirected, and reads a line without
  * echo. A longer line fills the buffer. False without a terminal. */
 bool os_read_password(const char *prompt, char *out, size_t capacity);
+
+/* -- what C libraries spell differently -- */
+
+typedef int (*os_compare_cb)(const void *a, const void *b, void *arg);
+void os_sort(void *items, size_t count, size_t size, os_compare_cb compare, void *arg);
+/* The usable size of a block from malloc. Thread-safe. */
+size_t os_block_size(void *block);
 /* Orders names like strcmp, but numbers in them by their value. */
 int os_compare_names(const char *a, const char *b);
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The command line's terminal and files on Linux. */
-#include <bsd/readpassphrase.h>
+/* The command line's process and files on Linux. */
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -19,29 +19,30 @@ const struct os_wording os_wording = {
     .private_file = "mode 0600",
     .restrict_file = "run chmod 600 on it",
     .restrict_password = "chmod 0600 it (0640 is allowed if root owns it)",
-    .give_directory = "give the directory and its files to the application's user: chown -R USER DIR",
+    .give_directory =
+        "give the directory and its files to the application's user: chown -R USER DIR",
 };
 
 char **os_command_start(char **argv)
 {
     const struct rlimit none = { 0, 0 };
     (void)setrlimit(RLIMIT_CORE, &none);
-#ifndef RINGKEEP_ASAN                    /* ASan's leak check needs ptrace */
+#ifndef RINGKEEP_ASAN /* ASan's leak check needs ptrace */
     (void)prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);
 #endif
     return argv;
 }
 
-/* -- the terminal -- */
+/* -- the C library -- */
 
-bool os_is_terminal(int fd)
+void os_sort(void *items, size_t count, size_t size, os_compare_cb compare, void *arg)
 {
-    return isatty(fd) == 1;
+    qsort_r(items, count, size, compare, arg);
 }
 
-bool os_read_password(const char *prompt, char *out, size_t capacity)
+size_t os_block_size(void *block)
 {
-    return readpassphrase(prompt, out, capacity, RPP_ECHO_OFF | RPP_REQUIRE_TTY) != NULL;
+    return malloc_usable_size(block);
 }
 
 int os_compare_names(const char *a, const char *b)
@@ -126,8 +127,8 @@ bool os_path_resolve(const char *path, char out[PATH_MAX])
 static bool is_output(FILE *standard, const struct stat *at)
 {
     struct stat out;
-    return !S_ISCHR(at->st_mode) && fstat(fileno(standard), &out) == 0 && out.st_dev == at->st_dev &&
-           out.st_ino == at->st_ino;
+    return !S_ISCHR(at->st_mode) && fstat(fileno(standard), &out) == 0 &&
+           out.st_dev == at->st_dev && out.st_ino == at->st_ino;
 }
 
 /* Returns N if the path resolves to this process's descriptor N, as /dev/stderr and /dev/fd/N do,

@@ -27,7 +27,7 @@ struct cli_command {
     const char *example;
     const char *options; /* the command's own options, as local.def lists them */
     enum answer_effect effect;
-    bool local; /* it has a row in local.def */
+    bool local;  /* it has a row in local.def */
     bool client; /* that row is a CLIENT row */
 };
 /* Whether the administrative commands are linked (member.c, or main/windows_main.c). */
@@ -120,7 +120,7 @@ struct option_row {
     bool valued; /* it takes a value */
     bool common; /* every command accepts it */
     bool remote; /* allowed in an account's SSH shell */
-    bool admin; /* only administrative commands read it */
+    bool admin;  /* only administrative commands read it */
 };
 bool option_is_available(const struct option_row *row);
 /* Row n of options.def, NULL past the end. */

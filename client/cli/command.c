@@ -8,10 +8,12 @@
 
 /* Not const: prepare() completes both tables on first use. */
 static struct cli_command local_commands[] = {
-#define LOCAL(name, handler, logins, help, arguments, example, does, options) \
-    { (name), ANSWER_LOGINS(logins), (help), (arguments), (example), (options), ANSWER_##does, true, false },
-#define CLIENT(name, handler, logins, help, arguments, example, does, options) \
-    { (name), ANSWER_LOGINS(logins), (help), (arguments), (example), (options), ANSWER_##does, true, true },
+#define LOCAL(name, handler, logins, help, arguments, example, does, options)                      \
+    { (name),    ANSWER_LOGINS(logins), (help), (arguments), (example),                            \
+      (options), ANSWER_##does,         true,   false },
+#define CLIENT(name, handler, logins, help, arguments, example, does, options)                     \
+    { (name),    ANSWER_LOGINS(logins), (help), (arguments), (example),                            \
+      (options), ANSWER_##does,         true,   true },
 #define WRAP(name_, handler, options_) { .name = (name_), .options = (options_), .local = true },
 #include "client/cli/local.def"
 #undef LOCAL
@@ -21,7 +23,8 @@ static struct cli_command local_commands[] = {
 
 static struct cli_command admin_commands[] = {
 #define ADMIN(command, handler, state, may, logins, help, arguments, example, does, ...)           \
-    { (command), ANSWER_LOGINS(logins), (help), (arguments), (example), "", ANSWER_##does, false, false },
+    { (command), ANSWER_LOGINS(logins), (help), (arguments), (example),                            \
+      "",        ANSWER_##does,         false,  false },
 #include "proto/table/admin.def"
 };
 

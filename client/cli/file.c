@@ -51,7 +51,7 @@ static enum err replace_file(struct cli *s, const char *path, struct bytes conte
     if (into >= 0) {
         e = file_write(into, content);
     } else {
-        e = file_save(target, content, mode, FILE_UNNAMED);
+        e = file_save(target, content, (mode_t)mode, FILE_UNNAMED);
     }
     REQUIRE(e == ERR_OK, cli_error(s, ERR_IO, "%s: %s", path, strerror(errno)));
     return e;
@@ -66,7 +66,7 @@ enum err cli_file_write(
     if (strlen(path) >= PATH_MAX) {
         return cli_error(s, ERR_USAGE, "the path is too long: %.200s", path);
     }
-    if (file_save(path, content, mode, FILE_EXCLUSIVE | FILE_UNNAMED) == ERR_OK) {
+    if (file_save(path, content, (mode_t)mode, FILE_EXCLUSIVE | FILE_UNNAMED) == ERR_OK) {
         return ERR_OK;
     }
     return cli_error(s, errno == EEXIST ? ERR_EXISTS : ERR_IO, "%s: %s", path, strerror(errno));

@@ -102,7 +102,9 @@ enum err options_check(struct cli *s)
             continue;
         }
         REQUIRE(option_is_available(&rows[n]),
-                cli_error(s, ERR_USAGE, "options for administrators, such as --member and --secrets, are not available on Windows; select the cluster with --config"));
+                cli_error(s, ERR_USAGE,
+                          "options for administrators, such as --member and --secrets, are not "
+                          "available on Windows; select the cluster with --config"));
         if (!rows[n].common) {
             TRY(check_one(s, rows[n].name));
         }

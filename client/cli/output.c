@@ -288,7 +288,7 @@ static void arrange(char (*text)[CELL], const char **cells, size_t columns, size
     }
     for (size_t i = 0; i < sizeof(sorted_by) / sizeof(sorted_by[0]); i++) {
         if (strcmp(text[0], sorted_by[i]) == 0) {
-            qsort_r(cells + columns, rows - 1, columns * sizeof(*cells), compare_rows, &columns);
+            os_sort(cells + columns, rows - 1, columns * sizeof(*cells), compare_rows, &columns);
         }
     }
     for (size_t c = 0; c < columns; c++) {

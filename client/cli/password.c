@@ -154,8 +154,7 @@ static enum err ask(struct cli *s,
 {
     char line[LIMIT_PASSWORD + 2] = "";
     const char *dash = purpose[0] == '\0' ? "" : "-";
-    const bool read =
-        os_read_password(prompt, line, sizeof(line));
+    const bool read = os_read_password(prompt, line, sizeof(line));
     const size_t size = strlen(line);
     const bool good = read && size > 0 && size <= LIMIT_PASSWORD;
     if (good) {

@@ -55,4 +55,3 @@ bool fingerprint_matches(const char *reported, const char *shown)
     return strcasecmp(reported, shown) == 0 ||
            (strlen(reported) == words && strncasecmp(reported, shown, words) == 0);
 }
-

@@ -128,8 +128,13 @@ void app_put_word(FILE *out, const char *text); /* quoted for a shell if necessa
 enum err app_lines_check(const struct app *app) MUST_USE;
 /* The commands and settings for --program, as an array of strings, or NULL without memory. */
 json_t *app_lines(const struct app *app);
-/* The PKCS#11 module's path where the application runs. */
+/* The PKCS#11 module's path where the application runs; for Windows, as java.cfg spells it. */
 void app_module(const struct app *app, char out[CLI_PATH]);
+
+/* -- windows.c: --windows -- */
+enum err app_windows_check(const struct app *app) MUST_USE;
+void app_windows_directory(const struct app *app, char out[APP_PATH]);
+void app_windows_put_word(FILE *out, const char *text); /* quoted for PowerShell */
 
 /* -- request.c: the member's part alone, for `seal` and for a shell without files -- */
 enum err app_request(struct cli *s) MUST_USE;

@@ -25,7 +25,8 @@ static enum err check_options(struct change *c)
 {
     struct cli *s = c->app.s;
     const struct cli_options *o = &s->options;
-    const bool writes = o->new_key || o->kubernetes != NULL || o->owner != NULL;
+    const bool writes =
+        o->new_key || o->kubernetes != NULL || o->owner != NULL || o->windows != NULL;
     if (c->kind == CHANGE_END_OLD &&
         (writes || s->argument_count > 1 || options_source(o, "new") != NULL)) {
         return cli_error(s, ERR_USAGE,

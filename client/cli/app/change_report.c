@@ -77,6 +77,9 @@ static void print_result(const struct change *c, const json_t *reply, const json
     if (app->s->options.kubernetes != NULL) {
         (void)fprintf(out, "secret       %s (for kubectl apply -f)\n", app->s->options.kubernetes);
     }
+    if (app->s->options.windows != NULL) {
+        (void)fprintf(out, "copy to      %s\n", app->s->options.windows);
+    }
     if (c->kind == CHANGE_REPLACE) {
         (void)fputs("password     new; the old one and its logins have ended\nkey          new; "
                     "the old client is revoked\n",
@@ -107,7 +110,8 @@ enum err change_report(const struct change *c, const json_t *reply)
     const struct app *app = &c->app;
     struct cli *s = app->s;
     json_auto_t *lines = NULL;
-    if (app->key != NULL || s->options.program != NULL) {
+    if (app->key != NULL || s->options.program != NULL ||
+        (s->options.windows != NULL && c->kind == CHANGE_REPLACE)) {
         lines = app_lines(app);
     }
     if (app->role == ROLE_KRCO) {

@@ -314,6 +314,23 @@ enum err app_directory_check(struct app *app)
 
 /* -- after the steps -- */
 
+static enum err warn_of_linux_module(struct app *app)
+{
+    BUF_SCOPED text = { 0 };
+    char path[CLI_PATH];
+    if (app->s->options.windows == NULL || !app_has_file(app->directory, "java.cfg", path)) {
+        return ERR_OK;
+    }
+    TRY(app_read_file(app->s, app->directory, "java.cfg", &text));
+    if (text.size == 0 || memmem(text.data, text.size, ".dll", strlen(".dll")) == NULL) {
+        (void)fprintf(app->s->err,
+                      "ringkeep: warning: %s names no DLL; delete it, and repeat the command with "
+                      "--program java\n",
+                      path);
+    }
+    return ERR_OK;
+}
+
 /* SunPKCS11 selects a token by its slot, not by its label. An existing file may have been edited.
  */
 static enum err write_java(struct app *app, const char *directory)
@@ -368,6 +385,7 @@ enum err app_hand_over(struct cli *s, const char *directory, const struct app_ow
 enum err app_directory_configure(struct app *app, const char *directory)
 {
     const struct cli_options *o = &app->s->options;
+    TRY(warn_of_linux_module(app));
     if (o->program != NULL && strcmp(o->program, "java") == 0) {
         TRY(write_java(app, directory));
     }

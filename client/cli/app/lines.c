@@ -11,8 +11,12 @@
 #define IMAGE_MODULE "/usr/lib/pkcs11/libringkeep-pkcs11.so"
 #define PACKAGE_MODULE "/usr/lib/x86_64-linux-gnu/pkcs11/libringkeep-pkcs11.so"
 
+#define WINDOWS_PROGRAMS "C:\\Program Files\\Ringkeep"
+/* java.cfg needs each backslash doubled. */
+#define WINDOWS_MODULE "C:\\\\Program Files\\\\Ringkeep\\\\ringkeep-pkcs11.dll"
+
 /* In these texts, @D is the directory, @M the module, @N the application, @R the keyring and @K
- * the key, each quoted for a shell. @U is the key's URI. */
+ * the key, each quoted for a shell. @U is the key's URI, and @n the application within quotes. */
 #define CONFIG "RINGKEEP_CONF=@D/ringkeep.conf"
 #define CERTIFICATE                                                                                \
     "# Request a certificate from a CA, with your host's name in both places:\n"                   \
@@ -52,9 +56,44 @@ static const struct {
                   "ringkeep key show @R @K --pin-file @D/pin" },
 };
 
+/* The rights of an existing directory are never changed: it may hold other files, or another user
+ * may have prepared it. The two numbers are SYSTEM and the Administrators, in any language. */
+static const char windows_directory[] =
+    "# As an administrator, create a directory that only the application's account can use:\n"
+    "$account = \"$env:USERDOMAIN\\$env:USERNAME\"  # or, for example, 'NT SERVICE\\NAME'\n"
+    "if (New-Item -ItemType Directory $dir) {\n"
+    "  icacls $dir /inheritance:r /grant:r \"${account}:(OI)(CI)F\" '*S-1-5-18:(OI)(CI)F' "
+    "'*S-1-5-32-544:(OI)(CI)F'\n"
+    "  icacls $dir /setowner $account\n"
+    "}\n"
+    "# Copy the files into it; moved files would keep their old rights. Then, as that account:\n";
+#define WINDOWS_CONFIG                                                                             \
+    "$env:RINGKEEP_CONF = \"$dir\\ringkeep.conf\"\n"                                               \
+    "$env:Path += ';" WINDOWS_PROGRAMS "'\n"
+static const char windows_ringkeep[] =
+    WINDOWS_CONFIG "ringkeep key show @R @K --pin-file \"$dir\\pin\"";
+static const char windows_java[] = WINDOWS_CONFIG
+    "# Java lists only keys that have a certificate in the keyring. This one is self-signed:\n"
+    "ringkeep cert issue @R @K --self-signed --profile code-signing --subject '/CN=@n' --out "
+    "'@n.pem' --pin-file \"$dir\\pin\"\n"
+    "ringkeep cert import @R '@n.pem' --label @K --pin-file \"$dir\\pin\"\n"
+    "jarsigner app.jar @K -keystore NONE -storetype PKCS11 '-storepass:file' \"$dir\\pin\" `\n"
+    "  -addprovider SunPKCS11 -providerArg \"$dir\\java.cfg\"";
+
+static const char *windows_text_of(const char *program)
+{
+    if (program == NULL || strcmp(program, "ringkeep") == 0) {
+        return windows_ringkeep;
+    }
+    return strcmp(program, "java") == 0 ? windows_java : "";
+}
+
 /* OpenSSL's engine signs only with RSA and ECDSA. */
 static const char *text_of(const struct cli_options *o)
 {
+    if (o->windows != NULL) {
+        return windows_text_of(o->program);
+    }
     const bool classic = o->type == NULL || strncasecmp(o->type, "rsa", 3) == 0 ||
                          strncasecmp(o->type, "ec:P", 4) == 0;
     const char *name;
@@ -75,6 +114,11 @@ static const char *text_of(const struct cli_options *o)
 
 enum err app_lines_check(const struct app *app)
 {
+    if (app->s->options.windows != NULL) {
+        REQUIRE(windows_text_of(app->s->options.program)[0] != '\0',
+                cli_error(app->s, ERR_USAGE, "with --windows, --program takes java or ringkeep"));
+        return app_windows_check(app);
+    }
     REQUIRE(
         text_of(&app->s->options)[0] != '\0',
         cli_error(app->s, ERR_USAGE, "--program takes openssl, nginx, java, openssh or ringkeep"));
@@ -84,7 +128,9 @@ enum err app_lines_check(const struct app *app)
 void app_module(const struct app *app, char out[CLI_PATH])
 {
     const bool in_pod = app->s->options.kubernetes != NULL;
-    if (in_pod || !dev_find_module(out)) {
+    if (app->s->options.windows != NULL) {
+        (void)snprintf(out, CLI_PATH, "%s", WINDOWS_MODULE);
+    } else if (in_pod || !dev_find_module(out)) {
         (void)snprintf(out, CLI_PATH, "%s", in_pod ? IMAGE_MODULE : PACKAGE_MODULE);
     }
 }
@@ -129,14 +175,17 @@ static void expand(const struct app *app, const char *directory, const char *tex
 {
     const char *key = app->key != NULL ? app->key : "KEY";
     char module[CLI_PATH];
+    void (*put)(FILE *, const char *) =
+        app->s->options.windows != NULL ? app_windows_put_word : app_put_word;
     app_module(app, module);
     for (const char *c = text; *c != '\0'; c++) {
         switch (*c == '@' ? *++c : '\0') {
-            case 'D': app_put_word(out, directory); break;
-            case 'M': app_put_word(out, module); break;
-            case 'N': app_put_word(out, app->name); break;
-            case 'R': app_put_word(out, app->keyring.label); break;
-            case 'K': app_put_word(out, key); break;
+            case 'D': put(out, directory); break;
+            case 'M': put(out, module); break;
+            case 'N': put(out, app->name); break;
+            case 'n': put_attribute(out, "", app->name); break;
+            case 'R': put(out, app->keyring.label); break;
+            case 'K': put(out, key); break;
             case 'U':
                 put_attribute(out, "pkcs11:token=", app->keyring.label);
                 put_attribute(out, ";object=", key);
@@ -148,12 +197,26 @@ static void expand(const struct app *app, const char *directory, const char *tex
     }
 }
 
+static void put_windows_directory(const struct app *app, FILE *out)
+{
+    char directory[APP_PATH];
+    app_windows_directory(app, directory);
+    expand(app, directory, "# These lines are for PowerShell.\n$dir = @D\n", out);
+    if (app->client[0].public_key != NULL) {
+        (void)fputs("# Copy the files to $dir, beside the application's client.key.\n", out);
+    } else {
+        (void)fputs(windows_directory, out);
+    }
+}
+
 static void put_lines(const struct app *app, FILE *out)
 {
     char elsewhere[APP_PATH];
     const char *directory = elsewhere;
     (void)snprintf(elsewhere, sizeof elsewhere, "/etc/ringkeep/%.32s", app->name);
-    if (app->s->options.kubernetes != NULL) {
+    if (app->s->options.windows != NULL) {
+        put_windows_directory(app, out);
+    } else if (app->s->options.kubernetes != NULL) {
         expand(app, directory, "# Mount the Secret at @D, with mode 0440 and an fsGroup.\n", out);
     } else if (app->client[0].public_key != NULL) {
         expand(app, directory, "# Copy the files to @D, beside the application's client.key.\n",

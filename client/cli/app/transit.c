@@ -304,6 +304,9 @@ static void print_changes(const struct cli *s, const json_t *reply, bool adds)
 static enum err check_options(struct cli *s)
 {
     const struct cli_options *o = &s->options;
+    REQUIRE(o->windows == NULL,
+            cli_error(s, ERR_USAGE,
+                      "a transit application has the same files on every system; omit --windows"));
     if (s->seals || o->socket != NULL || o->via != NULL || o->member != NULL || o->config != NULL) {
         return cli_error(s, ERR_USAGE,
                          "--transit works through the gateway on this machine; omit 'seal', "

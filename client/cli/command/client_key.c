@@ -7,26 +7,26 @@
 #include <jansson.h>
 
 #include "base/crypt/crypt.h"
-#include "base/crypt/x509.h"
+#include "base/crypt/x509_chain.h"
 #include "base/syserr.h"
 #include "base/text.h"
 #include "client/base/owned_file.h"
 #include "client/cli/command/client_setup.h"
 
 enum err client_setup_path(struct cli *s,
-                             const char *directory,
-                             const char *name,
-                             char out[CLI_PATH])
+                           const char *directory,
+                           const char *name,
+                           char out[CLI_PATH])
 {
     const int n = snprintf(out, CLI_PATH, "%s/%s", directory, name);
-    REQUIRE(n > 0 && n < CLI_PATH,
+    REQUIRE(n > 0 && n < (int)CLI_PATH,
             cli_error(s, ERR_USAGE, "the directory path is too long: %.200s", directory));
     return ERR_OK;
 }
 
 enum err client_setup_write(struct cli *s, const char *path, struct bytes content, unsigned mode)
 {
-    const enum err e = owned_file_save(path, content, mode, OWNED_FOLLOW);
+    const enum err e = owned_file_save(path, content, (mode_t)mode, OWNED_FOLLOW);
     REQUIRE(e == ERR_OK, cli_error(s, e, "%s", syserr_text(e)));
     return ERR_OK;
 }
@@ -113,7 +113,9 @@ enum err cli_client_init(struct cli *s)
     if (!cli_administers) {
         (void)fprintf(s->out,
                       "key hash  %s\n"
-                      "next      copy client.spki to a member, and there: ringkeep app add NAME client.spki --windows DIR\n", hex);
+                      "next      copy client.spki to a member, and there: ringkeep app add NAME "
+                      "client.spki --windows DIR\n",
+                      hex);
         return ERR_OK;
     }
     (void)fprintf(
@@ -124,4 +126,3 @@ enum err cli_client_init(struct cli *s)
         hex, s->argument[0], s->argument[0]);
     return ERR_OK;
 }
-

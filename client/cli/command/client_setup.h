@@ -5,7 +5,10 @@
 
 #include "client/cli/internal.h"
 
-enum err client_setup_path(struct cli *s, const char *directory, const char *name, char out[CLI_PATH]) MUST_USE;
+enum err client_setup_path(struct cli *s,
+                           const char *directory,
+                           const char *name,
+                           char out[CLI_PATH]) MUST_USE;
 enum err client_setup_check_name(struct cli *s, const char *name) MUST_USE;
 /* Generates the directory's key unless it has one, and returns its SubjectPublicKeyInfo. */
 enum err client_setup_key(struct cli *s,

@@ -105,12 +105,14 @@ static void check_file_modes(struct doctor *d)
     FD_SCOPED key = open(d->config.key, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (key >= 0 && !os_file_is_private(key)) {
         os_file_access_text(key, who, sizeof who);
-        (void)snprintf(advice, sizeof advice, "%s; anyone who can read it can act as this client", os_wording.restrict_file);
+        (void)snprintf(advice, sizeof advice, "%s; anyone who can read it can act as this client",
+                       os_wording.restrict_file);
         doctor_add_finding(d, DOCTOR_WARN, ERR_OK, "key", advice,
                            "%s is accessible to other users (%s)", d->config.key, who);
     }
     if (ha_file_is_exposed(d->config.path, path)) {
-        (void)snprintf(advice, sizeof advice, "%s; its secrets authenticate deletions", os_wording.restrict_file);
+        (void)snprintf(advice, sizeof advice, "%s; its secrets authenticate deletions",
+                       os_wording.restrict_file);
         doctor_add_finding(d, DOCTOR_WARN, ERR_OK, "HA groups", advice,
                            "every user can access the group file %s", path);
     }
@@ -204,7 +206,8 @@ static void check_pins(struct doctor *d)
                            "copy login.state from the registration", "%s does not exist",
                            d->config.state);
     } else if (e == ERR_IO && errno == EACCES) {
-        doctor_add_finding(d, DOCTOR_FAIL, e, "login key", os_wording.give_directory, "%s", syserr_text(e));
+        doctor_add_finding(d, DOCTOR_FAIL, e, "login key", os_wording.give_directory, "%s",
+                           syserr_text(e));
     } else if (e != ERR_OK) {
         doctor_add_finding(
             d, DOCTOR_FAIL, e, "login key",

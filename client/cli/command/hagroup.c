@@ -70,15 +70,15 @@ static enum err begin(struct cli *s, struct edit *x, bool named)
     x->differences = json_array();
     TRY(client_use_open(s, &x->client));
     x->lock = open(x->client->config.path, O_RDONLY | O_CLOEXEC);
-    if (s->command->effect != ANSWER_READS && !os_file_try_lock(x->lock) &&
-        errno == EAGAIN) {
+    if (s->command->effect != ANSWER_READS && !os_file_try_lock(x->lock) && errno == EAGAIN) {
         return cli_error(s, ERR_BUSY,
                          "another hagroup command is running; try again when it has ended");
     }
     TRY(result(x, ha_file_read(x->client->config.path, x->path, &x->file)));
     if (ha_file_is_exposed(x->client->config.path, x->path)) {
         (void)fprintf(s->err,
-                      "ringkeep: warning: every user can access the group secrets in %s; %s\n", x->path, os_wording.restrict_file);
+                      "ringkeep: warning: every user can access the group secrets in %s; %s\n",
+                      x->path, os_wording.restrict_file);
     }
     if (named) {
         x->d = find_group(x, s->argument[0]);

@@ -7,7 +7,10 @@
 
 /* Registers an STC identity with the keyring, as its KRSO. If `key` is NULL, this client's own key
  * is used. */
-enum err cli_stc_add(struct cli *s, const char *keyring, const char *name, const char *key) MUST_USE;
+enum err cli_stc_add(struct cli *s,
+                     const char *keyring,
+                     const char *name,
+                     const char *key) MUST_USE;
 /* Checks that the new client's configuration enables STC. With --keyring, also assigns that keyring
  * and registers the client's key with it. */
 enum err cli_stc_set_up(struct cli *s, const char *directory) MUST_USE;

@@ -5,7 +5,6 @@
 #include "client/cli/command/stc_commands.h"
 #include "client/config.h"
 
-
 /* Checks that the configuration enables STC. One that was kept from an earlier registration may
  * not. */
 static enum err check_config(struct cli *s, const char *path)

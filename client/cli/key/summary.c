@@ -125,7 +125,7 @@ enum err key_summaries_read(struct ringkeep_client *c,
             out->order[out->count++] = i;
         }
     }
-    qsort_r(out->order, out->count, sizeof *out->order, by_name, v->item);
+    os_sort(out->order, out->count, sizeof *out->order, by_name, v->item);
     return ERR_OK;
 }
 

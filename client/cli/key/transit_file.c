@@ -4,7 +4,6 @@
 #include "client/cli/key/transit_file.h"
 
 #include <ctype.h>
-#include <malloc.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +15,7 @@
 #include "base/crypt/base64.h"
 #include "base/crypt/x509_keyfile.h"
 #include "base/crypt/x509_sign.h"
+#include "base/os/command.h"
 #include "base/parse.h"
 #include "base/text.h"
 #include "client/base/limits.h"
@@ -87,7 +87,7 @@ bool transit_file_detect(struct bytes start)
 static void wipe_and_free(void *p)
 {
     if (p != NULL) {
-        bytes_wipe(p, malloc_usable_size(p));
+        bytes_wipe(p, os_block_size(p));
         free(p);
     }
 }

@@ -119,7 +119,8 @@ static void put_example(struct cli *s, const char *example)
         if (end == NULL) {
             break;
         }
-        (void)fprintf(s->out, "%.*s %c\n      ", (int)(end - example), example, os_wording.continuation);
+        (void)fprintf(s->out, "%.*s %c\n      ", (int)(end - example), example,
+                      os_wording.continuation);
         example = end + 1;
         column = 6;
     }

@@ -39,9 +39,11 @@ const char *help_passwords(void)
 {
     static char text[320];
     (void)snprintf(text, sizeof text,
-    "Passwords are never given on the command line. An option that ends in pin-file names a file "
-    "that other users cannot read (%s); the same option with pin-fd names a file "
-    "descriptor. Without either, ringkeep prompts on the terminal.", os_wording.private_file);
+                   "Passwords are never given on the command line. An option that ends in pin-file "
+                   "names a file "
+                   "that other users cannot read (%s); the same option with pin-fd names a file "
+                   "descriptor. Without either, ringkeep prompts on the terminal.",
+                   os_wording.private_file);
     return text;
 }
 
@@ -82,7 +84,8 @@ const struct cli_command *help_next_command(const char *group, size_t *n)
 {
     for (; command_at(*n) != NULL; (*n)++) {
         const struct cli_command *v = command_at(*n);
-        bool shown = v->help[0] != '\0' && command_is_available(v) && (group == NULL || is_in_group(v, group));
+        bool shown = v->help[0] != '\0' && command_is_available(v) &&
+                     (group == NULL || is_in_group(v, group));
         for (size_t i = 0; i < *n && shown; i++) { /* a local command hides its row in admin.def */
             shown = strcmp(command_at(i)->name, v->name) != 0;
         }
@@ -123,7 +126,9 @@ void help_option_of(const struct option_row *row, struct help_option *out)
 {
     describe(row->name, row->help, out);
     if (!cli_administers && strcmp(row->name, "config") == 0) {
-        (void)snprintf(out->text, sizeof(out->text), "Client configuration (default: %%RINGKEEP_CONF%%, else %s)", os_config_name(OS_SCOPE_USER));
+        (void)snprintf(out->text, sizeof(out->text),
+                       "Client configuration (default: %%RINGKEEP_CONF%%, else %s)",
+                       os_config_name(OS_SCOPE_USER));
     }
 }
 

@@ -272,7 +272,9 @@ static void accept_luna_version(int argc, char **argv)
 enum err options_unavailable(struct cli *s, const char *name)
 {
     return cli_error(s, ERR_USAGE,
-                     "'%s' is not available on Windows, which has only the client commands; run it on Linux, for example on a member over SSH", name);
+                     "'%s' is not available on Windows, which has only the client commands; run it "
+                     "on Linux, for example on a member over SSH",
+                     name);
 }
 
 static bool starts_unavailable(const char *word)

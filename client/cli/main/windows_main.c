@@ -37,7 +37,10 @@ bool ped_replaces(const struct cli *s, const char *purpose)
 }
 
 /* NOLINTNEXTLINE(readability-non-const-parameter): quorum.h declares it */
-enum err ped_replacement(struct cli *s, const char *purpose, struct cli_password *out, uint8_t *owner_id)
+enum err ped_replacement(struct cli *s,
+                         const char *purpose,
+                         struct cli_password *out,
+                         uint8_t *owner_id)
 {
     (void)purpose;
     (void)out;
@@ -46,7 +49,9 @@ enum err ped_replacement(struct cli *s, const char *purpose, struct cli_password
 }
 
 /* On Windows, even an administrator cannot become another user without that user's password. */
-void doctor_as_owner(struct doctor *d, const char *path, void (*check)(struct doctor *d, const char *path))
+void doctor_as_owner(struct doctor *d,
+                     const char *path,
+                     void (*check)(struct doctor *d, const char *path))
 {
     check(d, path);
 }
@@ -56,7 +61,8 @@ int main(int argc, char **argv)
     struct cli s = { .out = stdout, .err = stderr };
     argv = os_command_start(argv);
     if (argv == NULL) {
-        return cli_exit_code(cli_error(&s, ERR_USAGE, "an argument is not valid Unicode; type it again"));
+        return cli_exit_code(
+            cli_error(&s, ERR_USAGE, "an argument is not valid Unicode; type it again"));
     }
     argc = 0;
     while (argv[argc] != NULL) {

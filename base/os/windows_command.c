@@ -1,0 +1,263 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The command line's console and files on Windows. */
+#include <errno.h>
+#include <fcntl.h>
+#include <io.h>
+#include <malloc.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/os/command.h"
+#include "base/os/windows_api.h"
+
+#include <shellapi.h>
+
+#define PASSWORD_UNITS 1024u /* of UTF-16; more than any password has */
+#define DIGITS "0123456789"
+
+const struct os_wording os_wording = {
+    .continuation = '`',
+    .private_file = "see icacls",
+    .restrict_file = "remove their rights with icacls",
+    .restrict_password = "remove their rights with icacls",
+    .give_directory = "run this as the application's account, or grant it access with icacls",
+};
+
+/* The console outlives this process, so its settings are restored, also after Ctrl+C. */
+static struct {
+    UINT code_page;        /* 0 without a console */
+    _Atomic(HANDLE) input; /* not NULL while its echo is off */
+    DWORD input_mode;
+} console;
+
+static void restore_console(void)
+{
+    const HANDLE input = console.input;
+    if (input != NULL) {
+        (void)SetConsoleMode(input, console.input_mode);
+    }
+    if (console.code_page != 0) {
+        (void)SetConsoleOutputCP(console.code_page);
+    }
+}
+
+static BOOL WINAPI on_interrupt(DWORD event)
+{
+    (void)event;
+    restore_console();
+    return FALSE; /* the default handler ends the process */
+}
+
+/* The arguments of main have lost the letters that the system's code page lacks. The result is
+ * never freed. */
+static char **read_arguments(void)
+{
+    int count = 0;
+    wchar_t **wide = CommandLineToArgvW(GetCommandLineW(), &count);
+    static char **arguments;
+    arguments = calloc((size_t)count + 1, sizeof *arguments);
+    bool good = wide != NULL && arguments != NULL;
+    for (int i = 0; good && i < count; i++) {
+        const size_t size = 3 * wcslen(wide[i]) + 1;
+        arguments[i] = malloc(size);
+        good = arguments[i] != NULL && windows_narrow(wide[i], arguments[i], size);
+    }
+    (void)LocalFree(wide);
+    return good ? arguments : NULL;
+}
+
+char **os_command_start(char **argv)
+{
+    (void)argv;
+    (void)SetErrorMode(SEM_FAILCRITICALERRORS | SEM_NOGPFAULTERRORBOX);
+    for (int fd = 0; fd <= 2; fd++) {
+        (void)_setmode(fd, _O_BINARY);
+    }
+    (void)setvbuf(stderr, NULL, _IONBF, 0);
+    if (os_is_terminal(1) || os_is_terminal(2)) {
+        const UINT code_page = GetConsoleOutputCP();
+        console.code_page = code_page == CP_UTF8 ? 0 : code_page;
+        (void)SetConsoleOutputCP(CP_UTF8);
+    }
+    (void)atexit(restore_console);
+    (void)SetConsoleCtrlHandler(on_interrupt, TRUE);
+    return read_arguments();
+}
+
+/* -- the console -- */
+
+/* isatty would also accept the device NUL. */
+bool os_is_terminal(int fd)
+{
+    DWORD mode = 0;
+    return GetConsoleMode(windows_handle_of(fd), &mode) != 0;
+}
+
+static HANDLE open_console(const wchar_t *name)
+{
+    return CreateFileW(name, GENERIC_READ | GENERIC_WRITE, FILE_SHARE_READ | FILE_SHARE_WRITE, NULL,
+                       OPEN_EXISTING, 0, NULL);
+}
+
+/* Reads even an overlong line to its end, or the shell would run the rest. */
+static bool read_line(HANDLE input, char *out, size_t capacity)
+{
+    wchar_t line[PASSWORD_UNITS + 1] = L"", rest[PASSWORD_UNITS];
+    char text[3 * PASSWORD_UNITS + 1] = "";
+    bool ended = false;
+    DWORD got = 0;
+    for (wchar_t *into = line;
+         !ended && ReadConsoleW(input, into, PASSWORD_UNITS, &got, NULL) && got > 0; into = rest) {
+        ended = into[got - 1] == L'\n';
+    }
+    line[wcscspn(line, L"\r\n")] = L'\0';
+    out[0] = '\0';
+    if (ended && windows_narrow(line, text, sizeof text)) {
+        (void)snprintf(out, capacity, "%s", text);
+    }
+    bytes_wipe(line, sizeof line);
+    bytes_wipe(rest, sizeof rest);
+    bytes_wipe(text, sizeof text);
+    return ended;
+}
+
+bool os_read_password(const char *prompt, char *out, size_t capacity)
+{
+    const HANDLE input = open_console(L"CONIN$");
+    const HANDLE screen = open_console(L"CONOUT$");
+    DWORD written = 0;
+    bool good = GetConsoleMode(input, &console.input_mode) != 0;
+    if (good) {
+        const DWORD quiet = console.input_mode & ~(DWORD)ENABLE_ECHO_INPUT;
+        console.input = input;
+        good = SetConsoleMode(input, quiet | ENABLE_LINE_INPUT | ENABLE_PROCESSED_INPUT) &&
+               WriteConsoleA(screen, prompt, (DWORD)strlen(prompt), &written, NULL) &&
+               read_line(input, out, capacity);
+        (void)SetConsoleMode(input, console.input_mode);
+        console.input = NULL;
+        (void)WriteConsoleA(screen, "\r\n", 2, &written, NULL);
+    }
+    (void)CloseHandle(input);
+    (void)CloseHandle(screen);
+    return good;
+}
+
+/* -- the C library -- */
+
+struct order {
+    os_compare_cb compare;
+    void *arg;
+};
+
+static int compare_items(void *context, const void *a, const void *b)
+{
+    const struct order *o = context;
+    return o->compare(a, b, o->arg);
+}
+
+void os_sort(void *items, size_t count, size_t size, os_compare_cb compare, void *arg)
+{
+    qsort_s(items, count, size, compare_items, &(struct order){ compare, arg });
+}
+
+size_t os_block_size(void *block)
+{
+    return _msize(block);
+}
+
+/* Of two numbers at the same place, the one with more digits is larger. */
+int os_compare_names(const char *a, const char *b)
+{
+    for (;; a++, b++) {
+        const size_t one = strspn(a, DIGITS), two = strspn(b, DIGITS);
+        if (one > 0 && two > 0 && one != two) {
+            return one < two ? -1 : 1;
+        }
+        if (*a != *b || *a == '\0') {
+            return (unsigned char)*a - (unsigned char)*b;
+        }
+    }
+}
+
+/* -- files -- */
+
+int os_file_duplicate(int fd)
+{
+    return _dup(fd);
+}
+
+bool os_file_size(int fd, uint64_t *out)
+{
+    LARGE_INTEGER size;
+    if (GetFileType(windows_handle_of(fd)) != FILE_TYPE_DISK ||
+        !GetFileSizeEx(windows_handle_of(fd), &size)) {
+        return false;
+    }
+    *out = (uint64_t)size.QuadPart;
+    return true;
+}
+
+/* Windows may report success for a pipe. */
+int64_t os_file_seek(int fd, int64_t offset, int whence)
+{
+    if (GetFileType(windows_handle_of(fd)) != FILE_TYPE_DISK) {
+        errno = ESPIPE;
+        return -1;
+    }
+    return _lseeki64(fd, offset, whence);
+}
+
+bool os_password_owner_is_trusted(int fd, const char *path)
+{
+    return os_file_check_writers(fd, path) == ERR_OK;
+}
+
+/* owned_file_save has already admitted the directory's owner. */
+bool os_file_share_like(const char *path, const char *model)
+{
+    (void)path;
+    (void)model;
+    return true;
+}
+
+void os_file_access_text(int fd, char *out, size_t capacity)
+{
+    (void)fd;
+    (void)snprintf(out, capacity, "icacls lists them");
+}
+
+bool os_path_resolve(const char *path, char out[PATH_MAX])
+{
+    wchar_t wide[PATH_MAX];
+    FD_SCOPED fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return false;
+    }
+    const DWORD size = GetFinalPathNameByHandleW(windows_handle_of(fd), wide, PATH_MAX, 0);
+    if (size == 0 || size >= PATH_MAX || !windows_narrow(wide, out, PATH_MAX)) {
+        errno = size == 0 ? EIO : ENAMETOOLONG;
+        return false;
+    }
+    return true;
+}
+
+/* If the path cannot be opened, the attempt to create or replace it reports any error. */
+bool os_output_find(const char *path, FILE *standard, struct os_output *out)
+{
+    wchar_t wide[PATH_MAX];
+    (void)standard; /* no path names it */
+    *out = (struct os_output){ .fd = -1 };
+    (void)snprintf(out->target, sizeof out->target, "%s", path);
+    FD_SCOPED fd = open(path, O_WRONLY | O_CLOEXEC);
+    if (fd < 0 || !windows_path(path, wide)) {
+        return true;
+    }
+    if (GetFileType(windows_handle_of(fd)) != FILE_TYPE_DISK) {
+        out->fd = os_file_duplicate(fd);
+        return out->fd >= 0;
+    }
+    if ((GetFileAttributesW(wide) & FILE_ATTRIBUTE_REPARSE_POINT) != 0) {
+        return os_path_resolve(path, out->target);
+    }
+    return true;
+}
