@@ -30,7 +30,7 @@ deploy() { mkdir -p "$files" && cp -p shop/* "$files"; }
 lines_of shop --key tls --windows "$there\\" --program java >printed
 t "the directory is quoted for PowerShell" grep -Fx "\$dir = 'C:\\Zoë''s 鍵 \$shop'" printed
 quote=$'\xe2\x80\x99'
-t "so is a typographic quote" refused_text 0 "= 'D:.a$quote${quote}b'" lines_of shop --windows "D:/a${quote}b"
+t "a typographic quote is doubled too" refused_text 0 "= 'D:.a$quote${quote}b'" lines_of shop --windows "D:/a${quote}b"
 t "java.cfg names the DLL" grep -Fx 'library = "C:\\Program Files\\Ringkeep\\ringkeep-pkcs11.dll"' shop/java.cfg
 t "an application is added for Linux" add moved --program java
 t "its java.cfg is reported when it moves" refused_text 0 'names no DLL; delete it' add moved --windows C:/moved
