@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Ringkeep. `make help` lists the main targets. MODE=dev|asan|tsan|fuzz|arm64 chooses build/MODE.
+# Ringkeep. `make help` lists the main targets. MODE=dev|asan|tsan|fuzz|arm64|windows chooses build/MODE.
 MODE ?= dev
 MEMBERS ?= 3
 DIR ?= run
@@ -15,6 +15,9 @@ export MEMBERS DIR BUILD
 include flags.mk build.mk deploy/run.mk deploy/install.mk
 # The container image is built without these directories (.dockerignore).
 include $(wildcard tests/build.mk tests/targets.mk bench/bench.mk)
+ifeq ($(MODE),windows)
+include deploy/windows.mk
+endif
 
 define HELP
 make up [MEMBERS=3] [DIR=run]     install, build, and start a cluster with a keyring and a gateway

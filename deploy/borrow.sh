@@ -6,6 +6,9 @@
 # Packages come from the directory BORROW_FROM (default: `borrowed`, which the source archive has), or else from a
 # mirror, and must have the listed checksum. If the mirror has dropped a listed version, Debian's signature on the
 # release's index verifies its update instead. The subdirectory `packages` keeps the files and their actual rows.
+#
+# The ARCHITECTURE `source` selects source packages, which are unpacked with Debian's patches in subdirectories of their
+# names. The listed checksum is that of the .dsc file, which holds those of the other files.
 # shellcheck source=deploy/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=deploy/debian.sh
@@ -28,17 +31,42 @@ if [ "$(cat "$to/rows" 2>/dev/null)" = "$stamp" ]; then
 fi
 
 checksum() { sha256sum <"$1" | cut -d' ' -f1; }
-file_name() { echo "${package}_${version#*:}_$architecture.deb"; }
 
-download() { # download URL: writes package.deb. apt comes first, because it knows this machine's proxies and passwords.
+# The two kinds of package differ only in these definitions. `file` is the one with the listed checksum.
+if [ "$architecture" = source ]; then
+    command -v dpkg-source >/dev/null || fail "unpacking a source package needs dpkg-source; install dpkg-dev"
+    file=package.dsc suffix=.dsc apt_download=(source --download-only --only-source)
+    file_version() { awk '$1 == "Version:" { print $2; exit }' $file; }
+    parts() { awk '!/^ / { listed = $1 == "Checksums-Sha256:"; next } listed { print $1, $3 }' $file; }
+    unpack() { dpkg-source --no-check --no-copy -x $file "tree/$package" >log 2>&1 || fail "cannot unpack $package: $(tail -n 1 log)"; }
+else
+    file=package.deb suffix=_$architecture.deb apt_download=(download)
+    file_version() { dpkg-deb -f $file Version; }
+    parts() { :; }
+    unpack() {
+        local data
+        data=$(ar t $file | grep '^data\.tar')
+        ar x $file "$data"
+        tar -xmf "$data" --no-same-owner -C tree # new timestamps make the library's users recompile
+    }
+fi
+file_name() { echo "${package}_${version#*:}$suffix"; }
+
+verify() { # verify FILE CHECKSUM WHAT LIST
+    local is
+    is=$(checksum "$1")
+    [ "$is" = "$2" ] || fail "$3 has the checksum $is, not $2 of $4: it is not used"
+}
+
+download() { # download URL FILE: apt comes first, because it knows this machine's proxies and passwords.
     if has_apt; then
-        timeout $DOWNLOAD_TIMEOUT_S /usr/lib/apt/apt-helper download-file "$1" "$PWD/package.deb"
+        timeout $DOWNLOAD_TIMEOUT_S /usr/lib/apt/apt-helper download-file "$1" "$PWD/$2"
     else
-        curl -fsSL --max-time $DOWNLOAD_TIMEOUT_S -o package.deb "$1"
+        curl -fsSL --max-time $DOWNLOAD_TIMEOUT_S -o "$2" "$1"
     fi >log 2>&1 </dev/null
 }
 
-# Writes the version in the signed index to package.deb. If that is an update, sets `version` and `sum` to it.
+# Downloads the version in the signed index. If that is an update, sets `version` and `sum` to it.
 download_current() {
     local current
     has_apt || fail "cannot download $(file_name) from $mirror ($(tail -n 1 log)), and verifying an update of it needs apt"
@@ -47,28 +75,48 @@ download_current() {
         private_apt_begin "$architecture" $(cut -d' ' -f2 <<<"$rows" | sort -u)
         private_apt "$name" update
     fi
-    private_apt "$name" download "$package"
-    mv "$package"_*.deb package.deb
-    current=$(dpkg-deb -f package.deb Version)
+    private_apt "$name" "${apt_download[@]}" "$package"
+    mv "$package"_*."${file#*.}" $file
+    current=$(file_version)
     [ "$current" != "$version" ] || return 0
     [[ $current == "${series:-$version}"* ]] && dpkg --compare-versions "$current" gt "$version" ||
         fail "$mirror has $package $current, which is not a compatible update of $version"
     echo "using $package $current, which replaces $version; Debian's signature is valid"
-    version=$current sum=$(checksum package.deb)
+    version=$current sum=$(checksum $file)
 }
 
-obtain() { # writes package.deb
-    local path
-    path=pool/main/$pool/$(file_name)
-    rm -f package.deb
+fetch() { # fetch NAME FILE: copies or downloads one file of the pool
+    local path=pool/main/$pool/$1
+    rm -f "$2"
     if [ -n "$from" ]; then
-        [ -f "$from/$(file_name)" ] || fail "$from lacks $(file_name); copy it there from the source archive, or from $path of a Debian mirror"
-        cp "$from/$(file_name)" package.deb
+        [ -f "$from/$1" ] || fail "$from lacks $1; copy it there from the source archive, or from $path of a Debian mirror"
+        cp "$from/$1" "$2" || exit 1
     else
+        download "$mirror/${path//+/%2b}" "$2"
+    fi
+}
+
+fetch_listed() {
+    local part
+    fetch "$(file_name)" $file || return 1
+    verify $file "$sum" "$package $version" deploy/borrowed.txt # before the names in it are trusted
+    while read -r _ part; do fetch "$part" "$part" || return 1; done < <(parts)
+}
+
+obtain() {
+    local part part_sum
+    if [ -z "$from" ]; then
         echo "fetching $package $version of Debian $release"
         mirror=$(debian_mirror)
-        download "$mirror/${path//+/%2b}" || download_current
     fi
+    if ! fetch_listed; then
+        download_current
+        verify $file "$sum" "$package $version" deploy/borrowed.txt
+    fi
+    while read -r part_sum part; do
+        verify "$part" "$part_sum" "$part" "$(file_name)"
+        cp "$part" tree/packages
+    done < <(parts)
 }
 
 finish() {
@@ -77,7 +125,8 @@ finish() {
 }
 
 from=${BORROW_FROM:+$(realpath -m -- "$BORROW_FROM")}
-[ -n "$from" ] || [ ! -d "$repo/borrowed" ] || from=$repo/borrowed
+# The source archive has only the binary packages.
+[ -n "$from" ] || [ "$architecture" = source ] || [ ! -d "$repo/borrowed" ] || from=$repo/borrowed
 [ -z "${DEBIAN_KEYRING:-}" ] || DEBIAN_KEYRING=$(realpath -e -- "$DEBIAN_KEYRING")
 work=$(mktemp -d)
 trap finish EXIT
@@ -86,12 +135,8 @@ cd "$work"
 mkdir -p tree/packages
 while read -r _ release package version _ sum pool series; do
     obtain
-    is=$(checksum package.deb)
-    [ "$is" = "$sum" ] || fail "$package $version has the checksum $is, not $sum of deploy/borrowed.txt: it is not used"
-    data=$(ar t package.deb | grep '^data\.tar')
-    ar x package.deb "$data"
-    tar -xmf "$data" --no-same-owner -C tree # new timestamps make the library's users recompile
-    cp package.deb "tree/packages/$(file_name)"
+    unpack
+    cp $file "tree/packages/$(file_name)"
     echo "$name $release $package $version $architecture $sum $pool $series" >>tree/packages/rows
 done <<<"$rows"
 rm -rf "$to"

@@ -45,10 +45,12 @@ apt_proxy() {
 # private_apt_begin ARCHITECTURE RELEASE...: sets up separate apt sources, lists and cache in the current directory.
 private_apt_begin() {
     local architecture=$1 work=$PWD release mirror keyring=${DEBIAN_KEYRING:-/usr/share/keyrings/debian-archive-keyring.gpg}
+    local type=deb target=Packages
+    [ "$architecture" != source ] || type=deb-src target=Sources architecture=amd64
     mkdir lists cache
     mirror=$(debian_mirror)
     for release in "${@:2}"; do
-        echo "deb [arch=$architecture target=Packages signed-by=$keyring] $mirror $(debian_name "$release") main"
+        echo "$type [arch=$architecture target=$target signed-by=$keyring] $mirror $(debian_name "$release") main"
     done >sources
     # Proxies and passwords come from the host's apt configuration, but its update hooks are disabled.
     cat >conf <<END

@@ -34,7 +34,7 @@ stage_source() {
     local tree=$work/$source_name name architecture directory
     mkdir -p "$tree/borrowed"
     git ls-files -z | tar --null -T - -cf - | tar -C "$tree" -xf -
-    grep '^#' deploy/borrowed.txt >"$tree/deploy/borrowed.txt"
+    awk '/^#/ || $5 == "source"' deploy/borrowed.txt >"$tree/deploy/borrowed.txt"
     while read -r name architecture; do
         directory=build/borrowed/$name
         [ "$architecture" = "$(dpkg --print-architecture)" ] || directory+=-$architecture
@@ -42,7 +42,7 @@ stage_source() {
         deploy/borrow.sh "$name" "$architecture" "${directory##*/}"
         cp "$directory"/packages/*.deb "$tree/borrowed"
         cat "$directory/packages/rows" >>"$tree/deploy/borrowed.txt"
-    done < <(awk '!/^#/ { print $1, $5 }' deploy/borrowed.txt | sort -u)
+    done < <(awk '!/^#/ && $5 != "source" { print $1, $5 }' deploy/borrowed.txt | sort -u)
 }
 
 link_statically() { # link_statically NAME ARCHIVE...: writes a linker script that resolves -lNAME to the archives

@@ -8,6 +8,7 @@
 ##   make deb [REVISION=1]           Debian packages, in build/deb
 ##   make deb SIGNING_KEY=NAME       also an apt repository in build/deb/apt, signed with this OpenPGP key
 ##   make arm64                      cross-build into build/arm64
+##   make windows [WINDOWS_OPT=-O0]  cross-build the PKCS#11 DLL and ringkeep.exe into build/windows
 
 PREFIX ?= /usr/local
 # Where p11-kit looks: the distribution's directories for PREFIX=/usr, the administrator's for
@@ -115,4 +116,7 @@ arm64:
 	@deploy/install.sh build arm64
 	@deploy/sysroot.sh arm64
 	@$(MAKE) -s -j$$(nproc) MODE=arm64 programs
-.PHONY: install install-client install-gateway install-snmp deb dist arm64
+windows:
+	@deploy/install.sh build windows
+	@$(MAKE) -s -j$$(nproc) MODE=windows windows-programs
+.PHONY: install install-client install-gateway install-snmp deb dist arm64 windows
