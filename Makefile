@@ -16,7 +16,7 @@ include flags.mk build.mk deploy/run.mk deploy/install.mk
 # The container image is built without these directories (.dockerignore).
 include $(wildcard tests/build.mk tests/targets.mk bench/bench.mk)
 ifeq ($(MODE),windows)
-include deploy/windows.mk
+include deploy/windows.mk tests/windows/build.mk
 endif
 
 define HELP

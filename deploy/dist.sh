@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # `make dist`: writes the source, client and server archives, LIBRARIES.txt and SHA256SUMS to build/dist. With
-# SIGNING_KEY, a key file for ssh-keygen, it also signs SHA256SUMS. A failure leaves build/dist unchanged.
+# SIGNING_KEY, a key file for ssh-keygen, it also signs SHA256SUMS. WITH_WINDOWS=yes adds the Windows client.
+# A failure leaves build/dist unchanged.
 # shellcheck source=deploy/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=deploy/debian.sh
@@ -22,6 +23,7 @@ check_setup() {
     local untracked
     [ "$(debian_release)" = 12 ] || fail "run make dist on Debian 12: programs built on a later system do not run with glibc $OLDEST_GLIBC"
     [ "$BUILD" = "$repo/build/dev" ] || fail "make dist packs only the native build; omit MODE"
+    [[ ${WITH_WINDOWS:=no} =~ ^(yes|no)$ ]] || fail "WITH_WINDOWS must be yes or no, not '$WITH_WINDOWS'"
     [ -e .git ] || fail "make dist needs a Git checkout, which tells the sources from other files"
     untracked=$(git ls-files -o --exclude-standard '*.[ch]' '*.def' '*.proto' docs examples)
     [ -z "$untracked" ] || fail "the source archive would lack these files; add them to Git or remove them: $untracked"
@@ -130,7 +132,12 @@ stage_binaries "$client_name" install-client
 stage_binaries "$server_name" install
 for name in "$source_name" "$client_name" "$server_name"; do pack "$name"; done
 cp "$work/$server_name/share/doc/ringkeep/LIBRARIES.txt" "$work/dist"
-(cd "$work/dist" && sha256sum -- *.tar.gz LIBRARIES.txt >SHA256SUMS)
+if [ "$WITH_WINDOWS" = yes ]; then
+    make -s windows
+    deploy/windows-zip.sh "$work/dist"
+    unzip -p "$work"/dist/*.zip '*/LIBRARIES.txt' | tail -n +2 >>"$work/dist/LIBRARIES.txt"
+fi
+(cd "$work/dist" && sha256sum -- ringkeep-* LIBRARIES.txt >SHA256SUMS)
 if [ -n "${SIGNING_KEY:-}" ]; then
     ssh-keygen -q -Y sign -n ringkeep-release -f "$SIGNING_KEY" "$work/dist/SHA256SUMS" || fail "cannot sign the checksums with $SIGNING_KEY"
 fi

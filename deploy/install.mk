@@ -5,6 +5,7 @@
 ##   make install [PREFIX=/usr/local] [DESTDIR=]
 ##   make install-client             the same for only the command line and the libraries
 ##   make dist [SIGNING_KEY=FILE]    source, client and server archives with checksums, in build/dist
+##   make dist WITH_WINDOWS=yes      also a zip archive of the Windows client
 ##   make deb [REVISION=1]           Debian packages, in build/deb
 ##   make deb SIGNING_KEY=NAME       also an apt repository in build/deb/apt, signed with this OpenPGP key
 ##   make arm64                      cross-build into build/arm64

@@ -17,7 +17,12 @@ build_openssl() {
         no-{shared,pinshared,atexit,module,dso,engine,legacy,autoload-config,winstore,apps,tests,docs,makedepend,ui-console} \
         no-{quic,dtls,dgram,tls1,tls1_1,srp,srtp,psk,nextprotoneg,ssl-trace,comp,http,cmp,ct,ocsp,ts,rfc3779,async,thread-pool} \
         no-{argon2,aria,bf,blake2,camellia,cast,ec2m,gost,idea,md4,mdc2,ocb,rc2,rc4,rmd160,seed,siv,sm2,sm3,sm4,whirlpool}
-    make build_libs
+    # Precompiled system headers halve the time. One source undefines UNICODE before it includes them.
+    make build_generated
+    make crypto/bio/libcrypto-lib-bio_addr.obj
+    printf '#include <%s.h>\n' winsock2 ws2tcpip windows >system.h
+    $HOST-gcc "${FLAGS[@]}" -DUNICODE -D_UNICODE -DWIN32_LEAN_AND_MEAN -D_MT system.h
+    make build_libs CPPFLAGS="-include system.h"
     install -Dm644 -t "$to/include/openssl" include/openssl/*.h
     install -Dm644 -t "$to/lib" libssl.a libcrypto.a
 }
@@ -31,7 +36,8 @@ build_protobuf-c() {
 
 build_jansson() {
     sed 's/@json_inline@/inline/; s/@json_have_[a-z_]*@/1/' src/jansson_config.h.in >src/jansson_config.h
-    $HOST-gcc "${FLAGS[@]}" -Isrc -DHAVE_{STDINT_H,UNISTD_H,ATOMIC_BUILTINS} -DUSE_WINDOWS_CRYPTOAPI -D__USE_MINGW_ANSI_STDIO -c src/*.c
+    printf '#define %s 1\n' HAVE_{STDINT_H,UNISTD_H,ATOMIC_BUILTINS} USE_WINDOWS_CRYPTOAPI >src/jansson_private_config.h
+    $HOST-gcc "${FLAGS[@]}" -Isrc -DHAVE_CONFIG_H -D__USE_MINGW_ANSI_STDIO -c src/*.c
     $HOST-ar rcs libjansson.a ./*.o
     install -Dm644 -t "$to/include" src/jansson.h src/jansson_config.h
     install -Dm644 -t "$to/lib" libjansson.a
@@ -41,7 +47,7 @@ build_jansson() {
 build_opensc() {
     printf '#define %s\n' HAVE_{UNISTD_H,STRNLEN,GETOPT_H} {PACKAGE_VERSION,DEFAULT_PKCS11_PROVIDER}' ""' ENABLE_SHARED >config.h
     $HOST-gcc "${FLAGS[@]}" -flto -static -DHAVE_CONFIG_H -I. -Isrc -o "$to/pkcs11-tool.exe" src/tools/{pkcs11-tool,util}.c \
-        src/common/{libpkcs11,libscdl,compat_strlcat,compat_strlcpy}.c src/libopensc/{asn1,sc,log,errors}.c -lshlwapi
+        src/common/{libpkcs11,libscdl,compat_strlcat,compat_strlcpy}.c src/libopensc/{asn1,sc,log,errors,ctx,pkcs15-algo}.c src/ui/notify.c -lshlwapi
 }
 
 name=${1:-}

@@ -13,7 +13,7 @@ CFLAGS_EXTRA := -include base/os/windows_libc.h
 LDFLAGS := -static -fstack-protector-strong $(BUNDLED:%=-L$(SYSROOT)/%/lib) -Wl,--dynamicbase,--high-entropy-va,--nxcompat,--no-insert-timestamp
 LIBS_WINDOWS := $(LIBS_CLIENT) -lpthread -lws2_32 -lbcrypt -lsynchronization -ladvapi32 -lcrypt32 -lshell32
 
-LINUX_ONLY := base/os/linux% proto/audit/order.c $(patsubst %,base/%.c,child control core_damage disk_space executor \
+LINUX_ONLY := base/os/linux% proto/audit/order.c proto/backup/reader.c $(patsubst %,base/%.c,child control core_damage disk_space executor \
   launcher_report log mailbox reject repair stall time_file tpm)
 windows_objects = $(patsubst %.c,$(OBJ)/%.o,$(sort $(filter-out $(LINUX_ONLY),$(1))))
 WINDOWS_LIBRARY := $(foreach f,base proto client,$(call sources,$(f))) $(wildcard base/os/windows*.c)
@@ -29,14 +29,18 @@ $(OBJ)/%.o: %.c $(BUILD)/compile.flags $(BUILD)/bundled | $(CLIENT_MADE)
 	$(compile)
 $(OBJ)/$(GEN)/%.o: CFLAGS_EXTRA := -w
 $(OBJ)/tests/%.o: CFLAGS_EXTRA := -O0 -U_FORTIFY_SOURCE
+# Without inlining, GCC takes every pointer to a buffer that is filled later for a read.
+$(OBJ)/%.o: private CFLAGS += $(if $(filter -O0,$(WINDOWS_OPT)),-Wno-maybe-uninitialized)
 
 $(OBJ)/library.a: $(call windows_objects,$(WINDOWS_LIBRARY) $(GEN_C)) $(BUILD)/link.flags
 	@rm -f $@
 	@$(HOST)-ar qcs $@ $(filter %.o,$^)
 $(BUILD)/ringkeep-pkcs11.dll: $(call windows_objects,$(WINDOWS_MODULE)) $(OBJ)/library.a
-	$(CC) $(LDFLAGS) -shared -o $@ $^ $(LIBS_WINDOWS)
+	$(CC) $(LDFLAGS) -shared -Wl,-Map=$@.map -o $@ $^ $(LIBS_WINDOWS)
 $(BUILD)/ringkeep.exe: $(call windows_objects,$(WINDOWS_CLI)) $(OBJ)/library.a
-	$(CC) $(LDFLAGS) -Wl,--stack,8388608 -o $@ $^ -ljansson $(LIBS_WINDOWS)
+	$(CC) $(LDFLAGS) -Wl,--stack,8388608,-Map=$@.map -o $@ $^ -ljansson $(LIBS_WINDOWS)
 
-.PHONY: windows-programs
+.PHONY: windows-programs windows-flags
+windows-flags: # for the lint
+	@echo $(WINDOWS_CPPFLAGS)
 windows-programs: $(BUILD)/ringkeep-pkcs11.dll $(BUILD)/ringkeep.exe

@@ -16,6 +16,7 @@
 ##   make test-busy [RUNS=1]         make test beside a busy loop
 ##   make test-release [RELEASE=13]  make test in a root of Debian 12 or 13
 ##   make test-arm64                 the known answers on arm64, under qemu
+##   make windows-test [ONLY=a,b]    the Windows client under Wine, against a native cluster
 ##   make conformance | conformance32  PKCS#11 conformance beside SoftHSM; for 32-bit applications
 ##   make clients [ONLY=x]           real applications on a keyring, beside SoftHSM
 ##   make attacks [ROW=n]            the attack tests; attacks-broken: each fails without its check
@@ -80,6 +81,11 @@ test-release:
 test-arm64: arm64
 	@deploy/install.sh arm64-test
 	@tests/arm64/run.sh
+windows-test: windows
+	@deploy/install.sh run windows-test
+	@$(MAKE) -s -j$$(nproc) programs $(QUICK_CORE)
+	@$(MAKE) -s -j$$(nproc) MODE=windows windows-tests-build
+	@tests/windows/run.sh
 test-busy:
 	@tests/run/busy.sh $(or $(RUNS),1)
 sim:
@@ -187,4 +193,4 @@ kubernetes-test:
 .PHONY: compat-test test check test-long release-check quick-start-test test-full gateway-test kms-kmip-clients transit-clients \
   dist-test test-release test-arm64 test-busy sim record-log mutants workarounds models chaos soak lifecycle damage asan tsan \
   fuzz attacks clients conformance conformance32 oracles attacks-broken test-asan backup-test lint \
-  service-test admin-test kubernetes-test $(FEATURE_TESTS)
+  windows-test service-test admin-test kubernetes-test $(FEATURE_TESTS)

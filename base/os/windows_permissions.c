@@ -7,7 +7,7 @@
 #include <lmcons.h>
 
 #define CONTROLS (WRITE_DAC | WRITE_OWNER | GENERIC_ALL)
-#define READS (FILE_READ_DATA | GENERIC_READ | GENERIC_ALL)
+static const DWORD READS = FILE_READ_DATA | GENERIC_READ | GENERIC_ALL;
 /* For a directory, the first two are the rights to add a file and a subdirectory. */
 #define WRITES                                                                                     \
     (FILE_WRITE_DATA | FILE_APPEND_DATA | FILE_DELETE_CHILD | DELETE | GENERIC_WRITE | CONTROLS)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Function lists, interfaces, C_Initialize, slots, tokens, mechanisms. */
+#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -9,7 +10,7 @@ static bool none_null(const void *list, size_t size)
 {
     void *entry;
     const unsigned char *at = list;
-    for (size_t i = sizeof(void *); i < size; i += sizeof(void *)) {
+    for (size_t i = offsetof(CK_FUNCTION_LIST, C_Initialize); i < size; i += sizeof(void *)) {
         memcpy(&entry, at + i, sizeof(entry));
         if (entry == NULL) {
             return false;

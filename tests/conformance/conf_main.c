@@ -2,12 +2,12 @@
 /* conformance MODULE LABEL PIN_FILE [GROUP..]: runs the setup and then the named groups, or all
  * groups in order. Exits 1 if any line says "not ok". Under valgrind, set
  * CONFORMANCE_SLOW_START. */
-#include <dlfcn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "tests/conformance/conformance.h"
+#include "tests/conformance/system.h"
 #include "tests/lib/retried.h"
 
 CK_FUNCTION_LIST_PTR f;
@@ -108,7 +108,7 @@ CK_RV conf_data(const char *label, CK_BBOOL *token, CK_OBJECT_HANDLE *out)
     CK_ATTRIBUTE list[] = { { CKA_CLASS, &class_data, sizeof(class_data) },
                             { CKA_TOKEN, token, 1 },
                             { CKA_PRIVATE, &no, 1 },
-                            { CKA_LABEL, (void *)(unsigned long)label, strlen(label) },
+                            { CKA_LABEL, (void *)(uintptr_t)label, (CK_ULONG)strlen(label) },
                             { CKA_VALUE, value, sizeof(value) } };
     return f->C_CreateObject(session, list, 5, out);
 }
@@ -131,7 +131,7 @@ CK_RV conf_token_pair(const char *label,
     CK_BYTE p256[] = { 0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07 };
     CK_MECHANISM m = { CKM_EC_KEY_PAIR_GEN, NULL, 0 };
     CK_ATTRIBUTE list[] = { { CKA_TOKEN, &yes, 1 },
-                            { CKA_LABEL, (void *)(unsigned long)label, strlen(label) },
+                            { CKA_LABEL, (void *)(uintptr_t)label, (CK_ULONG)strlen(label) },
                             { CKA_EC_PARAMS, p256, sizeof(p256) } };
     return f->C_GenerateKeyPair(session, &m, list, 3, list, 2, public_key, private_key);
 }
@@ -184,7 +184,7 @@ static bool read_pin(const char *path)
     char line[CONF_PIN] = "";
     const bool got = fgets(line, sizeof(line), file) != NULL;
     (void)fclose(file);
-    pin_size = strcspn(line, "\n");
+    pin_size = (CK_ULONG)strcspn(line, "\n");
     memcpy(pin, line, pin_size);
     return got && pin_size > 0;
 }
@@ -194,13 +194,12 @@ static bool load(const char *path)
     CK_RV (*list)(CK_FUNCTION_LIST_PTR_PTR) = NULL;
     CK_RV (*interface)(CK_UTF8CHAR_PTR, CK_VERSION_PTR, CK_INTERFACE_PTR_PTR, CK_FLAGS) = NULL;
     CK_INTERFACE *i = NULL;
-    void *module = dlopen(path, RTLD_NOW | RTLD_LOCAL);
+    void *module = system_load(path);
     if (module == NULL) {
-        (void)fprintf(stderr, "%s\n", dlerror());
         return false;
     }
-    *(void **)&list = dlsym(module, "C_GetFunctionList");
-    *(void **)&interface = dlsym(module, "C_GetInterface");
+    *(void **)&list = system_symbol(module, "C_GetFunctionList");
+    *(void **)&interface = system_symbol(module, "C_GetInterface");
     if (interface != NULL && interface(NULL, NULL, &i, 0) == CKR_OK) {
         f3 = i->pFunctionList;
         const CK_VERSION v = f3->first.version;

@@ -32,7 +32,7 @@ static void digests_ignore_one(void)
     CK_BYTE stray[24] = { 1 }, out[2][64] = { { 0 } };
     for (size_t i = 0; i < COUNT(types); i++) {
         for (CK_ULONG with = 0; with < 2; with++) {
-            CK_MECHANISM m = { types[i], with ? stray : NULL, with * sizeof(stray) };
+            CK_MECHANISM m = { types[i], with ? stray : NULL, with * (CK_ULONG)sizeof(stray) };
             CK_ULONG size = sizeof(out[0]);
             CK_RV rv = f->C_DigestInit(session, &m);
             rv = rv == CKR_OK ? f->C_Digest(session, stray, 3, out[with], &size) : rv;
@@ -223,7 +223,7 @@ void conf_hkdf_data(void)
     const CK_ULONG before = conf_count(&secrets, 1, NULL);
     want(CKR_OK, f->C_GetMechanismInfo(slot, CKM_HKDF_DATA, &info), "CKM_HKDF_DATA is listed");
     for (size_t i = 0; i < COUNT(steps); i++) {
-        size = strlen(steps[i].result) / 2;
+        size = (CK_ULONG)strlen(steps[i].result) / 2;
         want(CKR_OK, derive(&steps[i], list, COUNT(list), &o), steps[i].name);
         check(conf_number(o, CKA_CLASS) == CKO_DATA, "the result is a data object");
         check(equals_hex(value, conf_bytes(o, CKA_VALUE, value, sizeof(value)), steps[i].result),

@@ -3,15 +3,16 @@
  * they must be refused as unknown mechanisms. */
 #include <string.h>
 
+#include "base/os/abi.h"
 #include "tests/conformance/conformance.h"
 
 /* Local definitions of CK_SIGN_ADDITIONAL_CONTEXT and CK_HASH_SIGN_ADDITIONAL_CONTEXT. */
-struct context {
+struct OS_PKCS11_LAYOUT context {
     CK_ULONG hedge;
     CK_BYTE *text;
     CK_ULONG size;
 };
-struct hash_context {
+struct OS_PKCS11_LAYOUT hash_context {
     struct context first;
     CK_MECHANISM_TYPE hash;
 };

@@ -276,7 +276,7 @@ static void much_under_gcm(void)
     (void)f->C_DecryptUpdate(session, sealed, 200000, back, &part);
     part = sizeof(back);
     (void)f->C_DecryptUpdate(session, sealed + 200000, size - 200000, back, &part);
-    back_size = sizeof(back) - part;
+    back_size = (CK_ULONG)sizeof(back) - part;
     memset(back, 0, sizeof(back));
     want(CKR_OK, f->C_DecryptFinal(session, back + part, &back_size),
          "long GCM data is decrypted in parts");

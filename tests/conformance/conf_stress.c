@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests many threads on one login, with separate sessions and with a shared one, and a fork. */
-#include <dirent.h>
+/* Tests many threads on one login, with separate sessions and with a shared one. */
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "tests/conformance/conformance.h"
+#include "tests/conformance/system.h"
 
 #define THREADS 16
 #define ROUNDS 40
@@ -101,26 +100,11 @@ static void together(void *(*run)(void *), void *argument, const char *name)
     check(started == THREADS && failures == 0, name);
 }
 
-static unsigned count_threads(void)
-{
-    unsigned count = 0;
-    DIR *tasks = opendir("/proc/self/task");
-    for (struct dirent *e = tasks == NULL ? NULL : readdir(tasks); e != NULL; e = readdir(tasks)) {
-        count += e->d_name[0] != '.';
-    }
-    if (tasks != NULL) {
-        (void)closedir(tasks);
-    }
-    return count;
-}
-
 void conf_stress(void)
 {
     CK_SESSION_HANDLE s = 0;
 #ifndef __SANITIZE_THREAD__ /* ThreadSanitizer starts a thread of its own */
-    check(count_threads() == 1, "the module started no thread");
-#else
-    (void)count_threads;
+    check(system_thread_count() == 1, "the module started no thread");
 #endif
     make_shared();
     together(own_session, NULL, "sixteen threads with sessions of their own");
@@ -130,80 +114,20 @@ void conf_stress(void)
     want(CKR_OK, f->C_CloseSession(s), "the shared session closes");
 }
 
-/* -- fork --------------------------------------------------------------------------------- */
-
-static int bits(CK_RV rv, CK_RV wanted, int bit)
-{
-    return rv == wanted ? 0 : bit;
-}
-
-/* Runs in the child, where the module must be uninitialized and then work after C_Initialize.
- * Returns one bit for each failed step. */
-static int child(void)
-{
-    CK_SESSION_HANDLE s = 0;
-    CK_SESSION_INFO info;
-    CK_OBJECT_HANDLE o = 0;
-    CK_BYTE data[32];
-    int bad = bits(f->C_GetSessionInfo(session, &info), CKR_CRYPTOKI_NOT_INITIALIZED, 1);
-    bad |= bits(f->C_Initialize(NULL), CKR_OK, 2);
-    bad |= bits(f->C_GetSessionInfo(session, &info), CKR_SESSION_HANDLE_INVALID, 4);
-    bad |= bits(conf_open(CKF_RW_SESSION, &s), CKR_OK, 8);
-    bad |= bits(f->C_GenerateRandom(s, data, 32), CKR_OK, 16);
-    bad |= bits(conf_login(s), CKR_OK, 32);
-    session = s;
-    bad |= bits(conf_aes(&o), CKR_OK, 64);
-    bad |= bits(f->C_Finalize(NULL), CKR_OK, 128);
-    return bad;
-}
-
-/* Forks while other threads are inside module calls. */
-static void fork_among_threads(void)
+void conf_among_threads(void (*run)(void))
 {
     pthread_t threads[4];
-    unsigned started = 0, bad = 0;
+    unsigned started = 0;
+    make_shared();
     failures = 0;
     while (started < 4 && pthread_create(&threads[started], NULL, own_session, NULL) == 0) {
         started++;
     }
-    for (int i = 0; i < 5; i++) {
-        int status = 0;
-        const pid_t pid = fork();
-        if (pid == 0) {
-            (void)alarm(60); /* turns a hang into a failure */
-            _exit(child());
-        }
-        bad += pid < 0 || waitpid(pid, &status, 0) != pid || status != 0;
-        if (status != 0) {
-            printf("# child %d ended with status 0x%x\n", i, (unsigned)status);
-        }
-    }
+    run();
     for (unsigned i = 0; i < started; i++) {
         (void)pthread_join(threads[i], NULL);
     }
-    check(bad == 0, "children of a program with busy threads start clean");
     check(failures == 0, "its threads notice nothing");
-}
-
-void conf_fork(void)
-{
-    int status = 0;
-    CK_SESSION_INFO info;
-    CK_BYTE text[16] = { 0 };
-    CK_ULONG size = 16;
-    CK_MECHANISM m = { CKM_AES_ECB, NULL, 0 };
-    want(CKR_OK, f->C_EncryptInit(session, &m, keys.aes), "the parent starts an encryption");
-    const pid_t pid = fork();
-    if (pid == 0) {
-        _exit(child());
-    }
-    check(pid > 0 && waitpid(pid, &status, 0) == pid && WIFEXITED(status), "the child exits");
-    check(WEXITSTATUS(status) == 0, "the child starts clean, initializes and works");
-    want(CKR_OK, f->C_GetSessionInfo(session, &info), "the parent's session is untouched");
-    want(CKR_OK, f->C_Encrypt(session, text, 16, text, &size),
-         "the parent finishes its encryption");
-    make_shared();
-    fork_among_threads();
     drop_shared();
 }
 

@@ -6,6 +6,7 @@
 #define RINGKEEP_TESTS_CONFORMANCE_CONFORMANCE_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "client/pkcs11/interface.h"
 #include "base/limits.h"
@@ -14,7 +15,7 @@
 #define CONF_PIN 256
 #define CONF_LABEL(text)                                                                           \
     {                                                                                              \
-        CKA_LABEL, (void *)(unsigned long)(text), sizeof(text) - 1                                 \
+        CKA_LABEL, (void *)(uintptr_t)(text), sizeof(text) - 1                                     \
     }
 #define YES(type)                                                                                  \
     {                                                                                              \
@@ -67,6 +68,8 @@ CK_ULONG conf_number(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type); /* ~0 on 
 /* Reads an attribute and returns its size, or 0 on failure. */
 CK_ULONG conf_bytes(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type, void *out, CK_ULONG size);
 int conf_flag(CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type); /* 0 or 1; -1 on failure */
+/* Calls `run` while other threads use the module. */
+void conf_among_threads(void (*run)(void));
 
 void conf_before(void); /* before C_Initialize */
 void conf_lists(void);

@@ -5,7 +5,7 @@
 # shellcheck source=tests/dist/lib.sh
 . "$(dirname "$0")/lib.sh"
 root_begin
-t "the root gets the tools that unpack and download" root_install binutils xz-utils curl
+t "the root gets the tools that unpack and download" root_install binutils xz-utils curl dpkg-dev
 mirror=$root/debian tree=$root/src
 export GNUPGHOME=$DIR/gnupg
 mkdir -p "$tree" package/DEBIAN
@@ -20,29 +20,51 @@ pack() { # pack VERSION CONTENT
     echo "$2" >package/content
     dpkg-deb -Znone -b package "$mirror/pool/main/t/thing" >/dev/null
 }
-publish() ( # publish VERSION [KEY]: replaces the archive
-    index=main/binary-amd64/Packages
-    rm -rf "$mirror" && mkdir -p "$mirror"/{pool/main/t/thing,"dists/trixie/${index%/*}"} && pack "$1" "$1" && cd "$mirror" &&
-        dpkg-scanpackages pool >dists/trixie/$index 2>/dev/null && cd dists/trixie &&
-        printf 'Codename: trixie\nDate: %s\nSHA256:\n %s %s %s\n' "$(date -Ru)" "$(sha256sum $index | cut -c-64)" "$(stat -c %s $index)" $index >Release &&
-        gpg -q -u "${2:-archive}" --clearsign -o InRelease Release
+pack_source() ( # VERSION: the content comes from a patch of Debian's
+    cd "$mirror/pool/main/t/thing" && mkdir -p thing/debian/patches && echo upstream >thing/content &&
+        tar -czf "thing_${1%-*}.orig.tar.gz" thing/content || exit
+    printf 'Source: thing\nMaintainer: nobody <nobody@localhost>\n\nPackage: thing\nArchitecture: any\n' >thing/debian/control
+    printf 'thing (%s) trixie; urgency=low\n\n  * Release.\n\n -- nobody <nobody@localhost>  %s\n' "$1" "$(date -R)" >thing/debian/changelog
+    printf -- '--- a/content\n+++ b/content\n@@ -1 +1 @@\n-upstream\n+%s\n' "$1" >thing/debian/patches/fix
+    echo fix >thing/debian/patches/series
+    dpkg-source -q --format='3.0 (quilt)' -b thing >/dev/null && rm -r thing
 )
-borrow() { rm -rf "$tree/build" && offline env DEBIAN_MIRROR=file:///debian "$@" /src/deploy/borrow.sh thing amd64; }
-gets() { borrow "${@:2}" && is "$(<"$tree/build/borrowed/thing/content")" "$1"; }
+publish() ( # publish VERSION [KEY]: replaces the archive
+    rm -rf "$mirror" && mkdir -p "$mirror"/{pool/main/t/thing,dists/trixie/main/{binary-amd64,source}} && pack "$1" "$1" && pack_source "$1" &&
+        cd "$mirror" && dpkg-scanpackages pool >dists/trixie/main/binary-amd64/Packages 2>/dev/null &&
+        dpkg-scansources pool >dists/trixie/main/source/Sources && cd dists/trixie || exit
+    printf 'Codename: trixie\nDate: %s\nSHA256:\n' "$(date -Ru)" >Release
+    for index in main/*/*; do echo " $(sha256sum "$index" | cut -c-64) $(stat -c '%s %n' "$index")"; done >>Release
+    gpg -q -u "${2:-archive}" --clearsign -o InRelease Release
+)
+borrow() { rm -rf "$tree/build" && offline env DEBIAN_MIRROR=file:///debian "$@" /src/deploy/borrow.sh thing "${kind:-amd64}"; }
+gets() { borrow "${@:2}" && is "$(<"$tree/build/borrowed/thing/${kind:+thing/}content")" "$1"; }
 refuses() { refused_text 1 "$1" borrow "${@:2}" && test ! -e "$tree/build/borrowed/thing"; }
+of_source() { kind=source "$@"; }
 
 listed=2.0+dfsg~1-2 update=2.0+dfsg~1-2+deb13u1
 publish $listed
 cp -r "$mirror" "$root/original"
-echo "thing 13 thing $listed amd64 $(sha256sum "$mirror"/pool/main/t/thing/* | cut -c-64) t/thing 2." >"$tree/deploy/borrowed.txt"
+echo "thing 13 thing $listed amd64 $(sha256sum "$mirror"/pool/main/t/thing/*.deb | cut -c-64) t/thing 2." >"$tree/deploy/borrowed.txt"
+echo "thing 13 thing $listed source $(sha256sum "$mirror"/pool/main/t/thing/*.dsc | cut -c-64) t/thing 2." >>"$tree/deploy/borrowed.txt"
 t "the listed version needs no signature" gets $listed DEBIAN_KEYRING=/stranger.gpg
+t "source: the listed version is unpacked with its patches" of_source gets $listed DEBIAN_KEYRING=/stranger.gpg
+t "source: a directory replaces the mirror" of_source gets $listed DEBIAN_MIRROR= BORROW_FROM=/original/pool/main/t/thing
+truncate -s +1 "$mirror"/pool/main/t/thing/*.orig.*
+t "source: a changed archive is refused" of_source refuses "orig.tar.gz has the checksum"
+truncate -s +1 "$mirror"/pool/main/t/thing/*.dsc
+t "source: a changed .dsc file is refused" of_source refuses "of deploy/borrowed.txt"
 publish $update
+t "source: a signed update replaces the listed version" of_source gets $update
+truncate -s -1 "$mirror"/pool/main/t/thing/*.debian.*
+t "source: an update that differs from the index is refused" of_source refuses "could not fetch|has the checksum"
 t "a signed update replaces a version that has left the archive" gets $update
-t "the update is recorded for make dist" grep -F "$update amd64 $(sha256sum "$mirror"/pool/main/t/thing/* | cut -c-64)" "$tree/build/borrowed/thing/packages/rows"
+t "the update is recorded for make dist" grep -F "$update amd64 $(sha256sum "$mirror"/pool/main/t/thing/*.deb | cut -c-64)" "$tree/build/borrowed/thing/packages/rows"
 pack $update changed
 t "an update that differs from the index is refused" refuses "could not fetch"
 publish $update stranger
 t "an update signed by another key is refused" refuses "cannot verify Debian's signature"
+t "source: so is its source" of_source refuses "cannot verify Debian's signature"
 t "DEBIAN_KEYRING names other keys" gets $update DEBIAN_KEYRING=/stranger.gpg
 rm "$mirror/dists/trixie/InRelease"
 printf '%s "true";\n' Acquire::AllowInsecureRepositories APT::Get::AllowUnauthenticated >"$root/etc/apt/apt.conf.d/insecure"
@@ -51,6 +73,7 @@ publish 2.0+dfsg~1-1
 t "an older version is refused" refuses "not a compatible update"
 publish 3.0-1
 t "another series is refused" refuses "not a compatible update"
+t "source: another series is refused" of_source refuses "not a compatible update"
 publish $update
 gpgconf --kill gpg-agent
 

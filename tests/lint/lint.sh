@@ -22,7 +22,7 @@ make -s build/gen/client.pb-c.h build/gen/command.pb-c.h build/gen/admin.pb-c.h 
 # check_changed TOOL CHECK INPUTS PATTERN...: runs CHECK on `sources`, the files that TOOL has not passed as they are now.
 # The function INPUTS describes what else the tool reads, such as headers. If that changes, all files are checked.
 check_changed() {
-    local passed=build/lint/$1.passed others now sources
+    local passed=build/lint/$2.passed others now sources
     others=$({ "$1" --version && cat tests/lint/lint.sh && "$3"; } | sha256sum)
     now=$(git ls-files -z "${@:4}" | xargs -0 sha256sum | sed "s/^/${others%% *} /")
     mkdir -p build/lint && touch "$passed"
@@ -46,6 +46,19 @@ clang_tidy() {
         # shellcheck disable=SC2086
         clang-tidy --quiet $NODES "$@" -- -std=gnu11 -D_GNU_SOURCE -I. -Iclient -isystem client/sdk -isystem build/gen \
             -isystem build/borrowed/raft/usr/include -isystem build/borrowed/llhttp/usr/include -isystem /usr/include/p11-kit-1 "-DRINGKEEP_VERSION=\"0\""' clang_tidy 2>/dev/null
+}
+windows_only=('base/os/windows*.c' 'tests/windows/*.c')
+# These sources need the cross-compiler's headers. This machine's stand in for those of the libraries.
+clang_tidy_windows() {
+    local flags file libc failed=0
+    read -ra flags < <(make -s --no-print-directory MODE=windows windows-flags)
+    for file in "${sources[@]}"; do
+        libc=(-include base/os/windows_libc.h)
+        [[ $file != tests/* ]] || libc=()
+        clang-tidy --quiet "${nodes[@]/#/--extra-arg=}" "$file" -- --target=x86_64-w64-mingw32 "${flags[@]}" "${libc[@]}" \
+            -idirafter /usr/include -idirafter "/usr/include/$(gcc -dumpmachine)" 2>/dev/null || failed=1
+    done
+    return $failed
 }
 # Uses xargs because -j starts a process per file, which nearly doubles the time. Cross-file (ctu) findings would
 # depend on the batching, so they are suppressed. cppcheck reads no system headers; -D replaces sys/queue.h.
@@ -94,7 +107,10 @@ if grep -q '^VERSION_ID="12"' /etc/os-release; then
     check format formatted
     if [ "${ANALYZERS:-yes}" = yes ]; then
         check cppcheck check_changed cppcheck cpp_check analyzer_inputs '*.c'
-        check clang-tidy check_changed clang-tidy clang_tidy analyzer_inputs '*.c'
+        check clang-tidy check_changed clang-tidy clang_tidy analyzer_inputs '*.c' "${windows_only[@]/#/:!}"
+        if command -v x86_64-w64-mingw32-gcc >/dev/null; then
+            check clang-tidy-windows check_changed clang-tidy clang_tidy_windows analyzer_inputs "${windows_only[@]}"
+        fi
     fi
 else
     echo "skip lint format, cppcheck and clang-tidy: only the versions of Debian 12 count"

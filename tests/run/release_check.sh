@@ -19,6 +19,7 @@ stage asan-unit "SUITE=programs $make asan" "the unit and standalone tests under
 stage asan "SUITE=scripts $make asan" "the end-to-end scripts under ASan and UBSan"
 stage service "$make service-test" "the packages on three machines with systemd"
 stage dist "$make dist-test" "the archives in bare roots, and builds on simulated platforms"
+stage windows "$make windows-test" "the Windows client under Wine"
 stage backup "$make backup-test" "backup and restore under kills, and of earlier releases' data"
 stage lifecycle "$make lifecycle MINUTES=20" "random procedures while applications keep running"
 stage damage "$make damage" "damage to every file of one member, under a running application"

@@ -1,0 +1,20 @@
+# SPDX-License-Identifier: Apache-2.0
+# MODE=windows: the applications that tests/windows runs.
+CONFORMANCE_SOURCES := $(filter-out %/conf_fork.c %/conf_daemon.c %/system.c,$(wildcard tests/conformance/*.c)) tests/windows/no_fork.c
+$(BUILD)/conformance.exe: $(call windows_objects,$(CONFORMANCE_SOURCES))
+$(BUILD)/signer.exe: $(OBJ)/tests/windows/signer.o
+$(BUILD)/conformance.exe $(BUILD)/signer.exe: $(OBJ)/tests/windows/system.o
+	$(CC) $(LDFLAGS) -o $@ $^ -lpthread
+$(BUILD)/signer-linux: tests/windows/signer.c tests/conformance/system.c | $(BUILD)/compile.flags
+	gcc $(WARN) -I. -isystem /usr/include/p11-kit-1 -o $@ $^
+$(BUILD)/go/bcryptprimitives.dll: $(OBJ)/tests/windows/process_prng.o
+	@mkdir -p $(@D)
+	$(CC) $(LDFLAGS) -shared -o $@ $^ -lbcrypt
+# Debian builds miekg/pkcs11 with the PKCS#11 headers of NSS, whose libraries it does not need.
+$(BUILD)/go/signer.exe: tests/clients/go/signer.go
+	PKG_CONFIG=true CGO_CFLAGS="$$(pkg-config --cflags nss)" \
+	  GOOS=windows GOARCH=amd64 CGO_ENABLED=1 CC=$(HOST)-gcc GO111MODULE=off GOPATH=/usr/share/gocode GOPROXY=off go build -o $@ $<
+
+.PHONY: windows-tests-build
+windows-tests-build: $(addprefix $(BUILD)/,conformance.exe signer.exe signer-linux go/signer.exe go/bcryptprimitives.dll)
+	@deploy/windows-library.sh opensc
