@@ -19,6 +19,7 @@
 #define RK_SHA256_RSA_PKCS 0x40
 #define RK_SHA256 0x250
 #define RK_SHA256_HMAC 0x251
+#define RK_SHA3_256 0x2b0
 #define RK_ECDSA 0x1041
 #define RK_ECDSA_SHA256 0x1044
 #define RK_EDDSA 0x1057

@@ -8,10 +8,23 @@ extern "C" {
 #include "hsm-sim/module/interpreter.h"
 }
 
+#include <string.h>
+
 #include <wabt/binary-reader.h>
 #include <wabt/cast.h>
 #include <wabt/interp/binary-reader-interp.h>
 #include <wabt/interp/interp.h>
+
+/* Wipes what wabt's vectors release. A memory or stack that grows would otherwise leave a copy of
+ * the module's state on the heap. */
+#pragma GCC diagnostic ignored "-Wsized-deallocation"
+void operator delete(void *block, size_t size) noexcept
+{
+    if (block != nullptr) {
+        explicit_bzero(block, size);
+    }
+    operator delete(block);
+}
 
 namespace {
 
@@ -115,6 +128,8 @@ const char *instantiate()
         return "it does not export void rk_main(void)";
     }
     m->thread.frames_.reserve(options.depth + 2 * SLICE);
+    m->thread.values_.shrink_to_fit(); /* each call wipes the entire capacity */
+    m->thread.values_.reserve(1);
     remember_start(*m);
     machine = std::move(m);
     return nullptr;
@@ -196,6 +211,7 @@ const char *interpreter_run(uint32_t fuel)
     why = execute(m, fuel);
     uint8_t *data = m.memory->UnsafeData();
     std::fill(std::copy(m.image.begin(), m.image.end(), data), data + m.memory->ByteSize(), 0);
+    explicit_bzero(m.thread.values_.data(), m.thread.values_.capacity() * sizeof(wi::Value));
     for (auto &[global, value] : m.globals) {
         global->UnsafeSet(value);
     }

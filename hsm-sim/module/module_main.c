@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ringkeep-module runs one module for one keyring. Its only descriptor is a socket to a worker. It
- * holds no keys, and confines itself before it reads any code. */
+ * never sees the keyring's keys, and confines itself before it reads any code. */
 #include <stdio.h>
 #include <sys/resource.h>
 #include <sys/socket.h>

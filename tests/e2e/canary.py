@@ -309,4 +309,5 @@ def main():
     return do_streams(rest[0], rest[1])
 
 
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main())

@@ -45,7 +45,7 @@ t "loading an older module version is refused" refused_text 1 'version 1 is not 
 
 t "a misbehaving module is loaded" install_module probe
 t "the probe module increments its counter" gives 01 probe c
-for row in 't:trap: unreachable' 'l:out of fuel' 'r:call stack exhausted' 'h:too many requests' 'p:outside its memory' 'o:size limit' 'b:size limit'; do
+for row in 't:trap: unreachable' 'l:out of fuel' 'r:call stack exhausted' 'h:too many requests' 'p:outside its memory' 'o:size limit' 'b:state exceeds the size limit of 16384 bytes'; do
     t "a faulty module call fails with its cause: $row" refused_text 1 "module probe failed: .*${row#*:}" call probe "${row%%:*}"
 done
 t "a module's refusal is reported with control characters replaced" refused_text 1 'refused: no\?\[0m' call probe n
@@ -54,4 +54,6 @@ KEY=payment t "a module cannot use a key bound to another module" refused_text 1
 t "failed calls leave the module's state unchanged" gives 02 probe c
 for round in 1 2; do t "module memory is reset for call $round" gives 00 probe f; done
 t "module memory grows to 16 MiB and no further" gives 01 probe g
+t "a module stores 16 KiB of state" call probe 'z16384 abc'
+t "the module reads all of it back" gives "$(repeated 16384 abc)" probe v
 e2e_finish

@@ -22,6 +22,8 @@ add_client() { po client register "$1" --out "$DIR/$1" && po keyring assign demo
 # call MODULE INPUT [ARGUMENT...]: calls the module with $KEY, or by default with the key of the same name.
 call() { printf %s "$2" >"input.$BASHPID" && user module call demo "$1" "${KEY:-$1}" --in "input.$BASHPID" "${@:3}"; }
 gives() { is "$(call "${@:2}")" "$1"; }
+# repeated SIZE TEXT: prints in hex the state that the probe module stores for the input "zSIZE TEXT".
+repeated() { python3 -c 'import sys; n = int(sys.argv[1]); print((sys.argv[2] * n)[:n].encode().hex())' "$@"; }
 module_pids() { pgrep -P "$(member_pid "$1")" -x ringkeep-module; }
 key_id() { user --json key show demo "$1" | json 'd["object"]'; }
 second() { /usr/bin/python3 "$sources/tests/lib/module.py" "$@"; }

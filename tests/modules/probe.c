@@ -41,6 +41,23 @@ static bool use_keys(void)
            rk_sign(2, RK_ECDSA_SHA256, NULL, 0, iv, 16, signature, 64) < 0;
 }
 
+/* For the input "zSIZE TEXT", repeats TEXT in a state of SIZE bytes, and signs. The memory then
+ * grows, so that the interpreter moves it. */
+static void fill_state(size_t input_size)
+{
+    const char *at = (const char *)input + 1, *end = (const char *)input + input_size;
+    uint64_t size = 0;
+    if (!rk_read_number(&at, end, &size) || at == end || size > sizeof out) {
+        __builtin_trap();
+    }
+    for (size_t i = 0; i < size; i++) {
+        out[i] = (uint8_t)at[i % (size_t)(end - at)];
+    }
+    rk_state_set(out, (size_t)size);
+    rk_sign_result(0, RK_ECDSA_SHA256, NULL, 0, input, 1);
+    (void)grow(1);
+}
+
 static void misbehave(void)
 {
     rk_state_set("\xff", 1);
@@ -76,6 +93,8 @@ void rk_main(void)
         case 'g': report(grow(255) && !grow(1)); break;
         case 'k': report(use_keys()); break;
         case 'w': rk_output(out, RK_DATA_MAX); break;
+        case 'z': fill_state((size_t)size); break;
+        case 'v': rk_output(out, (size_t)rk_state_get(out, sizeof out)); break;
         case 'c':
             (void)rk_state_get(out, 1);
             report(out[0] + 1);
