@@ -7,7 +7,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "base/libc.h"
+#include "base/os/libc.h"
 
 static _Thread_local struct {
     bool pending;

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/crypt/crypt.h"
-#include "base/libc.h"
+#include "base/os/libc.h"
 #include "base/os/os.h"
 #include "base/syserr.h"
 #include "client/base/text.h"

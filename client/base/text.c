@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/libc.h"
+#include "base/os/libc.h"
 
 #define TEXT_SIZE 512u
 

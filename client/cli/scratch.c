@@ -19,7 +19,7 @@
 #include "base/child.h"
 #include "base/clock.h"
 #include "base/file.h"
-#include "base/libc.h"
+#include "base/os/libc.h"
 
 #define START_MS 60000u
 #define END_MS 20000u

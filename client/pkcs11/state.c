@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "base/crypt/crypt.h"
-#include "base/libc.h"
+#include "base/os/libc.h"
 #include "base/os/os.h"
 #include "base/process.h"
 #include "client/link/state.h"

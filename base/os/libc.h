@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The differences between glibc and musl that affect the client. */
-#ifndef RINGKEEP_BASE_LIBC_H
-#define RINGKEEP_BASE_LIBC_H
+/* The differences between glibc and other C libraries that affect the client. */
+#ifndef RINGKEEP_BASE_OS_LIBC_H
+#define RINGKEEP_BASE_OS_LIBC_H
 
 #include <errno.h>
 #include <pthread.h>
