@@ -116,16 +116,23 @@ void client_trust_advise(const struct client_trust *t)
     }
 }
 
+/* Closes the file before it returns, because Windows cannot replace an open file. */
+static bool file_holds(const char *path, struct bytes content)
+{
+    BUF_SCOPED old = { 0 };
+    FD_SCOPED fd = open(path, O_RDONLY | O_CLOEXEC);
+    return fd >= 0 && buf_read(&old, fd, content.size + 1) == ERR_OK &&
+           bytes_equal(buf_bytes(&old), content);
+}
+
 /* Writes ca.crt, unless it already holds just these certificates. */
 static enum err write_ca(const char *path, const struct bytes *der, size_t count)
 {
-    BUF_SCOPED pem = { 0 }, old = { 0 };
+    BUF_SCOPED pem = { 0 };
     for (size_t i = 0; i < count; i++) {
         TRY(x509_cert_pem(der[i], &pem));
     }
-    FD_SCOPED fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd >= 0 && buf_read(&old, fd, pem.size + 1) == ERR_OK &&
-        bytes_equal(buf_bytes(&old), buf_bytes(&pem))) {
+    if (file_holds(path, buf_bytes(&pem))) {
         return ERR_OK;
     }
     return owned_file_save(path, buf_bytes(&pem), 0644, 0);
