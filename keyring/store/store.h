@@ -5,8 +5,8 @@
  * Blobs and records are stored sealed, and nothing here can open them. Only apply.c writes, in one
  * transaction at a time (struct store_txn, on the applier's thread). Any thread may read through a
  * struct store_view, an LMDB read transaction together with the log index that it reflects. The map
- * reserves 1 TiB of address space and is never resized (docs/internals/replication.md 10). The sync
- * flags are LMDB's defaults. Only keyring/ includes <lmdb.h>. */
+ * reserves up to 1 TiB of address space and is never resized (docs/internals/replication.md 10).
+ * The sync flags are LMDB's defaults. Only keyring/ includes <lmdb.h>. */
 #ifndef RINGKEEP_KEYRING_STORE_STORE_H
 #define RINGKEEP_KEYRING_STORE_STORE_H
 
