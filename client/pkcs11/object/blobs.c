@@ -183,6 +183,10 @@ struct insertion {
 static bool on_inserted(void *arg, const struct ringkeep_object *object)
 {
     struct insertion *a = arg;
+    if (object->handle >= P11_PROFILE_OBJECT) { /* it would name another object */
+        a->rv = CKR_DEVICE_MEMORY;
+        return false;
+    }
     p11_lock();
     a->rv = p11_object_store(a->session->slot, object, object->handle != 0 ? 0 : a->session->handle,
                              a->next++);
