@@ -94,7 +94,7 @@ struct restore {
     struct secret key;
     struct buf part[RESTORE_PARTS];
     enum err error;
-    char text[256];
+    char text[LIMIT_ERROR_TEXT];
     /* Results of scanning the file. */
     struct Ringkeep__ClusterRow *cluster;
     struct Ringkeep__KeyringRow *keyring; /* the keyring to restore */
