@@ -38,7 +38,7 @@ $(OBJ)/library.a: $(call windows_objects,$(WINDOWS_LIBRARY) $(GEN_C)) $(BUILD)/l
 $(BUILD)/ringkeep-pkcs11.dll: $(call windows_objects,$(WINDOWS_MODULE)) $(OBJ)/library.a
 	$(CC) $(LDFLAGS) -shared -Wl,-Map=$@.map -o $@ $^ $(LIBS_WINDOWS)
 $(BUILD)/ringkeep.exe: $(call windows_objects,$(WINDOWS_CLI)) $(OBJ)/library.a
-	$(CC) $(LDFLAGS) -Wl,--stack,8388608,-Map=$@.map -o $@ $^ -ljansson $(LIBS_WINDOWS)
+	$(CC) $(LDFLAGS) -Wl,--stack,8388608,--wrap=fputc,-Map=$@.map -o $@ $^ -ljansson $(LIBS_WINDOWS)
 
 .PHONY: windows-programs windows-flags
 windows-flags: # for the lint

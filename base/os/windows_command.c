@@ -93,6 +93,31 @@ bool os_is_terminal(int fd)
     return GetConsoleMode(windows_handle_of(fd), &mode) != 0;
 }
 
+/* MinGW's fprintf writes each byte with fputc, and a console may decode each write on its own. The
+ * linker redirects fputc here, so that a console gets whole characters. */
+int real_fputc(int byte, FILE *out) __asm__("__real_fputc");
+int console_fputc(int byte, FILE *out) __asm__("__wrap_fputc");
+int console_fputc(int byte, FILE *out)
+{
+    static char pending[5];
+    wchar_t wide[3];
+    DWORD written = 0;
+    if ((byte & 0x80) == 0 || !os_is_terminal(fileno(out))) {
+        return real_fputc(byte, out);
+    }
+    if ((byte & 0x40) != 0 || strlen(pending) == sizeof pending - 1) {
+        memset(pending, 0, sizeof pending); /* a new character begins */
+    }
+    pending[strlen(pending)] = (char)byte;
+    const int units =
+        MultiByteToWideChar(CP_UTF8, MB_ERR_INVALID_CHARS, pending, -1, wide, ARRAYSIZE(wide));
+    if (units > 0 && (fflush(out) != 0 || !WriteConsoleW(windows_handle_of(fileno(out)), wide,
+                                                         (DWORD)units - 1, &written, NULL))) {
+        return EOF;
+    }
+    return byte & 0xff;
+}
+
 static HANDLE open_console(const wchar_t *name)
 {
     return CreateFileW(name, GENERIC_READ | GENERIC_WRITE, FILE_SHARE_READ | FILE_SHARE_WRITE, NULL,

@@ -54,6 +54,8 @@ t "a key is created" officer key create shop data --type aes:256
 round_trip() { user encrypt shop data <'données 鍵' | as_app shop decrypt shop data | as_app shop encrypt shop data |
     user decrypt shop data | cmp - 'données 鍵'; }
 t "pipes are binary in both directions" round_trip
+in_place() { cp public.pem same && user encrypt shop data --in same --out same && user decrypt shop data --in same --out same && cmp same public.pem; }
+t "an output file may be the input file" in_place
 openssl genpkey -algorithm ed25519 -out clé.pem
 t "a key is imported under a Unicode label" officer key import shop clé.pem --label 'clé 🔑 10'
 t "a key is generated under one" officer key create shop --type ec:P-256 --label 'clé 🔑 9'
@@ -72,7 +74,7 @@ t "a password may end as PowerShell ends it" exe key list shop --pin-fd 0 < <(pr
 t "a missing console is reported" refused_text 2 'without a terminal' setsid -w timeout "$WINE_TIMEOUT_S" wine "$EXE" key list shop </dev/null
 (umask 077 && echo 'größer-als-鍵' >new.pin)
 t "the password is rotated" refused_text 0 '^copy to +C:' rotate shop --windows "$there" --new-pin-file new.pin
-typed() { timeout "$WINE_TIMEOUT_S" "$here/tests/windows/console.py" new.pin wine "$EXE" key list shop >screen; }
+typed() { timeout 60 "$here/tests/windows/console.py" new.pin wine "$EXE" key list shop >screen; }
 t "the console takes a Unicode password" typed
 t "the console shows UTF-8" grep clé screen
 t "the password is not echoed" no_match -e -als- screen

@@ -317,6 +317,8 @@ static enum err run(struct cli *s, bool encrypts)
                          bytes_of(header, encrypted_header_write(&j.header, header))));
     }
     TRY(copy_chunks(&j));
+    file_close(&j.input); /* the output may replace it, which Windows refuses while it is open */
+    j.input = -1;
     TRY(staged_commit(s, &j.output));
     if (!j.output.direct || s->options.json) {
         client_use_ok(s);
