@@ -78,7 +78,8 @@ static enum err load_identity(struct ringkeep_client *c)
     }
     if (e != ERR_OK) {
         (void)snprintf(open_text, sizeof(open_text),
-                       "the certificate, key and CA of %s cannot be used: check that they match",
+                       "the certificate, key and CA of %s cannot be used: check that they match, "
+                       "and are PEM files in UTF-8",
                        f->path);
         REQUIRE(e == ERR_NOMEM, ERR_CONFIG);
         return e;

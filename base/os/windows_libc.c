@@ -5,6 +5,8 @@
 #define _SEARCH_PRIVATE /* declares the nodes of tsearch */
 #include <search.h>
 
+#include "base/text.h"
+
 void explicit_bzero(void *data, size_t size)
 {
     memset(data, 0, size);
@@ -150,5 +152,8 @@ char *secure_getenv(const char *name)
         free(fresh);
         return NULL;
     }
+    /* In cmd.exe, `set NAME="VALUE" && ...` stores the quotes and the space. */
+    const char *text = text_unquote(text_trim(fresh->text));
+    memmove(fresh->text, text, strlen(text) + 1);
     return keep(fresh);
 }

@@ -65,6 +65,21 @@ enum err file_writer_flush(const struct file_writer *w)
     return file_sync(w->fd, w->path);
 }
 
+/* MoveFileExW also denies access if the target is a directory or is open. Returns the errno. */
+static int cause_of_denial(const wchar_t *target)
+{
+    const DWORD kind = GetFileAttributesW(target);
+    if (kind != INVALID_FILE_ATTRIBUTES && (kind & FILE_ATTRIBUTE_DIRECTORY) != 0) {
+        return EISDIR;
+    }
+    HANDLE_SCOPED file =
+        CreateFileW(target, DELETE, 0, NULL, OPEN_EXISTING, FILE_FLAG_OPEN_REPARSE_POINT, NULL);
+    if (file == INVALID_HANDLE_VALUE && GetLastError() == ERROR_SHARING_VIOLATION) {
+        return EBUSY;
+    }
+    return EACCES;
+}
+
 /* Windows does not replace a file while a reader or a virus scanner has it open. A cache is not
  * worth waiting for. */
 static bool give_name(const struct file_writer *w)
@@ -81,6 +96,10 @@ static bool give_name(const struct file_writer *w)
     }
     for (unsigned ms = 0; !windows_check(MoveFileExW(from, to, how));
          ms += WINDOWS_RENAME_STEP_MS) {
+        /* The inquiry briefly locks out readers, so a cache does without it. */
+        if (ms >= WINDOWS_RENAME_MS && errno == EACCES) {
+            errno = cause_of_denial(to);
+        }
         if (ms >= limit_ms || (errno != EACCES && errno != EBUSY)) {
             return false;
         }

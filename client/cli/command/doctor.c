@@ -79,6 +79,10 @@ static enum err check_configuration(struct doctor *d, const char *path)
     } else if (e != ERR_NOTFOUND) {
         doctor_add_finding(d, DOCTOR_FAIL, ERR_CONFIG, "configuration", REGISTER_ADVICE, "%s",
                            text);
+    } else if (access(path, F_OK) != 0) {
+        doctor_add_finding(d, DOCTOR_FAIL, ERR_CONFIG, "configuration",
+                           "correct RINGKEEP_CONF or --config", "%s", text);
+        return ERR_CONFIG;
     }
     return e;
 }
@@ -173,7 +177,8 @@ static bool check_certificate(struct doctor *d, const struct remedy *r, const ch
 {
     BUF_SCOPED der = { 0 };
     if (x509_cert_read(path, &der) != ERR_OK) {
-        doctor_add_finding(d, DOCTOR_FAIL, ERR_CONFIG, r->what, "register this client again",
+        doctor_add_finding(d, DOCTOR_FAIL, ERR_CONFIG, r->what,
+                           "save it as PEM in UTF-8, or register this client again",
                            "%s is not a certificate", path);
         return false;
     }
