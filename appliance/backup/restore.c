@@ -83,7 +83,7 @@ static void drop_holder(void *state)
 
 void restore_fail(struct restore *x, enum err e, const char *text)
 {
-    char copy[256];
+    char copy[sizeof x->text];
     (void)snprintf(copy, sizeof copy, "%s",
                    text != NULL         ? text
                    : x->text[0] != '\0' ? x->text
