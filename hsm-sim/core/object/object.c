@@ -475,7 +475,7 @@ enum err object_put_pqc(struct object *o, unsigned set, struct bytes public)
 {
     struct bytes given;
     TRY(put_matching_u64(o, CKA_PARAMETER_SET, set));
-    if (o->origin == OBJECT_UNWRAPPED) {
+    if (o->class == SEAL_CLASS_PRIVATE && o->origin == OBJECT_UNWRAPPED) {
         return template_put(&o->a, PQC_PUBLIC_ATTRIBUTE, public);
     }
     if (o->class != SEAL_CLASS_PUBLIC) {
