@@ -19,11 +19,20 @@ bool file_is_private(const struct stat *st)
     return (st->st_mode & (S_IRWXG | S_IRWXO) & ~allowed) == 0;
 }
 
+/* Prefers open, because TSan does not see openat, and would report a reused number as a race. */
+static int open_in(int at, const char *path, int flags, mode_t mode)
+{
+    if (at == AT_FDCWD) {
+        return open(path, flags, mode);
+    }
+    return openat(at, path, flags, mode);
+}
+
 /* -- names --------------------------------------------------------------------------------- */
 
 static enum err sync_directory_at(int at, const char *directory)
 {
-    FD_SCOPED fd = openat(at, directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    FD_SCOPED fd = open_in(at, directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC, 0);
     REQUIRE(fd >= 0 && fsync(fd) == 0, syserr("sync the directory %s", directory));
     return ERR_OK;
 }
@@ -143,7 +152,7 @@ static int open_unnamed(int at, const char *path, mode_t mode)
     char directory[PATH_MAX];
     (void)snprintf(directory, sizeof directory, "%.*s.", directory_size(path), path);
     if (access("/proc/self/fd", X_OK) == 0) {
-        return openat(at, directory, O_TMPFILE | O_WRONLY | O_CLOEXEC, mode);
+        return open_in(at, directory, O_TMPFILE | O_WRONLY | O_CLOEXEC, mode);
     }
     return -1;
 }
@@ -181,7 +190,7 @@ enum err file_writer_open_at(
     }
     if (w->fd < 0) {
         choose_name(w);
-        w->fd = openat(at, w->temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+        w->fd = open_in(at, w->temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
     }
     if (w->fd >= 0) {
         return ERR_OK;
