@@ -174,7 +174,8 @@ bool os_output_find(const char *path, FILE *standard, struct os_output *out)
     }
     /* Create a dangling link's target, as a shell's > does. */
     if (stat(path, &at) != 0 && errno == ENOENT) {
-        FD_SCOPED fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+        int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+        file_close(&fd);
     }
     if (stat(path, &at) != 0) {
         return false;
