@@ -22,12 +22,12 @@
 #define CKP_EXTENDED_PROVIDER 2UL
 #define CKP_AUTHENTICATION_TOKEN 3UL
 
-struct ck_interface {
+struct CK_INTERFACE {
     char *pInterfaceName;
     CK_VOID_PTR pFunctionList;
     CK_FLAGS flags;
 } OS_PKCS11_LAYOUT;
-typedef struct ck_interface CK_INTERFACE;
+typedef struct CK_INTERFACE CK_INTERFACE;
 typedef CK_INTERFACE *CK_INTERFACE_PTR;
 typedef CK_INTERFACE_PTR *CK_INTERFACE_PTR_PTR;
 

@@ -10,7 +10,7 @@
 
 P11_ASSERT_SIZE(p11_functions_three, 744, 372, 738);
 P11_ASSERT_SIZE(p11_functions_three_two, 840, 420, 834);
-P11_ASSERT_SIZE(ck_interface, 24, 12, 20);
+P11_ASSERT_SIZE(CK_INTERFACE, 24, 12, 20);
 P11_ASSERT_SIZE(CK_HA_STATUS, 1056, 792, 792);
 
 /* Wraps each function in the application's own mutex, and reports its refusals. */
