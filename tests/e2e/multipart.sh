@@ -67,7 +67,7 @@ trusted() { # trusted COUNT: expects COUNT trusted keys, and sets $key to the se
     read -r -t 90 line <&7
     echo "it said: $line"
     key=${line##* }
-    [[ $line == "ok trusted $1,"* ]]
+    [[ $line == "ok trusted $1, by template $1,"* ]]
 }
 start demo || { echo "not ok a program logs in"; e2e_failed=1; }
 t "a secret key is generated for the trust checks" asked "key ec" '^ok key'
@@ -75,9 +75,9 @@ t "no key is trusted" trusted 0
 trusted 0 >/dev/null
 t "the KRSO marks the key as trusted" client key trust demo "$key" --pin-file "$(pin demo)"
 count_trusted() { asked trusted '^ok trusted'; }
-t "CKA_TRUSTED reads true" repeat_until 30 "the record to be seen" "grep 'ok trusted 1,'" count_trusted
+t "CKA_TRUSTED reads true" repeat_until 30 "the record to be seen" "grep 'ok trusted 1, by template 1,'" count_trusted
 t "the KRSO removes the key's trusted status" client key distrust demo "$key" --pin-file "$(pin demo)"
-t "CKA_TRUSTED reads false" repeat_until 30 "the record to be seen" "grep 'ok trusted 0,'" count_trusted
+t "CKA_TRUSTED reads false" repeat_until 30 "the record to be seen" "grep 'ok trusted 0, by template 0,'" count_trusted
 exec 8>&- 7<&-
 
 # Generating a large RSA key may outlast the 5 s request and 20 s call timeouts, and must not block other clients.
