@@ -80,19 +80,35 @@ Test(help, a_command_shows_its_own_options_and_an_example)
     cr_expect(shows("  undelete ") && !shows("batch"), "%s", out_text);
 }
 
-static void expect_option(const char *commands, const char *name)
+Test(help, app_end_old_describes_its_options_as_app_rotate_does)
+{
+    (void)run_screen("help app end-old");
+    cr_expect(shows("--out DIR") && shows("--role ROLE") && shows("End the old password") &&
+                  shows("in place of the current one"),
+              "%s", out_text);
+}
+
+static bool has_option(const struct cli_command *v, const char *name)
 {
     struct help_option option[HELP_OPTIONS];
+    const size_t count = help_options(v, option);
+    cr_expect_lt(count, HELP_OPTIONS, "%s", v->name);
+    for (size_t i = 0; i < count; i++) {
+        if (strcmp(option[i].name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void expect_option(const char *commands, const char *name)
+{
     char group[LIMIT_NAME];
     while (help_next_item(&commands, group)) {
-        bool shown = false;
-        size_t n = 0;
-        for (const struct cli_command *v; (v = help_next_command(group, &n)) != NULL;) {
-            const size_t count = help_options(v, option);
-            cr_expect_lt(count, HELP_OPTIONS, "%s", v->name);
-            for (size_t i = 0; i < count; i++) {
-                shown = shown || strcmp(option[i].name, name) == 0;
-            }
+        const struct cli_command *v = command_named(group); /* an unlisted one has help too */
+        bool shown = v != NULL && has_option(v, name);
+        for (size_t n = 0; (v = help_next_command(group, &n)) != NULL;) {
+            shown = has_option(v, name) || shown;
         }
         cr_expect(shown, "'%s' has no option --%s", group, name);
     }
