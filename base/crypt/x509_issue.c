@@ -170,6 +170,22 @@ bool x509_issue_renews(const struct x509_draft *d,
            (is_trusted || X509_verify(cert, X509_PUBKEY_get0(signer)) == 1);
 }
 
+bool x509_issue_changes_key_id(struct bytes old, struct bytes fresh)
+{
+    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    CERT_SCOPED *a = X509_DECODE(X509, old);
+    CERT_SCOPED *b = X509_DECODE(X509, fresh);
+    BUF_SCOPED key = { 0 };
+    if (a == NULL || b == NULL || X509_check_ca(a) == 0 || X509_check_ca(b) == 0 ||
+        X509_NAME_cmp(X509_get_subject_name(a), X509_get_subject_name(b)) != 0 ||
+        X509_ENCODE(X509_PUBKEY, X509_get_X509_PUBKEY(b), &key) != ERR_OK ||
+        !x509_facts_has_key(old, buf_bytes(&key))) {
+        return false;
+    }
+    const ASN1_OCTET_STRING *was = X509_get0_subject_key_id(a), *is = X509_get0_subject_key_id(b);
+    return was != NULL && (is == NULL || ASN1_OCTET_STRING_cmp(was, is) != 0);
+}
+
 /* What a CA has issued refers to its key identifier, and a renewal must not lift its limits. */
 static enum err inherit(const X509 *old, X509 *cert)
 {

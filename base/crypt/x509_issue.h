@@ -28,6 +28,9 @@ bool x509_issue_renews(const struct x509_draft *d,
                        const struct x509_order *o,
                        struct bytes old,
                        bool is_trusted);
+/* Whether both are certificates of one CA, by key and subject, and `fresh` lacks the key identifier
+ * of `old`. What the CA issued under `old` then does not chain to `fresh`. */
+bool x509_issue_changes_key_id(struct bytes old, struct bytes fresh);
 /* Verifies the request, and takes only its key and names. */
 enum err x509_issue_draft(struct x509_draft *d, const struct x509_order *o) MUST_USE;
 

@@ -5,6 +5,7 @@
  * means creating a second copy first. So the last certificate that concurrent calls create is never
  * destroyed, and its claim makes its creator see all the others. */
 #include "base/clock.h"
+#include "base/crypt/x509_issue.h"
 #include "base/crypt/x509_renewal.h"
 #include "client/base/text.h"
 #include "client/claim.h"
@@ -332,6 +333,18 @@ static enum err remove_one(const struct entry_view *v, const struct entry_object
     return ERR_OK;
 }
 
+static void warn_of_new_key_id(struct entry_view *v, const struct entry_object *o)
+{
+    char label[KEYFILE_NAME];
+    if (o->successor != NULL && x509_issue_changes_key_id(entry_value(o, CKA_VALUE),
+                                                          entry_value(o->successor, CKA_VALUE))) {
+        entry_note(v,
+                   "warning: CA '%s' now has another key identifier, so what it issued before no "
+                   "longer chains; 'ringkeep cert issue --from' keeps an old certificate's",
+                   entry_label(o, label));
+    }
+}
+
 static enum err remove_marked(struct entry_view *v, size_t *removed)
 {
     char label[KEYFILE_NAME], hex[2 * ID_SIZE + 1];
@@ -343,6 +356,7 @@ static enum err remove_marked(struct entry_view *v, size_t *removed)
             entry_note(v, "removed the old certificate %s '%s'",
                        hex_from(bytes_of(o->stored.object_id, ID_SIZE), hex),
                        entry_label(o, label));
+            warn_of_new_key_id(v, o);
         }
     }
     return ERR_OK;

@@ -84,4 +84,16 @@ rekey() { # LABEL: stores a leaf under a new intermediate, whose subject is alwa
 }
 t "an intermediate is stored without a warning" prints_no Java rekey first
 t "a second with its subject gets one" shows 'Java may build the wrong chain' rekey second
+
+request aged /CN=Aged
+printf 'basicConstraints = critical, CA:true\nkeyUsage = keyCertSign\nsubjectKeyIdentifier = 0102\n' >aged.ext
+openssl x509 -req -in aged.csr -CA once.crt -CAkey once.key -extfile aged.ext -out aged.crt 2>/dev/null
+reissue() { cert issue ca --request aged.csr --profile ca --out "$@" 2>&1; }
+install_ca() { cert import "$1" --replace 2>&1; }
+t "an unknown intermediate gets advice" shows 'if this renews a CA' reissue changed.crt
+t "its certificate from another issuer is stored" cert import aged.crt
+t "a renewal that changes its key identifier warns" shows 'has another key identifier' reissue changed.crt
+t "a renewal with --from does not warn" prints_no 'another key identifier' reissue kept.crt --from aged.crt
+t "an import that keeps the identifier does not warn" prints_no 'another key identifier' install_ca kept.crt
+t "an import that changes it warns" shows 'now has another key identifier' install_ca changed.crt
 e2e_finish

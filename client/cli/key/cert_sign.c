@@ -239,6 +239,38 @@ static enum err find_renewed(struct cert_signing *x, struct cert_set *old, struc
     return ERR_OK;
 }
 
+static bool changes_key_id(const struct cert_set *set, struct bytes subject, struct bytes fresh)
+{
+    for (size_t i = 0; i < set->count; i++) {
+        const struct bytes der = buf_bytes(&cert_set_at(set, i)->der);
+        if (x509_facts_has_subject(der, subject) && x509_issue_changes_key_id(der, fresh)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A CA that inherits nothing may still have an old certificate: one that another key signed, which
+ * is not trusted, or one that is stored elsewhere. */
+static enum err warn_of_new_key_id(struct cert_signing *x, struct bytes subject)
+{
+    CERT_SET_SCOPED stored = { .count = 0 };
+    BUF_SCOPED fresh = { 0 };
+    TRY(cert_set_fetch(x->s, &x->signer.store, bytes_of(NULL, 0), &stored));
+    TRY(x509_sign_finish(&x->signer.draft, bytes_of_text("draft"), &fresh));
+    if (changes_key_id(&stored, subject, buf_bytes(&fresh)) ||
+        changes_key_id(&x->known, subject, buf_bytes(&fresh))) {
+        (void)fputs("ringkeep: warning: this CA's old certificate has another key identifier, so "
+                    "what it issued will not chain to the new one; give the old one with --from\n",
+                    x->s->err);
+    } else if (!x->s->options.self_signed) {
+        (void)fputs("ringkeep: note: if this renews a CA, give its old certificate with --from to "
+                    "keep its key identifier and constraints\n",
+                    x->s->err);
+    }
+    return ERR_OK;
+}
+
 enum err cli_cert_issue(struct cli *s)
 {
     CERT_SIGNING_SCOPED x = { .s = s };
@@ -263,5 +295,9 @@ enum err cli_cert_issue(struct cli *s)
     if (order.profile->is_ca) {
         TRY(find_renewed(&x, &old, &order));
     }
-    return cert_signing_finish(&x, x509_issue_draft(&x.signer.draft, &order));
+    const enum err drafted = x509_issue_draft(&x.signer.draft, &order);
+    if (drafted == ERR_OK && order.profile->is_ca && order.renewed.size == 0) {
+        TRY(warn_of_new_key_id(&x, buf_bytes(&names.subject)));
+    }
+    return cert_signing_finish(&x, drafted);
 }
