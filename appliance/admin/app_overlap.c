@@ -11,7 +11,14 @@ static void fail(struct admin_request *r, enum err e)
     const char *text = NULL;
     char login[LIMIT_ERROR_TEXT];
     r->half_done = l->password_ok;
-    if (e == ERR_EXISTS) {
+    if (l->spared) {
+        (void)snprintf(
+            login, sizeof login,
+            "the keyring's role %s has too few attempts remaining, so the password was not "
+            "tried: log in once as that role, or raise the policy max_failed if it is 1",
+            role_name(l->role));
+        text = login;
+    } else if (e == ERR_EXISTS) {
         text = "the role has two passwords already: first end the old one with "
                "'ringkeep app rotate NAME --end-old'";
     } else if (e == ERR_NOTFOUND) {

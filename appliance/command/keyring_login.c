@@ -192,6 +192,61 @@ static void compare(void *arg, enum err e, uint64_t index)
     task_core(&r->task, &q, on_compared);
 }
 
+/* Whether a wrong password would lock the role, by the cluster's count or by the core's `roles`.
+ * The cluster's count includes this reservation and those of simultaneous requests. */
+static enum err is_last_attempt(const struct admin_request *r, struct bytes roles, bool *out)
+{
+    const struct admin_keyring_login *l = r->state;
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    ROW_SCOPED Ringkeep__LoginRow *counter = NULL;
+    TRY(store_view_open(r->a->store, &view));
+    TRY(query_keyring(view, l->keyring_id, &row));
+    const enum err e = query_login_of(view, row, l->role, &counter);
+    REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
+    *out = e == ERR_OK && counter->failed + counter->n_pending >= row->max_fail;
+    for (size_t at = 0; at + CORE_ROLE_SIZE <= roles.size; at += CORE_ROLE_SIZE) {
+        struct core_role own;
+        TRY(core_role_decode(bytes_of(roles.data + at, CORE_ROLE_SIZE), &own));
+        if (own.role == l->role && own.failures + 1 == own.max_failures) {
+            *out = true;
+        }
+    }
+    return ERR_OK;
+}
+
+static void on_roles(void *arg, enum err e, const struct core_reply *core)
+{
+    struct admin_request *r = arg;
+    struct admin_keyring_login *l = r->state;
+    if (e == ERR_OK && core != NULL) {
+        e = is_last_attempt(r, core->section[CORE_OUT(KEYRING_ROLES, roles)], &l->spared);
+    }
+    compare(r, l->spared ? ERR_PIN_LOCKED : e, l->reserved.index);
+}
+
+/* A rotation serves a keyring that is in use, so it must not lock a role. */
+static void spare_last_attempt(void *arg, enum err e, uint64_t index)
+{
+    struct admin_request *r = arg;
+    const struct admin_keyring_login *l = r->state;
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    if (e == ERR_OK) {
+        e = store_view_open(r->a->store, &view);
+    }
+    if (e == ERR_OK) {
+        e = query_keyring(view, l->keyring_id, &row);
+    }
+    if (e != ERR_OK || row->delay) {
+        compare(r, e, index);
+        return;
+    }
+    const struct core_request q = { .command = CORE_KEYRING_ROLES,
+                                    .section = { wire_bytes(row->record) } };
+    task_core(&r->task, &q, on_roles);
+}
+
 static void reserve_again(struct admin_request *r)
 {
     const struct admin_keyring_login *l = r->state;
@@ -213,7 +268,8 @@ static void on_reserved(void *arg, enum err e, const struct outcome *outcome)
         finish(r, e);
     } else {
         l->reserved.index = outcome->index;
-        task_visible(&r->task, outcome->index, LIMIT_REQUEST_MS, compare);
+        task_visible(&r->task, outcome->index, LIMIT_REQUEST_MS,
+                     l->step != 0 ? spare_last_attempt : compare);
     }
 }
 

@@ -29,6 +29,7 @@ struct admin_keyring_login {
      * This needs the PO's login and admin_keyring_login_drop. */
     unsigned step;
     uint32_t target;
+    bool spared;             /* the step was refused, because it had the role's last attempt */
     admin_cb after_step;     /* for app_overlap.c */
     uint32_t new_mark;       /* of the password that a replacement has set */
     uint64_t retry_until_ms; /* waits until then for the role's other attempts to finish */

@@ -19,6 +19,16 @@ for command in rotate replace; do
     t "$command leaves the last attempt" refused_text 4 'too few attempts.*raise the policy max_failed' $command "${wrong[@]}"
 done
 t "the role is not locked" signs boss
+wrong_at_once() {
+    local copy pid pids=()
+    for copy in e f g h; do
+        mkdir $copy && refused 4 rotate "${wrong[@]}" --end-old --force --out $copy/boss &
+        pids+=($!)
+    done
+    for pid in "${pids[@]}"; do wait "$pid" || return; done
+}
+t "simultaneous wrong passwords are refused" wrong_at_once
+t "they lock no role either" signs boss
 stage() { mkdir -m 700 "$1" && install -m 600 "$(pin demo)" "$1/pin"; } # what a killed command leaves
 stage boss.replacing
 t "a replacement that was never sent resumes without a guess" replace boss --role krco

@@ -66,6 +66,12 @@ t "the new key and password work" add web --out second --pin-file "$(pin replace
 t "the application is removed" refused_text 0 '"kept"' post app remove web "${po[@]}"
 t "a removed application is not listed" is "$(api app/list | jq -r '.rows[].name')" demo-client
 
+t "a keyring locks at the second failure" add tight --key tls --policy max_failed=2 --policy delay_lockout=0
+mistyped=(change wrong rotated rotate tight --keyring "$(app show tight --json | jq -r '.rows[0].keyring')" "${po[@]}")
+t "one wrong password is checked" refused_text 22 PIN_INCORRECT "${mistyped[@]}"
+t "the last attempt is left" refused_text 22 'too few attempts' "${mistyped[@]}"
+t "the role is not locked" signs tight
+
 t "the shell adds an application" refused_text 0 '^typed  *typed' admin m1 shell <<END
 app add typed --key tls ${po[*]} ${co[*]}
 app rotate typed --new-key ${po[*]}

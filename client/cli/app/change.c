@@ -165,25 +165,10 @@ static void add_text(struct cli_ask *ask, bool wanted, const char *name, const c
     }
 }
 
-static enum err check_attempts(struct change *c)
-{
-    json_auto_t *roles = NULL;
-    struct app *app = &c->app;
-    char id[2 * ID_SIZE + 1];
-    if (!has_files(app->s) || app->s->options.dry_run) {
-        return ERR_OK;
-    }
-    TRY(step_read(&app->apply, NULL, "keyring roles",
-                  hex_from(bytes_of(c->keyring_id, ID_SIZE), id), &roles));
-    return step_check_attempts(&app->apply, roles, role_name(c->by_officer ? ROLE_KRCO : app->role),
-                               c->label);
-}
-
 static enum err send_request(void *arg)
 {
     const struct sending *x = arg;
     struct change *c = x->c;
-    TRY(check_attempts(c));
     struct cli s = *c->app.s;
     char id[2 * ID_SIZE + 1];
     struct cli_ask ask = { .command = command_admin(requests[c->kind]),
