@@ -68,6 +68,12 @@ done
 t "the new key works with the same password" refused_text 0 first lists_with client
 t "a registered key is not replaced" runs '' edited "$replace"
 t "the old key is revoked" refused_text 1 'was revoked' edited "s/^directory.*/directory = lost/; $replace"
+rotate() { admin m1 app rotate demo-client --role krco --out "$DIR/rotated" --po-pin-file "$(pin po)" --officer-file "$(pin demo)" "$@"; }
+t "a rotation begins, and rewrites the officer's file" rotate
+rm -r "$DIR/client"
+t "a replacement does not cut it short" refused_text 1 "would end the KRCO's old password" edited "$replace"
+t "the rotation ends" rotate --end-old --force
+t "the replacement then names its effects" refused_text 0 'logins to keyring demo, and changes no password' edited "$replace"
 
 # -- deleted keyrings and revoked clients --
 t "a keyring is deleted" admin m1 keyring delete demo delete --co-pin-file "$(pin co)"

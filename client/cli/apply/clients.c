@@ -208,6 +208,21 @@ static enum err send_replacement(struct step *x)
     return ERR_OK;
 }
 
+/* A replacement ends the role's old password, which other applications may still use. */
+static enum err check_no_rotation(struct apply *a, const char *client, const char *keyring)
+{
+    json_auto_t *passwords = NULL;
+    TRY(step_read(a, a->serving, "app passwords", keyring, &passwords));
+    if (strstr(step_text(passwords, "old_password"), role_name(ROLE_KRCO)) != NULL) {
+        return cli_error(
+            a->s, ERR_REFUSED,
+            "replacing the key of client %s would end the KRCO's old password; first run "
+            "'ringkeep app rotate %s --keyring %s --role krco --end-old --officer-file FILE'",
+            client, client, keyring);
+    }
+    return ERR_OK;
+}
+
 /* `app replace` moves the name, keyrings and slots to the new key atomically. It also sets a
  * password, so it is given the KRCO's present one as the new one. */
 static enum err replace_key(struct apply *a, struct client_registration *c)
@@ -227,6 +242,7 @@ static enum err replace_key(struct apply *a, struct client_registration *c)
     TRY(hex_to(keyring, id, sizeof id));
     TRY(step_read(a, a->serving, "keyring roles", keyring, &roles));
     TRY(step_check_attempts(a, roles, "krco", k->label));
+    TRY(check_no_rotation(a, c->name, keyring));
     step_begin(&x, a, a->serving, "app replace", c->name, NULL);
     step_password(&x, "password", k->pin_file);
     step_password(&x, "new", k->pin_file);
@@ -236,7 +252,14 @@ static enum err replace_key(struct apply *a, struct client_registration *c)
     x.ask.set_role = ROLE_KRCO;
     x.run = send_replacement;
     x.arg = c;
-    return step_take(&x, "%s", c->name);
+    TRY(step_take(&x, "%s", c->name));
+    if (!a->planning || a->s->options.dry_run) {
+        (void)fprintf(a->s->err,
+                      "ringkeep: note: this ends the KRCO's logins to keyring %s, and changes no "
+                      "password; after a theft, also run 'ringkeep app replace'\n",
+                      k->label);
+    }
+    return ERR_OK;
 }
 
 /* -- the sequence -- */
