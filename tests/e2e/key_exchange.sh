@@ -63,6 +63,20 @@ t "the rewrapped key has kept its value" shares data key wrap back --with shared
 t "the shared key wraps an HMAC key" shares mac key wrap mac --with shared --out data.wrapped
 t "the shared key unwraps an HMAC key" key unwrap --with shared --in data.wrapped --type hmac:256 --label mac2
 
+only_as() { # only_as KEY TYPE WRONG_TYPE
+    local before unwrap=(key unwrap --with shared --in sized --type)
+    before=$(key list --json | jq .rows) && key wrap "$1" --with shared --out sized &&
+        refused_text 1 'differs from --type' "${unwrap[@]}" "$3" && is "$(key list --json | jq .rows)" "$before" &&
+        "${unwrap[@]}" "$2" --label "$1-exact" && "${unwrap[@]}" "${2%:*}" --label "$1-any"
+}
+t "another AES size is refused" only_as data aes:256 aes:128
+t "another HMAC size is refused" only_as mac hmac:256 hmac:512
+t "another RSA size is refused" only_as rsa rsa:2048 rsa:4096
+t "another curve is refused" only_as ec ec:P-384 ec:P-256
+t "a key that needs padding is created" key create --type ec:P-256 --extractable --label odd
+t "AES_KEY_WRAP names the mechanism that pads" refused_text 1 'use --mechanism AES_KEY_WRAP_KWP$' key wrap odd --with shared --mechanism AES_KEY_WRAP --out sized
+t "OAEP names the mechanism for long keys" refused_text 1 'use --mechanism RSA_AES_KEY_WRAP; the wrapping key may also be too weak' key wrap rsa --with receiver --mechanism RSA_PKCS_OAEP --out sized
+
 receiver=$(key list --json | jq -r '.rows[] | select(.label == "receiver") | .object')
 t "the exchange ends" recipe Finish
 t "an untrusted key names both steps" refused_text 1 'key trust.*key_exchange=1' recipe Vault

@@ -10,6 +10,9 @@
 #include "proto/key/template.h"
 #include "proto/policy.h"
 
+#define KW_BLOCK 8u      /* AES-KW takes two or more blocks of this many bytes */
+#define AES_256_SIZE 32u /* such a key is strong enough to wrap any other */
+
 static uint64_t number_of(const struct buf *list, uint32_t attribute)
 {
     uint64_t value = UINT64_MAX;
@@ -17,7 +20,7 @@ static uint64_t number_of(const struct buf *list, uint32_t attribute)
     return value;
 }
 
-/* Compares two names of a hash without regard to case and hyphens. */
+/* Compares two names without regard to case and hyphens. */
 static bool is_same_name(const char *a, const char *b)
 {
     for (;; a++, b++) {
@@ -107,6 +110,8 @@ static enum err explain(struct cli *s, enum err e)
                              "--mechanism RINGKEEP_KEY_WRAP" },
         { ERR_WRAPPED_KEY,
           "check --type, --mechanism and --hash, and name an older version as NAME@N" },
+        { ERR_TEMPLATE, "the key's size or curve differs from --type, or the unwrapping key does "
+                        "not allow such a key; a --type of aes, hmac, rsa or ec accepts any size" },
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         if (rows[i].error == e) {
@@ -117,6 +122,33 @@ static enum err explain(struct cli *s, enum err e)
         return e;
     }
     return client_use_fail(s, e, s->command->name);
+}
+
+/* The core returns ERR_KEY_SIZE both for a weak wrapping key and for a length that the mechanism
+ * cannot take. Returns advice if the length may be the cause, and otherwise NULL. */
+static const char *length_advice(uint64_t mechanism, const struct buf *key)
+{
+    const uint64_t size = template_u64_or_zero(buf_bytes(key), CKA_VALUE_LEN);
+    if (mechanism == CKM_AES_KEY_WRAP && (size <= KW_BLOCK || size % KW_BLOCK != 0)) {
+        return "AES_KEY_WRAP takes only keys of 16 bytes or more whose encoding is a multiple of "
+               "8 bytes: use --mechanism AES_KEY_WRAP_KWP";
+    }
+    if (mechanism == CKM_RSA_PKCS_OAEP && (size == 0 || size > AES_256_SIZE)) {
+        return "RSA_PKCS_OAEP takes only short keys: use --mechanism RSA_AES_KEY_WRAP";
+    }
+    return NULL;
+}
+
+static enum err explain_wrap(
+    struct cli *s, enum err e, uint64_t mechanism, const struct buf *by, const struct buf *key)
+{
+    const char *advice = length_advice(mechanism, key);
+    if (e != ERR_KEY_SIZE || advice == NULL) {
+        return explain(s, e);
+    }
+    const bool strong = number_of(by, CKA_VALUE_LEN) == AES_256_SIZE;
+    return cli_error(s, e, "%s: %s; %s%s", s->command->name, err_text(e), advice,
+                     strong ? "" : "; the wrapping key may also be too weak");
 }
 
 enum err cli_key_wrap(struct cli *s)
@@ -142,7 +174,8 @@ enum err cli_key_wrap(struct cli *s)
     const struct ringkeep_wrapping with = {
         k.key, { .object_id = key.found[0] }, mechanism, parameter.data, parameter.size
     };
-    const enum err e = explain(s, (enum err)ringkeep_wrap_with(c, id, &with, wrapped, &size));
+    enum err e = (enum err)ringkeep_wrap_with(c, id, &with, wrapped, &size);
+    e = explain_wrap(s, e, mechanism, &by.attributes, &key.attributes);
     key_owner_release(c, id, &k);
     TRY(e);
     TRY(cli_file_write(s, s->options.out, bytes_of(wrapped, size), 0600, true));
@@ -150,16 +183,45 @@ enum err cli_key_wrap(struct cli *s)
     return ERR_OK;
 }
 
-/* The template sets no usages, so the key keeps the usages that it was wrapped with. */
-static enum err unwrap_template(struct cli *s, struct buf *out)
+/* Adds the type with its size, curve or parameter set, so that the core refuses any other key. */
+static enum err put_exact_type(struct cli *s, struct buf *out)
 {
+    static const uint32_t copied[] = { CKA_CLASS,        CKA_KEY_TYPE,  CKA_VALUE_LEN,
+                                       CKA_MODULUS_BITS, CKA_EC_PARAMS, CKA_PARAMETER_SET };
     BUF_SCOPED own = { 0 };
     BUF_SCOPED public_part = { 0 };
     uint64_t generator = 0;
     TRY(key_template_make(s, &generator, &own, &public_part));
-    TRY(template_put_u64(out, CKA_CLASS, number_of(&own, CKA_CLASS)));
-    TRY(template_put_u64(out, CKA_KEY_TYPE, number_of(&own, CKA_KEY_TYPE)));
-    return key_template_names(s, out);
+    for (size_t i = 0; i < sizeof copied / sizeof copied[0]; i++) {
+        struct bytes value;
+        if (template_get(buf_bytes(&own), copied[i], &value) == ERR_OK ||
+            template_get(buf_bytes(&public_part), copied[i], &value) == ERR_OK) {
+            TRY(template_put(out, copied[i], value));
+        }
+    }
+    return ERR_OK;
+}
+
+/* The template sets no usages, so the key keeps the usages that it was wrapped with. */
+static enum err unwrap_template(struct cli *s, struct buf *out)
+{
+    static const struct {
+        const char *name;
+        uint64_t class, type;
+    } unsized[] = {
+        { "aes", CKO_SECRET_KEY, CKK_AES },
+        { "hmac", CKO_SECRET_KEY, CKK_GENERIC_SECRET },
+        { "rsa", CKO_PRIVATE_KEY, CKK_RSA },
+        { "ec", CKO_PRIVATE_KEY, CKK_EC },
+    };
+    TRY(key_template_names(s, out));
+    for (size_t i = 0; i < sizeof unsized / sizeof unsized[0]; i++) {
+        if (is_same_name(s->options.type, unsized[i].name)) {
+            TRY(template_put_u64(out, CKA_CLASS, unsized[i].class));
+            return template_put_u64(out, CKA_KEY_TYPE, unsized[i].type);
+        }
+    }
+    return put_exact_type(s, out);
 }
 
 /* The core would silently make the key unextractable, so this checks the policy first. */
