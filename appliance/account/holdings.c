@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds a person's recovery shares, clients, invites, approval rules and key holder roles, in this
+/* Finds a person's clients, invites, approval rules, key holder roles and recovery shares, in this
  * order. Holders and approvers need no account, so they are matched by name, and approvers also by
  * the account's SSH keys. Loop thread. */
 #include "appliance/account/holdings.h"
@@ -7,6 +7,7 @@
 #include <ctype.h>
 #include <stdio.h>
 
+#include "appliance/approval/rules.h"
 #include "appliance/command/invites.h"
 #include "appliance/limits.h"
 #include "keyring/store/query.h"
@@ -39,7 +40,9 @@ struct holdings {
     Ringkeep__ClusterRow *cluster;
     Ringkeep__KeyringRow *keyring; /* whose quorums are being read; NULL for the cluster's */
     struct open_invites invites;
+    struct backup_share_manifest shares;
     unsigned found[KINDS];
+    unsigned unattributed; /* invites among those found that any administrator may have created */
     admin_cb next;
 };
 
@@ -108,16 +111,39 @@ static void put(struct admin_request *r, enum kind kind, const char *name, const
     }
 }
 
+/* Shares come last, because a new recovery key cannot remove the existing approval rules. */
+static void put_shares(struct admin_request *r, const struct holdings *h)
+{
+    const struct backup_share_manifest *m = &h->shares;
+    char name[NAME_TEXT], how[HOW_TEXT];
+    for (unsigned i = 0; i < m->count; i++) {
+        if (is_named(h, m->row[i].holder)) {
+            (void)snprintf(name, sizeof name, "%u (%u of %u, as %s)", i + 1, m->needed, m->count,
+                           m->row[i].holder);
+            (void)snprintf(how, sizeof how,
+                           "after all other steps, replace the recovery key: ringkeep backup key "
+                           "%u HOLDERS --out DIR; the old shares still open earlier backups",
+                           m->needed);
+            put(r, SHARE, name, how);
+        }
+    }
+}
+
 /* A mistyped name must not look like a person who holds nothing. */
 static bool check_name(struct admin_request *r, const struct holdings *h)
 {
     if (h->row != NULL) {
         return true;
     }
-    if (bytes_all_zero(bytes_of(h->found, sizeof h->found))) {
-        admin_fail(r, ERR_NOTFOUND,
-                   "nothing is held under this name, and no account has it: unless it was deleted, "
-                   "see ringkeep account list");
+    unsigned total = 0;
+    for (unsigned kind = 0; kind < KINDS; kind++) {
+        total += h->found[kind];
+    }
+    if (total == h->unattributed) {
+        admin_fail(
+            r, ERR_NOTFOUND,
+            "nothing is held under this name, and no account has it: unless it was deleted, "
+            "see ringkeep account list; for invites created as root, see ringkeep invite list");
         return false;
     }
     admin_notice(r, "no account has this name: unless it was deleted, see ringkeep account list");
@@ -128,6 +154,7 @@ static void finish(struct admin_request *r, enum err e)
 {
     const struct holdings *h = r->state;
     char text[HOW_TEXT];
+    put_shares(r, h);
     if (r->row->read_only && (!admin_require(r, e) || !check_name(r, h))) {
         return;
     }
@@ -271,9 +298,40 @@ static void describe_target(const struct admin_request *r,
                    key);
 }
 
+static bool needs_own_share(const struct holdings *h)
+{
+    unsigned others = 0;
+    for (unsigned i = 0; i < h->shares.count; i++) {
+        if (!is_named(h, h->shares.row[i].holder)) {
+            others++;
+        }
+    }
+    return others < h->shares.needed;
+}
+
+/* Returns what to add to the advice if the other approvers are too few to change the rule. */
+static const char *vote_advice(const struct holdings *h,
+                               const struct approval_rule *rule,
+                               const struct core_reply *core)
+{
+    if (rule->need < rule->count) {
+        return "";
+    }
+    if (!approval_is_recoverable(rule, core)) {
+        return "; that needs this approver's vote, because no recovery shares can remove the rule";
+    }
+    if (needs_own_share(h)) {
+        return "; that needs this approver's vote, or this approver's recovery share for "
+               "'ringkeep approval remove-rule'";
+    }
+    return "; without this approver's vote, first use 'ringkeep approval remove-rule' with "
+           "recovery shares, before you replace the recovery key";
+}
+
 static void put_approver(struct admin_request *r,
                          const struct approval_rule *rule,
-                         const char *approver)
+                         const char *approver,
+                         const char *advice)
 {
     const char *operation = approval_operation_name(rule->target.operation);
     char name[NAME_TEXT], how[HOW_TEXT], target[160] = "";
@@ -284,23 +342,20 @@ static void put_approver(struct admin_request *r,
                    rule->count, approver);
     (void)snprintf(how, sizeof how,
                    "set it with other approvers: ringkeep approval rule %s %u APPROVERS%s%s",
-                   operation, rule->need, target,
-                   rule->need == rule->count
-                       ? "; without this approver's vote, first use 'ringkeep approval "
-                         "remove-rule' with recovery shares, before you replace the recovery key"
-                       : "");
+                   operation, rule->need, target, advice);
     put(r, RULE, name, how);
 }
 
-static enum err put_rules(struct admin_request *r, struct bytes list)
+static enum err put_rules(struct admin_request *r, const struct core_reply *core)
 {
+    struct bytes list = core->section[CORE_OUT(APPROVAL_RULES, rules)];
     struct approval_rule rule;
     while (list.size > 0) {
         TRY(approval_rule_next(&list, &rule));
         for (unsigned i = 0; i < rule.count; i++) {
             const struct approver *a = &rule.approver[i];
             if (is_named(r->state, a->name) || has_key(r->state, bytes_of(a->key, sizeof a->key))) {
-                put_approver(r, &rule, a->name);
+                put_approver(r, &rule, a->name, vote_advice(r->state, &rule, core));
             }
         }
     }
@@ -323,7 +378,7 @@ static void proceed(struct admin_request *r, enum err e, uint16_t command, core_
 static void on_rules(void *arg, enum err e, const struct core_reply *core)
 {
     if (e == ERR_OK) {
-        e = put_rules(arg, core->section[CORE_OUT(APPROVAL_RULES, rules)]);
+        e = put_rules(arg, core);
     }
     proceed(arg, e, CORE_PED_QUORUMS, on_quorums);
 }
@@ -341,12 +396,14 @@ static void on_invites(void *arg, enum err e, const struct core_reply *core)
     for (unsigned i = 0; i < h->invites.count; i++) {
         const struct open_invite *v = &h->invites.invite[i];
         const bool recorded = v->creator[0] != '\0';
+        const bool own = strcmp(v->creator, h->account) == 0;
         /* Any administrator may have been root. */
-        if (!recorded || strcmp(v->creator, h->account) == 0 || strcmp(v->creator, "root") == 0) {
+        if (own || !recorded || strcmp(v->creator, "root") == 0) {
             (void)snprintf(name, sizeof name, "%s (created by %s)", v->shown,
                            recorded ? v->creator : "an unknown account");
             (void)snprintf(how, sizeof how, "cancel it: ringkeep invite cancel %s", v->shown);
             put(r, INVITE, name, how);
+            h->unattributed += own ? 0 : 1;
         }
     }
     proceed(r, e, CORE_APPROVAL_RULES, on_rules);
@@ -368,25 +425,19 @@ static enum err put_client(void *arg, struct bytes key, const Ringkeep__ClientRo
     return ERR_OK;
 }
 
-static enum err put_shares_and_clients(struct admin_request *r, const struct holdings *h)
+static enum err read_shares(struct holdings *h)
 {
-    STORE_VIEW_SCOPED *view = NULL;
     struct backup_share_manifest m = { .count = 0 };
-    char name[NAME_TEXT], how[HOW_TEXT];
     if (h->cluster->recovery.len > 0) {
         TRY(backup_share_manifest_parse(wire_bytes(h->cluster->recovery), &m));
     }
-    for (unsigned i = 0; i < m.count; i++) {
-        if (is_named(h, m.row[i].holder)) {
-            (void)snprintf(name, sizeof name, "%u (%u of %u, as %s)", i + 1, m.needed, m.count,
-                           m.row[i].holder);
-            (void)snprintf(how, sizeof how,
-                           "replace the recovery key: ringkeep backup key %u HOLDERS --out DIR; "
-                           "the old shares still open earlier backups",
-                           m.needed);
-            put(r, SHARE, name, how);
-        }
-    }
+    h->shares = m;
+    return ERR_OK;
+}
+
+static enum err put_clients(struct admin_request *r)
+{
+    STORE_VIEW_SCOPED *view = NULL;
     TRY(store_view_open(r->a->store, &view));
     return query_each_client(view, bytes_of(NULL, 0), put_client, r);
 }
@@ -395,7 +446,10 @@ void holdings_report(struct admin_request *r, admin_cb next)
 {
     struct holdings *h = r->state;
     h->next = next;
-    const enum err e = put_shares_and_clients(r, h);
+    enum err e = read_shares(h);
+    if (e == ERR_OK) {
+        e = put_clients(r);
+    }
     if (e == ERR_OK) {
         invites_read(r, &h->invites, on_invites);
     } else {

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Handles `approval rule`, `approval remove-rule` and `approval rules`. Loop thread. */
+#include "appliance/approval/rules.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -28,7 +30,7 @@
 
 /* -- listing -- */
 
-static bool is_recoverable(const struct approval_rule *rule, const struct core_reply *core)
+bool approval_is_recoverable(const struct approval_rule *rule, const struct core_reply *core)
 {
     const struct bytes key = core->section[CORE_OUT(APPROVAL_RULES, recovery_key)];
     return key.size >= ID_SIZE && approval_id_is_set(rule->recovery) &&
@@ -92,9 +94,9 @@ static void on_rules(struct admin_request *r, const struct core_reply *core)
             admin_fail(r, ERR_PROTOCOL, NULL);
             return;
         }
-        put_rule(r, &rule, is_recoverable(&rule, core));
+        put_rule(r, &rule, approval_is_recoverable(&rule, core));
         guarded |= 1u << rule.target.operation;
-        recoverable = recoverable && is_recoverable(&rule, core);
+        recoverable = recoverable && approval_is_recoverable(&rule, core);
         named = named || rule.key_name[0] != '\0';
     }
     if (named) {

@@ -32,9 +32,9 @@ prepare() {
 t "alice gets something of every kind" prepare
 hers=$(jq -r .invite alice.invite) his=$(jq -r .invite bob.invite)
 creators() { admin m1 --json invite list | jq -r '[.rows[].creator] | sort | join(" ")'; }
-kinds() { admin m1 --json account holdings alice | jq -r '[.rows[].kind] | join(" ")'; }
+kinds() { admin m1 --json account holdings "${1:-alice}" | jq -r '[.rows[].kind] | join(" ")'; }
 t "invites are listed with their creators" is "$(creators)" "alice bob"
-t "every holding is listed once" is "$(kinds)" "recovery-share client client invite approval-rule approval-rule key-holder key-holder"
+t "every holding is listed once, the share last" is "$(kinds)" "client client invite approval-rule approval-rule key-holder key-holder recovery-share"
 t "REST has them too" is "$(by bob account/delete 'account: "alice", dry_run: true' | jq '.next_steps | length')" 8
 
 admin m1 account delete alice --dry-run >/dev/null 2>previewed
@@ -45,6 +45,7 @@ for text in 'share 2 (2 of 3, as Alice Smith).*backup key 2' 'client revoke alic
     'ped enroll hsm-so --need 2' 'ped enroll krco --keyring demo --need 2'; do
     t "it names: $text" grep -e "$text" said
 done
+t "a deleted account's holdings are listed" refused_text 0 'no account has this name' admin m1 account holdings alice
 t "it names nothing of other people" no_match -e malice -e "$his" said
 
 withdraw() {
@@ -53,10 +54,15 @@ withdraw() {
     quorum "bob carol" ped enroll hsm-so --need 2 bob carol && quorum "bob carol" ped enroll krco --keyring demo --need 2 bob carol &&
         po m1 approval remove-rule smk-backup --share shares/share-1.txt --share shares/share-3.txt &&
         asks po m1 approval rule key 1 bob.pub --keyring demo && vote approve bob && po m1 approval rule key 1 bob.pub --keyring demo &&
-        po m1 backup key 2 bob,carol --out new-shares
+        po m1 backup key 2 bob,carol --out new-shares 2>warned
 }
 t "a dry run cancels no invite" refused_text 0 "would cancel invite $his" admin m1 invite cancel "$his" --dry-run
 t "the named commands work without her" withdraw
+t "a new recovery key warns of the remaining rule" grep 'neither old nor new shares can remove' warned
+advice() { admin m1 --json account holdings bob | jq -r --arg name "$1" '.rows[] | select(.name | startswith($name)).withdraw'; }
+t "shares are not advised for that rule" refused_text 0 'no recovery shares can remove the rule$' advice key
+t "a rule is set under the new key" po m1 approval rule smk-backup 1 bob.pub
+t "the advice says when the other shares are too few" refused_text 0 "or this approver's recovery share" advice smk-backup
 t "she holds nothing afterward" refused_text 5 'nothing is held under this name' admin m1 account holdings alice
 t "a mistyped name is an error" refused_text 5 'no account has it' admin m1 account holdings bbo
 t "an account is created" po m1 account create dora monitor
@@ -64,8 +70,8 @@ t "it holds nothing" is "$(admin m1 account holdings dora)" '(no entries)'
 t "only the other invite is open" is "$(creators)" bob
 t "a cancelled invite cannot be cancelled again" refused_text 5 'no open invite' po m1 invite cancel "$hers"
 token=$(po m1 --json member invite | jq -r .token)
-t "an invite of root may be hers" is "$(kinds)" invite
-t "that invite hides no typing error" refused_text 0 'no account has this name' admin m1 account holdings bbo
+t "an invite of root may be any account's" is "$(kinds dora)" invite
+t "that invite hides no typing error" refused_text 5 'no account has it.*invite list' admin m1 account holdings bbo
 t "an invite is cancelled by its token" po m1 invite cancel "$token"
 t "the audit log names a cancelled invite" refused_text 0 "invite=$hers" admin m1 audit search class=manage
 t "the audit log has no token" prints_no rk1- admin m1 audit search

@@ -11,6 +11,7 @@
 
 #include "base/file.h"
 #include "base/parse.h"
+#include "proto/status.h"
 #include "proto/wire.h"
 
 #include <admin.pb-c.h>
@@ -128,6 +129,28 @@ static enum err make_files(struct cli *s, size_t count)
         }
     }
     return ERR_OK;
+}
+
+/* Warns before the password prompt, while the command can still be interrupted. An account that may
+ * not list the rules can still create the key. */
+static void warn_of_rules(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    struct admin_link link = cli_link(s);
+    const struct admin_call call = { .command = "approval rules" };
+    if (admin_call(&link, &call, &r) != ERR_OK) {
+        return;
+    }
+    for (size_t i = 0; i < r.reply->n_rows; i++) {
+        if (strcmp(status_row_text(r.reply->rows[i], "recoverable"), "yes") == 0) {
+            (void)fputs("ringkeep: warning: once the recovery key is replaced, neither old nor new "
+                        "shares can remove the existing approval rules. Remove any that lack "
+                        "approvers before that, and set the others again afterward: see ringkeep "
+                        "approval rules\n",
+                        s->err);
+            return;
+        }
+    }
 }
 
 /* -- writing the shares -- */
@@ -316,6 +339,7 @@ enum err cli_backup_key(struct cli *s)
     }
     TRY(read_pins(s, &g));
     TRY(make_files(s, count));
+    warn_of_rules(s);
     const enum err e = ask_key(s, &g);
     if (e != ERR_OK) {
         drop_files(s, count);

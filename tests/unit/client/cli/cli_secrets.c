@@ -111,6 +111,9 @@ static void answer(const Ringkeep__AdminRequest *request, struct reply *r)
         add_challenge(r);
         return;
     }
+    if (strcmp(request->command, "approval rules") == 0) {
+        return;
+    }
     made++;
     member.answers = behavior == HANGS_UP ? ANSWERS_NOTHING : ANSWERS_NORMALLY;
     if (behavior == DELETES_SHARE_FILE) {
