@@ -147,6 +147,9 @@ static enum err put_old_password(void *arg, struct bytes key, const Ringkeep__As
                    passwords_roles_text(roles, names), keyring->label);
     admin_text(x->r, "old_password", text);
     admin_text(x->r, "old_password_users", users.text);
+    admin_text(x->r, "warning",
+               "an idle process may hold the old password without being listed; "
+               "before you end it, restart every process that is older than the rotation");
     return ERR_NOTFOUND;
 }
 

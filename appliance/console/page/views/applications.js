@@ -32,7 +32,7 @@ export const applicationsView = () => [
 
 /** @param {Json} app */
 const overlap = ({ name, old_password: password, old_password_users: users, old_key: key }) => (password || key) && notice("warning",
-  password && h("p", {}, `The old password ${password}. `, users ? `It is used by ${users}.` : "No client is known to use it."),
+  password && h("p", {}, `The old password ${password}. `, users ? `It is used by ${users}.` : "No client is known to use it, but an idle process may."),
   key && h("p", {}, `The old key still works, as the client ${name}.old.`),
   may("app end-old") && button("End old password", () => endOldPassword(name)));
 
