@@ -12,6 +12,7 @@
 #include "client/link/pool.h"
 #include "proto/wire.h"
 #include "client/base/text.h"
+#include "client/ha/group.h"
 #include "client/link/hello.h"
 #include "client/link/session.h"
 #include "client/route.h"
@@ -110,7 +111,7 @@ static void begin_login(struct ringkeep_client *c,
     memcpy(login->ts, ts, ENVELOPE_TS);
     if (a->may_relogin && c->config.relogin) {
         login->relogin.run = log_in_again;
-        client_relogin_keep(&login->relogin, a->password);
+        client_relogin_keep(&login->relogin.password, a->password);
     }
 }
 
@@ -437,10 +438,36 @@ static void update_kept(struct ringkeep_client *c, const struct attempt *a)
         if (a->end_sessions) {
             secret_drop(&k->login.relogin.password);
         } else {
-            client_relogin_keep(&k->login.relogin, a->new_password);
+            client_relogin_keep(&k->login.relogin.password, a->new_password);
         }
     }
     client_unlock(c);
+}
+
+static bool keeps_password(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE])
+{
+    client_lock(c);
+    const struct client_keyring *k = client_keyring_find(c, keyring_id, false);
+    const bool keeps = k != NULL && k->login.relogin.password.size > 0;
+    client_unlock(c);
+    return keeps;
+}
+
+bool client_login_repeatable(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE])
+{
+    if (!client_is_virtual(c, keyring_id)) {
+        return keeps_password(client_route(c, keyring_id), keyring_id);
+    }
+    bool any = false;
+    struct ha_group *g = ha_find(c, keyring_id);
+    HA_EACH (g, m) {
+        if (keeps_password(m->client, m->id)) {
+            any = true;
+        } else if (client_login_governed(m->client, m->id)) {
+            return false;
+        }
+    }
+    return any;
 }
 
 bool client_login_governed(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE])

@@ -56,6 +56,8 @@ enum err client_login_adopt(struct ringkeep_client *c,
 /* Whether client/link/relogin.h decides on repeating the keyring's login, so that an HA group must
  * not. That holds from a login until the logout, even after a refusal. */
 bool client_login_governed(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE]);
+/* Whether `relogin` has kept the login's password. In an HA group, no keyring may have objected. */
+bool client_login_repeatable(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE]);
 /* A new password, as normalized by client_login_new (proto/password.h). That function returns
  * ERR_PIN_LENGTH for a bad length, and ERR_REFUSED for a control or invisible character. */
 struct client_new_password {

@@ -8,12 +8,11 @@
 #include "client/base/text.h"
 #include "client/link/call.h"
 
-void client_relogin_keep(struct client_relogin *r, struct bytes password)
+void client_relogin_keep(struct secret *kept, struct bytes password)
 {
-    secret_drop(&r->password);
+    secret_drop(kept);
     /* A forked child inherits the pool of secrets without its memory locks. */
-    if (secret_copy(&r->password, password) == ERR_OK &&
-        !os_pages_lock(r->password.data, r->password.size)) {
+    if (secret_copy(kept, password) == ERR_OK && !os_pages_lock(kept->data, kept->size)) {
         client_debug("cannot lock the kept password in memory: raise RLIMIT_MEMLOCK");
     }
 }
@@ -38,8 +37,7 @@ bool client_relogin_begin(struct client_call *call)
     return true;
 }
 
-/* An outage, or a delay that others' failures have caused, says nothing about the password. */
-static bool is_refusal(enum err e)
+bool client_relogin_is_refusal(enum err e)
 {
     return !client_call_is_retryable(e) && err_class_of(e) != ERR_CLASS_RETRY && e != ERR_PIN_WAIT;
 }
@@ -57,7 +55,7 @@ static enum err log_in(struct client_call *call)
     login->relogin.running = false;
     if (e == ERR_OK) {
         login->relogin.count++;
-    } else if (is_refusal(e)) {
+    } else if (client_relogin_is_refusal(e)) {
         client_login_forget(login);
         client_text_set("the login has ended, and repeating it was refused: %s", err_text(e));
         return ERR_LOGIN_REQUIRED;

@@ -28,8 +28,10 @@ struct client_login_use {
     unsigned rounds;
 };
 
-/* Replaces the kept password. */
-void client_relogin_keep(struct client_relogin *r, struct bytes password);
+/* Replaces a kept password. This and the next function need no lock. */
+void client_relogin_keep(struct secret *kept, struct bytes password);
+/* Whether a login's error is final. An outage or a delay says nothing about the password. */
+bool client_relogin_is_refusal(enum err e);
 /* After ERR_LOGIN_REQUIRED: returns true if the call goes on with client_relogin_step. */
 bool client_relogin_begin(struct client_call *call);
 /* Logs in, or returns CLIENT_WAITS while another call does. ERR_OK: repeat the request. A refusal

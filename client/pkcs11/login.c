@@ -7,6 +7,9 @@
 #include <string.h>
 
 #include "client/base/limits.h"
+#include "client/base/text.h"
+#include "client/login.h"
+#include "client/pkcs11/deferred.h"
 #include "client/ringkeep_pkcs11.h"
 #include "client/route.h"
 #include "base/clock.h"
@@ -161,14 +164,22 @@ static CK_RV login_allowed(const struct p11_session *s, unsigned role)
     return CKR_OK;
 }
 
+/* With the lock: returns true if it had to wait for another thread's login or logout. */
+static bool await_login(const struct p11_slot *slot)
+{
+    const bool waits = slot->logging_in;
+    while (slot->logging_in) {
+        p11_wait();
+    }
+    return waits;
+}
+
 /* Serializes logins to a slot. Of several concurrent threads only one may log in, because a second
  * login would invalidate the first one's session keys. */
 static CK_RV login_begin(struct p11_session *s, unsigned role)
 {
     p11_lock();
-    while (s->slot->logging_in) {
-        p11_wait();
-    }
+    (void)await_login(s->slot);
     const CK_RV rv = login_allowed(s, role);
     s->slot->logging_in = rv == CKR_OK;
     p11_unlock();
@@ -191,6 +202,81 @@ static void login_end(struct p11_session *s, unsigned role, bool done)
     p11_unlock();
 }
 
+static bool is_undecided(int error)
+{
+    return error != 0 && !client_relogin_is_refusal((enum err)error);
+}
+
+/* Notes the cluster's verdict on a password, for forked children. */
+static void note_password(struct p11_slot *slot, unsigned role, struct bytes pin, int e)
+{
+    const bool repeatable = e == 0 && client_login_repeatable(p11_client(), slot->info.keyring_id);
+    p11_lock();
+    if (repeatable) {
+        p11_deferred_allow(slot, role, pin);
+    } else if (!is_undecided(e)) {
+        p11_deferred_forget(slot);
+    }
+    p11_unlock();
+}
+
+static int check_password(struct p11_slot *slot, unsigned role, struct bytes pin)
+{
+    const int e = ringkeep_login(p11_client(), slot->info.keyring_id, role, pin.data, pin.size);
+    note_password(slot, role, pin, e);
+    return e;
+}
+
+static bool defer(struct p11_slot *slot, unsigned role, struct bytes pin, int error)
+{
+    p11_lock();
+    const bool deferred = is_undecided(error) && p11_deferred_begin(slot, role, pin);
+    slot->login_error = error;
+    p11_unlock();
+    if (deferred) {
+        client_debug("the login is deferred: %s", err_text((enum err)error));
+    }
+    return deferred;
+}
+
+/* With the lock, which is released during the request. */
+static int check_deferred(struct p11_slot *slot)
+{
+    SECRET_SCOPED pin = { 0 };
+    const unsigned role = slot->role;
+    if (secret_copy(&pin, secret_bytes(&slot->deferred)) != ERR_OK) {
+        return (int)ERR_NOMEM;
+    }
+    slot->logging_in = true;
+    p11_unlock();
+    const int e = check_password(slot, role, secret_bytes(&pin));
+    p11_lock();
+    slot->logging_in = false;
+    p11_wake();
+    if (is_undecided(e)) {
+        return e;
+    }
+    secret_drop(&slot->deferred);
+    slot->logged_in = slot->logged_in && e == 0;
+    if (e != 0) {
+        client_text_set("the deferred login was refused: %s", err_text((enum err)e));
+        return (int)ERR_LOGIN_REQUIRED;
+    }
+    return 0;
+}
+
+/* Threads that wait for an attempt share its result. */
+CK_RV p11_login_complete(struct p11_session *s)
+{
+    p11_lock();
+    if (!await_login(s->slot) && s->slot->deferred.size > 0) {
+        s->slot->login_error = check_deferred(s->slot);
+    }
+    const int e = s->slot->login_error;
+    p11_unlock();
+    return rv_from_err(e);
+}
+
 static CK_RV login(struct p11_session *s, unsigned role, const void *pin, CK_ULONG size)
 {
     P11_TRY(login_begin(s, role));
@@ -201,7 +287,10 @@ static CK_RV login(struct p11_session *s, unsigned role, const void *pin, CK_ULO
         }
         return CKR_PIN_INCORRECT;
     }
-    const int e = ringkeep_login(p11_client(), s->slot->info.keyring_id, role, pin, size);
+    int e = check_password(s->slot, role, bytes_of(pin, size));
+    if (defer(s->slot, role, bytes_of(pin, size), e)) {
+        e = 0;
+    }
     login_end(s, role, e == 0);
     if (e == (int)ERR_NOTFOUND) {
         return CKR_USER_PIN_NOT_INITIALIZED;
@@ -220,8 +309,11 @@ CK_RV p11_Login(CK_SESSION_HANDLE session, CK_USER_TYPE user, CK_UTF8CHAR_PTR pi
 
 CK_RV p11_Logout(CK_SESSION_HANDLE session)
 {
-    P11_ENTER(s, session);
+    P11_HOLD(s, session);
     p11_lock();
+    if (s->slot->logged_in) { /* the check of a deferred login must not undo this logout */
+        (void)await_login(s->slot);
+    }
     const bool was = s->slot->logged_in;
     if (was) {
         p11_slot_logout(s->slot);
@@ -312,6 +404,9 @@ static CK_RV set_pin(struct p11_session *s, struct bytes before, struct bytes af
     p11_unlock();
     const int e = ringkeep_change_password(p11_client(), s->slot->info.keyring_id, role,
                                            before.data, before.size, after.data, after.size, 0);
+    if (e == 0) {
+        note_password(s->slot, role, after, e);
+    }
     switch (e) {
         case ERR_REFUSED: return p11_refuse(CKR_PIN_INVALID, "the new PIN equals the old one");
         case ERR_NOTFOUND: return CKR_USER_PIN_NOT_INITIALIZED;

@@ -60,6 +60,8 @@ struct p11_slot {
     struct ringkeep_slot info;
     bool logged_in, logging_in; /* logging_in is also set during a logout */
     uint64_t login;             /* counts logins */
+    struct secret deferred;     /* the password of a login that awaits its check (deferred.h) */
+    int login_error;            /* result of the latest attempt at that check */
     struct p11_pins pins;       /* cached from the cluster */
     struct p11_bounds bounds;   /* cached; valid if policies_known */
     bool policies_known;
@@ -139,6 +141,7 @@ struct p11_session {
     CK_FLAGS flags;
     bool busy;
     uint64_t login; /* the slot's login count when the current call began */
+    bool deferred;  /* that login was deferred */
     bool finding;
     CK_OBJECT_HANDLE *found;
     size_t found_count, found_next;
@@ -196,18 +199,26 @@ void p11_sessions_drop(void);
 /* Acquires the session for one call. On failure, returns NULL and sets *rv. */
 struct p11_session *p11_enter(CK_SESSION_HANDLE handle, CK_RV *rv);
 void p11_leave(struct p11_session *s);
-/* P11_ENTER holds the session until the calling function ends, and returns from it on failure. */
+/* Without the lock: has the slot's deferred login checked. A refusal logs the slot out. */
+CK_RV p11_login_complete(struct p11_session *s);
+/* P11_HOLD holds the session until the calling function ends, and returns from it on failure.
+ * P11_ENTER also completes a deferred login. */
 static inline void p11_session_left(struct p11_session **s)
 {
     if (*s != NULL) {
         p11_leave(*s);
     }
 }
-#define P11_ENTER(s, handle)                                                                       \
+#define P11_HOLD(s, handle)                                                                        \
     CK_RV s##_rv = CKR_OK;                                                                         \
     __attribute__((cleanup(p11_session_left))) struct p11_session *s = p11_enter(handle, &s##_rv); \
     if (s == NULL) {                                                                               \
         return s##_rv;                                                                             \
+    }
+#define P11_ENTER(s, handle)                                                                       \
+    P11_HOLD(s, handle)                                                                            \
+    if (s->deferred) {                                                                             \
+        P11_TRY(p11_login_complete(s));                                                            \
     }
 
 /* Vendor user types of C_Login beside CKU_SO and CKU_USER; docs/concepts/roles.md. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Sessions (PKCS#11 2.40, 5.6). They exist only in this process, in a hash table by handle. */
-#include "client/pkcs11/p11.h"
+#include "client/pkcs11/deferred.h"
 
 #include <stdlib.h>
 
@@ -114,6 +114,7 @@ void p11_slot_logout(struct p11_slot *slot)
 {
     struct ringkeep_client *client = p11_client();
     slot->logged_in = false;
+    p11_deferred_forget(slot);
     slot->logging_in = true; /* or this logout could end another thread's new login */
     p11_objects_clear(slot, true);
     p11_busy();
@@ -212,6 +213,7 @@ struct p11_session *p11_enter(CK_SESSION_HANDLE handle, CK_RV *rv)
     if (s != NULL) {
         s->busy = true;
         s->login = s->slot->login;
+        s->deferred = s->slot->deferred.size > 0;
         p11_busy();
     }
     p11_unlock();
@@ -292,7 +294,7 @@ static CK_STATE session_state(const struct p11_session *s)
 
 CK_RV p11_GetSessionInfo(CK_SESSION_HANDLE session, CK_SESSION_INFO_PTR info)
 {
-    P11_ENTER(s, session);
+    P11_HOLD(s, session);
     if (info == NULL) {
         return CKR_ARGUMENTS_BAD;
     }
@@ -322,7 +324,7 @@ static const struct {
 /* Cancelling an operation that is not active is not an error. */
 CK_RV p11_SessionCancel(CK_SESSION_HANDLE session, CK_FLAGS flags)
 {
-    P11_ENTER(s, session);
+    P11_HOLD(s, session);
     for (size_t i = 0; i < sizeof(operations) / sizeof(operations[0]); i++) {
         if ((flags & operations[i].flag) != 0) {
             p11_work_reset(&s->work[operations[i].kind]);

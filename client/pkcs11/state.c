@@ -17,6 +17,7 @@
 #include "base/process.h"
 #include "client/link/state.h"
 #include "client/open.h"
+#include "client/pkcs11/deferred.h"
 #include "client/route.h"
 
 static struct {
@@ -122,6 +123,7 @@ static void drop_slots(void)
 {
     for (size_t i = 0; i < state.slot_count; i++) {
         p11_objects_free(state.slots[i]);
+        secret_drop(&state.slots[i]->deferred);
         free(state.slots[i]);
         state.slots[i] = NULL;
     }
@@ -145,6 +147,9 @@ static void after_fork_in_child(void)
     state.waiting = 0;
     state.calls = 0;
     state.stopping = false;
+    for (size_t i = 0; i < state.slot_count; i++) { /* the child's memory is not locked */
+        secret_drop(&state.slots[i]->deferred);
+    }
 }
 
 /* A relative RINGKEEP_CONF keeps naming the file that it named first: daemons change directory
@@ -230,6 +235,7 @@ CK_RV p11_stop(void)
     }
     state.client = NULL;
     state.owner = 0;
+    p11_deferred_drop();
     drop_everything();
     p11_unlock();
     if (!state.exiting) {
@@ -280,6 +286,7 @@ static void remove_token(struct p11_slot *slot)
     slot->gone = true;
     slot->changed = true;
     slot->logged_in = false;
+    p11_deferred_forget(slot);
     p11_objects_clear(slot, true);
     p11_sessions_end(slot);
 }

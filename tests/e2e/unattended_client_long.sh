@@ -51,6 +51,8 @@ t "a worker that is confined before its login signs" lives load fork load chroot
 by_name "$HA_CONF"
 t "a confined worker fails over and reconnects, by DNS names" in_group load login fork chroot setuid load login sign \
     kill_cluster sign start_cluster 'second kill_cluster' sign 'second start_cluster'
+t "a worker's login to a group is deferred while its clusters are down" \
+    in_group load login fork load 'both kill_cluster' only_login 'both start_cluster' find sign
 t "the real slots are hidden" grouped hagroup only on
 t "a group's module loads promptly while its clusters hang" \
     in_group 'both signal_cluster STOP' load_promptly 'both signal_cluster CONT' login sign

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from p11 import call, must, open_session
 
-DEVICE_ERROR, NOT_LOGGED_IN, NOBODY = 0x30, 0x101, 65534
+DEVICE_ERROR, PIN_INCORRECT, PIN_LOCKED, NOT_LOGGED_IN, NOBODY = 0x30, 0xA0, 0xA4, 0x101, 65534
 pin = Path(sys.argv[3]).read_bytes().strip()
 slot, session, key, secret, block = 0, c_ulong(), c_ulong(), c_ulong(), b""
 
@@ -45,9 +45,27 @@ def searches_fail() -> None:
     print("all failed")
 
 
-def login() -> None:
+def only_login() -> None:
     must("Login", session, 1, pin)
+
+
+def login() -> None:
+    only_login()
     find()
+
+
+def login_deferred() -> None:
+    must("Login", session, 1, pin[::-1], rv=PIN_LOCKED)
+    must("Login", session, 1, pin)
+    assert (results := in_threads()) == {PIN_LOCKED}, results
+
+
+def login_delayed() -> None:
+    must("Login", session, 1, pin, rv=PIN_LOCKED)
+
+
+def login_refused() -> None:
+    must("Login", session, 1, pin, rv=PIN_INCORRECT)
 
 
 def logout() -> None:

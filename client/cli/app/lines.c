@@ -38,6 +38,7 @@ static const struct {
                "# Put @N.pem beside nginx.conf, and add at the top of that file:\n"
                "ssl_engine pkcs11;\n"
                "env RINGKEEP_CONF;\n"
+               "env PKCS11_MODULE_PATH;\n"
                "# Its directive 'user' must name the owner of @D.\n"
                "# Add to the server block:\n"
                "ssl_certificate @N.pem;\n"

@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A child's memory is not locked, so it inherits only a salted hash of each password. The list has
+ * at most one entry per keyring, and outlives the slots, which a child's C_Initialize frees. */
+#include "client/pkcs11/deferred.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/random.h"
+#include "client/link/state.h"
+
+struct accepted {
+    uint8_t keyring_id[ID_SIZE], salt[ID_SIZE];
+    unsigned role;
+    struct secret hash;
+    struct accepted *next;
+};
+
+static struct accepted *all;
+
+static struct accepted **find(const struct p11_slot *slot)
+{
+    struct accepted **link = &all;
+    while (*link != NULL && !id_equal((*link)->keyring_id, slot->info.keyring_id)) {
+        link = &(*link)->next;
+    }
+    return link;
+}
+
+static void drop(struct accepted **link)
+{
+    struct accepted *a = *link;
+    if (a != NULL) {
+        *link = a->next;
+        secret_drop(&a->hash);
+        free(a);
+    }
+}
+
+static enum err hash_of(const struct accepted *a, struct bytes password, struct secret *out)
+{
+    const struct bytes chunks[] = { bytes_of(a->salt, ID_SIZE), password };
+    TRY(secret_alloc(out, DIGEST_SIZE));
+    digest_sha256(chunks, 2, out->data);
+    return ERR_OK;
+}
+
+void p11_deferred_allow(const struct p11_slot *slot, unsigned role, struct bytes password)
+{
+    drop(find(slot));
+    struct accepted *a = calloc(1, sizeof(*a));
+    if (a == NULL) {
+        return;
+    }
+    memcpy(a->keyring_id, slot->info.keyring_id, ID_SIZE);
+    random_fill(random_system(), a->salt, ID_SIZE);
+    a->role = role;
+    a->next = all;
+    all = a;
+    if (hash_of(a, password, &a->hash) != ERR_OK) {
+        drop(&all);
+    }
+}
+
+bool p11_deferred_begin(struct p11_slot *slot, unsigned role, struct bytes password)
+{
+    SECRET_SCOPED hash = { 0 };
+    const struct accepted *a = *find(slot);
+    if (!p11_client()->config.relogin || a == NULL || a->role != role ||
+        hash_of(a, password, &hash) != ERR_OK ||
+        !secret_equal(secret_bytes(&hash), secret_bytes(&a->hash))) {
+        return false;
+    }
+    client_relogin_keep(&slot->deferred, password);
+    return slot->deferred.size > 0;
+}
+
+void p11_deferred_forget(struct p11_slot *slot)
+{
+    drop(find(slot));
+    secret_drop(&slot->deferred);
+}
+
+void p11_deferred_drop(void)
+{
+    while (all != NULL) {
+        drop(&all);
+    }
+}

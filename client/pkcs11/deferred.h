@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* After fork, libp11 repeats C_Login once, and never again if that fails. With `relogin = yes`, a
+ * child's login with its parent's password is therefore deferred while the cluster cannot check it.
+ * It has no ticket until a core has. These functions require the lock. */
+#ifndef RINGKEEP_CLIENT_PKCS11_DEFERRED_H
+#define RINGKEEP_CLIENT_PKCS11_DEFERRED_H
+
+#include "client/pkcs11/p11.h"
+
+/* Lets forked children recognize a password that a core has accepted. */
+void p11_deferred_allow(const struct p11_slot *slot, unsigned role, struct bytes password);
+/* Keeps the password in slot->deferred and returns true, if it is the one that was accepted. */
+bool p11_deferred_begin(struct p11_slot *slot, unsigned role, struct bytes password);
+/* Undoes both. */
+void p11_deferred_forget(struct p11_slot *slot);
+/* Undoes p11_deferred_allow for all slots. */
+void p11_deferred_drop(void);
+
+#endif
