@@ -11,6 +11,7 @@
 
 #include "client/ringkeep.h"
 
+#define BENCH_KEYS_MAX 1000u
 #define BENCH_DEPTH_MAX 1024u
 #define BENCH_PIDS 64u
 
@@ -56,6 +57,7 @@ void bench_fdatasync(const char *dir, double seconds);
 
 /* -- bench_work.c ------------------------------------------------------------------ */
 struct bench_options {
+    unsigned keys; /* keys in use, or 0 for the workload's own number */
     const char *conf, *keyring, *pin_file, *work;
     double seconds;
     unsigned depth, members;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ringkeep-bench, the load generator that bench/lib.sh runs. It prints "figure" lines.
  *   ringkeep-bench fdatasync DIR SECONDS
- *   ringkeep-bench WORK CONF KEYRING PIN_FILE SECONDS DEPTH MEMBERS DAEMON_PIDS CORE_PIDS */
+ *   ringkeep-bench WORK CONF KEYRING PIN_FILE SECONDS DEPTH MEMBERS DAEMON_PIDS CORE_PIDS [KEYS] */
 #include <stdlib.h>
 #include <string.h>
 
@@ -23,7 +23,7 @@ int main(int count, char **arguments)
         bench_fdatasync(arguments[2], seconds_of(arguments[3]));
         return 0;
     }
-    if (count != 10) {
+    if (count != 10 && count != 11) {
         bench_fail("see the head of bench/bench_main.c");
     }
     o.work = arguments[1];
@@ -35,6 +35,12 @@ int main(int count, char **arguments)
     o.members = (unsigned)strtoul(arguments[7], NULL, 10);
     if (o.depth == 0 || o.depth > BENCH_DEPTH_MAX) {
         bench_fail("1 to %u calls in flight, not '%s'", BENCH_DEPTH_MAX, arguments[6]);
+    }
+    if (count == 11) {
+        o.keys = (unsigned)strtoul(arguments[10], NULL, 10);
+    }
+    if (o.keys > BENCH_KEYS_MAX) {
+        bench_fail("at most %u keys, not %u", BENCH_KEYS_MAX, o.keys);
     }
     bench_pids_read(arguments[8], o.pids.daemon, &o.pids.daemons);
     bench_pids_read(arguments[9], o.pids.core, &o.pids.cores);

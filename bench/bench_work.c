@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The benchmark workloads. Each keeps `depth` calls in flight through a libringkeep queue for a
- * given time. Keys are rotated so that none stays cached. Every 61st result is kept and verified
- * after the measurement. */
+ * given time. Consecutive calls use different keys, so that they cannot be combined, unless the
+ * options name one key. Every 61st result is kept and verified after the measurement. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -67,7 +67,8 @@ struct run {
     struct ringkeep_client *client;
     struct ringkeep_queue *queue;
     uint8_t keyring_id[ID_SIZE];
-    struct key keys[KEYS];
+    struct key keys[BENCH_KEYS_MAX];
+    unsigned key_count;
     struct sample *samples;
     unsigned sampled;
     struct slot *slots, *free;
@@ -340,7 +341,7 @@ static int submit(struct run *r, struct slot *s)
                                                        r->public_list.size,  true };
         return ringkeep_queue_generate(r->queue, &params, on_done, s);
     }
-    s->key = (unsigned)(r->submitted % w->keys);
+    s->key = (unsigned)(r->submitted % r->key_count);
     if (derives(w)) {
         const struct ringkeep_derivation with = { { .object_id = r->keys[s->key].id },
                                                   w->mechanism,
@@ -520,7 +521,8 @@ static void set_up(struct run *r)
     if (derives(r->work)) {
         prepare_ecdh(r);
     }
-    for (unsigned i = 0; i < r->work->keys; i++) {
+    r->key_count = r->o->keys != 0 ? r->o->keys : r->work->keys;
+    for (unsigned i = 0; i < r->key_count; i++) {
         r->work->make_key(r, &r->keys[i]);
     }
 }

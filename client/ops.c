@@ -466,16 +466,20 @@ static unsigned operation_frame(enum ringkeep_operation operation)
     }
 }
 
-enum err client_ops_copy_data(const struct Ringkeep__Reply *reply, void *out, size_t *out_size)
+static enum err copy_out(struct bytes data, void *out, size_t *out_size)
 {
-    const size_t size = reply->has_data ? reply->data.len : 0;
-    const bool fits = size <= *out_size && (out != NULL || size == 0);
-    *out_size = size;
+    const bool fits = data.size <= *out_size && (out != NULL || data.size == 0);
+    *out_size = data.size;
     if (!fits) {
         return ERR_TOO_LARGE;
     }
-    bytes_copy(out, bytes_of(reply->data.data, size));
+    bytes_copy(out, data);
     return ERR_OK;
+}
+
+enum err client_ops_copy_data(const struct Ringkeep__Reply *reply, void *out, size_t *out_size)
+{
+    return copy_out(wire_bytes(reply->data), out, out_size);
 }
 
 enum err client_ops_fetch(struct ringkeep_client *c,
@@ -484,7 +488,9 @@ enum err client_ops_fetch(struct ringkeep_client *c,
                           size_t *out_size)
 {
     enum err e = client_call_run(c, r);
-    if (e == ERR_OK) {
+    if (e == ERR_OK && r->combinable != NULL) {
+        e = copy_out(r->result, out, out_size);
+    } else if (e == ERR_OK) {
         e = client_ops_copy_data(r->reply, out, out_size);
     }
     message_drop(&r->arena);
@@ -560,7 +566,7 @@ int ringkeep_operate_with(struct ringkeep_client *c,
     c = client_route(c, keyring_id);
     Ringkeep__Operate m;
     Ringkeep__KeyRef ref;
-    struct client_request r = { .keyring_id = keyring_id };
+    struct client_request r = { .keyring_id = keyring_id, .combinable = &m };
     size_t nothing = 0;
     if (out_size == NULL) {
         out_size = &nothing;

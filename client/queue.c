@@ -91,6 +91,9 @@ static enum err read_reply(struct queue_entry *p, struct ringkeep_result *out)
         TRY(client_ops_deliver_objects(reply, wanted, p->ids.object, keep_object, p));
         out->objects = p->made;
         out->object_count = p->made_count;
+    } else if (p->request.combinable != NULL) {
+        out->data = p->request.result.data;
+        out->size = p->request.result.size;
     } else if (reply->has_data) {
         out->data = reply->data.data;
         out->size = reply->data.len;
@@ -154,6 +157,7 @@ int ringkeep_queue_operate(struct ringkeep_queue *q,
     }
     struct queue_entry *p = NULL;
     TRY(prepare_entry(q, &p));
+    p->request.combinable = &p->operate;
     return submit(q, p, cb, arg, client_ops_operate(use, &p->key, &p->operate, &p->request));
 }
 
@@ -311,6 +315,7 @@ unsigned ringkeep_queue_poll(struct ringkeep_queue *q, unsigned timeout_ms)
         until_ms = 0;
     } while (c->mux.unread);
     advance_due(q);
+    advance_notified(q);
     call_back(q);
     if (c->renewal.check_due && q->finished > 0 && !c->supervised) {
         client_renewal_check(c);

@@ -89,20 +89,21 @@
 #define LIMIT_RING_SMALL_SLOTS 256u
 #define LIMIT_RING_LARGE_SLOTS 8u
 #define LIMIT_RING_WAIT_MS 50u
-#define LIMIT_RING_DEFERRED 8u           /* queued replies after which the daemon is woken */
-#define LIMIT_RING_DEFER_US 150u         /* minimum age of those replies before that wakeup */
-#define LIMIT_RING_DEFER_MS 4u           /* longest delay of a reply, plus one operation */
-#define LIMIT_RING_POLL_US 100u          /* longest time the daemon spins for a reply */
-#define LIMIT_RING_POLL_CALLS 4u         /* the daemon does not spin with more in flight */
-#define LIMIT_RING_TAKE_US 4u            /* spin time while the request is not yet taken */
-#define LIMIT_RING_LINGER_US 150u        /* how long a worker spins for the next call */
-#define LIMIT_RING_LINGER_CALLS 16u      /* a worker does not spin after a longer burst */
-#define LIMIT_CORE_WAITING 4096u         /* queued calls per client; 1/n if n clients wait */
-#define LIMIT_KEYGEN_WAITING 8u          /* queued long RSA key generations per client */
-#define LIMIT_CORE_AHEAD_US 1000u        /* client work in one worker's ring; the rest is queued */
-#define LIMIT_CORE_BATCHED_US 10000u     /* longer and unmeasured calls join no batch */
-#define LIMIT_CORE_MIDDLE_US 200u        /* calls from this cost on are medium, such as RSA */
-#define LIMIT_CORE_PAUSE_US 3000u        /* time to expect another short call from a client */
+#define LIMIT_RING_DEFERRED 8u       /* queued replies after which the daemon is woken */
+#define LIMIT_RING_DEFER_US 150u     /* minimum age of those replies before that wakeup */
+#define LIMIT_RING_DEFER_MS 4u       /* longest delay of a reply, plus one operation */
+#define LIMIT_RING_POLL_US 100u      /* longest time the daemon spins for a reply */
+#define LIMIT_RING_POLL_CALLS 4u     /* the daemon does not spin with more in flight */
+#define LIMIT_RING_TAKE_US 4u        /* spin time while the request is not yet taken */
+#define LIMIT_RING_LINGER_US 150u    /* how long a worker spins for the next call */
+#define LIMIT_RING_LINGER_CALLS 16u  /* a worker does not spin after a longer burst */
+#define LIMIT_INPUTS_US 500u         /* a combined request starts no input after this CPU time */
+#define LIMIT_CORE_WAITING 4096u     /* queued calls per client; 1/n if n clients wait */
+#define LIMIT_KEYGEN_WAITING 8u      /* queued long RSA key generations per client */
+#define LIMIT_CORE_AHEAD_US 1000u    /* client work in one worker's ring; the rest is queued */
+#define LIMIT_CORE_BATCHED_US 10000u /* longer and unmeasured calls join no batch */
+#define LIMIT_CORE_MIDDLE_US 200u    /* calls from this cost on are medium, such as RSA */
+#define LIMIT_CORE_PAUSE_US 3000u    /* time to expect another short call from a client */
 #define LIMIT_CORE_RESERVE_PERIOD_MS 20u /* period in which a worker is partly reserved */
 #define LIMIT_CORE_HEAVY_MS 20u          /* longer calls leave one worker for other clients */
 #define LIMIT_RING_OWN_SMALL 32u         /* ring slots reserved for the member's own calls */

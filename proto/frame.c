@@ -4,6 +4,7 @@
 #include "proto/frame.h"
 
 #include <assert.h>
+#include <stdatomic.h>
 #include <string.h>
 
 #include <protobuf-c/protobuf-c.h>
@@ -116,7 +117,8 @@ static const size_t arena_factors[] = { 1, 3, 24 };
 struct message_arena {
     struct secret memory;
     size_t used;
-    bool full; /* an allocation has failed for lack of space */
+    atomic_uint sharers; /* owners besides the first */
+    bool full;           /* an allocation has failed for lack of space */
 };
 
 static void *arena_alloc(void *data, size_t size)
@@ -274,11 +276,17 @@ enum err message_unpack_lenient(const void *descriptor,
     return unpack(descriptor, payload, true, arena, out);
 }
 
+struct message_arena *message_share(struct message_arena *arena)
+{
+    atomic_fetch_add(&arena->sharers, 1);
+    return arena;
+}
+
 void message_drop(struct message_arena **arena)
 {
-    if (*arena != NULL) {
+    if (*arena != NULL && atomic_fetch_sub(&(*arena)->sharers, 1) == 0) {
         struct secret memory = (*arena)->memory;
         secret_drop_written(&memory, (*arena)->used);
-        *arena = NULL;
     }
+    *arena = NULL;
 }

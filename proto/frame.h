@@ -13,9 +13,9 @@
 /* The minor version in a hello says what the sender accepts.
  *   From a member:  1 Find.changes_after; 2 Encapsulate, Decapsulate; 3 the filters of Find;
  *                   5 Guards, ApprovalGrant, Transfer.choices and previews; 6 Write.claim,
- *                   Deleted, Undelete, Purge, Renew.stuck, Supersede
+ *                   Deleted, Undelete, Purge, Renew.stuck, Supersede; 7 Operate.inputs
  *   From a client:  2 ERR_ALGORITHM, ERR_ABILITY */
-#define PROTOCOL_MINOR 6u
+#define PROTOCOL_MINOR 7u
 
 enum frame_type {
 #define FRAME(number, name, message) FRAME_##name = (number),
@@ -57,6 +57,8 @@ enum err message_unpack_lenient(const void *descriptor,
                                 struct message_arena **arena,
                                 void **out) MUST_USE;
 void message_drop(struct message_arena **arena); /* wipes and frees; *arena may be NULL */
+/* Adds an owner, which may be another thread. The last message_drop frees the arena. */
+struct message_arena *message_share(struct message_arena *arena);
 /* Returns the highest field number that is set in the message or in a nested one. */
 unsigned message_top_field(const void *message);
 #define MESSAGE_SCOPED                                                                             \

@@ -6,6 +6,7 @@
 #include "appliance/object/transfer.h"
 #include "appliance/object/ref.h"
 #include "keyring/store/query.h"
+#include "proto/inputs.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pqc.h"
 
@@ -25,13 +26,43 @@ static const struct operation operations[] = {
     [FRAME_DECRYPT] = { CORE_DECRYPT, false },
 };
 
+/* Counts each input by its own result, and returns the first error. A Secure Trusted Channel hides
+ * the results, except for their numbers. */
+static enum err note_inputs(struct request *r, const struct core_reply *core)
+{
+    const uint8_t failed = (uint8_t)(core->number >> INPUTS_FAILED_SHIFT);
+    struct input_results results;
+    enum err first = ERR_OK;
+    request_note(r, ERR_OK, (uint8_t)core->number);
+    if (failed == 0) {
+        return ERR_OK;
+    }
+    if (input_results_decode(core->section[CORE_RESULT], r->inputs, &results) != ERR_OK) {
+        request_note(r, ERR_STC_PRIVATE, failed);
+        return ERR_OK;
+    }
+    for (unsigned i = results.count; i > 0; i--) {
+        if (results.of[i - 1].error != ERR_OK) {
+            first = results.of[i - 1].error;
+            request_note(r, first, 1);
+        }
+    }
+    return first;
+}
+
 static void on_result(struct request *r, enum err e, const struct core_reply *core)
 {
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
     if (!request_require(r, e)) {
         return;
     }
-    if (!operations[r->type].verify) {
+    if (r->inputs > 0) {
+        const enum err first = note_inputs(r, core);
+        if (first != ERR_OK) {
+            reply.text = wire_text(appliance_advice(first));
+        }
+    }
+    if (!operations[r->type].verify || r->inputs > 0) {
         reply.has_data = 1;
         reply.data = wire_data(core->section[CORE_RESULT]);
     }
@@ -44,11 +75,13 @@ static void ask_core(struct request *r, struct bytes blob)
     struct core_request q = { .command = operations[r->type].command,
                               .handle = r->session.handle,
                               .mechanism = m->mechanism,
+                              .number = r->inputs,
                               .section = { blob, { 0 }, wire_bytes(m->data) } };
     q.section[CORE_IN(VERIFY, parameter)] = wire_bytes(m->parameter);
     q.section[CORE_IN(VERIFY, signature)] = wire_bytes(m->signature);
     q.section[CORE_IN(VERIFY, authorization)] = wire_bytes(m->authorization);
     q.section[CORE_IN(VERIFY, continuation)] = wire_bytes(m->continuation);
+    q.section[CORE_IN(VERIFY, inputs)] = wire_bytes(m->inputs);
     request_core(r, &q, on_result);
 }
 

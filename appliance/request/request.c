@@ -16,6 +16,7 @@
 #include "appliance/state/record_edit.h"
 #include "appliance/state/uses.h"
 #include "base/crypt/digest.h"
+#include "proto/inputs.h"
 #include "proto/policy.h"
 #include "proto/stc/message.h"
 
@@ -55,16 +56,30 @@ static void count_use(const struct request *r)
     }
 }
 
+void request_note(struct request *r, enum err e, unsigned calls)
+{
+    counts_request(r->a,
+                   &(struct counted){ r->type, r->strict, e, r->arrived_ns,
+                                      r->session.id != 0 ? r->session.keyring_id : NULL },
+                   calls);
+    security_note(r, e);
+    if (r->inputs > 0 && r->in_partition) {
+        rates_add(&r->a->rates, r->partition, calls);
+    }
+    for (unsigned i = 0; i < calls && r->counts_uses && e == ERR_OK; i++) {
+        count_use(r);
+    }
+}
+
 static void note(struct request *r, enum err e)
 {
-    counts_request(r->a, &(struct counted){ r->type, r->strict, e, r->arrived_ns,
-                                            r->session.id != 0 ? r->session.keyring_id : NULL });
     if (e == ERR_WORKER_DIED) {
         note_worker_death(r);
     }
-    security_note(r, e);
-    if (r->counts_uses && e == ERR_OK) {
-        count_use(r);
+    if (r->inputs == 0) {
+        request_note(r, e, 1);
+    } else if (e != ERR_OK && !inputs_return_singly(e)) {
+        request_note(r, e, r->inputs);
     }
 }
 

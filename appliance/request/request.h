@@ -30,6 +30,7 @@ struct request {
     uint64_t number;     /* the frame's request number */
     uint64_t arrived_ns; /* arrival time, for latency metrics */
     unsigned type;
+    unsigned inputs; /* of a combined request (proto/inputs.h), and otherwise 0 */
     struct message_arena *arena;
     const void *message;           /* the unpacked protobuf message */
     struct session session;        /* a copy; its id is 0 if there is no session */
@@ -50,11 +51,12 @@ struct request {
     uint64_t denial;          /* policy_denial() behind the error, or 0 */
     struct bytes sealed;      /* the core call that the client sealed for its secure channel */
     struct buf sealed_reply;
-    uint64_t awaited;  /* log index that strict_everywhere waits for */
-    bool is_attempt;   /* included in appliance.attempts */
-    bool counts_uses;  /* the keyring has policy 63 (count_uses) */
-    bool in_partition; /* already charged to its partition's rate limit */
-    uint32_t strict;   /* policy 52 of the session's keyring when the checks were made */
+    uint64_t awaited;   /* log index that strict_everywhere waits for */
+    bool is_attempt;    /* included in appliance.attempts */
+    bool counts_uses;   /* the keyring has policy 63 (count_uses) */
+    bool in_partition;  /* already charged to its partition's rate limit */
+    uint64_t partition; /* the row of rates.h that counts a combined request's inputs */
+    uint32_t strict;    /* policy 52 of the session's keyring when the checks were made */
     uint8_t recovery_epoch[ID_SIZE]; /* storage for the reply's field */
 };
 
@@ -62,6 +64,9 @@ struct request {
  * map_epoch. */
 void request_reply(struct request *r, void *reply) FREES_FIRST;
 void request_fail(struct request *r, enum err e) FREES_FIRST;
+/* Records a result of `calls` inputs in the metrics, the use counts and the security log. The two
+ * functions above do this, except for a combined request that succeeds. */
+void request_note(struct request *r, enum err e, unsigned calls);
 /* Returns whether e is ERR_OK. If it is not, the request has failed and is freed. */
 MUST_USE static inline bool request_require(struct request *r, enum err e)
 {

@@ -88,6 +88,10 @@ static bool rate_passes(struct request *r, const struct query_uses *uses)
         return true;
     }
     r->in_partition = true;
+    if (r->inputs > 0) { /* under a limit, each input must wait for its own turn */
+        r->partition = uses->order;
+        return request_require(r, uses->rate == 0 ? ERR_OK : ERR_TOO_LARGE);
+    }
     const enum err e =
         rates_take(&r->a->rates, uses->order, uses->rate, clock_mono_ms(r->a->clock), &wait_ms);
     if (e != ERR_OK) {

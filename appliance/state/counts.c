@@ -51,7 +51,7 @@ static unsigned bucket_of(uint64_t ns)
 }
 
 /* Counts a keyring's request. Ids are random, so their first bytes serve as the hash. */
-static void add_keyring(struct counts *c, const uint8_t id[ID_SIZE], bool succeeded)
+static void add_keyring(struct counts *c, const uint8_t id[ID_SIZE], bool succeeded, unsigned times)
 {
     for (uint64_t i = get_u64(id);; i++) {
         struct counts_keyring *k = &c->keyrings[i % COUNTS_KEYRINGS];
@@ -65,7 +65,7 @@ static void add_keyring(struct counts *c, const uint8_t id[ID_SIZE], bool succee
         } else if (memcmp(k->id, id, ID_SIZE) != 0) {
             continue;
         }
-        add(&k->answered[succeeded], 1);
+        add(&k->answered[succeeded], times);
         return;
     }
 }
@@ -78,7 +78,7 @@ uint64_t counts_begin(const struct appliance *a)
     return a->clock->mono_ns(a->clock->impl);
 }
 
-void counts_request(const struct appliance *a, const struct counted *r)
+void counts_request(const struct appliance *a, const struct counted *r, unsigned times)
 {
     struct counts *c = a->counts;
     if (c == NULL || r->arrived_ns == 0 || r->kind >= COUNTS_KINDS || r->strict >= COUNTS_STRICT ||
@@ -87,11 +87,11 @@ void counts_request(const struct appliance *a, const struct counted *r)
     }
     const uint64_t took_ns = a->clock->mono_ns(a->clock->impl) - r->arrived_ns;
     struct counts_times *t = &c->times[r->kind][r->strict];
-    add(&c->request[r->kind][r->strict][r->result], 1);
-    add(&t->bucket[bucket_of(took_ns)], 1);
-    add(&t->sum_ns, took_ns);
+    add(&c->request[r->kind][r->strict][r->result], times);
+    add(&t->bucket[bucket_of(took_ns)], times);
+    add(&t->sum_ns, took_ns * times);
     if (c->keyrings != NULL && r->keyring_id != NULL) {
-        add_keyring(c, r->keyring_id, r->result == ERR_OK);
+        add_keyring(c, r->keyring_id, r->result == ERR_OK, times);
     }
 }
 

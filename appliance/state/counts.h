@@ -48,7 +48,7 @@ struct counted {
     uint64_t arrived_ns;       /* from counts_begin; the request is not counted if 0 */
     const uint8_t *keyring_id; /* NULL if the request had no session */
 };
-void counts_request(const struct appliance *a, const struct counted *r);
+void counts_request(const struct appliance *a, const struct counted *r, unsigned times);
 void counts_admin(const struct appliance *a, enum err e);
 
 static inline uint64_t counts_read(const counts_number *n)

@@ -22,14 +22,25 @@ static size_t find(const struct rates *t, uint64_t order)
     return idle;
 }
 
-enum err rates_take(
-    struct rates *t, uint64_t order, uint32_t per_s, uint64_t now_ms, unsigned *wait_ms)
+static struct rate *row_of(struct rates *t, uint64_t order)
 {
     struct rate *r = &t->row[find(t, order)];
     if (r->order != order) {
         r->count = r->next_ns = 0;
         r->order = order;
     }
+    return r;
+}
+
+void rates_add(struct rates *t, uint64_t order, unsigned count)
+{
+    row_of(t, order)->count += count;
+}
+
+enum err rates_take(
+    struct rates *t, uint64_t order, uint32_t per_s, uint64_t now_ms, unsigned *wait_ms)
+{
+    struct rate *r = row_of(t, order);
     uint64_t start_ns;
     if (per_s != 0 && r->next_ns > now_ms * MS) {
         start_ns = r->next_ns;

@@ -19,5 +19,7 @@ struct rates {
 enum err rates_take(
     struct rates *t, uint64_t order, uint32_t per_s, uint64_t now_ms, unsigned *wait_ms) MUST_USE;
 uint64_t rates_count(const struct rates *t, uint64_t order);
+/* Counts operations of a partition that has no limit. */
+void rates_add(struct rates *t, uint64_t order, unsigned count);
 
 #endif

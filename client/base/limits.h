@@ -26,12 +26,13 @@
 #define LIMIT_IDS_TOGETHER 64u        /* a client's writes that share a request id prefix */
 
 /* Connections and queues */
-#define LIMIT_HOST_ADDRESSES 16u  /* addresses tried for one host name */
-#define LIMIT_BALANCER_DIALS 8u   /* reconnections via a load balancer per round of a call */
-#define LIMIT_SEND_TOGETHER 8u    /* requests of several threads combined in one write */
-#define LIMIT_SEND_TOGETHER_MS 2u /* longest delay of a request for such combining */
-#define LIMIT_SEND_LOOP_US 100u   /* calls closer together than this look like a loop */
-#define LIMIT_SEND_LOOP_CALLS 32u /* such calls after which a thread counts as looping */
+#define LIMIT_HOST_ADDRESSES 16u     /* addresses tried for one host name */
+#define LIMIT_BALANCER_DIALS 8u      /* reconnections via a load balancer per round of a call */
+#define LIMIT_SEND_TOGETHER 8u       /* requests of several threads combined in one write */
+#define LIMIT_SEND_TOGETHER_MS 2u    /* longest delay of a request for such combining */
+#define LIMIT_INPUTS_ADVICE_MS 5000u /* how long a member's limit for combined requests holds */
+#define LIMIT_SEND_LOOP_US 100u      /* calls closer together than this look like a loop */
+#define LIMIT_SEND_LOOP_CALLS 32u    /* such calls after which a thread counts as looping */
 #define LIMIT_CLIENT_CATALOGUE (UINT64_C(2) << 30) /* bytes of object cache per keyring */
 #define LIMIT_NAMED_ATTEMPTS 1000u    /* attempts to change a named key despite conflicts */
 #define LIMIT_NAMED_PAUSE_MS 10u      /* longest pause between those attempts */

@@ -272,6 +272,23 @@ static bool redials(struct client_call *call, enum err e)
     return conn->replaced || !is_transient(e); /* transient errors wait for the next round */
 }
 
+void client_call_keep_text(struct client_call *call, enum err e)
+{
+    if (call->kept_text != NULL) {
+        (void)snprintf(call->kept_text, KEPT_TEXT, "%s", client_text_get());
+        call->kept_cause = client_text_states_cause(e);
+    }
+}
+
+void client_call_restore_text(const struct client_call *call)
+{
+    if (call->kept_cause) {
+        client_text_set("%s", call->kept_text);
+    } else if (call->kept_text != NULL && call->kept_text[0] != '\0') {
+        client_text_set_foreign(call->kept_text);
+    }
+}
+
 static void keep_error(struct client_call *call, enum err e)
 {
     call->unanswered = call->unanswered || is_transport(e);
@@ -282,9 +299,8 @@ static void keep_error(struct client_call *call, enum err e)
     if (!is_transport(e) || is_transport(call->kept)) {
         call->kept = e;
     }
-    if (!is_transport(e) && call->kept_text != NULL) {
-        (void)snprintf(call->kept_text, KEPT_TEXT, "%s", client_text_get());
-        call->kept_cause = client_text_states_cause(e);
+    if (!is_transport(e)) {
+        client_call_keep_text(call, e);
     }
 }
 
@@ -322,10 +338,8 @@ static enum err give_up(struct client_call *call)
     if (call->kept == ERR_SEALED && call->unanswered) {
         client_text_set("a member is sealed (not authorized), and others did not respond in time; "
                         "start them, or have the CO run ringkeep cluster unseal on it");
-    } else if (call->kept_cause) {
-        client_text_set("%s", call->kept_text);
-    } else if (call->kept_text != NULL && call->kept_text[0] != '\0') {
-        client_text_set_foreign(call->kept_text);
+    } else {
+        client_call_restore_text(call);
     }
     client_trust_advise(&call->client->trust);
     if (call->outcome_unknown) {
@@ -360,7 +374,7 @@ static enum err choose_member(struct client_call *call)
     return CLIENT_WAITS;
 }
 
-enum err client_call_step(struct client_call *call)
+static enum err step_alone(struct client_call *call)
 {
     for (;;) {
         if (call->login.ended_ms != 0) {
@@ -380,6 +394,14 @@ enum err client_call_step(struct client_call *call)
         REQUIRE(e != ERR_FULL || !call->outcome_unknown, ERR_UNKNOWN_OUTCOME);
         return e;
     }
+}
+
+enum err client_call_step(struct client_call *call)
+{
+    if (call->request->combinable != NULL) {
+        return client_combine_step(call, step_alone);
+    }
+    return step_alone(call);
 }
 
 enum err client_call_poll(struct client_call *call)
@@ -406,6 +428,7 @@ void client_call_begin(struct client_call *call,
     call->pause_ms = MIN_PAUSE_MS;
     call->failed = call->redials = 0;
     call->inactive_login = 0;
+    call->combining = (struct client_combining){ .wanted = true };
     call->login = (struct client_login_use){ 0 };
     call->kept_cause = call->unanswered = false;
     call->packed = call->retryable = call->epoch_changed = call->lost = call->outcome_unknown =
@@ -419,6 +442,7 @@ void client_call_begin(struct client_call *call,
 
 void client_call_cancel(struct client_call *call)
 {
+    client_combine_cancel(call);
     client_waiter_acknowledge(&call->waiter);
     if (call->second.begun) {
         client_try_end(call, &call->second);

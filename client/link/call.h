@@ -28,8 +28,10 @@ struct client_request {
     client_attempt_cb attempt;   /* optional blocking action run instead of sending `message` */
     struct message_arena *arena; /* holds the reply; the caller drops it */
     struct Ringkeep__Reply *reply;
-    uint64_t serial;               /* login serial of the last attempt; 0 without a login */
-    struct Ringkeep__Write *write; /* write header, kept across retries; NULL for reads */
+    struct Ringkeep__Operate *combinable; /* `message`, if it may travel with other calls */
+    struct bytes result;                  /* replaces `reply` for such a request */
+    uint64_t serial;                      /* login serial of the last attempt; 0 without a login */
+    struct Ringkeep__Write *write;        /* write header, kept across retries; NULL for reads */
 
     uint64_t *session;
     protobuf_c_boolean *has_min_index; /* NULL if the message has no min_index */
@@ -61,6 +63,7 @@ struct client_try {
     bool finished;  /* finished, with the result in `error` */
     enum err error;
     unsigned member;
+    unsigned followers;       /* calls that travel with it, and add to the member's load */
     struct client_conn *conn; /* NULL until a connection is chosen */
     uint64_t deadline_ms;     /* deadline of the current wait, or 0 */
     uint64_t sent_us;
@@ -83,6 +86,7 @@ struct client_call {
     bool lost;            /* the last request was sent and brought no reply */
     bool outcome_unknown; /* a write may have been carried out */
 
+    struct client_combining combining;
     struct client_login_use login;
     struct client_try first;
     uint64_t second_at_ms;    /* when to hedge; UINT64_MAX disables hedging */
@@ -147,6 +151,9 @@ void client_call_probe_members(struct ringkeep_client *c);
 void client_call_note(struct ringkeep_client *c,
                       unsigned member,
                       const struct Ringkeep__Reply *reply);
+/* Copy the thread's text for error `e` into the call, and back. */
+void client_call_keep_text(struct client_call *call, enum err e);
+void client_call_restore_text(const struct client_call *call);
 /* True for transient errors, which a retry here or at another member may resolve. */
 bool client_call_is_retryable(enum err e);
 /* Updates the member's health from a reply or its absence. */

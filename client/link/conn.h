@@ -13,6 +13,7 @@
 #include "proto/stream.h"
 
 struct Ringkeep__Reply;
+struct client_call;
 struct client_channel;
 struct client_conn;
 struct client_waiter;
@@ -93,6 +94,7 @@ struct client_conn {
     uint8_t member_id[ID_SIZE];  /* from the hello reply */
     uint64_t pinged_ms;          /* time of the unanswered ping, or 0 (client/link/silence.h) */
     bool replaced; /* closed in favor of a newer connection, so the address is not down */
+    struct client_call *leaders; /* calls in `out` that take followers (client/link/combine.h) */
     struct client_conn *next_all;
 };
 

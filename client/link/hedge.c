@@ -137,12 +137,20 @@ enum err client_try_ask(struct client_call *call,
     return log_result(call, t, err_from_wire(slot->reply->error));
 }
 
+void client_try_set_followers(struct client_call *call, unsigned count)
+{
+    struct client_member *m = &call->client->members[call->first.member];
+    m->outstanding = m->outstanding - call->first.followers + count;
+    call->first.followers = count;
+}
+
 void client_try_end(struct client_call *call, struct client_try *t)
 {
     client_session_leave(call->client, t);
     if (t->conn != NULL) {
         client_mux_release(call->client, t->conn);
     }
+    call->client->members[t->member].outstanding -= t->followers;
     client_pool_release(call->client, t->member);
     *t = (struct client_try){ 0 };
 }
@@ -227,6 +235,7 @@ static enum err advance(struct client_call *call, struct client_try *t)
     struct client_request *r = call->request;
     if (!t->sent) {
         TRY(client_try_connect(call, t));
+        REQUIRE(client_combine_suits(call, t->conn), ERR_TOO_LARGE);
         if (r->keyring_id != NULL) {
             TRY(client_session_enter(call, t));
         }
@@ -321,6 +330,11 @@ static void advance_hedge(struct client_call *call)
             return;
         }
         advance_if_active(call, &call->second);
+        if (two->finished && two->connected && !client_combine_suits(call, two->conn) &&
+            !one->finished) {
+            call->first.finished = true; /* the inputs can be hedged only singly */
+            call->first.error = two->error;
+        }
         if (!two->finished || one->finished || is_final(two)) {
             return;
         }
@@ -371,6 +385,7 @@ static enum err take_winner(struct client_call *call)
     const bool answered = is_answered(one);
     if (answered && call->second_at_ms != UINT64_MAX) {
         client_pool_record_latency(call->client, one->member, call->client->now_us - one->sent_us);
+        call->client->members[one->member].requests += one->followers;
     }
     call->lost = call->has_abandoned || !answered;
     drop_reply(r); /* from an earlier attempt */
@@ -409,4 +424,37 @@ void client_hedge_clear(struct client_call *call)
     client_session_leave(call->client, t);
     t->sent = t->finished = call->has_abandoned = false;
     t->deadline_ms = 0;
+}
+
+/* -- steps on behalf of a call whose owner waits -- */
+
+/* With a ready connection, this neither blocks nor releases the lock. */
+static void send_for_owner(struct client_call *call)
+{
+    advance_if_active(call, &call->first);
+    if (!call->first.sent) {
+        client_waiter_notify(call->client, &call->waiter, NULL);
+    }
+}
+
+void client_hedge_replace(struct client_call *call)
+{
+    if (call->first.slot.done) {
+        return; /* the connection has failed */
+    }
+    client_mux_withdraw(&call->first.slot);
+    client_hedge_clear(call);
+    call->op = 0;
+    send_for_owner(call);
+}
+
+void client_hedge_send_beside(struct client_call *call, const struct client_try *other)
+{
+    if (client_mux_take_this(other->conn)) {
+        call->client->members[other->member].outstanding++;
+        call->tried |= 1ull << other->member;
+        call->first =
+            (struct client_try){ .begun = true, .member = other->member, .conn = other->conn };
+    }
+    send_for_owner(call);
 }

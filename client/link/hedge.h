@@ -24,4 +24,11 @@ enum err client_hedge_step(struct client_call *call) MUST_USE;
 /* Resets hedging before a new request to the first member. */
 void client_hedge_clear(struct client_call *call);
 
+/* For client/link/combine.c. */
+void client_try_set_followers(struct client_call *call, unsigned count);
+/* Replaces the call's queued frame after its message has changed. */
+void client_hedge_replace(struct client_call *call);
+/* Starts a call's first attempt on another's connection, or else leaves that to its owner. */
+void client_hedge_send_beside(struct client_call *call, const struct client_try *other);
+
 #endif

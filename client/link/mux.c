@@ -79,7 +79,9 @@ void client_sleeper_leave(struct client_sleeper *s, int event)
     }
 }
 
-static void notify(struct ringkeep_client *c, struct client_waiter *w)
+void client_waiter_notify(struct ringkeep_client *c,
+                          struct client_waiter *w,
+                          const struct client_sleeper *running)
 {
     if (w == NULL) {
         return;
@@ -91,7 +93,9 @@ static void notify(struct ringkeep_client *c, struct client_waiter *w)
         *(s->notified == NULL ? &s->notified : s->notified_end) = w;
         s->notified_end = &w->next;
     }
-    wake(c, s);
+    if (s != running) {
+        wake(c, s);
+    }
 }
 
 void client_waiter_set_starved(struct client_waiter *w)
@@ -138,7 +142,7 @@ static void complete_slot(struct client_slot *slot, enum err e)
 static void finish(struct ringkeep_client *c, struct client_slot *slot, enum err e)
 {
     complete_slot(slot, e);
-    notify(c, slot->waiter);
+    client_waiter_notify(c, slot->waiter, NULL);
 }
 
 /* Whether a failure counts against the member. Losing an idle or replaced connection does not. */
@@ -313,6 +317,7 @@ static void push(struct ringkeep_client *c, struct client_conn *conn)
     }
     conn->sending = true;
     do {
+        client_combine_close(conn);
         e = client_conn_seal(conn);
         if (e == ERR_OK) {
             client_unlock(c);
@@ -486,7 +491,7 @@ static void check_silence(struct ringkeep_client *c)
 
 static void wait_once(struct ringkeep_client *c, struct client_sleeper *s, uint64_t until_ms)
 {
-    if (c->mux.reading) {
+    if (c->mux.reading || s->follows) {
         sleep_for_reader(c, s, until_ms);
         return;
     }
@@ -517,6 +522,17 @@ static bool is_looping(const struct ringkeep_client *c)
     return pace.prompt >= LIMIT_SEND_LOOP_CALLS;
 }
 
+static void hand_over_reading(struct ringkeep_client *c)
+{
+    for (const struct client_sleeper *s = c->mux.sleepers; s != NULL && !c->mux.reading;
+         s = s->next) {
+        if (!s->follows) {
+            client_wakeup_mark(s->wakeup, &c->mux.wakeups);
+            return;
+        }
+    }
+}
+
 void client_mux_wait(struct ringkeep_client *c, struct client_sleeper *s, uint64_t until_ms)
 {
     const uint64_t send_by_ms =
@@ -537,9 +553,7 @@ void client_mux_wait(struct ringkeep_client *c, struct client_sleeper *s, uint64
             }
         }
     } while (!s->woken && c->now_ms < until_ms);
-    if (!c->mux.reading && c->mux.sleepers != NULL) {
-        client_wakeup_mark(c->mux.sleepers->wakeup, &c->mux.wakeups); /* it takes over reading */
-    }
+    hand_over_reading(c);
     pace.left_us = c->now_us;
     /* A looping thread sends the held requests with its next one. If it stops, their owners do. */
     if (!another_sends(c) && !(loops && c->mux.holding > 0)) {
@@ -585,6 +599,23 @@ enum err client_mux_send(struct ringkeep_client *c,
     slot->number = conn->request;
     slot->conn = conn;
     return ERR_OK;
+}
+
+void client_mux_withdraw(struct client_slot *slot)
+{
+    struct buf *out = &slot->conn->out;
+    struct frame f = { 0 };
+    size_t end = 0, size = 0;
+    do {
+        const enum err e =
+            frame_parse(bytes_of(out->data + end, out->size - end), LIMIT_FRAME_CLIENT, &f, &size);
+        assert(e == ERR_OK && size > 0);
+        end += size;
+    } while (f.request != slot->number);
+    memmove(out->data + end - size, out->data + end, out->size - end);
+    out->size -= size;
+    bytes_wipe(out->data + out->size, size);
+    complete_slot(slot, ERR_CANCELLED);
 }
 
 static void expect_late_reply(struct ringkeep_client *c,
@@ -749,6 +780,15 @@ enum err client_mux_take(struct ringkeep_client *c,
     x.pending->users++;
     *out = x.pending;
     return ERR_OK;
+}
+
+bool client_mux_take_this(struct client_conn *conn)
+{
+    if (conn->broken || conn->retired || !has_space(conn)) {
+        return false;
+    }
+    conn->users++;
+    return true;
 }
 
 void client_mux_release(struct ringkeep_client *c, struct client_conn *conn)

@@ -8,6 +8,7 @@
 #define RINGKEEP_CLIENT_LINK_MUX_H
 
 #include "client/base/wakeup.h"
+#include "client/link/combine.h"
 #include "client/link/conn.h"
 
 struct ringkeep_client;
@@ -31,6 +32,7 @@ struct client_sleeper {
     bool starved;                                   /* one of its calls is starved */
     struct client_waiter *notified, **notified_end; /* notified calls, oldest first */
     bool one_by_one;                                /* a queue, which is woken for each reply */
+    bool follows;                                   /* a leader will wake it, so it must not read */
     struct client_wakeup *wakeup;                   /* where it sleeps while another thread reads */
     int event; /* notifier's flag to raise while it waits elsewhere, or -1 */
     struct client_sleeper *next;
@@ -54,6 +56,7 @@ struct client_mux {
         struct tls_session *session;
         uint64_t trust; /* client_trust.swaps; resuming would restore replaced certificates */
     } resume[64];
+    struct client_combine_row combine[CLIENT_COMBINE_ROWS];
 };
 
 enum err client_mux_init(struct ringkeep_client *c) MUST_USE;
@@ -67,6 +70,8 @@ enum err client_mux_take(struct ringkeep_client *c,
                          unsigned member,
                          bool packed,
                          struct client_conn **out) MUST_USE;
+/* Takes this connection, unless it is full or closing. */
+bool client_mux_take_this(struct client_conn *conn);
 void client_mux_release(struct ringkeep_client *c, struct client_conn *conn);
 /* Opens a connection if there is none, or probes a member that is down. It does not block: the
  * reading thread advances it and reports the result to client_pool. */
@@ -94,6 +99,8 @@ enum err client_mux_send_detached(struct ringkeep_client *c,
                                   unsigned type,
                                   const void *message,
                                   const struct client_late *late) MUST_USE;
+/* Removes a request that is still queued, and completes its slot without a reply. */
+void client_mux_withdraw(struct client_slot *slot);
 /* Abandons a request and resets its slot. */
 void client_mux_forget(struct ringkeep_client *c,
                        struct client_slot *slot,
@@ -104,6 +111,10 @@ void client_mux_flush(struct ringkeep_client *c);
 void client_mux_wait(struct ringkeep_client *c, struct client_sleeper *s, uint64_t until_ms);
 /* Directs the sleeper's wakeups to a notifier's flag, and raises it at once if one is pending. */
 void client_sleeper_leave(struct client_sleeper *s, int event);
+/* Has the waiter's call advanced. Its sleeper is woken unless it is `running`. */
+void client_waiter_notify(struct ringkeep_client *c,
+                          struct client_waiter *w,
+                          const struct client_sleeper *running);
 /* Clears the waiter's notification, before its call is advanced. */
 void client_waiter_acknowledge(struct client_waiter *w);
 void client_waiter_set_starved(struct client_waiter *w);

@@ -38,6 +38,8 @@ static void plan_operate(struct stc_plan *p, void *message)
     stc_hide(p, CORE_IN(VERIFY, data), &m->data);
     stc_hide(p, CORE_IN(VERIFY, signature), &m->signature);
     stc_hide(p, CORE_IN(VERIFY, continuation), &m->continuation);
+    stc_hide(p, CORE_IN(VERIFY, inputs), &m->inputs);
+    p->request.number = m->input_count;
     stc_bind(p, CORE_IN(VERIFY, authorization), m->authorization);
     STC_RETURNS(p, CORE_RESULT, data);
 }

@@ -20,6 +20,7 @@
 #include "hsm-sim/driver/core_rings.h"
 #include "hsm-sim/boundary/ring.h"
 #include "hsm-sim/limits.h"
+#include "proto/inputs.h"
 #include "proto/slow.h"
 
 #define HEAVY_NS (UINT32_C(1000000) * LIMIT_CORE_HEAVY_MS)
@@ -74,6 +75,16 @@ static enum fair_queue_kind kind_of(const struct core_request *request, const st
     return FAIR_QUEUE_SMALL;
 }
 
+static bool may_share_batch(const struct core_request *r)
+{
+    if (inputs_are_in(r)) {
+        return false;
+    }
+    return r->command == CORE_SIGN || r->command == CORE_VERIFY || r->command == CORE_DERIVE ||
+           r->command == CORE_GENERATE_PAIR || r->command == CORE_GENERATE_KEY ||
+           r->command == CORE_DECRYPT;
+}
+
 static enum err call_make(struct core_rings *r,
                           const struct core_request *request,
                           struct call **out)
@@ -111,9 +122,8 @@ static enum err call_make(struct core_rings *r,
         c->queued.kind = c->is_large ? FAIR_QUEUE_MODULE_LARGE : FAIR_QUEUE_MODULE;
         c->queued.cost_ns = BACKGROUND_NS;
     }
-    c->batchable = request->command == CORE_SIGN || request->command == CORE_VERIFY ||
-                   request->command == CORE_DERIVE || request->command == CORE_GENERATE_PAIR ||
-                   request->command == CORE_GENERATE_KEY || request->command == CORE_DECRYPT;
+    c->batchable = may_share_batch(request);
+    c->inputs = inputs_count(request);
     core_request_encode(request, c->request);
     *out = c;
     return ERR_OK;
@@ -149,6 +159,7 @@ static enum err channel_submit(struct channel *l, struct call *c)
     l->call[slot] = c;
     c->order = ++l->owner->order;
     l->in_flight++;
+    l->inputs += c->inputs;
     if (c->queued.kind >= FAIR_QUEUE_MODULE) {
         l->modules++;
     }
@@ -268,6 +279,7 @@ static struct call *channel_release(struct channel *l, unsigned slot, uint32_t c
     assert(c != NULL && l->in_flight > 0 && l->load_ns >= c->queued.cost_ns);
     l->call[slot] = NULL;
     l->in_flight--;
+    l->inputs -= c->inputs;
     if (c->queued.kind >= FAIR_QUEUE_MODULE) {
         l->modules--;
     }

@@ -3,6 +3,7 @@
 #include "hsm-sim/driver/core_costs.h"
 
 #include "hsm-sim/limits.h"
+#include "proto/inputs.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/stc/message.h"
@@ -30,9 +31,13 @@ unsigned core_costs_class(const struct core_request *r)
     uint64_t mix = r->command;
     mix = mix * UINT64_C(0x9e3779b97f4a7c15) + r->mechanism;
     mix = mix * UINT64_C(0x9e3779b97f4a7c15) + r->section[CORE_IN(SIGN, blob)].size / KEY_STEP;
-    mix = mix * UINT64_C(0x9e3779b97f4a7c15) +
-          magnitude(r->section[CORE_IN(SIGN, parameter)].size +
-                    r->section[CORE_IN(SIGN, data)].size + r->sealed.size);
+    mix =
+        mix * UINT64_C(0x9e3779b97f4a7c15) +
+        magnitude(r->section[CORE_IN(SIGN, parameter)].size + r->section[CORE_IN(SIGN, data)].size +
+                  r->section[CORE_IN(SIGN, inputs)].size + r->sealed.size);
+    if (inputs_are_in(r)) {
+        mix = mix * UINT64_C(0x9e3779b97f4a7c15) + magnitude(inputs_count(r));
+    }
     mix *= UINT64_C(0x9e3779b97f4a7c15);
     return (unsigned)(mix >> 32) % CORE_COSTS_CLASSES;
 }
@@ -90,6 +95,10 @@ size_t core_costs_reply_size(const struct core_command_row *row, const struct co
             return LIMIT_RING_LARGE;
         }
         return LIMIT_RING_SMALL;
+    }
+    if (inputs_are_in(request)) {
+        const size_t size = request->section[CORE_IN(SIGN, inputs)].size + request->sealed.size;
+        return head + input_results_space(size, inputs_count(request));
     }
     if (row->leaves == CORE_LEAVES_SIGNATURE) {
         return head + mechanism_max_signature(request->mechanism);

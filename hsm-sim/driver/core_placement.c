@@ -18,7 +18,7 @@ struct channel *core_channel_to_poll(struct core_rings *r)
             l = &r->channel[i];
         }
     }
-    if (l != NULL && calls == l->in_flight && calls <= LIMIT_RING_POLL_CALLS &&
+    if (l != NULL && calls == l->in_flight && l->inputs <= LIMIT_RING_POLL_CALLS &&
         !fair_queue_shared(r->fair_queue) && l->load_ns < UINT64_C(1000) * LIMIT_RING_POLL_US &&
         ring_worker_awake(l->ring)) {
         return l;

@@ -23,8 +23,9 @@ struct call {
     uint64_t share;            /* the client that the fair queue charges */
     uint64_t quarantines_seen; /* stats.quarantined at the last quarantine check */
     size_t reply_size, size;
-    unsigned class; /* from core_costs_class */
-    bool own;       /* the member's own call, not a client's */
+    unsigned class;  /* from core_costs_class */
+    unsigned inputs; /* from inputs_count */
+    bool own;        /* the member's own call, not a client's */
     bool is_large;
     bool interactive; /* counted in the reservation */
     bool in_worker;   /* the operation runs in the worker, not the key manager */
@@ -40,7 +41,7 @@ struct channel {
     struct ring *ring;
     uv_poll_t poll;
     struct call *call[SLOTS];
-    unsigned in_flight, large, modules;
+    unsigned in_flight, inputs, large, modules;
     uint64_t load_ns;                   /* expected cost of the calls in flight */
     unsigned alike[CORE_COSTS_CLASSES]; /* batchable calls in flight, by cost class */
     bool broken; /* the worker violated the protocol; unused until it is replaced */

@@ -15,7 +15,7 @@
 
 #include "sks/smk/seal.h"
 
-#define MULTIBUF_WIDTH 8u
+#define MULTIBUF_WIDTH LIMIT_MULTIBUF
 
 struct multibuf;
 /* library: a borrowed descriptor of the library file, or MULTIBUF_OF_SYSTEM for the system's copy.

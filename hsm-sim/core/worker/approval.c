@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "hsm-sim/core/quorum/text.h"
+#include "proto/inputs.h"
 #include "proto/envelope.h"
 #include "proto/key/container.h"
 #include "proto/key/mechanism.h"
@@ -190,6 +191,7 @@ enum err worker_approval_key(const struct key_use *u, struct bytes blob)
     if (r != NULL && needs_no_approval(r, u->info)) {
         return ERR_OK;
     }
+    REQUIRE(r == NULL || !inputs_are_in(r), ERR_TOO_LARGE); /* an approval covers one input */
     memcpy(x.target.object_id, x.ids.data, ID_SIZE);
     approval_aliases_of(u->opened.a, &x.target.aliases);
     if (row == NULL || blob.data != r->section[CORE_IN(SIGN, blob)].data ||

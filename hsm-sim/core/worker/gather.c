@@ -9,6 +9,7 @@
 
 #include "hsm-sim/boundary/repeat.h"
 #include "hsm-sim/core/mechanism/mechanism.h"
+#include "proto/inputs.h"
 #include "proto/key/pkcs11_numbers.h"
 
 struct gather {
@@ -29,6 +30,9 @@ static unsigned family_of(const struct core_request *r)
     const struct mech_row *row = mech_find(r->mechanism);
     if (!core_deaths_may_repeat(r)) {
         return 0; /* a batched request runs twice, so it must be repeatable */
+    }
+    if (inputs_are_in(r)) {
+        return 0; /* it fills batches by itself */
     }
     if (r->command == CORE_GENERATE_KEY ||
         (r->command == CORE_GENERATE_PAIR && r->mechanism == CKM_EC_KEY_PAIR_GEN)) {

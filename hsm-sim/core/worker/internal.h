@@ -130,6 +130,10 @@ void worker_scratch_wipe(struct worker *w);
 /* Writes a security log line about the current request. */
 void worker_note(
     const struct worker *w, const char *class_name, const char *who, const char *what, enum err e);
+/* Logs `e` if it is a refusal. Rate-limited, so that one client cannot flood the log. */
+void worker_note_refusal(struct worker *w, const struct core_command_row *row, enum err e);
+/* Wipes any partial output that a failed operation on `data` has left in the reply buffer. */
+void worker_wipe_partial(struct bytes data, uint8_t *out, size_t out_size);
 /* Checks that the handle's role may run the operation. ERR_LOGIN_REQUIRED, ERR_ROLE. */
 enum err worker_keys_may(struct worker *w,
                          const struct core_command_row *row,
@@ -154,6 +158,9 @@ void worker_uses_close(struct worker *w);
 
 /* hsm-sim/core/worker/multibuf.c: true if the batch has completed and audited the reply. */
 bool worker_multibuf_answer(struct worker *w, const struct core_request *r, struct answer *a);
+bool worker_multibuf_allowed(const struct worker *w, const struct session_keys *keys);
+/* Gets a signature or a successful verification, which needs no second run of its handler. */
+bool worker_multibuf_result(const struct job *job, const struct core_request *r, struct bytes *out);
 
 /* hsm-sim/core/worker/use.c: a blob opened for one use, wiped at the end of its scope. */
 struct key_use {
@@ -253,6 +260,17 @@ enum err key_use_rules(struct key_use *u, const struct key_act *act) MUST_USE;
 bool key_allows_mechanism(const struct key_info *k, uint64_t mechanism);
 /* Fills in the key, mechanism and parameter of a call to mech_run. */
 void key_use_call(const struct key_use *u, const struct key_act *act, struct mech_call *call);
+/* Checks and runs one signature, verification, encryption or decryption with an opened key. */
+enum err key_use_operate(struct key_use *u,
+                         const struct key_act *act,
+                         struct bytes continuation,
+                         struct mech_call *call) MUST_USE;
+
+/* hsm-sim/core/worker/inputs.c: answers and audits a combined request. */
+enum err worker_inputs(struct worker *w,
+                       const struct core_request *r,
+                       const struct key_act *act,
+                       struct answer *a) MUST_USE;
 
 /* hsm-sim/core/worker/part.c: restores the hash state of earlier PART calls into the mechanism's
  * digest. Does nothing if the continuation is empty. ERR_CONTINUATION. */

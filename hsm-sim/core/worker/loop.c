@@ -24,6 +24,7 @@
 #include "hsm-sim/core/worker/linger.h"
 #include "hsm-sim/core/worker/worker.h"
 #include "hsm-sim/core/worker/generator.h"
+#include "proto/inputs.h"
 
 #define PENDING (LIMIT_RING_SMALL_SLOTS + LIMIT_RING_LARGE_SLOTS)
 #define ASK_MS LIMIT_REQUEST_MS
@@ -333,6 +334,9 @@ static uint32_t lap(struct worker_loop *l)
  * costs both sides about a tenth of a signature. */
 static bool is_short(const struct core_request *request)
 {
+    if (inputs_count(request) >= LIMIT_RING_DEFERRED) {
+        return false;
+    }
     return request->command == CORE_SIGN || request->command == CORE_VERIFY ||
            request->command == CORE_ENCRYPT || request->command == CORE_DECRYPT ||
            request->command == CORE_MODULE_CALL;
@@ -545,10 +549,11 @@ static enum err take_all(struct worker_loop *l)
         struct held *held[MULTIBUF_WIDTH];
         bool good = true;
         const bool unbatched = l->multibuf == NULL || l->began_ns < l->unbatched_until_ns;
+        worker_use_multibuf(l->worker, unbatched ? NULL : l->multibuf);
         gather_ahead(l->gather, unbatched ? 1 : GATHER_MAX);
         TRY(gather_fill(l->gather, l->ring));
         const unsigned count = gather_next(l->gather, held);
-        linger_count(&l->linger, count, l->began_ns);
+        linger_count(&l->linger, count * inputs_count(&held[0]->request), l->began_ns);
         if (count > 1) {
             handle_batch(l, held, count);
         } else {
@@ -618,7 +623,6 @@ bool worker_loop_use_multibuf(struct worker_loop *l, int library)
         return false;
     }
     (void)multibuf_selftest(l->multibuf, MULTIBUF_KINDS);
-    worker_use_multibuf(l->worker, l->multibuf);
     return true;
 }
 

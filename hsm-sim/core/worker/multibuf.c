@@ -12,11 +12,15 @@ void worker_use_multibuf(struct worker *w, struct multibuf *multibuf)
 
 /* If the policies forbid having keys of several keyrings in cleartext at once, the request is not
  * batched. */
+bool worker_multibuf_allowed(const struct worker *w, const struct session_keys *keys)
+{
+    return w->multibuf != NULL && policy_on(keys->session_info.policies, POLICY_SHARED_BATCHES);
+}
+
 static bool may_share(struct worker *w, const struct core_request *r)
 {
     struct session_keys *keys = NULL;
-    return worker_keys_get(w, r->handle, &keys) == ERR_OK &&
-           policy_on(keys->session_info.policies, POLICY_SHARED_BATCHES);
+    return worker_keys_get(w, r->handle, &keys) == ERR_OK && worker_multibuf_allowed(w, keys);
 }
 
 /* Whether a new key's reply, which has each template twice, fits WORKER_BATCH_REPLY. */
@@ -114,14 +118,16 @@ static enum err copy_reply(const struct core_reply *held, struct answer *a)
     return ERR_OK;
 }
 
-/* A signature or a successful verification needs no second run of its handler. */
+bool worker_multibuf_result(const struct job *job, const struct core_request *r, struct bytes *out)
+{
+    return (r->command == CORE_SIGN && multibuf_job_result(job, MULTIBUF_SIGN, out)) ||
+           (r->command == CORE_VERIFY && multibuf_job_result(job, MULTIBUF_VERIFY, out));
+}
+
 static bool copy_result(const struct job *job, const struct core_request *r, struct answer *a)
 {
     struct bytes result;
-    if (r->command == CORE_SIGN && multibuf_job_result(job, MULTIBUF_SIGN, &result)) {
-        return answer_copy(a, result) == ERR_OK;
-    }
-    return r->command == CORE_VERIFY && multibuf_job_result(job, MULTIBUF_VERIFY, &result);
+    return worker_multibuf_result(job, r, &result) && answer_copy(a, result) == ERR_OK;
 }
 
 bool worker_multibuf_answer(struct worker *w, const struct core_request *r, struct answer *a)

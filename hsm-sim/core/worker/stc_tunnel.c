@@ -8,6 +8,7 @@
 #include "base/crypt/fresh.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/worker/internal.h"
+#include "proto/inputs.h"
 #include "proto/policy.h"
 #include "sks/annex.h"
 
@@ -123,6 +124,8 @@ static enum err take_request(const struct session_keys *k,
     if (r->command != CORE_KEY_AUTH) { /* KEY_AUTH carries the cluster's failure count here */
         r->mechanism = inner->mechanism;
     }
+    /* The daemon limits and counts the inputs that the client has announced to it. */
+    REQUIRE(!inputs_are_in(r) || r->number == inner->number, ERR_STC_CHANNEL);
     r->number = inner->number;
     memcpy(r->request_id, inner->request_id, ID_SIZE);
     r->sealed = bytes_of(NULL, 0);
@@ -224,12 +227,13 @@ enum err worker_stc_attributes(struct worker *w, const struct key_use *use, stru
 }
 
 /* Whether to hide the error from the daemon. It must see transient errors, ended logins, failed key
- * authorizations and missing approvals, because it acts on them. */
+ * authorizations, missing approvals and declined combined requests, because it acts on them. */
 static bool is_private_error(unsigned command, enum err e)
 {
     const struct core_command_row *row = core_command_find(command);
-    return e != ERR_OK && e != ERR_APPROVAL && err_class_of(e) == ERR_CLASS_CALLER &&
-           command != CORE_KEY_AUTH && row != NULL && row->runs == CORE_RUNS_WORKER;
+    return e != ERR_OK && e != ERR_APPROVAL && e != ERR_TOO_LARGE &&
+           err_class_of(e) == ERR_CLASS_CALLER && command != CORE_KEY_AUTH && row != NULL &&
+           row->runs == CORE_RUNS_WORKER;
 }
 
 /* Gives each section to the daemon (a), or only to the client (inner). */

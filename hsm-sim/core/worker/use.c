@@ -13,6 +13,7 @@
 #include "hsm-sim/core/worker/internal.h"
 #include "hsm-sim/core/worker/reseal.h"
 #include "hsm-sim/core/worker/secrecy.h"
+#include "proto/inputs.h"
 #include "proto/key/curve.h"
 #include "proto/key/inline_key.h"
 #include "proto/key/template.h"
@@ -320,6 +321,27 @@ void key_use_call(const struct key_use *u, const struct key_act *act, struct mec
     call->job = u->worker->job;
 }
 
+enum err key_use_operate(struct key_use *u,
+                         const struct key_act *act,
+                         struct bytes continuation,
+                         struct mech_call *call)
+{
+    const bool is_padding_oracle = mech_reports_padding(act->row, act->op);
+    if (is_padding_oracle) {
+        TRY(worker_guess_may(u));
+    }
+    TRY(worker_part_resume(u, act, continuation, call));
+    TRY(key_use_check(u, act));
+    if (act->op == MECH_SIGN) {
+        TRY(secrecy_check_mac(u, call));
+    }
+    const enum err e = key_use_run(u, act->op, call);
+    if (is_padding_oracle && e == ERR_DATA_INVALID) {
+        return worker_guess_failed(u, e);
+    }
+    return e;
+}
+
 static enum err operate(struct worker *w,
                         const struct core_request *r,
                         enum mech_op op,
@@ -337,6 +359,9 @@ static enum err operate(struct worker *w,
     if (act.row == NULL || act.row->op[act.op] == NULL) {
         return ERR_MECHANISM;
     }
+    if (inputs_are_in(r)) {
+        return worker_inputs(w, r, &act, a);
+    }
     if ((act.op == MECH_ENCRYPT || act.op == MECH_DECRYPT) &&
         r->section[CORE_IN(VERIFY, signature)].size +
                 r->section[CORE_IN(VERIFY, continuation)].size >
@@ -344,26 +369,12 @@ static enum err operate(struct worker *w,
         return worker_cipher_stream(w, r, op, a);
     }
     TRY(key_use_open_for(&use, w, r, op));
-    const bool is_padding_oracle = mech_reports_padding(act.row, act.op);
-    if (is_padding_oracle) {
-        TRY(worker_guess_may(&use));
-    }
     key_use_call(&use, &act, &call);
-    TRY(worker_part_resume(&use, &act, r->section[CORE_IN(VERIFY, continuation)], &call));
-    TRY(key_use_check(&use, &act));
     call.data = r->section[CORE_IN(VERIFY, data)];
     call.signature = r->section[CORE_IN(VERIFY, signature)];
     call.out = a->at;
     call.capacity = a->left;
-    if (op == MECH_SIGN) {
-        TRY(secrecy_check_mac(&use, &call));
-    }
-    const enum err e = key_use_run(&use, act.op, &call);
-    if (is_padding_oracle && e == ERR_DATA_INVALID) {
-        TRY(worker_guess_failed(&use, e));
-    } else {
-        TRY(e);
-    }
+    TRY(key_use_operate(&use, &act, r->section[CORE_IN(VERIFY, continuation)], &call));
     if (act.op != MECH_VERIFY) {
         answer_add(a, call.size);
     }

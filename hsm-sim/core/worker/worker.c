@@ -15,6 +15,7 @@
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/mechanism/selftest.h"
 #include "hsm-sim/core/worker/internal.h"
+#include "proto/inputs.h"
 #include "proto/policy.h"
 
 #define MATERIAL_SIZE (LIMIT_IMPORT_MATERIAL + 64u)
@@ -141,10 +142,9 @@ void worker_close(struct worker *w)
     free(w);
 }
 
-/* Wipes any partial output that a failed operation has left in the reply buffer. */
-static void wipe_partial(const struct core_request *r, uint8_t *out, size_t out_size)
+void worker_wipe_partial(struct bytes data, uint8_t *out, size_t out_size)
 {
-    size_t size = r->section[CORE_IN(DECRYPT, data)].size + FASTKEY_RSA_BYTES;
+    const size_t size = data.size + FASTKEY_RSA_BYTES;
     bytes_wipe(out, size < out_size ? size : out_size);
 }
 
@@ -158,8 +158,7 @@ void worker_note(
                                    .code = err_name(e) });
 }
 
-/* Logs a refusal. Rate-limited, so that one client cannot flood the log. */
-static void note_refusal(struct worker *w, const struct core_command_row *row, enum err e)
+void worker_note_refusal(struct worker *w, const struct core_command_row *row, enum err e)
 {
     const uint64_t second = clock_mono_ms(w->clock) / 1000;
     if (!err_is_refusal(e)) {
@@ -172,6 +171,19 @@ static void note_refusal(struct worker *w, const struct core_command_row *row, e
     if (w->log_lines++ < LIMIT_REFUSALS_LOGGED) {
         worker_note(w, "refused", "worker", row->name, e);
     }
+}
+
+/* Returns the request's final result. A refusal is recorded once for each of its inputs. */
+static enum err audit(struct worker *w, const struct core_request *r, enum err e)
+{
+    if (e == ERR_OK) {
+        return worker_uses_note(w, r, e);
+    }
+    enum err noted = ERR_OK;
+    for (unsigned i = 0; i < inputs_count(r) && noted == ERR_OK; i++) {
+        noted = worker_uses_note(w, r, e);
+    }
+    return e;
 }
 
 void worker_answer(struct worker *w,
@@ -221,17 +233,14 @@ void worker_answer(struct worker *w,
     fastkey_digest_wipe(w->mech.digest);
     bytes_wipe(&w->mech.cmac_prefix, sizeof w->mech.cmac_prefix);
     if (row != NULL) {
-        note_refusal(w, row, e);
+        worker_note_refusal(w, row, e);
     }
     if (!worker_multibuf_waits(w)) {
-        const enum err noted = worker_uses_note(w, request, e);
-        if (e == ERR_OK) {
-            e = noted;
-        }
+        e = audit(w, request, e);
     }
     if (e != ERR_OK) {
         memset(reply, 0, sizeof *reply);
-        wipe_partial(request, out, out_size);
+        worker_wipe_partial(request->section[CORE_IN(DECRYPT, data)], out, out_size);
         reply->number = policy_may_cause(e) || e == ERR_APPROVAL ? w->denial : 0;
     }
     reply->error = e;

@@ -168,11 +168,11 @@ Test(metrics, requests_are_counted_per_keyring_and_timed, .timeout = 60)
     sample_id(id, 'K', 1);
     r.arrived_ns = counts_begin(&fixture.a);
     fixture.now_ms += 3;
-    counts_request(&fixture.a, &r);
+    counts_request(&fixture.a, &r, 1);
     r.result = ERR_KEY_USAGE;
-    counts_request(&fixture.a, &r);
+    counts_request(&fixture.a, &r, 1);
     sample_id(id, 'K', 77); /* a keyring that no longer exists */
-    counts_request(&fixture.a, &r);
+    counts_request(&fixture.a, &r, 1);
     char *text = text_of(w, &f);
     EXPECT_LINE(text, "ringkeep_keyring_requests_total{keyring=\"one\",result=\"ok\"} 1");
     EXPECT_LINE(text, "ringkeep_keyring_requests_total{keyring=\"one\",result=\"failed\"} 1");
@@ -197,7 +197,7 @@ Test(metrics, per_keyring_counters_stop_at_the_keyring_limit, .timeout = 60)
     begin(&fixture, &w);
     for (uint64_t i = 0; i < LIMIT_KEYRINGS + 10; i++) {
         put_u64(id, i * COUNTS_KEYRINGS); /* all ids hash to the same slot */
-        counts_request(&fixture.a, &r);
+        counts_request(&fixture.a, &r, 1);
     }
     cr_expect_eq(fixture.a.counts->keyrings_used, LIMIT_KEYRINGS);
     cr_expect_eq(counts_answered(fixture.a.counts, FRAME_SIGN, 0), LIMIT_KEYRINGS + 10);
