@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/minimum.h"
 #include "client.pb-c.h"
 #include "client/batch.h"
 #include "client/link/pool.h"
@@ -220,6 +221,7 @@ static void begin_fresh(struct ringkeep_queue *q)
     if (q->members < CLIENT_MEMBERS) {
         avoid = client_pool_beyond(q->client, q->members);
     }
+    q->sleeper.calls = q->pending;
     while (q->fresh.first != NULL) {
         if (q->newest != NULL && q->newest->begun && q->newest->call.waiter.starved &&
             q->newest->call.first.conn == NULL) {
@@ -307,15 +309,10 @@ unsigned ringkeep_queue_poll(struct ringkeep_queue *q, unsigned timeout_ms)
     enter(q);
     begin_fresh(q);
     const bool waits = q->pending > 0 && q->ended.first == NULL;
-    uint64_t until_ms = c->now_ms + (waits ? (timeout_ms < POLL_MS ? timeout_ms : POLL_MS) : 0);
-    do {
-        client_mux_wait(c, &q->sleeper, until_ms);
-        advance_notified(q);
-        call_back(q);
-        until_ms = 0;
-    } while (c->mux.unread);
-    advance_due(q);
+    client_mux_wait(c, &q->sleeper, c->now_ms + (waits ? minimum(timeout_ms, POLL_MS) : 0));
     advance_notified(q);
+    advance_due(q);
+    advance_notified(q); /* the followers of calls that have just ended */
     call_back(q);
     if (c->renewal.check_due && q->finished > 0 && !c->supervised) {
         client_renewal_check(c);
@@ -386,7 +383,6 @@ int ringkeep_queue_open(struct ringkeep_client *c,
     }
     q->client = c;
     q->depth = depth;
-    q->sleeper.one_by_one = true;
     q->members = members == 0 ? CLIENT_MEMBERS : members;
     memcpy(q->keyring_id, keyring_id, ID_SIZE);
     const enum err e = set_up(q);

@@ -116,6 +116,15 @@ static void set_leader(struct client_call *call, struct client_call *leader)
     call->waiter.sleeper->follows = leader != NULL && !call->packed;
 }
 
+/* A queue's calls form at least two requests, so that one travels while the other is computed. */
+static bool is_full(const struct client_combined *x, const struct client_call *call)
+{
+    if (x->count % LIMIT_MULTIBUF == 0 && 2 * x->count >= call->waiter.sleeper->calls) {
+        return true;
+    }
+    return x->count >= limit_of(call) || x->size + size_of(call) > LIMIT_INPUTS_BYTES;
+}
+
 static bool follow(struct client_call *call)
 {
     struct client_call *leader = row_of(call)->leader;
@@ -130,7 +139,7 @@ static bool follow(struct client_call *call)
         }
         *x = (struct client_combined){ .call = { leader }, .count = 1, .size = size_of(leader) };
     }
-    if (x->count >= limit_of(call) || x->size + size_of(call) > LIMIT_INPUTS_BYTES) {
+    if (is_full(x, call)) {
         return false;
     }
     x->call[x->count++] = call;

@@ -137,10 +137,16 @@ enum err client_try_ask(struct client_call *call,
     return log_result(call, t, err_from_wire(slot->reply->error));
 }
 
+/* A follower costs a member about half as much as a call of its own. */
+static unsigned load_of(unsigned followers)
+{
+    return followers / 2;
+}
+
 void client_try_set_followers(struct client_call *call, unsigned count)
 {
     struct client_member *m = &call->client->members[call->first.member];
-    m->outstanding = m->outstanding - call->first.followers + count;
+    m->outstanding = m->outstanding - load_of(call->first.followers) + load_of(count);
     call->first.followers = count;
 }
 
@@ -150,7 +156,7 @@ void client_try_end(struct client_call *call, struct client_try *t)
     if (t->conn != NULL) {
         client_mux_release(call->client, t->conn);
     }
-    call->client->members[t->member].outstanding -= t->followers;
+    call->client->members[t->member].outstanding -= load_of(t->followers);
     client_pool_release(call->client, t->member);
     *t = (struct client_try){ 0 };
 }

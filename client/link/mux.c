@@ -292,19 +292,17 @@ static bool take_next(struct ringkeep_client *c, struct client_conn *conn)
     return conn->unread;
 }
 
-/* Delivers received replies to their waiters. If a queue is the only waiter, it stops after each
- * reply, so that the queue handles it while it is still in the CPU cache. */
-static void deliver_replies(struct ringkeep_client *c, const struct client_sleeper *s)
+/* Delivers received replies to their waiters. */
+static void deliver_replies(struct ringkeep_client *c)
 {
     struct client_conn *conn = c->mux.all;
     c->mux.reading = true;
-    while (conn != NULL && !(s->one_by_one && s->woken && c->mux.sleepers == NULL)) {
+    while (conn != NULL) {
         if (!take_next(c, conn)) {
             conn = conn->next_all;
         }
     }
     c->mux.reading = false;
-    c->mux.unread = conn != NULL;
 }
 
 /* Writes queued frames, releasing the lock during the send. Frames that other threads queue
@@ -495,14 +493,9 @@ static void wait_once(struct ringkeep_client *c, struct client_sleeper *s, uint6
         sleep_for_reader(c, s, until_ms);
         return;
     }
-    const bool reads = !c->mux.unread;
-    if (reads) {
-        poll_once(c, until_ms);
-    }
-    deliver_replies(c, s);
-    if (reads && !c->mux.unread) {
-        check_silence(c);
-    }
+    poll_once(c, until_ms);
+    deliver_replies(c);
+    check_silence(c);
     s->woken = s->woken || s->starved;
 }
 

@@ -31,7 +31,7 @@ struct client_sleeper {
     bool woken;
     bool starved;                                   /* one of its calls is starved */
     struct client_waiter *notified, **notified_end; /* notified calls, oldest first */
-    bool one_by_one;                                /* a queue, which is woken for each reply */
+    unsigned calls;                                 /* a queue's pending calls */
     bool follows;                                   /* a leader will wake it, so it must not read */
     struct client_wakeup *wakeup;                   /* where it sleeps while another thread reads */
     int event; /* notifier's flag to raise while it waits elsewhere, or -1 */
@@ -42,7 +42,6 @@ struct client_mux {
     os_poller poller;                /* watches all connections */
     uint64_t resumed;                /* connections that resumed a TLS session */
     bool reading;                    /* a thread is reading, so nothing may be freed */
-    bool unread;                     /* a connection has undelivered input */
     bool needs_sweep;                /* a connection is opening or closing */
     unsigned unsent;                 /* requests queued but not yet written */
     unsigned holding;                /* threads that delay those requests to batch them */
