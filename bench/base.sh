@@ -2,22 +2,22 @@
 # shellcheck shell=bash
 # Measures the machine's baseline performance. The scripts of bench/ report each result as a ratio to it.
 
-# Each workload's algorithm in openssl speed, its goal, and the line and field of its rate in the output of -mr.
+# Each workload's algorithm in openssl speed, and the line and field of its rate in the output of -mr.
 # RSA decryption is compared with the private-key operation, the only figure that OpenSSL 3.0 has.
 work_table() {
     cat <<'END'
-p256_sign       ecdsap256   ratio:1.4  +F4  4
-p256_verify     ecdsap256   ratio:1.0  +F4  5
-p384_sign       ecdsap384   ratio:8    +F4  4
-ed25519_sign    ed25519     ratio:0.55 +F6  5
-mldsa65_sign    ML-DSA-65   ratio:0.8  +F10 4
-rsa2048_sign    rsa2048     ratio:2.9  +F2  4
-rsa2048_decrypt rsa2048     ratio:2.0  +F2  4
-rsa3072_sign    rsa3072     ratio:4    +F2  4
-rsa4096_sign    rsa4096     ratio:5    +F2  4
-ecdh_p256       ecdhp256    ratio:1.0  +F5  4
-aes_gcm_1k      aes-256-gcm ops:225000
-create_p256     -           ops:2000
+p256_sign       ecdsap256   +F4  4
+p256_verify     ecdsap256   +F4  5
+p384_sign       ecdsap384   +F4  4
+ed25519_sign    ed25519     +F6  5
+mldsa65_sign    ML-DSA-65   +F10 4
+rsa2048_sign    rsa2048     +F2  4
+rsa2048_decrypt rsa2048     +F2  4
+rsa3072_sign    rsa3072     +F2  4
+rsa4096_sign    rsa4096     +F2  4
+ecdh_p256       ecdhp256    +F5  4
+aes_gcm_1k      aes-256-gcm
+create_p256     -
 END
 }
 of_work() { work_table | awk -v name="$1" -v column="$2" '$1 == name { print $column }'; }
@@ -39,7 +39,7 @@ speed() {
         openssl speed "$@" -bytes 1024 -evp aes-256-gcm 2>/dev/null | awk '/^AES-256-GCM/ { sub("k", "", $2); printf "%.0f\n", $2 * 1000 / 1024 }'
     else
         openssl speed -mr "$@" "$(of_work "$name" 2)" 2>/dev/null |
-            awk -F: -v line="$(of_work "$name" 4)" -v field="$(of_work "$name" 5)" '$1 == line { print $field }'
+            awk -F: -v line="$(of_work "$name" 3)" -v field="$(of_work "$name" 4)" '$1 == line { print $field }'
     fi
 }
 raw_fdatasync() { "$BUILD/ringkeep-bench" fdatasync "$DIR" "$1"; }

@@ -133,7 +133,7 @@ static void measure_signing(size_t count, double seconds)
         stored += signing_rate(&b.keys[count], 1, seconds) / ROUNDS;
         blobs += signing_rate(b.keys, count, seconds) / ROUNDS;
     }
-    printf("bench blob_p256_sign ratio=%.3f ops=%.0f base=%.0f blobs=%zu blob_bytes=%zu goal=0.7\n",
+    printf("bench blob_p256_sign ratio=%.3f ops=%.0f base=%.0f blobs=%zu blob_bytes=%zu\n",
            blobs / stored, blobs, stored, count, b.keys[0].blob_size);
 }
 

@@ -153,5 +153,5 @@ for size in $SIZES; do
         run_killed m3 m4 | tee -a "$DIR.lines"
     fi
 done
-awk -F '[ =]' '$6 == 1 { one = $4 } one && $6 == 4 && $10 == "-" { printf "bench compose_%s ratio=%.2f goal=3.4\n", $8 == 1 ? "four_members" : "two_groups", $4 / one }' "$DIR.lines"
+awk -F '[ =]' '$6 == 1 { one = $4 } one && $6 == 4 && $10 == "-" { printf "bench compose_%s ratio=%.2f\n", $8 == 1 ? "four_members" : "two_groups", $4 / one }' "$DIR.lines"
 [ -z "$PAGE" ] || write_page

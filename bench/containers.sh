@@ -44,4 +44,4 @@ for _ in $(seq "${ROUNDS:-4}"); do
     order=("${order[1]}" "${order[0]}")
 done >"$top/figures"
 awk '{ ops[$1] += $4; errors += $7 }
-    END { printf "bench two_containers ratio=%.3f ops=%.0f errors=%d base=%.0f goal=ratio:0.9\n", ops["two"] / ops["one"], 2 * ops["two"] / NR, errors, 2 * ops["one"] / NR }' "$top/figures"
+    END { printf "bench two_containers ratio=%.3f ops=%.0f errors=%d base=%.0f\n", ops["two"] / ops["one"], 2 * ops["two"] / NR, errors, 2 * ops["one"] / NR }' "$top/figures"

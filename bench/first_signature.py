@@ -25,7 +25,7 @@ def main() -> None:
         hashes.append(ms(lambda: hashlib.scrypt(b"password", salt=bytes(16), n=1 << 15, r=8, p=1, maxmem=1 << 26)))
         logins.append(ms(lambda: subprocess.run(sys.argv[1:], check=True, stdout=subprocess.DEVNULL)))
     login, base = statistics.median(logins), statistics.median(hashes)
-    print(f"bench first_signature ratio={login / base:.3f} ms={login:.0f} hash_ms={base:.0f} added_ms={login - base:.0f} goal=added_ms:20")
+    print(f"bench first_signature ratio={login / base:.3f} ms={login:.0f} hash_ms={base:.0f} added_ms={login - base:.0f}")
 
 
 if __name__ == "__main__":

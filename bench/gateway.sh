@@ -25,16 +25,12 @@ locate() {
     gateway_stop gateway2
 }
 [ "${ROWS:-}" != locate ] || { locate; exit; }
-while read -r work goal batch_goal; do
+for work in aes_gcm_1k p256_sign rsa2048_sign; do
     library=$("$BUILD/ringkeep-bench" "$work" "$DIR/client/ringkeep.conf" demo "$DIR/secrets/demo.pin" "$SECONDS_EACH" "$DEPTH" \
-        "$SPREAD" "$DAEMON_PIDS" "$CORE_PIDS" | awk '{ print $7 + $8 + $9 }')
-    load cost "$work" 1 "$library" "$goal"
-    [ -z "$batch_goal" ] || load cost "$work" 100 "$library" "$batch_goal"
-done <<EOF
-aes_gcm_1k 45 15
-p256_sign 45 18
-rsa2048_sign 150
-EOF
+        "$SPREAD" "$DAEMON_PIDS" "$CORE_PIDS" 1 | awk '{ print $7 + $8 + $9 }')
+    load cost "$work" 1 "$library"
+    [ "$work" = rsa2048_sign ] || load cost "$work" 100 "$library"
+done
 load shares
 load idle "${IDLE:-5000}"
 gateway_stop gateway && gateway_start gateway # resets the peak memory

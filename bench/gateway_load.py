@@ -111,13 +111,13 @@ def report(name, errors, **figures):
     sys.exit(errors > 0)
 
 
-def cost(work, batch, library_us, goal_us):
+def cost(work, batch, library_us):
     load = Load(work, int(batch))
     before = {name: cpu_us(pids) for name, pids in PIDS.items()}
     (rate,) = drive([load])
     parts = {f"cpu_{name}_us": (cpu_us(pids) - before[name]) / load.operations() for name, pids in PIDS.items()}
     total = sum(parts.values())
-    report(f"{work}_x{batch}", load.errors(), cpu_us=total, goal_us=goal_us, library_cpu_us=library_us,
+    report(f"{work}_x{batch}", load.errors(), cpu_us=total, library_cpu_us=library_us,
            times_library=total / float(library_us), ops=round(rate), **parts)
 
 
@@ -136,7 +136,7 @@ def idle(count):
     for connection in connections:  # check that every connection is still open
         connection.socket.sendall(connection.request)
         connection.receive()
-    report("idle", sum(c.errors for c in connections), connections=count, resident_mib=int(resident[1]) / 1024, goal_mib=200)
+    report("idle", sum(c.errors for c in connections), connections=count, resident_mib=int(resident[1]) / 1024)
 
 
 def large(count):
@@ -160,7 +160,7 @@ def large(count):
     wrong = Connection("transit/decrypt/aes256-gcm96", last).result()["data"]["plaintext"] != plaintext
     peak = re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{PIDS['gateway'][0]}/status").read_text())
     report("large", int(count) - statuses.count(200) + wrong, requests=count, answered_503=statuses.count(503),
-           peak_mib=int(peak[1]) / 1024, goal_mib=512)
+           peak_mib=int(peak[1]) / 1024)
 
 
 def failover():

@@ -44,5 +44,5 @@ def measure(present, wanted):
 
 
 (_, few), (first, many) = measure(0, FEW), measure(FEW, MANY)
-print(f"KMIP Locate by group, {GROUP} results: {few:.2f} ms among {FEW} keys, {many:.2f} ms among {MANY}: {many / few:.2f} times "
-      f"(goal: at most 2); the first one after creating them: {first:.0f} ms")
+print(f"KMIP Locate by group, {GROUP} results: {few:.2f} ms among {FEW} keys, {many:.2f} ms among {MANY}: {many / few:.2f} times; "
+      f"the first one after creating them: {first:.0f} ms")

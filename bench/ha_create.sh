@@ -16,5 +16,5 @@ count, took, began = int(sys.argv[1]), float(sys.argv[3]) - float(sys.argv[2]), 
 with ThreadPoolExecutor(2) as pool:
     list(pool.map(lambda _: hashlib.scrypt(b"password", salt=bytes(32), n=1 << 15, r=8, p=1, maxmem=1 << 28), range(2 * count)))
 alone = time.monotonic() - began
-print(f"create {count} keyrings: {took:.1f} s; hashes alone: {alone:.1f} s; ratio {took / alone:.2f} (goal: at most 1.3)")
+print(f"create {count} keyrings: {took:.1f} s; hashes alone: {alone:.1f} s; ratio {took / alone:.2f}")
 PY

@@ -19,7 +19,7 @@ for way in queued pkcs11; do
         real=$(HA_CONF=$DIR/client/ringkeep.conf "$way" demo)
         virtual=$("$way" demo-ha)
         awk -v a="$virtual" -v b="$real" 'BEGIN { printf "ratio=%.3f ops=%.0f base=%.0f\n", a / b, a, b }'
-    done | sort | sed -n "$(((ROUNDS + 1) / 2))s/.*/bench ha_sign_$way & goal=0.95/p"
+    done | sort | sed -n "$(((ROUNDS + 1) / 2))s/.*/bench ha_sign_$way &/p"
 done
 
 outage() { # outage NAME COMMAND...
@@ -28,7 +28,7 @@ outage() { # outage NAME COMMAND...
     sleep "$SECONDS_EACH"
     load_end
     load_says 'second=[1-9]' >/dev/null || fail "$(cat "$DIR"/{sign,queue}.out)"
-    for way in sign queue; do echo "bench ha_$1_$way $(grep -o 'longest_ms=[0-9]*' "$DIR/$way.out") errors=0 goal=1000"; done
+    for way in sign queue; do echo "bench ha_$1_$way $(grep -o 'longest_ms=[0-9]*' "$DIR/$way.out") errors=0"; done
 }
 outage silent signal_cluster STOP
 signal_cluster CONT
@@ -44,7 +44,7 @@ synchronize=("$BUILD/ringkeep" --config "$HA_CONF" --pin-file "$HA_PIN" hagroup 
 idle=$(timed "${synchronize[@]}")
 created=$(timed "$BUILD/tests/standalone/ha_client" "$DIR/client/ringkeep.conf" demo "$HA_PIN" fill "$KEYS")
 copied=$(timed "${synchronize[@]}")
-awk -v n="$KEYS" '{ printf "bench ha_synchronize ratio=%.2f keys=%d seconds=%s create_seconds=%s rss_kib=%d idle_rss_kib=%d goal=2.0\n", $1 / $3, n, $1, $3, $2, $6 }' <<<"$copied $created $idle"
+awk -v n="$KEYS" '{ printf "bench ha_synchronize ratio=%.2f keys=%d seconds=%s create_seconds=%s rss_kib=%d idle_rss_kib=%d\n", $1 / $3, n, $1, $3, $2, $6 }' <<<"$copied $created $idle"
 # Times `hagroup list --check`, including its logins, against listing every key of one group member.
 agreed=$(timed "$BUILD/ringkeep" --config "$HA_CONF" --pin-file "$HA_PIN" hagroup list demo-ha --check)
 listed=$(timed "$BUILD/ringkeep" --config "$DIR/client/ringkeep.conf" --pin-file "$HA_PIN" key list demo)

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # `make bench-index [OBJECTS=1000000] [LISTED=100000]`: measures how long a new process takes to find a key among
 # OBJECTS objects and sign, and to list LISTED objects, as ratios to a keyring of two objects in the same run.
-# OBJECTS are loaded into the store offline; LISTED are real keys. Fails above the goal of 1.5.
+# OBJECTS are loaded into the store offline; LISTED are real keys. Fails if a ratio exceeds 1.5.
 # shellcheck source=bench/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/lib/scale.sh
@@ -27,7 +27,7 @@ index_client two sign label-of-key-0
 for how in pkcs11_id library_label cli_label cli_id; do
     before=$(daemon_kib)
     figures=$(sign_cost "$how" "$RUNS" two many) || fail "$how was not measured"
-    echo "bench find_and_sign_$how objects=$OBJECTS $figures daemon_growth_kib=$(($(daemon_kib) - before)) goal=1.5"
+    echo "bench find_and_sign_$how objects=$OBJECTS $figures daemon_growth_kib=$(($(daemon_kib) - before))"
     within_goal "$figures" time memory || missed+=" $how"
 done
 
@@ -35,7 +35,7 @@ index_client listed fill $((LISTED / 2 - 1))
 for form in "" --json; do
     before=$(daemon_kib)
     figures=$(list_cost 1 two listed ${form:+"$form"}) || fail "key list was not measured"
-    echo "bench key_list${form:+_json} objects=$LISTED ${figures#*cpu_ratio=* } daemon_growth_kib=$(($(daemon_kib) - before)) goal=1.5"
+    echo "bench key_list${form:+_json} objects=$LISTED ${figures#*cpu_ratio=* } daemon_growth_kib=$(($(daemon_kib) - before))"
     within_goal "$figures" memory || missed+=" key_list$form"
 done
-[ -z "$missed" ] || fail "above the goal:$missed"
+[ -z "$missed" ] || fail "the cost grows with the keyring:$missed"

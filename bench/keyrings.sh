@@ -15,23 +15,23 @@ secrets=$DIR/secrets
 po=(--po-pin-file "$secrets/po.pin") co=(--co-pin-file "$secrets/co.pin") so=(--so-pin-file "$secrets/so-m1.pin")
 
 # -- measuring --
-note() { echo "$1 $2 $3" >>"$DIR/figures" && echo "  $1 $3" >&2; } # NAME GOAL VALUE
+note() { echo "$1 $2" >>"$DIR/figures" && echo "  $1 $2" >&2; } # NAME VALUE
 must() { ("$@") >"$DIR/output" 2>&1 || fail "$*: $(tail -n 3 "$DIR/output")"; }
-timed() { # NAME GOAL RUNS COMMAND...: notes the median duration
+timed() { # NAME RUNS COMMAND...: notes the median duration
     local began i times=()
-    for ((i = 0; i < $3; i++)); do
+    for ((i = 0; i < $2; i++)); do
         began=${EPOCHREALTIME/[.,]/}
-        must "${@:4}"
+        must "${@:3}"
         times+=($((${EPOCHREALTIME/[.,]/} - began)))
     done
-    note "$1_ms" "$2" "$(printf '%s\n' "${times[@]}" | sort -n | awk -v row=$(($3 / 2 + 1)) 'NR == row { printf "%.1f", $1 / 1000 }')"
+    note "$1_ms" "$(printf '%s\n' "${times[@]}" | sort -n | awk -v row=$(($2 / 2 + 1)) 'NR == row { printf "%.1f", $1 / 1000 }')"
 }
 pids_of() { pgrep -P "$(member_pid "$1")"; }
 sized() { # NAME MEMBER COMMAND...: notes the duration, and the sum of the peak memory of the member's processes
     local pid
     for pid in $(pids_of "$2" 2>/dev/null); do echo 5 >"/proc/$pid/clear_refs"; done
-    timed "$1" 10 1 "${@:3}"
-    note "$1_mib" 10 "$(for pid in $(pids_of "$2"); do cat "/proc/$pid/status"; done | awk '/^VmHWM/ { kib += $2 } END { printf "%.0f", kib / 1024 }')"
+    timed "$1" 1 "${@:3}"
+    note "$1_mib" "$(for pid in $(pids_of "$2"); do cat "/proc/$pid/status"; done | awk '/^VmHWM/ { kib += $2 } END { printf "%.0f", kib / 1024 }')"
 }
 
 # -- the operations --
@@ -60,8 +60,8 @@ fill() {
     # Take snapshots early, so that a new member fetches the state at both sizes instead of replaying the log.
     write_conf m1 1 "$(printf 'snapshot_threshold = 1000\nsnapshot_trailing = 1000\n[monitoring]\nlisten = 127.0.0.1:%s' $((9410 + BASE)))"
     MEMBERS=1 must "$here/deploy/up.sh"
-    timed create - 1 create tenant --count $((count - 1))
-    timed first_use - 1 present_all
+    timed create 1 create tenant --count $((count - 1))
+    timed first_use 1 present_all
     if [ "$count" -eq 35000 ]; then
         ! create extra >"$DIR/output" 2>&1 || fail "a keyring beyond the limit was created"
         grep 'policy 33' "$DIR/output" >&2 || fail "the refusal does not name the limit: $(cat "$DIR/output")"
@@ -70,12 +70,12 @@ fill() {
 measure_requests() {
     local out
     out=$("$BUILD/ringkeep-bench-p11" "$BUILD/libringkeep-pkcs11.so" demo "$secrets/demo.pin" 1 "$SECONDS_EACH" login_cycle) || fail "logins were not measured"
-    note login_us 1.5 "$(awk '{ printf "%.0f", 1e6 / $1 }' <<<"$out")" # the mean, which includes the rare long writes
+    note login_us "$(awk '{ printf "%.0f", 1e6 / $1 }' <<<"$out")" # the mean, which includes the rare long writes
     out=$(load p256_sign)
-    note signature_us 1.5 "$(awk '{ printf "%.2f", 1e6 / $3 }' <<<"$out")"
-    timed status 1.5 21 admin m1 status
-    timed list - 1 lists_all m1
-    timed metrics - 1 counts_all
+    note signature_us "$(awk '{ printf "%.2f", 1e6 / $3 }' <<<"$out")"
+    timed status 21 admin m1 status
+    timed list 1 lists_all m1
+    timed metrics 1 counts_all
 }
 measure_procedures() {
     must end_member m1
@@ -84,7 +84,7 @@ measure_procedures() {
     must admin m1 backup key 1 alice --out "$DIR/shares" "${po[@]}"
     sized backup m1 admin m1 backup create --out "$DIR/all.rkbackup"
     sized rollover m1 rollover
-    timed status_after_rollover 1.5 21 admin m1 status
+    timed status_after_rollover 21 admin m1 status
     write_conf m2 2
     sized join m2 join
     must lists_all m2
@@ -110,5 +110,5 @@ for count in $((KEYRINGS / 10)) "$KEYRINGS"; do
     find "$DIR" -mindepth 1 ! -name figures -delete
 done
 awk -v few=$((KEYRINGS / 10)) -v many="$KEYRINGS" '
-    $1 in small { printf "bench keyrings_%s ratio=%.2f with_%d=%s with_%d=%s%s\n", $1, $3 / small[$1], few, small[$1], many, $3, $2 == "-" ? "" : " goal_at_most=" $2 }
-    { small[$1] = $3 }' "$DIR/figures"
+    $1 in small { printf "bench keyrings_%s ratio=%.2f with_%d=%s with_%d=%s\n", $1, $2 / small[$1], few, small[$1], many, $2 }
+    { small[$1] = $2 }' "$DIR/figures"

@@ -51,29 +51,29 @@ core_pids() {
 }
 
 mean() { awk -v a="$1" -v b="$2" 'BEGIN { printf "%.1f", (a + b) / 2 }'; }
-# line NAME BASE BASE_CPU_US FIGURE_LINE GOAL: prints one result. `ratio` is its rate over the baseline's rate from the
+# line NAME BASE BASE_CPU_US FIGURE_LINE: prints one result. `ratio` is its rate over the baseline's rate from the
 # same run. `cpu_ratio` compares CPU time per operation, which other load affects less.
 line() {
-    awk -v name="$1" -v base="$2" -v cpu="$3" -v goal="$5" '{
+    awk -v name="$1" -v base="$2" -v cpu="$3" '{
         printf "bench %s ratio=%.3f ops=%.0f p50_us=%d p99_us=%d errors=%d cpu_client_us=%s cpu_daemon_us=%s cpu_core_us=%s", name, $3 / base, $3, $4, $5, $6, $7, $8, $9
         if (cpu > 0) printf " cpu_ratio=%.3f base_cpu_us=%s", cpu / ($7 + $8 + $9), cpu
-        printf " base=%.0f goal=%s\n", base, goal }' <<<"$4"
+        printf " base=%.0f\n", base }' <<<"$4"
 }
 
-# load WORK: runs the load generator and prints its "figure" line.
+# load WORK: runs the load generator and prints its "figure" line. KEYS_IN_USE replaces the workload's number of keys.
 load() {
-    "$BUILD/ringkeep-bench" "$1" "$DIR/client/ringkeep.conf" demo "$DIR/secrets/demo.pin" "$SECONDS_EACH" "$DEPTH" "$SPREAD" "$(daemon_pids)" "$(core_pids)" || fail "$1 was not measured"
+    "$BUILD/ringkeep-bench" "$1" "$DIR/client/ringkeep.conf" demo "$DIR/secrets/demo.pin" "$SECONDS_EACH" "$DEPTH" "$SPREAD" "$(daemon_pids)" "$(core_pids)" "${KEYS_IN_USE:-0}" || fail "$1 was not measured"
 }
-# figure WORK [SUFFIX GOAL]: measures one workload and prints its result.
+# figure WORK [SUFFIX]: measures one workload and prints its result.
 figure() { # the baseline runs before and after, because the machine's load may vary
     local before after out
     before=$(base_of "$1")
     out=$(load "$1")
     after=$(base_of "$1")
-    line "$1${2:-}" "$(mean "$before" "$after")" "$(base_cpu_of "$1")" "$out" "${3:-$(of_work "$1" 3)}"
+    line "$1${2:-}" "$(mean "$before" "$after")" "$(base_cpu_of "$1")" "$out"
 }
 
-# p11_loop THREADS GOAL [SUFFIX]: measures P-256 signatures through Ringkeep's PKCS#11 module over TLS, then through
+# p11_loop THREADS [SUFFIX]: measures P-256 signatures through Ringkeep's PKCS#11 module over TLS, then through
 # in-process SoftHSM, and prints the ratio.
 softhsm=/usr/lib/softhsm/libsofthsm2.so
 soft_setup() {
@@ -88,5 +88,5 @@ p11_loop() {
     soft_setup
     ours=$(RINGKEEP_CONF=$DIR/client/ringkeep.conf "$BUILD/ringkeep-bench-p11" "$BUILD/libringkeep-pkcs11.so" demo "$DIR/secrets/demo.pin" "$1" "$SECONDS_EACH") || fail "the loop with $1 threads was not measured"
     theirs=$(SOFTHSM2_CONF=$DIR/softhsm/softhsm2.conf "$BUILD/ringkeep-bench-p11" "$softhsm" peer "$DIR/softhsm/pin" "$1" "$SECONDS_EACH") || fail "SoftHSM was not measured"
-    awk -v n="$1${3:-}" -v goal="$2" '{ printf "bench p11_p256_sign_%s ratio=%.3f ops=%d p50_us=%d p99_us=%d errors=0 softhsm_ops=%d softhsm_p50_us=%d goal=%s\n", n, $1 / $4, $1, $2, $3, $4, $5, goal }' <<<"$ours $theirs"
+    awk -v n="$1${2:-}" '{ printf "bench p11_p256_sign_%s ratio=%.3f ops=%d p50_us=%d p99_us=%d errors=0 softhsm_ops=%d softhsm_p50_us=%d\n", n, $1 / $4, $1, $2, $3, $4, $5 }' <<<"$ours $theirs"
 }

@@ -43,8 +43,8 @@ done
 measure probe probe probe
 beside signer plain - s
 beside loop probe probe l
-echo "bench module_p256_sign ratio=$(ratio ascii plain) ops=$(median ascii 2) base=$(median plain 2) cpu_ratio=$(ratio plain ascii 7) goal=0.4"
+echo "bench module_p256_sign ratio=$(ratio ascii plain) ops=$(median ascii 2) base=$(median plain 2) cpu_ratio=$(ratio plain ascii 7)"
 for work in plain probe; do
     echo "bench module_loop_beside_$work ratio=$(ratio "${work}_loop" "$work") p99_us=$(median "${work}_loop" 3)" \
-        "beside_a_signer=$(ratio "${work}_signer" "$work") goal=0.5"
+        "beside_a_signer=$(ratio "${work}_signer" "$work")"
 done

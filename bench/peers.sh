@@ -22,16 +22,16 @@ softhsm_figure() { # measures SoftHSM against the baseline of Ringkeep's result 
     base=$(sed -n "s/^bench $1 .* base=\([0-9]*\) .*/\1/p" "$out")
     cpu=$(sed -n "s/^bench $1 .* base_cpu_us=\([0-9.]*\) .*/\1/p" "$out")
     figure=$("$BUILD/ringkeep-bench-peers" softhsm "$SOFTHSM" 123456 "$1" "$SECONDS_EACH") || fail "SoftHSM: $1 was not measured"
-    line "softhsm_$1" "$base" "${cpu:-0}" "$figure" -
+    line "softhsm_$1" "$base" "${cpu:-0}" "$figure"
 }
 
 etcd_figures() { # measures puts spread over all three members, then sent only to the leader
     local base figure
     base=$(sed -n "s/^bench create_p256 .* base=\([0-9]*\) .*/\1/p" "$out")
     figure=$(etcd_puts "$DIR/notes" all)
-    line etcd_put "$base" 0 "$figure" -
+    line etcd_put "$base" 0 "$figure"
     figure=$(etcd_puts "$DIR/notes" leader)
-    line etcd_put_leader "$base" 0 "$figure" -
+    line etcd_put_leader "$base" 0 "$figure"
     echo "etcd: values of $(created_size "$DIR/notes") bytes, gRPC on one clear HTTP/2 connection a member; ours: TLS, two objects a creation" >&2
 }
 table() {

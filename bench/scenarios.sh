@@ -3,14 +3,22 @@
 # Figures of bench/quick.sh that need more than one load generator: other processes, another client, a new process or
 # another release. Each function uses the running cluster of bench/lib.sh.
 
-# busy_figure LOOPS GOAL: the PKCS#11 loop of one thread while other processes occupy the processors.
+# busy_figure LOOPS: the PKCS#11 loop of one thread while other processes occupy the processors.
 busy_figure() {
     for _ in $(seq "$1"); do
         timeout $((2 * SECONDS_EACH + 60)) sh -c 'while :; do :; done' &
         bench_pids+=($!)
     done
-    p11_loop 1 "$2" "_beside_$1_loops"
+    p11_loop 1 "_beside_$1_loops"
     stop_started
+}
+
+# Calls for one key travel as combined requests, and calls that are spread over many keys travel singly.
+keys_figure() {
+    local work
+    for work in p256_sign p256_verify rsa2048_sign aes_gcm_1k; do KEYS_IN_USE=1 figure "$work" _one_key; done
+    KEYS_IN_USE=1 DEPTH=256 figure p256_sign _one_key_256_in_flight
+    KEYS_IN_USE=1000 figure p256_sign _1000_keys
 }
 
 # Replaces the cluster with a new one of one member, so that other members' work does not blur a figure.
@@ -28,6 +36,9 @@ threads_figure() {
     single_member_up
     for work in p256_sign aes_gcm_1k rsa2048_sign create_p256; do
         load "$work" | "$here/bench/thread_times.py" "$(daemon_pids)"
+    done
+    for work in p256_sign aes_gcm_1k; do
+        KEYS_IN_USE=1 load "$work" | sed "s/ $work / ${work}_one_key /" | "$here/bench/thread_times.py" "$(daemon_pids)"
     done
 }
 
@@ -47,7 +58,7 @@ fairness_figure() {
     wait $! || fail "the RSA client failed"
     bench_pids=()
     awk -v alone="$(cut -d' ' -f3 <<<"$alone")" -v other="$(cut -d' ' -f3 "$DIR/greedy.out")" '{
-        printf "bench p256_beside_rsa ratio=%.3f ops=%.0f p50_us=%d p99_us=%d errors=%d base=%.0f rsa_ops=%.0f goal=ratio:0.35\n", $3 / alone, $3, $4, $5, $6, alone, other }' <<<"$beside"
+        printf "bench p256_beside_rsa ratio=%.3f ops=%.0f p50_us=%d p99_us=%d errors=%d base=%.0f rsa_ops=%.0f\n", $3 / alone, $3, $4, $5, $6, alone, other }' <<<"$beside"
 }
 
 # Times a new process that logs in and signs once, compared with the password hash alone.
@@ -57,17 +68,21 @@ login_figure() {
     "$here/bench/first_signature.py" "${user[@]}" sign demo once --in "$here/VERSION" --out "$DIR/once.sig"
 }
 
-# Compares AES-256-GCM with an earlier release, which runs its own benchmark on its own cluster.
+# Compares rate and CPU time with those of release 0.5.0, which runs its own benchmark on its own cluster. That
+# release sends every call singly, so its figure is the baseline for any number of keys.
 release_figure() {
-    local release=4db5461 theirs tree
+    local release=12be8a73 theirs tree work rate cpu
     # shellcheck source=tests/lib/release_build.sh
     . "$here/tests/lib/release_build.sh"
-    tree=$(release_tree "$release") || { echo "skip aes_gcm_1k_release: this checkout lacks commit $release"; return; }
+    tree=$(release_tree "$release") || { echo "skip release: this checkout lacks commit $release"; return; }
     "$tree/deploy/install.sh" build >&2
     release_build "$release" programs build/dev/ringkeep-bench >/dev/null
-    theirs=$(BUILD=build/dev BIN='' BASE=$((BASE + 100)) SECONDS_EACH=$SECONDS_EACH SPEED_SECONDS=1 FIGURES=aes_gcm_1k P11_THREADS='' "$tree/bench/quick.sh" |
-        sed -n 's/^bench aes_gcm_1k .* ops=\([0-9]*\) .*/\1/p')
-    line aes_gcm_1k_release "$theirs" 0 "$(load aes_gcm_1k)" ratio:1.5
+    for work in p256_sign aes_gcm_1k; do
+        theirs=$(BUILD=build/dev BIN='' BASE=$((BASE + 100)) SECONDS_EACH=$SECONDS_EACH SPEED_SECONDS=1 FIGURES=$work SCENARIOS='' P11_THREADS='' "$tree/bench/quick.sh")
+        read -r rate cpu < <(awk -F '[ =]' '$1 == "bench" { print $6, $14 + $16 + $18 }' <<<"$theirs")
+        line "${work}_release" "$rate" "$cpu" "$(load "$work")"
+        line "${work}_one_key_release" "$rate" "$cpu" "$(KEYS_IN_USE=1 load "$work")"
+    done
 }
 
 # Measures signatures as on a processor without AVX-512 IFMA. Leaves multi-buffer batches turned off.
@@ -75,6 +90,6 @@ unbatched_figure() {
     "$here/deploy/down.sh" >/dev/null
     CORE_MULTIBUF=no cluster_up
     [ "$(member_field m1 lanes)" = 1 ] || fail "the cores still use multi-buffer batches"
-    figure p256_sign _unbatched ratio:0.6
-    figure rsa2048_sign _unbatched ratio:0.8
+    figure p256_sign _unbatched
+    figure rsa2048_sign _unbatched
 }

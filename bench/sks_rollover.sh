@@ -40,7 +40,7 @@ wait_for 120 "the records" is_ready
 while in_progress; do sleep 0.5; done
 rollover end "${po[@]}" >/dev/null
 took_s=$(since "$began")
-echo "bench smk_rollover_time ratio=$(ratio "$took_s" "$create_s") objects=$OBJECTS seconds=$took_s create_seconds=$create_s goal_at_most=1.0"
+echo "bench smk_rollover_time ratio=$(ratio "$took_s" "$create_s") objects=$OBJECTS seconds=$took_s create_seconds=$create_s"
 
 "$BUILD/tests/standalone/key_generator" "${keyring[@]}" 3600 1 "$DIR/enough" 100 >"$DIR/writes" &
 bench_pids+=($!)
@@ -62,7 +62,7 @@ touch "$DIR/enough"
 wait "${bench_pids[-1]}" || fail "a write failed: $(grep -m 1 error "$DIR/writes")"
 pause_ms=$(awk '$1 == "acked" { if (last && $3 - last > peak) peak = $3 - last; last = $3 } END { print peak - 100 }' "$DIR/writes")
 growth=$(awk '!($1 in idle) { idle[$1] = $2 } $2 - idle[$1] > peak { peak = $2 - idle[$1] } END { printf "%.0f", peak / 1024 }' "$DIR/memory")
-echo "bench smk_rollover_signing ratio=$(ratio "$rate" "$base") lowest_ratio=$(ratio "$lowest" "$base") ops=$rate errors=$errors seconds=$SECONDS_EACH resealed=$((before - after)) goal=0.7"
-echo "bench smk_rollover_rate objects_per_second=$(ratio $((before - after)) "$resealing_s") goal=2000"
-echo "bench smk_rollover_writes longest_pause_ms=$pause_ms goal_at_most=1000"
-echo "bench smk_rollover_memory daemon_growth_mib=$growth goal_at_most=64"
+echo "bench smk_rollover_signing ratio=$(ratio "$rate" "$base") lowest_ratio=$(ratio "$lowest" "$base") ops=$rate errors=$errors seconds=$SECONDS_EACH resealed=$((before - after))"
+echo "bench smk_rollover_rate objects_per_second=$(ratio $((before - after)) "$resealing_s")"
+echo "bench smk_rollover_writes longest_pause_ms=$pause_ms"
+echo "bench smk_rollover_memory daemon_growth_mib=$growth"

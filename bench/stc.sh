@@ -21,6 +21,6 @@ for _ in $(seq "$ROUNDS"); do
 done | tee "$DIR/rates" >&2
 median() { awk -v n="$1" -v c="$2" '$1 == n { print $c }' "$DIR/rates" | sort -g | awk '{ v[NR] = $1 } END { print v[int((NR + 1) / 2)] }'; }
 awk -v a="$(median "secure:$DEPTH" 2)" -v b="$(median "client:$DEPTH" 2)" -v c="$(median "secure:$DEPTH" 7)" -v d="$(median "client:$DEPTH" 7)" \
-    'BEGIN { printf "bench stc_p256_sign ratio=%.3f ops=%.0f base=%.0f cpu_ratio=%.3f goal=0.8\n", a / b, a, b, d / c }'
+    'BEGIN { printf "bench stc_p256_sign ratio=%.3f ops=%.0f base=%.0f cpu_ratio=%.3f\n", a / b, a, b, d / c }'
 awk -v a="$(median secure:1 3)" -v b="$(median client:1 3)" \
-    'BEGIN { printf "bench stc_p256_latency added_us=%.0f p50_us=%.0f base_p50_us=%.0f goal=15\n", a - b, a, b }'
+    'BEGIN { printf "bench stc_p256_latency added_us=%.0f p50_us=%.0f base_p50_us=%.0f\n", a - b, a, b }'

@@ -187,7 +187,7 @@ static void report(unsigned rounds)
     }
     printf("bench aes_gcm_stream ratio=%.3f ops=%.0f p50_us=%.0f p99_us=%.0f errors=0 "
            "cpu_client_us=%.0f cpu_daemon_us=%.0f cpu_core_us=%.0f core_iv_ratio=%.3f "
-           "decrypt_ratio=%.3f base=%.0f goal=0.3\n",
+           "decrypt_ratio=%.3f base=%.0f\n",
            rate[CALLER_IV] / rate[LOOPBACK], rate[CALLER_IV], b.us[CALLER_IV][rounds / 2],
            b.us[CALLER_IV][rounds * 99 / 100], b.cpu.client_us / ops, b.cpu.daemon_us / ops,
            b.cpu.core_us / ops, rate[CORE_IV] / rate[LOOPBACK], rate[DECRYPTION] / rate[LOOPBACK],

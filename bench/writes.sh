@@ -35,7 +35,7 @@ write_figures() {
     leader=$(etcd_puts "$DIR/created" leader)
     etcd_down
     read -r rate pause_ms < <(printf '%s\n' "$all" "$leader" | sort -k3,3gr | awk 'NR == 1 { print $3, $10 }')
-    line create_p256_etcd "$rate" 0 "$ours" ratio:1.5
+    line create_p256_etcd "$rate" 0 "$ours"
     awk -v members="$(members | wc -l)" -v etcd="$pause_ms" '{
-        printf "bench snapshot_pause longest_pause_ms=%d members_with_snapshot=%d etcd_pause_ms=%d goal_at_most=30\n", $10, members, etcd }' <<<"$ours"
+        printf "bench snapshot_pause longest_pause_ms=%d members_with_snapshot=%d etcd_pause_ms=%d\n", $10, members, etcd }' <<<"$ours"
 }
