@@ -23,6 +23,7 @@
 #include "base/parse.h"
 #include "base/syserr.h"
 #include "hsm-sim/exit.h"
+#include "hsm-sim/launcher/run_kernel.h"
 #include "hsm-sim/launcher/run_modes.h"
 #include "hsm-sim/launcher/run_resources.h"
 
@@ -415,23 +416,16 @@ void run_setup_restore_directories(const struct run_setup *s)
     }
 }
 
-/* Tries the newest system call that a member needs. A version number would say nothing about
- * backports or a container's filter. */
-static void check_kernel(void)
-{
-    if (close_range(~0u, ~0u, 0) != 0) {
-        run_setup_refuse("a member needs Linux 5.10 or later, and any seccomp profile must allow",
-                         "close_range");
-    }
-}
-
 void run_setup(struct run_setup *s, int argc, char **argv)
 {
     (void)snprintf(s->user, sizeof s->user, "ringkeep");
     (void)snprintf(s->core_user, sizeof s->core_user, "ringkeep-core");
     (void)snprintf(s->multibuf, sizeof s->multibuf, "yes");
     read_arguments(s, argc, argv);
-    check_kernel();
+    const char *missing = run_kernel_missing(s->part != RUN_CORE);
+    if (missing != NULL) {
+        run_setup_refuse("a member needs", missing);
+    }
     resolve_log_directory(s);
     copy_journal_stream(s);
     find_users(s);

@@ -10,7 +10,17 @@ export MEMBERS=1 WORKERS=1
 linux() { "$BUILD/tests/standalone/old_kernel" "$@"; }
 
 t "on Linux 5.4, the launcher names the minimum" refused_text 2 'needs Linux 5.10' linux 5.4 "$BUILD/ringkeep-run" --dir "$DIR" --bin "$BIN"
-t "a member starts on Linux 5.10" linux 5.10 "$here/deploy/up.sh" 99>inherited
+EPERM=1 EAGAIN=11 ENOSYS=38
+denying() { DENY_CALL=$1 DENY_ERRNO=$2 linux 5.10 "${@:3}"; }
+launch=(timeout 10 "$BUILD/ringkeep-run" --dir "$DIR/refused" --bin "$BIN")
+mkdir refused
+t "the launcher names missing AIO" refused_text 2 'needs kernel AIO.*io_setup' denying io_setup $ENOSYS "${launch[@]}"
+t "it names the limit of AIO" refused_text 2 'fs.aio-max-nr' denying io_setup $EAGAIN "${launch[@]}"
+if [ "$(uname -m)" = x86_64 ]; then # elsewhere, glibc may not use clone3
+    t "it names a forbidden clone3" refused_text 2 'must allow clone3' denying clone3 $EPERM "${launch[@]}"
+fi
+t "these refusals write nothing" rmdir refused
+t "a member starts on Linux 5.10, without clone3" denying clone3 $ENOSYS "$here/deploy/up.sh" 99>inherited
 t "the daemon inherits no stray descriptor" test ! "/proc/$(daemon_pid m1)/fd/99" -ef inherited
 add_probe() { build_modules probe && set_policy_50 1 && install_module probe; }
 t "a module is loaded" add_probe

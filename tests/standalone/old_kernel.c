@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* old_kernel 5.4|5.10 PROGRAM...: runs a program under a filter that answers later system calls as
- * that Linux does. It also rejects what close_range, madvise and memfd_create gained after 5.10. */
+ * that Linux does. It also rejects what close_range, madvise and memfd_create gained after 5.10.
+ * With DENY_CALL and DENY_ERRNO in the environment, that call fails with that number, too. */
 #include <errno.h>
 #include <seccomp.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -17,6 +19,16 @@ static int reject_above(scmp_filter_ctx filter, int call, unsigned argument, scm
 {
     const struct scmp_arg_cmp newer = SCMP_CMP(argument, SCMP_CMP_GT, highest);
     return seccomp_rule_add_array(filter, SCMP_ACT_ERRNO(EINVAL), call, 1, &newer);
+}
+
+static int deny_named_call(scmp_filter_ctx filter)
+{
+    const char *call = getenv("DENY_CALL"), *number = getenv("DENY_ERRNO");
+    if (call == NULL || number == NULL) {
+        return 0;
+    }
+    return seccomp_rule_add_array(filter, SCMP_ACT_ERRNO((uint32_t)strtoul(number, NULL, 10)),
+                                  seccomp_syscall_resolve_name(call), 0, NULL);
 }
 
 int main(int argc, char **argv)
@@ -37,6 +49,7 @@ int main(int argc, char **argv)
     for (int call = last + 1; call < CALLS_END; call++) {
         failed |= seccomp_rule_add_array(filter, SCMP_ACT_ERRNO(ENOSYS), call, 0, NULL);
     }
+    failed |= deny_named_call(filter);
     if (failed == 0 && seccomp_load(filter) == 0) {
         (void)execvp(argv[2], argv + 2);
     }
