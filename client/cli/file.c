@@ -22,11 +22,28 @@ enum err cli_file_text(struct cli *s, const char *path, size_t limit, struct buf
 
 _Static_assert(CLI_PATH == PATH_MAX, "internal.h");
 
+/* Only --out gives "-" this meaning. The files of other options are read back by name. */
+static bool is_standard_output(const struct cli *s, const char *path)
+{
+    return path == NULL || (path == s->options.out && strcmp(path, "-") == 0);
+}
+
+static enum err take_standard_output(struct cli *s, int *into)
+{
+    *into = os_file_duplicate(fileno(s->out));
+    s->out = s->err; /* messages must not mix with the data */
+    REQUIRE(*into >= 0, cli_error(s, ERR_IO, "%s: %s", "standard output", strerror(errno)));
+    return ERR_OK;
+}
+
 /* Never replace a device with a regular file: that would affect every process on the machine. */
 enum err cli_file_target(struct cli *s, const char *path, char target[CLI_PATH], int *into)
 {
     struct os_output output;
     *into = -1;
+    if (is_standard_output(s, path)) {
+        return take_standard_output(s, into);
+    }
     if (strlen(path) >= CLI_PATH) {
         return cli_error(s, ERR_USAGE, "the path is too long: %.200s", path);
     }

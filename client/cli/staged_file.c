@@ -5,8 +5,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/os/command.h"
-
 static enum err fail(struct cli *s, const struct staged_file *f)
 {
     return cli_error(s, ERR_IO, "%s: %s", f->path, strerror(errno));
@@ -14,16 +12,7 @@ static enum err fail(struct cli *s, const struct staged_file *f)
 
 enum err staged_open(struct cli *s, const char *path, struct staged_file *f)
 {
-    f->direct = path == NULL || strcmp(path, "-") == 0;
-    f->path = f->direct ? "standard output" : path;
-    if (f->direct) {
-        f->writer.fd = os_file_duplicate(fileno(s->out));
-        s->out = s->err; /* messages must not mix with the data */
-        if (f->writer.fd >= 0) {
-            return ERR_OK;
-        }
-        return fail(s, f);
-    }
+    f->path = path == NULL || strcmp(path, "-") == 0 ? "standard output" : path;
     TRY(cli_file_target(s, path, f->target, &f->writer.fd));
     f->direct = f->writer.fd >= 0;
     if (f->direct || file_writer_open(&f->writer, f->target, 0600, FILE_UNNAMED) == ERR_OK) {

@@ -33,6 +33,15 @@ t "app show gives them" shows "$facts" admin m1 app show "$(admin m1 --json app 
 t "key show gives them" is "$(key show tls --json | json 'd["certificate_ends"][:10] + d["certificate_names"]')" "${ends}DNS:shop.example IP:::1"
 t "cert show gives the chain" is "$(cert show tls --json | json '[r["serial"] for r in d["rows"]]')" "['$(serial_of tls.crt)', '$(serial_of ca.crt)']"
 t "cert export writes it" is "$(cert export tls)" "$(cat tls.crt ca.crt)"
+t "--out - is standard output" cmp <(cert export tls --out -) <(cat tls.crt ca.crt)
+t "it carries nothing else, even with --json" cmp <(key export-public tls --out - --json) <(openssl x509 -in tls.crt -noout -pubkey)
+t "a request goes there" openssl req -noout -verify -in <(cert request tls --out -)
+client sign demo tls --in ca.crt --out - --pin-file "$(pin demo)" >signature
+t "a signature goes there" openssl dgst -sha256 -verify <(key export-public tls) -signature signature ca.crt
+t "an HMAC key is made" key create --label mac --type hmac:256
+mac() { client hmac demo mac --in ca.crt --pin-file "$(pin demo)" "$@"; }
+t "an HMAC goes there" is "$(mac --out - | od -An -v -tx1 | tr -d ' \n')" "$(mac || echo failed)"
+t "no file is named -" test ! -e ./-
 
 body() { openssl req -noout -text -reqopt no_sigdump; }
 cat ca.crt tls.crt | sed 's/$/\r/' | iconv -t UTF-16 >chain.pem
