@@ -268,10 +268,14 @@ static enum err read_one(struct reader *r, char *line, size_t size)
     if (size > LINE_MAX_SIZE) {
         return refuse(r, "line is longer than %u bytes", LINE_MAX_SIZE);
     }
+    const char *advice = "";
+    if (memchr(line, '\0', size) != NULL) {
+        advice = "; if the line was appended in UTF-16, retype it and save the file as UTF-8";
+    }
     for (size_t i = 0; i < size; i++) {
         const unsigned char c = (unsigned char)line[i];
         if ((c < 0x20 && c != '\t') || c == 0x7f) {
-            return refuse(r, "control character in column %zu", i + 1);
+            return refuse(r, "control character in column %zu%s", i + 1, advice);
         }
     }
     cut_comment(line);

@@ -75,11 +75,11 @@ static enum err unlock(struct keyfile_reader *r,
     }
     const enum err e = try_passwords(r, attempt, arg);
     if (e == ERR_UNSUPPORTED) {
-        return keyfile_refuse(r, ERR_DATA_INVALID,
-                              "uses a cipher or hash that this OpenSSL lacks (%s): export it again "
-                              "with AES and SHA-256%s",
-                              algorithm,
-                              r->legacy == NULL ? ", or install the legacy provider" : "");
+        return keyfile_refuse(
+            r, ERR_DATA_INVALID,
+            "uses a cipher or hash that this OpenSSL lacks (%s): export it again "
+            "with AES and SHA-256%s",
+            algorithm, r->legacy == NULL ? ", or import it on Linux with the legacy provider" : "");
     }
     if (e == ERR_PIN_INCORRECT && r->password_fits) {
         return keyfile_refuse(

@@ -11,6 +11,7 @@
 #include "base/file.h"
 #include "base/os/command.h"
 #include "base/os/os.h"
+#include "base/text.h"
 #include "client/cli/internal.h"
 #include "client/cli/quorum.h"
 #include "client/cli/secrets_file.h"
@@ -18,6 +19,14 @@
 #include "proto/password.h"
 
 /* -- likely mistakes in a file ---------------------------------------------------------- */
+
+static const char *find_oddity(struct bytes given)
+{
+    if (!text_is_utf8(given)) {
+        return "has a byte that is not UTF-8";
+    }
+    return password_oddity(given);
+}
 
 static void report_oddity(struct cli *s, const char *name, const char *oddity)
 {
@@ -51,7 +60,7 @@ void password_warn_exact(struct cli *s, const char *path, const struct cli_passw
     const struct bytes given = bytes_of(p->data, p->size);
     const bool plain = password_text(given, text.data) == p->size;
     report_oddity(s, path,
-                  plain ? password_oddity(given) : "has a byte-order mark, a CR or an empty line");
+                  plain ? find_oddity(given) : "has a byte-order mark, a CR or an empty line");
 }
 
 /* -- files and descriptors ---------------------------------------------------------- */
@@ -100,7 +109,7 @@ static enum err read_fd(struct cli *s, int fd, const char *name, struct cli_pass
         return cli_error(s, ERR_PIN_LENGTH, "%s: a password must have 1 to %u bytes", name,
                          LIMIT_PASSWORD);
     }
-    const char *oddity = password_oddity(bytes_of(out->data, out->size));
+    const char *oddity = find_oddity(bytes_of(out->data, out->size));
     if (oddity != NULL) {
         (void)snprintf(suspect.name, sizeof(suspect.name), "%s", name);
         suspect.oddity = oddity;
@@ -319,7 +328,7 @@ enum err password_get(
         TRY(normalize_text(s, what, out));
     }
     if ((is_new || domain) && source != NULL && source->file != NULL) {
-        report_oddity(s, source->file, password_oddity(bytes_of(out->data, out->size)));
+        report_oddity(s, source->file, find_oddity(bytes_of(out->data, out->size)));
     }
     if (is_new && out->size < LIMIT_PASSWORD_MIN) {
         return cli_error(s, ERR_PIN_LENGTH, "the new %s must have at least %u bytes", what,

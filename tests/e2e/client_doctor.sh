@@ -43,6 +43,10 @@ t "m2's status shows the key exchange of all peer links" wait_ok 30 "they are th
 fresh
 sed -i 's/^state = /stat = /' "$sick/ringkeep.conf"
 t "the doctor names an unknown setting and its line" reports 2 'ringkeep.conf:[0-9]+.*stat'
+t "the doctor says who registers a client, and where" reports 2 'an administrator run this on a member'
+fresh
+printf 'discovery = no\r\n' | iconv -t UTF-16LE >>"$sick/ringkeep.conf"
+t "the doctor names the encoding of an appended line" reports 2 'ringkeep.conf:[0-9]+.*appended in UTF-16'
 fresh
 rm "$sick/client.key"
 t "the doctor reports a missing client key" reports 2 'client.key cannot be read'
@@ -52,6 +56,9 @@ t "the doctor warns about a key that others can read" warns '^warn .*is accessib
 fresh
 openssl ecparam -name prime256v1 -genkey -noout -out "$sick/client.key" 2>/dev/null
 t "the doctor reports a key that does not match the certificate" reports 2 'do not match'
+iconv -t UTF-16 "$DIR/client/client.key" >"$sick/client.key"
+t "the doctor reports a key in UTF-16" reports 2 'cannot be parsed as a private key'
+t "its advice names the encoding" reports 2 'PEM in UTF-8'
 fresh
 echo nothing >"$sick/client.crt"
 t "the doctor reports a malformed certificate" reports 2 'is not a certificate'

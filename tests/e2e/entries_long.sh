@@ -103,7 +103,7 @@ openssl pkcs8 -topk8 -in web.key -passout file:pass -outform DER | hex | sed s/6
 openssl ec -in web.key -aes128 -passout file:pass 2>/dev/null | sed s/AES-128/NEW-128/ >unknown.pem
 p12 -legacy -in in.pem -out legacy.p12
 for file in unknown.der unknown.pem legacy.p12; do
-    OPENSSL_MODULES=$DIR t "the cipher of $file is reported" refused_text 1 'OpenSSL lacks' ring key import $file --file-pin-file pass
+    OPENSSL_MODULES=$DIR t "the cipher of $file is reported" refused_text 1 'OpenSSL lacks.*on Linux with the legacy provider' ring key import $file --file-pin-file pass
 done
 new_key a && ssh-keygen -qt ed25519 -N '' -f b.key && cat a.key b.key >two.pem
 for edit in 3d '$d' '1s/^-//' '3s/^./"/'; do

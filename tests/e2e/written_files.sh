@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Files as people write them: the HA group file, approvers and policy templates.
+# Files as people write them: the HA group file, approvers, passwords and policy templates.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 cd "$DIR" || exit
@@ -12,6 +12,13 @@ t "a template is applied" krso --policy-template template
 t "the policies are exported" client policy export exported --keyring demo --pin-file "$(pin demo)"
 t "on is 1 and off is 0" is "$(grep -cE '= (1  # private_cloning|0  # raw_rsa)$' <(sed -n '/^.keyring/,$p' exported))" 2
 t "'on' does not set a limit" refused_text 2 'only switches take on or off' krso --policy pin_min=on
+
+(umask 077 && printf 'gr\xfcne Wiese\r\n' >ansi.pin && printf 'grüne Wiese\r\n' >utf8.pin)
+create() { admin m1 keyring create "$1" --co-pin-file "$(pin co)" --password-pin-file "$1.pin"; }
+note='ansi.pin has a byte that is not UTF-8'
+t "a password in a Windows code page is set with a note" refused_text 0 "$note" create ansi
+t "a failed login has that note" refused_text 4 "$note" client key list demo --pin-file ansi.pin
+t "a password in UTF-8 has none" no_match UTF-8 <(create utf8 2>&1)
 
 rule() { admin m1 approval rule invite 1 "$1" --po-pin-file "$(pin po)"; }
 for name in alice bob; do ssh-keygen -q -t ed25519 -N '' -C $name -f $name; done

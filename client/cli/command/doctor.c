@@ -30,7 +30,8 @@
 #define SOON_S (30 * DAY_S)
 
 #define REGISTER_ADVICE                                                                            \
-    "correct the file, or register this client: ringkeep client register NAME --out DIR"
+    "correct the file, or have an administrator run this on a member: ringkeep client register "   \
+    "NAME --out DIR"
 #define REGISTER_AGAIN_ADVICE                                                                      \
     "register this client again, on a member: ringkeep client revoke NAME; ringkeep "              \
     "client register NAME --out DIR; ringkeep keyring assign KEYRING NAME; then use the "          \
@@ -186,6 +187,13 @@ static bool check_certificate(struct doctor *d, const struct remedy *r, const ch
     return true;
 }
 
+static bool is_private_key(const char *path)
+{
+    BUF_SCOPED spki = { 0 };
+    uint8_t hash[X509_SPKI_HASH];
+    return x509_key_spki(path, &spki, hash) == ERR_OK;
+}
+
 static bool check_pair(struct doctor *d)
 {
     const struct tls_options options = { .trust = TLS_TRUST_CA,
@@ -194,6 +202,13 @@ static bool check_pair(struct doctor *d)
                                          .ca_path = d->config.ca };
     if (tls_context_open(&options, &d->tls) == ERR_OK) {
         return true;
+    }
+    if (!is_private_key(d->config.key)) {
+        doctor_add_finding(
+            d, DOCTOR_FAIL, ERR_CONFIG, "key",
+            "save it as PEM in UTF-8 without a password, or register this client again",
+            "%s cannot be parsed as a private key", d->config.key);
+        return false;
     }
     doctor_add_finding(
         d, DOCTOR_FAIL, ERR_CONFIG, "key",
