@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A child's memory is not locked, so it inherits only a salted hash of each password. The list has
- * at most one entry per keyring, and outlives the slots, which a child's C_Initialize frees. */
+/* A child may be unable to lock memory, so it inherits only a salted hash of each password. The
+ * list has at most one entry per keyring, and outlives the slots, which a child's C_Initialize
+ * frees. */
 #include "client/pkcs11/deferred.h"
 
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/os/os.h"
 #include "base/random.h"
 #include "client/link/state.h"
 
@@ -79,6 +81,13 @@ void p11_deferred_forget(struct p11_slot *slot)
 {
     drop(find(slot));
     secret_drop(&slot->deferred);
+}
+
+void p11_deferred_forked(void)
+{
+    for (const struct accepted *a = all; a != NULL; a = a->next) {
+        (void)os_pages_lock(a->hash.data, a->hash.size);
+    }
 }
 
 void p11_deferred_drop(void)

@@ -13,6 +13,8 @@ void p11_deferred_allow(const struct p11_slot *slot, unsigned role, struct bytes
 bool p11_deferred_begin(struct p11_slot *slot, unsigned role, struct bytes password);
 /* Undoes both. */
 void p11_deferred_forget(struct p11_slot *slot);
+/* Restores the memory locks, which a child does not inherit. */
+void p11_deferred_forked(void);
 /* Undoes p11_deferred_allow for all slots. */
 void p11_deferred_drop(void);
 

@@ -140,6 +140,7 @@ static void drop_everything(void)
 /* Resets the lock and counters. The state is consistent because the lock was held across fork. */
 static void after_fork_in_child(void)
 {
+    p11_deferred_forked();
     static const pthread_mutex_t fresh = LIBC_SPINNING_MUTEX_INITIALIZER;
     static const pthread_cond_t fresh_cond = PTHREAD_COND_INITIALIZER;
     memcpy(&state.lock, &fresh, sizeof(fresh));
