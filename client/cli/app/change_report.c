@@ -62,7 +62,8 @@ static void print_ending(const struct app *app)
     FILE *out = app->s->out;
     (void)fputs(
         "# Deploy the files and restart the application; a reload may keep the old password.\n"
-        "# When 'ringkeep app show' names no user of the old password, end it:\n",
+        "# When every process has restarted, and 'ringkeep app show' names no user\n"
+        "# of the old password, end it:\n",
         out);
     put_rotate(out, app);
     (void)fputs(" --end-old\n", out);
