@@ -428,6 +428,9 @@ void ringkeep_queue_close(struct ringkeep_queue *q)
         }
     }
     leave(q);
+    while (q->ended.first != NULL) {
+        finish(q, take(&q->ended));
+    }
     while (q->fresh.first != NULL) {
         struct queue_entry *p = take(&q->fresh);
         p->error = ERR_CANCELLED;
