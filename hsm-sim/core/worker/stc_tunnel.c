@@ -125,8 +125,9 @@ static enum err take_request(const struct session_keys *k,
         r->mechanism = inner->mechanism;
     }
     /* The daemon limits and counts the inputs that the client has announced to it. */
-    REQUIRE(!inputs_are_in(r) || r->number == inner->number, ERR_STC_CHANNEL);
+    const uint64_t announced = r->number;
     r->number = inner->number;
+    REQUIRE(!inputs_are_in(r) || r->number == announced, ERR_STC_CHANNEL);
     memcpy(r->request_id, inner->request_id, ID_SIZE);
     r->sealed = bytes_of(NULL, 0);
     REQUIRE(core_command_fits(core_command_find(r->command), r), ERR_TOO_LARGE);
@@ -177,6 +178,7 @@ enum err worker_stc_open(struct worker *w,
         TRY(spend(w, r->handle, inner.head));
     }
     x->head = inner.head;
+    x->combined = inputs_are_in(r);
     x->shown = inner.shown;
     x->objects = inner.objects;
     memcpy(x->key, k->channel.keys.reply, sizeof x->key);
@@ -228,12 +230,15 @@ enum err worker_stc_attributes(struct worker *w, const struct key_use *use, stru
 
 /* Whether to hide the error from the daemon. It must see transient errors, ended logins, failed key
  * authorizations, missing approvals and declined combined requests, because it acts on them. */
-static bool is_private_error(unsigned command, enum err e)
+static bool is_private_error(const struct stc_exchange *x, enum err e)
 {
+    const unsigned command = x->head.command;
+    if (x->combined && inputs_return_singly(e)) {
+        return false;
+    }
     const struct core_command_row *row = core_command_find(command);
-    return e != ERR_OK && e != ERR_APPROVAL && e != ERR_TOO_LARGE &&
-           err_class_of(e) == ERR_CLASS_CALLER && command != CORE_KEY_AUTH && row != NULL &&
-           row->runs == CORE_RUNS_WORKER;
+    return e != ERR_OK && e != ERR_APPROVAL && err_class_of(e) == ERR_CLASS_CALLER &&
+           command != CORE_KEY_AUTH && row != NULL && row->runs == CORE_RUNS_WORKER;
 }
 
 /* Gives each section to the daemon (a), or only to the client (inner). */
@@ -273,7 +278,7 @@ enum err worker_stc_seal(struct worker *w,
                          struct bytes *out)
 {
     uint8_t hash[CORE_SECTIONS][DIGEST_SIZE], *frame = w->stc.reply.data;
-    const bool hides = is_private_error(x->head.command, reply->error);
+    const bool hides = is_private_error(x, reply->error);
     struct core_reply outer = { .error = hides ? ERR_STC_PRIVATE : reply->error,
                                 .number = hides ? 0 : reply->number };
     struct stc_reply inner = { .error = reply->error, .number = reply->number };

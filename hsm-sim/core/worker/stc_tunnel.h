@@ -23,6 +23,7 @@ void stc_tunnel_close(struct stc_tunnel *t);
 
 /* The state needed to seal one reply, even after the session has ended. Wipe it after use. */
 struct stc_exchange {
+    bool combined;        /* the request has several inputs (proto/inputs.h) */
     struct stc_head head; /* its sequence is 0 for a request outside a channel */
     uint8_t shown, objects;
     uint8_t key[CRYPT_KEY];

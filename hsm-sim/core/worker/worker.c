@@ -232,10 +232,11 @@ void worker_answer(struct worker *w,
     }
     fastkey_digest_wipe(w->mech.digest);
     bytes_wipe(&w->mech.cmac_prefix, sizeof w->mech.cmac_prefix);
-    if (row != NULL) {
+    const bool returns_singly = inputs_are_in(request) && inputs_return_singly(e);
+    if (row != NULL && !returns_singly) {
         worker_note_refusal(w, row, e);
     }
-    if (!worker_multibuf_waits(w)) {
+    if (!worker_multibuf_waits(w) && !returns_singly) {
         e = audit(w, request, e);
     }
     if (e != ERR_OK) {
