@@ -84,11 +84,14 @@ static unsigned limit_of(const struct client_call *call)
     return LIMIT_MULTIBUF;
 }
 
-static void set_limit(const struct client_call *call, unsigned limit)
+static void set_limit(const struct client_call *call, unsigned limit, uint64_t for_ms)
 {
     struct client_combine_row *row = row_of(call);
+    if (row->hash == call->combining.hash && row->until_ms > call->client->now_ms + for_ms) {
+        return; /* a member recognizes a quarantined input only in a single request */
+    }
     row->hash = call->combining.hash;
-    row->until_ms = call->client->now_ms + LIMIT_INPUTS_ADVICE_MS;
+    row->until_ms = call->client->now_ms + for_ms;
     row->limit = (unsigned)minimum(limit, LIMIT_INPUTS);
     if (row->limit > LIMIT_MULTIBUF) {
         row->limit -= row->limit % LIMIT_MULTIBUF;
@@ -270,7 +273,7 @@ static enum err take_results(const struct client_combined *x)
     if (input_results_decode(wire_bytes(r->reply->data), x->count, &results) != ERR_OK) {
         return ERR_TOO_LARGE;
     }
-    set_limit(x->call[0], results.limit);
+    set_limit(x->call[0], results.limit, LIMIT_INPUTS_ADVICE_MS);
     for (unsigned i = 0; i < results.count; i++) {
         const struct input_result *result = &results.of[i];
         if (result->error != ERR_OK) {
@@ -298,7 +301,7 @@ static void hand_out(struct client_call *leader, enum err e)
         e = take_results(x);
     }
     if (inputs_return_singly(e)) {
-        set_limit(leader, 1);
+        set_limit(leader, 1, e == ERR_TOO_LARGE ? LIMIT_INPUTS_ADVICE_MS : LIMIT_QUARANTINE_MS);
     }
     for (unsigned i = 0; i < x->count; i++) {
         if (e != ERR_OK && !inputs_return_singly(e)) {

@@ -338,8 +338,9 @@ static void advance_hedge(struct client_call *call)
         advance_if_active(call, &call->second);
         if (two->finished && two->connected && !client_combine_suits(call, two->conn) &&
             !one->finished) {
-            call->first.finished = true; /* the inputs can be hedged only singly */
-            call->first.error = two->error;
+            /* The inputs can go there only singly. Failing over has them sent that way. */
+            call->first.finished = true;
+            call->first.error = ERR_TIMEOUT;
         }
         if (!two->finished || one->finished || is_final(two)) {
             return;
