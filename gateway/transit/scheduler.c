@@ -7,7 +7,7 @@
 #include "gateway/transit/batch.h"
 #include "proto/key/pkcs11_numbers.h"
 
-#define GROUP 8u /* operations in a core's multi-buffer batch */
+#define GROUP LIMIT_MULTIBUF
 #define TURN_NS 1600000u
 
 struct scheduler {
@@ -127,16 +127,14 @@ static void start_one(struct scheduler *s)
     submit(s, item);
 }
 
-/* Starts items in groups of GROUP. A partial group costs a core as much as a full one, so it waits
- * while a full group is in flight, unless `incomplete` is set. */
-static void start_groups(struct scheduler *s, bool incomplete)
+/* Starts items in groups of GROUP, because a partial group costs a core as much as a full one. */
+static void start_groups(struct scheduler *s)
 {
     uint64_t window_ns = LIMIT_GATEWAY_ALONE_NS;
     if (fair_queue_shared(s->queue)) {
         window_ns = LIMIT_GATEWAY_SHARED_NS;
     }
-    while (s->waiting >= (incomplete || s->in_flight < GROUP ? 1 : GROUP) &&
-           (s->in_flight_ns < window_ns || s->in_flight <= GROUP) &&
+    while (s->waiting > 0 && (s->in_flight_ns < window_ns || s->in_flight <= GROUP) &&
            s->in_flight + GROUP <= LIMIT_GATEWAY_DEPTH) {
         for (unsigned i = 0; i < GROUP && s->waiting > 0; i++) {
             start_one(s);
@@ -148,7 +146,7 @@ static void start_groups(struct scheduler *s, bool incomplete)
 static void on_timer(uv_timer_t *timer)
 {
     struct scheduler *s = timer->data;
-    start_groups(s, true);
+    start_groups(s);
     s->must_poll = true;
     if (s->in_flight == 0) {
         (void)uv_timer_stop(timer);
@@ -167,12 +165,12 @@ static void on_readable(uv_poll_t *poll, int status, int events)
 static void on_prepare(uv_prepare_t *prepare)
 {
     struct scheduler *s = prepare->data;
-    start_groups(s, false);
+    start_groups(s);
     /* The second round sends the items that could start after the first round's results. */
     for (unsigned round = 0; round < 2 && s->must_poll; round++) {
         s->must_poll = false;
         (void)ringkeep_queue_poll(s->mount->queue, 0);
-        start_groups(s, false);
+        start_groups(s);
     }
     if (s->must_poll) { /* continue at once, but read new requests first */
         (void)uv_timer_start(&s->timer, on_timer, 0, LIMIT_HEDGE_MS);
