@@ -7,6 +7,7 @@
 #define RINGKEEP_BASE_CRYPT_FRESH_H
 
 #include "base/crypt/crypt.h"
+#include "base/limits.h"
 
 struct ossl_lib_ctx_st;
 /* OpenSSL has one generator for secrets and one for public values, which include padding. */
@@ -18,5 +19,14 @@ enum err crypt_stir(struct ossl_lib_ctx_st *library, enum crypt_use use) MUST_US
 /* Generates an AES-GCM IV in the same way as crypt_nonce generates a nonce. */
 #define CRYPT_IV 12u
 enum err crypt_iv(uint8_t out[CRYPT_IV]) MUST_USE;
+
+/* The IVs of one request, generated together when the first is taken. They must not outlive that
+ * request: a restored snapshot could then use one with other data. */
+struct crypt_ivs {
+    unsigned count, left; /* set `count`, from 1 to LIMIT_INPUTS, and leave the rest zero */
+    uint8_t bytes[LIMIT_INPUTS * CRYPT_IV];
+};
+/* With NULL, this is crypt_iv. */
+enum err crypt_ivs_take(struct crypt_ivs *ivs, uint8_t out[CRYPT_IV]) MUST_USE;
 
 #endif

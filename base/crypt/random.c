@@ -4,6 +4,7 @@
  * therefore mixes in kernel randomness and, since the kernel's state may have been cloned too, the
  * time. Stateless and thread-safe. */
 #include <assert.h>
+#include <string.h>
 
 #include <openssl/evp.h>
 #include <openssl/rand.h>
@@ -56,9 +57,11 @@ enum err crypt_stir(struct ossl_lib_ctx_st *library, enum crypt_use use)
 
 /* XORs OpenSSL's randomness, the kernel's and the time. This is enough for a nonce, which only has
  * to be unique, and costs half as much as passing additional input to the generator. */
-static enum err generate_nonce(uint8_t *out, size_t size)
+static enum err generate_nonces(uint8_t *out, size_t each, unsigned count)
 {
-    uint8_t kernel[CRYPT_NONCE];
+    uint8_t kernel[LIMIT_INPUTS * CRYPT_IV];
+    const size_t size = each * count;
+    assert(size <= sizeof kernel);
     TRY(crypt_init());
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
     if (RAND_priv_bytes_ex(crypt_ossl_library(), out, size, 0) != 1) {
@@ -68,19 +71,36 @@ static enum err generate_nonce(uint8_t *out, size_t size)
     for (size_t i = 0; i < size; i++) {
         out[i] ^= kernel[i];
     }
-    crypt_nonce_mix(out, os_clock_ns(OS_CLOCK_WALL));
+    const uint64_t now_ns = os_clock_ns(OS_CLOCK_WALL);
+    for (size_t at = 0; at < size; at += each) {
+        crypt_nonce_mix(out + at, now_ns);
+    }
     return ERR_OK;
 }
 
 enum err crypt_nonce(uint8_t *out, size_t size)
 {
     assert(size == CRYPT_NONCE || size == CRYPT_NONCE - 1);
-    return generate_nonce(out, size);
+    return generate_nonces(out, size, 1);
 }
 
 enum err crypt_iv(uint8_t out[CRYPT_IV])
 {
-    return generate_nonce(out, CRYPT_IV);
+    return generate_nonces(out, CRYPT_IV, 1);
+}
+
+enum err crypt_ivs_take(struct crypt_ivs *ivs, uint8_t out[CRYPT_IV])
+{
+    if (ivs == NULL) {
+        return crypt_iv(out);
+    }
+    if (ivs->left == 0) {
+        TRY(generate_nonces(ivs->bytes, CRYPT_IV, ivs->count));
+        ivs->left = ivs->count;
+    }
+    ivs->left--;
+    memcpy(out, ivs->bytes + (size_t)ivs->left * CRYPT_IV, CRYPT_IV);
+    return ERR_OK;
 }
 
 void crypt_nonce_mix(uint8_t *nonce, uint64_t realtime_ns)

@@ -60,12 +60,12 @@ static enum err mechanism_error(enum err e)
 }
 
 /* Generates an IV unless the caller supplied one. */
-static enum err gcm_iv(struct aead *a)
+static enum err gcm_iv(const struct mech_call *c, struct aead *a)
 {
     if (a->p.iv.size > 0) {
         return ERR_OK;
     }
-    TRY(crypt_iv(a->iv));
+    TRY(crypt_ivs_take(c->ivs, a->iv));
     a->p.iv = bytes_of(a->iv, sizeof a->iv);
     a->iv_added = sizeof a->iv;
     return ERR_OK;
@@ -78,7 +78,7 @@ static enum err encrypt_with(enum oneshot_cipher cipher, struct mech_call *c)
     if (c->capacity < c->data.size + a.tag + CORE_IV) {
         return ERR_TOO_LARGE;
     }
-    TRY(gcm_iv(&a));
+    TRY(gcm_iv(c, &a));
     const struct oneshot o = { cipher, c->key->material, a.p.iv, a.p.aad };
     TRY(mechanism_error(oneshot_seal(&o, c->data, c->out, c->out + c->data.size, a.tag)));
     memcpy(c->out + c->data.size + a.tag, a.iv, a.iv_added);

@@ -74,6 +74,7 @@ struct mech_call {
     bool continued; /* struct mech's digest or CMAC prefix holds what came before data */
     struct job
         *job; /* its multi-buffer job (hsm-sim/core/multibuf/multibuf.h); NULL: not batched */
+    struct crypt_ivs *ivs; /* of a combined request, or NULL */
     struct bytes parameter, data, signature;
     size_t wanted; /* size of a resulting secret; 0: the mechanism's natural size */
     uint8_t *out;  /* private memory of the worker */

@@ -250,6 +250,7 @@ struct key_act {
     const struct mech_row *row;
     struct bytes parameter;
     struct bytes authorization;   /* 16 bytes from the key manager, or empty */
+    struct crypt_ivs *ivs;        /* of a combined request, or NULL */
     const struct key_info *other; /* the key being wrapped, unwrapped or derived, or NULL */
 };
 /* hsm-sim/core/worker/use.c: checks the key's class, usage, mechanisms, the policies and the

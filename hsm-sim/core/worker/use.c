@@ -4,6 +4,7 @@
 #include <p11-kit/pkcs11.h>
 #include <string.h>
 
+#include "base/crypt/fresh.h"
 #include "hsm-sim/core/worker/approval.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/worker/module_binding.h"
@@ -318,6 +319,7 @@ void key_use_call(const struct key_use *u, const struct key_act *act, struct mec
     call->key = u->info;
     call->check = policy_on(u->keys->session_info.policies, POLICY_CHECK_ECDSA);
     call->parameter = act->parameter;
+    call->ivs = act->ivs;
     call->job = u->worker->job;
 }
 
@@ -349,7 +351,7 @@ static enum err operate(struct worker *w,
 {
     KEY_USE_SCOPED use = { 0 };
     struct mech_call call;
-    const struct key_act act = {
+    struct key_act act = {
         .op = op,
         .mechanism = r->mechanism,
         .row = mech_find(r->mechanism),
@@ -360,6 +362,8 @@ static enum err operate(struct worker *w,
         return ERR_MECHANISM;
     }
     if (inputs_are_in(r)) {
+        struct crypt_ivs ivs = { .count = inputs_count(r) };
+        act.ivs = &ivs;
         return worker_inputs(w, r, &act, a);
     }
     if ((act.op == MECH_ENCRYPT || act.op == MECH_DECRYPT) &&

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The worker runs one operation at a time: it unseals the key, checks it, uses it once and wipes
+/* The worker runs one request at a time: it unseals the key, checks it, uses it and wipes
  * it. It fetches a handle's keys from the key manager, caches them for LIMIT_KEY_CHECK_MS, and
  * relays KEYMGR operations unchanged. Single-threaded; contexts and algorithms are created at
  * startup. */
