@@ -423,7 +423,7 @@ static enum err check(struct request *r, const struct frame *frame)
         TRY(message_unpack(descriptors[r->type], frame->payload, &r->arena, &message));
     }
     r->message = message;
-    if (r->row->handler == op_operate) {
+    if (descriptors[r->type] == &ringkeep__operate__descriptor) {
         const Ringkeep__Operate *m = message;
         REQUIRE(m->input_count <= LIMIT_INPUTS, ERR_TOO_LARGE);
         r->inputs = m->input_count;

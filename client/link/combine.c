@@ -276,8 +276,10 @@ static enum err take_results(const struct client_combined *x)
     set_limit(x->call[0], results.limit, LIMIT_INPUTS_ADVICE_MS);
     for (unsigned i = 0; i < results.count; i++) {
         const struct input_result *result = &results.of[i];
+        if (first == ERR_OK) {
+            first = result->error;
+        }
         if (result->error != ERR_OK) {
-            first = first == ERR_OK ? result->error : first;
             explain(result, first, r->reply->text);
         } else if (i > 0) {
             message_drop(&x->call[i]->request->arena);
