@@ -335,17 +335,26 @@ void ringkeep_set_call_ms(struct ringkeep_client *c, uint64_t ms)
     }
 }
 
+static void add_counters(struct ringkeep_client *c, void *arg)
+{
+    struct ringkeep_counters *out = arg;
+    client_lock(c);
+    out->calls += c->counters.calls;
+    out->retries += c->counters.retries;
+    out->failovers += c->counters.failovers;
+    out->connections += c->counters.connections;
+    out->hedges += c->counters.hedges;
+    out->resumed += c->mux.resumed;
+    client_unlock(c);
+}
+
 void ringkeep_counters(struct ringkeep_client *c, struct ringkeep_counters *out)
 {
     *out = (struct ringkeep_counters){ 0 };
+    if (c != NULL && c->groups != NULL) {
+        c->groups->each(c, add_counters, out);
+    }
     for (; c != NULL; c = c->more) {
-        client_lock(c);
-        out->calls += c->counters.calls;
-        out->retries += c->counters.retries;
-        out->failovers += c->counters.failovers;
-        out->connections += c->counters.connections;
-        out->hedges += c->counters.hedges;
-        out->resumed += c->mux.resumed;
-        client_unlock(c);
+        add_counters(c, out);
     }
 }

@@ -66,6 +66,18 @@ void ha_group_close(struct ha_group *g, void (*end)(struct ringkeep_client *c))
     free(g->handles);
 }
 
+static void each_client(struct ringkeep_client *c,
+                        void (*visit)(struct ringkeep_client *c, void *arg),
+                        void *arg)
+{
+    struct groups *x = (struct groups *)c->groups;
+    for (struct ha_group *g = x->group; g < x->group + x->base.count; g++) {
+        HA_EACH (g, m) {
+            visit(m->client, arg);
+        }
+    }
+}
+
 static void close_all(struct ringkeep_client *c, void (*end)(struct ringkeep_client *c))
 {
     struct groups *x = (struct groups *)c->groups;
@@ -179,6 +191,7 @@ enum err ha_open(struct ringkeep_client *c,
     x->base = (struct virtual_slots){ .slot = x->slot,
                                       .call = on_call,
                                       .destroy = on_destroy,
+                                      .each = each_client,
                                       .close = close_all,
                                       .queue_open = on_queue,
                                       .queue_submit = ha_queue_submit,

@@ -83,6 +83,10 @@ struct virtual_slots {
     enum err (*destroy)(struct ringkeep_client *c,
                         struct client_request *r,
                         const uint8_t *object_id);
+    /* Calls `visit` with the client of each group's every keyring. */
+    void (*each)(struct ringkeep_client *c,
+                 void (*visit)(struct ringkeep_client *c, void *arg),
+                 void *arg);
     void (*close)(struct ringkeep_client *c, void (*end)(struct ringkeep_client *c));
     enum err (*queue_open)(struct ringkeep_client *c,
                            const uint8_t *id,
