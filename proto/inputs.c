@@ -45,8 +45,9 @@ size_t input_result_encode(const struct input_result *r, uint8_t *out)
         put_u64(out + INPUT_RESULT_HEAD, r->denial);
         size = INPUT_DENIAL;
     }
-    put_u16(out, (uint16_t)r->error);
-    put_u16(out + 2, (uint16_t)size);
+    struct byte_writer head = writer_of(out, INPUT_RESULT_HEAD);
+    write_u16(&head, (uint16_t)r->error);
+    write_u16(&head, (uint16_t)size);
     return INPUT_RESULT_HEAD + size;
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/minimum.h"
 #include "hsm-sim/core/worker/internal.h"
+#include "proto/key/mechanism.h"
 
 #define BUDGET_NS (UINT64_C(1000) * LIMIT_INPUTS_US)
 
@@ -175,17 +176,22 @@ static enum err run_inputs(struct run *x, const struct core_request *r)
     return ERR_OK;
 }
 
+/* As in a single request, only a success depends on its record. */
 static enum err audit(const struct run *x, const struct core_request *r, struct core_reply *reply)
 {
+    enum err refusal_noted = ERR_OK;
     for (unsigned i = 0; i < x->done; i++) {
         const enum err e = x->result[i].error;
-        TRY(worker_uses_note(x->worker, r, e));
         if (e == ERR_OK) {
+            TRY(worker_uses_note(x->worker, r, e));
             reply->number++;
-        } else {
-            worker_note_refusal(x->worker, core_command_find(r->command), e);
-            reply->number += 1u << INPUTS_FAILED_SHIFT;
+            continue;
         }
+        if (refusal_noted == ERR_OK) {
+            refusal_noted = worker_uses_note(x->worker, r, e);
+        }
+        worker_note_refusal(x->worker, core_command_find(r->command), e);
+        reply->number += 1u << INPUTS_FAILED_SHIFT;
     }
     x->worker->audit.noted = true;
     return ERR_OK;
@@ -208,6 +214,10 @@ enum err worker_inputs(struct worker *w,
     }
     x.space = input_results_space(list.size, x.count);
     REQUIRE(x.capacity >= x.space + INPUT_RESULT_HEAD + LIMIT_SIGNATURE, ERR_TOO_LARGE);
+    if (act->op == MECH_SIGN) { /* a long signature is too slow to compute and then discard */
+        REQUIRE(x.size + INPUT_RESULT_HEAD + mechanism_max_signature(r->mechanism) <= x.space,
+                ERR_TOO_LARGE);
+    }
     TRY(run_inputs(&x, r));
     const enum err e = audit(&x, r, a->reply);
     if (e != ERR_OK) {
