@@ -549,6 +549,7 @@ static enum err use(unsigned command, struct bytes blob)
     memset(fixture.request.request_id, 1, sizeof fixture.request.request_id);
     fixture.request.section[0] = blob;
     if (command == CORE_ENCRYPT) {
+        fixture.request.number = 0; /* not a combined request */
         fixture.request.section[1] = bytes_of(block, 16);
         fixture.request.section[2] = bytes_of(block, 16);
     } else if (command == CORE_COPY) {

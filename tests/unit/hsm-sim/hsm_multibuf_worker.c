@@ -402,7 +402,7 @@ static void expect_turns(struct gather *g, struct ring *worker, const char *cons
         const unsigned count = gather_next(g, held);
         char got[MULTIBUF_WIDTH + 1] = { 0 };
         for (unsigned i = 0; i < count; i++) {
-            got[i] = (char)held[i]->request.number;
+            got[i] = (char)held[i]->request.request_id[0];
         }
         cr_expect_str_eq(got, *turns);
         gather_done(held, count);
@@ -430,7 +430,7 @@ Test(hsm_multibuf_worker, the_oldest_request_runs_next_with_others_of_its_kind)
             struct core_request r =
                 request(*at == 'x' ? CORE_ATTRIBUTES : CORE_SIGN,
                         *at == 'a' ? CKM_ECDSA : CKM_SHA256_RSA_PKCS, &ec[1], none);
-            r.number = (uint64_t)*at;
+            r.request_id[0] = (uint8_t)*at;
             submit(listener, &r);
         }
         gather_ahead(g, turn == 0 ? GATHER_MAX : 1);

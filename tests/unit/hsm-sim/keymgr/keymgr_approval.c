@@ -9,6 +9,7 @@
 #include "hsm-sim/core/quorum/spent.h"
 #include "hsm-sim/core/quorum/text.h"
 #include "hsm-sim/limits.h"
+#include "proto/inputs.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "sks/continuation.h"
 #include "tests/lib/fixture/keymgr.h"
@@ -302,6 +303,22 @@ static enum err work(unsigned command,
     return result.error;
 }
 
+static enum err sign_twice_in_one_request(struct bytes key, struct bytes data)
+{
+    static uint8_t out[LIMIT_RING_LARGE], list[2 * LIMIT_INPUT_BYTES];
+    const struct input in = { .data = data };
+    struct core_request q = { .command = CORE_SIGN,
+                              .handle = user,
+                              .mechanism = CKM_SHA256_HMAC,
+                              .number = 2,
+                              .section = { key } };
+    input_encode(&in, list);
+    input_encode(&in, list + input_size(&in));
+    q.section[CORE_IN(SIGN, inputs)] = bytes_of(list, 2 * input_size(&in));
+    worker_answer(worker, &q, out, sizeof out, &result);
+    return result.error;
+}
+
 Test(keymgr_approval, a_guarded_key_signs_once_per_approval_and_cannot_be_exported)
 {
     static struct keymgr_fixture_keyring kr;
@@ -329,6 +346,7 @@ Test(keymgr_approval, a_guarded_key_signs_once_per_approval_and_cannot_be_export
     IS(approve("ab"), ERR_OK);
     IS(work(CORE_SIGN, CKM_SHA256_HMAC, 0, key, none, id), ERR_APPROVAL);
     IS(work(CORE_SIGN, CKM_SHA512_HMAC, 0, key, none, data), ERR_APPROVAL);
+    IS(sign_twice_in_one_request(key, data), ERR_TOO_LARGE);
     IS(work(CORE_COPY, 0, BLOB_TOKEN, key, none, bytes_of(kr.id, ID_SIZE)), ERR_KEY_GUARDED);
     IS(work(CORE_WRAP, CKM_AES_KEY_WRAP, 0, id, key, none), ERR_KEY_GUARDED);
     IS(work(CORE_REVEAL, 0, CKA_VALUE, key, none, none), ERR_KEY_GUARDED);
