@@ -183,6 +183,7 @@ static const struct {
     { "wrapped", 40 },
     { "changes", 5 },
     { "word", 8 },
+    { "inputs", (size_t)CHOICE_OTHER *INPUT_HEAD }, /* that choice is also their count */
 };
 
 static void put(struct buf *out, const void *data, size_t size)
@@ -286,11 +287,12 @@ static void value(struct fuzz_input *in,
     put_id(m, name, choice, out);
 }
 
-/* A blob replaces an object id, and a continuation replaces a key. A valid request does not have
- * both, so CHOICE_GOOD omits these fields. */
+/* A blob replaces an object id, a continuation a key, and inputs the data. A valid request does not
+ * have both, so CHOICE_GOOD omits these fields. */
 static bool is_alternative_field(const char *name)
 {
-    return strcmp(name, "blob") == 0 || strcmp(name, "continuation") == 0;
+    return strcmp(name, "blob") == 0 || strcmp(name, "continuation") == 0 ||
+           strcmp(name, "inputs") == 0 || strcmp(name, "input_count") == 0;
 }
 
 static void fill(struct fuzz_input *in,
@@ -433,24 +435,31 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 /* seeds: each request after a login, with all fields and with only required ones */
 
+/* Writes the bytes that fill reads. A sample condition or claim would fail a valid write. */
+static void choose(struct buf *out,
+                   const ProtobufCMessageDescriptor *m,
+                   unsigned what,
+                   unsigned choice)
+{
+    for (unsigned i = 0; i < m->n_fields; i++) {
+        const ProtobufCFieldDescriptor *f = &m->fields[i];
+        const bool restricts = strcmp(f->name, "condition") == 0 || strcmp(f->name, "claim") == 0;
+        const bool omitted = (what != FRAME_VERIFY && strcmp(f->name, "signature") == 0) ||
+                             (restricts && choice == CHOICE_GOOD);
+        const uint8_t byte = (uint8_t)(omitted ? CHOICE_ABSENT : choice);
+        put(out, &byte, 1);
+        if (f->type == PROTOBUF_C_TYPE_MESSAGE &&
+            (byte != CHOICE_ABSENT || f->label == PROTOBUF_C_LABEL_REQUIRED)) {
+            choose(out, f->descriptor, what, choice);
+        }
+    }
+}
+
 static void step(struct buf *out, unsigned who, unsigned what, unsigned choice)
 {
     const uint8_t head[2] = { (uint8_t)who, (uint8_t)what };
-    uint8_t choices[40];
-    memset(choices, (int)choice, sizeof choices);
     put(out, head, sizeof head);
-    const ProtobufCMessageDescriptor *m = descriptors[what];
-    unsigned count = m->n_fields;
-    for (unsigned i = 0; i < m->n_fields; i++) {
-        if (what != FRAME_VERIFY && strcmp(m->fields[i].name, "signature") == 0) {
-            choices[count - m->n_fields + i] = CHOICE_ABSENT; /* only VERIFY sets this field */
-        }
-        if (m->fields[i].type == PROTOBUF_C_TYPE_MESSAGE &&
-            (choice != CHOICE_ABSENT || m->fields[i].label == PROTOBUF_C_LABEL_REQUIRED)) {
-            count += ((const ProtobufCMessageDescriptor *)m->fields[i].descriptor)->n_fields;
-        }
-    }
-    put(out, choices, count);
+    choose(out, descriptors[what], what, choice);
 }
 
 /* A search takes one filter at a time. */
@@ -468,6 +477,22 @@ static void seed_filter(const char *filter)
         put(&out, &choice, 1);
     }
     (void)snprintf(name, sizeof name, "FIND_%s", filter);
+    fuzz_seed(name, buf_bytes(&out));
+}
+
+static void seed_inputs(unsigned type)
+{
+    BUF_SCOPED out = { 0 };
+    const ProtobufCMessageDescriptor *m = descriptors[type];
+    char name[32];
+    step(&out, 0, FRAME_OPEN, CHOICE_GOOD);
+    step(&out, 0, FRAME_GENERATE, CHOICE_GOOD);
+    step(&out, 0, type, CHOICE_GOOD);
+    for (unsigned i = m->n_fields; strcmp(m->fields[i - 1].name, "signature") != 0; i--) {
+        const bool wanted = strstr(m->fields[i - 1].name, "input") != NULL;
+        out.data[out.size - m->n_fields + i - 1] = wanted ? CHOICE_OTHER : CHOICE_ABSENT;
+    }
+    (void)snprintf(name, sizeof name, "%s_inputs", frame_name(type));
     fuzz_seed(name, buf_bytes(&out));
 }
 
@@ -492,6 +517,9 @@ void fuzz_seeds(void)
         step(&out, 1, type, CHOICE_OTHER);
         fuzz_seed(frame_name(type), buf_bytes(&out));
         step(&all, type % CLIENTS, type, CHOICE_GOOD);
+    }
+    for (unsigned type = FRAME_SIGN; type <= FRAME_DECRYPT; type++) {
+        seed_inputs(type);
     }
     seed_filter("template");
     seed_filter("object_id");

@@ -9,6 +9,7 @@
 
 #include "proto/backup/conflict.h"
 #include "proto/envelope.h"
+#include "proto/inputs.h"
 #include "proto/key/inline_key.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -239,6 +240,17 @@ static void check_reply(const struct core_reply *r)
     }
 }
 
+static void check_results(const struct core_request *q, const struct core_reply *r)
+{
+    const size_t space =
+        input_results_space(q->section[CORE_IN(SIGN, inputs)].size, inputs_count(q));
+    struct input_results results;
+    DONE(input_results_decode(r->section[CORE_RESULT], inputs_count(q), &results));
+    fuzz_must(r->section[CORE_RESULT].size <= space, "the results fit their ring slot");
+    fuzz_must((uint8_t)r->number + (r->number >> INPUTS_FAILED_SHIFT) == results.count,
+              "the reply counts each result once");
+}
+
 /* Maps an index to a mechanism. Digests are not in the mechanism table, so they use the indexes
  * from FIRST_DIGEST up. */
 static uint64_t mechanism_of(uint64_t index)
@@ -265,6 +277,9 @@ static void ask(struct fuzz_input *in)
     memcpy(fixture.request.request_id, sixteen, sizeof fixture.request.request_id);
     (void)worker_fixture_answer(&fixture);
     check_reply(&fixture.reply);
+    if (fixture.reply.error == ERR_OK && inputs_are_in(&fixture.request)) {
+        check_results(&fixture.request, &fixture.reply);
+    }
 }
 
 static void prepare(void)
@@ -487,6 +502,34 @@ static void stream_seeds(void)
     seed_lines("stream", lines, sizeof lines / sizeof lines[0]);
 }
 
+/* Seeds a combined request whose inputs differ in length, and checks that the worker runs it. */
+static void seed_inputs(unsigned command, uint64_t mechanism, unsigned key, unsigned parameter)
+{
+    static const uint8_t signature[64] = { 1, [32] = 1 };
+    struct fuzz_line line = {
+        command, FIXTURE_USER, 3, row_of(mechanism), CORE_IN(SIGN, inputs) + 1, { ITEM(key) }
+    };
+    BUF_SCOPED out = { 0 };
+    uint8_t list[LIMIT_INPUT_BYTES];
+    size_t size = 0;
+    char name[32];
+    prepare();
+    for (unsigned i = 0; i < line.number; i++) {
+        const struct input in = { item(NULL, parameter), bytes_of(digest, sizeof digest >> i),
+                                  bytes_of(signature,
+                                           command == CORE_VERIFY ? sizeof signature : 0) };
+        input_encode(&in, list + size);
+        size += input_size(&in);
+    }
+    line.section[CORE_IN(SIGN, inputs)].bytes = bytes_of(list, size);
+    fuzz_line_write(&out, &line);
+    fixture.reply.error = ERR_PROTOCOL;
+    (void)LLVMFuzzerTestOneInput(out.data, out.size);
+    DONE(fixture.reply.error);
+    (void)snprintf(name, sizeof name, "inputs-%u-%u", command, line.mechanism);
+    fuzz_seed(name, buf_bytes(&out));
+}
+
 static void plain_seeds(void)
 {
     size_t rows = 0;
@@ -516,4 +559,11 @@ void fuzz_seeds(void)
     }
     seed_operations();
     seed_key_management();
+    seed_inputs(CORE_SIGN, CKM_ECDSA, ITEM_EC, 0);
+    seed_inputs(CORE_SIGN, CKM_SHA256_RSA_PKCS_PSS, ITEM_RSA, ITEM_PSS);
+    seed_inputs(CORE_SIGN, CKM_SHA256_HMAC, ITEM_OPEN, 0);
+    seed_inputs(CORE_VERIFY, CKM_ECDSA, ITEM_EC_PUBLIC, 0);
+    seed_inputs(CORE_ENCRYPT, CKM_AES_GCM, ITEM_KNOWN, ITEM_GCM);
+    seed_inputs(CORE_ENCRYPT, CKM_RSA_PKCS_OAEP, ITEM_INLINE, ITEM_OAEP);
+    seed_inputs(CORE_DECRYPT, CKM_AES_CBC_PAD, ITEM_KNOWN, ITEM_IV);
 }
