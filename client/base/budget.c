@@ -5,6 +5,8 @@
 #include "client/base/limits.h"
 
 #define ONE_TOKEN 100u
+/* One token lets a combined request be hedged. Later calls repay the tokens of its other inputs. */
+#define OVERDRAFT (LIMIT_INPUTS * ONE_TOKEN)
 
 static void add(uint32_t *bucket, uint64_t tokens, uint32_t capacity)
 {
@@ -14,22 +16,22 @@ static void add(uint32_t *bucket, uint64_t tokens, uint32_t capacity)
 
 void client_budget_init(struct client_budget *b, uint64_t now_ms)
 {
-    b->hedges = LIMIT_HEDGE_BURST * ONE_TOKEN;
+    b->hedges = OVERDRAFT + LIMIT_HEDGE_BURST * ONE_TOKEN;
     b->retries = LIMIT_RETRY_BURST * ONE_TOKEN;
     b->filled_ms = now_ms;
 }
 
 void client_budget_request(struct client_budget *b)
 {
-    add(&b->hedges, LIMIT_HEDGE_PERCENT, LIMIT_HEDGE_BURST * ONE_TOKEN);
+    add(&b->hedges, LIMIT_HEDGE_PERCENT, OVERDRAFT + LIMIT_HEDGE_BURST * ONE_TOKEN);
     add(&b->retries, LIMIT_RETRY_PERCENT, LIMIT_RETRY_BURST * ONE_TOKEN);
 }
 
-bool client_budget_hedge(struct client_budget *b)
+bool client_budget_hedge(struct client_budget *b, unsigned calls)
 {
-    const bool enough = b->hedges >= ONE_TOKEN;
+    const bool enough = b->hedges >= OVERDRAFT + ONE_TOKEN;
     if (enough) {
-        b->hedges -= ONE_TOKEN;
+        b->hedges -= calls * ONE_TOKEN;
     }
     return enough;
 }

@@ -15,7 +15,7 @@ struct client_budget {
 void client_budget_init(struct client_budget *b, uint64_t now_ms); /* fills both buckets */
 void client_budget_request(struct client_budget *b);               /* credits a first attempt */
 /* Each of these takes a token from its bucket, or returns false if there is none. */
-bool client_budget_hedge(struct client_budget *b);
+bool client_budget_hedge(struct client_budget *b, unsigned calls); /* one for each of the calls */
 bool client_budget_retry(struct client_budget *b, uint64_t now_ms);
 
 #endif

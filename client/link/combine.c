@@ -160,8 +160,9 @@ static void lead(struct client_call *call)
     if (call->first.sent && !call->second.begun && conn->minor >= MINOR_OF_INPUTS) {
         row_of(call)->leader = call;
         call->combining.leads = true;
-        call->combining.next = conn->leaders;
-        conn->leaders = call;
+        call->combining.next = NULL;
+        *(conn->leaders == NULL ? &conn->leaders : conn->leaders_end) = call;
+        conn->leaders_end = &call->combining.next;
     }
 }
 
@@ -232,6 +233,14 @@ void client_combine_close(struct client_conn *conn)
             complete(leader);
         }
     }
+}
+
+unsigned client_combine_count(const struct client_call *call)
+{
+    if (call->combining.combined == NULL) {
+        return 1;
+    }
+    return call->combining.combined->count;
 }
 
 bool client_combine_suits(const struct client_call *call, const struct client_conn *conn)

@@ -95,6 +95,7 @@ struct client_conn {
     uint64_t pinged_ms;          /* time of the unanswered ping, or 0 (client/link/silence.h) */
     bool replaced; /* closed in favor of a newer connection, so the address is not down */
     struct client_call *leaders; /* calls in `out` that take followers (client/link/combine.h) */
+    struct client_call **leaders_end;
     struct client_conn *next_all;
 };
 

@@ -282,9 +282,10 @@ static bool is_final(const struct client_try *t)
 
 /* -- the hedged attempt -- */
 
-static bool may_hedge(struct ringkeep_client *c)
+static bool may_hedge(const struct client_call *call)
 {
-    const bool may = client_budget_hedge(&c->budget);
+    struct ringkeep_client *c = call->client;
+    const bool may = client_budget_hedge(&c->budget, client_combine_count(call));
     if (may) {
         c->counters.hedges++;
     }
@@ -299,7 +300,7 @@ static bool begin_second(struct client_call *call)
     if (call->rounds > 0 || client_pool_has_other(c, call->hedge_tried)) {
         member = client_pool_choose(c, &call->hedge_tried);
     }
-    if (member != CLIENT_NO_MEMBER && !may_hedge(c)) {
+    if (member != CLIENT_NO_MEMBER && !may_hedge(call)) {
         client_pool_release(c, member);
         member = CLIENT_NO_MEMBER;
     }

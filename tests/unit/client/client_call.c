@@ -530,7 +530,7 @@ Test(client_call, hedges_and_retries_stay_within_their_budgets, .timeout = 60)
     client_budget_init(&b, 1000);
     for (unsigned i = 0; i < 10000; i++) {
         client_budget_request(&b);
-        hedges += client_budget_hedge(&b);
+        hedges += client_budget_hedge(&b, 1);
         retries += client_budget_retry(&b, 1000);
     }
     cr_expect_leq(hedges, LIMIT_HEDGE_BURST + 10000 * LIMIT_HEDGE_PERCENT / 100);
@@ -539,6 +539,19 @@ Test(client_call, hedges_and_retries_stay_within_their_budgets, .timeout = 60)
     cr_expect_geq(retries, 10000 * LIMIT_RETRY_PERCENT / 100);
     cr_expect_not(client_budget_retry(&b, 1000));
     cr_expect(client_budget_retry(&b, 2000), "a client that does little else goes on, slowly");
+}
+
+Test(client_call, a_hedged_combined_request_pays_for_every_input, .timeout = 60)
+{
+    struct client_budget b;
+    unsigned inputs = 0;
+    client_budget_init(&b, 1000);
+    for (unsigned i = 0; i < 10000; i++) {
+        client_budget_request(&b);
+        inputs += LIMIT_INPUTS * client_budget_hedge(&b, LIMIT_INPUTS);
+    }
+    cr_expect_leq(inputs, LIMIT_HEDGE_BURST + LIMIT_INPUTS + 10000 * LIMIT_HEDGE_PERCENT / 100);
+    cr_expect_geq(inputs, 10000 * LIMIT_HEDGE_PERCENT / 100);
 }
 
 Test(client_call, a_slow_member_receives_fewer_requests, .timeout = 60)
