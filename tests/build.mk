@@ -68,6 +68,10 @@ $(BUILD)/tests/emulated/%: $$(call unit_object,$$*) $(EMULATED_O) $(CORE_LIBS) $
 $(BUILD)/tests/standalone/core_probe: $(BUILD)/tests/standalone/core_probe.o $(BUILD)/hooks/hsm-sim/driver/core_client.o $(filter-out %/hsm_main.o,$(HOOK_O)) $(call A,proto base)
 	@mkdir -p $(@D)
 	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(call A,proto base)) $(LIBS_TEST)
+# Uses the shared libraries, so that a test can run it with those of a release.
+$(BUILD)/tests/standalone/combined_client: $(addprefix $(BUILD)/tests/,standalone/combined_client.o lib/reference.o lib/fixture/client.o lib/fixture/token.o) \
+  $(BUILD)/libringkeep.so.0 $(BUILD)/libringkeep-pkcs11.so $(call A,proto base)
+	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) -L$(BUILD) -l:libringkeep.so.0 -lringkeep-pkcs11 $(call group,$(filter %.a,$^)) $(LIBS_TEST)
 # Injects faults, so it is linked with the hook objects too.
 $(BUILD)/tests/standalone/fault_hook.o: CFLAGS_EXTRA += -DRINGKEEP_TEST_HOOKS
 $(BUILD)/tests/standalone/fault_hook: $(BUILD)/tests/standalone/fault_hook.o $(filter-out %/hsm_main.o,$(HOOK_O)) $(TEST_LIB) $(call A,proto base)
