@@ -16,7 +16,7 @@ import time
 from pathlib import Path
 from typing import Callable
 
-TIMEOUT_S = 120
+TIMEOUT_S = 300
 
 
 class Connection:

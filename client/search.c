@@ -188,6 +188,23 @@ static bool visit(void *arg, const struct ringkeep_object *o)
     return !v->stopped;
 }
 
+static bool add_selected(void *arg, const struct ringkeep_object *o)
+{
+    return client_catalogue_add(arg, o) == ERR_OK;
+}
+
+enum err client_select(const struct client_catalogue *all,
+                       struct bytes wanted,
+                       struct client_catalogue *out)
+{
+    struct visitor v = { .cb = add_selected,
+                         .arg = out,
+                         .wanted = { .attributes = wanted.data, .attributes_size = wanted.size } };
+    client_catalogue_each(all, visit, &v);
+    REQUIRE(!v.stopped, ERR_NOMEM);
+    return ERR_OK;
+}
+
 int ringkeep_list(struct ringkeep_client *c,
                   const uint8_t keyring_id[16],
                   bool linearizable,

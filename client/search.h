@@ -12,6 +12,12 @@ enum err client_catch_up(struct ringkeep_client *c,
                          const uint8_t keyring_id[ID_SIZE],
                          uint64_t timeout_ms) MUST_USE;
 
+/* Adds the objects of `all` that have every attribute of `wanted` to the empty catalogue `out`. */
+struct client_catalogue;
+enum err client_select(const struct client_catalogue *all,
+                       struct bytes wanted,
+                       struct client_catalogue *out) MUST_USE;
+
 struct client_age {
     /* It starts at 1 or, for an object that was cloned, undeleted or restored individually, at the
      * core's time in microseconds. */

@@ -10,6 +10,8 @@
 #include "client/base/text.h"
 #include "client/login.h"
 #include "client/pkcs11/deferred.h"
+#include "client/pkcs11/object/issuers.h"
+#include "client/pkcs11/object/reuse.h"
 #include "client/ringkeep_pkcs11.h"
 #include "client/route.h"
 #include "base/clock.h"
@@ -108,9 +110,11 @@ struct p11_pins p11_slot_pins(struct p11_slot *slot)
                                               .bounds = { .min = LIMIT_PASSWORD_MIN,
                                                           .max = LIMIT_PASSWORD } };
     struct p11_pins pins;
-    if (!p11_slot_is_quiet(slot)) {
+    const bool current = slot->reuse.has_pins && p11_reuse_is_current(&slot->reuse);
+    if (!current && !p11_slot_is_quiet(slot)) {
         if (fetch_pins(slot, &pins)) {
             slot->pins = pins;
+            slot->reuse.has_pins = true;
         } else {
             *retry_at_ms(slot) = clock_boot_ms(clock_system()) + LIMIT_SLOT_EVENT_MS;
         }
@@ -212,6 +216,7 @@ static void note_password(struct p11_slot *slot, unsigned role, struct bytes pin
 {
     const bool repeatable = e == 0 && client_login_repeatable(p11_client(), slot->info.keyring_id);
     p11_lock();
+    p11_issuers_drop(slot);
     if (repeatable) {
         p11_deferred_allow(slot, role, pin);
     } else if (!is_undecided(e)) {
@@ -222,7 +227,7 @@ static void note_password(struct p11_slot *slot, unsigned role, struct bytes pin
 
 static int check_password(struct p11_slot *slot, unsigned role, struct bytes pin)
 {
-    const int e = ringkeep_login(p11_client(), slot->info.keyring_id, role, pin.data, pin.size);
+    const int e = p11_reuse_login(slot, role, pin);
     note_password(slot, role, pin, e);
     return e;
 }

@@ -56,6 +56,26 @@ struct p11_bounds {
     uint32_t abilities; /* algorithms that all members support (proto/key/pqc.h) */
 };
 
+/* The listing of an earlier login (object/reuse.h). */
+struct p11_reuse {
+    struct client_catalogue *listing; /* or NULL */
+    unsigned role;
+    struct ringkeep_client *cluster; /* NULL until a lookup has confirmed the listing */
+    uint64_t confirmed_ms, login_ms;
+    uint64_t index;   /* the client's log index at that lookup, or after a later login */
+    uint64_t changed; /* the log index of the keyring's last change */
+    bool has_pins;    /* the PIN status was read after that lookup */
+};
+
+/* The result of the last search for a certificate's subject (object/issuers.h). */
+struct p11_issuers {
+    struct client_catalogue *list; /* NULL if there is none, or the table mirrors the keyring */
+    uint64_t index, record;        /* the log index and record version that it reflects */
+    bool policy_read, reusable;
+    uint64_t until_ms;
+    uint64_t drops; /* counts the calls of p11_issuers_drop */
+};
+
 struct p11_slot {
     struct ringkeep_slot info;
     bool logged_in, logging_in; /* logging_in is also set during a logout */
@@ -77,6 +97,8 @@ struct p11_slot {
      * on use. */
     uint64_t changed_index, record_version, outdated;
     bool some_gone, some_made; /* some objects may have `gone` or `made_here` set */
+    struct p11_reuse reuse;
+    struct p11_issuers issuers;
     unsigned sessions, rw_sessions;
     bool reported; /* in the cluster's latest list */
     bool gone;     /* no longer assigned to this client: no token, no sessions */

@@ -4,6 +4,8 @@
 
 #include <stdlib.h>
 
+#include "client/pkcs11/object/reuse.h"
+
 #define BUCKETS 4096u /* a power of two; handles are sequential */
 
 static struct {
@@ -128,7 +130,7 @@ void p11_slot_logout(struct p11_slot *slot)
 static void logout_if_idle(struct p11_slot *slot)
 {
     if (slot->sessions == 0 && slot->logged_in) {
-        p11_slot_logout(slot);
+        p11_reuse_logout(slot);
     }
 }
 

@@ -23,6 +23,23 @@ t "ringkeep sign needs 9 round trips" retry_ok 15 "9 round trips" \
 GNUTLS_PIN=$(<"$(pin demo)") t "p11tool, which logs in for each object, needs one connection" retry_ok 15 "one connection" \
     foreign counts 1 p11tool --provider "$module" --login --list-all pkcs11:token=demo
 
+export RINGKEEP_CONF=$DIR/client/ringkeep.conf
+searches=(python3 "$here/tests/lib/repeated_searches.py" "$module" "$(pin demo)" "$DIR/certificate")
+trips_between() { # LEAST MOST ACTION
+    local counted
+    counted=$(foreign counts 1 "${searches[@]}" "$3") || return
+    echo "$counted"
+    awk -v least="$1" -v most="$2" '{ exit !($6 >= least && $6 <= most) }' <<<"$counted"
+}
+t "a certificate is made" openssl req -x509 -newkey ed25519 -noenc -subj /CN=any -keyout "$DIR/key" -outform DER -out "$DIR/certificate"
+t "two pages of certificates are stored" foreign "${searches[@]}" create private {1..70}
+t "40 searches for an issuer share their round trips" retry_ok 15 "few round trips" trips_between 8 25 issuers
+t "20 logins reuse a listing, and the cluster checks each" retry_ok 15 "a reused listing" trips_between 60 95 logins
+t "repeated searches show new, changed and destroyed objects" foreign "${searches[@]}" consistency
+t "the keyring becomes strict" krso --policy strict=2
+t "each search for an issuer then takes one round trip" retry_ok 15 "one for each search" trips_between 48 60 issuers
+t "each login then searches again" retry_ok 15 "five for each login" trips_between 108 130 logins
+
 if [ -n "${FULL:-}" ]; then
     assign_many() {
         local i

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "client/base/limits.h"
 #include "client/link/catalogue.h"
+#include "client/pkcs11/object/issuers.h"
 #include "client/pkcs11/object/key_check.h"
 #include "client/pkcs11/object/public_key.h"
 #include "client/pkcs11/object/rule.h"
@@ -504,14 +505,26 @@ static bool needs_cluster(const struct search *q)
     return class_number != CKO_PROFILE && class_number != NSS_ROOT_LIST;
 }
 
+static bool seeks_issuer(const struct search *q)
+{
+    return class_of(q->attributes, q->count) == CKO_CERTIFICATE &&
+           p11_attr_find(q->attributes, q->count, CKA_SUBJECT) != NULL &&
+           p11_attr_find(q->attributes, q->count, CKA_LABEL) == NULL &&
+           p11_attr_find(q->attributes, q->count, CKA_ID) == NULL;
+}
+
 /* A program may search every token many times to find another token's object. If it started in an
  * outage, one search waits for the cluster, and those soon after it fail at once. */
 static CK_RV look_up(struct p11_session *s,
+                     const struct search *q,
                      const struct ringkeep_filter *filter,
                      struct client_catalogue **found)
 {
     static _Atomic uint64_t retry_at_ms[LIMIT_CLUSTERS];
     if (!client_slot_is_unconfirmed(p11_client(), s->slot->info.slot)) {
+        if (seeks_issuer(q)) {
+            return p11_issuers_look_up(s, filter, found);
+        }
         return p11_objects_lookup(s, filter, found);
     }
     const size_t cluster = s->slot->info.slot / LIMIT_CLUSTER_SLOTS;
@@ -534,7 +547,7 @@ static CK_RV search(struct p11_session *s, struct search *q)
     const struct ringkeep_filter filter = { .attributes = indexed.data,
                                             .attributes_size = indexed.size };
     if (rv == CKR_OK && needs_cluster(q)) {
-        rv = look_up(s, &filter, &candidates);
+        rv = look_up(s, q, &filter, &candidates);
     }
     if (rv == CKR_OK) {
         p11_lock();

@@ -10,6 +10,8 @@
 #include "client/base/limits.h"
 #include "client/link/catalogue.h"
 #include "client/link/internal.h"
+#include "client/pkcs11/object/issuers.h"
+#include "client/pkcs11/object/reuse.h"
 #include "proto/key/search.h"
 
 #define OBJECTS_MAX LIMIT_OBJECTS_PER_KEYRING
@@ -127,6 +129,8 @@ static bool is_stale(const struct p11_object *o, uint64_t refresh)
 void p11_objects_clear(struct p11_slot *slot, bool private_only)
 {
     drop_where(slot, 0, private_only ? is_private : is_any, 0);
+    p11_issuers_drop(slot);
+    p11_reuse_drop(slot);
     ringkeep_check_end(slot->snapshot);
     slot->snapshot = NULL;
 }
@@ -137,6 +141,8 @@ void p11_objects_free(struct p11_slot *slot)
         p11_object_clear(&slot->objects[i]);
     }
     free(slot->objects);
+    p11_issuers_drop(slot);
+    p11_reuse_drop(slot);
     ringkeep_check_end(slot->snapshot);
     slot->snapshot = NULL;
     slot->objects = NULL;
@@ -424,7 +430,7 @@ CK_RV p11_objects_lookup(struct p11_session *s,
     p11_unlock();
     int error;
     if (use_index) {
-        error = ringkeep_look_up(p11_client(), slot->info.keyring_id, filter, found);
+        error = p11_reuse_look_up(slot, filter, found);
     } else {
         error = (int)ERR_UNSUPPORTED;
     }

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reuses a listing for an application that lists a token and then logs in again for each object,
+ * as GnuTLS does. The cluster checks every login. The searches that follow it at once are answered
+ * from the listing, if a recent lookup has shown that the keyring is unchanged. Strict keyrings,
+ * HA groups and STC always ask. */
+#ifndef RINGKEEP_CLIENT_PKCS11_OBJECT_REUSE_H
+#define RINGKEEP_CLIENT_PKCS11_OBJECT_REUSE_H
+
+#include "client/pkcs11/p11.h"
+
+#define P11_REUSE_MS 10u /* a search this soon after a reply may be answered locally */
+
+/* Without the lock: asks the cluster, and returns true if the keyring is not strict. */
+bool p11_reuse_allowed(const struct p11_slot *slot);
+/* Without the lock: these work like ringkeep_login and ringkeep_look_up. */
+int p11_reuse_login(struct p11_slot *slot, unsigned role, struct bytes pin);
+int p11_reuse_look_up(struct p11_slot *slot,
+                      const struct ringkeep_filter *filter,
+                      struct client_catalogue **found);
+
+/* The other functions require the lock. */
+/* Works like p11_slot_logout, but keeps the login's listing. */
+void p11_reuse_logout(struct p11_slot *slot);
+bool p11_reuse_is_current(const struct p11_reuse *r);
+void p11_reuse_drop(struct p11_slot *slot);
+
+#endif
