@@ -66,6 +66,9 @@ else
     skip "the daemons' memory has no marker" "needs root"
 fi
 
+# shellcheck source=tests/lib/release_build.sh
+. "$here/tests/lib/release_build.sh"
+t "the client of release 0.2.0 is built" release_client 4db5461 "$DIR"
 t "policy 37 refuses a released client that lacks STC" refused_text 1 'policy 37|ACTION_PROHIBITED|0x1b' env RINGKEEP_DEBUG=1 \
     RINGKEEP_CONF="$DIR/client/ringkeep.conf" pkcs11-tool --module "$DIR/module-then.so" --login --pin "$(cat "$(pin demo)")" -O
 t "turning policy 37 off is destructive" refused_text 0 'destr' secure policy set --keyring demo --policy 37=0 --dry-run
@@ -87,9 +90,6 @@ done
 
 # shellcheck source=tests/lib/rollover.sh
 . "$here/tests/lib/rollover.sh"
-# shellcheck source=tests/lib/release_build.sh
-. "$here/tests/lib/release_build.sh"
-t "the client of release 0.2.0 is built" release_client 4db5461 "$DIR"
 t "an SMK rollover starts" start
 t "the STC login works during the rollover" gives OK sign verify
 t "the rollover reseals the records under policy 37" reaches phase "ready to end"
