@@ -92,6 +92,12 @@ static void succeed(struct request *r, enum err opened, const struct core_reply 
     if (opened == ERR_OK) {
         (void)!opening_end(r, &op->opening, core, &reply);
     }
+    /* The first login of a round has seen every write that was acknowledged before it arrived. */
+    if (opened == ERR_OK && op->earlier == NULL) {
+        reply.has_changed_index = reply.has_record_version = 1;
+        reply.changed_index = op->opening.changed_index;
+        reply.record_version = op->opening.version;
+    }
     reply.has_login_reply = 1;
     reply.login_reply = wire_data(buf_bytes(&op->login_reply));
     if (op->context) {

@@ -23,6 +23,7 @@ enum err opening_begin(struct request *r,
     TRY(query_keyring(view, o->keyring_id, &keyring));
     const struct bytes spki = bytes_of(r->client->spki_hash, X509_SPKI_HASH);
     o->version = keyring->version;
+    o->changed_index = keyring->changed_index;
     struct core_request q = { .command = CORE_OPEN_PUBLIC };
     if (o->ticket.size > 0) {
         q.command = CORE_OPEN;

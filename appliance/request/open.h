@@ -9,9 +9,10 @@ struct Ringkeep__Reply;
 
 struct opening {
     uint8_t keyring_id[ID_SIZE];
-    struct bytes ticket; /* empty for a public session */
-    struct bytes stc;    /* the client's STC hello, or empty */
-    uint64_t version;    /* of the record that opening_begin sent to the core */
+    struct bytes ticket;    /* empty for a public session */
+    struct bytes stc;       /* the client's STC hello, or empty */
+    uint64_t version;       /* of the record that opening_begin sent to the core */
+    uint64_t changed_index; /* of the keyring's objects in the same view */
 };
 
 /* Has the core open the session with the record from `view`. If it returns ERR_OK, it was a tail

@@ -231,12 +231,15 @@ void client_session_adopt(struct client_call *call,
     memcpy(s.keyring_id, keyring_id, ID_SIZE);
     client_lock(c);
     const struct client_session *have = client_conn_session(conn, keyring_id);
-    if (login_of(c, &s) == NULL || conn->session_count >= SESSIONS_KEPT) {
+    struct client_login *login = login_of(c, &s);
+    if (login == NULL || conn->session_count >= SESSIONS_KEPT) {
         send_close(c, conn, &s);
     } else {
         if (have != NULL && have->serial != serial) {
             drop_session(c, conn, keyring_id);
         }
+        login->view =
+            (struct client_login_view){ reply->index, reply->changed_index, reply->record_version };
         (void)take_session(c, conn, &s, reply);
     }
     client_mux_flush(c);

@@ -63,6 +63,9 @@ struct client_login {
     unsigned role;
     struct buf ticket;
     uint8_t ts[ENVELOPE_TS];
+    struct client_login_view { /* the keyring's state, as the login's reply gave it; or zero */
+        uint64_t index, changed, record;
+    } view;
     struct stc_known known;
     struct client_relogin relogin;
 };

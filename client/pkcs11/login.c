@@ -110,11 +110,9 @@ struct p11_pins p11_slot_pins(struct p11_slot *slot)
                                               .bounds = { .min = LIMIT_PASSWORD_MIN,
                                                           .max = LIMIT_PASSWORD } };
     struct p11_pins pins;
-    const bool current = slot->reuse.has_pins && p11_reuse_is_current(&slot->reuse);
-    if (!current && !p11_slot_is_quiet(slot)) {
+    if (!p11_slot_is_quiet(slot)) {
         if (fetch_pins(slot, &pins)) {
             slot->pins = pins;
-            slot->reuse.has_pins = true;
         } else {
             *retry_at_ms(slot) = clock_boot_ms(clock_system()) + LIMIT_SLOT_EVENT_MS;
         }

@@ -61,10 +61,9 @@ struct p11_reuse {
     struct client_catalogue *listing; /* or NULL */
     unsigned role;
     struct ringkeep_client *cluster; /* NULL until a lookup has confirmed the listing */
-    uint64_t confirmed_ms, login_ms;
-    uint64_t index;   /* the client's log index at that lookup, or after a later login */
-    uint64_t changed; /* the log index of the keyring's last change */
-    bool has_pins;    /* the PIN status was read after that lookup */
+    uint64_t confirmed_ms;           /* when that lookup or the last login ended */
+    uint64_t index;                  /* the client's log index at that time */
+    uint64_t changed;                /* the log index of the keyring's last change */
 };
 
 /* The result of the last search for a certificate's subject (object/issuers.h). */

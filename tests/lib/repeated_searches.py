@@ -15,7 +15,7 @@ from p11 import POSITIONS, info, must, open_session
 POSITIONS.update(CloseSession=14, CreateObject=21, SetAttributeValue=26)
 CLASS, TOKEN, PRIVATE, LABEL, VALUE, CERTIFICATE_TYPE, SUBJECT, ID = 0, 1, 2, 3, 0x11, 0x80, 0x101, 0x102
 USER, PIN_INCORRECT, REPEATS = 1, 0xA0, 20
-PROMISED_S = {SUBJECT: 0.01, LABEL: 0.25}  # the delays in docs/reference/pkcs11.md
+PROMISED_S = {SUBJECT: 0.01, LABEL: 0}  # a login shows all earlier writes (docs/reference/pkcs11.md)
 PIN = Path(sys.argv[2]).read_bytes()
 slot, session = open_session("demo")
 

@@ -12,7 +12,6 @@
 #include "proto/key/search.h"
 #include "proto/policy.h"
 
-#define CONFIRM_MS 250u     /* how long a lookup vouches for the listing */
 #define REUSE_OBJECTS 4096u /* a longer listing takes too long to scan */
 
 void p11_reuse_drop(struct p11_slot *slot)
@@ -39,10 +38,10 @@ void p11_reuse_logout(struct p11_slot *slot)
     slot->reuse = kept;
 }
 
-/* Each write of this client raises its index. */
-bool p11_reuse_is_current(const struct p11_reuse *r)
+/* Each write or login of this client raises its index. */
+static bool is_current(const struct p11_reuse *r)
 {
-    if (r->cluster == NULL || clock_boot_ms(clock_system()) >= r->confirmed_ms + CONFIRM_MS) {
+    if (r->cluster == NULL || clock_boot_ms(clock_system()) >= r->confirmed_ms + P11_REUSE_MS) {
         return false;
     }
     client_lock(r->cluster);
@@ -52,19 +51,29 @@ bool p11_reuse_is_current(const struct p11_reuse *r)
     return same;
 }
 
+/* Confirms the listing if the login's reply shows that the keyring is unchanged. */
+static void confirm_by_login(struct p11_reuse *r, const uint8_t keyring_id[ID_SIZE])
+{
+    client_lock(r->cluster);
+    const struct client_keyring *k = client_keyring_find(r->cluster, keyring_id, false);
+    if (k != NULL && k->login.view.changed == r->changed &&
+        k->login.view.record == r->listing->record) {
+        r->index = k->login.view.index;
+        r->confirmed_ms = clock_boot_ms(clock_system());
+    }
+    client_unlock(r->cluster);
+}
+
 int p11_reuse_login(struct p11_slot *slot, unsigned role, struct bytes pin)
 {
     struct p11_reuse *r = &slot->reuse;
-    p11_lock();
-    const bool was_current = p11_reuse_is_current(r);
-    p11_unlock();
     const int e = ringkeep_login(p11_client(), slot->info.keyring_id, role, pin.data, pin.size);
     p11_lock();
-    r->login_ms = clock_boot_ms(clock_system());
+    r->confirmed_ms = 0;
     if (e != 0 || role != r->role) {
         p11_reuse_drop(slot);
-    } else if (was_current && r->cluster != NULL) {
-        r->index = client_call_index(r->cluster); /* a login's log entries change no object */
+    } else if (r->cluster != NULL) {
+        confirm_by_login(r, slot->info.keyring_id);
     }
     p11_unlock();
     return e;
@@ -73,8 +82,7 @@ int p11_reuse_login(struct p11_slot *slot, unsigned role, struct bytes pin)
 /* Returns NULL if nothing matches, because only the cluster may report an object as missing. */
 static struct client_catalogue *recall(const struct p11_reuse *r, struct bytes wanted)
 {
-    if (!search_names_a_key(wanted) || !p11_reuse_is_current(r) ||
-        clock_boot_ms(clock_system()) >= r->login_ms + P11_REUSE_MS) {
+    if (!search_names_a_key(wanted) || !is_current(r)) {
         return NULL;
     }
     struct client_catalogue *found = client_catalogue_make();
@@ -103,7 +111,6 @@ static enum err ask_and_confirm(struct p11_slot *slot,
                                 struct client_catalogue **found)
 {
     struct ringkeep_client *cluster = client_route(p11_client(), slot->info.keyring_id);
-    const uint64_t asked_ms = clock_boot_ms(clock_system());
     const uint64_t index = client_call_index(cluster); /* the reply is at least this new */
     TRY((enum err)ringkeep_look_up(p11_client(), slot->info.keyring_id, filter, found));
     bool usable = (*found)->changed <= r->listing->index && (*found)->record == r->listing->record;
@@ -116,8 +123,7 @@ static enum err ask_and_confirm(struct p11_slot *slot,
         p11_reuse_drop(slot);
     } else if (slot->reuse.listing == r->listing) {
         slot->reuse.cluster = cluster;
-        slot->reuse.confirmed_ms = asked_ms;
-        slot->reuse.has_pins = false;
+        slot->reuse.confirmed_ms = clock_boot_ms(clock_system());
         slot->reuse.index = index;
         slot->reuse.changed = (*found)->changed;
     }

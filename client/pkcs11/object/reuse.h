@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reuses a listing for an application that lists a token and then logs in again for each object,
  * as GnuTLS does. The cluster checks every login. The searches that follow it at once are answered
- * from the listing, if a recent lookup has shown that the keyring is unchanged. Strict keyrings,
+ * from the listing, if its reply shows that nothing has changed. Strict keyrings,
  * HA groups and STC always ask. */
 #ifndef RINGKEEP_CLIENT_PKCS11_OBJECT_REUSE_H
 #define RINGKEEP_CLIENT_PKCS11_OBJECT_REUSE_H
@@ -21,7 +21,6 @@ int p11_reuse_look_up(struct p11_slot *slot,
 /* The other functions require the lock. */
 /* Works like p11_slot_logout, but keeps the login's listing. */
 void p11_reuse_logout(struct p11_slot *slot);
-bool p11_reuse_is_current(const struct p11_reuse *r);
 void p11_reuse_drop(struct p11_slot *slot);
 
 #endif
