@@ -11,7 +11,7 @@
 trap 'ha_end; e2e_end' EXIT
 cd "$DIR" || exit 1
 # The group's first cluster has one member, so only the group can replace it.
-start() { start_cluster && share_secrets && MEMBERS=3 second start_cluster && both allow_cloning && write_group_conf; }
+start() { MEMBERS=1 start_cluster && share_secrets && MEMBERS=3 second start_cluster && both allow_cloning && write_group_conf; }
 plain() { CONF=$DIR/second/at-m2/ringkeep.conf second "$@"; }
 stc() { CONF=$DIR/second/at-m2/stc.conf second "$@"; }
 group() { CONF=$HA_CONF KEYRING=demo-ha "$@"; }

@@ -46,12 +46,14 @@ combines() {
 }
 
 # survives SIGNAL MEMBER: all calls get their results, although the member's daemon gets KILL or STOP among them.
+# Its launcher is paused, or a new daemon could answer before any call has had to move.
 survives() {
-    local pid code
-    pid=$(daemon_pid "$2") || return
+    local pid launcher code
+    pid=$(daemon_pid "$2") && launcher=$(member_pid "$2") || return
     expect_death "$1" "$pid"
-    calls all "$(kill -l "$1")" "$pid"
+    LAUNCHER=$launcher calls all "$(kill -l "$1")" "$pid"
     code=$?
     [ "$1" = KILL ] || kill -CONT "$pid"
+    kill -CONT "$launcher"
     wait_ok 60 "$2 to return" all_connected && [ "$code" -eq 0 ] && [ "$(results moved)" -gt 0 ]
 }

@@ -15,7 +15,7 @@
  *     destroy LABEL CONF                 signs before and after another client destroys the key
  *     padding                            decrypts from a queue, always with invalid padding
  *
- * The signal is sent while calls are in flight. */
+ * The signal is sent while calls are in flight. The process LAUNCHER, if set, is paused first. */
 #include <openssl/pem.h>
 #include <openssl/rsa.h>
 #include <pthread.h>
@@ -94,7 +94,7 @@ static unsigned short generator[3];
 static unsigned tally[ERRORS], padding_errors;
 static pthread_barrier_t start;
 static struct {
-    int signal, pid;
+    int signal, pid, launcher;
     atomic_int countdown; /* answers until the signal is sent */
 } fault;
 
@@ -374,6 +374,9 @@ static void note_answer(struct call *c, int error)
     c->error = error;
     c->answers++;
     if (--fault.countdown == 0 && fault.pid > 0) {
+        if (fault.launcher > 0) {
+            OK(kill(fault.launcher, SIGSTOP));
+        }
         OK(kill(fault.pid, fault.signal));
     }
 }
@@ -560,6 +563,10 @@ static void run_command(int argc, char **argv)
         fault.signal = (int)strtol(argv[argc - 2], NULL, 10);
         fault.pid = (int)strtol(argv[argc - 1], NULL, 10);
         OK(fault.pid <= 0);
+    }
+    const char *launcher = getenv("LAUNCHER");
+    if (launcher != NULL) {
+        fault.launcher = (int)strtol(launcher, NULL, 10);
     }
     OK(ringkeep_find_linearizable(f.client, f.keyring_id, keep_id, NULL));
     if (strcmp(command, "busy") == 0) {
