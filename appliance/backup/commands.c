@@ -14,6 +14,7 @@
 #include "appliance/command/preview.h"
 #include "appliance/command/request.h"
 #include "appliance/backup/internal.h"
+#include "appliance/task/membership.h"
 #include "base/file.h"
 #include "base/parse.h"
 #include "base/syserr.h"
@@ -70,9 +71,25 @@ static void give_key(struct admin_request *r)
     admin_done(r);
 }
 
+/* The key is committed, so its shares are released even if the core must learn of it later. */
+static void on_core_informed(void *arg, enum err e, const struct core_reply *core)
+{
+    (void)e;
+    (void)core;
+    give_key(arg);
+}
+
+/* Otherwise the next command could still find the old recovery key in this member's core. */
+static void inform_core(struct admin_request *r)
+{
+    if (!task_show_membership(&r->task, 0, on_core_informed)) {
+        give_key(r);
+    }
+}
+
 static void on_committed(struct admin_request *r, const struct outcome *outcome)
 {
-    admin_visible(r, outcome->index, give_key);
+    admin_visible(r, outcome->index, inform_core);
 }
 
 /* Commits the new recovery key before releasing its shares, so that every member will know it. */
