@@ -237,13 +237,6 @@ static void begin_fresh(struct ringkeep_queue *q)
     }
 }
 
-static void advance_notified(struct ringkeep_queue *q)
-{
-    while (q->sleeper.notified != NULL) {
-        step(q, (struct queue_entry *)q->sleeper.notified);
-    }
-}
-
 /* Advances the calls whose timer has expired or that wait for a connection. Also probes the members
  * every POLL_MS. */
 static void advance_due(struct ringkeep_queue *q)
@@ -295,6 +288,18 @@ static void call_back(struct ringkeep_queue *q)
         finish(q, take(&q->ended));
     }
     client_lock(q->client);
+}
+
+/* A failed call's callback runs at once, before another reply replaces ringkeep_last_text. */
+static void advance_notified(struct ringkeep_queue *q)
+{
+    while (q->sleeper.notified != NULL) {
+        struct queue_entry *p = (struct queue_entry *)q->sleeper.notified;
+        step(q, p);
+        if (!p->begun && p->error != ERR_OK) {
+            call_back(q);
+        }
+    }
 }
 
 unsigned ringkeep_queue_poll(struct ringkeep_queue *q, unsigned timeout_ms)
