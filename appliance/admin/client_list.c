@@ -8,6 +8,7 @@
 #include "appliance/admin/app_users.h"
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
+#include "appliance/console/identity.h"
 #include "appliance/keyring/keyring.h"
 #include "base/crypt/x509.h"
 #include "base/parse.h"
@@ -140,6 +141,9 @@ static enum err take_application(struct admin_request *r,
 {
     struct summary keyrings = { .view = view };
     bool stop = false;
+    if (console_identity_is_name(r->a, row->name)) {
+        return ERR_OK;
+    }
     TRY(query_each_assignment(view, key, summarize, &keyrings));
     if (keyrings.text[0] == '\0' || !admin_find_page(r, key, &stop)) {
         REQUIRE(!stop, ERR_NOTFOUND);

@@ -36,9 +36,10 @@ static enum err describe(const struct appliance *a, const char *keyring, json_t 
     TRY(x509_key_spki(key, &spki, hash));
     const bool valid = known && !row->revoked &&
                        x509_cert_is_current(wire_bytes(row->cert), clock_wall_s(a->clock));
-    *out = json_pack("{so so so sb}", "client", json_sprintf("console-%.56s", a->settings->name),
-                     "client_hash", console_hex_of(bytes_of(hash, sizeof hash)), "spki",
-                     console_hex_of(buf_bytes(&spki)), "registered", valid);
+    *out =
+        json_pack("{so so so sb}", "client", json_sprintf(CONSOLE_CLIENT_NAME, a->settings->name),
+                  "client_hash", console_hex_of(bytes_of(hash, sizeof hash)), "spki",
+                  console_hex_of(buf_bytes(&spki)), "registered", valid);
     if (keyring[0] == '\0') {
         return ERR_OK;
     }
