@@ -399,9 +399,10 @@ static enum err list(struct application *a)
         }
         if (is_set(role, "application") &&
             json_array_insert_new(a->rows, at,
-                                  json_pack("{ss ss ss}", "name", name, "mount",
+                                  json_pack("{ss ss ss ss sO*}", "name", name, "mount",
                                             setting_of(role, "mount"), "key",
-                                            setting_of(role, "key"))) != 0) {
+                                            setting_of(role, "key"), "role", name, "policies",
+                                            json_object_get(role, "token_policies"))) != 0) {
             return ERR_NOMEM;
         }
     }

@@ -136,6 +136,9 @@ enum err app_windows_check(const struct app *app) MUST_USE;
 void app_windows_directory(const struct app *app, char out[APP_PATH]);
 void app_windows_put_word(FILE *out, const char *text); /* quoted for PowerShell */
 
+/* -- transit_list.c: the applications in --keyring. The caller frees *reply, even on error. -- */
+enum err app_transit_list(struct cli *s, json_t **reply) MUST_USE;
+
 /* -- request.c: the member's part alone, for `seal` and for a shell without files -- */
 enum err app_request(struct cli *s) MUST_USE;
 

@@ -337,7 +337,11 @@ enum err cli_app_transit(struct cli *s)
                          "NAME --transit' revokes its credentials, and 'ringkeep app add NAME "
                          "--transit --key KEY' issues new ones");
     }
-    TRY(check_options(s));
+    const bool as_client = strcmp(command, "list") == 0 && s->options.keyring != NULL &&
+                           s->options.gateway == NULL && !s->seals;
+    if (!as_client) {
+        TRY(check_options(s));
+    }
     transit_wipe_json();
     json_auto_t *reply = NULL;
     json_auto_t *request =
@@ -346,6 +350,8 @@ enum err cli_app_transit(struct cli *s)
     TRY(put_text(s, request, "name", name));
     if (adds) {
         TRY(add(s, request, &reply));
+    } else if (as_client) {
+        TRY(app_transit_list(s, &reply));
     } else {
         TRY(ask(s, request, &reply));
     }
