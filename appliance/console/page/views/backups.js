@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // Creating, downloading, checking and deleting backups.
 import { actionButton, rowButton } from "../action.js";
-import { Failure, post, read, rowsOf, run, session, sleep } from "../api.js";
+import { Failure, may, post, read, rowsOf, run, session, sleep } from "../api.js";
 import { fromHex } from "../bytes.js";
 import { download } from "../dom.js";
 import { commandLine, count, size, time } from "../format.js";
 import { STATE } from "../states.js";
 import { list } from "../table.js";
-import { badge, heading, replyProperties } from "../widgets.js";
+import { badge, heading, replyProperties, section } from "../widgets.js";
+import { backupStatus } from "./backups_status.js";
 
 const PROGRESS_MS = 500;
 
@@ -65,7 +66,8 @@ const check = (backup) => ({
 
 export const backupsView = () => [
   heading("Backups", `The backups stored on ${session.member}. Keep a copy on another machine.`, actionButton(CREATE, true)),
-  list({
+  may("status") && backupStatus(),
+  section("Stored backups", list({
     name: "Backups",
     load: rowsOf("backup list"),
     sort: "time",
@@ -83,5 +85,5 @@ export const backupsView = () => [
       rowButton(check(row.backup)),
       rowButton({ title: `Delete ${row.backup}`, label: "Delete", command: "backup delete", args: { backup: row.backup }, confirm: row.backup }),
     ],
-  }),
+  })),
 ];
