@@ -80,7 +80,7 @@ static const struct action *find_action(const char *name)
 static bool add_option(json_t *arguments, const char *option, const json_t *value)
 {
     const bool flag = strcmp(option, "dry-run") == 0 || strcmp(option, "linearizable") == 0 ||
-                      strcmp(option, "keys") == 0;
+                      strcmp(option, "keys") == 0 || strcmp(option, "transit") == 0;
     json_t *argument = NULL;
     if (value == NULL || json_is_null(value) || json_is_false(value) ||
         (json_is_string(value) && json_string_length(value) == 0)) {
@@ -245,6 +245,7 @@ void console_keys(struct console_task *t)
     } else if (console_open_paging(t)) {
         /* A list includes what applications have just written at other members. */
         console_put(t->in, "linearizable", json_true());
+        console_put(t->in, "transit", json_true()); /* without it, `app list` is not a client's */
         record(t, a, NULL, on_recorded);
     }
 }

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Everyday tasks on one member: applications, one key's page, reading the audit log, following advice and unsealing."""
+"""Everyday tasks on one member: applications, one key's page, reading the audit log, following advice, backups and unsealing."""
 import base64
 import json
 
@@ -143,6 +143,51 @@ def signing_keys(page):
     has("a missing key is named", page.texts(".notice.critical")[0], "missing")
 
 
+def certificate(page):
+    page.go("key/demo/plain")
+    check("a key without a certificate shows none", "Attributes" in page.texts("h2") and "Certificate" not in page.texts("h2"), page.text())
+    demo("cert issue demo plain --self-signed --profile server --subject /CN=www.example.com --days 90 --out plain.crt")
+    demo("cert import demo plain.crt")
+    page.go("key/demo/plain")
+    has("a key's page shows its certificate", page.texts("dd"), "CN=www.example.com", "DNS:www.example.com")
+    page.inspect("full-key-certificate")
+
+
+def transit_applications(page):
+    def app(command):
+        return json.loads(sh(f'"$BUILD/ringkeep" --json app {command} --transit --gateway gateway/gateway.conf'))
+
+    def cells(selector):
+        return page.texts(f"[aria-label='Transit applications'] tbody {selector}")
+
+    page.go("applications")
+    same("the console's client has a keyring, but is not an application",
+         ("console-m1" in rows("keyring clients demo", "name"), page.texts("tbody th")), (True, ["demo-client", "web"]))
+    page.press("Show")
+    page.shows("No such keyring")
+    same("a missing keyring is reported beside its field", list(page.errors()), ["Gateway's keyring"])
+    page.submit({"Gateway's keyring": "demo"})
+    has("an existing login lists the transit applications", page.text(), "has no transit applications")
+    page.press("Log out")
+    sh("""gateway_up gateway $((BASE + 1797)) >/dev/null 2>&1 && . gateway/env &&
+          curl -fsS --cacert "$VAULT_CACERT" -H "X-Vault-Token: $VAULT_TOKEN" -d '{}' "$VAULT_ADDR/v1/auth/approle/role/other" &&
+          gateway_stop gateway""")
+    app("add shop")
+    app("add billing --key invoices --type ec:P-256")
+    page.act("Show", {"Keyring password": password("demo")})
+    page.shows("app-shop")
+    same("transit applications are listed, and other roles are not", cells("th"), ["billing", "shop"])
+    same("a row gives the mount, key, role and policy", cells("td")[:4], ["transit", "invoices", "billing", "app-billing"])
+    same("a client and the gateway list the same", json.loads(demo("app list --transit --keyring demo"))["rows"], app("list")["rows"])
+    page.inspect("full-transit")
+    page.form("Commands for shop")
+    page.inspect("form-transit")
+    sh(f'PATH=$BUILD:$PATH; {page.texts("pre")[1]} --gateway gateway/gateway.conf')
+    page.dismiss()
+    page.go("applications")
+    same("the command removes the application, and the page remembers the keyring", cells("th"), ["billing"])
+
+
 def deleted_keys(page):
     sh("krso --policy key_grace_days --value 7 && make_key mistake && make_key obsolete")
     for name in ("mistake", "obsolete"):
@@ -172,12 +217,36 @@ def audit(page):
     page.inspect("full-audit-keys")
 
 
+def failing_schedule(page):
+    page.go("backups")
+    same("at first there is neither a schedule nor a drill", page.texts(".badge"), ["no drill yet", "off"])
+    page.act("Change schedule")
+    page.shows("failing")
+    has("a failing schedule gives its cause", page.texts("dd")[2], "no recovery key")
+    page.inspect("failing-schedule")
+    page.act("Change schedule", {"Hours between backups": "0"})
+    same("0 hours turn the schedule off", page.texts(".badge")[1], "off")
+
+
 def advice(page):
     sh("admin m1 backup key 1 ann --out shares --po-pin-file \"$(pin po)\"")
     page.go("overview")
     page.inspect("full-advice")
     page.act("Create a backup")
     same("advice opens the form that follows it", (len(rows("backup list", "backup")), page.value("location.hash")), (1, "#/backups"))
+
+
+def backups(page):
+    page.go("backups")
+    sh('drill_programs && BUILD=$DIR/bin admin m1 backup drill "$1" --share shares/share-1.txt', *rows("backup list", "backup"))
+    page.act("Change schedule", {"Hours between backups": "12", "Backups to keep": "5"})
+    wait("a scheduled backup", lambda: "scheduled" in rows("backup list", "kind"))
+    page.go("backups")
+    status = cli("status")
+    same("the form sets the schedule", (status["backup_every_hours"], status["backup_keep"]), (12, 5))
+    same("the page shows the schedule", page.texts("dd")[3:], ["on", "12 hours", "5 scheduled backups"])
+    same("the page shows the last drill", page.texts("dd")[:2], ["succeeded", status["last_drill"][:20]])
+    page.inspect("full-schedule")
 
 
 def unseal(page):
@@ -205,4 +274,5 @@ def encrypted_audit(page):
     has("its command line reads them with the Auditor's key", sh('ringkeep() { admin m1 "$@"; }; ' + page.texts("pre")[0]), "after encryption")
 
 
-run(applications, application_changes, secret_key, signing_keys, audit, deleted_keys, advice, unseal, encrypted_audit)
+run(applications, application_changes, secret_key, signing_keys, audit, certificate, transit_applications, deleted_keys,
+    failing_schedule, advice, backups, unseal, encrypted_audit)

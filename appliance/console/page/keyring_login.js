@@ -115,6 +115,9 @@ const enter = (keyring, after) => ({
   after,
 });
 
+/** @param {string} keyring @param {() => void} after */
+export const openLogin = (keyring, after) => openWithAccess(enter(keyring, after));
+
 /**
  * Shows the content once the user has logged in to the keyring.
  * @param {string} keyring @param {(keys: Keys) => Content} content
@@ -125,7 +128,7 @@ export function withLogin(keyring, content) {
     const keys = keysOf(keyring, render);
     fill(body, keys ? content(keys) : h("div", { class: "card empty stack" },
       h("p", {}, "Keys require the keyring's password. The login lasts until you reload or close this tab."),
-      may("console login") && h("p", {}, button("Log in", () => openWithAccess(enter(keyring, render)), { class: "primary" }))));
+      may("console login") && h("p", {}, button("Log in", () => openLogin(keyring, render), { class: "primary" }))));
     if (body.isConnected) focus(document, "h1");
   }
   render();

@@ -8,13 +8,14 @@ import { list } from "../table.js";
 import { address, below, button, heading, link, notice, properties, section, shortId } from "../widgets.js";
 import { addApplication, shareKeyring } from "./application_add.js";
 import { endOldPassword, replaceApplication, rotateApplication } from "./application_change.js";
+import { transitApplications } from "./applications_transit.js";
 import { revoked } from "./clients.js";
 
 /** @param {string} name @returns {Action} */
 const remove = (name) => ({ title: `Remove ${name}`, label: "Remove", command: "app remove", args: { client: name }, confirm: name, result: revoked });
 
 export const applicationsView = () => [
-  heading("Applications", "An application is a client together with the keyrings that it uses.",
+  heading("Applications", "An application uses keys through its own client, or through the transit API.",
     may("app add") && button("Add to existing keyring", shareKeyring),
     may("app add") && may("keyring create") && button("Add application", addApplication, { class: "primary" })),
   list({
@@ -28,6 +29,7 @@ export const applicationsView = () => [
     ],
     actions: ({ name }) => rowButton(remove(name)),
   }),
+  may("console login") && may("console keys") && transitApplications(),
 ];
 
 /** @param {Json} app */
