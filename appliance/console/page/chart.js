@@ -6,7 +6,7 @@ import { time } from "./format.js";
 const WIDTH = 300;
 const HEIGHT = 80;
 const HOUR_S = 3600;
-const SPANS_S = [600, 900, 1800]; // shorter time axes, for a cluster that started recently
+const SPANS_S = [300, 600, 900, 1800]; // shorter time axes, for a cluster that started recently
 
 /**
  * @param {string} title @param {Json} load of /console/overview
