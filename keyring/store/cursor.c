@@ -141,12 +141,26 @@ static void close_cursor(MDB_cursor **cursor)
     }
 }
 
+static enum err open_cached_cursor(const struct store_view *v, enum store_table table)
+{
+    if (v->cursors[table] != NULL) {
+        return ERR_OK;
+    }
+    return read_result(v, mdb_cursor_open(v->txn, v->env->tables[table], &v->cursors[table]));
+}
+
 /* Fills in the keys before and after r->key, which is expected to exist or to be absent. */
 static enum err find_neighbors(const struct store_view *v, struct fingerprint_row *r, bool exists)
 {
-    __attribute__((cleanup(close_cursor))) MDB_cursor *cursor = NULL;
+    __attribute__((cleanup(close_cursor))) MDB_cursor *own = NULL;
     struct row before, after;
-    TRY(read_result(v, mdb_cursor_open(v->txn, v->env->tables[r->table], &cursor)));
+    /* The writer's cursor is already on the key's page, but must stay on a row for delete_row. */
+    if (v->cursors != NULL && !exists) {
+        TRY(open_cached_cursor(v, r->table));
+    } else {
+        TRY(read_result(v, mdb_cursor_open(v->txn, v->env->tables[r->table], &own)));
+    }
+    MDB_cursor *cursor = own != NULL ? own : v->cursors[r->table];
     TRY(seek(v, r->table, cursor, r->key, &before, &after));
     REQUIRE(bytes_equal(after.key, r->key) == exists, store_suspect(v->store));
     if (exists) {
@@ -165,7 +179,6 @@ static enum err check_lookup(const struct store_view *v,
                              const MDB_val *value)
 {
     struct fingerprint_row absent = { .table = table, .key = key };
-    REQUIRE(value == NULL || value->mv_size <= LIMIT_COMMAND, store_suspect(v->store));
     if (v->fingerprints == NULL || table == STORE_META) {
         return ERR_OK;
     }
@@ -180,12 +193,24 @@ static enum err check_lookup(const struct store_view *v,
 
 /* -- reading ----------------------------------------------------------------------- */
 
-static enum err open_cached_cursor(const struct store_view *v, enum store_table table)
+/* The caller must verify the result. */
+static enum err look_up(const struct store_view *v,
+                        enum store_table table,
+                        struct bytes key,
+                        MDB_val *value)
 {
-    if (v->cursors[table] != NULL) {
-        return ERR_OK;
+    MDB_val k = store_key_in(key);
+    if (v->cursors == NULL) {
+        TRY(read_result(v, mdb_get(v->txn, v->env->tables[table], &k, value)));
+    } else {
+        if (v->fingerprints != NULL) {
+            fingerprint_prefetch(v, table, value_out(k));
+        }
+        TRY(open_cached_cursor(v, table));
+        TRY(read_result(v, mdb_cursor_get(v->cursors[table], &k, value, MDB_SET)));
     }
-    return read_result(v, mdb_cursor_open(v->txn, v->env->tables[table], &v->cursors[table]));
+    REQUIRE(value->mv_size <= LIMIT_COMMAND, store_suspect(v->store));
+    return ERR_OK;
 }
 
 enum err store_get(const struct store_view *v,
@@ -194,22 +219,15 @@ enum err store_get(const struct store_view *v,
                    struct bytes *out)
 {
     assert(table < STORE_TABLES && (key.size > 0 || table == STORE_CLUSTER));
-    MDB_val k = store_key_in(key);
-    MDB_val value;
+    MDB_val value = { 0 };
     if (v->env->absent[table]) {
         return ERR_NOTFOUND;
     }
-    int code = MDB_SUCCESS;
-    if (v->cursors != NULL) {
-        TRY(open_cached_cursor(v, table));
-        code = mdb_cursor_get(v->cursors[table], &k, &value, MDB_SET);
-    } else {
-        code = mdb_get(v->txn, v->env->tables[table], &k, &value);
-    }
-    if (code == MDB_NOTFOUND) {
+    const enum err e = look_up(v, table, key, &value);
+    if (e == ERR_NOTFOUND) {
         TRY(check_lookup(v, table, store_key_stored(key), NULL));
     }
-    TRY(read_result(v, code));
+    TRY(e);
     TRY(check_lookup(v, table, store_key_stored(key), &value));
     *out = value_out(value);
     return ERR_OK;
@@ -411,20 +429,21 @@ static enum err prepare_put(struct store_txn *t,
 {
     const struct store_view *v = &t->view;
     struct fingerprint_row row = { .table = table, .key = store_key_stored(key), .value = value };
-    struct bytes old;
-    const enum err e = store_get(v, table, key, &old);
-    REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
-    if (e == ERR_OK) {
-        account(t, false, table, key, old);
+    MDB_val old = { 0 };
+    const enum err e = look_up(v, table, key, &old);
+    if (e == ERR_NOTFOUND && v->fingerprints != NULL) {
+        TRY(find_neighbors(v, &row, false));
+        return fingerprint_insert(v, &row);
     }
-    if (v->fingerprints == NULL) {
+    if (e == ERR_NOTFOUND) {
         return ERR_OK;
     }
-    if (e == ERR_OK) {
-        return fingerprint_replace(v, table, row.key, old, value);
+    TRY(e);
+    if (v->fingerprints != NULL) {
+        TRY(fingerprint_replace(v, table, row.key, value_out(old), value));
     }
-    TRY(find_neighbors(v, &row, false));
-    return fingerprint_insert(v, &row);
+    account(t, false, table, key, value_out(old));
+    return ERR_OK;
 }
 
 static enum err prepare_delete(struct store_txn *t,

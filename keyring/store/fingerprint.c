@@ -94,6 +94,9 @@ enum err fingerprint_build(const struct store_view *v, struct fingerprint_set **
 
 static enum err check(const struct store_view *v, struct fingerprint f, uint64_t fields)
 {
+    if (v->cursors != NULL && fingerprint_set_holds(v->fingerprints, f, fields)) {
+        return ERR_OK;
+    }
     REQUIRE(fingerprint_set_allows(v->fingerprints, f, fields, mdb_txn_id(v->txn)),
             store_suspect(v->store));
     return ERR_OK;
@@ -138,18 +141,19 @@ bool fingerprint_may_exist(const struct store_view *v, enum store_table table, s
 
 /* -- following the writer -- */
 
-/* Changes one field of a fingerprint. The new one comes first, so the key is never missing. */
+void fingerprint_prefetch(const struct store_view *v, enum store_table table, struct bytes key)
+{
+    fingerprint_set_prefetch(v->fingerprints, of_key(hash_key(table, key)));
+}
+
+/* Checks one field of a fingerprint, and changes it. */
 static enum err change(const struct store_view *v,
                        struct fingerprint from,
                        struct fingerprint to,
                        uint64_t field)
 {
-    const uint64_t txn = mdb_txn_id(v->txn);
-    from.bits = fingerprint_set_find(v->fingerprints, from, field);
-    REQUIRE(from.bits != 0, store_suspect(v->store));
-    to.bits |= from.bits & ~field;
-    TRY(fingerprint_set_add(v->fingerprints, to, txn));
-    fingerprint_set_remove(v->fingerprints, from, txn);
+    REQUIRE(fingerprint_set_change(v->fingerprints, from, to.bits, field, mdb_txn_id(v->txn)),
+            store_suspect(v->store));
     return ERR_OK;
 }
 

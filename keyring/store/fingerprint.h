@@ -39,11 +39,15 @@ enum err fingerprint_check_gap(const struct store_view *v,
 /* Returns false if the key is certainly absent, which settles most misses without a gap check. */
 bool fingerprint_may_exist(const struct store_view *v, enum store_table table, struct bytes key);
 
+/* For the writer: starts to load the key's fingerprint into the cache, while LMDB searches. */
+void fingerprint_prefetch(const struct store_view *v, enum store_table table, struct bytes key);
+
 /* A row and the keys of its neighbors. */
 struct fingerprint_row {
     enum store_table table;
     struct bytes before, key, value, after;
 };
+/* These also check the gap or the old row. */
 enum err fingerprint_insert(const struct store_view *v, const struct fingerprint_row *r) MUST_USE;
 enum err fingerprint_delete(const struct store_view *v, const struct fingerprint_row *r) MUST_USE;
 enum err fingerprint_replace(const struct store_view *v,

@@ -128,13 +128,29 @@ static void record(struct fingerprint_set *s, struct fingerprint f, uint64_t txn
     *change_at(s, s->end++) = (struct change){ f.bits, txn, f.shard, added };
 }
 
+static uint64_t first_change_after(struct fingerprint_set *s, uint64_t txn)
+{
+    uint64_t low = s->first, high = s->end;
+    while (low < high) {
+        const uint64_t middle = low + (high - low) / 2;
+        if (change_at(s, middle)->txn > txn) {
+            high = middle;
+        } else {
+            low = middle + 1;
+        }
+    }
+    return low;
+}
+
+/* Starts with the oldest change. The reader's version of a row that changes often, such as a busy
+ * keyring's, was among the first to be removed. */
 static bool changed_after(struct fingerprint_set *s,
                           struct fingerprint f,
                           uint64_t fields,
                           uint64_t txn)
 {
-    for (uint64_t at = s->end; at > s->first && change_at(s, at - 1)->txn > txn; at--) {
-        const struct change *c = change_at(s, at - 1);
+    for (uint64_t at = first_change_after(s, txn); at < s->end; at++) {
+        const struct change *c = change_at(s, at);
         if (((c->bits ^ f.bits) & (FINGERPRINT_KEY | fields)) == 0 && c->shard == f.shard) {
             return true;
         }
@@ -212,6 +228,35 @@ void fingerprint_set_remove(struct fingerprint_set *s, struct fingerprint f, uin
     erase(&s->shard[f.shard], f.bits);
     record(s, f, txn, false);
     (void)pthread_mutex_unlock(&s->lock);
+}
+
+bool fingerprint_set_change(
+    struct fingerprint_set *s, struct fingerprint f, uint64_t bits, uint64_t field, uint64_t txn)
+{
+    assert((field & FINGERPRINT_KEY) == 0);
+    uint64_t *found = find(&s->shard[f.shard], f.bits, field);
+    if (found == NULL) {
+        return false;
+    }
+    (void)pthread_mutex_lock(&s->lock);
+    record(s, (struct fingerprint){ *found, f.shard }, txn, false);
+    *found = (*found & ~field) | (bits & field);
+    record(s, (struct fingerprint){ *found, f.shard }, txn, true);
+    (void)pthread_mutex_unlock(&s->lock);
+    return true;
+}
+
+bool fingerprint_set_holds(const struct fingerprint_set *s, struct fingerprint f, uint64_t fields)
+{
+    return find(&s->shard[f.shard], f.bits, fields) != NULL;
+}
+
+void fingerprint_set_prefetch(const struct fingerprint_set *s, struct fingerprint f)
+{
+    const struct shard *h = &s->shard[f.shard];
+    if (h->count > 0) {
+        __builtin_prefetch(&h->slot[start_of(h, f.bits)]);
+    }
 }
 
 /* Shards never shrink, so a removed fingerprint fits again. */

@@ -33,6 +33,13 @@ bool fingerprint_set_allows(struct fingerprint_set *s,
                             uint64_t fields,
                             uint64_t txn);
 
+/* The remaining functions are for the writer, which reads the set without its lock. */
+
+bool fingerprint_set_holds(const struct fingerprint_set *s, struct fingerprint f, uint64_t fields);
+void fingerprint_set_prefetch(const struct fingerprint_set *s, struct fingerprint f);
+/* Finds `f` by its key and `field`, and sets that field from `bits`. False if there is none. */
+bool fingerprint_set_change(
+    struct fingerprint_set *s, struct fingerprint f, uint64_t bits, uint64_t field, uint64_t txn);
 /* Adds to a set that no other thread knows yet, without a journal entry. ERR_NOMEM. */
 enum err fingerprint_set_load(struct fingerprint_set *s, struct fingerprint f) MUST_USE;
 enum err fingerprint_set_add(struct fingerprint_set *s,
