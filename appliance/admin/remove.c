@@ -21,6 +21,7 @@
 #define RENEWS_FROM 2u
 #define SETTLE_TIMEOUT_MS 20000u
 #define SIGNATURE_TIMEOUT_MS 4000u
+#define REPORT_TIMEOUT_MS 3000u
 #define SETTLE_POLL_MS 100u
 
 struct removal {
@@ -28,6 +29,7 @@ struct removal {
     bool orderly;
     bool for_cause; /* compromised, so it is removed without being contacted */
     bool renews;    /* the cores generate new ticket and login keys */
+    void (*next)(struct admin_request *r); /* the removal or its preview */
     unsigned waited_ms;
     uint64_t version;
     struct buf membership;
@@ -262,62 +264,73 @@ static void await_settled(struct admin_request *r)
     }
 }
 
-/* Resolves the member and checks that it may be removed. Returns NULL if the request has failed. */
-static const struct removal *find_removal(struct admin_request *r, bool orderly)
+/* Resolves the member, and continues if it may be removed. A member that has only just joined gets
+ * time for its first status report, so that it is not taken for lost. */
+static void find_leaving(struct admin_request *r)
 {
-    struct removal *m = admin_state(r, sizeof *m, drop_removal);
+    struct removal *m = r->state;
     enum err e = ERR_OK;
-    if (m == NULL) {
-        return NULL;
-    }
-    m->for_cause = orderly && admin_argument(r, "for_cause") != NULL;
-    m->orderly = orderly && !m->for_cause;
     if (!admin_find_member(r, &m->member)) {
-        return NULL;
+        return;
     }
+    if (m->orderly && m->member.heard_ms_ago == UINT64_MAX && m->waited_ms < REPORT_TIMEOUT_MS) {
+        m->waited_ms += SETTLE_POLL_MS;
+        admin_later(r, SETTLE_POLL_MS, find_leaving);
+        return;
+    }
+    m->waited_ms = 0;
     const char *why = refusal_reason(r, m, &e);
     if (why != NULL) {
         admin_fail(r, e, why);
-        return NULL;
+        return;
     }
-    return m;
+    m->next(r);
 }
 
-static void begin(struct admin_request *r, bool orderly)
+static void begin(struct admin_request *r, bool orderly, void (*next)(struct admin_request *r))
 {
-    if (find_removal(r, orderly) != NULL) {
-        admin_act(r, "po", ROLE_PO, await_settled);
-    }
-}
-
-static void preview(struct admin_request *r, bool orderly)
-{
-    const struct removal *m = find_removal(r, orderly);
+    struct removal *m = admin_state(r, sizeof *m, drop_removal);
     if (m != NULL) {
-        admin_preview(r, "remove member %s from the cluster; %s", m->member.name,
-                      m->orderly ? "its core would erase its keys"
-                      : m->for_cause
-                          ? "its core would keep the SMK, and every login and activation would end"
-                          : "its core would keep the SMK");
+        m->for_cause = orderly && admin_argument(r, "for_cause") != NULL;
+        m->orderly = orderly && !m->for_cause;
+        m->next = next;
+        find_leaving(r);
     }
+}
+
+static void act(struct admin_request *r)
+{
+    admin_act(r, "po", ROLE_PO, await_settled);
+}
+
+static void preview(struct admin_request *r)
+{
+    const struct removal *m = r->state;
+    const char *effect = "its core would keep the SMK";
+    if (m->orderly) {
+        effect = "its core would erase its keys";
+    } else if (m->for_cause) {
+        effect = "its core would keep the SMK, and every login and activation would end";
+    }
+    admin_preview(r, "remove member %s from the cluster; %s", m->member.name, effect);
 }
 
 void admin_member_remove(struct admin_request *r)
 {
-    begin(r, true);
+    begin(r, true, act);
 }
 
 void admin_member_remove_preview(struct admin_request *r)
 {
-    preview(r, true);
+    begin(r, true, preview);
 }
 
 void admin_member_delete(struct admin_request *r)
 {
-    begin(r, false);
+    begin(r, false, act);
 }
 
 void admin_member_delete_preview(struct admin_request *r)
 {
-    preview(r, false);
+    begin(r, false, preview);
 }
