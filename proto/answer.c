@@ -172,7 +172,7 @@ static const struct {
     { "client keyrings", "keyring" }, { "partition list", "keyring" },
     { "keyring show", "client" },     { "client show", "keyring" },
     { "app list", "client" },         { "app show", "keyring" },
-    { "cert expiry", "position" },
+    { "cert expiry", "position" },    { "app passwords", "client" },
 };
 
 const char *answer_page_key(const char *command)
