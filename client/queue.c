@@ -8,6 +8,7 @@
 
 #include "base/minimum.h"
 #include "client.pb-c.h"
+#include "client/base/text.h"
 #include "client/batch.h"
 #include "client/link/pool.h"
 #include "client/module.h"
@@ -35,6 +36,7 @@ struct queue_entry {
     Ringkeep__Write write;
     struct ringkeep_object made[LIMIT_OBJECTS_PER_COMMAND]; /* new objects, for the callback */
     size_t made_count;
+    char text[CLIENT_KEPT_TEXT]; /* ringkeep_last_text for the callback of a failed call */
 };
 
 struct entry_list {
@@ -110,7 +112,14 @@ static void finish(struct ringkeep_queue *q, struct queue_entry *p)
     struct message_arena *arena = p->request.arena;
     const ringkeep_done_cb cb = p->cb;
     void *arg = p->arg;
-    result.error = (int)(p->error == ERR_OK ? read_reply(p, &result) : p->error);
+    if (p->error == ERR_OK) {
+        result.error = (int)read_reply(p, &result);
+    } else {
+        result.error = (int)p->error;
+        client_text_clear();
+        client_call_restore_text(&p->call);
+    }
+    p->text[0] = '\0';
     p->next = q->free;
     q->free = p;
     q->pending--;
@@ -208,10 +217,14 @@ int ringkeep_queue_derive(struct ringkeep_queue *q,
 static void step(struct ringkeep_queue *q, struct queue_entry *p)
 {
     p->error = client_call_poll(&p->call);
-    if (p->error != CLIENT_WAITS) {
-        p->begun = false;
-        put(&q->ended, p);
+    if (p->error == CLIENT_WAITS) {
+        return;
     }
+    if (p->error != ERR_OK) {
+        client_call_keep_text(&p->call, p->error);
+    }
+    p->begun = false;
+    put(&q->ended, p);
 }
 
 /* Starts as many calls as the connections can take. The others stay queued. */
@@ -290,15 +303,10 @@ static void call_back(struct ringkeep_queue *q)
     client_lock(q->client);
 }
 
-/* A failed call's callback runs at once, before another reply replaces ringkeep_last_text. */
 static void advance_notified(struct ringkeep_queue *q)
 {
     while (q->sleeper.notified != NULL) {
-        struct queue_entry *p = (struct queue_entry *)q->sleeper.notified;
-        step(q, p);
-        if (!p->begun && p->error != ERR_OK) {
-            call_back(q);
-        }
+        step(q, (struct queue_entry *)q->sleeper.notified);
     }
 }
 
@@ -365,6 +373,7 @@ static enum err set_up(struct ringkeep_queue *q)
     }
     for (unsigned i = q->depth; i > 0; i--) {
         q->entries[i - 1].call.waiter.sleeper = &q->sleeper;
+        q->entries[i - 1].call.kept_text = q->entries[i - 1].text;
         q->entries[i - 1].next = q->free;
         q->free = &q->entries[i - 1];
     }

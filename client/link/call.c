@@ -14,7 +14,6 @@
 #include "client/link/hedge.h"
 #include "client/link/virtual.h"
 
-#define KEPT_TEXT 512u
 #define MIN_PAUSE_MS 25u
 #define MAX_PAUSE_MS 400u
 #define REPLY_SHARE 32u /* a write keeps this fraction of its timeout for the last reply */
@@ -275,7 +274,7 @@ static bool redials(struct client_call *call, enum err e)
 void client_call_keep_text(struct client_call *call, enum err e)
 {
     if (call->kept_text != NULL) {
-        (void)snprintf(call->kept_text, KEPT_TEXT, "%s", client_text_get());
+        (void)snprintf(call->kept_text, CLIENT_KEPT_TEXT, "%s", client_text_get());
         call->kept_cause = client_text_states_cause(e);
     }
 }
@@ -472,7 +471,7 @@ static enum err drive(struct client_call *call, enum err (*step)(struct client_c
 static enum err run_once(struct ringkeep_client *c, struct client_request *r)
 {
     struct client_sleeper sleeper = { .event = -1 };
-    char text[KEPT_TEXT];
+    char text[CLIENT_KEPT_TEXT];
     struct client_call call = { .waiter.sleeper = &sleeper, .kept_text = text };
     text[0] = '\0';
     client_text_clear();

@@ -73,6 +73,8 @@ struct client_try {
     struct stc_expected expected;
 };
 
+#define CLIENT_KEPT_TEXT 512u
+
 /* The fields of the common path are adjacent, because a queue holds many calls. */
 struct client_call {
     struct client_waiter waiter; /* first, so that a waiter converts to its call */
@@ -99,7 +101,7 @@ struct client_call {
     uint64_t avoid;       /* members skipped while others are left */
     bool retryable;       /* an error of this round was transient */
     enum err kept;        /* the most informative error */
-    char *kept_text;      /* optional buffer of KEPT_TEXT bytes for that error's text */
+    char *kept_text;      /* optional buffer of CLIENT_KEPT_TEXT bytes for that error's text */
     bool kept_cause;      /* kept_text states the cause, not only advice */
     bool unanswered;      /* a member was unreachable or timed out */
     uint64_t retry_at_ms; /* when the next round starts */

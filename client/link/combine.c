@@ -331,9 +331,7 @@ static void hand_out(struct client_call *leader, enum err e)
 
 static enum err take_answer(const struct client_call *call)
 {
-    if (call->kept_text != NULL) { /* the calls of a queue share their thread's text */
-        client_text_clear();
-    }
+    client_text_clear();
     if (call->combining.error != ERR_OK) {
         client_call_restore_text(call);
     }

@@ -8,9 +8,13 @@
 #include <time.h>
 
 #include "base/err.h"
+#include "client.pb-c.h"
 #include "client/base/limits.h"
 #include "client/link/internal.h"
 #include "proto/frame.h"
+#include "proto/inputs.h"
+#include "proto/policy.h"
+#include "proto/wire.h"
 #include "tests/lib/fake/fake_cluster.h"
 #include "tests/lib/in_time.h"
 #include "tests/lib/retried.h"
@@ -573,4 +577,62 @@ Test(client_queue, closing_a_queue_cancels_each_pending_call_once, .timeout = 60
     close_all();
     cr_expect_eq(ended, 8);
     cr_expect_eq(last_error, ERR_CANCELLED);
+}
+
+/* -- error texts -- */
+
+#define DENIED 8u /* inputs of the first combined request */
+
+static uint64_t denial_of(unsigned input)
+{
+    return policy_denial(POLICY_OF_KEYRING, input % 2 == 0 ? POLICY_STRICT : POLICY_FORCE_STC);
+}
+
+static void deny_inputs(const struct frame *request, struct buf *out)
+{
+    uint8_t list[1 + DENIED * (INPUT_RESULT_HEAD + INPUT_DENIAL)] = { DENIED };
+    Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
+    size_t size = 1;
+    if (request->type != FRAME_VERIFY) {
+        return;
+    }
+    for (unsigned i = 0; i < DENIED; i++) {
+        const struct input_result result = { .error = ERR_POLICY, .denial = denial_of(i) };
+        size += input_result_encode(&result, list + size);
+    }
+    reply.has_data = reply.has_recovery_epoch = 1;
+    reply.data = wire_array(list, size);
+    reply.recovery_epoch = wire_array(f.recovery_epoch, ID_SIZE);
+    buf_clear(out);
+    (void)!message_append(out, FRAME_VERIFY | FRAME_REPLY, request->request, &reply,
+                          LIMIT_FRAME_CLIENT);
+}
+
+static void on_denied(void *arg, const struct ringkeep_result *r)
+{
+    ended++;
+    cr_expect_eq(r->error, ERR_POLICY);
+    cr_expect_str_eq(ringkeep_last_text(), (const char *)arg);
+}
+
+Test(client_queue, each_failed_input_of_a_combined_request_has_its_own_text, .timeout = 60)
+{
+    static char wanted[DENIED][LIMIT_ERROR_TEXT];
+    const struct ringkeep_use use = { .operation = RINGKEEP_VERIFY,
+                                      .key = { .object_id = id },
+                                      .mechanism = 1 };
+    const char *text = "";
+    fake_cluster_open(&f, 1, 1);
+    f.minor = 7;
+    f.twist = deny_inputs;
+    cr_assert_eq(ringkeep_open(fake_cluster_path(&f, "ringkeep.conf"), &c, &text), ERR_OK);
+    cr_assert_eq(ringkeep_queue_open(c, f.keyring_id, DENIED, 0, &q), ERR_OK);
+    for (unsigned i = 0; i < DENIED; i++) {
+        cr_assert(policy_denial_text(denial_of(i), wanted[i]));
+        cr_assert_eq(ringkeep_queue_operate(q, &use, on_denied, wanted[i]), ERR_OK);
+    }
+    drain();
+    cr_expect_eq(ended, DENIED);
+    cr_expect_eq(fake_cluster_seen_all(&f, FRAME_VERIFY), 1);
+    close_all();
 }
