@@ -13,7 +13,7 @@ generator=$(cd "$(dirname "$0")/.." && realpath "${BUILD:-build/dev}")/ringkeep-
 . "$(dirname "$0")/lib.sh"
 [ -x "$generator" ] || fail "$generator is missing; run make bench-build"
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf SOFTHSM2_CONF=$DIR/softhsm/softhsm2.conf
-module=$BUILD/libringkeep-pkcs11.so pin=$DIR/secrets/demo.pin PAIRS=${PAIRS:-100} DELAY_MS=${DELAY_MS:-0}
+module=$BUILD/libringkeep-pkcs11.so pin=$DIR/secrets/demo.pin PAIRS=${PAIRS:-100} DELAY_MS=${DELAY_MS:-10}
 
 beside_softhsm() { # WORK
     local ours theirs

@@ -11,6 +11,7 @@
 #include "client/base/text.h"
 #include "client/link/lineage.h"
 #include "client/link/pins.h"
+#include "client/link/spare_challenge.h"
 #include "proto/envelope_purpose.h"
 #include "proto/wire.h"
 
@@ -83,26 +84,37 @@ void client_challenge_drop(struct client_challenge *c)
 
 /* -- challenge ---------------------------------------------------------------------- */
 
-static enum err ask_challenge(struct client_call *call,
-                              const uint8_t keyring_id[ID_SIZE],
-                              const uint8_t *probe,
-                              struct message_arena **arena,
-                              struct Ringkeep__Reply **out)
+#define PROBE 32u
+
+static Ringkeep__Challenge message_of(const uint8_t keyring_id[ID_SIZE], struct bytes probe)
 {
     Ringkeep__Challenge m = RINGKEEP__CHALLENGE__INIT;
-    Ringkeep__Reply *reply = NULL;
     m.keyring_id = wire_array(keyring_id, ID_SIZE);
-    m.has_probe = probe != NULL;
-    m.probe = wire_array(probe, probe != NULL ? 32 : 0);
-    TRY(client_call_exchange(call, FRAME_CHALLENGE, &m, arena, &reply));
+    m.has_probe = probe.size > 0;
+    m.probe = wire_data(probe);
+    return m;
+}
+
+static enum err require_complete(struct client_call *call, const struct Ringkeep__Reply *reply)
+{
     if (!reply->has_challenge || reply->challenge.len != ID_SIZE || !reply->has_login_key ||
         reply->login_key.len != ENVELOPE_LOGIN_KEY || !reply->has_identities) {
         client_text_set("a member returned an incomplete challenge");
         client_call_break(call);
         return ERR_PROTOCOL;
     }
-    *out = reply;
     return ERR_OK;
+}
+
+static enum err ask_challenge(struct client_call *call,
+                              const uint8_t keyring_id[ID_SIZE],
+                              struct bytes probe,
+                              struct message_arena **arena,
+                              struct Ringkeep__Reply **out)
+{
+    const Ringkeep__Challenge m = message_of(keyring_id, probe);
+    TRY(client_call_exchange(call, FRAME_CHALLENGE, &m, arena, out));
+    return require_complete(call, *out);
 }
 
 /* Requests a challenge from a member that is not yet in *tried, to obtain the signatures in its
@@ -113,10 +125,10 @@ static enum err ask_other(struct client_call *call,
                           struct message_arena **arena,
                           struct Ringkeep__Reply **reply)
 {
-    static const uint8_t any_probe[32] = { 9 }; /* nothing is sealed to that member */
+    static const uint8_t any_probe[PROBE] = { 9 }; /* nothing is sealed to that member */
     struct client_call other;
     TRY(client_call_other(call, tried, &other));
-    const enum err e = ask_challenge(&other, keyring_id, any_probe, arena, reply);
+    const enum err e = ask_challenge(&other, keyring_id, bytes_of(any_probe, PROBE), arena, reply);
     client_call_leave(&other);
     return e;
 }
@@ -307,6 +319,27 @@ static enum err choose_suite(unsigned pinned,
     return ERR_OK;
 }
 
+/* Leaves the private key empty if this OpenSSL lacks ML-KEM. */
+static enum err make_probe(struct secret *private_key, uint8_t public_key[PROBE])
+{
+    if (!hybrid_available()) {
+        return ERR_OK;
+    }
+    TRY(secret_alloc(private_key, PROBE));
+    TRY(crypt_random(private_key->data, PROBE));
+    return x25519_public(private_key->data, public_key);
+}
+
+void client_login_challenge_ahead(struct client_call *call, const uint8_t keyring_id[ID_SIZE])
+{
+    SECRET_SCOPED probe_private = { 0 };
+    uint8_t probe[PROBE] = { 0 };
+    if (client_spare_challenge_is_due(call) && make_probe(&probe_private, probe) == ERR_OK) {
+        const Ringkeep__Challenge m = message_of(keyring_id, bytes_of(probe, probe_private.size));
+        client_spare_challenge_ask(call, &m, &probe_private);
+    }
+}
+
 enum err client_login_challenge(struct client_call *call,
                                 const uint8_t keyring_id[ID_SIZE],
                                 bool login,
@@ -317,14 +350,17 @@ enum err client_login_challenge(struct client_call *call,
     struct envelope_pinned pins;
     TRY(client_login_get_pins(call->client, &pins));
     SECRET_SCOPED probe_private = { 0 };
-    uint8_t probe[32];
-    if (hybrid_available()) {
-        TRY(secret_alloc(&probe_private, sizeof probe));
-        TRY(crypt_random(probe_private.data, sizeof probe));
-        TRY(x25519_public(probe_private.data, probe));
+    if (out->may_be_spare) {
+        reply = client_spare_challenge_take(call, &arena, &probe_private);
     }
-    const uint8_t *own_probe = probe_private.data != NULL ? probe : NULL;
-    TRY(ask_challenge(call, keyring_id, own_probe, &arena, &reply));
+    out->is_spare = reply != NULL;
+    if (reply != NULL) {
+        TRY(require_complete(call, reply));
+    } else {
+        uint8_t probe[PROBE] = { 0 };
+        TRY(make_probe(&probe_private, probe));
+        TRY(ask_challenge(call, keyring_id, bytes_of(probe, probe_private.size), &arena, &reply));
+    }
     take_successors(call->client, reply, &pins);
     client_lock(call->client);
     const bool rotated = call->client->trust.rotated; /* if so, logins outlast their login key */

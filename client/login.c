@@ -38,6 +38,7 @@ struct attempt {
     uint64_t serial;               /* of the new login; 0 until it has succeeded */
     uint64_t repeats;              /* serial of the login that this one repeats, or 0 */
     const uint8_t *ts;             /* that login's secret, or NULL */
+    bool spare;                    /* a spare challenge is allowed; afterwards, one was used */
     bool has_verdict, may_relogin; /* from the reply; members before 0.6.0 give no verdict */
 };
 
@@ -197,10 +198,15 @@ static enum err exchange_password(struct client_call *call, struct attempt *a)
     MESSAGE_SCOPED *arena = NULL;
     Ringkeep__Reply *reply = NULL;
     SEALED_SCOPED s = { 0 };
-    CLIENT_CHALLENGE_SCOPED ch = { 0 };
+    CLIENT_CHALLENGE_SCOPED ch = { .may_be_spare = a->spare };
     Ringkeep__Login m = RINGKEEP__LOGIN__INIT;
-    TRY(client_login_challenge(call, a->keyring_id, true, &ch));
+    const enum err challenged = client_login_challenge(call, a->keyring_id, true, &ch);
+    a->spare = ch.is_spare;
+    TRY(challenged);
     TRY(seal_password(call, a, &ch, &s));
+    if (ch.may_be_spare) {
+        client_login_challenge_ahead(call, a->keyring_id);
+    }
     m.keyring_id = wire_array(a->keyring_id, ID_SIZE);
     m.role = a->role;
     m.challenge = wire_array(ch.challenge, ID_SIZE);
@@ -221,15 +227,25 @@ static enum err exchange_password(struct client_call *call, struct attempt *a)
     return e;
 }
 
-/* Logs in at one member. Retries once after ERR_IDENTITY, because the member list may have changed
- * between challenge and reply. */
+/* A core that has restarted, or changed its login key or suite, refuses an earlier challenge before
+ * it looks at the password. */
+static bool may_mean_outdated(enum err e)
+{
+    return e == ERR_REFUSED || e == ERR_BAD_TAG || e == ERR_SUITE || e == ERR_DOWNGRADE;
+}
+
+/* Logs in at one member. Retries once after an outdated spare challenge, and after ERR_IDENTITY,
+ * because the member list may have changed between challenge and reply. */
 static enum err attempt_login(struct client_call *call, void *arg)
 {
-    const enum err e = exchange_password(call, arg);
-    if (e != ERR_IDENTITY) {
+    struct attempt *a = arg;
+    a->spare = true;
+    const enum err e = exchange_password(call, a);
+    if (e != ERR_IDENTITY && !(a->spare && may_mean_outdated(e))) {
         return e;
     }
-    return exchange_password(call, arg);
+    a->spare = false;
+    return exchange_password(call, a);
 }
 
 static enum err log_in_again(struct ringkeep_client *c,
@@ -521,9 +537,8 @@ int ringkeep_change_password(struct ringkeep_client *c,
     return (int)e;
 }
 
-int ringkeep_logout(struct ringkeep_client *c, const uint8_t keyring_id[16])
+static enum err log_out(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE], bool waits)
 {
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_LOGOUT);
     c = client_route(c, keyring_id);
     client_lock(c);
     struct client_keyring *k = client_keyring_find(c, keyring_id, false);
@@ -535,13 +550,24 @@ int ringkeep_logout(struct ringkeep_client *c, const uint8_t keyring_id[16])
         client_login_forget(&k->login);
         client_catalogue_drop(k->catalogue);
         k->catalogue = NULL;
-        client_session_logout(c, keyring_id);
+        client_session_logout(c, keyring_id, waits);
     }
     client_unlock(c);
     if (was) {
         return ERR_OK;
     }
     return ERR_LOGIN_REQUIRED;
+}
+
+int ringkeep_logout(struct ringkeep_client *c, const uint8_t keyring_id[16])
+{
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_LOGOUT);
+    return (int)log_out(c, keyring_id, true);
+}
+
+enum err client_logout_unconfirmed(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE])
+{
+    return log_out(c, keyring_id, false);
 }
 
 unsigned ringkeep_login_role(struct ringkeep_client *c, const uint8_t keyring_id[16])

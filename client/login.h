@@ -15,6 +15,8 @@ struct client_challenge {
     bool has_purposes;     /* the core accepts envelopes that name the password's purpose */
     bool hybrid;           /* use suite 2: also seal to the ML-KEM key in `offer` */
     struct suite_offer offer;
+    bool may_be_spare; /* set by the caller, to accept a challenge that was requested in advance */
+    bool is_spare;
 };
 static inline struct hybrid_public client_challenge_key(const struct client_challenge *c)
 {
@@ -40,6 +42,10 @@ enum err client_login_challenge(struct client_call *call,
                                 const uint8_t keyring_id[ID_SIZE],
                                 bool login,
                                 struct client_challenge *out) MUST_USE;
+/* In a series of logins, requests the next one's challenge (client/link/spare_challenge.h). */
+void client_login_challenge_ahead(struct client_call *call, const uint8_t keyring_id[ID_SIZE]);
+/* Works like ringkeep_logout on a real slot, but does not wait for the members' confirmations. */
+enum err client_logout_unconfirmed(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE]);
 
 /* Does every step of a login that needs no password: reads the pins, gets a challenge, and checks
  * that the cluster's login key is trusted. Counts no attempt and saves nothing. Reports whether a

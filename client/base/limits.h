@@ -68,17 +68,18 @@
 #define LIMIT_MODULE_MIB 16u        /* default memory limit */
 
 /* Times, milliseconds */
-#define LIMIT_NEXT_ADDRESS_MS 1000u /* TCP connect timeout if the host has more addresses */
-#define LIMIT_SILENCE_MS 1000u      /* timeout for a member's host to acknowledge TCP data */
-#define LIMIT_PING_MS 200u          /* silence before a ping; the first pause between dials */
-#define LIMIT_PING_TIMEOUT_MS 1200u /* timeout of a ping, if another member can serve */
-#define LIMIT_LOGOUT_MS 200u        /* wait for a logout's confirmation before disconnecting */
-#define LIMIT_LOOKUP_MS 1000u       /* DNS timeout per server, if another member can serve */
-#define LIMIT_SLOT_EVENT_MS 5000u   /* polling interval of C_WaitForSlotEvent */
-#define LIMIT_HEDGE_WRITE_MS 2000u  /* delay before a write also goes to a second member */
-#define LIMIT_HEDGE_PERCENT 5u      /* hedged requests, as a share of all requests */
-#define LIMIT_HEDGE_BURST 64u       /* hedged requests in one burst */
-#define LIMIT_RETRY_PERCENT 10u     /* retries, as a share of all requests */
+#define LIMIT_NEXT_ADDRESS_MS 1000u    /* TCP connect timeout if the host has more addresses */
+#define LIMIT_SILENCE_MS 1000u         /* timeout for a member's host to acknowledge TCP data */
+#define LIMIT_PING_MS 200u             /* silence before a ping; the first pause between dials */
+#define LIMIT_PING_TIMEOUT_MS 1200u    /* timeout of a ping, if another member can serve */
+#define LIMIT_LOGOUT_MS 200u           /* wait for a logout's confirmation before disconnecting */
+#define LIMIT_SPARE_CHALLENGE_MS 1000u /* age of a challenge that was requested in advance */
+#define LIMIT_LOOKUP_MS 1000u          /* DNS timeout per server, if another member can serve */
+#define LIMIT_SLOT_EVENT_MS 5000u      /* polling interval of C_WaitForSlotEvent */
+#define LIMIT_HEDGE_WRITE_MS 2000u     /* delay before a write also goes to a second member */
+#define LIMIT_HEDGE_PERCENT 5u         /* hedged requests, as a share of all requests */
+#define LIMIT_HEDGE_BURST 64u          /* hedged requests in one burst */
+#define LIMIT_RETRY_PERCENT 10u        /* retries, as a share of all requests */
 #define LIMIT_RETRY_BURST 256u
 #define LIMIT_RETRY_PER_S 20u         /* retries allowed to a mostly idle client */
 #define LIMIT_KEYGEN_TOTAL_MS 160000u /* minimum total timeout of a slow key generation */

@@ -474,6 +474,8 @@ static void free_conn(struct client_conn *c)
     buf_drop(&c->out);
     buf_drop(&c->wire);
     message_drop(&c->greeting.arena);
+    buf_drop(&c->spare.reply);
+    secret_drop(&c->spare.probe);
     for (size_t i = 0; i < c->session_count; i++) {
         client_stc_release(&c->sessions[i].channel);
     }

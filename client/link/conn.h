@@ -52,6 +52,15 @@ struct client_slot {
     struct client_waiter *waiter; /* notified on completion; may be NULL */
 };
 
+/* The challenge for a connection's next login (client/link/spare_challenge.h). */
+struct client_spare_challenge {
+    unsigned logins; /* in the current series */
+    uint64_t login_ms, asked_ms;
+    bool pending;
+    struct buf reply;
+    struct secret probe;
+};
+
 enum client_conn_phase { CLIENT_CONN_DIALING, CLIENT_CONN_HANDSHAKING, CLIENT_CONN_OPEN };
 
 struct client_conn {
@@ -72,6 +81,7 @@ struct client_conn {
     bool broken;      /* failed; must be closed and not reused */
     struct client_session *sessions;
     size_t session_count, session_capacity;
+    struct client_spare_challenge spare;
     /* The remaining fields belong to client/link/mux.c. */
     bool sending; /* a thread is writing `wire` to the socket without the lock */
     bool retired; /* takes no more calls */

@@ -161,7 +161,7 @@ static struct client_conn *find_unsettled(struct ringkeep_client *c,
     return conn;
 }
 
-void client_session_logout(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE])
+void client_session_logout(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE], bool waits)
 {
     struct client_sleeper sleeper = { .event = -1, .starved = true };
     struct client_conn *conn = NULL;
@@ -179,7 +179,8 @@ void client_session_logout(struct ringkeep_client *c, const uint8_t keyring_id[I
         }
     }
     const uint64_t until_ms = c->now_ms + LIMIT_LOGOUT_MS;
-    while ((conn = find_unsettled(c, keyring_id)) != NULL) {
+    client_mux_flush(c);
+    while (waits && (conn = find_unsettled(c, keyring_id)) != NULL) {
         if (c->now_ms >= until_ms || c->members[conn->member].failures > 0) {
             conn->retired = true;
         } else {

@@ -15,9 +15,11 @@ void client_session_leave(struct ringkeep_client *c, struct client_try *t);
 bool client_session_again(struct client_call *call, enum err *e);
 /* Ends the login that the call used, once no member has that role activated. */
 void client_session_end_login(struct client_call *call);
-/* Ends the keyring's logged-in sessions, after its ticket was forgotten. Waits up to
- * LIMIT_LOGOUT_MS for the members' confirmations, and closes any connection that brings none. */
-void client_session_logout(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE]);
+/* Ends the keyring's logged-in sessions, after its ticket was forgotten. With `waits`, it closes
+ * any connection that brings no confirmation within LIMIT_LOGOUT_MS. */
+void client_session_logout(struct ringkeep_client *c,
+                           const uint8_t keyring_id[ID_SIZE],
+                           bool waits);
 
 /* Keeps the session in a login's reply, if there is one. `serial` is that of the new login, or 0 if
  * the reply was rejected, which closes the session. */

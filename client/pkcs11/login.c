@@ -73,7 +73,7 @@ static bool fetch_pins(const struct p11_slot *slot, struct p11_pins *out)
     struct ringkeep_role row[ROWS];
     size_t count = 0;
     const unsigned user = role_of(CKU_USER);
-    *out = (struct p11_pins){ .known = true };
+    *out = (struct p11_pins){ .known = true, .index = p11_reuse_index(slot) };
     p11_busy();
     p11_unlock();
     const int error = ringkeep_roles_bounds(p11_client(), slot->info.keyring_id, row, ROWS, &count,
@@ -104,13 +104,20 @@ bool p11_slot_is_quiet(const struct p11_slot *slot)
            client_slot_is_quiet(p11_client(), slot->info.slot);
 }
 
+/* Only a log entry changes the PIN status, except that a login delay ends by itself. */
+static bool pins_are_current(const struct p11_slot *slot)
+{
+    return slot->pins.index != 0 && slot->pins.index == p11_reuse_index(slot) &&
+           (slot->pins.flags & (CKF_USER_PIN_LOCKED | CKF_SO_PIN_LOCKED)) == 0;
+}
+
 struct p11_pins p11_slot_pins(struct p11_slot *slot)
 {
     static const struct p11_pins fallback = { .flags = CKF_USER_PIN_INITIALIZED, /* allow a login */
                                               .bounds = { .min = LIMIT_PASSWORD_MIN,
                                                           .max = LIMIT_PASSWORD } };
     struct p11_pins pins;
-    if (!p11_slot_is_quiet(slot)) {
+    if (!pins_are_current(slot) && !p11_slot_is_quiet(slot)) {
         if (fetch_pins(slot, &pins)) {
             slot->pins = pins;
         } else {
@@ -135,7 +142,7 @@ static void login_lost(struct p11_session *s)
         s->slot->logged_in = false;
         p11_objects_clear(s->slot, true);
         if (p11_client()->config.relogin) {
-            p11_slot_logout(s->slot); /* C_Logout could no longer erase a kept password */
+            p11_slot_logout(s->slot, true); /* C_Logout could no longer erase a kept password */
         }
     }
     p11_unlock();
@@ -319,7 +326,7 @@ CK_RV p11_Logout(CK_SESSION_HANDLE session)
     }
     const bool was = s->slot->logged_in;
     if (was) {
-        p11_slot_logout(s->slot);
+        p11_slot_logout(s->slot, true);
     } else {
         p11_objects_clear(s->slot, true);
     }

@@ -48,6 +48,7 @@ struct p11_pins {
     bool known;
     CK_FLAGS flags; /* PIN flags of CK_TOKEN_INFO */
     struct ringkeep_pin_bounds bounds;
+    uint64_t index; /* they are at least as new as this log index */
 };
 
 /* The settings that determine which mechanisms a keyring offers. */
@@ -251,7 +252,7 @@ struct p11_pins p11_slot_pins(struct p11_slot *slot);
 /* With the lock: whether the slot's cluster has just failed to answer. */
 bool p11_slot_is_quiet(const struct p11_slot *slot);
 /* Ends the slot's current login. Call with the lock, which is released meanwhile. */
-void p11_slot_logout(struct p11_slot *slot);
+void p11_slot_logout(struct p11_slot *slot, bool waits); /* for the members to confirm */
 /* Without the lock: converts the cluster's error for the application. Logs the slot out if its
  * login has ended. */
 CK_RV p11_session_rv(struct p11_session *s, int error);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Sessions (PKCS#11 2.40, 5.6). They exist only in this process, in a hash table by handle. */
+#include "client/login.h"
 #include "client/pkcs11/deferred.h"
 
 #include <stdlib.h>
@@ -112,7 +113,7 @@ void p11_sessions_end(struct p11_slot *slot)
     }
 }
 
-void p11_slot_logout(struct p11_slot *slot)
+void p11_slot_logout(struct p11_slot *slot, bool waits)
 {
     struct ringkeep_client *client = p11_client();
     slot->logged_in = false;
@@ -121,7 +122,11 @@ void p11_slot_logout(struct p11_slot *slot)
     p11_objects_clear(slot, true);
     p11_busy();
     p11_unlock();
-    (void)ringkeep_logout(client, slot->info.keyring_id);
+    if (waits) {
+        (void)ringkeep_logout(client, slot->info.keyring_id);
+    } else {
+        (void)client_logout_unconfirmed(client, slot->info.keyring_id);
+    }
     p11_lock();
     slot->logging_in = false;
     p11_idle();

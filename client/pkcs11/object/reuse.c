@@ -26,18 +26,6 @@ static bool is_reusable(const struct client_catalogue *k)
     return k != NULL && k->serial != 0 && k->record != 0 && k->count <= REUSE_OBJECTS;
 }
 
-void p11_reuse_logout(struct p11_slot *slot)
-{
-    struct p11_reuse kept = slot->reuse;
-    if (is_reusable(slot->snapshot)) {
-        kept = (struct p11_reuse){ .listing = slot->snapshot, .role = slot->role };
-    }
-    kept.listing = client_catalogue_share(kept.listing);
-    p11_slot_logout(slot);
-    p11_reuse_drop(slot);
-    slot->reuse = kept;
-}
-
 /* Each write or login of this client raises its index. */
 static bool is_current(const struct p11_reuse *r)
 {
@@ -49,6 +37,23 @@ static bool is_current(const struct p11_reuse *r)
                       memcmp(r->cluster->recovery_epoch, r->listing->recovery_epoch, ID_SIZE) == 0;
     client_unlock(r->cluster);
     return same;
+}
+
+uint64_t p11_reuse_index(const struct p11_slot *slot)
+{
+    return is_current(&slot->reuse) ? slot->reuse.index : 0;
+}
+
+void p11_reuse_logout(struct p11_slot *slot)
+{
+    struct p11_reuse kept = slot->reuse;
+    if (is_reusable(slot->snapshot)) {
+        kept = (struct p11_reuse){ .listing = slot->snapshot, .role = slot->role };
+    }
+    kept.listing = client_catalogue_share(kept.listing);
+    p11_slot_logout(slot, !is_current(&slot->reuse));
+    p11_reuse_drop(slot);
+    slot->reuse = kept;
 }
 
 /* Confirms the listing if the login's reply shows that the keyring is unchanged. */

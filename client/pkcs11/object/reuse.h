@@ -19,7 +19,10 @@ int p11_reuse_look_up(struct p11_slot *slot,
                       struct client_catalogue **found);
 
 /* The other functions require the lock. */
-/* Works like p11_slot_logout, but keeps the login's listing. */
+/* Returns the log index at which a reply has just confirmed the listing, or 0. */
+uint64_t p11_reuse_index(const struct p11_slot *slot);
+/* Works like p11_slot_logout, but keeps the login's listing. It does not wait for the members if
+ * the listing was just confirmed, because the next login is then about to follow. */
 void p11_reuse_logout(struct p11_slot *slot);
 void p11_reuse_drop(struct p11_slot *slot);
 

@@ -60,6 +60,35 @@ Test(client_login, a_wrong_password_is_tried_once, .timeout = 60)
     close_all();
 }
 
+static void log_in_repeatedly(void)
+{
+    const unsigned before = fake_cluster_seen_all(&f, FRAME_CHALLENGE);
+    unsigned logins = 0;
+    while (fake_cluster_seen_all(&f, FRAME_CHALLENGE) == before + logins) {
+        cr_assert_lt(logins++, 20, "no challenge was requested in advance");
+        cr_assert_eq(login_with(f.password), ERR_OK);
+    }
+}
+
+Test(client_login, a_wrong_password_with_a_spare_challenge_is_tried_once, .timeout = 60)
+{
+    open_all(1);
+    log_in_repeatedly();
+    const unsigned before = fake_cluster_seen_all(&f, FRAME_LOGIN);
+    cr_expect_eq(login_with("wrong horse"), ERR_PIN_INCORRECT);
+    cr_expect_eq(fake_cluster_seen_all(&f, FRAME_LOGIN), before + 1);
+    close_all();
+}
+
+Test(client_login, a_spare_challenge_for_an_old_login_key_is_replaced, .timeout = 60)
+{
+    open_all(1);
+    log_in_repeatedly();
+    fake_cluster_rotate(&f);
+    cr_expect_eq(login_with(f.password), ERR_OK, "%s", ringkeep_last_text());
+    close_all();
+}
+
 Test(client_login, a_login_is_retried_while_members_lack_quorum, .timeout = 60)
 {
     open_all(2);
