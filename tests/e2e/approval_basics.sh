@@ -62,6 +62,9 @@ t "an approval does not cover other data" asks user sign demo ca --in other --ou
 t "a guarded key signs the approved data" user sign demo ca --in file --out sig
 t "the signature verifies" user verify demo ca --in file --signature sig
 t "one approval allows only one signature" asks user sign demo ca --in file --out sig
+t "approval list has the open request" refused_text 0 "$(request) .*pending" admin m1 approval list
+t "the PO cancels the request" po m1 approval cancel "$(request)"
+t "a cancelled request is no longer open" prints_no "$(request) .*pending" admin m1 approval list
 
 partition() { admin m1 partition "$@" --co-pin-file "$(pin co)"; }
 t "a partition is created" partition create shop --size 4K --password-pin-file "$(pin demo)"

@@ -47,4 +47,8 @@ t "the Auditor reads the proof's record" is "$(find_note proof)" "$(find_note lo
 sed "/^{\"n\":$n,/s/\"time\":\"2/\"time\":\"1/" log >edited
 t "verify names an edited record" refused_text 1 "record $n" offline audit verify --in edited --heads heads
 t "search reports an edited record" refused_text 1 '1 of the encrypted records were modified or truncated' offline audit search --in edited --decrypt-key first.key
+
+t "the Auditor changes its password" auditor m1 auditor password --new-pin-file "$(pin demo)"
+t "the Auditor's old password is refused" refused 4 auditor m1 auditor status
+t "the Auditor's new password works" admin m1 auditor status --auditor-pin-file "$(pin demo)"
 e2e_finish

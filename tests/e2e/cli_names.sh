@@ -53,4 +53,5 @@ for shell in bash ${FULL:+zsh fish}; do
 done
 t "completion offers no names through --via" prints_nothing "$BUILD/ringkeep" __complete "ringkeep --via 'touch started' keyring show "
 t "completion does not start the command of --via" test ! -e started
+t "whoami gives the caller's role" refused_text 0 '^role +all$' admin m1 whoami
 e2e_finish

@@ -84,4 +84,20 @@ t "keyring create --count obeys --policy" obeys_many
 printf '[keyring]\n52 = 1\n53 = 9\n' >"$DIR/template"
 overrides() { create both --policy-template "$DIR/template" --policy strict=2 && has both strict 2 && has both max_stale 9; }
 t "--policy overrides a template" overrides
+
+# -- the same commands without --dry-run --
+t "account keys lists the token" is "$(admin m1 --json account keys rita | json '[r["id"] for r in d["rows"]]')" "['$(json 'd["id"]' <"$DIR/token")']"
+t "account roles lists the custom role" refused_text 0 '^viewer +status' admin m1 account roles
+t "the custom role is deleted" admin m1 account delete-role viewer "${po[@]}"
+t "the deleted role is not listed" prints_no viewer admin m1 account roles
+t "the backup is deleted" admin m1 backup delete "$(admin m1 --json backup list | json 'd["rows"][0]["backup"]')"
+t "the deleted backup's file is gone" prints_nothing find "$DIR/m1/backup" -name '*.rkbackup'
+t "the SMK backup is deleted" admin m1 smk delete "$DIR/safe/one"
+t "the deleted SMK backup's file is gone" test ! -e "$DIR/safe/one"
+most_keyrings() { admin m2 --json policy list | json '[r["value"] for r in d["rows"] if r["name"] == "keyrings"][0]'; }
+t "an HSM policy is changed" admin m2 policy set --policy keyrings=50 --so-pin-file "$(pin so-m2)"
+t "the core is reset" admin m2 hsm factory-reset factory-reset --so-pin-file "$(pin so-m2)"
+is_uninitialized() { is "$(admin m2 --json status | json 'd["state"]')" uninitialised; }
+t "the reset core is uninitialized" wait_ok 20 "m2" is_uninitialized
+t "the reset core has the default policy" is "$(most_keyrings)" 35000
 e2e_finish

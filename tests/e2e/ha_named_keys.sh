@@ -24,6 +24,8 @@ t "the minimum decryption version is raised at the second member" as_user key co
 t "the group enforces one member's minimum version immediately" refused_text 1 'too old' opens both orders orders.1
 t "a settings change through the group merges the members' settings" as_user key config both orders --min-encryption 2
 t "the group trims the key" as_user key trim both orders 2
+versions() { as_user key list "$1" | grep -oP 'orders@\K[0-9]+' | sort -u | xargs; }
+t "each member keeps three of the four versions" is "$(versions one), $(versions two)" "2 3 4, 2 3 4"
 t "the first member is unavailable" away one
 t "the group decrypts while a member is unavailable" opens both orders orders.4
 refuses() { ! "${@:2}" >refusal 2>&1 && cat refusal && grep -qE "$1" refusal; }
@@ -43,4 +45,10 @@ t "the key is deleted through a real slot" delete two
 t "the group reuses the deleted key's name" as_user key create both orders --type ec:P-256
 t "the group deletes the new key" delete both
 t "the group members agree after the deletions" as_user hagroup list both --check
+
+t "a key is made through a real slot" three_versions one invoices
+t "the group is synchronized" as_user hagroup synchronize both
+t "synchronization has copied the key" opens two invoices invoices.{1,3}
+t "a member becomes a standby" as_user hagroup standby both two on
+t "the group lists only that member as a standby" is "$(as_user hagroup list both | grep -oE 'standby +\w+' | xargs)" "standby two"
 e2e_finish

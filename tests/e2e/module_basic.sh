@@ -56,4 +56,14 @@ for round in 1 2; do t "module memory is reset for call $round" gives 00 probe f
 t "module memory grows to 16 MiB and no further" gives 01 probe g
 t "a module stores 16 KiB of state" call probe 'z16384 abc'
 t "the module reads all of it back" gives "$(repeated 16384 abc)" probe v
+
+t "an ordinary key is made" make_key ordinary
+t "it is bound to a module" user module bind demo probe ordinary
+t "the newly bound key no longer signs directly" refused_text 1 'bound to a module' user sign demo ordinary --in order --out direct
+t "module list names both modules" is "$(admin m1 module list demo | grep -owE 'payment|probe' | sort | xargs)" "payment probe"
+t "the PO unloads a module" po module unload demo probe
+t "an unloaded module cannot be called" refused_text 5 'no module of this name' call probe c
+echo '100001 to dave' >large
+t "module test gives the module's verdict" refused_text 8 '^large: module test refused.*daily limit' \
+    "$BUILD/ringkeep" module test payment.wasm order large --dir "$DIR"
 e2e_finish

@@ -19,4 +19,8 @@ t "the file decrypts to its plaintext" cmp plain <(user decrypt demo <sealed)
 truncate -s -1 sealed
 t "a truncated file is refused" refused_text 1 'truncated or modified' user decrypt demo --in sealed --out opened
 t "a failed decryption leaves no output file" test ! -e opened
+
+t "an HMAC key is imported" user key import demo key.hex --type hmac:256 --label mac
+t "its HMAC matches OpenSSL's" is "$(user hmac demo mac --in plain)" "$(openssl dgst -sha256 -mac HMAC -macopt "hexkey:$(<key.hex)" -binary plain | hex)"
+t "random gives new bytes of the requested size" is "$({ client random 20 && client random 20; } | sort -u | grep -cxE '[0-9a-f]{40}')" 2
 e2e_finish

@@ -29,6 +29,7 @@ t "a partition cannot shrink below its used size" refused_text 1 'need more than
 t "a partition cannot grow beyond the profile's limit" refused_text 1 'policy 63' partition resize shop --size 5M
 t "partition resize requires --size or --rate" refused_text 2 'give --size, --rate or both' partition resize shop
 t "the partition is enlarged" partition resize shop --size 1M
+t "the enlarged partition takes another key" as_user key generate shop --label more
 for n in 2 3 4 5; do t "partition $n is created" partition create "p$n" --size 1K --version 1; done
 t "the standard profile refuses a sixth partition" refused_text 1 'policy 62' partition create p6 --size 1K
 t "partition list shows five partitions" is "$(admin m1 partition list --json | json 'len(d["rows"])')" 5
@@ -45,4 +46,16 @@ touch "$DIR/stop"
 wait "$signer"
 t "the application keeps its slot, handle and login through the migration" is $? 0
 t "the migrated keyring is V1 and allows key extraction" as_user key extract shop tls --out "$DIR/blob"
+
+export SOFTHSM2_CONF=$DIR/softhsm.conf
+softhsm=/usr/lib/softhsm/libsofthsm2.so
+fill_token() {
+    cd "$DIR" && mkdir tokens && echo "directories.tokendir = $DIR/tokens" >"$SOFTHSM2_CONF" &&
+        openssl genpkey -algorithm EC -pkeyopt group:P-256 -out old.key && openssl pkey -in old.key -pubout -out old.pem &&
+        softhsm2-util --init-token --free --label old --pin the-tenant-password --so-pin the-first-password &&
+        pkcs11-tool --module "$softhsm" --login --pin the-tenant-password --write-object old.key --type privkey --label old --extractable --usage-sign
+}
+t "a SoftHSM token has a key" fill_token
+t "the keyring adopts the token" as_user keyring adopt shop --module "$softhsm" --source-pin-file "$(pin tenant)"
+t "the adopted key signs" signs_as shop old "$DIR/old.pem"
 e2e_finish

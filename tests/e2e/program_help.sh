@@ -16,4 +16,5 @@ suggests_nothing() { refused 2 client "$@" && client "$@" 2>&1 | no_match 'did y
 t "a mistyped alias suggests no deletion" suggests_nothing account undelete alice
 t "swapped words suggest no deletion" suggests_nothing destroy key
 t "a mistyped option suggests no deletion" suggests_nothing key extract demo k --destroyy
+t "help describes a command" refused_text 0 'ringkeep key create <keyring>' client help key create
 e2e_finish

@@ -43,6 +43,10 @@ same_policies() { is "$(admin m2 --json policy list)" "$(admin m1 --json policy 
 t "the new member has the cluster's policies" same_policies
 both() { [ "$(admin m1 --json member list | json 'len(d["rows"])')" -eq 2 ]; }
 t "the cluster lists two members" both
+(umask 077 && echo "another password" >"$(pin reset)")
+t "policy 15 lets the PO reset the CO" admin m1 co reset --po-pin-file "$(pin po)" --co-pin-file "$(pin reset)"
+t "the CO's forgotten password is refused" refused 4 admin m1 cluster unseal --co-pin-file "$(pin co)"
+t "the CO logs in with the reset password" admin m1 co password --co-pin-file "$(pin reset)" --new-pin-file "$(pin co)"
 
 # -- a cloned machine that kept the original's member name --
 mkdir "$DIR/m3"

@@ -65,4 +65,21 @@ t "a key is cloned to a keyring in the domain" clone copies
 t "the cloned key signs" signs_as copies alice alice.pem
 t "an empty domain label is refused" refused_text 2 "label must have 1 to 32 printable" admin m1 domain remove users '' --dry-run
 t "a domain secret that was not generated is refused" refused_text 2 'the secret is mistyped or was not generated' add_domain demo "$DIR/p1"
+
+mkdir safe
+t "a keyring is archived" as_user partition archive backup copies safe/one
+t "the archive is listed with its keyring" refused_text 0 'one +copies' client partition archive list safe
+t "the archived key is destroyed" as_user key destroy copies alice
+t "the archive is restored" as_user partition archive restore copies safe/one
+t "the key from the archive signs" signs_as copies alice alice.pem
+
+t "domain list names the keyring's domain" is "$(admin m1 --json domain list copies | json '[r["label"] for r in d["rows"]]')" "['europe']"
+t "the CO removes the domain" admin m1 domain remove copies europe --co-pin-file "$(pin co)"
+t "no key is cloned to a keyring that left the domain" refused_text 1 'no cloning domain in common' clone copies
+
+t "a masking key rollover starts" as_user keyring rollover start users
+t "the key is extracted under the new masking key" extract --out renewed --destroy
+t "the masking key rollover ends" as_user keyring rollover end users
+t "a blob from before the rollover no longer opens" refused_text 1 'masking key' insert blob
+t "the renewed blob opens" insert renewed
 e2e_finish

@@ -41,4 +41,7 @@ t "the old SMK opens no row of the new backup" is "$(second opens before after)"
 t "the CUK was replaced" is "$(second cuk before after)" replaced
 t "the resealed CA key issues a certificate" admin m2 client register later --out "$DIR/later" "${po[@]}"
 t "the digests agree" digests_agree
+
+t "the officers set a schedule" rollover schedule 90d "${po[@]}" "${co[@]}"
+AT=m2 t "another member has the schedule" reaches schedule "every 90d"
 e2e_finish

@@ -72,6 +72,7 @@ t "handshake: dropping the hello does not downgrade to a plain session" no_signa
 t "handshake: an altered hello is refused" no_signature alter-hello STC_CHANNEL
 t "handshake: an altered answer is refused" no_signature alter-accept STC_CHANNEL
 t "the login still works after the daemon's tampering" gives OK sign verify list
+t "stc list names the identity" is "$(plain --json stc list demo | json '[r["name"] for r in d["rows"]]')" "['secure']"
 
 t "the KRSO revokes the identity" plain stc revoke demo secure
 t "revoked: the open channel signs nothing" no_signature none STC_IDENTITY
@@ -80,4 +81,6 @@ t "the client logs out" gives OK logout
 t "without a channel, the STC client sends no data" gives LOGIN_REQUIRED verify
 t "without a channel, the STC client lists only public objects" gives NOTFOUND list
 t "a private key invented by the daemon in a public listing is refused" under invent-key gives STC_CHANNEL list
+t "the KRSO registers the identity again" plain stc register demo secure "$DIR/secure/client.crt"
+t "the client logs in once it is registered again" secure key list demo
 e2e_finish

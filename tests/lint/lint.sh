@@ -99,6 +99,7 @@ check error-page tests/lint/error_page.py
 check route-page tests/lint/route_page.py
 check monitoring-files deploy/monitoring/make.py --check
 check messages tests/lint/messages.py
+check commands tests/lint/commands.py
 check attacks tests/attacks/catalogue.py
 check shell scripts
 if [ -x /usr/bin/eslint ] && [ -x /usr/bin/tsc ]; then check console tests/lint/console.sh; else echo "skip lint console: it needs eslint and node-typescript"; fi

@@ -69,12 +69,6 @@ host=(other_debian hybrid_cluster_long docker_compose two_containers_long chaos_
 # The longest tests start first, so that none of them prolongs the end of the run.
 first=(docker_compose lint fuzz_short tsan key_leaks attack_catalogue client_programs state_transfer role_logins simulator secret_leaks policy_changes p11_roles)
 
-is_one_of() { # NAME LIST...
-    local name=$1 one
-    shift
-    for one in "$@"; do [ "$one" != "$name" ] || return 0; done
-    return 1
-}
 kind_of() { # NAME: prints the function that runs the test, or nothing if there is no such test
     if compgen -G "tests/unit/*/$1.c" >/dev/null || compgen -G "tests/unit/*/*/$1.c" >/dev/null; then
         echo unit

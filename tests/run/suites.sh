@@ -8,6 +8,12 @@ rare=(other_debian benchmarks libraft_workarounds spin_models systemd_service)
 slow_units=(cluster_members cluster_transfer hsm_key_checks hsm_pqc keymgr_clone log_check p11_shared raft_chaos
     raft_membership raft_replica raft_snapshots)
 
+is_one_of() { # NAME LIST...
+    local name=$1 one
+    shift
+    for one in "$@"; do [ "$one" != "$name" ] || return 0; done
+    return 1
+}
 is_long() { [[ $1 == *_long && -e tests/e2e/$1.sh ]] || is_one_of "$1" "${rare[@]}"; }
 
 # The suite of `make test`.

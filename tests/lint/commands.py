@@ -1,0 +1,51 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Requires a row in commands.txt for every command of ringkeep and ringkeep-gateway, whose check `make test` runs."""
+import re
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+TABLE = Path("tests/lint/commands.txt")
+sys.path.insert(0, "tests/lib")
+sys.dont_write_bytecode = True
+import admin_table  # noqa: E402
+
+
+def commands() -> set[str]:
+    """The commands that a user can type, under their current names."""
+    admin = [name for name, command in admin_table.COMMANDS.items() if not command.internal]
+    local = re.findall(r'^(?:LOCAL|CLIENT)\("([^"]+)",[^"]*"[^"]', Path("client/cli/local.def").read_text(), re.M)
+    renamed = dict(re.findall(r'^FORMER\("(.*)", "(.*)"', Path("client/cli/aliases.def").read_text(), re.M))
+    gateway = re.findall(r"ringkeep-gateway \[--config FILE] ([a-z-]+)", Path("gateway/gateway_main.c").read_text())
+    return {renamed.get(name, name) for name in admin + local} | {f"ringkeep-gateway {name}" for name in gateway}
+
+
+def default_code(name: str) -> str:
+    """A script without its comments, or nothing if `make test` does not run it."""
+    script = Path(f"tests/e2e/{name}.sh")
+    asked = subprocess.run(["bash", "-c", '. tests/run/suites.sh && in_default_suite "$0"', name], check=False)
+    if asked.returncode != 0 or not script.exists():
+        return ""
+    return re.sub(r"(?m)^\s*#.*", "", script.read_text())
+
+
+def problems() -> Iterator[str]:
+    listed: set[str] = set()
+    script = code = ""
+    for line in re.findall(r"(?m)^ *[^#\s].*", TABLE.read_text()):
+        if not line.startswith(" "):
+            script, code = line, default_code(line)
+            continue
+        names, check = line.strip().split(": ", 1)
+        listed.update(names.split(", "))
+        if check not in code:
+            yield f"{names}: make test runs no check '{check}' in {script}"
+    existing = commands()
+    yield from (f"{name}: add a check of its effect to make test, and name it here" for name in sorted(existing - listed))
+    yield from (f"{name}: there is no such command" for name in sorted(listed - existing))
+
+
+if __name__ == "__main__":
+    sys.exit("\n".join(f"{TABLE}: {problem}" for problem in problems()) or 0)
