@@ -30,9 +30,7 @@ ZERO_LOCALS := $(if $(filter 11 11.%,$(shell $(CC) -dumpversion 2>/dev/null)),,-
 HARDEN := -D_FORTIFY_SOURCE=2 -fstack-protector-strong -fstack-clash-protection $(HARDEN_$(MACHINE)) $(ZERO_LOCALS)
 OPT_dev := -O2 $(HARDEN)
 OPT_asan := -O1 -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DRINGKEEP_ASAN
-# `make test` fuzzes for only seconds, so compile time matters more (tests/e2e/fuzz_short.sh).
-FUZZ_LEVEL ?= -O1
-OPT_fuzz := $(FUZZ_LEVEL) -g1 -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DRINGKEEP_ASAN
+OPT_fuzz := -O1 -g1 -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DRINGKEEP_ASAN
 OPT_tsan := -O0 -g1 -fsanitize=thread -fno-omit-frame-pointer
 # The same libraft on every release of Debian (docs/internals/libraft-workarounds.md).
 RAFT := build/borrowed/raft$(CROSS)

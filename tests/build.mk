@@ -45,7 +45,7 @@ LIBS_TEST += $(if $(shell command -v ld.lld),-fuse-ld=lld)
 $(BUILD)/tests/unit/raft_log_files $(BUILD)/tests/unit/log_verdict: private LIBS_TEST += -fuse-ld=bfd
 # The code under test is optimized. The tests are not, which halves their compile time.
 ifeq ($(MODE),dev)
-$(addprefix $(BUILD)/tests/,unit/%.o attacks/%.o conformance/%.o): CFLAGS_EXTRA := -O0 -U_FORTIFY_SOURCE
+$(addprefix $(BUILD)/tests/,unit/%.o attacks/%.o conformance/%.o fuzz/%.o): CFLAGS_EXTRA := -O0 -U_FORTIFY_SOURCE
 endif
 # An archive: a test takes only the fixtures that it names.
 TEST_LIB := $(BUILD)/libtests.a
@@ -153,8 +153,20 @@ LOG_SEGMENT_O := $(addprefix $(BUILD)/raft-glue/,log_segment.o log_files.o worka
 $(BUILD)/tests/fuzz/fuzz_log_segment: $(LOG_SEGMENT_O)
 $(BUILD)/tests/fuzz/fuzz_log_segment: private ALL_LIBS += $(LOG_SEGMENT_O)
 $(BUILD)/tests/fuzz/fuzz_log_segment: private LIBS_TEST += -fuse-ld=bfd
-.PHONY: fuzz-build
+# The same targets without libFuzzer, for which the product need not be compiled again.
+REPLAY := $(subst /tests/fuzz/,/tests/replay/,$(FUZZ))
+$(REPLAY): $(BUILD)/tests/replay/%: $(BUILD)/tests/fuzz/%.o $(BUILD)/tests/fuzz/replay.o $(FUZZ_LIB) $(TEST_LIB) $(ALL_LIBS)
+	@mkdir -p $(@D)
+	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(filter %.a,$^)) $(LIBS_TEST)
+$(BUILD)/tests/replay/fuzz_log_segment: private LIBS_TEST += -fuse-ld=bfd
+# Many targets only show that a parser survives, and gcc does not accept (void) for its result.
+$(BUILD)/tests/fuzz/%.o: CFLAGS_EXTRA += -Wno-unused-result
+.PHONY: fuzz-build replay-build
 fuzz-build: $(FUZZ)
+replay-build: $(REPLAY)
+ifeq ($(MODE),dev)
+tests-build: $(REPLAY)
+endif
 # The simulator: raft-glue, keyring and some of cluster with seeded bugs in them, none switched on.
 SIM_O := $(call seeded_objects,$(SEEDABLE)) $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/sim/*.c))
 $(BUILD)/sim/%.o: %.c $(BUILD)/compile.flags | $(MADE)

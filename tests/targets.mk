@@ -9,7 +9,7 @@
 ##   make compat-test [ONLY=a,b]     the last release's tutorials and scripts against these programs
 ##   make quick-start-test [RELEASE=13]  the README's quick start in a bare root of Debian 12 or 13
 ##   make kubernetes-test            the Helm chart, with its pods run by podman; needs root and Docker
-##   make test-full                  the longer forms of the audit, DNS name and clock tests
+##   make test-full                  the longer forms of the scripts that have one
 ##   make sks-test | gateway-test | ha-test | quorum-test | module-test | console-test  one feature in full
 ##   make lint                       formatting, terms, layering, generated pages, static analysis
 ##   make asan | tsan                the tests under ASan and UBSan; the threaded ones under TSan
@@ -38,7 +38,7 @@
 
 # For a selection of tests, run.sh installs what those use.
 test:
-	@deploy/install.sh build run $(if $(ONLY),,test lint fuzz)
+	@deploy/install.sh build run $(if $(ONLY),,test lint)
 	@tests/run/run.sh
 check:
 	@deploy/install.sh build run

@@ -4,7 +4,8 @@
 # tests/run/record_release.sh). The data must open and the keys must work. Recordings from 4db5461 on also cover
 # accounts, a deleted keyring, backups, an export and the audit log. Later ones add tests/lib/released_features.sh.
 # FULL=1 also builds each release's PKCS#11 module and command line from the Git history, and uses them.
-# RELEASES is a pattern that selects commits. DAYS_LATER=n sets the clock to n days after each recording.
+# RELEASES is a pattern that selects commits: by default the last release, or all with FULL or WITH_BACKUP.
+# DAYS_LATER=n sets the clock to n days after each recording.
 CORE=shipped
 # shellcheck source=tests/lib/clock_shift.sh
 . "$(dirname "$0")/../lib/clock_shift.sh"
@@ -187,6 +188,7 @@ since_12be8a7() {
     t "$1: its encrypted audit records decrypt, and new ones are encrypted" use_audit_encryption
 }
 
+[ -n "${FULL:-}${WITH_BACKUP:-}" ] || RELEASES=${RELEASES:-${LAST_RELEASE:0:7}}
 for release in "$here"/tests/vectors/release-${RELEASES:-*}; do
     name=$(basename "$release")
     rm -rf "${DIR:?}"/*

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Flips bytes in the ring buffer from another thread while requests run. No wrong result may be accepted in 10^7
-# operations (10^5 under sanitizers).
+# Flips bytes in the ring buffer from another thread while requests run. No wrong result may be accepted in 10^6
+# operations (10^7 with FULL=1, 10^5 under sanitizers).
 #
 # The control reads the shared memory twice in place, which a core must never do, and has to accept a wrong result;
 # otherwise the test proves nothing. It runs until that happens, for at most two minutes. On a busy machine the
@@ -9,7 +9,8 @@
 # permanently.
 set -uo pipefail
 build=${RINGKEEP_TEST_BUILD:-$PWD/build/dev}
-operations=10000000
+operations=1000000
+[ -z "${FULL:-}" ] || operations=10000000
 [[ $build == *asan* ]] && operations=100000
 status=0
 if "$build/tests/standalone/ring_flip" "$operations"; then echo "ok no wrong result accepted in $operations operations"; else

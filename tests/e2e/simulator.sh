@@ -5,7 +5,8 @@
 # `make mutants` searches for all injected bugs.
 set -uo pipefail
 sim=$RINGKEEP_TEST_BUILD/ringkeep-sim
-seeds=1000
+seeds=250
+[ -z "${FULL:-}" ] || seeds=1000
 [[ $RINGKEEP_TEST_BUILD == *asan ]] && seeds=60
 if "$sim" --seeds=$seeds; then echo "ok $seeds seeds violate no invariant"; else echo "not ok $seeds seeds violate no invariant"; fi
 for seed in 3 8 13; do

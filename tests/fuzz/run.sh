@@ -2,13 +2,12 @@
 # SPDX-License-Identifier: Apache-2.0
 # `make fuzz SECONDS=n [ONLY=target]`: runs every target under ASan and UBSan, two at a time. Each starts from the
 # seeds that it writes itself and from the corpus of earlier runs in build/fuzz/corpus. A finding fails the target
-# and is saved in build/fuzz/findings; `build/fuzz/tests/fuzz/TARGET FILE` replays it. FUZZ_BUILD overrides
-# build/fuzz.
+# and is saved in build/fuzz/findings; `build/fuzz/tests/fuzz/TARGET FILE` replays it.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 SECONDS_EACH=${1:-60}
 ONLY=${ONLY:-}
-BUILD=${FUZZ_BUILD:-build/fuzz}
+BUILD=build/fuzz
 mkdir -p $BUILD/corpus $BUILD/findings $BUILD/logs
 export UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1 LSAN_OPTIONS=suppressions=tests/run/lsan.supp:print_suppressions=0
 one() { # one TARGET: writes its seeds, then fuzzes it

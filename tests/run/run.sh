@@ -53,12 +53,11 @@ standalone() { # NAME: runs the program with the timeout and arguments of its .r
     # shellcheck disable=SC2086
     lines "$1" "$seconds" "${isolated[@]}" "$BUILD/tests/standalone/$1" $arguments
 }
-# Lint and the fuzzers' build share the processors with all other tests, so they last as long as the whole suite.
-deadline_of() { if is_one_of "$1" lint fuzz_short; then echo 2400; else echo 1800; fi; }
-script() { lines "$1" "$(deadline_of "$1")" "${isolated[@]}" "tests/e2e/$1.sh"; }
+script() { lines "$1" 1800 "${isolated[@]}" "tests/e2e/$1.sh"; }
 host_script() { lines "$1" 1800 "tests/e2e/$1.sh"; }
 tsan() { lines tsan 1800 tests/run/tsan.sh; }
-lint() { NODES=15000 lines lint "$(deadline_of lint)" tests/lint/lint.sh; }
+# Lint shares the processors with all other tests, so it lasts as long as the whole suite.
+lint() { NODES=15000 lines lint 2400 tests/lint/lint.sh; }
 
 # -- selecting and ordering the tests --
 
@@ -67,7 +66,7 @@ alone=(oracle_compare oracle_decrypt oracle_field oracle_keyrings oracle_nonce o
 # These tests need the host's network, for the container engine, the Debian mirror or the history checker's Go module.
 host=(other_debian hybrid_cluster_long docker_compose two_containers_long chaos_short)
 # The longest tests start first, so that none of them prolongs the end of the run.
-first=(docker_compose lint fuzz_short tsan key_leaks attack_catalogue client_programs state_transfer role_logins simulator secret_leaks policy_changes p11_roles)
+first=(docker_compose lint tsan key_leaks attack_catalogue client_programs state_transfer role_logins simulator secret_leaks policy_changes p11_roles)
 
 kind_of() { # NAME: prints the function that runs the test, or nothing if there is no such test
     if compgen -G "tests/unit/*/$1.c" >/dev/null || compgen -G "tests/unit/*/*/$1.c" >/dev/null; then

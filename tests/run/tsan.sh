@@ -1,14 +1,13 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make tsan`: runs the multithreaded test programs under TSan (tests/build.mk: TSAN); a data race fails the test. Also
-# part of `make test`. Prints "ok NAME" or "not ok NAME" lines.
+# `make tsan`: runs the multithreaded test programs under TSan (tests/build.mk: TSAN); a data race fails the test.
+# Prints "ok NAME" or "not ok NAME" lines.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 mapfile -t programs < <(make -s --no-print-directory MODE=tsan tsan-list)
 [ "${#programs[@]}" -gt 0 ] || { echo "not ok tsan: no programs"; exit 1; }
 echo "building for TSan"
-# Only the build runs at low priority, to spare other tests' clusters. The programs have a deadline to meet.
-nice -n 5 make -s --no-print-directory -j"$(nproc)" MODE=tsan tsan-build || { echo "not ok tsan: the programs do not build"; exit 1; }
+make -s --no-print-directory -j"$(nproc)" MODE=tsan tsan-build || { echo "not ok tsan: the programs do not build"; exit 1; }
 failed=0
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
