@@ -135,6 +135,15 @@ enum err cli_paged_list(struct cli *s)
     return output_reply(s, &r);
 }
 
+/* Release 0.5.0 accepted --keyring with a warning, so it cannot require --transit. */
+enum err cli_app_list(struct cli *s)
+{
+    if (s->options.keyring != NULL) {
+        (void)fputs("ringkeep: warning: app list ignores the option --keyring\n", s->err);
+    }
+    return cli_paged_list(s);
+}
+
 /* Off a terminal, output_reply prints "ok" for an empty list, which scripts may rely on. */
 enum err cli_list_or_none(struct cli *s)
 {
