@@ -153,14 +153,16 @@ static enum err open_cached_cursor(const struct store_view *v, enum store_table 
 static enum err find_neighbors(const struct store_view *v, struct fingerprint_row *r, bool exists)
 {
     __attribute__((cleanup(close_cursor))) MDB_cursor *own = NULL;
+    MDB_cursor *cursor = NULL;
     struct row before, after;
     /* The writer's cursor is already on the key's page, but must stay on a row for delete_row. */
     if (v->cursors != NULL && !exists) {
         TRY(open_cached_cursor(v, r->table));
+        cursor = v->cursors[r->table];
     } else {
         TRY(read_result(v, mdb_cursor_open(v->txn, v->env->tables[r->table], &own)));
+        cursor = own;
     }
-    MDB_cursor *cursor = own != NULL ? own : v->cursors[r->table];
     TRY(seek(v, r->table, cursor, r->key, &before, &after));
     REQUIRE(bytes_equal(after.key, r->key) == exists, store_suspect(v->store));
     if (exists) {
