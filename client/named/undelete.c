@@ -150,7 +150,8 @@ static enum err check_id(const struct undeletion *u, const struct inventory_item
 
 struct holder {
     const uint8_t *own_id;
-    uint64_t after; /* only keys that were created or undeleted later count */
+    uint64_t after;       /* only keys that were created or undeleted later count */
+    bool of_certificates; /* certificates count instead of keys */
     bool found;
     const struct record_store *store;
     enum err error;
@@ -162,8 +163,9 @@ static bool take_holder(void *arg, const struct ringkeep_object *o)
     struct client_age age = { 0 };
     const uint64_t class =
         template_u64_or_zero(bytes_of(o->attributes, o->attributes_size), CKA_CLASS);
-    if ((class != CKO_PRIVATE_KEY && class != CKO_SECRET_KEY) ||
-        id_equal(o->object_id, h->own_id)) {
+    const bool is_key = class == CKO_PRIVATE_KEY || class == CKO_SECRET_KEY;
+    const bool counts = h->of_certificates ? class == CKO_CERTIFICATE : is_key;
+    if (!counts || id_equal(o->object_id, h->own_id)) {
         return true;
     }
     if (o->handle <= h->after) {
@@ -229,6 +231,35 @@ static enum err check_ordinary(const struct undeletion *u)
         return ERR_EXISTS;
     }
     return ERR_OK;
+}
+
+/* Once a key is back, its label selects the certificate that a renewal has removed. Repeating the
+ * command must not give that one to applications, so it returns only by its object id. */
+static enum err check_certificate(const struct undeletion *u, const char *name)
+{
+    struct holder h = { .own_id = u->head->id, .of_certificates = true };
+    const struct bytes attributes = buf_bytes(&deleted_of(&u->set, u->head)->attributes);
+    char hex[2 * ID_SIZE + 1];
+    uint8_t named[ID_SIZE];
+    struct bytes id;
+    if (u->head->name[0] != '\0') {
+        TRY(find_holder(u, CKA_LABEL, bytes_of_text(u->head->name), &h));
+    }
+    if (template_get(attributes, CKA_ID, &id) == ERR_OK && id.size > 0) {
+        TRY(find_holder(u, CKA_ID, id, &h));
+    }
+    if (!h.found) {
+        return ERR_OK;
+    }
+    if (hex_to(name, named, ID_SIZE) == ERR_OK && id_equal(named, u->head->id)) {
+        u->warn(u->arg, "another certificate has replaced this one, and applications may use "
+                        "either: see 'ringkeep cert list'");
+        return ERR_OK;
+    }
+    client_text_set("this names only the replaced certificate %s, so nothing was undeleted: to "
+                    "undelete it anyway, give that id",
+                    shown_id(u->head, hex));
+    return ERR_EXISTS;
 }
 
 static enum err check_named(const struct undeletion *u)
@@ -346,6 +377,8 @@ enum err undeletion_plan(struct undeletion *u, const char *name)
         TRY(check_named(u));
     } else if (inventory_is_key(u->head) && u->first_version == 0) {
         TRY(check_ordinary(u));
+    } else if (u->head->kind == STORED_CERTIFICATE) {
+        TRY(check_certificate(u, name));
     }
     DELETED_EACH (&u->set, item) {
         if (deleted_of(&u->set, item)->selected && item->kind != STORED_KEY_STATE) {

@@ -37,6 +37,9 @@ enum err deleted_set_add(struct deleted_set *d, struct deleted_object o, struct 
     if (inventory_is_key(item)) {
         return buf_append(&deleted_of(d, item)->attributes, attributes, LIMIT_BLOB);
     }
+    if (item->kind == STORED_CERTIFICATE && template_get(attributes, CKA_ID, &id) == ERR_OK) {
+        TRY(template_put(&deleted_of(d, item)->attributes, CKA_ID, id));
+    }
     return buf_append(&item->value, value, LIMIT_BLOB);
 }
 

@@ -13,7 +13,7 @@
 struct deleted_object {
     uint64_t handle, number; /* when it was created and destroyed, by the keyring's counter */
     uint64_t deleted_s, until_s;
-    struct buf attributes; /* only of a key */
+    struct buf attributes; /* all of a key's, and a certificate's CKA_ID */
     bool fixed;            /* its label and id cannot be changed */
     bool earlier;          /* of a version that was destroyed before its key */
     unsigned companions;   /* a bit for each kind that was destroyed after this key */

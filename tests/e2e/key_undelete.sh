@@ -26,4 +26,14 @@ t "a running application keeps its handles" keeps_handles
 t "key destroy says how to purge" refused_text 0 "ringkeep key purge demo $id" key destroy tls
 t "the key is purged" key purge tls
 t "nothing is left to undelete" deleted_are
+
+t "another key is imported with its certificate" import_with_certificate web --id 77
+openssl req -x509 -key web.key -subj /CN=web -days 90 -out renewed.crt
+t "the certificate is renewed" as_user cert import demo renewed.crt --replace
+contents >before
+t "the key is destroyed and undeleted" advised undelete key destroy web
+for name in web 77; do t "undeleting $name again is refused" refused_text 6 'only the replaced certificate' key undelete $name; done
+t "the key has only its renewed certificate" contents_are before
+t "the replaced one returns by its id, with a warning" refused_text 0 'may use either' key undelete "$(deleted .object)"
+t "nothing remains deleted" deleted_are
 e2e_finish
