@@ -345,6 +345,17 @@ static void warn_of_new_key_id(struct entry_view *v, const struct entry_object *
     }
 }
 
+static void warn_of_earlier_expiry(struct entry_view *v, struct entry_object *o)
+{
+    char label[KEYFILE_NAME];
+    if (o->successor != NULL && o->successor->item->not_after_s < entry_item(o)->not_after_s) {
+        entry_note(v,
+                   "warning: the new certificate expires before the old one '%s'; check that you "
+                   "imported the right file",
+                   entry_label(o, label));
+    }
+}
+
 static enum err remove_marked(struct entry_view *v, size_t *removed)
 {
     char label[KEYFILE_NAME], hex[2 * ID_SIZE + 1];
@@ -357,6 +368,7 @@ static enum err remove_marked(struct entry_view *v, size_t *removed)
                        hex_from(bytes_of(o->stored.object_id, ID_SIZE), hex),
                        entry_label(o, label));
             warn_of_new_key_id(v, o);
+            warn_of_earlier_expiry(v, o);
         }
     }
     return ERR_OK;

@@ -53,6 +53,9 @@ t "cert show warns of the old one" shows 'and programs may use an older one' cer
 t "cert delete does not choose between them" refused_text 2 'has several certificates, so nothing' cert delete tls
 t "the old one is deleted" cert delete "$(cert list --ending 30 --json | json 'd["rows"][0]["object"]')"
 t "the report is clear again" admin m1 cert expiry --check
+replace_with() { cert import "$1" --replace 2>&1; }
+t "a replacement that expires earlier gets a warning" shows 'expires before the old one' replace_with tls.crt
+t "one that expires later gets none" prints_no warning replace_with new.crt
 
 stand_in ca && request sub /CN=Issuing
 printf 'basicConstraints = critical, CA:true\nkeyUsage = critical, keyCertSign\nauthorityKeyIdentifier = keyid, issuer:always\n' >sub.ext
@@ -98,11 +101,10 @@ request aged /CN=Aged
 printf 'basicConstraints = critical, CA:true\nkeyUsage = keyCertSign\nsubjectKeyIdentifier = 0102\n' >aged.ext
 openssl x509 -req -in aged.csr -CA once.crt -CAkey once.key -extfile aged.ext -out aged.crt 2>/dev/null
 reissue() { cert issue ca --request aged.csr --profile ca --out "$@" 2>&1; }
-install_ca() { cert import "$1" --replace 2>&1; }
 t "an unknown intermediate gets advice" shows 'if this renews a CA' reissue changed.crt
 t "its certificate from another issuer is stored" cert import aged.crt
 t "a renewal that changes its key identifier warns" shows 'has another key identifier' reissue changed.crt
 t "a renewal with --from does not warn" prints_no 'another key identifier' reissue kept.crt --from aged.crt
-t "an import that keeps the identifier does not warn" prints_no 'another key identifier' install_ca kept.crt
-t "an import that changes it warns" shows 'now has another key identifier' install_ca changed.crt
+t "an import that keeps the identifier does not warn" prints_no 'another key identifier' replace_with kept.crt
+t "an import that changes it warns" shows 'now has another key identifier' replace_with changed.crt
 e2e_finish
