@@ -95,6 +95,20 @@ static const char *wrong_usage(const struct inspection *l, CK_ATTRIBUTE_TYPE typ
     return NULL;
 }
 
+static const char *wrong_for_wrapping(const struct inspection *l, CK_ATTRIBUTE_TYPE type)
+{
+    if (l->rv != CKR_TEMPLATE_INCONSISTENT || !(is_on(l, CKA_WRAP) || is_on(l, CKA_UNWRAP))) {
+        return NULL;
+    }
+    if (type == CKA_WRAP && l->class_bit == P && !is_on(l, CKA_PRIVATE)) {
+        return "a public wrapping key must be RSA and have CKA_PRIVATE (pkcs11-tool --private)";
+    }
+    if ((type == CKA_EXTRACTABLE && is_on(l, type)) || (type == CKA_SENSITIVE && !is_on(l, type))) {
+        return "a wrapping key must be sensitive and not extractable";
+    }
+    return NULL;
+}
+
 static bool derives(const CK_MECHANISM *m)
 {
     const struct mechanism_row *row = NULL;
@@ -151,15 +165,17 @@ static const char *violated_rule(const struct inspection *l, const CK_ATTRIBUTE 
     if (!rule->given || (a->type == CKA_TRUSTED && is_on(l, a->type))) {
         return "it cannot be set in a template";
     }
-    const char *form = wrong_form(rule, a);
-    const char *usage = form;
-    if (form == NULL) {
-        usage = wrong_usage(l, a->type);
+    const char *found = wrong_form(rule, a);
+    if (found == NULL) {
+        found = wrong_usage(l, a->type);
     }
-    if (usage != NULL) {
-        return usage;
+    if (found == NULL) {
+        found = wrong_value(l, a);
     }
-    return wrong_value(l, a);
+    if (found == NULL) {
+        found = wrong_for_wrapping(l, a->type);
+    }
+    return found;
 }
 
 /* -- values -------------------------------------------------------------------------------- */

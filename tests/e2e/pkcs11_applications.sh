@@ -42,6 +42,12 @@ C_Login: the PIN has more than one line
 CKM_HKDF_DATA needs keyring policy readable_derived=1
 CKA_SENSITIVE = false: a key derived from a sensitive one is readable only
 END
+wrapping_pair() {
+    RINGKEEP_DEBUG=1 foreign pkcs11-tool --module "$module" --login --pin "$(<"$(pin demo)")" --keypairgen --key-type rsa:2048 --usage-wrap "$@"
+}
+t "RINGKEEP_DEBUG says what a public wrapping key needs" refused_text 1 'have CKA_PRIVATE' wrapping_pair
+t "RINGKEEP_DEBUG says why it cannot be extractable" refused_text 1 'sensitive and not extractable' wrapping_pair --private --extractable
+t "following that advice works" wrapping_pair --private
 discreet() { no_match -F -e "$(cat "$(pin demo)")" -e "objects of this class do not have it" "$DIR/debug"; }
 t "debug output shows no PIN and no misleading error about CKA_VALUE" discreet
 
