@@ -628,7 +628,7 @@ static enum err dial(struct ringkeep_client *c, unsigned member, struct client_c
     return ERR_OK;
 }
 
-static bool has_space(const struct client_conn *conn)
+bool client_mux_has_space(const struct client_conn *conn)
 {
     return conn->users + conn->late_count < CLIENT_CONN_REQUESTS;
 }
@@ -660,7 +660,8 @@ static struct choice choose(struct ringkeep_client *c, unsigned member, bool pac
         x.count++;
         if (!conn->ready) {
             x.pending = conn;
-        } else if (has_space(conn) && (x.best == NULL || (conn->users > x.best->users) == packed)) {
+        } else if (client_mux_has_space(conn) &&
+                   (x.best == NULL || (conn->users > x.best->users) == packed)) {
             x.best = conn;
         }
     }
@@ -688,7 +689,7 @@ enum err client_mux_take(struct ringkeep_client *c,
     if (may_more) {
         TRY(dial(c, member, &x.pending));
     }
-    if (x.pending == NULL || !has_space(x.pending)) {
+    if (x.pending == NULL || !client_mux_has_space(x.pending)) {
         return CLIENT_WAITS;
     }
     x.pending->users++;
@@ -698,7 +699,7 @@ enum err client_mux_take(struct ringkeep_client *c,
 
 bool client_mux_take_this(struct client_conn *conn)
 {
-    if (conn->broken || conn->retired || !has_space(conn)) {
+    if (conn->broken || conn->retired || !client_mux_has_space(conn)) {
         return false;
     }
     conn->users++;

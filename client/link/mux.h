@@ -69,6 +69,7 @@ enum err client_mux_take(struct ringkeep_client *c,
                          unsigned member,
                          bool packed,
                          struct client_conn **out) MUST_USE;
+bool client_mux_has_space(const struct client_conn *conn);
 /* Takes this connection, unless it is full or closing. */
 bool client_mux_take_this(struct client_conn *conn);
 void client_mux_release(struct ringkeep_client *c, struct client_conn *conn);

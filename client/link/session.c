@@ -172,7 +172,7 @@ void client_session_logout(struct ringkeep_client *c, const uint8_t keyring_id[I
             continue;
         }
         if (s->number == 0 || client_conn_needs(conn, s) || conn->retired ||
-            conn->users + conn->late_count >= CLIENT_CONN_REQUESTS) {
+            !client_mux_has_space(conn)) {
             conn->retired = true; /* lets the calls in flight finish first */
         } else {
             drop_session(c, conn, keyring_id);

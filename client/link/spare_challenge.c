@@ -48,7 +48,7 @@ void client_spare_challenge_ask(struct client_call *call, const void *message, s
     struct client_conn *conn = call->first.conn;
     struct client_spare_challenge *s = &conn->spare;
     client_lock(call->client);
-    if (!s->pending && conn->users + conn->late_count < CLIENT_CONN_REQUESTS &&
+    if (!s->pending && client_mux_has_space(conn) &&
         client_mux_send_detached(call->client, conn, FRAME_CHALLENGE, message, &late) == ERR_OK) {
         s->pending = true;
         s->asked_ms = client_now_ms();
