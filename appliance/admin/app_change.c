@@ -184,9 +184,13 @@ static void revoke_previous(struct admin_request *r)
     if (!admin_view(r, &view, NULL) || !admin_require(r, query_client(view, g->holder, &client))) {
         return;
     }
-    admin_text(r, "warning",
-               "idle processes cannot be detected; any that still holds the old password now fails "
-               "until it is restarted");
+    if (g->login.put_index == 0) {
+        admin_text(r, "warning", "there was no old password to end");
+    } else {
+        admin_text(r, "warning",
+                   "idle processes cannot be detected; any that still holds the old password now "
+                   "fails until it is restarted");
+    }
     if (!query_previous_works(view, client)) {
         admin_done(r);
         return;

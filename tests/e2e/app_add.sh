@@ -42,6 +42,7 @@ t "the old one works too" signs api web
 t "its user is shown" wait_ok 10 "the report" shown web old_password_users api
 t "the list is not presented as complete" refused_text 0 'an idle process may hold the old password' app show web
 t "the old password is ended" refused_text 0 'idle processes cannot be detected' rotate web --out web2 --end-old --force
+t "ending it again says that there is none" refused_text 0 'no old password to end' rotate web --out web2 --end-old
 t "it no longer works" refused_text 4 'wrong password' signs api web
 t "a lost host is replaced with the officer's password" replace web --out web3 --officer-file safe.pin
 t "the new directory signs" signs web3 web

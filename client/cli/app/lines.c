@@ -226,8 +226,8 @@ static void put_lines(const struct app *app, FILE *out)
         directory = app->directory;
     }
     if (app->key == NULL) {
-        (void)fprintf(out, "# KEY stands for a key's label%s.\n",
-                      command_is(app->s->command, "app add") ? "; --key LABEL creates one" : "");
+        (void)fprintf(out, "# KEY stands for a key's label; --key LABEL %s.\n",
+                      command_is(app->s->command, "app add") ? "creates one" : "fills it in");
     }
     expand(app, directory, text_of(&app->s->options), out);
 }
