@@ -79,5 +79,10 @@ enum err entry_is_one(const struct entry_store *s, struct bytes ids, bool *out) 
 /* Before keys are destroyed, deselects their certificates that have issued one that will remain. */
 struct inventory;
 enum err entry_spare_issuers(const struct entry_store *s, struct inventory *selected) MUST_USE;
+/* If the object is a private key, warns of its certificates that have another label, and that its
+ * label therefore does not select. Those in `selected`, which may be NULL, are not named. */
+enum err entry_warn_of_other_labels(const struct entry_store *s,
+                                    const uint8_t object_id[ID_SIZE],
+                                    const struct inventory *selected) MUST_USE;
 
 #endif

@@ -206,8 +206,12 @@ static enum err pair_within_file(struct entry_plan *p)
         }
         TRY(entry_search(&p->view, o, CKA_LABEL));
         TRY(entry_search(&p->view, o, CKA_ID));
-        if (o->class == CKO_CERTIFICATE && o->key == NULL) {
-            TRY(avoid_keys(p, o));
+        if (o->class != CKO_CERTIFICATE || o->key != NULL) {
+            continue;
+        }
+        TRY(avoid_keys(p, o));
+        if (entry_peers(&p->view.others, o, CKA_VALUE) == NULL) {
+            TRY(entry_search(&p->view, o, CKA_CLASS)); /* it may have the names of its own key */
         }
     }
     if (!paired && p->object->class == CKO_PRIVATE_KEY && p->certificates.root != NULL) {

@@ -57,6 +57,37 @@ enum err entry_is_one(const struct entry_store *s, struct bytes ids, bool *out)
     return ERR_OK;
 }
 
+static struct bytes name_of(const struct entry_object *o)
+{
+    return key_label_parse(entry_value(o, CKA_LABEL)).name;
+}
+
+enum err entry_warn_of_other_labels(const struct entry_store *s,
+                                    const uint8_t object_id[ID_SIZE],
+                                    const struct inventory *selected)
+{
+    ENTRY_VIEW_SCOPED v = { .store = s, .only_reads = true };
+    char hex[2 * ID_SIZE + 1], label[KEYFILE_NAME];
+    struct entry_object *key = NULL;
+    TRY(entry_fetch(&v, object_id, &key));
+    if (key == NULL || key->class != CKO_PRIVATE_KEY) {
+        return ERR_OK;
+    }
+    TRY(entry_search(&v, key, CKA_ID));
+    for (const struct entry_link *at = entry_peers(&v.others, key, CKA_ID); at != NULL;
+         at = at->next) {
+        const uint8_t *id = at->object->stored.object_id;
+        if (!bytes_equal(name_of(at->object), name_of(key)) &&
+            (selected == NULL || inventory_find(selected, id) == NULL)) {
+            entry_note(&v,
+                       "warning: the key's certificate '%s' is left out, because it has another "
+                       "label; to include it, repeat the command with %s",
+                       entry_label(at->object, label), hex_from(bytes_of(id, ID_SIZE), hex));
+        }
+    }
+    return ERR_OK;
+}
+
 /* -- issuers -- */
 
 static bool is_target(const struct inventory_item *item)

@@ -52,13 +52,26 @@ unused_ca() { ring key import ca.pem && ring cert delete leaf && ring key destro
 t "an unused CA's certificate is destroyed with its key" unused_ca
 named_ca() {
     ring key create signer --type ec:P-256 && ring key config signer --deletion allow &&
-        ring cert issue signer --self-signed --profile ca --subject /CN=signer --days 9 --out signer.crt &&
+        ring cert issue signer --self-signed --profile ca --subject /CN=Authority --days 9 --out signer.crt &&
         ring cert import signer.crt --label signer --replace && openssl req -new -key leaf.key -subj /CN=sub -out sub.csr &&
         ring cert issue signer --request sub.csr --profile ca --days 5 --out sub.crt && ring cert import sub.crt
 }
 t "a named key issues a certificate" named_ca
+cat leaf.key signer.crt >with_issuer.pem
+t "a key import finds an issuer under its key's names" refused_text 0 'already had 1 ' ring key import with_issuer.pem
+t "that issuer is not stored again" has Authority ''
 t "the named key is destroyed" ring key destroy signer
 t "that certificate has its chain" is "$(ring cert export sub)" "$(cat sub.crt signer.crt)"
+mislabeled() { # NAME: gives the key a certificate with the label 'reply', and destroys the key
+    ring cert issue "$1" --self-signed --profile server --subject /CN=a --out reply.crt && ring cert import reply.crt &&
+        ring key destroy "$1" 2>said && has reply certificate &&
+        ring key destroy "$(sed -n "s/.*'reply' is left out.* with //p" said)" && has reply ''
+}
+t "an ordinary key is created" ring key create --label plain
+t "its destruction names a certificate with another label" mislabeled plain
+deletable() { ring key create "$1" --type ec:P-256 && ring key config "$1" --deletion allow; }
+t "a named key is created" deletable versioned
+t "its destruction names one too" mislabeled versioned
 
 usages() { p11 --login --pin "$(cat "$(pin demo)")" -O --type privkey | grep -A2 "label: *$1\$" | sed -n 's/ *Usage: *//p'; }
 gets() { ring key create --type ec:P-256 "${@:2}" && is "$(usages "${*: -1}")" "$1"; }

@@ -250,6 +250,15 @@ enum err cli_key_trim(struct cli *s)
     return finish(s, error, key);
 }
 
+static enum err warn_of_other_labels(const struct entry_store *s, const struct ringkeep_named *key)
+{
+    for (uint32_t n = oldest_of(key); n <= key->latest_version; n++) {
+        const struct ringkeep_named_version v = named_version((const struct named_key *)key, n);
+        TRY(entry_warn_of_other_labels(s, v.key_id, NULL));
+    }
+    return ERR_OK;
+}
+
 enum err key_named_destroy(struct cli *s,
                            struct ringkeep_client *c,
                            const uint8_t id[ID_SIZE],
@@ -265,7 +274,11 @@ enum err key_named_destroy(struct cli *s,
         return output_preview(s, "destroy key '%s' with versions %u to %u", key->name,
                               oldest_of(key), key->latest_version);
     }
-    const enum err e = (enum err)ringkeep_named_delete(c, id, key->name);
+    const struct entry_store entries = key_entry_store(s, c, id, NULL);
+    enum err e = warn_of_other_labels(&entries, key);
+    if (e == ERR_OK) {
+        e = (enum err)ringkeep_named_delete(c, id, key->name);
+    }
     if (e != ERR_OK) {
         return client_use_fail(s, e, "key destroy");
     }

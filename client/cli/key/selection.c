@@ -30,7 +30,14 @@ static enum err select_ordinary(struct cli *s,
     }
     json_decref(m.rows);
     TRY(e);
-    return result(s, named_gather_objects(store, bytes_of(m.found, m.count * ID_SIZE), v));
+    TRY(result(s, named_gather_objects(store, bytes_of(m.found, m.count * ID_SIZE), v)));
+    const struct entry_store entries = key_entry_store(s, store->client, store->keyring_id, NULL);
+    for (size_t i = 0; i < v->count; i++) {
+        if (inventory_is_key(&v->item[i])) {
+            TRY(result(s, entry_warn_of_other_labels(&entries, v->item[i].id, v)));
+        }
+    }
+    return ERR_OK;
 }
 
 enum err key_select(struct cli *s,
