@@ -159,7 +159,7 @@ static void delete_account(struct admin_request *r)
     Ringkeep__AccountDelete m = RINGKEEP__ACCOUNT_DELETE__INIT;
     m.name = wire_text(admin_argument(r, "account"));
     if (holdings_begin(r)) {
-        admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_DELETE, &m, "saving the account",
+        admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_DELETE, &m, "deleting the account",
                       on_deleted);
     }
 }

@@ -417,8 +417,8 @@ static enum err put_client(void *arg, struct bytes key, const Ringkeep__ClientRo
     const bool created = row->creator != NULL && strcmp(row->creator, h->account) == 0;
     if (!row->revoked && (created || is_named(h, row->name) || has_key(h, key))) {
         (void)snprintf(how, sizeof how,
-                       "use 'ringkeep app replace' if an application needs it, or revoke it: "
-                       "ringkeep client revoke %s",
+                       "use 'ringkeep app replace' if an application needs it, or change the "
+                       "passwords that it used and revoke it: ringkeep client revoke %s",
                        argument_for(row->name, key.data, id));
         put(r, CLIENT, row->name, how);
     }

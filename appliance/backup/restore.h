@@ -111,6 +111,7 @@ struct restore {
     struct batch *batch;
     uint64_t last_index, staged, omitted[OMIT_KINDS];
     struct restore_report omitted_ids;
+    bool omitted_public; /* a destroyed public object, such as a certificate, was left out */
     bool file_ended;
     uint64_t waiting; /* objects staged in the store for this keyring, by any restore */
     bool with_destroyed;

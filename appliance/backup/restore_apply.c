@@ -42,6 +42,7 @@ static bool keeps_object(struct restore *x, const struct backup_row *row)
     ROW_SCOPED Ringkeep__ObjectRow *object = NULL;
     const uint8_t *id = row->key.data + ID_SIZE;
     char hex[2 * ID_SIZE + 1];
+    struct blob_header h;
     x->error = rows_unpack(STORE_OBJECTS, row->value, &object);
     if (x->error != ERR_OK ||
         (x->kind == RESTORE_COPY && restore_copy_is_code(id, wire_bytes(object->blob)))) {
@@ -52,6 +53,10 @@ static bool keeps_object(struct restore *x, const struct backup_row *row)
     if (x->omitted[why]++ < IDS_SHOWN &&
         (why == OMIT_DESTROYED || why == OMIT_UNCERTAIN || why == OMIT_KMIP)) {
         restore_report_add(&x->omitted_ids, "left out %s", hex_from(bytes_of(id, ID_SIZE), hex));
+    }
+    if (why == OMIT_DESTROYED && blob_parse(wire_bytes(object->blob), &h) == ERR_OK &&
+        h.kind == BLOB_PUBLIC) {
+        x->omitted_public = true;
     }
     if (why == OMIT_KMIP) {
         log_warn("backup: left out revoked KMIP object %s; restore it with --key",
@@ -522,6 +527,11 @@ static void report_restored(struct restore *x, enum err e)
                        (unsigned long long)x->reassigned);
     }
     report_omissions(x, &omissions);
+    if (x->omitted_public) {
+        restore_report_add(&x->omitted_ids,
+                           "a key whose certificate was renewed after the backup now has none, so "
+                           "import the new one again: ringkeep cert import");
+    }
     (void)snprintf(text, sizeof text, "keyring %s is %s with %llu objects%s%s; %s%s", x->label,
                    x->kind == RESTORE_MIGRATION ? "here"
                    : x->kind == RESTORE_COPY    ? "a new copy"

@@ -256,8 +256,8 @@ static enum err check_certificate(const struct undeletion *u, const char *name)
                         "either: see 'ringkeep cert list'");
         return ERR_OK;
     }
-    client_text_set("this names only the replaced certificate %s, so nothing was undeleted: to "
-                    "undelete it anyway, give that id",
+    client_text_set("no deleted key has this name, only the replaced certificate %s: to undelete "
+                    "that anyway, give its id",
                     shown_id(u->head, hex));
     return ERR_EXISTS;
 }

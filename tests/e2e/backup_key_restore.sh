@@ -96,6 +96,20 @@ t "a backup has the revived key" admin m1 backup create --out "$file"
 t "the keyring is destroyed once more" admin m1 keyring delete demo destroy "${co[@]}"
 t "a plain restore includes a key revived before the backup" refused_text 0 'with 8 objects' restore --keyring demo
 
+# -- a certificate that was renewed after the backup ----------------------------------------------
+cert() { client cert "$1" demo "${@:2}" "${krco[@]}"; }
+install_certificate() { cert import "$DIR/kept.crt" --replace; }
+renew() { cert issue kept --self-signed --profile server --subject /CN=kept --out "$DIR/kept.crt" && install_certificate; }
+t "the keyring is assigned again" admin m1 keyring assign demo demo-client "${po[@]}"
+t "a key gets a certificate" renew
+t "a backup has that certificate" admin m1 backup create --out "$file"
+t "the certificate is renewed" renew
+t "the keyring is destroyed after the renewal" admin m1 keyring delete demo destroy "${co[@]}"
+t "the restore says that the certificate is missing" refused_text 0 'import the new one again' restore --keyring demo
+t "the new certificate is imported again" install_certificate
+t "the key has it" cmp <(cert export kept) "$DIR/kept.crt"
+t "the keyring is unassigned again" admin m1 keyring unassign demo demo-client "${po[@]}"
+
 # -- keyrings that cannot be told apart, or that have another key ---------------------------------
 t "a keyring is deleted" admin m1 keyring delete copy delete "${co[@]}"
 t "another keyring takes the deleted keyring's label" admin m1 keyring rename demo copy "${co[@]}"
