@@ -52,6 +52,7 @@ token=web password=web/pin
 use_config "$DIR/web/ringkeep.conf"
 "$BUILD/ringkeep" --config web/ringkeep.conf --pin-file web/pin key export-public web tls --out web.pem >/dev/null
 id=$(tool --list-objects --type privkey | awk '$1 == "ID:" { print $2 }')
+t "the Crypto User finds the key" test -n "$id"
 mv web.pem "$id.pem"
 t "the Crypto User signs" signs "$id" ECDSA-SHA256
 t "the Crypto User cannot destroy the key" refused_text 1 'C_DestroyObject.* failed' tool --delete-object --type privkey --id "$id"
