@@ -127,6 +127,8 @@ static int fail(int code, const char *what, enum err e, const char *text)
                   getcwd(here, sizeof here) != NULL ? here : ".");
     } else if (text != NULL && text[0] != '\0') {
         log_error("%s: %s (%s)", what, text, cause);
+    } else if (e == ERR_NOMEM) {
+        log_error("%s: %s; check the free memory and ulimit -v", what, cause);
     } else {
         log_error("%s: %s", what, cause);
     }

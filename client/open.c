@@ -40,6 +40,15 @@ SAME(SIGNATURE_INVALID);
 
 static _Thread_local char open_text[1536];
 
+static const char *remedy_for(int number)
+{
+    switch (number) {
+        case EACCES: return "make the application's user the owner of the file and its directory";
+        case EILSEQ: return "save the configuration as UTF-8";
+        default: return "register this client";
+    }
+}
+
 static enum err check_file(const struct client_config *f, const char *what, const char *path)
 {
     if (access(path, R_OK) == 0) {
@@ -49,10 +58,7 @@ static enum err check_file(const struct client_config *f, const char *what, cons
     char user[128];
     os_user_text(user, sizeof user);
     (void)snprintf(open_text, sizeof(open_text), "%s: %s '%s' cannot be read by user %s: %s; %s",
-                   f->path, what, path, user, client_text_errno(number),
-                   number == EACCES
-                       ? "make the application's user the owner of the file and its directory"
-                       : "register this client");
+                   f->path, what, path, user, client_text_errno(number), remedy_for(number));
     return ERR_CONFIG;
 }
 

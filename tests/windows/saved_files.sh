@@ -28,6 +28,8 @@ t "an open output file is reported" refused_text 70 'file is in use' sign_to mes
 t "that file is unchanged" is "$(<message)" hello
 t "no temporary file remains" is "$(find . -maxdepth 1 -name '.ringkeep-*')" ''
 
+LC_ALL=C sed 's/ca\.crt/c\xe4.crt/' client/ringkeep.conf >client/ansi.conf
+t "a file name in an ANSI code page gets a remedy" refused_text 2 'save the configuration as UTF-8' exe slots --config client/ansi.conf
 saved_as UTF-16LE <client/ca.crt >saved.crt && mv saved.crt client/ca.crt
 t "a certificate in UTF-16 gets a remedy" refused_text 2 'PEM files in UTF-8' exe slots
 t "the doctor gives it too" refused_text 2 'save it as PEM in UTF-8' exe client doctor
