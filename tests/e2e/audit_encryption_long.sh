@@ -8,7 +8,7 @@
 # shellcheck source=tests/lib/rollover.sh
 . "$here/tests/lib/rollover.sh"
 cd "$DIR" || exit
-BIN=$BUILD/tests/older MEMBERS=2 t "two members of the previous command version are up" up
+BIN=$BUILD/tests/version6 MEMBERS=2 t "two members of command version 6 are up" up
 new_pin auditor && new_pin changed && new_pin other
 restart() { stop_member "$1" && start_member "$1" && wait_ok 60 "$1 to unseal" member_is "$1" authorized; }
 new_member() { # new_member NUMBER

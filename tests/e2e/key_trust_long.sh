@@ -9,7 +9,7 @@
 . "$here/tests/lib/undelete.sh"
 # shellcheck source=tests/lib/rollover.sh
 . "$here/tests/lib/rollover.sh"
-BIN=$BUILD/tests/older t "a cluster of the previous command version is up" up
+BIN=$BUILD/tests/version6 t "a cluster of command version 6 is up" up
 cd "$DIR" || exit 1
 umask 077
 object() { key list --linearizable --json | jq -er --arg l "$1" '.rows[] | select(.label == $l) | .object'; }

@@ -25,7 +25,7 @@ has_journal() {
     return 1
 }
 
-MEMBERS=1 BIN=$BUILD/tests/older t "a member of the previous command version is up" up
+MEMBERS=1 BIN=$BUILD/tests/version6 t "a member of command version 6 is up" up
 t "it stops at 3,500 keyrings, and names the limit" refused_text 1 "3,500 until every member.*delete one; or a member" create $label --count 3600
 t "they are all listed" lists 3499 $label
 t "a policy that the previous release cannot read is refused" refused_text 1 release set_limit 3601
