@@ -38,7 +38,7 @@ static void on_step(struct sim_member *none, void *arg)
         sim_after(0, 'R', m, propose, NULL);
     }
     if (!sim.healed) {
-        sim_after(sim_random_between(1, 20) * SIM_MS, 'R', NULL, on_step, arg);
+        sim_after(sim_random_between(1, 8) * SIM_MS, 'R', NULL, on_step, arg);
     }
 }
 
