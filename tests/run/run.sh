@@ -66,7 +66,7 @@ alone=(oracle_compare oracle_decrypt oracle_field oracle_keyrings oracle_nonce o
 # These tests need the host's network, for the container engine, the Debian mirror or the history checker's Go module.
 host=(other_debian hybrid_cluster_long docker_compose two_containers_long chaos_short)
 # The longest tests start first, so that none of them prolongs the end of the run.
-first=(docker_compose lint tsan key_leaks attack_catalogue client_programs state_transfer role_logins simulator secret_leaks policy_changes p11_roles)
+first=(lifecycle_long docker_compose lint tsan key_leaks attack_catalogue client_programs state_transfer role_logins simulator secret_leaks policy_changes p11_roles)
 
 kind_of() { # NAME: prints the function that runs the test, or nothing if there is no such test
     if compgen -G "tests/unit/*/$1.c" >/dev/null || compgen -G "tests/unit/*/*/$1.c" >/dev/null; then
