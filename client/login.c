@@ -136,7 +136,7 @@ static enum err keep_ticket(struct ringkeep_client *c,
         copy = old;
         a->serial = k->login.serial;
         k->login.got_ms = clock_boot_ms(clock_system());
-        k->login.refresh_at_ms = k->login.got_ms + CLIENT_REFRESH_MS;
+        k->login.refresh_at_ms = client_trust_refresh_at(&c->trust, k->login.got_ms);
         c->epoch_has_login = true;
     }
     client_unlock(c);

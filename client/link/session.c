@@ -72,7 +72,7 @@ static enum err take_ticket(struct ringkeep_client *c,
     const struct buf old = login->ticket;
     login->ticket = ticket;
     login->got_ms = clock_boot_ms(clock_system());
-    login->refresh_at_ms = login->got_ms + CLIENT_REFRESH_MS;
+    login->refresh_at_ms = client_trust_refresh_at(&c->trust, login->got_ms);
     ticket = old;
     return ERR_OK;
 }

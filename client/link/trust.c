@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/crypt/x509_chain.h"
@@ -173,10 +174,23 @@ static enum err store(const struct client_config *f, const Ringkeep__CaNews *new
     return x509_cert_read(f->certificate, own);
 }
 
-/* Schedules an early refresh of all tickets, for when the cores use the new ticket key. */
-static void refresh_soon(struct ringkeep_client *c)
+/* Each core goes on using the old ticket key for LIMIT_CA_SPREAD_S by its own clock, which may be
+ * slow. During the overlap, tickets are therefore renewed at doubling intervals. */
+uint64_t client_trust_refresh_at(const struct client_trust *t, uint64_t got_ms)
 {
-    const uint64_t at_ms = clock_boot_ms(clock_system()) + UINT64_C(1000) * LIMIT_CA_SPREAD_S;
+    if (!t->overlap) {
+        return got_ms + CLIENT_REFRESH_MS;
+    }
+    const uint64_t interval_ms = MAX(got_ms - t->overlap_ms, UINT64_C(1000) * LIMIT_CA_SPREAD_S);
+    return got_ms + MIN(interval_ms, CLIENT_REFRESH_MS);
+}
+
+/* Schedules an early refresh of all tickets, for when the cores use the new ticket key. */
+static void begin_overlap(struct ringkeep_client *c)
+{
+    c->trust.overlap = true;
+    c->trust.overlap_ms = clock_boot_ms(clock_system());
+    const uint64_t at_ms = client_trust_refresh_at(&c->trust, c->trust.overlap_ms);
     for (struct client_keyring *k = c->keyrings; k != NULL; k = k->next) {
         if (k->login.refresh_at_ms >= at_ms) {
             k->login.refresh_at_ms = at_ms;
@@ -214,7 +228,7 @@ enum err client_trust_follow(struct ringkeep_client *c,
     const Ringkeep__CaNews *news = hello->ca;
     BUF_SCOPED own = { 0 };
     if (news->link.len > 0 && !c->trust.overlap) {
-        refresh_soon(c);
+        begin_overlap(c);
     }
     c->trust.overlap = news->link.len > 0;
     c->trust.rotated = true;

@@ -16,6 +16,7 @@ struct client_trust {
     struct buf certificate;      /* the newest one loaded, in DER */
     uint64_t swaps;              /* number of such replacements */
     uint64_t stamp;              /* change stamp of the files when last loaded */
+    uint64_t overlap_ms;         /* clock_boot_ms when the client learned of the overlap */
     bool other_ca;               /* a handshake met an unknown CA since the last hello */
     bool rotated;                /* the cluster has rotated its CA and login key */
     bool overlap;                /* both CAs were valid at the last hello */
@@ -32,6 +33,8 @@ enum err client_trust_reload(struct ringkeep_client *c);
 enum err client_trust_copy(struct ringkeep_client *c, const struct ringkeep_client *from) MUST_USE;
 /* Returns the TLS context for a new connection. It stays valid while mux.dialing is set. */
 struct tls_context *client_trust_context(struct ringkeep_client *c);
+/* Returns when to renew a ticket that arrived at got_ms (clock_boot_ms). */
+uint64_t client_trust_refresh_at(const struct client_trust *t, uint64_t got_ms);
 /* Remember a handshake that failed on an unknown CA, and add advice to a failed call's text. The
  * last error alone may not show it, as it may come from a member that only refused to connect. */
 void client_trust_note(struct client_trust *t, const char *why);
