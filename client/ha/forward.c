@@ -213,7 +213,7 @@ enum err ha_attempt(struct ha_group *g,
 {
     /* Without its login, a member would answer searches with public objects only. */
     if (call->op != VIRTUAL_OPERATE && g->role != 0 && !ringkeep_logged_in(m->client, m->id) &&
-        ha_login_role(g) != 0) {
+        (ha_login_role(g) != 0 || ha_password_may_relogin(g, m))) {
         return ERR_LOGIN_REQUIRED;
     }
     const bool slow = ha_is_slow(call);
@@ -286,6 +286,23 @@ static bool is_gone(struct ha_group *g, const struct ha_member *m, const struct 
     return gone;
 }
 
+/* Logs in again at members that a call cannot do without, and returns the call's error meanwhile.
+ * ERR_LOGIN_REQUIRED would end the application's login, so it requires that all of them refuse. */
+static enum err log_in_again(struct ha_group *g, unsigned members, uint64_t ms, bool *again)
+{
+    enum err e = ERR_LOGIN_REQUIRED;
+    (void)ha_check(g, members, ms, HA_ROUTINE);
+    HA_EACH_OF (g, members, m) {
+        if (m->logging_in || ringkeep_logged_in(m->client, m->id)) {
+            *again = true;
+        }
+        if (!m->login_refused) {
+            e = ERR_UNREACHABLE;
+        }
+    }
+    return e;
+}
+
 /* Tries each member once. Sets *again if a timeout or transient error justifies another round. */
 static enum err one_round(struct ha_group *g,
                           const struct virtual_call *call,
@@ -296,7 +313,7 @@ static enum err one_round(struct ha_group *g,
     const enum ha_choice choice = choice_for(call);
     const unsigned excluded = excluded_members(g, call);
     enum err e = ERR_UNREACHABLE, answer = ERR_OK;
-    unsigned skip = excluded;
+    unsigned skip = excluded, logged_out = 0;
     bool transient = false, late = false;
     *again = false;
     if (excluded != 0 && is_stored(call->key) &&
@@ -314,6 +331,9 @@ static enum err one_round(struct ha_group *g,
             }
             transient = transient || err_class_of(e) == ERR_CLASS_RETRY;
             late = late || (was_up && e == ERR_TIMEOUT);
+            if (ha_lost_login(g, m, e) && ha_password_may_relogin(g, m)) {
+                logged_out |= m->bit;
+            }
         } else if (ha_may_succeed_elsewhere(e) && !(e == ERR_NOTFOUND && is_gone(g, m, call))) {
             answer = e;
         } else {
@@ -326,6 +346,9 @@ static enum err one_round(struct ha_group *g,
             *by = m;
             return e;
         }
+    }
+    if (logged_out != 0 && answer == ERR_OK && !call->optional) {
+        e = log_in_again(g, logged_out, ms, &transient);
     }
     if (skip == 0) {
         client_text_set("every member of the group is strict or behind; see ringkeep hagroup list");

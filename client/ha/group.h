@@ -50,6 +50,7 @@ struct ha_member {
     _Atomic unsigned ahead_of; /* members that its markers list as having missed a write */
     _Atomic unsigned busy;
     _Atomic bool logging_in;
+    _Atomic bool login_refused; /* the last attempt with the kept password was refused */
     _Atomic uint64_t uses;
     _Atomic uint64_t rejected_at; /* 1 + keyring record version at the last wrong password */
     _Atomic unsigned permissive;  /* number of key-use policies at their looser value */
@@ -136,6 +137,8 @@ enum err ha_group_open(struct ringkeep_client *c,
 void ha_group_close(struct ha_group *g, void (*end)(struct ringkeep_client *c));
 
 /* -- member.c -- */
+/* Whether the member had lost the group's login when it answered with the error e. */
+bool ha_lost_login(const struct ha_group *g, const struct ha_member *m, enum err e);
 /* If e means that the member cannot serve now, records that and returns true. */
 bool ha_failed(struct ha_group *g, struct ha_member *m, enum err e);
 /* Adds the member's name and a remark to the thread's error text. Returns e. */
@@ -307,6 +310,8 @@ enum err ha_password_present(struct ha_group *g,
 /* Stores the password for ha_password_relogin. An empty password erases the stored one. */
 enum err ha_password_keep(struct ha_group *g, struct bytes password) MUST_USE;
 enum err ha_password_relogin(struct ha_group *g, struct ha_member *m, uint64_t ms) MUST_USE;
+/* Whether the group can replace a lost login at this member without the application. */
+bool ha_password_may_relogin(struct ha_group *g, const struct ha_member *m);
 
 /* -- health.c -- */
 enum err ha_login(struct ha_group *g, unsigned role, struct bytes password) MUST_USE;

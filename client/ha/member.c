@@ -7,6 +7,14 @@
 #include "client/link/call.h"
 #include "proto/policy.h"
 
+bool ha_lost_login(const struct ha_group *g, const struct ha_member *m, enum err e)
+{
+    if (e == ERR_LOGIN_REQUIRED && ha_is_user(g)) {
+        return true; /* even if another thread has logged in again since */
+    }
+    return g->role != 0 && !ringkeep_logged_in(m->client, m->id);
+}
+
 bool ha_failed(struct ha_group *g, struct ha_member *m, enum err e)
 {
     /* These results concern only one request, and do not mean that the member is down. */
@@ -19,8 +27,7 @@ bool ha_failed(struct ha_group *g, struct ha_member *m, enum err e)
             return false;
         }
     }
-    if (!client_call_is_retryable(e) && e != ERR_UNKNOWN_OUTCOME &&
-        (g->role == 0 || ringkeep_logged_in(m->client, m->id))) {
+    if (!client_call_is_retryable(e) && e != ERR_UNKNOWN_OUTCOME && !ha_lost_login(g, m, e)) {
         return false;
     }
     client_debug("HA group %s: %s: %s", g->definition->label, m->name, err_text(e));

@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 
 #include "client/ha/group.h"
+#include "client/login.h"
 #include "proto/policy.h"
 
 #define ROLES_MAX 8u
@@ -86,6 +87,7 @@ enum err ha_password_present(struct ha_group *g, unsigned role, struct bytes pas
         e = read_attempts(m, role, ms, &all[ha_index(m)]);
         m->error = (int)(e == ERR_OK ? ERR_PIN_INCORRECT : e);
         m->rejected_at = 0;
+        m->login_refused = false;
         if (e == ERR_OK) {
             waiting |= m->bit;
         }
@@ -165,6 +167,15 @@ enum err ha_password_relogin(struct ha_group *g, struct ha_member *m, uint64_t m
     /* One thread at a time: several attempts with an outdated password would lock the role. */
     REQUIRE(!atomic_exchange(&m->logging_in, true), ERR_LOGIN_REQUIRED);
     const enum err e = present_kept(g, m, ms);
+    m->login_refused = e != ERR_OK && client_relogin_is_refusal(e);
     m->logging_in = false;
     return e;
+}
+
+bool ha_password_may_relogin(struct ha_group *g, const struct ha_member *m)
+{
+    client_lock(g->root);
+    const bool kept = g->password.size > 0;
+    client_unlock(g->root);
+    return kept && ha_is_user(g) && !m->login_refused && !client_login_governed(m->client, m->id);
 }

@@ -11,7 +11,7 @@ from commands import RECOVERY_SECONDS, Failure, eventually, fields, new_password
 from member import SO, Member
 from model import AesVersion, EcVersion, GatewayToken, SecretId
 from website import KEY, OFFICER_PIN, Site
-from world import ANCHOR, DOMAIN, FIRST_HOST, FIXED_PIN
+from world import ANCHOR, DOMAIN, FIRST_HOST, FIXED_PIN, GROUP
 
 MAX_MEMBERS = 5
 MAX_MISSED_ROTATIONS = 4
@@ -347,6 +347,7 @@ def restore_archive(w):
 @event(2)
 def restore_group_member(w):
     w.replace_group_key()
+    w.user("hagroup synchronize group", FIXED_PIN, GROUP)  # a slow second cluster may have missed the new key
     w.admin(f"keyring delete shared destroy {w.co}")
     w.settle()
     restore(w, "--keyring shared --with-destroyed")
@@ -402,9 +403,12 @@ def end_rotation(w):
     w.back_up()
 
 
-@event(2, lambda w: not w.ca_started)
-def ca_start(w):
+@event(2, lambda w: not w.ca_started, lambda w: ["plain", "with-login"])
+def ca_start(w, mode="plain"):
     begin_rotation(w)
+    if mode == "with-login":  # the client knows of the rotation, but the cores still use the old ticket key
+        w.stc.close()
+        w.stc.open("stc/ringkeep.conf", "demo", w.state.krco)
     w.ca_started = True
     w.back_up()  # restoring an earlier CA would require registering every client again
     require("offline" in waiting_clients(w), "the offline client is not listed as waiting")
@@ -622,3 +626,18 @@ def group_outage(w):
     with w.second_cluster_down():
         check_applications(w)
         w.replace_group_key()
+
+
+@event(1)
+def group_login_ends(w):
+    """The only keyring that is up to date ends its logins. The group has the password, so the first call succeeds."""
+    w.ha.stay_busy(None)
+    with w.second_cluster_down():
+        w.replace_group_key()
+        other = new_password(w.unique("shared"))
+        w.user(f"keyring passwd shared --new-pin-file {other} --end-sessions", FIXED_PIN)
+        w.user(f"keyring passwd shared --new-pin-file {FIXED_PIN}", other)
+        w.settle()
+        w.ha.forget_handles()
+        check_anchor(w, w.ha, "shared")
+    w.ha.stay_busy(ANCHOR)
