@@ -14,7 +14,7 @@
 #include "raft-glue/log_check.h"
 #include "tests/lib/raft/raft_net.h"
 
-TestSuite(log_check, .timeout = 120);
+TestSuite(log_check, .timeout = 300); /* ASan needs 30 s of a core that four tests share */
 
 enum { OBJECTS = 60, THRESHOLD = 25, TRAILING = 10 };
 
