@@ -26,8 +26,13 @@ t "the schedule makes a backup" wait_ok 20 "the backup" refused_text 0 scheduled
 
 # A rollover waits for every core, so a paused one keeps the new SMK out of use.
 smk=$(field smk_id) keymgr=$(pgrep -o -P "$(member_pid m2)" -f 'ringkeep-hsm keeper')
-kill -STOP "$keymgr"
-t "a rollover starts" start
+start_with_paused_core() { # refused if the cluster notices the pause before the command arrives
+    kill -STOP "$keymgr" && start && return
+    kill -CONT "$keymgr"
+    wait_ok 20 "m2" refused_text 0 '^state +authorized' admin m2 status
+    return 1
+}
+t "a rollover starts" retry_ok 30 "the start" start_with_paused_core
 t "the rollover is aborted" rollover abort "${po[@]}"
 kill -CONT "$keymgr"
 t "the aborted rollover leaves the SMK unchanged" is "$(field phase) $(field smk_id)" "aborted $smk"
