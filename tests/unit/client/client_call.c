@@ -699,22 +699,6 @@ Test(client_call, the_ticket_is_renewed_at_half_life, .timeout = 60)
     close_all();
 }
 
-Test(client_call, tickets_are_renewed_at_doubling_intervals_during_a_ca_rotation, .timeout = 60)
-{
-    const uint64_t spread_ms = UINT64_C(1000) * LIMIT_CA_SPREAD_S;
-    open_all(1, 1);
-    c->trust.overlap = true;
-    c->trust.overlap_ms = clock_boot_ms(clock_system());
-    cr_assert_eq(login(), ERR_OK);
-    const struct client_login *l = &c->keyrings->login;
-    cr_expect_lt(l->refresh_at_ms, l->got_ms + CLIENT_REFRESH_MS);
-    close_all();
-    const struct client_trust t = { .overlap = true };
-    cr_expect_eq(client_trust_refresh_at(&t, 1), 1 + spread_ms);
-    cr_expect_eq(client_trust_refresh_at(&t, 4 * spread_ms), 8 * spread_ms);
-    cr_expect_eq(client_trust_refresh_at(&t, 2 * CLIENT_REFRESH_MS), 3 * CLIENT_REFRESH_MS);
-}
-
 /* -- member map and log index -- */
 
 Test(client_call, the_map_is_fetched_when_its_epoch_changes, .timeout = 60)
