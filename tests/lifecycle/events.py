@@ -51,6 +51,10 @@ def key_names(w):
     return sorted({version.name for version in w.state.versions})
 
 
+def login_key_version(member):
+    return member.query("status")["login_key_version"]
+
+
 def logins_have_ended(w):
     def check(token):
         try:
@@ -95,7 +99,10 @@ def remove_needed_voter(w):
 @event(1, can_spare_one, serving)
 def expel(w, member):
     w.repair_trust()
+    version = max(login_key_version(m) for m in w.serving)
     w.drop(member, "remove --for-cause")
+    for other in w.serving:  # a login at a member that still has the exposed ticket key would end too
+        eventually(f"{other} has new keys", lambda: require(login_key_version(other) > version, "it has the old ones"))
     logins_have_ended(w)
     logins_and_activations_end(w)
 
