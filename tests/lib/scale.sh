@@ -59,5 +59,6 @@ for line in sys.stdin:
     else:
         errors += 1
         sys.stderr.write(time.strftime("%H:%M:%S ", time.gmtime()) + line)
-print(writes, int(longest * 1000), errors)' >"$1"
+# A single write, because callers read the file as soon as it is not empty.
+sys.stdout.write(f"{writes} {int(longest * 1000)} {errors}\n")' >"$1"
 }
