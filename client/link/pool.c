@@ -107,7 +107,8 @@ static void remember(void *arg, const char *address)
     }
 }
 
-/* Saves only the addresses that are in the map but not in the configuration file. */
+/* Saves the addresses in the map. That includes configured ones, because another configuration that
+ * shares the file may not name them. */
 void client_pool_save(struct ringkeep_client *c)
 {
     if (!c->members_changed) {
@@ -118,7 +119,7 @@ void client_pool_save(struct ringkeep_client *c)
     c->members_changed = false;
     for (unsigned i = 0; i < c->member_end && count < LIMIT_MEMBERS; i++) {
         const struct client_member *m = &c->members[i];
-        if (m->used && m->mapped && !m->seed) {
+        if (m->used && m->mapped && (!m->seed || strcmp(m->address, m->advertised) == 0)) {
             memcpy(addresses[count++], m->address, LIMIT_ADDRESS);
         }
     }

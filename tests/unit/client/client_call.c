@@ -165,6 +165,12 @@ Test(client_call, learned_members_are_remembered_across_client_restarts, .timeou
     open_all(3, 1);
     cr_assert_eq(login(), ERR_OK);
     cr_assert_eq(sign(), ERR_OK);
+    char saved[512] = ""; /* also has the configured member, for other configurations */
+    FILE *file = fopen(fake_cluster_path(&f, "login.state.members"), "re");
+    cr_assert_not_null(file);
+    cr_expect_gt(fread(saved, 1, sizeof saved - 1, file), 0);
+    (void)fclose(file);
+    cr_expect_not_null(strstr(saved, c->config.members[0]));
     ringkeep_close(c);
     fake_cluster_stop(&f, 0); /* the only configured member */
     cr_assert_eq(ringkeep_open(fake_cluster_path(&f, "ringkeep.conf"), &c, &text), ERR_OK);
