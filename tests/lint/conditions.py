@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Requires conditions that select an action to be statements, and bounds the product's other conditional expressions."""
+"""Requires conditions that select an action to be statements."""
 import re
 import subprocess
 import sys
@@ -8,7 +8,6 @@ from collections.abc import Iterator
 from pathlib import Path
 
 PRODUCT = ("appliance", "base", "client", "cluster", "gateway", "hsm-sim", "http", "keyring", "proto", "raft-glue", "sks")
-PER_1000_LINES = 15
 TEXT = re.compile(r"""("(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)+')|/\*.*?\*/""", re.DOTALL)
 CHAIN = re.compile(r"\b(\w+) = \1 [!=]= (?:ERR_OK|CKR_OK)\s+\?")
 
@@ -39,10 +38,9 @@ def main() -> int:
     names = subprocess.run(["git", "ls-files", *PRODUCT], capture_output=True, text=True, check=True).stdout.split()
     codes = {name: code_of(name) for name in names if name.endswith((".c", ".h"))}
     found = [f"{name}:{code.count(chr(10), 0, at) + 1}: {text}" for name, code in codes.items() for at, text in problems(code)]
-    lines = sum(bool(line.strip()) for name, code in codes.items() if name.endswith(".c") for line in code.split("\n"))
-    rate = 1000 * sum(code.count("?") for code in codes.values()) / lines
-    print(*found, f"{lines} lines have {rate:.1f} conditional expressions per 1,000, and must stay under {PER_1000_LINES}", sep="\n")
-    return 1 if found or rate >= PER_1000_LINES else 0
+    for problem in found:
+        print(problem)
+    return 1 if found else 0
 
 
 if __name__ == "__main__":

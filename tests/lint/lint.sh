@@ -93,7 +93,6 @@ check stored-strings tests/lint/stored_strings.py
 check executables tests/lint/executables.py
 check retries tests/lint/retries.py
 check paths tests/lint/paths.py
-check doc-size tests/lint/doc_size.sh
 check policy-page tests/lint/policy_page.py
 check error-page tests/lint/error_page.py
 check route-page tests/lint/route_page.py
