@@ -16,23 +16,13 @@
 #define CKM_SHA1_HMAC_GENERAL CKM_SHA_1_HMAC_GENERAL
 #define CKK_SHA1_HMAC CKK_SHA_1_HMAC
 
-#ifndef CKK_EC_MONTGOMERY /* p11-kit 0.25 has it */
-#define CKK_EC_MONTGOMERY 0x41UL
-#endif
-#ifndef CKK_CHACHA20
-#define CKK_CHACHA20 0x33UL
-#endif
-#define CKK_AES_XTS 0x35UL
-#define CKK_SHA3_224_HMAC 0x36UL
-#define CKK_SHA3_256_HMAC 0x37UL
-#define CKK_SHA3_384_HMAC 0x38UL
-#define CKK_SHA3_512_HMAC 0x39UL
+/* In an RSA key's CKA_UNWRAP_TEMPLATE: the caller names the type of each unwrapped key. */
+#define CKK_RINGKEEP_ANY 0xd24b0001UL
 
+#ifndef CKK_ML_KEM /* p11-kit 0.26 has these */
 #define CKK_ML_KEM 0x49UL
 #define CKK_ML_DSA 0x4aUL
 #define CKK_SLH_DSA 0x4bUL
-/* In an RSA key's CKA_UNWRAP_TEMPLATE: the caller names the type of each unwrapped key. */
-#define CKK_RINGKEEP_ANY 0xd24b0001UL
 
 /* The values of CKA_PARAMETER_SET, such as CKP_ML_KEM_512. */
 enum {
@@ -42,6 +32,21 @@ enum {
 #define CKH_HEDGE_PREFERRED 0UL
 #define CKH_HEDGE_REQUIRED 1UL
 #define CKH_DETERMINISTIC_REQUIRED 2UL
+#endif
+
+#ifndef CKK_EC_MONTGOMERY /* p11-kit 0.25 has it */
+#define CKK_EC_MONTGOMERY 0x41UL
+#endif
+#ifndef CKK_CHACHA20
+#define CKK_CHACHA20 0x33UL
+#endif
+
+#ifndef CKK_AES_XTS /* p11-kit 0.25.6 has these */
+#define CKK_AES_XTS 0x35UL
+#define CKK_SHA3_224_HMAC 0x36UL
+#define CKK_SHA3_256_HMAC 0x37UL
+#define CKK_SHA3_384_HMAC 0x38UL
+#define CKK_SHA3_512_HMAC 0x39UL
 
 #define CKG_MGF1_SHA3_224 6UL
 #define CKG_MGF1_SHA3_256 7UL
@@ -52,21 +57,6 @@ enum {
 #define CKD_SHA3_256_KDF 0x0bUL
 #define CKD_SHA3_384_KDF 0x0cUL
 #define CKD_SHA3_512_KDF 0x0dUL
-
-struct ck_chacha20_poly1305_params {
-    CK_BYTE_PTR pNonce;
-    CK_ULONG ulNonceLen;
-    CK_BYTE_PTR pAAD;
-    CK_ULONG ulAADLen;
-} OS_PKCS11_LAYOUT;
-struct ck_ccm_params {
-    CK_ULONG ulDataLen;
-    CK_BYTE_PTR pNonce;
-    CK_ULONG ulNonceLen;
-    CK_BYTE_PTR pAAD;
-    CK_ULONG ulAADLen;
-    CK_ULONG ulMACLen;
-} OS_PKCS11_LAYOUT;
 
 struct ck_rsa_aes_key_wrap_params {
     CK_ULONG ulAESKeyBits;
@@ -119,6 +109,26 @@ struct ck_sp800_108_kdf_params {
     struct ck_prf_data_param *pDataParams;
     CK_ULONG ulAdditionalDerivedKeys;
     void *pAdditionalDerivedKeys;
+} OS_PKCS11_LAYOUT;
+#endif
+
+struct ck_chacha20_poly1305_params {
+    CK_BYTE_PTR pNonce;
+    CK_ULONG ulNonceLen;
+    CK_BYTE_PTR pAAD;
+    CK_ULONG ulAADLen;
+} OS_PKCS11_LAYOUT;
+
+/* Where p11-kit declares these two, their members do not have the standard's names. */
+#define ck_ccm_params standard_ccm_params
+#define ck_sp800_108_feedback_kdf_params standard_sp800_108_feedback_kdf_params
+struct ck_ccm_params {
+    CK_ULONG ulDataLen;
+    CK_BYTE_PTR pNonce;
+    CK_ULONG ulNonceLen;
+    CK_BYTE_PTR pAAD;
+    CK_ULONG ulAADLen;
+    CK_ULONG ulMACLen;
 } OS_PKCS11_LAYOUT;
 struct ck_sp800_108_feedback_kdf_params {
     CK_MECHANISM_TYPE prfType;
