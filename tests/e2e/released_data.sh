@@ -207,6 +207,7 @@ for release in "$here"/tests/vectors/release-${RELEASES:-*}; do
     t "$name: the keys work through the current PKCS#11 module" use "$BUILD/libringkeep-pkcs11.so"
     [ ! -e "$made/blob" ] || since_55745ca "$name"
     [ ! -e "$made/audit.key" ] || since_12be8a7 "$name"
+    [ ! -e "$made/web" ] || within_days 6 "$name: its deleted key returns, and its password rotation ends" use_application
     [ ! -e "$made/token.json" ] || since_4db5461 "$name"
     [ -z "${WITH_BACKUP:-}" ] || t "$name: a new backup restores working keys" restored "$BUILD/libringkeep-pkcs11.so"
     t "$name: the member stops cleanly" stop_member m1

@@ -192,3 +192,25 @@ record_journal() {
     attempts_left >"$made/attempts"
 }
 use_journal() { diff "$made/attempts" <(attempts_left); }
+
+# -- from 0.6.0 on: an application amid a rotation, with a deleted key and an attestation ----------
+application() { admin m1 app "$1" web --out "$made/web" --officer-file "$made/web.officer.pin" --po-pin-file "$DIR/secrets/po.pin" "${@:2}"; }
+as_application() { "$BUILD/ringkeep" --config "$made/$1/ringkeep.conf" --pin-file "$made/$1/pin" "${@:2}"; }
+as_its_officer() { "$BUILD/ringkeep" --config "$made/web/ringkeep.conf" --pin-file "$made/web.officer.pin" --role krco "$@"; }
+record_application() {
+    application add --key tls --co-pin-file "$DIR/secrets/co.pin"
+    as_application web key attest web tls --nonce 5f3c9a1e --out "$made/tls.attestation"
+    admin m1 --json status | jq -r .fingerprint >"$made/fingerprint"
+    as_its_officer key destroy web tls
+    cp -a "$made/web" "$made/web-before"
+    application rotate --new-key
+}
+application_signs() {
+    as_application "$1" sign web tls --in "$made/data" --out "$DIR/sig" &&
+        openssl dgst -sha256 -verify "$DIR/tls.pem" -signature "$DIR/sig" "$made/data"
+}
+use_application() {
+    "$BUILD/ringkeep" key verify-attestation "$made/tls.attestation" --nonce 5f3c9a1e --core "$(cat "$made/fingerprint")" --out "$DIR/tls.pem" &&
+        refused 5 application_signs web && as_its_officer key undelete web tls && application_signs web-before &&
+        application rotate --end-old --force && application_signs web && refused 4 application_signs web-before
+}

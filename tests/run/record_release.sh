@@ -83,6 +83,7 @@ record_archive
 record_module
 record_approval
 record_enrollment
+record_application
 record_audit_encryption
 record_many_keyrings
 "$BUILD/ringkeep" key list demo --pin-file "$DIR/secrets/demo.pin" | awk '{print $1}' | sort >"$made/objects"
