@@ -7,6 +7,9 @@
 
 #include "proto/envelope.h"
 
+#define CLIENT_SLOTS_SUFFIX ".slots" /* follows the path of the state file */
+#define CLIENT_HA_SUFFIX ".ha"       /* follows the path of the configuration */
+
 #define CLIENT_PINS_HEAD 48u
 #define CLIENT_PINS_MAX (CLIENT_PINS_HEAD + ENVELOPE_IDENTITIES_MAX)
 

@@ -53,6 +53,23 @@ void os_file_access_text(int fd, char *out, size_t capacity);
 /* Writes the absolute path of an existing file, without symbolic links. */
 bool os_path_resolve(const char *path, char out[PATH_MAX]);
 
+/* Identifies a file or directory, whichever link or spelling leads to it. */
+struct os_file_id {
+    uint64_t volume, number;
+    bool regular;
+    bool stores; /* a regular file or a block device */
+};
+bool os_file_id(int fd, struct os_file_id *out);
+/* Follows symbolic links, and does not open a pipe. */
+bool os_path_id(const char *path, struct os_file_id *out);
+/* Writes the path that a missing file would be created at, in a form whose last part strcmp can
+ * compare: on Linux the target of a dangling link, and on Windows in lower case. */
+bool os_path_of_new_file(const char *path, char out[PATH_MAX]);
+/* Whether writes to this open file go after its content. */
+bool os_file_appends(int fd);
+
+/* The open descriptor that output for this path goes to, as for /dev/stdout, or -1. */
+int os_output_descriptor(const char *path, FILE *standard);
 /* Where the output for a path goes. */
 struct os_output {
     int fd;                /* of a device, pipe or open file, which the caller closes; or -1 */

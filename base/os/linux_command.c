@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/os/command.h"
+#include "base/os/os.h"
 #include "base/parse.h"
 
 const struct os_wording os_wording = {
@@ -118,9 +119,69 @@ bool os_path_resolve(const char *path, char out[PATH_MAX])
     return realpath(path, out) != NULL;
 }
 
+static struct os_file_id id_of(const struct stat *st)
+{
+    if (S_ISBLK(st->st_mode)) { /* several nodes can name one device */
+        return (struct os_file_id){ .volume = UINT64_MAX, .number = st->st_rdev, .stores = true };
+    }
+    const bool regular = S_ISREG(st->st_mode);
+    return (struct os_file_id){ st->st_dev, st->st_ino, regular, regular };
+}
+
+bool os_file_id(int fd, struct os_file_id *out)
+{
+    struct stat st = { 0 };
+    const bool found = fstat(fd, &st) == 0;
+    *out = id_of(&st);
+    return found;
+}
+
+bool os_path_id(const char *path, struct os_file_id *out)
+{
+    struct stat st = { 0 };
+    const bool found = stat(path, &st) == 0;
+    *out = id_of(&st);
+    return found;
+}
+
+bool os_file_appends(int fd)
+{
+    uint64_t size = 0;
+    const int flags = fcntl(fd, F_GETFL);
+    return flags >= 0 && (flags & O_APPEND) != 0 && os_file_size(fd, &size);
+}
+
 /* -- resolving an output path -- */
 
 #define MAX_SYMLINKS 40u /* the kernel's limit */
+
+/* Replaces the path of a symbolic link by that of its target. */
+static bool follow_link(char path[PATH_MAX])
+{
+    char target[PATH_MAX];
+    const ssize_t n = readlink(path, target, sizeof(target) - 1);
+    if (n <= 0) {
+        return false;
+    }
+    target[n] = '\0';
+    const size_t kept = target[0] == '/' ? 0 : os_path_directory_size(path);
+    if (kept + (size_t)n >= PATH_MAX) {
+        return false;
+    }
+    memcpy(path + kept, target, (size_t)n + 1);
+    return true;
+}
+
+bool os_path_of_new_file(const char *path, char out[PATH_MAX])
+{
+    const bool fits = snprintf(out, PATH_MAX, "%s", path) < PATH_MAX;
+    for (unsigned links = 0; fits && links <= MAX_SYMLINKS; links++) {
+        if (!follow_link(out)) {
+            return true;
+        }
+    }
+    return false;
+}
 
 /* Returns true if `at` is the file behind standard output. Character devices are excluded, because
  * they can safely be reopened by name. */
@@ -152,14 +213,23 @@ static int descriptor_of(const char *path)
             }
             return -1;
         }
-        const ssize_t n = readlink(at, next, sizeof(next) - 1);
-        if (n <= 0 || (next[0] != '/' && (size_t)size + (size_t)n >= sizeof(at))) {
+        if (!follow_link(at)) {
             return -1;
         }
-        next[n] = '\0';
-        memcpy(next[0] == '/' ? at : name, next, (size_t)n + 1);
     }
     return -1;
+}
+
+int os_output_descriptor(const char *path, FILE *standard)
+{
+    struct stat at;
+    if (lstat(path, &at) != 0 || S_ISREG(at.st_mode) || stat(path, &at) != 0) {
+        return -1;
+    }
+    if (is_output(standard, &at)) {
+        return fileno(standard);
+    }
+    return descriptor_of(path);
 }
 
 /* An open descriptor is duplicated instead of reopened, which preserves its offset and append mode.
@@ -180,12 +250,12 @@ bool os_output_find(const char *path, FILE *standard, struct os_output *out)
     if (stat(path, &at) != 0) {
         return false;
     }
-    const int named = descriptor_of(path);
+    const int named = os_output_descriptor(path, standard);
     out->is_standard = is_output(standard, &at);
     if (out->is_standard) {
         (void)fflush(standard);
-        out->fd = os_file_duplicate(fileno(standard));
-    } else if (named >= 0) {
+    }
+    if (named >= 0) {
         out->fd = os_file_duplicate(named);
     } else if (S_ISREG(at.st_mode)) {
         return os_path_resolve(path, out->target);

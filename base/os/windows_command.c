@@ -6,6 +6,7 @@
 #include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
+#include <wctype.h>
 
 #include "base/os/command.h"
 #include "base/os/windows_api.h"
@@ -264,6 +265,85 @@ bool os_path_resolve(const char *path, char out[PATH_MAX])
         return false;
     }
     return true;
+}
+
+/* Some network file systems give every file the index 0, so the file's full name stands in. */
+static uint64_t number_from_name(HANDLE file)
+{
+    wchar_t name[PATH_MAX];
+    uint64_t number = 0;
+    const DWORD size = GetFinalPathNameByHandleW(file, name, PATH_MAX, VOLUME_NAME_NT);
+    for (DWORD i = 0; i < size && size < PATH_MAX; i++) {
+        number = number * 65599 + towlower(name[i]);
+    }
+    return number;
+}
+
+static bool id_of(HANDLE file, struct os_file_id *out)
+{
+    BY_HANDLE_FILE_INFORMATION info;
+    *out = (struct os_file_id){ 0 };
+    if (file == INVALID_HANDLE_VALUE) {
+        return false;
+    }
+    if (GetFileType(file) == FILE_TYPE_DISK && GetFileInformationByHandle(file, &info)) {
+        out->volume = info.dwVolumeSerialNumber;
+        out->number = (uint64_t)info.nFileIndexHigh << 32 | info.nFileIndexLow;
+        if (out->number == 0) {
+            out->number = number_from_name(file);
+        }
+        out->regular = (info.dwFileAttributes & FILE_ATTRIBUTE_DIRECTORY) == 0;
+        out->stores = out->regular;
+    }
+    return true;
+}
+
+bool os_file_id(int fd, struct os_file_id *out)
+{
+    return id_of(windows_handle_of(fd), out);
+}
+
+/* Whether the path has the form \\SERVER\pipe\NAME, with either kind of slash. */
+static bool is_pipe(const char *path)
+{
+    static const char slashes[] = "\\/";
+    if (strspn(path, slashes) != 2) {
+        return false;
+    }
+    const char *share = strpbrk(path + 2, slashes);
+    return share != NULL && strcspn(share + 1, slashes) == 4 &&
+           _strnicmp(share + 1, "pipe", 4) == 0;
+}
+
+bool os_path_id(const char *path, struct os_file_id *out)
+{
+    if (is_pipe(path)) { /* opening it would use up its server's connection */
+        *out = (struct os_file_id){ 0 };
+        return true;
+    }
+    HANDLE_SCOPED file = windows_handle_open(path, FILE_READ_ATTRIBUTES);
+    return id_of(file, out);
+}
+
+bool os_path_of_new_file(const char *path, char out[PATH_MAX])
+{
+    const bool fits = snprintf(out, PATH_MAX, "%s", path) < PATH_MAX;
+    (void)_strlwr(out + os_path_directory_size(out));
+    return fits;
+}
+
+/* For >>, the command interpreter opens the file and moves to its end. */
+bool os_file_appends(int fd)
+{
+    uint64_t size = 0;
+    return os_file_size(fd, &size) && size > 0 && os_file_seek(fd, 0, SEEK_CUR) == (int64_t)size;
+}
+
+int os_output_descriptor(const char *path, FILE *standard)
+{
+    (void)path; /* no path names one */
+    (void)standard;
+    return -1;
 }
 
 /* If the path cannot be opened, the attempt to create or replace it reports any error. */

@@ -117,14 +117,19 @@ enum err arguments_resolve(struct cli *s) MUST_USE;
 /* -- which options a command takes (option_scope.c) ---------------------------------- */
 struct option_row {
     const char *name, *help;
-    bool valued; /* it takes a value */
-    bool common; /* every command accepts it */
-    bool remote; /* allowed in an account's SSH shell */
-    bool admin;  /* only administrative commands read it */
+    bool valued;        /* it takes a value */
+    bool common;        /* every command accepts it */
+    bool remote;        /* allowed in an account's SSH shell */
+    bool admin;         /* only administrative commands read it */
+    bool reads, writes; /* the command reads or writes the file that it names */
 };
 bool option_is_available(const struct option_row *row);
 /* Row n of options.def, NULL past the end. */
 const struct option_row *option_at(size_t n);
+/* The row with this name, which must exist. */
+const struct option_row *option_named(const char *name);
+/* Value n of the option, or NULL past the last one. A flag that is set has the value "". */
+const char *option_value(const struct cli_options *o, const struct option_row *row, size_t n);
 /* Whether the command declares this option as its own. */
 bool option_is_own(const struct cli_command *v, const char *name);
 /* Reports ERR_USAGE for an option that s->command would ignore. A read-only command only gets a

@@ -22,10 +22,11 @@ enum err cli_file_text(struct cli *s, const char *path, size_t limit, struct buf
 
 _Static_assert(CLI_PATH == PATH_MAX, "internal.h");
 
-/* Only --out gives "-" this meaning. The files of other options are read back by name. */
-static bool is_standard_output(const struct cli *s, const char *path)
+/* Only a path from the command line has this meaning, and outputs_check has admitted it. */
+bool cli_file_is_standard(const struct cli *s, const char *path)
 {
-    return path == NULL || (path == s->options.out && strcmp(path, "-") == 0);
+    const bool typed = path == s->options.out || path == s->argument[0];
+    return path == NULL || (typed && strcmp(path, "-") == 0);
 }
 
 static enum err take_standard_output(struct cli *s, int *into)
@@ -41,7 +42,7 @@ enum err cli_file_target(struct cli *s, const char *path, char target[CLI_PATH],
 {
     struct os_output output;
     *into = -1;
-    if (is_standard_output(s, path)) {
+    if (cli_file_is_standard(s, path)) {
         return take_standard_output(s, into);
     }
     if (strlen(path) >= CLI_PATH) {
@@ -77,7 +78,7 @@ static enum err replace_file(struct cli *s, const char *path, struct bytes conte
 enum err cli_file_write(
     struct cli *s, const char *path, struct bytes content, unsigned mode, bool replace)
 {
-    if (replace) {
+    if (replace || cli_file_is_standard(s, path)) {
         return replace_file(s, path, content, mode);
     }
     if (strlen(path) >= PATH_MAX) {

@@ -191,8 +191,10 @@ enum err key_file_password(void *arg, uint8_t *out, size_t capacity, size_t *siz
 enum err cli_file_read(struct cli *s, const char *path, size_t limit, struct buf *out) MUST_USE;
 /* Reads a hand-written text file through base/text.h, and appends a NUL. */
 enum err cli_file_text(struct cli *s, const char *path, size_t limit, struct buf *out) MUST_USE;
+/* Whether this output is standard output: NULL, or a "-" on the command line. */
+bool cli_file_is_standard(const struct cli *s, const char *path);
 /* Creates a file or, with replace, atomically replaces the one that cli_file_target finds. The file
- * and its directory are synced. */
+ * and its directory are synced. After data on standard output, messages go to standard error. */
 enum err cli_file_write(
     struct cli *s, const char *path, struct bytes content, unsigned mode, bool replace) MUST_USE;
 #define CLI_PATH 4096u /* equals PATH_MAX */

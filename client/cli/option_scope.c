@@ -6,9 +6,16 @@
 
 #include "client/cli/cli.h"
 
-enum { OWN = 0, COMMON = 1, REMOTE = 2, ADMIN = 4 };
+enum { OWN = 0, COMMON = 1, REMOTE = 2, ADMIN = 4, READ = 8, WRITE = 16 };
 #define ROW(name, scope, help, valued)                                                             \
-    { name, help, valued, ((scope)&COMMON) != 0, ((scope)&REMOTE) != 0, ((scope)&ADMIN) != 0 },
+    { name,                                                                                        \
+      help,                                                                                        \
+      valued,                                                                                      \
+      ((scope)&COMMON) != 0,                                                                       \
+      ((scope)&REMOTE) != 0,                                                                       \
+      ((scope)&ADMIN) != 0,                                                                        \
+      ((scope)&READ) != 0,                                                                         \
+      ((scope)&WRITE) != 0 },
 
 static const struct option_row rows[] = {
 #define OPTION(name, field, scope, help) ROW(name, scope, help, true)
@@ -36,17 +43,39 @@ static bool is_word(const char *name, const char *word, size_t size)
     return strncmp(name, word, size) == 0 && name[size] == '\0';
 }
 
-static bool is_given(const struct cli_options *o, const char *word, size_t size)
+const struct option_row *option_named(const char *name)
 {
-    const bool given[ROWS] = {
-#define OPTION(name, field, scope, help) o->field != NULL,
-#define FLAG(name, field, scope, help) o->field,
-#define LIST(name, field, scope, help) o->field##_count > 0,
+    size_t n = 0;
+    while (strcmp(rows[n].name, name) != 0) {
+        n++;
+        assert(n < ROWS);
+    }
+    return &rows[n];
+}
+
+const char *option_value(const struct cli_options *o, const struct option_row *row, size_t n)
+{
+    static const char *const set = "";
+    const struct {
+        const char *const *value;
+        size_t count;
+    } given[ROWS] = {
+#define OPTION(name, field, scope, help) { &o->field, 1 },
+#define FLAG(name, field, scope, help) { &set, o->field },
+#define LIST(name, field, scope, help) { o->field, o->field##_count },
 #include "client/cli/options.def"
     };
+    if (n >= given[row - rows].count) {
+        return NULL;
+    }
+    return given[row - rows].value[n];
+}
+
+static bool is_given(const struct cli_options *o, const char *word, size_t size)
+{
     for (size_t n = 0; n < ROWS; n++) {
         if (is_word(rows[n].name, word, size)) {
-            return given[n];
+            return option_value(o, &rows[n], 0) != NULL;
         }
     }
     return false;

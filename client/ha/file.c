@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "client/base/text.h"
 #include "client/base/limits.h"
+#include "proto/client_files.h"
 
 void ha_file_drop(struct ha_file *f)
 {
@@ -194,14 +195,14 @@ enum err ha_file_parse(const char *path, struct buf *text, struct ha_file *out)
 
 bool ha_file_is_exposed(const char *config, char path[HA_PATH])
 {
-    (void)snprintf(path, HA_PATH, "%s.ha", config);
+    (void)snprintf(path, HA_PATH, "%s" CLIENT_HA_SUFFIX, config);
     return os_file_is_public(path);
 }
 
 enum err ha_file_read(const char *config, char path[HA_PATH], struct ha_file *out)
 {
     BUF_SCOPED text = { 0 };
-    (void)snprintf(path, HA_PATH, "%s.ha", config);
+    (void)snprintf(path, HA_PATH, "%s" CLIENT_HA_SUFFIX, config);
     FD_SCOPED fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0 && errno == ENOENT) {
         return ERR_OK;

@@ -15,10 +15,10 @@
 #include "client.pb-c.h"
 #include "client/base/owned_file.h"
 #include "client/base/text.h"
+#include "proto/client_files.h"
 #include "proto/wire.h"
 
-#define SUFFIX ".slots"
-#define SLOTS_PATH (CLIENT_PATH + sizeof SUFFIX)
+#define SLOTS_PATH (CLIENT_PATH + sizeof CLIENT_SLOTS_SUFFIX)
 
 static bool slot_ok(const Ringkeep__SlotRow *row)
 {
@@ -52,7 +52,7 @@ enum err client_slots_take(const struct ringkeep_client *c,
 
 static enum err read_saved(const char *state, char path[SLOTS_PATH], struct buf *out)
 {
-    (void)snprintf(path, SLOTS_PATH, "%s" SUFFIX, state);
+    (void)snprintf(path, SLOTS_PATH, "%s" CLIENT_SLOTS_SUFFIX, state);
     FD_SCOPED fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
     REQUIRE(fd >= 0, ERR_NOTFOUND);
     return buf_read(out, fd, LIMIT_SLOTS_FILE);

@@ -31,6 +31,15 @@ renames=(
 )
 ban "write files with file_save or file_writer_open (base/file.h)" '\b(rename(at2?)?|linkat|uv_fs_rename)\(' "${product[@]}" ':!base/os/' "${renames[@]}"
 ban "a new directory's parent needs a sync: file_make_directory" '\b(mkdir(at)?|uv_fs_mkdir)\(' "${product[@]}" ':!base/os/'
+writers=(
+    ':!client/cli/file.c' ':!client/cli/staged_file.c'
+    ':!client/cli/backup/commands.c' ':!client/cli/command/audit_export.c' # stream, after asking cli_file_is_standard
+    ':!client/cli/admin/cores.c' ':!client/cli/command/tpm_commands.c'     # --pins and --mtk, which refuse "-"
+    ':!client/cli/app/' ':!client/cli/command/client_*.c'                  # fixed names in a client's directory
+    ':!client/cli/apply/dev_cluster.c' ':!client/cli/scratch.c'            # fixed names in a temporary member
+)
+ban "write a command's output with cli_file_write or staged_open, and list it in client/cli/main/outputs.def" \
+    'file_(save|replace|writer_open(_at)?)\(|\bO_(CREAT|TRUNC)\b|\bfopen\(.*"[wa]' client/cli "${writers[@]}"
 numbers=(
     ':!*/hsm_main.c'                      # keeps the text parsers out of the core
     ':!*/sandbox.c'                       # reads hexadecimal addresses

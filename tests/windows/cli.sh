@@ -56,6 +56,9 @@ round_trip() { user encrypt shop data <'données 鍵' | as_app shop decrypt shop
 t "pipes are binary in both directions" round_trip
 in_place() { cp public.pem same && user encrypt shop data --in same --out same && user decrypt shop data --in same --out same && cmp same public.pem; }
 t "an output file may be the input file" in_place
+t "a signature does not replace its input, however it is spelled" refused_text 6 'is also the file of --in' user sign shop tls --in same --out '.\SAME'
+t "a signature does not replace the client's key" refused_text 6 'private key' user sign shop tls --in same --out "$there\\client.key"
+t "the input is unchanged" cmp same public.pem
 openssl genpkey -algorithm ed25519 -out clé.pem
 t "a key is imported under a Unicode label" officer key import shop clé.pem --label 'clé 🔑 10'
 t "a key is generated under one" officer key create shop --type ec:P-256 --label 'clé 🔑 9'

@@ -152,6 +152,7 @@ enum err admin_link_ask_at(struct admin_link *link,
 void admin_relay_close(struct admin_relay *r);
 
 /* -- pinned cores (cores.c) --------------------------------------------------------------- */
+#define CORES_OF_USER "/.config/ringkeep/cores" /* the default of --pins, after $HOME */
 /* A core's id, its public identity key, and the public key AK to which passwords are sealed. */
 struct known_core {
     uint8_t core_id[ID_SIZE], id_pub[32], ak_pub[32];

@@ -102,7 +102,7 @@ static enum err file_path(struct admin_link *link, char out[PATH_MAX], bool crea
     if (creates) {
         TRY(make_directory(link, out));
     }
-    (void)snprintf(out, PATH_MAX, "%.*s/.config/ringkeep/cores", PATH_MAX - 64, user_directory);
+    (void)snprintf(out, PATH_MAX, "%.*s" CORES_OF_USER, PATH_MAX - 64, user_directory);
     return ERR_OK;
 }
 

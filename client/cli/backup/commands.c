@@ -126,11 +126,21 @@ static enum err delete_member_copy(struct cli *s, int fd, const char *name)
                      name, name);
 }
 
+/* Whether --out is the member's own backup directory, where deleting the member's copy would delete
+ * the only one. The name is new and partly random, so no other directory has it. */
+static bool is_member_directory(const struct cli *s, const char *name, char path[PATH_MAX])
+{
+    return snprintf(path, PATH_MAX, "%s/%s", s->options.out, name) < PATH_MAX &&
+           access(path, F_OK) == 0;
+}
+
 enum err backup_move_to_output(struct cli *s, int fd, const char *name, char path[BACKUP_OUT])
 {
-    if (strcmp(s->options.out, "-") == 0) {
+    if (cli_file_is_standard(s, s->options.out)) {
         (void)fflush(s->out);
         TRY(fetch_into(s, fd, name, fileno(s->out)));
+    } else if (is_member_directory(s, name, path)) {
+        return ERR_OK;
     } else {
         TRY(fetch_to_file(s, fd, name, path));
     }

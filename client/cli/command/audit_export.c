@@ -63,7 +63,8 @@ static enum err write_all(struct exporting *x, const struct keyfile_objects *to,
     if (o->encrypt_to != NULL) {
         TRY(cms_writer_open(to, x->out, &x->cms));
     }
-    x->progress = (struct progress){ .s = o->out != NULL ? x->from->s : NULL, .what = "Exporting" };
+    x->progress = (struct progress){ .s = x->out != x->from->s->out ? x->from->s : NULL,
+                                     .what = "Exporting" };
     enum err e;
     if (o->all_members) {
         e = audit_source_members(x->from, copy_member, x);
@@ -83,7 +84,7 @@ static enum err write_all(struct exporting *x, const struct keyfile_objects *to,
 static enum err export_to(struct audit_source *from, const struct keyfile_objects *to)
 {
     struct cli *s = from->s;
-    const char *path = s->options.out;
+    const char *path = cli_file_is_standard(s, s->options.out) ? NULL : s->options.out;
     struct exporting x = { .from = from, .out = path == NULL ? s->out : fopen(path, "wxe") };
     bool usable = false;
     if (x.out == NULL) {

@@ -85,6 +85,9 @@ static const char conventions[] =
     "A required keyring is an argument, and an optional one is `--keyring`. The id of a keyring, "
     "client or object may be shortened to its first 16 digits or more, if they are unique. An "
     "approval request needs 8 digits, but its complete id for signing.\n\n"
+    "[Output files](output-files.md) says which files a command replaces, and where `--out -` "
+    "means "
+    "standard output.\n\n"
     "The packages and `make install` set up completion for bash, zsh and fish. It offers the names "
     "of keyrings, clients and members, except with `--member` or `--via`. To load it yourself, run "
     "`source <(ringkeep manual bash)`, the same with `zsh`, or `ringkeep manual fish | source`.";

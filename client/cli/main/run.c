@@ -6,6 +6,7 @@
 #include "base/syserr.h"
 #include "client/cli/main/help.h"
 #include "client/cli/internal.h"
+#include "client/cli/main/outputs.h"
 
 static enum err run_command(struct cli *s)
 {
@@ -16,6 +17,7 @@ static enum err run_command(struct cli *s)
     if (s->options.help) {
         return cli_help(s);
     }
+    TRY(outputs_check(s));
     return cli_execute(s);
 }
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/cli/internal.h"
+#include "client/cli/main/outputs.h"
 
 enum err cli_seal(struct cli *s)
 {
@@ -23,6 +24,7 @@ enum err cli_seal(struct cli *s)
     TRY(arguments_resolve(&inner));
     inner.seals = true;
     TRY(options_check(&inner));
+    TRY(outputs_check(&inner));
     const enum err e = cli_dispatch(&inner);
     if (inner.sealed) {
         return ERR_OK;

@@ -1,0 +1,77 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# An output never replaces another file of its command, and "-" never becomes a file. The unit test cli_outputs tries
+# every command and option; this script checks what real commands leave on disk.
+# shellcheck disable=SC2094 # reading and writing one file is the subject
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+MEMBERS=1 t "a member is up" up
+cd "$DIR" || exit 1
+user() { client "$@" --pin-file user.pin; }
+keeps() { # keeps FILE COMMAND...: the command is refused because of FILE, which stays as it was
+    cp "$1" before && refused_text 6 'is also .* nothing was written' "${@:2}" && cmp before "$1"
+}
+into() { "${@:2}" >"$1"; }
+onto() { "${@:2}" >>"$1"; }
+over() { "${@:2}" 1<>"$1"; }
+cp -p "$(pin demo)" user.pin
+po=(--po-pin-file "$(pin po)")
+head -c 100000 /dev/urandom | tee original >data
+t "a keyring allows masking" admin m1 keyring create own --policy private_masking=1 --co-pin-file "$(pin co)" --password-pin-file "$(pin po)"
+t "the client may use it" admin m1 keyring assign own demo-client "${po[@]}"
+t "its first password is changed" client keyring password own --pin-file "$(pin po)" --new-pin-file user.pin
+t "a signing key is created" user key create own --label sign
+t "a named key is created" user key create own named
+
+t "sign keeps its input" keeps data user sign own sign --in data --out data
+t "hmac keeps its input" keeps data user hmac own named --in data --out data
+t "redirected standard input is kept" keeps data user sign own sign --in - --out data <data
+t "the file behind /dev/stdin is kept" keeps data user sign own sign --in /dev/stdin --out data <data
+t "standard output does not overwrite the input" keeps data over data user sign own sign --in data --out /dev/stdout
+for file in user.pin client/{ringkeep.conf,client.key,client.crt,ca.crt,login.state}; do
+    t "sign keeps $file" keeps "$file" user sign own sign --in data --out "$file"
+done
+t "nothing is appended to a password file" keeps user.pin onto user.pin user sign own sign --in data --out -
+t "a delegation token does not replace the password" keeps "$(pin po)" admin m1 po delegate 'client register' "${po[@]}" --out "$(pin po)"
+t "seal has the same rule" keeps "$(pin po)" admin m1 seal po delegate 'client register' "${po[@]}" --out "$(pin po)"
+t "the shell keeps its pinned cores" keeps secrets/cores admin m1 shell <<<'backup create --out secrets/cores'
+echo 'backup create --out script' >script
+t "the shell keeps its script" keeps script admin m1 shell <script
+
+cp data signature
+t "another file is still replaced" user sign own sign --in data --out signature
+t "it holds the signature" user verify own sign --in data --signature signature
+t "encrypt may replace its input" user encrypt own named --in data --out data
+t "decrypt may replace its input" user decrypt own named --out data <data
+t "that restores the input" cmp data original
+t "encrypt does not lock away its own password" keeps user.pin user encrypt own named --in user.pin --out user.pin
+echo short >small
+t "encrypt does not read its own output" keeps small onto small user encrypt own named --in small
+t "a signature may be appended to its input" onto data user sign own sign --in data --out -
+t "that signature is valid" user verify own sign --in original --signature <(tail -c +100001 data)
+
+t "a policy template goes to standard output" into template admin m1 policy export --out - --json
+t "it goes to a file" admin m1 policy export --out template.file
+t "both are equal" cmp template template.file
+t "an audit log goes to standard output" into log admin m1 audit export --out -
+t "a proof from it goes there" into proof admin m1 audit prove 1 --in log --out - --json
+t "the proof is valid" admin m1 audit verify --in proof
+t "a cloning secret goes there" into domain admin m1 domain create --out -
+t "it is the only line" is "$(wc -l <domain)" 1
+t "a keyring request goes there" into request admin m1 keyring request --out -
+t "another goes to a file" admin m1 keyring request --out request.file
+t "both have the same size" is "$(wc -c <request)" "$(wc -c <request.file)"
+t "a holder's key is created" admin m1 ped key create alice --out alice.ped --new-pin-file user.pin
+t "its public key goes to standard output" cmp alice.ped.pub <(admin m1 ped key check alice.ped --pin-file user.pin --out -)
+t "a holder's key does not replace its passphrase" refused_text 2 'does not exist yet' admin m1 ped key create bob --out user.pin --new-pin-file user.pin
+t "a key is not destroyed for a blob in a pipe" refused_text 2 'must be on disk' user key extract own sign --out - --destroy
+t "without --destroy, the blob goes there" into blob user key extract own sign --out -
+t "the key is destroyed" user key destroy own sign
+t "the blob brings it back" user key insert own blob
+t "a directory cannot be standard output" refused_text 2 'names a directory' admin m1 backup key 2 a,b --out - "${po[@]}"
+t "nothing is named -" test ! -e ./-
+
+t "a recovery key is created" admin m1 backup key 2 a,b --out shares "${po[@]}"
+t "a backup goes to the member's own directory" into reply admin m1 backup create --out m1/backup --json
+t "it is not deleted as the member's copy" admin m1 backup verify "$(json 'd["backup"]' <reply)"
+e2e_finish
