@@ -8,7 +8,7 @@ GEN_C := $(PROTOS:proto/table/%.proto=$(GEN)/%.pb-c.c)
 GEN_H := $(GEN_C:.c=.h)
 # Prerequisites of every object that are not in the source directories.
 CLIENT_MADE := $(GEN_H) $(GEN)/command_ops.def
-MADE := $(GEN)/server.checked $(CLIENT_MADE) $(RAFT)/rows $(LLHTTP_DIR)/rows
+MADE := $(GEN)/server.checked $(CLIENT_MADE) $(RAFT)/usr/include $(LLHTTP_DIR)/rows
 
 # Covers a directory and its subdirectories, except those that have their own archive, and except the code for Windows.
 sources = $(wildcard $(1)/*.c) $(filter-out bench/peers/% base/os/windows% $(addsuffix /%,$(filter $(1)/%,$(FOLDERS))),$(wildcard $(1)/*/*.c $(1)/*/*/*.c))
@@ -47,7 +47,7 @@ $(GEN)/command_ops.def: proto/table/command.proto
 	@sed -nE '/oneof op/,/}/s/^ *[A-Z]\w* (\w+) = .*/OP(\U\1\E, apply_\1)/p' $< >$@
 DPKG_x86_64 := amd64
 DPKG_aarch64 := arm64
-$(RAFT)/rows $(CRYPTO_MB)/rows $(LLHTTP_DIR)/rows: deploy/borrowed.txt | $(GEN)/server.checked
+$(CRYPTO_MB)/rows $(LLHTTP_DIR)/rows: deploy/borrowed.txt | $(GEN)/server.checked
 	@deploy/borrow.sh $(patsubst %$(CROSS),%,$(notdir $(@D))) $(or $(DPKG_$(MACHINE)),$(MACHINE)) $(notdir $(@D))
 $(BUILD)/gen/%.o: $(GEN)/%.c $(BUILD)/compile.flags
 	@mkdir -p $(@D)
@@ -77,6 +77,27 @@ $(GEN)/console.css: $(PAGE_FILES)
 	cat $(filter %.css,$^) >$@
 $(BUILD)/appliance/console/files.o: $(GEN)/console.js $(GEN)/console.css
 $(BUILD)/appliance/console/files.o: CFLAGS_EXTRA = -Wa,-I$(GEN) -DPAGE_SUM=$(firstword $(shell cat $(PAGE_FILES) | cksum))
+
+# libraft. Its files are listed, because they may not be unpacked yet when make reads this.
+RAFT_PARTS := byte client compress configuration convert election entry err heap log membership progress raft recv \
+  $(addprefix recv_,append_entries append_entries_result install_snapshot request_vote request_vote_result timeout_now) \
+  replication snapshot start state syscall tick tracing uv $(addprefix uv_,append encoding finalize fs ip list metadata os \
+  prepare recv segment send snapshot tcp tcp_connect tcp_listen truncate work writer)
+RAFT_O := $(RAFT_PARTS:%=$(BUILD)/libraft/%.o)
+FLAGS_libraft = $(CC) $(RAFT_CFLAGS)
+$(RAFT)/rows: deploy/borrowed.txt | $(GEN)/server.checked
+	@deploy/borrow.sh raft source
+$(RAFT)/usr/include: $(RAFT)/rows
+	@mkdir -p $@ && cp -ru $(RAFT)/raft/include/. $@ && touch $@
+$(RAFT_PARTS:%=$(RAFT)/raft/src/%.c): | $(RAFT)/rows ;
+$(RAFT_O): private CFLAGS = $(RAFT_CFLAGS)
+$(RAFT_O): $(BUILD)/libraft/%.o: $(RAFT)/raft/src/%.c $(RAFT)/rows $(BUILD)/libraft.flags
+	$(compile)
+$(RAFT_ARCHIVE): $(RAFT_O)
+	@rm -f $@
+	@ar qcs $@ $^
+# Every program that links libraft also links base, and the client links neither.
+$(call archive,base): $(RAFT_ARCHIVE)
 
 A = $(foreach f,$(1),$(call archive,$(f)))
 CORE_LIBS := $(call A,hsm-sim sks proto base)

@@ -32,8 +32,13 @@ OPT_dev := -O2 $(HARDEN)
 OPT_asan := -O1 -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DRINGKEEP_ASAN
 OPT_fuzz := -O1 -g1 -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DRINGKEEP_ASAN
 OPT_tsan := -O0 -g1 -fsanitize=thread -fno-omit-frame-pointer
-# The same libraft on every release of Debian (docs/internals/libraft-workarounds.md).
-RAFT := build/borrowed/raft$(CROSS)
+# Every system compiles the same libraft (docs/internals/libraft-workarounds.md).
+RAFT := build/borrowed/raft
+RAFT_ARCHIVE := $(BUILD)/libraft/libraft.a
+RAFT_ASSERTIONS := $(if $(filter asan fuzz,$(MODE)),yes,no)
+$(if $(filter yes no,$(RAFT_ASSERTIONS)),,$(error RAFT_ASSERTIONS must be yes or no, not '$(RAFT_ASSERTIONS)'))
+RAFT_CFLAGS := -std=gnu11 -D_GNU_SOURCE -g -fPIC -fvisibility=hidden -fno-strict-aliasing $(OPT_$(MODE)) -w -MD -MP \
+  -DHAVE_LINUX_AIO_ABI_H -DLZ4_AVAILABLE -DLZ4_ENABLED $(if $(filter no,$(RAFT_ASSERTIONS)),-DNDEBUG)
 # The core finds it at run time (hsm-sim/core/multibuf/library.h); there is none for other processors.
 CRYPTO_MB := build/borrowed/crypto-mb
 CRYPTO_MB_MADE := $(if $(filter x86_64,$(MACHINE)),$(CRYPTO_MB)/rows)
@@ -41,7 +46,7 @@ CRYPTO_MB_MADE := $(if $(filter x86_64,$(MACHINE)),$(CRYPTO_MB)/rows)
 LLHTTP_DIR := build/borrowed/llhttp$(CROSS)
 LLHTTP := $(LLHTTP_DIR)/usr/lib/$(MACHINE)-linux-gnu/libllhttp.a
 # Only libraft calls raft-glue/log_files.c, and it is linked later, so -u forces that object in.
-LIBRAFT := $(RAFT)/usr/lib/$(MACHINE)-linux-gnu/libraft.a -llz4 -Wl,--wrap=UvOsFallocate,--wrap=UvOsIoSubmit,--wrap=UvOsIoDestroy,--wrap=byteCrc32,-u,__wrap_UvOsFallocate
+LIBRAFT := $(RAFT_ARCHIVE) -llz4 -Wl,--wrap=UvOsFallocate,--wrap=UvOsIoSubmit,--wrap=UvOsIoDestroy,--wrap=byteCrc32,-u,__wrap_UvOsFallocate
 CFLAGS := -std=gnu11 -D_GNU_SOURCE -g -fPIC -fvisibility=hidden $(OPT_$(MODE)) $(WARN) -MD -MP -I. -isystem $(GEN) \
   -isystem $(RAFT)/usr/include -isystem $(SYSROOT)/usr/include/p11-kit-1 -DRINGKEEP_VERSION='"$(shell cat VERSION)"'
 LDFLAGS := $(OPT_$(MODE)) -pie -Wl,-z,relro,-z,now,-z,noexecstack,--as-needed

@@ -18,7 +18,8 @@ RUN apt-get update -qq \
  && DEBIAN_FRONTEND=noninteractive xargs apt-get install -y -qq --no-install-recommends </packages >/dev/null
 WORKDIR /src
 COPY deploy/borrow.sh deploy/borrowed.txt deploy/debian.sh deploy/lib.sh deploy/
-RUN deploy/borrow.sh raft && deploy/borrow.sh llhttp && { [ "$(dpkg --print-architecture)" != amd64 ] || deploy/borrow.sh crypto-mb; }
+ARG DEBIAN_12_MIRROR
+RUN deploy/borrow.sh raft source && deploy/borrow.sh llhttp && { [ "$(dpkg --print-architecture)" != amd64 ] || deploy/borrow.sh crypto-mb; }
 COPY . .
 RUN make -s -j"$(nproc)" programs && make -s install DESTDIR=/out PREFIX=/usr P11_MODULES=/usr/lib/pkcs11 && find /out/usr/bin /out/usr/libexec /out/usr/lib/pkcs11 -type f ! -name ringkeep-tamper -exec strip {} +
 

@@ -6,6 +6,7 @@
 # Packages come from the directory BORROW_FROM (default: `borrowed`, which the source archive has), or else from a
 # mirror, and must have the listed checksum. If the mirror has dropped a listed version, Debian's signature on the
 # release's index verifies its update instead. The subdirectory `packages` keeps the files and their actual rows.
+# DEBIAN_12_MIRROR names a second mirror, for the files of Debian 12 that the first one lacks.
 #
 # The ARCHITECTURE `source` selects source packages, which are unpacked with Debian's patches in subdirectories of their
 # names. The listed checksum is that of the .dsc file, which holds those of the other files.
@@ -34,11 +35,26 @@ checksum() { sha256sum <"$1" | cut -d' ' -f1; }
 
 # The two kinds of package differ only in these definitions. `file` is the one with the listed checksum.
 if [ "$architecture" = source ]; then
-    command -v dpkg-source >/dev/null || fail "unpacking a source package needs dpkg-source; install dpkg-dev"
+    command -v patch >/dev/null || fail "unpacking a source package needs the command patch; install it"
     file=package.dsc suffix=.dsc apt_download=(source --download-only --only-source)
     file_version() { awk '$1 == "Version:" { print $2; exit }' $file; }
     parts() { awk '!/^ / { listed = $1 == "Checksums-Sha256:"; next } listed { print $1, $3 }' $file; }
-    unpack() { dpkg-source --no-check --no-copy -x $file "tree/$package" >log 2>&1 || fail "cannot unpack $package: $(tail -n 1 log)"; }
+    unpack() { # without dpkg-source, which other distributions lack
+        local tree=tree/$package part fix
+        mkdir "$tree"
+        while read -r _ part; do
+            case $part in
+                *.asc) ;;
+                *.orig.tar.*) tar -xf "$part" --no-same-owner --no-same-permissions -C "$tree" --strip-components=1 ;;
+                *.debian.tar.*) tar -xf "$part" --no-same-owner --no-same-permissions -C "$tree" ;;
+                *) fail "cannot unpack $package: $part is neither the upstream archive nor Debian's" ;;
+            esac
+        done < <(parts)
+        while read -r fix _; do
+            patch -d "$tree" -p1 -f -F0 --no-backup-if-mismatch <"$tree/debian/patches/$fix" >log 2>&1 ||
+                fail "cannot apply Debian's patch $fix to $package: $(tail -n 1 log)"
+        done < <(grep -sE '^\s*[^#[:space:]]' "$tree/debian/patches/series")
+    }
 else
     file=package.deb suffix=_$architecture.deb apt_download=(download)
     file_version() { dpkg-deb -f $file Version; }
@@ -103,13 +119,26 @@ fetch_listed() {
     while read -r _ part; do fetch "$part" "$part" || return 1; done < <(parts)
 }
 
+# Changes to the second mirror, which then also supplies updates.
+fetch_from_second_mirror() {
+    [ "$release" = 12 ] && [ "$mirror_variable" = DEBIAN_MIRROR ] || return 1
+    if [ -z "${DEBIAN_12_MIRROR:-}" ]; then
+        advice="If $mirror no longer has Debian 12, name a second mirror: DEBIAN_12_MIRROR=http://archive.debian.org/debian"
+        return 1
+    fi
+    echo "$mirror does not supply $package $version of Debian 12; trying the second mirror, $DEBIAN_12_MIRROR"
+    mirror_variable=DEBIAN_12_MIRROR
+    mirror=$(debian_mirror)
+    fetch_listed
+}
+
 obtain() {
     local part part_sum
     if [ -z "$from" ]; then
         echo "fetching $package $version of Debian $release"
         mirror=$(debian_mirror)
     fi
-    if ! fetch_listed; then
+    if ! fetch_listed && ! fetch_from_second_mirror; then
         download_current
         verify $file "$sum" "$package $version" deploy/borrowed.txt
     fi
@@ -120,13 +149,16 @@ obtain() {
 }
 
 finish() {
-    [ $? -eq 0 ] || [ -n "$from" ] || echo "To build without a mirror, use the source archive, or set BORROW_FROM=DIRECTORY." >&2
+    [ $? -eq 0 ] || [ -n "$from" ] || printf '%s\n' ${advice:+"$advice"} "To build without a mirror, use the source archive, or set BORROW_FROM=DIRECTORY." >&2
     rm -rf "$work"
 }
 
 from=${BORROW_FROM:+$(realpath -m -- "$BORROW_FROM")}
-# The source archive has only the binary packages.
-[ -n "$from" ] || [ "$architecture" = source ] || [ ! -d "$repo/borrowed" ] || from=$repo/borrowed
+advice=
+# Of the source packages, the source archive has only those that the server needs.
+if [ -z "$from" ] && [ -d "$repo/borrowed" ]; then
+    if [ "$architecture" != source ] || compgen -G "$repo/borrowed/${name}_*" >/dev/null; then from=$repo/borrowed; fi
+fi
 [ -z "${DEBIAN_KEYRING:-}" ] || DEBIAN_KEYRING=$(realpath -e -- "$DEBIAN_KEYRING")
 work=$(mktemp -d)
 trap finish EXIT

@@ -27,9 +27,10 @@ debian_site() {
     { targets && if is_debian; then targets --no-release-info; fi; } |
         awk -v suffix="$1" '/^(Debian|\$\(ORIGIN\)) / && sub(/^[a-z]+/, "", $2) && $2 == suffix && $3 == "main" && !found++ { print $4 }'
 }
-# Prints the mirror to download from. DEBIAN_MIRROR=URL overrides it.
+# Prints the mirror to download from. A URL in the variable that mirror_variable names overrides it.
+mirror_variable=DEBIAN_MIRROR
 debian_mirror() {
-    local site=${DEBIAN_MIRROR:-$(debian_site "")} template=/usr/share/python-apt/templates/Debian.info
+    local site=${!mirror_variable:-$(debian_site "")} template=/usr/share/python-apt/templates/Debian.info
     # Ubuntu's sources name no Debian mirror, but its templates for them do.
     [ -n "$site" ] || [ ! -r $template ] || site=$(awk '$1 == "BaseURI:" && $2 ~ /\/debian\/?$/ { print $2; exit }' $template)
     [ -n "$site" ] || fail "this system names no mirror of Debian; give one: DEBIAN_MIRROR=URL"
@@ -73,5 +74,5 @@ private_apt() { # private_apt WHAT ARGUMENT...: runs apt-get, and shows its outp
     tail -n 5 log >&2
     ! grep -qE 'NO_PUBKEY|is not signed' log ||
         fail "cannot verify Debian's signature at $(debian_mirror); update debian-archive-keyring, or set DEBIAN_KEYRING=FILE"
-    fail "apt could not fetch $1 from $(debian_mirror); check that it is reachable, or set DEBIAN_MIRROR=URL"
+    fail "apt could not fetch $1 from $(debian_mirror); check that it is reachable, or set $mirror_variable=URL"
 }

@@ -36,15 +36,15 @@ stage_source() {
     local tree=$work/$source_name name architecture directory
     mkdir -p "$tree/borrowed"
     git ls-files -z | tar --null -T - -cf - | tar -C "$tree" -xf -
-    awk '/^#/ || $5 == "source"' deploy/borrowed.txt >"$tree/deploy/borrowed.txt"
+    awk '/^#/ || ($5 == "source" && $1 != "raft") || $3 == "libraft-dev"' deploy/borrowed.txt >"$tree/deploy/borrowed.txt"
     while read -r name architecture; do
         directory=build/borrowed/$name
-        [ "$architecture" = "$(dpkg --print-architecture)" ] || directory+=-$architecture
+        [ "$architecture" = source ] || [ "$architecture" = "$(dpkg --print-architecture)" ] || directory+=-$architecture
         [ -d "$directory/packages" ] || rm -f "$directory/rows"
         deploy/borrow.sh "$name" "$architecture" "${directory##*/}"
-        cp "$directory"/packages/*.deb "$tree/borrowed"
+        cp "$directory"/packages/*_* "$tree/borrowed"
         cat "$directory/packages/rows" >>"$tree/deploy/borrowed.txt"
-    done < <(awk '!/^#/ && $5 != "source" { print $1, $5 }' deploy/borrowed.txt | sort -u)
+    done < <(grep -vxFf "$tree/deploy/borrowed.txt" deploy/borrowed.txt | cut -d' ' -f1,5 | sort -u)
 }
 
 link_statically() { # link_statically NAME ARCHIVE...: writes a linker script that resolves -lNAME to the archives
@@ -76,6 +76,7 @@ declare -A package_of=()
 # describe FILE LINKAGE LIBRARY: prints a row of LIBRARIES.txt.
 describe() {
     local path=$3
+    [[ $path != */libraft.a ]] || path=build/borrowed/raft
     if [[ $path == build/borrowed/* ]]; then
         package_of[$3]=$(tail -n 1 "${path%%/usr/*}/packages/rows" | cut -d' ' -f3,4)
     elif [ -z "${package_of[$3]:-}" ]; then
@@ -90,7 +91,7 @@ list_libraries() { # FILE: its linker map begins with the members that it took f
         describe ringkeep-hsm bundled "build/borrowed/crypto-mb/usr/${1##*/}"
         return
     fi
-    sed -nE 's,^((/|build/borrowed/)[^ (]*\.a)\(.*,\1,p' "$map" | sort -u >"$work/archives"
+    sed -nE 's,^((/|build/borrowed/|build/dev/libraft/)[^ (]*\.a)\(.*,\1,p' "$map" | sort -u >"$work/archives"
     while read -r library; do describe "$1" static "$library"; done <"$work/archives"
     for library in $(needed_by "$1"); do describe "$1" system "$(gcc -print-file-name="$library")"; done
 }

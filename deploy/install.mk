@@ -69,7 +69,8 @@ install: programs install-client
 	sed -i 's|/usr/libexec/|$(PREFIX)/libexec/|' $(DESTDIR)$(DOCS)/examples/ringkeep-people.sshd.conf
 	install -m 644 deploy/package/ringkeep.sysusers $(DESTDIR)$(PREFIX)/lib/sysusers.d/ringkeep.conf
 	deploy/package/install-docs.sh $(DESTDIR)$(DOCS)
-	install -m 644 $(RAFT)/usr/share/doc/libraft-dev/copyright $(DESTDIR)$(DOCS)/licenses/libraft
+	install -m 644 $(RAFT)/raft/debian/copyright $(DESTDIR)$(DOCS)/licenses/libraft
+	install -m 644 $(RAFT)/raft/LICENSE $(DESTDIR)$(DOCS)/licenses/libraft-LGPL-3
 	$(if $(MODULE_RUNNER),install -m 644 $(firstword $(wildcard /usr/share/doc/wabt/copyright) LICENSE) $(DESTDIR)$(DOCS)/licenses/wabt)
 	install -m 644 $(LLHTTP_DIR)/usr/share/doc/libllhttp-dev/copyright $(DESTDIR)$(DOCS)/licenses/llhttp
 	$(if $(CRYPTO_MB_MADE),install -m 644 $(CRYPTO_MB)/usr/share/doc/libcrypto-mb11/copyright $(DESTDIR)$(DOCS)/licenses/crypto-mb)

@@ -27,6 +27,8 @@ check_server() {
     check_client
     tool flock util-linux
     tool tar tar
+    tool gzip gzip
+    tool patch patch
     tool xz xz-utils
     library libuv libuv1-dev
     library liblz4 liblz4-dev

@@ -39,7 +39,7 @@ file=$context/Dockerfile
 
 # Shows one line per build step, for both the legacy builder and BuildKit.
 show() { grep --line-buffered -E '^Step [0-9]+/|^#[0-9]+ \[' | sed -u -E 's/^#[0-9]+ //; s/^(.{100}).*/  \1/; s/^(Step|\[)/  \1/'; true; }
-if ! docker build --network=host --build-arg "BASE=$base" --iidfile "$ids/id" ${proxy:+--build-arg "http_proxy=$proxy"} -f "$file" -t "$name" "$context" 2>&1 | tee "$log" | show; then
+if ! docker build --network=host --build-arg "BASE=$base" ${DEBIAN_12_MIRROR:+--build-arg DEBIAN_12_MIRROR} --iidfile "$ids/id" ${proxy:+--build-arg "http_proxy=$proxy"} -f "$file" -t "$name" "$context" 2>&1 | tee "$log" | show; then
     tail -n 25 "$log" >&2
     fail "the image could not be built; the end of the build output is shown above"
 fi

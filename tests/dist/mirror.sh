@@ -75,6 +75,12 @@ publish 3.0-1
 t "another series is refused" refuses "not a compatible update"
 t "source: another series is refused" of_source refuses "not a compatible update"
 publish $update
+cp -r "$mirror" "$root/second" && mv "$root"/second/dists/{trixie,bookworm}
+sed s/trixie/bookworm/ "$mirror/dists/trixie/Release" | gpg -q -u archive --clearsign >"$root/second/dists/bookworm/InRelease"
+sed -i 's/^thing 13/thing 12/' "$tree/deploy/borrowed.txt"
+t "a second mirror supplies a signed update of Debian 12" of_source gets $update DEBIAN_12_MIRROR=file:///second
+t "a second mirror's update needs Debian's signature" of_source refuses "signature at file:///second" DEBIAN_12_MIRROR=file:///second DEBIAN_KEYRING=/stranger.gpg
+sed -i 's/^thing 12/thing 13/' "$tree/deploy/borrowed.txt"
 gpgconf --kill gpg-agent
 
 t "the root gets the templates that Ubuntu has" root_install python-apt-common
@@ -90,6 +96,7 @@ t "Ubuntu: install.sh adds Debian's keys and the templates" refused_text 1 "inst
 
 rm -r "$root"/usr/bin/{apt,dpkg}* "$root/usr/lib/apt"
 t "without apt, the listed version is downloaded" gets $listed DEBIAN_MIRROR=file:///original
+t "without apt, a source package is unpacked with its patches" of_source gets $listed DEBIAN_MIRROR=file:///original
 t "without apt, an update is refused with the alternatives" refuses "source archive, or set BORROW_FROM"
 t "without apt, a directory replaces the mirror" gets $listed DEBIAN_MIRROR= BORROW_FROM=original/pool/main/t/thing
 root_finish

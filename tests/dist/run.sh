@@ -19,7 +19,7 @@ t "make dist succeeds" make_dist SIGNING_KEY="$DIR/key"
 t "the checksums cover three archives and the library list" is "$(cd "$dist" && sha256sum -c SHA256SUMS | grep -c ': OK$')" 4
 t "the signature of the checksums is valid" verify "$dist/SHA256SUMS"
 rm "$dist/SHA256SUMS.sig" # nobody should publish a signature by the test's key
-for row in 'ringkeepd static libraft.a libraft-dev' 'ringkeep-gateway static libllhttp.a libllhttp-dev' \
+for row in 'ringkeepd static libraft.a raft' 'ringkeep-gateway static libllhttp.a libllhttp-dev' \
     'libringkeep-pkcs11.so static libprotobuf-c.a libprotobuf-c-dev' 'ringkeep-hsm system libcrypto.so.3 libssl3'; do
     t "the library list has a version for: $row" grep -E "^${row// / +} +[0-9]" "$dist/LIBRARIES.txt"
 done

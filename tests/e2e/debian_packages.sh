@@ -40,6 +40,21 @@ t "an unlisted package is refused" refused_text 1 "has no package for 'nothing' 
 t "a package is refused for an unlisted architecture" refused_text 1 "on arm64" borrow thing arm64
 t "the error for an unreachable mirror names it" refused_text 1 "could not fetch other from file:.*DEBIAN_MIRROR" borrow other amd64
 
+second() { DEBIAN_12_MIRROR=file:$DIR/$1 "${@:2}"; }
+t "without Debian 12, the error asks for a second mirror" refused_text 1 "nowhere no longer has Debian 12.*DEBIAN_12_MIRROR=" borrow thing amd64 second
+t "the second mirror is used, with a message" second mirror refused_text 0 "nowhere does not supply thing .* second mirror, file:$DIR/mirror" borrow thing amd64 second
+t "its package is unpacked" grep -x two "$DIR/build/borrowed/second/usr/lib/thing.a"
+t "the first mirror comes first" second nowhere prints_no "second mirror" faked thing amd64 first
+t "the second mirror is only for Debian 12" second mirror refused_text 1 "could not fetch other from file:$DIR/nowhere" borrow other amd64
+t "an unreachable second mirror is named" second gone refused_text 1 "from file:$DIR/gone.*DEBIAN_12_MIRROR" borrow thing amd64 neither
+rows "$(printf '%064d' 0)"
+t "the second mirror's package needs the listed checksum" second mirror refused_text 1 "has the checksum" borrow thing amd64 wrong
+
+cp -r "$here/build/borrowed/raft/packages" "$DIR/borrowed" && cp "$DIR/borrowed/rows" "$DIR/deploy/borrowed.txt"
+t "the source archive's libraft needs no mirror" borrow raft source
+t "dpkg-source unpacks the same package" dpkg-source -q --no-check --no-copy -x "$DIR"/borrowed/*.dsc "$DIR/reference"
+t "both give the same patched files" diff -r -x .pc "$DIR/reference" "$DIR/build/borrowed/raft/raft"
+
 release=$(. /etc/os-release && echo "$VERSION_ID")
 case $release in 12) other=13 ;; *) release=13 other=12 ;; esac
 printf 'run everywhere\nrun here %s\nrun elsewhere %s\ntest more\n' "$release" "$other" >"$DIR/deploy/packages.txt"

@@ -20,6 +20,10 @@ release_tree() (
         rm -rf "$tree.new" && mkdir -p "$tree.new/build" && git -C "$repo" archive "$1" | tar -x --no-same-permissions -C "$tree.new" || exit 1
         # Tests have no network. The commit's own borrow.sh replaces a library if it requires another version.
         [ ! -d "$repo/build/borrowed" ] || cp -r "$repo/build/borrowed" "$tree.new/build" || exit 1
+        if grep -qs '^raft ' "$tree.new/deploy/borrowed.txt" && ! grep -q '^raft .* source ' "$tree.new/deploy/borrowed.txt"; then
+            "$repo/deploy/borrow.sh" raft "" raft-binary >&2 && rm -rf "$tree.new/build/borrowed/raft" &&
+                mkdir -p "$tree.new/build/borrowed" && cp -r "$repo/build/borrowed/raft-binary" "$tree.new/build/borrowed/raft" || exit 1
+        fi
         mv "$tree.new" "$tree" || exit 1
     fi
     echo "$tree"
@@ -29,7 +33,7 @@ release_tree() (
 # The caller's environment is withheld, so that its MODE or make flags cannot reach the cache.
 release_build() (
     tree=$(release_tree "$1") && exec 9>"$tree.lock" && flock 9 || exit 1
-    mapfile -t kept < <(env | grep -E '^(PATH|HOME|DEBIAN_MIRROR|https?_proxy|CCACHE_[A-Z]+)=')
+    mapfile -t kept < <(env | grep -E '^(PATH|HOME|DEBIAN_(12_)?MIRROR|https?_proxy|CCACHE_[A-Z]+)=')
     targets=()
     for target in "${@:2}"; do grep -qsxF "$target" "$tree/build/targets" || targets+=("$target"); done
     # One call makes them all, because 0.5.0 recompiles its libraries in every call that has a missing target.
