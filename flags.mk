@@ -45,8 +45,10 @@ CRYPTO_MB_MADE := $(if $(filter x86_64,$(MACHINE)),$(CRYPTO_MB)/rows)
 # Debian 12 has no llhttp.
 LLHTTP_DIR := build/borrowed/llhttp$(CROSS)
 LLHTTP := $(LLHTTP_DIR)/usr/lib/$(MACHINE)-linux-gnu/libllhttp.a
-# Only libraft calls raft-glue/log_files.c, and it is linked later, so -u forces that object in.
-LIBRAFT := $(RAFT_ARCHIVE) -llz4 -Wl,--wrap=UvOsFallocate,--wrap=UvOsIoSubmit,--wrap=UvOsIoDestroy,--wrap=byteCrc32,-u,__wrap_UvOsFallocate
+# The linker redirects calls of these functions to raft-glue. libraft is linked after it, so -u forces those objects in.
+RAFT_WRAPPED := UvOsFallocate UvOsIoSubmit UvOsIoGetevents UvOsIoDestroy UvFsProbeCapabilities byteCrc32 \
+  UvList UvSnapshotInfoAppendIfMatch uvSegmentInfoAppendIfMatch uvEncodeMessage configurationEncode raft_malloc
+LIBRAFT := $(RAFT_ARCHIVE) -llz4 $(foreach f,$(RAFT_WRAPPED),-Wl,--wrap=$(f),-u,__wrap_$(f))
 CFLAGS := -std=gnu11 -D_GNU_SOURCE -g -fPIC -fvisibility=hidden $(OPT_$(MODE)) $(WARN) -MD -MP -I. -isystem $(GEN) \
   -isystem $(RAFT)/usr/include -isystem $(SYSROOT)/usr/include/p11-kit-1 -DRINGKEEP_VERSION='"$(shell cat VERSION)"'
 LDFLAGS := $(OPT_$(MODE)) -pie -Wl,-z,relro,-z,now,-z,noexecstack,--as-needed

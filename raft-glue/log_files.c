@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Replacements for four libraft functions that handle log files: preallocation, CRC-32, submitting
- * a write and destroying an AIO context. The linker substitutes them for the originals. */
+/* Replacements for libraft functions that handle log files: preallocation, CRC-32, submitting
+ * a write, probing the file system and destroying an AIO context. The linker substitutes them for
+ * the originals. */
 #include "raft-glue/log_files.h"
 
 #include <errno.h>
@@ -58,7 +59,10 @@ static int fill_directly(int fd, off_t at, off_t end)
  * before the file is used. */
 int __wrap_UvOsFallocate(int fd, off_t offset, off_t size)
 {
-    const int reserved = __real_UvOsFallocate(fd, offset, size);
+    int reserved = -EINTR;
+    while (reserved == -EINTR) { /* B28: libraft takes a signal for a disk error */
+        reserved = __real_UvOsFallocate(fd, offset, size);
+    }
     int filled = reserved;
     if (reserved == 0) {
         filled = fill_directly(fd, offset, offset + size);
@@ -111,6 +115,33 @@ int __wrap_UvOsIoSubmit(aio_context_t context, long count, struct iocb **request
     const int rc = __real_UvOsIoSubmit(context, count, requests);
     if (rc != 0 && (requests[0]->aio_flags & IOCB_FLAG_RESFD) != 0) {
         return -EAGAIN;
+    }
+    return rc;
+}
+
+/* -- probing the file system -- */
+
+static _Thread_local bool would_block; /* this thread's last write ended with EAGAIN */
+
+int __wrap_UvOsIoGetevents(
+    aio_context_t context, long min, long max, struct io_event *done, struct timespec *wait)
+{
+    const int count = __real_UvOsIoGetevents(context, min, max, done, wait);
+    would_block = count > 0 && done[0].res == -EAGAIN;
+    return count;
+}
+
+/* B30: libraft tries one nonblocking write at startup, and gives all writes to threads if it fails.
+ * EAGAIN, which XFS returns now and then, shows that the file system does support such writes. */
+int __wrap_UvFsProbeCapabilities(const char *dir,
+                                 size_t *block_size,
+                                 bool *asynchronous,
+                                 char *error)
+{
+    would_block = false;
+    const int rc = __real_UvFsProbeCapabilities(dir, block_size, asynchronous, error);
+    if (rc == 0 && would_block) {
+        *asynchronous = true;
     }
     return rc;
 }

@@ -19,7 +19,6 @@
 #include "keyring/store/command.h"
 #include "keyring/store/query.h"
 #include "raft-glue/limits.h"
-#include "raft-glue/workarounds/bootstrap.h"
 #include "raft-glue/internal.h"
 #include "raft-glue/log_check.h"
 
@@ -355,7 +354,8 @@ enum err replica_bootstrap(struct replica *r)
     if (r->started) {
         return ERR_EXISTS;
     }
-    const int rc = bootstrap_alone(&r->raft, r->options.raft_id, r->address, r->options.io == NULL);
+    struct raft_server self = { r->options.raft_id, r->address, RAFT_VOTER };
+    const int rc = raft_bootstrap(&r->raft, &(struct raft_configuration){ &self, 1 });
     if (rc == RAFT_CANTBOOTSTRAP) {
         return ERR_EXISTS;
     }

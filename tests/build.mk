@@ -43,6 +43,7 @@ LIBS_TEST := $(LIBRAFT) -llmdb -lprotobuf-c -lssl -lcrypto -luv $(LLHTTP) -lnght
 LIBS_TEST += $(if $(shell command -v ld.lld),-fuse-ld=lld)
 # lld 14 does not extract an archive member that only __real_ symbols refer to.
 $(BUILD)/tests/unit/raft_log_files $(BUILD)/tests/unit/log_verdict: private LIBS_TEST += -fuse-ld=bfd
+$(BUILD)/tests/unit/raft_redirected: private LIBS_TEST += -Wl,--wrap=posix_fallocate,--wrap=uv_fs_stat,--wrap=raft_realloc,--wrap=io_submit,--wrap=io_getevents
 # The code under test is optimized. The tests are not, which halves their compile time.
 ifeq ($(MODE),dev)
 $(addprefix $(BUILD)/tests/,unit/%.o attacks/%.o conformance/%.o fuzz/%.o): CFLAGS_EXTRA := -O0 -U_FORTIFY_SOURCE
@@ -151,7 +152,7 @@ FUZZ_LIB := $(BUILD)/tests/fuzz/fuzz.o $(BUILD)/tests/fuzz/keymgr_world.o
 $(BUILD)/tests/fuzz/fuzz_%: $(BUILD)/tests/fuzz/fuzz_%.o $(FUZZ_LIB) $(TEST_LIB) $(ALL_LIBS)
 	$(CC) $(filter-out -fsanitize=%,$(LDFLAGS)) -fsanitize=fuzzer,address,undefined -o $@ $< $(FUZZ_LIB) \
 	  $(call group,$(TEST_LIB) $(ALL_LIBS)) $(LIBS_TEST)
-LOG_SEGMENT_O := $(addprefix $(BUILD)/raft-glue/,log_segment.o log_files.o workarounds/payload.o)
+LOG_SEGMENT_O := $(addprefix $(BUILD)/raft-glue/,log_segment.o log_files.o workarounds/padding.o workarounds/payload.o)
 $(BUILD)/tests/fuzz/fuzz_log_segment: $(LOG_SEGMENT_O)
 $(BUILD)/tests/fuzz/fuzz_log_segment: private ALL_LIBS += $(LOG_SEGMENT_O)
 $(BUILD)/tests/fuzz/fuzz_log_segment: private LIBS_TEST += -fuse-ld=bfd

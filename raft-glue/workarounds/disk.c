@@ -164,34 +164,9 @@ int workarounds_set_vote(struct raft_io *io, raft_id id)
 
 /* -- append -------------------------------------------------------------------------- */
 
-/* Returns the size of an encoded configuration without its padding, or 0 if it is malformed. */
-static size_t configuration_used(const uint8_t *data, size_t size)
-{
-    enum { HEAD = 1 + 8 };
-    if (size < HEAD) {
-        return 0;
-    }
-    const uint64_t servers = get_u64(data + 1);
-    size_t at = HEAD;
-    for (uint64_t i = 0; i < servers; i++) {
-        const uint8_t *zero = NULL;
-        if (at + 8 < size) {
-            zero = memchr(data + at + 8, 0, size - at - 8);
-        }
-        if (zero == NULL) {
-            return 0;
-        }
-        at = (size_t)(zero - data) + 2; /* skip the address's NUL and the role byte */
-        if (at > size) {
-            return 0;
-        }
-    }
-    return at;
-}
-
-/* B19: a barrier's eight bytes and a configuration's padding are uninitialized heap, which would
- * leak to disk and network. A barrier without its index would also let a renumbered tail pass the
- * load check. These entries are this leader's own. */
+/* B19: a barrier's eight bytes are uninitialized heap, which would leak to disk and network. A
+ * barrier without its index would also let a renumbered tail pass the load check. These entries are
+ * this leader's own. */
 static void stamp_own_entries(struct workarounds *f,
                               const struct raft_entry *entries,
                               unsigned count)
@@ -203,13 +178,6 @@ static void stamp_own_entries(struct workarounds *f,
         }
         if (entries[i].type == RAFT_BARRIER && b->len == 8) {
             put_u64(b->base, f->next_index + i);
-        }
-        size_t used = 0;
-        if (entries[i].type == RAFT_CHANGE) {
-            used = configuration_used(b->base, b->len);
-        }
-        if (used != 0) {
-            memset((uint8_t *)b->base + used, 0, b->len - used);
         }
     }
 }

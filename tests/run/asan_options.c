@@ -9,3 +9,10 @@ __attribute__((visibility("default"))) const char *__asan_default_options(void)
 {
     return "abort_on_error=1:handle_segv=0:quarantine_size_mb=8:malloc_context_size=12";
 }
+
+/* By default UBSan exits with 1, which looks like a member that gave up on its disk. */
+const char *__ubsan_default_options(void);
+__attribute__((visibility("default"))) const char *__ubsan_default_options(void)
+{
+    return "abort_on_error=1:print_stacktrace=1";
+}

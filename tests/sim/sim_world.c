@@ -326,6 +326,11 @@ void sim_heap_init(void)
         sim.member[i].arena = map_pages(ARENA);
     }
     raft_heap_set(&heap);
+#ifdef RINGKEEP_ASAN
+    /* An arena would hide overflows and uses of freed memory. A restart now leaks instead, until
+     * the seed's process ends. */
+    raft_heap_set_default();
+#endif
 }
 
 void sim_heap_reset(struct sim_member *m)
