@@ -99,7 +99,7 @@ int workarounds_start(struct workarounds *f)
 {
     const raft_id id = libraft_id(f->raft);
     if (workarounds_is_asking(f)) {
-        libraft_set_id(f->raft, 0);
+        libraft_set_id(f->raft, UINT64_MAX); /* ids are random, and libraft forbids 0 */
     }
     const int rc = raft_start(f->raft);
     libraft_set_id(f->raft, id);
