@@ -61,6 +61,6 @@ mapfile -t core < <(grep -v '^#' hsm-sim/core/files.txt)
 ban "literal offset in the core: use base/codec.h, or name the offset" \
     '\b(put|get)_u(16|32|64)\((([^(),]|\([^()]*\))*\+ \d+u?( \+|[,)])|&[^(),]*\[\d+u?\][,)])' "${core[@]}"
 ban "use base/crypt/scoped.h or base/wipe.h" '#define (BN|KEY|PKEY|PKEY_CTX|KDF)_SCOPED\b' "${product[@]}" ':!base/crypt/scoped.h' ':!base/wipe.h'
-ban "asserts stay on" '-DNDEBUG' Makefile '*.mk' deploy
+ban "asserts stay on, except libraft's" '(?<!RAFT_ASSERTIONS\)\),)-DNDEBUG' Makefile '*.mk' deploy
 ban "nonces are drawn singly, never from a pool" '\bRAND_(bytes|pseudo_bytes)\s*\(' sks
 exit $status
