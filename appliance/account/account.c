@@ -16,6 +16,7 @@
 #include "base/random.h"
 #include "base/utc.h"
 #include "keyring/store/query.h"
+#include "keyring/store/version_hold.h"
 
 #include <command.pb-c.h>
 
@@ -50,6 +51,21 @@ static bool is_name(struct admin_request *r, const char *argument)
     return false;
 }
 
+/* Like is_name, for a role that is to be given to an account or deleted. */
+static bool is_ordinary_role(struct admin_request *r)
+{
+    if (!is_name(r, "role")) {
+        return false;
+    }
+    if (strcmp(admin_argument(r, "role"), VERSION_HOLD_ROLE) == 0) {
+        admin_fail(r, ERR_USAGE,
+                   "this name is reserved for the hold on the cluster version; to end the hold, "
+                   "run: ringkeep cluster finalize");
+        return false;
+    }
+    return true;
+}
+
 /* Loads the row of the `account` argument. On error, fails the request and returns false. */
 static bool find_account(struct admin_request *r, Ringkeep__AccountRow **out)
 {
@@ -71,7 +87,7 @@ static bool role_exists(struct admin_request *r)
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__AccountRoleRow *custom = NULL;
     const char *role = admin_argument(r, "role");
-    if (!is_name(r, "role") || !admin_view(r, &view, NULL)) {
+    if (!is_ordinary_role(r) || !admin_view(r, &view, NULL)) {
         return false;
     }
     if (account_role_find(role) != ACCOUNT_ROLES ||
@@ -440,7 +456,7 @@ static void delete_role(struct admin_request *r)
 
 void admin_account_delete_role(struct admin_request *r)
 {
-    if (is_name(r, "role")) {
+    if (is_ordinary_role(r)) {
         PO(delete_role);
     }
 }
@@ -457,7 +473,7 @@ void admin_account_delete_role_preview(struct admin_request *r)
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__AccountRoleRow *row = NULL;
     const char *role = admin_argument(r, "role");
-    if (!is_name(r, "role") || !admin_view(r, &view, NULL)) {
+    if (!is_ordinary_role(r) || !admin_view(r, &view, NULL)) {
         return;
     }
     enum err e = query_each_account(view, bytes_of(NULL, 0), refuse_holder, wire_text(role));

@@ -7,6 +7,7 @@
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "appliance/state/accounts.h"
+#include "keyring/store/version_hold.h"
 
 #include <command.pb-c.h>
 
@@ -165,7 +166,9 @@ static enum err take_role(void *arg, struct bytes name, const Ringkeep__AccountR
     char text[LIMIT_ACCOUNT + 1];
     (void)row;
     (void)snprintf(text, sizeof text, "%.*s", (int)name.size, (const char *)name.data);
-    put_role(l->r, l->view, text);
+    if (!bytes_equal(name, bytes_of_text(VERSION_HOLD_ROLE))) {
+        put_role(l->r, l->view, text);
+    }
     return ERR_OK;
 }
 

@@ -21,6 +21,7 @@
 #include "base/launcher_report.h"
 #include "base/tpm.h"
 #include "keyring/store/query.h"
+#include "keyring/store/version_hold.h"
 
 #include <command.pb-c.h>
 
@@ -188,6 +189,10 @@ static void put_store(struct admin_request *r)
     cluster_recovery_epoch(r->a->cluster, id);
     admin_hex(r, "incarnation", bytes_of(id, ID_SIZE));
     admin_number(r, "cluster_version", cluster_version(r->a->cluster));
+    bool held = false;
+    if (version_hold_read(view, &held) == ERR_OK) {
+        admin_text(r, "version_held", held ? "yes" : "no");
+    }
     if (query_cluster(view, &row) == ERR_OK) {
         admin_text(r, "label", row->label);
     }

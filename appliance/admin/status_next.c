@@ -23,6 +23,7 @@
 #include "cluster/log_damage.h"
 #include "keyring/store/passwords.h"
 #include "keyring/store/scrub.h"
+#include "keyring/store/version_hold.h"
 #include "proto/epoch.h"
 #include "proto/role.h"
 
@@ -248,6 +249,15 @@ static void put_next_version(struct admin_request *r, const struct status_tally 
                        "finish the rolling upgrade; the cluster stays at version %u until these "
                        "members have the new release: %s",
                        version, t->old);
+        admin_text(r, "next", text);
+    }
+    if (version_hold_is(r->a->store, true)) {
+        (void)snprintf(
+            text, sizeof text,
+            "the cluster version is held at %u, so %s, run: ringkeep cluster finalize", version,
+            t->newest > version ? "members can be rolled back, and new features wait; to make the "
+                                  "upgrade permanent"
+                                : "the next upgrade can be rolled back; to end the hold");
         admin_text(r, "next", text);
     }
 }

@@ -20,6 +20,12 @@ static const struct {
     { "init", ERR_WRONG_STATE,
       "this core is already initialized: see ringkeep status, or erase it with ringkeep hsm "
       "zeroize" },
+    { "cluster hold", ERR_FULL,
+      "the hold takes the place of a custom account role: delete one; or a member's disk is full: "
+      "see ringkeep status" },
+    { "cluster finalize", ERR_REFUSED,
+      "an account has the reserved role cluster-version-hold: give it another with ringkeep "
+      "account role" },
     { "audit encryption", ERR_IDENTITY,
       "an Auditor with another password turned encryption on: run the command at that Auditor's "
       "member" },

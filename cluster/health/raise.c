@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* On the leader, raises the cluster version once every member supports a higher one
- * (docs/internals/replication.md 8). Members announce their version in the hello, so an unreachable
- * member delays the raise. If a member joins at the same moment, the conflict is refused when the
- * command is applied. Loop thread. */
+/* On the leader, raises the cluster version once every member supports a higher one, unless the
+ * operator holds it (docs/internals/replication.md 8). Members announce their version in the hello,
+ * so an unreachable member delays the raise. If a member joins at the same moment, the conflict is
+ * refused when the command is applied. Loop thread. */
 #include "base/log.h"
 #include "cluster/health/internal.h"
 #include "command.pb-c.h"
+#include "keyring/store/version_hold.h"
 
 #define POLL_MS 1000u
 
@@ -38,28 +39,51 @@ static void on_raised(void *arg, enum err e, const struct outcome *outcome)
     cluster_release(c);
 }
 
+static bool is_due(struct cluster *c)
+{
+    cluster_refresh(c);
+    return c->directory.complete && common_version(c) > c->directory.version &&
+           !c->health->membership.busy && membership_is_settled(c) &&
+           version_hold_is(c->o.store, false);
+}
+
+static enum err propose(struct cluster *c)
+{
+    Ringkeep__ClusterRaise m = RINGKEEP__CLUSTER_RAISE__INIT;
+    m.version = common_version(c);
+    m.membership_version = c->directory.membership_version;
+    return forward_command(c, RINGKEEP__COMMAND__OP_CLUSTER_RAISE, &m, LIMIT_REQUEST_MS, on_raised,
+                           c);
+}
+
+static void on_visible(void *arg, enum err e, uint64_t index)
+{
+    struct cluster *c = arg;
+    (void)index;
+    if (e != ERR_OK || c->stopped || !is_due(c) || propose(c) != ERR_OK) {
+        c->health->raising.busy = false;
+        cluster_release(c);
+    }
+}
+
+/* The log may contain a hold that the store does not show yet. The raise would then be refused, but
+ * an older release stops even at a refused one. */
 void raise_tick(struct cluster *c, uint64_t now_ms)
 {
     struct raising *r = &c->health->raising;
-    Ringkeep__ClusterRaise m = RINGKEEP__CLUSTER_RAISE__INIT;
     struct replica_status s;
     cluster_raft_status(c, &s);
     if (r->busy || now_ms < r->next_ms || !s.leader_ready) {
         return;
     }
     r->next_ms = now_ms + POLL_MS;
-    cluster_refresh(c);
-    m.version = common_version(c);
-    m.membership_version = c->directory.membership_version;
-    if (!c->directory.complete || m.version <= c->directory.version || c->health->membership.busy ||
-        !membership_is_settled(c)) {
+    if (!is_due(c)) {
         return;
     }
     r->busy = true;
     cluster_hold(c);
-    if (forward_command(c, RINGKEEP__COMMAND__OP_CLUSTER_RAISE, &m, LIMIT_REQUEST_MS, on_raised,
-                        c) != ERR_OK) {
-        r->busy = false;
-        cluster_release(c);
+    const enum err e = visible_wait(c, s.last_index, LIMIT_REQUEST_MS, on_visible, c);
+    if (e != ERR_OK) {
+        on_visible(c, e, 0);
     }
 }

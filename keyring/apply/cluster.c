@@ -7,6 +7,7 @@
 #include "keyring/store/command.h"
 #include "keyring/store/internal.h"
 #include "keyring/store/rollover.h"
+#include "keyring/store/version_hold.h"
 #include "proto/stored/destroys.h"
 #include "sks/blob.h"
 
@@ -170,6 +171,9 @@ enum err apply_cluster_raise(struct apply *a, const struct Ringkeep__Command *c)
         raise->membership_version != a->cluster->membership_version) {
         return ERR_REFUSED;
     }
+    bool held = false;
+    TRY(version_hold_read(a->v, &held));
+    REQUIRE(!held || raise->version < VERSION_HOLD_SINCE, ERR_REFUSED);
     Ringkeep__ClusterRow row = *a->cluster;
     row.cluster_version = raise->version;
     a->out->number = raise->version;

@@ -5,7 +5,10 @@
 #include <criterion/criterion.h>
 
 #include "command.pb-c.h"
+#include "keyring/store/command.h"
+#include "keyring/store/version_hold.h"
 #include "proto/frame.h"
+#include "proto/wire.h"
 #include "tests/lib/keyring_fixture.h"
 
 #define F FIXTURE_SCOPED f
@@ -88,6 +91,30 @@ Test(version, the_cluster_version_can_only_increase, .timeout = 60)
     DO(cluster_raise, 2, 1);
     EXPECT_APPLY(ERR_REFUSED);
     cr_expect_eq(cluster_version(&f), 3);
+}
+
+Test(version, a_hold_refuses_a_raise_that_was_already_proposed, .timeout = 60)
+{
+    F;
+    Ringkeep__AccountRolePut hold = RINGKEEP__ACCOUNT_ROLE_PUT__INIT;
+    char *command = wire_text("status");
+    hold.name = wire_text(VERSION_HOLD_ROLE);
+    hold.n_commands = 1;
+    hold.commands = &command;
+    fixture_cluster(&f, 0);
+    DO(cluster_raise, VERSION_HOLD_SINCE - 2, 1);
+    EXPECT_APPLY(ERR_OK);
+    buf_clear(&f.command);
+    cr_assert_eq(
+        command_build(&f.command, &f.sample.origin, RINGKEEP__COMMAND__OP_ACCOUNT_ROLE_PUT, &hold),
+        ERR_OK);
+    cr_expect_lt(stamped(&f.command), VERSION_HOLD_SINCE);
+    EXPECT_APPLY(ERR_OK);
+    DO(cluster_raise, VERSION_HOLD_SINCE - 1, 1); /* a released command keeps its meaning */
+    EXPECT_APPLY(ERR_OK);
+    DO(cluster_raise, VERSION_HOLD_SINCE, 1);
+    EXPECT_APPLY(ERR_REFUSED);
+    cr_expect_eq(cluster_version(&f), VERSION_HOLD_SINCE - 1);
 }
 
 Test(version, a_version_raise_is_refused_if_a_member_joined_meanwhile, .timeout = 60)
