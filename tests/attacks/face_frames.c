@@ -37,6 +37,14 @@ static void append_tlv(struct face_list list, bool with_material, struct buf *ou
         if (!with_material && p11_material_attribute(sorted[i].type)) {
             continue;
         }
+        BUF_SCOPED nested = { 0 };
+        if (sorted[i].type == CKA_DERIVE_TEMPLATE) { /* its value holds pointers */
+            if (p11_attr_to_tlv(sorted[i].pValue, sorted[i].ulValueLen / sizeof sorted[0], NULL,
+                                &nested) != CKR_OK) {
+                abort();
+            }
+            sorted[i] = (CK_ATTRIBUTE){ CKA_DERIVE_TEMPLATE, nested.data, nested.size };
+        }
         put_u32(head, (uint32_t)sorted[i].type);
         put_u32(head + 4, (uint32_t)sorted[i].ulValueLen);
         if (buf_append(out, bytes_of(head, 8), TLV_LIMIT) != ERR_OK ||

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Attacks 140 to 144: outputs that could equal the value of a sensitive derived key. */
+/* Attacks 140 to 144: outputs that could equal the value of a sensitive derived key. The security
+ * model claims this only for a base key whose DERIVE_TEMPLATE asks for it. */
 #include <string.h>
 
 #include "proto/key/pkcs11_numbers.h"
@@ -7,7 +8,9 @@
 
 #define TEXT(literal) bytes_of(literal, sizeof(literal) - 1)
 #define IV16 "0123456789abcdef"
+#define PROTECTED_BASE YES(CKA_DERIVE), VALUE(CKA_DERIVE_TEMPLATE, unreadable)
 
+static CK_ATTRIBUTE unreadable[] = { YES(CKA_SENSITIVE) };
 static CK_ULONG key_size = 32;
 static CK_BYTE context[] = { 'a', 'c', 'm', 'e' };
 static CK_ATTRIBUTE aes_key[] = { VALUE(CKA_CLASS, attack_secret), VALUE(CKA_KEY_TYPE, attack_aes),
@@ -95,7 +98,7 @@ static void same_key(struct attack *a,
 static void make_base(struct attack *a, const struct face *f, bool stored, struct face_object *out)
 {
     CK_BBOOL token = stored, signs = !stored;
-    CK_ATTRIBUTE list[] = { VALUE(CKA_TOKEN, token), VALUE(CKA_SIGN, signs), YES(CKA_DERIVE),
+    CK_ATTRIBUTE list[] = { VALUE(CKA_TOKEN, token), VALUE(CKA_SIGN, signs), PROTECTED_BASE,
                             VALUE(CKA_VALUE_LEN, key_size) };
     attack_twin(a, f->generate(CKM_GENERIC_SECRET_KEY_GEN, LIST(list), out), "a base key");
 }
@@ -161,7 +164,7 @@ void row_142(struct attack *a, const struct face *f)
     OBJECT_OF_FACE base = { 0 };
     OBJECT_OF_FACE counted = { 0 };
     OBJECT_OF_FACE chained = { 0 };
-    CK_ATTRIBUTE usages[] = { YES(CKA_SIGN), YES(CKA_DERIVE) };
+    CK_ATTRIBUTE usages[] = { YES(CKA_SIGN), PROTECTED_BASE };
     attack_twin(a, attack_make_aes(f, 32, LIST(usages), &base), "a base key");
     attack_twin(a, kbkdf(f, &base, CKM_AES_CMAC, TEXT(""), &counted), "counter mode");
     same_key(a, f, &counted, &counted);
@@ -175,7 +178,7 @@ void row_143(struct attack *a, const struct face *f)
 {
     static const CK_ATTRIBUTE_TYPE ciphers[] = { CKA_ENCRYPT, CKA_DECRYPT }; /* equal in CTR mode */
     CK_BYTE value[32] = { 7 }, out[64];
-    CK_ATTRIBUTE derives[] = { YES(CKA_DERIVE) };
+    CK_ATTRIBUTE derives[] = { PROTECTED_BASE };
     OBJECT_OF_FACE pure = { 0 };
     OBJECT_OF_FACE earlier = { 0 };
     attack_twin(a, attack_import_aes(f, value, LIST(derives), &pure), "a key that only derives");
@@ -184,7 +187,7 @@ void row_143(struct attack *a, const struct face *f)
         OBJECT_OF_FACE base = { 0 };
         OBJECT_OF_FACE derived = { 0 };
         OBJECT_OF_FACE copy = { 0 };
-        CK_ATTRIBUTE usages[] = { YES(ciphers[i]), YES(CKA_DERIVE) }, less[] = { NO(ciphers[i]) };
+        CK_ATTRIBUTE usages[] = { YES(ciphers[i]), PROTECTED_BASE }, less[] = { NO(ciphers[i]) };
         attack_twin(a, attack_import_aes(f, value, LIST(usages), &base), "one with a cipher");
         attack_twin(a, kbkdf(f, &base, CKM_AES_CMAC, TEXT(""), &derived), "its derived key");
         attack_refused(a, run(f, FACE_ENCRYPT, CKM_AES_ECB, &derived, TEXT(IV16), out),

@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "client/cli/format.h"
 #include "client/cli/key/cert_show.h"
+#include "client/cli/key/secrecy_show.h"
 #include "client/cli/key/type.h"
 #include "client/cli/key/version.h"
 #include "client/named/key.h"
@@ -203,6 +204,7 @@ static void show(struct cli *s,
     }
     if (m != NULL) {
         put_attributes(all, m);
+        secrecy_describe_key(buf_bytes(&m->attributes), all);
         (void)json_object_update(all, certificate);
     }
     if (key != NULL && m != NULL) {

@@ -176,6 +176,16 @@ static bool has_exact_size(const struct p11_work *w)
     return w->kind != P11_DECRYPT && w->mechanism != CKM_RINGKEEP_MODULE;
 }
 
+/* Init has checked the key's usage, so the core most likely refused a MAC for its message. */
+static const char *usage_rule(const struct p11_work *w)
+{
+    if (w->kind != P11_SIGN || w->output > 0) {
+        return NULL;
+    }
+    return "a key whose CKA_DERIVE_TEMPLATE protects derived keys refuses a message that looks "
+           "like a derivation's input; see ringkeep key show";
+}
+
 /* Maps libringkeep's error to the PKCS#11 code that suits this operation. */
 static CK_RV use_rv(struct p11_session *s, const struct p11_work *w, int error)
 {
@@ -185,6 +195,7 @@ static CK_RV use_rv(struct p11_session *s, const struct p11_work *w, int error)
     }
     switch (error) {
         case (int)ERR_NOTFOUND: return CKR_KEY_HANDLE_INVALID;
+        case (int)ERR_KEY_USAGE: return p11_refuse(p11_session_rv(s, error), usage_rule(w));
         case (int)ERR_MECHANISM_PARAM:
             return p11_refuse(p11_session_rv(s, error),
                               w->mechanism != CKM_EDDSA

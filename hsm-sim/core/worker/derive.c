@@ -244,7 +244,7 @@ enum err worker_copy(struct worker *w, const struct core_request *r, struct answ
     struct key_info *info = use.opened.has_info ? &use.opened.info : NULL;
     TRY(object_copy(r->section[CORE_IN(COPY, template)], id.data, kind == BLOB_TOKEN, &changed,
                     info));
-    TRY(secrecy_keep(&use, usage, true, &changed));
+    TRY(secrecy_check_copy(&use, usage));
     TRY(seal_copy(&use, r, buf_bytes(&changed), a));
     return answer_copy(a, buf_bytes(&changed));
 }

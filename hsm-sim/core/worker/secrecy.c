@@ -6,10 +6,10 @@
 
 #include "base/codec.h"
 #include "hsm-sim/core/object/bounds.h"
+#include "proto/key/derive_template.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 #include "proto/policy.h"
-#include "sks/attributes.h"
 
 #define CIPHERS ((uint32_t)SEAL_ENCRYPT | SEAL_DECRYPT)
 #define AES_BLOCK 16u
@@ -19,54 +19,16 @@ _Static_assert(KDF_INPUT_MAX < LIMIT_DATA, "the module sends only longer message
 
 /* -- which keys are protected -- */
 
-/* What every key that is derived from a base key must be. */
-struct demand {
-    bool sensitive, unextractable;
-};
-
-static bool is_on(const struct key_use *u, enum policy policy)
-{
-    return policy_on(u->keys->session_info.policies, policy);
-}
-
-static bool find_template(const struct key_use *u, struct bytes *out)
-{
-    return (u->info->flags & SEAL_HAS_TEMPLATE) != 0 &&
-           attributes_find(u->opened.a, ATTRIBUTES_DERIVE_TEMPLATE, out);
-}
-
-static struct demand demand_of(const struct key_use *u)
-{
-    struct bytes list;
-    bool sensitive = false, extractable = true;
-    if (find_template(u, &list)) {
-        (void)attributes_find_bool(list, CKA_SENSITIVE, &sensitive);
-        (void)attributes_find_bool(list, CKA_EXTRACTABLE, &extractable);
-    }
-    if (!is_on(u, POLICY_READABLE_DERIVED)) {
-        sensitive = sensitive || (u->info->flags & SEAL_SENSITIVE) != 0;
-        extractable = extractable && (u->info->flags & SEAL_EXTRACTABLE) != 0;
-    }
-    return (struct demand){ sensitive, !extractable };
-}
-
 static bool demands_secrecy(const struct key_use *u)
 {
-    const struct demand d = demand_of(u);
-    return d.sensitive || d.unextractable;
+    return (u->info->flags & SEAL_HAS_TEMPLATE) != 0 && derive_template_protects(u->opened.a);
 }
 
-/* Whether this secret key is the input of unreadable keys that `kdf` derives. A key with a template
- * may have the value of another, of another type and with other mechanisms. */
+/* Whether this secret key is the input of unreadable keys that `kdf` derives. Its usages and
+ * mechanisms do not count, because it may have the value of a key that has others. */
 static bool feeds(const struct key_use *u, uint64_t kdf)
 {
-    struct bytes list;
-    const struct key_info *k = u->info;
-    if (find_template(u, &list)) {
-        return mech_takes(mech_find(kdf), mech_key_family(k->type)) && demands_secrecy(u);
-    }
-    return (k->usage & SEAL_DERIVE) != 0 && key_allows_mechanism(k, kdf) &&
-           mech_takes(mech_find(kdf), k->type) && demands_secrecy(u);
+    return demands_secrecy(u) && mech_takes(mech_find(kdf), mech_key_family(u->info->type));
 }
 
 static bool feeds_any(const struct key_use *u)
@@ -76,7 +38,7 @@ static bool feeds_any(const struct key_use *u)
 }
 
 /* Puts the key under these rules by adding the demand to its DERIVE_TEMPLATE. */
-static enum err put_demand(struct demand d, struct buf *attributes)
+static enum err put_demand(struct derive_demand d, struct buf *attributes)
 {
     BUF_SCOPED list = { 0 };
     BUF_SCOPED merged = { 0 };
@@ -152,7 +114,7 @@ static enum err check_hmac(const struct key_use *u, const struct mech_call *c)
 
 enum err secrecy_check_mac(const struct key_use *u, const struct mech_call *c)
 {
-    if (u->info->class != SEAL_CLASS_SECRET) {
+    if (u->info->class != SEAL_CLASS_SECRET || !demands_secrecy(u)) {
         return ERR_OK;
     }
     if (!mechanism_is_cmac(c->row->number)) {
@@ -234,9 +196,9 @@ enum err secrecy_restrict_derived(const struct key_use *base,
     }
     /* The extract step's result is the HMAC key that computes every key of this base and salt. */
     if (only_extracts(act)) {
-        TRY(put_demand(demand_of(base), template));
+        TRY(put_demand(derive_template_demand(base->opened.a), template));
     }
-    if (is_on(base, POLICY_DIGEST_KEY)) {
+    if (policy_on(base->keys->session_info.policies, POLICY_DIGEST_KEY)) {
         TRY(exclude_digests(template));
     }
     return ERR_OK;
@@ -262,43 +224,10 @@ bool secrecy_is_computable(const struct key_use *base)
     return is_computable_with(base, base->info->usage);
 }
 
-/* -- narrowed keys -- */
-
-enum err secrecy_keep(struct key_use *u, uint32_t before, bool copy, struct buf *a)
+enum err secrecy_check_copy(const struct key_use *u, uint32_t before)
 {
-    struct key_info *k = &u->opened.info;
-    struct bytes list;
-    if ((before & SEAL_DERIVE) == 0 || !u->opened.has_info ||
-        (k->type != SEAL_KEY_GENERIC && k->type != SEAL_KEY_AES)) {
-        return ERR_OK;
-    }
-    if ((k->usage & SEAL_DERIVE) != 0) {
-        REQUIRE(!copy || !is_computable_with(u, before) || secrecy_is_computable(u), ERR_TEMPLATE);
-        return ERR_OK;
-    }
-    const bool digests = is_on(u, POLICY_DIGEST_KEY) && k->type == SEAL_KEY_GENERIC;
-    if (((k->usage & SEAL_SIGN) != 0 || digests) && !find_template(u, &list) &&
-        demands_secrecy(u)) {
-        TRY(put_demand(demand_of(u), a));
-        k->flags |= SEAL_HAS_TEMPLATE;
+    if ((u->info->usage & SEAL_DERIVE) != 0 && is_computable_with(u, before)) {
+        REQUIRE(secrecy_is_computable(u), ERR_TEMPLATE);
     }
     return ERR_OK;
-}
-
-enum err secrecy_keep_unwrapped(uint32_t before, struct buf *template)
-{
-    bool derives = false;
-    (void)attributes_find_bool(buf_bytes(template), CKA_DERIVE, &derives);
-    if ((before & SEAL_DERIVE) == 0 || derives) {
-        return ERR_OK;
-    }
-    return put_demand((struct demand){ .sensitive = true }, template);
-}
-
-enum err secrecy_assume_base(const struct key_use *by, struct buf *template)
-{
-    if (is_on(by, POLICY_READABLE_DERIVED)) {
-        return ERR_OK;
-    }
-    return put_demand((struct demand){ .sensitive = true }, template);
 }

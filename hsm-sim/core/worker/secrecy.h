@@ -2,11 +2,10 @@
 /* Keeps a key's outputs from being the value of a key that is derived from it. Every KDF consists
  * of a MAC, a hash or a cipher that a caller can also request directly.
  *
- * The rules apply to a base key whose derived keys must stay unreadable. That is so if its
- * DERIVE_TEMPLATE demands it, or if the key is unreadable and policy readable_derived is off. They
- * read only the sealed key, so they cover the keys of every release, and they change no derived
- * value. A key that can compute derived keys without having DERIVE carries a DERIVE_TEMPLATE, which
- * no change or copy removes. */
+ * The rules make a MAC fail for some messages, so they apply only to a key whose DERIVE_TEMPLATE
+ * demands unreadable derived keys. No change or copy removes that template, and a key that has one
+ * is never wrapped. HKDF's extract step passes the demand on to its result. The rules read only the
+ * sealed key, and change no derived value. */
 #ifndef RINGKEEP_HSM_SIM_CORE_WORKER_SECRECY_H
 #define RINGKEEP_HSM_SIM_CORE_WORKER_SECRECY_H
 
@@ -23,17 +22,11 @@ enum err secrecy_check_digest(const struct key_use *u, unsigned hash, uint64_t b
 enum err secrecy_restrict_derived(const struct key_use *base,
                                   const struct key_act *act,
                                   struct buf *template) MUST_USE;
-/* Whether the base key's own ciphers can compute every key that is derived from it. */
+/* Whether a protected base key's own ciphers can compute every key that is derived from it. */
 bool secrecy_is_computable(const struct key_use *base);
 
-/* Call after a change or a copy has narrowed u's key, which had the usages `before`. A key that
- * loses DERIVE stays under these rules. A copy cannot drop the ciphers of a key that derives,
- * because the original would compute the copy's derived keys (ERR_TEMPLATE). */
-enum err secrecy_keep(struct key_use *u, uint32_t before, bool copy, struct buf *a) MUST_USE;
-/* The same for the template of a secret key that had the usages `before` when it was wrapped. */
-enum err secrecy_keep_unwrapped(uint32_t before, struct buf *template) MUST_USE;
-/* Puts a key that `by` unwraps under these rules, whatever usages and mechanisms it asks for. With
- * readable_derived, its original was not under them: a key with a template is never wrapped. */
-enum err secrecy_assume_base(const struct key_use *by, struct buf *template) MUST_USE;
+/* Call after a copy has narrowed u's key, which had the usages `before`. ERR_TEMPLATE if it drops
+ * the ciphers of a protected key, because the original would compute the copy's derived keys. */
+enum err secrecy_check_copy(const struct key_use *u, uint32_t before) MUST_USE;
 
 #endif

@@ -452,10 +452,8 @@ enum err key_use_change(struct key_use *use,
     TRY(may_change(use, worker_now_s(use->worker, use->keys)));
     TRY(worker_auth_owner(use, authorization));
     TRY(buf_append(changed, use->opened.a, LIMIT_BLOB));
-    const uint32_t usage = use->info->usage;
     struct key_info *info = use->opened.has_info ? &use->opened.info : NULL;
     TRY(object_change(template, changed, info));
-    TRY(secrecy_keep(use, usage, false, changed));
     TRY(note_changes(use, changed));
     const size_t before = use->opened.a.size + use->opened.info.material.size;
     use->opened.a = buf_bytes(changed);

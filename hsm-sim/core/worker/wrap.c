@@ -12,10 +12,10 @@
 #include "hsm-sim/core/object/rules.h"
 #include "hsm-sim/core/worker/policy.h"
 #include "hsm-sim/core/worker/internal.h"
-#include "hsm-sim/core/worker/secrecy.h"
 #include "hsm-sim/core/worker/trust.h"
 #include "hsm-sim/core/object/wrapping.h"
 #include "proto/key/curve.h"
+#include "proto/key/derive_template.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -231,7 +231,6 @@ struct arriving {
     struct object object;
     struct buf template; /* the request's template, plus the limits from both keys */
     size_t size;         /* size of the key in w->material */
-    bool may_be_base;    /* its original may be a secret key that derives */
 };
 static void arriving_drop(struct arriving *v)
 {
@@ -312,13 +311,10 @@ static bool unwraps_any(const struct key_use *use)
 /* Whether the template asks for a base key whose derived keys can never be read. */
 static bool derives_secretly(struct bytes template)
 {
-    struct bytes list;
-    bool derives = false, sensitive = false, extractable = true;
-    return attributes_find_bool(template, CKA_DERIVE, &derives) && derives &&
-           attributes_find(template, ATTRIBUTES_DERIVE_TEMPLATE, &list) &&
-           template_check(list) == ERR_OK &&
-           attributes_find_bool(list, CKA_SENSITIVE, &sensitive) && sensitive &&
-           attributes_find_bool(list, CKA_EXTRACTABLE, &extractable) && !extractable;
+    const struct derive_demand d = derive_template_demand(template);
+    bool derives = false;
+    return attributes_find_bool(template, CKA_DERIVE, &derives) && derives && d.sensitive &&
+           d.unextractable;
 }
 
 /* Accepts a raw secret key. It gets its type's default usages, or derives, so it can never wrap. */
@@ -339,7 +335,6 @@ static enum err decode_secret(struct worker *w,
     }
     memcpy(w->material.data, plain.data, plain.size);
     v->size = plain.size;
-    v->may_be_base = mech_key_family(v->object.type) == SEAL_KEY_GENERIC;
     return restrict_usage(&v->template, v->object.class,
                           derives ? (uint32_t)SEAL_DERIVE : default_usage(v->object.type));
 }
@@ -403,12 +398,7 @@ static enum err decode_native(struct worker *w, struct bytes plain, struct arriv
     }
     memcpy(w->material.data, k.material.data, k.material.size);
     v->size = k.material.size;
-    v->may_be_base = !asymmetric && (k.usage & SEAL_DERIVE) != 0;
-    TRY(restrict_usage(&v->template, k.class, k.usage));
-    if (asymmetric) {
-        return ERR_OK;
-    }
-    return secrecy_keep_unwrapped(k.usage, &v->template);
+    return restrict_usage(&v->template, k.class, k.usage);
 }
 
 /* Decrypts and decodes the key. The plaintext in w->scratch is wiped before this returns. */
@@ -532,9 +522,6 @@ enum err worker_unwrap(struct worker *w, const struct core_request *r, struct an
         TRY(key_use_check(&use, &act));
     }
     TRY(unwrap_bytes(&use, &act, r->section[CORE_IN(UNWRAP, wrapped)], &v));
-    if (v.may_be_base && crypto_user_is(use.keys)) {
-        TRY(secrecy_assume_base(&use, &v.template));
-    }
     v.object.template = buf_bytes(&v.template);
     TRY(object_begin(&v.object, r->section[CORE_IN(UNWRAP, object_id)]));
     TRY(may_arrive(w, &use, &v.object));

@@ -9,15 +9,21 @@
 
 static const uint8_t zeros[LIMIT_DATA];
 
-/* Generates a generic secret. With `named`, it has the template of a derived named key. */
+/* Adds the DERIVE_TEMPLATE of a derived named key. */
+static void protect(struct buf *t)
+{
+    BUF_SCOPED list = { 0 };
+    put_bools(&list, BOOLS(CKA_SENSITIVE, 1, CKA_EXTRACTABLE, 0));
+    cr_assert_eq(template_put(t, CKA_DERIVE_TEMPLATE, buf_bytes(&list)), ERR_OK);
+}
+
+/* Generates a generic secret, which is protected if `named`. */
 static void secret(size_t size, const uint32_t *pairs, bool named, struct worker_fixture_made *out)
 {
     BUF_SCOPED t = { 0 };
-    BUF_SCOPED list = { 0 };
     put_bools(&t, pairs);
     if (named) {
-        put_bools(&list, BOOLS(CKA_SENSITIVE, 1, CKA_EXTRACTABLE, 0));
-        cr_assert_eq(template_put(&t, CKA_DERIVE_TEMPLATE, buf_bytes(&list)), ERR_OK);
+        protect(&t);
     }
     cr_assert_eq(worker_fixture_secret(&fixture, CKM_GENERIC_SECRET_KEY_GEN, size, &t, out),
                  ERR_OK);
@@ -111,14 +117,18 @@ ATTACK(row_141_a_base_key_signs_no_input_of_transits_kdf_but_its_nonce_key_does)
                  ERR_SIGNATURE_INVALID);
 }
 
-ATTACK(row_144_unwrapping_without_derive_keeps_the_rules)
+ATTACK(row_144_only_an_unprotected_base_key_is_wrapped)
 {
+    MADE named = { 0 };
     MADE k = { 0 };
     MADE base = { 0 };
     MADE back = { 0 };
     BUF_SCOPED wrapped = { 0 };
     BUF_SCOPED t = { 0 };
     kek(&k);
+    secret(32, BOOLS(CKA_SIGN, 1, CKA_DERIVE, 1, CKA_EXTRACTABLE, 1), true, &named);
+    IS(worker_fixture_wrap(&fixture, CKM_RINGKEEP_KEY_WRAP, &k.blob, &named.blob, none, &wrapped),
+       ERR_NOT_WRAPPABLE);
     secret(32, BOOLS(CKA_SIGN, 1, CKA_DERIVE, 1, CKA_EXTRACTABLE, 1), false, &base);
     IS(worker_fixture_wrap(&fixture, CKM_RINGKEEP_KEY_WRAP, &k.blob, &base.blob, none, &wrapped),
        ERR_OK);
@@ -126,8 +136,7 @@ ATTACK(row_144_unwrapping_without_derive_keeps_the_rules)
     IS(worker_fixture_unwrap(&fixture, CKM_RINGKEEP_KEY_WRAP, &k.blob, buf_bytes(&wrapped), none,
                              &t, &back),
        ERR_OK);
-    IS(hmac(&back, TEXT("acme\1")), ERR_KEY_USAGE);
-    IS(hmac(&back, TEXT("acme")), ERR_OK);
+    IS(hmac(&back, TEXT("acme\1")), ERR_OK);
 }
 
 ATTACK(row_145_parts_do_not_hide_a_kdf_input)
@@ -140,7 +149,10 @@ ATTACK(row_145_parts_do_not_hide_a_kdf_input)
     IS(sign_in_parts(CKM_SHA256_HMAC, &prk, TEXT("acme\1"), none), ERR_KEY_USAGE);
     IS(sign_in_parts(CKM_SHA256_HMAC, &prk, TEXT("\0\0"), TEXT("\0\1acme")), ERR_KEY_USAGE);
     IS(sign_in_parts(CKM_SHA256_HMAC, &prk, bytes_of(zeros, LIMIT_DATA), TEXT("\1")), ERR_OK);
-    cr_assert_eq(aes(BOOLS(CKA_SIGN, 1, CKA_DERIVE, 1), &cmac), ERR_OK);
+    BUF_SCOPED t = { 0 };
+    put_bools(&t, BOOLS(CKA_SIGN, 1, CKA_DERIVE, 1));
+    protect(&t);
+    IS(worker_fixture_secret(&fixture, CKM_AES_KEY_GEN, 32, &t, &cmac), ERR_OK);
     IS(sign_in_parts(CKM_AES_CMAC, &cmac, TEXT("\0\0"), TEXT("\0\1acme")), ERR_KEY_USAGE);
     IS(sign_in_parts(CKM_AES_CMAC, &cmac, TEXT("\0\0\0\1a context of some length"), none),
        ERR_KEY_USAGE);
@@ -154,7 +166,7 @@ ATTACK(row_146_a_digest_is_no_step_of_hkdf_or_hmac)
     MADE longer = { 0 };
     BUF_SCOPED less = { 0 };
     worker_fixture_policy(&fixture, POLICY_DIGEST_KEY, 1);
-    secret(32, BOOLS(CKA_DERIVE, 1), false, &base);
+    secret(32, BOOLS(CKA_DERIVE, 1), true, &base);
     IS(digest(CKM_SHA256, 64, &base), ERR_KEY_INDIGESTIBLE);
     IS(digest(CKM_SHA512, 128, &base), ERR_KEY_INDIGESTIBLE);
     IS(digest(CKM_SHA3_256, 136, &base), ERR_KEY_INDIGESTIBLE);
@@ -180,7 +192,10 @@ ATTACK(row_147_a_derived_key_is_not_digested)
     BUF_SCOPED p = { 0 };
     BUF_SCOPED t = { 0 };
     worker_fixture_policy(&fixture, POLICY_DIGEST_KEY, 1);
-    worker_fixture_ec_pair(&fixture, SEAL_CURVE_P256, pair, a);
+    BUF_SCOPED public = { 0 }, private = { 0 };
+    protect(&private);
+    IS(template_put(&public, CKA_EC_PARAMS, worker_fixture_curve(SEAL_CURVE_P256)), ERR_OK);
+    IS(worker_fixture_pair(&fixture, CKM_EC_KEY_PAIR_GEN, &public, &private, pair, a), ERR_OK);
     cr_assert_eq(template_get(buf_bytes(&a[0]), CKA_EC_POINT, &with.point), ERR_OK);
     cr_assert_eq(mechanism_ecdh_append(&p, &with), ERR_OK);
     IS(derive(CKM_ECDH1_DERIVE, &p, &pair[1], BOOLS(CKA_SIGN, 1), &z), ERR_OK);
@@ -196,6 +211,19 @@ ATTACK(row_147_a_derived_key_is_not_digested)
     IS(digest(CKM_SHA512, 0, &seed), ERR_MECHANISM);
     worker_fixture_drop(pair, 2);
     worker_fixture_drop(a, 2);
+}
+
+ATTACK(a_base_key_without_a_template_refuses_no_parts_and_no_digest)
+{
+    MADE base = { 0 }, prk = { 0 }, cmac = { 0 };
+    worker_fixture_policy(&fixture, POLICY_DIGEST_KEY, 1);
+    secret(32, BOOLS(CKA_SIGN, 1, CKA_DERIVE, 1), false, &base);
+    IS(sign_in_parts(CKM_SHA256_HMAC, &base, TEXT("acme\1"), none), ERR_OK);
+    IS(digest(CKM_SHA256, 64, &base), ERR_OK);
+    IS(hkdf(EXTRACT, &base, BOOLS(CKA_SIGN, 1), &prk), ERR_OK);
+    IS(digest(CKM_SHA256, 0, &prk), ERR_OK);
+    IS(aes(BOOLS(CKA_SIGN, 1, CKA_DERIVE, 1), &cmac), ERR_OK);
+    IS(sign_in_parts(CKM_AES_CMAC, &cmac, TEXT("\0\0"), TEXT("\0\1acme")), ERR_OK);
 }
 
 /* CKM_HKDF_DATA derives a readable key and reveals it, so this also covers data objects. */

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The fields of `key show` that say whether a secret key's derived keys are protected, and what
+ * that protection refuses. */
+#ifndef RINGKEEP_CLIENT_CLI_KEY_SECRECY_SHOW_H
+#define RINGKEEP_CLIENT_CLI_KEY_SECRECY_SHOW_H
+
+#include <jansson.h>
+
+#include "base/bytes.h"
+
+/* Adds only the fields that apply to the key with these attributes. */
+void secrecy_describe_key(struct bytes attributes, json_t *to);
+
+#endif
