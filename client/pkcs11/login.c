@@ -453,9 +453,10 @@ static CK_RV init_pin(struct p11_session *s, struct bytes pin)
     P11_TRY(check_new_pin(pin));
     const int e = ringkeep_set_role(p11_client(), s->slot->info.keyring_id, RINGKEEP_ROLE_KRCO,
                                     pin.data, pin.size, 0);
-    /* The core refuses if the keyring has a single identity or HSM policy 15 forbids a reset. */
     if (e == (int)ERR_REFUSED) {
-        return CKR_FUNCTION_FAILED;
+        return p11_refuse(CKR_FUNCTION_FAILED,
+                          "the KRSO sets the KRCO's PIN only in a keyring with dual identity, and "
+                          "resets it only under HSM policy 15 (so_reset)");
     }
     return p11_session_rv(s, e);
 }
@@ -512,9 +513,11 @@ static CK_RV reinitialize(const uint8_t keyring_id[ID_SIZE], struct bytes pin, c
     e = ringkeep_init_token(c, keyring_id, pin.data, pin.size, label);
     (void)ringkeep_logout(c, keyring_id);
     switch (e) {
-        case ERR_POLICY: return CKR_TOKEN_WRITE_PROTECTED; /* keyring policy 51 */
-        case ERR_EXISTS:                                   /* the label is in use */
-        case ERR_TOO_LARGE: return CKR_FUNCTION_FAILED;    /* LIMIT_RESET_OBJECTS */
+        case ERR_POLICY:
+            return p11_refuse(CKR_TOKEN_WRITE_PROTECTED,
+                              "this needs keyring policy 51 (token_functions) and dual identity");
+        case ERR_EXISTS:                                /* the label is in use */
+        case ERR_TOO_LARGE: return CKR_FUNCTION_FAILED; /* LIMIT_RESET_OBJECTS */
         default: return rv_from_err(e);
     }
 }

@@ -124,10 +124,14 @@ static const char *wrong_value(const struct inspection *l, const CK_ATTRIBUTE *a
     if ((l->class_bit & (P | S | K)) == 0) {
         return NULL;
     }
-    if (a->type == CKA_SENSITIVE && l->rv == CKR_TEMPLATE_INCONSISTENT && !is_on(l, a->type) &&
-        derives(l->call->mechanism)) {
+    const bool refused_derived = l->rv == CKR_TEMPLATE_INCONSISTENT && derives(l->call->mechanism);
+    if (refused_derived && a->type == CKA_SENSITIVE && !is_on(l, a->type)) {
         return "a key derived from a sensitive one is readable only as a session object, with "
                "keyring policy readable_derived=1";
+    }
+    if (refused_derived && a->type == CKA_EXTRACTABLE && is_on(l, a->type)) {
+        return "a key derived from an unextractable one is extractable only as a session object, "
+               "with keyring policy readable_derived=1";
     }
     const char *rule = p11_key_check_one(&t, a).rule;
     const struct curve_row *curve = NULL;

@@ -17,6 +17,7 @@
 
 static _Thread_local int reason;
 static _Thread_local const char *broken_rule;
+static _Thread_local uint64_t forbidding; /* bit n stands for keyring policy n */
 
 #define CODE(name) { CKR_##name, "CKR_" #name },
 static const struct {
@@ -62,6 +63,7 @@ void p11_reason_clear(void)
 {
     reason = 0;
     broken_rule = NULL;
+    forbidding = 0;
 }
 
 CK_RV p11_refuse(CK_RV rv, const char *rule)
@@ -73,6 +75,14 @@ CK_RV p11_refuse(CK_RV rv, const char *rule)
 void p11_reason_set(int error)
 {
     reason = error;
+    if (error == (int)ERR_KEY_DATE) { /* a reply over STC does not name its policy */
+        p11_reason_add_policy(POLICY_KEY_DATES);
+    }
+}
+
+void p11_reason_add_policy(enum policy policy)
+{
+    forbidding |= UINT64_C(1) << policy;
 }
 
 static const char *name_of(CK_RV rv)
@@ -85,6 +95,17 @@ static const char *name_of(CK_RV rv)
     return "an error";
 }
 
+static void report_policies(const char *function)
+{
+    char text[LIMIT_ERROR_TEXT];
+    for (unsigned n = 0; n < POLICY_NUMBERS; n++) {
+        if (policy_on(forbidding, (enum policy)n) &&
+            policy_denial_text(policy_denial(POLICY_OF_KEYRING, (enum policy)n), text)) {
+            client_debug("%s: %s", function, text);
+        }
+    }
+}
+
 static void report_mechanism(const char *function, CK_RV rv, const CK_MECHANISM *m)
 {
     const struct mechanism_row *row = mechanism_find(p11_mechanism_canonical(m->mechanism));
@@ -94,12 +115,12 @@ static void report_mechanism(const char *function, CK_RV rv, const CK_MECHANISM 
         return;
     }
     const char *rule = "";
-    if (rv == CKR_MECHANISM_INVALID) {
+    if (rv == CKR_MECHANISM_INVALID && forbidding == 0) {
         if (mechanism_needs(row->number) != 0) {
             rule = "; not valid for this function or key, or a member's OpenSSL is older "
                    "than 3.5 (Debian 13)";
         } else {
-            rule = "; not valid for this function or key, or denied by a keyring policy";
+            rule = "; not valid for this function or key, or not in its CKA_ALLOWED_MECHANISMS";
         }
     }
     client_debug("%s: %s, parameter of %lu bytes; for keys of %u to %u%s", function, row->name,
@@ -135,6 +156,11 @@ CK_RV p11_report_refusal(const char *function, CK_RV rv, const struct p11_call *
                  reason == 0 ? "" : ringkeep_error_text(reason), text[0] == '\0' ? "" : ": ", text);
     if (broken_rule != NULL) {
         client_debug("%s: %s", function, broken_rule);
+    }
+    report_policies(function);
+    if (rv == CKR_PIN_LEN_RANGE) {
+        client_debug("%s: keyring policies 25 (pin_min) and 26 (pin_max) limit a PIN's length",
+                     function);
     }
     if (rv == CKR_PIN_INCORRECT && call->pin.data != NULL) {
         report_pin(function, call->pin);

@@ -6,6 +6,7 @@
 #define RINGKEEP_CLIENT_PKCS11_REFUSAL_H
 
 #include "client/pkcs11/p11.h"
+#include "proto/policy.h"
 
 /* The arguments of a call, for explaining its refusal. Points into the caller's memory. */
 struct p11_call {
@@ -22,10 +23,15 @@ struct p11_call {
 void p11_complain(const char *text);
 /* Clears this thread's recorded reason at the start of each PKCS#11 call. */
 void p11_reason_clear(void);
-/* Records libringkeep's error code as the reason. Called by rv.c. */
+/* Records libringkeep's error code as the reason. Called by rv.c, and by whoever maps an error
+ * without it. */
 void p11_reason_set(int error);
 /* Records why the module itself refuses a call, and returns rv. `rule` must be a static string. */
 CK_RV p11_refuse(CK_RV rv, const char *rule);
+/* Records a keyring policy that forbids the call, where no member's reply names it. */
+void p11_reason_add_policy(enum policy policy);
+/* operation/mechanism.c: records each policy that forbids one of these uses of the mechanism. */
+void p11_mechanism_explain(CK_MECHANISM_TYPE type, struct p11_bounds bounds, CK_FLAGS use);
 /* Logs a failed call and its reason if RINGKEEP_DEBUG is set. Returns rv. */
 CK_RV p11_report_refusal(const char *function, CK_RV rv, const struct p11_call *call);
 /* reason.c: logs each attribute of the call's templates, with any rule that it breaks. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Slots and tokens (PKCS#11 2.40, 5.5). Each slot is a keyring assigned to the client. */
 #include "client/base/limits.h"
-#include "client/pkcs11/p11.h"
+#include "client/pkcs11/refusal.h"
 #include "client/route.h"
 
 #include <string.h>
@@ -156,6 +156,7 @@ CK_RV p11_GetMechanismInfo(CK_SLOT_ID id, CK_MECHANISM_TYPE type, CK_MECHANISM_I
     if (p11_mechanism_info(type, p11_slot_bounds(slot), info)) {
         rv = CKR_OK;
     } else {
+        p11_mechanism_explain(type, slot->bounds, ~(CK_FLAGS)0);
         rv = CKR_MECHANISM_INVALID;
     }
     p11_unlock();

@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "client/pkcs11/refusal.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
@@ -123,6 +124,7 @@ CK_RV p11_CopyObject(CK_SESSION_HANDLE session,
 /* Maps a wrap error to the PKCS#11 code that names the key at fault. */
 static CK_RV wrap_rv(struct p11_session *s, int error)
 {
+    p11_reason_set(error);
     switch (error) {
         case (int)ERR_KEY_USAGE:
         case (int)ERR_KEY_DATE: return CKR_KEY_FUNCTION_NOT_PERMITTED;
@@ -211,6 +213,7 @@ struct from_key {
 /* Maps an error to PKCS#11, which has separate codes for unwrapping keys and base keys. */
 static CK_RV from_rv(const struct from_key *f, const struct p11_made *m, int error)
 {
+    p11_reason_set(error);
     switch (error) {
         case (int)ERR_KEY_TYPE:
             if (f->unwrap) {
@@ -363,8 +366,15 @@ bool p11_value_reveal(struct p11_session *s, const struct p11_object *o, struct 
         return v->tlv.size > 0;
     }
     v->asked = true;
-    if (buf_reserve(&value, size, LIMIT_BLOB, &at) != ERR_OK ||
-        ringkeep_reveal(p11_client(), s->slot->info.keyring_id, &key, at, &size) != 0) {
+    if (buf_reserve(&value, size, LIMIT_BLOB, &at) != ERR_OK) {
+        return false;
+    }
+    const int error = ringkeep_reveal(p11_client(), s->slot->info.keyring_id, &key, at, &size);
+    if (error == (int)ERR_SENSITIVE) { /* the key's attributes allow it, so the policy does not */
+        p11_reason_add_policy(POLICY_READABLE_DERIVED);
+    }
+    if (error != 0) {
+        p11_reason_set(error);
         return false;
     }
     value.size = size;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Digests computed in this process (PKCS#11 3.1, 5.11), and their operation state (5.6.5). A saved
  * state holds a magic number, the mechanism and the input so far; an incomplete one is refused. */
-#include "client/pkcs11/p11.h"
+#include "client/pkcs11/refusal.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -46,6 +46,7 @@ static CK_RV digest_in_core(struct p11_session *s,
     const int error = ringkeep_digest(p11_client(), s->slot->info.keyring_id, d->mechanism, key,
                                       data.data, data.size, d->sealed, out, size);
     if (error == (int)ERR_POLICY) {
+        p11_reason_set(error);
         return CKR_KEY_INDIGESTIBLE;
     }
     return p11_session_rv(s, error);

@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "client/pkcs11/refusal.h"
 #include "client/ringkeep_pkcs11.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -173,6 +174,18 @@ bool p11_mechanism_known(CK_MECHANISM_TYPE type)
     return supports(type, everything, ~(CK_FLAGS)0);
 }
 
+void p11_mechanism_explain(CK_MECHANISM_TYPE type, struct p11_bounds bounds, CK_FLAGS use)
+{
+    const struct mechanism_row *row = mechanism_find(p11_mechanism_canonical(type));
+    for (unsigned n = 0; row != NULL && n < POLICY_NUMBERS; n++) {
+        const struct p11_bounds without = { ~(UINT64_C(1) << n), everything.abilities };
+        if (!policy_on(bounds.policies, (enum policy)n) &&
+            (use & row->flags & ~allowed_uses(row, without)) != 0) {
+            p11_reason_add_policy((enum policy)n);
+        }
+    }
+}
+
 /* Call without the lock. Policies are fetched only for mechanisms that depend on them, and again
  * before a refusal in case they have changed. */
 bool p11_mechanism_allowed(struct p11_slot *slot, CK_MECHANISM_TYPE type, CK_FLAGS use)
@@ -186,6 +199,9 @@ bool p11_mechanism_allowed(struct p11_slot *slot, CK_MECHANISM_TYPE type, CK_FLA
     if (!allowed && known) {
         fetch_bounds(slot);
         allowed = supports(type, slot->bounds, use);
+    }
+    if (!allowed) {
+        p11_mechanism_explain(type, slot->bounds, use);
     }
     p11_unlock();
     return allowed;
