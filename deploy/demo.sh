@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # `make demo`: creates a CA and a server certificate on the running cluster, with the openssl command and its PKCS#11
-# engine. Four `openssl s_server` processes then serve TLS with a key in the keyring, while the leader is killed with
-# SIGKILL and recovers. SECONDS_OF_LOAD (30): the duration of the load.
+# provider or engine. Four `openssl s_server` processes then serve TLS with a key in the keyring, while the leader
+# is killed with SIGKILL and recovers. SECONDS_OF_LOAD (30): the duration of the load.
 # shellcheck source=deploy/lib.sh
 . "$(dirname "$0")/lib.sh"
 LOAD=${SECONDS_OF_LOAD:-30}

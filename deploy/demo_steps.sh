@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
 # The steps that the demos share: creating a CA and a server certificate with the openssl command and its PKCS#11
-# engine, running four `openssl s_server` processes with a key in the keyring, and loading them with TLS handshakes.
-# Source it after lib.sh.
+# provider or engine, running four `openssl s_server` processes with a key in the keyring, and loading them with
+# TLS handshakes. Source it after lib.sh.
 work=$(mktemp -d)
 pids=()
 load=
@@ -20,21 +20,19 @@ export RINGKEEP_CONF=$DIR/client/ringkeep.conf
 DEMO_TOKEN=demo
 PIN_FILE=$DIR/secrets/demo.pin
 
+# Selects OpenSSL's PKCS#11 provider if it is installed, and the engine otherwise.
+choose_adapter() {
+    export PKCS11_PROVIDER_MODULE=$BUILD/libringkeep-pkcs11.so PKCS11_MODULE_PATH=$BUILD/libringkeep-pkcs11.so
+    if openssl list -providers -provider pkcs11 &>/dev/null; then
+        adapter=provider key_options=(-provider default -provider pkcs11) ca_key_options=("${key_options[@]}")
+    elif openssl engine pkcs11 &>/dev/null; then
+        adapter=engine key_options=(-engine pkcs11 -keyform engine) ca_key_options=(-engine pkcs11 -CAkeyform engine)
+    else
+        fail "openssl can load neither a PKCS#11 provider nor an engine; install pkcs11-provider, or libengine-pkcs11-openssl for OpenSSL 3"
+    fi
+}
 write_openssl_conf() {
-    local engine
-    engine=$(find /usr/lib -name pkcs11.so -path '*engines-3*' 2>/dev/null | head -n 1)
-    [ -n "$engine" ] || fail "the PKCS#11 engine of openssl is missing: apt-get install libengine-pkcs11-openssl"
     cat >"$work/openssl.cnf" <<EOF
-openssl_conf = init
-[init]
-engines = engines
-[engines]
-pkcs11 = pkcs11
-[pkcs11]
-engine_id = pkcs11
-dynamic_path = $engine
-MODULE_PATH = $BUILD/libringkeep-pkcs11.so
-init = 0
 [req]
 distinguished_name = dn
 x509_extensions = ca
@@ -60,17 +58,18 @@ make_certificates() {
     local run_id ca
     run_id=$(date +%s)
     ca=demo-ca-$run_id server=demo-server-$run_id
+    choose_adapter
     write_openssl_conf
     echo "1. keys $ca and $server in the keyring"
     ringkeep key generate "$DEMO_TOKEN" --type ec:P-256 --label "$ca" --pin-file "$PIN_FILE" >/dev/null
     ringkeep key generate "$DEMO_TOKEN" --type ec:P-256 --label "$server" --pin-file "$PIN_FILE" >/dev/null
-    echo "2. a CA certificate, by openssl req and its PKCS#11 engine"
-    quietly ssl req -new -x509 -engine pkcs11 -keyform engine -key "$(uri "$ca")" -subj "/CN=$ca" -days 30 -extensions ca -out "$work/ca.pem"
+    echo "2. a CA certificate, by openssl req and its PKCS#11 $adapter"
+    quietly ssl req -new -x509 "${key_options[@]}" -key "$(uri "$ca")" -subj "/CN=$ca" -days 30 -extensions ca -out "$work/ca.pem"
     echo "3. a server certificate, signed by it"
-    quietly ssl req -new -engine pkcs11 -keyform engine -key "$(uri "$server")" -subj "/CN=localhost" -out "$work/server.csr"
-    quietly ssl x509 -req -in "$work/server.csr" -engine pkcs11 -CAkeyform engine -CAkey "$(uri "$ca")" -CA "$work/ca.pem" -set_serial "$run_id" -days 30 \
+    quietly ssl req -new "${key_options[@]}" -key "$(uri "$server")" -subj "/CN=localhost" -out "$work/server.csr"
+    quietly ssl x509 -req -in "$work/server.csr" "${ca_key_options[@]}" -CAkey "$(uri "$ca")" -CA "$work/ca.pem" -set_serial "$run_id" -days 30 \
         -extfile "$work/openssl.cnf" -extensions server -out "$work/server.pem"
-    echo "4. checked with plain openssl, without engine or module"
+    echo "4. checked with plain openssl, without $adapter or module"
     openssl verify -x509_strict -CAfile "$work/ca.pem" "$work/server.pem" | sed "s|$work/||"
 }
 
@@ -80,7 +79,7 @@ start_servers() {
     local i port
     for i in 1 2 3 4; do
         port=$((14433 + i + ${BASE:-0}))
-        OPENSSL_CONF="$work/openssl.cnf" openssl s_server -engine pkcs11 -keyform engine -key "$(uri "$server")" -cert "$work/server.pem" \
+        OPENSSL_CONF="$work/openssl.cnf" openssl s_server "${key_options[@]}" -key "$(uri "$server")" -cert "$work/server.pem" \
             -accept "127.0.0.1:$port" -www -quiet -tls1_3 </dev/null >"$work/server$i.log" 2>&1 &
         pids+=($!)
         ports+=("$port")

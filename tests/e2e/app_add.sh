@@ -13,6 +13,8 @@ t "the first command adds the application" first
 t "its steps have the documented names" is "$(grep -cE '^(keyring password: web|key create: tls)$' printed)" 2
 t "the second, as printed, signs with OpenSSL" foreign bash -e line.sh
 t "the signature verifies" hello_verifies web web tls
+mkdir modules && touch modules/pkcs11.so
+OPENSSL_MODULES=$DIR/modules t "the line uses the provider where it is installed" refused_text 0 'dgst .* -provider pkcs11 ' app add web --key tls
 t "the secrets are private" is "$(stat -c %a web web/pin web.officer.pin | xargs)" '700 600 600'
 t "the application does not get the officer's password" no_match -rFf web.officer.pin web printed
 t "CKU_USER is the CU throughout PKCS#11" as_crypto_user web/ringkeep.conf web web/pin web.officer.pin

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Runs the lines that `app add` prints with nginx, OpenSSH and Java, as the Crypto User on three members.
+# Runs the lines that `app add` prints with nginx, Apache, OpenSSH and Java, as the Crypto User on three members.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/app.sh
 . "$here/tests/lib/app.sh"
-if [ "$(id -u)" -ne 0 ] || ! hash nginx sshd jarsigner 2>/dev/null; then
+if [ "$(id -u)" -ne 0 ] || ! hash nginx apache2 sshd jarsigner 2>/dev/null; then
     skip "real programs run as the CU" "this needs root, and the packages of deploy/install.sh clients"
     e2e_finish
 fi
@@ -44,10 +44,33 @@ END
 }
 t "nginx serves TLS, also after a reload and a rotation, with a key that its password cannot destroy" serves
 
+# As docs/integrations/web-servers.md describes it, with the variables and files of nginx.
+apache_serves() {
+    local port=$((BASE + 82)) module
+    {
+        for module in mpm_event authz_core ssl; do echo "LoadModule ${module}_module /usr/lib/apache2/modules/mod_$module.so"; done
+        if grep -q ssl_engine nginx.lines; then
+            echo 'SSLCryptoDevice pkcs11'
+            echo "SSLCertificateKeyFile \"pkcs11:token=web;object=tls;type=private;pin-source=file:$DIR/web/pin\""
+        else
+            echo 'SSLCertificateKeyFile web.uri.pem'
+        fi
+        printf '%s\n' 'ServerName web' 'User www-data' 'Group www-data' 'PidFile apache.pid' 'ErrorLog apache.log' \
+            "Listen 127.0.0.1:$port" "DocumentRoot $DIR/pages" 'SSLEngine on' 'SSLCertificateFile web.pem'
+    } >apache.conf
+    mkdir pages && echo served >pages/page
+    trap 'cat apache.log; kill "$(cat apache.pid)"' EXIT
+    foreign bash -ec "$(grep ^export nginx.sh); apache2 -d $DIR -f apache.conf" >>apache.log 2>&1 || return
+    for _ in 1 2 3; do
+        is "$(curl -sS --noproxy '*' -m 60 --cacert web.pem --resolve "web:$port:127.0.0.1" "https://web:$port/page")" served || return
+    done
+}
+t "Apache serves TLS with the same key" apache_serves
+
 owner_runs_lines() {
     install -d -o www-data own && cp "$BUILD/ringkeep" "$MODULE" own && cd own &&
         PATH=$PWD:$PATH foreign setpriv --reuid www-data --regid www-data --clear-groups bash -ec \
-            "$(sed "s|PKCS11_MODULE_PATH=.*|PKCS11_MODULE_PATH=$PWD/${MODULE##*/}|" ../nginx.sh)" &&
+            "$(sed "s|\(PKCS11_[A-Z_]*\)=.*|\1=$PWD/${MODULE##*/}|" ../nginx.sh)" &&
         openssl req -in web.csr -noout -text | grep DNS:web && prints_nothing find ../web ! -user www-data
 }
 t "after root, the directory's owner can run the lines too" owner_runs_lines

@@ -17,7 +17,7 @@ chmod 711 "$DIR"
 export TMPDIR=$DIR WORKERS=1 no_proxy=localhost,127.0.0.1 JAVA_TOOL_OPTIONS='-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xmx256m'
 PORTS="s/9443/$((BASE + 1881))/; s/9444/$((BASE + 1882))/"
 mkdir "$tree/examples"
-for file in nginx.conf TlsServer.java; do sed "$PORTS" "$here/examples/$file" >"$tree/examples/$file"; done
+for file in nginx.conf nginx-provider.conf provider.cnf TlsServer.java; do sed "$PORTS" "$here/examples/$file" >"$tree/examples/$file"; done
 STRIDE_DAYS=40 today=1 serving='' visitor=''
 
 must() { t "$@" && [ "$e2e_failed" -eq 0 ] || exit 1; }

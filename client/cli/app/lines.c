@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/crypt/pkcs11_provider.h"
 #include "client/cli/app/app.h"
 #include "client/cli/apply/dev.h"
 
@@ -16,34 +17,75 @@
 #define WINDOWS_MODULE "C:\\\\Program Files\\\\Ringkeep\\\\ringkeep-pkcs11.dll"
 
 /* In these texts, @D is the directory, @M the module, @N the application, @R the keyring and @K
- * the key, each quoted for a shell. @U is the key's URI, and @n the application within quotes. */
+ * the key, each quoted for a shell. @U is the key's URI, @F the PIN file's, and @n the application
+ * within quotes. @P, @V and @O are the package, variable and options of the adapter below. */
 #define CONFIG "RINGKEEP_CONF=@D/ringkeep.conf"
 #define CERTIFICATE                                                                                \
     "# Request a certificate from a CA, with your host's name in both places:\n"                   \
     "ringkeep cert request @R @K --subject /CN=@N --san @N --out @N.csr --pin-file @D/pin\n"       \
     "# Or create a self-signed one:\n"                                                             \
     "openssl req -new -x509 -days 365 -subj /CN=@N -addext subjectAltName=DNS:@N -out @N.pem \\\n" \
-    "  -engine pkcs11 -keyform engine -key '@U'\n"
+    "  @O -key '@U'\n"
+#define NGINX_BEGIN                                                                                \
+    "# Set these variables here, and for nginx (package @P):\n"                                    \
+    "export " CONFIG " @V=@M\n" CERTIFICATE
+#define NGINX_DIRECTIVES                                                                           \
+    "env RINGKEEP_CONF;\n"                                                                         \
+    "env @V;\n"                                                                                    \
+    "# Its directive 'user' must name the owner of @D.\n"                                          \
+    "# Add to the server block:\n"                                                                 \
+    "ssl_certificate @N.pem;\n"
+
+/* The two ways in which OpenSSL reaches a PKCS#11 module. */
+struct adapter {
+    const char *package, *variable, *options, *nginx;
+};
+static const struct adapter engine = {
+    .package = "libengine-pkcs11-openssl",
+    .variable = "PKCS11_MODULE_PATH",
+    .options = "-engine pkcs11 -keyform engine",
+    .nginx = NGINX_BEGIN "# Put @N.pem beside nginx.conf, and add at the top of that file:\n"
+                         "ssl_engine pkcs11;\n" NGINX_DIRECTIVES
+                         "ssl_certificate_key \"engine:pkcs11:@U\";",
+};
+/* OpenSSL's configuration names code that nginx loads as root, so it stays outside @D. To cache
+ * a key, the provider copies it. The Crypto User may not, and that error fails a handshake. */
+static const struct adapter provider = {
+    .package = "pkcs11-provider",
+    .variable = "PKCS11_PROVIDER_MODULE",
+    .options = "-provider default -provider pkcs11",
+    .nginx = NGINX_BEGIN
+    "# nginx also needs this variable. Keep its file where only root can change it:\n"
+    "export OPENSSL_CONF=\"$PWD\"/@N.provider.cnf\n"
+    "cat >@N.provider.cnf <<END\n"
+    "openssl_conf = init\n"
+    "[init]\nproviders = providers\n"
+    "[providers]\ndefault = builtin\npkcs11 = pkcs11\n"
+    "[builtin]\nactivate = 1\n"
+    "[pkcs11]\nactivate = 1\n"
+    "pkcs11-module-token-pin = @F\n"
+    "pkcs11-module-cache-keys = false\n"
+    "pkcs11-module-encode-provider-uri-to-pem = true\n"
+    "END\n"
+    "openssl pkey -in '@U' -out @N.uri.pem\n"
+    "# Put @N.pem and @N.uri.pem beside nginx.conf, and add at the top of that file:\n"
+    "env OPENSSL_CONF;\n" NGINX_DIRECTIVES "ssl_certificate_key @N.uri.pem;",
+};
+
+static const struct adapter *adapter(void)
+{
+    return pkcs11_provider_is_preferred() ? &provider : &engine;
+}
 
 static const struct {
     const char *name, *text;
 } programs[] = {
-    { "openssl", "# Sign with OpenSSL (package libengine-pkcs11-openssl):\n"
+    { "openssl", "# Sign with OpenSSL (package @P):\n"
                  "echo hello | " CONFIG " \\\n"
-                 "  PKCS11_MODULE_PATH=@M \\\n"
-                 "  openssl dgst -sha256 -engine pkcs11 -keyform engine -out hello.sig \\\n"
+                 "  @V=@M \\\n"
+                 "  openssl dgst -sha256 @O -out hello.sig \\\n"
                  "  -sign '@U'" },
-    { "nginx", "# Set these variables here, and for nginx (package libengine-pkcs11-openssl):\n"
-               "export " CONFIG " PKCS11_MODULE_PATH=@M\n" CERTIFICATE
-               "# Put @N.pem beside nginx.conf, and add at the top of that file:\n"
-               "ssl_engine pkcs11;\n"
-               "env RINGKEEP_CONF;\n"
-               "env PKCS11_MODULE_PATH;\n"
-               "# Its directive 'user' must name the owner of @D.\n"
-               "# Add to the server block:\n"
-               "ssl_certificate @N.pem;\n"
-               "ssl_certificate_key \"engine:pkcs11:@U\";" },
-    { "java", "export " CONFIG " PKCS11_MODULE_PATH=@M\n" CERTIFICATE
+    { "java", "export " CONFIG " @V=@M\n" CERTIFICATE
               "# Java lists only keys that have a certificate in the keyring:\n"
               "ringkeep cert import @R @N.pem --label @K --replace --pin-file @D/pin\n"
               "jarsigner app.jar @K -keystore NONE -storetype PKCS11 -storepass:file @D/pin \\\n"
@@ -89,7 +131,7 @@ static const char *windows_text_of(const char *program)
     return strcmp(program, "java") == 0 ? windows_java : "";
 }
 
-/* OpenSSL's engine signs only with RSA and ECDSA. */
+/* The line for OpenSSL signs only with RSA and ECDSA. */
 static const char *text_of(const struct cli_options *o)
 {
     if (o->windows != NULL) {
@@ -104,6 +146,9 @@ static const char *text_of(const struct cli_options *o)
         name = "openssl";
     } else {
         name = "ringkeep";
+    }
+    if (strcmp(name, "nginx") == 0) {
+        return adapter()->nginx;
     }
     for (size_t i = 0; i < sizeof programs / sizeof programs[0]; i++) {
         if (strcmp(programs[i].name, name) == 0) {
@@ -172,6 +217,12 @@ static void put_attribute(FILE *out, const char *prefix, const char *value)
     }
 }
 
+static void put_pin_uri(FILE *out, const char *directory)
+{
+    put_attribute(out, "file:", directory);
+    (void)fputs("/pin", out);
+}
+
 static void expand(const struct app *app, const char *directory, const char *text, FILE *out)
 {
     const char *key = app->key != NULL ? app->key : "KEY";
@@ -187,11 +238,15 @@ static void expand(const struct app *app, const char *directory, const char *tex
             case 'n': put_attribute(out, "", app->name); break;
             case 'R': put(out, app->keyring.label); break;
             case 'K': put(out, key); break;
+            case 'P': (void)fputs(adapter()->package, out); break;
+            case 'V': (void)fputs(adapter()->variable, out); break;
+            case 'O': (void)fputs(adapter()->options, out); break;
+            case 'F': put_pin_uri(out, directory); break;
             case 'U':
                 put_attribute(out, "pkcs11:token=", app->keyring.label);
                 put_attribute(out, ";object=", key);
-                put_attribute(out, ";type=private;pin-source=file:", directory);
-                (void)fputs("/pin", out);
+                (void)fputs(";type=private;pin-source=", out);
+                put_pin_uri(out, directory);
                 break;
             default: (void)fputc(*c, out);
         }
