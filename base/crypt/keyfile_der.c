@@ -139,8 +139,9 @@ static enum err read_private(struct keyfile_reader *r, struct bytes der)
 
 static void free_field(ASN1_TYPE *field)
 {
-    if (field->type == V_ASN1_OCTET_STRING && field->value.octet_string->length > 0) {
-        bytes_wipe(field->value.octet_string->data, (size_t)field->value.octet_string->length);
+    if (field->type == V_ASN1_OCTET_STRING) {
+        ASN1_STRING_clear_free(field->value.octet_string);
+        field->value.octet_string = NULL;
     }
     ASN1_TYPE_free(field);
 }

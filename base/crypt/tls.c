@@ -436,7 +436,7 @@ static enum err check_dates(struct tls_conn *c)
     if (!c->resumable || cert == NULL) {
         return ERR_OK;
     }
-    if (X509_cmp_current_time(X509_get0_notAfter(cert)) <= 0) {
+    if (ASN1_TIME_cmp_time_t(X509_get0_notAfter(cert), time(NULL)) <= 0) {
         SSL_set_verify_result(c->ssl, X509_V_ERR_CERT_HAS_EXPIRED);
         return fail_connection(c, "resumption");
     }

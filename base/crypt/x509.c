@@ -22,6 +22,7 @@
 #include "base/crypt/fresh.h"
 #include "base/crypt/ossl.h"
 #include "base/crypt/scoped.h"
+#include "base/crypt/x509_build.h"
 #include "base/crypt/x509_chain.h"
 #include "base/crypt/x509_spki.h"
 #include "base/file.h"
@@ -141,12 +142,14 @@ static enum err set_serial(X509 *cert)
 
 static enum err fill_cert(X509 *cert, EVP_PKEY *key, const char *name, const char *hosts)
 {
-    X509_NAME *subject = X509_get_subject_name(cert);
+    NAME_SCOPED *subject = X509_NAME_new();
     const unsigned char *text = (const unsigned char *)name;
+    REQUIRE(subject != NULL, ERR_NOMEM);
     TRY(from_ossl(X509_set_version(cert, X509_VERSION_3)));
     TRY(set_serial(cert));
     TRY(from_ossl(
         X509_NAME_add_entry_by_NID(subject, NID_commonName, MBSTRING_UTF8, text, -1, -1, 0)));
+    TRY(from_ossl(X509_set_subject_name(cert, subject)));
     TRY(from_ossl(X509_set_issuer_name(cert, subject)));
     TRY(from_ossl(ASN1_TIME_set_string(X509_getm_notBefore(cert), NOT_BEFORE)));
     TRY(from_ossl(ASN1_TIME_set_string(X509_getm_notAfter(cert), NOT_AFTER)));

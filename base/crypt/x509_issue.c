@@ -37,6 +37,12 @@ static bool has_explicit_curve(const X509_PUBKEY *key)
            (algorithm->parameter == NULL || algorithm->parameter->type != V_ASN1_OBJECT);
 }
 
+/* X509_set_pubkey takes only keys that OpenSSL can decode. OpenSSL 4 returns the field as const. */
+static enum err set_encoded_key(X509 *cert, const X509_PUBKEY *key)
+{
+    return x509_copy_key((X509_PUBKEY *)(uintptr_t)X509_get_X509_PUBKEY(cert), key);
+}
+
 static enum err take_request(struct x509_draft *d, const struct x509_order *o, X509 *cert)
 {
     CSR_SCOPED *request = X509_DECODE(X509_REQ, o->request);
@@ -57,7 +63,7 @@ static enum err take_request(struct x509_draft *d, const struct x509_order *o, X
             key, OSSL_PKEY_PARAM_EC_POINT_CONVERSION_FORMAT, "uncompressed")));
         return from_ossl(X509_set_pubkey(cert, key));
     }
-    return x509_copy_key(X509_get_X509_PUBKEY(cert), X509_REQ_get_X509_PUBKEY(request));
+    return set_encoded_key(cert, X509_REQ_get_X509_PUBKEY(request));
 }
 
 /* TLS clients ignore the common name, so it must be repeated as an alternative name. */
@@ -220,7 +226,7 @@ enum err x509_issue_draft(struct x509_draft *d, const struct x509_order *o)
     if (o->request.size > 0) {
         TRY(take_request(d, o, cert));
     } else {
-        TRY(x509_copy_key(X509_get_X509_PUBKEY(cert), own));
+        TRY(set_encoded_key(cert, own));
     }
     TRY(from_ossl(X509_set_version(cert, X509_VERSION_3)));
     TRY(set_serial(cert));

@@ -350,7 +350,9 @@ enum err keyparts_certificate(X509 *cert, struct keyfile_item *out)
         (void)X509_pubkey_digest(cert, EVP_sha1(), out->id, &size);
         const ASN1_BIT_STRING *bits = X509_get0_pubkey_bitstr(cert);
         x509_keyfile_drop_public(&out->pub);
-        TRY(buf_append(&out->pub.point, bytes_of(bits->data, (size_t)bits->length), PART_MAX));
+        TRY(buf_append(&out->pub.point,
+                       bytes_of(ASN1_STRING_get0_data(bits), (size_t)ASN1_STRING_length(bits)),
+                       PART_MAX));
     }
     out->kind = KEYFILE_CERTIFICATE;
     take_common_name(X509_get_subject_name(cert), out);

@@ -59,11 +59,23 @@ enum err x509_append_pem(enum x509_kind kind, struct bytes der, struct buf *pem)
 
 /* -- the result -- */
 
+/* A bit string keeps its trailing zero bits, which a signature needs. */
+static bool set_string(ASN1_STRING *string, struct bytes value)
+{
+#if OPENSSL_VERSION_MAJOR >= 4
+    if (ASN1_STRING_type(string) == V_ASN1_BIT_STRING) {
+        return ASN1_BIT_STRING_set1(string, value.data, value.size, 0) == 1;
+    }
+#else
+    string->flags |= ASN1_STRING_FLAG_BITS_LEFT;
+#endif
+    return ASN1_STRING_set(string, value.data, (int)value.size) == 1;
+}
+
 static enum err push_part(ASN1_SEQUENCE_ANY *parts, int type, struct bytes value)
 {
     STRING_SCOPED *string = ASN1_STRING_type_new(type);
-    REQUIRE(string != NULL && ASN1_STRING_set(string, value.data, (int)value.size) == 1, ERR_NOMEM);
-    string->flags |= ASN1_STRING_FLAG_BITS_LEFT; /* a signature keeps its trailing zero bits */
+    REQUIRE(string != NULL && set_string(string, value), ERR_NOMEM);
     ASN1_TYPE *part = ASN1_TYPE_new();
     if (part == NULL || ASN1_TYPE_set1(part, type, string) != 1 ||
         sk_ASN1_TYPE_push(parts, part) <= 0) {

@@ -184,10 +184,15 @@ static bool set_basics(const struct worker *w, X509 *x, enum keymgr_sys purpose)
            set_dates(x, purpose, clock_wall_s(w->clock));
 }
 
-static bool add_name(X509_NAME *name, const char *field, struct bytes text)
+static bool add_name(X509 *x, const char *field, struct bytes text)
 {
-    return X509_NAME_add_entry_by_txt(name, field, MBSTRING_UTF8, text.data, (int)text.size, -1,
-                                      0) == 1;
+    X509_NAME *name = X509_NAME_dup(X509_get_subject_name(x));
+    const bool added = name != NULL &&
+                       X509_NAME_add_entry_by_txt(name, field, MBSTRING_UTF8, text.data,
+                                                  (int)text.size, -1, 0) == 1 &&
+                       X509_set_subject_name(x, name) == 1;
+    X509_NAME_free(name);
+    return added;
 }
 
 /* `value` is parsed as OpenSSL configuration, so it must be a constant and never request data. */
@@ -284,8 +289,7 @@ enum err worker_ca_create(struct worker *w, const struct core_request *r, struct
     if (r->number != 0 || !printable(label, NAME_CHARACTERS)) {
         return ERR_ATTRIBUTE;
     }
-    if (x == NULL || !add_name(X509_get_subject_name(x), "O", bytes_of_text("Ringkeep")) ||
-        !add_name(X509_get_subject_name(x), "CN", label)) {
+    if (x == NULL || !add_name(x, "O", bytes_of_text("Ringkeep")) || !add_name(x, "CN", label)) {
         return ERR_CRYPTO;
     }
     TRY(generate_ca_key(w, &key, a));
@@ -403,7 +407,7 @@ static enum err parse_renewable(struct bytes der, EVP_PKEY *ca_key, uint64_t now
         return ERR_DATA_INVALID;
     }
     const bool good = X509_verify(x, ca_key) == 1 &&
-                      X509_cmp_time(X509_get0_notAfter(x), &now) > 0 &&
+                      ASN1_TIME_cmp_time_t(X509_get0_notAfter(x), now) > 0 &&
                       X509_get_extended_key_usage(x) == XKU_SSL_CLIENT;
     if (!good) {
         return ERR_REFUSED;
@@ -440,8 +444,7 @@ static enum err set_subject(struct worker *w,
     CERT_SCOPED *old = NULL;
     if (r->section[CORE_IN(ISSUE, certificate)].size == 0) {
         TRY(parse_spki(r->section[CORE_IN(ISSUE, spki)], &key));
-        REQUIRE(add_name(X509_get_subject_name(x), "CN", r->section[CORE_IN(ISSUE, name)]) &&
-                    X509_set_pubkey(x, key) == 1,
+        REQUIRE(add_name(x, "CN", r->section[CORE_IN(ISSUE, name)]) && X509_set_pubkey(x, key) == 1,
                 ERR_CRYPTO);
         return ERR_OK;
     }
@@ -467,8 +470,8 @@ static enum err redate_ca(struct worker *w, const struct core_request *r, struct
     if (now < LIMIT_CERT_CA_MISDATED_S) {
         misdated = now;
     }
-    const bool wrong = X509_cmp_time(X509_get0_notBefore(ca), &now) > 0 ||
-                       X509_cmp_time(X509_get0_notAfter(ca), &misdated) < 0;
+    const bool wrong = ASN1_TIME_cmp_time_t(X509_get0_notBefore(ca), now) > 0 ||
+                       ASN1_TIME_cmp_time_t(X509_get0_notAfter(ca), misdated + 1) == -1;
     if (!wrong || X509_verify(ca, key) != 1 || X509_check_ca(ca) != 1) {
         return ERR_REFUSED;
     }

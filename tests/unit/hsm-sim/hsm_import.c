@@ -313,7 +313,7 @@ Test(hsm_import, redating_a_correctly_dated_or_forged_ca_certificate_is_refused)
 {
     must_create_ca();
     X509 *ca = parse(buf_bytes(&a[0]));
-    cr_expect_eq(X509_cmp_time(X509_get0_notBefore(ca), &(time_t){ 1 }), -1, "valid from 1970");
+    cr_expect_eq(ASN1_TIME_cmp_time_t(X509_get0_notBefore(ca), 1), -1, "valid from 1970");
     cr_expect_eq(redate(buf_bytes(&a[0])), ERR_REFUSED, "it is valid");
     fixture.wall_s += 2 * (uint64_t)LIMIT_CERT_CA_DAYS * 86400;
     cr_expect_eq(redate(buf_bytes(&a[0])), ERR_REFUSED, "it has had its whole life");

@@ -102,13 +102,17 @@ Test(p11_guest, the_module_preserves_the_openssl_error_queue)
     ERR_clear_error();
     ERR_raise_data(ERR_LIB_RSA, RSA_R_DATA_TOO_SMALL, "the first");
     cr_assert_eq(ERR_set_mark(), 1);
+    cr_assert_eq(ERR_set_mark(), 1);
     ERR_raise_data(ERR_LIB_RSA, RSA_R_DATA_TOO_LARGE, "the %s", "second");
+    cr_assert_eq(ERR_set_mark(), 1);
     exercise_module();
+    cr_expect_eq(ERR_pop_to_mark(), 1, "the mark on the newest error is there");
     const char *text = NULL;
     int flags = 0;
     cr_expect_eq(ERR_GET_REASON(ERR_peek_last_error_data(&text, &flags)), RSA_R_DATA_TOO_LARGE);
     cr_expect_str_eq(text, "the second");
     cr_expect_eq(ERR_pop_to_mark(), 1, "the mark is there");
+    cr_expect_eq(ERR_pop_to_mark(), 1, "and so is the second one on the same error");
     cr_expect_eq(ERR_GET_REASON(ERR_get_error()), RSA_R_DATA_TOO_SMALL);
     cr_expect_eq(ERR_get_error(), 0, "and none of ours");
     p11_fake_close(&p);
