@@ -130,7 +130,7 @@ $(LINKED)/development/ringkeep-hsm: $(BUILD)/hsm-sim/core/hsm_main.o $(BUILD)/sk
 	@mkdir -p $(@D) && ln -sf ../ringkeepd $(@D)/ringkeepd
 	$(CC) $(LDFLAGS) $(CORE_LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(CORE_LIBS)) $(LIBS_CORE)
 # The only C++. It is never instrumented, because libwabt.a, which shares its inline functions, is not.
-CXXFLAGS := -std=c++17 -g1 -fPIE $(OPT_dev) -fno-rtti -fno-access-control -Wall -Wextra $(FATAL_WARNINGS) -MD -MP -I.
+CXXFLAGS := -std=$(WABT_STANDARD) -g1 -fPIE $(OPT_dev) -fno-rtti -fno-access-control -Wall -Wextra $(FATAL_WARNINGS) -MD -MP -I.
 $(BUILD)/%.o: %.cc $(BUILD)/compile.flags
 	@mkdir -p $(@D)
 	$(CXX) $(CXXFLAGS) -c $< -o $@
@@ -160,7 +160,7 @@ all: programs
 programs: $(PROGRAMS) $(LIBRARIES)
 ifeq ($(WITH_MODULES),no)
 	@rm -f $(LINKED)/ringkeep-module
-	@echo "built without functionality modules, which need wabt 1.0.32 or 1.0.36 (WITH_MODULES=no)"
+	@echo "built without functionality modules, which need one of wabt $(WABT_TESTED) (WITH_MODULES=no)"
 endif
 client: $(LINKED)/ringkeep $(LIBRARIES)
 # Keeps the files that only pattern rules name. An empty list would cover all targets, and GNU make 4.3 would then

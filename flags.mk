@@ -11,7 +11,11 @@ endif
 WERROR := $(if $(and $(wildcard $(dir $(realpath Makefile)).git),$(shell grep -sE '^VERSION_CODENAME=(bookworm|trixie)$$' /etc/os-release)),yes,no)
 FATAL_WARNINGS := $(if $(filter yes,$(WERROR)),-Werror)
 # Metering uses private members of wabt, so functionality modules are built by default only with a tested version.
-WITH_MODULES ?= $(if $(shell grep -sE 'WABT_VERSION_STRING "1\.0\.3[26]\b' $(SYSROOT)/usr/include/wabt/config.h),yes,no)
+WABT_TESTED := 1.0.32 1.0.36 1.0.42
+WABT_VERSION := $(shell sed -nE 's/.*WABT_VERSION_STRING "([0-9.]+).*/\1/p' $(SYSROOT)/usr/include/wabt/config.h 2>/dev/null)
+WITH_MODULES ?= $(if $(filter $(WABT_TESTED),$(WABT_VERSION)),yes,no)
+# The headers of 1.0.32 are not valid C++20, and those of 1.0.42 require it.
+WABT_STANDARD := $(if $(filter 1.0.3%,$(WABT_VERSION)),c++17,c++20)
 $(foreach v,WERROR WITH_MODULES,$(if $(filter yes no,$($(v))),,$(error $(v) must be yes or no, not '$($(v))')))
 WARN_gcc := -Wall -Wextra -Wshadow -Wconversion -Wsign-conversion -Warith-conversion -Wstrict-prototypes \
   -Wmissing-prototypes -Wold-style-definition -Wpointer-arith -Wcast-align=strict -Wcast-qual \

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Wraps wabt 1.0.32 and 1.0.36. Metering needs private members of Thread, so this file is compiled
- * with -fno-access-control.
+/* Wraps wabt 1.0.32, 1.0.36 and 1.0.42. Metering needs private members of Thread, so this file is
+ * compiled with -fno-access-control.
  *
  * wabt continues after a trap inside an indirect call. Imports therefore never trap, and the call
  * depth is checked here before wabt's own limit can be reached. */
@@ -181,6 +181,20 @@ const char *execute(Machine &m, uint32_t fuel)
     return trap ? fail("trap: " + trap->message()) : nullptr;
 }
 
+/* wabt's defaults grow with each version, but all members must accept the same modules. With only
+ * these features, tables and segments are constant, and no instruction copies a range. */
+wabt::Features accepted_features()
+{
+    wabt::Features features;
+#define WABT_FEATURE(name, ...) features.disable_##name();
+#include <wabt/feature.def>
+#undef WABT_FEATURE
+    features.enable_mutable_globals();
+    features.enable_sat_float_to_int();
+    features.enable_sign_extension();
+    return features;
+}
+
 } // namespace
 
 const char *interpreter_load(const uint8_t *code, size_t size, const interpreter_options *given)
@@ -188,11 +202,7 @@ const char *interpreter_load(const uint8_t *code, size_t size, const interpreter
     wabt::ReadBinaryOptions reading;
     wabt::Errors errors;
     options = *given;
-    /* Without these, tables and segments are constant, and no instruction copies a range. */
-    reading.features.disable_reference_types();
-    reading.features.disable_bulk_memory();
-    reading.features.disable_simd();
-    reading.features.disable_multi_value();
+    reading.features = accepted_features();
     reading.fail_on_custom_section_error = false;
     if (wabt::Failed(wi::ReadBinaryInterp("module", code, size, reading, &errors, &description))) {
         return fail("not WebAssembly 1.0 (compile with -mcpu=mvp): " + (errors.empty() ? "" : errors[0].message));

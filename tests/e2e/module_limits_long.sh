@@ -16,11 +16,20 @@ t "modules are enabled" set_policy_50 1
 t "an Auditor exists" admin m1 auditor init --auditor-pin-file "$(pin co)"
 t "the Auditor selects the classes for module notes and key usage" admin m1 audit classes manage,usage,external,success,failure local --auditor-pin-file "$(pin co)"
 main='(func (export "rk_main"))'
-invalid() { echo "(module $2)" >bad.wat && wat2wasm --no-check bad.wat && sign_module bad 1 && refused_text 1 "$1" load bad.rkm; }
+invalid() { echo "(module $2)" >bad.wat && wat2wasm --no-check "${@:3}" bad.wat && sign_module bad 1 && refused_text 1 "$1" load bad.rkm; }
 t "a module with a start function is refused" invalid 'start function' "(memory 1) $main (start 0)"
 t "a module with an unknown import is refused" invalid 'unknown import.*wasi.open' "(import \"wasi\" \"open\" (func)) (memory 1) $main"
 t "a module with a wrongly typed import is refused" invalid 'ringkeep.input' "(import \"ringkeep\" \"input\" (func)) (memory 1) $main"
 t "a module that uses bulk memory instructions is refused" invalid 'not WebAssembly 1.0' "(memory 1) $main (func (memory.fill (i32.const 0) (i32.const 0) (i32.const 1)))"
+while IFS='|' read -r feature code; do
+    t "a module that uses $feature is refused" invalid 'not WebAssembly 1.0' "$main $code" --enable-all
+done <<'END'
+tail calls|(memory 1) (func (return_call 0))
+exceptions|(memory 1) (tag) (func (throw 0))
+64-bit memory|(memory i64 1)
+table instructions|(memory 1) (table 1 funcref) (func (drop (table.grow 0 (ref.null func) (i32.const 1))))
+vector instructions|(memory 1) (func (drop (i8x16.splat (i32.const 0))))
+END
 t "a module with a type error is refused" invalid 'type mismatch' "(memory 1) $main (func (i32.add))"
 t "a module without an entry point is refused" invalid 'rk_main' "(memory 1)"
 t "a module with too much initial memory is refused" invalid 'initial memory' "(memory 257) $main"
