@@ -8,7 +8,7 @@ ARG BASE=debian:bookworm-slim
 FROM ${BASE} AS packages
 COPY deploy/packages.txt /packages.txt
 RUN . /etc/os-release && for kind in build image; do \
-    awk -v kind="$kind" -v release="$VERSION_ID" '$1 == kind && ($3 == "" || $3 == release) { print $2 }' /packages.txt >/"$kind"; \
+    awk -v kind="$kind" -v release="${VERSION_ID:-14}" '$1 == kind && ($3 == "" || $3 == release) { print $2 }' /packages.txt >/"$kind"; \
     done
 
 # What is copied in here decides whether apt runs again: the list, not the file.

@@ -1,11 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
 # Helpers for Debian release numbers and for the mirror that this machine's apt uses. Source it after lib.sh, unless
-# only debian_release is needed. That function selects the package names for this machine, and treats anything other
-# than Debian 12 as 13.
+# only debian_release is needed. That function selects the package names for this machine, and treats other systems
+# as Debian 13. Testing and unstable have no VERSION_ID, and count as 14.
 debian_release() {
     # shellcheck source=/dev/null
-    (. /etc/os-release && [ "${ID:-} ${VERSION_ID:-}" = "debian 12" ] && echo 12) || echo 13
+    case $(. /etc/os-release && echo "${ID:-} ${VERSION_ID:-14}") in
+        "debian 12") echo 12 ;;
+        "debian 14") echo 14 ;;
+        *) echo 13 ;;
+    esac
 }
 
 is_debian() { grep -qsxE 'ID="?debian"?' /etc/os-release; }
@@ -15,7 +19,9 @@ debian_name() { # prints the code name of a release number
     case $1 in
         12) echo bookworm ;;
         13) echo trixie ;;
-        *) fail "Debian '$1' is not supported: use 12 or 13" ;;
+        14) echo forky ;;
+        testing) echo testing ;;
+        *) fail "Debian '$1' is not supported: use 12, 13, 14 or testing" ;;
     esac
 }
 

@@ -55,8 +55,8 @@ t "the source archive's libraft needs no mirror" borrow raft source
 t "dpkg-source unpacks the same package" dpkg-source -q --no-check --no-copy -x "$DIR"/borrowed/*.dsc "$DIR/reference"
 t "both give the same patched files" diff -r -x .pc "$DIR/reference" "$DIR/build/borrowed/raft/raft"
 
-release=$(. /etc/os-release && echo "$VERSION_ID")
-case $release in 12) other=13 ;; *) release=13 other=12 ;; esac
+release=$(. /etc/os-release && echo "${VERSION_ID:-14}")
+case $release in 12 | 14) other=13 ;; *) release=13 other=12 ;; esac
 printf 'run everywhere\nrun here %s\nrun elsewhere %s\ntest more\n' "$release" "$other" >"$DIR/deploy/packages.txt"
 installs() { [ "$(PATH=$DIR/bin:$PATH "$DIR/deploy/install.sh" run | tee /dev/stderr)" = "installing with apt: everywhere here" ]; }
 t "install.sh installs only this Debian release's packages" installs

@@ -33,7 +33,7 @@ grow() {
 # sign_cost cli_label|cli_id|library_label|pkcs11_id RUNS SMALL LARGE: measures finding a key and signing in both
 # keyrings.
 sign_cost() {
-    local cost=("$here/tests/lib/process_cost.py" "${@:2}") id=69642d30 # "id-0"
+    local cost=("${here:?}/tests/lib/process_cost.py" "${@:2}") id=69642d30 # "id-0"
     local sign=(--in "$DIR/digest" --out "$DIR/signature" --pin-file "$demo_pin")
     head -c 32 /dev/zero >"$DIR/digest"
     case $1 in

@@ -8,7 +8,6 @@
 
 #include "hsm-sim/core/fastkey/fastkey.h"
 
-#define NAME "libsodium.so.23"
 #define SEED 32u
 #define SIGNATURE 64u
 #define STACK 16384u /* stack bytes to wipe; several times what signing uses */
@@ -42,7 +41,11 @@ struct sodium *sodium_library_open(void)
     if (s == NULL) {
         return NULL;
     }
-    s->handle = dlopen(NAME, RTLD_NOW | RTLD_LOCAL);
+    /* The functions below are the same in both versions of the ABI. */
+    static const char *const names[] = { "libsodium.so.26", "libsodium.so.23" };
+    for (size_t i = 0; s->handle == NULL && i < sizeof names / sizeof names[0]; i++) {
+        s->handle = dlopen(names[i], RTLD_NOW | RTLD_LOCAL);
+    }
     if (s->handle == NULL || !find(s, "sodium_init", &s->init) ||
         !find(s, "crypto_sign_ed25519_detached", &s->sign) ||
         !find(s, "crypto_sign_ed25519_verify_detached", &s->verify) ||
