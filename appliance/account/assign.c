@@ -6,7 +6,7 @@
 
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
-#include "keyring/store/query.h"
+#include "keyring/store/passwords.h"
 
 #include <command.pb-c.h>
 
@@ -25,6 +25,7 @@ struct item {
 struct many {
     uint8_t keyring_id[ID_SIZE];
     struct item item[CLIENTS];
+    unsigned role; /* to record, or 0 */
     unsigned count, next, running;
     uint64_t index; /* highest log index of the assignments */
 };
@@ -47,6 +48,8 @@ static void on_one(struct admin_request *r, const struct outcome *outcome)
 static void fill(const struct many *m, const struct item *i, Ringkeep__Assign *out)
 {
     out->keyring_id = wire_array(m->keyring_id, ID_SIZE);
+    out->has_role = m->role != 0;
+    out->role = m->role;
     out->spki_hash = wire_array(i->spki_hash, X509_SPKI_HASH);
 }
 
@@ -176,10 +179,12 @@ void admin_keyring_assign(struct admin_request *r)
 {
     const char *clients = admin_argument(r, "clients");
     struct many *m = admin_state(r, sizeof *m, NULL);
-    if (m == NULL) {
+    if (m == NULL || !admin_find_app_role(r, &m->role)) {
         return;
     }
-    if (clients == NULL) {
+    if (m->role != 0 && cluster_version(r->a->cluster) < COMMAND_WITH_APP_ROLES) {
+        admin_fail(r, ERR_RELEASE, NULL);
+    } else if (clients == NULL) {
         admin_act(r, "po", ROLE_PO, assign_one);
     } else if (admin_argument(r, "client") != NULL) {
         admin_fail(r, ERR_USAGE, "give either 'client' or 'clients', not both");

@@ -50,7 +50,13 @@ static bool find_application(struct admin_request *r,
                    "the application does not have this keyring: see ringkeep app show");
         return false;
     }
-    if (last.any_role && !last.found && admin_argument(r, "role") == NULL) {
+    if (last.entitled == ENTITLED_TO_WEAKER) {
+        admin_fail(r, ERR_REFUSED,
+                   "the application has a weaker role, and must not get this role's password; to "
+                   "promote it, first run ringkeep keyring assign with --role");
+        return false;
+    }
+    if (last.entitled == ENTITLED_TO_STRONGER && admin_argument(r, "role") == NULL) {
         admin_fail(r, ERR_USAGE,
                    "the application does not log in as the CU: name its role with --role");
         return false;
@@ -122,20 +128,29 @@ static void change(struct admin_request *r, enum core_rotation step)
     struct registration *g = r->state;
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClientRow *client = NULL;
-    struct app_users others;
+    struct app_users others, unclear;
     const char *name = admin_argument(r, "name");
     if (!check(r, step, &view, &client) ||
-        !admin_require(
-            r, app_users_sharing(view, g->login.keyring_id, name, g->login.target, &others))) {
+        !admin_require(r, app_users_sharing(view, g->login.keyring_id, name, g->login.target,
+                                            ENTITLED_YES, &others)) ||
+        !admin_require(r, app_users_sharing(view, g->login.keyring_id, name, g->login.target,
+                                            ENTITLED_UNCLEAR, &unclear))) {
         return;
     }
     if (r->dry_run) {
-        admin_preview(r, "revoke client %s, and end the %s password and its logins at once%s%s",
+        admin_preview(r, "revoke client %s, and end the %s password and its logins at once%s%s%s%s",
                       name, role_name(g->login.target), others.text[0] != '\0' ? ", also for " : "",
-                      others.text);
+                      others.text, unclear.text[0] != '\0' ? ", and perhaps for " : "",
+                      unclear.text);
         return;
     }
     admin_text(r, "shared_with", others.text);
+    if (unclear.text[0] != '\0') {
+        admin_text(r, "role_unclear", unclear.text);
+    }
+    if (step == CORE_ROTATION_REPLACE) {
+        registration_set_role(r, g->login.target);
+    }
     if (client != NULL && !g->keeps_previous &&
         memcmp(g->holder, g->spki_hash, sizeof g->holder) != 0) {
         admin_hex(r, "revoked", bytes_of(g->holder, sizeof g->holder));
@@ -209,15 +224,17 @@ static void end_old(struct admin_request *r)
     struct app_users users;
     char text[LIMIT_ERROR_TEXT];
     if (!check(r, CORE_ROTATION_END, &view, &client) ||
-        !admin_require(r, app_users_of_old(view, g->login.keyring_id,
-                                           UINT32_C(1) << g->login.target, &users))) {
+        !admin_require(r, app_users_of_old(view, g->login.keyring_id, g->login.target, &users))) {
         return;
     }
     if (users.text[0] != '\0' && admin_argument(r, "force") == NULL) {
-        (void)snprintf(
-            text, sizeof text,
-            "the old password is still used by %s: restart each with the new one, or add --force",
-            users.text);
+        const char *advice = "restart each with the new one";
+        if (users.has_doubtful) {
+            advice = "give the new one to no weaker role; record roles with keyring assign --role";
+        }
+        (void)snprintf(text, sizeof text,
+                       "the old password is still used by %s: %s, or add --force", users.text,
+                       advice);
         admin_fail(r, ERR_REFUSED, text);
         return;
     }

@@ -5,7 +5,6 @@
 #include <stdio.h>
 
 #include "base/crypt/x509.h"
-#include "keyring/store/passwords.h"
 
 #include <command.pb-c.h>
 
@@ -15,8 +14,10 @@ struct search {
     const struct store_view *view;
     const Ringkeep__KeyringRow *keyring;
     const char *application;
-    unsigned role;  /* for `shares` */
-    uint32_t roles; /* for `uses_old` */
+    unsigned role;
+    enum entitlement entitled; /* for `shares` */
+    struct last_login last;    /* of the client under test, for `role` */
+    uint32_t roles;            /* for `uses_old` */
     enum err (*test)(const struct search *x, const char *name, struct bytes key, bool *out);
 };
 
@@ -27,7 +28,7 @@ static enum err collect(struct search x, const uint8_t id[ID_SIZE], struct app_u
     const struct bytes all = bytes_of(NULL, 0);
     struct bytes stored, key;
     size_t used = 0, omitted = 0;
-    out->text[0] = '\0';
+    *out = (struct app_users){ .text = "" };
     TRY(query_keyring(x.view, id, &keyring));
     x.keyring = keyring;
     enum err e = store_cursor_open(x.view, STORE_NAMES, all, all, &cursor);
@@ -38,7 +39,9 @@ static enum err collect(struct search x, const uint8_t id[ID_SIZE], struct app_u
             continue;
         }
         (void)snprintf(name, sizeof name, "%.*s", (int)stored.size, (const char *)stored.data);
+        TRY(passwords_last_login(x.view, bytes_of(id, ID_SIZE), key.data, x.role, &x.last));
         TRY(x.test(&x, name, key, &listed));
+        out->has_doubtful |= listed && x.last.entitled != ENTITLED_YES;
         if (listed && used + strlen(name) < LIMIT_APP_NAMES) {
             used += (size_t)snprintf(out->text + used, sizeof out->text - used, "%s%s",
                                      used > 0 ? ", " : "", name);
@@ -75,10 +78,7 @@ static bool has_successor(const struct search *x,
 static enum err shares(const struct search *x, const char *name, struct bytes key, bool *out)
 {
     uint8_t successor[X509_SPKI_HASH];
-    struct last_login last;
-    TRY(passwords_last_login(x->view, wire_bytes(x->keyring->keyring_id), key.data, x->role,
-                             &last));
-    *out = (last.found || !last.any_role) && strcmp(name, x->application) != 0 &&
+    *out = x->last.entitled == x->entitled && strcmp(name, x->application) != 0 &&
            !has_successor(x, name, key, successor);
     return ERR_OK;
 }
@@ -87,11 +87,15 @@ enum err app_users_sharing(const struct store_view *view,
                            const uint8_t keyring_id[ID_SIZE],
                            const char *application,
                            unsigned role,
+                           enum entitlement entitled,
                            struct app_users *out)
 {
-    return collect(
-        (struct search){ .view = view, .application = application, .role = role, .test = shares },
-        keyring_id, out);
+    return collect((struct search){ .view = view,
+                                    .application = application,
+                                    .role = role,
+                                    .entitled = entitled,
+                                    .test = shares },
+                   keyring_id, out);
 }
 
 /* A previous key never logs in with the new password, so its successor's login counts for it. */
@@ -115,11 +119,13 @@ static enum err uses_old(const struct search *x, const char *name, struct bytes 
 
 enum err app_users_of_old(const struct store_view *view,
                           const uint8_t keyring_id[ID_SIZE],
-                          uint32_t roles,
+                          unsigned role,
                           struct app_users *out)
 {
-    return collect((struct search){ .view = view, .roles = roles, .test = uses_old }, keyring_id,
-                   out);
+    return collect(
+        (struct search){
+            .view = view, .role = role, .roles = UINT32_C(1) << role, .test = uses_old },
+        keyring_id, out);
 }
 
 /* -- `app show` -- */
@@ -142,7 +148,7 @@ static enum err put_old_password(void *arg, struct bytes key, const Ringkeep__As
         return ERR_OK;
     }
     const uint32_t roles = passwords_old_roles(keyring);
-    TRY(app_users_of_old(x->view, id, roles, &users));
+    TRY(collect((struct search){ .view = x->view, .roles = roles, .test = uses_old }, id, &users));
     (void)snprintf(text, sizeof text, "still works for %s on keyring %s",
                    passwords_roles_text(roles, names), keyring->label);
     admin_text(x->r, "old_password", text);

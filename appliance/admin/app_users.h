@@ -5,21 +5,24 @@
 
 #include "appliance/command/find.h"
 #include "appliance/limits.h"
+#include "keyring/store/passwords.h"
 
 struct app_users {
     char text[LIMIT_APP_NAMES + 64]; /* the names that fit, and how to list the others; or "" */
+    bool has_doubtful;               /* not each of them is known to have the role */
 };
 
-/* The keyring's other clients, except those that have only logged in as other roles. */
+/* The keyring's other clients, as far as they have this entitlement to the role's password. */
 enum err app_users_sharing(const struct store_view *view,
                            const uint8_t keyring_id[ID_SIZE],
                            const char *application,
                            unsigned role,
+                           enum entitlement entitled,
                            struct app_users *out) MUST_USE;
-/* The clients that still use the old password of any of these roles. */
+/* The clients that still use the old password of this role. */
 enum err app_users_of_old(const struct store_view *view,
                           const uint8_t keyring_id[ID_SIZE],
-                          uint32_t roles,
+                          unsigned role,
                           struct app_users *out) MUST_USE;
 /* Adds the fields of `app show` about an old key, and the first keyring with an old password. */
 enum err app_users_put_rotation(struct admin_request *r,

@@ -12,7 +12,7 @@
 #include "base/crypt/x509.h"
 #include "keyring/store/ca.h"
 #include "keyring/store/command.h"
-#include "keyring/store/query.h"
+#include "keyring/store/passwords.h"
 
 #include <command.pb-c.h>
 
@@ -119,6 +119,8 @@ static void assign(struct admin_request *r, const struct outcome *outcome)
     (void)outcome;
     m.keyring_id = wire_array(g->login.keyring_id, ID_SIZE);
     m.spki_hash = wire_array(g->spki_hash, X509_SPKI_HASH);
+    m.has_role = g->role != 0;
+    m.role = g->role;
     admin_propose(r, RINGKEEP__COMMAND__OP_ASSIGN, &m, "saving the assignment", on_put);
 }
 
@@ -214,12 +216,22 @@ void registration_issue(struct admin_request *r)
     admin_core(r, &q, "issuing the certificate", on_issued);
 }
 
+void registration_set_role(struct admin_request *r, unsigned role)
+{
+    struct registration *g = r->state;
+    if (role != 0 && cluster_version(r->a->cluster) >= COMMAND_WITH_APP_ROLES) {
+        g->assigns = true;
+        g->role = role;
+    }
+}
+
 static void issue_for_keyring(struct admin_request *r)
 {
     struct registration *g = r->state;
     STORE_VIEW_SCOPED *view = NULL;
     const char *keyring = admin_argument(r, "keyring");
-    if (!admin_view(r, &view, NULL)) {
+    unsigned role = 0;
+    if (!admin_find_app_role(r, &role) || !admin_view(r, &view, NULL)) {
         return;
     }
     if (!admin_find_is_keyring(view, keyring != NULL ? keyring : admin_argument(r, "name"),
@@ -229,6 +241,7 @@ static void issue_for_keyring(struct admin_request *r)
         return;
     }
     g->assigns = query_assigned(view, g->spki_hash, g->login.keyring_id) != ERR_OK;
+    registration_set_role(r, role);
     admin_later(r, 0, registration_issue);
 }
 

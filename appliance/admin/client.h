@@ -15,12 +15,15 @@ struct registration {
     uint64_t affinity;              /* id of the affinity group, or 0 */
     uint32_t ca_generation;
     bool assigns;
+    unsigned role;                 /* to record in the assignment, or 0 */
     bool succeeds, keeps_previous; /* see ClientPut in command.proto */
     admin_cb issued;               /* initially registration_save */
 };
 
 /* Makes a registration the request's state, and logs the PO in unless this is a dry run. */
 void registration_begin(struct admin_request *r, bool needs_key, admin_cb act);
+/* Has the application's role recorded too, if the cluster version allows that. */
+void registration_set_role(struct admin_request *r, unsigned role);
 /* Obtains the certificate, and calls `issued`. It changes nothing. */
 void registration_issue(struct admin_request *r);
 /* Saves the client, and ends the request with the content of its files. */

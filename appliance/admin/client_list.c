@@ -51,6 +51,11 @@ static void put_expiry(struct admin_request *r, int64_t left_s)
     admin_text(r, "certificate_ends", text);
 }
 
+static void put_role(struct admin_request *r, unsigned role)
+{
+    admin_text(r, "role", role != 0 ? role_name(role) : "");
+}
+
 static void put_client(struct admin_request *r,
                        const struct store_view *view,
                        struct bytes key,
@@ -94,6 +99,8 @@ static enum err take_client(struct admin_request *r,
                             struct bytes key,
                             const Ringkeep__ClientRow *row)
 {
+    const struct walk *w = r->state;
+    struct last_login last;
     bool stop = false;
     int64_t left_s = 0;
     if (!is_shown(r, view, key, row, &left_s) || !admin_find_page(r, key, &stop)) {
@@ -103,6 +110,10 @@ static enum err take_client(struct admin_request *r,
     admin_row_begin(r);
     put_client(r, view, key, row);
     put_expiry(r, left_s);
+    if (w->of_keyring) {
+        TRY(passwords_last_login(view, bytes_of(w->keyring_id, ID_SIZE), key.data, ROLE_CU, &last));
+        put_role(r, last.recorded_role);
+    }
     admin_row_end(r);
     return ERR_OK;
 }
@@ -313,6 +324,7 @@ static enum err take_assignment(void *arg, struct bytes key, const Ringkeep__Ass
         admin_number(l->r, "objects", keyring->object_count);
     }
     if (l->with_certificates) {
+        put_role(l->r, row->role);
         admin_expiry_put(l->r, id.data);
     }
     admin_row_end(l->r);

@@ -104,6 +104,17 @@ bool admin_find_keyring(struct admin_request *r, const struct store_view *view, 
     return false;
 }
 
+bool admin_find_app_role(struct admin_request *r, unsigned *role)
+{
+    const char *name = admin_argument(r, "role");
+    *role = name != NULL ? role_find(name) : 0;
+    if (name != NULL && (*role < ROLE_KRCO || *role > ROLE_CU)) {
+        admin_fail(r, ERR_USAGE, "an application's role is cu, lco or krco");
+        return false;
+    }
+    return true;
+}
+
 bool admin_find_client(struct admin_request *r,
                        const struct store_view *view,
                        uint8_t spki_hash[32])

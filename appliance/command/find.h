@@ -58,5 +58,7 @@ void admin_find_rows(struct admin_request *r, admin_walk walk);
 /* Reads from a CORE_POLICIES reply whether a superior role can reset passwords (HSM policy 15). The
  * choice is permanent for a cluster or keyring once it is created, so both commands report it. */
 bool admin_find_resets(const struct core_reply *policies);
+/* Reads the optional argument `role`, and gives 0 without it. False ends the request. */
+bool admin_find_app_role(struct admin_request *r, unsigned *role);
 
 #endif

@@ -102,6 +102,7 @@ void console_client(struct console_task *t)
 
 void console_app(struct console_task *t)
 {
+    (void)json_object_set_new(t->in, "role", json_string("cu"));
     console_call(t, "app add", json_incref(t->in), on_registered);
 }
 

@@ -16,6 +16,9 @@ enum err password_get(struct cli *s,
                       const char *what,
                       bool is_new,
                       struct cli_password *out) MUST_USE;
+/* Drops a file's encoding and line ending, which other programs would take as part of the PIN. */
+void password_normalize(struct cli_password *p);
+bool password_same(const struct cli_password *a, const struct cli_password *b);
 /* Reads a password from a private regular file that the caller or root owns. One trailing newline
  * is dropped. */
 enum err password_read_file(struct cli *s, const char *path, struct cli_password *out) MUST_USE;

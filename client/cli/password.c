@@ -147,6 +147,20 @@ enum err password_open_file(struct cli *s, const char *path, int *fd)
     return check_file(s, *fd, path);
 }
 
+void password_normalize(struct cli_password *p)
+{
+    PASSWORD_SCOPED given = *p;
+    p->size = password_text(bytes_of(given.data, given.size), p->data);
+}
+
+bool password_same(const struct cli_password *a, const struct cli_password *b)
+{
+    PASSWORD_SCOPED first = *a, second = *b;
+    password_normalize(&first);
+    password_normalize(&second);
+    return secret_equal(bytes_of(first.data, first.size), bytes_of(second.data, second.size));
+}
+
 enum err password_read_file(struct cli *s, const char *path, struct cli_password *out)
 {
     FD_SCOPED fd = -1;

@@ -418,7 +418,8 @@ static CK_RV set_pin(struct p11_session *s, struct bytes before, struct bytes af
         note_password(s->slot, role, after, e);
     }
     switch (e) {
-        case ERR_REFUSED: return p11_refuse(CKR_PIN_INVALID, "the new PIN equals the old one");
+        case ERR_REFUSED:
+            return p11_refuse(CKR_PIN_INVALID, "the new PIN equals the old one, or another role's");
         case ERR_NOTFOUND: return CKR_USER_PIN_NOT_INITIALIZED;
         default: return rv_from_err(e);
     }

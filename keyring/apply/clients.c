@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "command.pb-c.h"
+#include "proto/role.h"
 #include "keyring/limits.h"
 #include "keyring/store/query.h"
 
@@ -120,6 +121,8 @@ static enum err copy_assignments(struct apply *a, struct bytes from, const Ringk
         TRY(rows_unpack(STORE_ASSIGNMENTS, value, &row));
         Ringkeep__AssignmentRow fresh = RINGKEEP__ASSIGNMENT_ROW__INIT;
         fresh.slot = row->slot;
+        fresh.has_role = row->has_role;
+        fresh.role = row->role;
         if (put->keeps_previous) {
             fresh.n_logins = row->n_logins;
             fresh.logins = row->logins;
@@ -249,6 +252,9 @@ static enum err check_assign(struct apply *a,
     if ((*client)->revoked) {
         return ERR_REFUSED;
     }
+    if (assign->has_role && query_assigned(a->v, spki.data, assign->keyring_id.data) == ERR_OK) {
+        return ERR_OK;
+    }
     TRY(count_assignments(a, spki, &count));
     REQUIRE(count < LIMIT_ASSIGNMENTS_PER_CLIENT, ERR_FULL);
     return ERR_OK;
@@ -265,12 +271,32 @@ static enum err confirm_restored(struct apply *a, const Ringkeep__Assign *assign
     return e;
 }
 
+static enum err record_role(struct apply *a,
+                            struct bytes key,
+                            Ringkeep__AssignmentRow row,
+                            uint32_t role)
+{
+    Ringkeep__LastLogin *kept = NULL;
+    for (size_t i = 0; i < row.n_logins; i++) {
+        if (row.logins[i]->role == role) {
+            kept = row.logins[i];
+        }
+    }
+    row.logins = &kept;
+    row.n_logins = kept != NULL;
+    row.has_role = 1;
+    row.role = role;
+    return rows_put(a->t, STORE_ASSIGNMENTS, key, &row);
+}
+
 enum err apply_assign(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__Assign *assign = c->assign;
     ROW_SCOPED Ringkeep__ClientRow *client = NULL;
     ROW_SCOPED Ringkeep__AssignmentRow *present = NULL;
     Ringkeep__AssignmentRow row = RINGKEEP__ASSIGNMENT_ROW__INIT;
+    REQUIRE(!assign->has_role || (assign->role >= ROLE_KRCO && assign->role <= ROLE_CU),
+            ERR_MALFORMED);
     TRY(check_assign(a, assign, &client));
     const struct rows_key key =
         rows_key_pair(wire_bytes(assign->spki_hash), wire_bytes(assign->keyring_id));
@@ -278,8 +304,14 @@ enum err apply_assign(struct apply *a, const struct Ringkeep__Command *c)
     if (e != ERR_NOTFOUND) {
         a->out->number = e == ERR_OK ? present->slot : 0;
         TRY(e);
-        return confirm_restored(a, assign);
+        const enum err confirmed = confirm_restored(a, assign);
+        if (assign->has_role && (confirmed == ERR_OK || confirmed == ERR_EXISTS)) {
+            return record_role(a, rows_key_bytes(&key), *present, assign->role);
+        }
+        return confirmed;
     }
+    row.has_role = assign->has_role;
+    row.role = assign->role;
     Ringkeep__ClientRow next = *client;
     row.slot = client->has_next_slot ? client->next_slot : 0;
     next.has_next_slot = 1;
@@ -325,11 +357,16 @@ enum err apply_clients_remember(struct apply *a, struct bytes spki, struct bytes
         TRY(store_txn_delete(a->t, STORE_FORMER_ASSIGNMENTS, first));
     }
     row.slot = current->slot;
+    row.has_role = current->has_role;
+    row.role = current->role;
     return rows_put(a->t, STORE_FORMER_ASSIGNMENTS, rows_key_bytes(&former), &row);
 }
 
 /* Restores an assignment in its former slot, which is free because slots are never reused. */
-static enum err reassign(struct apply *a, struct bytes spki, struct bytes keyring_id, uint64_t slot)
+static enum err reassign(struct apply *a,
+                         struct bytes spki,
+                         struct bytes keyring_id,
+                         const Ringkeep__FormerAssignmentRow *former)
 {
     ROW_SCOPED Ringkeep__ClientRow *client = NULL;
     Ringkeep__Assign assign = RINGKEEP__ASSIGN__INIT;
@@ -338,14 +375,16 @@ static enum err reassign(struct apply *a, struct bytes spki, struct bytes keyrin
     assign.keyring_id = wire_data(keyring_id);
     assign.spki_hash = wire_data(spki);
     const enum err e = check_assign(a, &assign, &client);
-    if (e != ERR_OK || slot >= client->next_slot) {
+    if (e != ERR_OK || former->slot >= client->next_slot) {
         /* skip a revoked or full client */
         if (apply_is_local(e)) {
             return e;
         }
         return ERR_OK;
     }
-    row.slot = slot;
+    row.slot = former->slot;
+    row.has_role = former->has_role;
+    row.role = former->role;
     a->out->number++;
     return rows_put(a->t, STORE_ASSIGNMENTS, rows_key_bytes(&key), &row);
 }
@@ -361,7 +400,7 @@ enum err apply_clients_reassign(struct apply *a, struct bytes keyring_id)
         ROW_SCOPED Ringkeep__FormerAssignmentRow *row = NULL;
         const struct rows_key key = rows_key_pair(found, none); /* a write may move `found` */
         TRY(rows_unpack(STORE_FORMER_ASSIGNMENTS, value, &row));
-        TRY(reassign(a, bytes_of(key.data + ID_SIZE, APPLY_SPKI), keyring_id, row->slot));
+        TRY(reassign(a, bytes_of(key.data + ID_SIZE, APPLY_SPKI), keyring_id, row));
     }
     if (e == ERR_NOTFOUND) {
         return ERR_OK;

@@ -16,6 +16,26 @@ int old_login_order(const void *a, const void *b)
     return memcmp(a, b, sizeof(struct old_login));
 }
 
+/* A weaker role has a higher number. */
+static enum entitlement entitlement_of(const Ringkeep__AssignmentRow *row,
+                                       unsigned role,
+                                       bool has_logged_in)
+{
+    unsigned weakest = row->role;
+    for (size_t i = 0; i < row->n_logins; i++) {
+        if (row->logins[i]->role > weakest) {
+            weakest = row->logins[i]->role;
+        }
+    }
+    if (role == weakest || (weakest == 0 && role == ROLE_CU)) {
+        return ENTITLED_YES;
+    }
+    if (weakest == 0 || role == row->role || (has_logged_in && role > row->role)) {
+        return ENTITLED_UNCLEAR;
+    }
+    return role < weakest ? ENTITLED_TO_WEAKER : ENTITLED_TO_STRONGER;
+}
+
 enum err passwords_last_login(const struct store_view *v,
                               struct bytes keyring_id,
                               const uint8_t client[DIGEST_SIZE],
@@ -34,6 +54,8 @@ enum err passwords_last_login(const struct store_view *v,
             out->rotation = row->logins[i]->rotation;
         }
     }
+    out->recorded_role = row->role;
+    out->entitled = entitlement_of(row, role, out->found);
     return ERR_OK;
 }
 
@@ -103,9 +125,10 @@ enum err passwords_old_use(const struct store_view *v,
     }
     TRY(e);
     const uint16_t current = passwords_rotations(k).count[role - ROLE_KRSO];
-    if (!last.any_role) {
+    const bool may_hold = last.entitled == ENTITLED_YES || last.entitled == ENTITLED_UNCLEAR;
+    if (may_hold && !last.any_role) {
         *out = OLD_USE_UNKNOWN;
-    } else if (last.found && last.rotation != current) {
+    } else if (may_hold && last.found && last.rotation != current) {
         *out = OLD_USE_LAST_LOGIN;
     }
     TRY(wire_copy(k->keyring_id, wanted.keyring_id, ID_SIZE));

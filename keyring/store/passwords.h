@@ -8,7 +8,8 @@
 #include "keyring/store/query.h"
 #include "sks/blob.h"
 
-#define COMMAND_WITH_ROTATION 8u /* first command version with old passwords and exempt clients */
+#define COMMAND_WITH_ROTATION 8u  /* first command version with old passwords and exempt clients */
+#define COMMAND_WITH_APP_ROLES 9u /* first command version with a role in an assignment */
 
 /* A value of STORE_OLD_LOGINS is an ascending array of these. With LIMIT_OLD_LOGINS entries it may
  * lack those that would follow. */
@@ -17,7 +18,18 @@ struct old_login {
 };
 int old_login_order(const void *a, const void *b);
 
+/* Whether a client's application should have a role's password. Logins alone cannot show that,
+ * because an officer may log in through an application's client. */
+enum entitlement {
+    ENTITLED_UNCLEAR, /* no role is known, or the client has also logged in as a weaker one */
+    ENTITLED_YES,
+    ENTITLED_TO_WEAKER, /* it must never get this password */
+    ENTITLED_TO_STRONGER,
+};
+
 struct last_login {
+    unsigned recorded_role; /* or 0 */
+    enum entitlement entitled;
     bool found;
     bool any_role; /* the client has logged in to the keyring, perhaps as another role */
     uint32_t mark; /* 0 unless its last password was correct */

@@ -173,6 +173,7 @@ static enum err run(struct app *app)
         { .keyring = app->keyring.label, .client = acting },
         { .keyring = app->keyring.label, .client = &app->client[0] },
     };
+    assignments[clients - 1].role = role_name(app->role);
     const struct declaration wanted = {
         .members = &member,
         .member_count = 1,

@@ -63,7 +63,6 @@ enum err app_passwords_find(struct app *app, const json_t *roles) MUST_USE;
 enum err app_passwords_need_officer(struct app *app) MUST_USE;
 enum err app_password_save(struct app *app, struct app_password *p) MUST_USE;
 enum err app_password_generate(struct cli_password *out) MUST_USE;
-bool app_password_same(const struct cli_password *a, const struct cli_password *b);
 
 /* -- directory.c -- */
 extern const char *const app_files[]; /* the password first, and NULL last */

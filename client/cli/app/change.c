@@ -3,11 +3,14 @@
  * request. */
 #include "client/cli/app/change.h"
 
+#include <libgen.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "base/crypt/crypt.h"
 #include "base/crypt/x509.h"
 #include "base/file.h"
+#include "client/config.h"
 #include "proto/answer_json.h"
 #include "proto/password.h"
 
@@ -129,6 +132,44 @@ static enum err read_present(struct change *c)
                         p);
 }
 
+/* Refuses the file `pin` of an application with a stronger role. */
+static enum err check_origin(const struct app *app, const struct cli_source *source)
+{
+    struct client_config config;
+    char real[PATH_MAX], path[CLI_PATH], why[2 * CLIENT_PATH];
+    if (source == NULL || source->file == NULL || realpath(source->file, real) == NULL ||
+        strcmp(strrchr(real, '/'), "/pin") != 0 ||
+        !app_has_file(dirname(real), "ringkeep.conf", path) ||
+        client_config_read(path, 0, &config, why, sizeof why) != ERR_OK || config.role == 0 ||
+        config.role >= app->role) {
+        return ERR_OK;
+    }
+    return cli_error(
+        app->s, ERR_REFUSED,
+        "%s holds the password of the stronger role %s; omit --new-pin-file to generate one",
+        source->file, role_name(config.role));
+}
+
+/* Without the KRCO's login, the core recognizes only a generated password as another role's
+ * (hsm-sim/core/login/separation.c). A chosen one is compared with the files that are at hand. */
+static enum err check_chosen(struct change *c)
+{
+    struct app *app = &c->app;
+    const struct cli_password *officer = &c->passwords.present;
+    if (app->role == ROLE_KRCO || c->passwords.next.size == 0) {
+        return ERR_OK;
+    }
+    if (!c->by_officer) {
+        officer = &app->officer.value;
+        if (has_files(app->s) && access(app->officer.file, R_OK) == 0) {
+            TRY(password_read_file(app->s, app->officer.file, &app->officer.value));
+        }
+    }
+    REQUIRE(!password_same(officer, &c->passwords.next),
+            cli_error(app->s, ERR_REFUSED, "the new password is the officer's; choose another"));
+    return check_origin(app, options_source(&app->s->options, "new"));
+}
+
 static enum err find_passwords(struct change *c)
 {
     struct app *app = &c->app;
@@ -138,15 +179,13 @@ static enum err find_passwords(struct change *c)
     if (app->role == ROLE_KRCO && !app->officer.saved && has_files(s) &&
         access(app->officer.file, F_OK) == 0) {
         TRY(password_read_file(s, app->officer.file, &app->officer.value));
-        app->officer.saved = app_password_same(&app->officer.value, &p->present);
+        app->officer.saved = password_same(&app->officer.value, &p->present);
     }
     if (c->kind != CHANGE_END_OLD &&
         (!has_files(s) || options_source(&s->options, "new") != NULL)) {
         TRY(password_get(s, "new", "password of the application", true, &p->next));
     }
-    if (c->by_officer && app->role != ROLE_KRCO && app_password_same(&p->present, &p->next)) {
-        return cli_error(s, ERR_REFUSED, "the new password is the officer's; choose another");
-    }
+    TRY(check_chosen(c));
     return password_get(s, "po", "PO password", false, &app->apply.po);
 }
 
@@ -213,7 +252,7 @@ static enum err resume_as_officer(struct change *c, struct cli_reply *r)
     }
     const bool changed = has_new_key(c);
     enum err e = cli_attempt(app->s, send_request, changed ? &next : &old, &f);
-    if (e == ERR_PIN_INCORRECT && !app_password_same(old.present, next.present)) {
+    if (e == ERR_PIN_INCORRECT && !password_same(old.present, next.present)) {
         since_ms = 0;
         do { /* that failure may have begun a delay */
             e = cli_attempt(app->s, send_request, changed ? &old : &next, &f);

@@ -57,6 +57,20 @@ static void print_sharing(const struct change *c, const char *names)
     (void)fputc('\n', out);
 }
 
+static void warn_of_unclear(const struct app *app, const json_t *reply)
+{
+    char names[LIMIT_ERROR_TEXT];
+    (void)snprintf(names, sizeof names, "%s", step_text(reply, "role_unclear"));
+    output_clean(names);
+    if (names[0] != '\0') {
+        (void)fprintf(app->s->err,
+                      "ringkeep: warning: the role of these clients is unclear: %s. Only those "
+                      "that run as the role %s may get the new password. Record each one's role "
+                      "with 'ringkeep keyring assign KEYRING CLIENT --role ROLE'\n",
+                      names, role_name(app->role));
+    }
+}
+
 static void print_ending(const struct app *app)
 {
     FILE *out = app->s->out;
@@ -129,15 +143,17 @@ enum err change_report(const struct change *c, const json_t *reply)
             app->pin_file);
     }
     warn_of_secret(app);
+    warn_of_unclear(app, reply);
     if (!s->options.json) {
         print_result(c, reply, lines);
         return ERR_OK;
     }
-    output_json(s, json_pack("{sb,ss,ss,ss,ss,ss*,ss,sO*,sO*,sO*}", "ok", 1, "name", app->name,
+    output_json(s, json_pack("{sb,ss,ss,ss,ss,ss*,ss,sO*,sO*,sO*,sO*}", "ok", 1, "name", app->name,
                              "keyring", c->label, "role", role_name(app->role), "directory",
                              app->directory, "secret", s->options.kubernetes, "shared_with",
                              step_text(reply, "shared_with"), "client",
                              json_object_get(reply, "client"), "revoked",
-                             json_object_get(reply, "revoked"), "lines", lines));
+                             json_object_get(reply, "revoked"), "role_unclear",
+                             json_object_get(reply, "role_unclear"), "lines", lines));
     return ERR_OK;
 }

@@ -7,30 +7,13 @@
 #include "client/cli/app/app.h"
 #include "proto/password.h"
 
-#define RANDOM_BYTES 15u /* in hex; OpenSSL's engine, libp11, reads at most 31 characters */
-
 enum err app_password_generate(struct cli_password *out)
 {
-    PASSWORD_SCOPED random = { .size = RANDOM_BYTES };
+    PASSWORD_SCOPED random = { .size = PASSWORD_RANDOM_BYTES };
     TRY(crypt_init());
     TRY(crypt_random(random.data, random.size));
     out->size = strlen(hex_from(bytes_of(random.data, random.size), (char *)out->data));
     return ERR_OK;
-}
-
-/* Drops a file's encoding and line ending, which other programs would take as part of the PIN. */
-static void normalize(struct cli_password *p)
-{
-    PASSWORD_SCOPED given = *p;
-    p->size = password_text(bytes_of(given.data, given.size), p->data);
-}
-
-bool app_password_same(const struct cli_password *a, const struct cli_password *b)
-{
-    PASSWORD_SCOPED first = *a, second = *b;
-    normalize(&first);
-    normalize(&second);
-    return secret_equal(bytes_of(first.data, first.size), bytes_of(second.data, second.size));
 }
 
 static enum err load(struct app *app, struct app_password *p)
@@ -99,7 +82,7 @@ static enum err take_given(struct app *app)
     PASSWORD_SCOPED given = { .size = 0 };
     struct app_password *p = &app->user;
     TRY(password_get(app->s, "", "Password of the application's role", false, &given));
-    if (p->saved && !app_password_same(&p->value, &given)) {
+    if (p->saved && !password_same(&p->value, &given)) {
         return cli_error(
             app->s, ERR_EXISTS,
             "%s holds another password than --pin-file; move it away if it is outdated", p->file);
@@ -145,14 +128,14 @@ enum err app_passwords_find(struct app *app, const json_t *roles)
     if (user->size <= 0) {
         TRY(find_user(app, exists));
     }
-    normalize(user);
+    password_normalize(user);
     if (app->role == ROLE_KRCO && !app->officer.saved && user->size > 0) {
         *officer = *user;
     }
     if (!exists) {
         TRY(app_passwords_need_officer(app));
     }
-    if (app->role != ROLE_KRCO && user->size > 0 && app_password_same(user, officer)) {
+    if (app->role != ROLE_KRCO && user->size > 0 && password_same(user, officer)) {
         return cli_error(app->s, ERR_REFUSED,
                          "the application would hold the officer's password; move %s away and omit "
                          "--pin-file, or add --role krco",

@@ -143,6 +143,19 @@ static enum err check_config(const struct change *c)
         return cli_error(app->s, ERR_CONFIG, "%s", why);
     }
     const unsigned role = config.role != 0 ? config.role : ROLE_KRCO;
+    const json_t *assignment = step_row(c->shown, "label", c->label);
+    if (role > app->role) {
+        return cli_error(
+            app->s, ERR_USAGE,
+            "%s logs in as the weaker role %s, and must not get the password of the role %s",
+            app->config, role_name(role), role_name(app->role));
+    }
+    if (role != app->role && step_is(assignment, "role", role_name(app->role))) {
+        return cli_error(
+            app->s, ERR_USAGE,
+            "%s asks for a stronger role than the application has; restore its line 'role = %s'",
+            app->config, role_name(app->role));
+    }
     if (role != app->role) {
         return cli_error(app->s, ERR_USAGE,
                          "%s logs in as another role; if that is intended, give --role %s",
@@ -249,7 +262,7 @@ enum err stage_fill(struct change *c)
     char path[CLI_PATH];
     if (app_has_file(c->stage, "pin", path)) {
         TRY(password_read_file(s, path, next));
-        REQUIRE(given.size == 0 || app_password_same(&given, next),
+        REQUIRE(given.size == 0 || password_same(&given, next),
                 cli_error(s, ERR_EXISTS,
                           "an interrupted run has saved another password in %s; finish it without "
                           "--new-pin-file",

@@ -31,6 +31,7 @@ struct declared_client {
 struct declared_assignment {
     const char *keyring;
     const struct declared_client *client;
+    const char *role; /* to record; if NULL, the client's */
     unsigned line;
 };
 

@@ -5,6 +5,7 @@
 #include "client/cli/command/operations.h"
 
 #define REPORT_MS 3000u /* members report their applied index once a second */
+#define ROLES_SINCE 9   /* the first cluster version that records a client's role */
 
 struct keyring_work {
     struct apply *a;
@@ -97,8 +98,23 @@ static enum err create(struct keyring_work *w)
     return step_take(&x, "%s%s%s", k->label, x.policies[0] != '\0' ? " with " : "", x.policies);
 }
 
-static enum err assign(struct keyring_work *w, const struct declared_client *c, const json_t *list)
+static enum err add_role(struct step *x, const char *role)
 {
+    json_auto_t *status = NULL;
+    TRY(step_read(x->a, x->at, "status", NULL, &status));
+    if (json_integer_value(json_object_get(status, "cluster_version")) >= ROLES_SINCE) {
+        x->ask.extra[x->ask.extra_count++] = (struct cli_extra){ .name = "role", .text = role };
+    }
+    return ERR_OK;
+}
+
+static enum err assign(struct keyring_work *w,
+                       const struct declared_assignment *wanted,
+                       const json_t *list)
+{
+    const struct declared_client *c = wanted->client;
+    const char *role = wanted->role != NULL ? wanted->role : c->role;
+    const json_t *row = step_row(list, "name", c->name);
     struct step x;
     char path[CLI_PATH];
     if (w->config[0] == '\0' &&
@@ -109,8 +125,19 @@ static enum err assign(struct keyring_work *w, const struct declared_client *c, 
         w->client_as[role_find(c->role)] = c->name;
     }
     step_begin(&x, w->a, w->a->serving, "keyring assign", w->k->label, c->name);
-    if (step_row(list, "name", c->name) != NULL) {
-        return ERR_OK;
+    if (row != NULL) {
+        const unsigned recorded = role_find(step_text(row, "role"));
+        if (role == NULL || recorded == role_find(role) || step_is(row, "role", "")) {
+            return ERR_OK;
+        }
+        REQUIRE(recorded < role_find(role),
+                cli_error(w->a->s, ERR_REFUSED,
+                          "client %s has the weaker role %s on keyring %s; to promote it, first "
+                          "run 'ringkeep keyring assign' with --role",
+                          c->name, role_name(recorded), w->k->label));
+    }
+    if (role != NULL && !w->a->planning) {
+        TRY(add_role(&x, role));
     }
     return step_take(&x, "%s to %s", w->k->label, c->name);
 }
@@ -125,7 +152,7 @@ static enum err assign_all(struct keyring_work *w)
     for (size_t i = 0; i < d->assignment_count; i++) {
         const struct declared_assignment *x = &d->assignments[i];
         if (strcmp(x->keyring, w->k->label) == 0) {
-            TRY(assign(w, x->client, list));
+            TRY(assign(w, x, list));
         }
     }
     return ERR_OK;
@@ -304,8 +331,7 @@ static enum err set_role(struct keyring_work *w, unsigned role, const char *file
     TRY(check_access(w, "role set"));
     TRY(read_password(w, w->k->pin_file, &officer));
     TRY(read_password(w, file, &password));
-    REQUIRE(officer.size != password.size ||
-                !memory_equal(officer.data, password.data, officer.size),
+    REQUIRE(!password_same(&officer, &password),
             cli_error(a->s, ERR_CONFIG,
                       "%s holds the officer's password of keyring %s; give the role its own", file,
                       label));

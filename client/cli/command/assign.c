@@ -57,6 +57,10 @@ enum err cli_assign(struct cli *s)
         ask.extra[0] = (struct cli_extra){ "clients", { NULL, 0 }, (const char *)names.data };
         ask.extra_count = 1;
     }
+    if (s->options.role != NULL) {
+        ask.extra[ask.extra_count++] =
+            (struct cli_extra){ .name = "role", .text = s->options.role };
+    }
     TRY(admin_command_ask(s, &ask, &r));
     TRY(output_reply(s, &r));
     const uint64_t lacking = admin_socket_number(&r, "not_assigned");

@@ -67,7 +67,7 @@ enum err operation_change_password(struct cli *s,
     if (e == ERR_REFUSED) {
         return cli_error(s, e,
                          "cannot change the password of keyring %s: the new password must differ "
-                         "from the current one",
+                         "from the current one, and from those of the other roles",
                          change->keyring);
     }
     if (e != ERR_OK) {
@@ -113,13 +113,13 @@ enum err cli_keyring_passwd(struct cli *s)
 static enum err login_above(struct cli *s,
                             struct ringkeep_client *c,
                             const uint8_t id[ID_SIZE],
-                            unsigned role)
+                            unsigned role,
+                            struct cli_password *p)
 {
-    PASSWORD_SCOPED p = { .size = 0 };
     const unsigned above = role == ROLE_KRCO ? ROLE_KRSO : ROLE_KRCO;
     const char *prompt = above == ROLE_KRSO ? "KRSO password" : "KRCO password";
-    TRY(password_get(s, "", prompt, false, &p));
-    return client_use_password(s, c, id, above, &p);
+    TRY(password_get(s, "", prompt, false, p));
+    return client_use_password(s, c, id, above, p);
 }
 
 static enum err take_role(struct cli *s, unsigned min_role, unsigned *role)
@@ -134,16 +134,23 @@ static enum err take_role(struct cli *s, unsigned min_role, unsigned *role)
 enum err cli_role_set(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
-    PASSWORD_SCOPED fresh = { .size = 0 };
+    PASSWORD_SCOPED officer = { .size = 0 }, fresh = { .size = 0 };
     uint8_t id[ID_SIZE];
     unsigned role = 0;
     TRY(take_role(s, ROLE_KRCO, &role));
     TRY(client_use_open(s, &c));
     TRY(client_use_keyring(s, c, s->argument[0], id));
-    TRY(login_above(s, c, id, role));
+    TRY(login_above(s, c, id, role, &officer));
     TRY(password_get(s, "new", "initial password of the role", true, &fresh));
-    const enum err e =
-        (enum err)ringkeep_set_role(c, id, role, fresh.data, fresh.size, flags_of(s));
+    enum err e = ERR_REFUSED;
+    if (role == ROLE_KRCO || !password_same(&officer, &fresh)) {
+        e = (enum err)ringkeep_set_role(c, id, role, fresh.data, fresh.size, flags_of(s));
+    }
+    if (e == ERR_REFUSED && role != ROLE_KRCO) {
+        return cli_error(s, e,
+                         "another role of keyring %s has this password; give the role %s its own",
+                         s->argument[0], role_name(role));
+    }
     if (e != ERR_OK) {
         return client_use_fail(s, e, "role set");
     }
@@ -170,6 +177,7 @@ static enum err preview_remove(struct cli *s,
 
 enum err cli_role_remove(struct cli *s)
 {
+    PASSWORD_SCOPED officer = { .size = 0 };
     CLIENT_SCOPED *c = NULL;
     uint8_t id[ID_SIZE];
     unsigned role = 0;
@@ -179,7 +187,7 @@ enum err cli_role_remove(struct cli *s)
     if (s->options.dry_run) {
         return preview_remove(s, c, id, role);
     }
-    TRY(login_above(s, c, id, role));
+    TRY(login_above(s, c, id, role, &officer));
     const enum err e = (enum err)ringkeep_remove_role(c, id, role);
     if (e != ERR_OK) {
         return client_use_fail(s, e, "role remove");

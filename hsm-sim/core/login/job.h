@@ -39,6 +39,7 @@ struct keymgr_job {
     /* Runs on the key manager thread, with the result of `work` in job->error. */
     enum err (*finish)(struct keymgr_job *job, struct keymgr_out *out);
     enum err error;
+    enum err refusal; /* why `work` made no change although the password matched */
     uint64_t life;
     const struct clock *clock;
     bool compared, matched; /* `work` reached the comparison; the password matched */
@@ -54,7 +55,6 @@ struct keymgr_job {
     unsigned role;
     struct { /* used by PASSWORD_ROTATE */
         unsigned step, target;
-        enum err result;
         bool changed;
     } rotation;
     unsigned ped_action;               /* enum ped_action */

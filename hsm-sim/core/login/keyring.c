@@ -9,6 +9,7 @@
 #include "hsm-sim/core/login/exemption.h"
 #include "hsm-sim/core/login/password.h"
 #include "hsm-sim/core/login/relogin.h"
+#include "hsm-sim/core/login/separation.h"
 #include "hsm-sim/core/login/session.h"
 #include "hsm-sim/core/state/memory.h"
 #include "hsm-sim/core/state/policy.h"
@@ -648,6 +649,11 @@ static enum err work_change(struct keymgr_job *job)
 {
     TRY(keymgr_keyring_compare(job));
     if (job->old) {
+        job->refusal = ERR_PIN_OLD;
+    } else {
+        job->refusal = separation_check(job, job->role);
+    }
+    if (job->refusal != ERR_OK) {
         return ERR_OK;
     }
     return set_password(job);
@@ -659,7 +665,7 @@ static enum err finish_password(struct keymgr_job *job, struct keymgr_out *out)
     struct record *r = &job->record;
     const bool replaced = kk_was_replaced(job);
     TRY(keymgr_keyring_settle(job, out));
-    REQUIRE(!job->old, ERR_PIN_OLD);
+    TRY(job->refusal);
     const struct record_row *changed = record_row_of(r, job->role);
     assert(changed != NULL);
     job->row = *changed; /* the reply describes the new password */

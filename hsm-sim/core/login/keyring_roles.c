@@ -9,6 +9,7 @@
 #include "hsm-sim/core/login/keyring.h"
 #include "hsm-sim/core/login/exemption.h"
 #include "hsm-sim/core/login/password.h"
+#include "hsm-sim/core/login/separation.h"
 #include "hsm-sim/core/login/session.h"
 #include "hsm-sim/core/state/memory.h"
 #include "hsm-sim/core/state/policy.h"
@@ -97,6 +98,7 @@ static enum err work_set(struct keymgr_job *job)
     struct record *r = &job->record;
     const bool none = bytes_all_zero(bytes_of(r->kk_id, ID_SIZE));
     const bool forced = (job->row.flags & RECORD_MUST_CHANGE) != 0;
+    TRY(separation_check(job, job->role));
     if (none && !forced) {
         TRY(keymgr_job_generate_kk(job));
     }

@@ -9,6 +9,7 @@
 #include "hsm-sim/core/login/exemption.h"
 #include "hsm-sim/core/login/keyring.h"
 #include "hsm-sim/core/login/password.h"
+#include "hsm-sim/core/login/separation.h"
 #include "hsm-sim/core/state/memory.h"
 #include "hsm-sim/core/state/seen.h"
 #include "sks/rotation.h"
@@ -22,16 +23,6 @@ static const struct {
     [CORE_ROTATION_END] = { ENVELOPE_ENTER, "old password of a keyring ended" },
     [CORE_ROTATION_REPLACE] = { ENVELOPE_REPLACE, "password of a keyring replaced" },
 };
-
-/* ERR_PIN_INCORRECT unless the row has the new password already. */
-static enum err compare_new(const struct keymgr_job *job, const struct record_row *row)
-{
-    uint8_t dk[RECORD_DK];
-    TRY(record_derive(row, job->owner_id, keymgr_new_pin(&job->pin[0]), dk));
-    const enum err e = record_row_compare(row, job->owner_id, dk);
-    bytes_wipe(dk, sizeof dk);
-    return e;
-}
 
 static enum err change_row(struct keymgr_job *job, const struct record_row *row)
 {
@@ -68,7 +59,7 @@ static enum err take_step(struct keymgr_job *job)
     if (job->old) {
         REQUIRE(step == CORE_ROTATION_BEGIN && target == job->role, ERR_PIN_OLD);
         /* Either the step is repeated, or this is a guess at the new password. */
-        job->matched = compare_new(job, row) == ERR_OK;
+        job->matched = separation_compare(job, row) == ERR_OK;
         return ERR_OK;
     }
     if (step == CORE_ROTATION_END && !overlaps) {
@@ -76,11 +67,14 @@ static enum err take_step(struct keymgr_job *job)
     }
     if (step == CORE_ROTATION_BEGIN) {
         REQUIRE((row->flags & RECORD_MUST_CHANGE) == 0, ERR_PIN_MUST_CHANGE);
-        const enum err repeated = compare_new(job, row);
+        const enum err repeated = separation_compare(job, row);
         if (repeated != ERR_PIN_INCORRECT) {
             return repeated;
         }
         REQUIRE(!overlaps, ERR_EXISTS);
+    }
+    if (step != CORE_ROTATION_END) {
+        TRY(separation_check(job, target));
     }
     return change(job);
 }
@@ -88,7 +82,7 @@ static enum err take_step(struct keymgr_job *job)
 static enum err work(struct keymgr_job *job)
 {
     TRY(keymgr_keyring_compare(job));
-    job->rotation.result = take_step(job);
+    job->refusal = take_step(job);
     return ERR_OK;
 }
 
@@ -96,7 +90,7 @@ static enum err finish(struct keymgr_job *job, struct keymgr_out *out)
 {
     TRY(keymgr_keyring_settle(job, out));
     REQUIRE(!ped_is_enrolled(job->k, &job->record, job->rotation.target), ERR_PED_REQUIRED);
-    TRY(job->rotation.result);
+    TRY(job->refusal);
     if (job->rotation.changed) {
         TRY(keymgr_record_reply(job->k, &job->record, out));
         keymgr_note(job->k, "admin", steps[job->rotation.step].audited, ERR_OK);

@@ -18,6 +18,7 @@
 #include "proto/frame.h"
 #include "proto/key/search.h"
 #include "sks/blob.h"
+#include "proto/role.h"
 #include "tests/lib/command_samples_rollover.h"
 #include "tests/lib/keyring_fixture.h"
 
@@ -473,6 +474,16 @@ ENTRY(second_key, RECOVERED(EDIT(edit_overlapping, sample_client_put(o, s, 81, "
 ENTRY(third_key, RECOVERED(EDIT(edit_overlapping, sample_client_put(o, s, 82, "neighbor"))))
 ENTRY(keys_replaced, RECOVERED(EDIT(edit_replacing, sample_client_put(o, s, 83, "neighbor"))))
 
+ENTRY(raise_9, RECOVERED(sample_cluster_raise(o, s, 9, 91)))
+static void edit_role(void *op)
+{
+    Ringkeep__Assign *assign = op;
+    assign->has_role = 1;
+    assign->role = ROLE_CU;
+}
+ENTRY(role_recorded, RECOVERED(EDIT(edit_role, sample_assign(o, s, 63, 83))))
+ENTRY(role_inherited, RECOVERED(EDIT(edit_replacing, sample_client_put(o, s, 84, "neighbor"))))
+
 static void (*const more[])(struct buf *, struct sample *) = {
     keyring,
     reset,
@@ -610,6 +621,9 @@ static void (*const more[])(struct buf *, struct sample *) = {
     second_key,
     third_key,
     keys_replaced,
+    raise_9,
+    role_recorded,
+    role_inherited,
 };
 #define MORE (sizeof(more) / sizeof(more[0]))
 

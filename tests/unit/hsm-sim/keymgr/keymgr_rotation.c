@@ -305,3 +305,31 @@ Test(keymgr_rotation, a_keyring_that_locks_exempts_nobody)
     cr_expect_eq(guess(exempt), LIMIT_MAX_FAIL);
     IS(log_in(OLD, exempt), ERR_PIN_LOCKED);
 }
+
+#define GENERATED "0123456789abcdef0123456789abcd"
+
+Test(keymgr_rotation, no_path_gives_a_weaker_role_the_generated_password_of_the_krco)
+{
+    OK(fixture_password(&c, &kr, ROLE_KRCO, CO, GENERATED, 0));
+    OK(fixture_handle(&c, &kr, ROLE_KRCO, GENERATED, &co));
+    IS(fixture_role_set(&c, &kr, co, ROLE_LCO, GENERATED, 0), ERR_REFUSED);
+    IS(fixture_password(&c, &kr, ROLE_CU, OLD, GENERATED, 0), ERR_REFUSED);
+    IS(BEGIN(CU, CU, OLD, GENERATED), ERR_REFUSED);
+    IS(REPLACE(CU, CU, OLD, GENERATED), ERR_REFUSED);
+    OK(BEGIN(KRCO, KRCO, GENERATED, NEW));
+    IS(BEGIN(CU, CU, OLD, GENERATED), ERR_REFUSED); /* it still works as the old one */
+    OK(log_in(OLD, 0));
+}
+
+Test(keymgr_rotation, the_krco_cannot_take_or_hand_out_the_password_of_another_role)
+{
+    IS(fixture_password(&c, &kr, ROLE_KRCO, CO, OLD, 0), ERR_REFUSED);
+    IS(BEGIN(KRCO, KRCO, CO, OLD), ERR_REFUSED);
+    OK(fixture_role_set(&c, &kr, co, ROLE_LCO, NEW, 0));
+    IS(REPLACE(KRCO, CU, CO, NEW), ERR_REFUSED);
+}
+
+Test(keymgr_rotation, a_password_change_is_no_free_guess_at_a_chosen_password)
+{
+    OK(fixture_password(&c, &kr, ROLE_CU, OLD, CO, 0));
+}
