@@ -261,8 +261,8 @@ int client_find_all(struct ringkeep_client *c,
                     bool linearizable,
                     struct client_catalogue **out)
 {
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_CHECK, .linearizable = linearizable,
-                      .out = (void *)out);
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_CHECK,
+                      .search = { .out = out, .linearizable = linearizable });
     return (int)find(client_route(c, keyring_id), keyring_id, linearizable, out);
 }
 

@@ -47,7 +47,7 @@ enum err client_guards_read(struct ringkeep_client *c,
         return ERR_OK;
     }
     if (client_is_virtual(c, keyring_id)) {
-        return (enum err)VIRTUAL_CALL(c, keyring_id, VIRTUAL_GUARDS, .out = out);
+        return (enum err)VIRTUAL_CALL(c, keyring_id, VIRTUAL_GUARDS, .guards = out);
     }
     enum err e = client_call_run(client_route(c, keyring_id), &r);
     if (e == ERR_OK) {
@@ -278,7 +278,7 @@ enum err client_grant_begin(struct client_grant *g,
         return ERR_OK;
     }
     if (client_is_virtual(c, keyring_id)) {
-        return (enum err)VIRTUAL_CALL(c, keyring_id, VIRTUAL_GRANT, .with = intent, .out = g);
+        return (enum err)VIRTUAL_CALL(c, keyring_id, VIRTUAL_GRANT, .grant = { g, intent });
     }
     struct plan p = { .client = client_route(c, keyring_id),
                       .grant = g,

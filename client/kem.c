@@ -113,8 +113,8 @@ int ringkeep_encapsulate(struct ringkeep_client *c,
                          ringkeep_object_cb cb,
                          void *arg)
 {
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_ENCAPSULATE, .key = &with->base, .with = with,
-                      .token = with->token, .cb = cb, .arg = arg, .out = out, .out_size = out_size);
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_ENCAPSULATE, .key = &with->base, .token = with->token,
+                      .cb = cb, .arg = arg, .encapsulate = { with, out, out_size });
     BUF_SCOPED list = { 0 };
     c = client_route(c, keyring_id);
     if (with->template_size > LIMIT_TEMPLATE) {
@@ -134,7 +134,7 @@ int ringkeep_decapsulate(struct ringkeep_client *c,
                          ringkeep_object_cb cb,
                          void *arg)
 {
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_DECAPSULATE, .key = &with->by, .with = with,
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_DECAPSULATE, .key = &with->by, .unwrap = with,
                       .token = with->token, .cb = cb, .arg = arg);
     c = client_route(c, keyring_id);
     Ringkeep__Decapsulate m = RINGKEEP__DECAPSULATE__INIT;

@@ -27,8 +27,8 @@ int ringkeep_wrap_with(struct ringkeep_client *c,
                        void *out,
                        size_t *out_size)
 {
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_WRAP, .with = with, .key = &with->by,
-                      .other = &with->key, .out = out, .out_size = out_size);
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_WRAP, .key = &with->by, .other = &with->key,
+                      .wrap = { with, out, out_size });
     c = client_route(c, keyring_id);
     Ringkeep__Wrap m = RINGKEEP__WRAP__INIT;
     Ringkeep__KeyRef wrapping, wrapped;
@@ -85,7 +85,7 @@ int client_unwrap(struct ringkeep_client *c,
                   const struct ringkeep_unwrapping *with,
                   struct client_claim claim)
 {
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_UNWRAP, .key = &with->by, .with = with,
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_UNWRAP, .key = &with->by, .unwrap = with,
                       .token = with->token, .claim = claim.message, .cb = claim.cb,
                       .arg = claim.arg);
     c = client_route(c, keyring_id);
@@ -183,7 +183,7 @@ int ringkeep_derive_with(struct ringkeep_client *c,
                          ringkeep_object_cb cb,
                          void *arg)
 {
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_DERIVE, .key = &with->base, .with = with,
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_DERIVE, .key = &with->base, .derive = with,
                       .token = with->token, .cb = cb, .arg = arg);
     c = client_route(c, keyring_id);
     Ringkeep__Derive m;
@@ -224,7 +224,7 @@ int ringkeep_copy(struct ringkeep_client *c,
                   void *arg)
 {
     RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_COPY, .key = object, .token = token,
-                      .data = bytes_of(template_tlv, template_size), .cb = cb, .arg = arg);
+                      .attributes = bytes_of(template_tlv, template_size), .cb = cb, .arg = arg);
     c = client_route(c, keyring_id);
     Ringkeep__Copy m = RINGKEEP__COPY__INIT;
     struct creation k = { 0 };
@@ -288,7 +288,7 @@ int ringkeep_reveal(struct ringkeep_client *c,
                     void *out,
                     size_t *out_size)
 {
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_REVEAL, .key = key, .out = out, .out_size = out_size);
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_REVEAL, .key = key, .reveal = { out, out_size });
     c = client_route(c, keyring_id);
     Ringkeep__Reveal m = RINGKEEP__REVEAL__INIT;
     Ringkeep__KeyRef ref;
@@ -382,8 +382,8 @@ int ringkeep_key_authorize(struct ringkeep_client *c,
                            size_t size,
                            uint8_t authorization[16])
 {
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_KEY_AUTHORIZE, .with = object_id, .out = authorization,
-                      .data = bytes_of(data, size));
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_KEY_AUTHORIZE,
+                      .authorize = { object_id, bytes_of(data, size), authorization });
     c = client_route(c, keyring_id);
     Ringkeep__KeyAuthorize m = RINGKEEP__KEY_AUTHORIZE__INIT;
     struct sealing s = { .keyring_id = keyring_id, .data = bytes_of(data, size) };
@@ -412,7 +412,7 @@ int ringkeep_key_release(struct ringkeep_client *c,
                          const uint8_t keyring_id[16],
                          const uint8_t authorization[16])
 {
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_KEY_RELEASE, .with = authorization);
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_KEY_RELEASE, .authorization = authorization);
     c = client_route(c, keyring_id);
     Ringkeep__KeyRelease m = RINGKEEP__KEY_RELEASE__INIT;
     struct client_request r = { CLIENT_REQUEST(keyring_id, KEY_RELEASE, m),
@@ -426,7 +426,7 @@ int ringkeep_audit_note(struct ringkeep_client *c,
                         const void *text,
                         size_t size)
 {
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_AUDIT_NOTE, .data = bytes_of(text, size));
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_AUDIT_NOTE, .note = bytes_of(text, size));
     c = client_route(c, keyring_id);
     Ringkeep__AuditNote m = RINGKEEP__AUDIT_NOTE__INIT;
     struct client_request r = { CLIENT_REQUEST(keyring_id, AUDIT_NOTE, m),

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The client's side of the login protocol (docs/internals/formats.md 3): envelope, reply
  * and ticket. The password is held in one envelope_pin that is wiped on every return. Only the
- * ticket and its secret ts are kept, unless `relogin` is set (client/link/relogin.h). */
+ * ticket and its secret ts are kept, unless the login has a password source
+ * (client/link/relogin.h). */
 #include "client/login.h"
 
 #include <string.h>
@@ -12,7 +13,6 @@
 #include "client/link/pool.h"
 #include "proto/wire.h"
 #include "client/base/text.h"
-#include "client/ha/group.h"
 #include "client/link/hello.h"
 #include "client/link/session.h"
 #include "client/route.h"
@@ -29,6 +29,7 @@ struct attempt {
     const uint8_t *keyring_id;
     unsigned role;
     struct bytes password, new_password;
+    struct client_source source;
     const uint8_t *object_id; /* the key to authorize, or NULL for a login */
     bool change;
     bool end_sessions;
@@ -36,7 +37,7 @@ struct attempt {
     bool outcome_unknown;          /* an earlier attempt may have changed the password */
     bool logged_out;               /* the change ended the existing logins */
     uint64_t serial;               /* of the new login; 0 until it has succeeded */
-    uint64_t repeats;              /* serial of the login that this one repeats, or 0 */
+    uint64_t repeats;              /* id of the login that this one repeats or completes, or 0 */
     const uint8_t *ts;             /* that login's secret, or NULL */
     bool spare;                    /* a spare challenge is allowed; afterwards, one was used */
     bool has_verdict, may_relogin; /* from the reply; members before 0.6.0 give no verdict */
@@ -96,24 +97,54 @@ static enum err seal_password(const struct client_call *call,
     return envelope_pin_seal_to(client_challenge_key(ch), packed, &s->pin, s->envelope);
 }
 
-static enum err log_in_again(struct ringkeep_client *c,
-                             const struct client_keyring *k,
-                             uint64_t timeout_ms);
+static enum err log_in_again(struct ringkeep_client *c, const struct client_presentation *p);
 
 /* With the lock: replaces the keyring's login by one that has no ticket yet. */
 static void begin_login(struct ringkeep_client *c,
                         struct client_login *login,
-                        const struct attempt *a,
-                        const uint8_t *ts)
+                        const struct attempt *a)
 {
-    client_login_forget(login);
-    login->serial = ++c->next_serial;
+    (void)client_relogin_event(c, login, ON_LOGOUT);
     login->role = a->role;
-    memcpy(login->ts, ts, ENVELOPE_TS);
-    if (a->may_relogin && c->config.relogin) {
-        login->relogin.run = log_in_again;
-        client_relogin_keep(&login->relogin.password, a->password);
+    login->relogin = (struct client_relogin){ .machine.source = a->source.kind,
+                                              .source = a->source,
+                                              .id = ++c->next_serial,
+                                              .run = log_in_again };
+    client_relogin_keep(&login->relogin, a->password);
+}
+
+/* Without a verdict, a repeated login loses its session keys, which only an HA group accepts. */
+static bool may_keep(const struct attempt *a)
+{
+    if (a->has_verdict) {
+        return a->may_relogin;
     }
+    return a->repeats != 0 || a->source.kind == SOURCE_SHARED;
+}
+
+/* With the lock: exchanges *ticket for the login's old one. */
+static enum err install_ticket(struct ringkeep_client *c,
+                               struct attempt *a,
+                               struct buf *ticket,
+                               const uint8_t *ts)
+{
+    struct client_keyring *k = client_keyring_find(c, a->keyring_id, true);
+    REQUIRE(k != NULL, ERR_NOMEM);
+    if (a->repeats == 0) {
+        begin_login(c, &k->login, a);
+    }
+    /* A repetition must not undo a logout that another thread has made meanwhile. */
+    REQUIRE(a->repeats == 0 || a->repeats == k->login.relogin.id, ERR_LOGIN_REQUIRED);
+    TRY(client_relogin_accept(c, k, may_keep(a)));
+    const struct buf old = k->login.ticket;
+    k->login.ticket = *ticket;
+    *ticket = old;
+    memcpy(k->login.ts, ts, ENVELOPE_TS);
+    a->serial = k->login.serial;
+    k->login.got_ms = clock_boot_ms(clock_system());
+    k->login.refresh_at_ms = client_trust_refresh_at(&c->trust, k->login.got_ms);
+    c->epoch_has_login = true;
+    return ERR_OK;
 }
 
 static enum err keep_ticket(struct ringkeep_client *c,
@@ -124,24 +155,9 @@ static enum err keep_ticket(struct ringkeep_client *c,
     BUF_SCOPED copy = { 0 };
     TRY(buf_append(&copy, ticket, CLIENT_TICKET));
     client_lock(c);
-    struct client_keyring *k = client_keyring_find(c, a->keyring_id, true);
-    if (k != NULL && a->repeats == 0) {
-        begin_login(c, &k->login, a, ts);
-        k->governed = c->config.relogin && a->has_verdict;
-    }
-    /* A repetition must not undo a logout that another thread has made meanwhile. */
-    if (k != NULL && (a->repeats == 0 || a->repeats == k->login.serial)) {
-        const struct buf old = k->login.ticket;
-        k->login.ticket = copy;
-        copy = old;
-        a->serial = k->login.serial;
-        k->login.got_ms = clock_boot_ms(clock_system());
-        k->login.refresh_at_ms = client_trust_refresh_at(&c->trust, k->login.got_ms);
-        c->epoch_has_login = true;
-    }
+    const enum err e = install_ticket(c, a, &copy, ts);
     client_unlock(c);
-    REQUIRE(k != NULL, ERR_NOMEM);
-    return ERR_OK;
+    return e;
 }
 
 enum err client_login_adopt(struct ringkeep_client *c,
@@ -170,7 +186,7 @@ static enum err take_reply(struct client_call *call,
                            const struct Ringkeep__Reply *reply)
 {
     struct envelope_pinned pins;
-    if (!reply->has_login_reply || (!a->change && !reply->has_ticket)) {
+    if (!reply->has_login_reply || (!a->change && reply->ticket.len == 0)) {
         client_call_break(call);
         return ERR_PROTOCOL;
     }
@@ -186,8 +202,6 @@ static enum err take_reply(struct client_call *call,
     if (a->change) {
         return ERR_OK;
     }
-    /* The policies may have changed since the password was kept. */
-    REQUIRE(a->repeats == 0 || reply->may_relogin || !reply->has_may_relogin, ERR_POLICY);
     a->has_verdict = reply->has_may_relogin;
     a->may_relogin = reply->may_relogin;
     return keep_ticket(call->client, a, wire_bytes(reply->ticket), s->pin.ts);
@@ -248,26 +262,28 @@ static enum err attempt_login(struct client_call *call, void *arg)
     return exchange_password(call, a);
 }
 
-static enum err log_in_again(struct ringkeep_client *c,
-                             const struct client_keyring *k,
-                             uint64_t timeout_ms)
+static enum err run_login(struct ringkeep_client *c, struct attempt *a, uint64_t timeout_ms)
 {
-    SECRET_SCOPED password = { 0 }, ts = { 0 };
-    TRY(secret_copy(&password, secret_bytes(&k->login.relogin.password)));
-    TRY(secret_copy(&ts, bytes_of(k->login.ts, ENVELOPE_TS)));
-    struct attempt a = { .keyring_id = k->id,
-                         .role = k->login.role,
-                         .password = secret_bytes(&password),
-                         .repeats = k->login.serial,
-                         .ts = ts.data };
-    struct client_request r = { .attempt = attempt_login, .arg = &a, .timeout_ms = timeout_ms };
-    client_unlock(c);
-    /* A password check takes longer than an HA group allows for a signature. */
-    const uint64_t before = client_set_group_timeout(LIMIT_REQUEST_MS);
-    const enum err e = client_call_run(c, &r);
-    (void)client_set_group_timeout(before);
-    client_lock(c);
-    return e;
+    struct client_request r = { .attempt = attempt_login, .arg = a, .timeout_ms = timeout_ms };
+    TRY(client_call_run(c, &r));
+    if (a->ts == NULL) { /* this may be the cluster's first answer */
+        client_lock(c);
+        client_pool_resolve_all(c);
+        client_unlock(c);
+        client_confirm_slots(c);
+    }
+    return ERR_OK;
+}
+
+static enum err log_in_again(struct ringkeep_client *c, const struct client_presentation *p)
+{
+    struct attempt a = { .keyring_id = p->keyring->id,
+                         .role = p->role,
+                         .password = secret_bytes(&p->password),
+                         .repeats = p->id,
+                         .ts = p->ts.data };
+    GROUP_TIMEOUT(LIMIT_REQUEST_MS); /* a password check takes longer than a signature */
+    return run_login(c, &a, p->timeout_ms);
 }
 
 static enum err attempt_probe(struct client_call *call, void *arg)
@@ -368,8 +384,8 @@ int ringkeep_context_login(struct ringkeep_client *c,
                            size_t size,
                            uint8_t authorization[16])
 {
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_CONTEXT_LOGIN, .with = object_id,
-                      .data = bytes_of(password, size), .out = authorization);
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_CONTEXT_LOGIN,
+                      .authorize = { object_id, bytes_of(password, size), authorization });
     c = client_route(c, keyring_id);
     Ringkeep__Login m = RINGKEEP__LOGIN__INIT;
     CONTEXT_SCOPED x = { .message = &m };
@@ -421,28 +437,67 @@ static bool size_ok(size_t size)
     return size >= 1 && size <= LIMIT_PASSWORD;
 }
 
+enum err client_login_with(struct ringkeep_client *c,
+                           const uint8_t keyring_id[ID_SIZE],
+                           const struct client_credentials *with)
+{
+    struct attempt a = { .keyring_id = keyring_id,
+                         .role = with->role,
+                         .password = with->password,
+                         .source = with->source };
+    REQUIRE(size_ok(with->password.size), ERR_PIN_LENGTH);
+    return run_login(c, &a, 0);
+}
+
+enum err client_login_defer(struct ringkeep_client *c,
+                            const uint8_t keyring_id[ID_SIZE],
+                            const struct client_credentials *with)
+{
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_LOGIN_DEFER, .login = with);
+    const struct attempt a = { .role = with->role,
+                               .password = with->password,
+                               .source = with->source };
+    bool pending = false;
+    c = client_route(c, keyring_id);
+    client_lock(c);
+    struct client_keyring *k = client_keyring_find(c, keyring_id, true);
+    if (k != NULL) {
+        begin_login(c, &k->login, &a);
+        k->login.relogin.wrong_at = with->wrong_at;
+        (void)client_relogin_event(c, &k->login, ON_DEFERRAL);
+        pending = k->login.relogin.machine.state == LOGIN_PENDING;
+    }
+    client_unlock(c);
+    REQUIRE(pending, ERR_NOMEM);
+    return ERR_OK;
+}
+
+enum err client_login_complete(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE])
+{
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_LOGIN_COMPLETE);
+    enum err e = ERR_LOGIN_REQUIRED;
+    c = client_route(c, keyring_id);
+    client_lock(c);
+    struct client_keyring *k = client_keyring_find(c, keyring_id, false);
+    if (k != NULL) {
+        e = client_relogin_complete(c, k);
+    }
+    client_unlock(c);
+    return e;
+}
+
 int ringkeep_login(struct ringkeep_client *c,
                    const uint8_t keyring_id[16],
                    unsigned role,
                    const void *password,
                    size_t size)
 {
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_LOGIN, .number = role,
-                      .data = bytes_of(password, size));
-    c = client_route(c, keyring_id);
-    struct attempt a = { .keyring_id = keyring_id,
-                         .role = role,
-                         .password = bytes_of(password, size) };
-    struct client_request r = { .attempt = attempt_login, .arg = &a };
-    if (!size_ok(size)) {
-        return ERR_PIN_LENGTH;
-    }
-    TRY(client_call_run(c, &r));
-    client_lock(c);
-    client_pool_resolve_all(c);
-    client_unlock(c);
-    client_confirm_slots(c);
-    return ERR_OK;
+    const struct client_credentials with = { .role = role,
+                                             .password = bytes_of(password, size),
+                                             .source.kind =
+                                                 c->config.relogin ? SOURCE_KEPT : SOURCE_NONE };
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_LOGIN, .login = &with);
+    return (int)client_login_with(client_route(c, keyring_id), keyring_id, &with);
 }
 
 /* After a password change, replaces the kept password, or erases it if the logins are to end. */
@@ -450,49 +505,41 @@ static void update_kept(struct ringkeep_client *c, const struct attempt *a)
 {
     client_lock(c);
     struct client_keyring *k = client_keyring_find(c, a->keyring_id, false);
-    if (k != NULL && k->login.role == a->role && k->login.relogin.password.size > 0) {
+    if (k != NULL && k->login.role == a->role && k->login.relogin.machine.source == SOURCE_KEPT) {
         if (a->end_sessions) {
-            secret_drop(&k->login.relogin.password);
+            (void)client_relogin_event(c, &k->login, ON_WITHDRAWAL);
         } else {
-            client_relogin_keep(&k->login.relogin.password, a->new_password);
+            client_relogin_keep(&k->login.relogin, a->new_password);
         }
     }
     client_unlock(c);
 }
 
-static bool keeps_password(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE])
+struct client_login_status client_login_status(struct ringkeep_client *c,
+                                               const uint8_t keyring_id[ID_SIZE])
 {
-    client_lock(c);
-    const struct client_keyring *k = client_keyring_find(c, keyring_id, false);
-    const bool keeps = k != NULL && k->login.relogin.password.size > 0;
-    client_unlock(c);
-    return keeps;
-}
-
-bool client_login_repeatable(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE])
-{
-    if (!client_is_virtual(c, keyring_id)) {
-        return keeps_password(client_route(c, keyring_id), keyring_id);
+    struct client_login_status status = { 0 };
+    if (client_is_virtual(c, keyring_id)) {
+        (void)VIRTUAL_CALL(c, keyring_id, VIRTUAL_LOGIN_STATUS, .status = &status);
+        return status;
     }
-    bool any = false;
-    struct ha_group *g = ha_find(c, keyring_id);
-    HA_EACH (g, m) {
-        if (keeps_password(m->client, m->id)) {
-            any = true;
-        } else if (client_login_governed(m->client, m->id)) {
-            return false;
+    const uint64_t max_age_ms =
+        (uint64_t)3600000 * policy_find(POLICY_OF_KEYRING, POLICY_TICKET_HOURS)->max;
+    c = client_route(c, keyring_id);
+    client_lock(c);
+    struct client_keyring *k = client_keyring_find(c, keyring_id, false);
+    if (k != NULL) {
+        struct client_login *login = &k->login;
+        if (login->ticket.size > 0 && clock_boot_ms(clock_system()) - login->got_ms >= max_age_ms) {
+            (void)client_relogin_event(c, login, ON_END);
         }
+        status.role = login->serial == 0 ? 0 : login->role;
+        status.has_ticket = login->ticket.size > 0;
+        status.has_source = login->relogin.machine.source != SOURCE_NONE;
+        status.refused = login->relogin.refused;
     }
-    return any;
-}
-
-bool client_login_governed(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE])
-{
-    client_lock(c);
-    const struct client_keyring *k = client_keyring_find(c, keyring_id, false);
-    const bool governed = k != NULL && k->governed;
     client_unlock(c);
-    return governed;
+    return status;
 }
 
 /* Logs in again if a password change ended the caller's login unasked. That happens when an empty
@@ -544,10 +591,9 @@ static enum err log_out(struct ringkeep_client *c, const uint8_t keyring_id[ID_S
     struct client_keyring *k = client_keyring_find(c, keyring_id, false);
     const bool was = k != NULL && k->login.serial != 0;
     if (k != NULL) {
-        k->governed = false;
+        (void)client_relogin_event(c, &k->login, ON_LOGOUT);
     }
     if (was) {
-        client_login_forget(&k->login);
         client_catalogue_drop(k->catalogue);
         k->catalogue = NULL;
         client_session_logout(c, keyring_id, waits);
@@ -572,31 +618,11 @@ enum err client_logout_unconfirmed(struct ringkeep_client *c, const uint8_t keyr
 
 unsigned ringkeep_login_role(struct ringkeep_client *c, const uint8_t keyring_id[16])
 {
-    if (client_is_virtual(c, keyring_id)) {
-        return (unsigned)VIRTUAL_CALL(c, keyring_id, VIRTUAL_LOGIN_ROLE);
-    }
-    c = client_route(c, keyring_id);
-    client_lock(c);
-    const struct client_keyring *k = client_keyring_find(c, keyring_id, false);
-    const unsigned role = k == NULL || k->login.serial == 0 ? 0 : k->login.role;
-    client_unlock(c);
-    return role;
+    return client_login_status(c, keyring_id).role;
 }
 
 bool ringkeep_logged_in(struct ringkeep_client *c, const uint8_t keyring_id[16])
 {
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_LOGIN_ROLE);
-    c = client_route(c, keyring_id);
-    client_lock(c);
-    struct client_keyring *k = client_keyring_find(c, keyring_id, false);
-    bool in = k != NULL && k->login.serial != 0;
-    const uint64_t max_age_ms =
-        (uint64_t)3600000 * policy_find(POLICY_OF_KEYRING, POLICY_TICKET_HOURS)->max;
-    if (in && k->login.relogin.password.size == 0 &&
-        clock_boot_ms(clock_system()) - k->login.got_ms >= max_age_ms) {
-        client_login_forget(&k->login);
-        in = false;
-    }
-    client_unlock(c);
-    return in;
+    const struct client_login_status status = client_login_status(c, keyring_id);
+    return status.role != 0 && !status.refused;
 }

@@ -59,11 +59,33 @@ enum err client_login_adopt(struct ringkeep_client *c,
                             const uint8_t keyring_id[ID_SIZE],
                             unsigned role,
                             struct bytes login) MUST_USE;
-/* Whether client/link/relogin.h decides on repeating the keyring's login, so that an HA group must
- * not. That holds from a login until the logout, even after a refusal. */
-bool client_login_governed(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE]);
-/* Whether `relogin` has kept the login's password. In an HA group, no keyring may have objected. */
-bool client_login_repeatable(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE]);
+
+struct client_credentials {
+    unsigned role;
+    struct bytes password; /* empty for SOURCE_FILE */
+    struct client_source source;
+    uint64_t wrong_at; /* for a deferral: see struct client_relogin */
+};
+/* ringkeep_login at a real keyring of this cluster, with a choice of the password source. */
+enum err client_login_with(struct ringkeep_client *c,
+                           const uint8_t keyring_id[ID_SIZE],
+                           const struct client_credentials *with) MUST_USE;
+/* Begins a pending login, which needs a source. It gives no access before client_login_complete. */
+enum err client_login_defer(struct ringkeep_client *c,
+                            const uint8_t keyring_id[ID_SIZE],
+                            const struct client_credentials *with) MUST_USE;
+/* Gets a ticket for a login that has none. Concurrent callers share one attempt and its result. */
+enum err client_login_complete(struct ringkeep_client *c,
+                               const uint8_t keyring_id[ID_SIZE]) MUST_USE;
+struct client_login_status {
+    unsigned role; /* 0 until a core has accepted the login, and once it cannot be repeated */
+    bool has_ticket;
+    bool has_source; /* in an HA group: at every keyring that has a ticket */
+    bool refused;
+};
+struct client_login_status client_login_status(struct ringkeep_client *c,
+                                               const uint8_t keyring_id[ID_SIZE]);
+
 /* A new password, as normalized by client_login_new (proto/password.h). That function returns
  * ERR_PIN_LENGTH for a bad length, and ERR_REFUSED for a control or invisible character. */
 struct client_new_password {

@@ -11,7 +11,7 @@ enum err client_open_inherited(struct ringkeep_client *parent,
                                struct ringkeep_client **out) MUST_USE;
 /* Passes on what a child may be unable to find out again: pins, slots and members' addresses. */
 void client_inherit(struct ringkeep_client *c, struct ringkeep_client *parent);
-/* For a caller with a thread that logs in and makes blocking calls regularly. The client then
+/* For a caller with a thread that calls client_check_keyring regularly. The client then
  * ignores `relogin`, and its queues never block to renew the certificate. */
 void client_supervise(struct ringkeep_client *c);
 

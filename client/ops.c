@@ -155,7 +155,7 @@ int client_generate(struct ringkeep_client *c,
                     const struct ringkeep_keygen_params *with,
                     struct client_claim claim)
 {
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_GENERATE, .with = with, .token = with->token,
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_GENERATE, .generate = with, .token = with->token,
                       .claim = claim.message, .cb = claim.cb, .arg = claim.arg);
     c = client_route(c, keyring_id);
     Ringkeep__Generate m;
@@ -251,7 +251,7 @@ int client_import(struct ringkeep_client *c,
                   const struct ringkeep_material *with,
                   struct client_claim claim)
 {
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_IMPORT, .with = with, .token = with->token,
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_IMPORT, .material = with, .token = with->token,
                       .claim = claim.message, .cb = claim.cb, .arg = claim.arg);
     c = client_route(c, keyring_id);
     Ringkeep__Import m = RINGKEEP__IMPORT__INIT;
@@ -315,7 +315,7 @@ int client_create_public(struct ringkeep_client *c,
                          struct bytes list,
                          struct client_claim claim)
 {
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_CREATE_PUBLIC, .token = true, .data = list,
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_CREATE_PUBLIC, .token = true, .attributes = list,
                       .claim = claim.message, .cb = claim.cb, .arg = claim.arg);
     c = client_route(c, keyring_id);
     Ringkeep__CreatePublic m = RINGKEEP__CREATE_PUBLIC__INIT;
@@ -397,7 +397,7 @@ int ringkeep_change(struct ringkeep_client *c,
                     void *arg)
 {
     RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_CHANGE, .key = key, .token = key->blob == NULL,
-                      .data = bytes_of(template_tlv, template_size), .cb = cb, .arg = arg);
+                      .attributes = bytes_of(template_tlv, template_size), .cb = cb, .arg = arg);
     c = client_route(c, keyring_id);
     Ringkeep__SetAttributes m = RINGKEEP__SET_ATTRIBUTES__INIT;
     Ringkeep__Write write = RINGKEEP__WRITE__INIT;
@@ -561,8 +561,8 @@ int ringkeep_operate_with(struct ringkeep_client *c,
     if (client_stream_takes(with)) {
         return client_stream(c, keyring_id, with, out, out_size);
     }
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_OPERATE, .with = with, .key = &with->key, .out = out,
-                      .out_size = out_size);
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_OPERATE, .key = &with->key,
+                      .use = { with, out, out_size, NULL });
     c = client_route(c, keyring_id);
     Ringkeep__Operate m;
     Ringkeep__KeyRef ref;
@@ -658,7 +658,7 @@ int ringkeep_random(struct ringkeep_client *c, void *out, size_t size)
         group = random_group(c);
     }
     if (group != NULL) {
-        return VIRTUAL_CALL(c, group, VIRTUAL_RANDOM, .out = out, .number = size);
+        return VIRTUAL_CALL(c, group, VIRTUAL_RANDOM, .random = { out, size });
     }
     uint8_t *at = out;
     const uint8_t *keyring_id = NULL;

@@ -70,8 +70,8 @@ int ringkeep_part(struct ringkeep_client *c,
                   size_t size,
                   struct ringkeep_parts *state)
 {
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_PART, .operation = operation, .key = key,
-                      .number = mechanism, .out = state, .data = bytes_of(data, size));
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_PART, .key = key,
+                      .part = { operation, mechanism, bytes_of(data, size), state });
     c = client_route(c, keyring_id);
     Ringkeep__Part m = RINGKEEP__PART__INIT;
     Ringkeep__KeyRef ref = RINGKEEP__KEY_REF__INIT;
@@ -104,8 +104,8 @@ int ringkeep_finish(struct ringkeep_client *c,
                     void *out,
                     size_t *out_size)
 {
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_FINISH, .with = use, .key = &use->key, .parts = state,
-                      .out = out, .out_size = out_size);
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_FINISH, .key = &use->key,
+                      .use = { use, out, out_size, state });
     c = client_route(c, keyring_id);
     Ringkeep__Operate m;
     Ringkeep__KeyRef ref;
@@ -149,9 +149,8 @@ int ringkeep_digest(struct ringkeep_client *c,
                     void *out,
                     size_t *out_size)
 {
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_DIGEST, .key = key, .number = mechanism,
-                      .second_out = state, .data = bytes_of(data, size), .out = out,
-                      .out_size = out_size);
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_DIGEST, .key = key,
+                      .digest = { mechanism, bytes_of(data, size), state, out, out_size });
     c = client_route(c, keyring_id);
     Ringkeep__KeyRef ref;
     struct ringkeep_parts so_far = *state;

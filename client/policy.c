@@ -40,7 +40,7 @@ int ringkeep_policies_within(struct ringkeep_client *c,
                              uint32_t *abilities,
                              uint64_t timeout_ms)
 {
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_POLICIES, .out = out, .second_out = abilities,
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_POLICIES, .policies = { out, abilities },
                       .optional = timeout_ms != 0);
     c = client_route(c, keyring_id);
     Ringkeep__PolicyList m = RINGKEEP__POLICY_LIST__INIT;

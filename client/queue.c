@@ -163,7 +163,8 @@ int ringkeep_queue_operate(struct ringkeep_queue *q,
                            void *arg)
 {
     if (q->group != NULL) {
-        return (int)q->client->groups->queue_submit(q->group, VIRTUAL_OPERATE, use, cb, arg);
+        const struct virtual_call call = { .op = VIRTUAL_OPERATE, .use.with = use };
+        return (int)q->client->groups->queue_submit(q->group, &call, cb, arg);
     }
     struct queue_entry *p = NULL;
     TRY(prepare_entry(q, &p));
@@ -188,7 +189,8 @@ int ringkeep_queue_generate(struct ringkeep_queue *q,
                             void *arg)
 {
     if (q->group != NULL) {
-        return (int)q->client->groups->queue_submit(q->group, VIRTUAL_GENERATE, params, cb, arg);
+        const struct virtual_call call = { .op = VIRTUAL_GENERATE, .generate = params };
+        return (int)q->client->groups->queue_submit(q->group, &call, cb, arg);
     }
     struct queue_entry *p = NULL;
     TRY(prepare_entry(q, &p));
@@ -203,7 +205,8 @@ int ringkeep_queue_derive(struct ringkeep_queue *q,
                           void *arg)
 {
     if (q->group != NULL) {
-        return (int)q->client->groups->queue_submit(q->group, VIRTUAL_DERIVE, with, cb, arg);
+        const struct virtual_call call = { .op = VIRTUAL_DERIVE, .derive = with };
+        return (int)q->client->groups->queue_submit(q->group, &call, cb, arg);
     }
     struct queue_entry *p = NULL;
     TRY(prepare_entry(q, &p));

@@ -216,8 +216,8 @@ int ringkeep_roles_bounds(struct ringkeep_client *c,
                           struct ringkeep_pin_bounds *bounds,
                           uint64_t timeout_ms)
 {
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_ROLES, .out = out, .number = capacity,
-                      .out_size = count, .second_out = bounds, .optional = timeout_ms != 0);
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_ROLES, .roles = { out, capacity, count, bounds },
+                      .optional = timeout_ms != 0);
     c = client_route(c, keyring_id);
     struct client_request r = { .keyring_id = keyring_id,
                                 .attempt = attempt_roles,

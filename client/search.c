@@ -253,7 +253,7 @@ int ringkeep_look_up(struct ringkeep_client *c,
                      const struct ringkeep_filter *filter,
                      struct client_catalogue **out)
 {
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_CHECK, .with = filter, .out = (void *)out);
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_CHECK, .search = { .out = out, .filter = filter });
     BUF_SCOPED indexed = { 0 };
     struct ringkeep_filter sent = *filter;
     size_t max_count = LIMIT_OBJECTS_PER_KEYRING;

@@ -155,8 +155,8 @@ static int run(struct ringkeep_client *c,
                void *out,
                size_t *size)
 {
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_OPERATE, .with = use, .key = &use->key, .out = out,
-                      .out_size = size);
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_OPERATE, .key = &use->key,
+                      .use = { use, out, size, NULL });
     if (use->mechanism == CKM_ML_DSA) {
         struct digest_run *hash = NULL;
         TRY(client_mu_begin(c, keyring_id, use, &hash));

@@ -13,12 +13,14 @@
 
 struct task {
     uv_timer_t timer;
+    uv_async_t wakeup; /* of a login check */
     struct gateway *gateway;
     struct gateway_mount *mount;
     struct gateway_pool *pool;
     executor_work_cb work;
     unsigned pause_ms; /* delay until the next run; `work` may change it */
-    bool stopped;
+    bool stopped, running;
+    bool wanted; /* a wakeup arrived while it was running */
 };
 
 struct upkeep {
@@ -87,14 +89,34 @@ static void on_due(uv_timer_t *timer);
 static void on_done(void *arg)
 {
     struct task *t = arg;
-    (void)uv_timer_start(&t->timer, on_due, t->pause_ms, 0);
+    (void)uv_timer_start(&t->timer, on_due, t->wanted ? 0 : t->pause_ms, 0);
+    t->running = t->wanted = false;
+}
+
+static void run(struct task *t)
+{
+    t->running = true;
+    if (gateway_pool_post(t->pool, 0, t->work, on_done, t) != ERR_OK) {
+        on_done(t);
+    }
 }
 
 static void on_due(uv_timer_t *timer)
 {
     struct task *t = timer->data;
-    if (!t->stopped && gateway_pool_post(t->pool, 0, t->work, on_done, t) != ERR_OK) {
-        on_done(t);
+    if (!t->stopped) {
+        run(t);
+    }
+}
+
+/* A request waits for a login, and needs it even while the gateway is stopping. */
+static void on_wakeup(uv_async_t *wakeup)
+{
+    struct task *t = wakeup->data;
+    t->wanted = t->running;
+    if (!t->running) {
+        (void)uv_timer_stop(&t->timer);
+        run(t);
     }
 }
 
@@ -103,7 +125,10 @@ static void start(struct task *t, struct task plan)
     *t = plan;
     t->pause_ms = LIMIT_GATEWAY_CHECK_MS;
     (void)uv_timer_init(t->gateway->loop, &t->timer);
-    t->timer.data = t;
+    t->timer.data = t->wakeup.data = t;
+    if (t->work == check_login && uv_async_init(t->gateway->loop, &t->wakeup, on_wakeup) == 0) {
+        t->mount->check_now = &t->wakeup;
+    }
     on_due(&t->timer);
 }
 

@@ -85,13 +85,14 @@
 #define LIMIT_KEYGEN_TOTAL_MS 160000u /* minimum total timeout of a slow key generation */
 
 /* Applications that run unattended */
-#define LIMIT_RELOGINS 3u         /* automatic logins for one call */
-#define LIMIT_LOAD_MS 1400u       /* wait for the slots of all clusters when the module loads */
-#define LIMIT_LOAD_EMPTY_MS 6000u /* the same under p11-kit or NSS if the saved list is empty */
-#define LIMIT_SLOTS_FILE 1048576u /* bytes of the saved slot list */
-#define LIMIT_RENEW_AGE_DAYS 90   /* a certificate's age at which it is renewed */
-#define LIMIT_RENEW_CHECK_S 3600u /* interval between checks of that age */
-#define LIMIT_RENEW_MS 2000u      /* longest delay of a call by a renewal */
+#define LIMIT_RELOGIN_PAUSE_MS 1000u /* after an automatic login was refused */
+#define LIMIT_RELOGINS 3u            /* automatic logins for one call */
+#define LIMIT_LOAD_MS 1400u          /* wait for the slots of all clusters when the module loads */
+#define LIMIT_LOAD_EMPTY_MS 6000u    /* the same under p11-kit or NSS if the saved list is empty */
+#define LIMIT_SLOTS_FILE 1048576u    /* bytes of the saved slot list */
+#define LIMIT_RENEW_AGE_DAYS 90      /* a certificate's age at which it is renewed */
+#define LIMIT_RENEW_CHECK_S 3600u    /* interval between checks of that age */
+#define LIMIT_RENEW_MS 2000u         /* longest delay of a call by a renewal */
 
 /* HA groups */
 #define LIMIT_HA_GROUPS 16u /* HA groups per client */

@@ -54,10 +54,11 @@ enum err ha_grant_begin(struct ha_group *g,
         return ERR_NOMEM;
     }
     grant->member_count = g->count;
+    GROUP_TIMEOUT(LIMIT_CALL_MS);
     HA_EACH_OF (g, members, m) {
         const enum err e =
             client_grant_begin(&grant->members[ha_index(m)], m->client, m->id, &real);
-        if (e != ERR_OK) {
+        if (e != ERR_OK && !ha_failed(g, m, e)) {
             client_grant_end(grant);
             return ha_blame(m, e, "");
         }

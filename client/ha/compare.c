@@ -215,15 +215,13 @@ enum err ha_compare(struct ha_group *g,
     enum err e = copy_baseline(&g->baseline, out);
     client_unlock(g->root);
     TRY(e);
-    const uint64_t before =
-        client_set_group_timeout(depth < HA_EXACT ? LIMIT_HA_COMPARE_MS : LIMIT_CALL_MS);
+    GROUP_TIMEOUT(depth < HA_EXACT ? LIMIT_HA_COMPARE_MS : LIMIT_CALL_MS);
     e = compare_members(&c);
     if (e == ERR_OK && present == g->all && g->count > 1 && g->role == RINGKEEP_ROLE_KRCO &&
         out->reads >= LIMIT_HA_CHECKPOINT_READS) {
         out->reads = 0;
         (void)!ha_checkpoint_save(g, out); /* a failure only slows later comparisons */
     }
-    (void)client_set_group_timeout(before);
     TRY(e);
     client_lock(g->root);
     e = publish(g, out, number);

@@ -41,6 +41,7 @@
 #include "client/named/record.h"
 
 struct ha_member {
+    struct ha_group *group;
     struct ringkeep_client *client;
     const uint8_t *id;
     char name[LIMIT_LABEL + 8]; /* LABEL@CLUSTER */
@@ -49,11 +50,8 @@ struct ha_member {
     _Atomic int error;         /* last failure, or 0 if reachable */
     _Atomic unsigned ahead_of; /* members that its markers list as having missed a write */
     _Atomic unsigned busy;
-    _Atomic bool logging_in;
-    _Atomic bool login_refused; /* the last attempt with the kept password was refused */
     _Atomic uint64_t uses;
-    _Atomic uint64_t rejected_at; /* 1 + keyring record version at the last wrong password */
-    _Atomic unsigned permissive;  /* number of key-use policies at their looser value */
+    _Atomic unsigned permissive; /* number of key-use policies at their looser value */
     _Atomic bool knows_rules;
     struct client_guards guards; /* approval rules; protected by the root client's lock */
 };
@@ -72,6 +70,7 @@ struct ha_group {
     /* Optional. Receives what a synchronization notes about a key that it did not refuse. */
     void (*on_warning)(void *report_arg, const char *member, const char *text);
     _Atomic unsigned role, turn;
+    _Atomic bool reads_file; /* the login's source is SOURCE_FILE */
     _Atomic uint64_t check_at_ms, sync_at_ms;
     /* From the last comparison: */
     _Atomic unsigned stale, avoided; /* the members in any row's `behind` and `avoid` */
@@ -84,7 +83,6 @@ struct ha_group {
     struct ha_baseline baseline;
     uint64_t comparisons, published, guard_epoch;
     struct ha_guard_entry guard_cache[LIMIT_HA_GUARD_CACHE];
-    struct secret password;
     struct ha_handle *handles;
     size_t handle_count, handle_capacity;
     struct client_catalogue *real, *translated; /* cached listing, with real and virtual handles */
@@ -137,8 +135,6 @@ enum err ha_group_open(struct ringkeep_client *c,
 void ha_group_close(struct ha_group *g, void (*end)(struct ringkeep_client *c));
 
 /* -- member.c -- */
-/* Whether the member had lost the group's login when it answered with the error e. */
-bool ha_lost_login(const struct ha_group *g, const struct ha_member *m, enum err e);
 /* If e means that the member cannot serve now, records that and returns true. */
 bool ha_failed(struct ha_group *g, struct ha_member *m, enum err e);
 /* Adds the member's name and a remark to the thread's error text. Returns e. */
@@ -168,7 +164,13 @@ unsigned ha_marked(struct ha_group *g);
 /* Returns the members that a comparison found behind, or that are marked and not yet verified. */
 unsigned ha_behind(struct ha_group *g);
 /* How ha_choose ranks members. Each value adds criteria to the previous; file order breaks ties. */
-enum ha_choice { HA_IN_ORDER, HA_CURRENT, HA_STRICTEST, HA_BALANCED };
+enum ha_choice {
+    HA_IN_ORDER,
+    HA_CURRENT,
+    HA_STRICTEST,
+    HA_BALANCED,
+    HA_BY_STORAGE /* only in client/link/virtual.def */
+};
 /* The best member outside `skip`, or NULL. */
 struct ha_member *ha_choose(struct ha_group *g, unsigned skip, enum ha_choice choice);
 
@@ -304,19 +306,17 @@ enum err ha_grant_begin(struct ha_group *g,
 /* -- password.c -- */
 /* Logs in at the members, and succeeds if any accepts. Each member's `error` gets its result. */
 enum err ha_password_present(struct ha_group *g,
-                             unsigned role,
-                             struct bytes password,
+                             const struct client_credentials *with,
                              uint64_t ms) MUST_USE;
-/* Stores the password for ha_password_relogin. An empty password erases the stored one. */
-enum err ha_password_keep(struct ha_group *g, struct bytes password) MUST_USE;
-enum err ha_password_relogin(struct ha_group *g, struct ha_member *m, uint64_t ms) MUST_USE;
-/* Whether the group can replace a lost login at this member without the application. */
-bool ha_password_may_relogin(struct ha_group *g, const struct ha_member *m);
+/* Begins a pending login at every member. */
+enum err ha_password_defer(struct ha_group *g, const struct client_credentials *given) MUST_USE;
 
-/* -- health.c -- */
-enum err ha_login(struct ha_group *g, unsigned role, struct bytes password) MUST_USE;
+/* -- health.c: client/login.h on a virtual slot -- */
+enum err ha_login(struct ha_group *g, const struct client_credentials *with) MUST_USE;
+enum err ha_login_defer(struct ha_group *g, const struct client_credentials *with) MUST_USE;
+enum err ha_login_complete(struct ha_group *g) MUST_USE;
 enum err ha_logout(struct ha_group *g);
-unsigned ha_login_role(struct ha_group *g);
+struct client_login_status ha_login_status(struct ha_group *g);
 /* Contacts these members, waiting up to ms for each, and updates their `error`. Then compares all
  * reachable ones, and returns the result of that. */
 enum err ha_check(struct ha_group *g, unsigned members, uint64_t ms, enum ha_depth depth);
@@ -360,18 +360,36 @@ unsigned ha_search_source(struct ha_group *g,
                           unsigned sources);
 enum err ha_search(struct ha_group *g, const struct virtual_call *call) MUST_USE;
 
+/* -- attempt.c -- */
+/* A VIRTUAL row of client/link/virtual.def, which explains the values. */
+enum ha_speed { HA_SPEED_FAST, HA_SPEED_SLOW, HA_SPEED_BY_STORAGE, HA_SPEED_BY_USE };
+enum ha_replication {
+    HA_REPLICATE_NONE,
+    HA_REPLICATE_CLONE,
+    HA_REPLICATE_RECREATE,
+    HA_REPLICATE_REUSE,
+    HA_REPLICATE_REPEAT,
+    HA_REPLICATE_RECORD
+};
+enum ha_access { HA_PRIVATE, HA_PUBLIC };
+struct ha_operation {
+    int (*at_member)(const struct ha_member *m, const struct virtual_call *call);
+    enum ha_choice choice;
+    enum ha_speed speed;
+    enum ha_replication replication;
+    enum ha_access access;
+};
+const struct ha_operation *ha_operation_of(const struct virtual_call *call);
+bool ha_is_slow(const struct virtual_call *call);
+/* The only way to run a call at a member. Logs in there if that is necessary and allowed, and gives
+ * up if the member is unresponsive for `ms`. */
+enum err ha_attempt(struct ha_member *m, const struct virtual_call *call, uint64_t ms) MUST_USE;
+
 /* -- forward.c -- */
-enum err ha_forward(struct ha_group *g,
-                    const struct ha_member *m,
-                    const struct virtual_call *call) MUST_USE;
-/* Like ha_forward, but gives up if the member is unresponsive for `ms`. */
-enum err ha_attempt(struct ha_group *g,
-                    struct ha_member *m,
-                    const struct virtual_call *call,
-                    uint64_t ms) MUST_USE;
 /* Returns the members that must not use this key. `key` may be NULL. */
 unsigned ha_avoid(struct ha_group *g, const struct ringkeep_key *key);
-bool ha_is_slow(const struct virtual_call *call);
+/* Whether the member is current and strict enough for the call. */
+bool ha_may_serve(const struct ha_member *m, const struct virtual_call *call);
 /* Whether another member may succeed where a healthy one returned e. */
 bool ha_may_succeed_elsewhere(enum err e);
 /* Runs the call at the best member, with failover. */
@@ -387,6 +405,8 @@ enum err ha_write(struct ha_group *g,
                   struct ha_member *first) MUST_USE;
 
 /* -- records.c -- */
+/* A copy of a credential could outlive its revocation, so only the first member has it. */
+bool ha_is_credential(const struct ringkeep_record *r);
 enum err ha_record_call(struct ha_group *g, const struct virtual_call *call) MUST_USE;
 
 /* -- call.c -- */
@@ -398,8 +418,7 @@ enum err ha_queue_open(struct ha_group *g,
                        int notifier,
                        struct ha_queue **out) MUST_USE;
 enum err ha_queue_submit(struct ha_queue *q,
-                         enum virtual_op op,
-                         const void *with,
+                         const struct virtual_call *call,
                          ringkeep_done_cb cb,
                          void *arg) MUST_USE;
 unsigned ha_queue_poll(struct ha_queue *q, unsigned timeout_ms);

@@ -7,7 +7,7 @@ enum err ha_logout(struct ha_group *g)
 {
     const bool was = g->role != 0;
     g->role = 0;
-    (void)!ha_password_keep(g, bytes_of("", 0));
+    g->reads_file = false;
     HA_EACH (g, m) {
         (void)ringkeep_logout(m->client, m->id);
         m->ahead_of = 0;
@@ -17,49 +17,42 @@ enum err ha_logout(struct ha_group *g)
     return ERR_OK;
 }
 
-unsigned ha_login_role(struct ha_group *g)
+struct client_login_status ha_login_status(struct ha_group *g)
 {
+    struct client_login_status all = { .refused = true };
+    bool forbidden = false;
     HA_EACH (g, m) {
-        if (ringkeep_logged_in(m->client, m->id)) {
-            return g->role;
+        const struct client_login_status one = client_login_status(m->client, m->id);
+        if (one.role != 0) {
+            all.role = g->role;
+            all.refused = all.refused && one.refused;
         }
+        all.has_ticket = all.has_ticket || one.has_ticket;
+        all.has_source = all.has_source || one.has_source;
+        forbidden = forbidden || (one.has_ticket && !one.has_source);
     }
-    return 0;
-}
-
-/* With `relogin`, the group keeps its password only for members that have yet to accept it. */
-static void forget_unneeded_password(struct ha_group *g)
-{
-    HA_EACH (g, m) {
-        if (!client_login_governed(m->client, m->id)) {
-            return;
-        }
-    }
-    (void)!ha_password_keep(g, bytes_of("", 0));
+    all.has_source = all.has_source && !forbidden;
+    return all;
 }
 
 static enum err check_one(struct ha_group *g, struct ha_member *m, uint64_t ms, enum ha_depth depth)
 {
     struct ringkeep_policies policies;
     struct ha_markers markers;
+    GROUP_TIMEOUT(ms);
+    if (g->role != 0 && client_login_status(m->client, m->id).has_source) {
+        TRY(client_login_complete(m->client, m->id));
+    }
     TRY(ha_policies(m, ms, &policies));
     if (!ha_is_user(g)) {
         return ERR_OK;
     }
-    if (!ringkeep_logged_in(m->client, m->id)) {
-        REQUIRE(!client_login_governed(m->client, m->id), ERR_LOGIN_REQUIRED);
-        TRY(ha_password_relogin(g, m, ms));
+    REQUIRE(ringkeep_logged_in(m->client, m->id), ERR_LOGIN_REQUIRED);
+    TRY(ha_markers_read(g, m, &markers));
+    if (depth > HA_PROBE || m->error != 0) {
+        return ha_settings_read(g, m, &policies);
     }
-    if (g->root->config.relogin) {
-        forget_unneeded_password(g);
-    }
-    const uint64_t before = client_set_group_timeout(ms);
-    enum err e = ha_markers_read(g, m, &markers);
-    if (e == ERR_OK && (depth > HA_PROBE || m->error != 0)) {
-        e = ha_settings_read(g, m, &policies);
-    }
-    (void)client_set_group_timeout(before);
-    return e;
+    return ERR_OK;
 }
 
 enum err ha_check(struct ha_group *g, unsigned members, uint64_t ms, enum ha_depth depth)
@@ -78,9 +71,8 @@ enum err ha_check(struct ha_group *g, unsigned members, uint64_t ms, enum ha_dep
     }
     const unsigned present = ha_reachable(g) | returned;
     if (ha_is_user(g) && present != 0 && (depth > HA_PROBE || returned != 0)) {
-        const uint64_t before = client_set_group_timeout(ms);
+        GROUP_TIMEOUT(ms);
         ha_settings_share(g, present);
-        (void)client_set_group_timeout(before);
         e = ha_compare(g, present, depth, &baseline);
     }
     HA_EACH_OF (g, returned, m) {
@@ -91,21 +83,18 @@ enum err ha_check(struct ha_group *g, unsigned members, uint64_t ms, enum ha_dep
     return e;
 }
 
-enum err ha_login(struct ha_group *g, unsigned role, struct bytes password)
+enum err ha_login(struct ha_group *g, const struct client_credentials *with)
 {
     (void)ha_logout(g);
-    enum err e = ha_password_present(g, role, password, LIMIT_CONNECT_MS);
+    enum err e = ha_password_present(g, with, LIMIT_CONNECT_MS);
     if (e == ERR_TIMEOUT) {
-        e = ha_password_present(g, role, password, LIMIT_REQUEST_MS);
-    }
-    if (e == ERR_OK && g->definition->keep_password) {
-        e = ha_password_keep(g, password);
+        e = ha_password_present(g, with, LIMIT_REQUEST_MS);
     }
     if (e != ERR_OK) {
         (void)ha_logout(g);
         return e;
     }
-    g->role = role;
+    g->role = with->role;
     g->rules_changed = true;
     e = ha_check(g, ha_reachable(g), LIMIT_CONNECT_MS, HA_ROUTINE);
     if (e != ERR_OK || (ha_reachable(g) & ha_marked(g)) != 0) {
@@ -114,4 +103,47 @@ enum err ha_login(struct ha_group *g, unsigned role, struct bytes password)
         g->check_at_ms = client_now_ms() + LIMIT_HA_CHECK_MS;
     }
     return ERR_OK;
+}
+
+enum err ha_login_defer(struct ha_group *g, const struct client_credentials *with)
+{
+    (void)ha_logout(g);
+    const enum err e = ha_password_defer(g, with);
+    if (e != ERR_OK) {
+        (void)ha_logout(g);
+        return e;
+    }
+    g->reads_file = with->source.kind == SOURCE_FILE;
+    g->role = with->role;
+    g->rules_changed = true;
+    return ERR_OK;
+}
+
+/* Returns a refusal only if no member can still accept the password. */
+static enum err complete_within(struct ha_group *g, uint64_t ms)
+{
+    enum err e = ERR_LOGIN_REQUIRED;
+    (void)ha_check(g, g->all, ms, HA_ROUTINE);
+    if (ha_login_status(g).has_ticket) {
+        return ERR_OK;
+    }
+    HA_EACH (g, m) {
+        const enum err one = (enum err)m->error;
+        if (one != ERR_OK && login_is_refusal(e)) {
+            e = one;
+        }
+    }
+    return e;
+}
+
+enum err ha_login_complete(struct ha_group *g)
+{
+    if (ha_reachable(g) != 0 && ha_login_status(g).has_ticket) {
+        return ERR_OK;
+    }
+    const enum err e = complete_within(g, LIMIT_CONNECT_MS);
+    if (e == ERR_TIMEOUT) {
+        return complete_within(g, LIMIT_REQUEST_MS);
+    }
+    return e;
 }

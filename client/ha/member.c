@@ -4,15 +4,16 @@
 #include <stdio.h>
 
 #include "client/ha/group.h"
-#include "client/link/call.h"
+#include "client/login.h"
 #include "proto/policy.h"
 
-bool ha_lost_login(const struct ha_group *g, const struct ha_member *m, enum err e)
+/* Whether the member had lost the group's login when it answered with the error e. */
+static bool lost_login(const struct ha_group *g, const struct ha_member *m, enum err e)
 {
     if (e == ERR_LOGIN_REQUIRED && ha_is_user(g)) {
         return true; /* even if another thread has logged in again since */
     }
-    return g->role != 0 && !ringkeep_logged_in(m->client, m->id);
+    return g->role != 0 && !client_login_status(m->client, m->id).has_ticket;
 }
 
 bool ha_failed(struct ha_group *g, struct ha_member *m, enum err e)
@@ -27,7 +28,7 @@ bool ha_failed(struct ha_group *g, struct ha_member *m, enum err e)
             return false;
         }
     }
-    if (!client_call_is_retryable(e) && e != ERR_UNKNOWN_OUTCOME && !ha_lost_login(g, m, e)) {
+    if (!client_call_is_retryable(e) && e != ERR_UNKNOWN_OUTCOME && !lost_login(g, m, e)) {
         return false;
     }
     client_debug("HA group %s: %s: %s", g->definition->label, m->name, err_text(e));
@@ -72,9 +73,8 @@ void ha_text_restore(const struct ha_text *t)
 
 enum err ha_policies(const struct ha_member *m, uint64_t ms, struct ringkeep_policies *out)
 {
-    const uint64_t before = client_set_group_timeout(ms);
+    GROUP_TIMEOUT(ms);
     enum err e = (enum err)ringkeep_policies(m->client, m->id, out);
-    (void)client_set_group_timeout(before);
     if (e == ERR_OK && out->keyring[POLICY_STRICT] != 0) {
         client_text_set(
             "a strict keyring cannot be in an HA group, which is eventually consistent");

@@ -42,6 +42,7 @@ enum err ha_group_open(struct ringkeep_client *c,
         }
         TRY(open_cluster(cluster, &m->client));
         m->client->in_group = true;
+        m->group = g;
         m->id = k->id;
         memcpy(m->guards.keyring_id, k->id, ID_SIZE);
         m->standby = k->standby;
@@ -60,7 +61,6 @@ void ha_group_close(struct ha_group *g, void (*end)(struct ringkeep_client *c))
         client_guards_drop(&m->guards);
     }
     ha_baseline_drop(&g->baseline);
-    secret_drop(&g->password);
     client_catalogue_drop(g->real);
     client_catalogue_drop(g->translated);
     free(g->handles);
@@ -103,12 +103,6 @@ struct ha_group *ha_find(struct ringkeep_client *c, const uint8_t *id)
 static int on_call(struct ringkeep_client *c, const uint8_t *id, const struct virtual_call *call)
 {
     struct ha_group *g = ha_find(c, id);
-    if (call->op == VIRTUAL_LOGIN_ROLE) {
-        if (g == NULL) {
-            return 0;
-        }
-        return (int)ha_login_role(g);
-    }
     return (int)(g == NULL ? ERR_NOTFOUND : ha_call(g, call));
 }
 

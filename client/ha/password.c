@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Logs in at a group's members. Their passwords may differ, so failed attempts are limited to keep
  * a wrong password from locking the role. */
-#include <stdatomic.h>
 
 #include "client/ha/group.h"
 #include "client/login.h"
@@ -13,6 +12,7 @@
 struct attempts {
     unsigned failed, left;
     uint64_t record; /* version of the keyring's record, which each password change raises */
+    bool wrong;      /* the member then refused the password */
 };
 
 static enum err read_attempts(const struct ha_member *m,
@@ -26,12 +26,11 @@ static enum err read_attempts(const struct ha_member *m,
     struct ringkeep_role roles[ROLES_MAX];
     size_t count = 0;
     TRY(ha_policies(m, ms, &policies));
-    const uint64_t before = client_set_group_timeout(ms);
+    GROUP_TIMEOUT(ms);
     enum err e = (enum err)ringkeep_roles(m->client, m->id, roles, ROLES_MAX, &count);
     if (e == ERR_OK) {
         e = client_history_position(&h, &position);
     }
-    (void)client_set_group_timeout(before);
     out->record = position.record;
     for (size_t i = 0; i < count && i < ROLES_MAX; i++) {
         const unsigned max = policies.keyring[POLICY_MAX_FAILED];
@@ -52,15 +51,64 @@ static bool has_spare_attempt(const struct attempts *a)
     return a->failed == 0 || (a->failed < LIMIT_HA_FAILED_LOGINS && a->left > 1);
 }
 
-static enum err present(struct ha_member *m,
-                        unsigned role,
-                        struct bytes password,
-                        const struct attempts *a)
+/* Lets a member's login present its password, unless that might lock the role. A password that no
+ * member has accepted yet is like one that a user has just entered, and is tried regardless. */
+static enum err permit(void *member, unsigned role, uint64_t *version)
 {
-    const enum err e =
-        (enum err)ringkeep_login(m->client, m->id, role, password.data, password.size);
-    m->rejected_at = e == ERR_PIN_INCORRECT ? a->record + 1 : 0;
+    const struct ha_member *m = member;
+    struct ha_group *g = m->group;
+    struct attempts a = { 0 };
+    uint64_t ms = client_group_timeout();
+    if (ms == 0 || ms > LIMIT_REQUEST_MS) {
+        ms = LIMIT_CONNECT_MS;
+    }
+    TRY(read_attempts(m, role, ms, &a));
+    *version = a.record;
+    const struct client_login_status status = ha_login_status(g);
+    const bool is_new = status.role == 0 || (g->reads_file && !status.has_ticket);
+    REQUIRE(is_new || has_spare_attempt(&a), ERR_PIN_INCORRECT);
+    return ERR_OK;
+}
+
+static struct client_credentials credentials_at(struct ha_member *m,
+                                                const struct client_credentials *given)
+{
+    struct client_credentials with = *given;
+    if (with.source.kind != SOURCE_FILE && m->group->definition->keep_password &&
+        with.role != RINGKEEP_ROLE_KRSO) {
+        with.source.kind = SOURCE_SHARED;
+    }
+    if (login_traits_of(with.source.kind).outlasts_refusal) {
+        with.source.permit = permit;
+        with.source.arg = m;
+    }
+    return with;
+}
+
+static enum err present(struct ha_member *m,
+                        const struct client_credentials *given,
+                        struct attempts *a)
+{
+    const struct client_credentials with = credentials_at(m, given);
+    const enum err e = client_login_with(m->client, m->id, &with);
+    a->wrong = e == ERR_PIN_INCORRECT;
     return e;
+}
+
+/* Leaves the password with the members that have not accepted it, unless one forbids keeping it. */
+static enum err defer_others(struct ha_group *g,
+                             const struct client_credentials *given,
+                             const struct attempts *all)
+{
+    HA_EACH_OF (g, ha_login_status(g).has_source ? g->all : 0, m) {
+        const struct attempts *a = &all[ha_index(m)];
+        struct client_credentials with = credentials_at(m, given);
+        with.wrong_at = a->wrong ? a->record + 1 : 0;
+        if (with.source.kind == SOURCE_SHARED && !ringkeep_logged_in(m->client, m->id)) {
+            TRY(client_login_defer(m->client, m->id, &with));
+        }
+    }
+    return ERR_OK;
 }
 
 static struct ha_member *with_fewest_failures(struct ha_group *g,
@@ -76,7 +124,7 @@ static struct ha_member *with_fewest_failures(struct ha_group *g,
     return best;
 }
 
-enum err ha_password_present(struct ha_group *g, unsigned role, struct bytes password, uint64_t ms)
+enum err ha_password_present(struct ha_group *g, const struct client_credentials *with, uint64_t ms)
 {
     struct attempts all[RINGKEEP_HA_MEMBERS] = { 0 };
     const struct attempts *rejecter = NULL;
@@ -84,23 +132,21 @@ enum err ha_password_present(struct ha_group *g, unsigned role, struct bytes pas
     unsigned waiting = 0;
     bool accepted = false;
     HA_EACH (g, m) {
-        e = read_attempts(m, role, ms, &all[ha_index(m)]);
+        e = read_attempts(m, with->role, ms, &all[ha_index(m)]);
         m->error = (int)(e == ERR_OK ? ERR_PIN_INCORRECT : e);
-        m->rejected_at = 0;
-        m->login_refused = false;
         if (e == ERR_OK) {
             waiting |= m->bit;
         }
     }
     while (waiting != 0) {
         struct ha_member *m = with_fewest_failures(g, waiting, all);
-        const struct attempts *a = &all[ha_index(m)];
+        struct attempts *a = &all[ha_index(m)];
         waiting &= ~m->bit;
         /* A typo counts at one member only, unless another may have seen a password change. */
         const bool worthwhile = rejecter == NULL || (a->record != rejecter->record &&
                                                      (a->failed == 0 || a->failed < a->left));
         if (accepted ? has_spare_attempt(a) : worthwhile) {
-            e = present(m, role, password, a);
+            e = present(m, with, a);
             m->error = (int)e;
             accepted = accepted || e == ERR_OK;
             if (e == ERR_PIN_INCORRECT) {
@@ -114,68 +160,18 @@ enum err ha_password_present(struct ha_group *g, unsigned role, struct bytes pas
         }
     }
     if (accepted) {
-        return ERR_OK;
+        return defer_others(g, with, all);
     }
     REQUIRE(rejecter == NULL, ERR_PIN_INCORRECT);
     return e;
 }
 
-enum err ha_password_keep(struct ha_group *g, struct bytes password)
+enum err ha_password_defer(struct ha_group *g, const struct client_credentials *given)
 {
-    enum err e = ERR_OK;
-    client_lock(g->root);
-    if (!secret_equal(secret_bytes(&g->password), password)) {
-        HA_EACH_OF (g, g->password.size > 0 ? g->all : 0, m) {
-            m->rejected_at = 0;
-        }
-        secret_drop(&g->password);
-        if (password.size > 0) {
-            e = secret_copy(&g->password, password);
-        } else {
-            e = ERR_OK;
-        }
+    HA_EACH (g, m) {
+        const struct client_credentials with = credentials_at(m, given);
+        m->error = ERR_LOGIN_REQUIRED;
+        TRY(client_login_defer(m->client, m->id, &with));
     }
-    client_unlock(g->root);
-    return e;
-}
-
-static enum err present_kept(struct ha_group *g, struct ha_member *m, uint64_t ms)
-{
-    SECRET_SCOPED password = { 0 };
-    struct attempts a = { 0 };
-    const unsigned role = g->role;
-    TRY(read_attempts(m, role, ms, &a));
-    if (m->rejected_at == a.record + 1 || !has_spare_attempt(&a)) {
-        return ERR_PIN_INCORRECT;
-    }
-    client_lock(g->root);
-    enum err e = ERR_LOGIN_REQUIRED;
-    if (g->password.size != 0) {
-        e = secret_copy(&password, secret_bytes(&g->password));
-    }
-    client_unlock(g->root);
-    TRY(e);
-    e = present(m, role, secret_bytes(&password), &a);
-    if (g->role != role) {
-        (void)ringkeep_logout(m->client, m->id);
-    }
-    return e;
-}
-
-enum err ha_password_relogin(struct ha_group *g, struct ha_member *m, uint64_t ms)
-{
-    /* One thread at a time: several attempts with an outdated password would lock the role. */
-    REQUIRE(!atomic_exchange(&m->logging_in, true), ERR_LOGIN_REQUIRED);
-    const enum err e = present_kept(g, m, ms);
-    m->login_refused = e != ERR_OK && client_relogin_is_refusal(e);
-    m->logging_in = false;
-    return e;
-}
-
-bool ha_password_may_relogin(struct ha_group *g, const struct ha_member *m)
-{
-    client_lock(g->root);
-    const bool kept = g->password.size > 0;
-    client_unlock(g->root);
-    return kept && ha_is_user(g) && !m->login_refused && !client_login_governed(m->client, m->id);
+    return ERR_OK;
 }

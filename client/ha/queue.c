@@ -90,19 +90,19 @@ static void run_now(struct entry *x)
     if (size > 0) {
         e = buf_reserve(&output, size, size, &at);
     }
-    struct virtual_call call = { .op = x->op,
-                                 .with = &x->with,
-                                 .out = at,
-                                 .out_size = &size,
-                                 .cb = ha_objects_keep,
-                                 .arg = &made };
+    struct virtual_call call = { .op = x->op, .cb = ha_objects_keep, .arg = &made };
     if (x->op == VIRTUAL_OPERATE) {
         call.key = &x->with.use.key;
+        call.use.with = &x->with.use;
+        call.use.out = at;
+        call.use.size = &size;
     } else if (x->op == VIRTUAL_DERIVE) {
         call.key = &x->with.derive.base;
         call.token = x->with.derive.token;
+        call.derive = &x->with.derive;
     } else {
         call.token = x->with.generate.token;
+        call.generate = &x->with.generate;
     }
     if (e == ERR_OK) {
         e = ha_call(x->queue->group, &call);
@@ -141,9 +141,8 @@ static void choose_member(struct ha_queue *q)
     if (best == NULL || best->error != 0) {
         return;
     }
-    const uint64_t before = client_set_group_timeout(LIMIT_HA_SILENCE_MS);
+    GROUP_TIMEOUT(LIMIT_HA_SILENCE_MS);
     best->error = ringkeep_queue_open(best->client, best->id, q->depth, 0, &q->real);
-    (void)client_set_group_timeout(before);
     q->member = best;
     q->silent_ms = 0;
     if (q->real != NULL) {
@@ -192,8 +191,10 @@ unsigned ha_queue_poll(struct ha_queue *q, unsigned timeout_ms)
     return q->finished;
 }
 
-enum err ha_queue_submit(
-    struct ha_queue *q, enum virtual_op op, const void *with, ringkeep_done_cb cb, void *arg)
+enum err ha_queue_submit(struct ha_queue *q,
+                         const struct virtual_call *call,
+                         ringkeep_done_cb cb,
+                         void *arg)
 {
     struct entry *x = q->free;
     if (q->closing || x == NULL) {
@@ -204,14 +205,14 @@ enum err ha_queue_submit(
     }
     q->free = x->next;
     q->pending++;
-    *x = (struct entry){ .queue = q, .op = op, .synchronous = true, .cb = cb, .arg = arg };
-    if (op == VIRTUAL_OPERATE) {
-        x->with.use = *(const struct ringkeep_use *)with;
-        x->synchronous = ha_is_slow(&(struct virtual_call){ .op = op, .with = with });
-    } else if (op == VIRTUAL_DERIVE) {
-        x->with.derive = *(const struct ringkeep_derivation *)with;
+    *x = (struct entry){ .queue = q, .op = call->op, .synchronous = true, .cb = cb, .arg = arg };
+    if (call->op == VIRTUAL_OPERATE) {
+        x->with.use = *call->use.with;
+        x->synchronous = ha_is_slow(call);
+    } else if (call->op == VIRTUAL_DERIVE) {
+        x->with.derive = *call->derive;
     } else {
-        x->with.generate = *(const struct ringkeep_keygen_params *)with;
+        x->with.generate = *call->generate;
     }
     if (!pass_on(x)) {
         defer(x);

@@ -52,12 +52,12 @@ static enum err list(struct access *a, struct record_names *out)
     RECORD_NAMES_SCOPED names = { .space = out->space };
     struct ha_group *g = a->group;
     struct virtual_call call = a->call;
-    call.out = &names;
+    call.list.out = &names;
     TRY(ha_serve(g, &call, &a->primary));
     TRY(add_names(a, a->primary, &names, out));
     HA_EACH_OF (g, (g->stale & a->primary->bit) != 0 ? ha_reachable(g) & ~a->primary->bit : 0, m) {
         record_names_drop(&names);
-        TRY(ha_result(g, m, ha_attempt(g, m, &call, LIMIT_REQUEST_MS)));
+        TRY(ha_result(g, m, ha_attempt(m, &call, LIMIT_REQUEST_MS)));
         TRY(add_names(a, m, &names, out));
     }
     return ERR_OK;
@@ -215,7 +215,7 @@ static enum err put(struct access *a)
     struct ha_group *g = a->group;
     unsigned done = a->primary->bit;
     struct ha_text text = { 0 };
-    TRY(ha_attempt(g, a->primary, &a->call, LIMIT_CONNECT_MS));
+    TRY(ha_attempt(a->primary, &a->call, LIMIT_CONNECT_MS));
     HA_EACH_OF (g, ha_reachable(g) & ~done, m) {
         enum err e = ERR_CONFLICT;
         for (unsigned i = 0; i < COPY_ATTEMPTS && e == ERR_CONFLICT; i++) {
@@ -242,7 +242,7 @@ static enum err generate(struct access *a)
 {
     const bool pair = !id_equal(a->call.key->object_id, a->call.other->object_id);
     const struct ringkeep_key keys[] = { *a->call.key, *a->call.other };
-    const enum err e = ha_attempt(a->group, a->primary, &a->call, LIMIT_CONNECT_MS);
+    const enum err e = ha_attempt(a->primary, &a->call, LIMIT_CONNECT_MS);
     if (e != ERR_EXISTS) {
         TRY(e);
     }
@@ -291,26 +291,31 @@ static enum err change(struct access *a)
     return destroy(a);
 }
 
+bool ha_is_credential(const struct ringkeep_record *r)
+{
+    const enum stored_kind kind = stored_kind_of_space(bytes_of_text(r->space));
+    return stored_row(kind)->action[STORED_SYNCHRONIZE] == STORED_DO_SKIP;
+}
+
 enum err ha_record_call(struct ha_group *g, const struct virtual_call *call)
 {
     struct access a = { .group = g, .call = *call, .record = *call->record };
     const struct ringkeep_key key = { .object_id = a.id };
     a.call.record = &a.record;
     a.kind = stored_kind_of_space(bytes_of_text(a.record.space));
-    /* A copy of a credential could outlive its revocation, so only the first member has it. */
-    if (stored_row(a.kind)->action[STORED_SYNCHRONIZE] == STORED_DO_SKIP) {
-        return ha_attempt(g, g->member, call,
+    if (ha_is_credential(call->record)) {
+        return ha_attempt(g->member, call,
                           g->member->error == 0 ? LIMIT_CALL_MS : LIMIT_CONNECT_MS);
     }
     if (call->op == VIRTUAL_RECORD_LIST) {
-        return list(&a, call->out);
+        return list(&a, call->list.out);
     }
     stored_record_id(bytes_of_text(a.record.space), bytes_of_text(a.record.name), a.id);
     a.call.key = call->key != NULL ? call->key : &key;
-    if (call->op == VIRTUAL_RECORD_GET) {
-        TRY(get(&a));
-    } else {
+    if (ha_operation_of(call)->replication == HA_REPLICATE_RECORD) {
         TRY(change(&a));
+    } else {
+        TRY(get(&a));
     }
     call->record->revision = a.record.revision;
     return ERR_OK;

@@ -117,20 +117,20 @@ enum err ha_search(struct ha_group *g, const struct virtual_call *call)
     struct client_catalogue *found = NULL;
     struct ha_member *by = NULL;
     uint8_t id[ID_SIZE];
-    const struct ringkeep_filter *filter = call->with, by_id = { .object_id = id };
+    const struct ringkeep_filter *filter = call->search.filter, by_id = { .object_id = id };
     if (filter != NULL && filter->handle != 0) {
         REQUIRE(ha_handle_find(g, filter->handle, id), ERR_UNSUPPORTED);
-        real.with = &by_id;
+        real.search.filter = &by_id;
     }
-    real.out = (void *)&found;
+    real.search.out = &found;
     TRY(ha_serve(g, &real, &by));
-    s.with_records = call->with_records || (filter != NULL && filter->object_id != NULL);
+    s.with_records = call->search.with_records || (filter != NULL && filter->object_id != NULL);
     s.found[ha_index(by)] = found;
     s.server = s.sources = by->bit;
     const bool stale = (g->stale & by->bit) != 0;
     HA_EACH_OF (g, stale ? ha_reachable(g) & ~by->bit : 0, m) {
-        real.out = (void *)&s.found[ha_index(m)];
-        const enum err e = ha_attempt(g, m, &real, LIMIT_HA_COMPARE_MS);
+        real.search.out = &s.found[ha_index(m)];
+        const enum err e = ha_attempt(m, &real, LIMIT_HA_COMPARE_MS);
         if (!ha_failed(g, m, e)) {
             TRY(e);
         }
@@ -139,7 +139,7 @@ enum err ha_search(struct ha_group *g, const struct virtual_call *call)
         }
     }
     if (filter == NULL && !stale && !s.with_records) {
-        return translate_cached(&s, found, call->out);
+        return translate_cached(&s, found, call->search.out);
     }
-    return translate(&s, found, call->out);
+    return translate(&s, found, call->search.out);
 }

@@ -185,7 +185,7 @@ unsigned ha_settings_weaker(struct ha_group *g, const uint8_t id[ID_SIZE])
     if (cached.epoch == entry.epoch && memcmp(cached.id, id, ID_SIZE) == 0) {
         return cached.weaker;
     }
-    const uint64_t before = client_set_group_timeout(LIMIT_HA_SILENCE_MS);
+    GROUP_TIMEOUT(LIMIT_HA_SILENCE_MS);
     const unsigned reachable = ha_reachable(g);
     HA_EACH_OF (g, reachable != 0 ? reachable : g->all, m) {
         if (ha_result(g, m, ha_fetch(m, id, &attributes)) == ERR_OK) {
@@ -193,7 +193,6 @@ unsigned ha_settings_weaker(struct ha_group *g, const uint8_t id[ID_SIZE])
             answered = true;
         }
     }
-    (void)client_set_group_timeout(before);
     if (!answered) {
         return g->unguarded;
     }

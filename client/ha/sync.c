@@ -413,9 +413,8 @@ enum err ha_synchronize(struct ha_group *g, struct ringkeep_ha_sync *report)
     s->group = g;
     s->report = report;
     report->copied = report->changed = report->destroyed = report->refused = 0;
-    const uint64_t before = client_set_group_timeout(LIMIT_CALL_MS);
+    GROUP_TIMEOUT(LIMIT_CALL_MS);
     const enum err e = run(s);
-    (void)client_set_group_timeout(before);
     ha_baseline_drop(&s->found);
     ha_baseline_drop(&s->first);
     ha_baseline_drop(&s->prunable);

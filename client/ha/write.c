@@ -36,15 +36,18 @@ static enum err finish_at(struct write *w, const struct ha_member *m, const stru
     return ERR_OK;
 }
 
+static bool creates(const struct virtual_call *call)
+{
+    return ha_operation_of(call)->replication != HA_REPLICATE_REPEAT;
+}
+
 /* Whether the call gives the same session key at this member, without another approval. */
 static bool can_repeat(struct write *w, const struct ha_member *m)
 {
     const struct virtual_call *call = &w->call;
-    if (call->op == VIRTUAL_IMPORT || call->op == VIRTUAL_CHANGE) {
-        return true;
-    }
-    if (call->op != VIRTUAL_UNWRAP && call->op != VIRTUAL_COPY) {
-        return false;
+    const enum ha_replication how = ha_operation_of(call)->replication;
+    if (how != HA_REPLICATE_REUSE) {
+        return how == HA_REPLICATE_RECREATE || how == HA_REPLICATE_REPEAT;
     }
     client_lock(w->group->root);
     const bool has_rules = m->guards.rules.size > 0;
@@ -54,19 +57,21 @@ static bool can_repeat(struct write *w, const struct ha_member *m)
 }
 
 /* Only the KRCO can clone. Other roles create their session keys again, where that is possible. */
-static enum err repeat_at(struct write *w, const struct ha_member *m)
+static enum err repeat_at(struct write *w, struct ha_member *m)
 {
     HA_OBJECTS_SCOPED copies = { 0 };
     const bool clones = w->call.token || w->group->role == RINGKEEP_ROLE_KRCO;
     if (!clones && !can_repeat(w, m)) {
         return ERR_OK;
     }
-    if (w->call.op >= VIRTUAL_CHANGE || !clones) {
+    if (!creates(&w->call) || !clones) {
         struct virtual_call call = w->call;
         call.arg = &copies;
         call.record = NULL;
-        call.number = (uint64_t)__builtin_popcount(w->done | w->first->bit);
-        const enum err e = ha_forward(w->group, m, &call);
+        if (call.op == VIRTUAL_DESTROY) {
+            call.destroy.repeated = true;
+        }
+        const enum err e = ha_attempt(m, &call, LIMIT_CONNECT_MS);
         if (e != ERR_NOTFOUND) {
             TRY(e);
         }
@@ -102,15 +107,13 @@ static enum err replicate(struct write *w, char text[LIMIT_ERROR_TEXT])
         if (m != w->first && m->error != 0) {
             continue;
         }
-        const uint64_t before =
-            client_set_group_timeout(w->call.token ? LIMIT_CALL_MS : LIMIT_CONNECT_MS);
+        GROUP_TIMEOUT(w->call.token ? LIMIT_CALL_MS : LIMIT_CONNECT_MS);
         enum err e;
         if (m == w->first) {
             e = finish_at(w, m, &w->made);
         } else {
             e = repeat_at(w, m);
         }
-        (void)client_set_group_timeout(before);
         if (e != ERR_OK && !ha_failed(g, m, e)) {
             refusal = ha_blame(m, e, "");
             client_debug("%s", client_text_get());
@@ -148,7 +151,7 @@ static enum err replicate_stored(struct write *w)
 {
     char text[LIMIT_ERROR_TEXT] = "no member could record the change for the absent ones";
     const enum err e = replicate(w, text);
-    if (e != ERR_OK && w->call.op < VIRTUAL_CHANGE && undo_creation(w)) {
+    if (e != ERR_OK && creates(&w->call) && undo_creation(w)) {
         client_text_set("%s; nothing was created", text);
         return e;
     }
@@ -216,9 +219,12 @@ enum err ha_write(struct ha_group *g, const struct virtual_call *call, struct ha
     }
     w.call.cb = ha_objects_keep;
     w.call.arg = &w.made;
-    w.call.out = call->op == VIRTUAL_DESTROY ? &w.has_tombstone : call->out;
+    if (call->op == VIRTUAL_DESTROY) {
+        w.call.destroy.repeated = false;
+        w.call.destroy.recorded = &w.has_tombstone;
+    }
     if (first != NULL) {
-        TRY(ha_attempt(g, first, &w.call, LIMIT_CONNECT_MS));
+        TRY(ha_attempt(first, &w.call, LIMIT_CONNECT_MS));
     } else {
         TRY(ha_serve(g, &w.call, &w.first));
     }
@@ -227,7 +233,7 @@ enum err ha_write(struct ha_group *g, const struct virtual_call *call, struct ha
     } else {
         TRY(replicate_session(&w));
     }
-    if (call->token && call->op >= VIRTUAL_CHANGE) {
+    if (call->token && !creates(call)) {
         ha_difference_refresh(g, call->key->object_id);
     }
     return deliver(&w, call);

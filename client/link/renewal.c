@@ -65,9 +65,8 @@ static enum err renew(struct ringkeep_client *c, uint64_t now_s)
         return ERR_OK;
     }
     TRY(client_renewal_probe(c));
-    const uint64_t before = client_set_group_timeout(0);
+    GROUP_TIMEOUT(0);
     enum err e = client_call_run(c, &r);
-    (void)client_set_group_timeout(before);
     if (e == ERR_OK) {
         e = install(c, wire_bytes(r.reply->data));
     }

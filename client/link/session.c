@@ -38,12 +38,18 @@ static struct client_login *login_of(struct ringkeep_client *c, const struct cli
     return NULL;
 }
 
-/* A login with a kept password stays, for client/link/relogin.h. */
-static void void_ticket(struct ringkeep_client *c, const struct client_session *s)
+/* The serial of the keyring's sessions, which are public while its login has no ticket. */
+static uint64_t serial_for_sessions(const struct client_keyring *k)
 {
-    struct client_login *login = login_of(c, s);
-    if (login != NULL && login->relogin.password.size == 0) {
-        client_login_forget(login);
+    return k == NULL || k->login.ticket.size == 0 ? 0 : k->login.serial;
+}
+
+/* Reports the end of the ticket that the call used, unless that has been replaced since. */
+static void void_ticket(struct client_call *call, const struct client_session *s)
+{
+    struct client_login *login = login_of(call->client, s);
+    if (login != NULL && login->relogin.count == call->login.count) {
+        (void)client_relogin_event(call->client, login, ON_END);
     }
 }
 
@@ -52,8 +58,9 @@ void client_session_end_login(struct client_call *call)
     struct client_session s = { .serial = call->inactive_login };
     memcpy(s.keyring_id, call->request->keyring_id, ID_SIZE);
     struct client_login *login = login_of(call->client, &s);
-    if (login != NULL) {
-        client_login_forget(login);
+    if (login != NULL) { /* no password may be kept for a role with key holders */
+        const bool exempt = login_traits_of(login->relogin.machine.source).exempt;
+        (void)client_relogin_event(call->client, login, exempt ? ON_END : ON_LOGOUT);
     }
 }
 
@@ -65,7 +72,7 @@ static enum err take_ticket(struct ringkeep_client *c,
     BUF_SCOPED ticket = { 0 };
     struct client_login *login = login_of(c, about);
     (void)conn;
-    if (login == NULL || reply->error != ERR_OK || !reply->has_ticket ||
+    if (login == NULL || login->ticket.size == 0 || reply->error != ERR_OK || !reply->has_ticket ||
         buf_append(&ticket, wire_bytes(reply->ticket), CLIENT_TICKET) != ERR_OK) {
         return ERR_OK; /* harmless while the old ticket is valid */
     }
@@ -208,8 +215,8 @@ static enum err take_session(struct ringkeep_client *c,
     const struct client_keyring *k = client_keyring_find(c, s.keyring_id, false);
     /* The STC handshake of an abandoned attempt cannot be completed. */
     const bool usable = !c->config.stc || s.serial == 0 || s.channel != NULL;
-    const bool wanted = usable && (k == NULL ? 0 : k->login.serial) == s.serial &&
-                        (have == NULL || have->number == 0);
+    const bool wanted =
+        usable && serial_for_sessions(k) == s.serial && (have == NULL || have->number == 0);
     client_mux_notify_changed(c);
     if (!wanted || client_conn_keep_session(conn, &s) != ERR_OK) {
         send_close(c, conn, &s);
@@ -351,7 +358,7 @@ static enum err take_answer(struct client_call *call, struct client_try *t)
         }
     } else if (answered && t->session.serial != 0 &&
                (e == ERR_TICKET_EXPIRED || e == ERR_LOGIN_REQUIRED)) {
-        void_ticket(c, &t->session);
+        void_ticket(call, &t->session);
         e = ERR_LOGIN_REQUIRED;
     } else if (answered && e == ERR_PED_INACTIVE) {
         call->inactive_login = t->session.serial;
@@ -370,12 +377,8 @@ enum err client_session_enter(struct client_call *call, struct client_try *t)
             TRY(take_answer(call, t));
         }
         struct client_keyring *k = client_keyring_find(c, keyring_id, false);
-        const uint64_t serial = k == NULL ? 0 : k->login.serial;
-        if (serial != 0) {
-            call->login.keyring = k;
-            call->login.serial = serial;
-            call->login.count = k->login.relogin.count;
-        }
+        TRY(client_relogin_use(call, k));
+        const uint64_t serial = serial_for_sessions(k);
         struct client_session *s = client_conn_session(t->conn, keyring_id);
         if (s != NULL && s->serial == serial && s->number != 0) {
             s->used = t->conn->request;
@@ -439,7 +442,7 @@ bool client_session_again(struct client_call *call, enum err *e)
     const bool again = !t->retried && (!t->fresh || !known);
     t->retried = true;
     if (!again && *e == ERR_TICKET_EXPIRED) {
-        void_ticket(c, &t->session);
+        void_ticket(call, &t->session);
         *e = ERR_LOGIN_REQUIRED;
     }
     return again;

@@ -55,13 +55,13 @@ struct client_member {
     uint64_t requests, latency_us, latency_at_ms; /* measured only on hedgeable requests */
 };
 
-/* A login to one keyring. A serial of 0 means logged out. */
+/* A login to one keyring. Its serial is 0 until a core has accepted it. */
 struct client_login {
     uint64_t serial;
     uint64_t got_ms;        /* clock_boot_ms when the ticket arrived */
     uint64_t refresh_at_ms; /* when to renew the ticket */
     unsigned role;
-    struct buf ticket;
+    struct buf ticket; /* empty once a core has refused it */
     uint8_t ts[ENVELOPE_TS];
     struct client_login_view { /* the keyring's state, as the login's reply gave it; or zero */
         uint64_t index, changed, record;
@@ -73,7 +73,6 @@ struct client_login {
 struct client_keyring {
     uint8_t id[ID_SIZE];
     struct client_login login;
-    bool governed;                      /* see client_login_governed */
     struct client_catalogue *catalogue; /* cached objects (one reference), or NULL */
     struct client_keyring *next;
 };

@@ -10,66 +10,110 @@
 
 #define VIRTUAL_SUFFIX "HA group" /* the second half of a group's id */
 
-/* VIRTUAL_X stands for ringkeep_x. */
 enum virtual_op {
-    /* Served by one member: */
-    VIRTUAL_OPERATE,
-    VIRTUAL_FINISH,
-    VIRTUAL_PART,
-    VIRTUAL_DIGEST,
-    VIRTUAL_WRAP,
-    VIRTUAL_REVEAL,
-    VIRTUAL_RANDOM,
-    VIRTUAL_POLICIES,
-    VIRTUAL_ROLES,
-    VIRTUAL_AUDIT_NOTE,
-    VIRTUAL_KEY_RELEASE,
-    VIRTUAL_KEY_AUTHORIZE,
-    VIRTUAL_CONTEXT_LOGIN,
-    VIRTUAL_CHECK,
-    /* client/named/record.h and client/guard.h: */
-    VIRTUAL_RECORD_GET,
-    VIRTUAL_RECORD_LIST,
-    VIRTUAL_RECORD_PUT,
-    VIRTUAL_RECORD_GENERATE,
-    VIRTUAL_RECORD_CREATE,
-    VIRTUAL_RECORD_DESTROY, /* without a key, deletes the record itself */
-    VIRTUAL_GUARDS,
-    VIRTUAL_GRANT,
-    /* Created by one member, and cloned: */
-    VIRTUAL_GENERATE,
-    VIRTUAL_IMPORT,
-    VIRTUAL_CREATE_PUBLIC,
-    VIRTUAL_UNWRAP,
-    VIRTUAL_DERIVE,
-    VIRTUAL_COPY,
-    VIRTUAL_ENCAPSULATE,
-    VIRTUAL_DECAPSULATE,
-    /* Repeated on every member: */
-    VIRTUAL_CHANGE,
-    VIRTUAL_DESTROY,
-    VIRTUAL_LOGIN,
-    VIRTUAL_LOGOUT,
-    VIRTUAL_LOGIN_ROLE
+#define VIRTUAL(name, ...) VIRTUAL_##name,
+#define VIRTUAL_GROUP(name, ...) VIRTUAL_##name,
+#include "client/link/virtual.def"
+    VIRTUAL_OPS
 };
 
-/* The arguments of a call on a virtual slot. Each operation uses only some fields. */
+/* A call on a virtual slot. The group reads the fields before the union, to choose a member and to
+ * replicate the result. The union has each operation's own arguments. */
 struct virtual_call {
     enum virtual_op op;
-    const void *with;                       /* the function's argument struct or filter */
-    const struct ringkeep_key *key, *other; /* set even if `with` also contains them */
-    struct bytes data;                      /* input, template or password */
-    uint64_t number;                        /* mechanism, role or capacity */
+    const struct ringkeep_key *key, *other; /* set even if the union also contains them */
+    struct ringkeep_record *record;         /* the record to access, or a write's condition */
+    bool token;                             /* it writes a stored object */
     bool optional; /* the caller has a fallback, so each member is asked only once */
-    enum ringkeep_operation operation;
-    bool token, linearizable, with_records;
-    struct ringkeep_record *record; /* the record to access, or a write's condition */
     struct Ringkeep__WriteClaim *claim;
-    const struct ringkeep_parts *parts;
-    void *out, *second_out;
-    size_t *out_size;
-    ringkeep_object_cb cb;
+    ringkeep_object_cb cb; /* receives the objects of a write */
     void *arg;
+    union {
+        struct {
+            const struct ringkeep_use *with;
+            uint8_t *out;
+            size_t *size;
+            const struct ringkeep_parts *state; /* for FINISH */
+        } use;
+        struct {
+            enum ringkeep_operation operation;
+            uint64_t mechanism;
+            struct bytes data;
+            struct ringkeep_parts *state;
+        } part;
+        struct {
+            uint64_t mechanism;
+            struct bytes data;
+            struct ringkeep_parts *state;
+            uint8_t *out;
+            size_t *size;
+        } digest;
+        struct {
+            const struct ringkeep_wrapping *with;
+            uint8_t *out;
+            size_t *size;
+        } wrap;
+        struct {
+            uint8_t *out;
+            size_t *size;
+        } reveal;
+        struct {
+            uint8_t *out;
+            size_t size;
+        } random;
+        struct {
+            struct ringkeep_policies *out;
+            uint32_t *abilities;
+        } policies;
+        struct {
+            struct ringkeep_role *out;
+            size_t capacity, *count;
+            struct ringkeep_pin_bounds *bounds;
+        } roles;
+        struct bytes note;
+        const uint8_t *authorization; /* KEY_RELEASE */
+        struct {
+            const uint8_t *object_id;
+            struct bytes secret;
+            uint8_t *out;
+        } authorize; /* also CONTEXT_LOGIN */
+        struct {
+            struct client_catalogue **out;
+            const struct ringkeep_filter *filter; /* NULL lists all objects */
+            bool linearizable, with_records;
+        } search;
+        struct {
+            unsigned flags;
+            struct ringkeep_data *out;
+        } get;
+        struct {
+            unsigned flags;
+            struct record_names *out;
+        } list;
+        struct bytes value; /* RECORD_PUT */
+        const struct record_object *create;
+        const struct ringkeep_keygen_params *generate; /* also RECORD_GENERATE */
+        const struct ringkeep_material *material;
+        struct bytes attributes;                  /* CREATE_PUBLIC, COPY and CHANGE */
+        const struct ringkeep_unwrapping *unwrap; /* also DECAPSULATE */
+        const struct ringkeep_derivation *derive;
+        struct {
+            const struct ringkeep_derivation *with;
+            uint8_t *out;
+            size_t *size;
+        } encapsulate;
+        struct {            /* set by the group */
+            bool repeated;  /* another member has destroyed the object */
+            bool *recorded; /* becomes true once a member has the tombstone or needs none */
+        } destroy;
+        struct client_guards *guards;
+        struct {
+            struct client_grant *out;
+            const struct client_intent *intent;
+        } grant;
+        const struct client_credentials *login;
+        struct client_login_status *status;
+    };
 };
 
 struct client_request;
@@ -93,8 +137,10 @@ struct virtual_slots {
                            unsigned depth,
                            int notifier,
                            struct ha_queue **out);
-    enum err (*queue_submit)(
-        struct ha_queue *q, enum virtual_op op, const void *with, ringkeep_done_cb cb, void *arg);
+    enum err (*queue_submit)(struct ha_queue *q,
+                             const struct virtual_call *call,
+                             ringkeep_done_cb cb,
+                             void *arg);
     unsigned (*queue_poll)(struct ha_queue *q, unsigned timeout_ms);
     unsigned (*queue_pending)(const struct ha_queue *q);
     void (*queue_watch)(struct ha_queue *q);
@@ -114,9 +160,22 @@ static inline bool client_is_virtual(const struct ringkeep_client *c, const uint
         return VIRTUAL_CALL(c, id, __VA_ARGS__);                                                   \
     }
 
-/* Sets the timeout of this thread's calls to group members, which then also end once every address
- * has refused to connect. 0 restores the default. Returns the old value (link/call.c). */
-uint64_t client_set_group_timeout(uint64_t ms);
+/* Until the end of the block, sets the timeout of this thread's calls to group members, which then
+ * also end once every address has refused to connect. 0 selects the default. The timeout belongs to
+ * the thread because the group calls public functions, which have no such parameter. */
+#define GROUP_TIMEOUT(ms)                                                                          \
+    __attribute__((cleanup(client_restore_group_timeout), unused))                                 \
+    const uint64_t outer_timeout_ms = client_set_group_timeout(ms)
+uint64_t client_set_group_timeout(uint64_t ms); /* returns the old value (link/call.c) */
+static inline void client_restore_group_timeout(const uint64_t *ms)
+{
+    (void)client_set_group_timeout(*ms);
+}
+static inline uint64_t client_group_timeout(void)
+{
+    GROUP_TIMEOUT(0);
+    return outer_timeout_ms;
+}
 /* Returns ERR_UNSUPPORTED and sets the error text if `id` is a virtual slot. */
 enum err client_call_real_only(const struct ringkeep_client *c, const uint8_t *id) MUST_USE;
 /* ringkeep_check with a choice of consistency. (client/find.c) */

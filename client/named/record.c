@@ -161,8 +161,7 @@ int ringkeep_record_get(struct ringkeep_client *c,
     uint8_t id[ID_SIZE];
     record->revision = 0;
     TRY(id_of(record, id));
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_RECORD_GET, .record = record, .number = flags,
-                      .out = value);
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_RECORD_GET, .record = record, .get = { flags, value });
     TRY(find_record(&s, id, flags, &attributes, &o));
     if (!o.is_private) {
         return ERR_NOTFOUND; /* not a record: even a CU can create a public object with this id */
@@ -242,7 +241,7 @@ enum err record_generate(const struct record_store *s,
         return write_virtual(
             s, *guard,
             (struct virtual_call){
-                .op = VIRTUAL_RECORD_GENERATE, .with = params, .key = &key, .other = &other });
+                .op = VIRTUAL_RECORD_GENERATE, .generate = params, .key = &key, .other = &other });
     }
     memcpy(g.ids.object, id, ID_SIZE);
     memcpy(g.ids.public_object, public_id, ID_SIZE);
@@ -341,7 +340,7 @@ int ringkeep_record_put(struct ringkeep_client *c,
     client_text_clear();
     TRY(begin(&s, record, &g));
     RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_RECORD_PUT, .record = record, .token = true,
-                      .data = bytes_of(value, size));
+                      .value = bytes_of(value, size));
     TRY(space_template(record->space, &p.list));
     TRY(template_put(&p.list, CKA_APPLICATION, bytes_of_text(record->name)));
     TRY(template_put_bool(&p.list, CKA_MODIFIABLE, false));
@@ -460,7 +459,7 @@ enum err record_create(const struct record_store *s,
         return write_virtual(
             s, *guard,
             (struct virtual_call){
-                .op = VIRTUAL_RECORD_CREATE, .with = object, .key = &key, .other = &key });
+                .op = VIRTUAL_RECORD_CREATE, .create = object, .key = &key, .other = &key });
     }
     memcpy(g.ids.object, id, ID_SIZE);
     (void)!template_get_bool(object->list, CKA_PRIVATE, &is_private);
@@ -485,9 +484,9 @@ enum err record_list_objects(const struct record_store *s,
     if (!client_is_virtual(s->client, s->keyring_id)) {
         return (enum err)ringkeep_list(s->client, s->keyring_id, linearizable, cb, arg);
     }
-    TRY((enum err)VIRTUAL_CALL(s->client, s->keyring_id, VIRTUAL_CHECK,
-                               .linearizable = linearizable, .with_records = true,
-                               .out = (void *)&all));
+    TRY((enum err)VIRTUAL_CALL(
+        s->client, s->keyring_id, VIRTUAL_CHECK,
+        .search = { .out = &all, .linearizable = linearizable, .with_records = true }));
     client_catalogue_each(all, cb, arg);
     client_catalogue_drop(all);
     return ERR_OK;
@@ -561,7 +560,7 @@ enum err record_names_read(const struct record_store *s, unsigned flags, struct 
     if (client_is_virtual(s->client, s->keyring_id)) {
         struct ringkeep_record all = { .space = n->space };
         return (enum err)VIRTUAL_CALL(s->client, s->keyring_id, VIRTUAL_RECORD_LIST, .record = &all,
-                                      .number = flags, .out = n);
+                                      .list = { flags, n });
     }
     const struct ringkeep_filter filter = { .attributes = list.data,
                                             .attributes_size = list.size,

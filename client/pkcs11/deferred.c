@@ -64,23 +64,19 @@ void p11_deferred_allow(const struct p11_slot *slot, unsigned role, struct bytes
     }
 }
 
-bool p11_deferred_begin(struct p11_slot *slot, unsigned role, struct bytes password)
+bool p11_deferred_is_allowed(const struct p11_slot *slot, unsigned role, struct bytes password)
 {
     SECRET_SCOPED hash = { 0 };
     const struct accepted *a = *find(slot);
-    if (!p11_client()->config.relogin || a == NULL || a->role != role ||
-        hash_of(a, password, &hash) != ERR_OK ||
-        !secret_equal(secret_bytes(&hash), secret_bytes(&a->hash))) {
-        return false;
-    }
-    client_relogin_keep(&slot->deferred, password);
-    return slot->deferred.size > 0;
+    return p11_client()->config.relogin && a != NULL && a->role == role &&
+           hash_of(a, password, &hash) == ERR_OK &&
+           secret_equal(secret_bytes(&hash), secret_bytes(&a->hash));
 }
 
 void p11_deferred_forget(struct p11_slot *slot)
 {
     drop(find(slot));
-    secret_drop(&slot->deferred);
+    slot->deferred = false;
 }
 
 void p11_deferred_forked(void)

@@ -9,9 +9,9 @@
 
 /* Lets forked children recognize a password that a core has accepted. */
 void p11_deferred_allow(const struct p11_slot *slot, unsigned role, struct bytes password);
-/* Keeps the password in slot->deferred and returns true, if it is the one that was accepted. */
-bool p11_deferred_begin(struct p11_slot *slot, unsigned role, struct bytes password);
-/* Undoes both. */
+/* Whether this is that password, so that the library may take it as a pending login. */
+bool p11_deferred_is_allowed(const struct p11_slot *slot, unsigned role, struct bytes password);
+/* Undoes p11_deferred_allow, and clears slot->deferred. */
 void p11_deferred_forget(struct p11_slot *slot);
 /* Restores the memory locks, which a child does not inherit. */
 void p11_deferred_forked(void);

@@ -139,11 +139,7 @@ static void login_lost(struct p11_session *s)
 {
     p11_lock();
     if (s->slot->logged_in && s->login == s->slot->login) {
-        s->slot->logged_in = false;
-        p11_objects_clear(s->slot, true);
-        if (p11_client()->config.relogin) {
-            p11_slot_logout(s->slot, true); /* C_Logout could no longer erase a kept password */
-        }
+        p11_slot_logout(s->slot, true); /* C_Logout could no longer erase a kept password */
     }
     p11_unlock();
 }
@@ -173,34 +169,27 @@ static CK_RV login_allowed(const struct p11_session *s, unsigned role)
     return CKR_OK;
 }
 
-/* With the lock: returns true if it had to wait for another thread's login or logout. */
-static bool await_login(const struct p11_slot *slot)
-{
-    const bool waits = slot->logging_in;
-    while (slot->logging_in) {
-        p11_wait();
-    }
-    return waits;
-}
-
 /* Serializes logins to a slot. Of several concurrent threads only one may log in, because a second
  * login would invalidate the first one's session keys. */
 static CK_RV login_begin(struct p11_session *s, unsigned role)
 {
     p11_lock();
-    (void)await_login(s->slot);
+    while (s->slot->logging_in) {
+        p11_wait();
+    }
     const CK_RV rv = login_allowed(s, role);
     s->slot->logging_in = rv == CKR_OK;
     p11_unlock();
     return rv;
 }
 
-static void login_end(struct p11_session *s, unsigned role, bool done)
+static void login_end(struct p11_session *s, unsigned role, bool done, bool deferred)
 {
     p11_lock();
     s->slot->logging_in = false;
     if (done) {
         s->slot->logged_in = true;
+        s->slot->deferred = deferred;
         s->slot->role = role;
         s->slot->login++;
         *retry_at_ms(s->slot) = 0;
@@ -213,13 +202,14 @@ static void login_end(struct p11_session *s, unsigned role, bool done)
 
 static bool is_undecided(int error)
 {
-    return error != 0 && !client_relogin_is_refusal((enum err)error);
+    return error != 0 && !login_is_refusal((enum err)error);
 }
 
 /* Notes the cluster's verdict on a password, for forked children. */
 static void note_password(struct p11_slot *slot, unsigned role, struct bytes pin, int e)
 {
-    const bool repeatable = e == 0 && client_login_repeatable(p11_client(), slot->info.keyring_id);
+    const bool repeatable = e == 0 && p11_client()->config.relogin &&
+                            client_login_status(p11_client(), slot->info.keyring_id).has_source;
     p11_lock();
     p11_issuers_drop(slot);
     if (repeatable) {
@@ -239,69 +229,50 @@ static int check_password(struct p11_slot *slot, unsigned role, struct bytes pin
 
 static bool defer(struct p11_slot *slot, unsigned role, struct bytes pin, int error)
 {
+    const struct client_credentials with = { .role = role,
+                                             .password = pin,
+                                             .source.kind = SOURCE_KEPT };
     p11_lock();
-    const bool deferred = is_undecided(error) && p11_deferred_begin(slot, role, pin);
-    slot->login_error = error;
+    const bool allowed = is_undecided(error) && p11_deferred_is_allowed(slot, role, pin);
     p11_unlock();
-    if (deferred) {
-        client_debug("the login is deferred: %s", err_text((enum err)error));
+    if (!allowed || client_login_defer(p11_client(), slot->info.keyring_id, &with) != ERR_OK) {
+        return false;
     }
-    return deferred;
+    client_debug("the login is deferred: %s", err_text((enum err)error));
+    return true;
 }
 
-/* With the lock, which is released during the request. */
-static int check_deferred(struct p11_slot *slot)
-{
-    SECRET_SCOPED pin = { 0 };
-    const unsigned role = slot->role;
-    if (secret_copy(&pin, secret_bytes(&slot->deferred)) != ERR_OK) {
-        return (int)ERR_NOMEM;
-    }
-    slot->logging_in = true;
-    p11_unlock();
-    const int e = check_password(slot, role, secret_bytes(&pin));
-    p11_lock();
-    slot->logging_in = false;
-    p11_wake();
-    if (is_undecided(e)) {
-        return e;
-    }
-    secret_drop(&slot->deferred);
-    slot->logged_in = slot->logged_in && e == 0;
-    if (e != 0) {
-        client_text_set("the deferred login was refused: %s", err_text((enum err)e));
-        return (int)ERR_LOGIN_REQUIRED;
-    }
-    return 0;
-}
-
-/* Threads that wait for an attempt share its result. */
 CK_RV p11_login_complete(struct p11_session *s)
 {
-    p11_lock();
-    if (!await_login(s->slot) && s->slot->deferred.size > 0) {
-        s->slot->login_error = check_deferred(s->slot);
+    const enum err e = client_login_complete(p11_client(), s->slot->info.keyring_id);
+    if (e != ERR_OK && login_is_refusal(e)) {
+        client_text_set("the deferred login was refused: %s", err_text(e));
+        return p11_session_rv(s, ERR_LOGIN_REQUIRED);
     }
-    const int e = s->slot->login_error;
+    p11_lock();
+    if (e == ERR_OK && s->login == s->slot->login) {
+        s->slot->deferred = false;
+    }
     p11_unlock();
-    return rv_from_err(e);
+    return rv_from_err((int)e);
 }
 
 static CK_RV login(struct p11_session *s, unsigned role, const void *pin, CK_ULONG size)
 {
     P11_TRY(login_begin(s, role));
     if (pin == NULL || size == 0 || size > LIMIT_PASSWORD) {
-        login_end(s, role, false);
+        login_end(s, role, false, false);
         if (pin == NULL) {
             return CKR_ARGUMENTS_BAD;
         }
         return CKR_PIN_INCORRECT;
     }
     int e = check_password(s->slot, role, bytes_of(pin, size));
-    if (defer(s->slot, role, bytes_of(pin, size), e)) {
+    const bool deferred = defer(s->slot, role, bytes_of(pin, size), e);
+    if (deferred) {
         e = 0;
     }
-    login_end(s, role, e == 0);
+    login_end(s, role, e == 0, deferred);
     if (e == (int)ERR_NOTFOUND) {
         return CKR_USER_PIN_NOT_INITIALIZED;
     }
@@ -321,9 +292,6 @@ CK_RV p11_Logout(CK_SESSION_HANDLE session)
 {
     P11_HOLD(s, session);
     p11_lock();
-    if (s->slot->logged_in) { /* the check of a deferred login must not undo this logout */
-        (void)await_login(s->slot);
-    }
     const bool was = s->slot->logged_in;
     if (was) {
         p11_slot_logout(s->slot, true);

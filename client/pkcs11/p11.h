@@ -80,8 +80,7 @@ struct p11_slot {
     struct ringkeep_slot info;
     bool logged_in, logging_in; /* logging_in is also set during a logout */
     uint64_t login;             /* counts logins */
-    struct secret deferred;     /* the password of a login that awaits its check (deferred.h) */
-    int login_error;            /* result of the latest attempt at that check */
+    bool deferred;              /* the login is pending in the library (deferred.h) */
     struct p11_pins pins;       /* cached from the cluster */
     struct p11_bounds bounds;   /* cached; valid if policies_known */
     bool policies_known;

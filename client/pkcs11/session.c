@@ -220,7 +220,7 @@ struct p11_session *p11_enter(CK_SESSION_HANDLE handle, CK_RV *rv)
     if (s != NULL) {
         s->busy = true;
         s->login = s->slot->login;
-        s->deferred = s->slot->deferred.size > 0;
+        s->deferred = s->slot->deferred;
         p11_busy();
     }
     p11_unlock();

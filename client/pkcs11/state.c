@@ -123,7 +123,6 @@ static void drop_slots(void)
 {
     for (size_t i = 0; i < state.slot_count; i++) {
         p11_objects_free(state.slots[i]);
-        secret_drop(&state.slots[i]->deferred);
         free(state.slots[i]);
         state.slots[i] = NULL;
     }
@@ -148,9 +147,6 @@ static void after_fork_in_child(void)
     state.waiting = 0;
     state.calls = 0;
     state.stopping = false;
-    for (size_t i = 0; i < state.slot_count; i++) { /* the child's memory is not locked */
-        secret_drop(&state.slots[i]->deferred);
-    }
 }
 
 /* A relative RINGKEEP_CONF keeps naming the file that it named first: daemons change directory

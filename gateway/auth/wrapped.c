@@ -5,9 +5,9 @@
 #include "base/clock.h"
 #include "base/crypt/base64.h"
 #include "base/crypt/crypt.h"
-#include "client/ha/group.h"
 #include "client/history.h"
-#include "client/route.h"
+#include "client/history.h"
+#include "client/probe.h"
 
 #define SEALED_MAX (LIMIT_WRAPPED_RESPONSE + CRYPT_TAG)
 #define EPOCH_TEXT (2 * ID_SIZE + 1)
@@ -27,14 +27,9 @@ static const char *name_of(const char *accessor, char out[RECORD_NAME])
 
 static enum err read_epoch(struct gateway_mount *m, char out[EPOCH_TEXT])
 {
-    const struct ha_group *group = ha_find(m->client, m->keyring_id);
-    struct client_history h = { .client = client_route(m->client, m->keyring_id),
-                                .keyring_id = m->keyring_id };
+    const struct ringkeep_keyring store = client_first_keyring(m->client, m->keyring_id);
+    const struct client_history h = { .client = store.client, .keyring_id = store.id };
     struct client_position position;
-    if (group != NULL) { /* its first keyring stores the credentials */
-        h.client = group->member[0].client;
-        h.keyring_id = group->member[0].id;
-    }
     TRY(client_history_position(&h, &position));
     (void)hex_from(bytes_of(position.recovery_epoch, ID_SIZE), out);
     return ERR_OK;

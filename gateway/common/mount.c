@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Logs in to a mount's keyring. The password file is read for each login, so a changed password
- * needs no restart. */
+/* Gives the library a mount's password file, and checks the keyring. The file is read for each
+ * login, so a changed password needs no restart. */
 #include "gateway/common/mount.h"
 
 #include <fcntl.h>
@@ -10,7 +10,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/syserr.h"
-#include "client/ha/group.h"
+#include "client/login.h"
 #include "client/open.h"
 #include "client/probe.h"
 #include "gateway/gateway.h"
@@ -53,11 +53,26 @@ static enum err read_password(const char *path, struct secret *out)
     return secret_copy(out, bytes_of(text.data, size));
 }
 
+static enum err on_password(void *mount, struct secret *out)
+{
+    const struct gateway_mount *m = mount;
+    return read_password(m->config->pin_file, out);
+}
+
+/* Keeps a login off the event loop, whose requests wait in the queue meanwhile. */
+static bool on_login_needed(void *mount)
+{
+    struct gateway_mount *m = mount;
+    uv_async_t *check = m->check_now;
+    return check != NULL && uv_async_send(check) == 0;
+}
+
 enum err gateway_mount_open(struct gateway_mount *m, const struct gateway_mount_config *config)
 {
     SECRET_SCOPED password = { 0 };
     const char *why = "";
     m->config = config;
+    m->password = (struct client_password_file){ on_password, on_login_needed, m };
     const enum err e = read_password(config->pin_file, &password);
     if (e != ERR_OK ||
         ringkeep_open(config->client[0] == '\0' ? NULL : config->client, &m->client, &why) != 0) {
@@ -68,7 +83,7 @@ enum err gateway_mount_open(struct gateway_mount *m, const struct gateway_mount_
     return ERR_OK;
 }
 
-static enum err find_keyring(struct gateway_mount *m)
+static enum err find_keyring(struct gateway_mount *m, uint8_t out[ID_SIZE])
 {
     size_t count = 0, matches = 0;
     struct ringkeep_slot *slots = calloc(LIMIT_ASSIGNMENTS_PER_CLIENT, sizeof(*slots));
@@ -79,7 +94,7 @@ static enum err find_keyring(struct gateway_mount *m)
         (enum err)ringkeep_slots(m->client, slots, LIMIT_ASSIGNMENTS_PER_CLIENT, &count);
     for (size_t i = 0; e == ERR_OK && i < count && i < LIMIT_ASSIGNMENTS_PER_CLIENT; i++) {
         if (strcmp(slots[i].label, m->config->keyring) == 0) {
-            memcpy(m->keyring_id, slots[i].keyring_id, ID_SIZE);
+            memcpy(out, slots[i].keyring_id, ID_SIZE);
             matches++;
         }
     }
@@ -93,79 +108,58 @@ static enum err find_keyring(struct gateway_mount *m)
     return e;
 }
 
-static enum err log_in(struct gateway_mount *m)
+/* Begins one login for each keyring that gets the label, since a login remembers a wrong password.
+ */
+static enum err begin_login(struct gateway_mount *m)
 {
-    SECRET_SCOPED password = { 0 };
-    TRY(read_password(m->config->pin_file, &password));
-    if (secret_equal(secret_bytes(&password), secret_bytes(&m->rejected))) {
-        return ERR_PIN_INCORRECT;
+    const struct client_credentials with = {
+        .role = m->config->role, .source = { .kind = SOURCE_FILE, .file = &m->password }
+    };
+    uint8_t id[ID_SIZE] = { 0 };
+    TRY(find_keyring(m, id));
+    if (!id_equal(id, m->keyring_id)) {
+        TRY(client_login_defer(m->client, id, &with));
+        memcpy(m->keyring_id, id, ID_SIZE);
     }
-    const enum err e = (enum err)ringkeep_login(m->client, m->keyring_id, m->config->role,
-                                                password.data, password.size);
-    secret_drop(&m->rejected);
-    if (e == ERR_PIN_INCORRECT) {
-        m->rejected = secret_take(&password);
-    }
-    return e;
-}
-
-/* Reads the keyring's policies. Like any request, this also renews the ticket when due. */
-static enum err read_policies(struct gateway_mount *m)
-{
-    struct ringkeep_policies policies;
-    TRY((enum err)ringkeep_policies(m->client, m->keyring_id, &policies));
-    m->renewable = policies.effective[POLICY_ACTIVATION] != 0;
-    m->fips = policies.effective[POLICY_NON_FIPS] == 0;
-    m->signs_sha1 = policies.effective[POLICY_SHA1_SIGN] != 0 && !m->fips;
-    REQUIRE(ringkeep_logged_in(m->client, m->keyring_id), ERR_LOGIN_REQUIRED);
     return ERR_OK;
 }
 
-/* Checks an HA group on this thread, so that an unresponsive cluster cannot block the event
- * loop. */
-static void supervise_group(struct gateway_mount *m, struct ha_group *g)
+static void log_members(struct gateway_mount *m, const struct client_health *health)
 {
-    SECRET_SCOPED password = { 0 };
-    if (ha_reachable(g) != g->all && read_password(m->config->pin_file, &password) == ERR_OK) {
-        (void)!ha_password_keep(g, secret_bytes(&password));
+    for (unsigned i = 0; i < health->member_count; i++) {
+        const char *name = health->member[i].name, *problem = health->member[i].problem;
+        if (problem != NULL && !m->degraded[i]) {
+            log_warn("mount %s: group member %s: %s; see 'ringkeep hagroup list'", m->config->name,
+                     name, problem);
+        } else if (problem == NULL && m->degraded[i]) {
+            log_info("mount %s: group member %s is available again", m->config->name, name);
+        }
+        m->degraded[i] = problem != NULL;
     }
-    ha_supervise(g);
-    const unsigned degraded = (g->all & ~ha_reachable(g)) | (g->lasting > 0 ? ha_behind(g) : 0);
-    HA_EACH_OF (g, degraded & ~m->degraded, member) {
-        log_warn("mount %s: group member %s: %s; see 'ringkeep hagroup list'", m->config->name,
-                 member->name, member->error != 0 ? ringkeep_error_text(member->error) : "behind");
-    }
-    HA_EACH_OF (g, m->degraded & ~degraded, member) {
-        log_info("mount %s: group member %s is available again", m->config->name, member->name);
-    }
-    m->degraded = degraded;
 }
 
-static void probe_login(struct gateway_mount *m, struct ha_group *g)
+static enum err check_keyring(struct gateway_mount *m)
 {
-    if (g == NULL) {
-        client_probe_login(m->client, m->keyring_id, LIMIT_GATEWAY_PROBE_MS);
-        return;
+    struct client_health health;
+    /* A keyring that forbids refreshes logs each probe as a refusal, so it gets few. */
+    const bool probes = m->renewable || m->checks % LIMIT_GATEWAY_RARE_CHECKS == 0;
+    const enum err e = client_check_keyring(m->client, m->keyring_id,
+                                            probes ? LIMIT_GATEWAY_PROBE_MS : 0, &health);
+    log_members(m, &health);
+    if (e == ERR_IO) { /* the cause is known only to the thread that read the file */
+        SECRET_SCOPED password = { 0 };
+        TRY(on_password(m, &password));
     }
-    HA_EACH_OF (g, ha_reachable(g), member) {
-        client_probe_login(member->client, member->id, LIMIT_GATEWAY_PROBE_MS);
-    }
+    TRY(e);
+    m->renewable = health.policies.effective[POLICY_ACTIVATION] != 0;
+    m->fips = health.policies.effective[POLICY_NON_FIPS] == 0;
+    m->signs_sha1 = health.policies.effective[POLICY_SHA1_SIGN] != 0 && !m->fips;
+    return ERR_OK;
 }
 
 static void read_certificate(struct gateway_mount *m)
 {
-    struct ha_group *g = ha_find(m->client, m->keyring_id);
-    int64_t end_s = INT64_MAX;
-    if (g == NULL) {
-        end_s = client_probe_certificate(m->client, m->keyring_id);
-    } else {
-        HA_EACH (g, member) {
-            const int64_t member_s = client_probe_certificate(member->client, member->id);
-            if (member_s < end_s) {
-                end_s = member_s;
-            }
-        }
-    }
+    const int64_t end_s = client_probe_certificate(m->client, m->keyring_id);
     if (end_s != INT64_MAX) {
         m->certificate_s = end_s;
     }
@@ -174,21 +168,9 @@ static void read_certificate(struct gateway_mount *m)
 static enum err connect_mount(struct gateway_mount *m)
 {
     if (!m->opened) {
-        TRY(find_keyring(m));
+        TRY(begin_login(m));
     }
-    struct ha_group *group = ha_find(m->client, m->keyring_id);
-    /* A keyring that forbids refreshes logs each probe as a refusal, so it gets few. */
-    if (m->renewable || m->checks % LIMIT_GATEWAY_RARE_CHECKS == 0) {
-        probe_login(m, group);
-    }
-    if (group != NULL && ringkeep_logged_in(m->client, m->keyring_id)) {
-        supervise_group(m, group);
-    }
-    enum err e = read_policies(m);
-    if (err_class_of(e) == ERR_CLASS_LOGIN || e == ERR_PIN_MUST_CHANGE) {
-        TRY(log_in(m));
-        e = read_policies(m);
-    }
+    const enum err e = check_keyring(m);
     if (e == ERR_OK && !m->opened) {
         /* Each poll sends to one member, so that simultaneous requests share a multi-buffer
          * batch. */

@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A mount is a keyring with a login. A periodic check logs in and keeps the ticket alive, so the
- * gateway can start before the cluster. */
+ * gateway can start before the cluster. A request that finds the login ended waits for the next
+ * one. */
 #ifndef RINGKEEP_GATEWAY_COMMON_MOUNT_H
 #define RINGKEEP_GATEWAY_COMMON_MOUNT_H
 
 #include <stdatomic.h>
 
 #include "base/bytes.h"
-#include "client/ringkeep.h"
+#include "client/link/relogin.h"
+#include "client/ringkeep_ha.h"
 #include "gateway/common/config.h"
 
 struct gateway_mount {
@@ -20,12 +22,13 @@ struct gateway_mount {
     atomic_bool checked;           /* the first check has ended */
     _Atomic int64_t certificate_s; /* when the client's certificate expires; 0 if unknown */
     atomic_bool fips, signs_sha1;  /* the keyring's policies */
+    struct client_password_file password;
+    struct uv_async_s *_Atomic check_now; /* starts the periodic check, or NULL */
     /* Only the thread in gateway_mount_check uses these fields. */
-    struct secret rejected; /* a wrong password, never retried so that the role cannot lock */
     enum err last_error;
     unsigned checks;
-    bool renewable;    /* the keyring allows ticket refreshes */
-    unsigned degraded; /* mask of HA group members that are unreachable or behind */
+    bool renewable;                     /* the keyring allows ticket refreshes */
+    bool degraded[RINGKEEP_HA_MEMBERS]; /* HA group members that are unreachable or behind */
 };
 
 /* Reads the client's configuration and checks the password file. Logs why it fails. */

@@ -291,8 +291,8 @@ static enum err follow(struct kmip_call *c)
     struct client_catalogue *now = NULL;
     const bool group = client_is_virtual(c->client, c->keyring);
     const enum err checked =
-        (enum err)(group ? VIRTUAL_CALL(c->client, c->keyring, VIRTUAL_CHECK, .with_records = true,
-                                        .out = (void *)&now)
+        (enum err)(group ? VIRTUAL_CALL(c->client, c->keyring, VIRTUAL_CHECK,
+                                        .search = { .out = &now, .with_records = true })
                          : ringkeep_check(c->client, c->keyring, &now));
     TRY(checked);
     if (!ringkeep_logged_in(c->client, c->keyring) || (!group && now->serial == 0)) {

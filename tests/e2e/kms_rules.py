@@ -100,5 +100,6 @@ def crowded():
           (lookups, call("Status")[0], G.logged("key-rotate", 503)), ([200, 200], 0, False))
 
 
-{"missing": missing, "crowded": crowded, "calls": calls, "slow": slow}[sys.argv[1]]()
-sys.exit(1 if failed else 0)
+if __name__ == "__main__":
+    {"missing": missing, "crowded": crowded, "calls": calls, "slow": slow}[sys.argv[1]]()
+    sys.exit(1 if failed else 0)

@@ -15,6 +15,7 @@
 #include "client/cli/command/client_setup.h"
 #include "client/cli/internal.h"
 #include "client/ha/group.h"
+#include "client/login.h"
 #include "client/base/limits.h"
 #include "client/named/record.h"
 #include "client/ringkeep_blobs.h"
@@ -217,7 +218,9 @@ static enum err log_in(struct edit *x)
     PASSWORD_SCOPED p = { .size = 0 };
     TRY(result(x, ha_group_open(x->client, x->d, client_open_cluster, &x->group)));
     TRY(password_get(x->s, "", "keyring password", false, &p));
-    return result(x, ha_login(&x->group, RINGKEEP_ROLE_KRCO, bytes_of(p.data, p.size)));
+    const struct client_credentials with = { .role = RINGKEEP_ROLE_KRCO,
+                                             .password = bytes_of(p.data, p.size) };
+    return result(x, ha_login(&x->group, &with));
 }
 
 static void on_refused(void *arg,

@@ -9,6 +9,7 @@
 #define client_guards_read fake_guards_read
 #define client_history_position fake_history_position
 #define client_history_read fake_history_read
+#define client_login_status(...) fake_login_status(__VA_ARGS__)
 #define record_find fake_record_find
 #define record_read_value fake_read_value
 #define ringkeep_masking_status(...) fake_masking_status(__VA_ARGS__)
@@ -114,6 +115,11 @@ bool fake_logged_in(struct ringkeep_client *c, const uint8_t keyring[16])
     (void)c;
     (void)keyring;
     return true;
+}
+
+struct client_login_status fake_login_status(struct ringkeep_client *c, const uint8_t keyring[16])
+{
+    return (struct client_login_status){ .has_ticket = fake_logged_in(c, keyring) };
 }
 
 int fake_policies(struct ringkeep_client *c,
