@@ -90,7 +90,7 @@ test-busy:
 	@tests/run/busy.sh $(or $(RUNS),1)
 sim:
 	@deploy/install.sh build run test
-	@$(MAKE) -s $(BUILD)/ringkeep-sim
+	@$(MAKE) -s -j$$(nproc) $(BUILD)/ringkeep-sim
 	@$(BUILD)/ringkeep-sim $(if $(SEED),--seed=$(SEED) $(if $(TRACE),--trace),--seeds=$(or $(SEEDS),1000) --first=$(or $(FIRST),1)) \
 	  $(if $(filter command line,$(origin MEMBERS)),--members=$(MEMBERS)) $(if $(MUTANT),--mutant=$(MUTANT)) \
 	  $(if $(WITH),--with=$(WITH)) $(if $(ONLY),--only=$(ONLY))
@@ -113,9 +113,9 @@ models:
 # Only the history checker needs Go. Without it everything else runs, and the exit status is 3.
 chaos:
 	@deploy/install.sh build run test
-	@$(MAKE) -s -j$$(nproc) tests-build
+	@$(MAKE) -s -j$$(nproc) $(CHAOS) $(BUILD)/ringkeep $(BUILD)/ringkeep-run
 	@command -v go >/dev/null || deploy/install.sh chaos || true
-	@CHAOS_SECONDS=$(or $(SECONDS),60) $(if $(SEED),SEED=$(SEED)) tests/chaos/run.sh
+	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) CHAOS_SECONDS=$(or $(SECONDS),60) $(if $(SEED),SEED=$(SEED)) tests/chaos/run.sh
 soak:
 	@deploy/install.sh build run test
 	@$(MAKE) -s -j$$(nproc) tests-build

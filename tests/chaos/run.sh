@@ -36,7 +36,7 @@ end_run() {
     for pid in "${clients[@]}"; do kill "$pid" 2>/dev/null; done
     "$here/deploy/down.sh" >/dev/null 2>&1
     deaths_end "$DIR" || died=yes
-    [ -z "$died" ] || grep -a -B 6 -E 'Assertion|free\(\)|corrupt' "$DIR"/m*/log/*.log # the members' disks are about to go
+    [ -z "$died" ] || grep -a -B 6 -A 30 -E 'Assertion|ERROR: \w+Sanitizer|runtime error|free\(\)|corrupt' "$DIR"/m*/log/*.log # the members' disks are about to go
     [ ${#holders[@]} -eq 0 ] || kill "${holders[@]}" 2>/dev/null
     for m in $(members); do mountpoint -q "$DIR/$m" && umount -l "$DIR/$m"; done
     if [ -n "${KEEP:-}" ]; then echo "kept $DIR"; else rm -rf "$DIR"; fi

@@ -18,6 +18,8 @@ stage testing "$make quick-start-test RELEASE=testing" "the README and make chec
 stage long "$make test-long" "the tests that make test omits"
 stage asan-unit "SUITE=programs $make asan" "the unit and standalone tests under ASan and UBSan"
 stage asan "SUITE=scripts $make asan" "the end-to-end scripts under ASan and UBSan"
+stage asan-sim "$make sim MODE=asan && echo ok simulator" "the simulator under ASan, UBSan and libraft's assertions"
+stage asan-chaos "$make chaos MODE=asan SECONDS=180 && echo ok chaos" "real members under faults, with the same checks"
 stage tsan "$make tsan" "the threaded tests under TSan"
 stage fuzz "$make fuzz SECONDS=3" "every fuzz target for a few seconds, under ASan and UBSan"
 stage service "$make service-test" "the packages on three machines with systemd"

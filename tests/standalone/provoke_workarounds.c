@@ -451,6 +451,16 @@ static bool tail_is_gone(void)
     return held && ((const struct block *)e->buf.base - 1)->mark == GONE;
 }
 
+/* With RAFT_ASSERTIONS=yes, libraft stops at the second reference, before it frees the entry. */
+void __assert_fail(const char *condition, const char *file, unsigned line, const char *function)
+{
+    (void)fprintf(stderr, "%s:%u: assertion failed: %s\n", file, line, condition);
+    if (strcmp(function, "refsTryInsert") == 0) {
+        _exit(FREED_IN_USE);
+    }
+    abort();
+}
+
 static enum end b18_reference(void)
 {
     scene.heap = watch_heap;

@@ -66,7 +66,7 @@ static void remove_directory(void)
  * the test expects a fatal error. */
 static enum end end_of(int status)
 {
-    if (WIFSIGNALED(status)) { /* an abort is ours: libraft is built without assertions */
+    if (WIFSIGNALED(status)) {
         return WTERMSIG(status) == SIGSEGV ? CRASHED : BROKEN;
     }
     const int code = WEXITSTATUS(status);
