@@ -45,6 +45,8 @@ subjectKeyIdentifier = hash
 basicConstraints = critical,CA:false
 subjectAltName = DNS:localhost
 extendedKeyUsage = serverAuth
+subjectKeyIdentifier = hash
+authorityKeyIdentifier = keyid
 EOF
 }
 ssl() { OPENSSL_CONF="$work/openssl.cnf" openssl "$@"; }

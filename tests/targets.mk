@@ -7,7 +7,7 @@
 ##   make release-check [STAGE=x]    everything that CI omits, in stages; STAGE=list names them
 ##   make test-long [ONLY=a,b]       the long tests, which make test omits
 ##   make compat-test [ONLY=a,b]     the last release's tutorials and scripts against these programs
-##   make quick-start-test [RELEASE=13]  the README's quick start in a bare root of Debian 12 or 13
+##   make quick-start-test [RELEASE=13]  the README's quick start in a bare root of Debian 12, 13 or testing
 ##   make kubernetes-test            the Helm chart, with its pods run by podman; needs root and Docker
 ##   make test-full                  the longer forms of the scripts that have one
 ##   make sks-test | gateway-test | ha-test | quorum-test | module-test | console-test  one feature in full

@@ -58,7 +58,7 @@ t "a replacement that expires earlier gets a warning" shows 'expires before the 
 t "one that expires later gets none" prints_no warning replace_with new.crt
 
 stand_in ca && request sub /CN=Issuing
-printf 'basicConstraints = critical, CA:true\nkeyUsage = critical, keyCertSign\nauthorityKeyIdentifier = keyid, issuer:always\n' >sub.ext
+printf 'basicConstraints = critical, CA:true\nkeyUsage = critical, keyCertSign\nsubjectKeyIdentifier = hash\nauthorityKeyIdentifier = keyid, issuer:always\n' >sub.ext
 openssl x509 -req -in sub.csr -CA once.crt -CAkey once.key -extfile sub.ext -out sub.draft 2>/dev/null
 t "a draft is signed" cert sign ca --in sub.draft --out sub.crt
 t "it has the root's identifier, not the throwaway key's" strict ca.crt sub.crt
