@@ -16,12 +16,15 @@ nodeSelector: {}
 tolerations: []
 priorityClassName: ""
 podAnnotations: {}
+# On OpenShift, the start of the namespace's range of user ids. The pods use it and the next 11; 0 means the image's users.
+# Never change it after the installation, because these users own the members' files.
+firstId: 0
 
 # A Job runs `ringkeep apply` at each installation and upgrade. It never deletes anything.
 setup:
   enabled: true
   createCluster: true # false: take over an existing or restored cluster; clients without a Secret get new keys
-  waitSeconds: 600 # for a member to start
+  waitSeconds: 600 # for a member to start; this and `resources` also apply to the rollout Job
   policies: [] # HSM policies, such as [so_reset=1]
   resources:
     requests: {cpu: 50m, memory: 32Mi}

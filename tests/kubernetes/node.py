@@ -58,7 +58,7 @@ class Pod:
         self.group = self.spec["securityContext"]["fsGroup"]
         self.netns, self.address = node.network.attach()
         self.host = f"[{self.address}]" if IPV6 else self.address
-        self.volumes, self.dns_names = {}, []
+        self.volumes, self.dns_names, self.may_exit = {}, [], self.spec.get("restartPolicy") == "Never"
         for service, content in node.all("Service").items():
             if selects({"matchLabels": content["spec"]["selector"]}, self.labels):
                 own = service == self.owner.get("serviceName") and content["spec"]["publishNotReadyAddresses"]
@@ -149,7 +149,7 @@ class Pod:
         names = [f"{self.name}.{c}" for c in self.containers]
         for name, state in zip(self.containers, self.states()):
             assert not state["OOMKilled"] and "death of" not in self.log(name), f"a process of {self.name}.{name} died"
-            assert state["Running"] or self.spec.get("restartPolicy") == "Never", f"{self.name}.{name} has exited"
+            assert state["Running"] or self.may_exit, f"{self.name}.{name} has exited"
         run(*PODMAN, "stop", "--time", 0 if kill else self.spec.get("terminationGracePeriodSeconds", 30), *names)
         assert kill or all(state["ExitCode"] != 137 for state in self.states()), f"{self.name} ignored SIGTERM"
         run(*PODMAN, "rm", *names)

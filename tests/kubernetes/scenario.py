@@ -10,6 +10,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from controller import Controller
 from network import IPV6, WORK, run, selects
 from node import Node, wait
 
@@ -17,10 +18,13 @@ REPO = Path(__file__).resolve().parents[2]
 CHART = REPO / "deploy/helm"
 MODULE = "/usr/lib/pkcs11/libringkeep-pkcs11.so"
 MEMBERS = ["hsm-0", "hsm-1", "hsm-2"]
+FIRST_ID = 1000680000
+IMPATIENT = {"enabled": False, "waitSeconds": 1}  # the rollout Job then waits for little more than members.settleSeconds
 PASSWORDS = {key: os.urandom(15).hex() for key in ("so", "po", "co", "domain", "keyring-transit", "keyring-example", "keyring-payments")}
 values = {"image": {"repository": "localhost/ringkeep"}, "ipv6": IPV6, "example": {"enabled": True}, "clients": {"gateway": ["example"]},
           "monitoring": {"podMonitors": True, "labels": {"team": "a"}, "rules": (REPO / "deploy/monitoring/alerts.yml").read_text()}}
 node = Node("localhost/ringkeep:" + (REPO / "VERSION").read_text().strip())
+controller = Controller(node, "hsm")
 pods, steps, kept = node.pods, [], {"revision": 0}
 
 
@@ -39,15 +43,34 @@ def render(given, chart=CHART, release="hsm", **options):
     return run(REPO / "build/go/render", chart, release, node.store.namespace, kept["revision"], text=json.dumps(given), **options)
 
 
+def start_job(component):
+    if component in pods:
+        node.delete(component, kill=True)
+    for name, job in node.all("Job").items():
+        if name.startswith(f"hsm-{component}-"):
+            node.create(component, job)
+
+
 def upgrade(**changes):
-    """Renders the next revision, and starts its Job."""
+    """Renders the next revision, and starts its setup Job."""
     values.update(changes)
     kept["revision"] += 1
     node.objects = json.loads(render(values).stdout)
-    if "setup" in pods:
-        node.delete("setup", kill=True)
-    for job in node.all("Job").values():
-        node.create("setup", job)
+    start_job("setup")
+
+
+def roll_out(code=0, pattern="all members are up to date"):
+    """Runs the rollout Job and the controller, and returns the pods that they have replaced."""
+    def has_ended():
+        return not pods["rollout"].states()[0]["Running"]
+    controller.replaced = []
+    start_job("rollout")
+    controller.reconcile()
+    while wait("the rollout goes on", lambda: controller.evicted or has_ended()) is not True:
+        controller.reconcile()
+    contains(pods["rollout"].log("rollout"), pattern)
+    assert pods["rollout"].states()[0]["ExitCode"] == code
+    return controller.replaced
 
 
 def job_ends(code=0, pattern="the cluster is ready"):
@@ -135,6 +158,17 @@ def variants():
 
 
 @step
+def platforms():
+    """Argo CD runs both Jobs at each sync, and all ids fit an OpenShift namespace, whose DNS the members may reach"""
+    text = render({**values, "firstId": FIRST_ID}).stdout
+    node.objects = json.loads(text)
+    assert [job["metadata"]["annotations"]["argocd.argoproj.io/hook"] for job in node.all("Job").values()] == ["Sync"] * 2
+    assert set(re.findall(r'"fsGroup":(\w+)', text)) == {str(FIRST_ID)}
+    assert {int(user) - FIRST_ID for user in re.findall(r'"runAs(?:User|Group)":(\w+)', text)} == {1, 2, 3, 4, 11}
+    assert any({"port": 5353, "protocol": "UDP"} in rule["ports"] for rule in node.all("NetworkPolicy")["hsm-members"]["spec"]["egress"])
+
+
+@step
 def mistakes():
     """wrong values, an unknown field and a privileged pod are each refused"""
     for more, message in (({"image": {}}, "set image.repository"), ({"members": {"cuont": 3}}, "cuont"),
@@ -163,6 +197,7 @@ def install():
     wait("an empty member is live", lambda: pods["hsm-0"].probe("startup") and pods["hsm-0"].probe("liveness"))
     assert not pods["hsm-0"].probe("readiness")
     start("hsm-1", "hsm-2")
+    assert not roll_out()
     job_ends()
 
 
@@ -238,15 +273,44 @@ def admin_port():
 
 
 @step
+def upgrade_without_a_member():
+    """an upgrade replaces no pod while another is down"""
+    node.delete("hsm-0", kill=True)
+    upgrade(backup={"keep": 9}, setup=IMPATIENT)
+    assert not roll_out(1, "error: hsm-2 is not replaced while hsm-0 is absent")
+    transit("encrypt/written-without-a-member", plaintext="aGk=")
+    start("hsm-0")
+    healthy()
+
+
+@step
+def upgrade_without_a_spare_voter():
+    """an upgrade replaces no pod while a member is ready, but cut off from its peers"""
+    def route(action):
+        for peer in MEMBERS[1:]:
+            run("ip", "-n", pods["hsm-0"].netns, "route", action, "blackhole", pods[peer].address)
+    route("add")
+    assert not roll_out(1, "error: hsm-2 is not replaced while hsm-1 reports no spare voter")
+    route("delete")
+    healthy()
+
+
+@step
+def wrong_setting():
+    """an upgrade stops at the first member that does not start"""
+    upgrade(members={"config": "[mistake]\nunknown = 1"})
+    assert roll_out(1, "error: hsm-1 is not replaced while hsm-2 is down") == ["hsm-2"]
+    pods["hsm-2"].may_exit = True
+    values.update(members={}, setup={})
+
+
+@step
 def rolling_upgrade():
-    """no signature fails while an upgrade replaces every member and adds a client"""
+    """no signature fails while an upgrade corrects that setting, replaces every member and adds a client"""
     with signing():
         upgrade(backup={"keep": 7}, keyrings={"payments": {"policies": ["count_uses=1"]}}, clients={"web": ["payments"]})
         assert node.all("StatefulSet")["hsm"]["spec"]["template"] != pods["hsm-0"].owner["template"]
-        for name in reversed(MEMBERS):
-            node.delete(name)
-            start(name)
-            pods[name].wait_ready()
+        assert roll_out() == MEMBERS[::-1]
         job_ends()
     contains(admin("client", "keyrings", "web").stdout, "payments")
     assert "client.crt" in node.store.files("hsm-client-web")
@@ -282,7 +346,7 @@ def full_restart():
 
 @step
 def wrong_password():
-    """a wrong password fails the Job after one attempt"""
+    """a wrong password fails the Job after one attempt, even if Argo CD repeats the Job"""
     def attempts_left():
         rows = [row for name in MEMBERS for row in json.loads(admin("--json", "hsm", "roles", member=name).stdout)["rows"]]
         return sum(row["tries_left"] for row in rows if row["role"] == "po")
@@ -290,9 +354,13 @@ def wrong_password():
     node.store.put("hsm-passwords", {**PASSWORDS, "po": "not the password"})
     upgrade()
     job_ends(1, "exited with 4")
-    assert next(iter(node.all("Job").values()))["spec"]["backoffLimit"] == 0
+    assert pods["setup"].owner["backoffLimit"] == 0
+    start_job("setup")
+    job_ends(1, "has refused this Job before")
     assert attempts_left() == before - 1
     node.store.put("hsm-passwords", PASSWORDS)
+    start_job("setup")
+    job_ends()
 
 
 @step
@@ -359,6 +427,8 @@ def lost_cluster():
     del node.store.secrets["hsm-setup"]["data"]["created"]  # the clients' Secrets are evidence enough
     upgrade()
     job_ends(1, "no member belongs to a cluster")
+    assert controller.evict("hsm-2", {"deleteOptions": {"preconditions": {"uid": pods["hsm-2"].netns}}})[0] == 201, "a drain is blocked"
+    controller.reconcile()
     restore(kept["backup"])
     del node.store.secrets["hsm-setup"]["data"]["cores"]
     upgrade()
@@ -369,7 +439,7 @@ def lost_cluster():
 
 @step
 def lost_namespace():
-    """a backup and the passwords restore the keys in a new namespace, whose clients replace the old ones"""
+    """a backup and the passwords restore the keys in a new namespace with other user ids, whose clients replace the old ones"""
     def clients():
         return {row["client"]: row for row in json.loads(admin("--json", "client", "list").stdout)["rows"]}
     old = clients()
@@ -379,7 +449,7 @@ def lost_namespace():
     node.store.enter("recovered")
     node.store.put("hsm-passwords", PASSWORDS)
     kept["revision"] = 0
-    upgrade(setup={"createCluster": False})
+    upgrade(setup={"createCluster": False}, firstId=FIRST_ID)
     start(*MEMBERS)
     job_ends(1, "no member belongs to a cluster")
     pods["hsm-0"].exec("admin", "sh", "-c", "base64 -d >/tmp/backup", text=backup)

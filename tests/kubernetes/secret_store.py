@@ -1,13 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A mock of the three Kubernetes requests that the setup Job sends: get, create and update a Secret."""
+"""A mock of the Kubernetes API with RBAC. It stores Secrets, and controller.py adds the routes for pods."""
 import base64
 import json
 import os
+import re
 import socket
 import socketserver
 import ssl
 import threading
 from http.server import BaseHTTPRequestHandler
+from urllib.parse import parse_qsl
 
 from network import IPV6, NODE, WORK, run
 
@@ -31,6 +33,7 @@ class SecretStore(socketserver.TCPServer):
     def __init__(self, namespace):
         super().__init__((NODE, 443), Handler)
         self.enter(namespace)
+        self.routes = {("get", "", "secrets"): self.read, ("create", "", "secrets"): self.write, ("update", "", "secrets"): self.write}
         run("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=mock", "-addext", f"subjectAltName=IP:{NODE}",
             "-keyout", WORK / "api.key", "-out", WORK / "api.crt")
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -40,8 +43,7 @@ class SecretStore(socketserver.TCPServer):
 
     def enter(self, namespace):
         """Replaces the only namespace with an empty one."""
-        self.namespace, self.path = namespace, f"/api/v1/namespaces/{namespace}/secrets"
-        self.secrets, self.rules = {}, {}
+        self.namespace, self.secrets, self.rules = namespace, {}, {}
 
     def account(self, rules):
         """Returns the files of a service account with these RBAC rules."""
@@ -50,21 +52,27 @@ class SecretStore(socketserver.TCPServer):
         return {"token": token.encode(), "ca.crt": (WORK / "api.crt").read_bytes()}
 
     def decide(self, method, path, authorization, body):
-        verb, name = {"GET": "get", "POST": "create", "PUT": "update"}[method], path[len(self.path) + 1:]
-        if not path.startswith(self.path) or not any(
-                "secrets" in rule["resources"] and verb in rule["verbs"] and name in rule.get("resourceNames", [name])
-                for rule in self.rules.get(authorization, [])):
+        group, namespace, resource, name, part, query = re.fullmatch(
+            r"/(?:api|apis/(\w+))/v1/namespaces/([^/]+)/(\w+)(?:/([^/?]+)(/\w+)?)?(?:\?(.*))?", path).groups("")
+        verb = {"GET": "get" if name else "list", "POST": "create", "PUT": "update"}[method]
+        if namespace != self.namespace or not any(
+                group in rule["apiGroups"] and resource + part in rule["resources"] and verb in rule["verbs"]
+                and name in rule.get("resourceNames", [name]) for rule in self.rules.get(authorization, [])):
             return 403, "forbidden"
-        if verb != "create" and name not in self.secrets:
+        return self.routes[verb, group, resource + part](name, body or dict(parse_qsl(query)))
+
+    def read(self, name, _):
+        return (200, self.secrets[name]) if name in self.secrets else (404, "not found")
+
+    def write(self, name, body):
+        if name and name not in self.secrets:
             return 404, "not found"
-        if verb == "get":
-            return 200, self.secrets[name]
         new = body["metadata"]
         if new["name"] in self.secrets and new.get("resourceVersion") != self.secrets[new["name"]]["metadata"]["resourceVersion"]:
             return 409, "conflict"
         new["resourceVersion"] = str(int(new.get("resourceVersion", 0)) + 1)
         self.secrets[new["name"]] = body
-        return 201 if verb == "create" else 200, body
+        return 200 if name else 201, body
 
     def files(self, name):
         return {key: base64.b64decode(value) for key, value in self.secrets.get(name, {"data": {}})["data"].items()}

@@ -9,25 +9,14 @@ umask 077
 cd /tmp
 APPLY_ATTEMPTS=5
 CERTIFICATE_DAYS=7300 # each is pinned by its peers; to replace one, delete its Secret
-account=/var/run/secrets/kubernetes.io/serviceaccount
-host=${KUBERNETES_SERVICE_HOST:?}
-[[ $host != *:* ]] || host=[$host]
-fail() { echo "error: $*, then repeat helm upgrade" >&2; exit 1; }
-
-# request METHOD PATH [CURL OPTIONS]: prints the HTTP status, and writes the response to the file `response`.
-request() {
-    echo "Authorization: Bearer $(<"$account/token")" >headers
-    curl -sSg --max-time 30 --retry 5 --retry-connrefused --cacert "$account/ca.crt" -H @headers \
-        -H 'Content-Type: application/json' -o response -w '%{http_code}' -X "$1" "${@:3}" \
-        "https://$host:${KUBERNETES_SERVICE_PORT:?}/api/v1/namespaces/${NAMESPACE:?}/secrets$2" ||
-        fail "cannot reach the Kubernetes API; allow this pod's egress to it"
-}
+# shellcheck source=deploy/helm/scripts/api.sh
+. /config/api.sh
 refused() { fail "cannot $1 the Secret $RELEASE-$2: $(jq -r .message response); correct that"; }
 
 load() {
     local status key
     mkdir "$1"
-    status=$(request GET "/${RELEASE:?}-$1")
+    status=$(request GET api/v1 "secrets/${RELEASE:?}-$1")
     [ "$status" != 404 ] || return 0
     [ "$status" = 200 ] || refused read "$1"
     mv response "$1.json"
@@ -38,9 +27,9 @@ load() {
 
 # The update carries the resourceVersion that was read, so it fails if someone else has changed the Secret.
 save() {
-    local target=(PUT "/$RELEASE-$1") status file
+    local target=(PUT api/v1 "secrets/$RELEASE-$1") status file
     if [ ! -f "$1.json" ]; then
-        target=(POST "")
+        target=(POST api/v1 secrets)
         jq -n --arg name "$RELEASE-$1" '{apiVersion: "v1", kind: "Secret", metadata: {name: $name,
             labels: {"app.kubernetes.io/created-by": (env.RELEASE + "-setup")}}}' >"$1.json"
     fi
@@ -96,17 +85,23 @@ elif ! grep -q '^label = ' cluster.conf; then
     sed -i '/^\[client /a replace_key = yes' cluster.conf
 fi
 
+# Argo CD repeats a failed Job by itself, which would use up a role's attempts with the same wrong password.
+inputs() { { echo "${RUN:?}" && cat setup/tls.key /passwords/* && { [ ! -e setup/cores ] || cat setup/cores; }; } | sha256sum; }
+[ ! -e setup/refused ] || [ "$(<setup/refused)" != "$(inputs)" ] ||
+    fail "the cluster has refused this Job before; correct the Secret $PASSWORD_SECRET, or remove the key 'refused' from the Secret $RELEASE-setup"
+
 # Members may be restarting for the same upgrade. Only "unreachable" and "sealed" are retried, never a wrong password.
 for ((attempt = 1; ; attempt++)); do
     code=0
     ringkeep apply cluster.conf --pins setup/cores || code=$?
     [ "$code" != 0 ] || echo yes >setup/created
+    if [ "$code" = 4 ]; then inputs; else echo no; fi >setup/refused
     save setup
     [[ $code == [37] && $attempt -lt $APPLY_ATTEMPTS ]] || break
     echo "trying again"
     sleep 10
 done
-[ "$code" != 3 ] || echo "if you have corrected the members' settings, delete their pods: Kubernetes does not replace unready ones"
+[ "$code" != 3 ] || echo "if you have corrected the members' settings and the rollout Job does not replace their pods, delete them"
 [ "$code" != 4 ] || echo "/passwords is the Secret $PASSWORD_SECRET, and setup/cores is the key 'cores' of the Secret $RELEASE-setup"
 [ "$code" = 0 ] || fail "ringkeep apply exited with $code; follow its message above"
 for name in $CLIENTS; do

@@ -32,13 +32,18 @@ labels:
 enableServiceLinks: false
 securityContext:
   runAsNonRoot: true
-  fsGroup: 2000
+  fsGroup: {{ int64 .Values.firstId | default 2000 }}
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
 imagePullSecrets: {{ toJson .Values.image.pullSecrets }}
 nodeSelector: {{ toJson .Values.nodeSelector }}
 tolerations: {{ toJson .Values.tolerations }}
 priorityClassName: {{ quote .Values.priorityClassName }}
+{{- end }}
+
+{{/* Takes (list $ USER-ID), from 990 to 1000. With firstId, the users follow that id, which is the fsGroup. */}}
+{{- define "ringkeep.user" -}}
+{{ add (int64 (first .).Values.firstId | default 989) (sub (last .) 989) }}
 {{- end }}
 
 {{/* Takes (list $ USER-ID). */}}
@@ -48,8 +53,8 @@ image: "{{ required "set image.repository to where you pushed the image of deplo
 imagePullPolicy: {{ $image.pullPolicy }}
 terminationMessagePolicy: FallbackToLogsOnError
 securityContext:
-  runAsUser: {{ last . }}
-  runAsGroup: {{ last . }}
+  runAsUser: {{ include "ringkeep.user" . }}
+  runAsGroup: {{ include "ringkeep.user" . }}
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
   capabilities: {drop: [ALL]}
@@ -85,8 +90,49 @@ kind: PodDisruptionBudget
 metadata: {{- include "ringkeep.metadata" . | nindent 2 }}
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow # or pods that serve nobody would block every drain
   selector:
     matchLabels: {{- include "ringkeep.selector" . | nindent 6 }}
+{{- end }}
+
+{{/* A service account and its role, whose rules must follow. */}}
+{{- define "ringkeep.account" -}}
+{{- $release := (first .).Release -}}
+apiVersion: v1
+kind: ServiceAccount
+metadata: {{- include "ringkeep.metadata" . | nindent 2 }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: {{- include "ringkeep.metadata" . | nindent 2 }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $release.Name }}-{{ last . }}}
+subjects:
+  - {kind: ServiceAccount, name: {{ $release.Name }}-{{ last . }}, namespace: {{ quote $release.Namespace }}}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: {{- include "ringkeep.metadata" . | nindent 2 }}
+{{- end }}
+
+{{/* A Job cannot be changed, so each gets a new name. As Helm's hook it would deadlock with `helm install --wait`. */}}
+{{- define "ringkeep.runName" -}}
+{{ last . }}-{{ (first .).Release.Revision }}-{{ print (toJson (first .).Values) (first .).Chart.Version | sha256sum | trunc 6 }}
+{{- end }}
+
+{{/* A Job, whose template must follow. Takes (list $ "NAME" "COMPONENT"). */}}
+{{- define "ringkeep.job" -}}
+apiVersion: batch/v1
+kind: Job
+metadata: {{- include "ringkeep.metadata" . | nindent 2 }}
+  annotations: # Argo CD's revision is always 1, so the name alone would not run the Job again
+    argocd.argoproj.io/hook: Sync
+    argocd.argoproj.io/hook-delete-policy: BeforeHookCreation,HookSucceeded
+spec:
+  backoffLimit: 0 # a failure needs the operator, and a wrong password must not be tried again
+  podFailurePolicy:
+    rules:
+      - action: Ignore
+        onPodConditions: [{type: DisruptionTarget, status: "True"}]
 {{- end }}
 
 {{- define "ringkeep.spread" -}}

@@ -29,7 +29,9 @@ metadata: {{- include "ringkeep.metadata" (list . "" "members") | nindent 2 }}
 spec:
   replicas: {{ int $members.count }}
   serviceName: {{ .Release.Name }}-members
-  podManagementPolicy: Parallel # no member is ready without a majority
+  podManagementPolicy: Parallel # at a cold start, members need each other to become ready
+  # A rolling update would delete one pod while another is down, so the rollout Job replaces them.
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
   selector:
     matchLabels: {{- include "ringkeep.selector" $self | nindent 6 }}
   volumeClaimTemplates:
@@ -67,6 +69,7 @@ spec:
           {{- include "ringkeep.container" (list . 991) | nindent 10 }}
           args: [--core]
           env:
+            - {name: RINGKEEP_DAEMON_USER, value: {{ include "ringkeep.user" (list . 990) | quote }}}
             - {name: RINGKEEP_ALLOW_SWAP, value: {{ ternary "yes" "no" $members.allowSwap | quote }}}
           resources: {{ toJson $members.resources.core }}
           volumeMounts:
@@ -95,6 +98,7 @@ spec:
             timeoutSeconds: 5
           {{- end }}
           env:
+            - {name: RINGKEEP_CORE_USER, value: {{ include "ringkeep.user" (list . 991) | quote }}}
             - name: POD
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}

@@ -19,6 +19,10 @@ spec:
       from:
         - podSelector:
             matchLabels: {{- include "ringkeep.selector" (list . "setup") | nindent 14 }}
+    - ports: [{port: 9410}]
+      from:
+        - podSelector:
+            matchLabels: {{- include "ringkeep.selector" (list . "rollout") | nindent 14 }}
     {{- with $policy.scrapers }}
     - ports: [{port: 9410}]
       from: {{ toJson . }}
@@ -28,6 +32,9 @@ spec:
       to:
         - podSelector: {{ $members }}
     - ports: [{port: 53, protocol: UDP}, {port: 53, protocol: TCP}]
+    - ports: [{port: 5353, protocol: UDP}, {port: 5353, protocol: TCP}] # OpenShift's DNS
+      to:
+        - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: openshift-dns}}
     {{- range $policy.memberEgress }}
     - {{ toJson . }}
     {{- end }}

@@ -22,12 +22,12 @@
     {{- fail (printf "no client uses the keyring %s: add one, as in clients: {web: [%s]}" $name $name) }}
   {{- end }}
 {{- end }}
-{{- /* A Job cannot be changed, so each gets a new name. As a hook it would deadlock with `helm install --wait`. */}}
-{{- $run := list . (printf "setup-%d-%s" .Release.Revision (print (toJson .Values) .Chart.Version | sha256sum | trunc 6)) "setup" }}
+{{- $run := list . (include "ringkeep.runName" $self) "setup" }}
 apiVersion: v1
 kind: ConfigMap
 metadata: {{- include "ringkeep.metadata" $run | nindent 2 }}
 data:
+  api.sh: | {{- .Files.Get "scripts/api.sh" | nindent 4 }}
   setup.sh: | {{- .Files.Get "scripts/setup.sh" | nindent 4 }}
   cluster.conf: |
     [cluster]
@@ -60,13 +60,7 @@ data:
     {{- end }}
     {{- end }}
 ---
-apiVersion: v1
-kind: ServiceAccount
-metadata: {{- include "ringkeep.metadata" $self | nindent 2 }}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: Role
-metadata: {{- include "ringkeep.metadata" $self | nindent 2 }}
+{{ include "ringkeep.account" $self }}
 rules:
   - apiGroups: [""]
     resources: [secrets]
@@ -79,22 +73,7 @@ rules:
       - {{ $.Release.Name }}-{{ . }}
       {{- end }}
 ---
-apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
-metadata: {{- include "ringkeep.metadata" $self | nindent 2 }}
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ .Release.Name }}-setup}
-subjects:
-  - {kind: ServiceAccount, name: {{ .Release.Name }}-setup, namespace: {{ quote .Release.Namespace }}}
----
-apiVersion: batch/v1
-kind: Job
-metadata: {{- include "ringkeep.metadata" $run | nindent 2 }}
-spec:
-  backoffLimit: 0 # a wrong password must not be tried again
-  podFailurePolicy:
-    rules:
-      - action: Ignore
-        onPodConditions: [{type: DisruptionTarget, status: "True"}]
+{{ include "ringkeep.job" $run }}
   template:
     metadata:
       labels: {{- include "ringkeep.selector" $self | nindent 8 }}
@@ -112,6 +91,7 @@ spec:
           env:
             - {name: RELEASE, value: {{ quote .Release.Name }}}
             - {name: NAMESPACE, value: {{ quote .Release.Namespace }}}
+            - {name: RUN, value: {{ index $run 1 }}}
             - {name: CLIENTS, value: {{ keys $clients | sortAlpha | join " " | quote }}}
             - {name: PASSWORD_SECRET, value: {{ include "ringkeep.passwords" . }}}
             - {name: PASSWORDS, value: {{ join " " $passwords | quote }}}
