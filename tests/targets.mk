@@ -28,6 +28,7 @@
 ##   make models                     the Spin models of leases and logins at full size
 ##   make chaos [SECONDS=60] [SEED=x]  real processes under kills, partitions, bad disks and clocks
 ##   make soak [WRITES=1000000] [RACES=100000] [SEEDS=100000]  the same for hours
+##   make soak ONLY=memory [WRITES=1000000]  only the daemons' memory under writes and changing connections
 ##   make lifecycle [SEED=x] [SEEDS=4] [EVENTS=10]  random procedures while applications keep running
 ##   make damage [ONLY=a,b] [SEED=x]  damage to every file of one member, under a running application
 ##   make backup-test [OBJECTS=20000]  backup and restore while daemons are killed
@@ -118,9 +119,13 @@ chaos:
 	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) CHAOS_SECONDS=$(or $(SECONDS),60) $(if $(SEED),SEED=$(SEED)) tests/chaos/run.sh
 soak:
 	@deploy/install.sh build run test
+	@$(MAKE) -s -j$$(nproc) programs $(QUICK_CORE) $(BUILD)/tests/standalone/soak_writer
+	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/chaos/memory.sh
+ifneq ($(ONLY),memory)
 	@$(MAKE) -s -j$$(nproc) tests-build
 	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/chaos/soak.sh
 	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) JUDGE_SPEED=yes tests/e2e/docker_compose.sh
+endif
 lifecycle:
 	@deploy/install.sh build run test
 	@$(MAKE) -s -j$$(nproc) programs $(QUICK_CORE)

@@ -3,7 +3,8 @@
 # `make soak [WRITES=1000000] [RACES=100000] [SEEDS=100000]`: the long run behind the figures in
 # docs/reference/performance.md. Performs WRITES acknowledged writes while the leader is killed every five seconds,
 # races RACES destructions against uses in strict keyrings, simulates SEEDS clusters, and measures how long calls
-# wait when members fail. Fails on any lost write, stale use, failing seed or excessive wait.
+# wait when members fail. Fails on any lost write, stale use, failing seed or excessive wait. Before this script,
+# the target runs memory.sh.
 cd "$(dirname "$0")/../.." || exit 1
 if [ "$(id -u)" -eq 0 ] && [ -z "${SOAK_ISOLATED:-}" ]; then
     SOAK_ISOLATED=1 exec unshare -n -- bash -c 'ip link set lo up; exec "$0"' "$PWD/tests/chaos/soak.sh"
