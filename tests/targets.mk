@@ -114,7 +114,7 @@ models:
 # Only the history checker needs Go. Without it everything else runs, and the exit status is 3.
 chaos:
 	@deploy/install.sh build run test
-	@$(MAKE) -s -j$$(nproc) $(CHAOS) $(BUILD)/ringkeep $(BUILD)/ringkeep-run
+	@$(MAKE) -s -j$$(nproc) $(CHAOS) $(BUILD)/ringkeep $(BUILD)/ringkeep-run $(BUILD)/libringkeep-pkcs11.so
 	@command -v go >/dev/null || deploy/install.sh chaos || true
 	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) CHAOS_SECONDS=$(or $(SECONDS),60) $(if $(SEED),SEED=$(SEED)) tests/chaos/run.sh
 soak:
