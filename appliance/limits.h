@@ -110,7 +110,6 @@
 #define LIMIT_METRICS 33554432u    /* bytes of a response, with six series per keyring */
 #define LIMIT_METRICS_MS 250u      /* how long a response is cached */
 #define LIMIT_LIVE_MS 10000u       /* a loop stalled this long fails the liveness check */
-#define LIMIT_READY_STALE_S 300u   /* a member cut off for longer is not ready */
 #define LIMIT_EXPIRING_ROWS 256u   /* expiring certificates examined per response */
 
 /* The web console (docs/operations/console.md) */

@@ -158,6 +158,7 @@
     X(81, STALE, RETRY, AGAIN,                                                                     \
       "this member has been without a quorum for longer than keyring policy 53 (max_stale) "       \
       "allows")                                                                                    \
+    X(86, BEHIND, RETRY, OTHER, "this member's data may be out of date: use another member")       \
     X(84, DAMAGED, RETRY, AGAIN, "this member's state is damaged and is being replaced")           \
     X(85, DOUBT, RETRY, AGAIN, "the members' states have diverged, and no majority agrees on one") \
     X(162, MODULE_INVALID, CALLER, STOP, "the module is unsigned, altered, outdated or invalid")   \

@@ -15,11 +15,11 @@ generator=$(cd "$(dirname "$0")/.." && realpath "${BUILD:-build/dev}")/ringkeep-
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf SOFTHSM2_CONF=$DIR/softhsm/softhsm2.conf
 module=$BUILD/libringkeep-pkcs11.so pin=$DIR/secrets/demo.pin PAIRS=${PAIRS:-100} DELAY_MS=${DELAY_MS:-10}
 
-beside_softhsm() { # WORK
+beside_softhsm() { # WORK [THREADS]
     local ours theirs
-    ours=$("$generator" "$module" demo "$pin" 1 "$SECONDS_EACH" "$1") || fail "$1 was not measured"
-    theirs=$("$generator" "$softhsm" peer "$DIR/softhsm/pin" 1 "$SECONDS_EACH" "$1") || fail "SoftHSM was not measured"
-    awk -v name="$1" '{ printf "bench p11_%s ratio=%.3f ops=%d p50_us=%d p99_us=%d errors=0 softhsm_ops=%d softhsm_p50_us=%d\n", name, $1 / $4, $1, $2, $3, $4, $5 }' <<<"$ours $theirs"
+    ours=$("$generator" "$module" demo "$pin" "${2:-1}" "$SECONDS_EACH" "$1") || fail "$1 was not measured"
+    theirs=$("$generator" "$softhsm" peer "$DIR/softhsm/pin" "${2:-1}" "$SECONDS_EACH" "$1") || fail "SoftHSM was not measured"
+    awk -v name="$1${2:+_$2}" '{ printf "bench p11_%s ratio=%.3f ops=%d p50_us=%d p99_us=%d errors=0 softhsm_ops=%d softhsm_p50_us=%d\n", name, $1 / $4, $1, $2, $3, $4, $5 }' <<<"$ours $theirs"
 }
 
 relayed() { # DELAY_MS COMMAND...
@@ -68,6 +68,8 @@ port=$(member_field m1 address) && port=${port##*:}
 beside_softhsm login_cycle
 beside_softhsm session_key
 beside_softhsm find_sign
+beside_softhsm find_nothing
+beside_softhsm find_nothing 16
 grep -q discovery "$module" || { echo "skip round trips: clients before 0.5.0 cannot be confined to a relay"; exit 0; }
 certify root
 certify issuer root

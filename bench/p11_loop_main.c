@@ -52,15 +52,20 @@ static bool login(CK_SESSION_HANDLE s)
     return f->C_Login(s, CKU_USER, (CK_BYTE *)pin, strcspn(pin, "\n")) == CKR_OK;
 }
 
-static bool find_key(CK_SESSION_HANDLE s, CK_OBJECT_HANDLE *key)
+static bool finds(CK_SESSION_HANDLE s, char *label, CK_ULONG expected, CK_OBJECT_HANDLE *key)
 {
     CK_OBJECT_CLASS class = CKO_PRIVATE_KEY;
     CK_ATTRIBUTE list[] = { { CKA_CLASS, &class, sizeof(class) },
-                            { CKA_LABEL, key_label, strlen(key_label) } };
+                            { CKA_LABEL, label, strlen(label) } };
     CK_ULONG count = 0;
     return f->C_FindObjectsInit(s, list, 2) == CKR_OK &&
            f->C_FindObjects(s, key, 1, &count) == CKR_OK && f->C_FindObjectsFinal(s) == CKR_OK &&
-           count == 1;
+           count == expected;
+}
+
+static bool find_key(CK_SESSION_HANDLE s, CK_OBJECT_HANDLE *key)
+{
+    return finds(s, key_label, 1, key);
 }
 
 static bool sign_with(CK_SESSION_HANDLE s, CK_OBJECT_HANDLE key)
@@ -84,6 +89,13 @@ static bool find_sign(CK_SESSION_HANDLE s)
     CK_OBJECT_HANDLE key = 0;
     return open_session(&s) && find_key(s, &key) && sign_with(s, key) &&
            f->C_CloseSession(s) == CKR_OK;
+}
+
+static bool find_nothing(CK_SESSION_HANDLE s)
+{
+    static char label[] = "absent";
+    CK_OBJECT_HANDLE key = 0;
+    return finds(s, label, 0, &key);
 }
 
 static bool login_cycle(CK_SESSION_HANDLE s)
@@ -115,6 +127,7 @@ static const struct work {
 } works[] = {
     { "sign", sign, false },
     { "find_sign", find_sign, false },
+    { "find_nothing", find_nothing, false },
     { "session_key", session_key, false },
     { "login_cycle", login_cycle, true },
 };
@@ -268,9 +281,10 @@ int main(int argc, char **argv)
     work = find_work(argc == 7 ? argv[6] : "sign");
     if (!(once || loops) || work == NULL || threads == 0 ||
         threads > (work->logs_in ? 1 : MAX_COUNT) || seconds == 0 || seconds > 60) {
-        (void)fprintf(stderr,
-                      "usage: ringkeep-bench-p11 MODULE LABEL PIN_FILE "
-                      "(once | THREADS SECONDS [sign|find_sign|session_key|login_cycle])\n");
+        (void)fprintf(
+            stderr,
+            "usage: ringkeep-bench-p11 MODULE LABEL PIN_FILE "
+            "(once | THREADS SECONDS [sign|find_sign|find_nothing|session_key|login_cycle])\n");
         return 2;
     }
     if (!load(argv[1]) || !find_slot(argv[2]) || !read_pin(argv[3]) || !open_session(&s) ||

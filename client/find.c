@@ -18,7 +18,7 @@
 
 struct finding {
     const uint8_t *keyring_id;
-    bool linearizable;
+    bool linearizable, confirm;
     uint64_t page_ms;                /* timeout of each page */
     struct client_catalogue *cached; /* a reference to the cached list, or NULL */
     struct client_catalogue *fresh;
@@ -129,6 +129,7 @@ static enum err read_page(struct client_call *call,
                           bool *more)
 {
     fill_request(f, m);
+    r->flags = f->confirm && f->fresh->count == 0 && f->changes.count == 0 ? FRAME_CONFIRM : 0;
     TRY(client_call_ask(call, r));
     if (is_invalidated(f, r)) {
         client_catalogue_drop(f->cached);
@@ -231,9 +232,12 @@ static void keep_catalogue(struct ringkeep_client *c,
 static enum err find(struct ringkeep_client *c,
                      const uint8_t *keyring_id,
                      bool linearizable,
+                     bool confirm,
                      struct client_catalogue **out)
 {
-    struct finding f = { .keyring_id = keyring_id, .linearizable = linearizable };
+    struct finding f = { .keyring_id = keyring_id,
+                         .linearizable = linearizable,
+                         .confirm = confirm };
     struct client_request r = { .attempt = attempt_find,
                                 .arg = &f,
                                 .request_ms = LIMIT_REQUEST_MS };
@@ -259,11 +263,12 @@ static enum err find(struct ringkeep_client *c,
 int client_find_all(struct ringkeep_client *c,
                     const uint8_t *keyring_id,
                     bool linearizable,
+                    bool confirm,
                     struct client_catalogue **out)
 {
     RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_CHECK,
-                      .search = { .out = out, .linearizable = linearizable });
-    return (int)find(client_route(c, keyring_id), keyring_id, linearizable, out);
+                      .search = { .out = out, .linearizable = linearizable, .confirm = confirm });
+    return (int)find(client_route(c, keyring_id), keyring_id, linearizable, confirm, out);
 }
 
 static enum err visit_all(struct ringkeep_client *c,
@@ -273,7 +278,7 @@ static enum err visit_all(struct ringkeep_client *c,
                           void *arg)
 {
     struct client_catalogue *k = NULL;
-    TRY((enum err)client_find_all(c, keyring_id, linearizable, &k));
+    TRY((enum err)client_find_all(c, keyring_id, linearizable, true, &k));
     client_catalogue_each(k, cb, arg);
     client_catalogue_drop(k);
     return ERR_OK;
@@ -299,7 +304,7 @@ int ringkeep_check(struct ringkeep_client *c,
                    const uint8_t keyring_id[16],
                    struct client_catalogue **out)
 {
-    return client_find_all(c, keyring_id, false, out);
+    return client_find_all(c, keyring_id, false, false, out);
 }
 
 void ringkeep_check_end(struct client_catalogue *k)

@@ -201,6 +201,7 @@ static enum err attempt_roles(struct client_call *call, void *arg)
                                      .has_min_index = &direct.has_min_index,
                                      .min_index = &direct.min_index };
     }
+    r.flags = outer->flags;
     const enum err e = client_call_ask(call, &r);
     message_drop(&outer->arena);
     outer->arena = r.arena;
@@ -208,6 +209,17 @@ static enum err attempt_roles(struct client_call *call, void *arg)
     return e;
 }
 
+static bool has_role(const Ringkeep__Reply *reply, unsigned role)
+{
+    for (size_t i = 0; i < reply->n_roles; i++) {
+        if (reply->roles[i]->role == role) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A caller with a timeout precedes a login, and misses no role but its own. */
 int ringkeep_roles_bounds(struct ringkeep_client *c,
                           const uint8_t keyring_id[16],
                           struct ringkeep_role *out,
@@ -221,8 +233,14 @@ int ringkeep_roles_bounds(struct ringkeep_client *c,
     c = client_route(c, keyring_id);
     struct client_request r = { .keyring_id = keyring_id,
                                 .attempt = attempt_roles,
+                                .flags = timeout_ms == 0 ? FRAME_CONFIRM : 0,
                                 .timeout_ms = timeout_ms };
-    const enum err e = client_call_run(c, &r);
+    enum err e = client_call_run(c, &r);
+    if (e == ERR_OK && r.flags == 0 && r.reply->n_roles > 0 &&
+        !has_role(r.reply, client_user_role(c))) {
+        r.flags = FRAME_CONFIRM;
+        e = client_call_run(c, &r);
+    }
     if (e == ERR_OK) {
         take_bounds(r.reply, bounds);
         *count = r.reply->n_roles;

@@ -51,16 +51,21 @@ static enum err attempt_slots(struct client_call *call, void *arg)
         TRY(take_page(call, first, t));
     }
     while (t->more) {
-        MESSAGE_SCOPED *arena = NULL;
-        Ringkeep__Reply *reply = NULL;
         Ringkeep__Slots m = RINGKEEP__SLOTS__INIT;
+        struct client_request r = { .type = FRAME_SLOTS,
+                                    .message = &m,
+                                    .flags = t->all.count == 0 ? FRAME_CONFIRM : 0 };
         m.min_index = client_call_index(call->client);
         m.has_min_index = m.min_index != 0;
         m.has_after = t->all.count > 0;
         m.after = wire_array(t->all.count > 0 ? t->all.slot[t->all.count - 1].keyring_id : NULL,
                              t->all.count > 0 ? ID_SIZE : 0);
-        TRY(client_call_exchange(call, FRAME_SLOTS, &m, &arena, &reply));
-        TRY(take_page(call, reply, t));
+        enum err e = client_call_ask(call, &r);
+        if (e == ERR_OK) {
+            e = take_page(call, r.reply, t);
+        }
+        message_drop(&r.arena);
+        TRY(e);
     }
     return ERR_OK;
 }

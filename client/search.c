@@ -54,6 +54,15 @@ static void fill_request(const struct pager *p, bool supports_filters, Ringkeep_
     }
 }
 
+/* A listing is always confirmed, because its caller decides what is missing from it. */
+static unsigned flags_of(const struct pager *p)
+{
+    if (p->last != 0 || (p->filter != NULL && p->filter->local)) {
+        return FRAME_LOCAL;
+    }
+    return p->filter == NULL || p->filter->confirm ? FRAME_CONFIRM : 0;
+}
+
 /* Checks that the member applied the filter, and that the page has the same login and recovery
  * epoch as the first page. */
 static enum err evaluate_page(struct pager *p, const struct client_request *r)
@@ -111,7 +120,7 @@ static enum err attempt_page(struct client_call *call, void *arg)
 {
     struct pager *p = arg;
     Ringkeep__Find m = RINGKEEP__FIND__INIT;
-    struct client_request r = { CLIENT_REQUEST_AT(p->keyring_id, FIND, m) };
+    struct client_request r = { CLIENT_REQUEST_AT(p->keyring_id, FIND, m), .flags = flags_of(p) };
     const bool supports_filters = call->first.conn->minor >= MINOR_OF_FILTERS;
     /* Before a login there is no channel, and the template would show a label to the daemon. */
     const bool exposed = call->client->config.stc && p->filter != NULL &&
@@ -129,6 +138,8 @@ static enum err attempt_page(struct client_call *call, void *arg)
         e = ERR_PROTOCOL;
     }
     if (e == ERR_OK) {
+        p->into->confirmed = call->first.conn->minor < PROTOCOL_MINOR_OF_FLAGS ||
+                             (r.flags == 0 && r.reply->n_objects == 0);
         p->verdict = evaluate_page(p, &r);
         if (p->verdict == ERR_OK) {
             p->verdict = take_page(p, r.reply);
@@ -156,7 +167,7 @@ static enum err read_page(struct ringkeep_client *c, struct pager *p)
 struct visitor {
     ringkeep_object_cb cb;
     void *arg;
-    bool stopped;
+    bool stopped, answered;        /* answered: it has a match, or a confirmed miss */
     struct ringkeep_filter wanted; /* an all-zero filter matches every object */
 };
 
@@ -183,6 +194,7 @@ static bool visit(void *arg, const struct ringkeep_object *o)
     if ((f->object_id == NULL || memcmp(f->object_id, o->object_id, ID_SIZE) == 0) &&
         has_all(bytes_of(o->attributes, o->attributes_size),
                 bytes_of(f->attributes, f->attributes_size))) {
+        v->answered = true;
         v->stopped = !v->cb(v->arg, o);
     }
     return !v->stopped;
@@ -286,7 +298,7 @@ int ringkeep_look_up(struct ringkeep_client *c,
     return (int)e;
 }
 
-static int visit_matches(struct ringkeep_client *c, const uint8_t *keyring_id, struct visitor *v)
+static int visit_once(struct ringkeep_client *c, const uint8_t *keyring_id, struct visitor *v)
 {
     struct client_catalogue *found = NULL;
     int error = ringkeep_look_up(c, keyring_id, &v->wanted, &found);
@@ -294,13 +306,26 @@ static int visit_matches(struct ringkeep_client *c, const uint8_t *keyring_id, s
         return ringkeep_find_linearizable(c, keyring_id, visit, v);
     }
     if (error == (int)ERR_UNSUPPORTED) {
-        error = ringkeep_check(c, keyring_id, &found);
+        error = client_find_all(c, keyring_id, false, v->wanted.confirm, &found);
     }
     if (error == 0) {
+        v->answered = found->confirmed;
         client_catalogue_each(found, visit, v);
     }
     client_catalogue_drop(found);
     return error;
+}
+
+/* A member confirms an empty result by itself, but cannot know that none of its objects match. */
+static int visit_matches(struct ringkeep_client *c, const uint8_t *keyring_id, struct visitor *v)
+{
+    struct ringkeep_filter *f = &v->wanted;
+    const int error = visit_once(c, keyring_id, v);
+    if (error != 0 || v->answered || f->linearizable || f->confirm || f->local) {
+        return error;
+    }
+    f->confirm = true;
+    return visit_once(c, keyring_id, v);
 }
 
 int ringkeep_find_filtered(struct ringkeep_client *c,
@@ -327,6 +352,7 @@ int ringkeep_find_matching(struct ringkeep_client *c,
     }
     v.wanted.attributes = template_tlv;
     v.wanted.attributes_size = template_size;
+    v.wanted.confirm = !search_names_a_key(bytes_of(template_tlv, template_size));
     return visit_matches(c, keyring_id, &v);
 }
 

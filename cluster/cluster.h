@@ -161,6 +161,8 @@ struct cluster_lease_state {
 };
 void cluster_lease_status(const struct cluster *c, struct cluster_lease_state *out);
 
+/* Decides whether this member is current, for client routing, `status` and /ready. */
+enum cluster_currency cluster_currency(const struct cluster *c);
 /* Seconds since a majority last confirmed that this member was current, or UINT64_MAX if it never
  * has. Persists across restarts. */
 uint64_t cluster_stale_s(const struct cluster *c);

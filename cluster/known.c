@@ -185,6 +185,11 @@ bool cluster_has_state(const struct cluster *c)
     return known_rest(c)->has_state;
 }
 
+enum cluster_currency cluster_currency(const struct cluster *c)
+{
+    return contact_currency(&known_now(c)->contact, clock_boot_ms(c->o.clock));
+}
+
 uint64_t cluster_stale_s(const struct cluster *c)
 {
     return contact_stale_s(&known_now(c)->contact, c->o.clock);

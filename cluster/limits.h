@@ -28,9 +28,10 @@
 #define LIMIT_TRANSFER_KEEP_S 60u      /* a copy is kept for its target to reconnect */
 
 /* The core */
-#define LIMIT_USE_LEASE_SKEW 3u /* percent: how much faster one member's clock may run */
-#define LIMIT_SETTLING 4096u    /* strict commands waiting for acknowledgments */
-#define LIMIT_CONTACT_MS 60000u /* between a member's checks of its state's age */
+#define LIMIT_USE_LEASE_SKEW 3u      /* percent: how much faster one member's clock may run */
+#define LIMIT_SETTLING 4096u         /* strict commands waiting for acknowledgments */
+#define LIMIT_CONTACT_MS 500u        /* between a member's checks of its state's age */
+#define LIMIT_CONTACT_SAVE_MS 60000u /* between writes of that age to the disk */
 
 /* A damaged Raft log (docs/internals/replication.md 27) */
 #define LIMIT_LOG_SCRUB_MS 5000u      /* shortest pause between two passes over the log */

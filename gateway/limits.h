@@ -31,6 +31,7 @@
 #define LIMIT_GATEWAY_JOBS 4096u         /* per pool */
 #define LIMIT_GATEWAY_CACHE 16384u       /* cached tokens, and cached keys per mount */
 #define LIMIT_GATEWAY_STALE_MS 2000u     /* maximum age of a cached token or key */
+#define LIMIT_GATEWAY_MISS_MS 5u         /* interval of confirmations that tokens are unknown */
 #define LIMIT_GATEWAY_CHECK_MS 1000u     /* interval of a mount's login check */
 #define LIMIT_GATEWAY_UPKEEP_MS 300000u  /* interval of scheduled rotation and tidying */
 #define LIMIT_GATEWAY_STOP_MS 10000u     /* time for requests to finish after SIGTERM */

@@ -50,17 +50,24 @@ enum err frame_parse(struct bytes input, size_t limit, struct frame *out, size_t
     if (input.size < FRAME_HEAD) {
         return ERR_OK;
     }
-    if (get_u16(input.data + 6) != 0) {
+    const unsigned flags = get_u16(input.data + 6);
+    if ((flags & ~FRAME_FLAGS) != 0) {
         return ERR_MALFORMED;
     }
     if (input.size - 4 < length) {
         return ERR_OK;
     }
     out->type = get_u16(input.data + 4);
+    out->flags = flags;
     out->request = get_u64(input.data + 8);
     out->payload = bytes_of(input.data + FRAME_HEAD, length - (FRAME_HEAD - 4));
     *used = 4 + (size_t)length;
     return ERR_OK;
+}
+
+void frame_set_flags(uint8_t head[FRAME_HEAD], unsigned flags)
+{
+    put_u16(head + 6, (uint16_t)flags);
 }
 
 static void write_head(uint8_t *at, unsigned type, uint64_t request, size_t payload)
@@ -68,7 +75,7 @@ static void write_head(uint8_t *at, unsigned type, uint64_t request, size_t payl
     assert(type <= UINT16_MAX && payload <= UINT32_MAX - FRAME_HEAD);
     put_u32(at, (uint32_t)(payload + FRAME_HEAD - 4));
     put_u16(at + 4, (uint16_t)type);
-    put_u16(at + 6, 0);
+    frame_set_flags(at, 0);
     put_u64(at + 8, request);
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Message framing. A frame is: u32 length of the rest, u16 type, u16 flags, u64 request id,
  * payload; all little-endian. The length is checked against a limit before anything is allocated.
- * The flags must be zero. */
+ * Only a client's request has flags. */
 #ifndef RINGKEEP_PROTO_FRAME_H
 #define RINGKEEP_PROTO_FRAME_H
 
@@ -13,9 +13,18 @@
 /* The minor version in a hello says what the sender accepts.
  *   From a member:  1 Find.changes_after; 2 Encapsulate, Decapsulate; 3 the filters of Find;
  *                   5 Guards, ApprovalGrant, Transfer.choices and previews; 6 Write.claim,
- *                   Deleted, Undelete, Purge, Renew.stuck, Supersede; 7 Operate.inputs
+ *                   Deleted, Undelete, Purge, Renew.stuck, Supersede; 7 Operate.inputs;
+ *                   8 the flags of a frame
  *   From a client:  2 ERR_ALGORITHM, ERR_ABILITY */
-#define PROTOCOL_MINOR 7u
+#define PROTOCOL_MINOR 8u
+#define PROTOCOL_MINOR_OF_FLAGS 8u
+
+/* How current the answer must be (docs/internals/replication.md 29 and 30). Without a flag, any
+ * member answers, and asks a majority only before it reports something as missing. */
+#define FRAME_IF_CURRENT 0x10u /* a member that is not current answers ERR_BEHIND */
+#define FRAME_CONFIRM 0x20u    /* the member asks a majority first, if it has one */
+#define FRAME_LOCAL 0x40u      /* the member does not ask even about what is missing */
+#define FRAME_FLAGS (FRAME_IF_CURRENT | FRAME_CONFIRM | FRAME_LOCAL)
 
 enum frame_type {
 #define FRAME(number, name, message) FRAME_##name = (number),
@@ -27,12 +36,14 @@ struct frame {
     unsigned type;
     uint64_t request;
     struct bytes payload; /* borrowed from the input */
+    unsigned flags;
 };
 
 /* Parses the first frame. *used is 0 if it is incomplete. ERR_TOO_LARGE if the announced length
- * exceeds `limit`; ERR_MALFORMED if it is shorter than a header or has flags set. Close the
+ * exceeds `limit`; ERR_MALFORMED if it is shorter than a header or has unknown flags. Close the
  * connection on either error. */
 enum err frame_parse(struct bytes input, size_t limit, struct frame *out, size_t *used) MUST_USE;
+void frame_set_flags(uint8_t head[FRAME_HEAD], unsigned flags);
 const char *frame_name(unsigned type); /* for logs; "unknown" if there is no such type */
 
 /* Wrappers around protobuf-c. message_append appends a framed message. Unpacking uses an arena that

@@ -153,6 +153,10 @@ void admin_fail(struct admin_request *r, enum err e, const char *text)
 {
     char sentence[LIMIT_ERROR_TEXT];
     const char *cause = NULL;
+    if (e == ERR_NOTFOUND && r->outdated) {
+        e = ERR_BEHIND;
+        text = NULL;
+    }
     if (e == ERR_IO) {
         cause = explain_io(&e);
     }
@@ -312,12 +316,22 @@ static void on_admitted(void *arg, enum err e)
     }
 }
 
+static void admit(struct admin_request *r)
+{
+    char text[256] = "";
+    const enum err e = check_allowed(r, text, sizeof text);
+    if (e != ERR_OK) {
+        admin_fail(r, e, text[0] != '\0' ? text : NULL);
+        return;
+    }
+    command_record_admit(r, on_admitted);
+}
+
 void admin_request_begin(struct appliance *a,
                          struct server_conn *conn,
                          const struct frame *frame,
                          const struct admin_handler *handlers)
 {
-    char text[256] = "";
     if (server_held(conn) >= LIMIT_REQUESTS_PER_CONNECTION) {
         send_plain(conn, frame->request, ERR_BUSY, NULL);
         return;
@@ -341,12 +355,7 @@ void admin_request_begin(struct appliance *a,
     }
     size_t count = 0;
     r->handler = &handlers[r->row - admin_listener_rows(&count)];
-    e = check_allowed(r, text, sizeof text);
-    if (e != ERR_OK) {
-        admin_fail(r, e, text[0] != '\0' ? text : NULL);
-        return;
-    }
-    command_record_admit(r, on_admitted);
+    admin_catch_up(r, admit);
 }
 
 /* -- arguments ------------------------------------------------------------------------- */
@@ -745,22 +754,6 @@ void admin_act(struct admin_request *r, const char *purpose, unsigned role, admi
 {
     r->act = act;
     admin_login(r, purpose, role, on_login_for_act);
-}
-
-static void on_seen(void *arg, enum err e, uint64_t index)
-{
-    struct admin_request *r = arg;
-    (void)index;
-    if (e != ERR_OK) {
-        admin_text(r, "as_of", "this member's local state, which may be stale: there is no quorum");
-    }
-    r->next(r);
-}
-
-void admin_read_barrier(struct admin_request *r, admin_cb next)
-{
-    r->next = next;
-    task_await_confirmed(&r->task, cluster_read_index, 0, LIMIT_READ_BARRIER_MS, on_seen);
 }
 
 static void on_next(void *arg)

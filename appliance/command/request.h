@@ -36,6 +36,7 @@ struct admin_request {
     bool delegation;     /* the login uses a delegation token */
     bool dry_run;        /* only report what the command would do */
     bool half_done;      /* a change is committed, so a failure becomes ERR_UNKNOWN_OUTCOME */
+    bool outdated;       /* there is a majority, but it has not confirmed this member's state */
     bool failed_memory;  /* a field could not be allocated, so the request will fail */
     void *state;
     void (*state_drop)(void *state);
@@ -132,6 +133,8 @@ void admin_act(struct admin_request *r, const char *purpose, unsigned role, admi
 /* Before a list: waits until everything that any member has acknowledged is visible. Without a
  * quorum the list shows this member's state, and its field `as_of` says so. */
 void admin_read_barrier(struct admin_request *r, admin_cb next);
+/* Precedes every command. Asks a majority if the command, or its caller, may name something new. */
+void admin_catch_up(struct admin_request *r, admin_cb next);
 /* Waits until this member's store shows the index. */
 void admin_visible(struct admin_request *r, uint64_t index, admin_cb next);
 /* Callbacks for a command whose last step is admin_propose or admin_core. */

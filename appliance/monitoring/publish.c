@@ -45,7 +45,6 @@ static const char *core_unready(const struct appliance *a)
 const char *monitoring_unready(const struct appliance *a)
 {
     const char *why = core_unready(a);
-    struct replica_status raft = { 0 };
     if (why != NULL) {
         return why;
     }
@@ -58,14 +57,12 @@ const char *monitoring_unready(const struct appliance *a)
     if (a->clients == NULL || !client_listener_listening(a->clients)) {
         return "the client listener is not open yet";
     }
-    cluster_replica_status(a->cluster, &raft);
-    if (raft.leader_id == 0) {
-        return "no leader is known";
+    /* Without a majority every member is stale, and Kubernetes must still route to them. */
+    if (cluster_currency(a->cluster) == CLUSTER_BEHIND) {
+        return "no quorum has confirmed this member's state recently, and another member is "
+               "current";
     }
-    if (cluster_stale_s(a->cluster) <= LIMIT_READY_STALE_S) {
-        return NULL;
-    }
-    return "no quorum has confirmed this member's state recently";
+    return NULL;
 }
 
 static void report_cluster(const struct appliance *a, struct monitoring_reported *out)

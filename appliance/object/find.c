@@ -11,6 +11,7 @@
 
 #include "appliance/object/filter.h"
 #include "appliance/state/catalogue.h"
+#include "appliance/request/current.h"
 #include "appliance/request/ops.h"
 #include "appliance/request/searches.h"
 #include "appliance/request/security.h"
@@ -128,7 +129,7 @@ static void drop_rows(struct find_op *op)
     op->full = op->more = false;
 }
 
-/* Restarts as a full listing, because the changes of a single log index do not fit in a page. */
+/* Restarts at the first handle, as when the changes of a single log index do not fit in a page. */
 static void start_over(struct request *r)
 {
     struct find_op *op = r->state;
@@ -177,6 +178,26 @@ static void withdraw_gone(struct find_op *op, uint64_t handle)
     op->gone_count = kept;
 }
 
+static enum err read_changed_index(struct request *r, uint64_t *out)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    TRY(op_view(r, r->session.keyring_id, &view));
+    TRY(query_keyring(view, r->session.keyring_id, &row));
+    *out = row->changed_index;
+    return ERR_OK;
+}
+
+/* Scans again with the same tags, because a secure channel accepts the request for them only once.
+ */
+static void look_up_again(struct request *r)
+{
+    struct find_op *op = r->state;
+    if (request_require(r, read_changed_index(r, &op->changed_index))) {
+        start_over(r);
+    }
+}
+
 static void answer(struct request *r)
 {
     struct find_op *op = r->state;
@@ -215,6 +236,11 @@ static void answer(struct request *r)
             r->session.stc && is_trusted(op, row->object_id);
         pointers[count] = &info[count];
         count++;
+    }
+    if (count == 0 && op->filter.kind != FILTER_NONE &&
+        !((const Ringkeep__Find *)r->message)->has_after_handle &&
+        current_confirms(r, look_up_again)) {
+        return;
     }
     reply.n_objects = count;
     reply.objects = pointers;

@@ -6,6 +6,7 @@
 
 #include "appliance/object/transfer.h"
 #include "appliance/object/ref.h"
+#include "appliance/request/current.h"
 #include "appliance/request/dispatch.h"
 #include "appliance/request/ops.h"
 #include "appliance/state/uses.h"
@@ -223,6 +224,10 @@ static enum err settle(struct request *r, const struct core_reply *core)
 
 static void on_result(struct request *r, enum err e, const struct core_reply *core)
 {
+    /* On a secure channel, each retry is a new request, which would be confirmed again. */
+    if (e == ERR_MODULE_ABSENT && !r->session.stc && current_confirms(r, dispatch_again)) {
+        return;
+    }
     if (e == ERR_OK) {
         e = settle(r, core);
     } else if (e == ERR_MODULE_RETRY && core != NULL) {

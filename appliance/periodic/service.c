@@ -213,11 +213,14 @@ static enum service_fault unsealed_fault(struct service *s, const struct store_v
         return SERVICE_LOGIN_KEYS;
     }
     cluster_transfer_status(a->cluster, &transfer);
-    if (transfer.fetching || cluster_stale_s(a->cluster) > LIMIT_READY_STALE_S) {
+    if (transfer.fetching || cluster_currency(a->cluster) == CLUSTER_BEHIND) {
         return SERVICE_BEHIND;
     }
     if (lacks_leader(a)) {
         return SERVICE_LEADER;
+    }
+    if (cluster_currency(a->cluster) != CLUSTER_CURRENT) {
+        return SERVICE_BEHIND;
     }
     return activation_fault(s);
 }

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "appliance/request/current.h"
 #include "appliance/request/ops.h"
 #include "appliance/request/security.h"
 #include "appliance/request/strict.h"
@@ -222,6 +223,9 @@ enum err op_view(struct request *r, const uint8_t keyring_id[ID_SIZE], struct st
 
 static void refuse_identity(struct request *r)
 {
+    if (r->client->standing == ERR_IDENTITY) { /* tells the client which states are outdated */
+        r->index = r->client->checked_index - 1;
+    }
     struct server_conn *conn = r->client->conn;
     server_hold(conn);
     request_fail(r, ERR_IDENTITY);
@@ -243,6 +247,8 @@ static enum err check_view(struct request *r, const struct store_view *view)
 /* Runs the access checks and the handler in the same view, so both see the same state. */
 static void run_in(struct request *r, struct store_view *view)
 {
+    r->index = store_view_index(view);
+    r->repeatable = true;
     const enum err e = check_view(r, view);
     if (e == ERR_IDENTITY) {
         refuse_identity(r);
@@ -251,10 +257,13 @@ static void run_in(struct request *r, struct store_view *view)
     if (!request_require(r, e)) {
         return;
     }
+    if ((r->flags & FRAME_CONFIRM) != 0 && current_confirms(r, dispatch_again)) {
+        return;
+    }
     if (!strict_passes(r, view) || !trust_passes(r, view)) {
         return;
     }
-    r->index = store_view_index(view);
+    r->task.asked = false; /* what the checks have asked may be repeated */
     r->view = view;
     r->row->handler(r);
 }
@@ -401,6 +410,7 @@ static enum err check(struct request *r, const struct frame *frame)
         return ERR_TOO_LARGE;
     }
     TRY(appliance_state_check(r->a, r->row->state));
+    TRY(current_check(r));
     if (r->a->redirects && r->row->deadline_ms == LIMIT_CALL_MS) { /* these may wait for the log */
         r->advice = strdup("this member's disk is not responding: use another member");
         return ERR_LAGGING;
@@ -446,6 +456,7 @@ void dispatch_request(struct appliance *a,
     r->row = row;
     r->number = frame->request;
     r->type = frame->type;
+    r->flags = frame->flags;
     r->arrived_ns = counts_begin(a);
     task_begin(&r->task, a, row->deadline_ms, r);
     r->task.origin.operation = frame->request;
@@ -454,6 +465,11 @@ void dispatch_request(struct appliance *a,
     const enum err standing = check_standing(a, c);
     if (standing == ERR_CORRUPT) {
         request_fail(r, standing);
+        return;
+    }
+    /* A client that has no row may have been registered a moment ago. */
+    if (standing == ERR_IDENTITY && c->name[0] == '\0' && r->type == FRAME_HELLO &&
+        check(r, frame) == ERR_OK && current_confirms(r, dispatch_again)) {
         return;
     }
     if (standing != ERR_OK || (c->ca_retired && r->type != FRAME_HELLO)) {

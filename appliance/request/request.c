@@ -10,6 +10,7 @@
 
 #include "appliance/limits.h"
 #include "appliance/state/approval_obtain.h"
+#include "appliance/request/current.h"
 #include "appliance/request/dispatch.h"
 #include "appliance/request/security.h"
 #include "appliance/state/counts.h"
@@ -83,15 +84,21 @@ static void note(struct request *r, enum err e)
     }
 }
 
+void request_drop_state(struct request *r)
+{
+    if (r->state != NULL && r->state_drop != NULL) {
+        r->state_drop(r->state);
+    }
+    free(r->state);
+    r->state = NULL;
+}
+
 static void end(struct request *r)
 {
     if (r->is_attempt) {
         r->a->attempts--;
     }
-    if (r->state != NULL && r->state_drop != NULL) {
-        r->state_drop(r->state);
-    }
-    free(r->state);
+    request_drop_state(r);
     buf_drop(&r->sealed_reply);
     free(r->advice);
     if (r->edit != NULL) {
@@ -109,7 +116,9 @@ static void fill(struct request *r, Ringkeep__Reply *reply)
     reply->has_recovery_epoch = 1;
     reply->recovery_epoch = wire_array(r->recovery_epoch, ID_SIZE);
     reply->has_map_epoch = 1;
-    reply->map_epoch = cluster_map_epoch(r->a->cluster) + r->a->ca_stage;
+    reply->map_epoch = current_map_epoch(r->a);
+    reply->has_current = reply->error != ERR_OK || (r->flags & FRAME_IF_CURRENT) == 0;
+    reply->current = reply->has_current && current_serves(r->a);
     if (r->type == FRAME_HELLO) {
         reply->has_minor = 1;
         reply->minor = PROTOCOL_MINOR;
@@ -172,6 +181,9 @@ static enum err send_failure(struct request *r, enum err e)
 void request_fail(struct request *r, enum err e)
 {
     assert(e != ERR_OK);
+    if (current_confirms_error(r, e)) {
+        return;
+    }
     note(r, e);
     if (e == ERR_PIN_OLD && r->client->minor < MINOR_OF_PIN_OLD) {
         e = ERR_ROLE;

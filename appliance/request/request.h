@@ -30,6 +30,7 @@ struct request {
     uint64_t number;     /* the frame's request number */
     uint64_t arrived_ns; /* arrival time, for latency metrics */
     unsigned type;
+    unsigned flags;  /* of the frame */
     unsigned inputs; /* of a combined request (proto/inputs.h), and otherwise 0 */
     struct message_arena *arena;
     const void *message;           /* the unpacked protobuf message */
@@ -37,6 +38,7 @@ struct request {
     const struct store_view *view; /* valid only until the handler returns */
     uint64_t shown;                /* log index that the view is known to include */
     bool confirmed;                /* the view has all writes acknowledged before arrival */
+    bool repeatable;               /* it has passed the checks that precede its first view */
     bool record_shown;             /* to the core, by this request (object/transfer.c) */
     uint64_t index;                /* log index to report in the reply */
     void *state;                   /* the handler's state; freed after state_drop */
@@ -121,5 +123,6 @@ void request_origin(const struct request *r,
 
 /* Allocates zeroed state for the handler. If out of memory, fails the request and returns NULL. */
 void *request_state(struct request *r, size_t size, void (*drop)(void *state));
+void request_drop_state(struct request *r);
 
 #endif

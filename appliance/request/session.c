@@ -5,9 +5,11 @@
 #include <string.h>
 
 #include "appliance/request/ca.h"
+#include "appliance/request/current.h"
 #include "appliance/request/ops.h"
 #include "appliance/task/membership.h"
 #include "keyring/store/query.h"
+#include "proto/service.h"
 #include "proto/suite.h"
 
 #include <client.pb-c.h>
@@ -116,6 +118,24 @@ static void fill_map(const struct cluster_member *members,
     }
 }
 
+/* A client before 0.7.0 does not ask for a current member, but it avoids sealed ones. A member that
+ * is cut off therefore presents itself as sealed, and the members that it misses as unsealed. */
+static void steer_older_client(const struct request *r,
+                               const struct cluster_member *members,
+                               unsigned count,
+                               Ringkeep__MapMember *rows)
+{
+    const bool current = cluster_currency(r->a->cluster) == CLUSTER_CURRENT;
+    for (unsigned i = 0; i < count; i++) {
+        const struct cluster_member *m = &members[i];
+        if (m->self ? !current : m->service == SERVICE_BEHIND) {
+            rows[i].authorized = false;
+        } else if (!current && !m->alive) {
+            rows[i].authorized = true;
+        }
+    }
+}
+
 /* Finds the client's affinity group, which the caller frees. *out stays NULL if it has none. */
 static enum err find_affinity(struct request *r, Ringkeep__AffinityRow **out)
 {
@@ -176,10 +196,12 @@ static void answer_hello(struct request *r, Ringkeep__CaNews *news, Ringkeep__Li
     Ringkeep__Map map = RINGKEEP__MAP__INIT;
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
     uint8_t id[ID_SIZE], member[ID_SIZE];
-    map.epoch = cluster_map_epoch(r->a->cluster); /* read first, so never newer than the list */
+    map.epoch = current_map_epoch(r->a); /* read first, so never newer than the list */
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
     fill_map(members, count, rows, pointers);
-    map.epoch += r->a->ca_stage;
+    if (r->client->minor < PROTOCOL_MINOR_OF_FLAGS) {
+        steer_older_client(r, members, count, rows);
+    }
     map.n_members = count;
     map.members = pointers;
     static char software[] = RINGKEEP_VERSION;

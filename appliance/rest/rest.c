@@ -85,6 +85,12 @@ static enum err find_account(struct rest *r, const struct rest_head *h, struct a
     return accounts_by_key(view, ACCOUNT_TOKEN, who->key, now_s, who->account);
 }
 
+bool rest_is_stranger(struct rest *r, const struct rest_head *h)
+{
+    struct admin_who who = { 0 };
+    return find_account(r, h, &who) == ERR_NOTFOUND;
+}
+
 void rest_log_refusal(struct rest *r, const char *from, enum err e)
 {
     const uint64_t second = clock_mono_ms(r->a->clock) / 1000;

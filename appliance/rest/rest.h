@@ -42,12 +42,15 @@ struct rest_visit {
     struct admin_who who;
     struct answer_command command;
     const struct console_route *route; /* set instead of `command` for the console */
+    bool stranger; /* neither routed nor authenticated yet (appliance/web/strangers.h) */
 };
 
 /* Initializes `who` as an unauthenticated caller from this address. */
 void rest_anonymous(const uint8_t address[16], struct admin_who *who);
 /* Writes a failed authentication to the security log, at a limited rate. */
 void rest_log_refusal(struct rest *r, const char *from, enum err e);
+/* Whether the request has a token or certificate that this member does not know. */
+bool rest_is_stranger(struct rest *r, const struct rest_head *h);
 /* Authenticates the account. On false, *out is the error response. */
 bool rest_authenticate(struct rest *r,
                        const struct rest_head *h,

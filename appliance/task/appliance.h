@@ -89,6 +89,7 @@ struct appliance {
     bool restoring;
     /* The disk has stalled and another member serves, so logins and writes are refused. */
     bool redirects;
+    uint64_t currency_changes; /* odd while this member is not current (request/current.h) */
     char reload_error[512]; /* why the last reload of the configuration failed; "" if it did not */
     /* Exits so that the daemon is restarted. NULL in tests. */
     void (*restart)(void *arg, const char *reason);

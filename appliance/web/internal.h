@@ -11,6 +11,7 @@
 
 #include "appliance/console/console.h"
 #include "appliance/monitoring/monitoring.h"
+#include "appliance/web/strangers.h"
 #include "appliance/web/web.h"
 #include "http/http.h"
 
@@ -59,8 +60,9 @@ struct web_scrape {
 struct web {
     struct appliance *a;
     struct monitoring *monitoring;
-    struct rest *rest;       /* NULL if [rest] and [console] are both off */
-    struct console *console; /* NULL if `rest` is NULL */
+    struct rest *rest;           /* NULL if [rest] and [console] are both off */
+    struct console *console;     /* NULL if `rest` is NULL */
+    struct strangers *strangers; /* likewise */
     pthread_t thread;
     uv_async_t stop, renew;
     /* Only the HTTP thread uses the remaining fields. */
@@ -104,6 +106,8 @@ void web_on_monitoring(void *arg, struct http_request *r);
 void web_on_rest_head(void *arg, struct http_request *r);
 void web_on_rest(void *arg, struct http_request *r);
 void web_refuse(void *arg, struct http_request *r, unsigned status, const char *why);
+/* A strangers_cb, whose arg is the struct web. */
+void web_on_stranger(void *arg, struct http_request *r, bool outdated);
 /* Fails the requests whose reply from the member is overdue at this time. */
 void web_expire(struct web *w, uint64_t now_ms);
 

@@ -183,15 +183,12 @@ void web_on_monitoring(void *arg, struct http_request *r)
     }
 }
 
-/* Handles the headers of a REST or console request. Requests that are refused or need no body are
- * answered here, so that their bodies are never buffered. */
-void web_on_rest_head(void *arg, struct http_request *r)
+/* The result points into `path` and `spki`. */
+static struct rest_head head_of(const struct web *w,
+                                const struct http_request *r,
+                                char path[PATH],
+                                uint8_t spki[X509_SPKI_HASH])
 {
-    struct web *w = ((struct web_endpoint *)arg)->w;
-    struct rest_visit *visit = r->user;
-    struct rest_answer a = { 0 };
-    uint8_t spki[X509_SPKI_HASH];
-    char path[PATH];
     merge_slashes(r->path, path);
     const bool proved = has_certificate(w, r) && tls_peer_spki_hash(http_tls(r), spki) == ERR_OK;
     struct rest_head h = { .gets = reads(r),
@@ -203,16 +200,49 @@ void web_on_rest_head(void *arg, struct http_request *r)
                            .authorization = header(r, "authorization"),
                            .spki = proved ? spki : NULL };
     memcpy(h.address, r->address, sizeof h.address);
+    return h;
+}
+
+/* Routes and authenticates a request. Returns false if it has been answered. */
+static bool admit(struct web *w, struct http_request *r, const struct rest_head *h)
+{
+    struct rest_visit *visit = r->user;
+    struct rest_answer a = { 0 };
+    if (web_has(h->path) &&
+        (web_is_open(h->path) || rest_authenticate(w->rest, h, &visit->who, &a))) {
+        send_page(w, r, h->path, true);
+        return false;
+    }
+    if (web_has(h->path) || !rest_route_head(w->rest, h, visit, &a)) {
+        send_rest(r, &a);
+        return false;
+    }
+    return true;
+}
+
+/* Handles the headers of a REST or console request. Requests that are refused or need no body are
+ * answered here, so that their bodies are never buffered. */
+void web_on_rest_head(void *arg, struct http_request *r)
+{
+    struct web *w = ((struct web_endpoint *)arg)->w;
+    struct rest_visit *visit = r->user;
+    uint8_t spki[X509_SPKI_HASH];
+    char path[PATH];
+    struct rest_head h = head_of(w, r, path, spki);
     struct admin_who session;
     if (!web_is_open(path) &&
         !console_route_head(w->console, r, ((struct web_endpoint *)arg)->site == WEB_CONSOLE, &h,
                             &session)) {
         return;
     }
-    if (web_has(path) && (web_is_open(path) || rest_authenticate(w->rest, &h, &visit->who, &a))) {
-        send_page(w, r, path, true);
-    } else if (web_has(path) || !rest_route_head(w->rest, &h, visit, &a)) {
-        send_rest(r, &a);
+    if (w->strangers == NULL || web_is_open(path) || !rest_is_stranger(w->rest, &h)) {
+        (void)admit(w, r, &h);
+        return;
+    }
+    visit->stranger = true;
+    if (r->may_be_large) {
+        http_hold(r);
+        strangers_hold(w->strangers, r);
     }
 }
 
@@ -236,6 +266,10 @@ void web_on_rest(void *arg, struct http_request *r)
     struct rest_answer a = { 0 };
     struct rest_call *call = NULL;
     BUF_SCOPED text = { 0 };
+    if (((const struct rest_visit *)r->user)->stranger) {
+        strangers_hold(w->strangers, r);
+        return;
+    }
     if (((const struct rest_visit *)r->user)->route != NULL) {
         console_request(w->console, r);
         return;
@@ -255,5 +289,28 @@ void web_on_rest(void *arg, struct http_request *r)
         await(w, r, call);
     } else {
         send_rest(r, &a);
+    }
+}
+
+void web_on_stranger(void *arg, struct http_request *r, bool outdated)
+{
+    struct web *w = arg;
+    struct rest_answer a = { 0 };
+    uint8_t spki[X509_SPKI_HASH];
+    char path[PATH];
+    const struct rest_head h = head_of(w, r, path, spki);
+    if (outdated) {
+        rest_refuse(ERR_BEHIND, NULL, &a);
+        send_rest(r, &a);
+        return;
+    }
+    if (!admit(w, r, &h)) {
+        return;
+    }
+    ((struct rest_visit *)r->user)->stranger = false;
+    if (r->may_be_large) {
+        http_proceed(r);
+    } else {
+        web_on_rest(&w->endpoint[WEB_REST], r);
     }
 }

@@ -61,6 +61,7 @@ static int start(struct web *w)
 
 static void drop(struct web *w)
 {
+    strangers_close(w->strangers);
     web_expire(w, UINT64_MAX);
     for (unsigned i = 0; i < WEB_SITES; i++) {
         http_close(w->endpoint[i].server);
@@ -174,6 +175,9 @@ enum err web_open(struct appliance *a, struct web **out, char *text, size_t text
     }
     if (e == ERR_OK && rest) {
         e = console_open(a, w->rest, &w->loop, &w->console);
+    }
+    if (e == ERR_OK && rest) {
+        e = strangers_open(a, &w->loop, web_on_stranger, w, &w->strangers);
     }
     if (e != ERR_OK || start(w) != 0) {
         drop(w);

@@ -72,6 +72,10 @@
 #define LIMIT_SILENCE_MS 1000u         /* timeout for a member's host to acknowledge TCP data */
 #define LIMIT_PING_MS 200u             /* silence before a ping; the first pause between dials */
 #define LIMIT_PING_TIMEOUT_MS 1200u    /* timeout of a ping, if another member can serve */
+#define LIMIT_SEEK_CURRENT_MS 3000u    /* until a member that was not current is asked again */
+#define LIMIT_ACCEPT_STALE_MS 4000u    /* how long a vain search for a current member holds */
+#define LIMIT_SEEK_UP_MS 1000u         /* wait for a connection, if the alternative is stale */
+#define LIMIT_SEEK_DOWN_MS 250u        /* the same for a member that is down */
 #define LIMIT_LOGOUT_MS 200u           /* wait for a logout's confirmation before disconnecting */
 #define LIMIT_SPARE_CHALLENGE_MS 1000u /* age of a challenge that was requested in advance */
 #define LIMIT_LOOKUP_MS 1000u          /* DNS timeout per server, if another member can serve */

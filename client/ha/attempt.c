@@ -100,7 +100,8 @@ static int search(const struct ha_member *m, const struct virtual_call *v)
     if (v->search.filter != NULL) {
         return ringkeep_look_up(m->client, m->id, v->search.filter, v->search.out);
     }
-    return client_find_all(m->client, m->id, v->search.linearizable, v->search.out);
+    return client_find_all(m->client, m->id, v->search.linearizable, v->search.confirm,
+                           v->search.out);
 }
 
 static int get_record(const struct ha_member *m, const struct virtual_call *v)

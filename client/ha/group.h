@@ -331,6 +331,9 @@ enum err ha_lacks_masking_key(struct ha_group *g,
 /* -- recovery.c -- */
 /* Runs the health check and automatic recovery when they are due. */
 void ha_maintain(struct ha_group *g);
+/* Before something is reported as missing: asks whether a write has skipped a member since the last
+ * check. Returns true if one has, and the members were compared again. */
+bool ha_catch_up(struct ha_group *g);
 /* Runs the check and recovery now. Regular calls keep that work out of application calls. */
 void ha_supervise(struct ha_group *g);
 

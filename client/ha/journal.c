@@ -321,7 +321,7 @@ enum err ha_markers_read(struct ha_group *g, struct ha_member *at, struct ha_mar
 {
     *out = (struct ha_markers){ .group = g };
     /* Require a quorum from a marked member, so that no call waits for a repair that must fail. */
-    unsigned flags = 0;
+    unsigned flags = RECORD_LOCAL;
     if ((ha_marked(g) & at->bit) != 0) {
         flags = RINGKEEP_LINEARIZABLE;
     }

@@ -26,7 +26,11 @@ static uint64_t revision_of(const struct ha_member *m, uint64_t handle)
 
 static enum err get(struct access *a)
 {
-    TRY(ha_serve(a->group, &a->call, &a->primary));
+    enum err e = ha_serve(a->group, &a->call, &a->primary);
+    if (e == ERR_NOTFOUND && (a->call.get.flags & RECORD_LOCAL) == 0 && ha_catch_up(a->group)) {
+        e = ha_serve(a->group, &a->call, &a->primary);
+    }
+    TRY(e);
     a->record.revision = revision_of(a->primary, a->record.revision);
     return ERR_OK;
 }

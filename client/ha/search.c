@@ -110,6 +110,30 @@ static enum err translate_cached(struct search *s,
     return ERR_OK;
 }
 
+static bool on_marker(void *arg, const struct ringkeep_record *marker)
+{
+    (void)marker;
+    *(bool *)arg = true;
+    return false;
+}
+
+bool ha_catch_up(struct ha_group *g)
+{
+    const unsigned reachable = ha_reachable(g);
+    bool marked = false;
+    if (!ha_is_user(g) || reachable == ha_first_of(reachable)) {
+        return false;
+    }
+    GROUP_TIMEOUT(LIMIT_HA_COMPARE_MS);
+    HA_EACH_OF (g, reachable, m) {
+        (void)ringkeep_record_list(m->client, m->id, HA_MARKERS, 0, on_marker, &marked);
+    }
+    if (marked) {
+        (void)ha_check(g, ha_reachable(g), LIMIT_HA_COMPARE_MS, HA_ROUTINE);
+    }
+    return marked;
+}
+
 enum err ha_search(struct ha_group *g, const struct virtual_call *call)
 {
     __attribute__((cleanup(search_drop))) struct search s = { .group = g };
@@ -123,6 +147,9 @@ enum err ha_search(struct ha_group *g, const struct virtual_call *call)
         real.search.filter = &by_id;
     }
     real.search.out = &found;
+    if (filter != NULL ? filter->confirm : call->search.confirm) {
+        (void)ha_catch_up(g);
+    }
     TRY(ha_serve(g, &real, &by));
     s.with_records = call->search.with_records || (filter != NULL && filter->object_id != NULL);
     s.found[ha_index(by)] = found;

@@ -102,6 +102,14 @@ uint64_t client_call_index(struct ringkeep_client *c)
     return index;
 }
 
+bool client_call_lacks_majority(struct ringkeep_client *c)
+{
+    client_lock(c);
+    const bool lacks = client_current_is_lacking(c);
+    client_unlock(c);
+    return lacks;
+}
+
 /* -- one member ------------------------------------------------------------------------- */
 
 static bool writes(const struct client_call *call)
@@ -162,6 +170,9 @@ void client_call_probe_members(struct ringkeep_client *c)
 static bool may_try(struct client_call *call)
 {
     struct ringkeep_client *c = call->client;
+    if (call->seeking.until_ms != 0) { /* overload is no reason to accept a stale answer */
+        return c->now_ms < call->seeking.until_ms;
+    }
     if (call->failed == 0) {
         client_budget_request(&c->budget);
         return true;
@@ -224,7 +235,8 @@ static bool pause_call(struct client_call *call)
     const uint64_t left = time_for_rounds(call);
     const bool gone = c->in_group && group_timeout_ms > 0 && call->kept == ERR_UNREACHABLE;
     const bool refused = is_lasting(call->kept) && call->pause_ms == MAX_PAUSE_MS;
-    if (gone || refused || !call->retryable || left < (uint64_t)2 * MIN_PAUSE_MS) {
+    const bool revoked = c->current.refused && call->kept == ERR_IDENTITY;
+    if (gone || refused || revoked || !call->retryable || left < (uint64_t)2 * MIN_PAUSE_MS) {
         return false;
     }
     const uint64_t ms = call->pause_ms < left / 2 ? call->pause_ms : left / 2;
@@ -259,6 +271,13 @@ static bool redials(struct client_call *call, enum err e)
     if (conn == NULL || !client_call_is_retryable(e) || call->redials == LIMIT_BALANCER_DIALS) {
         return false;
     }
+    if (e == ERR_BEHIND && call->client->members[conn->member].balanced) {
+        if (conn->session_count == 0) { /* one with sessions may have to serve after all */
+            conn->retired = call->client->mux.needs_sweep = true;
+        }
+        call->redials++;
+        return true;
+    }
     /* Keep the connection through brief errors: sessions and key authorizations end with it. */
     const bool keeps = is_transport(e) || e == ERR_BUSY || e == ERR_KEY_AUTH_ELSEWHERE ||
                        e == ERR_BLOB_FOREIGN || err_failover_of(e) == FAILOVER_OTHER_AGAIN ||
@@ -291,6 +310,9 @@ void client_call_restore_text(const struct client_call *call)
 static void keep_error(struct client_call *call, enum err e)
 {
     call->unanswered = call->unanswered || is_transport(e);
+    if (e == ERR_BEHIND || (call->kept == ERR_IDENTITY && call->client->current.refused)) {
+        return;
+    }
     /* A sealed member knows less than one that serves. */
     if (e == ERR_SEALED && (is_lasting(call->kept) || call->kept == ERR_NO_QUORUM)) {
         return;
@@ -308,6 +330,9 @@ static bool end_attempt(struct client_call *call, enum err e)
 {
     const unsigned member = call->first.member;
     client_call_evaluate_member(call->client, member, e);
+    if (e == ERR_BEHIND) {
+        client_current_sent_away(call);
+    }
     if (redials(call, e)) {
         call->tried &= ~(1ull << member);
     }
@@ -361,7 +386,14 @@ static enum err choose_member(struct client_call *call)
         if (may && begin_next(call)) {
             return ERR_OK;
         }
-        call->retryable = call->retryable || !may;
+        const bool sent_away = call->seeking.until_ms != 0;
+        if (client_current_end_round(call) && c->now_ms < call->deadline_ms) {
+            call->tried = call->failed = call->redials = 0;
+            if (begin_next(call)) {
+                return ERR_OK;
+            }
+        }
+        call->retryable = call->retryable || !may || (sent_away && is_transport(call->kept));
         if (is_transport(call->kept)) {
             client_pool_load_saved(call->client); /* addresses may have changed while idle */
         }
@@ -436,6 +468,7 @@ void client_call_begin(struct client_call *call,
     if (r->request_ms == 0) {
         r->request_ms = call_ms;
     }
+    client_current_begin(call);
     c->counters.calls++;
 }
 

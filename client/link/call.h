@@ -23,6 +23,7 @@ struct client_request {
     const uint8_t *keyring_id; /* keyring whose session is used, or NULL */
     const void *message;
     unsigned type;               /* frame type; 0 only opens the session */
+    unsigned flags;              /* FRAME_CONFIRM, FRAME_LOCAL or 0 */
     bool repeatable;             /* may be hedged: any member gives the same result */
     bool changes;                /* changes state, so a lost reply leaves the outcome unknown */
     client_attempt_cb attempt;   /* optional blocking action run instead of sending `message` */
@@ -88,6 +89,7 @@ struct client_call {
     bool lost;            /* the last request was sent and brought no reply */
     bool outcome_unknown; /* a write may have been carried out */
 
+    struct client_seeking seeking;
     struct client_combining combining;
     struct client_login_use login;
     struct client_try first;
@@ -134,6 +136,8 @@ enum err client_call_other(struct client_call *call,
 void client_call_leave(struct client_call *other);
 /* Returns the highest log index that this client has seen. */
 uint64_t client_call_index(struct ringkeep_client *c);
+/* Whether the client has just found that no member which it reaches has a majority. */
+bool client_call_lacks_majority(struct ringkeep_client *c);
 
 /* -- with the client's lock ---------------------------------------------------------------- */
 /* Starts a call. Its waiter needs a sleeper, and both attempts must be zero, as after any call. */

@@ -19,10 +19,11 @@ struct client_catalogue {
     uint8_t recovery_epoch[ID_SIZE]; /* the epoch to which `index` belongs */
     struct client_page **pages;
     size_t page_count, page_capacity;
-    size_t count;  /* number of objects */
-    uint64_t size; /* total bytes of attributes */
-    uint64_t last; /* highest handle */
-    bool open;     /* the last page is still being filled */
+    size_t count;   /* number of objects */
+    uint64_t size;  /* total bytes of attributes */
+    uint64_t last;  /* highest handle */
+    bool open;      /* the last page is still being filled */
+    bool confirmed; /* a look-up that needs no confirmation, or cannot get one */
 };
 
 /* Returns an empty catalogue with one reference, or NULL if out of memory. */

@@ -44,6 +44,7 @@ struct client_slot {
     struct client_conn *conn; /* NULL until the request is sent */
     uint64_t number;
     unsigned type;
+    unsigned flags;   /* of the frame; set before it is sent */
     uint64_t session; /* session that the request uses, or 0 */
     bool done;        /* finished; the fields below are valid */
     enum err error;   /* connection error, or ERR_OK if a reply arrived */
@@ -85,6 +86,7 @@ struct client_conn {
     /* The remaining fields belong to client/link/mux.c. */
     bool sending; /* a thread is writing `wire` to the socket without the lock */
     bool retired; /* takes no more calls */
+    bool behind;  /* its member was not current at the last reply */
     unsigned member;
     unsigned users;                                             /* calls using the connection */
     struct client_slot *waiting[LIMIT_REQUESTS_PER_CONNECTION]; /* by request number modulo size */

@@ -29,6 +29,9 @@ enum err client_try_await(struct client_call *call, struct client_try *t)
             minimum(client_pool_silence_ms(c, t->member, call->failed), call->request->request_ms);
         t->deadline_ms = minimum(c->now_ms + timeout_ms, call->deadline_ms);
     }
+    if (call->seeking.until_ms != 0 && call->request->write == NULL && !call->request->changes) {
+        t->deadline_ms = minimum(t->deadline_ms, call->seeking.until_ms);
+    }
     if (c->now_ms >= t->deadline_ms) {
         client_text_set("%s: no %s in time", c->members[t->member].address,
                         t->slot.conn == NULL ? "connection" : "answer");
@@ -58,6 +61,10 @@ static enum err broken(const struct client_conn *conn)
 enum err client_try_connect(struct client_call *call, struct client_try *t)
 {
     struct ringkeep_client *c = call->client;
+    if (t->conn == NULL && call->seeking.until_ms != 0 && call->redials > 0 &&
+        c->members[t->member].behind_until_ms != 0) {
+        t->conn = client_mux_take_new(c, t->member); /* a load balancer may choose another member */
+    }
     if (t->conn == NULL) {
         const enum err e = client_mux_take(c, t->member, call->packed, &t->conn);
         if (e != ERR_OK && e != CLIENT_WAITS) {
@@ -105,6 +112,7 @@ enum err client_try_ask(struct client_call *call,
     if (slot->conn == NULL) {
         slot->waiter = &call->waiter;
         slot->session = t->session.number;
+        slot->flags = client_current_flags(call, t->conn, type);
         TRY(client_mux_send(call->client, t->conn, type, message, slot));
         if (call->op == 0) {
             call->op = slot->number;
@@ -125,6 +133,7 @@ enum err client_try_ask(struct client_call *call,
         return log_result(call, t, e);
     }
     client_call_note(call->client, t->member, slot->reply);
+    client_current_note(call->client, slot);
     if (slot->reply->error == ERR_APPROVAL || slot->reply->error == ERR_APPROVAL_ELSEWHERE) {
         call->request->repeatable = false; /* an abandoned hedge could spend the approval */
         call->second_at_ms = UINT64_MAX;

@@ -72,7 +72,10 @@ static void learn(struct ringkeep_client *c, struct client_conn *conn, const Rin
         client_pool_identify(c, member, conn->member_id);
     }
     uint64_t gone = 0;
-    if (reply->map != NULL) {
+    const bool outdated = reply->has_current && !reply->current && reply->index < c->index;
+    if (reply->map != NULL && outdated && c->have_map) { /* it may omit the current members */
+        c->members[member].map_taken = reply->map->epoch;
+    } else if (reply->map != NULL) {
         gone = client_pool_take_map(c, member, reply->map);
     }
     for (unsigned i = 0; i < CLIENT_MEMBERS; i++) {
@@ -165,13 +168,18 @@ enum err client_hello_take(struct ringkeep_client *c, struct client_conn *conn)
     }
     if (e == ERR_OK) {
         e = err_from_wire(reply->error);
+        if (e == ERR_IDENTITY) {
+            client_current_note(c, &conn->greeting);
+        }
     }
     if (e != ERR_OK) {
         (void)snprintf(conn->why, sizeof(conn->why), "%s: %s", conn->address, err_text(e));
         return e;
     }
     c->members[conn->member].map_reported = 0; /* map epochs restart when the member does */
-    return take(c, conn, reply);
+    TRY(take(c, conn, reply));
+    client_current_note(c, &conn->greeting);
+    return ERR_OK;
 }
 
 /* Handles the reply to a map request. A refusal is ignored, because a later call asks again. */

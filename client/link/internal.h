@@ -61,7 +61,9 @@ struct ringkeep_filter {
     const uint8_t *object_id;
     uint64_t handle;
     bool linearizable; /* requests a linearizable read */
-    bool must_open;    /* with object_id: ERR_CORRUPT if it exists but no core can open it */
+    bool confirm;   /* the same while a majority is reachable; otherwise only a miss is confirmed */
+    bool local;     /* not even a miss is confirmed, because the caller does not report it */
+    bool must_open; /* with object_id: ERR_CORRUPT if it exists but no core can open it */
 };
 /* Calls cb for the objects that have the filter's attributes or object id. */
 int ringkeep_find_filtered(struct ringkeep_client *c,

@@ -506,7 +506,9 @@ enum err client_mux_send(struct ringkeep_client *c,
 {
     const unsigned at = (unsigned)__builtin_ctzll(~conn->in_flight);
     assert(slot->conn == NULL && slot->arena == NULL && ~conn->in_flight != 0);
+    const size_t head = conn->out.size;
     TRY(append(c, conn, type, message, at));
+    frame_set_flags(conn->out.data + head, slot->flags);
     conn->in_flight |= 1ull << at;
     conn->waiting[at] = slot;
     slot->type = type;
@@ -695,6 +697,18 @@ enum err client_mux_take(struct ringkeep_client *c,
     x.pending->users++;
     *out = x.pending;
     return ERR_OK;
+}
+
+struct client_conn *client_mux_take_new(struct ringkeep_client *c, unsigned member)
+{
+    struct choice x = choose(c, member, false);
+    if (x.pending == NULL && x.count <= CLIENT_CONNS) {
+        (void)!dial(c, member, &x.pending);
+    }
+    if (x.pending == NULL || !client_mux_take_this(x.pending)) {
+        return NULL;
+    }
+    return x.pending;
 }
 
 bool client_mux_take_this(struct client_conn *conn)

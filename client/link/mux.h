@@ -70,6 +70,8 @@ enum err client_mux_take(struct ringkeep_client *c,
                          bool packed,
                          struct client_conn **out) MUST_USE;
 bool client_mux_has_space(const struct client_conn *conn);
+/* Takes a connection that is still opening, and dials if there is none. May return NULL. */
+struct client_conn *client_mux_take_new(struct ringkeep_client *c, unsigned member);
 /* Takes this connection, unless it is full or closing. */
 bool client_mux_take_this(struct client_conn *conn);
 void client_mux_release(struct ringkeep_client *c, struct client_conn *conn);

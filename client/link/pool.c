@@ -15,6 +15,7 @@
 
 #define MIN_BACKOFF_MS 200u
 #define MAX_BACKOFF_MS 5000u
+#define STALE_BACKOFF_MS 1000u /* the maximum while the client reaches no current member */
 #define HOLD_MS 250u
 #define STALL_TIMES 20u    /* optional lookups pause for this multiple of a slow one */
 #define MOVED_FAILURES 3u  /* failures before a serving member is resolved again */
@@ -260,8 +261,8 @@ static uint64_t baseline_latency(const struct ringkeep_client *c)
 }
 
 /* Returns a member's priority class; lower is better. In order of importance, it prefers members
- * that are not backing off, are in the map, are authorized, are in the client's affinity group, and
- * are not standbys. */
+ * that are not backing off, are current, are in the map, are authorized, are in the client's
+ * affinity group, and are not standbys. */
 static uint64_t class_of(const struct ringkeep_client *c, const struct client_member *m)
 {
     uint64_t backoff = 0;
@@ -272,7 +273,8 @@ static uint64_t class_of(const struct ringkeep_client *c, const struct client_me
     const uint64_t sealed = m->authorized ? 0 : 1;
     const uint64_t standby = m->standby ? 1 : 0;
     const uint64_t other = m->preferred ? 0 : 1;
-    return backoff << 4 | outside << 3 | sealed << 2 | other << 1 | standby;
+    const uint64_t behind = m->behind_until_ms > c->now_ms && !client_current_is_lacking(c);
+    return backoff << 5 | behind << 4 | outside << 3 | sealed << 2 | other << 1 | standby;
 }
 
 /* Recomputes the ranks used to choose a member, after each update and periodically. */
@@ -384,7 +386,14 @@ uint64_t client_pool_silence_ms(struct ringkeep_client *c, unsigned member, unsi
         return UINT64_MAX;
     }
     const unsigned doubled = failed + (c->members[best].failures > 0 ? 1 : 0);
-    return (uint64_t)LIMIT_HEDGE_LAST_MS << (doubled < MAX_DOUBLINGS ? doubled : MAX_DOUBLINGS);
+    const uint64_t ms = (uint64_t)LIMIT_HEDGE_LAST_MS
+                        << (doubled < MAX_DOUBLINGS ? doubled : MAX_DOUBLINGS);
+    if (c->members[best].behind_until_ms <= c->now_ms) {
+        return ms;
+    }
+    const uint64_t seek_ms =
+        c->members[member].failures > 0 ? LIMIT_SEEK_DOWN_MS : LIMIT_SEEK_UP_MS;
+    return ms > seek_ms ? ms : seek_ms;
 }
 
 void client_pool_release(struct ringkeep_client *c, unsigned member)
@@ -411,7 +420,8 @@ void client_pool_failed(struct ringkeep_client *c, unsigned member)
         m->failures++;
     }
     m->failed_at_ms = c->now_ms;
-    m->backoff_until_ms = c->now_ms + (backoff < MAX_BACKOFF_MS ? backoff : MAX_BACKOFF_MS);
+    const uint64_t max_ms = client_current_is_lacking(c) ? STALE_BACKOFF_MS : MAX_BACKOFF_MS;
+    m->backoff_until_ms = c->now_ms + (backoff < max_ms ? backoff : max_ms);
 }
 
 enum client_lookup client_pool_lookup(struct ringkeep_client *c, unsigned member)

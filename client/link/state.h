@@ -12,6 +12,7 @@
 #include "client/base/budget.h"
 #include "client/link/catalogue.h"
 #include "client/config.h"
+#include "client/link/current.h"
 #include "client/link/mux.h"
 #include "client/link/relogin.h"
 #include "client/link/renewal.h"
@@ -50,6 +51,7 @@ struct client_member {
     unsigned failures;     /* consecutive connection failures; nonzero means down */
     unsigned timeouts;     /* consecutive handshakes that timed out, as under overload */
     uint64_t failed_at_ms, backoff_until_ms;
+    uint64_t behind_until_ms; /* it was not current, and is avoided until then */
     uint64_t map_reported,
         map_taken; /* this member's map epochs: newest reported, and last fetched */
     uint64_t requests, latency_us, latency_at_ms; /* measured only on hedgeable requests */
@@ -118,6 +120,7 @@ struct ringkeep_client {
     char affinity[LIMIT_NAME + 1]; /* the client's affinity group, or empty */
     bool spare_wanted;             /* open a spare connection to a second member */
     struct client_budget budget;
+    struct client_current current;
     uint64_t map_ask_at_ms;
     uint64_t lookups_at_ms; /* no optional name lookup before then */
     unsigned hurried;       /* calls that cannot wait for a full name lookup */

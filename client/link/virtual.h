@@ -80,7 +80,7 @@ struct virtual_call {
         struct {
             struct client_catalogue **out;
             const struct ringkeep_filter *filter; /* NULL lists all objects */
-            bool linearizable, with_records;
+            bool linearizable, confirm, with_records;
         } search;
         struct {
             unsigned flags;
@@ -178,10 +178,11 @@ static inline uint64_t client_group_timeout(void)
 }
 /* Returns ERR_UNSUPPORTED and sets the error text if `id` is a virtual slot. */
 enum err client_call_real_only(const struct ringkeep_client *c, const uint8_t *id) MUST_USE;
-/* ringkeep_check with a choice of consistency. (client/find.c) */
+/* ringkeep_check with a choice of consistency, as in ringkeep_filter. (client/find.c) */
 int client_find_all(struct ringkeep_client *c,
                     const uint8_t *keyring_id,
                     bool linearizable,
+                    bool confirm,
                     struct client_catalogue **out);
 /* Opens another client for the same cluster, without HA groups (client/open.c). */
 enum err client_open_cluster(const struct ringkeep_client *like,

@@ -52,6 +52,12 @@ enum err named_decode(struct bytes value, struct named_key *k) MUST_USE;
 const char *named_settings_problem(const struct ringkeep_named_settings *s, uint32_t latest);
 /* Computes the object ids of any version, even one that does not exist yet. */
 struct ringkeep_named_version named_version(const struct named_key *k, uint32_t version);
+/* Like ringkeep_named_get, but asks a majority before it returns a key that lacks this version. */
+enum err named_get_with_version(const struct record_store *s,
+                                const char *name,
+                                uint64_t version,
+                                unsigned flags,
+                                struct ringkeep_named **out) MUST_USE;
 enum err named_add_version(struct named_key *k, uint64_t created_s) MUST_USE;
 uint64_t named_rotate_at(const struct named_key *k);
 /* For the label of a version (NAME@2, NAME@2/hmac), the length of NAME; otherwise 0. */

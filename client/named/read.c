@@ -7,6 +7,8 @@
 #include "base/limits.h"
 #include "client/base/text.h"
 #include "client/named/key.h"
+#include "client/link/internal.h"
+#include "client/route.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 #include "proto/stored/merge.h"
@@ -104,8 +106,12 @@ static enum err each_labeled(const struct record_store *s, ringkeep_object_cb cb
     const char *name = l->k->shown.name;
     for (size_t zero = 0; zero < 2; zero++) {
         TRY(template_put(&list, CKA_LABEL, bytes_of(name, strlen(name) + zero)));
-        TRY((enum err)ringkeep_find_matching(s->client, s->keyring_id, list.data, list.size, cb,
-                                             l));
+        /* This is as current as the read of the key's record, unless a group chooses again. */
+        const struct ringkeep_filter filter = { .attributes = list.data,
+                                                .attributes_size = list.size,
+                                                .local =
+                                                    !client_is_virtual(s->client, s->keyring_id) };
+        TRY((enum err)ringkeep_find_filtered(s->client, s->keyring_id, &filter, cb, l));
     }
     return l->error;
 }
@@ -165,7 +171,8 @@ enum err named_load(const struct record_store *s,
         return e;
     }
     TRY(load_labeled(s, k));
-    e = load_record(s, name, 0, k); /* the label may belong to a named key created just now */
+    /* The label may belong to a named key that was created just now. */
+    e = load_record(s, name, RECORD_LOCAL, k);
     if (e == ERR_NOTFOUND) {
         return ERR_OK;
     }
@@ -204,13 +211,29 @@ int ringkeep_named_get(struct ringkeep_client *c,
 {
     NAMED_KEY_SCOPED k = { .oldest = 0 };
     const struct record_store s = { c, keyring_id };
-    enum err e = named_load(&s, name, flags, &k);
+    enum err e = named_load(&s, name, flags == 0 ? RECORD_LOCAL : flags, &k);
     const bool missing = e == ERR_NOTFOUND || (e == ERR_OK && !named_is_usable(&k));
     if (missing && (flags & RINGKEEP_LINEARIZABLE) == 0) {
+        TRY(record_check_majority(&s));
         e = named_load(&s, name, RINGKEEP_LINEARIZABLE, &k);
     }
     TRY(e);
     return (int)(named_is_usable(&k) ? named_move_to_heap(&k, out) : ERR_NOTFOUND);
+}
+
+enum err named_get_with_version(const struct record_store *s,
+                                const char *name,
+                                uint64_t version,
+                                unsigned flags,
+                                struct ringkeep_named **out)
+{
+    TRY((enum err)ringkeep_named_get(s->client, s->keyring_id, name, flags, out));
+    if (version <= (*out)->latest_version || flags != 0) {
+        return ERR_OK;
+    }
+    ringkeep_named_free(*out);
+    *out = NULL;
+    return (enum err)ringkeep_named_get(s->client, s->keyring_id, name, RECORD_CONFIRM, out);
 }
 
 static bool take_label(void *arg, const struct ringkeep_object *o)

@@ -70,6 +70,22 @@ static enum err check_login(const struct record_store *s)
     return ERR_OK;
 }
 
+enum err record_check_majority(const struct record_store *s)
+{
+    REQUIRE(client_is_virtual(s->client, s->keyring_id) ||
+                !client_call_lacks_majority(client_route(s->client, s->keyring_id)),
+            ERR_NO_QUORUM);
+    return ERR_OK;
+}
+
+static struct ringkeep_filter filter_of(const uint8_t *id, unsigned flags)
+{
+    return (struct ringkeep_filter){ .object_id = id,
+                                     .linearizable = (flags & RINGKEEP_LINEARIZABLE) != 0,
+                                     .confirm = (flags & RECORD_CONFIRM) != 0,
+                                     .local = (flags & RECORD_LOCAL) != 0 };
+}
+
 struct finding {
     struct buf *attributes;
     struct ringkeep_object *out;
@@ -104,8 +120,7 @@ enum err record_find(const struct record_store *s,
                      struct buf *attributes,
                      struct ringkeep_object *out)
 {
-    const struct ringkeep_filter filter = { .object_id = id,
-                                            .linearizable = (flags & RINGKEEP_LINEARIZABLE) != 0 };
+    const struct ringkeep_filter filter = filter_of(id, flags);
     return find(s, &filter, attributes, out);
 }
 
@@ -117,9 +132,8 @@ static enum err find_record(const struct record_store *s,
                             struct ringkeep_object *out)
 {
     char hex[2 * ID_SIZE + 1];
-    const struct ringkeep_filter filter = { .object_id = id,
-                                            .linearizable = (flags & RINGKEEP_LINEARIZABLE) != 0,
-                                            .must_open = true };
+    struct ringkeep_filter filter = filter_of(id, flags);
+    filter.must_open = true;
     const enum err e = find(s, &filter, attributes, out);
     if (e == ERR_CORRUPT) {
         client_text_set("the settings or record in object %s cannot be read: see the member's log",
@@ -562,9 +576,10 @@ enum err record_names_read(const struct record_store *s, unsigned flags, struct 
         return (enum err)VIRTUAL_CALL(s->client, s->keyring_id, VIRTUAL_RECORD_LIST, .record = &all,
                                       .list = { flags, n });
     }
-    const struct ringkeep_filter filter = { .attributes = list.data,
-                                            .attributes_size = list.size,
-                                            .linearizable = (flags & RINGKEEP_LINEARIZABLE) != 0 };
+    struct ringkeep_filter filter = filter_of(NULL, flags);
+    filter.attributes = list.data;
+    filter.attributes_size = list.size;
+    filter.confirm = !filter.local;
     TRY((enum err)ringkeep_find_filtered(s->client, s->keyring_id, &filter, take_name, n));
     TRY(n->error);
     return check_login(s);

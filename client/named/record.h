@@ -8,11 +8,18 @@
 
 #define RECORD_SPACE_KEYS "key"
 
+/* Internal flags of a read, beside RINGKEEP_LINEARIZABLE. They set the fields of ringkeep_filter.
+ */
+#define RECORD_CONFIRM 0x10000u
+#define RECORD_LOCAL 0x20000u
+
 struct record_store {
     struct ringkeep_client *client;
     const uint8_t *keyring_id;
 };
 
+/* Returns ERR_NO_QUORUM if the last read has shown that a linearizable one would wait in vain. */
+enum err record_check_majority(const struct record_store *s) MUST_USE;
 /* Finds an object by id. Its attributes are copied to *attributes, to which *out then points. */
 enum err record_find(const struct record_store *s,
                      const uint8_t id[ID_SIZE],

@@ -80,6 +80,7 @@ static const struct {
     { ERR_KEY_INDIGESTIBLE, CKR_KEY_INDIGESTIBLE },
     { ERR_CONTINUATION, CKR_SAVED_STATE_INVALID },
     { ERR_STALE, CKR_DEVICE_ERROR },
+    { ERR_BEHIND, CKR_DEVICE_ERROR },
 };
 
 CK_RV rv_from_err(int error)

@@ -329,7 +329,7 @@ static void digest_map(struct cluster *c, uint8_t out[DIGEST_SIZE])
         m->policies = 0;
         m->audit_classes = 0;
         m->audit_blocks = 0;
-        m->service = 0;
+        m->service = m->service == SERVICE_BEHIND;
         m->restarting = 0;
         m->stale_s = 0;
         m->rollback_until = 0;

@@ -88,6 +88,14 @@ struct cluster_joining {
     unsigned timeout_ms;
 };
 
+/* Whether a member has what the cluster has committed (docs/internals/replication.md 29). */
+enum cluster_currency {
+    CLUSTER_UNCONFIRMED, /* no majority confirms its state, and it knows of no better member */
+    CLUSTER_BEHIND,      /* it is not current, and knows of an unsealed member that is */
+    CLUSTER_CURRENT
+};
+#define CLUSTER_CURRENT_MS 3000u /* how long one confirmation keeps a member current */
+
 /* Free disk space: enough; below twice the floor, so the member does not lead; below the floor, so
  * it accepts no entries (docs/internals/replication.md 23). */
 enum cluster_space { CLUSTER_SPACE_ENOUGH, CLUSTER_SPACE_LOW, CLUSTER_SPACE_SHORT };

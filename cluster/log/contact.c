@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tracks how stale this member's state may be (docs/internals/replication.md 14). Once a minute it
- * requests a read index, which confirms that it has everything committed earlier. The time is saved
- * in a file, so that a restart does not make stale state look fresh. A sole voter confirms itself.
- * Loop thread. */
+/* Tracks how stale this member's state may be (docs/internals/replication.md 14, 29). Twice a
+ * second it requests a read index, which confirms that it has everything committed earlier. The
+ * time is saved in a file, so that a restart does not make stale state look fresh. A sole voter
+ * confirms itself. Loop thread. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,6 +11,10 @@
 #include "base/time_file.h"
 #include "cluster/limits.h"
 #include "cluster/log/internal.h"
+
+/* Shorter than CLUSTER_CURRENT_MS, so that members that lose their majority together do not take
+ * each other for current. */
+#define PEER_CURRENT_MS (CLUSTER_CURRENT_MS - LIMIT_CONTACT_MS - CLUSTER_TICK_MS)
 
 static void path_of(const struct cluster *c, const char *name, char out[CLUSTER_PATH + 16])
 {
@@ -49,7 +53,11 @@ static void on_confirmed(void *arg, enum err e, uint64_t index)
         t->heard = true;
         t->boot_ms = t->asked_ms;
         t->wall_s = clock_wall_s(c->o.clock);
-        save_contact_time(c);
+        t->isolated = false;
+        if (t->boot_ms >= t->save_ms) {
+            t->save_ms = t->boot_ms + LIMIT_CONTACT_SAVE_MS;
+            save_contact_time(c);
+        }
     }
     cluster_release(c);
 }
@@ -58,27 +66,73 @@ static void on_index(void *arg, enum err e, uint64_t index)
 {
     struct cluster *c = arg;
     if (e == ERR_OK) {
-        e = visible_wait(c, index, LIMIT_REQUEST_MS, on_confirmed, c);
+        c->log->contact.index_ms = c->log->contact.asked_ms;
+        e = visible_wait(c, index, PEER_CURRENT_MS, on_confirmed, c);
     }
     if (e != ERR_OK) {
         on_confirmed(c, e, 0);
     }
 }
 
+static bool is_isolated(struct cluster *c, uint64_t leader_id)
+{
+    struct replica_server servers[LIMIT_MEMBERS];
+    const unsigned count = replica_servers(c->replica, servers, LIMIT_MEMBERS);
+    unsigned voters = 0, connected = 0;
+    for (unsigned i = 0; i < count; i++) {
+        const uint64_t id = servers[i].raft_id;
+        if (servers[i].vote == REPLICA_VOTER) {
+            voters++;
+            connected += id == c->self.raft_id || peer_is_up(c, id);
+        }
+    }
+    return connected * 2 <= voters && !peer_is_up(c, leader_id);
+}
+
+/* A peer reports the age of its state in whole seconds. Before 0.7.0, it checked only once a
+ * minute, so a leader also counts while it names indexes that this member does not reach. */
+static bool knows_current_peer(const struct cluster *c, uint64_t leader_id, uint64_t now_ms)
+{
+    const struct contact *t = &c->log->contact;
+    const bool led =
+        t->index_ms > t->boot_ms && clock_boot_ms(c->o.clock) < t->index_ms + CLUSTER_CURRENT_MS;
+    for (unsigned i = 0; i < c->peer_count; i++) {
+        const struct peer *p = c->peers[i];
+        const bool recent = p->stale_s == 0 && now_ms + 1000u < p->heard_ms + PEER_CURRENT_MS;
+        if (p->heard && p->authorized && (recent || (led && p->row.raft_id == leader_id))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void contact_tick(struct cluster *c, uint64_t now_ms)
 {
     struct contact *t = &c->log->contact;
+    struct replica_status s;
+    cluster_raft_status(c, &s);
+    t->isolated = is_isolated(c, s.leader_id);
+    t->peer_current = knows_current_peer(c, s.leader_id, now_ms);
     if (t->asking || now_ms < t->next_ms || c->phase != CLUSTER_MEMBER) {
         return;
     }
-    t->next_ms = now_ms + (t->heard ? LIMIT_CONTACT_MS : CLUSTER_ALIVE_MS);
+    t->next_ms = now_ms + LIMIT_CONTACT_MS;
     t->asked_ms = clock_boot_ms(c->o.clock);
     t->asking = true;
     cluster_hold(c);
-    const enum err e = reads_index(c, LIMIT_REQUEST_MS, on_index, c);
+    const enum err e = reads_index(c, PEER_CURRENT_MS, on_index, c);
     if (e != ERR_OK) {
         on_confirmed(c, e, 0);
     }
+}
+
+enum cluster_currency contact_currency(const struct contact *t, uint64_t boot_ms)
+{
+    if (t->heard && boot_ms < t->boot_ms + CLUSTER_CURRENT_MS) {
+        /* Closed connections prove the loss of the majority sooner than any peer's report. */
+        return t->isolated ? CLUSTER_UNCONFIRMED : CLUSTER_CURRENT;
+    }
+    return t->peer_current ? CLUSTER_BEHIND : CLUSTER_UNCONFIRMED;
 }
 
 uint64_t contact_stale_s(const struct contact *t, const struct clock *clock)

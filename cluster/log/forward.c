@@ -23,6 +23,7 @@ struct proposal {
     bool sent;          /* an attempt is in flight */
     bool maybe_logged;  /* an earlier attempt had an unknown outcome */
     bool ended;         /* the caller was notified; freed when the attempt returns */
+    uint64_t leader;    /* the Raft id to which the last attempt went */
     uint64_t deadline_ms;
     replica_outcome_cb outcome_cb;
     replica_index_cb index_cb;
@@ -193,6 +194,7 @@ static enum err try_once(struct proposal *p)
     } else if (s.leader_id != 0 && s.leader_id != c->self.raft_id) {
         e = try_leader(p, s.leader_id, cluster_now_ms(c));
     }
+    p->leader = s.leader_id;
     p->sent = e == ERR_OK;
     return e;
 }
@@ -206,6 +208,18 @@ static enum err abandon_error(const struct proposal *p)
     return ERR_NO_QUORUM;
 }
 
+/* Asks a new leader for a read index, because a leader that fell silent never answers. */
+static void follow_leader(struct proposal *p, uint64_t now_ms)
+{
+    struct replica_status s;
+    cluster_raft_status(p->c, &s);
+    if (s.leader_id != 0 && s.leader_id != p->leader &&
+        forward_read(p->c, (unsigned)(p->deadline_ms - now_ms), p->index_cb, p->arg) == ERR_OK) {
+        p->ended = true;
+        unlist(p);
+    }
+}
+
 static void step(struct proposal *p, uint64_t now_ms)
 {
     if (now_ms >= p->deadline_ms) {
@@ -216,6 +230,9 @@ static void step(struct proposal *p, uint64_t now_ms)
         const enum err e = abandon_error(p);
         report(p, e == ERR_UNKNOWN_OUTCOME ? e : ERR_SEALED, NULL, 0);
         return;
+    }
+    if (p->sent && p->read) {
+        follow_leader(p, now_ms);
     }
     if (p->sent) {
         return;

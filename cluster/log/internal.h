@@ -91,9 +91,14 @@ struct contact {
     bool asking, heard;                  /* heard: confirmed at least once since startup */
     uint64_t next_ms, asked_ms, boot_ms; /* boot_ms: when the last confirmed request was made */
     uint64_t wall_s;                     /* wall time of the last confirmation, or 0; persisted */
+    uint64_t save_ms;                    /* when wall_s is saved next */
+    uint64_t index_ms; /* boot time of the last request that the leader answered */
+    bool isolated;     /* connected neither to a leader nor to a majority */
+    bool peer_current; /* an unsealed peer is known to be current */
 };
 void contact_open(struct cluster *c);
 void contact_tick(struct cluster *c, uint64_t now_ms);
+enum cluster_currency contact_currency(const struct contact *t, uint64_t boot_ms);
 /* Seconds since a majority last confirmed our state, or UINT64_MAX if none ever has. */
 uint64_t contact_stale_s(const struct contact *t, const struct clock *clock);
 

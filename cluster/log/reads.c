@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Batches read indexes: all callers in one loop iteration share one request, which is sent to the
- * leader (forward.c) after they have called. On the leader, also sends the term checks to the
- * voters. Loop thread. */
+ * leader (forward.c) after they have called. Those that arrive while a request is in flight share
+ * the next one. On the leader, also sends the term checks to the voters. Loop thread. */
 #include <stdlib.h>
 
 #include "cluster/log/internal.h"
@@ -9,6 +9,7 @@
 
 #define BATCHES 8u /* maximum in flight; further callers wait for the next batch */
 #define BATCH_MS LIMIT_REQUEST_MS
+#define OVERLAP_MS 5u /* the longest wait for a batch in flight, before the next is sent */
 
 struct reads_batch {
     struct cluster *c;
@@ -20,9 +21,14 @@ static void on_timer(uv_timer_t *timer);
 
 static void arm(struct cluster *c)
 {
-    const struct shared_reads *r = &c->log->reads;
-    if (r->asking.count > 0 && r->count < BATCHES) {
-        (void)uv_timer_start(&c->log->reads.timer, on_timer, 0, 0);
+    struct shared_reads *r = &c->log->reads;
+    if (r->asking.count == 0 || r->count >= BATCHES) {
+        return;
+    }
+    if (r->count == 0) {
+        (void)uv_timer_start(&r->timer, on_timer, 0, 0);
+    } else if (!uv_is_active((uv_handle_t *)&r->timer)) {
+        (void)uv_timer_start(&r->timer, on_timer, OVERLAP_MS, 0);
     }
 }
 

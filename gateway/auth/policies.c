@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "base/clock.h"
+#include "client/named/record.h"
 #include "gateway/auth/auth.h"
 
 /* The policy `default` until one is stored. */
@@ -132,8 +133,10 @@ static enum err add_rules(struct gateway_mount *m,
 {
     json_auto_t *policy = NULL;
     struct acl_error error = { 0 };
+    const unsigned flags =
+        strcmp(name, "default") == 0 ? RECORD_LOCAL : 0; /* it is never missing */
     const enum err e =
-        store_read(m, &(struct ringkeep_record){ SPACE_POLICY, name, 0 }, 0, &policy);
+        store_read(m, &(struct ringkeep_record){ SPACE_POLICY, name, 0 }, flags, &policy);
     /* ERR_BAD_CONTENT means that a public object has the name, which must not disable tokens. */
     REQUIRE(e != ERR_BAD_CONTENT, ERR_NOTFOUND);
     TRY(e);

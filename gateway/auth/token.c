@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Issuing, reading, renewing and revoking tokens. A child token is valid only while its ancestors
  * are, so revoking a tree is one write. */
+#include <unistd.h>
+
 #include "base/clock.h"
+#include "client/named/record.h"
 #include "gateway/auth/auth.h"
 #include "gateway/auth/lifetime.h"
 #include "gateway/auth/networks.h"
@@ -39,6 +42,17 @@ static enum err read_valid(struct gateway_mount *m,
     return token_expiry(m, *out, flags, expires_s);
 }
 
+/* Anyone can send unknown tokens. If they follow closely, all threads wait for the same instant,
+ * which limits the rate of confirmations and lets the threads share them. */
+static void pace_misses(void)
+{
+    static _Atomic uint64_t last_tick;
+    const uint64_t now_ms = clock_mono_ms(clock_system()), tick = now_ms / LIMIT_GATEWAY_MISS_MS;
+    if (atomic_exchange(&last_tick, tick) + 1 >= tick) {
+        (void)usleep(1000u * (unsigned)(LIMIT_GATEWAY_MISS_MS - now_ms % LIMIT_GATEWAY_MISS_MS));
+    }
+}
+
 /* Reads a valid token. Only a miss is confirmed by a majority, so valid tokens work without one. */
 static enum err find_valid(struct gateway_mount *m,
                            const char *accessor,
@@ -46,10 +60,12 @@ static enum err find_valid(struct gateway_mount *m,
                            uint64_t *expires_s)
 {
     struct ringkeep_record r = { SPACE_TOKEN, accessor, 0 };
-    const enum err e = read_valid(m, &r, 0, out, expires_s);
+    const enum err e = read_valid(m, &r, RECORD_LOCAL, out, expires_s);
     if (e != ERR_NOTFOUND) {
         return e;
     }
+    TRY(record_check_majority(&(struct record_store){ m->client, m->keyring_id }));
+    pace_misses();
     return read_valid(m, &r, RINGKEEP_LINEARIZABLE, out, expires_s);
 }
 

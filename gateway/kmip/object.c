@@ -197,7 +197,8 @@ static enum err find_version(struct kmip_call *c,
         !kmip_text(bytes_of(label, stem == 0 ? strlen(label) : stem), name)) {
         return ERR_NOTFOUND;
     }
-    TRY((enum err)ringkeep_named_get(c->client, c->keyring, name, flags, &key));
+    TRY(named_get_with_version(&(struct record_store){ c->client, c->keyring }, name, number, flags,
+                               &key));
     const bool exists = number <= key->latest_version && !key->derived;
     v->versioned = key->revision != 0;
     v->below_encryption =
@@ -357,6 +358,7 @@ enum err kmip_target(struct kmip_call *c, unsigned flags, struct kmip_object *o)
         e = kmip_by_uid(c, text, flags, o);
         /* This member may be behind another gateway's creation, so confirm the miss. */
         if (flags == 0 && e == ERR_NOTFOUND) {
+            TRY(record_check_majority(&(struct record_store){ c->client, c->keyring }));
             e = kmip_by_uid(c, text, RINGKEEP_LINEARIZABLE, o);
         }
     }

@@ -308,8 +308,8 @@ enum err transit_key_list(struct call *c)
 enum err transit_key_read(struct call *c)
 {
     NAMED_SCOPED *key = NULL;
-    const int e =
-        ringkeep_named_get(c->mount->client, c->mount->keyring_id, c->argument[0], 0, &key);
+    const int e = ringkeep_named_get(c->mount->client, c->mount->keyring_id, c->argument[0],
+                                     RECORD_CONFIRM, &key);
     if (e == ERR_NOTFOUND) {
         TRY(call_not_found(c));
     } else {
@@ -460,8 +460,8 @@ enum err transit_export_public(struct call *c)
     NAMED_SCOPED *key = NULL;
     enum public_format format = PUBLIC_RAW;
     const char *wanted = c->argument[1];
-    const int e =
-        ringkeep_named_get(c->mount->client, c->mount->keyring_id, c->argument[0], 0, &key);
+    const int e = ringkeep_named_get(c->mount->client, c->mount->keyring_id, c->argument[0],
+                                     RECORD_CONFIRM, &key);
     if (e == ERR_NOTFOUND) {
         TRY(call_not_found(c));
     } else {

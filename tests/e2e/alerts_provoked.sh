@@ -88,9 +88,9 @@ t "m3 stops again" stop_member m3
 t "m2 stops, leaving m1 without a majority" stop_member m2
 raised NoMajority m1
 raised NoLeader m1
-raised NotReady m1
 t "m1 restarts with no peer to unseal it" again m1
 raised Sealed m1
+raised NotReady m1
 ending() { # replaces m1's server and CA certificates
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 1 -subj /CN=m1 -keyout "$DIR/key" -out "$DIR/ending" 2>/dev/null &&
         cat "$DIR/ending" >"$DIR/m1/tls/server.crt" && cat "$DIR/ending" >"$DIR/m1/tls/ca.crt"

@@ -101,9 +101,8 @@ t "the daemon refuses unauthenticated monitoring on a public address" open_to_al
 # -- no quorum --
 t "m2 stops" stop_member m2
 t "m3 stops" stop_member m3
-not_ready() { [ "$(status "$HTTP/ready")" = 503 ] && page_has_line ready "no leader is known"; }
-t "without a majority, /ready returns 503" wait_ok 60 "the loss to be noticed" not_ready
 t "without a majority, /live still reports live" page_has_line live live
 spare() { [ "$(value ringkeep_voters_spare)" -lt 0 ] && [ "$(value ringkeep_members_silent)" -eq 2 ]; }
 t "the metrics show the lost quorum and two silent members" wait_ok 60 "the members to count as silent" spare
+t "without a majority, the member still serves keys and stays ready" page_has_line ready ready
 e2e_finish

@@ -33,11 +33,11 @@ trips_between() { # LEAST MOST ACTION
 }
 t "a certificate is made" openssl req -x509 -newkey ed25519 -noenc -subj /CN=any -keyout "$DIR/key" -outform DER -out "$DIR/certificate"
 t "two pages of certificates are stored" foreign "${searches[@]}" create private {1..70}
-t "40 searches for an issuer share their round trips" retry_ok 15 "few round trips" trips_between 8 25 issuers
+t "20 hits for an issuer share their round trips, and 20 misses take one each" retry_ok 15 "few round trips" trips_between 28 45 issuers
 t "20 logins reuse a listing, and the cluster checks each" retry_ok 15 "a reused listing" trips_between 28 60 logins
 t "repeated searches show new, changed and destroyed objects" foreign "${searches[@]}" consistency
 t "the keyring becomes strict" krso --policy strict=2
-t "each search for an issuer then takes one round trip" retry_ok 15 "one for each search" trips_between 48 60 issuers
+t "each search for an issuer then takes one round trip, and a miss two" retry_ok 15 "one for each search" trips_between 68 80 issuers
 t "each login then searches again" retry_ok 15 "four for each login" trips_between 88 112 logins
 
 if [ -n "${FULL:-}" ]; then

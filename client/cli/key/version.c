@@ -21,7 +21,7 @@ enum err key_named_find(struct cli *s,
         return ERR_OK; /* no record is readable (as KRSO, or with this name); try ordinary keys */
     }
     if (e == ERR_OK) {
-        e = (enum err)ringkeep_named_get(c, id, name, 0, out);
+        e = (enum err)ringkeep_named_get(c, id, name, RECORD_CONFIRM, out);
     }
     if (e == ERR_OK || e == ERR_NOTFOUND) {
         return ERR_OK;

@@ -19,7 +19,9 @@ static CK_RV update_list(struct p11_session *s,
                          const struct ringkeep_filter *filter,
                          struct client_catalogue **list)
 {
-    const struct ringkeep_filter nothing = { .object_id = s->slot->info.keyring_id };
+    const struct ringkeep_filter nothing = { .object_id = s->slot->info.keyring_id,
+                                             .confirm = filter->confirm,
+                                             .local = !filter->confirm };
     if (*list != NULL) {
         struct client_catalogue *now = NULL;
         const CK_RV rv = p11_objects_lookup(s, &nothing, &now);
@@ -79,7 +81,8 @@ CK_RV p11_issuers_look_up(struct p11_session *s,
     struct p11_issuers known = s->slot->issuers;
     *found = client_catalogue_share(known.list);
     p11_unlock();
-    if (known.reusable && known.index == index && clock_boot_ms(clock_system()) < known.until_ms) {
+    if (!filter->confirm && known.reusable && known.index == index &&
+        clock_boot_ms(clock_system()) < known.until_ms) {
         return CKR_OK;
     }
     P11_TRY(update_list(s, filter, found));

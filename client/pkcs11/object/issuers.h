@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Searches for a certificate by its subject, which Java repeats for each link of each chain.
  * Subjects have no index, so the first search fetches all certificates. Later ones only ask whether
- * the keyring has changed. Unless it is strict, one answer serves for P11_REUSE_MS. */
+ * the keyring has changed. Unless it is strict, one answer serves for P11_REUSE_MS, but not for a
+ * search that finds nothing. */
 #ifndef RINGKEEP_CLIENT_PKCS11_OBJECT_ISSUERS_H
 #define RINGKEEP_CLIENT_PKCS11_OBJECT_ISSUERS_H
 

@@ -539,15 +539,36 @@ static CK_RV look_up(struct p11_session *s,
     return rv;
 }
 
-static CK_RV search(struct p11_session *s, struct search *q)
+/* Whether the template describes a kind of object, rather than a particular one. The application
+ * then decides what is missing from the result. */
+static bool is_listing(const struct search *q)
 {
-    BUF_SCOPED indexed = { 0 };
+    static const CK_ATTRIBUTE_TYPE names[] = { CKA_LABEL,         CKA_ID,
+                                               CKA_UNIQUE_ID,     CKA_SUBJECT,
+                                               CKA_SERIAL_NUMBER, CKA_VALUE,
+                                               CKA_MODULUS,       CKA_EC_POINT };
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (p11_attr_find(q->attributes, q->count, names[i]) != NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* *confirmed says whether an empty result may be reported. */
+static CK_RV search_once(struct p11_session *s,
+                         struct search *q,
+                         const struct ringkeep_filter *filter,
+                         bool *confirmed)
+{
     struct client_catalogue *candidates = NULL;
-    CK_RV rv = rv_from_err((int)filter_of(q, &indexed));
-    const struct ringkeep_filter filter = { .attributes = indexed.data,
-                                            .attributes_size = indexed.size };
-    if (rv == CKR_OK && needs_cluster(q)) {
-        rv = look_up(s, q, &filter, &candidates);
+    CK_RV rv = CKR_OK;
+    *confirmed = true;
+    if (needs_cluster(q)) {
+        rv = look_up(s, q, filter, &candidates);
+        /* The list of issuers may be that of an earlier search. */
+        *confirmed =
+            filter->confirm || (candidates != NULL && candidates->confirmed && !seeks_issuer(q));
     }
     if (rv == CKR_OK) {
         p11_lock();
@@ -556,6 +577,23 @@ static CK_RV search(struct p11_session *s, struct search *q)
     }
     ringkeep_check_end(candidates);
     return rv;
+}
+
+static CK_RV search(struct p11_session *s, struct search *q)
+{
+    BUF_SCOPED indexed = { 0 };
+    bool confirmed = false;
+    P11_TRY(rv_from_err((int)filter_of(q, &indexed)));
+    struct ringkeep_filter filter = { .attributes = indexed.data,
+                                      .attributes_size = indexed.size,
+                                      .confirm = is_listing(q) };
+    P11_TRY(search_once(s, q, &filter, &confirmed));
+    if (q->found_count > 0 || confirmed) {
+        return CKR_OK;
+    }
+    s->finding = false;
+    filter.confirm = true;
+    return search_once(s, q, &filter, &confirmed);
 }
 
 CK_RV p11_FindObjectsInit(CK_SESSION_HANDLE session, CK_ATTRIBUTE_PTR attributes, CK_ULONG count)

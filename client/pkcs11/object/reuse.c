@@ -151,7 +151,10 @@ int p11_reuse_look_up(struct p11_slot *slot,
         return ringkeep_look_up(p11_client(), slot->info.keyring_id, filter, found);
     }
     enum err e = ERR_OK;
-    *found = recall(&r, bytes_of(filter->attributes, filter->attributes_size));
+    *found = NULL;
+    if (!filter->confirm) {
+        *found = recall(&r, bytes_of(filter->attributes, filter->attributes_size));
+    }
     if (*found == NULL) {
         e = ask_and_confirm(slot, &r, filter, found);
     }

@@ -12,6 +12,7 @@
 #include "client/link/internal.h"
 #include "client/pkcs11/object/issuers.h"
 #include "client/pkcs11/object/reuse.h"
+#include "client/route.h"
 #include "proto/key/search.h"
 
 #define OBJECTS_MAX LIMIT_OBJECTS_PER_KEYRING
@@ -365,15 +366,23 @@ static void end_refresh(struct p11_slot *slot)
     }
 }
 
-CK_RV p11_objects_refresh(struct p11_session *s)
+/* Concurrent searches may be answered by different members, in any order. */
+static bool is_older(const struct client_catalogue *k, const struct client_catalogue *than)
+{
+    return than != NULL && k->serial == than->serial && k->index < than->index &&
+           id_equal(k->recovery_epoch, than->recovery_epoch);
+}
+
+static CK_RV refresh_once(struct p11_session *s, bool confirm, bool *overtaken)
 {
     struct client_catalogue *now = NULL;
     p11_lock();
     struct refresh r = begin_refresh(s->slot);
     p11_unlock();
-    const int error = ringkeep_check(p11_client(), s->slot->info.keyring_id, &now);
+    const int error = client_find_all(p11_client(), s->slot->info.keyring_id, false, confirm, &now);
     p11_lock();
-    if (error == 0 && r.number > s->slot->refreshed) {
+    *overtaken = r.number <= s->slot->refreshed && now != s->slot->snapshot;
+    if (error == 0 && r.number > s->slot->refreshed && !is_older(now, s->slot->snapshot)) {
         apply_listing(&r, &now);
     }
     end_refresh(s->slot);
@@ -383,6 +392,23 @@ CK_RV p11_objects_refresh(struct p11_session *s)
         return p11_session_rv(s, error);
     }
     return r.rv;
+}
+
+CK_RV p11_objects_refresh(struct p11_session *s)
+{
+    bool overtaken = false;
+    return refresh_once(s, false, &overtaken);
+}
+
+/* A refresh that overtakes this one is not confirmed, but any that begins after it is as new. */
+static CK_RV refresh_confirmed(struct p11_session *s)
+{
+    bool overtaken = false;
+    const CK_RV rv = refresh_once(s, true, &overtaken);
+    if (rv == CKR_OK && overtaken) {
+        return p11_objects_refresh(s);
+    }
+    return rv;
 }
 
 /* -- look-ups ----------------------------------------------------------------- */
@@ -446,6 +472,9 @@ CK_RV p11_objects_lookup(struct p11_session *s,
     }
     if (partial) {
         return r.rv;
+    }
+    if (filter->confirm || filter->handle != 0) { /* the table lacks that handle */
+        return refresh_confirmed(s);
     }
     return p11_objects_refresh(s);
 }
