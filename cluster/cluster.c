@@ -31,6 +31,7 @@ static void on_rows(struct cluster *c, struct directory *rows)
     }
     leasing_sync(c, &c->directory, rows);
     memcpy(&c->directory, rows, sizeof *rows); /* copies padding, for bytewise comparison */
+    original_sync(c);
     peer_sync(c);
     listener_sync(&c->listeners->peer);
     stream_sync(&c->streams);
@@ -42,6 +43,16 @@ static void on_linked(struct cluster *c)
 {
     c->health->status.next_ms = 0;
     forward_kick(c);
+}
+
+/* Closes what remains of the connections to a member's previous process. */
+static void on_replaced(struct peer *p)
+{
+    if (p->up) {
+        link_close(p->link, ERR_CANCELLED, "the member has restarted");
+    }
+    listener_drop(&p->c->listeners->peer, p->row.raft_id);
+    stream_drop(&p->c->streams, p->row.raft_id);
 }
 
 static void on_tick(uv_timer_t *timer)
@@ -62,6 +73,8 @@ static void on_tick(uv_timer_t *timer)
         membership_tick(c, now_ms);
         raise_tick(c, now_ms);
         abilities_tick(c, now_ms);
+        original_tick(c, now_ms);
+        paths_tick(c, now_ms);
         moving_tick(c, now_ms);
         contact_tick(c, now_ms);
         retire_tick(c, now_ms);
@@ -84,7 +97,13 @@ static void on_unused(struct cluster *c)
 }
 
 static const struct cluster_events events = {
-    .on_rows = on_rows, .on_linked = on_linked, .on_tick = on_tick, .on_unused = on_unused
+    .on_rows = on_rows,
+    .on_linked = on_linked,
+    .on_tick = on_tick,
+    .on_unused = on_unused,
+    .on_hello = duplicates_admit,
+    .on_replaced = on_replaced,
+    .on_status = status_heard,
 };
 
 /* -- opening ------------------------------------------------------------------------------ */
@@ -237,6 +256,7 @@ static void stop(struct cluster *c)
     join_stop(c);
     peer_unseal_stop(c);
     retire_stop(c);
+    original_stop(c);
     listener_close(&c->listeners->peer);
     listener_close(&c->listeners->join);
     stream_stop(&c->streams);

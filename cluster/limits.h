@@ -42,6 +42,18 @@
 #define LIMIT_REJOIN_QUIET_MS 5000u   /* before a waiting member logs why */
 #define LIMIT_REJOIN_REMIND_MS 60000u
 
+/* Blocked paths and duplicates (docs/internals/replication.md 29, 30) */
+#define LIMIT_PING_MS 1000u
+#define LIMIT_PROBE_MS 2000u     /* between connections to a peer's port, and the time for each */
+#define LIMIT_QUIET_MS 2000u     /* a status or an answer to a ping is overdue */
+#define LIMIT_BLOCKED_MS 6000u   /* a path that fails for this long is blocked */
+#define LIMIT_STUCK_MS 10000u    /* a lagging log that does not grow for this long is stuck */
+#define LIMIT_OBSERVED_MS 500u   /* one tick adds at most this to those times */
+#define LIMIT_ORIGINAL_MS 10000u /* a connected but silent process keeps its place */
+#define LIMIT_TAKEOVER_MS 30000u /* a known duplicate waits for a silent original */
+#define LIMIT_DUPLICATE_MS 7000u /* a duplicate is reported after its last attempt */
+#define LIMIT_DUPLICATES 4u      /* remembered for each member */
+
 /* Times, milliseconds */
 #define LIMIT_LOOKUP_MS 15000u /* enough for the resolver to skip two dead name servers */
 #define LIMIT_JOIN_SKEW_S 5u

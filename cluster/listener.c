@@ -60,7 +60,7 @@ static void note_presence(struct guest *g, int change)
     } else {
         p->incoming = 0;
     }
-    if (p->incoming == 0) {
+    if (p->incoming == 0 && !paths_is_cut(p)) {
         p->heard = false; /* the peer counts as down until its next status */
         status_check_map(g->c);
     }
@@ -82,14 +82,6 @@ static void on_closed(void *arg, struct link *l, enum err e, const char *why)
 
 /* -- incoming frames -- */
 
-static void on_status(struct guest *g, const struct frame *f)
-{
-    struct peer *p = peer_find(g->c, g->row.raft_id);
-    if (p != NULL) {
-        status_heard(g->c, p, f);
-    }
-}
-
 static void on_clone(struct guest *g, const struct frame *f)
 {
     const struct directory_row *member = g->listener->join ? NULL : &g->row;
@@ -108,7 +100,7 @@ struct rule {
 static const struct rule peer_rules[] = {
     { FRAME_PEER_PROPOSE, answer_log },    { FRAME_PEER_BARRIER, answer_log },
     { FRAME_PEER_READ_INDEX, answer_log }, { FRAME_PEER_SHOW, answer_log },
-    { FRAME_PEER_TERM, answer_term },      { FRAME_PEER_STATUS, on_status },
+    { FRAME_PEER_TERM, answer_term },      { FRAME_PEER_STATUS, status_frame },
     { FRAME_PEER_RETIRE, retire_frame },   { FRAME_PEER_QUERY, query_frame },
     { FRAME_CLONE_BEGIN, on_clone },       { FRAME_CLONE_M2, on_clone },
     { FRAME_CLONE_M4, on_clone },          { 0, NULL },
@@ -154,7 +146,9 @@ static void on_hello(struct guest *g, const struct frame *f)
     bool raft_stream = false;
     const enum err e = greet_answer(g->c, g->link, f, &g->row, &raft_stream, why);
     if (e != ERR_OK) {
-        link_end(g->link, e, why);
+        /* duplicates_admit logs a duplicate once, and not at each attempt. */
+        const bool quiet = e == ERR_EXISTS || e == ERR_BUSY || e == ERR_WRONG_STATE;
+        link_end(g->link, quiet ? ERR_CANCELLED : e, why);
         return;
     }
     link_set_deadline(g->link, 0);
@@ -194,7 +188,7 @@ static void on_ready(void *arg, struct link *l)
     if (has_key) {
         row = directory_by_hash(&c->directory, hash);
     }
-    if (row == NULL || row->raft_id == c->self.raft_id) {
+    if (row == NULL) {
         link_end(l, ERR_IDENTITY, "the key belongs to no member");
         return;
     }
@@ -325,6 +319,15 @@ void listener_sync(struct listener *d)
         }
         if (g->known && row == NULL) {
             link_close(g->link, ERR_CANCELLED, "no longer a member");
+        }
+    }
+}
+
+void listener_drop(struct listener *d, uint64_t raft_id)
+{
+    for (struct guest *g = LIST_FIRST(&d->guests); g != NULL; g = LIST_NEXT(g, listed)) {
+        if (g->greeted && g->row.raft_id == raft_id) {
+            link_close(g->link, ERR_CANCELLED, "the member has restarted");
         }
     }
 }

@@ -24,5 +24,7 @@ enum err listener_open(struct listener *d,
 void listener_close(struct listener *d);
 /* Ends the connections of members that are no longer in the directory. */
 void listener_sync(struct listener *d);
+/* Ends a member's connections whose hello was accepted. */
+void listener_drop(struct listener *d, uint64_t raft_id);
 
 #endif

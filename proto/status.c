@@ -201,7 +201,9 @@ static const char *row_problem(const Ringkeep__AdminReply *reply, const Ringkeep
     }
     const enum state_service service = member_of(row).service;
     const bool reported = status_is_self(reply, row) && is_stopped(reply);
-    if (service != STATE_SERVICE_ABSENT && service != STATE_SERVICE_OK && !reported) {
+    const bool repeated =
+        strcmp(status_row_text(row, "service"), status_row_text(row, "network")) == 0;
+    if (service != STATE_SERVICE_ABSENT && service != STATE_SERVICE_OK && !reported && !repeated) {
         return status_row_text(row, "service");
     }
     return NULL;
@@ -224,6 +226,11 @@ unsigned status_problems(void *arg, const Ringkeep__AdminReply *reply, status_pr
             (void)snprintf(line, sizeof(line), "%.64s %s", status_row_text(row, "name"), problem);
             count += report(arg, found, line, "",
                             status_row_is(row, "alive", "yes") && is_inconsistent(member_of(row)));
+        }
+        const char *network = status_row_text(row, "network");
+        if (state_access_of(network) == STATE_ACCESS_OTHER) {
+            (void)snprintf(line, sizeof(line), "%.64s %s", status_row_text(row, "name"), network);
+            count += report(arg, found, line, "", false);
         }
         const char *restarting = status_row_text(row, "restarting");
         if (state_restarting_of(restarting) == STATE_RESTARTING_OTHER &&
@@ -257,6 +264,18 @@ struct quorum {
     bool diverged;
 };
 
+/* From release 0.7.0 on, a member states the tolerance, for which it also knows who reaches whom.
+ */
+static void take_tolerance(const Ringkeep__AdminReply *reply, struct quorum *q)
+{
+    for (size_t i = 0; i < reply->n_fields; i++) {
+        const Ringkeep__AdminField *f = reply->fields[i];
+        if (strcmp(f->name, "tolerance") == 0) {
+            q->working = f->has_number ? q->voters / 2 + 1 + (unsigned)f->number : 0;
+        }
+    }
+}
+
 static struct quorum count_members(const Ringkeep__AdminReply *reply)
 {
     struct quorum q = { 0 };
@@ -286,6 +305,7 @@ static struct quorum count_members(const Ringkeep__AdminReply *reply)
         }
         q.diverged = q.diverged || m.copy == STATE_COPY_NO_MAJORITY;
     }
+    take_tolerance(reply, &q);
     return q;
 }
 

@@ -11,6 +11,7 @@
 #include "appliance/command/request.h"
 #include "base/log.h"
 #include "keyring/store/query.h"
+#include "cluster/health/tolerance.h"
 #include "proto/history.h"
 
 #include <command.pb-c.h>
@@ -184,24 +185,21 @@ static void publish_head(struct admin_request *r)
     }
 }
 
-/* Whether the removal would leave only half of the voters alive. A standby does not help, because
- * promoting it takes a majority. */
+/* Whether the removal would leave no majority that acknowledges writes. A standby does not help,
+ * because promoting it takes a majority. */
 static bool costs_majority(const struct admin_request *r, const struct cluster_member *leaving)
 {
     struct cluster_member members[LIMIT_MEMBERS];
-    unsigned up = 0, down = 0;
+    bool others_vote = false;
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
+    const int before = tolerance_of(members, count);
     for (unsigned i = 0; i < count; i++) {
-        if (members[i].vote == REPLICA_VOTER && members[i].raft_id != leaving->raft_id) {
-            if (members[i].alive) {
-                up++;
-            }
-            if (!members[i].alive) {
-                down++;
-            }
+        if (members[i].raft_id == leaving->raft_id) {
+            members[i].vote = REPLICA_SPARE;
         }
+        others_vote = others_vote || members[i].vote == REPLICA_VOTER;
     }
-    return leaving->vote == REPLICA_VOTER && down > 0 && down == up;
+    return others_vote && before >= 0 && tolerance_of(members, count) < 0;
 }
 
 static const char *refusal_reason(const struct admin_request *r,
@@ -221,7 +219,8 @@ static const char *refusal_reason(const struct admin_request *r,
         return "the member is still running: use ringkeep member remove, or stop it first";
     }
     if (m->orderly && costs_majority(r, &m->member)) {
-        return "the remaining voters would have no majority: first start those that are down, or "
+        return "the remaining voters would have no majority: first start or reconnect those that "
+               "are down, or "
                "run ringkeep member delete for those that are lost";
     }
     if (admin_find_last_voter(r, &m->member)) {

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The parts of the `status` command: status.c reports this member, status_members.c the member
- * table, status_repairs.c the repairs, and status_next.c the to-do list. Loop thread. */
+ * table, status_network.c blocked paths and duplicates, status_repairs.c the repairs, and
+ * status_next.c the to-do list. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_ADMIN_STATUS_H
 #define RINGKEEP_APPLIANCE_ADMIN_STATUS_H
 
 #include "appliance/command/request.h"
 
 #define STATUS_NAMES 256u /* a comma-separated list of member names; longer ones are cut */
+#define STATUS_NETWORK 1024u
 
 /* What the to-do list needs to know about the members. */
 struct status_tally {
@@ -27,6 +29,12 @@ struct status_tally {
 void status_put_contact(struct admin_request *r, uint64_t ms);
 /* Adds a row for each member and fills the tally. */
 void status_put_members(struct admin_request *r, struct status_tally *t);
+/* Writes a phrase to follow the member's name, or returns false if its network has no fault. */
+bool status_describe_network(const struct cluster_member *m,
+                             const struct cluster_member *all,
+                             char out[STATUS_NETWORK]);
+/* Adds the field `tolerance`, and a field `next` for each kind of network fault. */
+void status_put_network(struct admin_request *r, const struct cluster_member *all, unsigned count);
 /* Adds this member's count of repairs, and the latest ones, newest first. */
 void status_put_repairs(struct admin_request *r);
 /* Adds a field `next` for each member that has repaired itself within LIMIT_REPAIR_SHOWN_S. */

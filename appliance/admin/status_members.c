@@ -184,6 +184,23 @@ static enum state_blocks blocks_state(const struct cluster_member *m)
     return STATE_BLOCKS_USE;
 }
 
+/* Older command lines do not read `network`, so `service` repeats it to make their check fail. */
+static void put_service(struct admin_request *r,
+                        const struct cluster_member *m,
+                        const struct cluster_member *all)
+{
+    char network[STATUS_NETWORK];
+    const bool faulty = status_describe_network(m, all, network);
+    const char *service = service_fault_text(m->service);
+    if (!m->self && !m->alive) {
+        service = "unknown";
+    } else if (faulty && m->service == SERVICE_OK) {
+        service = network;
+    }
+    admin_text(r, "service", service);
+    admin_text(r, "network", faulty ? network : state_access_text(STATE_ACCESS_OK));
+}
+
 static void put_member(struct admin_request *r,
                        const struct cluster_member *all,
                        unsigned count,
@@ -215,7 +232,7 @@ static void put_member(struct admin_request *r,
     admin_text(r, "links", links_text(m, all, count, links));
     admin_text(r, "restarting", launcher_restarting_text(m->restarting, restarting));
     admin_text(r, "audit_blocks", state_blocks_text(blocks_state(m)));
-    admin_text(r, "service", m->self || m->alive ? service_fault_text(m->service) : "unknown");
+    put_service(r, m, all);
 }
 
 static void note_versions(struct status_tally *t,
@@ -306,6 +323,7 @@ void status_put_members(struct admin_request *r, struct status_tally *t)
         put_member(r, members, count, i, m->authorized);
         admin_row_end(r);
     }
+    status_put_network(r, members, count);
 }
 
 static void show_member(struct admin_request *r)

@@ -17,6 +17,7 @@
 #include "appliance/task/core_port.h"
 #include "base/launcher_report.h"
 #include "appliance/monitoring/snapshot.h"
+#include "cluster/health/tolerance.h"
 #include "keyring/store/query.h"
 #include "proto/service.h"
 
@@ -213,15 +214,7 @@ unsigned monitoring_voters(const struct monitoring_reported *t)
     return voters;
 }
 
-/* A quarantined voter does not count toward the quorum (docs/internals/replication.md 12). */
 int monitoring_spare(const struct monitoring_reported *t)
 {
-    int available = 0;
-    for (unsigned i = 0; i < t->members; i++) {
-        const struct cluster_member *m = &t->member[i];
-        if (votes(m) && !monitoring_is_silent(m) && m->rollback != REPLICA_ROLLBACK_BEHIND) {
-            available++;
-        }
-    }
-    return available - (int)(monitoring_voters(t) / 2 + 1);
+    return tolerance_of(t->member, t->members);
 }

@@ -275,6 +275,36 @@ enum err monitoring_series_members_alive(const struct monitoring *w,
     return ERR_OK;
 }
 
+enum err monitoring_series_members_blocked(const struct monitoring *w,
+                                           const struct monitoring_snapshot *f,
+                                           const char *name,
+                                           struct buf *out)
+{
+    (void)w;
+    for (unsigned i = 0; i < f->reported.members; i++) {
+        const struct cluster_member *m = &f->reported.member[i];
+        uint32_t from = 0;
+        for (unsigned kind = 0; kind < CLUSTER_BLOCKS; kind++) {
+            from |= m->network.blocked[kind];
+        }
+        TRY(put_named(out, name, "member", m->name, __builtin_popcount(from)));
+    }
+    return ERR_OK;
+}
+
+enum err monitoring_series_members_duplicate(const struct monitoring *w,
+                                             const struct monitoring_snapshot *f,
+                                             const char *name,
+                                             struct buf *out)
+{
+    (void)w;
+    for (unsigned i = 0; i < f->reported.members; i++) {
+        const struct cluster_member *m = &f->reported.member[i];
+        TRY(put_named(out, name, "member", m->name, m->network.duplicate[0] != '\0'));
+    }
+    return ERR_OK;
+}
+
 enum err monitoring_series_members_applied(const struct monitoring *w,
                                            const struct monitoring_snapshot *f,
                                            const char *name,

@@ -5,6 +5,9 @@
 
 #include "appliance/snmp/snmp.h"
 
+#define BLOCKED "ringkeep_member_blocked_peers"
+#define DUPLICATE "ringkeep_member_duplicate"
+
 #define GAUGE SNMP_GAUGE
 #define COUNTER SNMP_COUNTER
 #define BALANCE SNMP_BALANCE
@@ -29,6 +32,7 @@ void snmp_numbers_forget(struct snmp_numbers *n)
 {
     n->up = false;
     n->members = 0;
+    n->blocked = n->duplicates = 0;
     for (unsigned i = 0; i < n->count; i++) {
         n->values[i].known = false;
     }
@@ -76,6 +80,10 @@ static void read_line(struct snmp_numbers *n, const char *line)
         m->alive = value;
     } else if (read_member(n, line, "ringkeep_member_applied_index{member=\"", &m, &value)) {
         m->applied = value;
+    } else if (read_member(n, line, BLOCKED "{member=\"", &m, &value)) {
+        n->blocked += value;
+    } else if (read_member(n, line, DUPLICATE "{member=\"", &m, &value)) {
+        n->duplicates += value;
     }
     for (unsigned i = 0; i < n->count; i++) {
         const size_t size = strlen(n->values[i].name);
@@ -106,6 +114,14 @@ bool snmp_numbers_find(const struct snmp_numbers *n, const char *name, double *o
     if (strcmp(name, "up") == 0) {
         *out = n->up ? 1 : 0;
         return true;
+    }
+    if (strcmp(name, BLOCKED) == 0) {
+        *out = n->blocked;
+        return n->up;
+    }
+    if (strcmp(name, DUPLICATE) == 0) {
+        *out = n->duplicates;
+        return n->up;
     }
     for (unsigned i = 0; i < n->count; i++) {
         if (n->values[i].known && strcmp(n->values[i].name, name) == 0) {

@@ -25,7 +25,8 @@ struct snmp_member {
     double alive, applied;
 };
 struct snmp_numbers {
-    bool up; /* the last scrape succeeded */
+    double blocked, duplicates; /* sums over the members, for the alerts */
+    bool up;                    /* the last scrape succeeded */
     struct snmp_value *values;
     unsigned count;
     struct snmp_member member[LIMIT_MEMBERS];

@@ -33,12 +33,13 @@ static bool row_is_current(const struct cluster *c, const struct directory_row *
            strcmp(row->join_address, c->join_address) == 0;
 }
 
-static const struct directory_row *find_address_conflict(const struct cluster *c)
+/* Returns the peer that may still be at this address. After a swap, a row alone proves nothing. */
+static const struct peer *find_occupant(const struct cluster *c, const char *peer_address)
 {
-    for (unsigned i = 0; i < c->directory.count; i++) {
-        const struct directory_row *row = &c->directory.row[i];
-        if (row->raft_id != c->self.raft_id && strcmp(row->peer_address, c->peer_address) == 0) {
-            return row;
+    for (unsigned i = 0; i < c->peer_count; i++) {
+        const struct peer *p = c->peers[i];
+        if (!p->absent && strcmp(p->row.peer_address, peer_address) == 0) {
+            return p;
         }
     }
     return NULL;
@@ -124,18 +125,18 @@ void moving_tick(struct cluster *c, uint64_t now_ms)
 {
     struct moving *m = &c->health->moving;
     const struct directory_row *row = directory_by_raft_id(&c->directory, c->self.raft_id);
-    if (m->busy || now_ms < m->next_ms || !c->directory.complete || row == NULL ||
+    if (m->busy || c->may_be_copy || now_ms < m->next_ms || !c->directory.complete || row == NULL ||
         row_is_current(c, row)) {
         return;
     }
-    const struct directory_row *other = find_address_conflict(c);
+    const struct peer *other = find_occupant(c, c->peer_address);
     m->next_ms = now_ms + RETRY_MS;
     if (other != NULL) {
-        if (!m->warned) {
+        if (other->up && !m->warned) {
             log_error("[member] peer = %s is the address of member %s: choose another",
-                      c->peer_address, other->name);
+                      c->peer_address, other->row.name);
+            m->warned = true;
         }
-        m->warned = true;
         return;
     }
     if (must_wait_for_upgrade(c, row)) {
@@ -210,10 +211,9 @@ enum err moving_set_override(struct cluster *c, uint64_t raft_id, const char *pe
 void moving_heard(struct cluster *c, const struct peer *p)
 {
     const char *peer_address = p->hello_address;
-    for (unsigned i = 0; i < c->directory.count; i++) {
-        if (strcmp(c->directory.row[i].peer_address, peer_address) == 0) {
-            return;
-        }
+    if (strcmp(p->row.peer_address, peer_address) == 0 ||
+        strcmp(c->peer_address, peer_address) == 0 || find_occupant(c, peer_address) != NULL) {
+        return;
     }
     if (address_is_valid(peer_address) && (!dns_names_has(peer_address) || dns_names_usable(c)) &&
         set_override(c, p->row.raft_id, peer_address) == ERR_OK) {

@@ -101,6 +101,8 @@ struct status {
 };
 void status_tick(struct cluster *c, uint64_t now_ms);
 void status_heard(struct cluster *c, struct peer *p, const struct frame *f);
+/* Handles a status at our listener, and replies with ours if we cannot reach the sender. */
+void status_frame(struct guest *g, const struct frame *f);
 /* Calls on_change if the member map that clients receive has changed. Loop thread only. */
 void status_check_map(struct cluster *c);
 unsigned status_members(struct cluster *c, struct cluster_member *out, unsigned capacity);
@@ -113,6 +115,43 @@ void links_fill_status(struct cluster *c,
                        void *status); /* fills a PeerStatus from static storage */
 void links_heard(struct peer *p, const void *status);
 void links_fill_member(struct cluster *c, struct cluster_member *m);
+
+/* -- who reaches whom: paths.c -- */
+
+struct paths {
+    uint64_t tick_ms;
+    struct peer_paths own; /* only the progress of the log is used */
+};
+void paths_tick(struct cluster *c, uint64_t now_ms);
+void paths_fill_status(struct cluster *c, void *status); /* from static storage */
+void paths_heard(struct peer *p, const void *status);
+/* What a live peer last reported about a member; zero if nothing. */
+struct peer_path paths_reported(const struct peer *by, uint64_t raft_id);
+bool paths_is_cut(const struct peer *p); /* either direction between us carries nothing */
+void paths_fill_member(struct cluster *c, struct cluster_member *m);
+
+/* -- two processes with one identity: duplicates.c, original.c -- */
+
+/* Implements cluster_events.on_hello. ERR_EXISTS: the sender is a duplicate. ERR_BUSY: it may be
+ * one. ERR_WRONG_STATE: this process has dialed itself. */
+enum err duplicates_admit(struct cluster *c,
+                          const void *hello,
+                          const struct link *accepted,
+                          char *why) MUST_USE;
+/* The address of a duplicate of that member which this one is refusing, or NULL. */
+const char *duplicates_refused(struct cluster *c, uint64_t raft_id);
+void duplicates_heard(struct cluster *c, uint64_t raft_id, const char *address);
+void duplicates_fill_member(struct cluster *c, struct cluster_member *m);
+
+struct original {
+    bool settled, has_our_key;
+    uint64_t next_ms, seen_ms; /* seen_ms is 0 unless the original has answered */
+    struct greeting greeting;
+    struct link *link;
+};
+void original_sync(struct cluster *c); /* call after the directory has changed */
+void original_tick(struct cluster *c, uint64_t now_ms);
+void original_stop(struct cluster *c);
 
 /* -- voter selection: membership.c -- */
 
@@ -167,6 +206,9 @@ struct health_state {
     struct leadership leadership;
     struct retire retire;
     struct status status;
+    struct paths paths;
+    struct duplicates duplicates; /* of this member */
+    struct original original;
     struct membership membership;
     struct raising raising;
     struct moving moving;

@@ -30,13 +30,13 @@ bool leadership_core_is_healthy(const struct cluster *c)
     return core->authorized(core->impl);
 }
 
-/* Whether a peer is alive and undamaged, has a working disk with space, and has the given
- * `authorized` state. */
+/* Whether a peer is alive, reachable and undamaged, has a working disk with space, and has the
+ * given `authorized` state. */
 static bool is_eligible(struct cluster *c, uint64_t raft_id, bool authorized)
 {
     const struct peer *p = peer_find(c, raft_id);
     return peer_is_alive(p) && p->authorized == authorized && !p->damaged && !p->differs &&
-           p->space == CLUSTER_SPACE_ENOUGH && p->service != SERVICE_STALLED;
+           p->space == CLUSTER_SPACE_ENOUGH && p->service != SERVICE_STALLED && !paths_is_cut(p);
 }
 
 /* Appends the eligible voters to `ids`, longest log first, and returns the new count. */
@@ -107,16 +107,6 @@ static enum err hand_over(struct cluster *c, bool any, const char *why)
     return hand_over_to(c, ids, count, why);
 }
 
-static bool has_link(const struct peer *from, uint64_t raft_id)
-{
-    for (unsigned i = 0; i < from->link_count; i++) {
-        if (from->links[i].raft_id == raft_id) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Hands over to a voter that has a link to p, if p keeps refusing our hellos. A member that was
  * down when we joined learns our key only from the log, so it needs a leader that it knows. */
 static void hand_over_if_unknown(struct cluster *c, struct peer *p)
@@ -125,7 +115,7 @@ static void hand_over_if_unknown(struct cluster *c, struct peer *p)
     unsigned known = 0;
     const unsigned count = find_targets(c, false, ids, find_targets(c, true, ids, 0));
     for (unsigned i = 0; i < count; i++) {
-        if (has_link(peer_find(c, ids[i]), p->row.raft_id)) {
+        if (peer_has_link(peer_find(c, ids[i]), p->row.raft_id)) {
             ids[known++] = ids[i];
         }
     }

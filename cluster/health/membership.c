@@ -101,10 +101,16 @@ static void read_plan(struct cluster *c, const struct replica_status *s, struct 
     }
 }
 
+static bool is_reachable(struct cluster *c, uint64_t raft_id)
+{
+    const struct peer *p = peer_find(c, raft_id);
+    return peer_is_alive(p) && !paths_is_cut(p);
+}
+
 static bool has_caught_up(struct cluster *c, const struct plan *p, const struct replica_server *s)
 {
     return s->vote == REPLICA_STANDBY && s->match_index + MAX_LAG >= p->last_index &&
-           s->match_index > 0 && peer_is_alive(peer_find(c, s->raft_id));
+           s->match_index > 0 && is_reachable(c, s->raft_id);
 }
 
 static const struct replica_server *standby_to_promote(struct cluster *c, const struct plan *p)
@@ -136,7 +142,7 @@ static const struct replica_server *voter_to_demote(struct cluster *c, const str
         if (s->vote != REPLICA_VOTER || s->raft_id == c->self.raft_id) {
             continue;
         }
-        if (best == NULL || !peer_is_alive(peer_find(c, s->raft_id))) {
+        if (best == NULL || !is_reachable(c, s->raft_id)) {
             best = s;
         }
     }

@@ -81,7 +81,8 @@ static void fill_marks(struct compare *k, struct mark_storage *storage, Ringkeep
     m->marks = storage->marks;
 }
 
-static void send_status(struct cluster *c)
+/* Sends our status to all peers, or as a reply on the accepted link `only`. */
+static void send_status(struct cluster *c, struct link *only)
 {
     Ringkeep__PeerStatus m = RINGKEEP__PEER_STATUS__INIT;
     struct replica_status s;
@@ -125,7 +126,12 @@ static void send_status(struct cluster *c)
     m.stale_s = contact_stale_s(&c->log->contact, c->o.clock);
     rollback_sync_fill_status(c, &m);
     links_fill_status(c, &m);
-    peer_send_all(c, FRAME_PEER_STATUS, &m);
+    paths_fill_status(c, &m);
+    if (only != NULL) {
+        cluster_reply(only, FRAME_PEER_STATUS, 0, &m);
+    } else {
+        peer_send_all(c, FRAME_PEER_STATUS, &m);
+    }
 }
 
 /* -- receiving a peer's status -- */
@@ -183,9 +189,24 @@ void status_heard(struct cluster *c, struct peer *p, const struct frame *f)
     }
     read_marks(p, m);
     links_heard(p, m);
+    paths_heard(p, m);
     moving_heard(c, p);
     compare_heard(c);
     status_check_map(c);
+}
+
+void status_frame(struct guest *g, const struct frame *f)
+{
+    struct cluster *c = g->c;
+    struct peer *p = peer_find(c, g->row.raft_id);
+    if (p == NULL) {
+        return;
+    }
+    p->arrived_ms = cluster_now_ms(c);
+    status_heard(c, p, f);
+    if (paths_is_cut(p)) {
+        send_status(c, g->link);
+    }
 }
 
 /* -- the member table -- */
@@ -264,7 +285,7 @@ static void fill_peer(struct cluster *c, struct cluster_member *m)
     m->differs = p->differs;
 }
 
-unsigned status_members(struct cluster *c, struct cluster_member *out, unsigned capacity)
+static unsigned list_members(struct cluster *c, struct cluster_member *out, unsigned capacity)
 {
     struct replica_server servers[LIMIT_MEMBERS];
     struct replica_status s;
@@ -301,6 +322,16 @@ unsigned status_members(struct cluster *c, struct cluster_member *out, unsigned 
     return n;
 }
 
+unsigned status_members(struct cluster *c, struct cluster_member *out, unsigned capacity)
+{
+    const unsigned n = list_members(c, out, capacity);
+    for (unsigned i = 0; i < n; i++) {
+        paths_fill_member(c, &out[i]);
+        duplicates_fill_member(c, &out[i]);
+    }
+    return n;
+}
+
 /* -- the member map for clients -- */
 
 /* Returns the index of the last change to an affinity group or a client's preference, or 0. */
@@ -319,7 +350,7 @@ static void digest_map(struct cluster *c, uint8_t out[DIGEST_SIZE])
     struct cluster_member member[LIMIT_MEMBERS];
     struct bytes chunks[LIMIT_MEMBERS + 1];
     const uint64_t affinity = affinity_index(c);
-    const unsigned n = status_members(c, member, LIMIT_MEMBERS);
+    const unsigned n = list_members(c, member, LIMIT_MEMBERS);
     for (unsigned i = 0; i < n; i++) {
         struct cluster_member *m = &member[i];
         m->applied_index = 0;
@@ -372,7 +403,7 @@ void status_tick(struct cluster *c, uint64_t now_ms)
         s->service = own_service(c);
         s->was_ok = ok;
         s->next_ms = now_ms + STATUS_MS;
-        send_status(c);
+        send_status(c, NULL);
     }
     status_check_map(c);
 }

@@ -87,9 +87,11 @@ enum err greet_check(struct cluster *c,
 static enum err accept_hello(struct cluster *c,
                              const Ringkeep__PeerHello *h,
                              const struct directory_row *row,
+                             const struct link *accepted,
                              char *why)
 {
     TRY(greet_check(c, h, row, why));
+    TRY(c->events->on_hello(c, h, accepted, why));
     check_skew(c, h, row);
     rollback_sync_hello(c, row, h);
     struct peer *p = peer_find(c, row->raft_id);
@@ -134,7 +136,7 @@ static enum err handle_hello(struct greeting *g, const struct frame *f, char *wh
     TRY(message_unpack_lenient(&ringkeep__peer_hello__descriptor, f->payload, &arena, &message));
     g->hello_received = true;
     g->max_version = ((const Ringkeep__PeerHello *)message)->minor;
-    return accept_hello(g->c, message, &g->expected, why);
+    return accept_hello(g->c, message, &g->expected, NULL, why);
 }
 
 static enum err handle_reply(struct greeting *g, const struct frame *f, char *why)
@@ -196,7 +198,7 @@ enum err greet_answer(struct cluster *c,
     }
     TRY(message_unpack_lenient(&ringkeep__peer_hello__descriptor, f->payload, &arena, &message));
     const Ringkeep__PeerHello *h = message;
-    const enum err e = accept_hello(c, h, expected, why);
+    const enum err e = accept_hello(c, h, expected, l, why);
     if (e != ERR_OK) {
         cluster_answer(l, FRAME_PEER_HELLO, f->request, e, why);
         return e;

@@ -33,6 +33,11 @@ uint64_t cluster_now_ms(const struct cluster *c)
     return clock_mono_ms(c->o.clock);
 }
 
+bool cluster_is_recent(const struct cluster *c, uint64_t then_ms, unsigned ms)
+{
+    return then_ms != 0 && cluster_now_ms(c) - then_ms < ms;
+}
+
 void cluster_tick_now(struct cluster *c)
 {
     (void)uv_timer_start(&c->tick, c->events->on_tick, 0, CLUSTER_TICK_MS);

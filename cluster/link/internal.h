@@ -16,6 +16,8 @@
 #include "cluster/link/directory.h"
 #include "cluster/link/local_state.h"
 #include "cluster/link/link.h"
+#include "cluster/link/observed.h"
+#include "cluster/link/probe.h"
 #include "cluster/link/types.h"
 
 #define CLUSTER_TICK_MS 100u
@@ -129,6 +131,14 @@ struct peer {
     uint64_t rollback_until;
     uint64_t wall_s;   /* its wall clock in that status */
     unsigned incoming; /* its connections to our listener */
+    /* Evidence of who reaches whom. A time of 0 means never. */
+    uint64_t run;         /* the process to which all its connections belong; 0 if unknown */
+    uint64_t answered_ms; /* its last frame on our link */
+    uint64_t arrived_ms;  /* its last hello or status at our listener */
+    bool absent;          /* our last dial produced no link */
+    struct probe peer_port, transfer_port;
+    struct peer_paths paths;
+    struct duplicates duplicates;
 };
 
 /* reply: a Ringkeep__PeerReply, or NULL unless e is ERR_OK. ERR_UNKNOWN_OUTCOME: the request was
@@ -144,7 +154,9 @@ enum err peer_call(struct cluster *c,
                    peer_reply_cb cb,
                    void *arg) MUST_USE;
 bool peer_is_up(struct cluster *c, uint64_t raft_id);
-bool peer_is_alive(const struct peer *p); /* sent a status recently; false for NULL */
+bool peer_is_alive(const struct peer *p);       /* sent a status recently; false for NULL */
+uint64_t peer_contact_ms(const struct peer *p); /* the later of answered_ms and arrived_ms */
+bool peer_has_link(const struct peer *from, uint64_t raft_id); /* by its last status */
 /* The highest command version that a member (possibly this one) supports; 0 if it is
  * unreachable. */
 uint32_t peer_max_version(struct cluster *c, uint64_t raft_id);
@@ -168,6 +180,8 @@ void stream_init(struct streams *s, struct cluster *c);
 /* Takes over an accepted link and turns it into a stream to Raft. */
 void stream_accept(struct streams *s, struct link *l, const struct directory_row *from);
 void stream_sync(struct streams *s);
+/* Ends the established streams to and from a member. */
+void stream_drop(struct streams *s, uint64_t raft_id);
 void stream_stop(struct streams *s);
 
 /* -- an accepted connection: internal.c -- */
@@ -194,6 +208,14 @@ enum cluster_phase { CLUSTER_IDLE, CLUSTER_CREATING, CLUSTER_JOINING, CLUSTER_ME
 struct cluster_events {
     void (*on_rows)(struct cluster *c, struct directory *rows); /* members were reloaded */
     void (*on_linked)(struct cluster *c);                       /* a link to a member came up */
+    /* Decides on a valid Ringkeep__PeerHello before it has any effect. `accepted` is its link, or
+     * NULL if this member dialed. */
+    enum err (*on_hello)(struct cluster *c,
+                         const void *hello,
+                         const struct link *accepted,
+                         char *why);
+    void (*on_replaced)(struct peer *p); /* another process now speaks for the member */
+    void (*on_status)(struct cluster *c, struct peer *p, const struct frame *f); /* as a reply */
     uv_timer_cb on_tick; /* every CLUSTER_TICK_MS; the timer's data is the cluster */
     void (*on_unused)(struct cluster *c); /* last reference gone: free it */
 };
@@ -211,7 +233,9 @@ struct cluster {
     struct local_state self; /* Raft id and data uuid always set; the rest once in a cluster */
     enum cluster_phase phase;
     bool has_local_state, started, stopped, stale;
-    bool erased; /* its core erased the cluster's secrets; peers ignore it */
+    bool erased;         /* its core erased the cluster's secrets; peers ignore it */
+    bool may_be_copy;    /* it dials no peer until it has checked its recorded address */
+    uint64_t refused_ms; /* when a peer last refused this process as a duplicate, or 0 */
     uint64_t visible_index,
         listed_index; /* the store's index: now, and when `directory` was read */
     struct directory directory;
@@ -234,6 +258,8 @@ struct cluster {
 void cluster_hold(struct cluster *c);
 void cluster_release(struct cluster *c);
 uint64_t cluster_now_ms(const struct cluster *c);
+/* Whether less than `ms` has passed since then_ms, which is 0 for never. */
+bool cluster_is_recent(const struct cluster *c, uint64_t then_ms, unsigned ms);
 void cluster_tick_now(struct cluster *c); /* then resumes the normal interval */
 /* Initializes a timer, which holds a reference to the cluster until it is closed. */
 void cluster_timer_open(struct cluster *c, uv_timer_t *timer);

@@ -471,13 +471,18 @@ static enum err give_up(struct link *l, enum err e)
     return e;
 }
 
+bool link_remote(const struct link *l, struct sockaddr_storage *out)
+{
+    int size = (int)sizeof *out;
+    return uv_tcp_getpeername(&l->tcp, (struct sockaddr *)out, &size) == 0;
+}
+
 static void name_peer(struct link *l)
 {
     struct sockaddr_storage who = { 0 };
     char host[48] = "unknown";
-    int size = (int)sizeof who;
     unsigned port = 0;
-    if (uv_tcp_getpeername(&l->tcp, (struct sockaddr *)&who, &size) == 0) {
+    if (link_remote(l, &who)) {
         if (who.ss_family == AF_INET6) {
             const struct sockaddr_in6 *six = (const struct sockaddr_in6 *)&who;
             (void)uv_ip6_name(six, host, sizeof host);

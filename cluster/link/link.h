@@ -73,6 +73,7 @@ void link_end(struct link *l, enum err e, const char *why);
 void link_close(struct link *l, enum err e, const char *why); /* immediately; accepts NULL */
 bool link_is_open(const struct link *l);
 enum err link_peer_hash(struct link *l, uint8_t out[X509_SPKI_HASH]) MUST_USE;
+bool link_remote(const struct link *l, struct sockaddr_storage *out) MUST_USE;
 unsigned link_group(struct link *l);            /* TLS key exchange group */
 const char *link_address(const struct link *l); /* the remote address, for logs */
 

@@ -93,7 +93,7 @@ static void on_reply(struct peer *p, const struct frame *f)
     void *message = NULL;
     struct call *call = find_call(p, f->request);
     if (call == NULL) {
-        return; /* the call has already timed out */
+        return; /* a ping, or a call that has timed out */
     }
     const enum err e =
         message_unpack_lenient(&ringkeep__peer_reply__descriptor, f->payload, &arena, &message);
@@ -117,6 +117,21 @@ bool peer_is_up(struct cluster *c, uint64_t raft_id)
 bool peer_is_alive(const struct peer *p)
 {
     return p != NULL && p->heard && cluster_now_ms(p->c) - p->heard_ms < CLUSTER_ALIVE_MS;
+}
+
+uint64_t peer_contact_ms(const struct peer *p)
+{
+    return p->answered_ms > p->arrived_ms ? p->answered_ms : p->arrived_ms;
+}
+
+bool peer_has_link(const struct peer *from, uint64_t raft_id)
+{
+    for (unsigned i = 0; i < from->link_count; i++) {
+        if (from->links[i].raft_id == raft_id) {
+            return true;
+        }
+    }
+    return false;
 }
 
 uint32_t peer_max_version(struct cluster *c, uint64_t raft_id)
@@ -186,6 +201,13 @@ static void on_ready(void *arg, struct link *l)
 
 static void came_up(struct peer *p)
 {
+    struct sockaddr_storage remote = { 0 };
+    if (link_remote(p->link, &remote)) {
+        probe_aim(&p->peer_port, &remote, 0);
+        probe_aim(&p->transfer_port, &remote, 1);
+    }
+    p->answered_ms = cluster_now_ms(p->c);
+    p->absent = false;
     p->up = true;
     p->unanswered_hellos = 0;
     p->backoff_ms = BACKOFF_FIRST_MS;
@@ -202,7 +224,12 @@ static void on_frame(void *arg, struct link *l, const struct frame *f)
             link_close(l, ERR_PROTOCOL, "unexpected request on an outgoing connection");
             return;
         }
-        on_reply(p, f);
+        p->answered_ms = cluster_now_ms(p->c);
+        if (f->type == (FRAME_PEER_STATUS | FRAME_REPLY)) {
+            p->c->events->on_status(p->c, p, f);
+        } else {
+            on_reply(p, f);
+        }
         return;
     }
     if (greet_frame(&p->greeting, l, f)) {
@@ -210,10 +237,17 @@ static void on_frame(void *arg, struct link *l, const struct frame *f)
     }
 }
 
+static void stop_probes(struct peer *p)
+{
+    probe_stop(&p->peer_port);
+    probe_stop(&p->transfer_port);
+}
+
 static void drop_peer(struct peer *p)
 {
     struct cluster *c = p->c;
     assert(p->link == NULL && p->first == NULL);
+    stop_probes(p);
     free(p);
     cluster_release(c);
 }
@@ -249,6 +283,10 @@ static void on_closed(void *arg, struct link *l, enum err e, const char *why)
         report_closed(p, e, why);
         report_replica(p, e);
     }
+    if (e == ERR_EXISTS) {
+        p->c->refused_ms = cluster_now_ms(p->c);
+    }
+    p->absent = !p->up && e != ERR_CANCELLED;
     p->link = NULL;
     p->up = false;
     p->retry_at_ms = cluster_now_ms(p->c) + p->backoff_ms + jitter;
@@ -275,6 +313,7 @@ static void dial(struct peer *p)
     o.expected_key = p->row.spki_hash;
     const enum err e = link_connect(&o, p->row.peer_address, &p->link);
     if (e != ERR_OK) {
+        p->absent = true;
         p->retry_at_ms = cluster_now_ms(p->c) + BACKOFF_MAX_MS;
         log_debug("member %s: %s: %s", p->row.name, p->row.peer_address, syserr_text(e));
     }
@@ -289,7 +328,7 @@ void peer_tick(struct cluster *c, uint64_t now_ms)
             link_close(p->link, ERR_TIMEOUT,
                        "not responding: pending requests are retried on other members");
         }
-        if (p->link == NULL && now_ms >= p->retry_at_ms) {
+        if (p->link == NULL && now_ms >= p->retry_at_ms && !c->may_be_copy) {
             dial(p);
         }
     }
@@ -336,6 +375,8 @@ static void update(struct peer *p, const struct directory_row *row)
                        memcmp(p->row.spki_hash, row->spki_hash, sizeof row->spki_hash) != 0;
     p->row = *row;
     if (moved) {
+        stop_probes(p);
+        p->backoff_ms = BACKOFF_FIRST_MS;
         p->retry_at_ms = 0;
         link_close(p->link, ERR_CANCELLED, "its address or key changed");
     }

@@ -80,7 +80,8 @@ static void on_closed(void *arg, struct link *l, enum err e, const char *why)
     struct stream *s = arg;
     char hex[CLUSTER_HEX];
     (void)l;
-    if (!s->owner->c->stopped && e != ERR_UNREACHABLE && e != ERR_CANCELLED && e != ERR_TIMEOUT) {
+    if (!s->owner->c->stopped && e != ERR_UNREACHABLE && e != ERR_CANCELLED && e != ERR_TIMEOUT &&
+        e != ERR_BUSY && e != ERR_EXISTS) {
         log_security("peer", cluster_hex(s->row.member_id, hex), why, err_name(e));
     }
     s->link = NULL;
@@ -316,6 +317,7 @@ static enum err start_connecting(
         return ERR_CANCELLED;
     }
     cluster_refresh(c);
+    REQUIRE(!c->may_be_copy, ERR_UNREACHABLE);
     const struct directory_row *row = directory_by_raft_id(&c->directory, raft_id);
     if (row == NULL || owner->count >= LIMIT_PEER_CONNECTIONS) {
         if (row == NULL) {
@@ -352,6 +354,15 @@ void stream_sync(struct streams *owner)
     for (struct stream *s = LIST_FIRST(&owner->all); s != NULL; s = LIST_NEXT(s, listed)) {
         if (directory_by_hash(&owner->c->directory, s->row.spki_hash) == NULL) {
             end(s, ERR_CANCELLED, "no longer a member");
+        }
+    }
+}
+
+void stream_drop(struct streams *owner, uint64_t raft_id)
+{
+    for (struct stream *s = LIST_FIRST(&owner->all); s != NULL; s = LIST_NEXT(s, listed)) {
+        if (s->up && s->row.raft_id == raft_id) {
+            end(s, ERR_CANCELLED, "the member has restarted");
         }
     }
 }

@@ -99,6 +99,22 @@ enum cluster_currency {
 /* Free disk space: enough; below twice the floor, so the member does not lead; below the floor, so
  * it accepts no entries (docs/internals/replication.md 23). */
 enum cluster_space { CLUSTER_SPACE_ENOUGH, CLUSTER_SPACE_LOW, CLUSTER_SPACE_SHORT };
+/* The ways in which one running member fails to reach another (docs/internals/replication.md 29).
+ * Members exchange these numbers. */
+enum cluster_block {
+    CLUSTER_BLOCK_PEER,     /* nothing gets through to the peer port */
+    CLUSTER_BLOCK_CONNECT,  /* no new connection to the peer port does */
+    CLUSTER_BLOCK_TRANSFER, /* no connection to the transfer port does */
+    CLUSTER_BLOCKS
+};
+struct cluster_network {
+    uint32_t blocked[CLUSTER_BLOCKS]; /* bit i: the ith listed member cannot reach this one */
+    bool stuck;                       /* it lacks committed entries, and its log does not grow */
+    bool is_copy;                     /* this process has found that it is the duplicate */
+    char duplicate[LIMIT_ADDRESS];    /* where a second process with its identity runs, or empty */
+};
+_Static_assert(LIMIT_MEMBERS <= 32, "a set of members fits into uint32_t");
+
 struct cluster_member {
     uint8_t member_id[ID_SIZE];
     uint64_t raft_id;
@@ -127,6 +143,7 @@ struct cluster_member {
     unsigned groups[LIMIT_MEMBERS]; /* TLS group of its link to each listed member, or 0 */
     uint32_t max_version;           /* its highest command version; 0 if unreachable */
     uint32_t abilities;             /* its core's algorithms, from its row (proto/key/pqc.h) */
+    struct cluster_network network;
 };
 
 /* The state transfers in which this member takes part. */

@@ -167,6 +167,8 @@ enum err wire_listen(const char *address, int *fd)
         (void)setsockopt(sock, IPPROTO_IPV6, IPV6_V6ONLY, &no, sizeof no);
     }
     (void)setsockopt(sock, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
+    /* A peer's probe (probe.h) sends nothing, and so never takes the slot of a transfer. */
+    (void)setsockopt(sock, IPPROTO_TCP, TCP_DEFER_ACCEPT, &yes, sizeof yes);
     if (bind(sock, (const struct sockaddr *)&at, size_of(&at)) != 0 || listen(sock, BACKLOG) != 0) {
         const enum err e = syserr("listen at %s", address);
         (void)close(sock);

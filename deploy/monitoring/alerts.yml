@@ -81,6 +81,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: Members have diverged and no majority agrees on one state"
           runbook: troubleshooting.md#ringkeepindoubt
+      - alert: RingkeepMemberDuplicate
+        expr: ringkeep_member_duplicate > 0
+        for: 0s
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }}: A copy runs beside the original member ({{ $labels.member }})"
+          runbook: troubleshooting.md#ringkeepmemberduplicate
       - alert: RingkeepGatewayDown
         expr: up{job="ringkeep-gateway"} < 1
         for: 60s
@@ -116,6 +123,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: Another member is unreachable"
           runbook: troubleshooting.md#ringkeepmembersilent
+      - alert: RingkeepMemberBlocked
+        expr: ringkeep_member_blocked_peers > 0
+        for: 60s
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: A port of a running member is blocked ({{ $labels.member }})"
+          runbook: troubleshooting.md#ringkeepmemberblocked
       - alert: RingkeepMemberRestarting
         expr: ringkeep_members_restarting > 0
         for: 0s

@@ -135,6 +135,17 @@ tests:
             exp_annotations: { summary: "m1:9410: Members have diverged and no majority agrees on one state", runbook: "troubleshooting.md#ringkeepindoubt" }
   - interval: 1m
     input_series:
+      - series: 'ringkeep_member_duplicate{job="ringkeep",instance="m1:9410",member="m3"}'
+        values: 0x20 1x200
+    alert_rule_test:
+      - { eval_time: 20m, alertname: RingkeepMemberDuplicate, exp_alerts: [] }
+      - eval_time: 22m
+        alertname: RingkeepMemberDuplicate
+        exp_alerts:
+          - exp_labels: { severity: critical, job: ringkeep, instance: "m1:9410", member: m3 }
+            exp_annotations: { summary: "m1:9410: A copy runs beside the original member (m3)", runbook: "troubleshooting.md#ringkeepmemberduplicate" }
+  - interval: 1m
+    input_series:
       - series: 'up{job="ringkeep-gateway",instance="m1:9410"}'
         values: 1x20 0x201
     alert_rule_test:
@@ -193,6 +204,18 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
             exp_annotations: { summary: "m1:9410: Another member is unreachable", runbook: "troubleshooting.md#ringkeepmembersilent" }
+  - interval: 1m
+    input_series:
+      - series: 'ringkeep_member_blocked_peers{job="ringkeep",instance="m1:9410",member="m3"}'
+        values: 0x20 1x201
+    alert_rule_test:
+      - { eval_time: 20m, alertname: RingkeepMemberBlocked, exp_alerts: [] }
+      - { eval_time: 21m, alertname: RingkeepMemberBlocked, exp_alerts: [] }
+      - eval_time: 23m
+        alertname: RingkeepMemberBlocked
+        exp_alerts:
+          - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410", member: m3 }
+            exp_annotations: { summary: "m1:9410: A port of a running member is blocked (m3)", runbook: "troubleshooting.md#ringkeepmemberblocked" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_members_restarting{job="ringkeep",instance="m1:9410"}'

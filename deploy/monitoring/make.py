@@ -51,6 +51,9 @@ def read():
                 groups[-1][1].append({"name": name, "kind": kind, "object": 0, "labels": re.findall(r"\w+", labels), "help": text, "job": job})
             else:
                 alerts.append(dict(zip(("name", "severity", "metric", "test", "bound", "seconds", "text"), fields), job=job))
+    by_member = {m["name"] for _, metrics in groups for m in metrics if m["labels"] == ["member"]}
+    for alert in alerts:
+        alert["by_member"] = alert["metric"] in by_member
     return [(heading, metrics) for heading, metrics in groups if metrics], sorted(alerts, key=lambda a: a["severity"] != "CRITICAL")
 
 
@@ -68,6 +71,10 @@ def runbook(alert):
     return f"{RUNBOOK.name}#{alert['name'].lower()}"
 
 
+def summary(alert, instance, member):
+    return f"{instance}: {alert['text']}" + (f" ({member})" if alert["by_member"] else "")
+
+
 def rules(alerts):
     yield f"# SPDX-License-Identifier: Apache-2.0\n# Generated {MADE}.\n"
     yield '# The members are scraped as the job "ringkeep", and the gateways as "ringkeep-gateway".\n'
@@ -75,7 +82,8 @@ def rules(alerts):
     for a in alerts:
         yield f"      - alert: {a['name']}\n        expr: {expression(a)}\n        for: {a['seconds']}s\n"
         yield f"        labels: {{ severity: {a['severity'].lower()} }}\n        annotations:\n"
-        yield f"          summary: \"{{{{ $labels.instance }}}}: {a['text']}\"\n          runbook: {runbook(a)}\n"
+        text = summary(a, "{{ $labels.instance }}", "{{ $labels.member }}")
+        yield f"          summary: \"{text}\"\n          runbook: {runbook(a)}\n"
 
 
 GOOD_MINUTES = 20
@@ -94,14 +102,15 @@ def rules_test(alerts):
     yield "rule_files: [alerts.yml]\nevaluation_interval: 1m\ntests:\n"
     for a in alerts:
         begins, lasts = GOOD_MINUTES + 1, -(-int(a["seconds"]) // 60)
-        labels = f'job="{a["job"]}",instance="m1:9410"'
+        labels = f'job="{a["job"]}",instance="m1:9410"' + (',member="m3"' if a["by_member"] else "")
+        member = ", member: m3" if a["by_member"] else ""
         yield f"  - interval: 1m\n    input_series:\n      - series: '{a['metric']}{{{labels}}}'\n        values: {test_series(a)}\n"
         yield f"    alert_rule_test:\n      - {{ eval_time: {GOOD_MINUTES}m, alertname: {a['name']}, exp_alerts: [] }}\n"
         if lasts > 0:
             yield f"      - {{ eval_time: {begins + lasts - 1}m, alertname: {a['name']}, exp_alerts: [] }}\n"
         yield f"      - eval_time: {begins + lasts + 1}m\n        alertname: {a['name']}\n        exp_alerts:\n"
-        yield f"          - exp_labels: {{ severity: {a['severity'].lower()}, job: {a['job']}, instance: \"m1:9410\" }}\n"
-        yield f"            exp_annotations: {{ summary: \"m1:9410: {a['text']}\", runbook: \"{runbook(a)}\" }}\n"
+        yield f"          - exp_labels: {{ severity: {a['severity'].lower()}, job: {a['job']}, instance: \"m1:9410\"{member} }}\n"
+        yield f"            exp_annotations: {{ summary: \"{summary(a, 'm1:9410', 'm3')}\", runbook: \"{runbook(a)}\" }}\n"
 
 
 # -- dashboard -------------------------------------------------------------------------------
