@@ -25,6 +25,7 @@ struct cluster_allocation {
 
 static void on_rows(struct cluster *c, struct directory *rows)
 {
+    introduce_add_rows(c, rows);
     moving_apply_overrides(c, rows);
     if (directory_equal(rows, &c->directory)) {
         return;
@@ -79,6 +80,7 @@ static void on_tick(uv_timer_t *timer)
         contact_tick(c, now_ms);
         retire_tick(c, now_ms);
         leadership_tick(c, now_ms);
+        introduce_tick(c, now_ms);
         peer_unseal_tick(c, now_ms);
         compare_tick(c, now_ms);
         scrubbing_tick(c, now_ms);
@@ -254,6 +256,7 @@ static void stop(struct cluster *c)
     visible_stop(c);
     forward_stop(c);
     join_stop(c);
+    introduce_stop(c);
     peer_unseal_stop(c);
     retire_stop(c);
     original_stop(c);

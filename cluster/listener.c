@@ -15,6 +15,7 @@
 #include "peer.pb-c.h"
 
 #define BACKLOG 64
+#define NO_MEMBER "the key belongs to no member"
 #define MAX_UNAUTHENTICATED (LIMIT_PEER_CONNECTIONS / 4u)
 
 static const char *listener_class(const struct listener *d)
@@ -161,39 +162,60 @@ static void on_hello(struct guest *g, const struct frame *f)
     note_presence(g, 1);
 }
 
+/* Looks up the connection's key, which is all that the row of an unknown guest holds. */
+static bool recognize(struct guest *g)
+{
+    cluster_refresh(g->c);
+    const struct directory_row *row = directory_by_hash(&g->c->directory, g->row.spki_hash);
+    if (row != NULL) {
+        g->row = *row;
+        g->known = true;
+    }
+    return g->known;
+}
+
+static void on_stranger(struct guest *g, const struct frame *f)
+{
+    const enum err e = introduce_hello(g->c, g->row.spki_hash, f);
+    if (e == ERR_OK && recognize(g)) {
+        on_hello(g, f);
+        return;
+    }
+    if (e == ERR_LAGGING) {
+        cluster_answer(g->link, FRAME_PEER_HELLO, f->request, e,
+                       "this member has an older membership list");
+    }
+    link_end(g->link, ERR_IDENTITY, NO_MEMBER);
+}
+
 static void on_frame(void *arg, struct link *l, const struct frame *f)
 {
     struct guest *g = arg;
     (void)l;
     if (g->greeted) {
         dispatch(g, f);
-    } else {
+    } else if (g->known || recognize(g)) {
         on_hello(g, f);
+    } else {
+        on_stranger(g, f);
     }
 }
 
 static void on_ready(void *arg, struct link *l)
 {
     struct guest *g = arg;
-    struct cluster *c = g->c;
-    uint8_t hash[X509_SPKI_HASH];
     if (g->listener->join) {
         g->greeted = true;
         link_set_deadline(l, LIMIT_CLONE_S * 1000u);
         return;
     }
-    cluster_refresh(c);
-    const bool has_key = link_peer_hash(l, hash) == ERR_OK;
-    const struct directory_row *row = NULL;
-    if (has_key) {
-        row = directory_by_hash(&c->directory, hash);
-    }
-    if (row == NULL) {
-        link_end(l, ERR_IDENTITY, "the key belongs to no member");
+    if (link_peer_hash(l, g->row.spki_hash) != ERR_OK) {
+        link_end(l, ERR_IDENTITY, NO_MEMBER);
         return;
     }
-    g->row = *row;
-    g->known = true;
+    if (!recognize(g)) {
+        link_set_limit(l, LIMIT_FRAME_UNAUTHENTICATED + LIMIT_INTRODUCTION);
+    }
     link_set_deadline(l, LIMIT_CONNECT_MS);
 }
 

@@ -2,6 +2,7 @@
 /* Extends and verifies the membership history. */
 #include "proto/history.h"
 
+#include "base/codec.h"
 #include "base/crypt/digest.h"
 
 #define HEAD 5u /* entry header: u32 size of the identity list, u8 number of signers */
@@ -134,6 +135,20 @@ void history_follow(struct history_walk *w)
         w->anchor = w->end;
         follow_lists(w);
     }
+}
+
+struct bytes history_peer_key_text(const uint8_t cluster_id[ID_SIZE],
+                                   const uint8_t member_id[ID_SIZE],
+                                   const uint8_t spki_hash[32],
+                                   uint8_t out[HISTORY_PEER_KEY_TEXT])
+{
+    const struct bytes label = bytes_of_text("ringkeep/1/peer-key");
+    struct byte_writer w = writer_of(out, HISTORY_PEER_KEY_TEXT);
+    write_bytes(&w, label.data, label.size);
+    write_bytes(&w, cluster_id, ID_SIZE);
+    write_bytes(&w, member_id, ID_SIZE);
+    write_bytes(&w, spki_hash, DIGEST_SIZE);
+    return bytes_of(out, HISTORY_PEER_KEY_TEXT - w.left);
 }
 
 enum err history_fingerprint(struct bytes ca, struct bytes l, struct bytes i, uint8_t out[32])

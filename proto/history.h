@@ -37,6 +37,14 @@ void history_pins_for(const struct history_walk *w,
                       const uint8_t signer[ID_SIZE],
                       struct envelope_pinned *out);
 
+/* The lists name no TLS keys. A member binds its own to its identity key by signing this text. */
+#define HISTORY_PEER_KEY_TEXT 96u
+#define HISTORY_PEER_KEY_SIGNATURE 64u
+struct bytes history_peer_key_text(const uint8_t cluster_id[ID_SIZE],
+                                   const uint8_t member_id[ID_SIZE],
+                                   const uint8_t spki_hash[32],
+                                   uint8_t out[HISTORY_PEER_KEY_TEXT]);
+
 /* Hashes the CA certificate, the login key and the identity list, for `client trust` to compare. */
 enum err history_fingerprint(struct bytes ca,
                              struct bytes l,

@@ -108,7 +108,8 @@ static enum err hand_over(struct cluster *c, bool any, const char *why)
 }
 
 /* Hands over to a voter that has a link to p, if p keeps refusing our hellos. A member that was
- * down when we joined learns our key only from the log, so it needs a leader that it knows. */
+ * down when we joined, and runs release 0.6.0 or has a damaged store, learns our key only from the
+ * log, so it needs a leader that it knows. */
 static void hand_over_if_unknown(struct cluster *c, struct peer *p)
 {
     uint64_t ids[LIMIT_MEMBERS];

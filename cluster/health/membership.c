@@ -272,6 +272,11 @@ void membership_tick(struct cluster *c, uint64_t now_ms)
     if (!c->directory.complete) {
         return; /* before ClusterInit, or we are being removed */
     }
+    for (unsigned i = 0; i < c->directory.count; i++) {
+        if (c->directory.row[i].introduced) {
+            return; /* only committed rows change Raft's configuration */
+        }
+    }
     read_plan(c, &s, &p);
     m->busy = true;
     cluster_hold(c);

@@ -9,6 +9,8 @@
 #include "cluster/transfer/internal.h"
 #include "raft-glue/log_check.h"
 
+#define LIMIT_INTRODUCTION 20480u  /* bytes: a membership history, a row and a signature */
+#define LIMIT_INTRODUCTION_MS 500u /* after an invalid one, before the next is verified */
 /* -- starting Raft: start.c -- */
 
 /* Returns ERR_EXISTS if a log or local state exists, since a new member must start empty. */
@@ -95,6 +97,27 @@ void peer_unseal_later(struct cluster *c); /* delays the first attempt */
 void peer_unseal_now(void *cluster);
 void peer_unseal_stop(struct cluster *c);
 
+/* -- members that joined while another was away: introduce.c -- */
+
+struct introductions {
+    bool signing;
+    uint64_t sign_ms, verify_ms; /* the earliest times of the next signature and verification */
+    struct introduced {
+        struct buf proof; /* a packed PeerIntroduction; empty in a free slot */
+        uint64_t version; /* of our membership list, when the proof was verified */
+        struct directory_row row;
+    } member[LIMIT_MEMBERS];
+};
+void introduce_tick(struct cluster *c, uint64_t now_ms); /* prepares our own introduction */
+/* Judges the first frame from an unknown key, and on success adds its member to the directory.
+ * ERR_LAGGING: the sender should introduce itself. */
+enum err introduce_hello(struct cluster *c,
+                         const uint8_t spki_hash[X509_SPKI_HASH],
+                         const struct frame *f) MUST_USE;
+/* Appends the introduced members that the store still lacks. */
+void introduce_add_rows(struct cluster *c, struct directory *rows);
+void introduce_stop(struct cluster *c);
+
 /* -- after a majority was lost: recover.c, renew.c ----------------------------------------- */
 
 struct recovery {
@@ -119,6 +142,7 @@ struct join_state {
     bool donating;     /* we are the donor of a join in progress */
     struct peer_unseal peer_unseal;
     struct recovery recovery;
+    struct introductions introductions;
 };
 
 #endif

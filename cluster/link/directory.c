@@ -44,13 +44,34 @@ static enum err add_row(void *arg, struct bytes key, const Ringkeep__MemberRow *
     return ERR_OK;
 }
 
-static enum err add_seed(struct directory *d, const Ringkeep__MemberRowJoin *m)
+void directory_write_join(const struct directory_row *row, void *member_row_join)
+{
+    Ringkeep__MemberRowJoin *out = member_row_join;
+    ringkeep__member_row_join__init(out);
+    out->member_id = wire_array(row->member_id, ID_SIZE);
+    out->raft_id = row->raft_id;
+    out->name = (char *)(uintptr_t)row->name;
+    out->client_address = (char *)(uintptr_t)row->client_address;
+    out->peer_address = (char *)(uintptr_t)row->peer_address;
+    out->join_address = (char *)(uintptr_t)row->join_address;
+    out->spki_hash = wire_array(row->spki_hash, X509_SPKI_HASH);
+    out->data_uuid = wire_array(row->data_uuid, row->has_uuid ? ID_SIZE : 0);
+    out->has_non_voting = out->non_voting = row->non_voting;
+}
+
+static Ringkeep__MemberRow row_of(const Ringkeep__MemberRowJoin *m)
 {
     Ringkeep__MemberRow row = RINGKEEP__MEMBER_ROW__INIT;
     DIRECTORY_COPY(&row, m);
     row.has_data_uuid = m->data_uuid.len == ID_SIZE;
     row.non_voting = m->non_voting;
-    return add_row(d, bytes_of(NULL, 0), &row);
+    return row;
+}
+
+bool directory_read_join(const void *member_row_join, struct directory_row *out)
+{
+    const Ringkeep__MemberRow row = row_of(member_row_join);
+    return directory_read(&row, out);
 }
 
 static enum err load_seeds(const struct store_view *view, struct directory *d)
@@ -68,7 +89,8 @@ static enum err load_seeds(const struct store_view *view, struct directory *d)
     TRY(message_unpack_lenient(&ringkeep__join_welcome__descriptor, packed, &arena, &message));
     const Ringkeep__JoinWelcome *w = message;
     for (size_t i = 0; i < w->n_members; i++) {
-        TRY(add_seed(d, w->members[i]));
+        const Ringkeep__MemberRow row = row_of(w->members[i]);
+        TRY(add_row(d, bytes_of(NULL, 0), &row));
     }
     return ERR_OK;
 }

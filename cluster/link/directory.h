@@ -13,6 +13,7 @@ struct directory_row {
     uint8_t spki_hash[X509_SPKI_HASH];
     uint8_t data_uuid[ID_SIZE];
     bool has_uuid, non_voting;
+    bool introduced; /* not in the store yet (join/introduce.c) */
     uint64_t raft_id;
     uint32_t abilities; /* algorithms that its core supports (proto/key/pqc.h) */
     char name[LIMIT_NAME + 1];
@@ -37,6 +38,9 @@ struct directory {
 
 /* Copies a MemberRow into a zeroed row. Returns false if a field has the wrong size. */
 bool directory_read(const void *member_row, struct directory_row *out) MUST_USE;
+bool directory_read_join(const void *member_row_join, struct directory_row *out) MUST_USE;
+/* Fills a MemberRowJoin, which borrows from the row. */
+void directory_write_join(const struct directory_row *row, void *member_row_join);
 /* Loads the table of members; from a damaged state, only the readable rows. Zeroes `out` first,
  * including padding, because directory_equal compares bytes. */
 enum err directory_load(struct store *store,

@@ -112,6 +112,10 @@ static enum err send_hello(struct greeting *g, struct link *l, char *why)
     }
     greet_fill(g->c, g->raft_stream, &h);
     rollback_sync_fill_hello(g->c, g->expected.raft_id, &h);
+    h.has_membership_version = !g->raft_stream;
+    h.membership_version = g->c->directory.membership_version;
+    h.has_introduction = g->introduces && g->c->introduction.size > 0;
+    h.introduction = wire_data(buf_bytes(&g->c->introduction));
     g->hello_received = false;
     link_set_deadline(l, LIMIT_CONNECT_MS);
     return link_send(l, FRAME_PEER_HELLO, 1, &h);

@@ -44,7 +44,8 @@ bool identity_contradicts(struct store *store,
         return false;
     }
     for (unsigned i = 0; i < before->count; i++) {
-        if (!is_same_member(&before->row[i], directory_by_member(now, before->row[i].member_id))) {
+        if (!before->row[i].introduced &&
+            !is_same_member(&before->row[i], directory_by_member(now, before->row[i].member_id))) {
             return true;
         }
     }
@@ -101,27 +102,13 @@ bool identity_follow(struct cluster *c, const struct directory *rows)
     return true;
 }
 
-static void make_seed(const struct directory_row *row, Ringkeep__MemberRowJoin *out)
-{
-    ringkeep__member_row_join__init(out);
-    out->member_id = wire_array(row->member_id, ID_SIZE);
-    out->raft_id = row->raft_id;
-    out->name = (char *)(uintptr_t)row->name;
-    out->client_address = (char *)(uintptr_t)row->client_address;
-    out->peer_address = (char *)(uintptr_t)row->peer_address;
-    out->join_address = (char *)(uintptr_t)row->join_address;
-    out->spki_hash = wire_array(row->spki_hash, X509_SPKI_HASH);
-    out->data_uuid = wire_array(row->data_uuid, row->has_uuid ? ID_SIZE : 0);
-    out->has_non_voting = out->non_voting = row->non_voting;
-}
-
 enum err identity_put(struct store *store, const struct identity *id)
 {
     Ringkeep__MemberRowJoin seed[LIMIT_MEMBERS], *seeds[LIMIT_MEMBERS];
     Ringkeep__JoinWelcome welcome = RINGKEEP__JOIN_WELCOME__INIT;
     BUF_SCOPED packed = { 0 };
     for (unsigned i = 0; i < id->members.count; i++) {
-        make_seed(&id->members.row[i], &seed[i]);
+        directory_write_join(&id->members.row[i], &seed[i]);
         seeds[i] = &seed[i];
     }
     welcome.members = seeds;

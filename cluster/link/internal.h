@@ -33,6 +33,7 @@ struct greeting {
     struct cluster *c;
     struct directory_row expected;
     bool raft_stream;
+    bool introduces;      /* the hello carries the cluster's `introduction` */
     bool hello_received;  /* the peer's hello has arrived */
     uint32_t max_version; /* the highest command version that the peer supports */
 };
@@ -110,6 +111,7 @@ struct peer {
     uint64_t retry_at_ms;
     unsigned backoff_ms;
     unsigned unanswered_hellos;
+    bool lacks_us; /* it answered our last hello by asking for an introduction */
     char hello_address[LIMIT_ADDRESS]; /* from its hello; may be newer than its row */
     struct call *first, **end;
     unsigned calls;
@@ -239,6 +241,7 @@ struct cluster {
     uint64_t visible_index,
         listed_index; /* the store's index: now, and when `directory` was read */
     struct directory directory;
+    struct buf introduction; /* our packed PeerIntroduction, once a peer has asked for it */
     struct peer *peers[LIMIT_MEMBERS];
     unsigned peer_count;
     struct streams streams;

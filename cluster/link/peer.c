@@ -208,6 +208,7 @@ static void came_up(struct peer *p)
     }
     p->answered_ms = cluster_now_ms(p->c);
     p->absent = false;
+    p->lacks_us = false;
     p->up = true;
     p->unanswered_hellos = 0;
     p->backoff_ms = BACKOFF_FIRST_MS;
@@ -286,6 +287,7 @@ static void on_closed(void *arg, struct link *l, enum err e, const char *why)
     if (e == ERR_EXISTS) {
         p->c->refused_ms = cluster_now_ms(p->c);
     }
+    p->lacks_us = e == ERR_LAGGING;
     p->absent = !p->up && e != ERR_CANCELLED;
     p->link = NULL;
     p->up = false;
@@ -309,7 +311,7 @@ static void dial(struct peer *p)
 {
     struct link_options o;
     cluster_link_options(p->c, p->c->tls_peer_client, &handlers, p, &o);
-    p->greeting = (struct greeting){ .c = p->c, .expected = p->row };
+    p->greeting = (struct greeting){ .c = p->c, .expected = p->row, .introduces = p->lacks_us };
     o.expected_key = p->row.spki_hash;
     const enum err e = link_connect(&o, p->row.peer_address, &p->link);
     if (e != ERR_OK) {

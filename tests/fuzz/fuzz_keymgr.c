@@ -136,6 +136,7 @@ static const struct {
     { "done", { CORE_CLONE_DONE, 0, 1, 0, 1, { ITEM(WORLD_M4) } } },
     { "roster", { CORE_MEMBERSHIP_SEEN, 0, 0, 0, 1, { ITEM(WORLD_MEMBERSHIP) } } },
     { "beacon", { .command = CORE_SIGNED_HEARTBEAT } },
+    { "peer_key", { .command = CORE_PEER_KEY } },
     { "login_key", { .command = CORE_LOGIN_KEY } },
     { "keyring",
       { CORE_KEYRING_CREATE,

@@ -10,6 +10,7 @@
 #include "hsm-sim/core/state/seen.h"
 #include "hsm-sim/core/state/time.h"
 #include "proto/audit/classes.h"
+#include "proto/history.h"
 
 /* From this cluster version on, no member runs release 1. */
 #define CLUSTER_2 2u
@@ -32,6 +33,21 @@ enum err keymgr_membership_signed_heartbeat(struct keymgr_call *call, struct key
     }
     return membership_signed_heartbeat_sign(&b, k->state.cluster_id, k->state.id_private,
                                             keymgr_out_space(out, MEMBERSHIP_SIGNED_HEARTBEAT));
+}
+
+/* A sealed core signs too, because unsealing from a peer needs the quorum that this restores. */
+enum err keymgr_membership_peer_key(struct keymgr_call *call, struct keymgr_out *out)
+{
+    const struct keymgr_state *s = &call->k->state;
+    struct membership membership;
+    uint8_t text[HISTORY_PEER_KEY_TEXT];
+    REQUIRE(s->state == CORE_MEMBER, ERR_WRONG_STATE);
+    TRY(keymgr_state_membership(s, &membership));
+    const struct blob_membership_row *own = membership_find_active(&membership, s->core_id);
+    REQUIRE(own != NULL, ERR_WRONG_STATE);
+    return ed25519_sign(s->id_private,
+                        history_peer_key_text(s->cluster_id, s->core_id, own->spki_hash, text),
+                        keymgr_out_space(out, HISTORY_PEER_KEY_SIGNATURE));
 }
 
 #define CLUSTER_MANY_FLOORS 7u
