@@ -27,7 +27,7 @@ t "all are healthy" become_healthy "${all[@]}"
 t "no port is blamed in a working network" throughout 12 blames_no_port
 t "the probes leave no trace in the old members' logs" no_match -E 'transfer to|security.*transfer' "$DIR"/m[23]/log/ringkeepd.log
 t "a paused peer is not taken for a blocked port" pause m2 throughout 12 blames_no_port
-t "nor is its return" throughout 4 blames_no_port
+t "a resumed peer is not taken for a blocked port" throughout 4 blames_no_port
 t "the observer is paused" pause m1 sleep 12
 t "it blames nobody afterward" throughout 4 blames_no_port
 
