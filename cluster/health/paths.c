@@ -7,7 +7,7 @@
 #include "cluster/health/internal.h"
 #include "peer.pb-c.h"
 
-#define OBSERVABLE_SINCE 8u /* members of this command version answer pings and report links */
+#define PINGS_SINCE 8u /* members of this command version answer pings */
 /* Release 0.6.0 ignores PeerStatus.paths. For a service fault that it does not know, it fails
  * `status --check` and refers the operator to the sender's status. */
 #define PATHS_SERVICE 940u
@@ -52,7 +52,7 @@ static void accumulate(unsigned *held_ms, bool holds, unsigned step_ms)
 static bool ping(struct peer *p, uint64_t now_ms)
 {
     const Ringkeep__PeerTerm term = RINGKEEP__PEER_TERM__INIT;
-    if (!p->up || p->greeting.max_version < OBSERVABLE_SINCE) {
+    if (!p->up || p->greeting.max_version < PINGS_SINCE) {
         return p->up;
     }
     if (now_ms >= p->paths.ping_ms && link_send(p->link, FRAME_PEER_TERM, 0, &term) == ERR_OK) {
@@ -85,7 +85,7 @@ static void observe(struct peer *p, uint64_t now_ms, unsigned step_ms)
 static bool reports_only_links(const struct peer *p)
 {
     return p != NULL && p->paths.count == 0 && p->paths.running >= LIMIT_BLOCKED_MS &&
-           p->greeting.max_version >= OBSERVABLE_SINCE;
+           p->link_count > 0;
 }
 
 static void observe_links(struct peer *p, unsigned step_ms)

@@ -32,6 +32,15 @@ static const char *const alerted[] = {
 #undef SERIES
 #undef ALERT
 };
+static const char *const series[] = {
+#define VALUE(name, type, object, source, help)
+#define SERIES(name, type, labels, writer, help) #name,
+#define ALERT(name, severity, metric, test, bound, seconds, text)
+#include "appliance/monitoring/metric.def"
+#undef VALUE
+#undef SERIES
+#undef ALERT
+};
 
 Test(metrics, metric_names_and_snmp_object_numbers_are_unique, .timeout = 60)
 {
@@ -49,6 +58,9 @@ Test(metrics, every_alert_refers_to_an_existing_metric, .timeout = 60)
         bool found = strcmp(alerted[i], "up") == 0;
         for (size_t j = 0; j < sizeof values / sizeof values[0]; j++) {
             found = found || strcmp(alerted[i], values[j]) == 0;
+        }
+        for (size_t j = 0; j < sizeof series / sizeof series[0]; j++) {
+            found = found || strcmp(alerted[i], series[j]) == 0;
         }
         cr_expect(found, "%s", alerted[i]);
     }

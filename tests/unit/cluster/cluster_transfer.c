@@ -5,6 +5,7 @@
 #include <criterion/criterion.h>
 #include <dirent.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -563,11 +564,19 @@ static enum err dial_address(const char *address, const _Atomic bool *stop, int 
 
 static const _Atomic bool never_stop;
 
+/* These tests cannot step the source during their blocking handshake, so it must accept before. */
+static void accept_without_data(struct cluster_fixture *k, unsigned i)
+{
+    const int no = 0, listener = k->member[i].cluster->transfer->listener;
+    cr_assert_eq(setsockopt(listener, IPPROTO_TCP, TCP_DEFER_ACCEPT, &no, sizeof no), 0);
+}
+
 static int dial(struct cluster_fixture *k, unsigned i)
 {
     char address[LIMIT_ADDRESS];
     int fd = -1;
     (void)snprintf(address, sizeof address, "127.0.0.1:%u", transfer_port(k, i));
+    accept_without_data(k, i);
     cr_assert_eq(dial_address(address, &never_stop, &fd), ERR_OK);
     cluster_fixture_run(k, 100); /* lets the source accept the connection */
     return fd;
@@ -760,6 +769,7 @@ Test(cluster_transfer, a_non_member_is_disconnected_without_receiving_state)
     const struct tls_options o = { .trust = TLS_TRUST_PINNED, .cert_path = cert, .key_path = key };
     cr_assert_eq(tls_context_open(&o, &tls), ERR_OK);
     (void)snprintf(address, sizeof address, "127.0.0.1:%u", transfer_port(&k, 0));
+    accept_without_data(&k, 0);
     cr_assert_eq(dial_address(address, &stop, &fd), ERR_OK);
     cluster_fixture_run(&k, 100); /* lets the source accept the connection */
     cr_assert_eq(wire_open(fd, tls, &stop, hash, &w), ERR_OK);
