@@ -12,7 +12,9 @@
 /* Connections and queues */
 #define LIMIT_JOIN_CONNECTIONS 8u
 #define LIMIT_PEER_CONNECTIONS 128u
-#define LIMIT_SCRUB_CHUNK 262144u /* store bytes verified every LIMIT_SCRUB_MS */
+#define LIMIT_INTRODUCTION 20480u  /* bytes: a membership history, a row and a signature */
+#define LIMIT_INTRODUCTION_MS 500u /* after an invalid one, before the next is verified */
+#define LIMIT_SCRUB_CHUNK 262144u  /* store bytes verified every LIMIT_SCRUB_MS */
 #define LIMIT_SCRUB_MS 100u
 #define LIMIT_SCRUB_URGENT_MS 10000u   /* between two passes that run without pauses */
 #define LIMIT_SCRUB_QUORUM_MS 30000u   /* a member that starts damaged awaits a quorum */

@@ -9,8 +9,6 @@
 #include "cluster/transfer/internal.h"
 #include "raft-glue/log_check.h"
 
-#define LIMIT_INTRODUCTION 20480u  /* bytes: a membership history, a row and a signature */
-#define LIMIT_INTRODUCTION_MS 500u /* after an invalid one, before the next is verified */
 /* -- starting Raft: start.c -- */
 
 /* Returns ERR_EXISTS if a log or local state exists, since a new member must start empty. */

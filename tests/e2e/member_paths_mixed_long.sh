@@ -10,7 +10,7 @@
 can_block || { skip "blocked ports" "it needs nft and a network namespace"; e2e_finish; }
 old=$(release_build fb4f5ef4 programs)/build/dev || exit 1
 all=(m1 m2 m3)
-BIN=$BUILD
+export BIN=$BUILD
 as_old() { BIN=$old BUILD=$old "$@"; }
 blames_no_port() { status_lacks m1 'its (peer|transfer) port|acknowledges no'; }
 pause() { # pause MEMBER COMMAND...: runs the command while the member's daemon is stopped
