@@ -44,7 +44,7 @@
 #define LIMIT_REJOIN_QUIET_MS 5000u   /* before a waiting member logs why */
 #define LIMIT_REJOIN_REMIND_MS 60000u
 
-/* Blocked paths and duplicates (docs/internals/replication.md 29, 30) */
+/* Blocked paths and duplicates (docs/internals/replication.md 32, 33) */
 #define LIMIT_PING_MS 1000u
 #define LIMIT_PROBE_MS 2000u     /* between connections to a peer's port, and the time for each */
 #define LIMIT_QUIET_MS 2000u     /* a status or an answer to a ping is overdue */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Admits one process for each member, so that a copied machine cannot displace the running original
- * (docs/internals/replication.md 30). Loop thread. */
+ * (docs/internals/replication.md 33). Loop thread. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A member that starts at a new address first dials its recorded one. If another process has its
  * key there, it is a copy, and stays away from the peers, since those of release 0.6.0 would admit
- * it (docs/internals/replication.md 30). Loop thread. */
+ * it (docs/internals/replication.md 33). Loop thread. */
 #include <string.h>
 
 #include "base/log.h"

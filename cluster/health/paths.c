@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds the paths between running members that are blocked, and the members whose log does not grow
- * (docs/internals/replication.md 29). A fault counts only while its member demonstrably runs, and
+ * (docs/internals/replication.md 32). A fault counts only while its member demonstrably runs, and
  * only for the time that this member ran, so a slow or paused machine causes none. Loop thread. */
 #include <sys/param.h>
 

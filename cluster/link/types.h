@@ -99,7 +99,7 @@ enum cluster_currency {
 /* Free disk space: enough; below twice the floor, so the member does not lead; below the floor, so
  * it accepts no entries (docs/internals/replication.md 23). */
 enum cluster_space { CLUSTER_SPACE_ENOUGH, CLUSTER_SPACE_LOW, CLUSTER_SPACE_SHORT };
-/* The ways in which one running member fails to reach another (docs/internals/replication.md 29).
+/* The ways in which one running member fails to reach another (docs/internals/replication.md 32).
  * Members exchange these numbers. */
 enum cluster_block {
     CLUSTER_BLOCK_PEER,     /* nothing gets through to the peer port */
