@@ -283,6 +283,8 @@ enum err ha_attempt(struct ha_member *m, const struct virtual_call *call, uint64
 {
     struct ringkeep_key key = { 0 }, other = { 0 };
     struct virtual_call real = *call;
+    const struct ha_operation *row = ha_operation_of(call);
+    REQUIRE(row->at_member != NULL, ERR_USAGE);
     /* A key operation saves the check, since it fails by itself without a login. */
     if (call->op != VIRTUAL_OPERATE || m->error != 0) {
         TRY(require_login(m, call, ms));
@@ -297,7 +299,7 @@ enum err ha_attempt(struct ha_member *m, const struct virtual_call *call, uint64
     }
     GROUP_TIMEOUT(slow ? LIMIT_CALL_MS : ms);
     m->busy++;
-    const enum err e = (enum err)ha_operation_of(call)->at_member(m, &real);
+    const enum err e = (enum err)row->at_member(m, &real);
     m->busy--;
     return e;
 }
