@@ -120,6 +120,14 @@ Test(p11_guest, the_module_preserves_the_openssl_error_queue)
 
 /* -- a configuration that loads the module ---------------------------------------------- */
 
+/* Criterion initializes libgit2, which on Debian 14 loads OpenSSL's configuration before a test can
+ * choose one. Criterion needs it only for diffs, which these assertions do not print. */
+OS_EXPORTED int git_libgit2_init(void);
+int git_libgit2_init(void)
+{
+    return 1;
+}
+
 static int again_init(const OSSL_CORE_HANDLE *handle,
                       const OSSL_DISPATCH *in,
                       const OSSL_DISPATCH **out,
