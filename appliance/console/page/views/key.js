@@ -61,7 +61,7 @@ const attributes = (key) => properties({
   Extractable: key.class !== "public key" && (key.extractable ? "yes" : "no"),
   Origin: key.generated_here ? "generated in a core" : "imported or derived",
   "Bound to module": key.module,
-  "Derived keys": key.derived_keys_note ?? key.derived_keys,
+  "Derived keys": key.derived_keys_note || key.derived_keys,
   "Refuses messages": key.refuses_messages_note,
   CKA_ID: key.id && h("code", {}, key.id),
 });
