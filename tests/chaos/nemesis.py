@@ -1,12 +1,8 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Injects faults into a running cluster. The complete schedule is generated from a seed in advance.
-  nemesis.py plan SEED SECONDS MEMBERS NETWORK  prints the schedule, one JSON line per step
-  nemesis.py run PLAN DIR BUILD BIN [NS..]      runs it and prints each action with its time
 A step is one fault, or two on the same member, so a majority is always running and connected, and writes pause
-only for an election. NS lists the pids that hold the members' network namespaces; omit it on loopback. Times are
-CLOCK_MONOTONIC nanoseconds. Only processes of launchers under DIR are signaled, and all faults are undone before
-exit."""
+only for an election. Times are CLOCK_MONOTONIC nanoseconds. Only processes of the cluster's launchers are signaled,
+and all faults are undone before exit."""
 import json
 import os
 import random
@@ -79,7 +75,7 @@ class Cluster:
         return f"10.77.0.{member[1:]}"
 
     def inside(self, member):
-        return ["nsenter", "-t", self.holders[member], "-n"] if self.holders else []
+        return ["nsenter", "-t", self.holders[member], "-n"] if member in self.holders else []
 
     def launcher(self, member):
         with open(f"{self.dir}/{member}/run.pid", encoding="ascii") as f:
@@ -128,8 +124,8 @@ class Cluster:
 
     def start(self, member):
         with open(f"{self.dir}/{member}/start.log", "ab") as log:
-            subprocess.Popen(self.inside(member) + [f"{self.build}/ringkeep-run", "--dir", f"{self.dir}/{member}", "--bin", self.bin, "--workers", "2", *os.environ["SWAP_OPTION"].split()],
-                             stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+            return subprocess.Popen(self.inside(member) + [f"{self.build}/ringkeep-run", "--dir", f"{self.dir}/{member}", "--bin", self.bin, "--workers", "2", *os.environ["SWAP_OPTION"].split()],
+                                    stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
 
     # -- faults; each returns a function that undoes it --
 
@@ -276,7 +272,7 @@ def victims(cluster, step, rng):
     return [(kind, first)] + ([(step["second"], first)] if "second" in step else [])
 
 
-def carry_out_step(cluster, number, step):
+def carry_out_step(cluster, number, step, record):
     rng, ends = random.Random(step["draw"]), []
     try:
         for kind, member in victims(cluster, step, rng):
@@ -286,32 +282,18 @@ def carry_out_step(cluster, number, step):
             except (OSError, IndexError, subprocess.SubprocessError) as e:
                 line["failed"] = repr(e)  # for example, the process had already exited
             line.update(b=time.monotonic_ns(), seconds=step["seconds"])
-            print(json.dumps(line), flush=True)
+            record(line)
         time.sleep(step["seconds"])
     finally:
         for end in ends:
             end()
-        print(json.dumps({"step": number, "kind": "heal", "s": time.monotonic_ns()}), flush=True)
+        record({"step": number, "kind": "heal", "s": time.monotonic_ns()})
 
 
-def carry_out(cluster, steps):
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    zero = time.monotonic()
+def carry_out(cluster, steps, record):
+    zero = time.monotonic() + 1  # run.sh starts its clients meanwhile
     for number, step in enumerate(steps):
         if time.monotonic() - zero > steps[-1]["at"] + steps[-1]["seconds"]:
             break  # a slow replacement used up the clients' running time
         time.sleep(max(0, zero + step["at"] - time.monotonic()))
-        carry_out_step(cluster, number, step)
-
-
-def main():
-    if sys.argv[1] == "plan":
-        for step in plan(int(sys.argv[2]), float(sys.argv[3]), int(sys.argv[4]), sys.argv[5] == "yes"):
-            print(json.dumps(step))
-        return
-    with open(sys.argv[2], encoding="ascii") as f:
-        steps = [json.loads(line) for line in f]
-    carry_out(Cluster(*sys.argv[3:6], sys.argv[6:]), steps)
-
-
-main()
+        carry_out_step(cluster, number, step, record)

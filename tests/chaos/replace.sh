@@ -17,6 +17,7 @@ retry_ok 30 "$1 to be deleted" delete "$1" "$2"
 begin_member "${1#m}" "${3:-}"
 wait_for 20 "the admin socket of $1" admin "$1" --json status
 join_member "$1" "$2"
+admin "$2" affinity add "at-$1" "$1" --po-pin-file "$(pin po)"
 # Wait until all members vote, so that the next fault cannot remove the majority.
 all_vote() {
     [ "$(admin "$2" --json member list | python3 -c 'import json,sys; print(sum(r["vote"] == "voter" for r in json.load(sys.stdin)["rows"]))')" -eq "$(members | wc -l)" ]

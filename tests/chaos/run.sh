@@ -8,6 +8,8 @@
 #
 # - nemesis.py kills, pauses and partitions. daemon_faults.c is linked in to break disk and clock, since preloading
 #   misses libraft's writes.
+# - inject.py then adds faults that last: one-way cuts, a full disk and a copied member. LASTING=a,b or LASTING=none
+#   selects them. Through all faults, each member has long-running readers, whose history tests/lib/history.py checks.
 # - chaos_client.c records each call's start, end and outcome. An unanswered write may apply later or never.
 # - check.py finds lost or duplicated objects, and uses after the client (if strict, anyone) learned of a destroy.
 #   porcupine checks each object's history.
@@ -22,6 +24,7 @@ if [ "$(id -u)" -eq 0 ]; then
     fi
     network=yes
 fi
+promise_factor=${WAIT_FACTOR:-1} # the promised times are stretched only on request, as by `make test`
 . tests/lib/e2e.sh
 # shellcheck source=tests/chaos/members.sh
 . "$here/tests/chaos/members.sh"
@@ -54,7 +57,7 @@ make_network() {
     local i pid
     ip link add chaos type bridge && ip address add 10.77.0.254/24 dev chaos && ip link set chaos up || return 1
     for i in $(seq 1 "$MEMBERS"); do
-        unshare -n sleep $((SECONDS_OF_FAULTS + 900)) &
+        unshare -n sleep $((SECONDS_OF_FAULTS + 3600)) &
         pid=$!
         holders+=("$pid")
         until [ "$(readlink "/proc/$pid/ns/net")" != "$(readlink /proc/self/ns/net)" ]; do sleep 0.02; done
@@ -63,14 +66,18 @@ make_network() {
             nsenter -t "$pid" -n ip link set eth0 up || return 1
     done
 }
-# Creates the strict keyring `other`. The seed's parity selects leases or confirmation of each use.
-second_keyring() {
-    local first=$DIR/secrets/other-first.pin
-    (umask 077 && for f in "$first" "$DIR/secrets/other.pin"; do head -c 15 /dev/urandom | base64 | tr -d '\n' | tr '+/' 'ab' >"$f"; done)
-    admin m1 keyring create other --co-pin-file "$(pin co)" --password-pin-file "$first" &&
-        admin m1 keyring assign other demo-client --po-pin-file "$(pin po)" || return 1
-    has_other() { client slots | grep -qw other; }
-    wait_ok 10 "the second keyring" has_other && client keyring passwd other --pin-file "$first" --new-pin-file "$(pin other)" &&
+add_keyring() { # LABEL CLIENT...
+    local first=$DIR/secrets/$1-first.pin name
+    (umask 077 && for f in "$first" "$(pin "$1")"; do head -c 15 /dev/urandom | base64 | tr -d '\n' | tr '+/' 'ab' >"$f"; done)
+    admin m1 keyring create "$1" --co-pin-file "$(pin co)" --password-pin-file "$first" || return 1
+    for name in demo-client "${@:2}"; do admin m1 keyring assign "$1" "$name" --po-pin-file "$(pin po)" || return 1; done
+    client keyring passwd "$1" --pin-file "$first" --new-pin-file "$(pin "$1")"
+}
+# The keyring `other` is strict. The seed's parity selects leases or confirmation of each use.
+more_keyrings() {
+    local m readers=()
+    for m in $(members); do client_at "$m" && readers+=("at-$m") || return 1; done
+    add_keyring observed "${readers[@]}" && add_keyring other &&
         client policy set --keyring other --pin-file "$(pin other)" --policy "strict=$((SEED % 2 + 1))"
 }
 chmod 0711 "$DIR"
@@ -82,14 +89,18 @@ for i in $(seq 1 "$MEMBERS"); do
 done
 for i in $(seq 1 "$MEMBERS"); do begin_member "$i" "${holders[i - 1]:-}" || die "m$i does not start"; done
 "$here/deploy/up.sh" >"$DIR/up.log" 2>&1 || { tail -n 5 "$DIR/up.log"; die "no cluster"; }
-second_keyring >"$DIR/up.log" 2>&1 || { tail -n 5 "$DIR/up.log"; die "no second keyring"; }
+more_keyrings >"$DIR/up.log" 2>&1 || { tail -n 5 "$DIR/up.log"; die "no further keyrings"; }
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf
 
 spent "the cluster is up"
 
 # -- load and faults -----------------------------------------------------------------------
-# Clients begin before the first fault and end after the last.
-python3 "$chaos/nemesis.py" plan "$SEED" "$SECONDS_OF_FAULTS" "$MEMBERS" "$network" >"$DIR/plan"
+(cd "$DIR" && APPLICATION_PRELOAD=$(foreign printenv LD_PRELOAD) WAIT_FACTOR=$promise_factor PYTHONPATH=$here/tests/lifecycle:$here/tests/lib \
+    exec python3 -Bu "$here/tests/chaos/inject.py" "$SEED" "$SECONDS_OF_FAULTS" "${LASTING:-all}" "${holders[@]}") &
+nemesis=$!
+has_begun() { [ -e "$DIR/events" ] || ! kill -0 "$nemesis"; }
+wait_ok 60 "the readers" has_begun && [ -e "$DIR/events" ] || die "the faults do not begin"
+# These clients begin before the first short fault and end after the last.
 mkdir "$DIR/history"
 load() { # load NAME KEYRING
     "$BUILD/tests/chaos/chaos_client" "$RINGKEEP_CONF" "$2" "$(pin "$2")" $((SECONDS_OF_FAULTS + 5)) "$SEED" "$1" >"$DIR/history/$1" 2>>"$DIR/clients.log" &
@@ -99,15 +110,12 @@ load a demo
 load b demo
 load c other
 load d other
-sleep 1
-python3 "$chaos/nemesis.py" run "$DIR/plan" "$DIR" "$BUILD" "$BIN" "${holders[@]}" >"$DIR/events" 2>"$DIR/nemesis.log" &
-nemesis=$!
 for part in $(seq 10 10 "$SECONDS_OF_FAULTS"); do
     for _ in $(seq 1 100); do kill -0 "$nemesis" 2>/dev/null && sleep 0.1; done
     echo "  $part s: $(grep -hc '"op":"\(create\|set\|destroy\)".*"r":"ok"' "$DIR"/history/* | awk "{n += \$1} END {print n + 0}") writes, $(grep -c '"kind": "[^h]' "$DIR/events") faults"
 done
 failed=0
-wait "$nemesis" || { head -n 8 "$DIR/nemesis.log"; echo "error: the faults were not carried out"; failed=1; }
+wait "$nemesis" || failed=1
 for pid in "${clients[@]}"; do wait "$pid" || { cat "$DIR/clients.log"; echo "error: a client failed"; failed=1; }; done
 
 spent "faults"
@@ -130,5 +138,5 @@ porcupine=0
 case $? in 0) ;; 3) porcupine=3 ;; *) failed=1 ;; esac
 [ -z "${CHAOS_SAVE:-}" ] || { mkdir -p "$CHAOS_SAVE" && cp -r "$DIR"/{history,history.json,events,scan.*,objects.*} "$CHAOS_SAVE"; }
 cat "$DIR/last"
-[ "$failed" -eq 0 ] || { echo "failed; again with: make chaos SECONDS=$SECONDS_OF_FAULTS SEED=$SEED MEMBERS=$MEMBERS"; exit 1; }
+[ "$failed" -eq 0 ] || { echo "failed; again with: make chaos SECONDS=$SECONDS_OF_FAULTS SEED=$SEED MEMBERS=$MEMBERS LASTING=${LASTING:-all}"; exit 1; }
 exit "$porcupine"

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Three members, and for each an application that prefers it and stays logged in through all trials."""
+import itertools
 import os
 import re
 import tempfile
@@ -12,6 +13,8 @@ from application import Application
 from commands import BASE, REPO, eventually, fields, new_password, require, run
 from files import FILES, content
 from member import SO, Member
+from observer import Observer
+from tolerance import stop_if_healthy
 from workload import PIN, Workload
 
 PO, CO, DOMAIN = "--po-pin-file secrets/po.pin", "--co-pin-file secrets/co.pin", "--domain-pin-file secrets/domain.pin"
@@ -70,7 +73,8 @@ class DamagedMember(Member):
 class Cluster:
     def __init__(self, disk):
         self.disk, self.members, self.applications, self.older = disk, [], {}, {}
-        self.probe = self.workload = None
+        self.serials = itertools.count()
+        self.probe = self.workload = self.observer = None
 
     def set_up(self):
         for name in ("so", "po", "co", "auditor", "initial", "demo"):
@@ -110,6 +114,7 @@ class Cluster:
         for member in self.members:
             self.applications[member] = Application(f"at-{member}")
             self.applications[member].open(f"at-{member}/ringkeep.conf", "demo", PIN)
+        self.observer = Observer("demo", PIN, "operator", [f"at-{member}" for member in self.members])
 
     def join(self, member, peer):
         self.join_with(member, fields(peer.admin(f"--json member invite {PO}"))["token"])
@@ -137,6 +142,10 @@ class Cluster:
         """Waits until every member reports that all are healthy."""
         for member in self.members:
             eventually(f"{member} reports a healthy cluster", member.check_status)
+
+    def crash_if_healthy(self, asked, member, under_fault=True):
+        stop_if_healthy(asked, Member.is_healthy, member.crashed,
+                        lambda: self.workload.command("operator", f"key generate demo --label written{next(self.serials)}"), under_fault)
 
     def in_role(self, role, random):
         def find():
@@ -201,6 +210,8 @@ class Cluster:
         eventually(f"{member} catches up", lambda: require(member.query("status")["visible"] >= latest, "it is behind"))
 
     def close(self):
+        if self.observer:
+            self.observer.close()
         for application in [self.probe, *self.applications.values()]:
             if application is not None:
                 application.process.kill()

@@ -13,4 +13,5 @@ end() {
 }
 trap end EXIT
 cd "$DIR" && chmod 711 . && mkdir -m 700 secrets && gcc -D_GNU_SOURCE -shared -fPIC -o one_member.so "$here/tests/lifecycle/one_member.c" || exit 1
-APPLICATION_PRELOAD=$(foreign printenv LD_PRELOAD) PYTHONPATH=$here/tests/lifecycle /usr/bin/python3 -B -u "$here/tests/damage/main.py" "$@"
+APPLICATION_PRELOAD="$(foreign printenv LD_PRELOAD) ./one_member.so" PYTHONPATH=$here/tests/lifecycle:$here/tests/lib \
+    /usr/bin/python3 -B -u "$here/tests/damage/main.py" "$@"

@@ -77,6 +77,8 @@ class Trial:
             if self.stopped:
                 self.member.start(log=f"../{self.member}-start.log")
             end = time.monotonic() + DISK_FAULT_SECONDS
+            others = self.cluster.others(self.member)
+            self.cluster.crash_if_healthy(others, self.random.choice(others))
             while time.monotonic() < end:
                 wait_rounds(1)
             if self.subject in ("disk_store", "disk_raft", "disk_all"):
@@ -138,8 +140,10 @@ class Trial:
         self.prepare()
         self.verdict = None
         before, starts = self.member.query("status").get("recent_repairs", [None])[0], self.member.starts()
+        self.cluster.observer.start(f"at-{self.member}")
         with self.cluster.workload.running(self.cluster.applications[self.member]) as wait_rounds:
             wait_rounds(1)
+            self.cluster.observer.wait_for_readers()
             (self.with_damaged_file if self.file else self.with_faulty_disk)(wait_rounds)
             repaired = self.recovers()
             restarts = self.member.starts() - starts - 2
@@ -147,6 +151,7 @@ class Trial:
             if not repaired:
                 self.follow_remedy()
             self.cluster.settle()
+        self.cluster.observer.finish()
         self.cluster.check_alone(self.member)
         if repaired:
             self.check_reports(before)
@@ -155,8 +160,10 @@ class Trial:
         allow_deaths(self.member)
 
 
-def check_end(cluster):
-    """No damage is left or has spread, and the table knows every file."""
+def check_end(cluster, last):
+    """No damage is left or has spread, and the table knows every file. The last trial's member can carry the majority."""
+    cluster.crash_if_healthy(cluster.members, last.random.choice(cluster.others(last.member)), under_fault=False)
+    cluster.settle()
     for member in cluster.members:
         cluster.workload.check_all(cluster.applications[member])
     for member in cluster.members:
@@ -177,7 +184,7 @@ def main(seed, *names):
             trial.run()
             print(f"ok {title}: {trial.outcome} ({time.monotonic() - began:.0f} s)")
         title = f"{subject}: no damage is left"
-        check_end(cluster)
+        check_end(cluster, trial)
         print(f"ok {title}")
     except Exception as error:
         print(*transcript, sep="\n")

@@ -7,6 +7,9 @@
 # - Old data decrypts, and a destroyed key and a retired key version stay unusable.
 # - The member becomes healthy without a loop of restarts, and then serves every key by itself. If only this member held
 #   the file, it may stop instead. `status` and `ringkeep check` must then name a remedy, which the test follows.
+# - Long-running readers at that member get current answers about the keys of another process (tests/lib/history.py).
+# - If `status --check` passes for 15 s despite a faulty disk, and after a file's last trial, another member crashes and a
+#   write succeeds.
 # - A repair appears in the status, the metrics and the audit log.
 #
 # The trials of one file share a cluster, which a failed trial replaces. A stall is a frozen file system, whose writes

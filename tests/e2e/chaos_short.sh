@@ -14,7 +14,7 @@ if ! unshare -n -m true 2>/dev/null; then
 fi
 SEED=${SEED:-106} # fixed here; `make chaos` picks a random seed
 record=$DIR/record
-CHAOS_SAVE=$record CHAOS_SECONDS=${CHAOS_SECONDS:-40} SEED=$SEED "$here/tests/chaos/run.sh" >"$DIR/out" 2>&1
+LASTING=cut_inbound CHAOS_SAVE=$record CHAOS_SECONDS=${CHAOS_SECONDS:-40} SEED=$SEED "$here/tests/chaos/run.sh" >"$DIR/out" 2>&1
 code=$?
 cat "$DIR/out"
 is_right() { [ "$code" -eq 0 ] || [ "$code" -eq 3 ] || { tail -n 15 "$DIR/out"; return 1; }; }

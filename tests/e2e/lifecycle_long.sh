@@ -36,4 +36,7 @@ replay 1 delete_by_mistake,app_rotate,restore_cluster,undelete_key,ca_rotation,a
 replay 1 group_login_ends
 # A login in the first seconds of a CA rotation outlasts it.
 replay 1 ca_start:with-login,ca_end,cold_start
+# A copied machine and a one-way cut disturb no application, and a healthy cluster can spare a member.
+replay 1 copy_machine,trust_verdict
+[ "$EUID" -ne 0 ] || replay 1 block_peer_port:m3,block_peer_port:m1
 exit "$status"

@@ -6,7 +6,6 @@ import pickle
 import select
 import subprocess
 import sys
-from contextlib import suppress
 from ctypes import byref, c_char_p, c_size_t, c_uint64, c_ulong, c_void_p
 from pathlib import Path
 
@@ -53,6 +52,7 @@ class Token:
         self.functions = ctypes.POINTER(ctypes.CFUNCTYPE(c_ulong))()
         ctypes.CDLL(f"{BUILD}/libringkeep-pkcs11.so").C_GetFunctionList(byref(self.functions))
         self.session, self.slot, self.handles, self.busy_label = c_ulong(), None, {}, None
+        self.busy_failures = []
 
     def call(self, name, *arguments):
         rv = self.functions[POSITIONS[name]](*(c_ulong(a) if isinstance(a, int) else a for a in arguments))
@@ -140,6 +140,10 @@ class Token:
         """Uses this key between the checks too, so that events hit calls in progress."""
         self.busy_label = label
 
+    def take_busy_failures(self):
+        failures, self.busy_failures = self.busy_failures, []
+        return failures
+
     def record(self, config, keyring_id, pin_file, new_value=None):
         """Returns an application's record through the C library, because PKCS#11 has no records."""
         library, client, pin = ctypes.CDLL(f"{BUILD}/libringkeep.so.0"), c_void_p(), Path(pin_file).read_bytes()
@@ -162,7 +166,7 @@ class Token:
 
 class Application:
     def __init__(self, name):
-        environment = {"LD_PRELOAD": f"{os.environ['APPLICATION_PRELOAD']} ./one_member.so", "RINGKEEP_DEBUG": "1",
+        environment = {"LD_PRELOAD": os.environ["APPLICATION_PRELOAD"], "RINGKEEP_DEBUG": "1",
                        "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":detect_leaks=0"}
         self.name = name
         with open(f"{name}.log", "w") as log:
@@ -186,8 +190,10 @@ def serve():
     token = Token()
     while True:
         while token.busy_label and not select.select([sys.stdin], [], [], BUSY_INTERVAL_SECONDS)[0]:
-            with suppress(Failure):  # the cluster may be down; the checks judge the outcome
+            try:
                 token.encrypt(token.busy_label)
+            except Failure as failure:
+                token.busy_failures.append(str(failure))
         if not sys.stdin.buffer.peek():
             return
         method, arguments = pickle.load(sys.stdin.buffer)

@@ -5,17 +5,24 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from commands import Failure, RECOVERY_SECONDS, eventually, note, require, retrying
+from commands import Failure, RECOVERY_SECONDS, STALE_SECONDS, eventually, note, require
 from model import ENCODED
-from website import PIN as SITE_PIN
+from website import KEY as SITE_KEY, PIN as SITE_PIN
 from world import ANCHOR, FIXED_PIN, GROUP, OPERATOR, copy_of_client
 
+APPLICATIONS = 8
 LAPSED_LOGINS = 16  # enough to reach every member, since a client picks one at random
 
 
 def compare(things, live, works):
+    """What exists works at once. What is gone may work for a few more seconds, but no error is forgiven."""
+    deadline = time.monotonic() + STALE_SECONDS
     for thing in things:
-        require(works(thing) == (thing in live), f"{thing} does not work" if thing in live else f"{thing} works, but should be gone")
+        if thing in live:
+            require(works(thing), f"{thing} does not work")
+        while thing not in live and works(thing):
+            require(time.monotonic() < deadline, f"{thing} works, but should be gone")
+            time.sleep(0.1)
 
 
 def check_anchor(w, token, keyring):
@@ -32,7 +39,16 @@ def check_group_keys(w, token):
     compare(w.group_keys, w.live_group_keys, lambda key: key.works(token))
 
 
+def check_observer(w, token):
+    check_anchor(w, token, "observed")
+
+
+def check_site(w, token):
+    compare([SITE_KEY], [] if w.state.site_key_deleted else [SITE_KEY], lambda _: w.site.signs(token))
+
+
 def check_gateway(w):
+    w.gateway.connection.close()  # the gateway may have closed the idle connection
     w.gateway.request(f"transit/encrypt/{ANCHOR}", {"plaintext": ENCODED})
     compare(w.versions + w.credentials, w.state.versions | w.state.credentials, lambda thing: thing.works_at_gateway(w.gateway))
     w.gateway.request("sys/health?strict=true")
@@ -49,21 +65,26 @@ def check_applications(w):
             token.login(pin)
             check(w, token)
 
-    def in_time(name, check, *arguments):
+    def in_time(keyring, name, check, *arguments):
         began = time.monotonic()
-        retrying(f"the running {name} works", lambda: check(*arguments))
+        w.attempt(keyring, f"the running {name} works", lambda: check(*arguments))
         seconds = time.monotonic() - began
         require(seconds <= RECOVERY_SECONDS, f"the running {name} works only after {seconds:.1f} s")
 
-    with ThreadPoolExecutor() as pool:
-        results = [pool.submit(in_time, "PKCS#11 application", application, w.pkcs11, check_keys, w.state.krco),
-                   pool.submit(in_time, "STC client", application, w.stc, check_keys, w.state.krco),
-                   pool.submit(in_time, "HA client", application, w.ha, check_group_keys, FIXED_PIN),
-                   pool.submit(in_time, "gateway", check_gateway, w)]
+    with ThreadPoolExecutor(APPLICATIONS) as pool:
+        results = [pool.submit(in_time, "demo", "PKCS#11 application", application, w.pkcs11, check_keys, w.state.krco),
+                   pool.submit(in_time, "demo", "STC client", application, w.stc, check_keys, w.state.krco),
+                   pool.submit(in_time, "shared", "HA client", application, w.ha, check_group_keys, FIXED_PIN),
+                   pool.submit(in_time, "demo", "gateway", check_gateway, w)]
         if w.site:
-            results.append(pool.submit(in_time, "site", application, w.site.token, w.site.check_key, w.site.old_pin or SITE_PIN))
+            results.append(pool.submit(in_time, "site", "site", application, w.site.token, check_site, w.site.old_pin or SITE_PIN))
+        if "observed" in w.paused:
+            results += [pool.submit(in_time, "observed", token.name, application, token, check_observer, FIXED_PIN) for token in w.observer.applications]
     problems = [str(result.exception()) for result in results if result.exception()]
     require(not problems, "; ".join(problems))
+    for keyring, token in ("demo", w.pkcs11), ("shared", w.ha):
+        failures = token.take_busy_failures()
+        require(not failures or keyring in w.paused or token in w.may_log_in, f"calls of {token.name} have failed without a pause: {failures}")
     w.may_log_in.clear()
 
 
@@ -80,16 +101,12 @@ def check_activation(w, member=None):
         check_anchor(w, token, "quorum")
 
 
-def is_healthy(member):
-    return member.admin("status --check", codes=(0, 8), record=False).returncode == 0
-
-
 def check_members(w):
     """The verdict is HEALTHY exactly if no member is absent, and each member then serves without the others' help."""
     for member in w.serving:
         eventually(f"{member} reports the cluster's health", lambda: member.admin("status --check", codes=(8 if w.absent else 0,), record=False))
-        retrying(f"{member} serves", lambda: check_keyring(w, member))
-        retrying(f"{member} has the activation", lambda: check_activation(w, member))
+        w.attempt("demo", f"{member} serves", lambda: check_keyring(w, member))
+        w.attempt("quorum", f"{member} has the activation", lambda: check_activation(w, member))
 
 
 def check_group(w):
@@ -118,7 +135,7 @@ def check_lapsed_activation(w):
     if w.activation_ended:
         eventually("the activation ends", lambda: w.user("key list quorum", FIXED_PIN, codes=(4,), record=False), RECOVERY_SECONDS)
     for member in (m for m in w.serving if m in w.lapsed):
-        eventually(f"{member} has the activation, or is not HEALTHY", lambda: is_healthy(member) and check_activation(w, member))
+        eventually(f"{member} has the activation, or is not HEALTHY", lambda: member.is_healthy() and check_activation(w, member))
     w.activate()
 
 
@@ -144,9 +161,9 @@ def check_all(w):
     w.settle()
     if w.lapsed & set(w.serving):
         check_lapsed_activation(w)
-    retrying("a new process works", lambda: check_keyring(w))
+    w.attempt("demo", "a new process works", lambda: check_keyring(w))
     if w.site:
-        retrying("a new process of the site works", w.site.check_new_logins)
+        w.attempt("site", "a new process of the site works", w.site.check_new_logins)
     check_members(w)
     check_group(w)
     check_offline_client(w)
@@ -155,3 +172,7 @@ def check_all(w):
         config = copy_of_client(name, w.serving)
         shutil.copy("operator/ca.crt", Path(config).parent)  # so that the member refuses, and not the client
         w.user("key list demo", config=config, codes=(4,), record=False)
+    if w.observer.tasks:
+        w.observer.finish()
+    w.paused.clear()
+    w.observer.start()

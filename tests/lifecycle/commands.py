@@ -7,10 +7,13 @@ import subprocess
 import time
 from pathlib import Path
 
+import history
+
 REPO = Path(__file__).resolve().parents[2]
 BUILD, BASE = os.environ["BUILD"], int(os.environ["BASE"])
 WAIT_FACTOR = int(os.environ["WAIT_FACTOR"])
-RECOVERY_SECONDS = 10 * WAIT_FACTOR  # time limit for an application to work again
+RECOVERY_SECONDS = 10 * WAIT_FACTOR  # time limit for an application to work again after a pause
+STALE_SECONDS = history.STALE_SECONDS * WAIT_FACTOR  # time limit for a destruction or revocation to reach every client
 PROCEDURE_SECONDS = 45 * WAIT_FACTOR  # time limit for a step of a procedure to take effect
 CALL_SECONDS = 90 * WAIT_FACTOR  # a command or call that takes longer counts as hung
 transcript = []

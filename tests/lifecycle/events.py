@@ -1,15 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The procedures of docs/operations, each with its documented effect on the model."""
+"""The procedures of docs/operations, each with its documented effect on the model.
+
+A procedure that interrupts applications says so with `w.pause`. In any other, no call may fail.
+"""
 import copy
 import dataclasses
+import os
 import re
 import time
 from collections import namedtuple
 
 from checks import check_all, check_anchor, check_applications, compare
-from commands import RECOVERY_SECONDS, Failure, eventually, fields, new_password, require, run
+from commands import BASE, RECOVERY_SECONDS, STALE_SECONDS, Failure, eventually, fields, new_password, require, run
 from member import SO, Member
 from model import AesVersion, EcVersion, GatewayToken, SecretId
+from tolerance import stop_if_healthy
 from website import KEY, OFFICER_PIN, Site
 from world import ANCHOR, DOMAIN, FIRST_HOST, FIXED_PIN, GROUP
 
@@ -68,7 +73,7 @@ def logins_have_ended(w):
 
 
 def logins_and_activations_end(w):
-    w.may_log_in |= {w.pkcs11, w.stc}
+    w.may_log_in |= {w.pkcs11, w.stc, *w.observer.applications}
     if w.site:
         w.may_log_in.add(w.site.token)
     w.lapsed, w.activation_ended = set(w.members), True
@@ -100,6 +105,7 @@ def remove_needed_voter(w):
 def expel(w, member):
     w.repair_trust()
     version = max(login_key_version(m) for m in w.serving)
+    w.pause("all logins end")
     w.drop(member, "remove --for-cause")
     for other in w.serving:  # a login at a member that still has the exposed ticket key would end too
         eventually(f"{other} has new keys", lambda: require(login_key_version(other) > version, "it has the old ones"))
@@ -131,6 +137,8 @@ def replace_two(w):
 
 @event(2, lambda w: len(w.serving) >= 2, serving)
 def move(w, member):
+    if not can_spare_one(w):
+        w.pause("a needed voter restarts")
     member.stop()
     member.configure(w.new_host())
     member.start()
@@ -180,6 +188,7 @@ def clear(w, member):
 @event(3)
 def cold_start(w):
     """Stops and restarts all running members, and replaces a key of the HA group while they are down."""
+    w.pause("all members are down")
     running = [m for m in w.members if m.process]
     for member in running:
         member.stop(crash=w.random.random() < 0.5)
@@ -191,9 +200,58 @@ def cold_start(w):
     w.settle()
 
 
+# -- the verdict --
+
+def crash_if_healthy(w, member, under_fault=True):
+    stop_if_healthy(w.serving, Member.is_healthy, member.crashed, lambda: w.pkcs11.store_data(w.unique("written")), under_fault)
+
+
+def endure_fault(w, member):
+    """Lets a fault last until clients must have left this member. A verdict that overlooks it costs another member."""
+    end = time.monotonic() + STALE_SECONDS + 3
+    crash_if_healthy(w, w.random.choice([m for m in w.serving if m is not member]))
+    revoke_credentials(w)
+    create_key(w)
+    check_applications(w)
+    time.sleep(max(0, end - time.monotonic()))
+
+
+@event(3, can_spare_one, serving)
+def trust_verdict(w, member):
+    crash_if_healthy(w, member, under_fault=False)
+
+
+@event(3, lambda w: can_spare_one(w) and os.geteuid() == 0, serving)
+def block_peer_port(w, member):
+    """A one-way cut: the member still connects to its peers, and clients still reach it."""
+    table = f"table inet lifecycle{os.getpid()}"
+    run(f"nft '{table} {{ chain input {{ type filter hook input priority 0; ip daddr {member.host} tcp dport {BASE + 1793} drop; }}; }}'")
+    try:
+        endure_fault(w, member)
+    finally:
+        run(f"nft delete {table}")
+
+
+@event(2, can_spare_one, serving)
+def copy_machine(w, member):
+    twin = copy.copy(member)
+    twin.name = w.unique(f"{member}-copy")  # only its directory
+    with member.crashed():
+        run(f"cp -a {member} {twin}")
+    check_all(w)
+    run(f"sed -i s/{member.host}:/{w.new_host()}:/ {twin}/ringkeepd.conf")
+    twin.start()
+    twin.wait("status", "state", "sealed", "authorized")
+    endure_fault(w, member)
+    require(twin.query("status")["state"] == "sealed", "the copy is unsealed")
+    w.settle()
+    twin.stop()
+
+
 # -- disasters --
 
 def stop_all(w):
+    w.pause("the cluster is lost")
     for member in w.members:
         member.stop(crash=True)
 
@@ -269,7 +327,9 @@ def restore_smk(w, survivor):
     w.admin(f"smk backup {slot} {w.po}")
     check_all(w)
     end_sessions(w)
-    w.ha.login(FIXED_PIN)
+    w.observer.finish()
+    for token in (w.ha, *w.observer.applications):
+        token.login(FIXED_PIN)
     check_all(w)
     w.settle()
     stop_all(w)
@@ -290,6 +350,7 @@ def restore_smk(w, survivor):
 @event(3, targets=lambda w: ["plain", "with-destroyed"])
 def restore_keyring(w, mode):
     old, with_destroyed = w.backup_state, mode == "with-destroyed"
+    w.pause("the keyring is destroyed", "demo")
     w.admin(f"keyring delete demo destroy {w.co}")
     logins_have_ended(w)
     w.state = dataclasses.replace(old, po=w.state.po, co=w.state.co, credentials=old.credentials & w.state.credentials,
@@ -304,6 +365,7 @@ def restore_keyring(w, mode):
 
 @event(1)
 def undelete_keyring(w):
+    w.pause("the keyring is deleted", "demo")
     w.admin(f"keyring delete demo delete {w.co}")
     logins_have_ended(w)
     w.settle()
@@ -378,6 +440,7 @@ def smk_rollover(w):
 @event(1)
 def smk_rollover_for_cause(w):
     w.repair_trust()
+    w.pause("all logins end")
     roll_smk(w, "--for-cause")
     logins_have_ended(w)
     logins_and_activations_end(w)

@@ -2,6 +2,7 @@
 """One member's machine: its directory, address and processes."""
 import os
 import signal
+from contextlib import contextmanager
 from pathlib import Path
 
 from commands import BASE, CALL_SECONDS, eventually, fields, note, require, run, spawn, transcript
@@ -37,6 +38,9 @@ class Member:
     def query(self, command):
         return fields(self.admin(f"--json {command}", record=False))
 
+    def is_healthy(self):
+        return self.admin("status --check", codes=(0, 8), record=False).returncode == 0
+
     def wait(self, command, field, *values):
         def check():
             value = self.query(command).get(field)
@@ -58,6 +62,13 @@ class Member:
 
     def start(self, log="start.log"):
         self.process = spawn(self.name, f"ringkeep-run --dir {Path(self.name).resolve()} --bin {os.environ['BIN']} --workers 1 {os.environ['SWAP_OPTION']}", log)
+
+    @contextmanager
+    def crashed(self):
+        self.stop(crash=True)
+        yield
+        self.start()
+        self.wait_unsealed()
 
     def stop(self, crash=False):
         """A crash gives the daemon no time to hand over."""

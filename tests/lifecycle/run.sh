@@ -7,7 +7,9 @@
 # offline. After each event:
 #
 # - Every key, credential and blob made so far works, unless it was destroyed, revoked or lost; then it must fail.
-# - The applications work within ten seconds (times WAIT_FACTOR), with a new login only where the manual requires one.
+# - No call has failed, unless the procedure names a pause. After a pause, the applications work within ten seconds
+#   (times WAIT_FACTOR). They log in again only where the manual requires it.
+# - Long-running readers got current answers about the keys of another process (tests/lib/history.py).
 # - If the health checks pass, each member and each keyring of the group serves by itself.
 #
 # `SEEDS=n` or `MINUTES=n` runs seeds from `SEED` on, and `SEED=3,7` only those. EVENTS is a count (default 10) or a

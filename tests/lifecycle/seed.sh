@@ -22,4 +22,5 @@ prepare() {
         { recipe kmip ini | sed "s/0.0.0.0:5696/127.0.0.1:$((BASE + 1799))/" && kmip_certify gateway; } >>gateway/gateway.conf
 }
 prepare >prepare.log 2>&1 || { cat prepare.log; echo "not ok the files are prepared"; exit 1; }
-APPLICATION_PRELOAD=$(foreign printenv LD_PRELOAD) SOFTHSM=$SOFTHSM /usr/bin/python3 -B -u -W ignore "$here/tests/lifecycle/main.py" "$@"
+APPLICATION_PRELOAD="$(foreign printenv LD_PRELOAD) ./one_member.so" PYTHONPATH=$here/tests/lib SOFTHSM=$SOFTHSM \
+    /usr/bin/python3 -B -u -W ignore "$here/tests/lifecycle/main.py" "$@"

@@ -42,21 +42,21 @@ class Site:
     def refuses(self, pin):
         self.w.user("key list site", pin, CONFIG, codes=(4,))
 
-    def check_key(self, w, token):
+    def signs(self, token):
         try:
             signature = token.sign(KEY)
-        except Missing as missing:
-            require(w.state.site_key_deleted, f"the site's key is missing: {missing}")
-            return
-        require(not w.state.site_key_deleted, "the site's key works, but is deleted")
+        except Missing:
+            return False
         token.verify(KEY, signature)
         token.verify(KEY, self.signature)
+        return True
 
     def check_new_logins(self):
         state = self.w.state
         for pin in filter(None, (self.old_pin, PIN)):
             with self.w.new_login("site", config=CONFIG, pin=pin) as token:
-                self.check_key(self.w, token)
+                require(self.signs(token) != state.site_key_deleted,
+                        "the site's key works, but is deleted" if state.site_key_deleted else "the site's key is missing")
                 if not state.site_key_deleted:
                     expected = ssl.PEM_cert_to_DER_cert(Path(state.site_certificate).read_text())
                     require(token.read(CKO_CERTIFICATE, KEY) == expected, "the site has another certificate")

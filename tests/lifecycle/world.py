@@ -2,7 +2,7 @@
 """The clusters, clients and applications of one seed, and the steps that procedures share.
 
 The keyring `demo` holds the samples, `quorum` has an activated role, `archived` has an archive, and `shared` forms the HA
-group `group` with a second cluster, whose only member is m0.
+group `group` with a second cluster, whose only member is m0. The observer writes and reads in `observed`.
 """
 import collections
 import copy
@@ -17,12 +17,14 @@ from commands import eventually, fields, new_password, note, require, retrying, 
 from gateway import Gateway
 from member import SO, Member
 from model import AesVersion, State
+from observer import Observer
 
 FIRST_HOST = "127.0.1.1"  # the endpoint in every client's configuration
 OPERATOR, GROUP = "operator/ringkeep.conf", "ha/group.conf"
 FIXED_PIN = "secrets/fixed.pin"  # the password of all keyrings whose password no event changes
 DOMAIN = "--domain-pin-file secrets/domain.pin"
 ANCHOR = "anchor"  # a key in each keyring that no event removes
+KEYRINGS = ("demo", "quorum", "archived", "shared", "observed")
 
 
 class World:
@@ -30,8 +32,9 @@ class World:
         self.random = None
         self.serials = collections.Counter()
         self.members, self.applications = [], []
-        self.online_clients = ["operator", "pkcs11", "stc", "ha", "client"]  # the last is the gateway's
-        self.site = None
+        self.online_clients = ["operator", "pkcs11", "stc", "ha", "writer", "reader", "client"]  # the last is the gateway's
+        self.site = self.observer = None
+        self.paused = {}  # for each keyring that the current procedure interrupts, the reason
         self.state = State(new_password("po"), new_password("co"), new_password("krco"))
         self.backup_file = self.backup_state = None
         # Everything that was ever made, whether or not it should still work.
@@ -80,6 +83,24 @@ class World:
             yield self.probe
         finally:
             self.probe.close()
+
+    # -- pauses --
+
+    def pause(self, reason, *keyrings):
+        """Names an outage of these keyrings, or of all. It ends with the next check_all."""
+        note(f"pause: {reason}")
+        self.paused |= dict.fromkeys(keyrings or (*KEYRINGS, "site"), reason)
+        if "observed" in self.paused and self.observer.tasks:
+            self.observer.finish()
+
+    def attempt(self, keyring, what, action):
+        """The action gets one attempt, unless the procedure has named a pause."""
+        if keyring in self.paused:
+            return retrying(f"{what} after the pause in which {self.paused[keyring]}", action)
+        try:
+            return action()
+        except Failure as failure:
+            raise Failure(f"not at the first attempt: {what}: {failure}") from None
 
     # -- members --
 
@@ -170,7 +191,7 @@ class World:
         def use():
             with self.new_login() as token:
                 return kind(name, number, token, self.gateway)
-        self.versions.append(retrying(f"version {number} of {name} is usable", use))
+        self.versions.append(self.attempt("demo", f"version {number} of {name} is usable", use))
         self.state.versions |= {self.versions[-1]}
 
     def create_key(self, kind):
@@ -241,7 +262,7 @@ class World:
         self.register("operator")
         self.second.admin(f"client register second --out second {self.po}")
         self.create_keyring(self.second, "shared", "second")
-        for label in ("demo", "quorum", "archived", "shared"):
+        for label in KEYRINGS:
             self.create_keyring(self.members[0], label, "operator", self.state.krco if label == "demo" else FIXED_PIN)
             with self.new_login(label) as token:
                 token.generate(ANCHOR)
@@ -253,6 +274,8 @@ class World:
     def create_clients(self):
         self.register("pkcs11", "demo")
         self.register("client", "demo")
+        self.register("writer", "observed")
+        self.register("reader", "observed")
         self.register("ha", "shared")
         self.register("stc", options=f"--stc --keyring demo --pin-file {self.state.krco}")
         self.register("offline", "demo")
@@ -275,8 +298,12 @@ class World:
         self.ha.stay_busy(ANCHOR)
         self.update_gateway_password()
         self.gateway = Gateway()
+        self.observer = Observer("observed", FIXED_PIN, "writer", ["reader"])
+        self.observer.start()
 
     def close(self):
+        if self.observer:
+            self.observer.close()
         for application in self.applications:
             application.process.kill()
             application.process.wait()
