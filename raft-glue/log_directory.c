@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "base/minimum.h"
@@ -149,8 +150,12 @@ enum err log_content_read(const char *dir,
         return failure(path);
     }
     REQUIRE(S_ISREG(st.st_mode) && (uint64_t)st.st_size <= LIMIT_LOG_BYTES, ERR_CORRUPT);
-    out->data = malloc((size_t)st.st_size + 1);
-    REQUIRE(out->data != NULL, ERR_NOMEM);
+    /* With malloc, each thread of the pool that has ever scrubbed would keep a segment's size. */
+    out->capacity = (size_t)st.st_size + 1;
+    void *pages =
+        mmap(NULL, out->capacity, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    REQUIRE(pages != MAP_FAILED, ERR_NOMEM);
+    out->data = pages;
     if (skip_unused) {
         (void)posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
     }
@@ -163,5 +168,7 @@ enum err log_content_read(const char *dir,
 
 void log_content_free(struct log_content *content)
 {
-    free(content->data);
+    if (content->data != NULL) {
+        (void)munmap(content->data, content->capacity);
+    }
 }

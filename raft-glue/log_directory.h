@@ -33,7 +33,7 @@ bool log_has(const char *dir, const char *name);
 
 struct log_content {
     uint8_t *data;
-    size_t size;
+    size_t size, capacity;
 };
 #define LOG_CONTENT_SCOPED __attribute__((cleanup(log_content_free))) struct log_content
 /* Reads a file, and leaves none of it in the page cache, which would slow libraft's direct writes.

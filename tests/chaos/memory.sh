@@ -14,7 +14,7 @@ fi
 WRITES=${WRITES:-1000000} ROWS=20
 [[ $WRITES =~ ^[1-9][0-9]*$ ]] || { echo "error: WRITES must be a positive number" >&2; exit 2; }
 JUDGED_WRITES=150000 # three times the entries that the Raft log keeps
-SLACK_KIB=6144
+SLACK_KIB=10240 # a sample may include the log segment of 8 MiB that a scrub is reading
 CHECKSUM_BYTES=15 # for each row, at the lowest load of keyring/store/fingerprint_set.c
 REMEMBERED=1000000 # LIMIT_OUTCOME_WINDOW and LIMIT_DESTROYED
 # shellcheck source=tests/lib/e2e.sh
