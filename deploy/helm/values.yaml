@@ -50,7 +50,7 @@ members:
     mtk: {size: 1Gi, storageClass: ""} # the key that seals the core's state; exclude it from snapshots
     backup: {size: 10Gi, storageClass: ""}
   # The requests add up to 256 MiB, which is enough for a small cluster. The core's CPU limit sets its worker count.
-  # A daemon outgrows its request after some 50,000 writes (docs/reference/ports-and-limits.md), so raise it if you write often.
+  # A daemon grows with the number of writes (docs/reference/ports-and-limits.md), so raise its request if you write often.
   resources:
     core:
       requests: {cpu: 250m, memory: 168Mi}
