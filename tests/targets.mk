@@ -37,6 +37,11 @@
 ##   make dist-test [DIST_OPT=-O0]   the archives in bare roots, and builds on simulated platforms
 ##   make record-log                 record the golden log of the unreleased command version
 
+# ONLY holds regular expressions, whose $ make must not expand.
+ifdef ONLY
+override export ONLY := $(value ONLY)
+endif
+
 # For a selection of tests, run.sh installs what those use.
 test:
 	@deploy/install.sh build run $(if $(ONLY),,test lint)
