@@ -19,4 +19,7 @@ t "key show identifies a base key whose derived keys only decrypt" shown derived
 t "key show identifies unprotected base keys" shown derived_keys unprotected both sized aes
 t "key show gives their risk and its remedy" refused_text 0 'MAC or encrypt .* can compute .*CKA_DERIVE_TEMPLATE' show both
 t "a key that cannot derive gets no such note" shown derived_keys_note null copied
+printf 'a record\001' >"$DIR/record"
+t "the command line names the rule" refused_text 1 'refuses this message to protect its derived keys' \
+    client hmac demo asked --in "$DIR/record" --out "$DIR/mac" --pin-file "$(pin demo)"
 e2e_finish

@@ -319,6 +319,12 @@ static enum err sign_file(struct cli *s, bool hmac)
     struct key_owned k = { .key = { .object_id = u.match.found[0] } };
     TRY(key_owner_authorize(s, c, u.keyring_id, &k));
     const enum err e = operate(c, &u, RINGKEEP_SIGN, &k.key, bytes_of(NULL, 0), raw, &size);
+    if (e == ERR_KEY_USAGE && u.hmac) {
+        return cli_error(
+            s, e,
+            "%s, or it refuses this message to protect its derived keys; see 'ringkeep key show'",
+            err_text(e));
+    }
     if (e != ERR_OK) {
         return client_use_fail(s, e, s->command->name);
     }

@@ -24,14 +24,17 @@ static const struct {
     CK_FLAGS flag;      /* required mechanism flag */
     uint32_t attribute; /* required key usage */
     enum ringkeep_operation operation;
+    const char *refusal; /* if the key lacks that usage */
 } kinds[] = {
-    [P11_SIGN] = { CKF_SIGN, CKA_SIGN, RINGKEEP_SIGN },
-    [P11_VERIFY] = { CKF_VERIFY, CKA_VERIFY, RINGKEEP_VERIFY },
-    [P11_ENCRYPT] = { CKF_ENCRYPT, CKA_ENCRYPT, RINGKEEP_ENCRYPT },
-    [P11_DECRYPT] = { CKF_DECRYPT, CKA_DECRYPT, RINGKEEP_DECRYPT },
-    [P11_SIGN_RECOVER] = { CKF_SIGN_RECOVER, CKA_SIGN_RECOVER, RINGKEEP_SIGN },
+    [P11_SIGN] = { CKF_SIGN, CKA_SIGN, RINGKEEP_SIGN, "the key lacks CKA_SIGN" },
+    [P11_VERIFY] = { CKF_VERIFY, CKA_VERIFY, RINGKEEP_VERIFY, "the key lacks CKA_VERIFY" },
+    [P11_ENCRYPT] = { CKF_ENCRYPT, CKA_ENCRYPT, RINGKEEP_ENCRYPT, "the key lacks CKA_ENCRYPT" },
+    [P11_DECRYPT] = { CKF_DECRYPT, CKA_DECRYPT, RINGKEEP_DECRYPT, "the key lacks CKA_DECRYPT" },
+    [P11_SIGN_RECOVER] = { CKF_SIGN_RECOVER, CKA_SIGN_RECOVER, RINGKEEP_SIGN,
+                           "the key lacks CKA_SIGN_RECOVER" },
     /* Implemented in operation/recovery.c, without the core. */
-    [P11_VERIFY_RECOVER] = { CKF_VERIFY_RECOVER, CKA_VERIFY_RECOVER, RINGKEEP_VERIFY },
+    [P11_VERIFY_RECOVER] = { CKF_VERIFY_RECOVER, CKA_VERIFY_RECOVER, RINGKEEP_VERIFY,
+                             "the key lacks CKA_VERIFY_RECOVER" },
 };
 
 void p11_work_reset(struct p11_work *w)
@@ -94,7 +97,7 @@ static CK_RV begin(struct p11_session *s,
         !allowed) {
         p11_object_clear(&o);
         if (fits) {
-            return CKR_KEY_FUNCTION_NOT_PERMITTED;
+            return p11_refuse(CKR_KEY_FUNCTION_NOT_PERMITTED, kinds[kind].refusal);
         }
         return CKR_KEY_TYPE_INCONSISTENT;
     }
