@@ -230,7 +230,7 @@ static void end_old(struct admin_request *r)
     if (users.text[0] != '\0' && admin_argument(r, "force") == NULL) {
         const char *advice = "restart each with the new one";
         if (users.has_doubtful) {
-            advice = "give the new one to no weaker role; record roles with keyring assign --role";
+            advice = "give the new one to no weaker role; see keyring assign --role";
         }
         (void)snprintf(text, sizeof text,
                        "the old password is still used by %s: %s, or add --force", users.text,

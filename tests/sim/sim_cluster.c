@@ -156,7 +156,7 @@ enum err link_send(struct link *l, unsigned type, uint64_t request, const void *
     struct question *q = (struct question *)(void *)l;
     struct question *reply = sim_alloc(sizeof(*reply));
     *reply = (struct question){ .from = q->to, .arg = q };
-    reply->frame = (struct frame){ type, request, packed(message) };
+    reply->frame = (struct frame){ type, request, packed(message), 0 };
     if (q->from->life == q->from_life) {
         sim_after(sim_net_delay(), 'l', q->from, on_reply, reply);
     }
@@ -205,7 +205,7 @@ enum err peer_call(struct cluster *c,
     *q = (struct question){ .next = all[from->slot].first, .from = from, .to = to };
     q->from_life = from->life;
     q->to_life = to->life;
-    q->frame = (struct frame){ type, 0, packed(message) };
+    q->frame = (struct frame){ type, 0, packed(message), 0 };
     q->guest.c = sim_cluster(to);
     q->guest.holds = 1;
     q->guest.link = (struct link *)(void *)q;
