@@ -309,7 +309,7 @@ static int visit_once(struct ringkeep_client *c, const uint8_t *keyring_id, stru
         error = client_find_all(c, keyring_id, false, v->wanted.confirm, &found);
     }
     if (error == 0) {
-        v->answered = found->confirmed;
+        v->answered = found != NULL && found->confirmed;
         client_catalogue_each(found, visit, v);
     }
     client_catalogue_drop(found);
