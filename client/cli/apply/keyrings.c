@@ -130,7 +130,8 @@ static enum err assign(struct keyring_work *w,
         if (role == NULL || recorded == role_find(role) || step_is(row, "role", "")) {
             return ERR_OK;
         }
-        REQUIRE(recorded < role_find(role),
+        /* A declaration is the operator's, but `app add` may read the role from the application. */
+        REQUIRE(wanted->role == NULL || recorded < role_find(role),
                 cli_error(w->a->s, ERR_REFUSED,
                           "client %s has the weaker role %s on keyring %s; to promote it, first "
                           "run 'ringkeep keyring assign' with --role",
