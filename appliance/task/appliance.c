@@ -105,6 +105,7 @@ static const struct advice advices[] = {
     { ERR_TICKET_EXPIRED, "log in again" },
     { ERR_LOGIN_REQUIRED, "log in, or reopen the session with the ticket" },
     { ERR_PIN_MUST_CHANGE, "run ringkeep keyring password" },
+    { ERR_BEHIND, "use another member, and run ringkeep status to find the cause" },
     { ERR_PIN_OLD, "use the new password that ringkeep app rotate set" },
     { ERR_PIN_LOCKED, "ringkeep keyring roles or ringkeep hsm roles shows who can reset it, if "
                       "resets are allowed" },
