@@ -96,10 +96,28 @@ def lasting_fault(cluster, seed, kind):
         print(f"  the cluster was healthy, and accepted a write without {peers[-1]}")
 
 
+def require_recovered(member):
+    """The member reports no problem but the restarts that the faults have caused."""
+    result = admin(member, "status --check", codes=None)
+    problems = [line for line in (result.stdout + result.stderr).splitlines() if line.startswith("problem:")]
+    require(result.returncode == 0 or (problems and all("keeps restarting" in line for line in problems)), f"{problems}")
+
+
+def clear_restart_counts(cluster):
+    """A launcher reports repeated exits for ten minutes. It is restarted only after all members have recovered unaided."""
+    for member in cluster.members:
+        for other in cluster.members:
+            eventually(f"{other} recovers", lambda: require_recovered(other))
+        if fields(admin(member, "--json status")).get("restarting", "no") != "no":
+            start_again = cluster.kill_member(member)
+            start_again()
+
+
 def short_faults(cluster, observer, steps):
     """These also kill workers and drop the clients' packets, so calls may fail."""
     with observer.pause(), open("events", "w", buffering=1) as events:
         nemesis.carry_out(cluster, steps, lambda event: print(json.dumps(event), file=events))
+        clear_restart_counts(cluster)
         settle(cluster)
 
 
