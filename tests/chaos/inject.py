@@ -110,6 +110,7 @@ def clear_restart_counts(cluster):
             eventually(f"{other} recovers", lambda: require_recovered(other))
         if fields(admin(member, "--json status")).get("restarting", "no") != "no":
             start_again = cluster.kill_member(member)
+            Path(f"{member}/run.status").unlink()  # holds the counts
             start_again()
 
 
