@@ -199,6 +199,7 @@ kubernetes-test:
 	@deploy/install.sh build run test kubernetes
 	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/tests/standalone/p11_stays
 	@tests/kubernetes/render/build.sh
+	@python3 -B tests/kubernetes/upgrade.py
 	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/kubernetes/run.sh
 .PHONY: compat-test test check test-long release-check quick-start-test test-full gateway-test kms-kmip-clients transit-clients \
   dist-test test-release test-arm64 test-busy sim record-log mutants workarounds models chaos soak lifecycle damage asan tsan \

@@ -36,9 +36,9 @@ read_pods() {
           end | join(" ")' response >pods
 }
 
-spare_voters() { # POD
+scrape() { # POD
     curl -fsS --noproxy '*' --max-time 10 --cacert /monitoring/tls.crt -H @scrape-headers \
-        --connect-to "::$1.${DOMAIN:?}:" "https://$RELEASE-members:9410/metrics" | sed -n 's/^ringkeep_voters_spare //p'
+        --connect-to "::$1.${DOMAIN:?}:" "https://$RELEASE-members:9410/metrics"
 }
 
 # Prints the first pod that is not ready, apart from this one.
@@ -46,13 +46,14 @@ other_unready() { awk -v own="$1" '$1 != own && $2 != "ready" { print $1 " is " 
 
 # Prints why this pod must keep running, if it must. A ready pod may still acknowledge no writes, so ask the members.
 objection() {
-    local name spare
+    local name metrics
     ! other_unready "$1" | grep . || return 0
     [ "$(wc -l <pods)" -ge 3 ] || return 0 # a smaller cluster never has a spare voter
     while read -r name _; do
         [ "$name" != "$1" ] || continue
-        spare=$(spare_voters "$name") || { echo "the metrics of $name cannot be read"; return; }
-        [[ $spare == [1-9]* ]] || { echo "$name reports no spare voter"; return; }
+        metrics=$(scrape "$name") || { echo "the metrics of $name cannot be read"; return; }
+        ! grep -q '^ringkeep_state_damaged 1' <<<"$metrics" || { echo "$name has a damaged store"; return; }
+        grep -q '^ringkeep_voters_spare [1-9]' <<<"$metrics" || { echo "$name reports no spare voter"; return; }
     done <pods
 }
 
