@@ -11,12 +11,15 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/auxv.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 
+#include "base/file.h"
 #include "base/mutant.h"
 #include "base/syserr.h"
 #include "keyring/limits.h"
@@ -27,6 +30,7 @@
 #include "keyring/store/pages.h"
 
 #define READERS_MAX 1024u
+#define LOCK_FILE_SIZE ((off_t)(READERS_MAX + 2) * 64) /* a cache line each, and the header */
 /* A map takes at most one such share of the address space, which is fragmented. The current store
  * may be open together with its predecessor, a staged one and a backup's. */
 #define ADDRESS_SHARES 8u
@@ -193,6 +197,23 @@ static size_t fitting_map_size(void)
     return space / ADDRESS_SHARES;
 }
 
+/* LMDB maps a sparse lock file, and a write to a hole raises SIGBUS on a full disk. This must
+ * precede mdb_env_open, because closing the file releases the process's locks on it. */
+static enum err allocate_lock_file(const struct store_env *v)
+{
+    char path[STORE_PATH];
+    TRY(store_directory_path(v->store->dir, v->number, "lock.mdb", path));
+    FD_SCOPED fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    struct stat st;
+    if (fd < 0 || fstat(fd, &st) != 0 || st.st_blocks * S_BLKSIZE >= LOCK_FILE_SIZE) {
+        return ERR_OK; /* LMDB reports a file that cannot be opened */
+    }
+    if (fallocate(fd, 0, 0, LOCK_FILE_SIZE) != 0 && syserr_is_full(errno)) {
+        return syserr("allocate %s", path);
+    }
+    return ERR_OK;
+}
+
 static enum err open_env(struct store_env *v, const char *path, const struct store_test *test)
 {
     int dead = 0;
@@ -201,6 +222,7 @@ static enum err open_env(struct store_env *v, const char *path, const struct sto
         map = fitting_map_size();
     }
     const unsigned flags = MDB_NOTLS | (test->no_sync ? MDB_NOSYNC : 0u);
+    TRY(allocate_lock_file(v));
     TRY(store_err(mdb_env_create(&v->env)));
     TRY(store_err(mdb_env_set_mapsize(v->env, map)));
     TRY(store_err(mdb_env_set_maxreaders(v->env, READERS_MAX)));
