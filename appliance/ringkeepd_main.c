@@ -326,7 +326,8 @@ static int make_directories(const struct settings *s)
     const char *const directories[] = { s->store, s->raft, s->tls };
     for (size_t i = 0; i < sizeof directories / sizeof directories[0]; i++) {
         if (file_make_directory(directories[i], 0700, NULL) != ERR_OK) {
-            return fail(EXIT_CONFIG, "start", ERR_IO, NULL);
+            const bool full = syserr_classify(ERR_IO) == ERR_FULL;
+            return fail(full ? EXIT_RESTART : EXIT_CONFIG, "start", ERR_IO, NULL);
         }
         const int open = check_writers(directories[i]);
         if (open != 0) {

@@ -75,9 +75,11 @@ void run_link_open(struct run_link *l, const struct run_setup *s)
     }
     const mode_t before = umask(0111); /* chmod would follow a link that the daemon put there */
     l->listener = socket(AF_UNIX, SOCK_SEQPACKET | SOCKET_FLAGS, 0);
-    if (l->listener < 0 ||
-        bind(l->listener, (const struct sockaddr *)&address, sizeof address) != 0 ||
-        listen(l->listener, LIMIT_CONTROL_WAITING) != 0) {
+    while (l->listener >= 0 &&
+           bind(l->listener, (const struct sockaddr *)&address, sizeof address) != 0) {
+        run_setup_await_space("cannot listen on", s->link);
+    }
+    if (l->listener < 0 || listen(l->listener, LIMIT_CONTROL_WAITING) != 0) {
         run_setup_refuse("cannot listen on", s->link);
     }
     (void)umask(before);

@@ -18,6 +18,7 @@
 
 #include "base/about.h"
 #include "base/clock.h"
+#include "base/disk_space.h"
 #include "base/limits.h"
 #include "base/syserr.h"
 #include "hsm-sim/boundary/memory.h"
@@ -50,6 +51,7 @@ struct child {
     bool down;    /* will not be restarted */
     bool core;    /* key manager or worker */
     bool stalled; /* it last exited during a stall of its disk, and could not record that */
+    bool full;    /* the key manager waits for disk space */
     uint64_t started_ms, next_start_ms, backoff_ms;
     struct run_log log;
     struct module_launcher modules; /* a worker's module processes */
@@ -242,6 +244,7 @@ static void start(unsigned index)
         write_log(strerror(errno), c->name, errno);
     }
     c->started_ms = now_ms();
+    c->full = false;
     c->pid = pid > 0 ? pid : 0;
     c->next_start_ms = c->started_ms + BACKOFF_MAX_MS; /* the retry time if fork failed */
     write_log(pid > 0 ? "started" : "cannot fork", c->name, (int)pid);
@@ -343,6 +346,13 @@ static void retire_rings(void)
     }
 }
 
+/* Whether a full disk may be why the key manager gave up, or failed again right after a start. */
+static bool lacks_space(const struct child *c, int code)
+{
+    return (code == HSM_NO_RESTART || (code == HSM_RESTART && c->backoff_ms > BACKOFF_MIN_MS)) &&
+           disk_is_full("core");
+}
+
 /* Handles a child's exit. Returns true if the member must stop: the daemon exited cleanly, or it
  * failed permanently and a service manager can show the failure. */
 static bool on_exit_of(unsigned index, int status)
@@ -366,9 +376,12 @@ static bool on_exit_of(unsigned index, int status)
         return true;
     }
     c->stalled = daemon && code == HSM_STALLED;
-    c->down = code == HSM_CONFIG || code == HSM_NO_RESTART;
     back_off(c);
-    if (!c->down) {
+    c->full = is_keymgr(index) && lacks_space(c, code);
+    c->down = !c->full && (code == HSM_CONFIG || code == HSM_NO_RESTART);
+    if (c->full) {
+        write_log("the disk of core/ is full; waiting for space after", c->name, code);
+    } else if (!c->down) {
         enum launcher_process core = LAUNCHER_WORKER;
         if (index == KEYMGR) {
             core = LAUNCHER_KEYMGR;
@@ -582,6 +595,7 @@ static void start_due(void)
             run_setup_restore_directories(&run.setup);
         }
         if (c->pid != 0 || c->down || c->next_start_ms > now_ms() ||
+            (c->full && disk_is_full("core")) ||
             (c->core ? run.tamper.hold != 0 : !may_start_daemon())) {
             continue;
         }
@@ -650,25 +664,6 @@ static int next_signal(int signals)
     return (int)got.ssi_signo;
 }
 
-/* Returns a signalfd. It takes SIGUSR1 and SIGUSR2 only so that they cannot kill the launcher. */
-static int open_signal_fd(void)
-{
-    static const int watched[] = { SIGTERM, SIGINT, SIGCHLD, SIGHUP, SIGUSR1, SIGUSR2 };
-    sigset_t set;
-    (void)sigemptyset(&set);
-    for (unsigned i = 0; i < sizeof watched / sizeof watched[0]; i++) {
-        (void)sigaddset(&set, watched[i]);
-    }
-    int fd = -1;
-    if (sigprocmask(SIG_BLOCK, &set, NULL) == 0) {
-        fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
-    }
-    if (fd < 0) {
-        run_setup_refuse("cannot watch", "signals");
-    }
-    return fd;
-}
-
 /* Reports readiness at a daemon's first heartbeat. If a child is down, its status text is kept. */
 static void report_ready(void)
 {
@@ -699,7 +694,7 @@ static void serve_modules(void)
 
 static void supervise(void)
 {
-    const int signals = open_signal_fd();
+    const int signals = run_setup_signals();
     int got = 0;
     do {
         if (got == SIGHUP) {
@@ -708,6 +703,7 @@ static void supervise(void)
         if (run.setup.part == RUN_DAEMON) {
             follow_core();
         }
+        run_setup_write_pid();
         watch_swap();
         start_due();
         run_health_publish(now_s());
@@ -792,7 +788,6 @@ int main(int argc, char **argv)
     if (run.setup.part != RUN_DAEMON) {
         open_core();
     }
-    run_setup_write_pid();
     supervise();
     return run.end;
 }

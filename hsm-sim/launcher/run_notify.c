@@ -68,6 +68,13 @@ void run_notify(const char *state)
     }
 }
 
+void run_notify_waiting(const char *why)
+{
+    char state[640];
+    (void)snprintf(state, sizeof state, "EXTEND_TIMEOUT_USEC=" RESTART_USEC "\nSTATUS=%.512s", why);
+    run_notify(state);
+}
+
 /* -- the daemon's heartbeat ------------------------------------------------------------------ */
 
 /* Aims for a quarter of the watchdog timeout, so that one late heartbeat does no harm. */

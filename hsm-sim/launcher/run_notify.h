@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Notifies the service manager with sd_notify(3) datagrams. It is implemented here to keep
  * libsystemd and its dependencies out of the only process that runs as root. Does nothing without
- * NOTIFY_SOCKET. Only run_main.c uses it. */
+ * NOTIFY_SOCKET. */
 #ifndef RINGKEEP_HSM_SIM_LAUNCHER_RUN_NOTIFY_H
 #define RINGKEEP_HSM_SIM_LAUNCHER_RUN_NOTIFY_H
 
@@ -14,6 +14,8 @@
 bool run_notify_open(void);
 /* Sends lines such as "READY=1" and "STATUS=..". */
 void run_notify(const char *state);
+/* Shows why the start is delayed, and extends its timeout. */
+void run_notify_waiting(const char *why);
 
 /* -- the daemon's heartbeat (appliance/heartbeat.h), only under a manager --------------------- */
 

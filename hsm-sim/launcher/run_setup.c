@@ -9,11 +9,13 @@
 #include <getopt.h>
 #include <libgen.h>
 #include <pwd.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/prctl.h>
+#include <sys/signalfd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -25,7 +27,10 @@
 #include "hsm-sim/exit.h"
 #include "hsm-sim/launcher/run_kernel.h"
 #include "hsm-sim/launcher/run_modes.h"
+#include "hsm-sim/launcher/run_notify.h"
 #include "hsm-sim/launcher/run_resources.h"
+
+#define SPACE_CHECK_NS 500000000
 
 void run_setup_refuse(const char *what, const char *which)
 {
@@ -35,6 +40,59 @@ void run_setup_refuse(const char *what, const char *which)
     }
     (void)fprintf(stderr, "ringkeep-run: %s %s: %s\n", what, which, why);
     exit(HSM_CONFIG);
+}
+
+/* SIGUSR1 and SIGUSR2 are included only so that they cannot kill the launcher. */
+static sigset_t block_signals(void)
+{
+    static const int watched[] = { SIGTERM, SIGINT, SIGCHLD, SIGHUP, SIGUSR1, SIGUSR2 };
+    sigset_t set;
+    (void)sigemptyset(&set);
+    for (unsigned i = 0; i < sizeof watched / sizeof watched[0]; i++) {
+        (void)sigaddset(&set, watched[i]);
+    }
+    if (sigprocmask(SIG_BLOCK, &set, NULL) != 0) {
+        run_setup_refuse("cannot block", "signals");
+    }
+    return set;
+}
+
+int run_setup_signals(void)
+{
+    const sigset_t set = block_signals();
+    const int fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+    if (fd < 0) {
+        run_setup_refuse("cannot watch", "signals");
+    }
+    return fd;
+}
+
+static void pause_or_stop(void)
+{
+    const sigset_t set = block_signals();
+    const int got = sigtimedwait(&set, NULL, &(struct timespec){ .tv_nsec = SPACE_CHECK_NS });
+    if (got == SIGTERM || got == SIGINT) {
+        exit(HSM_STOP);
+    }
+}
+
+void run_setup_await_space(const char *what, const char *which)
+{
+    static char last[SYSERR_TEXT];
+    char text[sizeof last];
+    if (!syserr_is_full(errno)) {
+        run_setup_refuse(what, which);
+    }
+    (void)snprintf(text, sizeof text,
+                   "%.64s %.256s: the disk is full: free space or inodes there, and the member "
+                   "starts by itself",
+                   what, which);
+    if (strcmp(text, last) != 0) {
+        (void)snprintf(last, sizeof last, "%s", text);
+        (void)fprintf(stderr, "ringkeep-run: %s\n", text);
+    }
+    run_notify_waiting(text);
+    pause_or_stop();
 }
 
 __attribute__((noreturn)) static void refuse(const char *message)
@@ -53,8 +111,8 @@ static void require(enum err e)
 static void make_dir(const struct run_setup *s, const char *path, unsigned who)
 {
     bool created = false;
-    if (file_make_directory(path, 0700, &created) != ERR_OK) {
-        run_setup_refuse("cannot create", path);
+    while (file_make_directory(path, 0700, &created) != ERR_OK) {
+        run_setup_await_space("cannot create", path);
     }
     if (created && s->isolated && lchown(path, s->uid[who], s->gid[who]) != 0) {
         run_setup_refuse("cannot change the owner of", path);
@@ -99,9 +157,9 @@ int run_setup_log(const struct run_setup *s, const char *name)
 {
     char which[sizeof s->log + 64];
     (void)snprintf(which, sizeof which, "%s in %s", name, s->log);
-    const int fd = run_setup_log_try(s, name);
-    if (fd < 0) {
-        run_setup_refuse("cannot use the log file of", which);
+    int fd = -1;
+    while ((fd = run_setup_log_try(s, name)) < 0) {
+        run_setup_await_space("cannot use the log file of", which);
     }
     return fd;
 }
@@ -208,10 +266,16 @@ static void open_multibuf(struct run_setup *s)
 
 void run_setup_write_pid(void)
 {
-    FILE *f = fopen("run.pid", "we");
-    if (f == NULL || fprintf(f, "%d\n", (int)getpid()) < 0 || fclose(f) != 0) {
+    static bool tried, written;
+    if (written) {
+        return;
+    }
+    FD_SCOPED fd = open("run.pid", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+    written = fd >= 0 && dprintf(fd, "%d\n", (int)getpid()) > 0;
+    if (!written && !tried && !syserr_is_full(errno)) {
         run_setup_refuse("cannot write", "run.pid");
     }
+    tried = true;
 }
 
 static void copy_journal_stream(struct run_setup *s)
@@ -397,7 +461,9 @@ static void make_directories(const struct run_setup *s)
     if (s->part != RUN_DAEMON) {
         make_dir(s, "core", 1);
     } else if (!marked) {
-        require(file_replace(LAUNCHER_DAEMON_ONLY_FILE, bytes_of_text(""), 0644));
+        while (file_replace(LAUNCHER_DAEMON_ONLY_FILE, bytes_of_text(""), 0644) != ERR_OK) {
+            run_setup_await_space("cannot create", LAUNCHER_DAEMON_ONLY_FILE);
+        }
     }
     for (size_t i = 0; s->part != RUN_CORE && i < sizeof daemon / sizeof daemon[0]; i++) {
         make_dir(s, daemon[i], 0);

@@ -37,7 +37,13 @@ void run_setup_restore_directories(const struct run_setup *s);
 int run_setup_log(const struct run_setup *s, const char *name);
 int run_setup_log_try(const struct run_setup *s, const char *name);
 bool run_setup_logs_to_stderr(const struct run_setup *s);
+/* Blocks the signals that the launcher handles, and returns a signalfd for them. */
+int run_setup_signals(void);
+/* Writes run.pid once. On a full disk it returns, and a later call tries again. */
 void run_setup_write_pid(void);
+/* Call after a failed step, and then repeat the step. Pauses if errno means a full disk, and
+ * otherwise refuses. A request to stop ends the process, so no child may be running. */
+void run_setup_await_space(const char *what, const char *which);
 __attribute__((noreturn)) void run_setup_refuse(const char *what, const char *which);
 
 #endif

@@ -426,9 +426,12 @@ void run_tamper_open(struct run_tamper *t,
     *t = (struct run_tamper){ .setup = s, .hooks = *hooks, .channel = -1, .given = { -1, -1 } };
     t->listener = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     (void)unlink(CONTROL_SOCKET);
-    if (t->listener < 0 ||
-        bind(t->listener, (const struct sockaddr *)&address, sizeof address) != 0 ||
-        chmod(CONTROL_SOCKET, 0600) != 0 || listen(t->listener, LIMIT_CONTROL_WAITING) != 0) {
+    while (t->listener >= 0 &&
+           bind(t->listener, (const struct sockaddr *)&address, sizeof address) != 0) {
+        run_setup_await_space("cannot listen on", CONTROL_SOCKET);
+    }
+    if (t->listener < 0 || chmod(CONTROL_SOCKET, 0600) != 0 ||
+        listen(t->listener, LIMIT_CONTROL_WAITING) != 0) {
         run_setup_refuse("cannot listen on", CONTROL_SOCKET);
     }
     t->pending =

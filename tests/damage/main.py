@@ -84,11 +84,9 @@ class Trial:
             if self.subject in ("disk_store", "disk_raft", "disk_all"):
                 status = self.cluster.others(self.member)[0].admin("status --check", codes=None)
                 require(status.returncode != 0 and self.member.name in status.stderr, f"the other members' status says: {status.stdout}")
-            if (self.subject, self.fault) in (("disk_all", "stall"), ("disk_raft", "full")):
+            if (self.subject, self.fault) in (("disk_all", "stall"), ("disk_all", "full"), ("disk_raft", "full")):
                 self.check_own_report()
-        if not self.member.is_running():
-            note("the service manager starts a launcher that has failed")
-            self.member.start()
+        require(self.member.is_running(), "the launcher has exited instead of waiting for its disk")
 
     def recovers(self):
         """Returns False once the member has given up."""
