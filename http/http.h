@@ -101,6 +101,8 @@ struct tls_conn *http_tls(const struct http_request *r);
  * http_proceed. The latter gives r back to the server, and may call `refuse`. */
 void http_hold(struct http_request *r);
 void http_proceed(struct http_request *r);
+/* Instead of http_proceed, after `head` has held any request and returned: calls `head` again. */
+void http_repeat_head(struct http_request *r);
 /* Charges the handler's memory to the budget until the reply. False if it does not fit. */
 bool http_charge(struct http_request *r, size_t size);
 size_t http_memory_used(const struct http_server *s);

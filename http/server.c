@@ -342,6 +342,53 @@ static void find_client(struct http_message *m, const struct proxy_list *forward
     }
 }
 
+/* Returns false if the callback has answered or held the request. */
+static bool pass_head(const struct connection *c, struct http_message *m)
+{
+    const struct http_options *o = &m->server->o;
+    m->in_head_callback = true;
+    if (o->head != NULL) {
+        o->head(o->arg, &m->r);
+    }
+    if (c->message == NULL) {
+        return false;
+    }
+    m->in_head_callback = false;
+    if (m->handed_over) {
+        return false;
+    }
+    admit_body(m);
+    return true;
+}
+
+static void dispatch(struct http_message *m)
+{
+    const struct http_options *o = &m->server->o;
+    if (m->status != 0) {
+        refuse(m);
+    } else if (m->stage == HTTP_COMPLETE) {
+        http_hold(&m->r);
+        o->request(o->arg, &m->r);
+    } else if (m->stage == HTTP_IN_BODY) {
+        await_body(m);
+    }
+}
+
+void http_repeat_head(struct http_request *r)
+{
+    struct http_message *m = (void *)r;
+    if (m->stream == NULL) {
+        free_message(m);
+        return;
+    }
+    m->handed_over = false;
+    net_resume(m->stream);
+    if (pass_head(net_state(m->stream), m)) {
+        (void)http_parse(m, bytes_of_text("")); /* completes a request that has no body */
+        dispatch(m);
+    }
+}
+
 static size_t advance(struct connection *c, struct http_message *m, struct bytes data)
 {
     const struct http_options *o = &m->server->o;
@@ -351,28 +398,12 @@ static size_t advance(struct connection *c, struct http_message *m, struct bytes
         if (o->peers != NULL && proxy_list_has(&o->peers->forwarders, m->r.address)) {
             find_client(m, &o->peers->forwarders);
         }
-        m->in_head_callback = true;
-        if (o->head != NULL) {
-            o->head(o->arg, &m->r);
-        }
-        if (c->message == NULL) {
+        if (!pass_head(c, m)) {
             return used;
         }
-        m->in_head_callback = false;
-        if (m->handed_over) {
-            return used;
-        }
-        admit_body(m);
         used += http_parse(m, bytes_of(data.data + used, data.size - used));
     }
-    if (m->status != 0) {
-        refuse(m);
-    } else if (m->stage == HTTP_COMPLETE) {
-        http_hold(&m->r);
-        o->request(o->arg, &m->r);
-    } else if (m->stage == HTTP_IN_BODY) {
-        await_body(m);
-    }
+    dispatch(m);
     return used;
 }
 

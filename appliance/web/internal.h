@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Declarations private to appliance/web/: web.c runs the thread, listener.c opens the
+/* Declarations private to appliance/web/: web.c runs the threads, listener.c opens the
  * endpoints, request.c routes requests, and pages.c serves the monitoring pages. Everything except
- * opening and closing runs on the HTTP thread. */
+ * opening and closing runs on an HTTP thread. */
 #ifndef RINGKEEP_APPLIANCE_WEB_INTERNAL_H
 #define RINGKEEP_APPLIANCE_WEB_INTERNAL_H
 
@@ -10,6 +10,7 @@
 #include <sys/queue.h>
 
 #include "appliance/console/console.h"
+#include "appliance/limits.h"
 #include "appliance/monitoring/monitoring.h"
 #include "appliance/web/strangers.h"
 #include "appliance/web/web.h"
@@ -57,10 +58,25 @@ struct web_scrape {
     enum err result;
 };
 
+#define WEB_STALLED "the disk is not responding"
+#define WEB_PROBE_HELD (4u * LIMIT_WEB_CONNECTIONS) /* a request can outlast its connection */
+
+/* A trial read of the store, and the requests that wait for it. */
+struct web_probe {
+    bool enabled, running, passing;
+    uv_work_t work;
+    uint64_t began_ms;
+    unsigned count;
+    struct http_request *held[WEB_PROBE_HELD];
+};
+
+/* One HTTP thread. The monitoring endpoint does not share its thread with REST and the console,
+ * whose requests can block on the disk. */
 struct web {
+    struct web *next; /* the other thread, which shares `monitoring`, or NULL */
     struct appliance *a;
     struct monitoring *monitoring;
-    struct rest *rest;           /* NULL if [rest] and [console] are both off */
+    struct rest *rest;           /* NULL on the monitoring endpoint's thread */
     struct console *console;     /* NULL if `rest` is NULL */
     struct strangers *strangers; /* likewise */
     pthread_t thread;
@@ -71,6 +87,7 @@ struct web {
     struct web_endpoint endpoint[WEB_SITES];
     LIST_HEAD(, web_wait) waits;
     struct monitoring_reported reported;
+    struct web_probe probe;
     struct web_scrape scrape;
     struct web_text *metrics; /* the cached body of /metrics */
     uint64_t metrics_ms;
@@ -85,6 +102,14 @@ enum err web_answer(struct web *w, const struct web_request *q, struct web_answe
 /* Reads the monitoring bearer token from its file. Returns ERR_CONFIG if the file is empty or
  * readable by others. */
 enum err web_token(const struct settings *s, struct secret *out) MUST_USE;
+
+/* -- probe.c -- */
+/* Call in `head` before reading the store. On false the request is taken: `head` gets it again once
+ * the store has responded, or it is refused with status 503. */
+bool web_probe_passes(struct web *w, struct http_request *r);
+void web_probe_expire(struct web *w, uint64_t now_ms);
+/* Whether to give up on a read of the store that has taken this long. */
+bool web_is_overdue(uint64_t waited_ms);
 
 /* -- scrape.c -- */
 /* Collects the metrics into the empty `out`. ERR_TIMEOUT if the disk does not respond. */

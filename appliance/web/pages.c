@@ -16,7 +16,6 @@
 
 #define TEXT "text/plain; charset=utf-8"
 #define METRICS "text/plain; version=0.0.4; charset=utf-8"
-#define STALLED "the disk is not responding"
 #define BEARER "Bearer "
 #define MAX_TOKEN_SIZE 512u
 #define TOKEN_FILE ((size_t)4 * MAX_TOKEN_SIZE)
@@ -125,7 +124,7 @@ static enum err answer_ready(struct web *w, struct web_answer *out)
     monitoring_last_report(w->monitoring, &w->reported);
     if (stall_now() != STALL_NONE &&
         clock_mono_ms(w->a->clock) - w->reported.reported_ms >= LIMIT_DISK_LATE_MS) {
-        return answer_text(out, 503, STALLED);
+        return answer_text(out, 503, WEB_STALLED);
     }
     TRY(answer_live(w, out));
     if (out->status != 200) {
@@ -154,7 +153,7 @@ static enum err answer_metrics(struct web *w, struct web_answer *out)
         if (e != ERR_OK) {
             web_text_release(t);
             REQUIRE(e == ERR_TIMEOUT, e);
-            return answer_text(out, 503, STALLED);
+            return answer_text(out, 503, WEB_STALLED);
         }
         web_text_release(w->metrics);
         w->metrics = t;

@@ -85,6 +85,7 @@ static void on_reply(uv_poll_t *poll, int status, int events)
 void web_expire(struct web *w, uint64_t now_ms)
 {
     struct web_wait *next = NULL;
+    web_probe_expire(w, now_ms);
     console_expire(w->console, now_ms);
     for (struct web_wait *wait = LIST_FIRST(&w->waits); wait != NULL; wait = next) {
         next = LIST_NEXT(wait, link);
@@ -178,7 +179,7 @@ void web_on_monitoring(void *arg, struct http_request *r)
     if (w->a->settings->monitoring_clients[0] != '\0' && !has_certificate(w, r)) {
         http_reply(r, &(struct http_response){ 403, "text/plain", NULL,
                                                bytes_of_text("the certificate has expired\n") });
-    } else {
+    } else if (web_is_open(path) || web_probe_passes(w, r)) {
         send_page(w, r, path, false);
     }
 }
@@ -230,6 +231,9 @@ void web_on_rest_head(void *arg, struct http_request *r)
     char path[PATH];
     struct rest_head h = head_of(w, r, path, spki);
     struct admin_who session;
+    if (!web_is_open(path) && !web_probe_passes(w, r)) {
+        return;
+    }
     if (!web_is_open(path) &&
         !console_route_head(w->console, r, ((struct web_endpoint *)arg)->site == WEB_CONSOLE, &h,
                             &session)) {

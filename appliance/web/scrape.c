@@ -1,31 +1,31 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Collects the metrics on a thread of their own, so that a stalled disk cannot silence /live and
  * /ready. Even a read of the store blocks on a frozen volume, because it writes to lock.mdb. */
-#include "appliance/limits.h"
 #include "appliance/web/internal.h"
 #include "base/executor_thread.h"
-#include "base/stall.h"
 
 #define POLL_MS 1u
-#define STALLED_WAIT_MS 1000u
+
+/* Both HTTP threads serve /metrics, and a collection updates their struct monitoring. */
+static pthread_mutex_t collecting = PTHREAD_MUTEX_INITIALIZER;
 
 static void *collect(void *arg)
 {
     struct web *w = arg;
     struct web_scrape *s = &w->scrape;
     buf_drop(&s->text);
+    (void)pthread_mutex_lock(&collecting);
     monitoring_take_snapshot(w->monitoring, &s->snapshot);
     s->result = monitoring_text(w->monitoring, &s->snapshot, &s->text);
+    (void)pthread_mutex_unlock(&collecting);
     return NULL;
 }
 
-/* A busy machine gets more time than a stalled disk. */
 static bool await_end(pthread_t thread)
 {
     const uint64_t began_ms = clock_mono_ms(clock_system());
     while (pthread_tryjoin_np(thread, NULL) != 0) {
-        const uint64_t limit_ms = stall_now() == STALL_NONE ? LIMIT_LIVE_MS : STALLED_WAIT_MS;
-        if (clock_mono_ms(clock_system()) - began_ms >= limit_ms) {
+        if (web_is_overdue(clock_mono_ms(clock_system()) - began_ms)) {
             return false;
         }
         uv_sleep(POLL_MS);

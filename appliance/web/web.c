@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The HTTP thread and its event loop, and the checks of its settings. */
+/* The HTTP threads and their event loops, and the checks of their settings. */
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
@@ -19,7 +19,9 @@
 static void maintain(struct web *w, bool reload)
 {
     for (unsigned i = 0; i < WEB_SITES; i++) {
-        web_maintain(&w->endpoint[i], reload);
+        if ((i == WEB_MONITORING) == (w->rest == NULL)) {
+            web_maintain(&w->endpoint[i], reload);
+        }
     }
     web_expire(w, clock_mono_ms(w->a->clock));
 }
@@ -73,7 +75,6 @@ static void drop(struct web *w)
     (void)uv_run(&w->loop, UV_RUN_DEFAULT);
     (void)uv_loop_close(&w->loop);
     web_scrape_close(w);
-    monitoring_close(w->monitoring);
     console_close(w->console);
     rest_close(w->rest);
     web_text_release(w->metrics);
@@ -148,20 +149,21 @@ enum err web_check(const struct settings *s, char *text, size_t text_size)
     return check_certificate(s, text, text_size);
 }
 
-enum err web_open(struct appliance *a, struct web **out, char *text, size_t text_size)
+/* Starts the thread of REST and the console, or that of monitoring, and prepends it to *list. */
+static enum err add_thread(struct appliance *a,
+                           struct monitoring *monitoring,
+                           bool rest,
+                           struct web **list)
 {
-    *out = NULL;
-    const bool rest = a->settings->rest_listen[0] != '\0' || a->settings->console.listen[0] != '\0';
-    if (a->settings->monitoring_listen[0] == '\0' && !rest) {
-        return ERR_OK;
-    }
-    TRY(web_check(a->settings, text, text_size));
     struct web *w = calloc(1, sizeof *w);
     if (w == NULL || uv_loop_init(&w->loop) != 0) {
         free(w);
         return ERR_NOMEM;
     }
+    w->next = *list;
     w->a = a;
+    w->monitoring = monitoring;
+    w->probe.enabled = true;
     w->loop.data = w;
     for (unsigned i = 0; i < WEB_SITES; i++) {
         w->endpoint[i] = (struct web_endpoint){ .w = w, .site = (enum web_site)i };
@@ -169,8 +171,8 @@ enum err web_open(struct appliance *a, struct web **out, char *text, size_t text
     (void)uv_timer_init(&w->loop, &w->tick);
     (void)uv_async_init(&w->loop, &w->stop, on_stop); /* cannot fail: the loop's eventfd exists */
     (void)uv_async_init(&w->loop, &w->renew, on_renew);
-    enum err e = monitoring_open(a, &w->monitoring);
-    if (e == ERR_OK && rest) {
+    enum err e = ERR_OK;
+    if (rest) {
         e = rest_open(a, &w->rest);
     }
     if (e == ERR_OK && rest) {
@@ -184,13 +186,52 @@ enum err web_open(struct appliance *a, struct web **out, char *text, size_t text
         TRY(e);
         return ERR_NOMEM;
     }
-    *out = w;
+    *list = w;
+    return ERR_OK;
+}
+
+static void end_threads(struct web *w)
+{
+    while (w != NULL) {
+        struct web *next = w->next;
+        (void)uv_async_send(&w->stop);
+        (void)pthread_join(w->thread, NULL);
+        drop(w);
+        w = next;
+    }
+}
+
+enum err web_open(struct appliance *a, struct web **out, char *text, size_t text_size)
+{
+    struct monitoring *monitoring = NULL;
+    struct web *list = NULL;
+    const bool rest = a->settings->rest_listen[0] != '\0' || a->settings->console.listen[0] != '\0';
+    const bool monitored = a->settings->monitoring_listen[0] != '\0';
+    *out = NULL;
+    if (!monitored && !rest) {
+        return ERR_OK;
+    }
+    TRY(web_check(a->settings, text, text_size));
+    TRY(monitoring_open(a, &monitoring));
+    enum err e = ERR_OK;
+    if (rest) {
+        e = add_thread(a, monitoring, true, &list);
+    }
+    if (e == ERR_OK && monitored) {
+        e = add_thread(a, monitoring, false, &list);
+    }
+    if (e != ERR_OK) {
+        end_threads(list);
+        monitoring_close(monitoring);
+        return e;
+    }
+    *out = list;
     return ERR_OK;
 }
 
 void web_renew(struct web *w)
 {
-    if (w != NULL) {
+    for (; w != NULL; w = w->next) {
         (void)uv_async_send(&w->renew);
     }
 }
@@ -198,8 +239,8 @@ void web_renew(struct web *w)
 void web_close(struct web *w)
 {
     if (w != NULL) {
-        (void)uv_async_send(&w->stop);
-        (void)pthread_join(w->thread, NULL);
-        drop(w);
+        struct monitoring *monitoring = w->monitoring;
+        end_threads(w);
+        monitoring_close(monitoring);
     }
 }
