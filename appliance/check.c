@@ -19,9 +19,6 @@
 #include "cluster/link/damage.h"
 #include "cluster/store_verdict.h"
 
-/* The service's directory; its ringkeepd.conf is a link to the file in /etc. */
-#define SERVICE_DIRECTORY "/var/lib/ringkeep"
-
 /* -- the configuration -------------------------------------------------------------------- */
 
 bool check_is_world_writable(const char *path)
@@ -136,7 +133,8 @@ static void check_history(struct check_report *r, const struct settings *s)
     check_number(r, "repairs", r->history.total);
 }
 
-/* Checks a member's directory. The configuration is optional, since a copy may lack it. */
+/* Checks a member's directory. The configuration is optional, since a copy may lack it. Such a copy
+ * cannot start, so its owners do not matter. */
 static void check_directory(struct check_report *r, const char *dir)
 {
     static struct settings s = { .store = "store", .raft = "raft", .tls = "tls", .audit = "audit" };
@@ -147,7 +145,8 @@ static void check_directory(struct check_report *r, const char *dir)
     resolve(dir, s.tls);
     resolve(dir, s.audit);
     (void)snprintf(file, sizeof file, "%s/ringkeepd.conf", dir);
-    if (access(file, F_OK) == 0) {
+    const bool configured = access(file, F_OK) == 0;
+    if (configured) {
         check_settings(r, dir, file, &s);
     }
     check_store(r, &s, &verdict);
@@ -156,6 +155,9 @@ static void check_directory(struct check_report *r, const char *dir)
     check_tls(r, &s, &verdict);
     check_audit(r, &s);
     check_history(r, &s);
+    if (configured) {
+        check_owners(r, dir, &s);
+    }
 }
 
 int check_main(const char *path, bool json)

@@ -7,7 +7,8 @@
 #include <stdbool.h>
 
 /* Writes to standard output. Returns the exit code: 0 consistent; 1 damaged; 2 invalid
- * configuration; 3 the member is running or a directory is unreadable; 5 no member at path. */
+ * configuration or owners; 3 the member is running or a directory is unreadable; 5 no member at
+ * path. */
 int check_main(const char *path, bool json);
 
 /* Whether anyone can write to path, and could thereby control the member. A sticky directory such

@@ -7,6 +7,9 @@
 #include "appliance/task/settings.h"
 #include "base/repair.h"
 
+/* The service's directory; its ringkeepd.conf is a link to the file in /etc. */
+#define SERVICE_DIRECTORY "/var/lib/ringkeep"
+
 /* The exit codes. */
 enum check_result {
     CHECK_CONSISTENT = 0,
@@ -54,6 +57,7 @@ void check_tls(struct check_report *r, const struct settings *s, const struct st
 void check_log(struct check_report *r, const struct settings *s, const struct store_verdict *v);
 void check_audit(struct check_report *r, const struct settings *s);
 void check_core(struct check_report *r, const char *dir);
+void check_owners(struct check_report *r, const char *dir, const struct settings *s);
 /* Warns about a file that should hold a time, and whose loss is harmless. */
 void check_time_file(struct check_report *r, const char *dir, const char *name);
 
