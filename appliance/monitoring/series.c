@@ -261,18 +261,43 @@ static enum err put_named(
     return monitoring_sample(out, metric, labels, value);
 }
 
+typedef double (*member_value)(const struct monitoring_snapshot *f, const struct cluster_member *m);
+
+static enum err put_members(const struct monitoring_snapshot *f,
+                            const char *name,
+                            member_value value,
+                            struct buf *out)
+{
+    for (unsigned i = 0; i < f->reported.members; i++) {
+        const struct cluster_member *m = &f->reported.member[i];
+        TRY(put_named(out, name, "member", m->name, value(f, m)));
+    }
+    return ERR_OK;
+}
+
+static double alive_of(const struct monitoring_snapshot *f, const struct cluster_member *m)
+{
+    (void)f;
+    return !monitoring_is_silent(m);
+}
+
 enum err monitoring_series_members_alive(const struct monitoring *w,
                                          const struct monitoring_snapshot *f,
                                          const char *name,
                                          struct buf *out)
 {
     (void)w;
-    for (unsigned i = 0; i < f->reported.members; i++) {
-        const struct cluster_member *m = &f->reported.member[i];
-        const double alive = monitoring_is_silent(m) ? 0 : 1;
-        TRY(put_named(out, name, "member", m->name, alive));
+    return put_members(f, name, alive_of, out);
+}
+
+static double blocked_of(const struct monitoring_snapshot *f, const struct cluster_member *m)
+{
+    uint32_t from = 0;
+    (void)f;
+    for (unsigned kind = 0; kind < CLUSTER_BLOCKS; kind++) {
+        from |= m->network.blocked[kind];
     }
-    return ERR_OK;
+    return __builtin_popcount(from);
 }
 
 enum err monitoring_series_members_blocked(const struct monitoring *w,
@@ -281,15 +306,13 @@ enum err monitoring_series_members_blocked(const struct monitoring *w,
                                            struct buf *out)
 {
     (void)w;
-    for (unsigned i = 0; i < f->reported.members; i++) {
-        const struct cluster_member *m = &f->reported.member[i];
-        uint32_t from = 0;
-        for (unsigned kind = 0; kind < CLUSTER_BLOCKS; kind++) {
-            from |= m->network.blocked[kind];
-        }
-        TRY(put_named(out, name, "member", m->name, __builtin_popcount(from)));
-    }
-    return ERR_OK;
+    return put_members(f, name, blocked_of, out);
+}
+
+static double duplicate_of(const struct monitoring_snapshot *f, const struct cluster_member *m)
+{
+    (void)f;
+    return m->network.duplicate[0] != '\0';
 }
 
 enum err monitoring_series_members_duplicate(const struct monitoring *w,
@@ -298,11 +321,12 @@ enum err monitoring_series_members_duplicate(const struct monitoring *w,
                                              struct buf *out)
 {
     (void)w;
-    for (unsigned i = 0; i < f->reported.members; i++) {
-        const struct cluster_member *m = &f->reported.member[i];
-        TRY(put_named(out, name, "member", m->name, m->network.duplicate[0] != '\0'));
-    }
-    return ERR_OK;
+    return put_members(f, name, duplicate_of, out);
+}
+
+static double applied_of(const struct monitoring_snapshot *f, const struct cluster_member *m)
+{
+    return (double)(m->self ? f->reported.raft.visible_index : m->applied_index);
 }
 
 enum err monitoring_series_members_applied(const struct monitoring *w,
@@ -311,13 +335,7 @@ enum err monitoring_series_members_applied(const struct monitoring *w,
                                            struct buf *out)
 {
     (void)w;
-    for (unsigned i = 0; i < f->reported.members; i++) {
-        const struct cluster_member *m = &f->reported.member[i];
-        const double applied =
-            (double)(m->self ? f->reported.raft.visible_index : m->applied_index);
-        TRY(put_named(out, name, "member", m->name, applied));
-    }
-    return ERR_OK;
+    return put_members(f, name, applied_of, out);
 }
 
 enum err monitoring_series_ending(const struct monitoring *w,

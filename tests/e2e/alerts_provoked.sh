@@ -13,6 +13,8 @@
 # - `backup_schedule` provokes the metrics of `RingkeepBackupMissing` and `RingkeepBackupScheduleFailing`.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/paths.sh
+. "$here/tests/lib/paths.sh"
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf
 command -v prometheus >/dev/null || { skip "alerts on living members" "there is no prometheus: deploy/install.sh test"; e2e_finish; }
 mkdir "$DIR/watch"
@@ -26,6 +28,8 @@ port() { echo $((9400 + BASE + 10 * ${1#m})); }
 enable_monitoring() { printf '\n[monitoring]\nlisten = 127.0.0.1:%s\n' "$(port "$1")" >>"$DIR/$1/ringkeepd.conf"; }
 
 t "a cluster of three is up" up
+t "m3 is copied" copy_member m3 m4
+t "all are healthy" become_healthy m1 m2 m3
 for m in m1 m2 m3; do enable_monitoring $m && kill -HUP "$(member_pid $m)"; done
 sed 's/for: .*/for: 0s/' "$here/deploy/monitoring/alerts.yml" >"$DIR/watch/rules.yml"
 cat >"$DIR/watch/prometheus.yml" <<EOF
@@ -47,6 +51,22 @@ seen() { [ "$(ask 'ringkeep_ready == 1' | grep -c instance)" -eq 3 ]; }
 t "Prometheus sees three members that serve" wait_ok 30 "them" seen
 quiet() { prints_no alertname query ALERTS; }
 t "a healthy cluster raises no alert" wait_ok 10 "quiet" quiet
+
+# -- a copied member and a blocked port --
+names() { fires "$1" m1 | grep -F "\"member\":\"$2\""; } # names NAME MEMBER
+start_member m4
+raised MemberDuplicate m1
+t "the alert names the copied member" names MemberDuplicate m3
+t "the copy stops" stop_member m4
+if can_block; then
+    t "the transfer port of m2 is blocked" block "$(transfer_port m2)"
+    raised MemberBlocked m1
+    t "the alert names the blocked member" names MemberBlocked m2
+    t "the port is opened" unblock
+else
+    skip "MemberBlocked" "it needs nft and a network namespace"
+fi
+t "the alerts end with their causes" wait_ok 30 "quiet" quiet
 
 # -- a dead worker, password guessing, a full disk, and a core that cannot start --
 near_m1() { # sends the demo client's requests to m1
