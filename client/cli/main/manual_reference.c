@@ -113,7 +113,8 @@ enum err manual_reference(struct cli *s)
     for (size_t n = 0; help_exit_at(n) != NULL; n++) {
         (void)fprintf(s->out, "|%d|%s|\n", help_exit_at(n)->code, help_exit_at(n)->text);
     }
-    (void)fputs("\n`ringkeep check` has its own: 0 consistent, 1 damaged, 2 invalid configuration, "
+    (void)fputs("\n`ringkeep check` has its own: 0 consistent, 1 damaged, 2 invalid configuration "
+                "or wrong file owners, "
                 "3 not checked (the member is running, or a file is unreadable), 5 no member "
                 "found.\n",
                 s->out);
