@@ -12,7 +12,7 @@ UNUSED_fuzz := cluster raft-glue client-cli
 UNUSED_tsan := gateway http client-cli client-pkcs11 appliance
 ALSO_fuzz := $(BUILD)/raft-glue/log_names.o $(BUILD)/client/cli/key/transit_file.o
 ALSO_tsan := $(BUILD)/appliance/task/core_port.o
-ALSO_fuzz += $(BUILD)/cluster/link/identity.o
+ALSO_fuzz += $(addprefix $(BUILD)/cluster/,link/identity.o link/directory.o link/local_state.o join/introduction.o)
 ALL_LIBS := $(call A,$(filter-out $(UNUSED_$(MODE)),gateway appliance http cluster raft-glue keyring hsm-sim client-cli client-pkcs11 client sks proto base)) $(ALSO_$(MODE))
 
 # A second build of the core, for tests only, with hooks: PROBE, crashes and injected faults.

@@ -6,8 +6,8 @@
 
 #include "base/log.h"
 #include "cluster/join/internal.h"
+#include "cluster/join/introduction.h"
 #include "command.pb-c.h"
-#include "keyring/store/newer_member.h"
 #include "keyring/store/query.h"
 #include "peer.pb-c.h"
 #include "proto/wire.h"
@@ -67,21 +67,12 @@ void introduce_tick(struct cluster *c, uint64_t now_ms)
 
 static enum err verify(struct cluster *c, struct bytes proof, struct introduced *out)
 {
-    MESSAGE_SCOPED *arena = NULL;
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *cluster = NULL;
-    void *message = NULL;
-    TRY(message_unpack_lenient(&ringkeep__peer_introduction__descriptor, proof, &arena, &message));
-    const Ringkeep__PeerIntroduction *m = message;
-    memset(&out->row, 0, sizeof out->row); /* rows are compared as bytes */
-    REQUIRE(directory_read_join(m->member, &out->row) && out->row.raft_id != 0, ERR_MALFORMED);
-    out->row.introduced = true;
     TRY(store_view_open(c->o.store, &view));
     TRY(query_cluster(view, &cluster));
     out->version = cluster->membership_version;
-    const struct newer_member claim = { out->row.member_id, out->row.spki_hash,
-                                        wire_bytes(m->history), wire_bytes(m->signature) };
-    return newer_member_check(wire_bytes(cluster->membership), &claim);
+    return introduction_read(proof, wire_bytes(cluster->membership), &out->row);
 }
 
 static bool fits(const struct directory *rows, const struct directory_row *row)
