@@ -84,6 +84,7 @@ static void on_tick(uv_timer_t *timer)
         peer_unseal_tick(c, now_ms);
         compare_tick(c, now_ms);
         scrubbing_tick(c, now_ms);
+        turns_tick(c);
         status_tick(c, now_ms);
     }
     cluster_release(c);

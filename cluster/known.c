@@ -202,7 +202,8 @@ bool cluster_is_confirmed(const struct cluster *c)
 
 bool cluster_is_damaged(const struct cluster *c)
 {
-    return store_is_damaged(c->o.store) || atomic_load(&c->health->scrubbing.withheld);
+    return store_is_damaged(c->o.store) || atomic_load(&c->health->scrubbing.withheld) ||
+           atomic_load(&c->health->compare.outvoted) != 0;
 }
 
 const char *cluster_log_damage(const struct cluster *c)

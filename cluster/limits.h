@@ -22,6 +22,12 @@
 #define LIMIT_DIVERGENCE_MS 3000u      /* writes stop after this long in a diverged state */
 #define LIMIT_REPEATED_DAMAGE_S 86400u /* a member damaged twice in this time stays down */
 
+/* Replacing damaged stores in turn (docs/internals/replication.md 34) */
+#define LIMIT_TURN_NOTICE_MS 500u /* a request stands this long, so that simultaneous ones meet */
+#define LIMIT_TURN_CHECK_MS 1000u /* between two passes that peers have requested */
+#define LIMIT_TURN_RESTART_MS 30000u /* a silent member keeps its turn */
+#define LIMIT_TURN_MS 600000u        /* the longest wait for other members' repairs */
+
 /* Snapshots and state transfer (docs/internals/replication.md 5, 21) */
 #define LIMIT_TRANSFERS 2u /* concurrent transfers from one source */
 #define LIMIT_TRANSFER_CHUNK 262144u

@@ -115,7 +115,7 @@ static const char *member_problem(const Ringkeep__AdminRow *row)
         { m.state != STATE_MEMBER_ABSENT && m.state != STATE_MEMBER_AUTHORIZED, "does not serve" },
         { m.disk == STATE_DISK_FULL, "has a full disk" },
         { m.disk != STATE_DISK_ABSENT && m.disk != STATE_DISK_ENOUGH, "is low on disk space" },
-        { m.copy == STATE_COPY_DAMAGED, "has damaged data" },
+        { m.copy == STATE_COPY_DAMAGED || m.copy == STATE_COPY_WAITING, "has damaged data" },
         { m.copy == STATE_COPY_NO_MAJORITY, "may have diverged: no majority agrees on the data" },
         { is_inconsistent(m), "has diverged from the majority" },
         { m.votes == STATE_VOTES_QUARANTINE, "is in quarantine after a disk rollback" },

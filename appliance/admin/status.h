@@ -18,6 +18,8 @@ struct status_tally {
     uint32_t newest;            /* the highest cluster version that a member supports */
     char old[STATUS_NAMES];     /* members that do not support `newest` */
     char away[STATUS_NAMES], sealed[STATUS_NAMES], differing[STATUS_NAMES];
+    char damaged[STATUS_NAMES];    /* members that know of damage in their stores */
+    unsigned sound;                /* live members that know of none */
     char audit_full[STATUS_NAMES]; /* other members whose full audit log refuses work */
     uint32_t service;              /* this member's enum service_fault */
     char faulty[STATUS_NAMES];     /* other members with a service fault */

@@ -112,8 +112,11 @@ static const char *votes_text(const struct cluster_member *m, char *out, size_t 
  * (docs/internals/replication.md 22). */
 static enum state_copy copy_state(const struct admin_request *r, const struct cluster_member *m)
 {
-    if (m->damaged) {
+    if (m->store == CLUSTER_STORE_REPLACING) {
         return STATE_COPY_DAMAGED;
+    }
+    if (m->store != CLUSTER_STORE_SOUND) {
+        return STATE_COPY_WAITING;
     }
     if (m->differs) {
         return STATE_COPY_DIFFERS;
@@ -272,8 +275,12 @@ static void note_problem(struct status_tally *t, const struct cluster_member *m)
     if (!m->self && m->audit_blocks != AUDIT_BLOCKS_NOTHING) {
         add_name(t->audit_full, m->name, "");
     }
-    if (m->differs) {
+    if (m->store != CLUSTER_STORE_SOUND) {
+        add_name(t->damaged, m->name, "");
+    } else if (m->differs) {
         add_name(t->differing, m->name, "");
+    } else {
+        t->sound++;
     }
 }
 

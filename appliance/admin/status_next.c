@@ -34,6 +34,17 @@
 
 /* -- the cluster --------------------------------------------------------------------------- */
 
+static const char *damage_advice(const struct status_tally *t)
+{
+    if (t->sound > 0) {
+        return ": each fetches a verified copy in turn, so keep the other members running; if "
+               "this lasts, start those that are down, and finish any upgrade";
+    }
+    return ", and no member that answers has a sound one: do not restart these members or delete "
+           "their files; start any member that is down, or else see 'No sound store is left' in "
+           "docs/operations/damage.md";
+}
+
 static void put_next_quorum(struct admin_request *r, const struct status_tally *t)
 {
     if (t->voters == 0) {
@@ -188,6 +199,7 @@ static void put_next_members(struct admin_request *r, const struct status_tally 
           "within a few seconds" },
         { t->full, "free disk space on ", ": the disk is full and accepts no log entries" },
         { t->low, "free disk space on ", ": the disk is nearly full" },
+        { t->damaged, "the store is damaged on ", damage_advice(t) },
         { t->differing, "the data on ",
           " has diverged from the majority's: stop the member and examine its data directory "
           "with 'ringkeep check'" },
@@ -338,13 +350,14 @@ static void put_next_data(struct admin_request *r)
         admin_text(r, "next",
                    "this member's data is damaged, and it serves no clients until it has fetched a "
                    "copy from a healthy member: start the other members if they are down; if none "
-                   "has an intact store, restore a backup (docs/operations/damage.md)");
+                   "has an intact store, keep their files, and restore a backup elsewhere "
+                   "(docs/operations/damage.md)");
     } else if (scrub_found_damage(&last)) {
         admin_text(
             r, "next",
             "this member's data is damaged, and it serves what it can read until the others "
             "can replace it: start the other members if they are down; if none has an intact "
-            "store, restore a backup (docs/operations/damage.md)");
+            "store, keep their files, and restore a backup elsewhere (docs/operations/damage.md)");
     }
     const char *cause = cluster_log_damage(r->a->cluster);
     if (cause[0] != '\0') {

@@ -221,10 +221,21 @@ static void compare_all(struct cluster *c)
     }
     update_peers(c, &v);
     update_divergence(c, v.divergence_at);
-    if (v.own_at != 0 && others_suffice(c, OTHERS_REPLACE_STORE, 0)) {
+    atomic_store(&k->outvoted, v.own_at);
+}
+
+static void follow_majority(struct cluster *c)
+{
+    struct compare *k = &c->health->compare;
+    const uint64_t index = atomic_load(&k->outvoted);
+    if (index == 0 || store_is_damaged(c->o.store)) {
+        return;
+    }
+    if (k->generation != store_generation(c->o.store) ||
+        (others_suffice(c, OTHERS_REPLACE_STORE, 0) && turns_may_replace(c, 0))) {
         char why[CLUSTER_TEXT];
         (void)snprintf(why, sizeof why, "its state at index %llu differs from the majority's",
-                       (unsigned long long)v.own_at);
+                       (unsigned long long)index);
         compare_give_up_state(c, k->generation, why);
     }
 }
@@ -241,6 +252,7 @@ void compare_own(struct cluster *c, const struct store_view *v)
     }
     if (k->generation != store_view_generation(v)) {
         k->generation = store_view_generation(v);
+        atomic_store(&k->outvoted, 0);
         memset(k->recent, 0, sizeof k->recent);
     }
     struct store_mark now = { .index = store_view_index(v) };
@@ -267,7 +279,7 @@ static const struct peer *find_source(struct cluster *c)
     for (unsigned i = 0; i < c->peer_count; i++) {
         struct compare *k = &c->health->compare;
         const struct peer *p = c->peers[(k->next_peer + i) % c->peer_count];
-        if (p->up && p->heard && !p->damaged && !p->differs) {
+        if (p->up && others_is_sound(p)) {
             k->next_peer += i + 1;
             return p;
         }
@@ -277,6 +289,7 @@ static const struct peer *find_source(struct cluster *c)
 
 void compare_tick(struct cluster *c, uint64_t now_ms)
 {
+    follow_majority(c);
     if (!store_is_damaged(c->o.store) || now_ms < c->health->compare.next_ms) {
         return;
     }

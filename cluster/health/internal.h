@@ -20,6 +20,7 @@ struct compare {
     unsigned recorded;                     /* the last damaged one that a transfer replaced */
     uint64_t divergence_since_ms, next_ms; /* divergence_since_ms is 0 while states agree */
     bool divergence;                       /* no majority agrees, so writes are refused */
+    _Atomic uint64_t outvoted;             /* where we differ from the majority, or 0; any thread */
     unsigned next_peer;                    /* next peer to try as the source of a repair */
 };
 void compare_own(struct cluster *c, const struct store_view *v); /* before our status is sent */
@@ -31,19 +32,45 @@ void compare_give_up_state(struct cluster *c, unsigned generation, const char *w
 
 /* -- the quorum for a repair: others.c -- */
 
-enum others_task { OTHERS_REPLACE_STORE, OTHERS_REPLACE_LOG };
+enum others_task {
+    OTHERS_REPLACE_STORE,
+    OTHERS_TRUST_UNVERIFIED, /* the same, with sources of release 0.6.0, which make no offers */
+    OTHERS_REPLACE_LOG
+};
+bool others_is_sound(const struct peer *p); /* alive, with no known damage; false for NULL */
 /* Only members that have applied the command at `applied` count; 0 counts all. */
 bool others_suffice(struct cluster *c, enum others_task task, uint64_t applied);
+
+/* -- the source and the order of repairs: turns.c -- */
+
+struct turns {
+    uint64_t request, index; /* our request or 0, and the store's index when it was made */
+    uint64_t asked_ms, queued_ms;
+    bool wanted; /* the request was upheld in this tick */
+    enum cluster_store announced;
+};
+enum cluster_store turns_own_store(const struct cluster *c);
+/* Whether it is this member's turn, and a sound peer has applied the command at `applied`. Call it
+ * before each turns_tick, which otherwise withdraws the request. */
+bool turns_may_replace(struct cluster *c, uint64_t applied);
+void turns_tick(struct cluster *c);
+/* Returns whether a peer waits for a new scrub. Call turns_end_check if that finds no damage. */
+bool turns_begin_check(struct cluster *c);
+void turns_end_check(struct cluster *c);
+void turns_fill_status(struct cluster *c, void *status); /* from static storage */
+void turns_heard(struct peer *p, const void *status);
 
 /* -- background store verification: scrubbing.c -- */
 
 struct scrubbing {
     bool busy; /* the applier thread owns `now`, `now_generation`, `ended` and `restart` */
     bool ended, restart;
-    bool urgent;          /* the current pass follows a suspicion, and runs without pauses */
-    atomic_bool withheld; /* reads may be wrong, and there are other members; any thread */
-    unsigned suspicions;  /* scrub_suspicions when the last urgent pass began */
-    uint64_t reported;    /* the last pass whose damage was logged */
+    bool urgent;           /* the current pass runs without pauses */
+    bool requested;        /* it does so for a peer, and not after a suspicion */
+    uint64_t requested_ms; /* earliest time of the next such pass */
+    atomic_bool withheld;  /* reads may be wrong, and there are other members; any thread */
+    unsigned suspicions;   /* scrub_suspicions when the last urgent pass began */
+    uint64_t reported;     /* the last pass whose damage was logged */
     uint64_t started_ms;
     uint64_t next_ms, urgent_ms; /* earliest times of the next chunk, and the next urgent pass */
     struct scrub now, last;      /* the current pass, and the last completed one */
@@ -203,6 +230,7 @@ struct health_state {
     struct log_scrub log_scrub;
     struct compare compare;
     struct scrubbing scrubbing;
+    struct turns turns;
     struct leadership leadership;
     struct retire retire;
     struct status status;

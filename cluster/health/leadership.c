@@ -233,7 +233,8 @@ static const char *reason_to_step_down(const struct cluster *c,
     if (own != NULL && own->non_voting) {
         return "this member is non-voting";
     }
-    if (s->stuck_index != 0) {
+    if (turns_own_store(c) == CLUSTER_STORE_UNUSABLE ||
+        atomic_load(&c->health->compare.outvoted) != 0) {
         return "this member's state is damaged";
     }
     if (c->health->leadership.space == CLUSTER_SPACE_SHORT) {

@@ -6,13 +6,23 @@
  * voters are enough. Otherwise neither member of a pair could ever be repaired. */
 #include "cluster/health/internal.h"
 
+bool others_is_sound(const struct peer *p)
+{
+    return peer_is_alive(p) && p->store == CLUSTER_STORE_SOUND && !p->differs;
+}
+
 static bool can_help(const struct peer *p, enum others_task task, uint64_t applied)
 {
+    if (task == OTHERS_REPLACE_STORE) {
+        return peer_is_alive(p); /* a damaged one votes too, and turns.c finds the source */
+    }
     if (!peer_is_alive(p) || p->damaged || p->differs || p->applied_index < applied) {
         return false;
     }
-    return task == OTHERS_REPLACE_STORE ||
-           (p->up && p->authorized && p->rollback != REPLICA_ROLLBACK_BEHIND);
+    if (task == OTHERS_TRUST_UNVERIFIED) {
+        return !p->turn.takes_part;
+    }
+    return p->up && p->authorized && p->rollback != REPLICA_ROLLBACK_BEHIND;
 }
 
 bool others_suffice(struct cluster *c, enum others_task task, uint64_t applied)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Verifies the store: completely at startup, and then one chunk every LIMIT_SCRUB_MS on the applier
  * thread (keyring/store/scrub.h). After a read has met damage, a pass runs without pauses. Damage
- * is logged and shown in the status, and stops this member if the others can continue without it.
+ * is logged and shown in the status, and stops this member when its turn has come (turns.c).
  * Loop thread, except for read_chunk. */
 #include <stdio.h>
 
@@ -64,7 +64,7 @@ static bool is_alone(struct cluster *c)
 
 static bool is_sound(const struct peer *p)
 {
-    return peer_is_alive(p) && p->authorized && !p->damaged && !p->differs;
+    return others_is_sound(p) && p->authorized;
 }
 
 /* A damaged member row can keep a healthy peer out of reach forever. A member that started damaged
@@ -90,7 +90,7 @@ static void describe(const struct scrub *g, char out[CLUSTER_TEXT])
                    g->error != ERR_OK ? ", pages cannot be read" : "");
 }
 
-/* Exits if the last pass found damage. Retried at each tick until the others can continue alone. */
+/* Exits if the last pass found damage. Retried at each tick until this member has its turn. */
 static void evaluate(struct cluster *c)
 {
     struct scrubbing *s = &c->health->scrubbing;
@@ -116,7 +116,8 @@ static void evaluate(struct cluster *c)
     if (raft.stuck_index != 0) {
         return;
     }
-    if (others_suffice(c, OTHERS_REPLACE_STORE, 0) || has_waited_enough(c, raft.leader_id)) {
+    if ((others_suffice(c, OTHERS_REPLACE_STORE, 0) || has_waited_enough(c, raft.leader_id)) &&
+        turns_may_replace(c, 0)) {
         compare_give_up_state(c, s->last_generation, why);
         return;
     }
@@ -131,7 +132,7 @@ static void evaluate(struct cluster *c)
     }
     if (!is_alone(c)) {
         log_error(
-            "%s; it keeps serving until the other members have a quorum without it, but sends "
+            "%s; it keeps serving until the others can spare it and offer a sound copy, but sends "
             "clients to a sound member where it may be wrong",
             why);
         return;
@@ -142,7 +143,7 @@ static void evaluate(struct cluster *c)
     scrub_accept_damage(c->o.store);
 }
 
-/* Handles a command that hit a damaged row. The state is discarded only if the others have applied
+/* Handles a command that hit a damaged row. The state is discarded only if a sound peer has applied
  * that command. Otherwise the command may be at fault, and all would discard theirs. */
 static void evaluate_stuck(struct cluster *c)
 {
@@ -154,7 +155,7 @@ static void evaluate_stuck(struct cluster *c)
     }
     (void)snprintf(why, sizeof why, "the command at index %llu read a damaged row of its state",
                    (unsigned long long)s.stuck_index);
-    if (others_suffice(c, OTHERS_REPLACE_STORE, s.stuck_index)) {
+    if (others_suffice(c, OTHERS_REPLACE_STORE, 0) && turns_may_replace(c, s.stuck_index)) {
         compare_give_up_state(c, store_generation(c->o.store), why);
     }
 }
@@ -179,10 +180,16 @@ static void on_read(void *arg)
         s->last = s->now;
         s->last_generation = s->now_generation;
         s->next_ms = now_ms + (uint64_t)LIMIT_SCRUB_PAUSE_S * 1000;
-        if (s->urgent) {
+        if (s->requested) {
+            s->requested_ms = now_ms + LIMIT_TURN_CHECK_MS;
+        } else if (s->urgent) {
             s->urgent_ms = now_ms + LIMIT_SCRUB_URGENT_MS;
         }
-        s->urgent = false;
+        if (s->requested && !c->stopped && s->last.error == ERR_OK &&
+            !scrub_found_damage(&s->last)) {
+            turns_end_check(c);
+        }
+        s->urgent = s->requested = false;
     }
     if (!c->stopped && s->ended) {
         evaluate(c);
@@ -218,6 +225,17 @@ static void follow_suspicion(struct cluster *c, uint64_t now_ms)
     s->urgent = s->restart = true;
 }
 
+/* The last pass may be minutes old, which is too old for a peer to give up its store. */
+static void follow_requests(struct cluster *c, uint64_t now_ms)
+{
+    struct scrubbing *s = &c->health->scrubbing;
+    if (!s->urgent && now_ms >= s->requested_ms && turns_own_store(c) == CLUSTER_STORE_SOUND &&
+        turns_begin_check(c)) {
+        log_info("a damaged member needs a copy of the store: scrubbing the store now");
+        s->urgent = s->restart = s->requested = true;
+    }
+}
+
 enum err scrubbing_start(struct cluster *c)
 {
     struct scrubbing *s = &c->health->scrubbing;
@@ -251,6 +269,7 @@ void scrubbing_tick(struct cluster *c, uint64_t now_ms)
         return;
     }
     follow_suspicion(c, now_ms);
+    follow_requests(c, now_ms);
     if (now_ms >= s->next_ms || soon || s->urgent) {
         read_next(c, now_ms);
     }

@@ -96,8 +96,7 @@ static void send_status(struct cluster *c, struct link *only)
     store_view_digest(view, digest);
     cluster_raft_status(c, &s);
     fill_marks(&c->health->compare, &storage, &m);
-    m.has_damaged = 1;
-    m.damaged = store_is_damaged(c->o.store) || s.stuck_index != 0;
+    turns_fill_status(c, &m);
     m.member_id.data = c->self.member_id;
     m.member_id.len = ID_SIZE;
     m.authorized = leadership_core_is_healthy(c);
@@ -151,7 +150,6 @@ static void read_marks(struct peer *p, const Ringkeep__PeerStatus *m)
     for (size_t i = 0; i < m->n_marks; i++) {
         read_mark(p, m->marks[i]->index, m->marks[i]->digest);
     }
-    p->damaged = m->has_damaged && m->damaged;
 }
 
 void status_heard(struct cluster *c, struct peer *p, const struct frame *f)
@@ -188,6 +186,7 @@ void status_heard(struct cluster *c, struct peer *p, const struct frame *f)
         p->space = (enum cluster_space)m->space;
     }
     read_marks(p, m);
+    turns_heard(p, m);
     links_heard(p, m);
     paths_heard(p, m);
     moving_heard(c, p);
@@ -246,7 +245,8 @@ static void fill_self(const struct cluster *c,
     m->audit_blocks = own_audit_blocks(c);
     m->service = own_service(c);
     m->restarting = own_restarting(c);
-    m->damaged = store_is_damaged(c->o.store) || s->stuck_index != 0;
+    m->store = turns_own_store(c);
+    m->damaged = m->store >= CLUSTER_STORE_UNUSABLE;
     m->stale_s = contact_stale_s(&c->log->contact, c->o.clock);
     status_read_store(c, m);
 }
@@ -281,6 +281,7 @@ static void fill_peer(struct cluster *c, struct cluster_member *m)
         m->rollback = p->rollback;
         m->rollback_until = p->rollback_until;
     }
+    m->store = p->store;
     m->damaged = p->damaged;
     m->differs = p->differs;
 }
@@ -365,6 +366,7 @@ static void digest_map(struct cluster *c, uint8_t out[DIGEST_SIZE])
         m->stale_s = 0;
         m->rollback_until = 0;
         m->max_version = 0;
+        m->store = CLUSTER_STORE_SOUND;
         memset(m->groups, 0, sizeof m->groups);
         m->damaged = m->differs = false; /* `authorized` and `alive` already reflect damage */
         memset(m->digest, 0, sizeof m->digest);

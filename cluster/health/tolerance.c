@@ -9,6 +9,7 @@ struct graph {
     unsigned count;
     int majority;
     uint32_t working;            /* the voters that acknowledge what reaches them */
+    uint32_t damaged;            /* those that acknowledge, but cannot lead */
     uint32_t cut[LIMIT_MEMBERS]; /* those to or from which each member's path is blocked */
 };
 
@@ -34,7 +35,7 @@ static int best_support(const struct graph *g, uint32_t running)
 {
     int best = 0;
     for (unsigned i = 0; i < g->count; i++) {
-        if (((running >> i) & 1u) != 0) {
+        if ((((running & ~g->damaged) >> i) & 1u) != 0) {
             best = MAX(best, __builtin_popcount(running & ~g->cut[i]));
         }
     }
@@ -48,6 +49,7 @@ int tolerance_of(const struct cluster_member *members, unsigned count)
     for (unsigned i = 0; i < count; i++) {
         if (members[i].vote == REPLICA_VOTER) {
             voters++;
+            g.damaged |= (uint32_t)members[i].damaged << i;
             g.working |= (uint32_t)acknowledges(&members[i]) << i;
         }
     }

@@ -101,6 +101,12 @@ struct peer_group {
     uint64_t raft_id;
     unsigned group; /* TLS key exchange group */
 };
+/* Requests to replace a store, by their numbers; 0 is none (health/turns.c). */
+struct peer_turn {
+    bool takes_part;            /* it runs release 0.7.0 or later */
+    uint64_t request, offer;    /* its own request, and ours if it has answered that */
+    uint64_t checking, checked; /* its request when our current and our last check began */
+};
 struct peer {
     struct cluster *c;
     struct directory_row row;
@@ -121,7 +127,9 @@ struct peer {
     uint64_t stale_s, repaired_s;
     uint64_t heard_ms, applied_index, last_index;
     uint8_t digest[DIGEST_SIZE];
-    bool damaged;                             /* its state is being replaced */
+    enum cluster_store store;
+    struct peer_turn turn;
+    bool damaged;                             /* its state cannot be used */
     struct store_mark marks[LIMIT_MARKS + 1]; /* digests, including the current one */
     unsigned mark_count;
     uint64_t policies;

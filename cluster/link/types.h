@@ -115,6 +115,15 @@ struct cluster_network {
 };
 _Static_assert(LIMIT_MEMBERS <= 32, "a set of members fits into uint32_t");
 
+/* The condition of a member's store (docs/internals/replication.md 34). Members exchange these
+ * numbers. */
+enum cluster_store {
+    CLUSTER_STORE_SOUND,    /* as far as the member knows */
+    CLUSTER_STORE_FLAWED,   /* it has damaged rows, and serves the others */
+    CLUSTER_STORE_UNUSABLE, /* it is kept, but its member cannot apply commands or check reads */
+    CLUSTER_STORE_REPLACING /* it has been given up */
+};
+
 struct cluster_member {
     uint8_t member_id[ID_SIZE];
     uint64_t raft_id;
@@ -139,7 +148,8 @@ struct cluster_member {
      * once caught up, until the next election (docs/internals/replication.md 12). */
     enum replica_rollback rollback;
     uint64_t rollback_until;
-    bool damaged, differs;          /* its state is being replaced; differs from the majority's */
+    enum cluster_store store;
+    bool damaged, differs;          /* its state cannot be used; differs from the majority's */
     unsigned groups[LIMIT_MEMBERS]; /* TLS group of its link to each listed member, or 0 */
     uint32_t max_version;           /* its highest command version; 0 if unreachable */
     uint32_t abilities;             /* its core's algorithms, from its row (proto/key/pqc.h) */

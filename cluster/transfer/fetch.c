@@ -341,14 +341,15 @@ static void on_done(void *arg)
     replica_fetched(c->replica, f->error, staged);
 }
 
-/* Picks the member that offered the snapshot or, after every other failure, another linked one. */
+/* Picks the member that offered the snapshot or, after every other failure, another sound one. */
 static const struct directory_row *choose_source(const struct fetch *f, uint64_t source)
 {
     struct cluster *c = f->c;
     const struct directory *d = &c->directory;
     for (unsigned i = 0; f->failures % 2 == 1 && i < d->count; i++) {
         const struct directory_row *row = &d->row[(f->failures / 2 + i) % d->count];
-        if (row->raft_id != source && peer_is_up(c, row->raft_id)) {
+        if (row->raft_id != source && peer_is_up(c, row->raft_id) &&
+            peer_find(c, row->raft_id)->store == CLUSTER_STORE_SOUND) {
             return row;
         }
     }

@@ -112,9 +112,8 @@ static bool another_has_space(const struct serve *s)
     bool found = false;
     for (unsigned i = 0; i < c->peer_count && !found; i++) {
         const struct peer *p = c->peers[i];
-        found = peer_is_alive(p) && p->row.raft_id != s->target.raft_id && !p->damaged &&
-                !p->differs && p->space == CLUSTER_SPACE_ENOUGH &&
-                p->applied_index >= s->state_index;
+        found = others_is_sound(p) && p->row.raft_id != s->target.raft_id &&
+                p->space == CLUSTER_SPACE_ENOUGH && p->applied_index >= s->state_index;
     }
     return found;
 }

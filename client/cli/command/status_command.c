@@ -61,6 +61,7 @@ static const char *data_text(const Ringkeep__AdminRow *row)
 {
     switch (state_copy_of(status_row_text(row, "copy"))) {
         case STATE_COPY_CONSISTENT: return "consistent";
+        case STATE_COPY_WAITING:
         case STATE_COPY_DAMAGED: return "damaged";
         case STATE_COPY_DIFFERS:
         case STATE_COPY_NO_MAJORITY: return "diverged";
