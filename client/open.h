@@ -12,7 +12,8 @@ enum err client_open_inherited(struct ringkeep_client *parent,
 /* Passes on what a child may be unable to find out again: pins, slots and members' addresses. */
 void client_inherit(struct ringkeep_client *c, struct ringkeep_client *parent);
 /* For a caller with a thread that calls client_check_keyring regularly. The client then
- * ignores `relogin`, and its queues never block to renew the certificate. */
+ * ignores `relogin`, and its queues never block to renew the certificate. An HA group's queue ends
+ * a call with ERR_CANCELLED if it would block; the caller repeats it on another thread. */
 void client_supervise(struct ringkeep_client *c);
 
 #endif

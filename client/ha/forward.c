@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "client/ha/group.h"
+#include "client/link/call.h"
 #include "client/login.h"
 
 #define PAUSE_MS 100
@@ -49,6 +50,45 @@ bool ha_may_serve(const struct ha_member *m, const struct virtual_call *call)
     return ha_choose(m->group, ~m->bit | excluded_members(m->group, call), HA_IN_ORDER) != NULL;
 }
 
+static unsigned without_majority(struct ha_group *g)
+{
+    unsigned lacking = 0;
+    HA_EACH (g, m) {
+        if (client_call_lacks_majority(m->client)) {
+            lacking |= m->bit;
+        }
+    }
+    return lacking;
+}
+
+enum err ha_majority(struct ha_group *g, const struct virtual_call *call)
+{
+    const unsigned asked = ha_is_credential(call->record) ? g->member->bit : g->all,
+                   lacking = without_majority(g) & asked;
+    REQUIRE(lacking == 0 || (ha_reachable(g) & asked & ~lacking) != 0, ERR_NO_QUORUM);
+    return ERR_OK;
+}
+
+static bool is_linearizable(const struct virtual_call *call)
+{
+    if (call->op == VIRTUAL_CHECK) {
+        return call->search.linearizable ||
+               (call->search.filter != NULL && call->search.filter->linearizable);
+    }
+    return call->op == VIRTUAL_RECORD_GET && (call->get.flags & RINGKEEP_LINEARIZABLE) != 0;
+}
+
+/* Returns the members at which a read would wait in vain, if another member can answer it. */
+static unsigned futile_members(struct ha_group *g, const struct virtual_call *call, unsigned skip)
+{
+    if (!is_linearizable(call)) {
+        return 0;
+    }
+    const unsigned lacking = without_majority(g);
+    const struct ha_member *other = ha_choose(g, skip | lacking, HA_IN_ORDER);
+    return other != NULL && other->error == 0 ? lacking : 0;
+}
+
 static enum ha_choice choice_for(const struct virtual_call *call)
 {
     const enum ha_choice choice = ha_operation_of(call)->choice;
@@ -80,7 +120,7 @@ static enum err one_round(struct ha_group *g,
     const enum ha_choice choice = choice_for(call);
     const unsigned excluded = excluded_members(g, call);
     enum err e = ERR_UNREACHABLE, answer = ERR_OK, outage = ERR_OK;
-    unsigned skip = excluded;
+    unsigned skip = excluded | futile_members(g, call, excluded);
     bool transient = false, late = false;
     *again = false;
     if (excluded != 0 && is_stored(call->key) &&

@@ -393,6 +393,8 @@ enum err ha_attempt(struct ha_member *m, const struct virtual_call *call, uint64
 unsigned ha_avoid(struct ha_group *g, const struct ringkeep_key *key);
 /* Whether the member is current and strict enough for the call. */
 bool ha_may_serve(const struct ha_member *m, const struct virtual_call *call);
+/* record_check_majority for a group. It sends nothing. */
+enum err ha_majority(struct ha_group *g, const struct virtual_call *call) MUST_USE;
 /* Whether another member may succeed where a healthy one returned e. */
 bool ha_may_succeed_elsewhere(enum err e);
 /* Runs the call at the best member, with failover. */

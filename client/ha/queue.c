@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A queue on a virtual slot. Key operations pass through a real queue at one member, and move when
  * it stops answering. Creations, and operations that this member cannot serve, run synchronously
- * within the poll. */
+ * within the poll, unless the client is supervised (client/open.h). */
 #include <stdlib.h>
 
 #include "client/ha/group.h"
@@ -161,9 +161,12 @@ static void start_waiting(struct ha_queue *q)
     while (next != NULL) {
         struct entry *x = next;
         next = x->next;
-        if (q->closing) {
+        if (!q->closing && pass_on(x)) {
+            continue;
+        }
+        if (q->closing || q->group->root->supervised) {
             finish(x, &(struct ringkeep_result){ .error = ERR_CANCELLED });
-        } else if (!pass_on(x)) {
+        } else {
             run_now(x);
         }
     }

@@ -57,6 +57,9 @@ static enum err list(struct access *a, struct record_names *out)
     struct ha_group *g = a->group;
     struct virtual_call call = a->call;
     call.list.out = &names;
+    if ((call.list.flags & RECORD_LOCAL) == 0) {
+        (void)ha_catch_up(g);
+    }
     TRY(ha_serve(g, &call, &a->primary));
     TRY(add_names(a, a->primary, &names, out));
     HA_EACH_OF (g, (g->stale & a->primary->bit) != 0 ? ha_reachable(g) & ~a->primary->bit : 0, m) {

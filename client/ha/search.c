@@ -147,7 +147,8 @@ enum err ha_search(struct ha_group *g, const struct virtual_call *call)
         real.search.filter = &by_id;
     }
     real.search.out = &found;
-    if (filter != NULL ? filter->confirm : call->search.confirm) {
+    if (filter != NULL ? filter->confirm || filter->linearizable
+                       : call->search.confirm || call->search.linearizable) {
         (void)ha_catch_up(g);
     }
     TRY(ha_serve(g, &real, &by));

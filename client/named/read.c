@@ -214,7 +214,7 @@ int ringkeep_named_get(struct ringkeep_client *c,
     enum err e = named_load(&s, name, flags == 0 ? RECORD_LOCAL : flags, &k);
     const bool missing = e == ERR_NOTFOUND || (e == ERR_OK && !named_is_usable(&k));
     if (missing && (flags & RINGKEEP_LINEARIZABLE) == 0) {
-        TRY(record_check_majority(&s));
+        TRY(record_check_majority(&s, RECORD_SPACE_KEYS));
         e = named_load(&s, name, RINGKEEP_LINEARIZABLE, &k);
     }
     TRY(e);

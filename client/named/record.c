@@ -70,11 +70,13 @@ static enum err check_login(const struct record_store *s)
     return ERR_OK;
 }
 
-enum err record_check_majority(const struct record_store *s)
+enum err record_check_majority(const struct record_store *s, const char *space)
 {
-    REQUIRE(client_is_virtual(s->client, s->keyring_id) ||
-                !client_call_lacks_majority(client_route(s->client, s->keyring_id)),
-            ERR_NO_QUORUM);
+    if (client_is_virtual(s->client, s->keyring_id)) {
+        struct ringkeep_record any = { .space = space };
+        return (enum err)VIRTUAL_CALL(s->client, s->keyring_id, VIRTUAL_MAJORITY, .record = &any);
+    }
+    REQUIRE(!client_call_lacks_majority(client_route(s->client, s->keyring_id)), ERR_NO_QUORUM);
     return ERR_OK;
 }
 

@@ -18,8 +18,9 @@ struct record_store {
     const uint8_t *keyring_id;
 };
 
-/* Returns ERR_NO_QUORUM if the last read has shown that a linearizable one would wait in vain. */
-enum err record_check_majority(const struct record_store *s) MUST_USE;
+/* Returns ERR_NO_QUORUM if the last read has shown that a linearizable one would wait in vain.
+ * The records' space determines which clusters of an HA group count. */
+enum err record_check_majority(const struct record_store *s, const char *space) MUST_USE;
 /* Finds an object by id. Its attributes are copied to *attributes, to which *out then points. */
 enum err record_find(const struct record_store *s,
                      const uint8_t id[ID_SIZE],

@@ -64,7 +64,7 @@ static enum err find_valid(struct gateway_mount *m,
     if (e != ERR_NOTFOUND) {
         return e;
     }
-    TRY(record_check_majority(&(struct record_store){ m->client, m->keyring_id }));
+    TRY(record_check_majority(&(struct record_store){ m->client, m->keyring_id }, SPACE_TOKEN));
     pace_misses();
     return read_valid(m, &r, RINGKEEP_LINEARIZABLE, out, expires_s);
 }

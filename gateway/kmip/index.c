@@ -11,6 +11,7 @@
 #include "base/crypt/digest.h"
 #include "client/link/internal.h"
 #include "client/link/virtual.h"
+#include "client/named/record.h"
 #include "gateway/kmip/state.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/stored/key_state.h"
@@ -314,9 +315,10 @@ static enum err follow(struct kmip_call *c)
         return ERR_OK;
     }
     TRY((enum err)ringkeep_record_list(c->client, c->keyring, stored_row(STORED_KMIP_STATE)->space,
-                                       0, on_state, NULL));
-    return (enum err)ringkeep_record_list(
-        c->client, c->keyring, stored_row(STORED_KEY_STATE)->space, 0, on_settings, NULL);
+                                       RECORD_LOCAL, on_state, NULL));
+    return (enum err)ringkeep_record_list(c->client, c->keyring,
+                                          stored_row(STORED_KEY_STATE)->space, RECORD_LOCAL,
+                                          on_settings, NULL);
 }
 
 static enum err load(struct kmip_call *c, struct entry *e)

@@ -142,6 +142,7 @@ static enum err search(struct kmip_call *c, struct search *s)
     const bool current = !skips && kmip_catch_up(c, false) == ERR_OK;
     TRY(search_owned(c, c->owner, s));
     if (s->found.size == 0 && !current) {
+        TRY(kmip_check_majority(c));
         TRY(kmip_catch_up(c, true));
         TRY(search_owned(c, c->owner, s));
     }

@@ -249,10 +249,16 @@ static enum err apply_version(struct kmip_call *c, unsigned flags, struct kmip_o
 
 /* -- records ------------------------------------------------------------------------------- */
 
+enum err kmip_check_majority(const struct kmip_call *c)
+{
+    return record_check_majority(&(struct record_store){ c->client, c->keyring }, SPACE);
+}
+
 enum err kmip_catch_up(struct kmip_call *c, bool insist)
 {
     static _Atomic uint64_t retry_at_ms;
-    if (!insist && clock_mono_ms(clock_system()) < retry_at_ms) {
+    if (!insist &&
+        (clock_mono_ms(clock_system()) < retry_at_ms || kmip_check_majority(c) != ERR_OK)) {
         return ERR_NO_QUORUM;
     }
     const enum err e = client_catch_up(c->client, c->keyring, insist ? 0 : LIMIT_KMIP_MAJORITY_MS);
@@ -358,7 +364,7 @@ enum err kmip_target(struct kmip_call *c, unsigned flags, struct kmip_object *o)
         e = kmip_by_uid(c, text, flags, o);
         /* This member may be behind another gateway's creation, so confirm the miss. */
         if (flags == 0 && e == ERR_NOTFOUND) {
-            TRY(record_check_majority(&(struct record_store){ c->client, c->keyring }));
+            TRY(kmip_check_majority(c));
             e = kmip_by_uid(c, text, RINGKEEP_LINEARIZABLE, o);
         }
     }

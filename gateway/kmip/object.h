@@ -105,6 +105,8 @@ bool kmip_is_guarded(const struct kmip_object *o);
 /* Fails unless both the gateway and the keyring allow handing out such a secret. */
 enum err kmip_may_export(struct kmip_call *c, const struct kmip_object *o) MUST_USE;
 
+/* Fails if the last read has shown that there is no majority. */
+enum err kmip_check_majority(const struct kmip_call *c) MUST_USE;
 /* Makes later reads reflect every acknowledged write. Unless `insist` is set, it soon gives up on
  * a missing majority. */
 enum err kmip_catch_up(struct kmip_call *c, bool insist) MUST_USE;

@@ -212,6 +212,8 @@ static enum err run_decrypt(struct job *j)
         return fail(j, ERR_MALFORMED, "the ciphertext was not made by this plugin");
     }
     if (version > j->key->latest_version) {
+        const struct record_store store = { j->kms->mount->client, j->kms->mount->keyring_id };
+        TRY(record_check_majority(&store, RECORD_SPACE_KEYS));
         TRY(load_key(j, RINGKEEP_LINEARIZABLE));
     }
     TRY(decrypt(j, version, buf_bytes(&sealed)));

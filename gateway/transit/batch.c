@@ -67,6 +67,16 @@ static void on_done(void *arg)
     batch_finish(arg);
 }
 
+void batch_conclude(struct batch *b)
+{
+    if (b->returned && b->unavailable == ERR_OK) {
+        finish_if_failed(b, post(b, batch_run_blocking, on_done));
+        return;
+    }
+    batch_write(b);
+    batch_finish(b);
+}
+
 static void read_request(void *arg)
 {
     struct batch *b = arg;

@@ -21,6 +21,7 @@ struct item {
     struct buf context, associated, signature;
     uint32_t wanted_version, given_version; /* to encrypt or sign with; from the input's prefix */
     bool is_hmac, decrypted, valid;
+    bool returned;             /* it is prepared, but the queue could not run it without blocking */
     bool pkcs1;                /* the request names PKCS#1 v1.5 padding */
     bool not_oaep;             /* the ciphertext has failed to decrypt as OAEP */
     uint8_t nonce[NONCE_SIZE]; /* of a convergent encryption */
@@ -40,7 +41,8 @@ struct batch {
     const struct transit_key *key; /* cached or fresh; NULL if it does not exist */
     struct cached *cached;
     struct transit_key fresh;
-    bool listed; /* the request has batch_input */
+    bool listed;   /* the request has batch_input */
+    bool returned; /* it has returned items, and blocking.c runs only those */
     bool prehashed, pss, jws;
     bool unhashed;               /* the hash algorithm is `none` */
     const struct hash_row *hash; /* NULL if the hash name is unknown */
@@ -57,6 +59,8 @@ struct batch {
 enum err batch_read_options(struct batch *b) MUST_USE;
 enum err batch_read_items(struct batch *b) MUST_USE;
 void batch_write(struct batch *b);
+/* Ends a batch that the scheduler has run, after a thread has run its returned items. Loop only. */
+void batch_conclude(struct batch *b);
 /* Frees the batch and replies, or retries once if the cached key no longer exists. Loop only. */
 void batch_finish(struct batch *b);
 

@@ -81,6 +81,9 @@ static enum err update_key(struct batch *b)
                                                c->argument[0], 0, &unchanged, NULL));
     } else if (!lacks_hmac(b) && !names_newer_version(b)) {
         return ERR_OK;
+    } else {
+        const struct record_store store = { c->mount->client, c->mount->keyring_id };
+        TRY(record_check_majority(&store, RECORD_SPACE_KEYS));
     }
     TRY(transit_key_get(c->mount, c->argument[0], RINGKEEP_LINEARIZABLE, &b->fresh));
     b->key = &b->fresh;
@@ -199,9 +202,10 @@ static enum err run(struct batch *b)
                        sizeof(b->data_key)));
     }
     for (struct item *item = b->items; item < b->items + b->count; item++) {
-        for (bool more = true; more && item_prepare(item);) {
+        bool more = b->returned ? item->returned && b->unavailable == ERR_OK : item_prepare(item);
+        while (more) {
             const enum err e = operate(item, &reused, &result);
-            more = item_complete(item, e, buf_bytes(&result));
+            more = item_complete(item, e, buf_bytes(&result)) && item_prepare(item);
         }
     }
     buf_drop(&reused.derived);

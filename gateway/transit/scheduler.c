@@ -57,8 +57,7 @@ static void finish_items(struct batch *b, size_t count)
 {
     b->finished += count;
     if (b->finished == b->count) {
-        batch_write(b);
-        batch_finish(b);
+        batch_conclude(b);
     }
 }
 
@@ -84,7 +83,10 @@ static void on_result(void *arg, const struct ringkeep_result *result)
     struct scheduler *s = item->batch->call->served->scheduler;
     s->in_flight--;
     s->in_flight_ns -= item->batch->cost_ns;
-    if (item_complete(item, (enum err)result->error, bytes_of(result->data, result->size))) {
+    if (result->error == (int)ERR_CANCELLED) { /* see client_supervise */
+        item->returned = item->batch->returned = true;
+        finish_items(item->batch, 1);
+    } else if (item_complete(item, (enum err)result->error, bytes_of(result->data, result->size))) {
         submit(s, item);
     } else {
         finish_items(item->batch, 1);

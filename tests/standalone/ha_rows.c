@@ -277,6 +277,11 @@ static int case_LOGIN_STATUS(void)
     return ringkeep_login_role(c, slot) != (fault == PENDING ? 0 : user.role);
 }
 
+static int case_MAJORITY(void)
+{
+    return (int)record_check_majority(&(struct record_store){ c, slot }, RECORD_SPACE_KEYS);
+}
+
 static int case_LOGOUT(void)
 {
     MUST(ringkeep_logout(c, slot));
