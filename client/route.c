@@ -17,11 +17,14 @@
 #include "client/link/hello.h"
 #include "client/link/internal.h"
 
+#define PROBE_MS 800u /* with LIMIT_READ_BARRIER_MS, an outage delays a listing by under 2 s */
+
 /* -- one cluster ------------------------------------------------------------------------ */
 
 struct slot_list {
     struct client_slots all; /* capacity: LIMIT_ASSIGNMENTS_PER_CLIENT */
     bool more;
+    unsigned flags; /* of the first page */
     uint64_t begun_ms;
 };
 
@@ -54,7 +57,7 @@ static enum err attempt_slots(struct client_call *call, void *arg)
         Ringkeep__Slots m = RINGKEEP__SLOTS__INIT;
         struct client_request r = { .type = FRAME_SLOTS,
                                     .message = &m,
-                                    .flags = t->all.count == 0 ? FRAME_CONFIRM : 0 };
+                                    .flags = t->all.count == 0 ? t->flags : 0 };
         m.min_index = client_call_index(call->client);
         m.has_min_index = m.min_index != 0;
         m.has_after = t->all.count > 0;
@@ -80,9 +83,10 @@ static void cache_slots(struct ringkeep_client *c, struct slot_list *t)
 }
 
 /* Refreshes one cluster's cached slot list. A timeout of 0 selects the usual call timeout. */
-static enum err refresh_slots(struct ringkeep_client *c, uint64_t timeout_ms)
+static enum err read_slots(struct ringkeep_client *c, unsigned flags, uint64_t timeout_ms)
 {
     struct slot_list t = { .all.slot = calloc(LIMIT_ASSIGNMENTS_PER_CLIENT, sizeof(*t.all.slot)),
+                           .flags = flags,
                            .begun_ms = client_now_ms() };
     if (t.all.slot == NULL) {
         return ERR_NOMEM;
@@ -99,6 +103,11 @@ static enum err refresh_slots(struct ringkeep_client *c, uint64_t timeout_ms)
     client_slots_save(c, &t.all);
     cache_slots(c, &t);
     return ERR_OK;
+}
+
+static enum err refresh_slots(struct ringkeep_client *c, uint64_t timeout_ms)
+{
+    return read_slots(c, FRAME_CONFIRM, timeout_ms);
 }
 
 /* -- all clusters -- */
@@ -239,21 +248,44 @@ static enum err load_slots(struct ringkeep_client *c, bool shared, uint64_t usua
     return ERR_OK;
 }
 
+/* Refreshes slots that are known. An election, or a member that was just cut off, delays a listing
+ * although there is a majority, so it gets more time if any member answers. If that is in vain,
+ * later listings do without it until a current member has answered. */
+static enum err refresh_known(struct ringkeep_client *c)
+{
+    enum err e = refresh_slots(c, LIMIT_READ_BARRIER_MS);
+    client_lock(c);
+    const bool patient = c->current.replies >= c->slots.patient_from;
+    client_unlock(c);
+    if (e == ERR_OK || !patient || err_class_of(e) != ERR_CLASS_RETRY) {
+        return e;
+    }
+    e = read_slots(c, FRAME_LOCAL, PROBE_MS);
+    if (e == ERR_OK) {
+        e = refresh_slots(c, 0);
+    }
+    if (e != ERR_OK) {
+        client_lock(c);
+        c->slots.patient_from = c->current.replies + 1;
+        client_unlock(c);
+    }
+    return e;
+}
+
 static enum err list_one(struct ringkeep_client *c, enum client_listing how, bool several)
 {
     const bool knows = knows_slots(c);
-    uint64_t timeout_ms = 0;
-    if (several || (knows && how != LISTING_CURRENT)) {
-        timeout_ms = knows ? LIMIT_READ_BARRIER_MS : LIMIT_CONNECT_MS;
+    const uint64_t timeout_ms = several ? LIMIT_CONNECT_MS : 0;
+    if (knows && (several || how != LISTING_CURRENT)) {
+        return refresh_known(c);
     }
-    if (knows || how == LISTING_CURRENT) {
+    if (how == LISTING_CURRENT) {
         return refresh_slots(c, timeout_ms);
     }
     return load_slots(c, how == LISTING_SHARED, timeout_ms);
 }
 
-/* If one of several clusters is unreachable, its known slots are listed, and it delays the
- * application by at most the connect timeout. */
+/* If one of several clusters is unreachable, its known slots are listed. */
 int client_list_slots(struct ringkeep_client *c,
                       enum client_listing how,
                       struct ringkeep_slot *out,

@@ -222,10 +222,16 @@ static enum err settle(struct request *r, const struct core_reply *core)
     return ERR_OK;
 }
 
+static void look_again(struct request *r)
+{
+    r->record_shown = false; /* the record may be newer now */
+    dispatch_again(r);
+}
+
 static void on_result(struct request *r, enum err e, const struct core_reply *core)
 {
-    /* On a secure channel, each retry is a new request, which would be confirmed again. */
-    if (e == ERR_MODULE_ABSENT && !r->session.stc && current_confirms(r, dispatch_again)) {
+    /* On a secure channel, the client repeats the call with FRAME_CONFIRM. */
+    if (e == ERR_MODULE_ABSENT && !r->session.stc && current_confirms(r, look_again)) {
         return;
     }
     if (e == ERR_OK) {

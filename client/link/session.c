@@ -421,6 +421,11 @@ bool client_session_again(struct client_call *call, enum err *e)
     if (*e == ERR_TOO_OLD) {
         return renew(call, r);
     }
+    /* A secure channel hides this error from the daemon, which therefore has not confirmed it. */
+    if (*e == ERR_MODULE_ABSENT && r->type == FRAME_MODULE_CALL && c->config.stc && r->flags == 0) {
+        r->flags = FRAME_CONFIRM;
+        return true;
+    }
     if (r->keyring_id == NULL || r->reply == NULL ||
         (*e != ERR_LOGIN_REQUIRED && *e != ERR_TICKET_EXPIRED &&
          (*e != ERR_STC_CHANNEL || t->conn->broken))) {

@@ -86,6 +86,7 @@ struct client_slots {
     size_t count;
     bool unconfirmed;        /* an earlier process got this list */
     uint64_t quiet_until_ms; /* the cluster did not answer: omit optional requests until then */
+    uint64_t patient_from;   /* value of client_current.replies from which a listing waits long */
 };
 
 struct ringkeep_client {
