@@ -3,8 +3,10 @@
  * at once while there is none (docs/internals/replication.md 30). Loop thread. */
 #include "appliance/command/access.h"
 #include "appliance/command/request.h"
+#include "keyring/store/query.h"
 
 #include <admin.pb-c.h>
+#include <command.pb-c.h>
 
 static void on_caught_up(void *arg, enum err e, uint64_t index)
 {
@@ -24,12 +26,44 @@ static void confirm(struct admin_request *r, admin_cb next, replica_index_cb cb)
     }
 }
 
+static enum err raise_limit(void *arg, struct bytes key, const Ringkeep__KeyringRow *row)
+{
+    uint32_t *hours = arg;
+    (void)key;
+    if (row->has_max_stale && row->max_stale > *hours) {
+        *hours = row->max_stale;
+    }
+    return ERR_OK;
+}
+
+/* A revoked token cannot be told from a valid one here, so accounts follow the rule for clients.
+ * Their limit is the highest max_stale, so that a member can be examined while it serves keys. */
+static enum err check_accounts_are_current(const struct appliance *a)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    const uint64_t stale_s = cluster_stale_s(a->cluster);
+    uint32_t hours = LIMIT_MAX_STALE_H;
+    REQUIRE(cluster_currency(a->cluster) != CLUSTER_BEHIND, ERR_BEHIND);
+    if (stale_s > (uint64_t)hours * 3600u) {
+        TRY(store_view_open(a->store, &view));
+        TRY(query_each_keyring(view, bytes_of(NULL, 0), raise_limit, &hours));
+    }
+    REQUIRE(hours == LIMIT_STALE_FOR_EVER || stale_s <= (uint64_t)hours * 3600u, ERR_STALE);
+    return ERR_OK;
+}
+
 void admin_catch_up(struct admin_request *r, admin_cb next)
 {
     const Ringkeep__AdminRequest *m = r->message;
     char text[256];
-    if ((r->row->state >= CORE_MEMBER && m->n_arguments > 0) ||
-        access_check(r->a->store, r->who, r->row, text, sizeof text) != ERR_OK) {
+    enum err e = ERR_OK;
+    if (r->who->kind == ADMIN_HTTPS && !admin_is_root(r->who)) {
+        e = check_accounts_are_current(r->a);
+    }
+    if (e != ERR_OK) {
+        admin_fail(r, e, NULL);
+    } else if ((r->row->state >= CORE_MEMBER && m->n_arguments > 0) ||
+               access_check(r->a->store, r->who, r->row, text, sizeof text) != ERR_OK) {
         confirm(r, next, on_caught_up);
     } else {
         next(r);

@@ -153,7 +153,7 @@ void admin_fail(struct admin_request *r, enum err e, const char *text)
 {
     char sentence[LIMIT_ERROR_TEXT];
     const char *cause = NULL;
-    if (e == ERR_NOTFOUND && r->outdated) {
+    if ((e == ERR_NOTFOUND || e == ERR_MODULE_ABSENT) && r->outdated) {
         e = ERR_BEHIND;
         text = NULL;
     }

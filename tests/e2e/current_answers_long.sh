@@ -40,6 +40,9 @@ t "every application finds a new key" shared kept
 t "every application finds a second key" shared gone
 t "an account is created" as_po account create mia monitor
 account=$(new_token mia)
+t "a second account is created" as_po account create leaver monitor
+revoked=$(new_token leaver)
+t "its token works at m3" responds 200 m3 api/v1/status "$revoked"
 
 vault() { curl -sS -m 30 --cacert "$DIR/gateway/ca.crt" -H "X-Vault-Token: $VAULT_TOKEN" "$@"; }
 second_responds() { is "$(vault -o /dev/null -w '%{http_code}' "$SECOND_ADDR/v1/$2")" "$1"; }
@@ -73,7 +76,10 @@ t "m3 is not ready" responds 503 m3 ready
 t "m1 is ready" responds 200 m1 ready
 t "m1 reports that m3 is behind" status_has m1 'its data may be out of date'
 t "REST lists nothing at m3" responds 503 m3 api/v1/keyring/list "$account"
-t "it still shows its status" responds 200 m3 api/v1/status "$account"
+t "an account is deleted" as_po account delete leaver
+t "m1 refuses its token" responds 401 m1 api/v1/status "$revoked"
+t "m3 does not overrule that" responds 503 m3 api/v1/status "$revoked"
+t "m3 still shows its status to a local operator" status_has m3 'its data may be out of date'
 t "it does not call a new token unknown" responds 503 m3 api/v1/status "$(new_token mia)"
 t "a keyring is created" admin m1 keyring create other --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)"
 t "m3 does not call it missing" refused_text 3 'use another member' admin m3 keyring show other
@@ -86,6 +92,7 @@ t "m1 and m2 are paused" signal_peers STOP
 t "without a majority, a search is answered" says near False find absent
 t "keys work, and searches do not wait" says near 0 slow_rounds kept 8
 t "m3 stays ready" responds 200 m3 ready
+t "REST shows its status" responds 200 m3 api/v1/status "$account"
 t "the gateway reads a key" second_responds 200 transit/keys/signer
 VAULT_TOKEN=$child t "it cannot confirm that a token is unknown" second_responds 503 auth/token/lookup-self
 t "m1 and m2 resume" signal_peers CONT

@@ -405,6 +405,38 @@ Test(accounts, a_role_change_or_account_deletion_applies_to_open_connections, .t
     (void)close(alice);
 }
 
+static void allow_two_days(void *message)
+{
+    Ringkeep__KeyringPut *m = message;
+    m->has_max_stale = 1;
+    m->max_stale = 48;
+}
+
+Test(accounts,
+     a_stale_member_serves_https_only_without_a_current_peer_and_within_max_stale,
+     .timeout = 60)
+{
+    FIXTURE;
+    EXPECT(ERR_OK, "account create", "account", "alice", "role", "monitor");
+    k->stale_s = 49 * 3600;
+    EXPECT(ERR_OK, "whoami", NULL); /* as root */
+    become(k, "alice");
+    k->stale_s = 24 * 3600;
+    k->peers = true;
+    EXPECT(ERR_BEHIND, "status", NULL);
+    k->peers = false;
+    EXPECT(ERR_OK, "status", NULL);
+    k->stale_s++;
+    EXPECT(ERR_STALE, "status", NULL);
+    sample_no_request(&k->f.sample);
+    k->f.sample.edit = allow_two_days;
+    sample_keyring_put(&k->f.command, &k->f.sample, 2, "two", 1, 1);
+    fixture_apply_command(k);
+    EXPECT(ERR_OK, "status", NULL);
+    k->stale_s = 48 * 3600 + 1;
+    EXPECT(ERR_STALE, "status", NULL);
+}
+
 Test(accounts, an_account_has_a_connection_limit_that_does_not_block_root, .timeout = 60)
 {
     FIXTURE;
