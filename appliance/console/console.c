@@ -171,6 +171,16 @@ static json_t *read_query(const char *query)
     return json_incref(object);
 }
 
+bool console_seeks_account(const struct http_request *r)
+{
+    const struct rest_visit *v = r->user;
+    if (v->route == NULL || v->route->handler != console_sign_in || r->body_size == 0) {
+        return false;
+    }
+    json_auto_t *in = json_loadb((const char *)r->body, r->body_size, 0, NULL);
+    return json_object_get(in, "flow") != NULL || json_is_true(json_object_get(in, "certificate"));
+}
+
 void console_request(struct console *c, struct http_request *r)
 {
     const struct rest_visit *v = r->user;

@@ -27,6 +27,9 @@ bool console_route_head(struct console *c,
                         bool plain,
                         struct rest_head *h,
                         struct admin_who *session);
+/* Whether the routed request signs in with a credential that another member may just have stored.
+ */
+bool console_seeks_account(const struct http_request *r);
 void console_request(struct console *c, struct http_request *r);
 /* Fails the requests whose deadline has passed. `c` may be NULL. */
 void console_expire(struct console *c, uint64_t now_ms);

@@ -270,7 +270,8 @@ void web_on_rest(void *arg, struct http_request *r)
     struct rest_answer a = { 0 };
     struct rest_call *call = NULL;
     BUF_SCOPED text = { 0 };
-    if (((const struct rest_visit *)r->user)->stranger) {
+    if (((const struct rest_visit *)r->user)->stranger ||
+        (w->strangers != NULL && console_seeks_account(r))) {
         strangers_hold(w->strangers, r);
         return;
     }
@@ -306,6 +307,10 @@ void web_on_stranger(void *arg, struct http_request *r, bool outdated)
     if (outdated) {
         rest_refuse(ERR_BEHIND, NULL, &a);
         send_rest(r, &a);
+        return;
+    }
+    if (((const struct rest_visit *)r->user)->route != NULL) {
+        console_request(w->console, r);
         return;
     }
     if (!admit(w, r, &h)) {

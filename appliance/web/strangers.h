@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Holds REST requests whose credentials this member does not know, until it has every write that
- * was acknowledged before them: another member may just have issued the token. Anyone can send such
- * requests, so they share one read index at a time, at a limited rate. The endpoints' connection
- * limits bound their number. */
+/* Holds REST requests whose credentials this member does not know, and sign-ins to the console,
+ * until it has every write that was acknowledged before them: another member may just have issued
+ * the token. Anyone can send such requests, so they share one read index at a time, at a limited
+ * rate. The endpoints' connection limits bound their number. */
 #ifndef RINGKEEP_APPLIANCE_WEB_STRANGERS_H
 #define RINGKEEP_APPLIANCE_WEB_STRANGERS_H
 
