@@ -4,13 +4,16 @@
 # shellcheck source=tests/lib/scale.sh
 . "${here:?}/tests/lib/scale.sh"
 
-# worker NAME CONFIG [TOKEN [MODULE]]: starts current_worker.py, which ends with this script. Do not call inside t.
-worker() {
+answering() { # answering NAME COMMAND...: starts a process for `ask`, which ends with this script
     mkfifo "$DIR/$1.out" && touch "$DIR/$1.in"
     # shellcheck disable=SC2034 # the descriptor only keeps the pipe open
     exec {out}<>"$DIR/$1.out"
-    tail -s 0.01 --pid=$$ -f "$DIR/$1.in" | RINGKEEP_CONF=$2 foreign python3 -B "$here/tests/lib/current_worker.py" \
-        "${4:-$BUILD/libringkeep-pkcs11.so}" "${3:-demo}" "$(pin demo)" >"$DIR/$1.out" &
+    tail -s 0.01 --pid=$$ -f "$DIR/$1.in" | "${@:2}" >"$DIR/$1.out" &
+}
+# worker NAME CONFIG [TOKEN [MODULE]]: starts current_worker.py. Do not call inside t.
+worker() {
+    RINGKEEP_CONF=$2 answering "$1" foreign python3 -B "$here/tests/lib/current_worker.py" \
+        "${4:-$BUILD/libringkeep-pkcs11.so}" "${3:-demo}" "$(pin demo)"
     t "the application $1 logs in" says "$1" False find absent
 }
 ask() { echo "${*:2}" >>"$DIR/$1.in" && read -r -t 30 answer <"$DIR/$1.out"; } # ask NAME FUNCTION ARGUMENT...

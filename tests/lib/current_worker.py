@@ -2,14 +2,17 @@
 """An application that stays logged in: current_worker.py MODULE TOKEN PIN_FILE.
 
 Each input line names a function of this file and its arguments. The result is one line of output."""
+import functools
+import pathlib
 import sys
 import time
-from ctypes import addressof, byref, c_ulong, create_string_buffer
+from ctypes import CDLL, addressof, byref, c_ulong, c_void_p, create_string_buffer
 
 from p11 import call, must, open_session
 
 CLASS, TOKEN, LABEL, SIGN, VALUE_LEN = 0, 1, 3, 0x108, 0x161
 AES_KEY_GEN, AES_CMAC, SECRET_KEY = 0x1080, 0x108A, 4
+KRCO, CU, MODULE_ABSENT, MODULE_REFUSED, MODULE_FAILED, MODULE_KEY = 6, 8, 163, 164, 165, 169
 handles = {}
 
 
@@ -66,6 +69,37 @@ def slots() -> int:
     number = c_ulong()
     must("GetSlotList", 1, None, byref(number))
     return number.value
+
+
+@functools.cache
+def library() -> tuple:
+    """The C library, a client that stays logged in, and its first keyring."""
+    lib = CDLL(str(pathlib.Path(sys.argv[1]).with_name("libringkeep.so.0")))
+    client, slot = c_void_p(), create_string_buffer(64)
+    assert not lib.ringkeep_open(None, byref(client), byref(c_void_p())), "the client does not open"
+    assert not lib.ringkeep_slots(client, slot, c_ulong(1), byref(c_ulong())), "there is no slot"
+    assert logs_in((lib, client, slot.raw[8:24]), KRCO, sys.argv[3]), "the login fails"
+    return lib, client, slot.raw[8:24]
+
+
+def logs_in(opened: tuple, role: int, pin_file: str) -> bool:
+    lib, client, keyring = opened
+    password = pathlib.Path(pin_file).read_bytes().rstrip(b"\n")
+    lib.ringkeep_logout(client, keyring)
+    return not lib.ringkeep_login(client, keyring, role, password, c_ulong(len(password)))
+
+
+def has_crypto_user(pin_file: str) -> bool:
+    return logs_in(library(), CU, pin_file)
+
+
+def has_module(module: str) -> bool:
+    """Calls it without a key or input, which the module itself may refuse."""
+    lib, client, keyring = library()
+    text = create_string_buffer(module.encode())
+    code = lib.ringkeep_module_call(client, keyring, (c_ulong * 7)(addressof(text)), create_string_buffer(256), byref(c_ulong(256)))
+    assert code in (0, MODULE_ABSENT, MODULE_REFUSED, MODULE_FAILED, MODULE_KEY), f"error {code}"
+    return code != MODULE_ABSENT
 
 
 def slow_rounds(label: str, seconds: str) -> int:

@@ -21,4 +21,16 @@ both_up() { # both_up NAME PORT [LINE...]: starts a gateway with KMS, and shared
         kmip_certify "$1" && printf '%s\n' "${@:3}"
     } >>"$DIR/$1/gateway.conf" && gateway_up "$1" "$2"
 }
+# These two need the library current.sh. Do not call them inside t.
+gateway_worker() { # gateway_worker NAME GATEWAY
+    answering "$1" /usr/bin/python3 -B -W ignore "$here/tests/e2e/gateway_worker.py" - "$2" "$2"
+    t "the gateway's client $1 connects" says "$1" 403 unknown_token
+}
+misses_do_not_wait() { # misses_do_not_wait NAME: for a gateway without a majority
+    t "an unknown named key fails at once" says "$1" 503 promptly status transit/keys/absent
+    t "an unknown token fails at once" says "$1" 503 promptly unknown_token
+    t "an empty Locate by name fails at once" says "$1" GENERAL_FAILURE promptly locate name absent
+    t "an empty Locate by group fails at once" says "$1" GENERAL_FAILURE promptly locate group absent
+    t "an unknown KMIP identifier fails at once" says "$1" GENERAL_FAILURE promptly exists absent
+}
 rules() { /usr/bin/python3 -B -W ignore "$here/tests/e2e/$1_rules.py" "${@:2}" || e2e_failed=1; }
