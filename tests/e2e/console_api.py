@@ -442,8 +442,10 @@ def degraded():
 
 def critical():
     root = signed_in()
-    view = until(lambda: (v := root.ask("/console/overview"))["level"] == "CRITICAL" and v)
-    check([p["severity"] for p in view["problems"]] == ["critical"] * 2, "without a quorum one can sign in and see why", view)
+    view = until(lambda: (v := root.ask("/console/overview"))["level"] == "CRITICAL" and len(v["problems"]) > 2 and v)
+    problems = sorted((p["severity"], p["text"].split(":")[0]) for p in view["problems"])
+    expected = ["m1 cannot serve every key", "m2 does not answer", "m3 does not answer"]
+    check(problems == [("critical", text) for text in expected], "without a quorum one can sign in and see why", view)
     page = root.ask("/console/list/client/list")
     check("stale" in page.get("as_of", "") and page["all"] == int(os.environ["CLIENTS"]), "without a quorum, lists are marked as possibly stale", page)
 
