@@ -42,14 +42,25 @@ members() {
     find "$DIR" -maxdepth 1 -type d -name 'm[0-9]*' -printf '%f\n' 2>/dev/null | sort -V
 }
 
+# Prints the pids that hold a lock on this directory's inode number, on any file system.
+lock_holders() {
+    local inode
+    inode=$(stat -L -c %i "$1") && awk -v file=":$inode\$" '$2 == "FLOCK" && $6 ~ file { print $5 }' /proc/locks
+}
+
 # Prints the pid of a member's launcher, or fails if it is not running.
 member_pid() {
-    local pid
-    pid=$(cat "$DIR/$1/run.pid" 2>/dev/null) || return 1
-    [ -n "$pid" ] && [ "$(cat "/proc/$pid/comm" 2>/dev/null)" = ringkeep-run ] || return 1
-    # A stale pid file may name another directory's launcher.
-    tr '\0' ' ' <"/proc/$pid/cmdline" | grep -q -- "--dir $DIR/$1 " || return 1
-    printf '%s\n' "$pid"
+    local pid pids
+    # On a full disk, run.pid is empty or missing, but the launcher still locks its directory.
+    pids=$(grep -s . "$DIR/$1/run.pid" || lock_holders "$DIR/$1" 2>/dev/null) || return 1
+    for pid in $pids; do
+        [ "$(cat "/proc/$pid/comm" 2>/dev/null)" = ringkeep-run ] || continue
+        # A stale pid file may name another directory's launcher.
+        tr '\0' ' ' <"/proc/$pid/cmdline" | grep -q -- "--dir $DIR/$1 " || continue
+        printf '%s\n' "$pid"
+        return 0
+    done
+    return 1
 }
 
 # Whether a core may lock its 384 MiB, by its limit or by CAP_IPC_LOCK, which has no effect in a user namespace.

@@ -113,9 +113,9 @@ static void answer(struct admin_request *r, const struct cluster_member *members
     admin_number(r, "confirmed", confirmed);
     admin_number(r, "members", count);
     if (confirmed < count) {
-        admin_text(
-            r, "next",
-            "find out why the other members are cut off, or remove them: see ringkeep member list");
+        admin_text(r, "next",
+                   "find out why the other members have not confirmed, or remove them: see "
+                   "ringkeep status");
     }
     admin_done(r);
 }

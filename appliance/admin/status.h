@@ -14,6 +14,7 @@
 struct status_tally {
     unsigned voters, alive, behind; /* all voters, live voters, and live voters in quarantine */
     unsigned standbys;
+    bool is_copy;               /* this process is a duplicate of a running member */
     char voter[LIMIT_NAME + 1]; /* the name of any one voter */
     uint32_t newest;            /* the highest cluster version that a member supports */
     char old[STATUS_NAMES];     /* members that do not support `newest` */

@@ -312,6 +312,7 @@ void status_put_members(struct admin_request *r, struct status_tally *t)
         if (!voter && !m->non_voting) {
             t->standbys++;
         }
+        t->is_copy = t->is_copy || m->network.is_copy;
         note_problem(t, m);
         if (voter) {
             memcpy(t->voter, m->name, sizeof t->voter);

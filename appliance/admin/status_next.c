@@ -412,7 +412,11 @@ static void put_next_service(struct admin_request *r, uint32_t fault)
         admin_text(r, "next",
                    "this member's disk is not responding: check its volumes and the kernel's log; "
                    "the member returns by itself when the disk does");
-    } else if (fault == SERVICE_LOGIN_KEYS || fault == SERVICE_BEHIND || fault == SERVICE_LEADER) {
+    } else if (fault == SERVICE_BEHIND) {
+        admin_text(r, "next",
+                   "this member may lack recent changes, and catches up only while it reaches a "
+                   "majority and has disk space: if this lasts, check both, and read its log");
+    } else if (fault == SERVICE_LOGIN_KEYS || fault == SERVICE_LEADER) {
         admin_text(r, "next",
                    "this member is catching up with the others: keep a majority unsealed and "
                    "reachable; if this lasts, check the network and read this member's log");
@@ -445,6 +449,9 @@ static void put_next_tpm(struct admin_request *r, enum tpm_binding binding)
 
 void status_put_next(struct admin_request *r, const struct status_tally *t)
 {
+    if (t->is_copy) {
+        return; /* status_put_network says to stop it; a recovery here would split the cluster */
+    }
     const struct launcher_report launcher = launcher_report_read();
     put_next_restarting(r, launcher.restarting);
     put_next_disks(r);

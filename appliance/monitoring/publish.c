@@ -23,6 +23,18 @@
 
 #include <command.pb-c.h>
 
+static bool is_copy(const struct appliance *a)
+{
+    struct cluster_member members[LIMIT_MEMBERS];
+    const unsigned count = cluster_members(a->cluster, members, LIMIT_MEMBERS);
+    for (unsigned i = 0; i < count; i++) {
+        if (members[i].network.is_copy) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static const char *core_unready(const struct appliance *a)
 {
     if (!core_port_answering(a->port)) {
@@ -39,6 +51,12 @@ static const char *core_unready(const struct appliance *a)
     }
     if (appliance_state(a) == CORE_AUTHORIZED) {
         return NULL;
+    }
+    if (appliance_state(a) < CORE_MEMBER) {
+        return "the core does not have the cluster's keys: see ringkeep status";
+    }
+    if (is_copy(a)) {
+        return "this is a copy of a running member: stop it";
     }
     return "not authorized: ringkeep cluster unseal";
 }

@@ -91,7 +91,8 @@ static const struct advice advices[] = {
     { ERR_DAMAGED, "use another member until it has fetched their state (see ringkeep status)" },
     { ERR_DOUBT, "start the members that are down, or run ringkeep check on each member (see "
                  "ringkeep status)" },
-    { ERR_RELEASE, "upgrade the members that ringkeep status lists" },
+    { ERR_RELEASE, "upgrade the members that ringkeep status lists; if it says that the cluster "
+                   "version is held, this feature waits for ringkeep cluster finalize" },
     { ERR_ALGORITHM, "use another member, or upgrade this one to OpenSSL 3.5 (Debian 13)" },
     { ERR_ABILITY, "upgrade the members that ringkeep status lists to OpenSSL 3.5 (Debian 13)" },
     { ERR_UNINITIALISED, "run ringkeep init on this member" },

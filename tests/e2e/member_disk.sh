@@ -54,7 +54,8 @@ fill_inodes() {
     is "$(stat -f -c %d "$disk")" 0
 }
 free_disk() { rm "$disk"/filler*; }
-joins() { become_healthy m1 m2 m3 && is "$(member_pid m3)" "$launched"; }
+joins() { become_healthy m1 m2 m3 && is "$(cat "$disk/run.pid")" "$launched"; }
+found_without_file() { test ! -s "$disk/run.pid" && is "$(member_pid m3)" "$launched"; }
 t "m3 gets a disk of its own" make_disk
 mountpoint -q "$disk" || e2e_finish
 CONSOLE=1 t "three members are up" up
@@ -89,6 +90,7 @@ for lock in "$disk"/store/*/lock.mdb; do fallocate -p -l 1M "$lock"; done # spar
 t "the disk has no space" fill_space
 launch
 t "status says why the member waits" come_to_report 'is full: free disk space' m3
+t "the scripts find a launcher whose run.pid is empty" found_without_file
 t "the others write meanwhile" make_key meanwhile
 free_disk
 t "the member joins by itself once there is space" joins
@@ -97,6 +99,7 @@ halt
 t "the disk has no inodes" fill_inodes
 launch
 t "the launcher says why it waits" says 'the disk is full: free space or inodes'
+t "the scripts find a launcher without a run.pid" found_without_file
 halt
 t "a waiting launcher stops in good order" is $? 0
 launch

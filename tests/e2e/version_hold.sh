@@ -20,6 +20,8 @@ t "the hold is not listed as a role" prints_no cluster-version-hold admin m1 acc
 t "no account can have it as a role" refused_text 2 'reserved for the hold' po m1 account create rita cluster-version-hold
 t "it cannot be deleted as a role" refused_text 2 'cluster finalize' po m1 account delete-role cluster-version-hold
 t "a dry run names both versions" refused_text 0 "from $was to $((was + 1))" admin m1 cluster finalize --dry-run
+t "a client is registered" po m1 client register web --out "$DIR/web"
+t "a feature that waits names the hold" refused_text 1 'is held.*cluster finalize' po m1 keyring assign demo web --role krco
 t "a key is made during the hold" make_key held
 BIN=$older t "the member is rolled back" restart_alone
 t "it has the key" refused_text 0 held client key list demo --pin-file "$(pin demo)"
