@@ -66,7 +66,7 @@ test_with_crash() {
     bash -c '. "$0/tests/lib/e2e.sh"
         mkdir "$DIR/m1"
         "$BUILD/ringkeep-run" --dir "$DIR/m1" --bin "$BIN" $SWAP_OPTION &
-        wait_ok 10 "the launcher" member_pid m1
+        wait_ok 10 "the launcher" test -s "$DIR/m1/run.pid"
         builtin kill -ABRT $! && wait $!
         rm -r "$DIR/m1/log"
         e2e_finish' "$here"
