@@ -8,11 +8,10 @@ $(call archive,common): | $(BUILD)/tests/run/asan_options.o
 endif
 
 # The libraries that tests link. MODE=fuzz and MODE=tsan need fewer, and do not build the rest.
-UNUSED_fuzz := cluster raft-glue client-cli
+UNUSED_fuzz := client-cli
 UNUSED_tsan := gateway http client-cli client-pkcs11 appliance
-ALSO_fuzz := $(BUILD)/raft-glue/log_names.o $(BUILD)/client/cli/key/transit_file.o
+ALSO_fuzz := $(BUILD)/client/cli/key/transit_file.o
 ALSO_tsan := $(BUILD)/appliance/task/core_port.o
-ALSO_fuzz += $(addprefix $(BUILD)/cluster/,link/identity.o link/directory.o link/local_state.o join/introduction.o)
 ALL_LIBS := $(call A,$(filter-out $(UNUSED_$(MODE)),gateway appliance http cluster raft-glue keyring hsm-sim client-cli client-pkcs11 client sks proto base)) $(ALSO_$(MODE))
 
 # A second build of the core, for tests only, with hooks: PROBE, crashes and injected faults.
@@ -152,9 +151,6 @@ FUZZ_LIB := $(BUILD)/tests/fuzz/fuzz.o $(BUILD)/tests/fuzz/keymgr_world.o
 $(BUILD)/tests/fuzz/fuzz_%: $(BUILD)/tests/fuzz/fuzz_%.o $(FUZZ_LIB) $(TEST_LIB) $(ALL_LIBS)
 	$(CC) $(filter-out -fsanitize=%,$(LDFLAGS)) -fsanitize=fuzzer,address,undefined -o $@ $< $(FUZZ_LIB) \
 	  $(call group,$(TEST_LIB) $(ALL_LIBS)) $(LIBS_TEST)
-LOG_SEGMENT_O := $(addprefix $(BUILD)/raft-glue/,log_segment.o log_files.o workarounds/padding.o workarounds/payload.o)
-$(BUILD)/tests/fuzz/fuzz_log_segment: $(LOG_SEGMENT_O)
-$(BUILD)/tests/fuzz/fuzz_log_segment: private ALL_LIBS += $(LOG_SEGMENT_O)
 $(BUILD)/tests/fuzz/fuzz_log_segment: private LIBS_TEST += -fuse-ld=bfd
 # The same targets without libFuzzer, for which the product need not be compiled again.
 REPLAY := $(subst /tests/fuzz/,/tests/replay/,$(FUZZ))

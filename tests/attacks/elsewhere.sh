@@ -40,6 +40,7 @@ elsewhere_e2e() {
 }
 elsewhere_fuzz() {
     elsewhere_once fuzz-build env -u BUILD -u DIR make -s -j"$(nproc)" MODE=fuzz fuzz-build
+    [ -x "build/fuzz/tests/fuzz/$1" ] || { tail -n 30 "$DIR/once.fuzz-build"; return 1; }
     elsewhere_once "$1" env -u BUILD ONLY="$1" tests/fuzz/run.sh "${SECONDS_EACH:-5}"
     elsewhere_result "$1" "fuzz ${1#fuzz_}"
 }
