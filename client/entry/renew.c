@@ -94,7 +94,7 @@ static enum err check_crypto_user(const struct entry_store *s,
     if (e == ERR_ROLE || e == ERR_RELEASE) {
         client_text_set("a Crypto User cannot replace certificate '%s'%s; use --role krco",
                         entry_label(o, label),
-                        e == ERR_RELEASE ? " until every member is upgraded" : "");
+                        e == ERR_RELEASE ? " until the cluster's upgrade is final" : "");
     }
     REQUIRE(e == ERR_NOTFOUND || e == ERR_CONFLICT, e);
     return ERR_OK;
