@@ -71,7 +71,7 @@ for m in $(members); do step "$m returns to 0.6.0" old replace "$m"; done
 t "the version is 8" old_version_is 8
 for name in alone held; do t "0.6.0 has the data '$name'" old has_data "$name"; done
 t "0.6.0 stores more" old write_data back
-t "0.6.0 verifies the audit log" old admin m1 audit verify --check
+t "0.6.0 verifies the audit log" old admin m1 audit verify
 t "0.6.0 verifies the backup" old admin m1 backup verify "$DIR/held.rkbackup" --share "$DIR/shares/share-1.txt" --so-pin-file "$(pin so-m1)"
 t "no member had to repair anything" no_match 'repairing this member' "$DIR"/m*/log/*.log
 
@@ -85,6 +85,8 @@ t "the hold has outlasted the rollback" version_stays "8 yes"
 t "a follower finalizes" po "$(await_role follower)" cluster finalize
 t "all members have this build's version" wait_ok 10 "the version" version_is "$(command_version "$here") no"
 application_end
+# While the application writes, the log may have records that are newer than any head.
+t "0.6.0's command line finds every audit record covered by the heads" old admin m1 audit verify --check
 for name in alone held back; do t "the finalized cluster has the data '$name'" has_data "$name"; done
 t "all members have the same state" digests_agree
 e2e_finish
