@@ -27,6 +27,7 @@ while IFS='|' read -r code text line; do
 done <<'END'
 2|logs in as the weaker role|rotate web --role krco --new-pin-file manager/pin
 1|holds the password of the stronger role|rotate web --new-pin-file manager/pin
+1|holds the password of the stronger role|add second --keyring web --pin-file manager/pin
 1|another role of the keyring has the new password|rotate web --new-pin-file copied
 1|another role of the keyring has the new password|rotate manager --role krco --new-pin-file web/pin
 2|asks for a stronger role than the application has|rotate web --out edited

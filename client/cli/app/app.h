@@ -61,6 +61,10 @@ enum err app_converge(struct apply *a) MUST_USE;
 enum err app_passwords_find(struct app *app, const json_t *roles) MUST_USE;
 /* Asks for the officer's password unless it is known. */
 enum err app_passwords_need_officer(struct app *app) MUST_USE;
+/* Refuses the file `pin` of an application with a stronger role. */
+enum err app_password_check_origin(const struct app *app,
+                                   const struct cli_source *source,
+                                   const char *advice) MUST_USE;
 enum err app_password_save(struct app *app, struct app_password *p) MUST_USE;
 enum err app_password_generate(struct cli_password *out) MUST_USE;
 

@@ -3,14 +3,12 @@
  * request. */
 #include "client/cli/app/change.h"
 
-#include <libgen.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "base/crypt/crypt.h"
 #include "base/crypt/x509.h"
 #include "base/file.h"
-#include "client/config.h"
 #include "proto/answer_json.h"
 #include "proto/password.h"
 
@@ -132,24 +130,6 @@ static enum err read_present(struct change *c)
                         p);
 }
 
-/* Refuses the file `pin` of an application with a stronger role. */
-static enum err check_origin(const struct app *app, const struct cli_source *source)
-{
-    struct client_config config;
-    char real[PATH_MAX], path[CLI_PATH], why[2 * CLIENT_PATH];
-    if (source == NULL || source->file == NULL || realpath(source->file, real) == NULL ||
-        strcmp(strrchr(real, '/'), "/pin") != 0 ||
-        !app_has_file(dirname(real), "ringkeep.conf", path) ||
-        client_config_read(path, 0, &config, why, sizeof why) != ERR_OK || config.role == 0 ||
-        config.role >= app->role) {
-        return ERR_OK;
-    }
-    return cli_error(
-        app->s, ERR_REFUSED,
-        "%s holds the password of the stronger role %s; omit --new-pin-file to generate one",
-        source->file, role_name(config.role));
-}
-
 /* Without the KRCO's login, the core recognizes only a generated password as another role's
  * (hsm-sim/core/login/separation.c). A chosen one is compared with the files that are at hand. */
 static enum err check_chosen(struct change *c)
@@ -167,7 +147,8 @@ static enum err check_chosen(struct change *c)
     }
     REQUIRE(!password_same(officer, &c->passwords.next),
             cli_error(app->s, ERR_REFUSED, "the new password is the officer's; choose another"));
-    return check_origin(app, options_source(&app->s->options, "new"));
+    return app_password_check_origin(app, options_source(&app->s->options, "new"),
+                                     "omit --new-pin-file to generate one");
 }
 
 static enum err find_passwords(struct change *c)

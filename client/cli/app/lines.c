@@ -38,10 +38,11 @@
 
 /* The two ways in which OpenSSL reaches a PKCS#11 module. */
 struct adapter {
-    const char *package, *variable, *options, *nginx;
+    const char *package, *variable, *options, *nginx, *limit;
 };
 static const struct adapter engine = {
     .package = "libengine-pkcs11-openssl",
+    .limit = "# The engine finds no keys in a keyring that also holds an Ed25519 key.\n",
     .variable = "PKCS11_MODULE_PATH",
     .options = "-engine pkcs11 -keyform engine",
     .nginx = NGINX_BEGIN "# Put @N.pem beside nginx.conf, and add at the top of that file:\n"
@@ -284,7 +285,11 @@ static void put_lines(const struct app *app, FILE *out)
         (void)fprintf(out, "# KEY stands for a key's label; --key LABEL %s.\n",
                       command_is(app->s->command, "app add") ? "creates one" : "fills it in");
     }
-    expand(app, directory, text_of(&app->s->options), out);
+    const char *text = text_of(&app->s->options);
+    if (app->s->options.keyring != NULL && adapter()->limit != NULL && strstr(text, "@P") != NULL) {
+        (void)fputs(adapter()->limit, out);
+    }
+    expand(app, directory, text, out);
 }
 
 json_t *app_lines(const struct app *app)

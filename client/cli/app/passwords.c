@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds, generates and saves the passwords of an application and of its keyring's officer. */
+#include <libgen.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/crypt/crypt.h"
 #include "client/cli/app/app.h"
+#include "client/config.h"
 #include "proto/password.h"
 
 enum err app_password_generate(struct cli_password *out)
@@ -77,10 +80,29 @@ static enum err find_officer(struct app *app, const json_t *roles)
 
 /* -- the application -- */
 
+enum err app_password_check_origin(const struct app *app,
+                                   const struct cli_source *source,
+                                   const char *advice)
+{
+    struct client_config config;
+    char real[PATH_MAX], path[CLI_PATH], why[2 * CLIENT_PATH];
+    if (source == NULL || source->file == NULL || realpath(source->file, real) == NULL ||
+        strcmp(strrchr(real, '/'), "/pin") != 0 ||
+        !app_has_file(dirname(real), "ringkeep.conf", path) ||
+        client_config_read(path, 0, &config, why, sizeof why) != ERR_OK || config.role == 0 ||
+        config.role >= app->role) {
+        return ERR_OK;
+    }
+    return cli_error(app->s, ERR_REFUSED, "%s holds the password of the stronger role %s; %s",
+                     source->file, role_name(config.role), advice);
+}
+
 static enum err take_given(struct app *app)
 {
     PASSWORD_SCOPED given = { .size = 0 };
     struct app_password *p = &app->user;
+    TRY(app_password_check_origin(app, options_source(&app->s->options, ""),
+                                  "give that of the application's own role, or add --role"));
     TRY(password_get(app->s, "", "Password of the application's role", false, &given));
     if (p->saved && !password_same(&p->value, &given)) {
         return cli_error(
@@ -136,10 +158,11 @@ enum err app_passwords_find(struct app *app, const json_t *roles)
         TRY(app_passwords_need_officer(app));
     }
     if (app->role != ROLE_KRCO && user->size > 0 && password_same(user, officer)) {
-        return cli_error(app->s, ERR_REFUSED,
-                         "the application would hold the officer's password; move %s away and omit "
-                         "--pin-file, or add --role krco",
-                         app->user.file);
+        return cli_error(
+            app->s, ERR_REFUSED,
+            "the application would hold the officer's password; %s %s, or add --role krco",
+            app->user.saved ? "omit --pin-file and move away" : "omit",
+            app->user.saved ? app->user.file : "--pin-file");
     }
     return ERR_OK;
 }
