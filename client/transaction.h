@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Makes several writes to one keyring or HA group take effect entirely or not at all.
+ *
+ * `build` makes the ordinary calls that create, clone, insert, change, destroy or undelete objects,
+ * and that put or delete records. One member's core checks each, and the member stages the result.
+ * Then one Raft command applies them in order. Writes of other threads, to other keyrings, and of
+ * other kinds take effect at once. While writes are staged:
+ *
+ * - A write fails at once if the core refuses it, or with ERR_EXISTS, ERR_NOTFOUND or ERR_CONFLICT.
+ *   It is then left out, and `build` may continue. Quotas and claims are checked at the end.
+ * - Conditions refer to the keyring as it was before. ringkeep_record_put therefore leaves the
+ *   caller's revision as it is, and that remains the right guard for later writes.
+ * - An object is written once, except that its id can be used again after its destruction.
+ * - Callbacks receive the attributes of new objects, but no valid handle. record_find sees the
+ *   staged writes, and all other reads and uses see only what is stored.
+ * - A new version inherits guards only through a key record that is already stored.
+ *
+ * Below cluster version 9, and if the writes exceed one command, `mark` runs and then `build`,
+ * whose writes take effect one by one. Their order must be safe for that case too. */
+#ifndef RINGKEEP_CLIENT_TRANSACTION_H
+#define RINGKEEP_CLIENT_TRANSACTION_H
+
+#include "client/named/record.h"
+
+struct transaction {
+    struct record_store store;
+    /* Runs again if a member fails or the writes prove too large, so it must start from the same
+     * state each time. Obtain approvals (client/guard.h) beforehand, and keep them across conflicts.
+     */
+    enum err (*build)(void *arg);
+    /* Optional, and only for single writes. `mark` records that the key is unfinished. `undo`
+     * cleans up after `build` was refused, unless by a conflict; the refusal's text is kept. */
+    enum err (*mark)(void *arg);
+    enum err (*undo)(void *arg);
+    void *arg;
+    size_t objects;                 /* how many it writes, if known; saves a hopeless attempt */
+    struct ringkeep_record *record; /* optional: the one that `build` passes to a put, and whose
+                                     * revision is wanted afterwards */
+};
+
+/* ERR_CONFLICT means that a condition failed, or that another caller changed one of the objects:
+ * read again and repeat. After any error but ERR_UNKNOWN_OUTCOME, no staged write has taken effect.
+ * Inside another transaction on the same store, the writes join that one. */
+enum err transaction_run(const struct transaction *t) MUST_USE;
+
+/* Whether this thread's writes to the store are being staged. */
+bool transaction_is_staging(const struct record_store *s);
+/* For `build`: ERR_CONFLICT unless the object exists, or is absent, as stated. Staged writes then
+ * take effect only if it has not been created, replaced or destroyed since. */
+enum err transaction_require(const struct record_store *s,
+                             const uint8_t id[ID_SIZE],
+                             bool exists) MUST_USE;
+
+#endif
