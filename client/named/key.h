@@ -84,6 +84,8 @@ bool named_try_conflict_copies(const struct record_store *s,
                                named_attempt_cb attempt,
                                void *arg);
 bool named_is_usable(const struct named_key *k);
+/* ERR_WRONG_STATE, with advice, for a key with KEY_RETURNING that is not being deleted. */
+enum err named_check_not_returning(const struct named_key *k) MUST_USE;
 /* Moves *k to the heap, unless out is NULL. */
 enum err named_move_to_heap(struct named_key *k, struct ringkeep_named **out) MUST_USE;
 struct ringkeep_record named_record(const struct named_key *k);

@@ -23,6 +23,16 @@ bool named_is_usable(const struct named_key *k)
     return k->shown.latest_version > 0 && !k->deleting && !named_has(&k->shown, KEY_IMPORTING);
 }
 
+enum err named_check_not_returning(const struct named_key *k)
+{
+    if (named_has(&k->shown, KEY_RETURNING) && !k->deleting) {
+        client_text_set("a key with this name is being undeleted, copied or restored; if that was "
+                        "interrupted, repeat the command");
+        return ERR_WRONG_STATE;
+    }
+    return ERR_OK;
+}
+
 static uint64_t class_of(const struct ringkeep_object *o)
 {
     uint64_t class = CKO_DATA;

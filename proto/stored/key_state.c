@@ -73,7 +73,8 @@ enum err key_state_decode(struct bytes value, struct key_state *out)
     if (value.size < HEAD) {
         return ERR_BAD_CONTENT;
     }
-    if (get_u16(head + AT_FORMAT) != FORMAT || get_u16(head + AT_FLAGS) > KEY_FLAGS_ALL) {
+    if (get_u16(head + AT_FORMAT) != FORMAT ||
+        (get_u16(head + AT_FLAGS) & (KEY_IMPORTING | KEY_RETURNING)) == KEY_RETURNING) {
         return ERR_UNSUPPORTED;
     }
     *out = (struct key_state){ .flags = get_u16(head + AT_FLAGS),
@@ -98,6 +99,14 @@ enum err key_state_decode(struct bytes value, struct key_state *out)
     }
     REQUIRE(get_u32(head + AT_ZERO) == 0 && is_consistent(out), ERR_BAD_CONTENT);
     return ERR_OK;
+}
+
+enum err key_state_mark_returning(struct bytes value, struct buf *out)
+{
+    struct key_state k;
+    TRY(key_state_decode(value, &k));
+    k.flags |= KEY_IMPORTING | KEY_RETURNING;
+    return key_state_encode(&k, out);
 }
 
 const char *key_state_problem(const struct key_state *k)

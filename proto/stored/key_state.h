@@ -9,7 +9,7 @@
  *   2       u16 flags from bit 0: deletion allowed, derived, imported, exportable, encrypts,
  *           signs, pair, being deleted, version 1 lacks its HMAC secret; from bit 9, which 0.4.0
  *           refuses: being imported, no rotation, convergent, decrypts only, counter KDF,
- *           derives Ed25519 keys
+ *           derives Ed25519 keys; bit 15, which 0.6.0 refuses: returning
  *   4       u32 `CKK_` type, u32 size of a secret key
  *   12      u32 each: latest version, oldest undestroyed version; minimum decryption, encryption
  *           and available version
@@ -52,7 +52,9 @@ enum key_flag {
     KEY_DECRYPTS_ONLY = 1 << 12, /* convergent by an earlier scheme */
     KEY_COUNTER_KDF = 1 << 13,
     KEY_DERIVES_PAIRS = 1 << 14,
-    KEY_FLAGS_ALL = (1 << 15) - 1,
+    /* Only with KEY_IMPORTING: the versions come from an undeletion, a copy or a restore. They may
+     * be the only copy, so nothing removes them unasked. Release 0.6.0 leaves such a key alone. */
+    KEY_RETURNING = 1 << 15,
     /* Requests mean for this key what they mean in OpenBao. Stored apart from the others, where
      * earlier releases keep it as padding. */
     KEY_FROM_VAULT = 1 << 16
@@ -73,6 +75,8 @@ struct key_state {
 enum err key_state_decode(struct bytes value, struct key_state *out) MUST_USE;
 /* Appends the encoded state to *out. */
 enum err key_state_encode(const struct key_state *k, struct buf *out) MUST_USE;
+/* Appends the record that stands for this one while its key arrives in several writes. */
+enum err key_state_mark_returning(struct bytes value, struct buf *out) MUST_USE;
 /* Returns why the minimum versions or the rotation period are invalid, or NULL. */
 const char *key_state_problem(const struct key_state *k);
 /* False while the key is being created, imported or deleted. */

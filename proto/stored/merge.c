@@ -94,8 +94,8 @@ enum err key_state_merge(const struct key_state *own,
     if (!key_state_is_usable(incoming)) {
         return key_state_encode(own, out);
     }
-    k.flags &=
-        (incoming->flags | ~(unsigned)KEY_LACKS_HMAC) & ~(unsigned)(KEY_DELETING | KEY_IMPORTING);
+    k.flags &= incoming->flags | ~(unsigned)KEY_LACKS_HMAC;
+    k.flags &= ~(unsigned)(KEY_DELETING | KEY_IMPORTING | KEY_RETURNING);
     k.latest = MAX(own->latest, incoming->latest);
     k.rotated_s = MAX(own->rotated_s, incoming->rotated_s);
     merge_settings(&k, incoming, operation);

@@ -128,7 +128,7 @@ enum err worker_restore_inspect(struct worker *w, const struct core_request *r, 
 
 static bool is_same_key(const struct key_state *a, const struct key_state *b)
 {
-    const unsigned variable = KEY_DELETING | KEY_LACKS_HMAC | KEY_IMPORTING;
+    const unsigned variable = KEY_DELETING | KEY_LACKS_HMAC | KEY_IMPORTING | KEY_RETURNING;
     return id_equal(a->instance, b->instance) && id_equal(a->adopted, b->adopted) &&
            id_equal(a->adopted_public, b->adopted_public) &&
            (a->flags | variable) == (b->flags | variable) && a->key_type == b->key_type &&
