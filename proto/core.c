@@ -354,7 +354,8 @@ enum {
     KEYS_CLIENT = 192,
     KEYS_AUDIT = 224,
     KEYS_ANNEX = 228,
-    KEYS_END = 232
+    KEYS_COPY = 232,
+    KEYS_END = 296
 };
 
 void keymgr_keys_encode(const struct keymgr_keys *k, uint8_t out[KEYMGR_KEYS_SIZE])
@@ -375,6 +376,7 @@ void keymgr_keys_encode(const struct keymgr_keys *k, uint8_t out[KEYMGR_KEYS_SIZ
     memcpy(out + KEYS_CLIENT, k->client_spki, sizeof k->client_spki);
     put_u32(out + KEYS_AUDIT, k->audit);
     put_u32(out + KEYS_ANNEX, k->annex);
+    memcpy(out + KEYS_COPY, &k->copy, sizeof k->copy);
 }
 
 enum err keymgr_keys_decode(struct bytes b, struct keymgr_keys *out)
@@ -399,6 +401,7 @@ enum err keymgr_keys_decode(struct bytes b, struct keymgr_keys *out)
     memcpy(out->client_spki, b.data + KEYS_CLIENT, sizeof out->client_spki);
     out->audit = get_u32(b.data + KEYS_AUDIT);
     out->annex = get_u32(b.data + KEYS_ANNEX);
+    memcpy(&out->copy, b.data + KEYS_COPY, sizeof out->copy);
     return ERR_OK;
 }
 

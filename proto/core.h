@@ -273,8 +273,11 @@ struct keymgr_keys {
     uint32_t audit;          /* which uses are audited (proto/audit/audit.h) */
     uint32_t annex;          /* annex_types of the newest record seen (sks/annex.h) */
     uint64_t policies;       /* the newest record's policy_bits, limited by HSM policies */
+    struct {
+        uint8_t link[32], fingerprint[32];
+    } copy; /* for proto/key/session_copy.h; independent of the SMK, and zero without bk */
 };
-#define KEYMGR_KEYS_SIZE 256u
+#define KEYMGR_KEYS_SIZE 320u
 /* Size of the entry that KEYS returns for each older SMK that still seals objects of the keyring:
  *   SMK id 16, u64 time of its replacement, pub 32, bk 32 (zero in a public session), ck 32 */
 #define KEYMGR_PREVIOUS_KEYS 120u

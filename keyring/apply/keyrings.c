@@ -11,13 +11,15 @@
 #include "keyring/store/deleted.h"
 #include "keyring/store/changes.h"
 #include "keyring/store/command.h"
+#include "keyring/store/destroyers.h"
 #include "keyring/store/lifecycle.h"
 #include "proto/role.h"
 #include "keyring/store/tags.h"
 #include "sks/blob.h"
 
 #define SWEEP_ROWS 32u
-#define RESET_ROWS (LIMIT_RESET_OBJECTS * (TAGS_ROWS + STORE_TABLES)) /* upper bound */
+/* An upper bound. */
+#define RESET_ROWS (LIMIT_RESET_OBJECTS * (TAGS_ROWS + STORE_TABLES) + DESTROYERS_ROWS)
 #define ROLE_FIRST ROLE_KRSO
 #define ROLE_LAST ROLE_CU
 #define MAX_FAIL_LIMIT 255u

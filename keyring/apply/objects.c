@@ -13,6 +13,7 @@
 #include "keyring/store/changes.h"
 #include "keyring/store/query.h"
 #include "keyring/store/tags.h"
+#include "keyring/store/destroyers.h"
 #include "keyring/store/tombstones.h"
 #include "proto/stored/destroys.h"
 #include "sks/blob.h"
@@ -472,7 +473,8 @@ enum err apply_object_destroy(struct apply *a, const struct Ringkeep__Command *c
     ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
     ROW_SCOPED Ringkeep__ObjectRow *old = NULL;
     if (!apply_sized(destroy->keyring_id, ID_SIZE) || !apply_sized(destroy->object_id, ID_SIZE) ||
-        destroy->destroys >= DESTROYS_KINDS) {
+        destroy->destroys >= DESTROYS_KINDS ||
+        (destroy->has_destroyer && destroy->destroyer.len != sizeof(struct copy_destroyer))) {
         return ERR_MALFORMED;
     }
     TRY(rows_get_keyring(a->v, wire_bytes(destroy->keyring_id), &keyring));
@@ -500,6 +502,10 @@ enum err apply_object_destroy(struct apply *a, const struct Ringkeep__Command *c
     } else {
         const size_t value_size = destroy->has_destroys ? sizeof value : 0;
         TRY(apply_tombstone_add(a, &key, bytes_of(value, value_size)));
+    }
+    if (destroy->has_destroyer) {
+        TRY(destroyers_put(a->t, wire_bytes(destroy->keyring_id),
+                           (const struct copy_destroyer *)destroy->destroyer.data));
     }
     TRY(note_change(a, destroy->keyring_id, destroy->object_id, old->handle, 0,
                     h.kind != BLOB_PUBLIC));

@@ -138,6 +138,8 @@ void sample_client_resolve(struct buf *out,
                            uint32_t mark,
                            bool keeps);
 /* The member has open logins of this many clients to keyring 99. */
+/* An edit for a destruction: names a destroyer, whose fingerprint is the object's id. */
+void sample_with_destroyer(void *op);
 void sample_old_logins_put(struct buf *out, struct sample *s, unsigned member, unsigned count);
 void sample_key_reserve(struct buf *out,
                         struct sample *s,

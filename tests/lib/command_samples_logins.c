@@ -3,6 +3,9 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include <string.h>
+
+#include "proto/key/session_copy.h"
 #include "command.pb-c.h"
 #include "keyring/store/passwords.h"
 #include "proto/role.h"
@@ -66,4 +69,13 @@ void sample_old_logins_put(struct buf *out, struct sample *s, unsigned member, u
     m.logins = wire_array((uint8_t *)logins, count * sizeof *logins);
     sample_command(out, s, RINGKEEP__COMMAND__OP_OLD_LOGINS_PUT, &m);
     free(logins);
+}
+
+void sample_with_destroyer(void *op)
+{
+    static struct copy_destroyer destroyer = { .family = { 'F' } };
+    Ringkeep__ObjectDestroy *m = op;
+    memcpy(destroyer.fingerprint, m->object_id.data, ID_SIZE);
+    m->has_destroyer = 1;
+    m->destroyer = (ProtobufCBinaryData){ sizeof destroyer, (uint8_t *)&destroyer };
 }

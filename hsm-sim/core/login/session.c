@@ -303,6 +303,11 @@ enum err keymgr_session_keys(struct keymgr_call *call, struct keymgr_out *out)
     if (!id_equal(h->smk_id, k->smk_id)) {
         TRY(derive_keys(k, h));
     }
+    if (h->has_bk) {
+        TRY(crypt_hk(bytes_of(h->ticket.kk, CRYPT_KEY), bytes_of(NULL, 0), "session-copy",
+                     bytes_of(h->ticket.keyring_id, ID_SIZE), (uint8_t *)&keys.copy,
+                     sizeof keys.copy));
+    }
     memcpy(keys.keyring_id, h->ticket.keyring_id, ID_SIZE);
     memcpy(keys.smk_id, k->smk_id, ID_SIZE);
     memcpy(keys.pub, h->pub, sizeof keys.pub);
