@@ -51,3 +51,13 @@ enum err transaction_require(const struct record_store *s, const uint8_t id[ID_S
     REQUIRE(exists == (e == ERR_OK), ERR_CONFLICT);
     return ERR_OK;
 }
+
+enum err transaction_claim(const struct record_store *s,
+                           const uint8_t id[ID_SIZE],
+                           struct Ringkeep__WriteClaim *claim)
+{
+    (void)s;
+    (void)id;
+    (void)claim;
+    return ERR_OK;
+}

@@ -7,10 +7,10 @@
  * other kinds take effect at once. While writes are staged:
  *
  * - A write fails at once if the core refuses it, or with ERR_EXISTS, ERR_NOTFOUND or ERR_CONFLICT.
- *   It is then left out, and `build` may continue. Quotas and claims are checked at the end.
- * - Conditions refer to the keyring as it was before. ringkeep_record_put therefore leaves the
- *   caller's revision as it is, and that remains the right guard for later writes.
- * - An object is written once, except that its id can be used again after its destruction.
+ *   It is then left out, and `build` may continue. Claims are checked at the end.
+ * - Conditions and claims refer to the keyring as it was before. ringkeep_record_put therefore
+ * leaves the caller's revision as it is, and that remains the right guard for later writes.
+ * - A staged object can be changed, but not replaced or destroyed. A destroyed one's id is free.
  * - Callbacks receive the attributes of new objects, but no valid handle. record_find sees the
  *   staged writes, and all other reads and uses see only what is stored.
  * - A new version inherits guards only through a key record that is already stored.
@@ -25,7 +25,8 @@
 struct transaction {
     struct record_store store;
     /* Runs again if a member fails or the writes prove too large, so it must start from the same
-     * state each time. Obtain approvals (client/guard.h) beforehand, and keep them across conflicts.
+     * state each time. Obtain approvals (client/guard.h) beforehand, and keep them across
+     * conflicts.
      */
     enum err (*build)(void *arg);
     /* Optional, and only for single writes. `mark` records that the key is unfinished. `undo`
@@ -33,7 +34,8 @@ struct transaction {
     enum err (*mark)(void *arg);
     enum err (*undo)(void *arg);
     void *arg;
-    size_t objects;                 /* how many it writes, if known; saves a hopeless attempt */
+    bool divisible; /* too many writes are ERR_TOO_LARGE, and the caller divides them */
+    size_t objects; /* how many it writes, if known; saves a hopeless attempt */
     struct ringkeep_record *record; /* optional: the one that `build` passes to a put, and whose
                                      * revision is wanted afterwards */
 };
@@ -46,9 +48,15 @@ enum err transaction_run(const struct transaction *t) MUST_USE;
 /* Whether this thread's writes to the store are being staged. */
 bool transaction_is_staging(const struct record_store *s);
 /* For `build`: ERR_CONFLICT unless the object exists, or is absent, as stated. Staged writes then
- * take effect only if it has not been created, replaced or destroyed since. */
+ * take effect only if it has not been created, changed or destroyed since. */
 enum err transaction_require(const struct record_store *s,
                              const uint8_t id[ID_SIZE],
                              bool exists) MUST_USE;
+/* For `build`: staged writes take effect only if the claim (client/claim.h) lists every object that
+ * shares the label or CKA_ID of this stored one, including itself. Single writes check nothing. */
+struct Ringkeep__WriteClaim;
+enum err transaction_claim(const struct record_store *s,
+                           const uint8_t id[ID_SIZE],
+                           struct Ringkeep__WriteClaim *claim) MUST_USE;
 
 #endif

@@ -5,6 +5,7 @@
 #include "appliance/limits.h"
 #include "appliance/request/create.h"
 #include "proto/key/container.h"
+#include "proto/transaction.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>
@@ -41,6 +42,7 @@ static enum err add_row(void *arg, const Ringkeep__DeletedObjectRow *row)
     info->handle = deleted_order_of(row->object);
     info->deleted_s = row->deleted_s;
     info->until_s = row->until_s;
+    info->together = row->together;
     return container_list_add(&p->blobs, blob);
 }
 
@@ -50,6 +52,9 @@ static void on_described(struct request *r, enum err e, const struct core_reply 
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
     if (!request_require(r, e)) {
         return;
+    }
+    for (size_t i = 0; i < p->count && r->client->minor >= MINOR_OF_TRANSACTIONS; i++) {
+        p->info[i].has_together = p->info[i].together != 0;
     }
     reply.n_deleted = p->count;
     reply.deleted = p->pointer;

@@ -29,6 +29,8 @@ enum err apply_deleted_dispose(struct apply *a,
     kept.pending = NULL;
     row.object = &kept;
     row.deleted_s = a->stamp;
+    row.has_together = a->together != 0;
+    row.together = a->together;
     row.until_s = a->stamp + (uint64_t)DAY_S * k->key_grace_days;
     const struct rows_key key = rows_key_number(wire_bytes(k->keyring_id), k->next_handle++);
     k->has_deleted_count = 1;

@@ -3,7 +3,7 @@
  *
  * A handler returns ERR_OK, a refusal, which becomes a committed outcome, or a local failure
  * (apply_is_local), which stops the member. It must write nothing until all checks have passed,
- * which apply.c asserts. */
+ * or undo its writes, which apply.c asserts. */
 #ifndef RINGKEEP_KEYRING_APPLY_INTERNAL_H
 #define RINGKEEP_KEYRING_APPLY_INTERNAL_H
 
@@ -24,6 +24,7 @@ struct apply {
     uint64_t stamp;                             /* highest command timestamp so far */
     const struct Ringkeep__ClusterRow *cluster; /* NULL before ClusterInit */
     struct outcome *out;
+    uint64_t together; /* for DeletedObjectRow; 0 outside an ObjectsChange */
 };
 
 /* One handler for each type of Command (proto/table/command.proto). */

@@ -52,12 +52,30 @@ bool revocation_replaces(const struct Ringkeep__ObjectsCreate *create)
     return bytes_equal(bytes_of(id.data, id.len), bytes_of(c->object_id.data, c->object_id.len));
 }
 
+static bool replaces(unsigned field, const void *op_message)
+{
+    return field == RINGKEEP__COMMAND__OP_OBJECTS_CREATE && revocation_replaces(op_message);
+}
+
+/* A change without steps may return the outcome of one that revoked something. */
+static bool change_revokes(const Ringkeep__ObjectsChange *m)
+{
+    for (size_t i = 0; i < m->n_steps; i++) {
+        const unsigned field = m->steps[i]->kind_case;
+        if (scope_of(field) != REVOKES_NOTHING || replaces(field, m->steps[i]->create)) {
+            return true;
+        }
+    }
+    return m->n_steps == 0;
+}
+
 struct revocation_target revocation_of_command(unsigned field, const void *op_message)
 {
     struct revocation_target t = { .scope = scope_of(field) };
     const ProtobufCMessage *m = op_message;
     ProtobufCBinaryData id;
-    if (field == RINGKEEP__COMMAND__OP_OBJECTS_CREATE && revocation_replaces(op_message)) {
+    if (replaces(field, op_message) ||
+        (field == RINGKEEP__COMMAND__OP_OBJECTS_CHANGE && change_revokes(op_message))) {
         t.scope = REVOKES_IN_ONE_KEYRING;
     }
     if (t.scope == REVOKES_IN_ONE_KEYRING) {

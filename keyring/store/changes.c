@@ -84,8 +84,16 @@ enum err changes_note(struct store_txn *t, struct bytes keyring_id, const struct
     memcpy(value, c->object_id, ID_SIZE);
     put_u64(value + ID_SIZE, c->generation);
     value[ID_SIZE + 8] = c->is_private ? 1 : 0;
+    enum err e = ERR_NOTFOUND;
+    if (c->generation != 1) { /* the same command may have written the object before */
+        e = rows_exist(store_txn_view(t), STORE_CHANGES, rows_key_bytes(&key));
+    }
+    if (e == ERR_NOTFOUND) {
+        h.rows++;
+    } else {
+        TRY(e);
+    }
     TRY(store_txn_put(t, STORE_CHANGES, rows_key_bytes(&key), bytes_of(value, sizeof(value))));
-    h.rows++;
     while (h.rows > t->view.store->changes) {
         TRY(drop_oldest(t, keyring_id, &h));
     }

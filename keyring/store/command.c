@@ -121,10 +121,34 @@ static Ringkeep__Command__OpCase op_of(struct bytes command)
     return ((const Ringkeep__Command *)message)->op_case;
 }
 
+static bool change_grows(struct bytes command)
+{
+    MESSAGE_SCOPED *arena = NULL;
+    void *message = NULL;
+    size_t added = 0, removed = 0;
+    if (message_unpack(&ringkeep__command__descriptor, command, &arena, &message) != ERR_OK) {
+        return true;
+    }
+    const Ringkeep__ObjectsChange *m = ((const Ringkeep__Command *)message)->objects_change;
+    for (size_t i = 0; i < m->n_steps; i++) {
+        switch ((unsigned)m->steps[i]->kind_case) {
+            case RINGKEEP__OBJECT_STEP__KIND_CREATE: added += m->steps[i]->create->n_objects; break;
+            case RINGKEEP__OBJECT_STEP__KIND_INSERT: added += m->steps[i]->insert->n_objects; break;
+            case RINGKEEP__OBJECT_STEP__KIND_RESTORE: added++; break;
+            case RINGKEEP__OBJECT_STEP__KIND_DESTROY: removed++; break;
+            default: break;
+        }
+    }
+    return added > removed;
+}
+
 /* RestoreRows is exempt: it fills an empty store, and the backup of a full cluster must restore. */
 bool command_grows(struct bytes command)
 {
     const Ringkeep__Command__OpCase op = op_of(command);
+    if (op == RINGKEEP__COMMAND__OP_OBJECTS_CHANGE) {
+        return change_grows(command);
+    }
     return op == RINGKEEP__COMMAND__OP_OBJECTS_CREATE ||
            op == RINGKEEP__COMMAND__OP_OBJECTS_INSERT ||
            op == RINGKEEP__COMMAND__OP_OBJECT_RESTORE || op == RINGKEEP__COMMAND__OP_KEYRING_STAGE;

@@ -485,7 +485,10 @@ enum err store_txn_put(struct store_txn *t,
     assert(table != STORE_META && table < STORE_TABLES);
     assert((key.size > 0 || table == STORE_CLUSTER) && key.size <= STORE_KEY_MAX);
     assert(value.size <= LIMIT_COMMAND);
-    enum err e = prepare_put(t, table, key, value);
+    enum err e = store_savepoint_note(t, table, key);
+    if (e == ERR_OK) {
+        e = prepare_put(t, table, key, value);
+    }
     if (e == ERR_OK) {
         e = write_row(t, table, key, value);
     }
@@ -517,6 +520,7 @@ enum err store_txn_delete(struct store_txn *t, enum store_table table, struct by
     bytes_copy(copy, key);
     const struct bytes own = bytes_of(copy, key.size);
     struct bytes old;
+    TRY(store_savepoint_note(t, table, own));
     TRY(store_get(&t->view, table, own, &old));
     enum err e = prepare_delete(t, table, own, old);
     if (e == ERR_OK) {

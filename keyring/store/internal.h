@@ -81,10 +81,16 @@ struct store_txn {
     /* A cursor at each table's last used row, or NULL. LMDB searches that page first, and frees the
      * cursors with the transaction. */
     MDB_cursor *cursors[STORE_TABLES];
-    unsigned writes; /* puts and deletes of replicated rows since store_begin */
-    bool dirty;      /* the state row must be written */
-    bool broken;     /* a put failed; only store_abort is allowed */
+    unsigned writes;  /* puts and deletes of replicated rows since store_begin */
+    bool dirty;       /* the state row must be written */
+    bool broken;      /* a put failed; only store_abort is allowed */
+    struct buf *undo; /* the rows that were overwritten since the savepoint, if there is one */
 };
+
+/* Saves a row's present value in t->undo (savepoint.c). */
+enum err store_savepoint_note(struct store_txn *t,
+                              enum store_table table,
+                              struct bytes key) MUST_USE;
 
 /* Converts an LMDB return code to an enum err. */
 enum err store_err(int code);

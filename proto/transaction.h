@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The steps of a TRANSACTION request. A transaction belongs to one connection and one keyring. A
+ * member that no longer holds it answers ERR_CANCELLED, and the client starts again. */
+#ifndef RINGKEEP_PROTO_TRANSACTION_H
+#define RINGKEEP_PROTO_TRANSACTION_H
+
+#include <stdint.h>
+
+#define COMMAND_WITH_TRANSACTIONS 9u
+#define MINOR_OF_TRANSACTIONS 8u
+#define LIMIT_TRANSACTION_OBJECTS 1024u /* also of steps and guards; part of the log format */
+#define TRANSACTION_STAGED UINT64_MAX   /* the handle of a staged object in a reply */
+
+enum transaction_step {
+    TRANSACTION_BEGIN,  /* ERR_UNSUPPORTED below COMMAND_WITH_TRANSACTIONS */
+    TRANSACTION_GUARD,  /* the commit requires that an object stays as it is now, or stays absent */
+    TRANSACTION_COMMIT, /* proposes the staged writes as one command, and ends the transaction */
+    TRANSACTION_ABORT,
+    TRANSACTION_RESOLVE /* at any member: tells whether a commit took effect, and else prevents it
+                         */
+};
+
+#endif
