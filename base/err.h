@@ -174,6 +174,8 @@
     X(168, MODULE_PROCESS, RETRY, OTHER,                                                           \
       "the member cannot start ringkeep-module: check its installation")                           \
     X(169, MODULE_KEY, CALLER, STOP, "the module needs a key that the call did not name")          \
+    X(170, KEY_DISABLED, CALLER, STOP, "the key is disabled for this operation")                   \
+    X(171, KEY_PROTECTED, CALLER, STOP, "the key is protected from destruction")                   \
     X(117, CONFLICT, CALLER, STOP, "another caller changed it in the meantime: try again")         \
     X(118, KEY_VERSION, CALLER, STOP, "the key has no such version, or no longer allows it")       \
     X(96, APPROVAL, CALLER, STOP, "the operation requires approval")                               \

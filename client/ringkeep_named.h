@@ -136,6 +136,38 @@ RINGKEEP_API int ringkeep_named_configure(struct ringkeep_client *c,
                                           unsigned fields,
                                           const struct ringkeep_named_settings *settings,
                                           struct ringkeep_named **out);
+/* The state and the protection are sealed into a key, and the core enforces them for every client.
+ * Only the KRCO changes them, from cluster version 9 on. */
+#define RINGKEEP_ERR_KEY_DISABLED 170
+#define RINGKEEP_ERR_KEY_PROTECTED 171
+enum ringkeep_key_state {
+    RINGKEEP_STATE_UNCHANGED,
+    RINGKEEP_STATE_ENABLED,
+    RINGKEEP_STATE_DECRYPT_ONLY, /* the key also verifies and unwraps */
+    RINGKEEP_STATE_DISABLED
+};
+enum ringkeep_protection {
+    RINGKEEP_PROTECTION_UNCHANGED,
+    RINGKEEP_PROTECTION_OFF,
+    RINGKEEP_PROTECTION_ON /* nobody can destroy or trim the key */
+};
+/* Changes one version, or with version 0 the whole key and the versions that it will get. Only the
+ * whole key can be protected. An ordinary key is found by its label. */
+RINGKEEP_API int ringkeep_named_restrict(struct ringkeep_client *c,
+                                         const uint8_t keyring_id[16],
+                                         const char *name,
+                                         uint32_t version,
+                                         enum ringkeep_key_state state,
+                                         enum ringkeep_protection protection);
+/* Changes one stored secret, private or public key. */
+RINGKEEP_API int ringkeep_restrict(struct ringkeep_client *c,
+                                   const uint8_t keyring_id[16],
+                                   const uint8_t object_id[16],
+                                   enum ringkeep_key_state state,
+                                   enum ringkeep_protection protection);
+/* These read an object that a search has returned. */
+RINGKEEP_API enum ringkeep_key_state ringkeep_state_of(const struct ringkeep_object *o);
+RINGKEEP_API bool ringkeep_is_protected(const struct ringkeep_object *o);
 /* Destroys all versions. Returns ERR_PROHIBITED without deletion_allowed. */
 RINGKEEP_API int ringkeep_named_delete(struct ringkeep_client *c,
                                        const uint8_t keyring_id[16],

@@ -135,6 +135,7 @@ enum approval_action {
     APPROVAL_TO_ENCRYPT_FILE, /* the file's SHA-256, or nothing for a stream */
     APPROVAL_TO_UNDELETE,
     APPROVAL_TO_PURGE,
+    APPROVAL_TO_RESTRICT, /* an encoded struct restriction_change */
     APPROVAL_ACTIONS
 };
 static inline uint8_t approval_operation_of(unsigned action)

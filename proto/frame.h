@@ -15,7 +15,7 @@
  *                   5 Guards, ApprovalGrant, Transfer.choices and previews; 6 Write.claim,
  *                   Deleted, Undelete, Purge, Renew.stuck, Supersede; 7 Operate.inputs;
  *                   8 the flags of a frame
- *   From a client:  2 ERR_ALGORITHM, ERR_ABILITY */
+ *   From a client:  2 ERR_ALGORITHM, ERR_ABILITY; 8 ERR_KEY_DISABLED, ERR_KEY_PROTECTED */
 #define PROTOCOL_MINOR 8u
 #define PROTOCOL_MINOR_OF_FLAGS 8u
 

@@ -98,7 +98,8 @@ enum err blob_parse(struct bytes blob, struct blob_header *out)
     if (at[AT_KIND] < BLOB_TOKEN || at[AT_KIND] > BLOB_SYSTEM) {
         return ERR_UNSUPPORTED;
     }
-    if (!reserved_is_zero(at) || at[BLOB_HEADER - 1] != 0) {
+    h.mark = at[BLOB_HEADER - 1];
+    if (!reserved_is_zero(at) || h.mark > BLOB_PROTECTED) {
         return ERR_MALFORMED;
     }
     h.kind = at[AT_KIND];
@@ -132,6 +133,16 @@ void blob_header_write(const struct blob_header *h, uint8_t out[BLOB_HEADER])
     put_u32(out + BLOB_AT_LEN_A, h->len_a);
     put_u32(out + BLOB_AT_LEN_K, h->len_k);
     memcpy(out + BLOB_AT_NONCE, h->nonce, BLOB_NONCE);
+    out[BLOB_HEADER - 1] = h->mark;
+}
+
+enum blob_mark blob_mark(struct bytes blob)
+{
+    struct blob_header h;
+    if (blob_parse(blob, &h) != ERR_OK) {
+        return BLOB_UNMARKED;
+    }
+    return (enum blob_mark)h.mark;
 }
 
 /* ---- Records ---- */

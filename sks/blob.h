@@ -44,6 +44,12 @@ enum blob_kind {
 #define BLOB_NONCE 23u
 #define BLOB_K_MIN 48u
 
+/* What a stored object's header says about its sealed state (proto/key/restriction.h). The log has
+ * no core to ask, and must refuse a destruction that was checked before the key was protected. */
+enum blob_mark { BLOB_UNMARKED, BLOB_HAS_STATE, BLOB_PROTECTED };
+/* BLOB_UNMARKED for a malformed blob. */
+enum blob_mark blob_mark(struct bytes blob);
+
 /* The cleartext header of an object's blob. */
 struct blob_header {
     uint8_t kind; /* BLOB_TOKEN..BLOB_SYSTEM */
@@ -55,6 +61,7 @@ struct blob_header {
     uint64_t generation;   /* starts at 1 and rises with each change */
     uint32_t len_a, len_k; /* sizes of the attribute and key sections, without tags */
     uint8_t nonce[BLOB_NONCE];
+    uint8_t mark; /* enum blob_mark */
 };
 enum err blob_parse(struct bytes blob, struct blob_header *out) MUST_USE;
 /* Takes the first of several blobs, each followed by `extra` bytes, off *rest. ERR_MALFORMED. */

@@ -8,6 +8,7 @@
 #include "appliance/object/ref.h"
 #include "appliance/request/dispatch.h"
 #include "keyring/store/query.h"
+#include "proto/key/restriction.h"
 #include "proto/stored/destroys.h"
 #include "proto/envelope.h"
 #include "proto/key/template.h"
@@ -38,6 +39,17 @@ static void on_resealed(struct request *r, enum err e, const struct core_reply *
     if (!request_require(r, e)) {
         return;
     }
+    Ringkeep__ObjectCondition condition;
+    const bool is_record = h.generation == 1; /* RESTRICT has made a new revision of it */
+    if (is_record != (op_condition_of(r, &condition) != NULL)) {
+        request_fail(r, ERR_USAGE);
+        return;
+    }
+    if (is_record) {
+        op->creates = true;
+        op_create_propose(r);
+        return;
+    }
     Ringkeep__ObjectUpdate m = RINGKEEP__OBJECT_UPDATE__INIT;
     m.keyring_id = wire_array(r->session.keyring_id, ID_SIZE);
     m.object_id = wire_array(op->object[0].object_id, ID_SIZE);
@@ -56,6 +68,11 @@ static void reseal(struct request *r, struct core_request *q)
     if (!request_require(r, op_ref_stored(r, bytes_of(op->object[0].object_id, ID_SIZE), &key))) {
         return;
     }
+    Ringkeep__ObjectCondition condition;
+    if (op_condition_of(r, &condition) != NULL && condition.handle != key.row->handle) {
+        request_fail(r, ERR_CONFLICT);
+        return;
+    }
     q->handle = r->session.handle;
     q->section[CORE_IN(SET_ATTRIBUTES, blob)] = key.blob;
     request_core(r, q, on_resealed);
@@ -68,7 +85,11 @@ static enum err parse(struct request *r, struct create_op *op)
         return ERR_MALFORMED;
     }
     REQUIRE(r->session.role != ROLE_CU, ERR_ROLE); /* it changes only session objects */
-    TRY(template_check(wire_bytes(m->template_)));
+    if (r->type == FRAME_RESTRICT) {
+        REQUIRE(cluster_version(r->a->cluster) >= COMMAND_WITH_RESTRICTIONS, ERR_RELEASE);
+    } else {
+        TRY(template_check(wire_bytes(m->template_)));
+    }
     TRY(wire_copy(m->object_id, op->object[0].object_id, ID_SIZE));
     op->count = 1;
     const struct bytes chunks[] = { wire_bytes(m->object_id), wire_bytes(m->template_) };
@@ -118,6 +139,21 @@ void op_set_attributes(struct request *r)
     if (!request_require(r, parse(r, op))) {
         return;
     }
+    if (!op_create_remembered(r)) {
+        reseal(r, &q);
+    }
+}
+
+/* A named key's record needs its own revision as the write's condition. A key takes no condition. */
+void op_restrict(struct request *r)
+{
+    const Ringkeep__SetAttributes *m = r->message;
+    struct create_op *op = request_state(r, sizeof *op, op_create_drop);
+    struct core_request q = { .command = CORE_RESTRICT };
+    if (op == NULL || !request_require(r, parse(r, op))) {
+        return;
+    }
+    q.section[CORE_IN(RESTRICT, change)] = wire_bytes(m->template_);
     if (!op_create_remembered(r)) {
         reseal(r, &q);
     }

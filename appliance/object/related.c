@@ -8,6 +8,7 @@
 #include "appliance/request/condition.h"
 #include "keyring/store/query.h"
 #include "proto/approval.h"
+#include "proto/key/restriction.h"
 
 #include <command.pb-c.h>
 
@@ -54,21 +55,29 @@ static enum err ask_inherit(struct request *r, const uint8_t *source_id, request
         .command = CORE_KEY_INHERIT,
         .handle = r->session.handle,
         .number = source_id != NULL,
-        .section = { buf_bytes(&op->object[0].blob), wire_bytes(record->blob),
+        .section = { buf_bytes(&op->object[op->heir].blob), wire_bytes(record->blob),
                      e == ERR_OK ? wire_bytes(source->blob) : bytes_of(NULL, 0) }
     };
     request_core(r, &q, cb);
     return ERR_OK;
 }
 
+static void on_source_id(struct request *r, enum err e, const struct core_reply *core);
+
 static void on_inherited(struct request *r, enum err e, const struct core_reply *core)
 {
     struct create_op *op = r->state;
     if (e == ERR_OK && core->section[CORE_OUT(KEY_INHERIT, blob)].size > 0) {
         op->creates = false; /* the reply takes the attributes from the store */
-        buf_clear(&op->object[0].attributes);
-        buf_clear(&op->object[0].blob);
-        e = buf_append(&op->object[0].blob, core->section[CORE_OUT(KEY_INHERIT, blob)], LIMIT_BLOB);
+        struct create_object *o = &op->object[op->heir];
+        buf_clear(&o->attributes);
+        buf_clear(&o->blob);
+        e = buf_append(&o->blob, core->section[CORE_OUT(KEY_INHERIT, blob)], LIMIT_BLOB);
+        if (e == ERR_OK && op->heir + 1 < op->count) { /* the public key shares the state */
+            op->heir++;
+            proceed(r, ask_inherit(r, NULL, on_source_id));
+            return;
+        }
     }
     proceed(r, e == ERR_OK ? ERR_NOTFOUND : e);
 }
@@ -189,8 +198,10 @@ void op_related_propose(struct request *r)
     const struct create_op *op = r->state;
     Ringkeep__ObjectCondition condition;
     const bool enabled = cluster_version(r->a->cluster) >= COMMAND_WITH_KEY_GUARDS;
-    const bool adds_key = r->type == FRAME_GENERATE || r->type == FRAME_UNWRAP;
-    if (enabled && adds_key && op_condition_of(r, &condition) != NULL) {
+    const bool adds_key = r->type == FRAME_GENERATE || r->type == FRAME_UNWRAP ||
+                          cluster_version(r->a->cluster) >= COMMAND_WITH_RESTRICTIONS;
+    if (enabled && adds_key && op_condition_of(r, &condition) != NULL &&
+        !id_equal(condition.object_id.data, op->object[0].object_id)) {
         request_visible(r, op->origin.base_index, on_record_visible);
     } else if (enabled && r->type == FRAME_CREATE_PUBLIC && r->session.role == ROLE_CU) {
         ask_public(r, bytes_of(NULL, 0), on_tags);

@@ -29,6 +29,9 @@ static const Ringkeep__Write *write_of(const struct request *r)
     if (r->type == FRAME_CREATE_PUBLIC) {
         return ((const Ringkeep__CreatePublic *)r->message)->write;
     }
+    if (r->type == FRAME_RESTRICT) {
+        return ((const Ringkeep__SetAttributes *)r->message)->write;
+    }
     if (r->type != FRAME_DESTROY) {
         return NULL;
     }

@@ -26,6 +26,7 @@ struct create_op { /* the request's state */
     unsigned needs;        /* algorithms that every member's core must support (proto/key/pqc.h) */
     struct buf ciphertext; /* an encapsulation's ciphertext, returned to the client */
     unsigned next;         /* index of the object whose attributes are being fetched */
+    unsigned heir;         /* index of the object that is inheriting guards (related.c) */
     struct {               /* state of the search for a conflicting key (related.c) */
         struct tags_query tags;
         unsigned attribute, steps;

@@ -18,6 +18,7 @@
 #include "appliance/state/uses.h"
 #include "base/crypt/digest.h"
 #include "proto/inputs.h"
+#include "proto/key/restriction.h"
 #include "proto/policy.h"
 #include "proto/stc/message.h"
 
@@ -150,6 +151,12 @@ static enum err compatible_error(const struct client *c, enum err e)
     }
     if (c->minor < MINOR_WITH_APPROVALS && e == ERR_SUITE) {
         return ERR_POLICY;
+    }
+    if (c->minor < MINOR_OF_RESTRICTIONS && e == ERR_KEY_DISABLED) {
+        return ERR_KEY_USAGE;
+    }
+    if (c->minor < MINOR_OF_RESTRICTIONS && e == ERR_KEY_PROTECTED) {
+        return ERR_PROHIBITED;
     }
     if (c->minor < 2 && (e == ERR_ALGORITHM || e == ERR_ABILITY)) {
         return ERR_MECHANISM;

@@ -5,6 +5,7 @@
 #include "client/claim.h"
 #include "client/ha/group.h"
 #include "client/login.h"
+#include "client/named/restrict.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pqc.h"
 
@@ -196,6 +197,11 @@ static int change(const struct ha_member *m, const struct virtual_call *v)
 {
     return ringkeep_change(m->client, m->id, v->key, v->attributes.data, v->attributes.size, v->cb,
                            v->arg);
+}
+
+static int restrict_key(const struct ha_member *m, const struct virtual_call *v)
+{
+    return (int)restrict_run(&(struct record_store){ m->client, m->id }, v->restriction);
 }
 
 static int destroy(const struct ha_member *m, const struct virtual_call *v)

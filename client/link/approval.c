@@ -82,7 +82,7 @@ uint64_t client_approval_excluded(const uint8_t *keyring_id, unsigned frame_type
     const bool guarded = frame_type == FRAME_DESTROY || frame_type == FRAME_CLONE ||
                          frame_type == FRAME_SET_ATTRIBUTES || frame_type == FRAME_ENCRYPT ||
                          frame_type == FRAME_UNDELETE || frame_type == FRAME_PURGE ||
-                         frame_type == FRAME_APPROVAL_GRANT;
+                         frame_type == FRAME_RESTRICT || frame_type == FRAME_APPROVAL_GRANT;
     for (unsigned i = 0; guarded && keyring_id != NULL && i < pin_count; i++) {
         if (memcmp(pins[i].keyring_id, keyring_id, ID_SIZE) == 0) {
             return ~(UINT64_C(1) << pins[i].member);

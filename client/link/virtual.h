@@ -92,6 +92,7 @@ struct virtual_call {
         } list;
         struct bytes value; /* RECORD_PUT */
         const struct record_object *create;
+        const struct restrict_request *restriction;
         const struct ringkeep_keygen_params *generate; /* also RECORD_GENERATE */
         const struct ringkeep_material *material;
         struct bytes attributes;                  /* CREATE_PUBLIC, COPY and CHANGE */

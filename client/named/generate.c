@@ -12,6 +12,7 @@
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/pqc.h"
+#include "proto/key/restriction.h"
 #include "proto/key/template.h"
 
 #define HMAC_SIZE 32u
@@ -182,7 +183,7 @@ static enum err inherit(const struct record_store *s, const uint8_t *id, struct 
         CKA_KEY_GEN_MECHANISM, CKA_TRUSTED,
         CKA_START_DATE,        CKA_END_DATE,
         CKA_RINGKEEP_ASSIGNED, CHANGE_TIMES_ATTRIBUTE,
-        CKA_RINGKEEP_GUARD, /* the core applies the guard to the new version itself */
+        RESTRICTION_ATTRIBUTE, CKA_RINGKEEP_GUARD, /* the core applies these two to the new version itself */
     };
     struct ringkeep_object o;
     TRY(record_find(s, id, 0, out, &o));

@@ -463,6 +463,7 @@ static const struct stc_row rows[FRAME_ADMIN] = {
     SEALED(CREATE_PUBLIC, CreatePublic, CREATE_PUBLIC, plan_create_public),
     SEALED(SUPERSEDE, Supersede, SUPERSEDE_CHECK, plan_supersede),
     SEALED(SET_ATTRIBUTES, SetAttributes, SET_ATTRIBUTES, plan_set_attributes),
+    SEALED(RESTRICT, SetAttributes, RESTRICT, plan_set_attributes),
     SEALED(DESTROY, Destroy, DESTROY_CHECK, plan_destroy),
     SEALED(DELETED, Deleted, DELETED_LIST, plan_deleted),
     SEALED(UNDELETE, Undelete, UNDELETE, plan_undelete),

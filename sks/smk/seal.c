@@ -9,6 +9,7 @@
 #include "base/codec.h"
 #include "base/crypt/digest.h"
 #include "base/wipe.h"
+#include "proto/key/restriction.h"
 #include "sks/smk/smk.h"
 
 /* The last byte of the IV distinguishes a blob's two sections. */
@@ -252,6 +253,21 @@ static enum err check_draft(const struct seal_draft *d)
     return seal_a_check(d->kind, d->a, d->info);
 }
 
+static enum blob_mark mark_of(const struct seal_draft *d)
+{
+    if (d->kind != BLOB_TOKEN && d->kind != BLOB_PUBLIC) {
+        return BLOB_UNMARKED;
+    }
+    const struct restriction state = restriction_of(d->a), none = { 0 };
+    if ((state.flags & RESTRICTION_PROTECTED) != 0) {
+        return BLOB_PROTECTED;
+    }
+    if (restriction_equal(state, none)) {
+        return BLOB_UNMARKED;
+    }
+    return BLOB_HAS_STATE;
+}
+
 static enum err fill_header(const struct seal_ring *ring,
                             const struct seal_key *key,
                             const struct seal_draft *d,
@@ -267,6 +283,7 @@ static enum err fill_header(const struct seal_ring *ring,
         return ERR_TOO_LARGE;
     }
     h->kind = d->kind;
+    h->mark = (uint8_t)mark_of(d);
     memcpy(h->smk_id, key->smk_id, ID_SIZE);
     memcpy(h->keyring_id, ring->owner_id, ID_SIZE);
     if (rule_of(d->kind)->role == SEAL_BLOB_KEY) {

@@ -24,7 +24,7 @@
  *   0 H(kind)   8 smk_id 16   24 keyring_id 16 (kind 5: cluster_id)
  *   40 kk_id 16 (kinds 4, 5: zero)   56 object_id 16   72 ticket family 16 (kind 2; else zero)
  *   88 u64 generation, from 1   96 u32 size of A   100 u32 size of K (kind 4: 0)
- *   104 nonce 23, 1 zero
+ *   104 nonce 23   127 u8 enum blob_mark (kinds 1, 4; else zero)
  *
  * A is XA(key, nonce||'A', header) and K is XA(key, nonce||'K', header), under BK, PUB (kind 4)
  * or SYS (kind 5). The shared nonce binds them together. An attribute change reseals both and
@@ -43,7 +43,8 @@
  * - Flags from bit 0: SENSITIVE, EXTRACTABLE, ALWAYS_SENSITIVE, NEVER_EXTRACTABLE, LOCAL,
  *   ALWAYS_AUTHENTICATE, TRUSTED, WRAP_WITH_TRUSTED, MODIFIABLE, COPYABLE, DESTROYABLE, has
  *   authorization data, has a template in A. Bit 14 belongs to modules (proto/module.h). Bit 15
- *   marks an imported AES wrapping key.
+ *   marks an imported AES wrapping key. Bits 16 to 18 repeat the flags of the key's state
+ *   (proto/key/restriction.h), so that a use need not open A. Cores up to 0.6.0 refuse them.
  * - Offset 4 is the modulus or secret size, a curve's TLS number (proto/table/curve.def), or a
  *   CKP_ parameter set (proto/table/pqc.def).
  * - Dates are inclusive, through 23:59:59 UTC; 0 means none.
@@ -128,7 +129,12 @@ enum seal_flag {
     /* An imported AES wrapping key. Cores up to 0.5.0 would use one without the KRSO's trust, and
      * refuse this flag. */
     SEAL_IMPORTED_KEK = 1 << 15,
-    SEAL_FLAG_ALL = ((1 << 13) - 1) | SEAL_MODULE | SEAL_IMPORTED_KEK
+    SEAL_PROTECTED = 1 << 16,
+    SEAL_DECRYPT_ONLY = 1 << 17,
+    SEAL_DISABLED = 1 << 18,
+    SEAL_RESTRICTED = SEAL_DECRYPT_ONLY | SEAL_DISABLED,
+    SEAL_STATE = SEAL_PROTECTED | SEAL_RESTRICTED,
+    SEAL_FLAG_ALL = SEAL_STATE | ((1 << 13) - 1) | SEAL_MODULE | SEAL_IMPORTED_KEK
 };
 
 #define SEAL_MECHANISMS 64u
@@ -148,6 +154,9 @@ struct key_info {
     uint8_t pka[SEAL_PKA];          /* authorization verifier, if SEAL_PKA_ASSIGNED */
     struct bytes material;          /* borrowed; layouts: seal_material_size */
 };
+
+/* The SEAL_STATE flags of an object with these attributes. */
+uint32_t seal_state_flags(struct bytes a);
 
 /* Sizes of the raw material of a curve; 0 for an unknown curve. */
 size_t seal_curve_private_size(unsigned curve);

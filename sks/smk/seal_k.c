@@ -8,6 +8,7 @@
 #include "base/wipe.h"
 #include "proto/key/curve.h"
 #include "proto/key/pqc.h"
+#include "proto/key/restriction.h"
 #include "sks/attributes.h"
 #include "sks/smk/seal.h"
 
@@ -272,6 +273,12 @@ static bool same_bits(struct bytes a, const struct key_info *k)
     return has_template == ((k->flags & SEAL_HAS_TEMPLATE) != 0);
 }
 
+uint32_t seal_state_flags(struct bytes a)
+{
+    _Static_assert(RESTRICTION_ALL << 16 == SEAL_STATE, "the same bits, in the same order");
+    return restriction_of(a).flags << 16;
+}
+
 static enum err same_as_k(struct bytes a, uint64_t class, const struct key_info *k)
 {
     uint64_t type = k->type;
@@ -282,6 +289,7 @@ static enum err same_as_k(struct bytes a, uint64_t class, const struct key_info 
     if (class != SEAL_CLASS_DATA && attributes_name_module(a) != ((k->flags & SEAL_MODULE) != 0)) {
         return ERR_BAD_CONTENT;
     }
+    REQUIRE(seal_state_flags(a) == (k->flags & SEAL_STATE), ERR_BAD_CONTENT);
     REQUIRE(same_bits(a, k), ERR_BAD_CONTENT);
     return ERR_OK;
 }

@@ -235,6 +235,11 @@ static int case_CHANGE(void)
     return ringkeep_set_attributes(c, slot, part_id, label.data, label.size, keep_id, made);
 }
 
+static int case_RESTRICT(void)
+{
+    return ringkeep_restrict(c, slot, part_id, RINGKEEP_STATE_DISABLED, RINGKEEP_PROTECTION_OFF);
+}
+
 static int case_DESTROY(void)
 {
     return ringkeep_destroy(c, slot, part_id);

@@ -10,6 +10,7 @@
 #include "proto/encrypted_file.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
+#include "proto/key/restriction.h"
 #include "proto/key/template.h"
 #include "proto/module.h"
 
@@ -57,6 +58,17 @@ static enum err describe_bind(struct bytes module, struct approval_text *t, uint
     return ERR_OK;
 }
 
+static enum err describe_restrict(struct bytes encoded, struct approval_text *t, uint8_t *scope)
+{
+    struct restriction_change change;
+    char text[RESTRICTION_TEXT];
+    TRY(restriction_change_decode(encoded, &change));
+    approval_text_line(t, "Operation: change the state of the keys listed");
+    approval_text_line(t, "State: %s", restriction_text(change.parts, change.state.flags, text));
+    approval_scope(CORE_RESTRICT, bytes_of(encoded.data, RESTRICTION_CHANGE_APPROVED), scope);
+    return ERR_OK;
+}
+
 static enum err describe_file(struct bytes hash, struct approval_text *t, uint8_t *scope)
 {
     BUF_SCOPED parameter = { 0 };
@@ -85,6 +97,7 @@ static const struct action {
     [APPROVAL_TO_PURGE] = { describe_purge, ROLES_KRCO, false },
     [APPROVAL_TO_CLONE] = { describe_clone, ROLES_KRCO, false },
     [APPROVAL_TO_BIND] = { describe_bind, ROLES_GENERATORS, false },
+    [APPROVAL_TO_RESTRICT] = { describe_restrict, ROLES_KRCO, false },
     [APPROVAL_TO_ENCRYPT_FILE] = { describe_file, ROLES_USERS, true },
 };
 

@@ -119,6 +119,8 @@ enum err object_change(struct bytes template, struct buf *a, struct key_info *in
     bool modifiable = true;
     (void)attributes_find_bool(buf_bytes(a), CKA_MODIFIABLE, &modifiable);
     REQUIRE(modifiable, ERR_ATTRIBUTE_READ_ONLY);
+    struct bytes state;
+    REQUIRE(template_get(template, RESTRICTION_ATTRIBUTE, &state) != ERR_OK, ERR_ATTRIBUTE_READ_ONLY);
     return change_all(template, NULL, a, info);
 }
 
@@ -147,6 +149,15 @@ enum err object_note_changes(struct bytes before,
     }
     buf_clear(a);
     return buf_append(a, buf_bytes(&noted), LIMIT_BLOB);
+}
+
+enum err object_restrict(struct restriction state, struct buf *a, struct key_info *info)
+{
+    TRY(restriction_put(a, state));
+    if (info != NULL) {
+        info->flags = (info->flags & ~(uint32_t)SEAL_STATE) | seal_state_flags(buf_bytes(a));
+    }
+    return ERR_OK;
 }
 
 enum err object_copy(struct bytes template,

@@ -167,8 +167,8 @@ enum err object_next(struct bytes template,
     uint32_t before = entry->type;
     bool first = *at == 0;
     enum err e = template_next(template, at, entry);
-    /* Skips the change times, which 0.4.0 clients copy into a new key version's template. */
-    if (e == ERR_OK && entry->type == CHANGE_TIMES_ATTRIBUTE) {
+    /* Skips what only the core sets, and older clients copy into a new key version's template. */
+    while (e == ERR_OK && (entry->type == CHANGE_TIMES_ATTRIBUTE || entry->type == RESTRICTION_ATTRIBUTE)) {
         e = template_next(template, at, entry);
     }
     if (e != ERR_OK) {
@@ -507,6 +507,7 @@ void object_info(const struct object *o, unsigned bits, struct key_info *out)
     out->bits = (uint16_t)bits;
     out->usage = o->usage;
     out->flags = o->flags | (attributes_name_module(buf_bytes(&o->a)) ? SEAL_MODULE : 0u);
+    out->flags |= seal_state_flags(buf_bytes(&o->a));
     out->not_before = o->not_before;
     out->not_after = o->not_after;
     out->mech_count = o->mech_count;
@@ -538,6 +539,7 @@ enum err object_info_from_public(struct bytes a, struct key_info *out)
     memset(out, 0, sizeof *out);
     out->class = (uint8_t) class;
     out->type = (uint16_t)type;
+    out->flags = seal_state_flags(a);
     for (unsigned i = 0; i < ATTRIBUTES_USAGES; i++) {
         bool on = false;
         (void)attributes_find_bool(a, attributes_usage_type(i), &on);

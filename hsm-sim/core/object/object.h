@@ -7,6 +7,7 @@
 #define RINGKEEP_HSM_SIM_CORE_OBJECT_OBJECT_H
 
 #include "hsm-sim/core/mechanism/point.h"
+#include "proto/key/restriction.h"
 #include "sks/smk/seal.h"
 
 enum object_origin {
@@ -65,6 +66,8 @@ enum err object_note_changes(struct bytes before,
                              uint64_t now_us,
                              struct buf *a,
                              const struct key_info *info) MUST_USE;
+/* Sets the sealed state in `a` and in `info`, which may be NULL. */
+enum err object_restrict(struct restriction state, struct buf *a, struct key_info *info) MUST_USE;
 /* Like object_change, for a copy with this id. ERR_PROHIBITED if the object is not COPYABLE. */
 enum err object_copy(struct bytes template,
                      const uint8_t id[ID_SIZE],

@@ -50,6 +50,12 @@ static bool describe(const struct key_use_row *row,
     if (r->command == CORE_KEY_AUTH) {
         return true; /* its data is secret, and its numeric fields have other meanings */
     }
+    struct restriction_change change;
+    if (r->command == CORE_RESTRICT &&
+        restriction_change_decode(r->section[CORE_IN(RESTRICT, change)], &change) == ERR_OK) {
+        char text[RESTRICTION_TEXT];
+        approval_text_line(t, "State: %s", restriction_text(change.parts, change.state.flags, text));
+    }
     if (r->mechanism != 0) {
         approval_text_line(t, "Mechanism: %s (0x%" PRIx64 ")",
                            mechanism != NULL ? mechanism->name : "unknown", r->mechanism);
@@ -170,6 +176,9 @@ static void set_scope(const struct core_request *r, uint8_t scope[DIGEST_SIZE])
         approval_scope(r->command, bytes_of_text(""), scope);
     } else if (r->command == CORE_SET_ATTRIBUTES) {
         approval_scope(r->command, r->section[CORE_IN(SET_ATTRIBUTES, template)], scope);
+    } else if (r->command == CORE_RESTRICT) { /* its handler has checked the size */
+        const uint8_t *change = r->section[CORE_IN(RESTRICT, change)].data;
+        approval_scope(r->command, bytes_of(change, RESTRICTION_CHANGE_APPROVED), scope);
     } else if (r->command == CORE_ENCRYPT && r->section[CORE_IN(ENCRYPT, data)].size == CRYPT_KEY &&
                (r->mechanism == CKM_AES_GCM || r->mechanism == CKM_CHACHA20_POLY1305)) {
         approval_scope(r->command, r->section[CORE_IN(ENCRYPT, parameter)], scope);

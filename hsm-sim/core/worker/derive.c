@@ -9,6 +9,7 @@
 #include "hsm-sim/core/worker/events.h"
 #include "hsm-sim/core/worker/policy.h"
 #include "hsm-sim/core/worker/internal.h"
+#include "hsm-sim/core/worker/restrict.h"
 #include "hsm-sim/core/worker/secrecy.h"
 #include "proto/stored/destroys.h"
 #include "proto/envelope.h"
@@ -119,7 +120,11 @@ static enum err begin_derived(struct key_use *use,
     }
     o->readable = o->kind == BLOB_SESSION &&
                   policy_on(use->keys->session_info.policies, POLICY_READABLE_DERIVED);
-    return object_begin(o, r->section[CORE_IN(DERIVE, object_id)]);
+    TRY(object_begin(o, r->section[CORE_IN(DERIVE, object_id)]));
+    if (op != MECH_DERIVE || (use->info->flags & SEAL_DECRYPT_ONLY) == 0) {
+        return ERR_OK;
+    }
+    return restriction_put(&o->a, (struct restriction){ .flags = RESTRICTION_DECRYPT_ONLY });
 }
 
 static enum err derive(struct worker *w,
@@ -217,6 +222,7 @@ static enum err may_copy(struct key_use *use)
         .mechanism = WORKER_NO_MECHANISM,
         .other = use->info,
     };
+    REQUIRE((use->info->flags & SEAL_DISABLED) == 0, ERR_KEY_DISABLED);
     if ((use->info->flags & SEAL_PKA_ASSIGNED) != 0) {
         return ERR_PROHIBITED; /* the owner's authorization covers only the original */
     }
@@ -272,6 +278,7 @@ static enum err may_reveal(struct key_use *use)
                             worker_now_s(use->worker, use->keys), &use->worker->denial) != ERR_OK) {
         return ERR_SENSITIVE;
     }
+    REQUIRE((k->flags & SEAL_DISABLED) == 0, ERR_KEY_DISABLED);
     return ERR_OK;
 }
 
@@ -340,6 +347,7 @@ enum err worker_destroy_check(struct worker *w, const struct core_request *r, st
     TRY(e);
     assert(use.keys != NULL); /* key_use_open has succeeded */
     worker_event_destroyed(&use);
+    TRY(restrict_check_destroy(&use, r));
     (void)attributes_find_bool(use.opened.a, CKA_DESTROYABLE, &destroyable);
     if (!destroyable) {
         return ERR_PROHIBITED;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Passes a named key's guards to a new version or HMAC secret, whichever client generated it: the
- * module binding, and an approval rule that names an earlier version by its object id. */
+ * sealed state, the module binding, and an approval rule that names an earlier version by its object id. */
 #include <string.h>
 
 #include "hsm-sim/core/worker/approval.h"
@@ -15,6 +15,8 @@ struct inheritance {
     const struct core_request *r;
     struct buf record; /* the value of the named key's state record */
     struct key_state state;
+    struct restriction restriction; /* the record's */
+    enum key_part part;
     char label[KEY_LABEL_SIZE];
     uint8_t source_id[ID_SIZE];
     struct buf source; /* the source key's attributes; empty if it was destroyed */
@@ -52,7 +54,12 @@ static enum err find_source(struct inheritance *x, const uint8_t id[ID_SIZE])
     TRY(stored_record_value(record_id, use.info->material, &value));
     TRY(buf_append(&x->record, value, STORED_VALUE_MAX));
     TRY(key_state_decode(buf_bytes(&x->record), &x->state));
-    const bool is_key = is_part(&x->state, x->state.latest + 1, KEY_PART_KEY, id);
+    x->restriction = restriction_of(use.opened.a);
+    x->part = KEY_PART_KEY;
+    while (x->part < KEY_PART_HMAC && !is_part(&x->state, x->state.latest + 1, x->part, id)) {
+        x->part++;
+    }
+    const bool is_key = x->part != KEY_PART_HMAC;
     uint32_t version = 1;
     if (is_key || (x->state.flags & KEY_LACKS_HMAC) == 0) {
         version = x->state.latest + 1;
@@ -61,7 +68,7 @@ static enum err find_source(struct inheritance *x, const uint8_t id[ID_SIZE])
         return ERR_NOTFOUND;
     }
     memcpy(text, name.name.data, name.name.size);
-    key_part_label(text, version, is_key ? KEY_PART_KEY : KEY_PART_HMAC, x->label);
+    key_part_label(text, version, x->part, x->label);
     REQUIRE(key_part_id(&x->state, is_key ? version - 1 : version, KEY_PART_KEY, x->source_id),
             ERR_NOTFOUND);
     return ERR_OK;
@@ -111,30 +118,45 @@ static enum err inherit_rule(const struct inheritance *x, struct buf *attributes
     return ERR_OK;
 }
 
+static enum err inherit_guards(const struct inheritance *x, struct key_use *use, struct buf *attributes)
+{
+    struct bytes module, own = { 0 };
+    if (template_get(buf_bytes(&x->source), CKA_RINGKEEP_MODULE, &module) == ERR_OK &&
+        module.size > 0) {
+        (void)!template_get(use->opened.a, CKA_RINGKEEP_MODULE, &own);
+        REQUIRE(own.size == 0 || bytes_equal(own, module), ERR_KEY_BOUND);
+        TRY(template_put(attributes, CKA_RINGKEEP_MODULE, module));
+        use->opened.info.flags |= SEAL_MODULE;
+    }
+    if (worker_approval_applies(use->keys) &&
+        template_get(use->opened.a, CKA_RINGKEEP_GUARD, &own) != ERR_OK) {
+        TRY(inherit_rule(x, attributes));
+    }
+    return ERR_OK;
+}
+
 /* Reseals the object with the inherited guards. It is not stored yet, so it keeps generation 1. */
 static enum err reseal(const struct inheritance *x, struct answer *a)
 {
     KEY_USE_SCOPED use = { 0 };
     BUF_SCOPED attributes = { 0 };
-    struct bytes module, own = { 0 };
+    const bool is_public = x->part == KEY_PART_PUBLIC;
     size_t size = 0;
     TRY(key_use_open(&use, x->w, x->r->handle, x->r->section[CORE_IN(KEY_INHERIT, blob)],
                      SEAL_A | SEAL_K));
-    if (use.opened.header.kind != BLOB_TOKEN || use.opened.header.generation != 1 ||
-        use.info->class < SEAL_CLASS_PRIVATE) {
+    if (use.opened.header.kind == BLOB_SESSION || use.opened.header.generation != 1 ||
+        use.info->class < SEAL_CLASS_PUBLIC || is_public != (use.info->class == SEAL_CLASS_PUBLIC)) {
         return ERR_REFUSED;
     }
     TRY(buf_append(&attributes, use.opened.a, LIMIT_BLOB));
-    if (template_get(buf_bytes(&x->source), CKA_RINGKEEP_MODULE, &module) == ERR_OK &&
-        module.size > 0) {
-        (void)!template_get(use.opened.a, CKA_RINGKEEP_MODULE, &own);
-        REQUIRE(own.size == 0 || bytes_equal(own, module), ERR_KEY_BOUND);
-        TRY(template_put(&attributes, CKA_RINGKEEP_MODULE, module));
-        use.opened.info.flags |= SEAL_MODULE;
+    struct restriction state = restriction_of(buf_bytes(&x->source));
+    if (x->part != KEY_PART_HMAC || x->source.size == 0) {
+        state = restriction_of_key(x->restriction, state);
     }
-    if (worker_approval_applies(use.keys) &&
-        template_get(use.opened.a, CKA_RINGKEEP_GUARD, &own) != ERR_OK) {
-        TRY(inherit_rule(x, &attributes));
+    state = restriction_merge(restriction_of(use.opened.a), state);
+    TRY(object_restrict(state, &attributes, &use.opened.info));
+    if (!is_public) {
+        TRY(inherit_guards(x, &use, &attributes));
     }
     if (bytes_equal(buf_bytes(&attributes), use.opened.a)) {
         return ERR_OK;

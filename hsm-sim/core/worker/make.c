@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/crypt/digest.h"
+#include "hsm-sim/core/worker/restrict.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/multibuf/multibuf.h"
 #include "hsm-sim/core/object/bounds.h"
@@ -723,9 +724,12 @@ enum err worker_import(struct worker *w, const struct core_request *r, struct an
     TRY(worker_envelope_open(w, r->handle, r->section[CORE_IN(IMPORT, template)],
                              r->section[CORE_IN(IMPORT, challenge)],
                              r->section[CORE_IN(IMPORT, envelope)], &size));
-    TRY(worker_make_from(w, keys, &o, size, a));
+    const enum err e = restrict_pass_to_record(w, &o, bytes_of(w->material.data, size));
+    if (e == ERR_OK) {
+        TRY(worker_make_from(w, keys, &o, size, a));
+    }
     worker_event_imported(w, &o, bytes_of(w->material.data, size));
-    return ERR_OK;
+    return e;
 }
 
 /* -- public objects, sealed under the SMK alone -- */

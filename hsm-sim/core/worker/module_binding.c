@@ -25,7 +25,7 @@ enum err module_binding_gate(const struct key_use *u)
     }
     if (command == CORE_SET_ATTRIBUTES || command == CORE_DESTROY_CHECK ||
         command == CORE_UNDELETE || command == CORE_PURGE_CHECK || command == CORE_KEY_AUTH ||
-        command == CORE_KEY_INHERIT || command == CORE_ATTEST ||
+        command == CORE_KEY_INHERIT || command == CORE_ATTEST || command == CORE_RESTRICT ||
         (command == CORE_VERIFY && u->opened.info.class == SEAL_CLASS_PRIVATE)) {
         return ERR_OK;
     }

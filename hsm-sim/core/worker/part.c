@@ -265,6 +265,7 @@ static enum err may_digest(struct key_use *u, const struct core_request *r)
     if (u->info->class != SEAL_CLASS_SECRET || (u->info->usage & (SEAL_WRAP | SEAL_UNWRAP)) != 0) {
         return ERR_KEY_INDIGESTIBLE;
     }
+    REQUIRE((u->info->flags & SEAL_RESTRICTED) == 0, ERR_KEY_DISABLED);
     if (!key_allows_mechanism(u->info, r->mechanism)) {
         return ERR_MECHANISM;
     }

@@ -49,6 +49,7 @@ static unsigned objects_in_answer(unsigned command)
         case CORE_IMPORT:
         case CORE_CREATE_PUBLIC:
         case CORE_SET_ATTRIBUTES:
+        case CORE_RESTRICT:
         case CORE_UNDELETE:
         case CORE_UNWRAP:
         case CORE_DERIVE:
@@ -66,7 +67,7 @@ enum err worker_tags_add(struct worker *w, const struct core_request *r, struct 
     if (count == 0 || a->sections != 2 * count) {
         return ERR_OK;
     }
-    for (unsigned i = 0; i < count; i++) {
+    for (unsigned i = 0; i < count && r->command != CORE_RESTRICT; i++) {
         TRY(module_binding_check(w, a->reply->section[i], a->reply->section[count + i]));
     }
     const struct session_keys *keys = worker_keys_known(w, r->handle);

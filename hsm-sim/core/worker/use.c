@@ -6,6 +6,7 @@
 
 #include "base/crypt/fresh.h"
 #include "hsm-sim/core/worker/approval.h"
+#include "hsm-sim/core/worker/restrict.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/worker/module_binding.h"
 #include "hsm-sim/core/object/bounds.h"
@@ -289,6 +290,9 @@ enum err key_use_rules(struct key_use *u, const struct key_act *act)
 {
     const uint64_t policies = u->keys->session_info.policies;
     TRY(use_allowed(u->info, act));
+    if ((u->info->flags & SEAL_RESTRICTED) != 0) {
+        TRY(restrict_check_use(u->info, act));
+    }
     const bool own_iv = mech_caller_supplies_iv(act->row, act->op, act->parameter);
     const struct worker_policy_query asked = {
         .act = operations[act->op].act,

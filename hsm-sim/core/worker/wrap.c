@@ -105,6 +105,8 @@ static enum err take_leaving(struct worker *w, const struct core_request *r, str
     const bool native = r->mechanism == CKM_RINGKEEP_KEY_WRAP;
     TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(WRAP, key)], SEAL_A | SEAL_K));
     TRY(may_leave(use.info, native));
+    REQUIRE((use.info->flags & SEAL_RESTRICTED) == 0, ERR_KEY_DISABLED);
+    use.opened.info.flags &= ~(uint32_t)SEAL_PROTECTED; /* it concerns only the stored object */
     TRY(buf_append(&l->a, use.opened.a, LIMIT_BLOB));
     l->info = *use.info;
     l->info.material = bytes_of(NULL, 0);

@@ -1,0 +1,307 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Disables, enables and protects keys. */
+#include "client/named/restrict.h"
+
+#include "base/clock.h"
+#include "client.pb-c.h"
+#include "client/base/limits.h"
+#include "client/base/text.h"
+#include "client/guard.h"
+#include "client/link/internal.h"
+#include "client/ops.h"
+#include "client/route.h"
+#include "client/transaction.h"
+#include "proto/wire.h"
+
+_Static_assert(RINGKEEP_ERR_KEY_DISABLED == ERR_KEY_DISABLED &&
+                   RINGKEEP_ERR_KEY_PROTECTED == ERR_KEY_PROTECTED,
+               "the public numbers are those of base/err.h");
+
+static void record_id_of(const char *name, uint8_t out[ID_SIZE])
+{
+    stored_record_id(bytes_of_text(RECORD_SPACE_KEYS), bytes_of_text(name), out);
+}
+
+/* -- reading -- */
+
+enum ringkeep_key_state ringkeep_state_of(const struct ringkeep_object *o)
+{
+    switch (restriction_of(bytes_of(o->attributes, o->attributes_size)).flags & RESTRICTION_USE) {
+        case 0: return RINGKEEP_STATE_ENABLED;
+        case RESTRICTION_DECRYPT_ONLY: return RINGKEEP_STATE_DECRYPT_ONLY;
+        default: return RINGKEEP_STATE_DISABLED;
+    }
+}
+
+bool ringkeep_is_protected(const struct ringkeep_object *o)
+{
+    const struct restriction state = restriction_of(bytes_of(o->attributes, o->attributes_size));
+    return (state.flags & RESTRICTION_PROTECTED) != 0;
+}
+
+static enum err read_object(const struct record_store *s, const uint8_t *id, struct restriction *out)
+{
+    BUF_SCOPED attributes = { 0 };
+    struct ringkeep_object o;
+    const enum err e = record_find(s, id, 0, &attributes, &o);
+    *out = restriction_of(buf_bytes(&attributes));
+    return e;
+}
+
+enum err named_restriction(const struct record_store *s,
+                           const struct ringkeep_named *key,
+                           uint32_t version,
+                           struct restriction *out)
+{
+    const struct ringkeep_named_version v =
+        named_version((const struct named_key *)key, version != 0 ? version : key->latest_version);
+    struct restriction record;
+    uint8_t id[ID_SIZE];
+    const enum err e = read_object(s, v.key_id, out);
+    if (version != 0 || key->revision == 0 || (e != ERR_OK && e != ERR_NOTFOUND)) {
+        return e;
+    }
+    record_id_of(key->name, id);
+    TRY(read_object(s, id, &record));
+    *out = restriction_of_key(record, *out);
+    return ERR_OK;
+}
+
+/* -- one object -- */
+
+static enum err check_member(struct client_call *call, void *arg)
+{
+    (void)arg;
+    REQUIRE(call->first.conn->minor >= MINOR_OF_RESTRICTIONS, ERR_RELEASE);
+    return ERR_OK;
+}
+
+/* `revision` is that of a record, and 0 for a key. */
+static enum err send_change(const struct record_store *s,
+                            const uint8_t id[ID_SIZE],
+                            uint64_t revision,
+                            const struct restriction_change *change)
+{
+    struct ringkeep_client *c = client_route(s->client, s->keyring_id);
+    Ringkeep__SetAttributes m = RINGKEEP__SET_ATTRIBUTES__INIT;
+    Ringkeep__WriteCondition condition = RINGKEEP__WRITE_CONDITION__INIT;
+    Ringkeep__Write write = RINGKEEP__WRITE__INIT;
+    struct client_request r = { CLIENT_REQUEST(s->keyring_id, RESTRICT, m), .write = &write,
+                                .prepare = check_member };
+    struct client_ids ids;
+    uint8_t encoded[RESTRICTION_CHANGE_SIZE];
+    client_ops_begin_write(c, &ids, &write);
+    restriction_change_encode(change, encoded);
+    m.has_object_id = true;
+    m.object_id = condition.object_id = wire_array(id, ID_SIZE);
+    m.template_ = wire_array(encoded, sizeof encoded);
+    m.write = &write;
+    if (revision != 0) {
+        condition.handle = revision;
+        write.condition = &condition;
+    }
+    const enum err e = client_call_run_discard(c, &r);
+    if (e == ERR_RELEASE) {
+        client_text_set("disabling or protecting a key needs cluster version %u: upgrade every "
+                        "member, and finalize the upgrade",
+                        COMMAND_WITH_RESTRICTIONS);
+    }
+    return e;
+}
+
+enum err client_restrict(struct ringkeep_client *c,
+                         const uint8_t keyring_id[ID_SIZE],
+                         const uint8_t id[ID_SIZE],
+                         const struct restriction_change *change)
+{
+    BUF_SCOPED attributes = { 0 };
+    const struct record_store s = { c, keyring_id };
+    struct ringkeep_object o;
+    TRY(record_find(&s, id, RINGKEEP_LINEARIZABLE, &attributes, &o));
+    const bool is_record = stored_kind_of(id, buf_bytes(&attributes), NULL) == STORED_KEY_STATE;
+    return send_change(&s, id, is_record ? o.handle : 0, change);
+}
+
+/* -- a named key in one keyring -- */
+
+struct plan {
+    const struct record_store *store;
+    const struct restrict_request *request;
+    struct named_key key;
+    struct buf ids; /* of the parts to change, newest first; some may not exist */
+};
+static void plan_drop(struct plan *p)
+{
+    named_key_drop(&p->key);
+    buf_drop(&p->ids);
+}
+#define PLAN_SCOPED __attribute__((cleanup(plan_drop))) struct plan
+
+/* The whole key includes the next version, which a rotation in single writes may have begun. */
+static enum err plan_load(struct plan *p)
+{
+    const uint32_t version = p->request->version;
+    TRY(named_load(p->store, p->request->name, RINGKEEP_LINEARIZABLE, &p->key));
+    REQUIRE(named_is_usable(&p->key) || p->key.shown.revision != 0, ERR_NOTFOUND);
+    const struct key_state k = named_state(&p->key);
+    uint32_t first = version, last = version;
+    if (version == 0) {
+        first = k.oldest;
+        last = p->key.shown.revision != 0 ? k.latest + 1 : k.latest;
+    } else if (version < k.oldest || version > k.latest) {
+        client_text_set("the key has no version %u; see 'ringkeep key show'", version);
+        return ERR_KEY_VERSION;
+    }
+    buf_clear(&p->ids);
+    for (uint32_t n = last; n >= first; n--) {
+        uint8_t id[ID_SIZE];
+        for (unsigned part = 0; part < KEY_PARTS; part++) {
+            if (key_part_id(&k, n, part, id)) {
+                TRY(buf_append(&p->ids, bytes_of(id, ID_SIZE),
+                               (size_t)(KEY_VERSIONS_MAX + 1) * KEY_PARTS * ID_SIZE));
+            }
+        }
+    }
+    return ERR_OK;
+}
+
+/* For one version, the record keeps the whole key's state, so that a rotation after a leak gives a
+ * usable version. */
+static enum err change_record(const struct plan *p)
+{
+    struct restriction_change change = p->request->change;
+    uint8_t id[ID_SIZE];
+    record_id_of(p->request->name, id);
+    if (p->key.shown.revision == 0) {
+        return transaction_require(p->store, id, false);
+    }
+    if (p->request->version != 0) {
+        change.parts = 0;
+        TRY(named_restriction(p->store, &p->key.shown, 0, &change.state));
+        change.state.use_counter = 1; /* counts only if the record has no state yet */
+    }
+    return send_change(p->store, id, p->key.shown.revision, &change);
+}
+
+/* The record comes first, so that even with single writes no later version escapes the change. */
+static enum err build(void *arg)
+{
+    const struct plan *p = arg;
+    TRY(change_record(p));
+    for (size_t at = 0; at < p->ids.size; at += ID_SIZE) {
+        enum err e = send_change(p->store, p->ids.data + at, 0, &p->request->change);
+        if (e == ERR_NOTFOUND) {
+            e = transaction_require(p->store, p->ids.data + at, false);
+        }
+        if (e != ERR_KEY_TYPE) { /* any user can store a certificate under a future version's id */
+            TRY(e);
+        }
+    }
+    return ERR_OK;
+}
+
+enum err restrict_run(const struct record_store *s, const struct restrict_request *q)
+{
+    PLAN_SCOPED p = { .store = s, .request = q };
+    enum err e = ERR_CONFLICT;
+    if (q->name == NULL) {
+        return client_restrict(s->client, s->keyring_id, q->object_id, &q->change);
+    }
+    for (unsigned i = 0; i < LIMIT_NAMED_ATTEMPTS && e == ERR_CONFLICT; i++) {
+        TRY(plan_load(&p));
+        e = transaction_run(&(struct transaction){
+            .store = *s, .build = build, .arg = &p, .objects = p.ids.size / ID_SIZE + 1 });
+    }
+    return e;
+}
+
+/* -- the public calls -- */
+
+static enum err prepare_change(const struct record_store *s,
+                               enum ringkeep_key_state state,
+                               enum ringkeep_protection protection,
+                               struct restriction_change *out)
+{
+    static const uint32_t flags[] = { [RINGKEEP_STATE_DECRYPT_ONLY] = RESTRICTION_DECRYPT_ONLY,
+                                      [RINGKEEP_STATE_DISABLED] = RESTRICTION_DISABLED };
+    const unsigned role = ringkeep_login_role(s->client, s->keyring_id);
+    client_text_clear();
+    REQUIRE((unsigned)state <= RINGKEEP_STATE_DISABLED && (unsigned)protection <= RINGKEEP_PROTECTION_ON, ERR_USAGE);
+    if (role != 0 && role != RINGKEEP_ROLE_KRCO) {
+        client_text_set("only the KRCO can change a key's state or protection: log in as the KRCO");
+        return ERR_ROLE;
+    }
+    if (state != RINGKEEP_STATE_UNCHANGED) {
+        out->parts = RESTRICTION_USE;
+        out->state.flags = flags[state];
+    }
+    if (protection != RINGKEEP_PROTECTION_UNCHANGED) {
+        out->parts |= RESTRICTION_PROTECTED;
+    }
+    if (protection == RINGKEEP_PROTECTION_ON) {
+        out->state.flags |= RESTRICTION_PROTECTED;
+    }
+    if (client_is_virtual(s->client, s->keyring_id)) {
+        out->state.use_counter = out->state.protection_counter = clock_wall_us(clock_system());
+    }
+    REQUIRE(out->parts != 0, ERR_USAGE);
+    return ERR_OK;
+}
+
+static enum err run_approved(const struct record_store *s,
+                             const struct restrict_request *q,
+                             struct bytes ids)
+{
+    CLIENT_GRANT_SCOPED grant = { 0 };
+    uint8_t encoded[RESTRICTION_CHANGE_SIZE];
+    restriction_change_encode(&q->change, encoded);
+    const struct client_intent intent = { .action = APPROVAL_TO_RESTRICT,
+                                          .ids = ids,
+                                          .argument = bytes_of(encoded, sizeof encoded) };
+    TRY(client_grant_begin(&grant, s->client, s->keyring_id, &intent));
+    if (client_is_virtual(s->client, s->keyring_id)) {
+        const struct ringkeep_key key = { .object_id = q->object_id };
+        return (enum err)VIRTUAL_CALL(s->client, s->keyring_id, VIRTUAL_RESTRICT, .key = &key,
+                                      .token = true, .restriction = q);
+    }
+    return restrict_run(s, q);
+}
+
+int ringkeep_restrict(struct ringkeep_client *c,
+                      const uint8_t keyring_id[16],
+                      const uint8_t object_id[16],
+                      enum ringkeep_key_state state,
+                      enum ringkeep_protection protection)
+{
+    const struct record_store s = { c, keyring_id };
+    struct restrict_request q = { .object_id = object_id };
+    TRY(prepare_change(&s, state, protection, &q.change));
+    return (int)run_approved(&s, &q, bytes_of(object_id, ID_SIZE));
+}
+
+int ringkeep_named_restrict(struct ringkeep_client *c,
+                            const uint8_t keyring_id[16],
+                            const char *name,
+                            uint32_t version,
+                            enum ringkeep_key_state state,
+                            enum ringkeep_protection protection)
+{
+    const struct record_store s = { c, keyring_id };
+    struct restrict_request q = { .name = name, .version = version };
+    PLAN_SCOPED p = { .store = &s, .request = &q };
+    TRY(prepare_change(&s, state, protection, &q.change));
+    if (version != 0 && protection != RINGKEEP_PROTECTION_UNCHANGED) {
+        client_text_set("protection applies to the whole key: leave out the version");
+        return ERR_USAGE;
+    }
+    TRY(plan_load(&p));
+    /* A record that a later rotation created would be unprotected, and unaware of the version. */
+    if (p.key.shown.revision == 0 && (version != 0 || protection == RINGKEEP_PROTECTION_ON)) {
+        TRY((enum err)ringkeep_named_configure(c, keyring_id, name, 0, NULL, NULL));
+        TRY(plan_load(&p));
+    }
+    const struct ringkeep_named_version v =
+        named_version(&p.key, version != 0 ? version : p.key.shown.latest_version);
+    q.object_id = v.key_id;
+    return (int)run_approved(&s, &q, buf_bytes(&p.ids));
+}

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads and changes the state that is sealed into a key's objects (proto/key/restriction.h).
+ *
+ * A named key's record has the state of the whole key, which new versions inherit. Every change
+ * gives the record a new revision, so a concurrent rotation starts again. */
+#ifndef RINGKEEP_CLIENT_NAMED_RESTRICT_H
+#define RINGKEEP_CLIENT_NAMED_RESTRICT_H
+
+#include "client/named/key.h"
+#include "proto/key/restriction.h"
+
+/* Changes one key, or a named key's record, in a real keyring. It can be staged. */
+enum err client_restrict(struct ringkeep_client *c,
+                         const uint8_t keyring_id[ID_SIZE],
+                         const uint8_t id[ID_SIZE],
+                         const struct restriction_change *change) MUST_USE;
+
+struct restrict_request {
+    const char *name; /* NULL changes only the object */
+    uint32_t version; /* 0: the whole key */
+    const uint8_t *object_id;
+    struct restriction_change change;
+};
+/* Carries out a request in a real keyring, such as one member of an HA group. */
+enum err restrict_run(const struct record_store *s, const struct restrict_request *q) MUST_USE;
+
+/* Reads the state of a version, or with version 0 of the whole key. ERR_NOTFOUND if the version was
+ * destroyed. */
+enum err named_restriction(const struct record_store *s,
+                           const struct ringkeep_named *key,
+                           uint32_t version,
+                           struct restriction *out) MUST_USE;
+
+#endif
