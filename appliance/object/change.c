@@ -144,7 +144,8 @@ void op_set_attributes(struct request *r)
     }
 }
 
-/* A named key's record needs its own revision as the write's condition. A key takes no condition. */
+/* A named key's record needs its own revision as the write's condition. A key takes no condition.
+ */
 void op_restrict(struct request *r)
 {
     const Ringkeep__SetAttributes *m = r->message;

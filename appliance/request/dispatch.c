@@ -109,7 +109,8 @@ static uint64_t required_index(const struct request *r)
     uint64_t index = 0;
     const bool changes = r->type == FRAME_SET_ATTRIBUTES || r->type == FRAME_DESTROY ||
                          r->type == FRAME_KEY_ASSIGN || r->type == FRAME_UNDELETE ||
-                         r->type == FRAME_PURGE || r->type == FRAME_SUPERSEDE || r->type == FRAME_RESTRICT;
+                         r->type == FRAME_PURGE || r->type == FRAME_SUPERSEDE ||
+                         r->type == FRAME_RESTRICT;
     const Ringkeep__Write *write = NULL;
     if (changes) {
         write = write_of(r);

@@ -121,6 +121,13 @@ enum err named_check_destroyable(struct inventory *v)
                                      bytes_of_text(item->head->name)))) {
             item->tag |= NAMED_CONTEXT;
         }
+        if ((item->tag & NAMED_PROTECTED) != 0 && is_target(item)) {
+            client_text_set(
+                "key '%s' is protected, so nothing was destroyed; the KRCO can lift that with "
+                "'ringkeep key config' and --deletion allow",
+                item->head->name);
+            return ERR_KEY_PROTECTED;
+        }
         if (refuses && is_target(item)) {
             client_text_set(
                 "%s %s does not allow its destruction (CKA_DESTROYABLE), so nothing was destroyed",

@@ -8,6 +8,7 @@
 #include "client/base/text.h"
 #include "client/guard.h"
 #include "proto/key/pkcs11_numbers.h"
+#include "proto/key/restriction.h"
 #include "proto/key/template.h"
 #include "proto/stored/kmip_state.h"
 
@@ -40,6 +41,9 @@ static enum err add(struct gathering *g, const uint8_t *id, struct bytes attribu
     last_item(g)->tag = (destroyable ? 0u : NAMED_UNDESTROYABLE) |
                         (assigned ? NAMED_ASSIGNED : 0u) |
                         (client_guard_of(&g->guards, id, attributes, NULL) ? NAMED_GUARDED : 0u);
+    if ((restriction_of(attributes).flags & RESTRICTION_PROTECTED) != 0) {
+        last_item(g)->tag |= NAMED_PROTECTED;
+    }
     return ERR_OK;
 }
 

@@ -175,15 +175,24 @@ static enum err first_template(const struct named_key *k, struct buf *out)
 static enum err inherit(const struct record_store *s, const uint8_t *id, struct buf *out)
 {
     static const uint32_t individual[] = {
-        CKA_UNIQUE_ID,         CKA_VALUE,
-        CKA_CHECK_VALUE,       CKA_MODULUS,
-        CKA_PUBLIC_EXPONENT,   CKA_EC_POINT,
-        PQC_PUBLIC_ATTRIBUTE,  CKA_LOCAL,
-        CKA_NEVER_EXTRACTABLE, CKA_ALWAYS_SENSITIVE,
-        CKA_KEY_GEN_MECHANISM, CKA_TRUSTED,
-        CKA_START_DATE,        CKA_END_DATE,
-        CKA_RINGKEEP_ASSIGNED, CHANGE_TIMES_ATTRIBUTE,
-        RESTRICTION_ATTRIBUTE, CKA_RINGKEEP_GUARD, /* the core applies these two to the new version itself */
+        CKA_UNIQUE_ID,
+        CKA_VALUE,
+        CKA_CHECK_VALUE,
+        CKA_MODULUS,
+        CKA_PUBLIC_EXPONENT,
+        CKA_EC_POINT,
+        PQC_PUBLIC_ATTRIBUTE,
+        CKA_LOCAL,
+        CKA_NEVER_EXTRACTABLE,
+        CKA_ALWAYS_SENSITIVE,
+        CKA_KEY_GEN_MECHANISM,
+        CKA_TRUSTED,
+        CKA_START_DATE,
+        CKA_END_DATE,
+        CKA_RINGKEEP_ASSIGNED,
+        CHANGE_TIMES_ATTRIBUTE,
+        RESTRICTION_ATTRIBUTE,
+        CKA_RINGKEEP_GUARD, /* the core applies these two to the new version itself */
     };
     struct ringkeep_object o;
     TRY(record_find(s, id, 0, out, &o));

@@ -2,7 +2,8 @@
 /* Disables, enables and protects keys. */
 #include "client/named/restrict.h"
 
-#include "base/clock.h"
+#include <time.h>
+
 #include "client.pb-c.h"
 #include "client/base/limits.h"
 #include "client/base/text.h"
@@ -39,7 +40,9 @@ bool ringkeep_is_protected(const struct ringkeep_object *o)
     return (state.flags & RESTRICTION_PROTECTED) != 0;
 }
 
-static enum err read_object(const struct record_store *s, const uint8_t *id, struct restriction *out)
+static enum err read_object(const struct record_store *s,
+                            const uint8_t *id,
+                            struct restriction *out)
 {
     BUF_SCOPED attributes = { 0 };
     struct ringkeep_object o;
@@ -226,7 +229,9 @@ static enum err prepare_change(const struct record_store *s,
                                       [RINGKEEP_STATE_DISABLED] = RESTRICTION_DISABLED };
     const unsigned role = ringkeep_login_role(s->client, s->keyring_id);
     client_text_clear();
-    REQUIRE((unsigned)state <= RINGKEEP_STATE_DISABLED && (unsigned)protection <= RINGKEEP_PROTECTION_ON, ERR_USAGE);
+    REQUIRE((unsigned)state <= RINGKEEP_STATE_DISABLED &&
+                (unsigned)protection <= RINGKEEP_PROTECTION_ON,
+            ERR_USAGE);
     if (role != 0 && role != RINGKEEP_ROLE_KRCO) {
         client_text_set("only the KRCO can change a key's state or protection: log in as the KRCO");
         return ERR_ROLE;
@@ -242,7 +247,10 @@ static enum err prepare_change(const struct record_store *s,
         out->state.flags |= RESTRICTION_PROTECTED;
     }
     if (client_is_virtual(s->client, s->keyring_id)) {
-        out->state.use_counter = out->state.protection_counter = clock_wall_us(clock_system());
+        struct timespec now = { 0 };
+        (void)clock_gettime(CLOCK_REALTIME, &now);
+        out->state.use_counter = (uint64_t)now.tv_sec * 1000000u + (uint64_t)now.tv_nsec / 1000u;
+        out->state.protection_counter = out->state.use_counter;
     }
     REQUIRE(out->parts != 0, ERR_USAGE);
     return ERR_OK;

@@ -197,6 +197,8 @@ static enum kmip_reason reason_of(enum err e)
         case ERR_REFUSED:
         case ERR_SENSITIVE:
         case ERR_PROHIBITED:
+        case ERR_KEY_DISABLED:
+        case ERR_KEY_PROTECTED:
         case ERR_KEY_USAGE:
         case ERR_KEY_DATE:
         case ERR_KEY_AUTH:

@@ -235,7 +235,8 @@ static enum err replace_object(struct apply *a,
     TRY(rows_get_object(a->v, rows_key_bytes(&key), &old));
     /* The core passes a state on only if it saw the old blob, which a lagging member lacks. */
     REQUIRE(blob_mark(wire_bytes(old->blob)) == BLOB_UNMARKED ||
-                blob_mark(wire_bytes(object->blob)) != BLOB_UNMARKED, ERR_CONFLICT);
+                blob_mark(wire_bytes(object->blob)) != BLOB_UNMARKED,
+            ERR_CONFLICT);
     TRY(apply_partition_charge(keyring, object->blob.len, old->blob.len));
     const bool was_private =
         blob_parse(wire_bytes(old->blob), &h) != ERR_OK || h.kind != BLOB_PUBLIC;
@@ -484,7 +485,9 @@ enum err apply_object_destroy(struct apply *a, const struct Ringkeep__Command *c
     TRY(check_condition(a, destroy->keyring_id, destroy->condition));
     const struct rows_key key = object_key(destroy->keyring_id, destroy->object_id);
     TRY(rows_get_object(a->v, rows_key_bytes(&key), &old));
-    REQUIRE(blob_mark(wire_bytes(old->blob)) != BLOB_PROTECTED || destroy->destroys == DESTROYS_DAMAGED, ERR_KEY_PROTECTED);
+    REQUIRE(blob_mark(wire_bytes(old->blob)) != BLOB_PROTECTED ||
+                destroy->destroys == DESTROYS_DAMAGED,
+            ERR_KEY_PROTECTED);
     if (keyring->object_count == 0) {
         return ERR_CORRUPT;
     }

@@ -237,6 +237,7 @@ static int case_CHANGE(void)
 
 static int case_RESTRICT(void)
 {
+    memcpy(made, part_id, ID_SIZE);
     return ringkeep_restrict(c, slot, part_id, RINGKEEP_STATE_DISABLED, RINGKEEP_PROTECTION_OFF);
 }
 

@@ -6,6 +6,7 @@
 #include "client/cli/key/deleted.h"
 #include "client/cli/key/named.h"
 #include "client/cli/key/show.h"
+#include "client/cli/key/state.h"
 #include "client/cli/key/template.h"
 #include "client/cli/key/version.h"
 #include "client/named/key.h"
@@ -53,23 +54,37 @@ static enum err finish(struct cli *s, int error, struct ringkeep_named *key)
 }
 
 /* Logs in, and finds the key by its name or by any of its versions. */
+static enum err find_key(struct cli *s,
+                         struct ringkeep_client **c,
+                         uint8_t id[ID_SIZE],
+                         struct key_match *m)
+{
+    TRY(key_use_keyring(s, c, id));
+    TRY(key_named_find(s, *c, id, s->argument[1], &m->named));
+    m->any_version = m->named != NULL;
+    if (m->named == NULL) {
+        TRY(key_match_one(s, *c, id, m));
+    }
+    return key_version_attach(s, *c, id, m);
+}
+
+static enum err refuse_nameless(struct cli *s)
+{
+    return cli_error(
+        s, ERR_USAGE,
+        "%s: '%s' is not a secret or private key with a unique label; see 'ringkeep key list'",
+        s->command->name, s->argument[1]);
+}
+
 static enum err find_name(struct cli *s,
                           struct ringkeep_client **c,
                           uint8_t id[ID_SIZE],
                           struct ringkeep_named *out)
 {
     KEY_MATCH_SCOPED m = { .class = { CKO_PRIVATE_KEY, CKO_SECRET_KEY } };
-    TRY(key_use_keyring(s, c, id));
-    TRY(key_named_find(s, *c, id, s->argument[1], &m.named));
+    TRY(find_key(s, c, id, &m));
     if (m.named == NULL) {
-        TRY(key_match_one(s, *c, id, &m));
-    }
-    TRY(key_version_attach(s, *c, id, &m));
-    if (m.named == NULL) {
-        return cli_error(
-            s, ERR_USAGE,
-            "%s: '%s' is not a secret or private key with a unique label; see 'ringkeep key list'",
-            s->command->name, s->argument[1]);
+        return refuse_nameless(s);
     }
     *out = *m.named;
     return ERR_OK;
@@ -187,8 +202,9 @@ enum err key_named_settings(struct cli *s, struct ringkeep_named_settings *set)
     if (o->deletion != NULL) {
         set->deletion_allowed = strcmp(o->deletion, "allow") == 0;
     }
-    if (o->deletion != NULL && !set->deletion_allowed && strcmp(o->deletion, "deny") != 0) {
-        return cli_error(s, ERR_USAGE, "invalid --deletion '%.64s'; use allow or deny",
+    if (o->deletion != NULL && !set->deletion_allowed && strcmp(o->deletion, "deny") != 0 &&
+        strcmp(o->deletion, "protect") != 0) {
+        return cli_error(s, ERR_USAGE, "invalid --deletion '%.64s'; use protect, allow or deny",
                          o->deletion);
     }
     TRY(parse_version(s, o->min_decryption, &set->min_decryption_version));
@@ -196,21 +212,65 @@ enum err key_named_settings(struct cli *s, struct ringkeep_named_settings *set)
     return parse_period(s, &set->rotate_period_s);
 }
 
+/* Changes the settings, and puts the result into m. A state alone leaves an ordinary key ordinary.
+ */
+static enum err configure(struct cli *s,
+                          const struct record_store *store,
+                          unsigned fields,
+                          const struct ringkeep_named_settings *set,
+                          struct key_match *m)
+{
+    struct ringkeep_named *key = NULL;
+    int error;
+    if (fields == 0 && s->options.state != NULL) {
+        error = ringkeep_named_get(store->client, store->keyring_id, m->named->name, 0, &key);
+    } else {
+        error = ringkeep_named_configure(store->client, store->keyring_id, m->named->name, fields,
+                                         set, &key);
+    }
+    if (error != 0) {
+        const bool partly = s->options.state != NULL;
+        return client_use_fail(s, (enum err)error,
+                               partly ? "key config set the state, but not the settings"
+                                      : "key config");
+    }
+    ringkeep_named_free(m->named);
+    m->named = key;
+    m->any_version = true;
+    return ERR_OK;
+}
+
 enum err cli_key_config(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
     const struct cli_options *o = &s->options;
-    struct ringkeep_named found = { .revision = 0 }, *key = NULL;
+    KEY_MATCH_SCOPED m = { .class = { CKO_PRIVATE_KEY, CKO_SECRET_KEY }, .or_public = true };
     struct ringkeep_named_settings set = { 0 };
+    struct key_restriction wanted;
     const unsigned fields = (o->min_decryption != NULL ? RINGKEEP_SET_MIN_DECRYPTION : 0) |
                             (o->min_encryption != NULL ? RINGKEEP_SET_MIN_ENCRYPTION : 0) |
                             (o->rotate_every != NULL ? RINGKEEP_SET_ROTATE_PERIOD : 0) |
                             (o->deletion != NULL ? RINGKEEP_SET_DELETION_ALLOWED : 0);
     uint8_t id[ID_SIZE];
     TRY(key_named_settings(s, &set));
-    TRY(find_name(s, &c, id, &found));
-    const int error = ringkeep_named_configure(c, id, found.name, fields, &set, &key);
-    return finish(s, error, key);
+    TRY(key_restriction_parse(s, &wanted));
+    TRY(find_key(s, &c, id, &m));
+    const struct record_store store = { c, id };
+    const bool denies = wanted.protection == RINGKEEP_PROTECTION_OFF && !set.deletion_allowed;
+    const bool restricts = o->state != NULL || o->deletion != NULL;
+    if (m.named == NULL &&
+        (denies || !restricts || (fields & ~RINGKEEP_SET_DELETION_ALLOWED) != 0)) {
+        return refuse_nameless(s);
+    }
+    TRY(key_restriction_apply(s, &store, &m, wanted));
+    if (m.named == NULL) {
+        uint8_t object_id[ID_SIZE];
+        memcpy(object_id, m.found[0], ID_SIZE);
+        TRY(key_version_take(s, c, id, object_id, &m));
+    } else {
+        TRY(configure(s, &store, fields, &set, &m));
+    }
+    return key_show_configured(s, &store, &m);
 }
 
 static uint32_t oldest_of(const struct ringkeep_named *key)

@@ -8,6 +8,7 @@
 #include "client/cli/format.h"
 #include "client/cli/key/cert_show.h"
 #include "client/cli/key/secrecy_show.h"
+#include "client/cli/key/state.h"
 #include "client/cli/key/type.h"
 #include "client/cli/key/version.h"
 #include "client/named/key.h"
@@ -161,6 +162,10 @@ static void print_field(FILE *out, const char *name, const json_t *value)
             print_value(out, json_object_get(item, "object"));
         }
         print_value(out, is_table ? json_object_get(item, "created") : item);
+        const char *state = json_string_value(json_object_get(item, "state"));
+        if (state != NULL && strcmp(state, "enabled") != 0) {
+            (void)fprintf(out, " (%s)", state);
+        }
     }
     (void)fputc('\n', out);
 }
@@ -188,10 +193,10 @@ void key_show_after(struct cli *s, json_t *fields, const struct key_match *m)
     print_fields(s, fields);
 }
 
-static void show(struct cli *s,
-                 const struct ringkeep_named *key,
-                 const struct key_match *m,
-                 json_t *certificate)
+static json_t *fields_of(struct cli *s,
+                         const struct ringkeep_named *key,
+                         const struct key_match *m,
+                         json_t *certificate)
 {
     json_t *all;
     if (s->options.json) {
@@ -210,12 +215,28 @@ static void show(struct cli *s,
     if (key != NULL && m != NULL) {
         put_versions(s, all, key);
     }
-    print_fields(s, all);
+    return all;
 }
 
 void key_show(struct cli *s, const struct ringkeep_named *key, const struct key_match *m)
 {
-    show(s, key, m, NULL);
+    print_fields(s, fields_of(s, key, m, NULL));
+}
+
+enum err key_show_configured(struct cli *s,
+                             const struct record_store *store,
+                             const struct key_match *m)
+{
+    json_auto_t *all = fields_of(s, m->named, m->named == NULL ? m : NULL, NULL);
+    if (m->named != NULL) {
+        put_versions(s, all, m->named);
+    }
+    TRY(key_restriction_describe(s, store, m, all));
+    if (json_object_get(all, "versions_differ") == NULL) {
+        (void)json_object_del(all, "versions");
+    }
+    print_fields(s, json_incref(all));
+    return ERR_OK;
 }
 
 enum err cli_key_show(struct cli *s)
@@ -230,6 +251,8 @@ enum err cli_key_show(struct cli *s)
     }
     json_auto_t *certificate = json_object();
     TRY(cert_describe_key(s, &(struct record_store){ c, id }, &m, certificate));
-    show(s, m.named, &m, certificate);
+    json_auto_t *all = fields_of(s, m.named, &m, certificate);
+    TRY(key_restriction_describe(s, &(struct record_store){ c, id }, &m, all));
+    print_fields(s, json_incref(all));
     return ERR_OK;
 }

@@ -9,6 +9,7 @@
 #include "client/guard.h"
 #include "client/named/record.h"
 #include "proto/key/pkcs11_numbers.h"
+#include "proto/key/restriction.h"
 #include "proto/key/template.h"
 
 /* The attributes of one object that a row needs. */
@@ -17,6 +18,7 @@ struct detail {
     uint64_t class;
     struct client_guard guard;
     bool assigned, destroyable;
+    uint32_t restriction;
     char end_date[sizeof "2030-12-31"];
 };
 
@@ -44,6 +46,7 @@ static bool take_object(void *arg, const struct ringkeep_object *o)
     (void)!template_get_u64(list, CKA_CLASS, &d.class);
     (void)!template_get_bool(list, CKA_RINGKEEP_ASSIGNED, &d.assigned);
     (void)!template_get_bool(list, CKA_DESTROYABLE, &d.destroyable);
+    d.restriction = restriction_of(list).flags;
     (void)client_guard_of(r->guards, o->object_id, list, &d.guard);
     if (template_get(list, CKA_END_DATE, &date) == ERR_OK && date.size == 8 && date.data[0] > '0') {
         const char *digits = (const char *)date.data;
@@ -136,6 +139,7 @@ struct tally {
     struct client_guard guard;           /* guards of the newest version that has any */
     unsigned objects, certificates, versions;
     unsigned approved, bound, assigned, permanent; /* number of versions with each guard */
+    unsigned protected, decrypt_only, disabled;
     struct ringkeep_use_count use;
 };
 
@@ -148,6 +152,9 @@ static const struct detail *detail_of(const struct key_summaries *k,
 static void count_version(struct tally *t, const struct detail *d)
 {
     t->versions++;
+    t->protected += (d->restriction & RESTRICTION_PROTECTED) != 0;
+    t->decrypt_only += (d->restriction & RESTRICTION_DECRYPT_ONLY) != 0;
+    t->disabled += (d->restriction & RESTRICTION_DISABLED) != 0;
     if (d->assigned) {
         t->assigned++;
     }
@@ -214,16 +221,20 @@ static void put_number(json_t *row, const char *field, uint64_t number)
 
 static json_t *guards_of(const struct tally *t, bool deletion_denied)
 {
+    const bool only_denied = deletion_denied && t->protected < t->versions;
     char quorum[32];
     (void)snprintf(quorum, sizeof quorum, "%u of %u", t->guard.need, t->guard.approvers);
     const struct {
         unsigned versions;
         const char *text, *detail;
     } guards[] = {
+        { t->disabled, "disabled", "" },
+        { t->decrypt_only, "decrypt-only", "" },
         { t->approved, "approval ", quorum },
         { t->bound, "module ", t->guard.module },
         { t->assigned, "authorization data", "" },
-        { deletion_denied ? t->versions : t->permanent, "no deletion", "" },
+        { t->protected, "protected", "" },
+        { only_denied ? t->versions : t->permanent, "no deletion", "" },
     };
     json_t *all = json_array();
     for (size_t i = 0; i < sizeof guards / sizeof guards[0]; i++) {
@@ -292,6 +303,9 @@ json_t *key_summaries_row(const struct key_summaries *k, size_t index, const str
     put_text(row, "end_date", d->end_date);
     (void)json_object_set_new(row, "guards",
                               guards_of(&t, named && (state.flags & KEY_DELETION_ALLOWED) == 0));
+    put_text(row, "state", d->class >= CKO_PUBLIC_KEY ? restriction_use_name(d->restriction) : "");
+    (void)json_object_set_new(row, "protected",
+                              json_boolean(t.protected > 0 && t.protected == t.versions));
     put_text(row, "problem", named ? problem_of(&state, &t) : "");
     put_number(row, "objects", t.objects);
     (void)json_object_set_new(row, "certificates", json_integer(t.certificates));

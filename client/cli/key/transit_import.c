@@ -61,6 +61,11 @@ static enum err apply_options(struct cli *s, struct transit_file *f)
     if (o->hmac_keys != NULL) {
         TRY(read_hmac_keys(s, f));
     }
+    if (o->deletion != NULL && strcmp(o->deletion, "protect") == 0) {
+        return cli_error(
+            s, ERR_USAGE,
+            "import the key first, and then run 'ringkeep key config' with --deletion protect");
+    }
     TRY(key_named_settings(s, set));
     if (set->min_decryption_version == 0) {
         set->min_decryption_version = 1;

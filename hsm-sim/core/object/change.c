@@ -120,7 +120,8 @@ enum err object_change(struct bytes template, struct buf *a, struct key_info *in
     (void)attributes_find_bool(buf_bytes(a), CKA_MODIFIABLE, &modifiable);
     REQUIRE(modifiable, ERR_ATTRIBUTE_READ_ONLY);
     struct bytes state;
-    REQUIRE(template_get(template, RESTRICTION_ATTRIBUTE, &state) != ERR_OK, ERR_ATTRIBUTE_READ_ONLY);
+    REQUIRE(template_get(template, RESTRICTION_ATTRIBUTE, &state) != ERR_OK,
+            ERR_ATTRIBUTE_READ_ONLY);
     return change_all(template, NULL, a, info);
 }
 

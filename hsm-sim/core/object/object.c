@@ -168,7 +168,8 @@ enum err object_next(struct bytes template,
     bool first = *at == 0;
     enum err e = template_next(template, at, entry);
     /* Skips what only the core sets, and older clients copy into a new key version's template. */
-    while (e == ERR_OK && (entry->type == CHANGE_TIMES_ATTRIBUTE || entry->type == RESTRICTION_ATTRIBUTE)) {
+    while (e == ERR_OK &&
+           (entry->type == CHANGE_TIMES_ATTRIBUTE || entry->type == RESTRICTION_ATTRIBUTE)) {
         e = template_next(template, at, entry);
     }
     if (e != ERR_OK) {

@@ -54,7 +54,8 @@ static bool describe(const struct key_use_row *row,
     if (r->command == CORE_RESTRICT &&
         restriction_change_decode(r->section[CORE_IN(RESTRICT, change)], &change) == ERR_OK) {
         char text[RESTRICTION_TEXT];
-        approval_text_line(t, "State: %s", restriction_text(change.parts, change.state.flags, text));
+        approval_text_line(t, "State: %s",
+                           restriction_text(change.parts, change.state.flags, text));
     }
     if (r->mechanism != 0) {
         approval_text_line(t, "Mechanism: %s (0x%" PRIx64 ")",

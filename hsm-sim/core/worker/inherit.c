@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Passes a named key's guards to a new version or HMAC secret, whichever client generated it: the
- * sealed state, the module binding, and an approval rule that names an earlier version by its object id. */
+ * sealed state, the module binding, and an approval rule that names an earlier version by its
+ * object id. */
 #include <string.h>
 
 #include "hsm-sim/core/worker/approval.h"
@@ -118,7 +119,9 @@ static enum err inherit_rule(const struct inheritance *x, struct buf *attributes
     return ERR_OK;
 }
 
-static enum err inherit_guards(const struct inheritance *x, struct key_use *use, struct buf *attributes)
+static enum err inherit_guards(const struct inheritance *x,
+                               struct key_use *use,
+                               struct buf *attributes)
 {
     struct bytes module, own = { 0 };
     if (template_get(buf_bytes(&x->source), CKA_RINGKEEP_MODULE, &module) == ERR_OK &&
@@ -145,7 +148,8 @@ static enum err reseal(const struct inheritance *x, struct answer *a)
     TRY(key_use_open(&use, x->w, x->r->handle, x->r->section[CORE_IN(KEY_INHERIT, blob)],
                      SEAL_A | SEAL_K));
     if (use.opened.header.kind == BLOB_SESSION || use.opened.header.generation != 1 ||
-        use.info->class < SEAL_CLASS_PUBLIC || is_public != (use.info->class == SEAL_CLASS_PUBLIC)) {
+        use.info->class < SEAL_CLASS_PUBLIC ||
+        is_public != (use.info->class == SEAL_CLASS_PUBLIC)) {
         return ERR_REFUSED;
     }
     TRY(buf_append(&attributes, use.opened.a, LIMIT_BLOB));

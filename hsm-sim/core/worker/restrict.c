@@ -15,7 +15,8 @@ static bool is_key_record(const struct key_use *use)
 enum err restrict_check_use(const struct key_info *key, const struct key_act *act)
 {
     REQUIRE((key->flags & SEAL_DISABLED) == 0, ERR_KEY_DISABLED);
-    if (act->op == MECH_DERIVE) { /* the derived key is decrypt-only too, and must stay in the core */
+    if (act->op ==
+        MECH_DERIVE) { /* the derived key is decrypt-only too, and must stay in the core */
         REQUIRE((act->other->flags & SEAL_EXTRACTABLE) == 0, ERR_KEY_DISABLED);
         return ERR_OK;
     }
@@ -42,11 +43,11 @@ static bool read_record(const uint8_t id[ID_SIZE], struct bytes stored, struct k
 
 static bool keeps_versions(const struct key_state *before, const struct key_state *after)
 {
-    const bool same_key = id_equal(before->instance, after->instance) &&
-                          id_equal(before->adopted, after->adopted);
-    const bool trims = after->oldest > before->oldest ||
-                       (after->min_available > before->min_available &&
-                        after->min_available > before->oldest);
+    const bool same_key =
+        id_equal(before->instance, after->instance) && id_equal(before->adopted, after->adopted);
+    const bool trims =
+        after->oldest > before->oldest ||
+        (after->min_available > before->min_available && after->min_available > before->oldest);
     return same_key && !trims && after->latest >= before->latest &&
            (key_state_is_usable(after) || !key_state_is_usable(before));
 }
@@ -63,7 +64,8 @@ enum err restrict_pass_to_record(struct worker *w, struct object *o, struct byte
     REQUIRE(id_equal(use.opened.header.object_id, o->id) && is_key_record(&use) &&
                 stored_kind_of(o->id, buf_bytes(&o->a), NULL) == STORED_KEY_STATE,
             ERR_KEY_PROTECTED);
-    if (use.opened.header.mark == BLOB_PROTECTED && read_record(o->id, use.info->material, &before)) {
+    if (use.opened.header.mark == BLOB_PROTECTED &&
+        read_record(o->id, use.info->material, &before)) {
         REQUIRE(read_record(o->id, value, &after) && keeps_versions(&before, &after),
                 ERR_KEY_PROTECTED);
     }

@@ -1,0 +1,193 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `key config --state` and `--deletion protect`, and what `key show` says about them. */
+#include "client/cli/key/state.h"
+
+#include <string.h>
+
+#include "base/parse.h"
+#include "client/named/restrict.h"
+
+enum err key_restriction_parse(struct cli *s, struct key_restriction *out)
+{
+    static const char *const states[] = { [RINGKEEP_STATE_ENABLED] = "enabled",
+                                          [RINGKEEP_STATE_DECRYPT_ONLY] = "decrypt-only",
+                                          [RINGKEEP_STATE_DISABLED] = "disabled" };
+    const struct cli_options *o = &s->options;
+    uint64_t version = 0;
+    *out = (struct key_restriction){ .version = 0 };
+    for (unsigned i = RINGKEEP_STATE_ENABLED; i <= RINGKEEP_STATE_DISABLED; i++) {
+        if (o->state != NULL && strcmp(o->state, states[i]) == 0) {
+            out->state = (enum ringkeep_key_state)i;
+        }
+    }
+    if (o->state != NULL && out->state == RINGKEEP_STATE_UNCHANGED) {
+        return cli_error(s, ERR_USAGE,
+                         "invalid --state '%.64s'; use enabled, decrypt-only or disabled",
+                         o->state);
+    }
+    if (o->key_version != NULL &&
+        (o->state == NULL || !decimal_parse(o->key_version, UINT32_MAX, &version) ||
+         version == 0)) {
+        return cli_error(
+            s, ERR_USAGE,
+            "--key-version takes a version from 'ringkeep key show', and requires --state");
+    }
+    out->version = (uint32_t)version;
+    if (o->deletion != NULL) {
+        const bool protects = strcmp(o->deletion, "protect") == 0;
+        out->protection = protects ? RINGKEEP_PROTECTION_ON : RINGKEEP_PROTECTION_OFF;
+    }
+    return ERR_OK;
+}
+
+/* -- reading -- */
+
+struct survey {
+    uint32_t whole;      /* the flags of the whole key */
+    uint32_t any, every; /* the flags that some version has, and that all have */
+    bool mixed;          /* a version's state differs from the key's */
+    uint32_t unbound;    /* a version that can do more than the minimum versions allow, or 0 */
+};
+
+static bool exceeds_minimums(const struct ringkeep_named *key, uint32_t version, uint32_t flags)
+{
+    if (version < key->settings.min_decryption_version) {
+        return (flags & RESTRICTION_DISABLED) == 0;
+    }
+    return version < key->settings.min_encryption_version && (flags & RESTRICTION_USE) == 0;
+}
+
+/* Reads every version. If there are `rows`, whose last is the latest version's, each gets a state.
+ */
+static enum err survey_key(const struct record_store *store,
+                           const struct key_match *m,
+                           json_t *rows,
+                           struct survey *out)
+{
+    const struct ringkeep_named *key = m->named;
+    struct restriction state = restriction_of(buf_bytes(&m->attributes));
+    if (key != NULL) {
+        TRY(named_restriction(store, key, 0, &state));
+    }
+    *out = (struct survey){ .whole = state.flags, .any = state.flags, .every = state.flags };
+    if (key == NULL) {
+        return ERR_OK;
+    }
+    for (uint32_t n = ((const struct named_key *)key)->oldest; n <= key->latest_version; n++) {
+        json_t *row = json_array_get(rows, json_array_size(rows) - 1 - (key->latest_version - n));
+        const enum err e = named_restriction(store, key, n, &state);
+        if (e == ERR_NOTFOUND) {
+            (void)json_object_set_new(row, "state", json_string("destroyed"));
+            continue;
+        }
+        TRY(e);
+        (void)json_object_set_new(row, "state", json_string(restriction_use_name(state.flags)));
+        out->any |= state.flags;
+        out->every &= state.flags;
+        out->mixed = out->mixed || ((state.flags ^ out->whole) & RESTRICTION_USE) != 0;
+        if (exceeds_minimums(key, n, state.flags)) {
+            out->unbound = n;
+        }
+    }
+    return ERR_OK;
+}
+
+static void print_notes(struct cli *s, const struct ringkeep_named *key, const struct survey *v)
+{
+    char name[sizeof key->name];
+    memcpy(name, key->name, sizeof name);
+    output_clean(name);
+    if (!key->settings.deletion_allowed && (v->every & RESTRICTION_PROTECTED) == 0) {
+        (void)fprintf(s->err,
+                      "ringkeep: note: PKCS#11 programs are not bound by 'deny', and can destroy "
+                      "this key. To bind them:\n"
+                      "  ringkeep key config %s %s --deletion protect\n",
+                      s->argument[0], name);
+    }
+    if (v->unbound != 0) {
+        const bool decrypts = v->unbound >= key->settings.min_decryption_version;
+        (void)fprintf(s->err,
+                      "ringkeep: note: PKCS#11 programs are not bound by minimum versions. To bind "
+                      "them, for each version:\n"
+                      "  ringkeep key config %s %s --key-version %u --state %s\n",
+                      s->argument[0], name, v->unbound, decrypts ? "decrypt-only" : "disabled");
+    }
+}
+
+enum err key_restriction_describe(struct cli *s,
+                                  const struct record_store *store,
+                                  const struct key_match *m,
+                                  json_t *fields)
+{
+    struct survey v;
+    json_auto_t *rows = json_incref(json_object_get(fields, "versions"));
+    const enum err e = survey_key(store, m, rows, &v);
+    if (e != ERR_OK) {
+        return client_use_fail(s, e, "find");
+    }
+    uint32_t shown = v.whole;
+    if (!m->any_version) {
+        shown = restriction_of(buf_bytes(&m->attributes)).flags;
+    }
+    (void)json_object_set_new(fields, "state", json_string(restriction_use_name(shown)));
+    if (v.mixed) {
+        (void)json_object_set_new(fields, "versions_differ", json_true());
+    }
+    (void)json_object_set_new(fields, "protected", json_boolean(v.every & RESTRICTION_PROTECTED));
+    if (json_object_del(fields, "versions") == 0) { /* the table comes last */
+        (void)json_object_set(fields, "versions", rows);
+    }
+    if (m->named != NULL && m->named->revision != 0 && !s->options.json) {
+        print_notes(s, m->named, &v);
+    }
+    return ERR_OK;
+}
+
+/* -- changing -- */
+
+static enum err change(const struct record_store *store,
+                       const struct key_match *m,
+                       struct key_restriction x)
+{
+    if (x.state == RINGKEEP_STATE_UNCHANGED && x.protection == RINGKEEP_PROTECTION_UNCHANGED) {
+        return ERR_OK;
+    }
+    if (m->named == NULL) {
+        REQUIRE(x.version <= 1, ERR_KEY_VERSION);
+        return (enum err)ringkeep_restrict(store->client, store->keyring_id, m->found[0], x.state,
+                                           x.protection);
+    }
+    return (enum err)ringkeep_named_restrict(store->client, store->keyring_id, m->named->name,
+                                             x.version, x.state, x.protection);
+}
+
+static enum err apply(const struct record_store *store,
+                      const struct key_match *m,
+                      struct key_restriction x)
+{
+    /* For an unprotected key, 'allow' and 'deny' need no KRCO, approval or cluster version 9. */
+    if (x.protection == RINGKEEP_PROTECTION_OFF) {
+        struct survey v;
+        TRY(survey_key(store, m, NULL, &v));
+        if ((v.any & RESTRICTION_PROTECTED) == 0) {
+            x.protection = RINGKEEP_PROTECTION_UNCHANGED;
+        }
+    }
+    if (x.version == 0 && x.state != RINGKEEP_STATE_UNCHANGED && !m->any_version &&
+        m->named != NULL && m->named->revision != 0) {
+        x.version = m->version.version;
+    }
+    return change(store, m, x);
+}
+
+enum err key_restriction_apply(struct cli *s,
+                               const struct record_store *store,
+                               const struct key_match *m,
+                               struct key_restriction wanted)
+{
+    const enum err e = apply(store, m, wanted);
+    if (e != ERR_OK) {
+        return client_use_fail(s, e, s->command->name);
+    }
+    return ERR_OK;
+}

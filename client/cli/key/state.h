@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A key's enforced state and protection on the command line. All functions report their errors. */
+#ifndef RINGKEEP_CLIENT_CLI_KEY_STATE_H
+#define RINGKEEP_CLIENT_CLI_KEY_STATE_H
+
+#include "client/cli/key/match.h"
+#include "client/named/record.h"
+
+struct key_restriction {
+    enum ringkeep_key_state state;
+    enum ringkeep_protection protection;
+    uint32_t version; /* 0: the whole key */
+};
+/* Parses --state, --key-version and --deletion. */
+enum err key_restriction_parse(struct cli *s, struct key_restriction *out) MUST_USE;
+/* Changes the matched key. If the match names one version, the state is that version's. */
+enum err key_restriction_apply(struct cli *s,
+                               const struct record_store *store,
+                               const struct key_match *m,
+                               struct key_restriction wanted) MUST_USE;
+/* Adds the state to a key's fields and to their rows of versions. Notes on
+ * standard error say which settings do not bind PKCS#11 programs. */
+enum err key_restriction_describe(struct cli *s,
+                                  const struct record_store *store,
+                                  const struct key_match *m,
+                                  json_t *fields) MUST_USE;
+
+#endif
