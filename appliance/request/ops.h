@@ -65,6 +65,7 @@ void op_policy_list(struct request *r);
 void op_policy_set(struct request *r);
 /* appliance/object/change.c */
 void op_set_attributes(struct request *r);
+void op_restrict(struct request *r);
 void op_destroy(struct request *r);
 void op_deleted(struct request *r);
 void op_undelete(struct request *r);

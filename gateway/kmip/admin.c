@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "client/link/virtual.h"
+#include "gateway/kmip/compromise.h"
 #include "gateway/kmip/create.h"
 #include "gateway/kmip/import_file.h"
 #include "gateway/kmip/index.h"
@@ -418,7 +419,7 @@ unsigned kmip_admin_refresh(const struct gateway *g, const struct gateway_mount 
 {
     struct kmip_call c = { .current = c.outcomes };
     set_up(g, m, &c);
-    const enum err e = kmip_index_each(&c, bytes_of(NULL, 0), NULL, NULL);
+    const enum err e = kmip_compromise_sweep(&c);
     if (e == ERR_OK && !client_is_virtual(c.client, c.keyring)) {
         return LIMIT_GATEWAY_CHECK_MS;
     }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Activate, Revoke, Destroy, and the operations that change attributes. */
+#include "gateway/kmip/compromise.h"
 #include "gateway/kmip/create.h"
 #include "gateway/kmip/state.h"
 #include "gateway/kmip/unreadable.h"
@@ -116,6 +117,13 @@ enum err kmip_revoke(struct kmip_call *c)
     TRY(load_own(c, &o));
     TRY(kmip_update(c, &o, kmip_make_revoked));
     (void)kmip_mark_revocation(c, &o); /* the revocation itself is in force */
+    const enum err e = kmip_compromise_enforce(c, o.id);
+    if (e != ERR_OK && e != ERR_RELEASE) {
+        return KMIP_FAIL(
+            c, KMIP_GENERAL_FAILURE,
+            "the key is revoked, but other protocols can still use it; repeat the request: %s %s",
+            err_text(e), ringkeep_last_text());
+    }
     return ERR_OK;
 }
 

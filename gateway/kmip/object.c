@@ -64,6 +64,9 @@ static uint64_t native_number(const struct kmip_object *o, uint32_t attribute)
     return value.size == 1 && value.data[0] != 0;
 }
 
+const uint32_t kmip_protecting_usages[] = { CKA_ENCRYPT,      CKA_WRAP,   CKA_SIGN,
+                                            CKA_SIGN_RECOVER, CKA_DERIVE, 0 };
+
 bool kmip_take(void *arg, const struct ringkeep_object *found)
 {
     struct kmip_object *o = arg;
@@ -75,6 +78,11 @@ bool kmip_take(void *arg, const struct ringkeep_object *found)
         o->list.error = ERR_NOMEM;
     }
     o->class = native_number(o, CKA_CLASS);
+    o->protects = false;
+    for (const uint32_t *usage = kmip_protecting_usages; *usage != 0 && !o->protects; usage++) {
+        o->protects =
+            native_number(o, *usage) != 0 && ringkeep_state_of(found) == RINGKEEP_STATE_ENABLED;
+    }
     return true;
 }
 

@@ -86,13 +86,15 @@ struct kmip_object {
     struct buf native;                       /* its PKCS#11 attributes */
     struct ttlv_writer list;                 /* its KMIP attributes */
     uint64_t revision;                       /* record revision; 0 if not created by KMIP */
+    bool protects;                           /* the core lets it encrypt, sign, wrap or derive */
     bool versioned;                          /* a named key's record refers to it */
     bool below_encryption, below_decryption; /* older than that key's minimum versions */
 };
 void kmip_object_drop(struct kmip_object *o);
 #define KMIP_OBJECT_SCOPED __attribute__((cleanup(kmip_object_drop))) struct kmip_object
 
-uint32_t kmip_tag_of_type(uint64_t type); /* 0 for an unsupported type */
+extern const uint32_t kmip_protecting_usages[]; /* CKA_ numbers, and then 0 */
+uint32_t kmip_tag_of_type(uint64_t type);       /* 0 for an unsupported type */
 /* A ringkeep_object_cb whose arg is a kmip_object. */
 bool kmip_take(void *arg, const struct ringkeep_object *found);
 struct bytes kmip_native(const struct kmip_object *o, uint32_t attribute);

@@ -3,6 +3,7 @@
 #include "gateway/kmip/use.h"
 
 #include "proto/key/pkcs11_numbers.h"
+#include "proto/key/restriction.h"
 #include "proto/key/template.h"
 
 #define GROWTH 1024u /* the most that a result exceeds its input, with RSA-8192 */
@@ -78,6 +79,13 @@ enum err kmip_may_use(struct kmip_call *c, const struct kmip_object *o, unsigned
     if (protects ? o->below_encryption : o->below_decryption) {
         return KMIP_FAIL(c, KMIP_DENIED, "this version is below the key's minimum %s version",
                          protects ? "encryption" : "decryption");
+    }
+    /* An HMAC with a readable AES key uses a session key, whose origin the core cannot see. */
+    const uint32_t forbidding = protects ? RESTRICTION_USE : RESTRICTION_DISABLED;
+    if (state != KMIP_COMPROMISED &&
+        (restriction_of(buf_bytes(&o->native)).flags & forbidding) != 0) {
+        return KMIP_FAIL(c, KMIP_DENIED, "the key is disabled for %s: see 'ringkeep key show'",
+                         use);
     }
     if (state == KMIP_PRE_ACTIVE) {
         return KMIP_FAIL(c, KMIP_DENIED, "the key is Pre-Active: activate it first");

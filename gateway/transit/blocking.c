@@ -95,7 +95,7 @@ static enum err verify_locally(struct item *item, struct reused *r)
     if (r->version != item->version.version) {
         PUBLIC_PARTS_SCOPED parts = { 0 };
         struct public_key *key = NULL;
-        TRY(transit_public_key(item->batch->call->mount, &item->version, &parts));
+        TRY(transit_verifying_key(item->batch->call->mount, &item->version, &parts));
         TRY(public_key_from_parts(&parts, &key));
         public_key_close(r->public_key);
         r->public_key = key;

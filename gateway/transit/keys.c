@@ -11,6 +11,7 @@
 struct public_reading {
     struct keyfile_public *out;
     enum err error;
+    bool verifies;
 };
 
 static bool read_public(void *arg, const struct ringkeep_object *object)
@@ -18,6 +19,9 @@ static bool read_public(void *arg, const struct ringkeep_object *object)
     struct public_reading *r = arg;
     x509_keyfile_drop_public(r->out);
     r->error = client_public_key(bytes_of(object->attributes, object->attributes_size), r->out);
+    if (r->verifies && ringkeep_state_of(object) == RINGKEEP_STATE_DISABLED) {
+        r->error = ERR_KEY_DISABLED;
+    }
     return false;
 }
 
@@ -27,7 +31,7 @@ enum err transit_public_key(struct gateway_mount *m,
                             const struct ringkeep_named_version *version,
                             struct keyfile_public *out)
 {
-    struct public_reading r = { out, ERR_NOTFOUND };
+    struct public_reading r = { out, ERR_NOTFOUND, false };
     TRY((enum err)ringkeep_find_object(m->client, m->keyring_id, version->key_id, read_public, &r));
     if (r.error == ERR_OK && out->modulus.size + out->point.size == 0 && version->has_public) {
         const struct record_store store = { m->client, m->keyring_id };
@@ -37,6 +41,15 @@ enum err transit_public_key(struct gateway_mount *m,
         TRY((enum err)ringkeep_find_object(m->client, m->keyring_id, version->public_id,
                                            read_public, &r));
     }
+    return r.error;
+}
+
+enum err transit_verifying_key(struct gateway_mount *m,
+                               const struct ringkeep_named_version *version,
+                               struct keyfile_public *out)
+{
+    struct public_reading r = { out, ERR_NOTFOUND, true };
+    TRY((enum err)ringkeep_find_object(m->client, m->keyring_id, version->key_id, read_public, &r));
     return r.error;
 }
 
@@ -181,8 +194,8 @@ static enum err write_pair(struct call *c,
     } else {
         e = transit_public_key(c->mount, version, &parts);
     }
-    /* list the other versions if PKCS#11 destroyed this one */
-    if (e != ERR_NOTFOUND) {
+    /* list the other versions if this one was destroyed, or is disabled and so cannot derive */
+    if (e != ERR_NOTFOUND && e != ERR_KEY_DISABLED) {
         TRY(e);
     }
     const struct curve_row *curve = NULL;

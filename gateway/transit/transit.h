@@ -67,6 +67,10 @@ enum err transit_key_ensure(struct call *c, bool derived) MUST_USE;
 enum err transit_public_key(struct gateway_mount *m,
                             const struct ringkeep_named_version *version,
                             struct keyfile_public *out) MUST_USE;
+/* Reads an RSA key with which the gateway itself verifies. ERR_KEY_DISABLED. */
+enum err transit_verifying_key(struct gateway_mount *m,
+                               const struct ringkeep_named_version *version,
+                               struct keyfile_public *out) MUST_USE;
 /* Derives the key for a context, and for Ed25519 also replaces *public_key. */
 enum err transit_derive(struct gateway_mount *m,
                         const struct ringkeep_named *key,

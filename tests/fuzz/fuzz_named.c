@@ -7,6 +7,7 @@
 #include "proto/encrypted_file.h"
 #include "proto/key/container.h"
 #include "proto/key/pkcs11_numbers.h"
+#include "proto/key/restriction.h"
 #include "proto/key/template.h"
 #include "proto/stored/deleted.h"
 #include "proto/stored/inventory.h"
@@ -163,6 +164,25 @@ static void seed_deleted(void)
     fuzz_seed("deleted", buf_bytes(&list));
 }
 
+static void restriction(struct bytes in)
+{
+    BUF_SCOPED attributes = { 0 };
+    struct restriction_change change;
+    uint8_t again[RESTRICTION_CHANGE_SIZE];
+    const struct restriction own = { RESTRICTION_DECRYPT_ONLY, 1, 1 };
+    fuzz_must(restriction_of(in).flags < RESTRICTION_USE, "an object has one known state");
+    if (restriction_change_decode(in, &change) != ERR_OK) {
+        return;
+    }
+    restriction_change_encode(&change, again);
+    fuzz_must(bytes_equal(in, bytes_of(again, sizeof again)), "a change has one encoding");
+    const struct restriction next = restriction_apply(own, &change, 0);
+    fuzz_must(!restriction_is_behind(next, own), "an earlier state never undoes a change");
+    fuzz_must(restriction_put(&attributes, next) == ERR_OK &&
+                  restriction_equal(restriction_of(buf_bytes(&attributes)), next),
+              "a state is read as it was written");
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     char text[2048] = "";
@@ -173,6 +193,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     stored(bytes_of(data, size));
     deleted(bytes_of(data, size));
     transit(bytes_of(data, size));
+    restriction(bytes_of(data, size));
     if (size > 0 && size < sizeof text) {
         memcpy(text, data, size);
     }
@@ -213,6 +234,8 @@ void fuzz_seeds(void)
                       "\"archived_keys\":{\"keys\":[{},{\"ec_d\":1,\"ec_x\":1,\"ec_y\":2,\"rsa_"
                       "key\":{\"N\":15,\"E\":3,\"D\":3,\"Primes\":[3,5]}},{}]}}"));
     seed_deleted();
+    restriction_change_encode(&(struct restriction_change){ .parts = RESTRICTION_USE }, out);
+    fuzz_seed("restriction", bytes_of(out, RESTRICTION_CHANGE_SIZE));
     fuzz_seed("base64", bytes_of_text("{\"backup\":\"eyJwb2xpY3kiOnt9fQ==\"}"));
     fuzz_seed("subject", bytes_of_text("/O=a\\/b/CN=c@2"));
     fuzz_seed("address", bytes_of_text("IP:::1"));

@@ -379,8 +379,11 @@ static enum err verify_versions(struct cli *s,
     struct key_match *m = &u->match;
     struct ringkeep_named_version *v = &m->version;
     enum err e = verify(c, u, signature);
-    while (e == ERR_SIGNATURE_INVALID && m->any_version &&
+    bool invalid = false, skipped = false;
+    while ((e == ERR_SIGNATURE_INVALID || e == ERR_KEY_DISABLED) && m->any_version &&
            v->version > m->named->settings.min_decryption_version) {
+        invalid = invalid || e == ERR_SIGNATURE_INVALID;
+        skipped = skipped || e == ERR_KEY_DISABLED;
         if (u->multipart &&
             (os_file_seek(u->file, -(int64_t)u->done, SEEK_CUR) < 0 || read_data(s, u) != ERR_OK)) {
             return cli_error(s, e,
@@ -401,6 +404,12 @@ static enum err verify_versions(struct cli *s,
     }
     if (e == ERR_OK) {
         return e;
+    }
+    if ((e == ERR_KEY_DISABLED && invalid) || (e == ERR_SIGNATURE_INVALID && skipped)) {
+        return cli_error(s, ERR_SIGNATURE_INVALID,
+                         "%s: the signature is invalid, or was made by a disabled version; see "
+                         "'ringkeep key show'",
+                         s->command->name);
     }
     return client_use_fail(s, e, s->command->name);
 }

@@ -16,6 +16,15 @@ const DAY_S = 86400;
 /** The settings of a key that has never been rotated or configured. */
 const UNSET = { rotate_period_s: 0, min_decryption_version: 1, min_encryption_version: 0 };
 
+const STATES = { enabled: "Enabled", "decrypt-only": "Only decrypts, verifies and unwraps", disabled: "Disabled" };
+const DELETIONS = { protect: "Protected in every protocol", deny: "Denied, except to PKCS#11 applications", allow: "Allowed" };
+
+/** @param {Json} key @returns {keyof typeof DELETIONS} */
+function deletionOf(key) {
+  if (key.protected) return "protect";
+  return key.deletion_allowed ? "allow" : "deny";
+}
+
 /** @param {number} seconds */
 function period(seconds) {
   if (seconds === 0) return "never";
@@ -35,7 +44,7 @@ function configure(keys, key) {
     { name: "min_decryption", label: "Oldest version that decrypts and verifies", type: "number", value: String(key.min_decryption_version) },
     { name: "min_encryption", label: "Oldest version that encrypts and signs", type: "number", value: String(key.min_encryption_version),
       hint: "With 0, every version that decrypts may also encrypt." },
-    { name: "deletion", label: "Deletion", choices: { deny: "Denied", allow: "Allowed" }, value: key.deletion_allowed ? "allow" : "deny" },
+    { name: "deletion", label: "Deletion", choices: DELETIONS, value: deletionOf(key) },
   ];
   for (const field of fields.filter(({ type }) => type === "number")) {
     field.check = (value) => Number(value) > key.latest_version && `The latest version is ${key.latest_version}.`;
@@ -47,16 +56,35 @@ function configure(keys, key) {
     title: "Change settings",
     label: "Change",
     command: "console keys",
-    about: "The command line, the C API and the gateway obey these settings. A PKCS#11 application can use any version that exists.",
+    about: "PKCS#11 applications are not bound by the oldest versions. To bind them, change the state of a version.",
     fields,
     line: (values) => keyLine(keys, "key config", key.name, edited(values)),
     send: (values) => keys.call("config", { name: key.name, ...edited(values) }),
   };
 }
 
+/** @param {Keys} keys @param {Json} key @returns {Action} */
+function changeState(keys, key) {
+  const name = key.name || key.object;
+  /** @param {Json} values */
+  const given = ({ state, key_version }) => (key_version ? { state, key_version } : { state });
+  return {
+    title: "Change state",
+    command: "console keys",
+    about: "The core enforces the state for every application at once. You can enable the key again.",
+    fields: [
+      { name: "state", label: "State", choices: STATES, value: key.state },
+      { name: "key_version", label: "Version", type: "number", optional: true, hint: "Leave it empty to change every version." },
+    ],
+    line: (values) => keyLine(keys, "key config", name, given(values)),
+    send: (values) => keys.call("config", { name, ...given(values) }),
+  };
+}
+
 /** @param {Json} key */
 const attributes = (key) => properties({
   Type: `${typeOf({ type: key.algorithm, bits: key.bits })} ${key.class}`,
+  State: key.versions_differ ? `${key.state}; some versions differ` : key.state,
   Usage: key.usage.join(", "),
   Extractable: key.class !== "public key" && (key.extractable ? "yes" : "no"),
   Origin: key.generated_here ? "generated in a core" : "imported or derived",
@@ -81,11 +109,12 @@ const settings = (key) => properties({
   "Next rotation": key.next_rotation && time(key.next_rotation),
   "Decrypts and verifies": `from version ${key.min_decryption_version}`,
   "Encrypts and signs": `from version ${Math.max(key.min_encryption_version, key.min_decryption_version)}`,
-  Deletion: "deletion_allowed" in key && (key.deletion_allowed ? "allowed" : "denied"),
+  Deletion: ("deletion_allowed" in key || key.protected) && DELETIONS[deletionOf(key)],
 });
 
-/** @param {Json} key @param {number} version */
-function stateOf(key, version) {
+/** @param {Json} key @param {number} version @param {string} state */
+function stateOf(key, version, state) {
+  if (state !== "enabled") return badge(state === "decrypt-only" ? "warning" : "critical", state);
   if (version === key.latest_version) return badge("good", "latest");
   if (version < key.min_decryption_version) return badge("warning", "retired");
   return badge("neutral", version < key.min_encryption_version ? "decrypts and verifies only" : "usable");
@@ -102,7 +131,7 @@ const versions = (keys, key) => list({
   empty: "This key has no version yet.",
   columns: [
     { title: "Version", field: "version" },
-    { title: "State", cell: ({ version }) => stateOf(key, version) },
+    { title: "State", cell: ({ version, state }) => stateOf(key, version, state) },
     { title: "PKCS#11 label", cell: ({ version }) => labelOf(key, version) },
     { title: "Created", cell: ({ created }) => created && time(created) },
     { title: "Object ID", cell: ({ object }) => shortId(object) },
@@ -118,7 +147,7 @@ function details(keys, key) {
   const manages = keys.role !== "cu";
   return [
     h("div", { class: "columns" },
-      section("Attributes", h("div", { class: "card" }, attributes(key))),
+      section("Attributes", h("div", { class: "card" }, attributes(key)), keys.role === "krco" && actionButton(changeState(keys, key))),
       key.name && section("Settings", h("div", { class: "card" }, settings(key)), manages && actionButton(configure(keys, key)))),
     key.certificate_ends && section("Certificate", h("div", { class: "card" }, certificate(key))),
     key.name && section("Versions", versions(keys, key), manages && button("Rotate", () => rotate(keys, key.name))),

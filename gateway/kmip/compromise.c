@@ -1,0 +1,116 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Seals the state decrypt-only into keys that were revoked as compromised. */
+#include "gateway/kmip/compromise.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "client/link/internal.h"
+#include "client/named/key.h"
+#include "gateway/kmip/index.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
+
+/* Only the KRCO sets a state. An LCO removes the usages instead, which cannot be undone. */
+static enum err limit_key(const struct kmip_call *c, const struct kmip_object *o)
+{
+    BUF_SCOPED list = { 0 };
+    if (!o->protects) {
+        return ERR_OK;
+    }
+    if (ringkeep_login_role(c->client, c->keyring) != RINGKEEP_ROLE_LCO) {
+        return (enum err)ringkeep_restrict(c->client, c->keyring, o->id,
+                                           RINGKEEP_STATE_DECRYPT_ONLY,
+                                           RINGKEEP_PROTECTION_UNCHANGED);
+    }
+    for (const uint32_t *usage = kmip_protecting_usages; *usage != 0; usage++) {
+        TRY(template_put_bool(&list, *usage, false));
+    }
+    return (enum err)ringkeep_set_attributes(c->client, c->keyring, o->id, list.data, list.size,
+                                             NULL, NULL);
+}
+
+/* A client can link any object, so the public key must match the private key. */
+static enum err limit_public_keys(struct kmip_call *c, const struct kmip_object *o)
+{
+    KMIP_OBJECT_SCOPED other = { 0 };
+    struct bytes rest = buf_bytes(&o->list.buf);
+    for (struct kmip_attribute a; kmip_attribute_next(&rest, &a);) {
+        char uid[RINGKEEP_NAME_MAX + 1];
+        if (a.kind != ATTR_LINK || !kmip_text(ttlv_find(a.value, TAG_LINKED_ID).value, uid)) {
+            continue;
+        }
+        const enum err e = kmip_by_uid(c, uid, 0, &other);
+        REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
+        if (e == ERR_OK && other.class == CKO_PUBLIC_KEY &&
+            named_is_pair(buf_bytes(&o->native), buf_bytes(&other.native))) {
+            TRY(limit_key(c, &other));
+        }
+    }
+    return ERR_OK;
+}
+
+static bool is_compromised(const struct kmip_object *o)
+{
+    return kmip_number(&o->list, ATTR_STATE) == KMIP_COMPROMISED;
+}
+
+static enum err enforce(struct kmip_call *c, const uint8_t id[ID_SIZE])
+{
+    KMIP_OBJECT_SCOPED o = { 0 };
+    TRY(kmip_load(c, id, RINGKEEP_LINEARIZABLE, &o));
+    if (!is_compromised(&o)) {
+        return ERR_OK;
+    }
+    if (o.class == CKO_PRIVATE_KEY) { /* first, because a sweep finds only the private key */
+        TRY(limit_public_keys(c, &o));
+    }
+    return limit_key(c, &o);
+}
+
+enum err kmip_compromise_enforce(struct kmip_call *c, const uint8_t id[ID_SIZE])
+{
+    char hex[2 * ID_SIZE + 1];
+    enum err e = ERR_REFUSED; /* a sweep or another gateway changed the same generation */
+    for (unsigned i = 0; i < LIMIT_KMIP_ATTEMPTS && e == ERR_REFUSED; i++) {
+        e = enforce(c, id);
+    }
+    if (e == ERR_OK || e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    log_warn("kmip: other protocols can still use the compromised key %s (%s): run 'ringkeep key "
+             "config' with --state decrypt-only",
+             hex_from(bytes_of(id, ID_SIZE), hex), err_text(e));
+    return e;
+}
+
+static enum err take_unlimited(void *ids, const struct kmip_object *o, uint64_t order)
+{
+    (void)order;
+    if (!o->protects || !is_compromised(o)) {
+        return ERR_OK;
+    }
+    return buf_append(ids, bytes_of(o->id, ID_SIZE), LIMIT_KMIP_INDEX);
+}
+
+enum err kmip_compromise_sweep(struct kmip_call *c)
+{
+    static uint64_t retry_at_ms;
+    TTLV_SCOPED filter = { 0 };
+    BUF_SCOPED ids = { 0 };
+    const uint64_t now_ms = clock_mono_ms(clock_system());
+    kmip_set_number(&filter, ATTR_STATE, KMIP_COMPROMISED);
+    TRY(kmip_index_each(c, buf_bytes(&filter.buf), take_unlimited, &ids));
+    if (now_ms < retry_at_ms) {
+        return ERR_OK;
+    }
+    for (size_t at = 0; at < ids.size; at += ID_SIZE) {
+        const enum err e = kmip_compromise_enforce(c, ids.data + at);
+        if (e != ERR_OK) {
+            retry_at_ms = now_ms + LIMIT_GATEWAY_UPKEEP_MS;
+        }
+        if (e == ERR_RELEASE || err_class_of(e) != ERR_CLASS_CALLER) {
+            break; /* every other key would fail too */
+        }
+    }
+    return ERR_OK;
+}

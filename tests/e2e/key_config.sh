@@ -1,0 +1,69 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Disabling and protecting keys, while a gateway stays logged in and uses them.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/kms_kmip.sh
+. "$here/tests/lib/kms_kmip.sh"
+# shellcheck source=tests/lib/key_copies.sh
+. "$here/tests/lib/key_copies.sh"
+# shellcheck source=tests/lib/key_config.sh
+. "$here/tests/lib/key_config.sh"
+cd "$DIR" || exit 1
+MEMBERS=1 t "a cluster is up" up
+t "a gateway is up" both_up gateway $((BASE + 1797))
+t "a key has three versions" three_versions demo orders
+
+t "deny names the setting that binds" refused_text 0 'orders --deletion protect' config orders --deletion deny
+t "the list shows deny" is "$(guards demo orders)" "no deletion"
+t "the key is protected" config orders --deletion protect
+t "the gateway rotates it" api transit/keys/orders/rotate '{}'
+t "the list shows every version as protected" is "$(guards demo orders)" protected
+for label in orders orders@4 orders@4/hmac; do t "PKCS#11 cannot destroy $label" undeletable secrkey $label; done
+t "PKCS#11 cannot destroy its record" undeletable data ringkeep/key
+t "transit allows deletion" api transit/keys/orders/config '{"deletion_allowed": true}'
+t "that does not lift the protection" refused_text 1 'is protected' as_user key destroy demo orders
+t "minimum versions name the setting that binds" refused_text 0 'key-version 1 --state disabled' config orders --min-{de,en}cryption=2
+t "the key cannot be trimmed" refused_text 1 'is protected' as_user key trim demo orders 2
+t "the minimum is lowered again" config orders --min-decryption 1
+
+t "the latest version is disabled" config orders --state disabled --key-version 4
+t "it does not encrypt" disabled seal demo orders refused
+t "a rotation gives a usable version" rotate_and_seal demo orders orders.5
+t "a version is named by its label" config orders@2 --state decrypt-only
+t "key show gives each state" is "$(states demo orders)" "enabled decrypt-only enabled disabled enabled"
+t "the whole key is disabled" config orders --state disabled
+t "it does not decrypt" disabled opens demo orders orders.1
+t "the gateway rotates the disabled key" api transit/keys/orders/rotate '{}'
+t "the new version is disabled too" refused_text 22 disabled api transit/encrypt/orders '{"plaintext": "YQ=="}'
+t "so is its HMAC secret" refused_text 22 disabled api transit/hmac/orders '{"input": "YQ=="}'
+t "the key is enabled, and may be deleted" config orders --state enabled --deletion allow
+t "all its data decrypts" opens demo orders orders.{1,2,3,5}
+t "it is destroyed" as_user key destroy demo orders
+
+t "transit creates a derived key" api transit/keys/derived '{"derived": true}'
+plain='{"plaintext": "YQ==", "context": "YQ=="}'
+sealed=$(api transit/encrypt/derived "$plain" | json 'json.dumps({"ciphertext": d["data"]["ciphertext"], "context": "YQ=="})')
+t "it becomes decrypt-only" config derived --state decrypt-only
+t "it decrypts" refused_text 0 YQ== api transit/decrypt/derived "$sealed"
+t "it does not encrypt" refused_text 22 disabled api transit/encrypt/derived "$plain"
+
+t "an ordinary RSA pair is created" as_user key create demo --type rsa:2048 --label pair
+signed=$(api transit/sign/pair '{"input": "YQ=="}' | json 'json.dumps({"signature": d["data"]["signature"], "input": "YQ=="})')
+t "it signs a file" as_user sign demo pair --in orders.1 --out signature
+t "the pair becomes decrypt-only" config pair --state decrypt-only
+t "the gateway verifies with it" refused_text 0 '"valid":true' api transit/verify/pair "$signed"
+t "the pair is rotated" as_user key rotate demo pair
+for n in 1 2; do t "public key $n does not encrypt" disabled seal demo pair@$n refused; done
+t "the second version is disabled" config pair@2 --state disabled
+t "verification skips it" as_user verify demo pair --in orders.1 --signature signature
+t "a mismatch mentions it" refused_text 1 'or was made by a disabled version' as_user verify demo pair --in orders.2 --signature signature
+t "the pair is disabled" config pair --state disabled
+t "the gateway no longer verifies" refused_text 22 disabled api transit/verify/pair "$signed"
+
+t "an unknown state is refused" refused_text 2 'use enabled, decrypt-only or disabled' config pair --state off
+t "a version needs a state" refused_text 2 'and requires --state' config pair --key-version 1
+t "an unknown version is refused" refused_text 1 'no version 3' config pair --key-version 3 --state enabled
+echo '{"data": {"name": "moved", "type": "aes128-gcm96", "keys": {"1": "AAAAAAAAAAAAAAAAAAAAAA=="}}}' >export.json
+t "an import does not protect" refused_text 2 'import the key first' as_user key import demo export.json --deletion protect
+e2e_finish

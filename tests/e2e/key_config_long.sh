@@ -1,0 +1,115 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# A key's enforced state with release 0.6.0's clients, rotations, approvals, STC, HA groups and KMIP revocations.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/kms_kmip.sh
+. "$here/tests/lib/kms_kmip.sh"
+# shellcheck source=tests/lib/key_copies.sh
+. "$here/tests/lib/key_copies.sh"
+# shellcheck source=tests/lib/key_config.sh
+. "$here/tests/lib/key_config.sh"
+# shellcheck source=tests/lib/approval.sh
+. "$here/tests/lib/approval.sh"
+# shellcheck source=tests/lib/stc.sh
+. "$here/tests/lib/stc.sh"
+# shellcheck source=tests/lib/ha.sh
+. "$here/tests/lib/ha.sh"
+# shellcheck source=tests/lib/release_build.sh
+. "$here/tests/lib/release_build.sh"
+t "the last release's client is built" release_client "$LAST_RELEASE" "$DIR"
+cd "$DIR" && umask 077 || exit 1
+t "a cluster is up" up
+old() { ./ringkeep-then --config client/ringkeep.conf "$@" --pin-file "$(pin demo)"; }
+
+t "a key has three versions" three_versions demo orders
+t "a client with STC is registered" register_secure
+t "it restricts the key" secure key config demo orders --deletion protect --state decrypt-only
+t "it rotates the key" secure key rotate demo orders
+t "the old client rotates it" old key rotate demo orders
+t "every version has the state" is "$(guards demo orders)" "decrypt-only, protected"
+t "the old client lists it" refused_text 0 orders@5 old key list demo
+t "the old client is told why it cannot encrypt" disabled old encrypt demo orders --in orders.1 --out refused
+t "the old client allows deletion" old key config demo orders --deletion allow --min-{de,en}cryption=2
+t "it cannot destroy the key" unchanged_by demo orders refused_text 1 protection old key destroy demo orders
+t "it cannot trim the key" unchanged_by demo orders refused_text 1 protection old key trim demo orders 2
+TOOL_MODULE=$DIR/module-then.so t "the old module cannot destroy it" undeletable secrkey orders@5
+t "its data decrypts" opens demo orders orders.{2,3}
+logged() { admin m1 audit search --all-members | grep 'key state changed' | grep -q 'state=decrypt-only protected=yes'; }
+t "the audit log has the change" wait_ok 10 "the record" logged
+
+beside_rotations() { # STATE
+    local first second
+    as_user key rotate demo orders && as_user key rotate demo orders &
+    first=$!
+    old key rotate demo orders && old key rotate demo orders &
+    second=$!
+    config orders --state "$1" && wait $first && wait $second && is "$(guards demo orders)" "$1, protected"
+}
+for round in 1 2 3; do
+    for state in disabled decrypt-only; do t "round $round: no concurrent version escapes $state" beside_rotations $state; done
+done
+
+new_approver alice && new_approver bob
+t "another key has three versions" three_versions demo guarded
+t "it gets an approval rule" po m1 approval rule key 2 alice.pub,bob.pub demo guarded
+t "disabling it needs approval" unchanged_by demo guarded asks config guarded --state disabled
+t "the approvers see the state" shows '^State: disabled$'
+t "they agree" consent
+t "that approves no other state" asks config guarded --state decrypt-only
+t "one approval disables every version" config guarded --state disabled
+t "all are disabled" is "$(states demo guarded)" "disabled disabled disabled"
+
+t "a key without a label is created" as_user key create demo --type aes:256 --id c0ffee
+t "it is protected by its id" refused_text 0 'protected +yes' config c0ffee --deletion protect
+t "it cannot be destroyed" refused_text 1 'is protected' as_user key destroy demo c0ffee
+t "its protection is lifted" config c0ffee --deletion allow
+t "then it is destroyed" as_user key destroy demo c0ffee
+
+for k in one two; do t "keyring $k joins a domain" domain_keyring $k; done
+t "they form a group" as_user hagroup create both one two
+t "the group has a key" three_versions both shared
+t "the group restricts it" as_user key config both shared --deletion protect --state decrypt-only
+t "the group rotates it" as_user key rotate both shared
+for k in one two; do t "keyring $k has the state" is "$(guards $k shared)" "decrypt-only, protected"; done
+t "the members agree" as_user hagroup list both --check
+t "a member is unavailable" away one
+t "the group still disables the key" as_user key config both shared --state disabled
+t "the member returns" back one
+t "the group does not use its stale copy" disabled opens both shared shared.1
+t "the group enables the key" as_user key config both shared --state enabled
+for k in one two; do t "its data decrypts in keyring $k" opens $k shared shared.{1,3}; done
+
+t "a keyring allows C_InitToken" new_keyring scratch token_functions=1
+t "it has a key" three_versions scratch kept
+t "which is protected" as_user key config scratch kept --deletion protect
+init_token() { tool --token-label scratch --init-token --label scratch --so-pin "$(cat "$(pin demo)")"; }
+t "C_InitToken is refused" refused 1 init_token
+t "the key has survived" opens scratch kept kept.1
+t "the protection is lifted" as_user key config scratch kept --deletion deny
+t "then C_InitToken works" init_token
+
+t "a gateway is up" both_up gateway $((BASE + 1797))
+kmip() { /usr/bin/python3 -B -W ignore "$here/tests/lib/kmip_life.py" gateway $((BASE + 1799)) "$@"; }
+t "KMIP creates keys" kmip {stolen,limited,retired}:create
+for k in stolen limited; do t "the command line encrypts with $k" seal demo $k $k.1; done
+t "KMIP revokes two" kmip stolen:compromise,COMPROMISED retired:retire
+t "the compromised key no longer encrypts" disabled seal demo stolen refused
+t "it still decrypts" opens demo stolen stolen.1
+t "the superseded key keeps its state" is "$(states demo retired)" enabled
+t "the gateway stops" gateway_stop gateway
+t "the key is enabled, as release 0.6.0 left it" config stolen --state enabled
+t "the gateway starts" gateway_start gateway
+t "it restricts the key" wait_ok 20 "the state" disabled seal demo stolen refused
+t "KMIP destroys the key" kmip stolen:destroy
+
+echo the-first-password >first
+t "an LCO is created" user role set demo lco --new-pin-file first
+t "it sets its password" client keyring passwd demo --role lco --pin-file first --new-pin-file "$(pin demo)"
+t "it cannot enable a key" refused_text 1 'only the KRCO' config orders --state enabled --role lco
+as_lco() { sed -i '/^role *=/d; /^keyring *=/a role = lco' gateway/gateway.conf && gateway_stop gateway && gateway_start gateway; }
+t "the gateway becomes the LCO" as_lco
+t "it revokes a key" kmip limited:compromise,COMPROMISED
+t "that key no longer encrypts" refused 1 seal demo limited refused
+t "that key still decrypts" opens demo limited limited.1
+e2e_finish
