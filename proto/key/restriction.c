@@ -85,6 +85,21 @@ struct restriction restriction_merge(struct restriction a, struct restriction b)
     return a;
 }
 
+struct restriction restriction_tighten(struct restriction own, struct restriction other)
+{
+    for (size_t i = 0; i < PARTS; i++) {
+        if ((other.flags & all_parts[i]) <= (own.flags & all_parts[i])) {
+            set_part(&other, all_parts[i], 0, 0);
+        }
+    }
+    return restriction_merge(own, other);
+}
+
+bool restriction_is_set(struct restriction state)
+{
+    return !restriction_equal(state, (struct restriction){ 0 });
+}
+
 bool restriction_is_behind(struct restriction own, struct restriction other)
 {
     return !restriction_equal(own, restriction_merge(own, other));

@@ -35,6 +35,13 @@ enum err restriction_put(struct buf *attributes, struct restriction state) MUST_
 bool restriction_equal(struct restriction a, struct restriction b);
 /* In each part the newer state wins, and in a tie the stricter. The order of merges is free. */
 struct restriction restriction_merge(struct restriction a, struct restriction b);
+/* Like a merge, but takes only the parts in which `other` is stricter. */
+struct restriction restriction_tighten(struct restriction own, struct restriction other);
+/* Whether the state was ever changed. Only then does an object need COMMAND_WITH_RESTRICTIONS. */
+bool restriction_is_set(struct restriction state);
+#define RESTRICTION_NEEDS_UPGRADE                                                                  \
+    "a key that has ever been disabled or protected needs cluster version 9; finish the upgrade "  \
+    "of the target cluster"
 /* Whether merging `other` would change `own`. Two states can each be behind the other. */
 bool restriction_is_behind(struct restriction own, struct restriction other);
 /* The state of a whole named key: in each part its record's, or else its latest version's. */
