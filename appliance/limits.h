@@ -24,6 +24,8 @@
 #define LIMIT_TURN_SHARE 64u        /* maximum requests per client and iteration */
 #define LIMIT_TURN_MIN_SHARE 4u     /* minimum share, however many clients there are */
 #define LIMIT_SEND_QUEUE (4u * 1024u * 1024u)  /* bytes waiting on one connection */
+#define LIMIT_TRANSACTIONS 256u                /* open at one member, each within LIMIT_COMMAND */
+#define LIMIT_TRANSACTION_IDLE_MS 180000u      /* outlasts the slowest key generation */
 #define LIMIT_FIND_ROWS 64u                    /* rows in one FIND reply */
 #define LIMIT_CATALOGUE (256u * 1024u * 1024u) /* bytes in a member's attribute cache */
 #define LIMIT_LOGIN_WAITING 256u               /* queued logins per member */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/base/text.h"
+#include "client/link/staging.h"
 #include "client/route.h"
 #include "client/transfer.h"
 #include "proto/policy.h"
@@ -134,6 +135,7 @@ static enum err run(struct round *x)
         x->source_index = client_call_index(client_route(x->from.client, x->from.id));
         x->target_index = client_call_index(target);
     }
+    r.staging = client_staging_of(target, x->to.id);
     enum err e = client_call_run(target, &r);
     if (e != ERR_OK) {
         describe(e, text);

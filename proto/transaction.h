@@ -10,6 +10,7 @@
 #define MINOR_OF_TRANSACTIONS 8u
 #define LIMIT_TRANSACTION_OBJECTS 1024u /* also of steps and guards; part of the log format */
 #define TRANSACTION_STAGED UINT64_MAX   /* the handle of a staged object in a reply */
+#define TRANSACTION_AUDIT_COMMAND "key change" /* reports a staged write that was not committed */
 
 enum transaction_step {
     TRANSACTION_BEGIN,  /* ERR_UNSUPPORTED below COMMAND_WITH_TRANSACTIONS */

@@ -14,6 +14,7 @@
 #include "appliance/client_listener/table.h"
 #include "appliance/request/searches.h"
 #include "appliance/request/security.h"
+#include "appliance/state/transactions.h"
 #include "base/log.h"
 #include "base/syserr.h"
 #include "keyring/store/query.h"
@@ -63,6 +64,7 @@ static void on_close(void *arg, struct server_conn *conn)
     struct client_listener *d = arg;
     struct client *c = server_user(conn);
     if (c != NULL) {
+        transactions_sweep(d->a, c);
         sessions_end_all(d->a->sessions, &c->sessions);
     }
 }
@@ -72,6 +74,7 @@ static void on_free(void *arg, struct server_conn *conn)
     struct client_listener *d = arg;
     struct client *c = server_user(conn);
     if (c != NULL) {
+        transactions_sweep(d->a, c);
         sessions_end_all(d->a->sessions, &c->sessions);
         security_report_unreported(c);
     }

@@ -291,19 +291,18 @@ static enum err check_superseded(struct request *r, struct destroy_op *op)
 {
     const Ringkeep__Supersede *m = r->message;
     ROW_SCOPED Ringkeep__ObjectRow *old = NULL;
-    ROW_SCOPED Ringkeep__ObjectRow *successor = NULL;
+    OP_REF_SCOPED successor = { 0 };
     const struct bytes chunk = wire_bytes(m->object_id);
     REQUIRE(m->successor_id.len == ID_SIZE, ERR_MALFORMED);
     REQUIRE(cluster_version(r->a->cluster) >= COMMAND_WITH_CLAIMS, ERR_RELEASE);
     TRY(wire_copy(m->object_id, op->object_id, ID_SIZE));
     TRY(op_create_origin(r, m->write, &chunk, 1, &op->origin));
     TRY(query_object(r->view, r->session.keyring_id, op->object_id, &old));
-    TRY(query_object(r->view, r->session.keyring_id, m->successor_id.data, &successor));
+    TRY(op_ref_stored(r, wire_bytes(m->successor_id), &successor));
     op->handle = old->handle;
     const struct core_request q = { .command = CORE_SUPERSEDE_CHECK,
                                     .handle = r->session.handle,
-                                    .section = { wire_bytes(old->blob),
-                                                 wire_bytes(successor->blob) } };
+                                    .section = { wire_bytes(old->blob), successor.blob } };
     request_core(r, &q, on_checked);
     return ERR_OK;
 }

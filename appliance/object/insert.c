@@ -4,6 +4,7 @@
  * the client reads the objects as they are stored. */
 #include "appliance/object/transfer.h"
 #include "appliance/request/create.h"
+#include "appliance/request/staging.h"
 #include "proto/key/container.h"
 #include "sks/blob.h"
 
@@ -37,6 +38,9 @@ static void answer(struct request *r, uint64_t handle)
     Ringkeep__ObjectInfo *list[MAX_OBJECTS];
     for (size_t i = 0; i < x->count; i++) {
         x->info[i].handle = handle != 0 && x->carried[i].len == 0 ? handle++ : 0;
+        if (r->transaction != 0 && staging_has(r, x->id[i])) {
+            x->info[i].handle = TRANSACTION_STAGED;
+        }
         list[i] = &x->info[i];
     }
     reply.n_objects = reply.n_blobs = x->count;

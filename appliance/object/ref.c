@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "appliance/request/staging.h"
 #include "keyring/store/query.h"
 #include "proto/key/container.h"
 #include "proto/key/inline_key.h"
@@ -60,8 +61,14 @@ enum err op_ref_stored(const struct request *r, struct bytes id, struct op_ref *
     if (id.size != ID_SIZE) {
         return ERR_MALFORMED;
     }
-    TRY(query_object(r->view, r->session.keyring_id, id.data, &out->row));
-    out->blob = wire_bytes(out->row->blob);
+    out->blob = bytes_of(NULL, 0);
+    if (r->transaction != 0) {
+        TRY(staging_read(r, id, &out->blob));
+    }
+    if (out->blob.size == 0) {
+        TRY(query_object(r->view, r->session.keyring_id, id.data, &out->row));
+        out->blob = wire_bytes(out->row->blob);
+    }
     if (blob_parse(out->blob, &h) != ERR_OK) {
         return ERR_CORRUPT;
     }

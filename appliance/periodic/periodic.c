@@ -24,6 +24,7 @@
 #include "appliance/task/core_port.h"
 #include "appliance/state/logins.h"
 #include "appliance/state/sessions.h"
+#include "appliance/state/transactions.h"
 #include "appliance/task/task.h"
 #include "base/log.h"
 #include "keyring/store/ca.h"
@@ -656,6 +657,7 @@ void periodic_run(struct periodic *d)
     logins_sweep(d->a->logins, now_ms(d));
     if (d->rounds % SWEEP_ROUNDS == 0) {
         catalogue_sweep(d->a->catalogue, now_ms(d));
+        transactions_sweep(d->a, NULL);
     }
     watch_core(d);
     if (d->a->clients != NULL) {

@@ -12,6 +12,7 @@
 #include "keyring/store/query.h"
 #include "keyring/store/tags.h"
 #include "proto/key/pqc.h"
+#include "proto/transaction.h"
 #include "sks/attributes.h"
 #include "sks/blob.h"
 
@@ -266,6 +267,20 @@ static bool answer_fresh(struct request *r, const struct outcome *outcome)
     return true;
 }
 
+static void answer_staged(struct request *r)
+{
+    struct create_op *op = r->state;
+    struct blob_header h;
+    for (unsigned i = 0; i < op->count; i++) {
+        op->object[i].handle = TRANSACTION_STAGED;
+        if (blob_parse(buf_bytes(&op->object[i].blob), &h) == ERR_OK) {
+            op->object[i].generation = h.generation;
+        }
+    }
+    op->next = 0;
+    fetch_attributes(r);
+}
+
 void op_create_outcome(struct request *r, enum err e, const struct outcome *outcome)
 {
     struct create_op *op = r->state;
@@ -274,6 +289,10 @@ void op_create_outcome(struct request *r, enum err e, const struct outcome *outc
         r->index = outcome->index;
     }
     if (!request_require(r, e)) {
+        return;
+    }
+    if (r->transaction != 0) {
+        answer_staged(r);
         return;
     }
     for (unsigned i = 0; i < op->count; i++) {

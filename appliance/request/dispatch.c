@@ -11,6 +11,7 @@
 #include "appliance/request/current.h"
 #include "appliance/request/ops.h"
 #include "appliance/request/security.h"
+#include "appliance/request/staging.h"
 #include "appliance/request/strict.h"
 #include "appliance/request/trust.h"
 #include "appliance/state/counts.h"
@@ -102,6 +103,17 @@ bool dispatch_writes(const struct request *r)
     return write_of(r) != NULL;
 }
 
+/* Only requests that may wait for the log can be part of a transaction. */
+static uint64_t transaction_of(const struct request *r)
+{
+    uint64_t number = 0;
+    if (r->row->deadline_ms != LIMIT_CALL_MS || field_u64(r, "transaction", &number)) {
+        return number;
+    }
+    const Ringkeep__Write *write = write_of(r);
+    return write == NULL ? 0 : write->transaction;
+}
+
 /* Returns the log index that the client has seen, which the request's view must include. Requests
  * that change an object give it as their write's base_index, and others as min_index. */
 static uint64_t required_index(const struct request *r)
@@ -112,7 +124,7 @@ static uint64_t required_index(const struct request *r)
                          r->type == FRAME_PURGE || r->type == FRAME_SUPERSEDE ||
                          r->type == FRAME_RESTRICT;
     const Ringkeep__Write *write = NULL;
-    if (changes) {
+    if (changes || r->transaction != 0) {
         write = write_of(r);
     }
     if (write != NULL) {
@@ -266,6 +278,13 @@ static void run_in(struct request *r, struct store_view *view)
     }
     r->task.asked = false; /* what the checks have asked may be repeated */
     r->view = view;
+    if (r->transaction != 0) {
+        struct bytes object_id = { 0 };
+        (void)dispatch_bytes(r, "object_id", &object_id);
+        if (!request_require(r, staging_admit(r, object_id, write_of(r)))) {
+            return;
+        }
+    }
     r->row->handler(r);
 }
 
@@ -434,6 +453,7 @@ static enum err check(struct request *r, const struct frame *frame)
         TRY(message_unpack(descriptors[r->type], frame->payload, &r->arena, &message));
     }
     r->message = message;
+    r->transaction = transaction_of(r);
     if (descriptors[r->type] == &ringkeep__operate__descriptor) {
         const Ringkeep__Operate *m = message;
         REQUIRE(m->input_count <= LIMIT_INPUTS, ERR_TOO_LARGE);

@@ -48,6 +48,8 @@ void op_derive(struct request *r);
 void op_encapsulate(struct request *r);
 void op_decapsulate(struct request *r);
 void op_copy(struct request *r);
+/* appliance/object/transaction.c */
+void op_transaction(struct request *r);
 /* appliance/object/transfer.c */
 void op_transfer(struct request *r);
 /* appliance/object/authorize.c */

@@ -13,6 +13,7 @@
 #include "appliance/request/current.h"
 #include "appliance/request/dispatch.h"
 #include "appliance/request/security.h"
+#include "appliance/request/staging.h"
 #include "appliance/state/counts.h"
 #include "appliance/state/record_edit.h"
 #include "appliance/state/uses.h"
@@ -329,6 +330,12 @@ void request_propose(struct request *r,
                      request_outcome_cb cb)
 {
     r->outcome_cb = cb;
+    if (r->transaction != 0) {
+        const struct outcome staged = { .error = staging_add(r, field, op_message),
+                                        .index = r->index };
+        cb(r, staged.error, &staged);
+        return;
+    }
     task_propose(&r->task, origin, field, op_message, on_outcome);
 }
 

@@ -53,12 +53,14 @@ struct request {
     uint64_t denial;          /* policy_denial() behind the error, or 0 */
     struct bytes sealed;      /* the core call that the client sealed for its secure channel */
     struct buf sealed_reply;
-    uint64_t awaited;   /* log index that strict_everywhere waits for */
-    bool is_attempt;    /* included in appliance.attempts */
-    bool counts_uses;   /* the keyring has policy 63 (count_uses) */
-    bool in_partition;  /* already charged to its partition's rate limit */
-    uint64_t partition; /* the row of rates.h that counts a combined request's inputs */
-    uint32_t strict;    /* policy 52 of the session's keyring when the checks were made */
+    uint64_t awaited;     /* log index that strict_everywhere waits for */
+    bool is_attempt;      /* included in appliance.attempts */
+    bool counts_uses;     /* the keyring has policy 63 (count_uses) */
+    bool in_partition;    /* already charged to its partition's rate limit */
+    uint64_t partition;   /* the row of rates.h that counts a combined request's inputs */
+    uint32_t strict;      /* policy 52 of the session's keyring when the checks were made */
+    uint64_t transaction; /* stages its command in this one (staging.h), unless 0 */
+    uint64_t transaction_serial;
     uint8_t recovery_epoch[ID_SIZE]; /* storage for the reply's field */
 };
 

@@ -23,6 +23,7 @@ struct sessions;
 struct catalogue;
 struct logins;
 struct kept_reservation;
+struct open_transaction;
 struct client_listener;
 struct admin_listener;
 struct periodic;
@@ -53,6 +54,7 @@ struct appliance {
     struct catalogue *catalogue;
     struct logins *logins;
     struct kept_reservation *reservations; /* a list (appliance/state/reservations.h) */
+    struct open_transaction *transactions; /* a list (appliance/state/transactions.h) */
     unsigned attempts; /* requests and reservations that an orderly stop waits for */
     struct stopping {  /* see appliance/state/stopping.h */
         bool begun;

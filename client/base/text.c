@@ -85,3 +85,19 @@ void client_debug(const char *format, ...)
     line[size] = '\n';
     (void)!write(STDERR_FILENO, line, size + 1);
 }
+
+struct client_text client_text_save(void)
+{
+    struct client_text t = { .own = client_text_states_cause(ERR_USAGE) };
+    (void)snprintf(t.text, sizeof t.text, "%s", client_text_get());
+    return t;
+}
+
+void client_text_restore(const struct client_text *t)
+{
+    if (t->own) {
+        client_text_set("%s", t->text);
+    } else {
+        client_text_set_foreign(t->text);
+    }
+}

@@ -62,7 +62,7 @@ enum err ha_call(struct ha_group *g, const struct virtual_call *call)
 #define VIRTUAL_GROUP(name, in_group, upkeep) { in_group, upkeep },
 #include "client/link/virtual.def"
     };
-    if (rows[call->op].upkeep && !call->optional) {
+    if (rows[call->op].upkeep && !call->optional && !ha_is_staging(g)) {
         ha_maintain(g);
     }
     return rows[call->op].run(g, call);

@@ -209,6 +209,7 @@ enum err ha_compare(struct ha_group *g,
                     enum ha_depth depth,
                     struct ha_baseline *out)
 {
+    STAGING_SUSPENDED();
     struct comparison c = { .group = g, .present = present, .depth = depth, .baseline = out };
     client_lock(g->root);
     const uint64_t number = ++g->comparisons;

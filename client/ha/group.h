@@ -37,6 +37,7 @@
 #include "client/guard.h"
 #include "client/ha/difference.h"
 #include "client/ha/file.h"
+#include "client/link/staging.h"
 #include "client/link/virtual.h"
 #include "client/named/record.h"
 
@@ -412,7 +413,18 @@ enum err ha_write(struct ha_group *g,
 /* -- records.c -- */
 /* A copy of a credential could outlive its revocation, so only the first member has it. */
 bool ha_is_credential(const struct ringkeep_record *r);
+uint64_t ha_revision_of(const struct ha_member *m, uint64_t handle);
 enum err ha_record_call(struct ha_group *g, const struct virtual_call *call) MUST_USE;
+
+/* -- transaction.c -- */
+enum err ha_transact(struct transaction_attempt *x) MUST_USE;
+bool ha_is_staging(const struct ha_group *g);
+/* Notes what a member has decided for the group, so that it commits first. True if that is new. */
+enum ha_rank { HA_RANK_NONE, HA_RANK_OBJECT, HA_RANK_RECORD };
+bool ha_staging_rank(const struct ha_member *m, enum ha_rank rank);
+/* Fails the transaction at members that lack one of its writes, and returns `refusal`. If that is
+ * ERR_OK, they had an outage, and the transaction starts again. */
+enum err ha_staging_missed(struct ha_group *g, unsigned members, enum err refusal) MUST_USE;
 
 /* -- call.c -- */
 enum err ha_call(struct ha_group *g, const struct virtual_call *call) MUST_USE;

@@ -58,6 +58,7 @@ static enum err check_one(struct ha_group *g, struct ha_member *m, uint64_t ms, 
 enum err ha_check(struct ha_group *g, unsigned members, uint64_t ms, enum ha_depth depth)
 {
     HA_BASELINE_SCOPED baseline = { 0 };
+    STAGING_SUSPENDED();
     unsigned returned = 0;
     enum err e = ERR_OK;
     HA_EACH_OF (g, members, m) {

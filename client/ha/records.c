@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Records on a virtual slot, and thus named keys. The first member decides each compare-and-set,
  * and the others receive the result. A revision is a handle and the number of its member. */
+#include <unistd.h>
+
 #include "client/ha/group.h"
 #include "client/ringkeep_blobs.h"
 #include "proto/stored/plan.h"
 
 #define MEMBER_SHIFT 48u
 #define COPY_ATTEMPTS 16u
+#define POLL_MS 20u
 
 struct access {
     struct ha_group *group;
@@ -17,7 +20,7 @@ struct access {
     struct ha_member *primary;
 };
 
-static uint64_t revision_of(const struct ha_member *m, uint64_t handle)
+uint64_t ha_revision_of(const struct ha_member *m, uint64_t handle)
 {
     return handle | (uint64_t)ha_index(m) << MEMBER_SHIFT;
 }
@@ -31,7 +34,7 @@ static enum err get(struct access *a)
         e = ha_serve(a->group, &a->call, &a->primary);
     }
     TRY(e);
-    a->record.revision = revision_of(a->primary, a->record.revision);
+    a->record.revision = ha_revision_of(a->primary, a->record.revision);
     return ERR_OK;
 }
 
@@ -44,7 +47,7 @@ static enum err add_names(struct access *a,
     for (size_t i = 0; i < real->rows.size / sizeof *rows; i++) {
         stored_record_id(bytes_of_text(rows[i].space), bytes_of_text(rows[i].name), a->id);
         if (ha_search_source(a->group, a->id, a->primary->bit, ha_reachable(a->group)) == m->bit &&
-            !record_names_add(out, rows[i].name, revision_of(m, rows[i].revision))) {
+            !record_names_add(out, rows[i].name, ha_revision_of(m, rows[i].revision))) {
             return out->error;
         }
     }
@@ -94,6 +97,23 @@ static enum err choose_primary(struct access *a)
         return ERR_UNREACHABLE;
     }
     a->primary = &g->member[__builtin_ctz(reachable)];
+    return ERR_OK;
+}
+
+/* A member that lacks the previous change must not get this one on top. Usually that change's
+ * caller is about to commit it there. */
+static enum err update_others(const struct access *a)
+{
+    struct ha_group *g = a->group;
+    struct ringkeep_ha_sync report = { 0 };
+    const uint64_t until_ms = client_now_ms() + LIMIT_HA_COMMIT_MS;
+    while ((ha_difference_of(g, a->id).behind & ha_reachable(g)) != 0) {
+        if (client_now_ms() >= until_ms) {
+            return g->definition->manual ? ERR_OK : ha_synchronize(g, &report);
+        }
+        (void)usleep(POLL_MS * 1000);
+        TRY(ha_check(g, 0, LIMIT_CONNECT_MS, HA_LINEARIZABLE));
+    }
     return ERR_OK;
 }
 
@@ -203,7 +223,17 @@ static enum err copy_once(const struct access *a, const struct ha_member *m)
     struct ringkeep_record target = a->record, source = a->record;
     TRY(ha_record_read(m, &target, RINGKEEP_LINEARIZABLE, &own));
     TRY(ha_record_read(a->primary, &source, RINGKEEP_LINEARIZABLE, &value));
-    if (source.revision == 0) {
+    if (ha_is_staging(a->group)) {
+        struct ringkeep_object staged;
+        if (client_staging_find(client_staging_of(m->client, m->id), a->id, &staged)) {
+            target.revision = 0; /* the transaction has deleted it */
+            buf_clear(&own);
+        } else {
+            REQUIRE(source.revision == a->record.revision, ERR_CONFLICT);
+        }
+        buf_clear(&value);
+        TRY(buf_append(&value, a->call.value, RINGKEEP_RECORD_MAX));
+    } else if (source.revision == 0) {
         return ERR_OK;
     }
     if (copy_overwrite_loses(a->kind, buf_bytes(&value), buf_bytes(&own))) {
@@ -217,12 +247,28 @@ static enum err copy_once(const struct access *a, const struct ha_member *m)
     return (enum err)ringkeep_record_put(m->client, m->id, &target, result.data, result.size);
 }
 
+static enum err stage_copies(const struct access *a)
+{
+    const unsigned reachable = ha_reachable(a->group);
+    GROUP_TIMEOUT(LIMIT_CALL_MS);
+    HA_EACH_OF (a->group, reachable & ~a->primary->bit, m) {
+        const enum err e = copy_once(a, m);
+        if (e != ERR_OK) {
+            return ha_staging_missed(a->group, m->bit, ha_result(a->group, m, e));
+        }
+    }
+    return ha_staging_missed(a->group, ~reachable, ERR_OK);
+}
+
 static enum err put(struct access *a)
 {
     struct ha_group *g = a->group;
     unsigned done = a->primary->bit;
     struct ha_text text = { 0 };
     TRY(ha_attempt(a->primary, &a->call, LIMIT_CONNECT_MS));
+    if (ha_is_staging(g)) {
+        return stage_copies(a);
+    }
     HA_EACH_OF (g, ha_reachable(g) & ~done, m) {
         enum err e = ERR_CONFLICT;
         for (unsigned i = 0; i < COPY_ATTEMPTS && e == ERR_CONFLICT; i++) {
@@ -235,7 +281,7 @@ static enum err put(struct access *a)
             text = ha_text_save();
         }
     }
-    a->record.revision = revision_of(a->primary, a->record.revision);
+    a->record.revision = ha_revision_of(a->primary, a->record.revision);
     const enum err e = ha_markers_put(g, a->primary, g->all & ~done);
     ha_difference_refresh(g, a->id);
     ha_text_restore(&text);
@@ -257,8 +303,10 @@ static enum err generate(struct access *a)
         const struct ringkeep_keyring from = { a->primary->client, a->primary->id },
                                       to = { m->client, m->id };
         const size_t key_count = pair ? 2 : 1;
-        TRY(ha_result(a->group, m,
-                      (enum err)ringkeep_clone(&from, &to, keys, key_count, NULL, NULL)));
+        const enum err cloned = (enum err)ringkeep_clone(&from, &to, keys, key_count, NULL, NULL);
+        if (cloned != ERR_OK) {
+            return ha_staging_missed(a->group, m->bit, ha_result(a->group, m, cloned));
+        }
     }
     return e;
 }
@@ -289,6 +337,9 @@ static enum err change(struct access *a)
         TRY(check_key(a));
     }
     TRY(update_primary(a));
+    if (ha_staging_rank(a->primary, HA_RANK_RECORD)) {
+        TRY(update_others(a));
+    }
     if (a->call.op == VIRTUAL_RECORD_PUT) {
         return put(a);
     }
@@ -321,6 +372,9 @@ enum err ha_record_call(struct ha_group *g, const struct virtual_call *call)
     a.call.key = call->key != NULL ? call->key : &key;
     if (ha_operation_of(call)->replication == HA_REPLICATE_RECORD) {
         TRY(change(&a));
+        if (ha_is_staging(g)) {
+            return ERR_OK; /* the caller's revision holds until the commit */
+        }
     } else {
         TRY(get(&a));
     }

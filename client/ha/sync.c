@@ -413,6 +413,7 @@ enum err ha_synchronize(struct ha_group *g, struct ringkeep_ha_sync *report)
     s->group = g;
     s->report = report;
     report->copied = report->changed = report->destroyed = report->refused = 0;
+    STAGING_SUSPENDED();
     GROUP_TIMEOUT(LIMIT_CALL_MS);
     const enum err e = run(s);
     ha_baseline_drop(&s->found);

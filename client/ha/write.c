@@ -151,6 +151,13 @@ static enum err replicate_stored(struct write *w)
 {
     char text[LIMIT_ERROR_TEXT] = "no member could record the change for the absent ones";
     const enum err e = replicate(w, text);
+    if (ha_is_staging(w->group)) {
+        if (e != ERR_OK) {
+            client_text_set("%s; nothing was %s", text, creates(&w->call) ? "created" : "changed");
+        }
+        (void)ha_staging_rank(w->first, HA_RANK_OBJECT);
+        return ha_staging_missed(w->group, ~w->done, e);
+    }
     if (e != ERR_OK && creates(&w->call) && undo_creation(w)) {
         client_text_set("%s; nothing was created", text);
         return e;

@@ -11,6 +11,7 @@
 #include "client/link/approval.h"
 #include "client/link/pool.h"
 #include "client/link/session.h"
+#include "client/link/staging.h"
 #include "client/link/hedge.h"
 #include "client/link/virtual.h"
 
@@ -114,7 +115,11 @@ bool client_call_lacks_majority(struct ringkeep_client *c)
 
 static bool writes(const struct client_call *call)
 {
-    return call->request->changes || call->request->write != NULL;
+    const struct client_request *r = call->request;
+    if (r->staging != NULL && r->type != FRAME_TRANSACTION) {
+        return false; /* only the commit takes effect */
+    }
+    return r->changes || r->write != NULL;
 }
 
 static void note_unknown_outcome(struct client_call *call, enum err e)
@@ -180,9 +185,26 @@ static bool may_try(struct client_call *call)
     return client_budget_retry(&c->budget, c->now_ms);
 }
 
+/* The transaction has reserved a place on its connection. */
+static bool begin_staged(struct client_call *call, struct client_conn *conn)
+{
+    if (call->tried == UINT64_MAX) {
+        return false;
+    }
+    call->tried = UINT64_MAX;
+    call->has_abandoned = false;
+    call->first = (struct client_try){ .begun = true, .member = conn->member, .conn = conn };
+    call->client->members[conn->member].outstanding++;
+    conn->users++;
+    return true;
+}
+
 /* Starts an attempt at the best untried member. Returns false if all have been tried. */
 static bool begin_next(struct client_call *call)
 {
+    if (call->request->staging != NULL) {
+        return begin_staged(call, call->request->staging->conn);
+    }
     uint64_t tried = call->tried | call->avoid;
     unsigned member = client_pool_choose(call->client, &tried);
     if (member == CLIENT_NO_MEMBER) {
@@ -325,6 +347,13 @@ static void keep_error(struct client_call *call, enum err e)
     }
 }
 
+/* Whether a transaction's member is worth another round. Otherwise the transaction starts again. */
+static bool waits_for_member(const struct client_call *call, enum err e)
+{
+    const bool brief = e == ERR_LAGGING || e == ERR_APPROVAL_ELSEWHERE;
+    return !call->outcome_unknown && (e == ERR_BUSY || (brief && call->pause_ms == MIN_PAUSE_MS));
+}
+
 /* Ends the attempt and records its result. Returns true if that result ends the call. */
 static bool end_attempt(struct client_call *call, enum err e)
 {
@@ -338,6 +367,9 @@ static bool end_attempt(struct client_call *call, enum err e)
     }
     client_try_end(call, &call->first);
     const bool again = restart_after_epoch_change(call, e);
+    if (call->request->staging != NULL && !waits_for_member(call, e)) {
+        return true;
+    }
     if (!again && !client_call_is_retryable(e)) {
         return true;
     }
@@ -421,6 +453,7 @@ static enum err step_alone(struct client_call *call)
         if (!end_attempt(call, e) || (e == ERR_LOGIN_REQUIRED && client_relogin_begin(call))) {
             continue;
         }
+        REQUIRE(call->request->staging == NULL || !call->outcome_unknown, ERR_UNKNOWN_OUTCOME);
         /* despite ERR_FULL, an earlier attempt may have succeeded */
         REQUIRE(e != ERR_FULL || !call->outcome_unknown, ERR_UNKNOWN_OUTCOME);
         return e;
@@ -455,7 +488,8 @@ void client_call_begin(struct client_call *call,
     call->request = r;
     call->deadline_ms = c->now_ms + call_ms;
     call->tried = r->excluded;
-    call->avoid = call->retry_at_ms = call->op = 0;
+    call->avoid = r->avoid;
+    call->retry_at_ms = call->op = 0;
     call->pause_ms = MIN_PAUSE_MS;
     call->failed = call->redials = 0;
     call->inactive_login = 0;
@@ -526,12 +560,13 @@ enum err client_call_run(struct ringkeep_client *c, struct client_request *r)
     TRY(client_call_real_only(c, r->keyring_id));
     uint64_t waited_s = 0;
     r->excluded |= client_approval_excluded(r->keyring_id, r->type);
+    TRY(client_staging_divert(c, r));
     enum err e = run_once(c, r);
     while (e == ERR_APPROVAL && client_approval_wait(&waited_s)) {
         message_drop(&r->arena);
         e = run_once(c, r);
     }
-    return e;
+    return client_staging_note(r, e);
 }
 
 enum err client_call_run_discard(struct ringkeep_client *c, struct client_request *r)
@@ -544,6 +579,10 @@ enum err client_call_run_discard(struct ringkeep_client *c, struct client_reques
 enum err client_call_ask(struct client_call *call, struct client_request *r)
 {
     struct client_request *outer = call->request;
+    if (outer->staging != NULL) {
+        TRY(client_staging_divert(call->client, r));
+        r->excluded = outer->excluded;
+    }
     client_lock(call->client);
     client_update_clock(call->client);
     call->request = r;
@@ -554,7 +593,8 @@ enum err client_call_ask(struct client_call *call, struct client_request *r)
     client_hedge_clear(call);
     call->request = outer;
     client_unlock(call->client);
-    return e;
+    TRY(e);
+    return client_staging_note(r, e);
 }
 
 enum err client_call_exchange(struct client_call *call,

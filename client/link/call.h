@@ -15,6 +15,7 @@
 #include "client/stc/plan.h"
 
 struct client_call;
+struct client_staging;
 typedef enum err (*client_attempt_cb)(struct client_call *call, void *arg);
 
 /* A request and its result. The pointers refer to fields of `message` that each attempt fills
@@ -37,14 +38,16 @@ struct client_request {
     uint64_t *session;
     protobuf_c_boolean *has_min_index; /* NULL if the message has no min_index */
     uint64_t *min_index;
-    client_attempt_cb prepare; /* blocking step before each attempt, at the same member */
-    void *arg;                 /* passed to attempt and prepare */
-    uint64_t request_ms;       /* timeout for one reply; 0 waits until the call's deadline */
-    uint64_t min_timeout_ms;   /* raises the call's timeout to at least this */
-    uint64_t timeout_ms;       /* replaces the call's timeout unless 0 */
-    uint64_t excluded;         /* bit mask of members that must not be tried */
-    unsigned sent;             /* how many times it was sent */
-    bool rebased;              /* got a new base index after a recovery epoch change */
+    client_attempt_cb prepare;      /* blocking step before each attempt, at the same member */
+    void *arg;                      /* passed to attempt and prepare */
+    uint64_t request_ms;            /* timeout for one reply; 0 waits until the call's deadline */
+    uint64_t min_timeout_ms;        /* raises the call's timeout to at least this */
+    uint64_t timeout_ms;            /* replaces the call's timeout unless 0 */
+    uint64_t excluded;              /* bit mask of members that must not be tried */
+    uint64_t avoid;                 /* those that are tried last */
+    struct client_staging *staging; /* the transaction whose connection it uses, or NULL */
+    unsigned sent;                  /* how many times it was sent */
+    bool rebased;                   /* got a new base index after a recovery epoch change */
 };
 
 /* Initializers for a message in a session, and for one that also has min_index. */

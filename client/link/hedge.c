@@ -176,7 +176,7 @@ void client_try_end(struct client_call *call, struct client_try *t)
  * writes, which their request id deduplicates, may be sent twice. */
 static uint64_t min_hedge_delay_ms(const struct client_request *r)
 {
-    if (r->prepare != NULL || r->min_timeout_ms > 0) {
+    if (r->prepare != NULL || r->staging != NULL || r->min_timeout_ms > 0) {
         return 0; /* the request is prepared for one core, or is slow at every member */
     }
     if (r->write != NULL) {

@@ -118,6 +118,7 @@ struct virtual_call {
 };
 
 struct client_request;
+struct transaction_attempt;
 struct ha_queue;
 struct virtual_slots {
     bool only; /* real slots are hidden */
@@ -128,6 +129,8 @@ struct virtual_slots {
     enum err (*destroy)(struct ringkeep_client *c,
                         struct client_request *r,
                         const uint8_t *object_id);
+    /* Makes one attempt at a transaction on a virtual slot. */
+    enum err (*transact)(struct transaction_attempt *x);
     /* Calls `visit` with the client of each group's every keyring. */
     void (*each)(struct ringkeep_client *c,
                  void (*visit)(struct ringkeep_client *c, void *arg),

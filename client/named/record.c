@@ -19,6 +19,7 @@
 #include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/link/internal.h"
+#include "client/link/staging.h"
 #include "client/ops.h"
 #include "client/route.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -123,6 +124,15 @@ enum err record_find(const struct record_store *s,
                      struct ringkeep_object *out)
 {
     const struct ringkeep_filter filter = filter_of(id, flags);
+    const struct client_staging *staging =
+        client_staging_of(client_route(s->client, s->keyring_id), s->keyring_id);
+    struct ringkeep_object staged;
+    if (staging != NULL && client_staging_find(staging, id, &staged)) {
+        struct finding f = { attributes, out, ERR_OK };
+        (void)take_found(&f, &staged);
+        REQUIRE(staged.handle != 0, ERR_NOTFOUND);
+        return f.error;
+    }
     return find(s, &filter, attributes, out);
 }
 
@@ -338,7 +348,9 @@ static enum err seal_value(struct client_call *call, void *arg)
 
 static bool take_revision(void *arg, const struct ringkeep_object *o)
 {
-    *(uint64_t *)arg = o->handle;
+    if (o->handle != TRANSACTION_STAGED) {
+        *(uint64_t *)arg = o->handle;
+    }
     return true;
 }
 

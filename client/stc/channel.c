@@ -260,11 +260,11 @@ static enum err take_objects(struct client_call *call, const struct client_try *
     const Ringkeep__Reply *reply = t->slot.reply;
     const bool writes = call->request->write != NULL;
     struct stc_known *known = NULL;
-    if (x->lists || writes) {
+    if ((x->lists || writes || x->unpacks) && call->request->staging == NULL) {
         known = known_of(call->client, t);
     }
     if (x->unpacks) {
-        return take_unpacked(reply, known_of(call->client, t));
+        return take_unpacked(reply, known);
     }
     if (!x->lists && (reply->n_objects != x->ids || reply->n_blobs != (writes ? 0 : x->ids))) {
         return ERR_BAD_CONTENT;
@@ -305,7 +305,8 @@ static enum err take_reply(struct client_call *call, const struct client_try *t,
     if (outer != ERR_OK && !from_core) {
         return outer;
     }
-    const bool optional = t->expected.lists || (r->write != NULL && r->sent > 1);
+    const bool optional =
+        t->expected.lists || (r->write != NULL && r->sent > 1 && r->staging == NULL);
     enum err e = ERR_OK;
     if (reply->has_stc || !optional) {
         e = stc_reply_open(t->channel->replies, &t->expected.head, reply->stc.data, reply->stc.len,

@@ -492,6 +492,7 @@ static const struct stc_row rows[FRAME_ADMIN] = {
     PUBLIC(POLICY_LIST, PolicyList, POLICIES, plan_policy_list),
     SEALED(POLICY_SET, PolicySet, POLICY_KEYRING, plan_policy_set),
     SEALED(STC_IDENTITY, StcIdentity, STC_IDENTITY, plan_stc_identity),
+    OF_DAEMON(TRANSACTION),
     OF_DAEMON(ROLES),
     OF_DAEMON(DEACTIVATE),
     OF_DAEMON(USES),

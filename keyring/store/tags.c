@@ -57,10 +57,10 @@ static unsigned entries_of(const uint8_t *keyring_id,
     return count;
 }
 
-static enum err get_tags(const struct store_view *v,
-                         const uint8_t *keyring_id,
-                         uint64_t handle,
-                         struct bytes *out)
+enum err tags_get(const struct store_view *v,
+                  const uint8_t *keyring_id,
+                  uint64_t handle,
+                  struct bytes *out)
 {
     const struct rows_key key = key_of(keyring_id, ROW_OBJECT, NULL, handle);
     TRY(store_get(v, STORE_TAGS, rows_key_bytes(&key), out));
@@ -119,7 +119,7 @@ enum err tags_each_pending(const struct store_view *v,
             return ERR_CORRUPT;
         }
         const uint64_t handle = rows_get_be64(key.data + ID_SIZE);
-        e = get_tags(v, keyring_id, handle, &tags);
+        e = tags_get(v, keyring_id, handle, &tags);
         if (e == ERR_OK || e == ERR_NOTFOUND) {
             e = cb(arg, object_id.data, handle, e == ERR_OK);
         }
@@ -171,14 +171,14 @@ enum err tags_advance(struct store_txn *t, const uint8_t keyring_id[ID_SIZE], un
 enum err tags_exist(const struct store_view *v, const uint8_t keyring_id[ID_SIZE], uint64_t handle)
 {
     struct bytes tags;
-    return get_tags(v, keyring_id, handle, &tags);
+    return tags_get(v, keyring_id, handle, &tags);
 }
 
 enum err tags_remove(struct store_txn *t, const uint8_t keyring_id[ID_SIZE], uint64_t handle)
 {
     struct rows_key rows[TAGS_ROWS];
     struct bytes tags;
-    enum err e = get_tags(store_txn_view(t), keyring_id, handle, &tags);
+    enum err e = tags_get(store_txn_view(t), keyring_id, handle, &tags);
     if (e != ERR_OK) {
         if (e == ERR_NOTFOUND) {
             return ERR_OK;
@@ -389,7 +389,7 @@ enum err tags_check_row(const struct store_view *v, struct bytes key, struct byt
         return ERR_CORRUPT;
     }
     const uint64_t handle = rows_get_be64(key.data + key.size - 8);
-    TRY(required(get_tags(v, key.data, handle, &tags)));
+    TRY(required(tags_get(v, key.data, handle, &tags)));
     const unsigned count = entries_of(key.data, handle, tags, entries);
     if (key.size == PREFIX_SIZE + 8 && key.data[ID_SIZE] == ROW_OBJECT) {
         const struct rows_key object = rows_key_number(bytes_of(key.data, ID_SIZE), handle);
@@ -415,5 +415,5 @@ enum err tags_check_object(const struct store_view *v,
     if (!passed) {
         return ERR_OK;
     }
-    return required(get_tags(v, keyring_id, handle, &tags));
+    return required(tags_get(v, keyring_id, handle, &tags));
 }

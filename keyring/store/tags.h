@@ -44,6 +44,11 @@ enum err tags_advance(struct store_txn *t,
 enum err tags_exist(const struct store_view *v,
                     const uint8_t keyring_id[ID_SIZE],
                     uint64_t handle) MUST_USE;
+/* The same, and returns its tags, which are empty if no core could open it. */
+enum err tags_get(const struct store_view *v,
+                  const uint8_t *keyring_id,
+                  uint64_t handle,
+                  struct bytes *out) MUST_USE;
 enum err tags_cursor(const struct store_view *v,
                      const uint8_t keyring_id[ID_SIZE],
                      uint64_t *out) MUST_USE;

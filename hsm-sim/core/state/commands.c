@@ -9,6 +9,7 @@
 #include "hsm-sim/core/state/memory.h"
 #include "hsm-sim/core/state/time.h"
 #include "proto/audit/retention.h"
+#include "proto/transaction.h"
 
 /* How a command is treated while the audit log is full. */
 enum when_full {
@@ -25,6 +26,7 @@ static const struct rule {
 } rules[] = {
     { "audit rotate", AUDIT_LOGMANAGE, FREES_SPACE },
     { AUDIT_RETENTION_COMMAND, AUDIT_LOGMANAGE, USES_RESERVE },
+    { TRANSACTION_AUDIT_COMMAND, AUDIT_KEYMANAGE, REFUSED },
     { "audit classes", AUDIT_LOGMANAGE, USES_RESERVE },
     { "audit encryption", AUDIT_LOGMANAGE, REFUSED },
     { "audit note", AUDIT_EXTERNAL, REFUSED },
@@ -111,13 +113,16 @@ enum err keymgr_commands_admit(struct keymgr *k, const struct keymgr_command *c)
 }
 
 /* Whether to audit the command. An unknown outcome, or a failure after a commit, may have changed
- * something, so it is recorded if either successes or failures are selected. */
+ * something, so it is recorded if either successes or failures are selected. So is an abandoned
+ * write, which corrects the record of a success. */
 static bool is_chosen(const struct keymgr *k, const struct keymgr_command *c, bool committed)
 {
     const unsigned class = rule_of(c)->class;
     const enum err result = c->record.result;
+    const bool concerns_success = committed || result == ERR_UNKNOWN_OUTCOME ||
+                                  strcmp(c->name, TRANSACTION_AUDIT_COMMAND) == 0;
     return keymgr_events_chosen(k, class, result) ||
-           ((committed || result == ERR_UNKNOWN_OUTCOME) && keymgr_events_chosen(k, class, ERR_OK));
+           (concerns_success && keymgr_events_chosen(k, class, ERR_OK));
 }
 
 enum err keymgr_commands_finish(struct keymgr *k, const struct keymgr_command *c, bool committed)
