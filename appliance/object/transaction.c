@@ -16,7 +16,6 @@ static enum err read_rules(struct request *r, uint64_t *out)
     ROW_SCOPED Ringkeep__ClusterRow *cluster = NULL;
     TRY(query_keyring(r->view, r->session.keyring_id, &keyring));
     TRY(query_cluster(r->view, &cluster));
-    REQUIRE(cluster->cluster_version >= COMMAND_WITH_TRANSACTIONS, ERR_UNSUPPORTED);
     r->in_partition = keyring->has_quota; /* selects the advice for ERR_FULL */
     *out = keyring->version + cluster->cluster_record_version;
     return ERR_OK;
@@ -25,6 +24,7 @@ static enum err read_rules(struct request *r, uint64_t *out)
 static enum err begin(struct request *r)
 {
     struct open_transaction t = staging_blank(r);
+    REQUIRE(cluster_version(r->a->cluster) >= COMMAND_WITH_TRANSACTIONS, ERR_UNSUPPORTED);
     REQUIRE(t.number != 0, ERR_MALFORMED);
     REQUIRE(transactions_find(r->a, r->client, t.number) == NULL, ERR_EXISTS);
     t.connection = r->client;

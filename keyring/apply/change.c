@@ -2,6 +2,7 @@
 /* Applies several commands for the objects of one keyring entirely or not at all. */
 #include "keyring/apply/internal.h"
 
+#include "base/mutant.h"
 #include "command.pb-c.h"
 #include "keyring/store/savepoint.h"
 #include "keyring/store/tags.h"
@@ -97,6 +98,9 @@ enum err apply_objects_change(struct apply *a, const struct Ringkeep__Command *c
     a->together = keyring->next_handle;
     store_savepoint_begin(&before, a->t);
     const enum err e = apply_steps(a, m);
+    if (mutant(half_change)) {
+        buf_clear(&before.undo);
+    }
     if (e != ERR_OK && !apply_is_local(e)) {
         TRY(store_savepoint_undo(&before));
     }

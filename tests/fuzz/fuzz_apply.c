@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "tests/fuzz/fuzz.h"
+#include "tests/lib/command_samples_change.h"
 #include "tests/lib/keyring_fixture.h"
 
 #define COMMANDS 8u
@@ -51,13 +52,31 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     return 0;
 }
 
+static void sample_change(struct buf *out)
+{
+    struct buf parts = { 0 };
+    struct sample s;
+    sample_begin(&s);
+    sample_guard(&parts, 1, 0, 0);
+    sample_tag_guard(&parts, bytes_of_text("label..........."));
+    sample_objects_create(out, &s, 1, 1, 1);
+    sample_step(&parts, out);
+    sample_object_destroy(out, &s, 1, 1);
+    sample_step(&parts, out);
+    sample_objects_change(out, &s, 1, &parts);
+}
+
 void fuzz_seeds(void)
 {
     char name[16] = "log.00";
-    for (unsigned i = 0; i < SAMPLE_LOG; i++) {
+    for (unsigned i = 0; i <= SAMPLE_LOG; i++) {
         BUF_SCOPED command = { 0 };
         BUF_SCOPED out = { 0 };
-        sample_log(&command, i);
+        if (i < SAMPLE_LOG) {
+            sample_log(&command, i);
+        } else {
+            sample_change(&command);
+        }
         const uint8_t head[2] = { (uint8_t)command.size, (uint8_t)(command.size >> 8) };
         fuzz_must(buf_append(&out, bytes_of(head, 2), LIMIT_COMMAND) == ERR_OK &&
                       buf_append(&out, buf_bytes(&command), LIMIT_COMMAND) == ERR_OK,

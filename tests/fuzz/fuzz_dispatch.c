@@ -4,6 +4,7 @@
  * answer, refuse or lag. Beyond memory safety, every reply must be a valid message with a known
  * error code, and no connection may use another's session. */
 #include "appliance/client_listener/table.h"
+#include "appliance/state/transactions.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/lib/core_commands.h"
 #include "tests/lib/fixture/appliance.h"
@@ -75,6 +76,7 @@ static void on_close(void *arg, struct server_conn *conn)
 {
     struct client *c = server_user(conn);
     (void)arg;
+    transactions_sweep(&fixture.a, c);
     sessions_end_all(fixture.a.sessions, &c->sessions);
 }
 
@@ -288,11 +290,12 @@ static void value(struct fuzz_input *in,
 }
 
 /* A blob replaces an object id, a continuation a key, and inputs the data. A valid request does not
- * have both, so CHOICE_GOOD omits these fields. */
+ * have both, so CHOICE_GOOD omits these fields. It also omits a transaction. */
 static bool is_alternative_field(const char *name)
 {
     return strcmp(name, "blob") == 0 || strcmp(name, "continuation") == 0 ||
-           strcmp(name, "inputs") == 0 || strcmp(name, "input_count") == 0;
+           strcmp(name, "inputs") == 0 || strcmp(name, "input_count") == 0 ||
+           strcmp(name, "transaction") == 0;
 }
 
 static void fill(struct fuzz_input *in,
@@ -435,6 +438,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 /* seeds: each request after a login, with all fields and with only required ones */
 
+static bool staging; /* the seed's writes belong to a transaction */
+
 /* Writes the bytes that fill reads. A sample condition or claim would fail a valid write. */
 static void choose(struct buf *out,
                    const ProtobufCMessageDescriptor *m,
@@ -446,7 +451,10 @@ static void choose(struct buf *out,
         const bool restricts = strcmp(f->name, "condition") == 0 || strcmp(f->name, "claim") == 0;
         const bool omitted = (what != FRAME_VERIFY && strcmp(f->name, "signature") == 0) ||
                              (restricts && choice == CHOICE_GOOD);
-        const uint8_t byte = (uint8_t)(omitted ? CHOICE_ABSENT : choice);
+        uint8_t byte = (uint8_t)(omitted ? CHOICE_ABSENT : choice);
+        if (staging && what != FRAME_TRANSACTION && strcmp(f->name, "transaction") == 0) {
+            byte = CHOICE_OTHER; /* which is also its number */
+        }
         put(out, &byte, 1);
         if (f->type == PROTOBUF_C_TYPE_MESSAGE &&
             (byte != CHOICE_ABSENT || f->label == PROTOBUF_C_LABEL_REQUIRED)) {
@@ -496,6 +504,33 @@ static void seed_inputs(unsigned type)
     fuzz_seed(name, buf_bytes(&out));
 }
 
+static void transaction_step(struct buf *out, uint8_t which)
+{
+    const uint8_t head[] = { 0, FRAME_TRANSACTION, CHOICE_GOOD, CHOICE_LITERAL, which,
+                             0, CHOICE_OTHER,      CHOICE_GOOD };
+    const uint8_t tail[] = { CHOICE_GOOD, CHOICE_ABSENT, CHOICE_ABSENT };
+    put(out, head, sizeof head);
+    choose(out, &ringkeep__write__descriptor, FRAME_TRANSACTION, CHOICE_GOOD);
+    put(out, tail, sizeof tail);
+}
+
+static void seed_transaction(void)
+{
+    BUF_SCOPED out = { 0 };
+    step(&out, 0, FRAME_OPEN, CHOICE_GOOD);
+    step(&out, 0, FRAME_GENERATE, CHOICE_GOOD);
+    transaction_step(&out, TRANSACTION_BEGIN);
+    staging = true;
+    step(&out, 0, FRAME_DESTROY, CHOICE_GOOD);
+    step(&out, 0, FRAME_GENERATE, CHOICE_GOOD);
+    step(&out, 0, FRAME_SET_ATTRIBUTES, CHOICE_GOOD);
+    staging = false;
+    transaction_step(&out, TRANSACTION_GUARD);
+    transaction_step(&out, TRANSACTION_COMMIT);
+    transaction_step(&out, TRANSACTION_RESOLVE);
+    fuzz_seed("TRANSACTION_whole", buf_bytes(&out));
+}
+
 void fuzz_seeds(void)
 {
     BUF_SCOPED all = { 0 };
@@ -521,6 +556,7 @@ void fuzz_seeds(void)
     for (unsigned type = FRAME_SIGN; type <= FRAME_DECRYPT; type++) {
         seed_inputs(type);
     }
+    seed_transaction();
     seed_filter("template");
     seed_filter("object_id");
     seed_filter("handle");

@@ -14,7 +14,9 @@
 #include "keyring/store/query.h"
 #include "keyring/apply/revocation.h"
 #include "proto/frame.h"
+#include "proto/transaction.h"
 #include "tests/lib/command_samples.h"
+#include "tests/lib/command_samples_change.h"
 #include "tests/lib/command_samples_rollover.h"
 
 enum { CLIENTS = 8, MINE = 32, ATTEMPT_MS = 2000, REVOKE_MS = 5000, WAIT_MS = 1500 };
@@ -254,7 +256,28 @@ static void build_change(const struct client *c,
     }
 }
 
-static void build(const struct attempt *a, const Ringkeep__KeyringRow *row, struct buf *out)
+/* Makes the command the last step of a change that first creates an object. Some attempts have a
+ * guard that fails, and some only resolve the outcome of the earlier ones. */
+static void build_transaction(const struct client *c, struct sample *s, struct buf *command)
+{
+    BUF_SCOPED first = { 0 };
+    struct buf parts = { 0 };
+    if (++all.objects >= SIM_OBJECTS - 1) {
+        sim_violation("more objects than the simulator holds");
+    }
+    if (c->serial % 7 != 0) {
+        sample_guard(&parts, c->serial % 11 == 0 ? c->object : all.objects, 0, 0);
+        sample_objects_create(&first, s, 1, all.objects, 1);
+        sample_step(&parts, &first);
+        sample_step(&parts, command);
+    }
+    sample_objects_change(command, s, 1, &parts);
+}
+
+static void build(const struct attempt *a,
+                  const Ringkeep__KeyringRow *row,
+                  uint32_t version,
+                  struct buf *out)
 {
     const struct client *c = &a->asked;
     struct sample s;
@@ -275,6 +298,10 @@ static void build(const struct attempt *a, const Ringkeep__KeyringRow *row, stru
         case COMPARE:
         case BARRIER:
         case READ: assert(false);
+    }
+    if (version >= COMMAND_WITH_TRANSACTIONS && c->request % 2 == 0 &&
+        (c->kind == UPDATE || c->kind == DESTROY)) {
+        build_transaction(c, &s, out);
     }
 }
 
@@ -308,10 +335,11 @@ static bool prepare(struct sim_member *m, struct attempt *a, struct buf *out)
     if (store_view_open(m->store, &view) != ERR_OK) {
         sim_violation("m%u: the store cannot be read", m->slot);
     }
-    if (query_keyring(view, keyring, &row) != ERR_OK) {
+    uint32_t version = 0;
+    if (query_keyring(view, keyring, &row) != ERR_OK || query_version(view, &version) != ERR_OK) {
         return false;
     }
-    build(a, row, out);
+    build(a, row, version, out);
     if (sim_rolls_over()) {
         sample_under(out->data, out->size, sample_current_smk(view));
     }

@@ -190,6 +190,26 @@ static enum err destroy(const Ringkeep__ObjectDestroy *d, struct expected *x)
     return ERR_OK;
 }
 
+/* The simulated changes create an object, and then update or destroy another. The two do not depend
+ * on each other, so the model needs no undo. */
+static enum err change(const Ringkeep__ObjectsChange *m, struct expected *x)
+{
+    if (m->n_steps == 0 || lives(object_at(number_of(m->guards[0]->object_id)))) {
+        return ERR_CONFLICT;
+    }
+    const Ringkeep__ObjectStep *last = m->steps[1];
+    const struct object *reported = object_at(number_of(m->reported));
+    TRY(check_key(m->steps[0]->create->objects[0]->blob));
+    if (last->kind_case == RINGKEEP__OBJECT_STEP__KIND_UPDATE) {
+        TRY(update(last->update, x));
+    } else {
+        TRY(destroy(last->destroy, x));
+    }
+    TRY(create(m->steps[0]->create, x));
+    x->number = lives(reported) ? reported->handle : 0;
+    return ERR_OK;
+}
+
 static bool is_next(uint64_t version, uint64_t epoch)
 {
     return version == model.keyring.version + 1 && epoch >= model.keyring.epoch;
@@ -474,6 +494,7 @@ static enum err evaluate(const Ringkeep__Command *c, struct expected *x)
 {
     switch ((int)c->op_case) {
         case RINGKEEP__COMMAND__OP_OBJECTS_CREATE: return create(c->objects_create, x);
+        case RINGKEEP__COMMAND__OP_OBJECTS_CHANGE: return change(c->objects_change, x);
         case RINGKEEP__COMMAND__OP_OBJECT_UPDATE: return update(c->object_update, x);
         case RINGKEEP__COMMAND__OP_OBJECT_DESTROY: return destroy(c->object_destroy, x);
         case RINGKEEP__COMMAND__OP_LOGIN_RESERVE: return reserve(c->login_reserve, x);

@@ -1,0 +1,40 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Transactions on an HA group, at a frozen member, and on a cluster of the previous version.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/ha.sh
+. "$here/tests/lib/ha.sh"
+# shellcheck source=tests/lib/transactions.sh
+. "$here/tests/lib/transactions.sh"
+trap 'ha_end; e2e_end' EXIT
+MEMBERS=3 t "two clusters start" two_clusters
+t "the HA group is created" make_group
+on_group() { CONF=$HA_CONF SLOT=demo-ha "$@"; }
+versions() { is "$(as_user key list demo --linearizable | grep -cw "$1")" "$2"; }
+t "a group's staged writes take effect together or not at all" on_group transact ruled rules
+t "both keyrings have the remaining versions" both versions ruled 3
+t "a key is created" on_group transact shared rotate
+on_group watch_begin shared
+unchanged() { both versions shared 1; }
+t "no keyring shows a version before the commit" on_group interrupted shared unchanged
+t "both have it afterwards" both versions shared 2
+freeze() { kill -STOP "$(daemon_pid "$1")"; }
+t "another member builds the change if the first freezes" refused_text 0 'version=3 marks=0 builds=[2-9]' on_group interrupted shared freeze
+signal_cluster CONT
+t "the frozen member's commit has no effect" both versions shared 3
+void_checks() { second krso --policy 62=9; }
+t "a keyring that loses the staged writes is synchronized" refused_text 0 'version=4 marks=0 builds=1' on_group interrupted shared void_checks
+t "both keyrings have that version" both versions shared 4
+leave() { second away demo; }
+t "a keyring that leaves before its commit is reported" refused_text 1 'hagroup synchronize' on_group interrupted shared leave
+t "it returns" second back demo
+t "the next change succeeds" on_group transact shared rotate
+t "it has brought the missed version too" both versions shared 6
+watch_end 6
+
+t "the second cluster stops" second kill_cluster
+rm -rf "$DIR/second"
+BIN=$BUILD/tests/older MEMBERS=1 t "a member of the previous command version is up" second up
+t "there the key is marked, and written singly" refused_text 0 'version=1 marks=1 builds=1' second transact old rotate
+e2e_finish
