@@ -13,6 +13,7 @@
 #include "proto/envelope.h"
 #include "proto/key/template.h"
 #include "proto/module.h"
+#include "proto/transaction.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>
@@ -69,7 +70,8 @@ static void reseal(struct request *r, struct core_request *q)
         return;
     }
     Ringkeep__ObjectCondition condition;
-    if (op_condition_of(r, &condition) != NULL && condition.handle != key.row->handle) {
+    const uint64_t handle = key.row != NULL ? key.row->handle : TRANSACTION_STAGED;
+    if (op_condition_of(r, &condition) != NULL && condition.handle != handle) {
         request_fail(r, ERR_CONFLICT);
         return;
     }

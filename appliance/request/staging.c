@@ -113,6 +113,10 @@ enum err staging_admit(struct request *r, struct bytes object_id, const struct R
     }
     const struct bytes id = wire_bytes(w->condition->object_id);
     TRY(staging_guard(t, r->view, id, &o));
+    if (w->condition->handle == TRANSACTION_STAGED) { /* only this request shows it to the core */
+        REQUIRE(r->type == FRAME_RESTRICT && o->written, ERR_USAGE);
+        return ERR_OK;
+    }
     if (w->condition->handle == 0 && bytes_equal(id, object_id)) {
         REQUIRE(o->size == 0, ERR_CONFLICT);
     }
@@ -168,7 +172,7 @@ static void describe_creation(struct step *s)
     s->claim = s->create.claim;
     s->create.claim = NULL;
     if (revocation_replaces(&s->create)) {
-        s->effect = REPLACES;
+        s->effect = s->create.condition->handle == TRANSACTION_STAGED ? UPDATES : REPLACES;
     } else {
         s->effect = s->message.kind_case == RINGKEEP__OBJECT_STEP__KIND_INSERT ? INSERTS : CREATES;
         s->create.condition = NULL;

@@ -16,6 +16,7 @@
 #include "keyring/store/destroyers.h"
 #include "keyring/store/tombstones.h"
 #include "proto/stored/destroys.h"
+#include "proto/transaction.h"
 #include "sks/blob.h"
 
 /* Loads the keyring's row. Returns ERR_WRONG_STATE unless the keyring is active. */
@@ -100,6 +101,9 @@ static enum err check_condition(struct apply *a,
     const enum err e = rows_get_object(a->v, rows_key_bytes(&key), &row);
     if (e != ERR_NOTFOUND) {
         TRY(e);
+    }
+    if (e == ERR_OK && a->together != 0 && condition->handle == TRANSACTION_STAGED) {
+        return ERR_OK; /* an earlier step of this command has written it */
     }
     /* The daemon skips the core's checks for a handle that is gone, so it must never match again.
      */

@@ -26,11 +26,12 @@ t "the frozen member's commit has no effect" both versions shared 3
 void_checks() { second krso --policy 62=9; }
 t "a keyring that loses the staged writes is synchronized" refused_text 0 'version=4 marks=0 builds=1' on_group interrupted shared void_checks
 t "both keyrings have that version" both versions shared 4
-leave() { second away demo; }
-t "a keyring that leaves before its commit is reported" refused_text 1 'hagroup synchronize' on_group interrupted shared leave
-t "it returns" second back demo
+leave() { second kill_cluster; }
+t "a cluster that dies before its commit is reported" refused_text 1 'hagroup synchronize' on_group interrupted shared leave
+MEMBERS=3 t "it returns" second start_cluster
 t "the next change succeeds" on_group transact shared rotate
 t "it has brought the missed version too" both versions shared 6
+
 watch_end 6
 
 t "the second cluster stops" second kill_cluster
