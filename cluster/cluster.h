@@ -163,6 +163,8 @@ void cluster_lease_status(const struct cluster *c, struct cluster_lease_state *o
 
 /* Decides whether this member is current, for client routing, `status` and /ready. */
 enum cluster_currency cluster_currency(const struct cluster *c);
+/* The time until its last confirmation expires. */
+unsigned cluster_current_for_ms(const struct cluster *c);
 /* Seconds since a majority last confirmed that this member was current, or UINT64_MAX if it never
  * has. Persists across restarts. */
 uint64_t cluster_stale_s(const struct cluster *c);

@@ -190,6 +190,11 @@ enum cluster_currency cluster_currency(const struct cluster *c)
     return contact_currency(&known_now(c)->contact, clock_boot_ms(c->o.clock));
 }
 
+unsigned cluster_current_for_ms(const struct cluster *c)
+{
+    return contact_current_for_ms(&known_now(c)->contact, clock_boot_ms(c->o.clock));
+}
+
 uint64_t cluster_stale_s(const struct cluster *c)
 {
     return contact_stale_s(&known_now(c)->contact, c->o.clock);

@@ -359,19 +359,29 @@ void request_barrier(struct request *r, unsigned timeout_ms, request_index_cb cb
     task_index(&r->task, cluster_barrier, timeout_ms, on_index);
 }
 
+/* A client that asks for a current member must not wait here once this one has ceased to be. */
+static unsigned while_current(const struct request *r, unsigned timeout_ms)
+{
+    if ((r->flags & FRAME_IF_CURRENT) == 0) {
+        return timeout_ms;
+    }
+    const unsigned left_ms = cluster_current_for_ms(r->a->cluster) + 1;
+    return left_ms < timeout_ms ? left_ms : timeout_ms;
+}
+
 void request_await_confirmed(struct request *r,
                              task_confirm *confirm,
                              uint64_t min_index,
                              request_index_cb cb)
 {
     r->index_cb = cb;
-    task_await_confirmed(&r->task, confirm, min_index, UINT_MAX, on_index);
+    task_await_confirmed(&r->task, confirm, min_index, while_current(r, UINT_MAX), on_index);
 }
 
 void request_read_within(struct request *r, unsigned timeout_ms, request_index_cb cb)
 {
     r->index_cb = cb;
-    task_await_confirmed(&r->task, cluster_read_index, 0, timeout_ms, on_index);
+    task_await_confirmed(&r->task, cluster_read_index, 0, while_current(r, timeout_ms), on_index);
 }
 
 void request_visible_within(struct request *r,

@@ -126,9 +126,15 @@ void contact_tick(struct cluster *c, uint64_t now_ms)
     }
 }
 
+unsigned contact_current_for_ms(const struct contact *t, uint64_t boot_ms)
+{
+    const uint64_t until_ms = t->boot_ms + CLUSTER_CURRENT_MS;
+    return t->heard && boot_ms < until_ms ? (unsigned)(until_ms - boot_ms) : 0;
+}
+
 enum cluster_currency contact_currency(const struct contact *t, uint64_t boot_ms)
 {
-    if (t->heard && boot_ms < t->boot_ms + CLUSTER_CURRENT_MS) {
+    if (contact_current_for_ms(t, boot_ms) > 0) {
         /* Closed connections prove the loss of the majority sooner than any peer's report. */
         return t->isolated ? CLUSTER_UNCONFIRMED : CLUSTER_CURRENT;
     }

@@ -98,6 +98,7 @@ struct contact {
 };
 void contact_open(struct cluster *c);
 void contact_tick(struct cluster *c, uint64_t now_ms);
+unsigned contact_current_for_ms(const struct contact *t, uint64_t boot_ms);
 enum cluster_currency contact_currency(const struct contact *t, uint64_t boot_ms);
 /* Seconds since a majority last confirmed our state, or UINT64_MAX if none ever has. */
 uint64_t contact_stale_s(const struct contact *t, const struct clock *clock);

@@ -410,7 +410,7 @@ enum err backup_shares(struct cli *s, const struct backup_file_info *b, struct c
     if (given > 0 && given < b->share_manifest.needed) {
         return cli_error(
             s, ERR_USAGE,
-            "this backup requires %u shares, and %zu were given: ask %s and the other holders",
+            "this backup requires %u shares, but got only %zu: ask %s and the other holders",
             b->share_manifest.needed, given, holder_of(b, b->share_manifest.count));
     }
     for (size_t i = 0; i < b->share_manifest.needed; i++) {

@@ -1,0 +1,28 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# A search that begins just before its member notices a cut still moves to a current member within five seconds of the cut.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/current.sh
+. "$here/tests/lib/current.sh"
+t "a cluster of three is up" up
+clients_at m1 m3
+worker writer "$(at m1)"
+worker reader "$(at m3)"
+
+finds_in_time() {
+    local began
+    cut_off m3 && began=${EPOCHREALTIME/[.,]/} && ask writer make late && sleep 2.1 && says reader True find late &&
+        ((${EPOCHREALTIME/[.,]/} - began < 5000000))
+}
+if nft list ruleset >/dev/null 2>&1; then
+    t "a key that was created during the cut is found in time" finds_in_time
+    t "m3 is reconnected" reconnect
+else
+    skip "a member that is cut off" "nft cannot drop packets here"
+fi
+
+is_removed() { ask writer find absent && echo "$answer" && [[ $answer == *FindObjectsInit*0x32* ]]; }
+t "the keyring is deleted" admin m1 keyring delete demo destroy --co-pin-file "$(pin co)"
+t "a search then reports CKR_DEVICE_REMOVED" is_removed
+e2e_finish
