@@ -2,10 +2,10 @@
 /* An entry is a key with its public key and its chain of certificates. The key, the public key and
  * the leaf share a CKA_ID. An issuer is stored once for all entries, and is found by its subject.
  *
- * Each object is created under a claim (client/claim.h), so concurrent callers store it once. A
- * call that is refused removes what it has created, and an import that was interrupted is completed
- * by repeating it. All calls need a user's login, work on HA groups, and explain a failure in
- * ringkeep_last_text. Any thread. */
+ * A call makes its writes in one transaction (client/transaction.h). Each object is created under a
+ * claim (client/claim.h), so concurrent callers store it once. If single writes were interrupted,
+ * repeating the call adds the rest. All calls need a user's login, work on HA groups, and explain a
+ * failure in ringkeep_last_text. Any thread. */
 #ifndef RINGKEEP_CLIENT_ENTRY_ENTRY_H
 #define RINGKEEP_CLIENT_ENTRY_ENTRY_H
 

@@ -3,10 +3,12 @@
 #include "base/clock.h"
 #include "base/crypt/x509_facts.h"
 #include "client/base/text.h"
+#include "client/entry/change.h"
 #include "client/entry/plan.h"
 #include "proto/stored/key_state.h"
 
-/* An application never sees a leaf without its issuers, or a private key without the rest. */
+/* Even with single writes, an application never sees a leaf without its issuers, or a private key
+ * without the rest. */
 enum stage { STAGE_KEYS, STAGE_ISSUERS, STAGE_LEAVES, STAGE_PRIVATE_KEYS, STAGES };
 
 static enum stage stage_of(const struct entry_plan *p, const struct entry_object *o)
@@ -163,14 +165,14 @@ static bool needs_officer(const struct entry_view *v, struct entry_object *o)
            names_other_key(v, o, CKA_LABEL) || names_other_key(v, o, CKA_ID);
 }
 
-/* Obtains the core's refusal while nothing is stored: for private and secret keys, and for every
- * object of a CU, which can undo nothing. */
+/* Obtains the core's refusal before the first single write: for private and secret keys, and for
+ * every object of a CU, which can undo nothing. */
 static enum err rehearse(struct entry_plan *p, struct entry_object *o)
 {
     ENTRY_OBJECT_SCOPED result = { .class = 0 };
     const struct entry_store *s = p->view.store;
     const bool crypto_user = entry_is_crypto_user(s);
-    if (p->count == 1 || !o->is_needed ||
+    if (p->count == 1 || !o->is_needed || entry_is_staging(&p->view) ||
         (!crypto_user && (o->class == CKO_PUBLIC_KEY || o->class == CKO_CERTIFICATE))) {
         return ERR_OK;
     }
@@ -216,13 +218,12 @@ static enum err create_all(struct entry_plan *p)
     return ERR_OK;
 }
 
-/* A concurrent import of the same key relies on the public objects that it found, so they stay. */
-static enum err undo(struct entry_plan *p, enum err e)
+/* A concurrent import of the same key relies on the public objects that it found, and a renewal
+ * that has stored its certificates may have removed some of the old ones. */
+static bool keeps(void *arg)
 {
     char label[KEYFILE_NAME];
-    if (e == ERR_OK || p->view.created == 0) {
-        return e;
-    }
+    const struct entry_plan *p = arg;
     for (struct entry_object *o = p->object; o < p->object + p->count; o++) {
         struct entry_object *twin = entry_twin(&p->view, o, CKA_ID);
         if (o->class == CKO_PRIVATE_KEY && o->is_needed && twin != NULL && !twin->is_new &&
@@ -231,10 +232,33 @@ static enum err undo(struct entry_plan *p, enum err e)
                        "another client has just imported this key as '%s', so what was stored "
                        "is kept for it; see 'ringkeep key list'",
                        entry_label(twin, label));
-            return e;
+            return true;
         }
     }
-    return entry_undo(&p->view, e);
+    return p->is_created;
+}
+
+static enum err build(const struct entry_store *s, void *arg)
+{
+    struct entry_plan *p = arg;
+    const struct entry_import *im = p->import;
+    entry_plan_drop(p);
+    *p = (struct entry_plan){ .import = im, .view.store = s };
+    TRY(entry_plan_file(p));
+    TRY(entry_plan_pairs(p));
+    for (size_t i = 0; i < p->count; i++) {
+        TRY(check(p, &p->object[i]));
+    }
+    if (p->leaf != NULL) {
+        TRY(entry_rely_on(&p->view, p->leaf->key));
+    }
+    TRY(create_all(p));
+    p->is_created = true;
+    if (im->replace) {
+        return entry_retire(p);
+    }
+    REQUIRE(p->view.created > 0, entry_refuse_duplicate(p->leaf != NULL ? p->leaf : p->object));
+    return ERR_OK;
 }
 
 /* Whether o is an intermediate whose subject a stored certificate has with another key. */
@@ -289,16 +313,9 @@ enum err entry_import(const struct entry_store *s, const struct entry_import *im
 {
     ENTRY_PLAN_SCOPED p = { .import = im, .view.store = s };
     REQUIRE(!im->replace || im->begin_key == NULL, ERR_USAGE);
-    TRY(entry_plan_file(&p));
-    TRY(entry_plan_pairs(&p));
-    for (size_t i = 0; i < p.count; i++) {
-        TRY(check(&p, &p.object[i]));
-    }
-    TRY(undo(&p, create_all(&p)));
+    TRY(entry_change_run(s, &(struct entry_change){ build, keeps, &p, &p.view, im->file->count }));
     if (im->replace) {
-        TRY(entry_retire(&p));
-    } else if (p.view.created == 0) {
-        return entry_refuse_duplicate(p.leaf != NULL ? p.leaf : p.object);
+        entry_report_retired(&p);
     }
     for (size_t i = 0; i < p.count; i++) {
         if (p.object[i].made != NULL) {

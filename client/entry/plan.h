@@ -11,6 +11,7 @@ struct entry_plan {
     struct entry_object names;   /* the label and CKA_ID that the user chose */
     struct entry_object *object; /* keys come before certificates */
     size_t count;
+    bool is_created;                 /* every needed object is written */
     struct entry_object *leaf;       /* without keys, the certificate that takes `names` */
     struct entry_index keys;         /* by CKA_LABEL, and by entry_public as CKA_VALUE */
     struct entry_index certificates; /* by CKA_VALUE and CKA_SUBJECT; by CKA_ISSUER unless roots */
@@ -37,5 +38,6 @@ enum err entry_decide_certificate(struct entry_view *v,
 enum err entry_check_renewal(struct entry_plan *p, struct entry_object *o) MUST_USE;
 /* Destroys the superseded certificates, and the issuers that only they needed. */
 enum err entry_retire(struct entry_plan *p) MUST_USE;
+void entry_report_retired(struct entry_plan *p);
 
 #endif

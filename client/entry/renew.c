@@ -9,6 +9,7 @@
 #include "base/crypt/x509_renewal.h"
 #include "client/base/text.h"
 #include "client/claim.h"
+#include "client/entry/change.h"
 #include "client/entry/plan.h"
 #include "client/link/internal.h"
 #include "proto/stored/kind.h"
@@ -236,11 +237,12 @@ enum err entry_decide_certificate(struct entry_view *v,
     struct renewal r = renewal_of(c->arg, c->planned);
     *needed = r.copy == NULL || r.planned->supersedes;
     if (!r.plan->import->replace) {
+        TRY(entry_rely_on(v, r.copy));
         return decide_addition(&r);
     }
     TRY(visit(&r));
     if (r.old == NULL) {
-        return ERR_OK;
+        return entry_rely_on(v, r.copy);
     }
     /* Once something is marked, its successor must be created. */
     *needed = r.planned->supersedes || !is_outdated_issuer(&r, r.old);
@@ -356,19 +358,12 @@ static void warn_of_earlier_expiry(struct entry_view *v, struct entry_object *o)
     }
 }
 
-static enum err remove_marked(struct entry_view *v, size_t *removed)
+static enum err remove_marked(struct entry_view *v)
 {
-    char label[KEYFILE_NAME], hex[2 * ID_SIZE + 1];
     for (struct entry_object *o = v->objects; o != NULL; o = o->next) {
         if (o->superseded && !o->is_gone) {
             TRY(remove_one(v, o));
             o->is_gone = true;
-            ++*removed;
-            entry_note(v, "removed the old certificate %s '%s'",
-                       hex_from(bytes_of(o->stored.object_id, ID_SIZE), hex),
-                       entry_label(o, label));
-            warn_of_new_key_id(v, o);
-            warn_of_earlier_expiry(v, o);
         }
     }
     return ERR_OK;
@@ -376,20 +371,37 @@ static enum err remove_marked(struct entry_view *v, size_t *removed)
 
 enum err entry_retire(struct entry_plan *p)
 {
-    size_t removed = 0;
-    enum err e = remove_marked(&p->view, &removed);
+    enum err e = remove_marked(&p->view);
     if (e == ERR_OK) {
         e = mark_orphans(p);
     }
     if (e == ERR_OK) {
-        e = remove_marked(&p->view, &removed);
+        e = remove_marked(&p->view);
     }
-    if (e != ERR_OK) {
+    if (e != ERR_OK && !entry_is_staging(&p->view)) {
         entry_note(&p->view,
                    "the new certificates are stored, but old ones remain; repeat the command");
-    } else if (removed == 0 && p->leaf->key == NULL && p->leaf->made != NULL) {
-        entry_note(&p->view, "warning: nothing was replaced: the keyring had neither a key nor a "
-                             "certificate with this public key");
     }
     return e;
+}
+
+void entry_report_retired(struct entry_plan *p)
+{
+    char label[KEYFILE_NAME], hex[2 * ID_SIZE + 1];
+    struct entry_view *v = &p->view;
+    bool removed = false;
+    for (struct entry_object *o = v->objects; o != NULL; o = o->next) {
+        if (o->is_gone) {
+            removed = true;
+            entry_note(v, "removed the old certificate %s '%s'",
+                       hex_from(bytes_of(o->stored.object_id, ID_SIZE), hex),
+                       entry_label(o, label));
+            warn_of_new_key_id(v, o);
+            warn_of_earlier_expiry(v, o);
+        }
+    }
+    if (!removed && p->leaf->key == NULL && p->leaf->made != NULL) {
+        entry_note(v, "warning: nothing was replaced: the keyring had neither a key nor a "
+                      "certificate with this public key");
+    }
 }

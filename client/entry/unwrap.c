@@ -6,7 +6,7 @@
 #include "client/base/key_id.h"
 #include "client/base/limits.h"
 #include "client/base/text.h"
-#include "client/entry/view.h"
+#include "client/entry/change.h"
 #include "client/guard.h"
 
 /* The public key gets its default usages, less those whose counterpart the private key lacks. */
@@ -139,60 +139,90 @@ static bool prescribes_id(struct bytes by)
            template_get(list, CKA_ID, &id) == ERR_OK;
 }
 
-/* A concurrent call that has stored the same private key relies on this call's public key. */
-static enum err undo(struct entry_view *v, struct entry_object *shown, enum err e)
+struct unwrapping {
+    const struct ringkeep_unwrapping *with;
+    struct bytes by;
+    struct entry_view view;
+    struct entry_object key, shown, half; /* `shown` has the attributes that the key will get */
+};
+static void unwrapping_drop(struct unwrapping *u)
 {
-    struct entry_object *twin = entry_twin(v, shown, CKA_ID);
-    if (twin != NULL && !twin->is_new && entry_same_key(v, twin, shown)) {
-        return e;
+    entry_view_drop(&u->view);
+    entry_object_drop(&u->key);
+    entry_object_drop(&u->shown);
+    entry_object_drop(&u->half);
+}
+#define UNWRAPPING_SCOPED __attribute__((cleanup(unwrapping_drop))) struct unwrapping
+
+static enum err plan(const struct entry_store *s, struct unwrapping *u, struct entry_creation *c)
+{
+    const struct bytes list = bytes_of(u->with->template_tlv, u->with->template_size);
+    unwrapping_drop(u);
+    *u = (struct unwrapping){ .with = u->with, .by = u->by, .view.store = s };
+    u->key.class = u->shown.class = template_u64_or_zero(list, CKA_CLASS);
+    u->half.class = CKO_PUBLIC_KEY;
+    *c = (struct entry_creation){ .planned = &u->key,
+                                  .claimed = CKA_ID,
+                                  .decide = entry_decide_key };
+    TRY(buf_append(&u->key.list, list, LIMIT_TEMPLATE));
+    if (client_key_id(list).size == 0 && entry_value(&u->key, CKA_LABEL).size > 0) {
+        c->claimed = CKA_LABEL;
     }
-    return entry_undo(v, e);
+    TRY(entry_search(&u->view, &u->key, CKA_LABEL));
+    return entry_search(&u->view, &u->key, CKA_ID);
+}
+
+static enum err build(const struct entry_store *s, void *arg)
+{
+    struct unwrapping *u = arg;
+    struct ringkeep_unwrapping named = *u->with;
+    struct entry_creation c;
+    TRY(plan(s, u, &c));
+    if (u->key.class == CKO_PRIVATE_KEY && !entry_is_crypto_user(s)) {
+        TRY(rehearse(s, named, u->by, &u->shown));
+    }
+    const struct bytes public = entry_public(&u->shown);
+    if (entry_value(&u->key, CKA_ID).size == 0 && !prescribes_id(u->by)) {
+        const struct bytes seed =
+            public.size > 0 ? public : bytes_of(named.wrapped, named.wrapped_size);
+        TRY(derive_id(&u->view, &u->key, seed));
+        TRY(template_put(&u->shown.list, CKA_ID, entry_value(&u->key, CKA_ID)));
+    }
+    named.template_tlv = u->key.list.data;
+    named.template_size = u->key.list.size;
+    c.unwrap = &named;
+    TRY(add_public(&u->view, &u->shown, &c, &u->half));
+    TRY(entry_create(&u->view, &c));
+    if (public.size > 0) {
+        return ERR_OK;
+    }
+    return add_public(&u->view, u->key.made, NULL, &u->half);
+}
+
+/* A concurrent call that has stored the same private key relies on this call's public key. */
+static bool keeps(void *arg)
+{
+    struct unwrapping *u = arg;
+    struct entry_object *twin = entry_twin(&u->view, &u->shown, CKA_ID);
+    return twin != NULL && !twin->is_new && entry_same_key(&u->view, twin, &u->shown);
 }
 
 enum err entry_unwrap(const struct entry_store *s,
                       const struct ringkeep_unwrapping *with,
                       struct bytes by)
 {
-    const struct bytes list = bytes_of(with->template_tlv, with->template_size);
-    const bool has_id = client_key_id(list).size > 0;
-    ENTRY_VIEW_SCOPED v = { .store = s };
-    ENTRY_OBJECT_SCOPED key = { .class = template_u64_or_zero(list, CKA_CLASS) };
-    ENTRY_OBJECT_SCOPED shown = { .class = key.class };
-    ENTRY_OBJECT_SCOPED half = { .class = CKO_PUBLIC_KEY };
-    struct ringkeep_unwrapping named = *with;
-    struct entry_creation c = {
-        .planned = &key, .unwrap = &named, .claimed = CKA_ID, .decide = entry_decide_key
-    };
-    TRY(buf_append(&key.list, list, LIMIT_TEMPLATE));
-    if (!has_id && entry_value(&key, CKA_LABEL).size > 0) {
-        c.claimed = CKA_LABEL;
-    }
-    TRY(entry_search(&v, &key, CKA_LABEL));
-    TRY(entry_search(&v, &key, CKA_ID));
-    TRY(check_twin(&v, &c));
-    if (key.class == CKO_PRIVATE_KEY && !entry_is_crypto_user(s)) {
-        TRY(rehearse(s, *with, by, &shown));
-    }
-    const struct bytes public = entry_public(&shown);
-    if (!has_id && !prescribes_id(by)) {
-        const struct bytes seed =
-            public.size > 0 ? public : bytes_of(with->wrapped, with->wrapped_size);
-        TRY(derive_id(&v, &key, seed));
-        TRY(template_put(&shown.list, CKA_ID, entry_value(&key, CKA_ID)));
-    }
-    named.template_tlv = key.list.data;
-    named.template_size = key.list.size;
-    TRY(add_public(&v, &shown, &c, &half));
-    TRY(undo(&v, &shown, entry_create(&v, &c)));
-    if (public.size == 0) {
-        TRY(entry_undo(&v, add_public(&v, key.made, NULL, &half)));
-    }
-    if (key.class == CKO_PRIVATE_KEY && half.list.size == 0) {
+    UNWRAPPING_SCOPED u = { .with = with, .by = by };
+    struct entry_creation c;
+    TRY(plan(s, &u, &c));
+    TRY(check_twin(&u.view, &c));
+    TRY(entry_change_run(s, &(struct entry_change){ build, keeps, &u, &u.view, 0 }));
+    if (u.key.class == CKO_PRIVATE_KEY && u.half.list.size == 0) {
         entry_note(
-            &v, "warning: this key does not show its public key; import that with the same --id");
+            &u.view,
+            "warning: this key does not show its public key; import that with the same --id");
     }
-    entry_deliver(&v, key.made);
-    entry_deliver(&v, half.made);
-    entry_warn_of_label(&v, key.made, "");
+    entry_deliver(&u.view, u.key.made);
+    entry_deliver(&u.view, u.half.made);
+    entry_warn_of_label(&u.view, u.key.made, "");
     return ERR_OK;
 }

@@ -360,6 +360,11 @@ enum err entry_create(struct entry_view *v, const struct entry_creation *c)
         }
         TRY(search(v, c->planned, c->claimed));
     }
+    return entry_refuse_contested();
+}
+
+enum err entry_refuse_contested(void)
+{
     client_text_set("other clients keep taking this label or CKA_ID, or an unreadable object has "
                     "it: try again, or see the member's log");
     return ERR_CONFLICT;
@@ -372,25 +377,6 @@ enum err entry_destroy(const struct entry_view *v, const struct entry_object *o)
     if (e == ERR_NOTFOUND) {
         return ERR_OK;
     }
-    return e;
-}
-
-enum err entry_undo(struct entry_view *v, enum err e)
-{
-    char cause[LIMIT_ERROR_TEXT];
-    if (e == ERR_OK || v->created == 0) {
-        return e;
-    }
-    const bool keeps_text = client_text_states_cause(e) || err_class_of(e) == ERR_CLASS_RETRY;
-    (void)snprintf(cause, sizeof cause, "%s", keeps_text ? client_text_get() : err_text(e));
-    /* After an outage the objects stay, and repeating the call adds the rest. */
-    bool going = err_class_of(e) != ERR_CLASS_RETRY && e != ERR_UNKNOWN_OUTCOME;
-    for (const struct entry_object *o = v->objects; o != NULL && going; o = o->next) {
-        going = !o->is_new || entry_destroy(v, o) == ERR_OK;
-    }
-    client_text_set("%s%s%s", cause, cause[0] != '\0' ? "; " : "",
-                    going ? "nothing was stored"
-                          : "a part was stored: see 'ringkeep key list', and repeat the command");
     return e;
 }
 

@@ -97,8 +97,8 @@ enum err entry_rehearse_unwrap(const struct entry_store *s,
 bool entry_is_crypto_user(const struct entry_store *s);
 /* Destroys an object, unless it is gone already. */
 enum err entry_destroy(const struct entry_view *v, const struct entry_object *o) MUST_USE;
-/* Unless e is ERR_OK, destroys what was created. Returns e. */
-enum err entry_undo(struct entry_view *v, enum err e) MUST_USE;
+/* Returns ERR_CONFLICT, and explains that a claim has failed too often. */
+enum err entry_refuse_contested(void) MUST_USE;
 /* Passes a new object to the caller. Accepts NULL. */
 void entry_deliver(const struct entry_view *v, const struct entry_object *made);
 void entry_note(const struct entry_view *v, const char *format, ...)

@@ -7,6 +7,7 @@
 #include "client/base/text.h"
 #include "client/link/internal.h"
 #include "client/named/revocation.h"
+#include "client/transaction.h"
 #include "proto/stored/kmip_state.h"
 
 static bool is_target(const struct inventory_item *item)
@@ -158,26 +159,32 @@ enum err named_destroy_prepare(const struct record_store *s,
 }
 
 /* If the keyring refuses the marker, the state of a revoked key stays in its place. */
-static enum err destroy_kmip_state(const struct record_store *s,
-                                   const struct inventory_item *item,
-                                   named_destroy_cb destroy,
-                                   void *arg)
+static enum err spare_revocation(const struct record_store *s, struct inventory_item *item)
 {
     BUF_SCOPED value = { 0 };
     enum err e = record_read_value(s, item->id, bytes_of(NULL, 0), &value);
-    if (e != ERR_BAD_CONTENT) {
+    if (e != ERR_BAD_CONTENT && e != ERR_NOTFOUND) {
         TRY(e);
     }
     const enum kmip_revocation revocation =
         kmip_revocation_in(kmip_state_attributes(buf_bytes(&value)));
     e = named_mark_revocation(s, item->id, revocation);
-    if (e == ERR_OK && !named_keeps_revocation(s, revocation)) {
-        return destroy(arg, item);
+    REQUIRE(e == ERR_OK || err_class_of(e) == ERR_CLASS_CALLER, e);
+    if (e != ERR_OK || named_keeps_revocation(s, revocation)) {
+        item->tag |= NAMED_CONTEXT;
     }
-    if (err_class_of(e) == ERR_CLASS_CALLER) {
-        return ERR_OK;
+    return ERR_OK;
+}
+
+enum err named_spare_revocations(const struct record_store *s, struct inventory *v)
+{
+    for (size_t i = 0; i < v->count; i++) {
+        struct inventory_item *item = &v->item[i];
+        if (is_target(item) && item->kind == STORED_KMIP_STATE && item->head != item) {
+            TRY(spare_revocation(s, item));
+        }
     }
-    return e;
+    return ERR_OK;
 }
 
 /* Order of destruction. Keys without authorization data go first, as an LCO is refused those. */
@@ -231,10 +238,12 @@ enum err named_destroy_items(const struct record_store *s,
             enum err e;
             if (phase == PHASE_KEY_STATES) {
                 e = delete_unchanged(s, item);
-            } else if (item->kind == STORED_KMIP_STATE && item->head != item) {
-                e = destroy_kmip_state(s, item, destroy, arg);
             } else {
                 e = destroy(arg, item);
+            }
+            if (e == ERR_NOTFOUND && item->kind == STORED_CERTIFICATE &&
+                transaction_is_staging(s)) {
+                return ERR_CONFLICT; /* it may have a successor, which is not selected */
             }
             if (e != ERR_OK && e != ERR_NOTFOUND) {
                 return e;

@@ -16,6 +16,10 @@ enum err named_destroy_prepare(const struct record_store *s,
                                struct inventory *v,
                                struct client_grant *grant) MUST_USE;
 
+/* Marks the revocations of the selected keys, and deselects the KMIP states that must outlast them
+ * (client/named/revocation.h). Call it just before the transaction that destroys the items. */
+enum err named_spare_revocations(const struct record_store *s, struct inventory *v) MUST_USE;
+
 /* Destroys one item; never called for a key's readable record. ERR_NOTFOUND counts as success. */
 typedef enum err (*named_destroy_cb)(void *arg, const struct inventory_item *item);
 /* Destroys the selected items, keys first because a role or policy may forbid that. A key's record

@@ -305,22 +305,24 @@ static enum err generate(const struct record_store *s,
     }
     const struct ringkeep_keygen_params params = { row->number,      own.data,         own.size,
                                                    public_part.data, public_part.size, true };
-    enum err e = record_generate(s, &guard, &params, id, public_id);
-    if (e != ERR_EXISTS) {
-        return e;
+    for (unsigned evicted = 0; evicted <= 2; evicted++) { /* a pair has two ids */
+        enum err e = record_generate(s, &guard, &params, id, public_id);
+        if (e != ERR_EXISTS) {
+            return e;
+        }
+        e = record_find(s, id, RINGKEEP_LINEARIZABLE, &found, &o);
+        if (e != ERR_NOTFOUND) {
+            TRY(e);
+        }
+        if (e == ERR_OK && o.is_private && is_set(buf_bytes(&found), CKA_LOCAL) &&
+            family_of(buf_bytes(&found)) == family_of(own) &&
+            has_guards_of(buf_bytes(&found), own)) {
+            return ERR_OK;
+        }
+        const uint8_t *occupied = e == ERR_OK ? id : public_id;
+        REQUIRE(record_evict(s, occupied) == ERR_OK, refuse_occupied(occupied));
     }
-    e = record_find(s, id, RINGKEEP_LINEARIZABLE, &found, &o);
-    if (e != ERR_NOTFOUND) {
-        TRY(e);
-    }
-    if (e == ERR_OK && o.is_private && is_set(buf_bytes(&found), CKA_LOCAL) &&
-        family_of(buf_bytes(&found)) == family_of(own) && has_guards_of(buf_bytes(&found), own)) {
-        return ERR_OK;
-    }
-    if (record_evict(s, e == ERR_OK ? id : public_id) == ERR_OK) {
-        return ERR_CONFLICT; /* the caller starts again */
-    }
-    return refuse_occupied(e == ERR_OK ? id : public_id);
+    return ERR_CONFLICT;
 }
 
 static enum err templates(const struct record_store *s,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Named keys that come from Vault's transit engine, or have its special settings (change.c). */
+/* Named keys that come from Vault's transit engine, or have its special settings. */
 #ifndef RINGKEEP_CLIENT_NAMED_IMPORT_H
 #define RINGKEEP_CLIENT_NAMED_IMPORT_H
 

@@ -1,16 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The state of a named key, and the parts that maintain it.
  *
- * - Rotation generates the next version's objects unless they exist, and takes effect by
- *   replacing the record. All three writes are conditional on the record's revision. After a
- *   conflict the caller starts again. Objects that an interrupted caller left become the next
- *   version.
- * - Creation reserves the name with a record whose latest version is 0, then rotates.
- * - Import writes the complete record with the flag "being imported", stores the objects
- *   conditionally, and clears the flag. Another import or a deletion removes an unfinished one,
+ * Each change is one transaction (client/named/change.h). Older clients, and a transaction that
+ * falls back to single writes, can leave these unfinished states:
+ *
+ * - Creation: the record's latest version is 0.
+ * - Import: the record has the flag "being imported". Another import or a deletion removes the key,
  *   and so does a creation after an hour.
- * - Trimming and deletion obtain any approval, change the record, and then destroy objects, keys
- *   first. A refusal restores the record.
+ * - Rotation: objects of the next version exist. The next rotation uses them.
+ * - Trimming: versions below the minimum available version exist. The next trim destroys them.
+ * - Deletion: the record has the flag "being deleted".
  *
  * Readers treat a key that is being created, imported or deleted as absent, although listings
  * include its name. The next creation or deletion of that name completes the work. */
@@ -116,6 +115,14 @@ enum err named_store_hmac(const struct record_store *s,
                           const struct named_key *k,
                           uint32_t version,
                           struct bytes secret) MUST_USE;
+
+/* -- rotate.c -- */
+/* Like ringkeep_named_rotate. With `if_version`, it rotates only if that is the latest version. */
+enum err named_rotate(const struct record_store *s,
+                      const char *name,
+                      unsigned flags,
+                      const uint32_t *if_version,
+                      struct ringkeep_named **out) MUST_USE;
 
 /* -- derive.c -- */
 /* Like ringkeep_named_derive. `attributes` may be NULL; an Ed25519 key's contain its public key. */

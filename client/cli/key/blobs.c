@@ -73,14 +73,14 @@ static enum err read_needed(struct cli *s, size_t count, unsigned *out)
 
 static enum err destroy_extracted(struct cli *s,
                                   const struct record_store *store,
-                                  const struct inventory *v)
+                                  struct inventory *v)
 {
     if (file_sync_name(s->options.out) != ERR_OK) {
         return cli_error(s, ERR_IO, "%s; nothing was destroyed", syserr_text(ERR_IO));
     }
     return key_destroy_selected(
-        s, store, v,
-        "key extract: keep the blob, which is complete; destroying its objects failed");
+        s, store, v, "key extract: keep the blob, which is complete; destroying its objects failed",
+        false);
 }
 
 /* Deselects every object of a guarded key, so that --destroy leaves that key complete. */

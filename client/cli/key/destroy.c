@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The command `key destroy`. */
 #include "client/named/destroy.h"
+#include "client/base/limits.h"
 #include "client/cli/key/deleted.h"
 #include "client/cli/key/selection.h"
 #include "client/cli/key/version.h"
@@ -59,15 +60,21 @@ static enum err destroy_objects(struct cli *s, const struct record_store *store,
     CLIENT_GRANT_SCOPED grant = { 0 };
     struct key_listing l = { .s = s, .rows = rows };
     char names[KEY_NAMES];
-    TRY(key_select(s, store, true, &v));
-    const enum err e = prepare(store, &v, &l, &grant);
-    if (e != ERR_OK) {
-        return client_use_fail(s, e, "key destroy");
+    enum err e = ERR_CONFLICT;
+    for (unsigned i = 1; i <= LIMIT_CLAIM_ATTEMPTS && e == ERR_CONFLICT; i++) {
+        inventory_drop(&v);
+        (void)json_array_clear(rows);
+        TRY(key_select(s, store, true, &v));
+        e = prepare(store, &v, &l, &grant);
+        if (e != ERR_OK) {
+            return client_use_fail(s, e, "key destroy");
+        }
+        if (s->options.dry_run) {
+            return output_preview(s, "destroy %s", key_match_names(rows, names));
+        }
+        e = key_destroy_selected(s, store, &v, "key destroy", i < LIMIT_CLAIM_ATTEMPTS);
     }
-    if (s->options.dry_run) {
-        return output_preview(s, "destroy %s", key_match_names(rows, names));
-    }
-    TRY(key_destroy_selected(s, store, &v, "key destroy"));
+    TRY(e);
     for (size_t i = 0; i < json_array_size(rows); i++) {
         /* The names go to standard error, because scripts expect only "ok" as output. */
         (void)key_match_name(json_array_get(rows, i), names, sizeof names);
@@ -85,7 +92,7 @@ static enum err destroy_objects(struct cli *s, const struct record_store *store,
     return ERR_OK;
 }
 
-/* Sets *out if the name belongs to an unfinished import or deletion, which nothing protects. */
+/* Sets *out if the name belongs to an unfinished key. The library decides whether it may go. */
 static enum err find_unfinished(const struct record_store *store,
                                 const char *name,
                                 struct ringkeep_named **out)
@@ -93,8 +100,7 @@ static enum err find_unfinished(const struct record_store *store,
     NAMED_KEY_SCOPED k = { .oldest = 0 };
     struct ringkeep_record record = { RECORD_SPACE_KEYS, name, 0 };
     if (ringkeep_record_get(store->client, store->keyring_id, &record, 0, NULL) != ERR_OK ||
-        named_load(store, name, 0, &k) != ERR_OK ||
-        (!k.deleting && !named_has(&k.shown, KEY_IMPORTING))) {
+        named_load(store, name, 0, &k) != ERR_OK || named_is_usable(&k)) {
         return ERR_OK;
     }
     k.shown.settings.deletion_allowed = true;

@@ -183,16 +183,9 @@ enum err cli_key_rotate(struct cli *s)
     }
     TRY(parse_version(s, s->options.if_version, &expected));
     TRY(find_name(s, &c, id, &found));
-    if (s->options.if_version != NULL) {
-        const int got = ringkeep_named_get(c, id, found.name, RINGKEEP_LINEARIZABLE, &key);
-        if (got != 0 || key->latest_version != expected) {
-            return finish(s, got, key);
-        }
-        ringkeep_named_free(key);
-        key = NULL;
-    }
-    const int error = ringkeep_named_rotate(c, id, found.name,
-                                            s->options.if_due ? RINGKEEP_NAMED_IF_DUE : 0, &key);
+    const int error = (int)named_rotate(&(struct record_store){ c, id }, found.name,
+                                        s->options.if_due ? RINGKEEP_NAMED_IF_DUE : 0,
+                                        s->options.if_version != NULL ? &expected : NULL, &key);
     return finish(s, error, key);
 }
 

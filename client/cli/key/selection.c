@@ -6,6 +6,7 @@
 
 #include "client/cli/key/owner.h"
 #include "client/named/destroy.h"
+#include "client/transaction.h"
 
 static enum err result(struct cli *s, enum err e)
 {
@@ -83,6 +84,7 @@ enum err key_select_outgoing(struct cli *s, struct named_copy *x, struct invento
 struct destruction {
     struct cli *s;
     const struct record_store *store;
+    const struct inventory *v;
     size_t absent;
     bool reported;
 };
@@ -104,17 +106,41 @@ static enum err destroy_one(void *arg, const struct inventory_item *item)
     return e;
 }
 
+static enum err destroy_all(void *arg)
+{
+    struct destruction *d = arg;
+    d->absent = 0;
+    TRY(named_destroy_items(d->store, d->v, destroy_one, d));
+    if (transaction_is_staging(d->store) || d->s->options.all_objects) {
+        return ERR_OK;
+    }
+    /* Between single writes, an undeletion may have returned a key without its other parts. */
+    for (const struct inventory_item *item = d->v->item; item < d->v->item + d->v->count; item++) {
+        if (inventory_is_key(item) && (item->tag & (NAMED_IGNORED | NAMED_CONTEXT)) == 0) {
+            TRY(transaction_require(d->store, item->id, false));
+        }
+    }
+    return ERR_OK;
+}
+
 enum err key_destroy_selected(struct cli *s,
                               const struct record_store *store,
-                              const struct inventory *v,
-                              const char *what)
+                              struct inventory *v,
+                              const char *what,
+                              bool repeats)
 {
-    struct destruction d = { .s = s, .store = store };
-    const enum err e = named_destroy_items(store, v, destroy_one, &d);
+    struct destruction d = { .s = s, .store = store, .v = v };
+    const struct transaction t = {
+        .store = *store, .build = destroy_all, .arg = &d, .objects = v->count
+    };
+    enum err e = named_spare_revocations(store, v);
+    if (e == ERR_OK) {
+        e = transaction_run(&t);
+    }
     if (e == ERR_OK && d.absent == v->count && s->argument_count > 1) {
         return key_match_none(s, s->argument[1]); /* the given object id does not exist */
     }
-    if (e == ERR_OK || d.reported) {
+    if (e == ERR_OK || d.reported || (e == ERR_CONFLICT && repeats)) {
         return e;
     }
     return client_use_fail(s, e, what);

@@ -14,11 +14,13 @@ enum err key_select(struct cli *s,
                     struct inventory *v) MUST_USE;
 /* Selects objects to copy out of x->from. A guarded key is refused, or skipped by --all-objects. */
 enum err key_select_outgoing(struct cli *s, struct named_copy *x, struct inventory *v) MUST_USE;
-/* Destroys the selected items. `what` begins an error message. */
+/* Destroys the selected items in one transaction. `what` begins an error message. If the caller
+ * `repeats`, ERR_CONFLICT is not reported. */
 enum err key_destroy_selected(struct cli *s,
                               const struct record_store *store,
-                              const struct inventory *v,
-                              const char *what) MUST_USE;
+                              struct inventory *v,
+                              const char *what,
+                              bool repeats) MUST_USE;
 
 /* A copy operation whose warnings go to standard error and into the JSON result. */
 struct key_copy {

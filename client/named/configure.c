@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Changes the settings of a named key, and trims its versions. */
+#include <sys/param.h>
+
+#include "client/base/text.h"
+#include "client/named/change.h"
+#include "client/transaction.h"
+
+struct configuration {
+    unsigned fields;
+    const struct ringkeep_named_settings *settings;
+    struct ringkeep_named_settings wanted; /* merged with the key's */
+    bool destroyed;                        /* a single write has destroyed an object */
+};
+
+enum err named_check_settings(const struct named_key *k, const struct ringkeep_named_settings *s)
+{
+    const char *problem = named_settings_problem(s, k->shown.latest_version);
+    if (problem != NULL) {
+        client_text_set("%s", problem);
+        return ERR_USAGE;
+    }
+    if (s->rotate_period_s == 0) {
+        return ERR_OK;
+    }
+    return named_check_rotates(k);
+}
+
+static enum err merge(const struct configuration *c, struct ringkeep_named_settings *to)
+{
+    const struct ringkeep_named_settings *from = c->settings;
+    if ((c->fields & RINGKEEP_SET_MIN_DECRYPTION) != 0) {
+        if (from->min_decryption_version == 0) {
+            to->min_decryption_version = 1;
+        } else {
+            to->min_decryption_version = from->min_decryption_version;
+        }
+    }
+    if ((c->fields & RINGKEEP_SET_MIN_ENCRYPTION) != 0) {
+        to->min_encryption_version = from->min_encryption_version;
+    }
+    if ((c->fields & RINGKEEP_SET_ROTATE_PERIOD) != 0) {
+        to->rotate_period_s = from->rotate_period_s;
+    }
+    if ((c->fields & RINGKEEP_SET_DELETION_ALLOWED) != 0) {
+        to->deletion_allowed = from->deletion_allowed;
+    }
+    if ((c->fields & RINGKEEP_SET_MIN_AVAILABLE) != 0) {
+        if (from->min_available_version < to->min_available_version) {
+            client_text_set("the versions below %u are already trimmed", to->min_available_version);
+            return ERR_USAGE;
+        }
+        to->min_available_version = from->min_available_version;
+    }
+    return ERR_OK;
+}
+
+static enum err save_settings(struct named_change *x, struct named_key *k)
+{
+    const struct configuration *c = x->arg;
+    TRY(named_complete_adoption(x, k));
+    if (c->fields != 0) {
+        k->shown.settings = c->wanted;
+        k->configured = MAX(named_now_s(), k->configured + 1);
+    }
+    return named_change_save(x, k);
+}
+
+/* This is unconditional, because frequent rotations would starve a long series of single writes. */
+static enum err destroy_item(void *arg, const struct inventory_item *item)
+{
+    const struct named_change *x = arg;
+    struct configuration *c = x->arg;
+    TRY((enum err)ringkeep_destroy(x->store.client, x->store.keyring_id, item->id));
+    c->destroyed = c->destroyed || !transaction_is_staging(&x->store);
+    return ERR_OK;
+}
+
+static enum err trim(struct named_change *x, struct named_key *k)
+{
+    const struct configuration *c = x->arg;
+    const uint32_t keep = c->wanted.min_available_version;
+    TRY(named_destroy_items(&x->store, &x->selected, destroy_item, x));
+    buf_consume(&k->created, sizeof(uint64_t) * (keep - k->oldest));
+    k->oldest = keep;
+    const enum err e = save_settings(x, k);
+    if (e == ERR_CONFLICT && !transaction_is_staging(&x->store)) {
+        return ERR_OK; /* the mark has retired the versions, and the next trim updates `oldest` */
+    }
+    return e;
+}
+
+static enum err withdraw_trim(struct named_change *x, struct named_key *k)
+{
+    const struct configuration *c = x->arg;
+    if (c->destroyed) {
+        return ERR_OK;
+    }
+    return named_change_save(x, k);
+}
+
+static enum err try_configuration(struct named_change *x, struct named_key *k)
+{
+    struct configuration *c = x->arg;
+    REQUIRE(named_is_usable(k), ERR_NOTFOUND);
+    c->wanted = k->shown.settings;
+    TRY(merge(c, &c->wanted));
+    TRY(named_check_settings(k, &c->wanted));
+    if ((c->fields & RINGKEEP_SET_MIN_AVAILABLE) != 0 &&
+        c->wanted.min_available_version > k->oldest) {
+        TRY(named_select_versions(x, c->wanted.min_available_version - 1));
+        const struct named_writes writes = { .mark = save_settings,
+                                             .build = trim,
+                                             .undo = withdraw_trim,
+                                             .objects = x->selected.count };
+        return named_change_commit(x, k, &writes);
+    }
+    TRY(named_change_adopt(x, k));
+    if (k->lacks_hmac) {
+        return named_change_commit(x, k, &(struct named_writes){ .build = save_settings });
+    }
+    if (c->fields == 0) {
+        return ERR_OK;
+    }
+    return save_settings(x, k);
+}
+
+int ringkeep_named_configure(struct ringkeep_client *c,
+                             const uint8_t keyring_id[16],
+                             const char *name,
+                             unsigned fields,
+                             const struct ringkeep_named_settings *settings,
+                             struct ringkeep_named **out)
+{
+    struct configuration configuration = { .fields = fields, .settings = settings };
+    struct named_change x = { .store = { c, keyring_id }, .name = name, .arg = &configuration };
+    REQUIRE(fields == 0 || settings != NULL, ERR_USAGE);
+    return (int)named_change_run(&x, try_configuration, out);
+}

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Frees the space that a refused creation would keep using during the keyring's grace period. */
+#ifndef RINGKEEP_CLIENT_NAMED_DISCARD_H
+#define RINGKEEP_CLIENT_NAMED_DISCARD_H
+
+#include "client/named/record.h"
+
+/* Purges what the caller has created by single writes and destroyed again, also in an HA group.
+ * Each of `ids` is a random object id, or the instance of a named key. */
+enum err named_discard(const struct record_store *s, struct bytes ids) MUST_USE;
+
+#endif

@@ -1,0 +1,266 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Adds a generated or imported version to a named key. Single writes need no mark here: a version
+ * exists once the record lists it, and objects that a caller left become the next version. */
+#include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "client/base/text.h"
+#include "client/named/change.h"
+#include "client/named/import.h"
+#include "client/transaction.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
+
+#define TEXT_SIZE 512u
+
+struct rotation {
+    unsigned flags;
+    const uint32_t *if_version;
+    const struct named_import *import;
+    uint32_t next_version;     /* the version that named_import_next adds */
+    uint32_t stored_version;   /* the version whose key this call has imported by a single write */
+    uint8_t instance[ID_SIZE]; /* of the key that got it */
+    bool foreign;              /* the last attempt completed another caller's version */
+    bool rotated;
+};
+
+enum err named_check_rotates(const struct named_key *k)
+{
+    if (named_has(&k->shown, KEY_NO_ROTATION)) {
+        client_text_set("the key was imported without allow_rotation: add versions with transit's "
+                        "import_version");
+        return ERR_USAGE;
+    }
+    return ERR_OK;
+}
+
+static enum err finish_version(struct named_change *x, struct named_key *k)
+{
+    const struct rotation *r = x->arg;
+    if (r->foreign) {
+        TRY(named_accept_key(&x->store, k, k->shown.latest_version));
+    }
+    TRY(named_complete_adoption(x, k));
+    TRY(named_generate_hmac(&x->store, k, k->shown.latest_version));
+    return named_change_save(x, k);
+}
+
+static enum err add_version(struct named_change *x, struct named_key *k, named_step_cb build)
+{
+    struct rotation *r = x->arg;
+    TRY(named_change_adopt(x, k));
+    TRY(named_add_version(k, named_now_s()));
+    TRY(named_change_commit(x, k, &(struct named_writes){ .build = build }));
+    REQUIRE(!r->foreign, ERR_CONFLICT);
+    r->rotated = true;
+    return ERR_OK;
+}
+
+/* -- generating -- */
+
+static enum err generate_version(struct named_change *x, struct named_key *k)
+{
+    struct rotation *r = x->arg;
+    const enum err e = named_generate_key(&x->store, k, k->shown.latest_version);
+    r->foreign = e == ERR_WRONG_STATE && k->shown.imported;
+    if (!r->foreign) {
+        TRY(e);
+    }
+    return finish_version(x, k);
+}
+
+static bool is_due(const struct named_key *k)
+{
+    return named_is_usable(k) && named_rotate_at(k) != 0 && named_rotate_at(k) <= named_now_s();
+}
+
+static enum err try_rotation(struct named_change *x, struct named_key *k)
+{
+    const struct rotation *r = x->arg;
+    REQUIRE(named_is_usable(k), ERR_NOTFOUND);
+    if (((r->flags & RINGKEEP_NAMED_IF_DUE) != 0 && !is_due(k)) ||
+        (r->if_version != NULL && *r->if_version != k->shown.latest_version)) {
+        return ERR_OK;
+    }
+    TRY(named_check_rotates(k));
+    return add_version(x, k, generate_version);
+}
+
+enum err named_rotate(const struct record_store *s,
+                      const char *name,
+                      unsigned flags,
+                      const uint32_t *if_version,
+                      struct ringkeep_named **out)
+{
+    struct rotation r = { .flags = flags, .if_version = if_version };
+    struct named_change x = { .store = *s, .name = name, .arg = &r };
+    return named_change_run(&x, try_rotation, out);
+}
+
+int ringkeep_named_rotate(struct ringkeep_client *c,
+                          const uint8_t keyring_id[16],
+                          const char *name,
+                          unsigned flags,
+                          struct ringkeep_named **out)
+{
+    return (int)named_rotate(&(struct record_store){ c, keyring_id }, name, flags, NULL, out);
+}
+
+struct schedule {
+    struct record_store store;
+    unsigned rotated;
+    enum err error;
+    char text[TEXT_SIZE];
+};
+
+static bool rotate_if_due(void *arg, const struct ringkeep_record *record)
+{
+    NAMED_KEY_SCOPED k = { .oldest = 0 };
+    struct schedule *s = arg;
+    struct rotation r = { .flags = RINGKEEP_NAMED_IF_DUE };
+    struct named_change x = { .store = s->store, .name = record->name, .arg = &r };
+    enum err e = named_load(&s->store, record->name, 0, &k);
+    if (e == ERR_OK && is_due(&k)) {
+        e = named_change_run(&x, try_rotation, NULL);
+    }
+    if (r.rotated) {
+        s->rotated++;
+    }
+    if (e != ERR_OK && e != ERR_NOTFOUND && s->error == ERR_OK) {
+        s->error = e;
+        (void)snprintf(s->text, sizeof s->text, "key '%.128s': %.360s", record->name,
+                       client_text_states_cause(e) ? client_text_get() : err_text(e));
+    }
+    return err_class_of(e) == ERR_CLASS_CALLER; /* an outage would fail every other key too */
+}
+
+int ringkeep_named_rotate_due(struct ringkeep_client *c,
+                              const uint8_t keyring_id[16],
+                              unsigned *rotated)
+{
+    struct schedule s = { .store = { c, keyring_id } };
+    const int error = ringkeep_named_list(c, keyring_id, 0, rotate_if_due, &s);
+    if (rotated != NULL) {
+        *rotated = s.rotated;
+    }
+    if (s.error != ERR_OK) {
+        client_text_set("%s", s.text);
+    }
+    if (error != 0) {
+        return error;
+    }
+    return (int)s.error;
+}
+
+/* -- importing -- */
+
+static enum err store_key(struct named_change *x,
+                          struct named_key *k,
+                          const struct named_material *m)
+{
+    struct rotation *r = x->arg;
+    const struct record_object object = { .material = buf_bytes(&m->key),
+                                          .wrapping = r->import->wrapping };
+    bool stored = false;
+    const enum err e = named_store_key(&x->store, k, k->shown.latest_version, object, &stored);
+    if (stored && !transaction_is_staging(&x->store)) {
+        r->stored_version = k->shown.latest_version;
+        memcpy(r->instance, k->instance, ID_SIZE);
+    }
+    return e;
+}
+
+static enum err import_version(struct named_change *x, struct named_key *k)
+{
+    struct rotation *r = x->arg;
+    enum err e = ERR_EXISTS;
+    if (r->stored_version == 0) {
+        e = store_key(x, k, r->import->versions);
+    }
+    r->foreign = e == ERR_EXISTS;
+    if (!r->foreign) {
+        TRY(e);
+    }
+    return finish_version(x, k);
+}
+
+static enum err try_import_version(struct named_change *x, struct named_key *k)
+{
+    const struct rotation *r = x->arg;
+    if (!named_is_usable(k) || (r->stored_version != 0 && !id_equal(r->instance, k->instance))) {
+        return ERR_NOTFOUND;
+    }
+    if (r->stored_version != 0 && r->stored_version <= k->shown.latest_version) {
+        return ERR_OK; /* committed by an earlier attempt or by another caller */
+    }
+    if (!k->shown.imported || named_has(&k->shown, KEY_CONVERGENT)) {
+        client_text_set("import_version requires an imported key without convergent encryption");
+        return ERR_USAGE;
+    }
+    return add_version(x, k, import_version);
+}
+
+enum err named_import_version(const struct record_store *s,
+                              const char *name,
+                              const struct named_import *import)
+{
+    struct rotation r = { .import = import };
+    struct named_change x = { .store = *s, .name = name, .arg = &r };
+    return named_change_run(&x, try_import_version, NULL);
+}
+
+static enum err accept_imported(const struct named_change *x, const struct named_key *k)
+{
+    BUF_SCOPED attributes = { 0 };
+    struct ringkeep_object o;
+    bool generated = false;
+    const struct ringkeep_named_version v = named_version(k, k->shown.latest_version);
+    TRY(record_find(&x->store, v.key_id, RINGKEEP_LINEARIZABLE, &attributes, &o));
+    if (template_get_bool(buf_bytes(&attributes), CKA_LOCAL, &generated) == ERR_OK && generated) {
+        client_text_set("a rotation here has already generated version %u", v.version);
+        return ERR_WRONG_STATE;
+    }
+    return named_accept_key(&x->store, k, v.version);
+}
+
+static enum err import_next(struct named_change *x, struct named_key *k)
+{
+    const struct rotation *r = x->arg;
+    const uint32_t index = r->next_version - MAX(r->import->settings.min_available_version, 1);
+    REQUIRE(r->next_version == k->shown.latest_version + 1 && index < r->import->count,
+            ERR_KEY_VERSION);
+    const struct named_material *m = &r->import->versions[index];
+    const uint64_t created_s = m->created_s != 0 ? m->created_s : named_now_s();
+    TRY(named_add_version(k, created_s));
+    enum err e = store_key(x, k, m);
+    if (e == ERR_EXISTS) {
+        e = accept_imported(x, k);
+    }
+    TRY(e);
+    e = named_store_hmac(&x->store, k, r->next_version, buf_bytes(&m->hmac));
+    if (e != ERR_EXISTS) {
+        TRY(e);
+    }
+    return named_change_save(x, k);
+}
+
+static enum err try_import_next(struct named_change *x, struct named_key *k)
+{
+    const struct rotation *r = x->arg;
+    REQUIRE(named_is_usable(k) && k->shown.revision != 0, ERR_NOTFOUND);
+    if (r->next_version <= k->shown.latest_version) {
+        return ERR_OK;
+    }
+    return named_change_commit(x, k, &(struct named_writes){ .build = import_next });
+}
+
+enum err named_import_next(const struct record_store *s,
+                           const char *name,
+                           const struct named_import *import,
+                           uint32_t version)
+{
+    struct rotation r = { .import = import, .next_version = version };
+    struct named_change x = { .store = *s, .name = name, .arg = &r };
+    return named_change_run(&x, try_import_next, NULL);
+}
