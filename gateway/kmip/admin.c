@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "client/link/virtual.h"
+#include "client/named/discard.h"
 #include "gateway/kmip/compromise.h"
 #include "gateway/kmip/create.h"
 #include "gateway/kmip/import_file.h"
@@ -97,6 +98,8 @@ struct import {
     json_t *ids, *names[2]; /* sets; public keys have their own names */
     struct item *items;
     size_t count, at, added, shared;
+    struct kmip_call *call;
+    bool written; /* single writes may have taken effect */
 };
 
 static void import_drop(struct import *im)
@@ -229,48 +232,86 @@ static enum err check_item(struct kmip_call *c, struct import *im, struct item *
 
 static enum err store_item(struct kmip_call *c, struct import *im, struct item *item)
 {
-    struct kmip_object *o = &item->draft.object;
+    struct kmip_object *o = &item->draft.made;
     if (item->present) { /* an interruption may have left it without its names */
+        TRY(kmip_load(c, item->draft.object.id, 0, o));
         TRY(kmip_claim_all(c, o, NULL));
+        if (item->shared) {
+            return ERR_OK; /* `share` settles it, so that its record is written once */
+        }
         return kmip_settle(c, o);
     }
-    TRY(kmip_draft_store(c, &item->draft));
-    TRY(kmip_publish(c, &o, 1));
+    TRY(kmip_publish(c, &item->draft, NULL));
     im->added++;
     return ERR_OK;
 }
 
-static enum err import_items(struct kmip_call *c, struct import *im)
+static enum err share(struct kmip_call *c, struct kmip_object *o)
 {
+    kmip_unset(&o->list, ATTR_PENDING);
+    return add_user(c, o);
+}
+
+static enum err store_items(void *arg)
+{
+    struct import *im = arg;
+    im->added = im->shared = 0;
+    im->written = !kmip_is_staging(im->call);
     for (im->at = 0; im->at < im->count; im->at++) {
-        TRY(check_item(c, im, &im->items[im->at]));
-    }
-    for (im->at = 0; im->at < im->count; im->at++) {
-        TRY(store_item(c, im, &im->items[im->at]));
+        TRY(store_item(im->call, im, &im->items[im->at]));
     }
     for (im->at = 0; im->at < im->count; im->at++) { /* last, because it is not undone */
         if (im->items[im->at].shared) {
             im->shared++;
-            TRY(kmip_update(c, &im->items[im->at].draft.object, add_user));
+            TRY(kmip_update(im->call, &im->items[im->at].draft.made, share));
         }
     }
     return ERR_OK;
 }
 
-/* Undoes the import after a refusal. After an outage, repeating the command continues it. */
+static enum err erase_items(void *arg)
+{
+    BUF_SCOPED ids = { 0 };
+    struct import *im = arg;
+    struct kmip_call *c = im->call;
+    if (im->shared > 0) {
+        return ERR_OK;
+    }
+    for (const struct item *item = im->items; item < im->items + im->at; item++) {
+        if (!item->present) {
+            TRY(kmip_erase(c, &item->draft.made));
+            TRY(buf_append(&ids, bytes_of(item->draft.made.id, ID_SIZE), im->count * ID_SIZE));
+        }
+    }
+    im->written = false;
+    return named_discard(&(struct record_store){ c->client, c->keyring }, buf_bytes(&ids));
+}
+
+static enum err import_items(struct kmip_call *c, struct import *im)
+{
+    /* Most entries have a value, attributes, an identifier and a name. */
+    const struct transaction t = { .store = { c->client, c->keyring },
+                                   .build = store_items,
+                                   .undo = erase_items,
+                                   .arg = im,
+                                   .objects = 4 * im->count };
+    im->call = c;
+    for (im->at = 0; im->at < im->count; im->at++) {
+        TRY(check_item(c, im, &im->items[im->at]));
+    }
+    return transaction_run(&t);
+}
+
+/* After an outage, repeating the command continues it. */
 static void give_up(struct kmip_call *c, struct import *im, enum err e)
 {
     const char *id = json_string_value(json_object_get(json_array_get(im->entries, im->at), "id"));
-    bool clean =
-        im->shared == 0 && (err_class_of(e) == ERR_CLASS_CALLER || e == ERR_FULL || im->count == 0);
+    const bool clean = !im->written && e != ERR_UNKNOWN_OUTCOME;
     kmip_explain_error(c, e);
-    if (im->count == 0) {
+    if (im->at == im->count) {
         log_error("%s", c->text);
     } else {
         log_error("entry %zu, '%.200s': %s", im->at + 1, id == NULL ? "" : id, c->text);
-    }
-    for (size_t i = 0; clean && im->added > 0 && i < im->at; i++) {
-        clean = im->items[i].present || kmip_erase(c, &im->items[i].draft.object) == ERR_OK;
     }
     log_error("%s",
               clean ? "nothing was imported" : "the import is incomplete: repeat the command");

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Activate, Revoke, Destroy, and the operations that change attributes. */
 #include "gateway/kmip/compromise.h"
-#include "gateway/kmip/create.h"
+#include "gateway/kmip/publish.h"
 #include "gateway/kmip/state.h"
 #include "gateway/kmip/unreadable.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -14,6 +14,7 @@ static enum err load_own(struct kmip_call *c, struct kmip_object *o)
         return KMIP_FAIL(c, KMIP_DENIED,
                          "the key was not created through KMIP: manage it with ringkeep key");
     }
+    buf_clear(&c->out.buf); /* of an earlier attempt */
     ttlv_put_text(&c->out, TAG_ID, o->uid);
     return ERR_OK;
 }
@@ -25,17 +26,22 @@ static enum err change(struct kmip_call *c, kmip_edit *edit)
     return kmip_update(c, &o, edit);
 }
 
-static enum err change_attribute(struct kmip_call *c, struct ttlv given, kmip_edit *edit)
+struct renaming {
+    struct kmip_call *call;
+    kmip_edit *edit;
+};
+
+static enum err change_name(void *arg)
 {
     KMIP_OBJECT_SCOPED o = { 0 };
-    TTLV_SCOPED before = { 0 };
-    if (kmip_attribute_of(given).kind != ATTR_NAME) {
-        return change(c, edit);
-    }
+    KMIP_OBJECT_SCOPED before = { 0 };
+    const struct renaming *r = arg;
+    struct kmip_call *c = r->call;
     TRY(load_own(c, &o));
-    TRY(buf_append(&before.buf, buf_bytes(&o.list.buf), LIMIT_KMIP_RESPONSE));
-    TRY(kmip_update(c, &o, edit));
-    kmip_release(c, &before);
+    bytes_copy(before.id, bytes_of(o.id, ID_SIZE));
+    TRY(buf_append(&before.list.buf, buf_bytes(&o.list.buf), LIMIT_KMIP_RESPONSE));
+    TRY(kmip_update(c, &o, r->edit));
+    kmip_release(c, &before, buf_bytes(&o.list.buf));
     if (o.class == CKO_SECRET_KEY && kmip_native(&o, CKA_LABEL).size == 0 &&
         kmip_unreadable_check_rules(c, &o) == ERR_OK) {
         kmip_label(c, (struct kmip_object *[]){ &o }, 1);
@@ -43,18 +49,29 @@ static enum err change_attribute(struct kmip_call *c, struct ttlv given, kmip_ed
     return ERR_OK;
 }
 
+static enum err change_attribute(struct kmip_call *c, struct ttlv given, kmip_edit *edit)
+{
+    struct renaming r = { c, edit };
+    if (kmip_attribute_of(given).kind != ATTR_NAME) {
+        return change(c, edit);
+    }
+    return kmip_transact(c, (struct transaction){ .build = change_name, .arg = &r });
+}
+
 /* Claims a new Name before the edit that shows it. A claim needs support in the saved attributes,
- * so the name is first saved in an internal one. */
+ * so single writes first save the name in an internal one. */
 static enum err reserve(struct kmip_call *c, struct kmip_object *o, const struct kmip_attribute *a)
 {
     char name[RINGKEEP_NAME_MAX + 1];
     if (!kmip_unique_name(a, name)) {
         return ERR_OK;
     }
-    TRY(kmip_check_name(c, name, o));
-    kmip_set(&o->list, ATTR_NEXT_NAME, a->value.value);
-    REQUIRE(o->list.buf.size <= LIMIT_KMIP_VALUE, ERR_TOO_LARGE);
-    TRY(kmip_save(c, o));
+    if (!kmip_is_staging(c)) {
+        TRY(kmip_check_name(c, name, o));
+        kmip_set(&o->list, ATTR_NEXT_NAME, a->value.value);
+        REQUIRE(o->list.buf.size <= LIMIT_KMIP_VALUE, ERR_TOO_LARGE);
+        TRY(kmip_save(c, o));
+    }
     kmip_unset(&o->list, ATTR_NEXT_NAME);
     return kmip_claim(c, name, o, o);
 }
@@ -145,7 +162,11 @@ enum err kmip_delete_attribute(struct kmip_call *c)
 enum err kmip_destroy(struct kmip_call *c)
 {
     KMIP_OBJECT_SCOPED o = { 0 };
-    TRY(load_own(c, &o));
-    TRY(kmip_may_destroy(c, &o));
-    return kmip_destroy_object(c, &o);
+    enum err e = ERR_CONFLICT;
+    for (unsigned i = 0; i < LIMIT_KMIP_ATTEMPTS && e == ERR_CONFLICT; i++) {
+        TRY(load_own(c, &o));
+        TRY(kmip_may_destroy(c, &o));
+        e = kmip_destroy_object(c, &o);
+    }
+    return e;
 }

@@ -2,9 +2,6 @@
 /* Create, ReKey, CreateKeyPair and Register. */
 #include "gateway/kmip/create.h"
 
-#include <string.h>
-
-#include "base/log.h"
 #include "client/base/key_id.h"
 #include "client/guard.h"
 #include "client/link/virtual.h"
@@ -48,121 +45,11 @@ static void mark_generated(const struct kmip_call *c, struct kmip_object *o)
     }
 }
 
-/* -- publishing ---------------------------------------------------------------------------- */
-
-/* Sets the label, which makes the key findable through PKCS#11 and transit, once creation can no
- * longer be undone. Both keys of a pair get the label and CKA_ID of the private key. If the keyring
- * forbids the change, they keep the random CKA_ID of their template. */
-static void set_label(struct kmip_call *c,
-                      struct kmip_object *o,
-                      const struct kmip_object *first,
-                      const char *name)
+static enum err finish(struct kmip_call *c, struct kmip_draft *d)
 {
-    BUF_SCOPED list = { 0 };
-    enum err e = template_put(&list, CKA_ID, bytes_of(first->id, ID_SIZE));
-    if (e == ERR_OK && name != NULL) {
-        e = template_put(&list, CKA_LABEL, bytes_of_text(name));
-    }
-    if (e == ERR_OK) {
-        e = (enum err)ringkeep_set_attributes(c->client, c->keyring, o->id, list.data, list.size,
-                                              kmip_take, o);
-    }
-    if (e != ERR_OK) {
-        log_warn("kmip: cannot label key %s, so only KMIP finds it by name: %s", o->uid,
-                 err_text(e));
-    }
-}
-
-void kmip_label(struct kmip_call *c, struct kmip_object **objects, size_t count)
-{
-    char name[RINGKEEP_NAME_MAX + 1];
-    struct ringkeep_named *other = NULL;
-    const struct kmip_attribute a =
-        kmip_attribute_make(ATTR_NAME, kmip_value(&objects[0]->list, ATTR_NAME).value);
-    if (objects[0]->class == CKO_DATA) {
-        return;
-    }
-    const bool is_free =
-        kmip_unique_name(&a, name) &&
-        ringkeep_named_get(c->client, c->keyring, name, 0, &other) == RINGKEEP_ERR_NOTFOUND;
-    ringkeep_named_free(other);
-    for (size_t i = 0; i < count; i++) {
-        set_label(c, objects[i], objects[0], is_free ? name : NULL);
-    }
-}
-
-static enum err save_new(struct kmip_call *c, struct kmip_object *o)
-{
-    const struct ttlv limits = kmip_value(&o->list, ATTR_LIMITS);
-    if (kmip_value(&o->list, ATTR_IMPORTED_ID).tag == 0 ||
-        ttlv_find(limits, TAG_LIMIT_COUNT).tag == 0) {
-        kmip_set_allowance(&o->list, ttlv_number_in(limits, TAG_LIMIT_TOTAL));
-    }
-    kmip_describe(o);
-    if (kmip_value(&o->list, ATTR_CREATED).tag == 0) {
-        kmip_set_number(&o->list, ATTR_CREATED, c->now_s);
-    }
-    if (kmip_value(&o->list, ATTR_OWNER).tag == 0) {
-        kmip_set(&o->list, ATTR_OWNER, bytes_of_text(c->owner));
-    }
-    if (kmip_value(&o->list, ATTR_NAME).tag != 0 ||
-        kmip_value(&o->list, ATTR_IMPORTED_ID).tag != 0) {
-        kmip_set_number(&o->list, ATTR_PENDING, true);
-    }
-    return kmip_save(c, o);
-}
-
-static enum err end_pending(struct kmip_call *c, struct kmip_object *o)
-{
-    (void)c;
-    kmip_unset(&o->list, ATTR_PENDING);
+    TRY(kmip_publish(c, d, NULL));
+    ttlv_put_text(&c->out, TAG_ID, d->made.uid);
     return ERR_OK;
-}
-
-enum err kmip_settle(struct kmip_call *c, struct kmip_object *o)
-{
-    if (kmip_value(&o->list, ATTR_PENDING).tag == 0) {
-        return ERR_OK;
-    }
-    return kmip_update(c, o, end_pending);
-}
-
-/* Rolls back only after a definite refusal. Otherwise another client may already use the key. */
-static enum err roll_back(struct kmip_call *c, const struct kmip_object *o, enum err e)
-{
-    kmip_explain_error(c, e);
-    if (err_class_of(e) != ERR_CLASS_CALLER || e == ERR_TOO_OLD || kmip_erase(c, o) != ERR_OK) {
-        log_warn("kmip: a failed creation may have left object %s behind", o->uid);
-    }
-    return e;
-}
-
-enum err kmip_publish(struct kmip_call *c, struct kmip_object **objects, size_t count)
-{
-    enum err e = ERR_OK;
-    memcpy(c->current->uid, objects[0]->uid, KMIP_UID);
-    memcpy(c->placeholder, objects[0]->uid, KMIP_UID);
-    for (size_t i = 0; i < count && e == ERR_OK; i++) {
-        e = save_new(c, objects[i]);
-    }
-    for (size_t i = 0; i < count && e == ERR_OK; i++) {
-        e = kmip_claim_all(c, objects[i], NULL);
-    }
-    for (size_t i = 0; i < count && e != ERR_OK; i++) {
-        (void)roll_back(c, objects[i], e);
-    }
-    TRY(e);
-    for (size_t i = 0; i < count; i++) {
-        TRY(kmip_settle(c, objects[i]));
-    }
-    kmip_label(c, objects, count);
-    return ERR_OK;
-}
-
-static enum err finish(struct kmip_call *c, struct kmip_object *o)
-{
-    ttlv_put_text(&c->out, TAG_ID, o->uid);
-    return kmip_publish(c, &o, 1);
 }
 
 /* -- symmetric keys ------------------------------------------------------------------------ */
@@ -208,9 +95,9 @@ static enum err symmetric_template(struct kmip_call *c,
     return template_put_bool(out, CKA_EXTRACTABLE, readable);
 }
 
-static enum err generate(struct kmip_call *c, uint64_t type, struct kmip_object *o)
+static enum err prepare_symmetric(struct kmip_call *c, uint64_t type, struct kmip_draft *d)
 {
-    BUF_SCOPED list = { 0 };
+    struct kmip_object *o = &d->object;
     const struct mechanism_row *row = NULL;
     if (symmetric_type(o) != 0) {
         row = mechanism_generator(symmetric_type(o));
@@ -224,21 +111,21 @@ static enum err generate(struct kmip_call *c, uint64_t type, struct kmip_object 
     if (!is_readable(c, o)) {
         TRY(kmip_unreadable_may_create(c, o));
     }
-    TRY(symmetric_template(c, o, &list));
-    TRY(template_put_u64(&list, CKA_VALUE_LEN, kmip_number(&o->list, ATTR_LENGTH) / 8));
-    TRY((enum err)ringkeep_generate(c->client, c->keyring, row->number, list.data, list.size, NULL,
-                                    0, true, kmip_take, o));
+    TRY(symmetric_template(c, o, &d->list));
+    TRY(template_put_u64(&d->list, CKA_VALUE_LEN, kmip_number(&o->list, ATTR_LENGTH) / 8));
+    d->generated = true;
+    d->mechanism = row->number;
     mark_generated(c, o);
     return ERR_OK;
 }
 
 enum err kmip_create(struct kmip_call *c)
 {
-    KMIP_OBJECT_SCOPED o = { 0 };
-    TRY(take_template(c, TAG_TEMPLATE, &o));
-    TRY(generate(c, ttlv_number_in(c->in, TAG_OBJECT_TYPE), &o));
+    KMIP_DRAFT_SCOPED d = { 0 };
+    TRY(take_template(c, TAG_TEMPLATE, &d.object));
+    TRY(prepare_symmetric(c, ttlv_number_in(c->in, TAG_OBJECT_TYPE), &d));
     ttlv_put_number(&c->out, TAG_OBJECT_TYPE, KMIP_SYMMETRIC);
-    return finish(c, &o);
+    return finish(c, &d);
 }
 
 /* -- ReKey --------------------------------------------------------------------------------- */
@@ -297,31 +184,6 @@ static enum err inherit(struct kmip_call *c, const struct kmip_object *old, stru
     return o->list.error;
 }
 
-/* The first name that moves decides a race. From then on the new key may be in use, and stays. */
-static enum err take_over(struct kmip_call *c, const struct kmip_object *old, struct kmip_object *o)
-{
-    char name[RINGKEEP_NAME_MAX + 1];
-    struct bytes rest = buf_bytes(&old->list.buf);
-    bool moved = o->revision != 0;
-    enum err e = ERR_OK;
-    if (!moved) {
-        e = save_new(c, o);
-    }
-    if (e == ERR_OK) {
-        e = kmip_claim_all(c, o, old);
-    }
-    for (struct kmip_attribute a; e == ERR_OK && kmip_attribute_next(&rest, &a);) {
-        if (kmip_unique_name(&a, name)) {
-            e = kmip_claim(c, name, o, old);
-            moved = moved || e == ERR_OK;
-        }
-    }
-    if (e == ERR_OK || moved) {
-        return e;
-    }
-    return roll_back(c, o, e);
-}
-
 /* Loads the key to which an interrupted ReKey has moved a name, or leaves *o empty. */
 static enum err find_replacement(struct kmip_call *c,
                                  const struct kmip_object *old,
@@ -348,17 +210,10 @@ static enum err find_replacement(struct kmip_call *c,
     return wanted.list.error;
 }
 
-static enum err mark_replaced(struct kmip_call *c, struct kmip_object *old)
-{
-    kmip_unset(&old->list, ATTR_NAME);
-    kmip_link(old, KMIP_TO_REPLACEMENT, c->placeholder);
-    return ERR_OK;
-}
-
 enum err kmip_rekey(struct kmip_call *c)
 {
     KMIP_OBJECT_SCOPED old = { 0 };
-    KMIP_OBJECT_SCOPED o = { 0 };
+    KMIP_DRAFT_SCOPED d = { 0 };
     CLIENT_GUARDS_SCOPED guards = { 0 };
     TRY(kmip_target(c, RINGKEEP_LINEARIZABLE, &old));
     TRY(kmip_check_owner(c, &old));
@@ -369,17 +224,13 @@ enum err kmip_rekey(struct kmip_call *c)
                          "the key has versions or a guard, or was not created through KMIP: use "
                          "ringkeep key rotate");
     }
-    TRY(find_replacement(c, &old, &o));
-    if (o.revision == 0) {
-        TRY(inherit(c, &old, &o));
-        TRY(generate(c, kmip_number(&old.list, ATTR_TYPE), &o));
+    TRY(find_replacement(c, &old, &d.made));
+    if (d.made.revision == 0) {
+        TRY(inherit(c, &old, &d.object));
+        TRY(prepare_symmetric(c, kmip_number(&old.list, ATTR_TYPE), &d));
     }
-    TRY(take_over(c, &old, &o));
-    TRY(kmip_settle(c, &o));
-    memcpy(c->placeholder, o.uid, KMIP_UID);
-    ttlv_put_text(&c->out, TAG_ID, o.uid);
-    TRY(kmip_update(c, &old, mark_replaced));
-    kmip_label(c, (struct kmip_object *[]){ &o }, 1);
+    TRY(kmip_publish_replacement(c, &d, &old));
+    ttlv_put_text(&c->out, TAG_ID, d.made.uid);
     return ERR_OK;
 }
 
@@ -425,26 +276,17 @@ static enum err put_usages(const struct kmip_object *o, bool is_public, struct b
     return template_put_bool(out, CKA_PRIVATE, true);
 }
 
-static bool take_half(void *arg, const struct ringkeep_object *found)
+static enum err prepare_in_core(struct kmip_call *c,
+                                struct kmip_draft *own,
+                                struct kmip_draft *other)
 {
-    struct kmip_object **halves = arg;
-    return kmip_take(halves[halves[0]->uid[0] != '\0'], found);
-}
-
-static enum err generate_in_core(struct kmip_call *c,
-                                 struct kmip_draft *own,
-                                 struct kmip_draft *other)
-{
-    struct kmip_object *halves[] = { &own->object, &other->object };
-    TRY(kmip_unreadable_may_create(c, halves[0]));
-    TRY(put_usages(halves[0], false, &own->list));
-    TRY(put_usages(halves[1], true, &other->list));
-    TRY(client_key_id_default(&own->list, &other->list));
     const bool rsa = kmip_number(&own->object.list, ATTR_ALGORITHM) == KMIP_RSA;
-    return (enum err)ringkeep_generate(c->client, c->keyring,
-                                       rsa ? CKM_RSA_PKCS_KEY_PAIR_GEN : CKM_EC_KEY_PAIR_GEN,
-                                       own->list.data, own->list.size, other->list.data,
-                                       other->list.size, true, take_half, halves);
+    own->generated = true;
+    own->mechanism = rsa ? CKM_RSA_PKCS_KEY_PAIR_GEN : CKM_EC_KEY_PAIR_GEN;
+    TRY(kmip_unreadable_may_create(c, &own->object));
+    TRY(put_usages(&own->object, false, &own->list));
+    TRY(put_usages(&other->object, true, &other->list));
+    return client_key_id_default(&own->list, &other->list);
 }
 
 static enum err prepare_half(struct kmip_call *c, const struct key_der *key, struct kmip_draft *d)
@@ -488,13 +330,7 @@ static enum err generate_readable(struct kmip_call *c,
     TRY(put_usages(&own->object, false, &list));
     TRY(kmip_session_key(c, buf_bytes(&list), secret_bytes(&key.parts.material), &blob));
     TRY(prepare_half(c, &key, own));
-    TRY(prepare_half(c, &key, other));
-    TRY(kmip_draft_store(c, own));
-    const enum err e = kmip_draft_store(c, other);
-    if (e == ERR_OK) {
-        return e;
-    }
-    return roll_back(c, &own->object, e);
+    return prepare_half(c, &key, other);
 }
 
 enum err kmip_create_pair(struct kmip_call *c)
@@ -517,13 +353,12 @@ enum err kmip_create_pair(struct kmip_call *c)
     if (c->config->export_private_keys && !kmip_is_guarded(halves[0])) {
         TRY(generate_readable(c, &own, &other));
     } else {
-        TRY(generate_in_core(c, &own, &other));
+        TRY(prepare_in_core(c, &own, &other));
     }
-    kmip_link(halves[0], KMIP_TO_PUBLIC, halves[1]->uid);
-    kmip_link(halves[1], KMIP_TO_PRIVATE, halves[0]->uid);
-    ttlv_put_text(&c->out, TAG_PRIVATE_ID, halves[0]->uid);
-    ttlv_put_text(&c->out, TAG_PUBLIC_ID, halves[1]->uid);
-    return kmip_publish(c, halves, 2);
+    TRY(kmip_publish(c, &own, &other));
+    ttlv_put_text(&c->out, TAG_PRIVATE_ID, own.made.uid);
+    ttlv_put_text(&c->out, TAG_PUBLIC_ID, other.made.uid);
+    return ERR_OK;
 }
 
 /* -- Register ------------------------------------------------------------------------------ */
@@ -579,13 +414,6 @@ static enum err prepare_private(struct kmip_call *c, struct bytes fields, struct
     return buf_append(&d->material, secret_bytes(&key.parts.material), LIMIT_KMIP_VALUE);
 }
 
-void kmip_draft_drop(struct kmip_draft *d)
-{
-    kmip_object_drop(&d->object);
-    buf_drop(&d->list);
-    buf_drop(&d->material);
-}
-
 enum err kmip_draft_prepare(struct kmip_call *c, struct ttlv object, struct kmip_draft *d)
 {
     struct kmip_object *o = &d->object;
@@ -629,13 +457,6 @@ enum err kmip_draft_prepare(struct kmip_call *c, struct ttlv object, struct kmip
     return buf_append(&d->material, object.value, LIMIT_KMIP_VALUE);
 }
 
-enum err kmip_draft_store(struct kmip_call *c, struct kmip_draft *d)
-{
-    return (enum err)ringkeep_import(c->client, c->keyring, d->list.data, d->list.size,
-                                     d->material.data, d->material.size, true, kmip_take,
-                                     &d->object);
-}
-
 enum err kmip_register(struct kmip_call *c)
 {
     KMIP_DRAFT_SCOPED d = { 0 };
@@ -644,6 +465,5 @@ enum err kmip_register(struct kmip_call *c)
     TRY(take_template(c, TAG_TEMPLATE, &d.object));
     TRY(kmip_draft_prepare(c, object, &d));
     TRY(kmip_only(c, c->in, (const uint32_t[]){ TAG_OBJECT_TYPE, TAG_TEMPLATE, object.tag, 0 }));
-    TRY(kmip_draft_store(c, &d));
-    return finish(c, &d.object);
+    return finish(c, &d);
 }

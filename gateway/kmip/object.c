@@ -385,6 +385,27 @@ enum err kmip_target(struct kmip_call *c, unsigned flags, struct kmip_object *o)
     return KMIP_FAIL(c, KMIP_NOT_FOUND, "no object has this Unique Identifier");
 }
 
+bool kmip_is_staging(const struct kmip_call *c)
+{
+    return transaction_is_staging(&(struct record_store){ c->client, c->keyring });
+}
+
+/* After a conflict, a single write is repeated by itself, and a staged one with its transaction. */
+static unsigned attempts_of(const struct kmip_call *c)
+{
+    return kmip_is_staging(c) ? 1 : LIMIT_KMIP_ATTEMPTS;
+}
+
+enum err kmip_transact(struct kmip_call *c, struct transaction t)
+{
+    enum err e = ERR_CONFLICT;
+    t.store = (struct record_store){ c->client, c->keyring };
+    for (unsigned i = 0; i < attempts_of(c) && e == ERR_CONFLICT; i++) {
+        e = transaction_run(&t);
+    }
+    return e;
+}
+
 enum err kmip_save(struct kmip_call *c, struct kmip_object *o)
 {
     TTLV_SCOPED value = { 0 };
@@ -406,7 +427,7 @@ enum err kmip_update(struct kmip_call *c, struct kmip_object *o, kmip_edit *edit
     uint8_t id[ID_SIZE];
     enum err e = ERR_CONFLICT;
     memcpy(id, o->id, ID_SIZE);
-    for (unsigned i = 0; i < LIMIT_KMIP_ATTEMPTS && e == ERR_CONFLICT; i++) {
+    for (unsigned i = 0; i < attempts_of(c) && e == ERR_CONFLICT; i++) {
         if (i != 0) {
             TRY(kmip_load(c, id, RINGKEEP_LINEARIZABLE, o));
         }
@@ -548,7 +569,7 @@ static enum err write_claim(struct kmip_call *c,
 {
     struct ringkeep_record claim = name_record(name, is_public_key(o));
     enum err e = ERR_CONFLICT;
-    for (unsigned i = 0; i < LIMIT_KMIP_ATTEMPTS && e == ERR_CONFLICT; i++) {
+    for (unsigned i = 0; i < attempts_of(c) && e == ERR_CONFLICT; i++) {
         TRY(check_claim(c, &claim, o, from));
         e = (enum err)ringkeep_record_put(c->client, c->keyring, &claim, o->id, ID_SIZE);
     }
@@ -580,6 +601,22 @@ enum err kmip_claim(struct kmip_call *c,
     return write_claim(c, name, o, from);
 }
 
+bool kmip_next_name(struct bytes *rest, char name[RINGKEEP_NAME_MAX + 1])
+{
+    for (struct kmip_attribute a; kmip_attribute_next(rest, &a);) {
+        char other[RINGKEEP_NAME_MAX + 1];
+        struct bytes later = *rest;
+        bool is_last = kmip_unique_name(&a, name);
+        while (is_last && kmip_attribute_next(&later, &a)) {
+            is_last = !kmip_unique_name(&a, other) || strcmp(name, other) != 0;
+        }
+        if (is_last) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum err kmip_claim_all(struct kmip_call *c,
                         const struct kmip_object *o,
                         const struct kmip_object *replaced)
@@ -592,25 +629,26 @@ enum err kmip_claim_all(struct kmip_call *c,
                        (const char *)imported.data);
         TRY(write_claim(c, name, o, o));
     }
-    for (struct kmip_attribute a; kmip_attribute_next(&rest, &a);) {
-        const bool own =
-            kmip_unique_name(&a, name) &&
-            (replaced == NULL || !kmip_state_claims(buf_bytes(&replaced->list.buf), name));
-        if (own) {
+    while (kmip_next_name(&rest, name)) {
+        if (replaced == NULL || !kmip_state_claims(buf_bytes(&replaced->list.buf), name)) {
             TRY(kmip_claim(c, name, o, o));
         }
     }
     return ERR_OK;
 }
 
-void kmip_release(struct kmip_call *c, const struct ttlv_writer *list)
+void kmip_release(struct kmip_call *c, const struct kmip_object *before, struct bytes after)
 {
     KMIP_OBJECT_SCOPED owner = { 0 };
-    struct bytes rest = buf_bytes(&list->buf);
+    struct bytes rest = buf_bytes(&before->list.buf);
     for (char name[KMIP_STATE_CLAIM]; kmip_state_next_claim(&rest, name);) {
-        struct ringkeep_record claim =
-            name_record(name, kmip_number(list, ATTR_TYPE) == KMIP_PUBLIC);
-        if (load_owner(c, &claim, 0, &owner) == ERR_NOTFOUND && claim.revision != 0) {
+        struct ringkeep_record claim = name_record(name, is_public_key(before));
+        if (kmip_state_claims(after, name)) {
+            continue;
+        }
+        const enum err e = load_owner(c, &claim, 0, &owner); /* this sees no staged write */
+        const bool is_own = e == ERR_OK && kmip_is_staging(c) && id_equal(owner.id, before->id);
+        if (is_own || (e == ERR_NOTFOUND && claim.revision != 0)) {
             (void)ringkeep_record_delete(c->client, c->keyring, &claim);
         }
     }
@@ -631,27 +669,44 @@ bool kmip_mark_revocation(struct kmip_call *c, const struct kmip_object *o)
     return e == ERR_OK;
 }
 
-/* Destroys the object first. Orphaned records are ignored, so failing to delete them is
- * harmless. A revocation is marked again, since it may have arrived with a copy of the key. */
-static enum err erase(struct kmip_call *c, const struct kmip_object *o, bool keeps_state)
+struct erasure {
+    struct kmip_call *call;
+    const struct kmip_object *object;
+    bool keeps_state;
+};
+
+/* The object goes first, because records that single writes leave behind are ignored. */
+static enum err erase(void *arg)
 {
+    const struct erasure *x = arg;
+    struct kmip_call *c = x->call;
+    const struct kmip_object *o = x->object;
     char hex[2 * ID_SIZE + 1];
-    const struct ringkeep_record state = { SPACE, hex_from(bytes_of(o->id, ID_SIZE), hex), 0 };
+    struct ringkeep_record state = { SPACE, hex_from(bytes_of(o->id, ID_SIZE), hex), 0 };
     TRY((enum err)ringkeep_destroy(c->client, c->keyring, o->id));
-    kmip_release(c, &o->list);
-    if (kmip_mark_revocation(c, o) && !keeps_state) {
-        (void)ringkeep_record_delete(c->client, c->keyring, &state);
+    kmip_release(c, o, bytes_of(NULL, 0));
+    if (x->keeps_state) {
+        return ERR_OK;
     }
-    return ERR_OK;
+    if (!kmip_is_staging(c)) {
+        (void)ringkeep_record_delete(c->client, c->keyring, &state);
+        return ERR_OK;
+    }
+    state.revision = o->revision; /* it may have been activated or revoked since */
+    return (enum err)ringkeep_record_delete(c->client, c->keyring, &state);
 }
 
 enum err kmip_erase(struct kmip_call *c, const struct kmip_object *o)
 {
-    return erase(c, o, false);
+    return erase(&(struct erasure){ c, o, false });
 }
 
+/* A revocation is marked again, since it may have arrived with a copy of the key. */
 enum err kmip_destroy_object(struct kmip_call *c, const struct kmip_object *o)
 {
     const struct record_store store = { c->client, c->keyring };
-    return erase(c, o, named_keeps_revocation(&store, kmip_revocation_in(buf_bytes(&o->list.buf))));
+    struct erasure x = { .call = c, .object = o };
+    x.keeps_state = !kmip_mark_revocation(c, o) ||
+                    named_keeps_revocation(&store, kmip_revocation_in(buf_bytes(&o->list.buf)));
+    return transaction_run(&(struct transaction){ .store = store, .build = erase, .arg = &x });
 }

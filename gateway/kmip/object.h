@@ -16,7 +16,8 @@
  *   Data object with the application `kmip`
  *       Value: The TTLV fields of an object that is not a key of the core
  *
- * Creation has four steps, and a gateway may die after any of them:
+ * A creation, rename, ReKey or Destroy is one transaction (client/transaction.h). If that falls
+ * back to single writes, a gateway may die after any step of a creation:
  *
  * 1. Generate or import the object, without a label. KMIP does not see it yet.
  * 2. Write its attributes. If it has names, `y-ringkeep-pending` hides it from searches.
@@ -27,7 +28,7 @@
  * the object first; a claim is free unless its object exists and has the name. An interrupted
  * creation can leave an unlabeled key, which `ringkeep key destroy` removes.
  *
- * A rename saves the name as `y-ringkeep-next-name`, claims it, and then saves the edit. ReKey
+ * Such a rename saves the name as `y-ringkeep-next-name`, claims it, and then saves the edit. ReKey
  * saves the new key, moves each claim, and then removes the old key's names.
  *
  * An object without a `kmip` record is visible only if its label resolves to it as a version of
@@ -36,6 +37,7 @@
 #ifndef RINGKEEP_GATEWAY_KMIP_OBJECT_H
 #define RINGKEEP_GATEWAY_KMIP_OBJECT_H
 
+#include "client/transaction.h"
 #include "gateway/kmip/attribute.h"
 
 #define KMIP_APPLICATION "kmip" /* CKA_APPLICATION of a stored value */
@@ -131,6 +133,9 @@ enum err kmip_check_owner(struct kmip_call *c, const struct kmip_object *o) MUST
 /* Loads the object that the request names, if the client may use it. A miss is confirmed with a
  * linearizable read. */
 enum err kmip_target(struct kmip_call *c, unsigned flags, struct kmip_object *o) MUST_USE;
+/* Runs a transaction on the call's keyring, and repeats it after a conflict. */
+enum err kmip_transact(struct kmip_call *c, struct transaction t) MUST_USE;
+bool kmip_is_staging(const struct kmip_call *c);
 /* Writes the object's record. Returns ERR_CONFLICT if it has changed since it was loaded. */
 enum err kmip_save(struct kmip_call *c, struct kmip_object *o) MUST_USE;
 /* Edits and saves a loaded object. After a conflict, it loads the object and edits it again. */
@@ -138,9 +143,10 @@ typedef enum err kmip_edit(struct kmip_call *c, struct kmip_object *o);
 enum err kmip_update(struct kmip_call *c, struct kmip_object *o, kmip_edit *edit) MUST_USE;
 /* Keeps a restore from undoing the object's revocation, if it has one. Logs a failure. */
 bool kmip_mark_revocation(struct kmip_call *c, const struct kmip_object *o);
-/* Destroys an object. Its state stays if an older copy could otherwise undo a revocation. */
+/* Destroys an object. Its state stays if an older copy could otherwise undo a revocation.
+ * Returns ERR_CONFLICT if the object has changed since it was loaded. */
 enum err kmip_destroy_object(struct kmip_call *c, const struct kmip_object *o) MUST_USE;
-/* Undoes an object's creation. */
+/* Undoes the single writes of an object's creation. */
 enum err kmip_erase(struct kmip_call *c, const struct kmip_object *o) MUST_USE;
 
 /* Finds an object by name. Public keys have a separate namespace, so a pair can share a name. */
@@ -159,12 +165,14 @@ enum err kmip_claim(struct kmip_call *c,
                     const char *name,
                     const struct kmip_object *o,
                     const struct kmip_object *from) MUST_USE;
+/* Takes the next Name from a list of attributes, and skips one that is repeated later. */
+bool kmip_next_name(struct bytes *rest, char name[RINGKEEP_NAME_MAX + 1]);
 /* Claims the object's imported identifier and its names, except those that the optional `replaced`
  * has. */
 enum err kmip_claim_all(struct kmip_call *c,
                         const struct kmip_object *o,
                         const struct kmip_object *replaced) MUST_USE;
-/* Deletes the claims that these earlier attributes had, if they have become free. */
-void kmip_release(struct kmip_call *c, const struct ttlv_writer *list);
+/* Deletes the claims that an object had before, and that its attributes `after` no longer have. */
+void kmip_release(struct kmip_call *c, const struct kmip_object *before, struct bytes after);
 
 #endif

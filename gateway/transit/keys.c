@@ -236,6 +236,23 @@ static void write_traits(struct writer *w, const struct ringkeep_named *key)
     }
 }
 
+/* Finds the newest permitted version whose key exists, or 0. PKCS#11 can destroy any of them. */
+static enum err find_newest(struct call *c, const struct ringkeep_named *key, uint32_t *out)
+{
+    BUF_SCOPED attributes = { 0 };
+    const struct record_store store = { c->mount->client, c->mount->keyring_id };
+    struct ringkeep_object o;
+    for (*out = key->latest_version; *out >= key->settings.min_decryption_version; --*out) {
+        const struct ringkeep_named_version v = named_version((const struct named_key *)key, *out);
+        const enum err e = record_find(&store, v.key_id, 0, &attributes, &o);
+        if (e != ERR_NOTFOUND) {
+            return e;
+        }
+    }
+    *out = 0;
+    return ERR_OK;
+}
+
 static enum err describe(struct call *c, const struct ringkeep_named *key)
 {
     const struct ringkeep_named_settings *s = &key->settings;
@@ -243,6 +260,14 @@ static enum err describe(struct call *c, const struct ringkeep_named *key)
     const bool pair =
         type == CKK_RSA || type == CKK_EC || type == CKK_EC_EDWARDS || type == CKK_ML_DSA;
     struct writer *w = &c->out;
+    uint32_t newest = 0;
+    TRY(find_newest(c, key, &newest));
+    const bool has_latest = newest == key->latest_version;
+    if (!has_latest) {
+        call_warn(c,
+                  "version %u of the key was destroyed: undelete or restore it, or delete the key",
+                  key->latest_version);
+    }
     call_begin_data(c);
     writer_format(w, "{\"name\":\"%s\",\"type\":\"%s\",\"latest_version\":%u,", c->argument[0],
                   key->type, key->latest_version);
@@ -256,14 +281,14 @@ static enum err describe(struct call *c, const struct ringkeep_named *key)
     write_flag(w, "allow_plaintext_backup", false);
     write_flag(w, "deletion_allowed", s->deletion_allowed);
     write_flag(w, "imported_key", key->imported);
-    write_flag(w, "supports_encryption", key->encrypts);
-    write_flag(w, "supports_decryption", key->encrypts);
-    write_flag(w, "supports_signing", key->signs && pair);
+    write_flag(w, "supports_encryption", key->encrypts && has_latest);
+    write_flag(w, "supports_decryption", key->encrypts && newest > 0);
+    write_flag(w, "supports_signing", key->signs && pair && has_latest);
     write_flag(w, "supports_derivation",
                type == CKK_AES || type == CKK_CHACHA20 || type == CKK_EC_EDWARDS);
     write_traits(w, key);
     writer_text(w, "\"keys\":{");
-    for (uint32_t number = s->min_decryption_version; number <= key->latest_version; number++) {
+    for (uint32_t number = s->min_decryption_version; number <= newest; number++) {
         struct ringkeep_named_version version;
         TRY((enum err)ringkeep_named_select(key, number, RINGKEEP_DECRYPT, &version));
         writer_format(w, "%s\"%u\":", number == s->min_decryption_version ? "" : ",", number);

@@ -1,0 +1,247 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The writes that create KMIP objects, in an order that is also safe for single writes. */
+#include "gateway/kmip/publish.h"
+
+#include <string.h>
+
+#include "base/log.h"
+#include "client/named/discard.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
+
+struct publication {
+    struct kmip_call *call;
+    struct kmip_draft *draft[2];
+    struct kmip_object *made[2];
+    size_t count;
+    const struct kmip_object *replaced;
+    bool stored;  /* by the single writes of this call or of an interrupted one */
+    bool visible; /* single writes have given it a name, so a client may already use it */
+};
+
+void kmip_draft_drop(struct kmip_draft *d)
+{
+    kmip_object_drop(&d->object);
+    kmip_object_drop(&d->made);
+    buf_drop(&d->list);
+    buf_drop(&d->material);
+}
+
+/* Sets the label, which makes the key findable through PKCS#11 and transit, once creation can no
+ * longer be undone. Both keys of a pair get the label and CKA_ID of the private key. If the keyring
+ * forbids the change, they keep the random CKA_ID of their template. */
+static void set_label(struct kmip_call *c,
+                      struct kmip_object *o,
+                      const struct kmip_object *first,
+                      const char *name)
+{
+    BUF_SCOPED list = { 0 };
+    enum err e = template_put(&list, CKA_ID, bytes_of(first->id, ID_SIZE));
+    if (e == ERR_OK && name != NULL) {
+        e = template_put(&list, CKA_LABEL, bytes_of_text(name));
+    }
+    if (e == ERR_OK) {
+        e = (enum err)ringkeep_set_attributes(c->client, c->keyring, o->id, list.data, list.size,
+                                              kmip_take, o);
+    }
+    if (e != ERR_OK) {
+        log_warn("kmip: cannot label key %s, so only KMIP finds it by name: %s", o->uid,
+                 err_text(e));
+    }
+}
+
+void kmip_label(struct kmip_call *c, struct kmip_object **objects, size_t count)
+{
+    char name[RINGKEEP_NAME_MAX + 1];
+    struct ringkeep_named *other = NULL;
+    const struct kmip_attribute a =
+        kmip_attribute_make(ATTR_NAME, kmip_value(&objects[0]->list, ATTR_NAME).value);
+    if (objects[0]->class == CKO_DATA) {
+        return;
+    }
+    const bool is_free =
+        kmip_unique_name(&a, name) &&
+        ringkeep_named_get(c->client, c->keyring, name, 0, &other) == RINGKEEP_ERR_NOTFOUND;
+    ringkeep_named_free(other);
+    for (size_t i = 0; i < count; i++) {
+        set_label(c, objects[i], objects[0], is_free ? name : NULL);
+    }
+}
+
+static enum err save_new(struct kmip_call *c, struct kmip_object *o)
+{
+    const struct ttlv limits = kmip_value(&o->list, ATTR_LIMITS);
+    if (kmip_value(&o->list, ATTR_IMPORTED_ID).tag == 0 ||
+        ttlv_find(limits, TAG_LIMIT_COUNT).tag == 0) {
+        kmip_set_allowance(&o->list, ttlv_number_in(limits, TAG_LIMIT_TOTAL));
+    }
+    kmip_describe(o);
+    if (kmip_value(&o->list, ATTR_CREATED).tag == 0) {
+        kmip_set_number(&o->list, ATTR_CREATED, c->now_s);
+    }
+    if (kmip_value(&o->list, ATTR_OWNER).tag == 0) {
+        kmip_set(&o->list, ATTR_OWNER, bytes_of_text(c->owner));
+    }
+    if (!kmip_is_staging(c) && (kmip_value(&o->list, ATTR_NAME).tag != 0 ||
+                                kmip_value(&o->list, ATTR_IMPORTED_ID).tag != 0)) {
+        kmip_set_number(&o->list, ATTR_PENDING, true);
+    }
+    return kmip_save(c, o);
+}
+
+static enum err end_pending(struct kmip_call *c, struct kmip_object *o)
+{
+    (void)c;
+    kmip_unset(&o->list, ATTR_PENDING);
+    return ERR_OK;
+}
+
+enum err kmip_settle(struct kmip_call *c, struct kmip_object *o)
+{
+    if (kmip_value(&o->list, ATTR_PENDING).tag == 0) {
+        return ERR_OK;
+    }
+    return kmip_update(c, o, end_pending);
+}
+
+static bool take_half(void *arg, const struct ringkeep_object *found)
+{
+    struct kmip_object **halves = arg;
+    return kmip_take(halves[halves[0]->uid[0] != '\0'], found);
+}
+
+static enum err store_values(struct publication *p)
+{
+    static const struct buf none;
+    const struct kmip_call *c = p->call;
+    const struct kmip_draft *d = p->draft[0];
+    if (d->generated) {
+        const struct buf *other = p->count == 2 ? &p->draft[1]->list : &none;
+        return (enum err)ringkeep_generate(c->client, c->keyring, d->mechanism, d->list.data,
+                                           d->list.size, other->data, other->size, true, take_half,
+                                           p->made);
+    }
+    for (size_t i = 0; i < p->count; i++) {
+        d = p->draft[i];
+        TRY((enum err)ringkeep_import(c->client, c->keyring, d->list.data, d->list.size,
+                                      d->material.data, d->material.size, true, kmip_take,
+                                      p->made[i]));
+    }
+    return ERR_OK;
+}
+
+static enum err store_objects(struct publication *p)
+{
+    for (size_t i = 0; i < p->count; i++) {
+        const struct ttlv_writer *list = &p->draft[i]->object.list;
+        kmip_object_drop(p->made[i]);
+        TRY(list->error);
+        TRY(buf_append(&p->made[i]->list.buf, buf_bytes(&list->buf), RINGKEEP_RECORD_MAX));
+    }
+    TRY(store_values(p));
+    if (p->count == 2) {
+        kmip_link(p->made[0], KMIP_TO_PUBLIC, p->made[1]->uid);
+        kmip_link(p->made[1], KMIP_TO_PRIVATE, p->made[0]->uid);
+    }
+    for (size_t i = 0; i < p->count; i++) {
+        TRY(save_new(p->call, p->made[i]));
+    }
+    return ERR_OK;
+}
+
+static enum err load_objects(const struct publication *p)
+{
+    uint8_t id[ID_SIZE];
+    for (size_t i = 0; i < p->count; i++) {
+        memcpy(id, p->made[i]->id, ID_SIZE);
+        TRY(kmip_load(p->call, id, RINGKEEP_LINEARIZABLE, p->made[i]));
+    }
+    return ERR_OK;
+}
+
+/* The first name that moves decides a race. */
+static enum err move_names(struct publication *p)
+{
+    struct bytes rest = buf_bytes(&p->replaced->list.buf);
+    for (char name[RINGKEEP_NAME_MAX + 1]; kmip_next_name(&rest, name);) {
+        TRY(kmip_claim(p->call, name, p->made[0], p->replaced));
+        p->visible = true;
+    }
+    return ERR_OK;
+}
+
+static enum err mark_replaced(struct kmip_call *c, struct kmip_object *old)
+{
+    kmip_unset(&old->list, ATTR_NAME);
+    kmip_link(old, KMIP_TO_REPLACEMENT, c->placeholder);
+    return ERR_OK;
+}
+
+static enum err build(void *arg)
+{
+    KMIP_OBJECT_SCOPED old = { 0 };
+    struct publication *p = arg;
+    struct kmip_call *c = p->call;
+    if (p->stored) {
+        TRY(load_objects(p));
+    } else {
+        p->visible = false;
+        TRY(store_objects(p));
+        p->stored = !kmip_is_staging(c);
+    }
+    memcpy(c->placeholder, p->made[0]->uid, KMIP_UID);
+    for (size_t i = 0; i < p->count; i++) {
+        TRY(kmip_claim_all(c, p->made[i], p->replaced));
+    }
+    if (p->replaced != NULL) {
+        TRY(move_names(p));
+    }
+    p->visible = true;
+    for (size_t i = 0; i < p->count; i++) {
+        TRY(kmip_settle(c, p->made[i]));
+    }
+    if (p->replaced != NULL) {
+        TRY(kmip_load(c, p->replaced->id, RINGKEEP_LINEARIZABLE, &old));
+        TRY(kmip_update(c, &old, mark_replaced));
+    }
+    kmip_label(c, p->made, p->count);
+    return ERR_OK;
+}
+
+static enum err undo(void *arg)
+{
+    const struct publication *p = arg;
+    const struct record_store store = { p->call->client, p->call->keyring };
+    for (size_t i = 0; i < p->count && !p->visible && p->made[i]->uid[0] != '\0'; i++) {
+        if (kmip_erase(p->call, p->made[i]) != ERR_OK ||
+            named_discard(&store, bytes_of(p->made[i]->id, ID_SIZE)) != ERR_OK) {
+            log_warn("kmip: a failed creation may have left object %s behind", p->made[i]->uid);
+        }
+    }
+    return ERR_OK;
+}
+
+enum err kmip_publish(struct kmip_call *c, struct kmip_draft *d, struct kmip_draft *public_key)
+{
+    struct publication p = {
+        .call = c, .draft = { d, public_key }, .made = { &d->made }, .count = 1
+    };
+    if (public_key != NULL) {
+        p.made[p.count++] = &public_key->made;
+    }
+    const enum err e =
+        kmip_transact(c, (struct transaction){ .build = build, .undo = undo, .arg = &p });
+    memcpy(c->current->uid, d->made.uid, KMIP_UID);
+    return e;
+}
+
+enum err kmip_publish_replacement(struct kmip_call *c,
+                                  struct kmip_draft *d,
+                                  const struct kmip_object *old)
+{
+    struct publication p = {
+        .call = c, .draft = { d }, .made = { &d->made }, .count = 1, .replaced = old
+    };
+    p.stored = p.visible = d->made.revision != 0;
+    return kmip_transact(c, (struct transaction){ .build = build, .undo = undo, .arg = &p });
+}
