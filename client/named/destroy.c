@@ -4,11 +4,17 @@
 
 #include <sys/param.h>
 
+#include "client.pb-c.h"
+#include "client/base/key_id.h"
 #include "client/base/text.h"
 #include "client/link/internal.h"
 #include "client/named/revocation.h"
 #include "client/transaction.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/search.h"
+#include "proto/key/template.h"
 #include "proto/stored/kmip_state.h"
+#include "proto/wire.h"
 
 static bool is_target(const struct inventory_item *item)
 {
@@ -224,11 +230,83 @@ static enum err delete_unchanged(const struct record_store *s, const struct inve
     return (enum err)ringkeep_record_delete(s->client, s->keyring_id, &record);
 }
 
+struct peers {
+    const struct inventory *v;
+    const struct inventory_item *key;
+    uint8_t known[SEARCH_CLAIM_IDS][ID_SIZE];
+    size_t count;
+    bool missed; /* the key has a certificate that is not in the inventory */
+};
+
+static bool take_peer(void *arg, const struct ringkeep_object *o)
+{
+    struct peers *p = arg;
+    struct stored_name n;
+    const enum stored_kind kind =
+        stored_kind_of(o->object_id, bytes_of(o->attributes, o->attributes_size), &n);
+    p->missed = kind == STORED_CERTIFICATE && bytes_equal(n.name, bytes_of_text(p->key->name)) &&
+                inventory_find(p->v, o->object_id) == NULL;
+    if (p->count < SEARCH_CLAIM_IDS) {
+        memcpy(p->known[p->count], o->object_id, ID_SIZE);
+    }
+    p->count++;
+    return !p->missed;
+}
+
+/* Makes the transaction conflict with a certificate that the pair has got since it was gathered. */
+static enum err claim_certificates(const struct record_store *s,
+                                   const struct inventory *v,
+                                   const struct inventory_item *key)
+{
+    BUF_SCOPED attributes = { 0 };
+    BUF_SCOPED list = { 0 };
+    Ringkeep__WriteClaim claim = RINGKEEP__WRITE_CLAIM__INIT;
+    struct peers p = { .v = v, .key = key };
+    struct ringkeep_object o;
+    TRY(record_find(s, key->id, 0, &attributes, &o));
+    const struct bytes id = client_key_id(buf_bytes(&attributes));
+    if (id.size == 0) {
+        return ERR_OK;
+    }
+    TRY(template_put(&list, CKA_ID, id));
+    TRY((enum err)ringkeep_find_matching(s->client, s->keyring_id, list.data, list.size, take_peer,
+                                         &p));
+    REQUIRE(!p.missed, ERR_CONFLICT);
+    if (p.count > SEARCH_CLAIM_IDS) {
+        return ERR_OK;
+    }
+    claim.attribute = SEARCH_ID;
+    claim.known = wire_array(p.known, p.count * ID_SIZE);
+    return transaction_claim(s, key->id, &claim);
+}
+
+/* Whether the item is a key that is destroyed together with a public key, and not by its id alone.
+ */
+static bool is_entire_pair(const struct inventory_item *item)
+{
+    if (!is_target(item) || !inventory_is_key(item) ||
+        (item->version != 0 && item->part != KEY_PART_KEY)) {
+        return false;
+    }
+    for (const struct inventory_item *other = item->head; other != NULL; other = other->next) {
+        if (other->kind == STORED_PUBLIC_KEY && is_target(other)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum err named_destroy_items(const struct record_store *s,
                              const struct inventory *v,
                              named_destroy_cb destroy,
                              void *arg)
 {
+    for (size_t i = 0; i < v->count && transaction_is_staging(s); i++) {
+        if (is_entire_pair(&v->item[i])) {
+            const enum err e = claim_certificates(s, v, &v->item[i]);
+            REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
+        }
+    }
     for (unsigned phase = 0; phase < PHASES; phase++) {
         for (size_t i = 0; i < v->count; i++) {
             const struct inventory_item *item = &v->item[i];

@@ -1,0 +1,349 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Interrupts the commands that change a key, while key_watcher keeps using it: whole_changes.py MODE KEYRING CHECK...
+
+MODE is `whole`, `group`, or `single` where the writes take effect one by one. A CHECK is one of these, with patterns:
+
+  count:START:COMMAND        the command takes at most two log entries
+  kill:START:COMMAND         kills the command before each of its writes
+  pair:START:COMMAND:RIVAL   runs the rival before each write of the command, and then both at once
+"""
+import base64
+import fnmatch
+import itertools
+import json
+import os
+import signal
+import struct
+import subprocess
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+MODE, RING, *CHECKS = sys.argv[1:]
+BUILD, BASE = os.environ["BUILD"], int(os.environ["BASE"])
+PIN, OWN = "secrets/demo.pin", "client/ringkeep.conf"
+CONF = "client/group.conf" if MODE == "group" else OWN
+ADMIN = [f"{BUILD}/ringkeep", *os.environ["ADMIN"].split(), "--pins", "secrets/cores"]
+LARGE = 520  # versions, whose objects exceed one command
+SAMPLED_FROM = 40  # of more writes than this, only the first, the middle and the last ones are interrupted
+TIMEOUT_S = 600
+NEVER = -1
+POOL = ThreadPoolExecutor()
+NAMES = (f"k{os.getpid()}x{n}" for n in itertools.count())
+
+# R is the keyring, and K the key.
+COMMANDS = {
+    "create": "key create R K",
+    "create-pair": "key create R K --type ec:P-256",
+    "import": "key import R export.json --label K --min-decryption 2 --min-encryption 2 --deletion allow",
+    "import-large": "key import R large.json --label K --min-decryption 2 --min-encryption 2 --deletion allow",
+    "import-p12": f"key import R entry.p12 --label K --file-pin-file {PIN}",
+    "rotate": "key rotate R K --if-version 3",
+    "rotate-first": "key rotate R K --if-version 1",
+    "trim": "key trim R K 2",
+    "destroy": "key destroy R K",
+    "undelete": "key undelete R K",
+    "renew": "cert import R 3.crt --label K --replace",
+    "renew-other": "cert import R 4.crt --label K --replace",
+    "clone": f"key clone source K --to R --target-pin-file {PIN}",
+    "insert": "key insert R key.blob",
+    "restore": "backup restore backup --keyring R --key K --share shares/share-1.txt --so-pin-file secrets/so-m1.pin "
+               f"--co-pin-file secrets/co.pin --pin-file {PIN}",
+}
+ROTATED, WIDE = "named 2-3", f"named 2-{LARGE}"
+# Each start has the steps that lead to it, the state of its key, and the state after each command.
+STARTS = {
+    "nothing": ([], "absent", {"create": "named 1-1", "create-pair": "named 1-1", "import": ROTATED}),
+    "new": (["create"], "named 1-1", {"rotate-first": "named 1-2"}),
+    "rotated": (["import"], ROTATED, {"rotate": "named 2-4", "trim": ROTATED, "destroy": "absent"}),
+    "pairs": (["create-pair", "key rotate R K", "key rotate R K", "key config R K --deletion allow"], "named 1-3",
+              {"rotate": "named 1-4", "destroy": "absent"}),
+    "deleted": (["import", "destroy"], "absent", {"undelete": ROTATED}),
+    "elsewhere": ([COMMANDS["import"].replace(" R ", " source ")], "absent", {"clone": ROTATED}),
+    "extracted": (["import", "key extract R K --out key.blob --destroy"], "absent", {"insert": ROTATED}),
+    "saved": (["import", "backup create --out backup", "destroy"], "absent", {"undelete": ROTATED, "restore": ROTATED}),
+    "file": ([], "absent", {"import-p12": "plain 1-1"}),
+    "entry": (["import-p12"], "plain 1-1", {"renew": "plain 1-1", "renew-other": "plain 1-1", "destroy": "absent"}),
+    "entry-deleted": (["import-p12", "destroy"], "absent", {"undelete": "plain 1-1"}),
+    "large-file": ([], "absent", {"import-large": WIDE}),
+    "large": (["import-large"], WIDE, {"destroy": "absent"}),
+    "large-deleted": (["import-large", "destroy"], "absent", {"undelete": WIDE}),
+    "kmip-nothing": ([], "absent", {"kmip-create": "plain 1-1", "kmip-register": "plain 1-1", "kmip-pair": "plain 1-1"}),
+    "kmip": (["kmip-create"], "plain 1-1", {"kmip-rekey": "plain 1-1", "kmip-rename": "plain 1-1", "kmip-destroy": "absent"}),
+}
+
+
+def write_inputs():
+    for path, count in (("export.json", 3), ("large.json", LARGE)):
+        keys = {n + 1: base64.b64encode(os.urandom(32)).decode() for n in range(count)}
+        Path(path).write_text(json.dumps({"name": "k", "type": "aes256-gcm96", "keys": keys}), encoding="ascii")
+    script = f"""for k in ca leaf; do openssl ecparam -name prime256v1 -genkey -noout -out $k.key; done
+        openssl req -x509 -key ca.key -subj /CN=ca -set_serial 1 -out ca.crt
+        for n in 2 3 4; do openssl req -x509 -key leaf.key -subj /CN=leaf -CA ca.crt -CAkey ca.key -set_serial $n -out $n.crt; done
+        openssl pkcs12 -export -inkey leaf.key -in 2.crt -certfile ca.crt -passout file:{PIN} -out entry.p12"""
+    subprocess.run(["sh", "-ec", script], check=True)
+
+
+class Stoppable:
+    """A process that stops before its nth write."""
+
+    def __init__(self, words, counter, n):
+        self.counter = Path(counter)
+        self.arm(n)
+        env = {**os.environ, "LD_PRELOAD": os.path.abspath("stopper.so"), "WRITES_LEFT": os.path.abspath(counter),
+               "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+        self.log = Path(f"{counter}.log")
+        with self.log.open("wb") as log:
+            self.process = subprocess.Popen(words, env=env, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def arm(self, n):
+        self.counter.touch()
+        with self.counter.open("r+b") as file:
+            file.write(struct.pack("l", n))
+
+    def left(self):
+        return struct.unpack("l", self.counter.read_bytes())[0]
+
+    def is_stopped(self):
+        return self.left() == 0 and Path(f"/proc/{self.process.pid}/stat").read_text(encoding="ascii").split()[2] == "T"
+
+    def kill(self):
+        self.process.kill()
+        self.process.wait()
+
+
+def wait_until(condition):
+    end = time.monotonic() + TIMEOUT_S
+    while not condition():
+        assert time.monotonic() < end, "timed out"
+        time.sleep(0.005)
+
+
+def kmip_request(slot, command, name):
+    from kmip import enums
+    from kmip.pie import client, exceptions, objects
+    folder, aes = ("gateway", "gateway2")[slot], enums.CryptographicAlgorithm.AES
+    files = {"cert": f"{folder}/client.crt", "key": f"{folder}/client.key", "ca": f"{folder}/ca.crt"}
+    with client.ProxyKmipClient("127.0.0.1", BASE + 1799 + 10 * slot, **files) as kmip:
+        uid = Path("kmip.uid")
+        try:
+            if command == "kmip-create":
+                uid.write_text(kmip.create(aes, 256, name=name), encoding="ascii")
+            elif command == "kmip-register":
+                kmip.register(objects.SymmetricKey(aes, 256, os.urandom(32), name=name))
+            elif command == "kmip-pair":
+                kmip.create_key_pair(enums.CryptographicAlgorithm.ECDSA, 256, public_name=name, private_name=name)
+            elif command == "kmip-rekey":
+                kmip.rekey(uid.read_text(encoding="ascii"))
+            elif command == "kmip-rename":
+                other = kmip.attribute_factory.create_attribute(enums.AttributeType.NAME, f"{name}-new")
+                kmip.modify_attribute(uid.read_text(encoding="ascii"), attribute=other)
+            else:
+                kmip.destroy(uid.read_text(encoding="ascii"))
+        except exceptions.KmipOperationFailure as failure:
+            return str(failure)
+    return None
+
+
+RUNNING = {}  # by the name of the counter
+
+
+class Command:
+    """A run of the command line, or a request to a gateway. Two that overlap need different slots."""
+
+    def __init__(self, command, name, n=NEVER, slot=0):
+        if command.startswith("kmip-"):
+            self.target = self.gateway(("gateway", "gateway2")[slot])
+            self.target.arm(n)
+            self.result = POOL.submit(kmip_request, slot, command, name)
+            return
+        words = [{"R": RING, "K": name}.get(word, word) for word in COMMANDS.get(command, command).split()]
+        program = ADMIN if words[0] == "backup" else [f"{BUILD}/ringkeep", "--config", CONF, "--pin-file", PIN]
+        self.target = RUNNING[f"left{slot}"] = Stoppable(program + words, f"left{slot}", n)
+        self.result = POOL.submit(self.failure)
+
+    def failure(self):
+        code = self.target.process.wait()
+        return f"exit {code}: {self.target.log.read_text(encoding='utf-8')}" if code else None
+
+    @staticmethod
+    def gateway(folder):
+        counter = f"{folder}.left"
+        if counter not in RUNNING or RUNNING[counter].process.poll() is not None:
+            new = RUNNING[counter] = Stoppable([f"{BUILD}/ringkeep-gateway", "--config", f"{folder}/gateway.conf"], counter, NEVER)
+            wait_until(lambda: new.process.poll() is not None or b"serving keyring" in new.log.read_bytes())
+        return RUNNING[counter]
+
+    def pauses(self):
+        wait_until(lambda: self.result.done() or self.target.is_stopped())
+        return not self.result.done()
+
+    def finish(self):
+        """Returns the text of a failure, or None."""
+        self.target.process.send_signal(signal.SIGCONT)
+        return self.result.result(TIMEOUT_S)
+
+
+def must(command, name):
+    """Returns the number of writes."""
+    run = Command(command, name)
+    failure = run.finish()
+    assert failure is None, f"{command}: {failure}"
+    return NEVER - run.target.left()
+
+
+KEYRINGS = [(OWN, "demo"), (f"second/{OWN}", "demo")] if MODE == "group" else [(OWN, RING)]
+WATCHERS = [subprocess.Popen([f"{BUILD}/tests/standalone/key_watcher", conf, ring, PIN], stdin=subprocess.PIPE,
+                             stdout=subprocess.PIPE, text=True) for conf, ring in KEYRINGS]
+
+
+def ask(line):
+    for watcher in WATCHERS:
+        print(line, file=watcher.stdin, flush=True)
+    return [json.loads(watcher.stdout.readline()) for watcher in WATCHERS]
+
+
+class Trial:
+    """A new key in its starting state, in an otherwise empty keyring."""
+
+    def __init__(self, start):
+        steps, state, _ = STARTS[start]
+        self.name, self.seen = next(NAMES), set()
+        ask("clear")
+        must("key purge R --all-objects", self.name)
+        for path in ("key.blob", "backup"):
+            Path(path).unlink(missing_ok=True)
+        for step in steps:
+            must(step, self.name)
+        ask(f"watch {self.name}")
+        self.old = self.settled()
+        assert self.old[0] == state, f"it starts as {self.old}"
+
+    def look(self):
+        """Returns the key's state and the objects of each keyring."""
+        found = []
+        for report in ask("report"):
+            state = report["seen"][-1]
+            self.seen.update(report["seen"])
+            assert state == "absent" or report["decrypt"] == report["made"], f"ciphertexts are lost: {report}"
+            found.append((state, *sorted(label.replace(self.name, "K") for label in report["objects"])))
+        return found
+
+    def settled(self):
+        found = set(self.look())
+        assert len(found) == 1, f"the keyrings differ: {found}"
+        return found.pop()
+
+    def synchronize(self):
+        if MODE == "group":
+            must("hagroup synchronize R", self.name)
+
+    def outcome(self, *failures):
+        """Also undeletes a key that is gone, to show that none of it is lost."""
+        self.synchronize()
+        left, returned = self.settled(), None
+        if left[0] == "absent":
+            Command("undelete", self.name).finish()
+            returned = self.settled()
+        return tuple(failure is None for failure in failures), left, returned
+
+
+def points(writes):
+    assert writes > 0, "no write was noticed"
+    return range(1, writes + 1) if writes <= SAMPLED_FROM else (1, 2, 3, writes // 2, writes - 1, writes)
+
+
+def applied():
+    return json.loads(subprocess.check_output([*ADMIN, "--json", "status"]))["applied"]
+
+
+def check_count(start, command):
+    name = next(NAMES)  # nothing uses it, because a key's first use is recorded in the log
+    for step in STARTS[start][0]:
+        must(step, name)
+    before = applied()
+    must(command, name)
+    entries = applied() - before
+    assert 1 <= entries <= 2, f"{entries} entries"
+    return f"takes at most two log entries ({entries})"
+
+
+def check_kill(start, command):
+    trial = Trial(start)
+    writes = must(command, trial.name)
+    old, new = trial.old, trial.settled()
+    assert new[0] == STARTS[start][2][command] and trial.seen == {old[0], new[0]}, f"it ends as {new}, after {trial.seen}"
+    kills, found = 0, [new]
+    for n in points(writes):
+        if set(found) != {old} or MODE != "whole":
+            trial = Trial(start)
+        run = Command(command, trial.name, n)
+        kills += run.pauses()
+        run.target.kill()
+        found = trial.look()
+        assert MODE == "single" or set(found) <= {old, new}, f"write {n} leaves {found}"
+        if MODE != "whole" or n == writes:
+            trial.synchronize()
+            failure = None if set(trial.look()) == {new} != {old} else Command(command, trial.name).finish()
+            found = [trial.settled()]
+            assert found == [new], f"after write {n}, a repeat leaves {found}: {failure}"
+        assert trial.seen <= {old[0], new[0]}, f"at write {n}, the application saw {trial.seen}"
+    assert kills > 0
+    return f"is killed before each write ({kills} of {writes})"
+
+
+def check_pair(start, command, rival):
+    """The result must be that of one command after the other, or of one alone if the other reports a failure."""
+    allowed, states, writes = set(), set(), 0
+    for order in ((0, 1), (1, 0), (0,), (1,)):
+        trial, failures = Trial(start), ["not run", "not run"]
+        for i in order:
+            run = Command((command, rival)[i], trial.name)
+            failures[i] = run.finish()
+            trial.look()
+            writes = writes or NEVER - run.target.left()
+        if None in failures:
+            allowed.add(trial.outcome(*failures))
+        states |= trial.seen
+    for n in (*points(writes), NEVER):
+        trial = Trial(start)
+        run = Command(command, trial.name, n)
+        if n != NEVER:
+            run.pauses()
+        second = Command(rival, trial.name, slot=1).finish()
+        trial.look()
+        first = run.finish()
+        outcome = trial.outcome(first, second)
+        # With single writes, a command can complete the other's work, and then both or neither report it.
+        skip = 0 if MODE == "whole" else 1
+        assert outcome[skip:] in {one[skip:] for one in allowed}, f"write {n}: {outcome} is none of {allowed}: {first}, {second}"
+        assert trial.seen <= states, f"at write {n}, the application saw {trial.seen}"
+    return f"is overtaken by {rival} before each write ({writes})"
+
+
+def cases():
+    for check in CHECKS:
+        kind, start, *patterns = check.split(":")
+        for commands in itertools.product(*(fnmatch.filter(STARTS[start][2], one) or [one] for one in patterns)):
+            yield kind, start, commands
+
+
+def main():
+    failed = False
+    write_inputs()
+    for kind, start, commands in cases():
+        try:
+            text = {"count": check_count, "kill": check_kill, "pair": check_pair}[kind](start, *commands)
+            print(f"ok {MODE}, from '{start}': {commands[0]} {text}", flush=True)
+        except AssertionError as error:
+            print(f"{str(error)[:3000]}\nnot ok {MODE}, from '{start}': {kind} {' '.join(commands)}", flush=True)
+            failed = True
+        finally:
+            while RUNNING:
+                RUNNING.popitem()[1].kill()
+    ask("clear")
+    return failed
+
+
+sys.exit(main())

@@ -1,0 +1,94 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# Sets up tests/e2e/whole_changes.py. Source it after e2e.sh.
+# shellcheck source=tests/lib/blobs.sh
+. "${here:?}/tests/lib/blobs.sh"
+# shellcheck source=tests/lib/kms_kmip.sh
+. "$here/tests/lib/kms_kmip.sh"
+cd "$DIR" && umask 077 || exit 1
+
+# Builds a library that counts down the number in the file $WRITES_LEFT before each request that may write, and stops
+# its process at zero.
+build_stopper() {
+    gcc -shared -fPIC -I "$here" -o stopper.so -x c - -ldl <<'END'
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include "proto/frame.h"
+static _Atomic long *left;
+__attribute__((constructor)) static void begin(void)
+{
+    left = mmap(NULL, sizeof *left, PROT_READ | PROT_WRITE, MAP_SHARED, open(getenv("WRITES_LEFT"), O_RDWR), 0);
+}
+int SSL_write_ex(void *ssl, const uint8_t *data, size_t size, size_t *written)
+{
+    __typeof__(SSL_write_ex) *real = dlsym(RTLD_NEXT, "SSL_write_ex");
+    switch (size >= FRAME_HEAD ? data[4] | data[5] << 8 : 0) {
+        case FRAME_GENERATE: case FRAME_IMPORT: case FRAME_CREATE_PUBLIC: case FRAME_UNWRAP: case FRAME_SET_ATTRIBUTES:
+        case FRAME_DESTROY: case FRAME_SUPERSEDE: case FRAME_UNDELETE: case FRAME_PURGE: case FRAME_BLOB: case FRAME_CLONE:
+        case FRAME_RESTRICT: case FRAME_COMMIT:
+            if (--*left == 0) raise(SIGSTOP);
+    }
+    return real(ssl, data, size, written);
+}
+END
+}
+has_version() { [ "$(member_field m1 cluster_version)" -ge "$1" ]; }
+allow_changes() { # KEYRING
+    as_user policy set --keyring "$1" --policy private_cloning=1 --policy secret_cloning=1 --policy key_grace_days=7
+}
+# prepare_changes VERSION: gives `demo` a grace period, and adds the keyring `source`, from which keys are cloned.
+prepare_changes() {
+    local domain=${HA_DOMAIN:-$DIR/domain}
+    wait_ok 30 "version $1" has_version "$1" && build_stopper || return
+    [ -e "$domain" ] || { "$BUILD/ringkeep" domain new "$domain" && add_domain demo "$domain"; } || return
+    new_keyring source && add_domain source "$domain" && allow_changes source && allow_changes demo
+}
+# The test starts and kills these gateways itself.
+prepare_gateways() {
+    both_up gateway $((BASE + 1797)) 'accept_unreadable = yes' && gateway_stop gateway &&
+        both_up gateway2 $((BASE + 1807)) 'accept_unreadable = yes' && gateway_stop gateway2
+}
+prepare_restores() {
+    new_keyring blobs private_masking=1 secret_masking=1 key_grace_days=7 &&
+        admin m1 backup key 1 alice --out shares --po-pin-file "$(pin po)"
+}
+# shellcheck disable=SC2034
+changes() { # MODE KEYRING CHECK...; do not call inside t
+    local ADMIN_OPTIONS
+    admin_options m1
+    ADMIN=${ADMIN_OPTIONS[*]} /usr/bin/python3 -B -W ignore "$here/tests/e2e/whole_changes.py" "$@" || e2e_failed=1
+}
+every_change() { # MODE KEYRING
+    changes "$@" kill:{nothing,new,rotated,pairs,deleted,elsewhere,file,entry-deleted}:'*' kill:entry:{renew,destroy} \
+        pair:nothing:{create,import}:{create,import} pair:{new,rotated,file}:'*:*' pair:entry:{renew,destroy}:{renew-other,destroy} \
+        pair:{rotated,entry}:destroy:undelete pair:{deleted,entry-deleted}:undelete:{undelete,destroy} pair:deleted:undelete:{create,rotate} \
+        pair:elsewhere:clone:{clone,rotate,destroy}
+}
+
+# -- quotas; these need the files that `changes` writes --
+small_partition() {
+    admin m1 partition create small --size 4K --co-pin-file "$(pin co)" --password-pin-file "$(pin first)" &&
+        admin m1 keyring assign small demo-client --po-pin-file "$(pin po)" &&
+        client keyring passwd small --role krso --pin-file "$(pin first)" --new-pin-file "$(pin demo)" &&
+        as_user role set small krco --new-pin-file "$(pin first)" &&
+        client keyring passwd small --pin-file "$(pin first)" --new-pin-file "$(pin demo)" &&
+        as_user policy set --keyring small --policy key_grace_days=7
+}
+uses_no_quota() { # PATTERN COMMAND...
+    local before
+    before=$(admin m1 partition show small) && refused_text 1 "$1" as_user "${@:2}" && is "$(admin m1 partition show small)" "$before" &&
+        is "$(as_user key deleted small --json | jq '.rows | length')" 0
+}
+refused_imports() { # do not call inside t
+    local n
+    for n in {1..12}; do openssl req -x509 -key ca.key -subj "/CN=$n"; done | cat leaf.key 2.crt - >bundle.pem
+    jq '.keys |= with_entries(select(.key | tonumber <= 12))' large.json >twelve.json
+    t "a small partition has a grace period" small_partition
+    t "an entry that does not fit uses no quota" uses_no_quota 'nothing was stored' key import small bundle.pem
+    t "nor does a named key" uses_no_quota 'full|limit|quota' key import small twelve.json
+    t "nor one that is too large for one command" uses_no_quota 'full|limit|quota' key import small large.json
+}
