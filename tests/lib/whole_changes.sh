@@ -29,7 +29,7 @@ int SSL_write_ex(void *ssl, const uint8_t *data, size_t size, size_t *written)
     switch (size >= FRAME_HEAD ? data[4] | data[5] << 8 : 0) {
         case FRAME_GENERATE: case FRAME_IMPORT: case FRAME_CREATE_PUBLIC: case FRAME_UNWRAP: case FRAME_SET_ATTRIBUTES:
         case FRAME_DESTROY: case FRAME_SUPERSEDE: case FRAME_UNDELETE: case FRAME_PURGE: case FRAME_BLOB: case FRAME_CLONE:
-        case FRAME_RESTRICT: case FRAME_COMMIT:
+        case FRAME_RESTRICT: case FRAME_TRANSACTION:
             if (--*left == 0) raise(SIGSTOP);
     }
     return real(ssl, data, size, written);
