@@ -12,7 +12,10 @@ enum {
     BLOB_AT_GENERATION = 88,
     BLOB_AT_LEN_A = 96,
     BLOB_AT_LEN_K = 100,
-    BLOB_AT_NONCE = 104
+    BLOB_AT_NONCE = 104,
+    BLOB_AT_MARK = 127
 };
+#define BLOB_EMPTY_SIZE 160u    /* the header and both tags */
+#define BLOB_MARK_FOLLOWS 0x80u /* a session copy: see proto/key/session_copy.h */
 
 #endif

@@ -7,6 +7,7 @@
 
 #include "base/codec.h"
 #include "proto/blob_offsets.h"
+#include "proto/key/session_copy.h"
 
 #define ARRAY_BYTES(array) bytes_of((array), sizeof(array))
 #define MEMBERSHIP_TAIL (24u + BLOB_TAG) /* nonce, tag */
@@ -65,6 +66,8 @@ static struct byte_reader after_prefix(struct bytes input)
 
 /* ---- Object blob ---- */
 
+_Static_assert(BLOB_EMPTY_SIZE == BLOB_OVERHEAD, "clients see the same layout");
+
 enum err blob_header_check(const struct blob_header *h)
 {
     const bool keyed = h->kind == BLOB_TOKEN || h->kind == BLOB_SESSION || h->kind == BLOB_OFFBOARD;
@@ -72,7 +75,7 @@ enum err blob_header_check(const struct blob_header *h)
     if (h->kind == BLOB_PUBLIC) {
         k_fits = h->len_k == 0;
     } else {
-        k_fits = h->len_k >= BLOB_K_MIN;
+        k_fits = h->len_k >= BLOB_K_MIN || (h->mark == BLOB_MARK_FOLLOWS && h->len_k == 0);
     }
     const uint64_t total = (uint64_t)BLOB_OVERHEAD + h->len_a + h->len_k;
     if (h->kind < BLOB_TOKEN || h->kind > BLOB_SYSTEM) {
@@ -99,7 +102,8 @@ enum err blob_parse(struct bytes blob, struct blob_header *out)
         return ERR_UNSUPPORTED;
     }
     h.mark = at[BLOB_HEADER - 1];
-    if (!reserved_is_zero(at) || h.mark > BLOB_PROTECTED) {
+    const bool follows = h.mark == BLOB_MARK_FOLLOWS && session_copy_origin(blob) != NULL;
+    if (!reserved_is_zero(at) || (h.mark > BLOB_PROTECTED && !follows)) {
         return ERR_MALFORMED;
     }
     h.kind = at[AT_KIND];
@@ -112,7 +116,7 @@ enum err blob_parse(struct bytes blob, struct blob_header *out)
     h.len_a = get_u32(at + BLOB_AT_LEN_A);
     h.len_k = get_u32(at + BLOB_AT_LEN_K);
     memcpy(h.nonce, at + BLOB_AT_NONCE, BLOB_NONCE);
-    if ((uint64_t)BLOB_OVERHEAD + h.len_a + h.len_k != blob.size) {
+    if ((uint64_t)BLOB_OVERHEAD + h.len_a + h.len_k != blob.size && !follows) {
         return ERR_MALFORMED;
     }
     TRY(blob_header_check(&h));
@@ -139,7 +143,7 @@ void blob_header_write(const struct blob_header *h, uint8_t out[BLOB_HEADER])
 enum blob_mark blob_mark(struct bytes blob)
 {
     struct blob_header h;
-    if (blob_parse(blob, &h) != ERR_OK) {
+    if (blob_parse(blob, &h) != ERR_OK || h.mark == BLOB_MARK_FOLLOWS) {
         return BLOB_UNMARKED;
     }
     return (enum blob_mark)h.mark;

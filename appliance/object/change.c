@@ -3,6 +3,7 @@
  * the blob. Loop thread. */
 #include <string.h>
 
+#include "appliance/object/session_copy.h"
 #include "appliance/request/condition.h"
 #include "appliance/request/create.h"
 #include "appliance/object/ref.h"
@@ -231,6 +232,10 @@ static void propose_destroy(struct request *r, const struct core_reply *check)
     if (check != NULL && cluster_version(r->a->cluster) >= COMMAND_WITH_REVOKED) {
         m.has_destroys = 1;
         m.destroys = (uint32_t)check->number;
+    }
+    if (check != NULL && op_copies_follow(r)) {
+        m.destroyer = wire_data(check->section[CORE_OUT(DESTROY_CHECK, destroyer)]);
+        m.has_destroyer = m.destroyer.len > 0;
     }
     request_propose(r, &op->origin, RINGKEEP__COMMAND__OP_OBJECT_DESTROY, &m, on_destroyed);
 }

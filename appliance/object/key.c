@@ -3,6 +3,7 @@
  * core seals the blobs, and one command stores those of token objects. Loop thread. */
 #include <string.h>
 
+#include "appliance/object/session_copy.h"
 #include "appliance/request/condition.h"
 #include "appliance/request/create.h"
 #include "appliance/object/ref.h"
@@ -423,5 +424,8 @@ void op_copy(struct request *r)
                                 .write = m->write };
     struct core_request q = { .command = CORE_COPY };
     q.section[CORE_IN(COPY, object_id)] = f.object_id;
+    if (op_copies_follow(r)) {
+        q.section[CORE_IN(COPY, follow)] = bytes_of_text("1");
+    }
     make_from(r, &f, &q);
 }

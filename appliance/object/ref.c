@@ -4,8 +4,10 @@
 
 #include <string.h>
 
+#include "appliance/object/session_copy.h"
 #include "appliance/request/staging.h"
 #include "keyring/store/query.h"
+#include "proto/blob_offsets.h"
 #include "proto/key/container.h"
 #include "proto/key/inline_key.h"
 #include "sks/blob.h"
@@ -18,11 +20,12 @@
 void op_ref_drop(struct op_ref *ref)
 {
     rows_drop(ref->row);
+    buf_drop(&ref->joined);
     memset(ref, 0, sizeof *ref);
 }
 
 /* Checks a key sent in the request: an inline public key, an extracted blob or a session object. */
-static enum err open_supplied(const struct request *r, struct bytes blob, struct op_ref *out)
+static enum err open_supplied(struct request *r, struct bytes blob, struct op_ref *out)
 {
     struct blob_header h;
     if (inline_key_is(blob) &&
@@ -32,9 +35,8 @@ static enum err open_supplied(const struct request *r, struct bytes blob, struct
     }
     if (container_is(blob) &&
         ((r->type >= FRAME_SIGN && r->type <= FRAME_DECRYPT) || r->type == FRAME_PART)) {
-        out->blob = blob;
         if (session_sees_private(&r->session)) {
-            return ERR_OK;
+            return op_copy_resolve_masked(r, blob, out);
         }
         if (r->session.login) {
             return ERR_ROLE;
@@ -51,11 +53,14 @@ static enum err open_supplied(const struct request *r, struct bytes blob, struct
     if (h.kind != BLOB_SESSION || memcmp(h.keyring_id, r->session.keyring_id, ID_SIZE) != 0) {
         return ERR_REFUSED;
     }
+    if (h.mark == BLOB_MARK_FOLLOWS) {
+        return op_copy_resolve(r, blob, out);
+    }
     out->blob = blob;
     return ERR_OK;
 }
 
-enum err op_ref_stored(const struct request *r, struct bytes id, struct op_ref *out)
+enum err op_ref_stored(struct request *r, struct bytes id, struct op_ref *out)
 {
     struct blob_header h;
     if (id.size != ID_SIZE) {
@@ -76,7 +81,7 @@ enum err op_ref_stored(const struct request *r, struct bytes id, struct op_ref *
     return ERR_OK;
 }
 
-enum err op_ref_open(const struct request *r, const void *key, struct op_ref *out)
+enum err op_ref_open(struct request *r, const void *key, struct op_ref *out)
 {
     const Ringkeep__KeyRef *ref = key;
     if (ref->has_blob == ref->has_object_id) {

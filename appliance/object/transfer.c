@@ -3,6 +3,7 @@
 #include "appliance/object/transfer.h"
 
 #include "appliance/object/ref.h"
+#include "appliance/object/session_copy.h"
 #include "appliance/request/dispatch.h"
 #include "appliance/request/record_edit.h"
 #include "appliance/request/strict.h"
@@ -52,7 +53,7 @@ bool transfer_key_is_ready(struct request *r, const void *key)
 }
 
 /* Collects the objects' blobs. An extraction must fit entirely; cloning takes what fits. */
-static enum err gather(const struct request *r, struct buf *blobs)
+static enum err gather(struct request *r, struct buf *blobs)
 {
     const Ringkeep__Transfer *m = r->message;
     struct container_load load = { 0 };
@@ -74,19 +75,27 @@ static void call_core(struct request *r, const struct transfer_step *step)
 {
     const Ringkeep__Transfer *m = r->message;
     BUF_SCOPED blobs = { 0 };
+    OP_REF_SCOPED stored = { 0 };
+    struct bytes data = wire_bytes(m->data);
     struct core_request q = { .command = step->command,
                               .handle = r->session.handle,
                               .number = m->step };
     enum err e = ERR_OK;
     if (step->effect == TRANSFER_PACKS) {
         e = gather(r, &blobs);
+    } else if (m->step == CONTAINER_RECEIVE) {
+        e = op_copy_find_cloned(r, data, &stored);
+        q.section[CORE_IN(DOMAIN_RECEIVE, stored)] = stored.blob;
+    } else if (m->step == CONTAINER_UNLOCK) {
+        e = op_copy_resolve_masked(r, data, &stored);
+        data = stored.blob;
     }
     if (!request_require(r, e)) {
         return;
     }
     q.section[CORE_IN(BLOB_EXTRACT, blobs)] = buf_bytes(&blobs);
     if (step->data < CORE_SECTIONS) {
-        q.section[step->data] = wire_bytes(m->data);
+        q.section[step->data] = data;
     }
     if (m->has_choices && step->effect == TRANSFER_UNPACKS) {
         q.section[CORE_IN(BLOB_INSERT, choices)] = wire_bytes(m->choices);

@@ -2,6 +2,7 @@
 /* Chooses the member that serves a call on a virtual slot, and fails over to the others. */
 #include <unistd.h>
 
+#include "client/ha/copy.h"
 #include "client/ha/group.h"
 #include "client/link/call.h"
 #include "client/login.h"
@@ -21,11 +22,17 @@ static bool is_stored(const struct ringkeep_key *key)
 
 unsigned ha_avoid(struct ha_group *g, const struct ringkeep_key *key)
 {
-    if ((g->avoided | g->unguarded) == 0 || !is_stored(key)) {
+    if ((g->avoided | g->unguarded) == 0 || key == NULL) {
         return 0;
     }
-    return ha_difference_of(g, key->object_id).avoid |
-           (g->unguarded != 0 ? ha_settings_weaker(g, key->object_id) : 0);
+    const uint8_t *id = key->object_id;
+    if (key->blob != NULL) {
+        id = ha_copy_origin(bytes_of(key->blob, key->blob_size));
+    }
+    if (id == NULL) {
+        return 0;
+    }
+    return ha_difference_of(g, id).avoid | (g->unguarded != 0 ? ha_settings_weaker(g, id) : 0);
 }
 
 static unsigned excluded_members(struct ha_group *g, const struct virtual_call *call)

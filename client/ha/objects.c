@@ -2,8 +2,10 @@
 /* Gives objects handles and session blobs that are valid whichever member serves. */
 #include <stdlib.h>
 
+#include "client/ha/copy.h"
 #include "client/ha/group.h"
 #include "client/base/limits.h"
+#include "proto/key/session_copy.h"
 
 #define HANDLE_RANGE 0x3ffffff0u /* the PKCS#11 module keeps token object handles below 2^30 */
 #define BLOB_MAGIC 0x41480000u   /* "HA"; ORed with the member's bit */
@@ -65,6 +67,16 @@ bool ha_key_at(const struct ringkeep_key *key, unsigned bit, struct ringkeep_key
         }
     }
     return false;
+}
+
+const uint8_t *ha_copy_origin(struct bytes blob)
+{
+    const struct ringkeep_key key = { .blob = blob.data, .blob_size = blob.size };
+    struct ringkeep_key first;
+    if (blob.size < BLOB_HEAD || !ha_key_at(&key, get_u16(blob.data), &first)) {
+        return NULL;
+    }
+    return session_copy_origin(bytes_of(first.blob, first.blob_size));
 }
 
 struct ha_handle {

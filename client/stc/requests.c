@@ -274,7 +274,9 @@ static void plan_transfer(struct stc_plan *p, void *message)
     const struct transfer_step *step = transfer_step_find(m->step);
     p->request.head.command = (uint16_t)step->command;
     p->request.number = m->step;
-    if (step->data < CORE_SECTIONS) {
+    if (m->step == CONTAINER_RECEIVE || m->step == CONTAINER_UNLOCK) {
+        stc_bind(p, step->data, m->data); /* the daemon looks up the key that its header names */
+    } else if (step->data < CORE_SECTIONS) {
         stc_hide(p, step->data, &m->data);
     }
     if (m->has_envelope) {

@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+#include "proto/blob_offsets.h"
+
 #include "base/codec.h"
 
 enum {
@@ -68,6 +70,21 @@ enum err container_parse(struct bytes b, struct container_header *out)
                        container_size(out) == b.size;
     REQUIRE(valid, ERR_BLOB_INVALID);
     return ERR_OK;
+}
+
+struct bytes container_take_stored(struct bytes *blob)
+{
+    if (!container_is(*blob) || blob->size < CONTAINER_HEADER) {
+        return bytes_of(NULL, 0);
+    }
+    const uint64_t size = (uint64_t)container_front_size(blob->data[AT_SHARES]) +
+                          get_u32(blob->data + AT_BODY_SIZE) + CONTAINER_TAG;
+    if (size + BLOB_EMPTY_SIZE > blob->size || !memory_equal(blob->data + size, "RK\1\1\1", 5)) {
+        return bytes_of(NULL, 0);
+    }
+    const struct bytes stored = bytes_of(blob->data + size, blob->size - (size_t)size);
+    blob->size = (size_t)size;
+    return stored;
 }
 
 bool container_load_add(struct container_load *load, size_t len_a, size_t len_k)

@@ -36,6 +36,9 @@ size_t container_size(const struct container_header *h);
 /* Parses the header. Returns ERR_BLOB_SIZE if b is too large, or ERR_BLOB_INVALID if malformed. */
 enum err container_parse(struct bytes b, struct container_header *out) MUST_USE;
 void container_header_write(const struct container_header *h, uint8_t out[CONTAINER_HEADER]);
+/* The daemon also appends the stored key to an application's blob that is
+ * used as a key, if the stored key has a state. Takes it off *blob; the result may be empty. */
+struct bytes container_take_stored(struct bytes *blob);
 
 /* Tracks a container's size, starting from {0}. container_load_add counts one more object, or
  * returns false if the container or the reply that later unpacks it would become too large. */

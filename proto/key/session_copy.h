@@ -2,7 +2,7 @@
 /* The cleartext structure of a session copy that follows a stored key (docs/internals/formats.md).
  * Nothing here is authenticated until a core has opened the link. Results borrow from the input.
  *
- * The client holds a session blob whose header has BLOB_FLAG_FOLLOWS, and then the link:
+ * The client holds a session blob whose header has BLOB_MARK_FOLLOWS, and then the link:
  *
  *   0 the stored key's id 16   16 fingerprint 16   32 stamp 16   48 u32 size   52 nonce 24
  *   76 the copy's changeable attributes, sealed   tag 16
@@ -18,6 +18,8 @@
 #include "base/limits.h"
 
 #define COMMAND_WITH_SESSION_COPIES 9u /* the first cluster version in which copies follow */
+/* Stands for the stored key when an older client hides a cloned copy from the daemon. */
+#define COPY_STORED_UNKNOWN "?"
 
 struct copy_origin {
     uint8_t object_id[ID_SIZE], fingerprint[ID_SIZE], stamp[ID_SIZE];

@@ -9,6 +9,7 @@
 #include "base/codec.h"
 #include "base/crypt/digest.h"
 #include "base/wipe.h"
+#include "proto/blob_offsets.h"
 #include "proto/key/restriction.h"
 #include "sks/smk/smk.h"
 
@@ -284,6 +285,9 @@ static enum err fill_header(const struct seal_ring *ring,
     }
     h->kind = d->kind;
     h->mark = (uint8_t)mark_of(d);
+    if (d->follows) {
+        h->mark = BLOB_MARK_FOLLOWS;
+    }
     memcpy(h->smk_id, key->smk_id, ID_SIZE);
     memcpy(h->keyring_id, ring->owner_id, ID_SIZE);
     if (rule_of(d->kind)->role == SEAL_BLOB_KEY) {
@@ -375,6 +379,7 @@ enum err seal_again_with(const struct seal_ring *ring,
     }
     memcpy(d.object_id, opened->header.object_id, ID_SIZE);
     memcpy(d.bind, opened->header.bind, ID_SIZE);
+    d.follows = opened->header.mark == BLOB_MARK_FOLLOWS;
     d.generation = opened->header.generation + 1;
     d.info = opened->has_info ? &opened->info : NULL;
     return seal_make_with(ring, &d, nonce, out, capacity, size);

@@ -24,7 +24,7 @@
  *   0 H(kind)   8 smk_id 16   24 keyring_id 16 (kind 5: cluster_id)
  *   40 kk_id 16 (kinds 4, 5: zero)   56 object_id 16   72 ticket family 16 (kind 2; else zero)
  *   88 u64 generation, from 1   96 u32 size of A   100 u32 size of K (kind 4: 0)
- *   104 nonce 23   127 u8 enum blob_mark (kinds 1, 4; else zero)
+ *   104 nonce 23   127 u8 enum blob_mark (kinds 1, 4), BLOB_MARK_FOLLOWS (kind 2) or zero
  *
  * A is XA(key, nonce||'A', header) and K is XA(key, nonce||'K', header), under BK, PUB (kind 4)
  * or SYS (kind 5). The shared nonce binds them together. An attribute change reseals both and
@@ -271,6 +271,7 @@ struct seal_draft {
     uint64_t generation;
     struct bytes a;
     const struct key_info *info; /* NULL for a public object, and only then */
+    bool follows;                /* a session copy, to which the caller appends a link */
 };
 /* Seals the draft with a fresh nonce under the ring's primary key for its role, and writes *size
  * bytes to out. ERR_BAD_CONTENT if A or K is invalid; ERR_TOO_LARGE beyond `capacity` or

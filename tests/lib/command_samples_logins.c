@@ -2,13 +2,13 @@
 /* Sample commands for exempt clients and old passwords. */
 #include <assert.h>
 #include <stdlib.h>
-
 #include <string.h>
 
-#include "proto/key/session_copy.h"
 #include "command.pb-c.h"
 #include "keyring/store/passwords.h"
+#include "proto/key/session_copy.h"
 #include "proto/role.h"
+#include "proto/stored/destroys.h"
 #include "proto/wire.h"
 #include "tests/lib/command_samples.h"
 
@@ -76,6 +76,7 @@ void sample_with_destroyer(void *op)
     static struct copy_destroyer destroyer = { .family = { 'F' } };
     Ringkeep__ObjectDestroy *m = op;
     memcpy(destroyer.fingerprint, m->object_id.data, ID_SIZE);
-    m->has_destroyer = 1;
+    m->destroys = DESTROYS_OBJECT;
+    m->has_destroys = m->has_destroyer = 1;
     m->destroyer = (ProtobufCBinaryData){ sizeof destroyer, (uint8_t *)&destroyer };
 }

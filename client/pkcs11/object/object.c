@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "client/base/limits.h"
 #include "client/link/catalogue.h"
+#include "client/pkcs11/object/copies.h"
 #include "client/pkcs11/object/issuers.h"
 #include "client/pkcs11/object/key_check.h"
 #include "client/pkcs11/object/public_key.h"
@@ -241,6 +242,17 @@ CK_RV p11_CreateObject(CK_SESSION_HANDLE session,
     return p11_create(s, attributes, count, object);
 }
 
+static CK_RV destroy_stored(struct p11_session *s, const struct p11_object *o)
+{
+    const struct ringkeep_key key = p11_key_of(o);
+    P11_TRY(p11_write_allowed(s, true));
+    P11_TRY(p11_copies_reseal(s, o->object_id));
+    P11_TRY(p11_session_rv(s, ringkeep_destroy_key(p11_client(), s->slot->info.keyring_id, &key)));
+    /* If this fails, the copies still work, because the cluster remembers who destroyed the key. */
+    (void)p11_copies_reseal(s, o->object_id);
+    return CKR_OK;
+}
+
 CK_RV p11_destroy(struct p11_session *s, CK_OBJECT_HANDLE handle)
 {
     struct p11_object o = { 0 };
@@ -250,12 +262,7 @@ CK_RV p11_destroy(struct p11_session *s, CK_OBJECT_HANDLE handle)
         (o.session != 0 && !p11_attr_bool(buf_bytes(&o.attributes), CKA_DESTROYABLE, true))) {
         rv = CKR_ACTION_PROHIBITED;
     } else if (o.session == 0) {
-        rv = p11_write_allowed(s, true);
-        if (rv == CKR_OK) {
-            const struct ringkeep_key key = p11_key_of(&o);
-            rv = p11_session_rv(s,
-                                ringkeep_destroy_key(p11_client(), s->slot->info.keyring_id, &key));
-        }
+        rv = destroy_stored(s, &o);
     }
     if (rv == CKR_OK || rv == CKR_OBJECT_HANDLE_INVALID) {
         p11_lock();

@@ -11,6 +11,7 @@
 
 #include "proto/blob_offsets.h"
 #include "proto/key/inline_key.h"
+#include "proto/key/session_copy.h"
 #include "proto/role.h"
 
 #define HANDLE false
@@ -54,8 +55,11 @@ void audit_record_result(struct audit_record *r, unsigned command, enum err resu
 
 void audit_object_of(struct bytes section, uint8_t out[ID_SIZE])
 {
+    const uint8_t *stored = session_copy_origin(section);
     if (section.size == ID_SIZE) {
         memcpy(out, section.data, ID_SIZE);
+    } else if (stored != NULL) {
+        memcpy(out, stored, ID_SIZE); /* a use of a session copy is a use of its stored key */
     } else if (inline_key_is(section)) {
         memset(out, 0, ID_SIZE); /* an inline key is not an object in the keyring */
     } else if (section.size >= BLOB_AT_OBJECT_ID + ID_SIZE) {

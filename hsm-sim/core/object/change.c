@@ -161,19 +161,53 @@ enum err object_restrict(struct restriction state, struct buf *a, struct key_inf
     return ERR_OK;
 }
 
+static enum err name_copy(const uint8_t id[ID_SIZE], bool token, struct buf *a)
+{
+    char hex[2 * ID_SIZE + 1];
+    TRY(template_put(a, CKA_UNIQUE_ID_, bytes_of_text(hex_from(bytes_of(id, ID_SIZE), hex))));
+    return template_put_bool(a, CKA_TOKEN, token);
+}
+
 enum err object_copy(struct bytes template,
                      const uint8_t id[ID_SIZE],
                      bool token,
                      struct buf *a,
                      struct key_info *info)
 {
-    char hex[2 * ID_SIZE + 1];
     bool copyable = true;
     (void)attributes_find_bool(buf_bytes(a), CKA_COPYABLE, &copyable);
     if (!copyable || module_owns_id(id)) {
         return ERR_PROHIBITED;
     }
     TRY(change_all(template, &token, a, info));
-    TRY(template_put(a, CKA_UNIQUE_ID_, bytes_of_text(hex_from(bytes_of(id, ID_SIZE), hex))));
-    return template_put_bool(a, CKA_TOKEN, token);
+    return name_copy(id, token, a);
+}
+
+enum err object_changeable(struct bytes a, struct buf *out)
+{
+    const bool token = false;
+    struct template_entry entry;
+    for (size_t at = 0; template_next(a, &at, &entry) == ERR_OK;) {
+        const struct object_rule *rule = object_rule_find(entry.type);
+        if (rule != NULL && (rule->change != OBJECT_FIXED || copy_may_clear(rule, &token))) {
+            TRY(template_put(out, entry.type, entry.value));
+        }
+    }
+    return ERR_OK;
+}
+
+enum err object_copy_again(struct bytes changeable,
+                           const uint8_t id[ID_SIZE],
+                           struct buf *a,
+                           struct key_info *info)
+{
+    const bool token = false;
+    struct template_entry entry = { 0 };
+    const struct object_rule *rule = NULL;
+    for (size_t at = 0; at < changeable.size;) {
+        TRY(object_next(changeable, &at, &entry, &rule));
+        const enum err e = apply_entry(rule, entry.value, &token, a, info);
+        REQUIRE(e == ERR_OK || e == ERR_ATTRIBUTE_READ_ONLY, e);
+    }
+    return name_copy(id, token, a);
 }

@@ -68,6 +68,13 @@ enum err object_note_changes(struct bytes before,
                              const struct key_info *info) MUST_USE;
 /* Sets the sealed state in `a` and in `info`, which may be NULL. */
 enum err object_restrict(struct restriction state, struct buf *a, struct key_info *info) MUST_USE;
+/* Lists the attributes in which a copy can differ from its original. */
+enum err object_changeable(struct bytes a, struct buf *out) MUST_USE;
+/* Repeats a session copy from that list. Where the original has become narrower, it prevails. */
+enum err object_copy_again(struct bytes changeable,
+                           const uint8_t id[ID_SIZE],
+                           struct buf *a,
+                           struct key_info *info) MUST_USE;
 /* Like object_change, for a copy with this id. ERR_PROHIBITED if the object is not COPYABLE. */
 enum err object_copy(struct bytes template,
                      const uint8_t id[ID_SIZE],

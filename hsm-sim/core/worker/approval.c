@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "hsm-sim/core/quorum/text.h"
+#include "hsm-sim/core/worker/session_copy.h"
 #include "proto/inputs.h"
 #include "proto/envelope.h"
 #include "proto/key/container.h"

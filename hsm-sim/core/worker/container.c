@@ -8,6 +8,8 @@
 #include "hsm-sim/core/worker/approval.h"
 #include "hsm-sim/core/worker/events.h"
 #include "hsm-sim/core/worker/policy.h"
+#include "hsm-sim/core/worker/session_copy.h"
+#include "proto/blob_offsets.h"
 #include "proto/key/pqc.h"
 #include "proto/key/search.h"
 #include "proto/key/template.h"
@@ -85,6 +87,10 @@ static enum err pack_one(struct container_job *job, struct bytes blob, struct co
     }
     if (is_key(&use.opened) && bytes_all_zero(bytes_of(job->header.object_id, ID_SIZE))) {
         memcpy(job->header.object_id, use.opened.header.object_id, ID_SIZE);
+        /* The receiver of a clone looks for its own instance of the stored key. */
+        if (use.follows && job->header.purpose == CONTAINER_CLONED) {
+            memcpy(job->header.object_id, use.origin.object_id, ID_SIZE);
+        }
     }
     count_object(job, &use.opened);
     return container_put(&use.opened, job->w->container.data, &job->size);
@@ -241,6 +247,28 @@ static enum err rename_object(struct container_job *job,
     return ERR_OK;
 }
 
+/* A cloned session copy follows this keyring's instance of its key, as an HA group needs. */
+static enum err seal_here(struct container_job *job,
+                          const struct unpacked *u,
+                          uint8_t *out,
+                          size_t capacity,
+                          size_t *size)
+{
+    struct seal_opened *o = &job->object;
+    KEY_USE_SCOPED stored = { .worker = job->w, .keys = u->keys };
+    if (o->header.kind == BLOB_SESSION) {
+        memcpy(o->header.bind, u->keys->session_info.family, ID_SIZE);
+        TRY(worker_copy_adopt(&stored, o, &job->header));
+    }
+    o->header.generation = u->generation;
+    o->header.mark = stored.follows ? BLOB_MARK_FOLLOWS : 0;
+    TRY(seal_again(&u->keys->ring, o, out, capacity, size));
+    if (!stored.follows) {
+        return ERR_OK;
+    }
+    return worker_copy_link(u->keys, &stored.origin, o->a, out, capacity, size);
+}
+
 static enum err seal_one(struct container_job *job,
                          struct unpacked *u,
                          const struct key_rename *rename)
@@ -275,12 +303,8 @@ static enum err seal_one(struct container_job *job,
     } else if (rename != NULL) {
         TRY(rename_object(job, u, rename, &attributes));
     }
-    if (o->header.kind == BLOB_SESSION) {
-        memcpy(o->header.bind, u->keys->session_info.family, ID_SIZE);
-    }
-    o->header.generation = u->generation;
     uint8_t *at = u->a->at + u->size;
-    TRY(seal_again(&u->keys->ring, o, at + 4, u->a->left - u->size - 4, &size));
+    TRY(seal_here(job, u, at + 4, u->a->left - u->size - 4, &size));
     put_u32(at, (uint32_t)size);
     u->size += 4 + size;
     TRY(worker_tags_of(u->keys, bytes_of(at + 4, size), o->a, u->tags[job->count]));
@@ -294,6 +318,9 @@ static enum err seal_key_only(struct container_job *job, struct bytes body, stru
     BUF_SCOPED attributes = { 0 };
     TRY(worker_container_key(body, &job->object));
     TRY(make_session_object(&job->object, &attributes));
+    TRY(object_restrict(restriction_merge(restriction_of(job->object.a), job->stored_state),
+                        &attributes, &job->object.info));
+    job->object.a = buf_bytes(&attributes);
     return seal_one(job, u, NULL);
 }
 

@@ -21,7 +21,8 @@ struct container_job {
     struct worker *w;
     const struct core_request *request;
     struct container_gate gate;
-    bool key_only; /* unpack only the container's one key, as a session object */
+    bool key_only;                   /* unpack only the container's one key, as a session object */
+    struct restriction stored_state; /* with key_only: the state of that key in the store */
     struct container_header header;
     size_t size; /* size of the body in w->container */
     struct seal_opened object;

@@ -11,6 +11,7 @@
 #include "hsm-sim/core/worker/internal.h"
 #include "hsm-sim/core/worker/restrict.h"
 #include "hsm-sim/core/worker/secrecy.h"
+#include "hsm-sim/core/worker/session_copy.h"
 #include "proto/stored/destroys.h"
 #include "proto/envelope.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -207,10 +208,17 @@ static enum err seal_copy(struct key_use *use,
     memcpy(draft.object_id, r->section[CORE_IN(COPY, object_id)].data, ID_SIZE);
     if (draft.kind == BLOB_SESSION) {
         memcpy(draft.bind, use->keys->session_info.family, ID_SIZE);
+        if (r->section[CORE_IN(COPY, follow)].size > 0) {
+            TRY(worker_copy_begin(use));
+        }
+        draft.follows = use->follows;
     }
     e = seal_make(&use->keys->ring, &draft, a->at, a->left, &size);
     REQUIRE(e != ERR_BAD_CONTENT, ERR_TEMPLATE);
     TRY(e);
+    if (draft.follows) {
+        TRY(worker_copy_link(use->keys, &use->origin, attributes, a->at, a->left, &size));
+    }
     answer_add(a, size);
     return ERR_OK;
 }
@@ -360,6 +368,7 @@ enum err worker_destroy_check(struct worker *w, const struct core_request *r, st
     TRY(worker_policy_check(use.keys->session_info.policies, &asked, worker_now_s(w, use.keys),
                             &w->denial));
     a->reply->number = destroys_of(stored_kind_of(use.opened.header.object_id, use.opened.a, NULL));
+    TRY(worker_copy_destroyer(&use, a));
     if (!limited || use.info->class < SEAL_CLASS_PRIVATE) {
         return ERR_OK;
     }

@@ -12,6 +12,7 @@
 #include "hsm-sim/core/worker/stc_tunnel.h"
 #include "hsm-sim/core/worker/worker.h"
 #include "hsm-sim/core/worker/generator.h"
+#include "proto/key/session_copy.h"
 #include "sks/container.h"
 #include "sks/masking.h"
 #include "sks/continuation.h"
@@ -169,6 +170,8 @@ struct key_use {
     struct seal_opened opened;
     size_t size; /* bytes of w->plain in use */
     const struct key_info *info;
+    bool follows; /* a session copy of this key follows `origin` (session_copy.h) */
+    struct copy_origin origin;
     struct key_info public_info;
     uint8_t public_material[FASTKEY_RSA_BYTES + 8u];
 };

@@ -5,6 +5,7 @@
 
 #include "hsm-sim/core/worker/approval.h"
 #include "hsm-sim/core/worker/container.h"
+#include "proto/blob_offsets.h"
 #include "proto/envelope.h"
 
 static const struct container_gate masking = { POLICY_PRIVATE_MASKING, POLICY_SECRET_MASKING };
@@ -66,6 +67,25 @@ static enum err find_key(struct worker *w,
     return ERR_OK;
 }
 
+/* Takes the stored key off the end of the blob, if the daemon has appended it, and reads its state.
+ */
+static enum err take_stored_state(struct worker *w,
+                                  uint64_t handle,
+                                  struct bytes *blob,
+                                  struct restriction *out)
+{
+    const struct bytes stored = container_take_stored(blob);
+    if (stored.size == 0) {
+        return ERR_OK;
+    }
+    KEY_USE_SCOPED use = { 0 };
+    TRY(key_use_open(&use, w, handle, stored, SEAL_A));
+    REQUIRE(id_equal(use.opened.header.object_id, blob->data + BLOB_AT_OBJECT_ID),
+            ERR_BLOB_INVALID);
+    *out = restriction_of(use.opened.a);
+    return ERR_OK;
+}
+
 enum err key_use_open_masked(struct key_use *u,
                              struct worker *w,
                              uint64_t handle,
@@ -73,14 +93,22 @@ enum err key_use_open_masked(struct key_use *u,
 {
     struct container_header h;
     const struct container_key *key = NULL;
+    struct bytes container = blob;
+    struct restriction stored = { 0 };
+    TRY(take_stored_state(w, handle, &container, &stored));
     TRY(worker_keys_get(w, handle, &u->keys));
-    TRY(find_key(w, u->keys, blob, &h, &key));
+    TRY(find_key(w, u->keys, container, &h, &key));
     u->worker = w;
     u->size = h.body_size;
     u->info = &u->opened.info;
-    TRY(container_open(key, NULL, &h, blob, w->plain.data));
+    TRY(container_open(key, NULL, &h, container, w->plain.data));
     TRY(worker_container_key(bytes_of(w->plain.data, u->size), &u->opened));
     u->opened.header.kind = BLOB_OFFBOARD;
+    if (container.size < blob.size) {
+        BUF_SCOPED unused = { 0 }; /* a use reads the state from the key section */
+        TRY(object_restrict(restriction_merge(restriction_of(u->opened.a), stored), &unused,
+                            &u->opened.info));
+    }
     TRY(worker_container_gate(w, u->keys, unmasking, u->info->class));
     if (!worker_approval_applies(u->keys)) {
         return ERR_OK;
@@ -130,10 +158,11 @@ enum err worker_blob_insert(struct worker *w, const struct core_request *r, stru
     CONTAINER_JOB_SCOPED job = {
         .w = w, .request = r, .gate = unmasking, .key_only = r->number == CONTAINER_UNLOCK
     };
-    const struct bytes blob = r->section[CORE_IN(BLOB_INSERT, blob)];
+    struct bytes blob = r->section[CORE_IN(BLOB_INSERT, blob)];
     struct container_passwords passwords = { 0 };
     const struct container_key *key = NULL;
     struct key_use guess = { .worker = w };
+    TRY(take_stored_state(w, r->handle, &blob, &job.stored_state));
     TRY(worker_keys_get(w, r->handle, &guess.keys));
     TRY(find_key(w, guess.keys, blob, &job.header, &key));
     if (job.header.shares > 0) {

@@ -92,6 +92,17 @@ static enum err check_record(const struct session_keys *k, struct bytes record)
     return ERR_OK;
 }
 
+/* The daemon may have appended the stored key to a session copy or to an application's blob. */
+static bool is_bound(const struct stc_sections *in, unsigned i, struct bytes section)
+{
+    struct session_copy copy;
+    if (session_copy_parse(section, &copy)) {
+        return stc_is_hash_of(in, i, copy.own);
+    }
+    (void)container_take_stored(&section);
+    return stc_is_hash_of(in, i, section);
+}
+
 static enum err take_section(const struct session_keys *k,
                              const struct stc_sections *in,
                              unsigned i,
@@ -99,12 +110,20 @@ static enum err take_section(const struct session_keys *k,
 {
     switch (in->kind[i]) {
         case STC_VALUE: *section = in->value[i]; return ERR_OK;
-        case STC_HASH: REQUIRE(stc_is_hash_of(in, i, *section), ERR_STC_CHANNEL); return ERR_OK;
+        case STC_HASH: REQUIRE(is_bound(in, i, *section), ERR_STC_CHANNEL); return ERR_OK;
         case STC_OBJECT: return check_object(in->value[i], *section);
         case STC_RECORD: return check_record(k, *section);
         case STC_DAEMON: return ERR_OK;
         default: return ERR_STC_CHANNEL;
     }
+}
+
+/* The sections that describe the cluster's state, which the client cannot know. */
+static bool is_from_store(unsigned command, unsigned section)
+{
+    return (command == CORE_IMPORT && section == CORE_IN(IMPORT, replaced)) ||
+           (command == CORE_COPY && section == CORE_IN(COPY, follow)) ||
+           (command == CORE_DOMAIN_RECEIVE && section == CORE_IN(DOMAIN_RECEIVE, stored));
 }
 
 static enum err take_request(const struct session_keys *k,
@@ -115,9 +134,7 @@ static enum err take_request(const struct session_keys *k,
         return ERR_STC_CHANNEL;
     }
     for (unsigned i = 0; i < CORE_SECTIONS; i++) {
-        /* The client cannot know the replaced blob, which affects only the audit record's text. */
-        const bool is_hint = r->command == CORE_IMPORT && i == CORE_IN(IMPORT, replaced);
-        if (!is_hint) {
+        if (!is_from_store(r->command, i)) {
             TRY(take_section(k, &inner->in, i, &r->section[i]));
         }
     }
@@ -160,6 +177,7 @@ enum err worker_stc_open(struct worker *w,
                          &inner) != ERR_OK) {
         return close_channel(w, k);
     }
+    x->hidden = r->sealed;
     const enum err e = take_request(k, &inner, r);
     if (e == ERR_STC_CHANNEL) {
         TRY(close_channel(w, k));
@@ -184,6 +202,12 @@ enum err worker_stc_open(struct worker *w,
     memcpy(x->key, k->channel.keys.reply, sizeof x->key);
     r->exchange = x;
     return ERR_OK;
+}
+
+bool worker_stc_hides(const struct core_request *r, struct bytes part)
+{
+    return r != NULL && r->exchange != NULL &&
+           (uintptr_t)part.data - (uintptr_t)r->exchange->hidden.data < r->exchange->hidden.size;
 }
 
 /* -- replies -------------------------------------------------------------------------------- */
@@ -263,6 +287,8 @@ static enum err split_reply(struct worker *w,
             inner->kind[i] = STC_HASH;
             inner->value[i] = bytes_of(hash[i], DIGEST_SIZE);
             e = answer_copy(a, section);
+        } else if (x->head.command == CORE_DESTROY_CHECK) {
+            e = answer_copy(a, section); /* the destroyer is for the log */
         } else {
             inner->value[i] = section;
             answer_add(a, 0);

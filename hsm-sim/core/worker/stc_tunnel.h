@@ -27,7 +27,10 @@ struct stc_exchange {
     struct stc_head head; /* its sequence is 0 for a request outside a channel */
     uint8_t shown, objects;
     uint8_t key[CRYPT_KEY];
+    struct bytes hidden; /* the opened request, which the daemon has not seen; borrowed */
 };
+/* Whether the client sent these bytes past the daemon, which then looked nothing up for them. */
+bool worker_stc_hides(const struct core_request *r, struct bytes part);
 /* Unseals the client's request into *r, and points r->exchange to x. `frame` is the private memory
  * from which r was decoded. */
 enum err worker_stc_open(struct worker *w,

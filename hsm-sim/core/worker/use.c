@@ -7,6 +7,7 @@
 #include "base/crypt/fresh.h"
 #include "hsm-sim/core/worker/approval.h"
 #include "hsm-sim/core/worker/restrict.h"
+#include "hsm-sim/core/worker/session_copy.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/worker/module_binding.h"
 #include "hsm-sim/core/object/bounds.h"
@@ -15,6 +16,7 @@
 #include "hsm-sim/core/worker/internal.h"
 #include "hsm-sim/core/worker/reseal.h"
 #include "hsm-sim/core/worker/secrecy.h"
+#include "proto/blob_offsets.h"
 #include "proto/inputs.h"
 #include "proto/key/curve.h"
 #include "proto/key/inline_key.h"
@@ -188,11 +190,15 @@ enum err key_use_open(
     if (header.kind == BLOB_PUBLIC) {
         sections = (unsigned)SEAL_A;
     }
-    e = seal_open(blob, &u->keys->ring, &source, sections, w->plain.data, w->plain.size,
-                  &u->opened);
-    TRY(worker_blob_error(e));
     u->worker = w;
-    u->size = blob.size - BLOB_OVERHEAD;
+    if (header.mark == BLOB_MARK_FOLLOWS) {
+        e = worker_copy_open(u, blob, &source, sections);
+    } else {
+        e = seal_open(blob, &u->keys->ring, &source, sections, w->plain.data, w->plain.size,
+                      &u->opened);
+        u->size = blob.size - BLOB_OVERHEAD;
+    }
+    TRY(worker_blob_error(e));
     u->info = &u->opened.info;
     TRY(module_binding_gate(u));
     if (worker_approval_applies(u->keys) && (sections & SEAL_K) != 0) {
@@ -475,11 +481,18 @@ enum err worker_set_attributes(struct worker *w, const struct core_request *r, s
     TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(SET_ATTRIBUTES, blob)],
                      SEAL_A | SEAL_K));
     TRY(worker_may_make(use.keys));
-    TRY(key_use_change(&use, r->section[CORE_IN(SET_ATTRIBUTES, template)],
-                       r->section[CORE_IN(SET_ATTRIBUTES, authorization)], &changed));
+    if (worker_copy_is_reseal(r)) {
+        TRY(buf_append(&changed, use.opened.a, LIMIT_BLOB));
+    } else {
+        TRY(key_use_change(&use, r->section[CORE_IN(SET_ATTRIBUTES, template)],
+                           r->section[CORE_IN(SET_ATTRIBUTES, authorization)], &changed));
+    }
     e = seal_again(&use.keys->ring, &use.opened, a->at, a->left, &size);
     REQUIRE(e != ERR_BAD_CONTENT, ERR_TEMPLATE);
     TRY(e);
+    if (use.follows) {
+        TRY(worker_copy_link(use.keys, &use.origin, use.opened.a, a->at, a->left, &size));
+    }
     answer_add(a, size);
     return answer_copy(a, buf_bytes(&changed));
 }

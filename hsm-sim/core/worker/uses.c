@@ -109,7 +109,7 @@ static void omit_session_key(const struct core_request *r, struct audit_use *use
         return;
     }
     memset(use->object, 0, ID_SIZE);
-    if (!is_session_blob(other)) {
+    if (!is_session_blob(other) || session_copy_origin(other) != NULL) {
         audit_object_of(other, use->object);
     }
 }

@@ -79,7 +79,7 @@ static void fill(void)
     DO(keyring_activate, 1, 3, 1);
     DO(objects_create, 1, 5, 1);
     source.sample.edit = sample_with_destroyer;
-    DO(object_destroy_as, 1, 5, DESTROYS_OBJECT);
+    DO(object_destroy, 1, 5);
     DO(login_reserve, 1, 6, 1, 1);
     DO(login_resolve, 1, 6, 1, false);
     DO(old_logins_put, 1, 1);
