@@ -302,7 +302,8 @@ static enum err resolve(struct client_staging *s, Ringkeep__Transaction m, uint6
                                 .sent = 1, .avoid = UINT64_C(1) << s->conn->member };
     m.step = TRANSACTION_RESOLVE;
     s->failed = ERR_OK;
-    if (ask_outcome(s, &r, handle) != s->failed) {
+    const enum err e = ask_outcome(s, &r, handle);
+    if (e != ERR_OK && s->failed == ERR_OK) {
         release(s, true);
         return ERR_UNKNOWN_OUTCOME;
     }

@@ -19,6 +19,7 @@
 #include "proto/key/search.h"
 #include "sks/blob.h"
 #include "proto/role.h"
+#include "tests/lib/command_samples_change.h"
 #include "tests/lib/command_samples_rollover.h"
 #include "tests/lib/keyring_fixture.h"
 
@@ -484,6 +485,23 @@ static void edit_role(void *op)
 ENTRY(role_recorded, RECOVERED(EDIT(edit_role, sample_assign(o, s, 63, 83))))
 ENTRY(role_inherited, RECOVERED(EDIT(edit_replacing, sample_client_put(o, s, 84, "neighbor"))))
 
+/* Creates two objects, and destroys the first and another. */
+static void change(struct buf *o, struct sample *s, unsigned destroyed)
+{
+    struct buf parts = { 0 };
+    sample_guard(&parts, 11, 0, 0);
+    sample_tag_guard(&parts, bytes_of_text("an unused label."));
+    sample_objects_create(o, s, 59, 11, 2);
+    sample_step(&parts, o);
+    sample_object_destroy_as(o, s, 59, 11, DESTROYS_OBJECT);
+    sample_step(&parts, o);
+    sample_object_destroy_as(o, s, 59, destroyed, DESTROYS_OBJECT);
+    sample_step(&parts, o);
+    sample_objects_change(o, s, 59, &parts);
+}
+ENTRY(change_undone, RECOVERED(change(o, s, 13)))
+ENTRY(change_applied, RECOVERED(change(o, s, 12)))
+
 static void (*const more[])(struct buf *, struct sample *) = {
     keyring,
     reset,
@@ -624,6 +642,8 @@ static void (*const more[])(struct buf *, struct sample *) = {
     raise_9,
     role_recorded,
     role_inherited,
+    change_undone,
+    change_applied,
 };
 #define MORE (sizeof(more) / sizeof(more[0]))
 
