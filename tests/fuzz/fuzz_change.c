@@ -78,7 +78,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     start(&whole);
     start(&single);
     for (unsigned i = 0; i < STEPS && in.left > 0; i++) {
-        const unsigned kind = fuzz_u8(&in) % KINDS, object = 1 + fuzz_u8(&in) % 8,
+        const unsigned kind = fuzz_u8(&in) % KINDS, object = 1u + fuzz_u8(&in) % 8u,
                        n = fuzz_u8(&in) % 16;
         if (kind != COMMIT) {
             build(&single, kind, object, n);
