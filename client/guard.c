@@ -324,22 +324,16 @@ static void end_one(struct client_grant *g)
     struct client_request r = { CLIENT_REQUEST(g->keyring_id, APPROVAL_GRANT, m),
                                 .timeout_ms = LIMIT_REQUEST_MS };
     struct approval_grant_head head = { .step = APPROVAL_STEP_END };
-    char text[TEXT_SIZE];
     if (g->client == NULL) {
         return;
     }
-    const bool own = client_text_states_cause(ERR_USAGE);
-    (void)snprintf(text, sizeof text, "%s", client_text_get());
+    const struct client_text text = client_text_save();
     put_u64(head.number, g->number);
     m.head = wire_array(&head, sizeof head);
     (void)!client_call_run_discard(g->client, &r); /* if this fails, the grant expires */
     client_approval_unpin(g->keyring_id);
     g->client = NULL;
-    if (own) {
-        client_text_set("%s", text);
-    } else {
-        client_text_set_foreign(text);
-    }
+    client_text_restore(&text);
 }
 
 void client_grant_end(struct client_grant *g)

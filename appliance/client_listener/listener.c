@@ -239,7 +239,8 @@ static void report_unreported(void *arg, struct server_conn *conn)
     }
 }
 
-void client_listener_report_unreported(struct client_listener *d)
+void client_listener_maintain(struct client_listener *d)
 {
     server_each(d->server, report_unreported, NULL);
+    transactions_sweep(d->a, NULL);
 }

@@ -19,8 +19,9 @@ unsigned client_listener_connections(const struct client_listener *d);
 void client_listener_drop_all(struct client_listener *d);
 /* Call when the store has advanced. Closes the connections of newly revoked clients. */
 void client_listener_check(struct client_listener *d);
-/* Logs how many of each client's log entries were suppressed. Call once a second. */
-void client_listener_report_unreported(struct client_listener *d);
+/* Logs how many of each client's log entries were suppressed. Call once a second. Also ends idle
+ * transactions. */
+void client_listener_maintain(struct client_listener *d);
 /* Sets up the client's fair scheduling share from c->spki_hash. */
 void client_listener_share(struct client_listener *d, struct client *c);
 

@@ -24,7 +24,6 @@
 #include "appliance/task/core_port.h"
 #include "appliance/state/logins.h"
 #include "appliance/state/sessions.h"
-#include "appliance/state/transactions.h"
 #include "appliance/task/task.h"
 #include "base/log.h"
 #include "keyring/store/ca.h"
@@ -657,11 +656,10 @@ void periodic_run(struct periodic *d)
     logins_sweep(d->a->logins, now_ms(d));
     if (d->rounds % SWEEP_ROUNDS == 0) {
         catalogue_sweep(d->a->catalogue, now_ms(d));
-        transactions_sweep(d->a, NULL);
     }
     watch_core(d);
     if (d->a->clients != NULL) {
-        client_listener_report_unreported(d->a->clients);
+        client_listener_maintain(d->a->clients);
     }
     if (repair_audit_round(&d->repairs, d->a, on_repair_audited, d)) {
         d->held++;

@@ -34,6 +34,20 @@ t "it has brought the missed version too" both versions shared 6
 
 watch_end 6
 
+race() {
+    local pids=() pid
+    for _ in 1 2 3; do
+        (for _ in 1 2 3 4; do grouped key rotate demo-ha raced || exit; done) &
+        pids+=($!)
+    done
+    for pid in "${pids[@]}"; do wait "$pid" || return; done
+}
+raced() { as_user key list demo --linearizable | grep -o 'raced@[0-9]*' | sort -u | wc -l; }
+t "a key is created for a race" grouped key generate demo-ha --type aes:256 --label raced
+t "three processes rotate it four times each" race
+t "both keyrings have all 13 versions" is "$(raced) $(second raced)" "13 13"
+t "both keyrings have the same key" is "$(echo data | as_user encrypt demo raced --in - --out - | second as_user decrypt demo --in - --out -)" data
+
 t "the second cluster stops" second kill_cluster
 rm -rf "$DIR/second"
 BIN=$BUILD/tests/older MEMBERS=1 t "a member of the previous command version is up" second up

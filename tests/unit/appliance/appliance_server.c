@@ -587,7 +587,7 @@ Test(server, logging_of_unknown_frame_types_is_rate_limited, .timeout = 60)
     for (unsigned i = 0; i < FRAMES; i++) {
         cr_expect_eq(fixture_ask(k, UNKNOWN, &hello)->error, ERR_UNSUPPORTED);
     }
-    client_listener_report_unreported(k->a.clients);
+    client_listener_maintain(k->a.clients);
     cr_assert_eq(dup2(before, STDERR_FILENO), STDERR_FILENO);
     cr_assert_gt(pread(log, text, sizeof text - 1, 0), 0);
     (void)snprintf(unreported, sizeof unreported, "unsaid=\"%u\"", FRAMES - LIMIT_CLIENT_LINES);
