@@ -142,13 +142,6 @@ bool ha_failed(struct ha_group *g, struct ha_member *m, enum err e);
 enum err ha_blame(const struct ha_member *m, enum err e, const char *remark);
 /* Applies ha_failed and ha_blame to an error, and returns e. */
 enum err ha_result(struct ha_group *g, struct ha_member *m, enum err e) MUST_USE;
-/* Keeps the thread's error text across a cleanup. */
-struct ha_text {
-    char text[2 * LIMIT_ERROR_TEXT];
-    bool own;
-};
-struct ha_text ha_text_save(void);
-void ha_text_restore(const struct ha_text *t);
 /* Both read the member's policies within `ms`, and return ERR_REFUSED for a strict keyring. */
 enum err ha_policies(const struct ha_member *m,
                      uint64_t ms,

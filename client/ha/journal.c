@@ -267,12 +267,12 @@ enum err ha_destruction_end(struct ha_destruction *d, enum err outcome)
         return ha_tombstone_put(d->group, d->at, d->object_id);
     }
     /* Remove the tombstone after a refusal. A leftover one is harmless while the object exists. */
-    const struct ha_text text = ha_text_save();
+    const struct client_text text = client_text_save();
     if (d->created && outcome != ERR_UNKNOWN_OUTCOME && err_class_of(outcome) != ERR_CLASS_RETRY &&
         ha_fetch(d->at, d->object_id, &attributes) == ERR_OK) {
         (void)!ha_tombstone_delete(d->group, d->at, d->object_id);
     }
-    ha_text_restore(&text);
+    client_text_restore(&text);
     return ERR_OK;
 }
 

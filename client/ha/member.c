@@ -55,22 +55,6 @@ enum err ha_result(struct ha_group *g, struct ha_member *m, enum err e)
     return ha_blame(m, e, "");
 }
 
-struct ha_text ha_text_save(void)
-{
-    struct ha_text t = { .own = client_text_states_cause(ERR_USAGE) };
-    (void)snprintf(t.text, sizeof t.text, "%s", client_text_get());
-    return t;
-}
-
-void ha_text_restore(const struct ha_text *t)
-{
-    if (t->own) {
-        client_text_set("%s", t->text);
-    } else {
-        client_text_set_foreign(t->text);
-    }
-}
-
 enum err ha_policies(const struct ha_member *m, uint64_t ms, struct ringkeep_policies *out)
 {
     GROUP_TIMEOUT(ms);

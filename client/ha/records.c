@@ -264,7 +264,7 @@ static enum err put(struct access *a)
 {
     struct ha_group *g = a->group;
     unsigned done = a->primary->bit;
-    struct ha_text text = { 0 };
+    struct client_text text = { 0 };
     TRY(ha_attempt(a->primary, &a->call, LIMIT_CONNECT_MS));
     if (ha_is_staging(g)) {
         return stage_copies(a);
@@ -278,13 +278,13 @@ static enum err put(struct access *a)
             done |= m->bit;
         } else if (!ha_failed(g, m, e)) {
             (void)ha_blame(m, e, "; the members differ: run ringkeep hagroup synchronize");
-            text = ha_text_save();
+            text = client_text_save();
         }
     }
     a->record.revision = ha_revision_of(a->primary, a->record.revision);
     const enum err e = ha_markers_put(g, a->primary, g->all & ~done);
     ha_difference_refresh(g, a->id);
-    ha_text_restore(&text);
+    client_text_restore(&text);
     REQUIRE(e == ERR_OK && text.text[0] == '\0', ERR_UNKNOWN_OUTCOME);
     return ERR_OK;
 }

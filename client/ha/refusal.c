@@ -38,11 +38,11 @@ enum err ha_refuse_object(struct ha_sync *s,
     if (e == ERR_OK || ha_failed(s->group, m, e)) {
         return ha_result(s->group, m, e);
     }
-    const struct ha_text text = ha_text_save();
+    const struct client_text text = client_text_save();
     if (ha_fetch(holder, id, &attributes) == ERR_NOTFOUND) {
         return ERR_OK; /* destroyed meanwhile */
     }
-    ha_text_restore(&text);
+    client_text_restore(&text);
     return report_refusal(s, m, id, &attributes, e);
 }
 
