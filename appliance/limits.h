@@ -97,8 +97,9 @@
 /* Backups (docs/internals/formats.md 10) */
 #define LIMIT_RESTORE_ROWS 196608u /* row bytes per command; one row may exceed it */
 #define LIMIT_APP_NAMES 200u       /* bytes of the client names in a message about an application */
-#define LIMIT_RESTORE_NAMES 64u    /* keys that one restore can name */
-#define LIMIT_BACKUPS 1024u        /* files read from a member's backup directory */
+#define LIMIT_RESTORE_HELD 33554432u    /* bytes of keys that a restore reads ahead */
+#define LIMIT_RESTORE_NAMES 64u         /* keys that one restore can name */
+#define LIMIT_BACKUPS 1024u             /* files read from a member's backup directory */
 #define LIMIT_BACKUPS_ROTATED 4096u     /* scheduled backups that one round of retention compares */
 #define LIMIT_BACKUP_JOBS 64u           /* finished jobs whose result a member remembers */
 #define LIMIT_BACKUP_SKEW_S 300u        /* larger differences are clock jumps or future dates */

@@ -204,6 +204,7 @@ enum err client_insert(struct ringkeep_client *c,
     const unsigned first_step = key_only ? CONTAINER_UNLOCK : step;
     TRY(client_transfer_begin(&t, c, keyring_id, first_step, blob));
     client_transfer_choose(&t, how->choices);
+    t.planned = how->planned;
     if (!how->preview && (with->flags & (RINGKEEP_SESSION_KEY | RINGKEEP_READ_ONLY)) == 0) {
         client_transfer_writes(&t);
     }

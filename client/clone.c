@@ -168,7 +168,7 @@ int ringkeep_clone(const struct ringkeep_keyring *from,
     return ERR_OK;
 }
 
-enum err client_clone_renamed(const struct ringkeep_keyring *from,
+enum err client_clone_planned(const struct ringkeep_keyring *from,
                               const struct ringkeep_keyring *to,
                               const struct ringkeep_key *objects,
                               const struct key_rename *renames,
@@ -176,8 +176,13 @@ enum err client_clone_renamed(const struct ringkeep_keyring *from,
 {
     ROUND_SCOPED x = { .from = *from, .to = *to, .objects = objects, .renames = renames };
     ringkeep_object_cb none = NULL;
-    for (; count > 0; x.objects += x.sent, x.renames += x.sent, count -= x.sent) {
-        x.count = count < CONTAINER_RENAMES ? count : CONTAINER_RENAMES;
+    x.target.planned = true;
+    for (; count > 0; x.objects += x.sent, count -= x.sent) {
+        x.count = count;
+        if (renames != NULL) {
+            x.renames = renames + (x.objects - objects);
+            x.count = count < CONTAINER_RENAMES ? count : CONTAINER_RENAMES;
+        }
         TRY(run(&x));
         TRY(client_transfer_deliver(&x.target, x.sent, &none, NULL));
     }

@@ -10,6 +10,7 @@
 #include "client.pb-c.h"
 #include "proto/wire.h"
 #include "client/base/text.h"
+#include "client/named/restrict.h"
 #include "client/route.h"
 
 #define MINOR_OF_TRANSFERS 4u
@@ -151,7 +152,13 @@ struct delivery {
     void *arg;
     const struct ringkeep_object *sent;
     enum err error;
+    bool is_behind; /* the stored key lacks the sealed state of the one sent */
 };
+
+static struct restriction state_of(const struct ringkeep_object *o)
+{
+    return restriction_of(bytes_of(o->attributes, o->attributes_size));
+}
 
 static void deliver(const struct delivery *d, const struct ringkeep_object *object)
 {
@@ -182,6 +189,10 @@ static bool on_stored(void *arg, const struct ringkeep_object *object)
     } else {
         d->error = ERR_OK;
     }
+    const enum stored_kind kind = stored_kind_of(
+        object->object_id, bytes_of(object->attributes, object->attributes_size), NULL);
+    d->is_behind = !stored_is_record(kind) && memcmp(sent, stored, sizeof sent) == 0 &&
+                   restriction_is_behind(state_of(object), state_of(d->sent));
     if (d->error == ERR_OK) {
         deliver(d, object);
     }
@@ -195,6 +206,10 @@ static enum err deliver_stored(const struct client_transfer *t, struct delivery 
     char hex[2 * ID_SIZE + 1];
     TRY((enum err)ringkeep_find_object(t->client, t->request.keyring_id, d->sent->object_id,
                                        on_stored, d));
+    if (d->is_behind && !t->planned) {
+        return client_restrict(t->client, t->request.keyring_id, d->sent->object_id,
+                               &(struct restriction_change){ .state = state_of(d->sent) });
+    }
     if (d->error == ERR_NOTFOUND) {
         client_text_set("an object was destroyed just after it was stored; repeat the call");
     } else if (d->error == ERR_CONFLICT) {
@@ -242,18 +257,22 @@ enum err client_transfer_deliver(const struct client_transfer *t,
     }
     for (size_t i = 0; i < count; i++) {
         struct ringkeep_object o;
-        struct delivery d = { cb, arg, &o, ERR_NOTFOUND };
+        ringkeep_object_cb none = NULL;
+        struct delivery d = { cb, arg, &o, ERR_NOTFOUND, false };
         if (reply->n_objects != count || reply->n_blobs != count ||
             !container_list_next(&list, &a) ||
             !read_object(a, wire_bytes(reply->blobs[i]), reply->objects[i]->handle, &o)) {
             client_text_set("a member returned a malformed list of new objects; repeat the call");
             return ERR_PROTOCOL;
         }
+        if (t->planned && o.blob == NULL) {
+            d.cb = &none;
+        }
         if (o.handle != 0 || o.blob != NULL || container_is_preview(t->wire->message.step)) {
             deliver(&d, &o);
             continue;
         }
-        if (*cb != NULL || is_version(&o)) {
+        if (*d.cb != NULL || is_version(&o) || (!t->planned && restriction_is_set(state_of(&o)))) {
             TRY(deliver_stored(t, &d));
         }
     }

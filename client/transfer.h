@@ -11,8 +11,9 @@
 struct client_transfer {
     struct ringkeep_client *client; /* the client for the keyring's cluster */
     struct client_request request;
-    size_t objects;                  /* number of objects in the request */
-    size_t chosen;                   /* number of objects to unpack; 0 means all */
+    size_t objects; /* number of objects in the request */
+    size_t chosen;  /* number of objects to unpack; 0 means all */
+    bool planned;   /* the caller merges sealed states itself, and receives only session objects */
     struct bytes purpose, passwords; /* if set, each attempt seals them in an envelope */
     struct transfer_wire *wire;      /* owned storage of the message */
 };
@@ -43,7 +44,7 @@ enum err client_transfer_run(struct client_transfer *t) MUST_USE;
 struct bytes client_transfer_result(const struct client_transfer *t);
 /* Passes the reply's objects to *cb, and clears *cb once it returns false. `count` is the number of
  * objects in the container. Returns ERR_CONFLICT if the keyring has a different key under one of
- * the ids. */
+ * the ids. An object that the keyring had already adopts a newer sealed state. */
 enum err client_transfer_deliver(const struct client_transfer *t,
                                  size_t count,
                                  ringkeep_object_cb *cb,
@@ -52,7 +53,7 @@ enum err client_transfer_deliver(const struct client_transfer *t,
 /* Options of client_insert (blobs.c), which extends ringkeep_insert with previews and a selection
  * of objects. */
 struct client_unpacking {
-    bool preview;
+    bool preview, planned;
     struct bytes choices;
     ringkeep_object_cb cb;
     void *arg;
@@ -61,8 +62,9 @@ enum err client_insert(struct ringkeep_client *c,
                        const uint8_t keyring_id[ID_SIZE],
                        const struct ringkeep_insertion *with,
                        const struct client_unpacking *how) MUST_USE;
-/* Like ringkeep_clone for stored objects, but renames each copy as `renames` specifies. */
-enum err client_clone_renamed(const struct ringkeep_keyring *from,
+/* Like ringkeep_clone for stored objects, but merges no sealed states. If there are `renames`, it
+ * renames each copy as they specify. */
+enum err client_clone_planned(const struct ringkeep_keyring *from,
                               const struct ringkeep_keyring *to,
                               const struct ringkeep_key *objects,
                               const struct key_rename *renames,

@@ -7,9 +7,11 @@
 
 #include "base/codec.h"
 #include "proto/blob_offsets.h"
+#include "proto/key/restriction.h"
 #include "proto/key/session_copy.h"
 
 #define ARRAY_BYTES(array) bytes_of((array), sizeof(array))
+#define USE_SHIFT 1u /* of blob_header.use, within the byte that it shares with the mark */
 #define MEMBERSHIP_TAIL (24u + BLOB_TAG) /* nonce, tag */
 
 /* Offsets in the prefix. It and an object's header are parsed for every operation with a key, and
@@ -101,7 +103,9 @@ enum err blob_parse(struct bytes blob, struct blob_header *out)
     if (at[AT_KIND] < BLOB_TOKEN || at[AT_KIND] > BLOB_SYSTEM) {
         return ERR_UNSUPPORTED;
     }
-    h.mark = at[BLOB_HEADER - 1];
+    h.mark = at[BLOB_HEADER - 1] & (uint8_t) ~(RESTRICTION_USE << USE_SHIFT);
+    h.use = (at[BLOB_HEADER - 1] >> USE_SHIFT) & RESTRICTION_USE;
+    REQUIRE(h.use == 0 || h.mark == BLOB_HAS_STATE || h.mark == BLOB_PROTECTED, ERR_MALFORMED);
     const bool follows = h.mark == BLOB_MARK_FOLLOWS && session_copy_origin(blob) != NULL;
     if (!reserved_is_zero(at) || (h.mark > BLOB_PROTECTED && !follows)) {
         return ERR_MALFORMED;
@@ -137,7 +141,7 @@ void blob_header_write(const struct blob_header *h, uint8_t out[BLOB_HEADER])
     put_u32(out + BLOB_AT_LEN_A, h->len_a);
     put_u32(out + BLOB_AT_LEN_K, h->len_k);
     memcpy(out + BLOB_AT_NONCE, h->nonce, BLOB_NONCE);
-    out[BLOB_HEADER - 1] = h->mark;
+    out[BLOB_HEADER - 1] = (uint8_t)(h->mark | h->use << USE_SHIFT);
 }
 
 enum blob_mark blob_mark(struct bytes blob)

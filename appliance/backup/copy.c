@@ -13,6 +13,8 @@
 
 #include "proto/wire.h"
 
+#define RESTRICTION_GROWTH (RESTRICTION_SIZE + 16u) /* the attribute, and longer lengths */
+
 bool restore_copy_is_code(const uint8_t id[ID_SIZE], struct bytes blob)
 {
     struct blob_header h;
@@ -39,7 +41,7 @@ enum err restore_copy_next_code(struct restore *x, struct backup_row *out)
 size_t restore_copy_growth(const struct restore *x, const uint8_t id[ID_SIZE])
 {
     if (restore_revocation_of(x, id) == REVOKED_NEVER) {
-        return 0;
+        return RESTRICTION_GROWTH;
     }
     return KMIP_REVOCATION_GROWTH;
 }
@@ -51,7 +53,7 @@ static Ringkeep__RestoredRow *current(struct restore *x)
     return restore_batch_row(x, x->reseal.at);
 }
 
-/* Rewrites the current row in place. Only a revocation changes a blob's size. */
+/* Rewrites the current row in place. Only a revocation or a sealed state changes a blob's size. */
 static enum err replace_current(struct restore *x, struct bytes blob)
 {
     ROW_SCOPED Ringkeep__ObjectRow *old = NULL;
@@ -81,11 +83,27 @@ static void on_copied(void *arg, enum err e, const struct core_reply *reply)
     advance(x, e);
 }
 
+static void on_resealed(void *arg, enum err e, const struct core_reply *reply)
+{
+    struct restore *x = arg;
+    if (e != ERR_OK || !restriction_is_set(x->reseal.restriction)) {
+        on_copied(x, e, reply);
+        return;
+    }
+    e = restore_take_blob(x, reply->section[CORE_OUT(RESTORE_OBJECT, blob)]);
+    if (e == ERR_OK) {
+        e = restore_restrict(x, x->consent.handle[1], x->reseal.restriction, on_copied);
+    }
+    if (e != ERR_OK) {
+        restore_object_failed(x, e);
+    }
+}
+
 static enum err copy_current(struct restore *x)
 {
     const struct core_request q = { .command = CORE_RESTORE_OBJECT,
                                     .number = x->consent.handle[1] };
-    return restore_ask(x, q, on_copied);
+    return restore_ask(x, q, on_resealed);
 }
 
 /* Copies an object that was deleted or replaced since the backup, unless it is a revoked
@@ -94,7 +112,7 @@ static enum err copy_unless_revoked(struct restore *x, struct bytes attributes)
 {
     ROW_SCOPED Ringkeep__ObjectRow *live = NULL;
     const enum destroys kind = destroys_of(stored_kind_of(x->reseal.id, attributes, NULL));
-    TRY(restore_find_live(x, current(x), &live));
+    TRY(restore_find_live(x, x->reseal.id, &live));
     const bool deleted = live == NULL || restore_is_destroyed(x, x->reseal.id);
     if (kind != DESTROYS_LOGIN && (kind != DESTROYS_CREDENTIAL || !deleted)) {
         return copy_current(x);
@@ -153,15 +171,40 @@ static void on_state(void *arg, enum err e, const struct core_reply *reply)
     }
 }
 
+/* The live key's state may be newer than the backup's. */
+static void on_live_attributes(void *arg, enum err e, const struct core_reply *reply)
+{
+    struct restore *x = arg;
+    if (e == ERR_OK) {
+        x->reseal.restriction = restriction_of(reply->section[CORE_OUT(ATTRIBUTES, attributes)]);
+    }
+    if (e == ERR_OK || e == ERR_REFUSED || e == ERR_FAULT) { /* the live key may be damaged */
+        e = restore_load_row(x, current(x));
+    }
+    if (e == ERR_OK) {
+        e = copy_current(x);
+    }
+    if (e != ERR_OK) {
+        restore_object_failed(x, e);
+    }
+}
+
 static enum err begin_object(struct restore *x)
 {
     ROW_SCOPED Ringkeep__ObjectRow *live = NULL;
     const struct core_request q = { .command = CORE_ATTRIBUTES };
     TRY(restore_load_row(x, current(x)));
+    x->reseal.restriction =
+        use_tombstone_state(restore_use_of(x, x->reseal.id), clock_wall_s(x->b->a->clock));
     if (restore_revocation_of(x, x->reseal.id) != REVOKED_NEVER) {
         return restore_ask(x, (struct core_request){ .command = CORE_RESTORE_INSPECT }, on_state);
     }
-    TRY(restore_find_live(x, current(x), &live));
+    TRY(restore_find_live(x, x->reseal.id, &live));
+    if (live != NULL && blob_mark(wire_bytes(live->blob)) != BLOB_UNMARKED &&
+        !bytes_equal(wire_bytes(live->blob), buf_bytes(&x->reseal.blob))) {
+        TRY(restore_take_blob(x, wire_bytes(live->blob)));
+        return restore_ask(x, q, on_live_attributes);
+    }
     if (live != NULL && live->handle == x->reseal.handle) {
         return copy_current(x);
     }

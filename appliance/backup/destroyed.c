@@ -162,6 +162,11 @@ enum kmip_revocation restore_revocation_of(const struct restore *x, const uint8_
     return kmip_revocation_find(state_id, restore_has_tombstone, x);
 }
 
+uint32_t restore_use_of(const struct restore *x, const uint8_t object_id[ID_SIZE])
+{
+    return use_tombstone_find(object_id, restore_has_tombstone, x);
+}
+
 static enum restore_omission kmip_omission_of(const struct restore *x, const uint8_t id[ID_SIZE])
 {
     uint8_t state_id[ID_SIZE];
@@ -210,7 +215,8 @@ enum restore_omission restore_omission_of(const struct restore *x,
         return OMIT_UNCERTAIN;
     }
     if (x->kind == RESTORE_KEYRING && x->destroyed_count > 0) {
-        return kmip_omission_of(x, h.object_id);
+        const enum restore_omission why = kmip_omission_of(x, h.object_id);
+        return why == OMIT_NOTHING && restore_use_of(x, h.object_id) > h.use ? OMIT_DISABLED : why;
     }
     return OMIT_NOTHING;
 }

@@ -43,6 +43,7 @@ enum err restore_plan_add(const struct restore_plan *p,
         item->marks |= INVENTORY_DAMAGED;
     }
     TRY(add_object(side, (struct plan_object){
+                             .size = o->blob.size,
                              .names = restore_select_object(p->names, item, o->attributes) }));
     if (o->value.size > 0) {
         TRY(buf_append(&item->value, o->value, LIMIT_BLOB));
@@ -58,7 +59,8 @@ static enum err copy_to_live(struct restore_plan *p, const struct inventory_item
     struct inventory *live = &p->live.inventory;
     const struct bytes blob = buf_bytes(&plan_object_of(&p->backup, item)->blob);
     TRY(inventory_add_copy(live, item));
-    TRY(add_object(&p->live, (struct plan_object){ 0 }));
+    TRY(add_object(&p->live,
+                   (struct plan_object){ .size = plan_object_of(&p->backup, item)->size }));
     if (blob.size == 0) {
         return ERR_OK;
     }
@@ -149,6 +151,8 @@ static void report_problem(struct restore_report *r, const struct copy_step *s)
         report_conflict(r, s->alias);
     } else if (s->report == COPY_DAMAGED) {
         restore_report_add(r, "left out object %s, which is damaged in the backup", id);
+    } else if (s->report == COPY_RESTRICTED) {
+        restore_report_add(r, "left out key '%.255s': " RESTRICTION_NEEDS_UPGRADE, name);
     } else if (s->report == COPY_PART_DAMAGED) {
         restore_report_add(r, "a part of '%s@%u' is damaged in the backup", name, s->number);
     } else if (s->report == COPY_STATE_DAMAGED) {
@@ -227,6 +231,9 @@ void restore_plan_report(const struct restore_plan *p,
     COPY_EACH_STEP (&p->copy, s) {
         if (s->action == COPY_REPORT) {
             report_step(s->problem ? problems : notes, s);
+        } else if (copy_step_stays_disabled(s)) {
+            restore_report_add(notes, "key '%.255s' stays %s", s->item->name,
+                               restriction_use_name(s->restriction.flags));
         } else if (s->revocation != REVOKED_NEVER && !copy_step_is_refused(s)) {
             report_revoked(notes, s, s->revocation);
         } else if (s->item->kind == STORED_KMIP_STATE && s->own == NULL && !s->from_target) {

@@ -10,8 +10,11 @@
 /* The restore's data for the inventory item at the same index. The item's revision is its live
  * handle, or 0 if the live keyring lacks this exact blob. */
 struct plan_object {
-    struct buf blob;              /* kept only for a record that can be merged */
-    uint64_t names;               /* a bit for each --key name that selects this object */
+    struct buf blob; /* kept for a record that can be merged, and just before a write */
+    size_t size;     /* of that blob */
+    uint32_t failed; /* attempts at its authorization data */
+    bool awaited;    /* the current pass over the file loads the blob */
+    uint64_t names;  /* a bit for each --key name that selects this object */
     const struct copy_step *step; /* its STORE or RENAME, or NULL */
 };
 struct plan_side {

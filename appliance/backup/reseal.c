@@ -1,19 +1,28 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Restores keys into a live keyring under the KRCO's login. The core first describes the objects of
- * the backup and of the keyring, from which the plan is made. Each object is then written in its
- * own command, and the merged records follow, so repeating an interrupted restore completes it.
- * Loop thread. */
+ * the backup and of the keyring, from which the plan is made. The keys are then resealed, and
+ * written whole, several in one command. Below cluster version 9, and if a key exceeds a command, a
+ * marker precedes its single writes. Repeating an interrupted restore completes it. Loop thread. */
 #include "appliance/backup/restore.h"
 
 #include <stdio.h>
 #include <string.h>
 
+#include "appliance/limits.h"
 #include "keyring/store/query.h"
+#include "proto/transaction.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>
 
 #include "proto/wire.h"
+
+#define STEP_GROWTH 256u   /* a step's fields and guard, and a sealed state that its blob may gain \
+                            */
+#define RECORD_FRAME 1024u /* a record's blob without its value */
+#define COMMAND_BYTES (LIMIT_COMMAND - 1024u)
+_Static_assert(COMMAND_BYTES / STEP_GROWTH <= LIMIT_TRANSACTION_OBJECTS,
+               "the size limits the steps");
 
 static void advance(struct restore *x, enum err e);
 
@@ -38,12 +47,14 @@ enum err restore_load_row(struct restore *x, const struct Ringkeep__RestoredRow 
 }
 
 enum err restore_find_live(const struct restore *x,
-                           const struct Ringkeep__RestoredRow *row,
+                           const uint8_t id[ID_SIZE],
                            struct Ringkeep__ObjectRow **out)
 {
     STORE_VIEW_SCOPED *view = NULL;
     TRY(store_view_open(x->b->a->store, &view));
-    const enum err e = rows_get_object(view, wire_bytes(row->key), out);
+    const struct rows_key key =
+        rows_key_pair(bytes_of(x->source_id, ID_SIZE), bytes_of(id, ID_SIZE));
+    const enum err e = rows_get_object(view, rows_key_bytes(&key), out);
     if (e == ERR_NOTFOUND) {
         return ERR_OK;
     }
@@ -67,10 +78,23 @@ enum err restore_next_live(struct restore *x, struct Ringkeep__ObjectRow **out)
 enum err restore_ask(struct restore *x, struct core_request q, core_reply_cb cb)
 {
     TRY(backup_job_stopped(x->b));
-    q.handle = x->consent.handle[0];
+    if (q.handle == 0) {
+        q.handle = x->consent.handle[0];
+    }
     q.section[CORE_IN(RESTORE_OBJECT, blob)] = buf_bytes(&x->reseal.blob);
     task_extend(&x->b->task, LIMIT_CALL_MS);
     return task_ask(&x->b->task, &q, cb, x);
+}
+
+enum err restore_restrict(struct restore *x,
+                          uint64_t handle,
+                          struct restriction state,
+                          core_reply_cb cb)
+{
+    struct core_request q = { .command = CORE_RESTRICT, .handle = handle };
+    restriction_change_encode(&(struct restriction_change){ .state = state }, x->reseal.change);
+    q.section[CORE_IN(RESTRICT, change)] = bytes_of(x->reseal.change, sizeof x->reseal.change);
+    return restore_ask(x, q, cb);
 }
 
 void restore_object_failed(struct restore *x, enum err e)
@@ -117,7 +141,7 @@ static enum err inspect_row(struct restore *x, const Ringkeep__RestoredRow *row)
 {
     ROW_SCOPED Ringkeep__ObjectRow *live = NULL;
     TRY(restore_load_row(x, row));
-    TRY(restore_find_live(x, row, &live));
+    TRY(restore_find_live(x, x->reseal.id, &live));
     const bool same =
         live != NULL && bytes_equal(wire_bytes(live->blob), buf_bytes(&x->reseal.blob));
     x->reseal.handle = same ? live->handle : 0;
@@ -150,8 +174,9 @@ static enum err find_changed(struct restore *x)
     p->copy.now_s = clock_wall_s(x->b->a->clock);
     p->copy.arg = x;
     TRY(restore_plan_make(p));
-    x->reseal.pass = p->copy.aliases != NULL ? PASS_TRY_COPIES : PASS_OBJECTS;
-    return ERR_OK;
+    x->reseal.pass = p->copy.aliases != NULL ? PASS_TRY_COPIES : PASS_WRITE;
+    TRY(copy_writes_make(&p->copy, &x->reseal.writes));
+    return restore_commit_open(x);
 }
 
 static void run_find_changed(void *arg)
@@ -185,6 +210,8 @@ static void on_changed(void *arg)
                              "or a backup from before its destruction"
                            : "");
         restore_end(x, ERR_NOTFOUND, NULL);
+    } else if (x->reseal.pass == PASS_WRITE) {
+        advance(x, ERR_OK);
     } else {
         restore_rewind(x);
     }
@@ -192,91 +219,41 @@ static void on_changed(void *arg)
 
 /* -- writing ----------------------------------------------------------------------------------- */
 
-static void write_object(void *arg);
-
-static void on_written(void *arg, enum err e, const struct outcome *outcome)
+static void on_sealed(void *arg, enum err e, const struct core_reply *reply)
 {
-    struct restore *x = arg;
     if (e == ERR_OK) {
-        x->last_index = outcome->index;
-        e = outcome->error;
+        e = restore_commit_add(arg, reply->section[CORE_OUT(RESTORE_OBJECT, blob)]);
     }
-    if (restore_retry_write(x, e, write_object)) {
-        return;
-    }
-    if (e ==
-        ERR_EXISTS) { /* written by our own attempt whose reply was lost, or by another writer */
-        if (x->lost > 0) {
-            e = ERR_OK;
-        } else {
-            e = ERR_CONFLICT;
-        }
-    }
-    x->lost = 0;
-    if (e == ERR_OK && x->reseal.handle == 0) {
-        x->reseal.restored++;
-    }
-    advance(x, e);
-}
-
-static enum err propose_replacement(struct restore *x, Ringkeep__NewObject *object)
-{
-    Ringkeep__ObjectsCreate m = RINGKEEP__OBJECTS_CREATE__INIT;
-    Ringkeep__ObjectCondition condition = RINGKEEP__OBJECT_CONDITION__INIT;
-    condition.object_id = object->object_id;
-    condition.handle = x->reseal.handle;
-    m.keyring_id = wire_array(x->source_id, ID_SIZE);
-    m.n_objects = 1;
-    m.objects = &object;
-    m.condition = &condition;
-    return task_send(&x->b->task, NULL, RINGKEEP__COMMAND__OP_OBJECTS_CREATE, &m, on_written, x);
-}
-
-static enum err propose_restore(struct restore *x, Ringkeep__NewObject *object)
-{
-    Ringkeep__ObjectRestore m = RINGKEEP__OBJECT_RESTORE__INIT;
-    m.keyring_id = wire_array(x->source_id, ID_SIZE);
-    m.object = object;
-    m.has_failed = x->reseal.failed > 0;
-    m.failed = x->reseal.failed;
-    m.has_destroyed_s = restore_destroyed_at(x, x->reseal.id, &m.destroyed_s);
-    return task_send(&x->b->task, NULL, RINGKEEP__COMMAND__OP_OBJECT_RESTORE, &m, on_written, x);
-}
-
-static void write_object(void *arg)
-{
-    struct restore *x = arg;
-    Ringkeep__NewObject object = RINGKEEP__NEW_OBJECT__INIT;
-    object.object_id = wire_array(x->reseal.id, ID_SIZE);
-    object.blob = wire_data(buf_bytes(&x->reseal.blob));
-    task_extend(&x->b->task, LIMIT_CALL_MS);
-    enum err e;
-    if (x->reseal.handle != 0) {
-        e = propose_replacement(x, &object);
-    } else {
-        e = propose_restore(x, &object);
-    }
-    if (e != ERR_OK && !restore_retry_write(x, e, write_object)) {
-        restore_object_failed(x, e);
-    }
+    advance(arg, e);
 }
 
 static void on_resealed(void *arg, enum err e, const struct core_reply *reply)
 {
     struct restore *x = arg;
-    struct blob_header h;
-    if (e == ERR_OK) {
-        e = restore_take_blob(x, reply->section[CORE_OUT(RESTORE_OBJECT, blob)]);
+    const struct copy_step *s = x->reseal.step;
+    const struct inventory_item *resealed = s->own != NULL ? s->own : s->item;
+    if (e != ERR_OK || !s->restricts ||
+        !restriction_is_behind(resealed->restriction, s->restriction)) {
+        on_sealed(x, e, reply);
+        return;
     }
+    e = restore_take_blob(x, reply->section[CORE_OUT(RESTORE_OBJECT, blob)]);
     if (e == ERR_OK) {
-        e = blob_parse(buf_bytes(&x->reseal.blob), &h);
+        e = restore_restrict(x, x->consent.handle[0], s->restriction, on_sealed);
     }
     if (e != ERR_OK) {
         restore_object_failed(x, e);
-        return;
     }
-    memcpy(x->reseal.id, h.object_id, ID_SIZE);
-    write_object(x);
+}
+
+static enum err restrict_live(struct restore *x, const struct copy_step *s)
+{
+    ROW_SCOPED Ringkeep__ObjectRow *live = NULL;
+    TRY(restore_find_live(x, s->own->id, &live));
+    REQUIRE(live != NULL && live->handle == s->own->revision, ERR_CONFLICT);
+    x->reseal.handle = live->handle;
+    TRY(restore_take_blob(x, wire_bytes(live->blob)));
+    return restore_restrict(x, x->consent.handle[0], s->restriction, on_sealed);
 }
 
 /* If the core refuses to rename one part of a key, no part is stored. */
@@ -320,12 +297,12 @@ static enum err reseal_step(struct restore *x, const struct copy_step *s)
 }
 
 /* The core takes new settings only for a record of the same key: the live one, or the backup's. */
-static enum err reseal_settings(struct restore *x, const struct copy_step *s)
+static enum err reseal_settings(struct restore *x, const struct copy_step *s, struct bytes settings)
 {
     struct core_request q = { .command = CORE_RESTORE_SETTINGS };
     const struct restore_plan *p = &x->plan;
-    q.section[CORE_IN(RESTORE_SETTINGS, value)] = buf_bytes(&s->value);
-    x->reseal.handle = 0;
+    q.section[CORE_IN(RESTORE_SETTINGS, value)] = settings;
+    x->reseal.handle = s->marker;
     if (s->own != NULL) {
         x->reseal.handle = s->own->revision;
         TRY(restore_take_blob(x, buf_bytes(&plan_object_of(&p->live, s->own)->blob)));
@@ -338,11 +315,6 @@ static enum err reseal_settings(struct restore *x, const struct copy_step *s)
     return restore_ask(x, q, on_resealed);
 }
 
-static const struct copy_step *step_at(const struct restore *x, size_t index)
-{
-    return (const struct copy_step *)(void *)x->plan.copy.steps.data + index;
-}
-
 static void on_revoked(void *arg, enum err e, const struct core_reply *reply)
 {
     struct restore *x = arg;
@@ -350,7 +322,7 @@ static void on_revoked(void *arg, enum err e, const struct core_reply *reply)
         e = restore_take_blob(x, reply->section[CORE_OUT(RESTORE_SETTINGS, blob)]);
     }
     if (e == ERR_OK) {
-        e = reseal_step(x, step_at(x, x->reseal.step - 1));
+        e = reseal_step(x, x->reseal.step);
     }
     if (e != ERR_OK) {
         restore_object_failed(x, e);
@@ -367,7 +339,7 @@ static enum err reseal_record(struct restore *x, const struct copy_step *s)
     }
     x->reseal.failed = 0;
     if ((s->own != NULL ? s->own : s->item)->kind == STORED_KEY_STATE) {
-        return reseal_settings(x, s);
+        return reseal_settings(x, s, buf_bytes(&s->value));
     }
     TRY(restore_take_blob(x, buf_bytes(&plan_object_of(side, s->item)->blob)));
     if (s->revocation != REVOKED_NEVER) {
@@ -397,15 +369,138 @@ static void on_visible(void *arg, enum err e, uint64_t index)
     restore_end(x, problems.text[0] != '\0' ? ERR_CONFLICT : ERR_OK, text);
 }
 
-/* -- the passes -------------------------------------------------------------------------------- */
+/* -- the order of writes ----------------------------------------------------------------------- */
 
-static enum err next_record(struct restore *x)
+static size_t size_of(const struct restore *x, const struct copy_step *s)
 {
-    const struct buf *steps = &x->plan.copy.steps;
-    while (x->reseal.step < steps->size / sizeof(struct copy_step)) {
-        const struct copy_step *s = step_at(x, x->reseal.step++);
-        if (s->action == COPY_MERGE && !copy_step_is_refused(s)) {
-            return reseal_record(x, s);
+    const struct restore_plan *p = &x->plan;
+    if (s->action == COPY_RESTRICT) {
+        return STEP_GROWTH + plan_object_of(&p->live, s->own)->size;
+    }
+    if (s->action == COPY_MERGE) {
+        return STEP_GROWTH + RECORD_FRAME + s->value.size;
+    }
+    const size_t label = s->action == COPY_RENAME ? KEY_LABEL_SIZE : 0;
+    return STEP_GROWTH + label + plan_object_of(&p->backup, s->item)->size;
+}
+
+/* The file is sorted by object id, so it is read once for each LIMIT_RESTORE_HELD bytes of keys. */
+static void load_next(struct restore *x)
+{
+    struct restore_reseal *r = &x->reseal;
+    for (size_t size = 0; r->loaded < r->writes.count && size < LIMIT_RESTORE_HELD; r->loaded++) {
+        const struct copy_step *s = r->writes.at[r->loaded].step;
+        if (copy_step_adds_object(s) && !copy_step_is_refused(s)) {
+            plan_object_of(&x->plan.backup, s->item)->awaited = true;
+            size += size_of(x, s);
+        }
+    }
+    r->pass = PASS_LOAD;
+    restore_rewind(x);
+}
+
+static enum err hold_row(struct restore *x, const Ringkeep__RestoredRow *row, struct plan_object *o)
+{
+    TRY(restore_load_row(x, row));
+    o->awaited = false;
+    o->failed = x->reseal.failed;
+    buf_clear(&o->blob);
+    return buf_append(&o->blob, buf_bytes(&x->reseal.blob), LIMIT_BLOB);
+}
+
+/* Chooses the keys of the next command, or one key that takes single writes. */
+static enum err begin_keys(struct restore *x)
+{
+    struct restore_reseal *r = &x->reseal;
+    r->singly = false;
+    for (size_t size = 0; r->end < r->writes.count;) {
+        const size_t end = copy_writes_key_end(&r->writes, r->end);
+        for (size_t i = r->end; i < end; i++) {
+            size += size_of(x, r->writes.at[i].step);
+        }
+        if (x->plan.copy.target_is_old || size > COMMAND_BYTES) {
+            r->singly = r->end == r->next;
+            r->end = r->singly ? end : r->end;
+            break;
+        }
+        r->end = end;
+    }
+    const struct inventory_item *required = NULL;
+    for (const struct copy_write *w = r->writes.at + r->next; w < r->writes.at + r->end; w++) {
+        const struct inventory_item *own = inventory_find(&x->plan.live.inventory, w->head->id);
+        if (r->singly && copy_step_needs_marker(w->step)) {
+            r->unmarked = w->step;
+        }
+        /* The versions of a key that is destroyed meanwhile must not return without its record. */
+        if (!r->singly && w->step->action == COPY_STORE && own != NULL && own != required &&
+            own->kind == STORED_KEY_STATE) {
+            required = own;
+            TRY(restore_commit_require(x, own->id));
+        }
+    }
+    return ERR_OK;
+}
+
+static void on_committed(struct restore *x, enum err e, uint64_t handle)
+{
+    if (x->reseal.unmarked != NULL) {
+        x->reseal.unmarked->marker = handle;
+        x->reseal.unmarked = NULL;
+    }
+    advance(x, e);
+}
+
+static enum err begin_marker(struct restore *x)
+{
+    struct restore_reseal *r = &x->reseal;
+    r->step = r->unmarked;
+    r->failed = 0;
+    buf_clear(&r->state);
+    TRY(key_state_mark_returning(buf_bytes(&r->step->value), &r->state));
+    return reseal_settings(x, r->step, buf_bytes(&r->state));
+}
+
+static enum err begin_step(struct restore *x, const struct copy_step *s)
+{
+    x->reseal.step = s;
+    copy_step_id(s, x->reseal.id);
+    if (s->action == COPY_MERGE) {
+        return reseal_record(x, s);
+    }
+    if (s->action == COPY_RESTRICT) {
+        return restrict_live(x, s);
+    }
+    struct plan_object *o = plan_object_of(&x->plan.backup, s->item);
+    REQUIRE(!o->awaited, ERR_DATA_INVALID);
+    x->reseal.failed = o->failed;
+    TRY(restore_take_blob(x, buf_bytes(&o->blob)));
+    if (stored_row(s->item->kind)->action[STORED_RESTORE] != STORED_DO_MERGE) {
+        buf_drop(&o->blob);
+    }
+    return reseal_step(x, s);
+}
+
+static enum err next_write(struct restore *x)
+{
+    struct restore_reseal *r = &x->reseal;
+    while (r->next < r->writes.count || !restore_commit_is_empty(x)) {
+        if (!restore_commit_is_empty(x) && (r->singly || r->next == r->end)) {
+            restore_commit(x, on_committed);
+            return ERR_OK;
+        }
+        if (r->next == r->loaded) {
+            load_next(x);
+            return ERR_OK;
+        }
+        if (r->next == r->end) {
+            TRY(begin_keys(x));
+        }
+        if (r->unmarked != NULL) {
+            return begin_marker(x);
+        }
+        const struct copy_step *s = r->writes.at[r->next++].step;
+        if (!copy_step_is_refused(s)) {
+            return begin_step(x, s);
         }
     }
     if (cluster_wait_visible(x->b->a->cluster, x->last_index, LIMIT_CALL_MS, on_visible, x) !=
@@ -414,6 +509,8 @@ static enum err next_record(struct restore *x)
     }
     return ERR_OK;
 }
+
+/* -- the passes -------------------------------------------------------------------------------- */
 
 static enum err next_row(struct restore *x)
 {
@@ -427,13 +524,14 @@ static enum err next_row(struct restore *x)
         if (item == NULL) {
             return ERR_DATA_INVALID;
         }
-        const struct copy_step *s = plan_object_of(&x->plan.backup, item)->step;
-        if (s == NULL || copy_step_is_refused(s) ||
-            (s->alias == NULL && x->reseal.pass != PASS_OBJECTS)) {
-            continue;
+        struct plan_object *o = plan_object_of(&x->plan.backup, item);
+        if (o->awaited) {
+            TRY(hold_row(x, row, o));
+        } else if (x->reseal.pass == PASS_TRY_COPIES && o->step != NULL && o->step->alias != NULL &&
+                   !copy_step_is_refused(o->step)) {
+            TRY(restore_load_row(x, row));
+            return reseal_step(x, o->step);
         }
-        TRY(restore_load_row(x, row));
-        return reseal_step(x, s);
     }
     restore_batch_ready(x);
     return ERR_OK;
@@ -444,8 +542,8 @@ static void advance(struct restore *x, enum err e)
     if (e == ERR_OK && x->reseal.pass == PASS_READ_LIVE) {
         e = backup_job_post(x->b, run_find_changed, on_changed, x);
     } else if (e == ERR_OK) {
-        if (x->reseal.pass == PASS_RECORDS) {
-            e = next_record(x);
+        if (x->reseal.pass == PASS_WRITE) {
+            e = next_write(x);
         } else {
             e = next_row(x);
         }
@@ -463,10 +561,6 @@ void restore_reseal_batch(struct restore *x)
 
 void restore_reseal_end(struct restore *x)
 {
-    x->reseal.pass++;
-    if (x->reseal.pass == PASS_OBJECTS) {
-        restore_rewind(x);
-    } else {
-        advance(x, ERR_OK);
-    }
+    x->reseal.pass = x->reseal.pass == PASS_READ_BACKUP ? PASS_READ_LIVE : PASS_WRITE;
+    advance(x, ERR_OK);
 }

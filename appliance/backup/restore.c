@@ -36,6 +36,8 @@ static void drop(struct restore *x)
     }
     buf_drop(&x->reseal.blob);
     buf_drop(&x->reseal.state);
+    copy_writes_drop(&x->reseal.writes);
+    free(x->reseal.commit);
     restore_plan_drop(&x->plan);
     free(x->batch);
     free(x->destroyed);

@@ -9,6 +9,8 @@
 #include "keyring/store/export.h"
 #include "keyring/store/rows.h"
 #include "proto/backup/conflict.h"
+#include "proto/stored/use_tombstone.h"
+#include "proto/stored/writes.h"
 
 struct Ringkeep__ClusterRow;
 struct Ringkeep__KeyringRow;
@@ -44,23 +46,31 @@ struct restore_consent {
     uint64_t handle[2]; /* core handles of the live keyring and of its copy */
 };
 
-/* The steps of RESTORE_KEYS, in order. Only the last two write. */
-enum restore_pass { PASS_READ_BACKUP, PASS_READ_LIVE, PASS_TRY_COPIES, PASS_OBJECTS, PASS_RECORDS };
+/* The steps of RESTORE_KEYS, in order. The last two alternate. */
+enum restore_pass { PASS_READ_BACKUP, PASS_READ_LIVE, PASS_TRY_COPIES, PASS_LOAD, PASS_WRITE };
 
 /* The state of passing objects through the core for resealing (reseal.c, copy.c). */
 struct restore_reseal {
     enum restore_pass pass;
     size_t at;              /* index of the current row in the batch */
     struct rows_key cursor; /* position of restore_next_live */
-    size_t step;            /* index of the plan's next step that may write a record */
+    struct copy_writes writes;
+    size_t next, end,
+        loaded;  /* in `writes`: the next; the end of its command; of the loaded blobs */
+    bool singly; /* each write up to `end` takes a command */
+    struct copy_step *unmarked;    /* the record whose marker must precede them, or NULL */
+    struct restore_commit *commit; /* owned */
     /* The current object. */
+    const struct copy_step *step;
+    struct restriction restriction; /* what its copy adopts */
+    uint8_t change[RESTRICTION_CHANGE_SIZE];
     uint8_t id[ID_SIZE];
     struct buf blob;
     uint64_t handle; /* handle of the live object that is read or replaced, or 0 */
     uint32_t failed;
     uint64_t restored;
     uint64_t revoked; /* KMIP states of a copy that got a revocation */
-    struct buf state; /* the current one of those */
+    struct buf state; /* the current one of those, or a marker */
     struct restore_conflict conflict;
 };
 
@@ -72,6 +82,7 @@ enum restore_omission {
     OMIT_UNCERTAIN, /* only the KRCO's login can tell whether it is a revoked credential */
     OMIT_KMIP,      /* a revoked KMIP object, whose state only the KRCO's login can change */
     OMIT_KMIP_STATE,
+    OMIT_DISABLED, /* since the backup; sealing that into the key takes the same login */
     OMIT_KINDS
 };
 
@@ -169,16 +180,33 @@ void restore_reseal_end(struct restore *x); /* ends a RESTORE_KEYS pass over the
 
 /* Loads the next live object from reseal.cursor and sets reseal.id. ERR_NOTFOUND at the end. */
 enum err restore_next_live(struct restore *x, struct Ringkeep__ObjectRow **out) MUST_USE;
-/* The live keyring's object with the key of this row. *out stays NULL if there is none. */
+/* The live keyring's object with this id. *out stays NULL if there is none. */
 enum err restore_find_live(const struct restore *x,
-                           const struct Ringkeep__RestoredRow *row,
+                           const uint8_t id[ID_SIZE],
                            struct Ringkeep__ObjectRow **out) MUST_USE;
 /* Makes this row the current object, with the backup's handle. */
 enum err restore_load_row(struct restore *x, const struct Ringkeep__RestoredRow *row) MUST_USE;
 /* Sends the current object to the core under the KRCO's login. */
 enum err restore_ask(struct restore *x, struct core_request q, core_reply_cb cb) MUST_USE;
 enum err restore_take_blob(struct restore *x, struct bytes blob) MUST_USE; /* as the current one */
+/* Has the current object adopt a sealed state, under one of the consent's handles. */
+enum err restore_restrict(struct restore *x,
+                          uint64_t handle,
+                          struct restriction state,
+                          core_reply_cb cb) MUST_USE;
 void restore_object_failed(struct restore *x, enum err e);
+
+/* -- commit.c ----------------------------------------------------------------------------- */
+enum err restore_commit_open(struct restore *x) MUST_USE;
+bool restore_commit_is_empty(const struct restore *x);
+/* Adds an object to the next command. It replaces the live one with reseal.handle, unless that is
+ * 0. */
+enum err restore_commit_add(struct restore *x, struct bytes blob) MUST_USE;
+/* Lets that command take effect only if this live object stays as it is. The id is borrowed. */
+enum err restore_commit_require(struct restore *x, const uint8_t id[ID_SIZE]) MUST_USE;
+/* Writes the command. If it had just one new object, cb receives its handle. */
+typedef void restore_committed_cb(struct restore *x, enum err e, uint64_t handle);
+void restore_commit(struct restore *x, restore_committed_cb *cb);
 
 /* -- copy.c ------------------------------------------------------------------------------- */
 void restore_copy_batch(struct restore *x);
@@ -201,6 +229,8 @@ bool restore_has_tombstone(const void *restore, const uint8_t object_id[ID_SIZE]
 /* How the object of this KMIP state was revoked since the backup. */
 enum kmip_revocation restore_revocation_of(const struct restore *x,
                                            const uint8_t state_id[ID_SIZE]);
+/* The flag of RESTRICTION_USE that this key got after the backup, or 0. */
+uint32_t restore_use_of(const struct restore *x, const uint8_t object_id[ID_SIZE]);
 /* Reads the stamp of the object's newest tombstone. Returns false if it has none. */
 bool restore_destroyed_at(const struct restore *x, const uint8_t object_id[ID_SIZE], uint64_t *out);
 

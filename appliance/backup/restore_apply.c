@@ -48,10 +48,17 @@ static bool keeps_object(struct restore *x, const struct backup_row *row)
         (x->kind == RESTORE_COPY && restore_copy_is_code(id, wire_bytes(object->blob)))) {
         return false;
     }
+    if (x->plan.copy.target_is_old && blob_mark(wire_bytes(object->blob)) != BLOB_UNMARKED) {
+        (void)snprintf(x->text, sizeof x->text,
+                       "nothing was restored because of key %s: " RESTRICTION_NEEDS_UPGRADE,
+                       hex_from(bytes_of(id, ID_SIZE), hex));
+        x->error = ERR_RELEASE;
+        return false;
+    }
     const enum restore_omission why =
         restore_omission_of(x, wire_bytes(object->blob), deleted_order_of(object));
-    if (x->omitted[why]++ < IDS_SHOWN &&
-        (why == OMIT_DESTROYED || why == OMIT_UNCERTAIN || why == OMIT_KMIP)) {
+    if (x->omitted[why]++ < IDS_SHOWN && (why == OMIT_DESTROYED || why == OMIT_UNCERTAIN ||
+                                          why == OMIT_KMIP || why == OMIT_DISABLED)) {
         restore_report_add(&x->omitted_ids, "left out %s", hex_from(bytes_of(id, ID_SIZE), hex));
     }
     if (why == OMIT_DESTROYED && blob_parse(wire_bytes(object->blob), &h) == ERR_OK &&
@@ -505,6 +512,13 @@ static void report_omissions(const struct restore *x, struct restore_report *r)
                            "with the KRCO password and --with-destroyed or --key): %llu",
                            (unsigned long long)x->omitted[OMIT_KMIP]);
     }
+    if (x->omitted[OMIT_DISABLED] > 0) {
+        restore_report_add(
+            r,
+            "keys that were disabled after the backup were not restored (to add them "
+            "as disabled, repeat with the KRCO password and --with-destroyed or --key): %llu",
+            (unsigned long long)x->omitted[OMIT_DISABLED]);
+    }
     if (x->reseal.revoked > 0) {
         restore_report_add(r, "KMIP objects that were revoked after the backup, and stay so: %llu",
                            (unsigned long long)x->reseal.revoked);
@@ -545,7 +559,8 @@ static void report_restored(struct restore *x, enum err e)
                     "the keyring already exists, or another keyring has this label: give --label");
     } else if (e != ERR_OK) {
         restore_end(x, e, NULL);
-    } else if (x->omitted[OMIT_KMIP] > 0) { /* stored data may still need these keys */
+    } else if (x->omitted[OMIT_KMIP] > 0 || x->omitted[OMIT_DISABLED] > 0) {
+        /* Stored data may still need these keys. */
         restore_end(x, ERR_CONFLICT, text);
     } else {
         restore_end(x, ERR_OK, text);
@@ -666,6 +681,7 @@ enum err restore_take_record(struct restore *x, struct bytes record)
 
 enum err restore_feed(struct restore *x, const char *label)
 {
+    x->plan.copy.target_is_old = cluster_version(x->b->a->cluster) < COMMAND_WITH_RESTRICTIONS;
     x->with_destroyed = admin_argument(x->request, "with_destroyed") != NULL;
     if (x->kind != RESTORE_COPY) {
         memcpy(x->source_id, x->keyring->keyring_id.data, ID_SIZE);

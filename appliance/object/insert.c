@@ -5,7 +5,10 @@
 #include "appliance/object/transfer.h"
 #include "appliance/request/create.h"
 #include "appliance/request/staging.h"
+#include "keyring/store/rows.h"
+#include "keyring/store/tombstones.h"
 #include "proto/key/container.h"
+#include "proto/stored/use_tombstone.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>
@@ -96,6 +99,42 @@ static enum err parse_objects(struct insertion *x,
     return ERR_OK;
 }
 
+struct keyring_view {
+    const struct store_view *view;
+    struct bytes id;
+};
+
+/* A tombstone that cannot be read counts, so that the key is refused. */
+static bool has_tombstone(const void *arg, const uint8_t id[ID_SIZE])
+{
+    const struct keyring_view *k = arg;
+    const struct rows_key key = rows_key_pair(k->id, bytes_of(id, ID_SIZE));
+    struct tombstone_index index;
+    return tombstones_find(k->view, rows_key_bytes(&key), &index) != ERR_OK || index.position != 0;
+}
+
+/* Refuses a sealed state that the cluster cannot store, and a blob that would bring a disabled key
+ * back with more use. A transaction gives such a key its state in a later step. */
+static enum err check_states(const struct request *r, const Ringkeep__NewObject *rows, size_t count)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    const bool has_states = cluster_version(r->a->cluster) >= COMMAND_WITH_RESTRICTIONS;
+    TRY(store_view_open(r->a->store, &view));
+    const struct keyring_view k = { view, bytes_of(r->session.keyring_id, ID_SIZE) };
+    for (size_t i = 0; i < count; i++) {
+        const struct rows_key key = rows_key_pair(k.id, wire_bytes(rows[i].object_id));
+        struct blob_header h;
+        TRY(blob_parse(wire_bytes(rows[i].blob), &h));
+        REQUIRE(has_states || h.mark == BLOB_UNMARKED, ERR_RELEASE);
+        if (r->type == FRAME_BLOB && r->transaction == 0 &&
+            use_tombstone_find(h.object_id, has_tombstone, &k) > h.use) {
+            REQUIRE(rows_exist(view, STORE_OBJECTS, rows_key_bytes(&key)) == ERR_OK,
+                    ERR_KEY_DISABLED);
+        }
+    }
+    return ERR_OK;
+}
+
 static enum err insert(struct request *r, const struct core_reply *core)
 {
     const Ringkeep__Transfer *request = r->message;
@@ -111,6 +150,7 @@ static enum err insert(struct request *r, const struct core_reply *core)
     if (request->write == NULL) {
         return ERR_PROHIBITED;
     }
+    TRY(check_states(r, rows, x->stored));
     const struct bytes ids = bytes_of(x->id, x->count * ID_SIZE);
     TRY(op_create_origin(r, request->write, &ids, 1, &x->origin));
     for (size_t i = 0; i < x->stored; i++) {

@@ -113,7 +113,7 @@
 #define LIMIT_HA_CHECKPOINT_READS 128u /* objects compared before a new checkpoint is stored */
 #define LIMIT_HA_GUARD_CACHE 256u      /* keys whose strictest members are remembered */
 #define LIMIT_HA_FAILED_LOGINS 3u      /* failed logins that a group may cause at one member */
-#define LIMIT_HA_BATCH 1024u           /* objects per cloning call */
+#define LIMIT_COPY_WRITES 256u         /* writes per transaction of a copy of many keys */
 #define LIMIT_HA_HANDLES 4194304u      /* objects that one process has seen in a group */
 
 /* Backups (docs/internals/formats.md 10) */

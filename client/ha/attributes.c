@@ -4,6 +4,7 @@
 #include "client/ha/group.h"
 #include "proto/key/change_times.h"
 #include "proto/key/pkcs11_numbers.h"
+#include "proto/key/restriction.h"
 #include "proto/key/template.h"
 
 /* Attributes that can change, and which value wins a conflict. */
@@ -55,7 +56,7 @@ static struct bytes value_of(struct bytes list, uint32_t type)
 
 uint64_t ha_attributes_digest(struct bytes attributes)
 {
-    struct bytes parts[RULES + 2];
+    struct bytes parts[RULES + 3];
     uint8_t hash[DIGEST_SIZE], sizes[RULES][4], fingerprint[STORED_FINGERPRINT];
     for (size_t i = 0; i < RULES; i++) {
         parts[i] = value_of(attributes, merge_rules[i].type);
@@ -64,7 +65,8 @@ uint64_t ha_attributes_digest(struct bytes attributes)
     stored_fingerprint(attributes, fingerprint);
     parts[RULES] = bytes_of(sizes, sizeof sizes);
     parts[RULES + 1] = bytes_of(fingerprint, sizeof fingerprint);
-    digest_sha256(parts, RULES + 2, hash);
+    parts[RULES + 2] = value_of(attributes, RESTRICTION_ATTRIBUTE);
+    digest_sha256(parts, RULES + 3, hash);
     return get_u64(hash);
 }
 
@@ -97,7 +99,15 @@ enum err ha_attributes_missed(const struct ha_copies *x,
                               bool *weaker)
 {
     const struct bytes own = buf_bytes(&x->of[index]);
-    *weaker = false;
+    const struct restriction state = restriction_of(own);
+    struct restriction merged = state;
+    for (unsigned i = 0; i < RINGKEEP_HA_MEMBERS; i++) {
+        merged = restriction_merge(merged, restriction_of(buf_bytes(&x->of[i])));
+    }
+    if (!restriction_equal(state, merged)) {
+        TRY(restriction_put(changes, merged));
+    }
+    *weaker = state.flags != merged.flags;
     for (size_t i = 0; i < RULES; i++) {
         const bool restricts = merge_rules[i].winner != LATER_WINS;
         const struct bytes winner =

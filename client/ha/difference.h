@@ -7,8 +7,8 @@
  * processes. It is valid only if the members' copies are equal.
  *
  *   Bytes    Checkpoint field, little-endian
- *   2        Format 1; 1 if a cluster of 0.4.0 destroyed objects, which makes `list` and
- *            `synchronize` read all objects
+ *   2        Format 1; bit 0 if a cluster of 0.4.0 destroyed objects, which makes `list` and
+ *            `synchronize` read all objects, and bit 1 always, from 0.7.0 on
  *   10 x 32  Recovery epoch, u64 index, u64 version of the keyring's record
  *   28 each  Object id; u16 member masks: object, tombstone, forged tombstone, behind, unusable;
  *            0 object, 1 record, 2 key settings; flags from bit 0: destroyed, differs, conflict

@@ -5,14 +5,13 @@
 #include <stdlib.h>
 
 #include "client/named/revocation.h"
-#include "client/ringkeep_blobs.h"
+#include "client/named/restrict.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 #include "proto/stored/key_state.h"
 #include "proto/stored/kmip_state.h"
 
-/* Returns the bit of the member to copy from: the first up-to-date holder, or else the first. */
-static unsigned source_of(const struct ha_sync *s, const struct ha_difference *r)
+unsigned ha_sync_source(const struct ha_sync *s, const struct ha_difference *r)
 {
     const unsigned holders = r->at[HA_OBJECT] & s->present;
     return ha_first_of((holders & ~(unsigned)r->behind) != 0 ? holders & ~(unsigned)r->behind
@@ -71,7 +70,7 @@ static enum err update_record(struct ha_sync *s, const struct ha_member *m, stru
         }
         return (enum err)ringkeep_record_delete(m->client, m->id, &own);
     }
-    TRY(ha_record_read(&s->group->member[__builtin_ctz(source_of(s, &r))], &other, 0, &value));
+    TRY(ha_record_read(&s->group->member[__builtin_ctz(ha_sync_source(s, &r))], &other, 0, &value));
     REQUIRE(other.revision != 0, ERR_NOTFOUND);
     TRY((enum err)ringkeep_record_put(m->client, m->id, &own, value.data, value.size));
     s->report->changed++;
@@ -167,6 +166,25 @@ static enum err apply_tombstone(struct ha_sync *s, const struct ha_difference *r
     return ERR_OK;
 }
 
+/* Takes the sealed state out of the changes, because only its own operation can set it. */
+static enum err adopt_restriction(struct ha_sync *s,
+                                  const struct ha_member *m,
+                                  const uint8_t *id,
+                                  struct buf *changes)
+{
+    const struct restriction_change change = { .state = restriction_of(buf_bytes(changes)) };
+    if (!restriction_is_set(change.state)) {
+        return ERR_OK;
+    }
+    const enum err e = client_restrict(m->client, m->id, id, &change);
+    if (e != ERR_OK) {
+        s->unsafe |= m->bit;
+        return e;
+    }
+    s->report->changed++;
+    return template_remove(changes, RESTRICTION_ATTRIBUTE);
+}
+
 static enum err reconcile(struct ha_sync *s,
                           const struct ha_member *m,
                           const struct ha_difference *r)
@@ -181,6 +199,7 @@ static enum err reconcile(struct ha_sync *s,
     if (assigned) {
         TRY(template_remove(&changes, CKA_RINGKEEP_ASSIGNED));
     }
+    TRY(adopt_restriction(s, m, r->id, &changes));
     if (changes.size > 0) {
         const enum err e = (enum err)ringkeep_set_attributes(m->client, m->id, r->id, changes.data,
                                                              changes.size, NULL, NULL);
@@ -263,66 +282,6 @@ static enum err update_copies(struct ha_sync *s, struct ha_member *m)
     return ERR_OK;
 }
 
-/* -- copies that a member lacks -- */
-
-/* Clones a batch to m. A refused batch is halved until the refused object is isolated. */
-static enum err clone_batch(struct ha_sync *s,
-                            const struct ha_member *source,
-                            struct ha_member *m,
-                            size_t count)
-{
-    const struct ringkeep_keyring from = { source->client, source->id }, to = { m->client, m->id };
-    for (size_t at = 0, step = count; at < count;) {
-        if (step >= count - at) {
-            step = count - at;
-        }
-        const enum err e = (enum err)ringkeep_clone(&from, &to, s->batch + at, step, NULL, NULL);
-        if (e == ERR_OK) {
-            s->report->copied += step;
-            at += step;
-            step *= 2;
-            continue;
-        }
-        if (step > 1 && !ha_failed(s->group, m, e)) {
-            step /= 2;
-            continue;
-        }
-        TRY(ha_refuse_object(s, m, source, s->batch[at++].object_id, e));
-    }
-    return ERR_OK;
-}
-
-static enum err fill_from(struct ha_sync *s,
-                          const struct ha_member *source,
-                          struct ha_member *m,
-                          bool records)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < ha_row_count(&s->found); i++) {
-        const struct ha_difference *r = &ha_rows(&s->found)[i];
-        if ((r->flags & (HA_DESTROYED | HA_HANDLED)) == 0 && r->at[HA_FORGED] == 0 &&
-            r->kind != STORED_KEY_STATE && stored_is_record(r->kind) == records &&
-            (r->at[HA_OBJECT] & m->bit) == 0 && source_of(s, r) == source->bit) {
-            s->batch[count++].object_id = r->id;
-        }
-        if (count == LIMIT_HA_BATCH) {
-            TRY(clone_batch(s, source, m, count));
-        }
-        count %= LIMIT_HA_BATCH;
-    }
-    return clone_batch(s, source, m, count);
-}
-
-/* Clones what m lacks. Records follow the objects, because they may refer to them. */
-static enum err fill_member(struct ha_sync *s, struct ha_member *m)
-{
-    HA_EACH_OF (s->group, s->present, source) {
-        TRY(fill_from(s, source, m, false));
-        TRY(fill_from(s, source, m, true));
-    }
-    return ERR_OK;
-}
-
 /* -- the synchronization steps -- */
 
 static enum err read_markers(struct ha_sync *s, struct ha_member *m)
@@ -390,7 +349,7 @@ static enum err run(struct ha_sync *s)
         TRY(destroy_copies(s));
         TRY(ha_sync_keys(s));
         TRY(each_present(s, update_copies));
-        TRY(each_present(s, fill_member));
+        TRY(each_present(s, ha_sync_fill));
         TRY(second_pass(s));
     }
     TRY(each_present(s, ha_sync_masking_key));

@@ -15,8 +15,13 @@ struct ha_sync {
     struct ha_baseline first;    /* in the second pass, what the first one found */
     struct ha_baseline prunable; /* the tombstones from before the comparison */
     struct ha_markers markers[RINGKEEP_HA_MEMBERS];
-    struct ringkeep_key batch[LIMIT_HA_BATCH];
 };
+
+/* Returns the bit of the member to copy from: the first up-to-date holder, or else the first. */
+unsigned ha_sync_source(const struct ha_sync *s, const struct ha_difference *r);
+
+/* -- sync_fill.c -- */
+enum err ha_sync_fill(struct ha_sync *s, struct ha_member *m) MUST_USE;
 
 /* refusal.c: both report that m refused an item, and return an error only for an outage. */
 enum err ha_refuse_object(struct ha_sync *s,

@@ -240,7 +240,27 @@ static enum err judge_key(struct ha_group *g,
     return ERR_OK;
 }
 
-enum err ha_verdict(struct ha_group *g, unsigned present, struct ha_difference *r)
+/* The record of a named key has a sealed state too, which its next version inherits. */
+static enum err judge_key_restriction(struct ha_group *g, unsigned present, struct ha_difference *r)
+{
+    HA_COPIES_SCOPED x = { 0 };
+    struct ha_difference as_object = *r;
+    struct restriction merged = { 0 };
+    as_object.kind = STORED_DATA;
+    TRY(ha_copies_read(g, present, &as_object, &x));
+    HA_EACH_OF (g, x.holders, m) {
+        merged = restriction_merge(merged, restriction_of(copy_of(&x, m->bit)));
+    }
+    HA_EACH_OF (g, x.holders, m) {
+        if (restriction_is_behind(restriction_of(copy_of(&x, m->bit)), merged)) {
+            r->flags |= HA_DIFFERS;
+            r->behind |= (uint16_t)m->bit;
+        }
+    }
+    return ERR_OK;
+}
+
+static enum err judge(struct ha_group *g, unsigned present, struct ha_difference *r)
 {
     HA_COPIES_SCOPED x = { 0 };
     const unsigned holders = r->at[HA_OBJECT] & present;
@@ -272,4 +292,15 @@ enum err ha_verdict(struct ha_group *g, unsigned present, struct ha_difference *
         return ERR_OK;
     }
     return judge_object(g, &x, r);
+}
+
+enum err ha_verdict(struct ha_group *g, unsigned present, struct ha_difference *r)
+{
+    const bool attributes_differ = (r->flags & HA_DIFFERS) != 0;
+    TRY(judge(g, present, r));
+    if (attributes_differ && r->kind == STORED_KEY_STATE &&
+        (r->flags & (HA_DESTROYED | HA_CONFLICT)) == 0) {
+        return judge_key_restriction(g, present, r);
+    }
+    return ERR_OK;
 }

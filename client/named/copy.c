@@ -1,17 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Carries out the plan of a copy (proto/stored/plan.h). Objects are stored before the records that
- * refer to them, so an interrupted run leaves every key usable. */
+/* Plans a copy (proto/stored/plan.h), has it written, and plans again after a conflict. */
 #include "client/named/copy.h"
 
-#include <stdlib.h>
 #include <sys/param.h>
 
 #include "base/limits.h"
 #include "base/random.h"
+#include "client/base/text.h"
 #include "client/named/target.h"
-#include "client/transfer.h"
-#include "proto/key/pkcs11_numbers.h"
-#include "proto/key/template.h"
+#include "client/transaction.h"
+#include "proto/transaction.h"
 
 #define ATTEMPTS 8u /* plans of one copy, while other writers change the target's records */
 
@@ -37,6 +35,11 @@ static void report(struct named_copy *x, const struct copy_plan *p)
         if (s->action == COPY_REPORT ||
             (s->revocation != REVOKED_NEVER && !copy_step_is_refused(s))) {
             named_report_step(x, s);
+        } else if (copy_step_stays_disabled(s)) {
+            named_report(x, false,
+                         "key '%.255s' was %s in the target, and stays so; see --state of "
+                         "'ringkeep key config'",
+                         s->item->name, restriction_use_name(s->restriction.flags));
         }
     }
 }
@@ -86,201 +89,42 @@ enum err named_send_unguarded(struct named_copy *x,
     return ERR_OK;
 }
 
-/* -- objects -- */
-
-/* Steps that go into the target together. */
-struct batch {
-    struct buf steps; /* of struct copy_step, which do not own their values */
-    struct buf items, renames;
-};
-static void batch_drop(struct batch *b)
+enum err named_marker_put(const struct record_store *s,
+                          struct ringkeep_record *record,
+                          struct bytes value)
 {
-    buf_drop(&b->steps);
-    buf_drop(&b->items);
-    buf_drop(&b->renames);
-}
-#define BATCH_SCOPED __attribute__((cleanup(batch_drop))) struct batch
-
-static enum err batch_add(struct batch *b, const struct copy_step *s)
-{
-    return buf_append(&b->steps, bytes_of(s, sizeof *s), sizeof *s * LIMIT_OBJECTS_PER_KEYRING);
+    BUF_SCOPED marked = { 0 };
+    TRY(key_state_mark_returning(value, &marked));
+    return (enum err)ringkeep_record_put(s->client, s->keyring_id, record, marked.data,
+                                         marked.size);
 }
 
-static int by_item(const void *a, const void *b)
+static enum err note_staging(void *arg)
 {
-    const struct copy_step *x = a, *y = b;
-    return (x->item > y->item) - (x->item < y->item);
+    return transaction_is_staging(arg) ? ERR_OK : ERR_RELEASE;
 }
 
-static enum err clone_items(struct named_copy *x,
-                            struct inventory_item *const *items,
-                            const struct key_rename *renames,
-                            size_t count)
+enum err named_check_restrictions(struct record_store s)
 {
-    BUF_SCOPED keys = { 0 };
-    const struct ringkeep_keyring from = { x->from.client, x->from.keyring_id },
-                                  to = { x->to.client, x->to.keyring_id };
-    for (size_t i = 0; i < count; i++) {
-        const struct ringkeep_key key = { .object_id = items[i]->id };
-        TRY(buf_append(&keys, bytes_of(&key, sizeof key), count * sizeof key));
+    _Static_assert(COMMAND_WITH_RESTRICTIONS == COMMAND_WITH_TRANSACTIONS, "one implies the other");
+    const enum err e =
+        transaction_run(&(struct transaction){ .store = s, .build = note_staging, .arg = &s });
+    if (e == ERR_RELEASE) {
+        client_text_set(RESTRICTION_NEEDS_UPGRADE);
     }
-    if (renames != NULL) {
-        return client_clone_renamed(&from, &to, (const void *)keys.data, renames, count);
-    }
-    return (enum err)ringkeep_clone(&from, &to, (const void *)keys.data, count, x->stored, x->arg);
+    return e;
 }
 
-static enum err batch_send(struct named_copy *x, struct batch *b)
+/* Objects have handles only once their transaction has taken effect. */
+static enum err list_stored(const struct named_copy *x, const struct copy_plan *p)
 {
-    struct copy_step *steps = (void *)b->steps.data;
-    const size_t count = b->steps.size / sizeof *steps;
-    if (count == 0) {
-        return ERR_OK;
-    }
-    qsort(steps, count, sizeof *steps, by_item);
-    for (size_t i = 0; i < count; i++) {
-        struct key_rename rename;
-        TRY(buf_append(&b->items, bytes_of((const void *)&steps[i].item, sizeof(void *)),
-                       count * sizeof(void *)));
-        if (steps[i].action != COPY_RENAME) {
-            continue;
-        }
-        copy_step_rename(&steps[i], &rename);
-        TRY(buf_append(&b->renames, bytes_of(&rename, sizeof rename), count * sizeof rename));
-    }
-    if (x->carry != NULL) {
-        return x->carry(x, (const void *)b->items.data, (const void *)b->renames.data, count);
-    }
-    return clone_items(x, (const void *)b->items.data, (const void *)b->renames.data, count);
-}
-
-static enum err clone_batch(void *arg,
-                            const struct ringkeep_key *objects,
-                            size_t count,
-                            size_t *sent)
-{
-    const struct named_copy *x = arg;
-    const struct ringkeep_keyring from = { x->from.client, x->from.keyring_id },
-                                  to = { x->to.client, x->to.keyring_id };
-    TRY((enum err)ringkeep_clone(&from, &to, objects, count, NULL, NULL));
-    *sent = count;
-    return ERR_OK;
-}
-
-/* With `again`, the objects that the target has are not sent a second time. */
-static enum err store_objects(struct named_copy *x, struct copy_plan *p, bool again)
-{
-    BATCH_SCOPED b = { 0 };
-    BUF_SCOPED ids = { 0 };
     COPY_EACH_STEP (p, s) {
-        if (s->action != COPY_STORE || (again && s->own != NULL)) {
-            continue;
+        uint8_t id[ID_SIZE];
+        if ((s->action == COPY_STORE || s->action == COPY_RENAME) && !copy_step_is_refused(s)) {
+            copy_step_id(s, id);
+            TRY((enum err)ringkeep_find_object(x->to.client, x->to.keyring_id, id, x->stored,
+                                               x->arg));
         }
-        TRY(batch_add(&b, s));
-        TRY(buf_append(&ids, bytes_of(s->item->id, ID_SIZE), p->source->count * ID_SIZE));
-    }
-    const enum err e = batch_send(x, &b);
-    if (e == ERR_KEY_GUARDED && x->carry == NULL &&
-        (x->lists_target || x->operation == STORED_SYNCHRONIZE)) {
-        TRY(named_send_unguarded(x, p->source, buf_bytes(&ids), clone_batch, x));
-    } else {
-        TRY(e);
-    }
-    COPY_EACH_STEP (p, s) {
-        if (s->action == COPY_STORE && !named_is_selected(s->item)) {
-            p->objects--;
-        } else if (s->action == COPY_STORE && s->own == NULL) {
-            x->added++;
-        }
-    }
-    return ERR_OK;
-}
-
-/* Sends the RENAME steps of one alias, which follow each other from *s on, and skips them. */
-static enum err rename_objects(struct named_copy *x,
-                               const struct copy_step **s,
-                               const struct copy_step *end)
-{
-    BATCH_SCOPED b = { 0 };
-    struct copy_alias *alias = (*s)->alias;
-    for (; *s < end && (*s)->action == COPY_RENAME && (*s)->alias == alias; (*s)++) {
-        TRY(batch_add(&b, *s));
-    }
-    const enum err e = batch_send(x, &b);
-    if (e == ERR_EXISTS || e == ERR_KEY_GUARDED || e == ERR_PROHIBITED || e == ERR_POLICY ||
-        e == ERR_RELEASE) {
-        alias->refusal = e;
-        return ERR_OK;
-    }
-    TRY(e);
-    x->added += b.steps.size / sizeof **s;
-    return ERR_OK;
-}
-
-/* The label is a convenience, so a keyring that forbids changes keeps the one it has. */
-static enum err relabel(const struct named_copy *x, const struct copy_step *s)
-{
-    BUF_SCOPED list = { 0 };
-    struct key_rename rename;
-    copy_step_rename(s, &rename);
-    TRY(template_put(&list, CKA_LABEL, bytes_of_text(rename.label)));
-    const enum err e = (enum err)ringkeep_set_attributes(x->to.client, x->to.keyring_id, s->own->id,
-                                                         list.data, list.size, NULL, NULL);
-    REQUIRE(e == ERR_OK || err_class_of(e) == ERR_CLASS_CALLER, e);
-    return ERR_OK;
-}
-
-/* -- records -- */
-
-/* ERR_CONFLICT if the record has changed since it was planned. */
-static enum err write_record(struct named_copy *x, const struct copy_step *s)
-{
-    char name[STORED_NAME_MAX + 1];
-    struct ringkeep_record record = { s->item->space, name, s->own != NULL ? s->own->revision : 0 };
-    copy_step_name(s, name);
-    TRY((enum err)ringkeep_record_put(x->to.client, x->to.keyring_id, &record, s->value.data,
-                                      s->value.size));
-    if (s->own == NULL) {
-        x->added++;
-    }
-    if (s->own != NULL) {
-        x->changed++;
-    }
-    return ERR_OK;
-}
-
-/* -- all steps -- */
-
-/* Carries out what follows the STORE steps, and advances *next. */
-static enum err take_step(struct named_copy *x,
-                          const struct copy_step **next,
-                          const struct copy_step *end)
-{
-    const struct copy_step *s = *next;
-    const bool wanted = !copy_step_is_refused(s);
-    if (wanted && s->action == COPY_RENAME) {
-        return rename_objects(x, next, end);
-    }
-    (*next)++;
-    if (wanted && s->action == COPY_MERGE) {
-        return write_record(x, s);
-    }
-    if (wanted && s->action == COPY_RELABEL) {
-        return relabel(x, s);
-    }
-    return ERR_OK;
-}
-
-static enum err carry_out(struct named_copy *x, struct copy_plan *p, bool again)
-{
-    const struct copy_step *s = (const void *)p->steps.data;
-    const struct copy_step *end = NULL;
-    if (s != NULL) {
-        end = s + p->steps.size / sizeof *s;
-    }
-    TRY(store_objects(x, p, again));
-    while (s != end) {
-        TRY(take_step(x, &s, end));
     }
     return ERR_OK;
 }
@@ -292,7 +136,10 @@ static enum err attempt(struct named_copy *x, struct inventory *v, bool again)
     mark_selection(x, v);
     random_fill(random_system(), x->challenge, sizeof x->challenge);
     TRY(named_plan(x, &p));
-    TRY(carry_out(x, &p, again));
+    TRY(named_write_plan(x, &p, again));
+    if (x->stored != NULL) {
+        TRY(list_stored(x, &p));
+    }
     report(x, &p);
     x->objects += p.objects;
     x->joined = x->joined || p.joins;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Copies keys into a keyring, from another keyring, a blob or an archive, as proto/stored/plan.h
- * decides. It destroys nothing, and repeating it is harmless. */
+ * decides. Each key appears whole. It destroys nothing, and repeating it is harmless. */
 #ifndef RINGKEEP_CLIENT_NAMED_COPY_H
 #define RINGKEEP_CLIENT_NAMED_COPY_H
 
@@ -18,7 +18,7 @@ struct named_copy {
     ringkeep_object_cb stored;
     void (*progress)(void *arg, size_t objects);
     void *arg;
-    /* If set, stores items in place of cloning. They are sorted by address; renames may be NULL. */
+    /* If set, stores items in place of cloning. renames may be NULL. */
     enum err (*carry)(struct named_copy *x,
                       struct inventory_item *const *items,
                       const struct key_rename *renames,
@@ -49,6 +49,8 @@ enum err named_send_unguarded(struct named_copy *x,
                               struct bytes ids,
                               named_send_cb send,
                               void *arg) MUST_USE;
+/* ERR_RELEASE, with advice, if the keyring's cluster stores no sealed states. Writes nothing. */
+enum err named_check_restrictions(struct record_store s) MUST_USE;
 /* Copies the selected items. A conflict is reported and counted in x->problems, not returned. */
 enum err named_copy(struct named_copy *x, struct inventory *v) MUST_USE;
 

@@ -29,6 +29,7 @@ static enum err take_page(const Ringkeep__Reply *reply, uint64_t *first, struct 
         const Ringkeep__DeletedInfo *info = reply->deleted[i];
         const struct deleted_object o = { .handle = info->handle,
                                           .number = info->number,
+                                          .together = info->together,
                                           .deleted_s = info->deleted_s,
                                           .until_s = info->until_s };
         REQUIRE(o.number >= *first && o.number < UINT64_MAX, ERR_PROTOCOL);

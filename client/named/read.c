@@ -26,8 +26,12 @@ bool named_is_usable(const struct named_key *k)
 enum err named_check_not_returning(const struct named_key *k)
 {
     if (named_has(&k->shown, KEY_RETURNING) && !k->deleting) {
+        uint8_t id[ID_SIZE];
+        char hex[2 * ID_SIZE + 1];
+        stored_record_id(bytes_of_text(RECORD_SPACE_KEYS), bytes_of_text(k->shown.name), id);
         client_text_set("a key with this name is being undeleted, copied or restored; if that was "
-                        "interrupted, repeat the command");
+                        "interrupted, repeat the command, or give it up by destroying object %s",
+                        hex_from(bytes_of(id, ID_SIZE), hex));
         return ERR_WRONG_STATE;
     }
     return ERR_OK;
@@ -109,19 +113,26 @@ static bool take_public(void *arg, const struct ringkeep_object *o)
     return true;
 }
 
+static enum err find_label(const struct record_store *s,
+                           struct bytes label,
+                           ringkeep_object_cb cb,
+                           void *arg)
+{
+    BUF_SCOPED list = { 0 };
+    TRY(template_put(&list, CKA_LABEL, label));
+    /* This is as current as the read of the key's record, unless a group chooses again. */
+    const struct ringkeep_filter filter = { .attributes = list.data,
+                                            .attributes_size = list.size,
+                                            .local = !client_is_virtual(s->client, s->keyring_id) };
+    return (enum err)ringkeep_find_filtered(s->client, s->keyring_id, &filter, cb, arg);
+}
+
 /* Calls cb for objects with the key's label, also with the NUL that C applications often store. */
 static enum err each_labeled(const struct record_store *s, ringkeep_object_cb cb, struct labeled *l)
 {
-    BUF_SCOPED list = { 0 };
     const char *name = l->k->shown.name;
     for (size_t zero = 0; zero < 2; zero++) {
-        TRY(template_put(&list, CKA_LABEL, bytes_of(name, strlen(name) + zero)));
-        /* This is as current as the read of the key's record, unless a group chooses again. */
-        const struct ringkeep_filter filter = { .attributes = list.data,
-                                                .attributes_size = list.size,
-                                                .local =
-                                                    !client_is_virtual(s->client, s->keyring_id) };
-        TRY((enum err)ringkeep_find_filtered(s->client, s->keyring_id, &filter, cb, l));
+        TRY(find_label(s, bytes_of(name, strlen(name) + zero), cb, l));
     }
     return l->error;
 }
@@ -152,6 +163,25 @@ static enum err load_labeled(const struct record_store *s, struct named_key *k)
     return ERR_OK;
 }
 
+/* Only a rotation gives a key its own object id as CKA_ID, and a label with a version. */
+static bool take_version(void *found, const struct ringkeep_object *o)
+{
+    struct bytes id;
+    if (is_key(o) &&
+        template_get(bytes_of(o->attributes, o->attributes_size), CKA_ID, &id) == ERR_OK &&
+        bytes_equal(id, bytes_of(o->object_id, ID_SIZE))) {
+        *(bool *)found = true;
+    }
+    return true;
+}
+
+static enum err find_second_version(const struct record_store *s, const char *name, bool *found)
+{
+    char label[KEY_LABEL_SIZE];
+    key_part_label(name, 2, KEY_PART_KEY, label);
+    return find_label(s, bytes_of_text(label), take_version, found);
+}
+
 /* -- named keys ------------------------------------------------------------------------------ */
 
 static enum err load_record(const struct record_store *s,
@@ -180,9 +210,16 @@ enum err named_load(const struct record_store *s,
     if (e != ERR_NOTFOUND) {
         return e;
     }
+    bool rotated = false;
     TRY(load_labeled(s, k));
+    TRY(find_second_version(s, name, &rotated));
     /* The label may belong to a named key that was created just now. */
     e = load_record(s, name, RECORD_LOCAL, k);
+    if (e == ERR_NOTFOUND && rotated) { /* the missing record may have retired version 1 */
+        client_text_set("the key has several versions, but its settings are missing: undelete, "
+                        "copy or restore the key again, or use a version by its object id");
+        return ERR_WRONG_STATE;
+    }
     if (e == ERR_NOTFOUND) {
         return ERR_OK;
     }

@@ -46,6 +46,7 @@ static enum err unpack(const struct sealed *s, const struct client_unpacking *ho
         client_transfer_writes(&t);
     }
     client_transfer_choose(&t, how->choices);
+    t.planned = how->planned;
     TRY(client_transfer_run(&t));
     ringkeep_object_cb cb = how->cb;
     return client_transfer_deliver(&t, h.count, &cb, how->arg);
@@ -111,13 +112,12 @@ static enum err carry(struct named_copy *x,
         if (++chosen < batch && i + 1 < count && items[i + 1]->tag >> OFFSET_SHIFT == s->offset) {
             continue;
         }
-        TRY(unpack(s, &(struct client_unpacking){
-                          .choices = buf_bytes(&choices), .cb = x->stored, .arg = x->arg }));
+        TRY(unpack(s, &(struct client_unpacking){ .planned = true,
+                                                  .choices = buf_bytes(&choices),
+                                                  .cb = x->stored,
+                                                  .arg = x->arg }));
         buf_clear(&choices);
         chosen = 0;
-        if (x->progress != NULL && renames == NULL) {
-            x->progress(x->arg, i + 1);
-        }
     }
     return ERR_OK;
 }

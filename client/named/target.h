@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads from the two sides of a copy what its plan needs to know (proto/stored/plan.h). */
+/* The parts of a copy, which supply and carry out its plan (proto/stored/plan.h). */
 #ifndef RINGKEEP_CLIENT_NAMED_TARGET_H
 #define RINGKEEP_CLIENT_NAMED_TARGET_H
 
@@ -9,6 +9,16 @@
 /* -- target.c -- */
 /* Fills the plan's empty target inventory as far as needed, and makes the plan. */
 enum err named_plan(struct named_copy *x, struct copy_plan *p) MUST_USE;
+
+/* -- copy.c -- */
+/* Stores the marker for a named key that will have this record, and arrives in single writes. */
+enum err named_marker_put(const struct record_store *s,
+                          struct ringkeep_record *record,
+                          struct bytes value) MUST_USE;
+
+/* -- copy_write.c -- */
+/* With `again`, it leaves out the objects that the target has. ERR_CONFLICT: plan again. */
+enum err named_write_plan(struct named_copy *x, struct copy_plan *p, bool again) MUST_USE;
 
 /* -- proof.c -- */
 /* Has the cores apply both keys to x->challenge, and sets each item's proof from the result, which

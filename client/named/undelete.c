@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Selects a deleted key, checks it against the live ones, and orders the writes. */
+/* Selects a deleted key, and checks it against the live ones. */
 #include "client/named/undelete.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -140,7 +141,11 @@ static enum err check_id(const struct undeletion *u, const struct inventory_item
                         hex_from(bytes_of(item->id, ID_SIZE), hex));
         return ERR_EXISTS;
     }
-    deleted_of(&u->set, item)->selected = false;
+    struct deleted_object *o = deleted_of(&u->set, item);
+    o->selected = false;
+    o->is_back = true;
+    o->has_newer_state =
+        restriction_is_behind(restriction_of(buf_bytes(&attributes)), item->restriction);
     if (item->kind == STORED_KMIP_NAME || item->kind == STORED_KMIP_PUBLIC_NAME) {
         u->warn(u->arg,
                 "a KMIP name of this key was taken meanwhile: use the key's Unique Identifier");
@@ -262,7 +267,52 @@ static enum err check_certificate(const struct undeletion *u, const char *name)
     return ERR_EXISTS;
 }
 
-static enum err check_named(const struct undeletion *u)
+/* Sets u->revision if an interrupted undeletion has left this key's marker, or had just replaced
+ * that with the finished record. */
+static enum err find_marker(struct undeletion *u, struct key_state deleted)
+{
+    BUF_SCOPED finished = { 0 };
+    struct ringkeep_record record = { RECORD_SPACE_KEYS, u->name, 0 };
+    struct key_state live;
+    (void)snprintf(u->name, sizeof u->name, "%s", u->label != NULL ? u->label : u->head->name);
+    u->revision = 0;
+    const enum err e = (enum err)ringkeep_record_get(u->store.client, u->store.keyring_id, &record,
+                                                     0, (struct ringkeep_data *)&u->state);
+    REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
+    if (e != ERR_OK || key_state_decode(buf_bytes(&u->state), &live) != ERR_OK ||
+        !id_equal(live.instance, deleted.instance) || live.latest != deleted.latest) {
+        return ERR_OK;
+    }
+    deleted.flags &= ~(unsigned)KEY_DELETING;
+    TRY(key_state_encode(&deleted, &finished));
+    bool is_finished = bytes_equal(buf_bytes(&finished), buf_bytes(&u->state));
+    for (const struct inventory_item *item = u->head->next; item != NULL; item = item->next) {
+        is_finished = is_finished && !deleted_of(&u->set, item)->selected;
+    }
+    if (is_finished || (live.flags & (KEY_RETURNING | KEY_DELETING)) == KEY_RETURNING) {
+        u->revision = record.revision;
+    }
+    return ERR_OK;
+}
+
+/* Versions that return to a live key are bound by its minimum version and its sealed state. */
+static enum err check_versions(struct undeletion *u)
+{
+    BUF_SCOPED attributes = { 0 };
+    struct ringkeep_object record;
+    struct key_state k;
+    uint8_t id[ID_SIZE];
+    TRY(key_state_decode(buf_bytes(&u->state), &k));
+    if (u->first_version < k.min_decryption) {
+        u->warn(u->arg, "to use these versions, lower --min-decryption with 'ringkeep key config'");
+    }
+    stored_record_id(bytes_of_text(RECORD_SPACE_KEYS), bytes_of_text(u->name), id);
+    TRY(record_find(&u->store, id, 0, &attributes, &record));
+    u->restriction = restriction_of(buf_bytes(&attributes));
+    return ERR_OK;
+}
+
+static enum err check_named(struct undeletion *u)
 {
     BUF_SCOPED attributes = { 0 };
     bool returns[KEY_VERSIONS_MAX] = { false };
@@ -272,7 +322,10 @@ static enum err check_named(const struct undeletion *u)
     uint32_t missing = 0;
     TRY(key_state_decode(buf_bytes(&u->head->value), &k));
     (void)key_part_id(&k, 1, KEY_PART_KEY, id);
-    TRY(check_label(u, id));
+    TRY(find_marker(u, k));
+    if (u->revision == 0) {
+        TRY(check_label(u, id));
+    }
     const uint32_t first = MAX(k.oldest, k.min_available);
     for (const struct inventory_item *item = u->head; item != NULL; item = item->next) {
         if (item->part == KEY_PART_KEY && item->version >= first && item->version <= k.latest) {
@@ -298,10 +351,9 @@ static enum err check_named(const struct undeletion *u)
 
 /* -- new names -- */
 
-/* The template that gives one part of the key its new label and id. Other labels stay. */
-static enum err changes_of(const struct undeletion *u,
-                           const struct inventory_item *item,
-                           struct buf *out)
+enum err undeletion_changes(const struct undeletion *u,
+                            const struct inventory_item *item,
+                            struct buf *out)
 {
     const struct key_label own = key_label_parse(bytes_of_text(item->name));
     char label[KEY_LABEL_SIZE];
@@ -345,7 +397,7 @@ static enum err check_new_names(const struct undeletion *u)
         BUF_SCOPED changes = { 0 };
         const struct deleted_object *o = deleted_of(&u->set, item);
         struct client_guard guard;
-        TRY(changes_of(u, item, &changes));
+        TRY(undeletion_changes(u, item, &changes));
         (void)client_guard_of(&guards, item->id, buf_bytes(&o->attributes), &guard);
         if (o->selected && changes.size > 0 && item->kind != STORED_KEY_STATE &&
             (o->fixed || guard.need > 0)) {
@@ -375,7 +427,9 @@ enum err undeletion_plan(struct undeletion *u, const char *name)
     }
     if (u->head->kind == STORED_KEY_STATE) {
         TRY(check_named(u));
-    } else if (inventory_is_key(u->head) && u->first_version == 0) {
+    } else if (u->first_version != 0) {
+        TRY(check_versions(u));
+    } else if (inventory_is_key(u->head)) {
         TRY(check_ordinary(u));
     } else if (u->head->kind == STORED_CERTIFICATE) {
         TRY(check_certificate(u, name));
@@ -387,8 +441,6 @@ enum err undeletion_plan(struct undeletion *u, const char *name)
     }
     return ERR_OK;
 }
-
-/* -- writing -- */
 
 enum err undeletion_approve(struct undeletion *u)
 {
@@ -409,88 +461,4 @@ enum err undeletion_approve(struct undeletion *u)
         return ERR_OK;
     }
     return client_grant_begin(&u->grant, u->store.client, u->store.keyring_id, &intent);
-}
-
-/* Withdraws the live key's trim or deletion. Its minimum decryption version stays. */
-static enum err readmit_versions(const struct undeletion *u)
-{
-    static const uint8_t unknown[sizeof(uint64_t)];
-    BUF_SCOPED created = { 0 };
-    BUF_SCOPED value = { 0 };
-    struct ringkeep_record record = { RECORD_SPACE_KEYS, u->name, u->revision };
-    struct key_state k;
-    TRY(key_state_decode(buf_bytes(&u->state), &k));
-    if (u->first_version < k.min_decryption) {
-        u->warn(u->arg, "to use these versions, lower --min-decryption with 'ringkeep key config'");
-    }
-    for (; k.oldest > u->first_version; k.oldest--) {
-        TRY(buf_append(&created, bytes_of(unknown, sizeof unknown),
-                       sizeof unknown * KEY_VERSIONS_MAX));
-    }
-    TRY(buf_append(&created, k.created, sizeof unknown * KEY_VERSIONS_MAX));
-    k.created = buf_bytes(&created);
-    k.min_available = MIN(k.min_available, u->first_version);
-    k.flags &= ~(unsigned)KEY_DELETING;
-    k.configured++;
-    TRY(key_state_encode(&k, &value));
-    return (enum err)ringkeep_record_put(u->store.client, u->store.keyring_id, &record, value.data,
-                                         value.size);
-}
-
-/* No object may be usable, or undeletable, without the KMIP state that restricts it. */
-enum phase {
-    PHASE_RECORDS_RETURN,
-    PHASE_COMPANIONS,
-    PHASE_KEYS,
-    PHASE_HEADS,
-    PHASE_RECORDS_END,
-    PHASES
-};
-
-static enum phase phase_of(const struct undeletion *u, const struct inventory_item *item)
-{
-    if (item->head == item) {
-        return PHASE_HEADS;
-    }
-    if (stored_is_record(item->kind)) {
-        return u->purges ? PHASE_RECORDS_END : PHASE_RECORDS_RETURN;
-    }
-    return inventory_is_key(item) ? PHASE_KEYS : PHASE_COMPANIONS;
-}
-
-static enum err write_item(const struct undeletion *u, const struct inventory_item *item)
-{
-    BUF_SCOPED changes = { 0 };
-    if (u->purges) {
-        return named_deleted_purge(&u->store, &u->set, item);
-    }
-    TRY(changes_of(u, item, &changes));
-    const enum err e = named_deleted_return(&u->store, &u->set, item, buf_bytes(&changes));
-    /* A newer copy came first, or an HA group has cloned the object meanwhile. */
-    if (e == ERR_EXISTS && (item->head != item || !stored_is_record(item->kind))) {
-        return ERR_OK;
-    }
-    return e;
-}
-
-static enum err write_phase(const struct undeletion *u, enum phase phase)
-{
-    for (size_t i = u->set.v.count; i-- > 0;) {
-        const struct inventory_item *item = &u->set.v.item[i];
-        if (deleted_of(&u->set, item)->selected && phase_of(u, item) == phase) {
-            TRY(write_item(u, item));
-        }
-    }
-    return ERR_OK;
-}
-
-enum err undeletion_run(struct undeletion *u)
-{
-    if (u->first_version != 0 && !u->purges) {
-        TRY(readmit_versions(u));
-    }
-    for (unsigned phase = 0; phase < PHASES; phase++) {
-        TRY(write_phase(u, phase));
-    }
-    return ERR_OK;
 }

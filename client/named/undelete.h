@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Undeletes or purges one key of a real keyring. Each object takes one write. The object by which
- * the key is found comes last, so repeating an interrupted command completes it. */
+/* Undeletes or purges one key of a real keyring. An undeletion is one transaction
+ * (client/transaction.h). Repeating an interrupted command completes it. */
 #ifndef RINGKEEP_CLIENT_NAMED_UNDELETE_H
 #define RINGKEEP_CLIENT_NAMED_UNDELETE_H
 
@@ -18,10 +18,12 @@ struct undeletion {
     struct deleted_set set;
     const struct inventory_item *head; /* NULL if nothing is selected */
     /* Internal. */
-    char name[STORED_NAME_MAX + 1]; /* of the live key whose versions are selected */
+    char name[STORED_NAME_MAX + 1]; /* of the live key whose versions are selected, or a marker */
     uint64_t revision;
     struct buf state;
-    uint32_t first_version; /* 0 unless such versions are selected */
+    uint32_t first_version;         /* 0 unless such versions are selected */
+    struct restriction restriction; /* of their live key */
+    bool is_piecemeal, has_key; /* it takes single writes; these have brought a key object back */
     struct client_grant grant;
 };
 void undeletion_drop(struct undeletion *u);
@@ -30,6 +32,12 @@ void undeletion_drop(struct undeletion *u);
 enum err undeletion_plan(struct undeletion *u, const char *name) MUST_USE;
 /* Obtains one approval for all selected keys, if a rule requires it. */
 enum err undeletion_approve(struct undeletion *u) MUST_USE;
+/* The template that gives one part of the key its new label and id. Other labels stay. */
+enum err undeletion_changes(const struct undeletion *u,
+                            const struct inventory_item *item,
+                            struct buf *out) MUST_USE;
+
+/* -- undelete_write.c -- */
 enum err undeletion_run(struct undeletion *u) MUST_USE;
 
 #endif

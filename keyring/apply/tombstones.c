@@ -9,6 +9,7 @@
 #include "keyring/store/deleted.h"
 #include "keyring/store/internal.h"
 #include "proto/stored/destroys.h"
+#include "proto/stored/use_tombstone.h"
 #include "sks/blob.h"
 
 #define ORDERED_TOMBSTONES_SINCE 5u
@@ -89,13 +90,10 @@ static enum err drop_oldest(struct apply *a)
     return apply_tombstone_remove(a, &object, rows_get_be64(key.data));
 }
 
-enum err apply_tombstone_add(struct apply *a, const struct rows_key *object, struct bytes value)
+static enum err add(struct apply *a, const struct rows_key *object, struct bytes value)
 {
     struct tombstone_index index;
     uint64_t position = 0;
-    if (!a->cluster->has_recovery) {
-        return ERR_OK; /* without a recovery key, no backup can exist */
-    }
     /* Choose the position first: a backup may hold the canceled one, which must not be reused. */
     TRY(next_position(a, STORE_DESTROYED, &position));
     TRY(tombstones_find(a->v, rows_key_bytes(object), &index));
@@ -110,6 +108,14 @@ enum err apply_tombstone_add(struct apply *a, const struct rows_key *object, str
     }
     const struct rows_key key = rows_key_order(position, rows_key_bytes(object));
     return store_txn_put(a->t, STORE_DESTROYED, rows_key_bytes(&key), value);
+}
+
+enum err apply_tombstone_add(struct apply *a, const struct rows_key *object, struct bytes value)
+{
+    if (!a->cluster->has_recovery) {
+        return ERR_OK; /* without a recovery key, no backup can exist */
+    }
+    return add(a, object, value);
 }
 
 /* Whether a stored object is the destroyed one returning, rather than a new key that reuses its id.
@@ -212,6 +218,45 @@ enum err apply_tombstone_index(struct apply *a)
         return ERR_OK;
     }
     return e;
+}
+
+/* -- disabled keys (proto/stored/use_tombstone.h) ---------------------------------------------- */
+
+/* Removes the tombstone of this id, and with `present` adds one that no backup has yet. Blobs need
+ * these tombstones too, so they do not depend on a recovery key. */
+static enum err renew(struct apply *a, const uint8_t *keyring_id, const uint8_t *id, bool present)
+{
+    static const uint8_t value[TOMBSTONE_VALUE] = { DESTROYS_OBJECT };
+    const struct rows_key object =
+        rows_key_pair(bytes_of(keyring_id, ID_SIZE), bytes_of(id, ID_SIZE));
+    struct tombstone_index index;
+    TRY(tombstones_find(a->v, rows_key_bytes(&object), &index));
+    if (present) {
+        TRY(add(a, &object, bytes_of(value, sizeof value)));
+    }
+    if (index.position == 0) {
+        return ERR_OK;
+    }
+    return apply_tombstone_remove(a, &object, index.position);
+}
+
+enum err apply_tombstone_use(struct apply *a, const struct blob_header *h);
+enum err apply_tombstone_use(struct apply *a, const struct blob_header *h)
+{
+    uint8_t id[ID_SIZE];
+    /* At generation 1 it is a record, or a new key of which no older copy exists. */
+    if (h->mark == BLOB_UNMARKED || h->generation == 1) {
+        return ERR_OK;
+    }
+    for (uint32_t use = RESTRICTION_DECRYPT_ONLY; use <= RESTRICTION_DISABLED; use *= 2) {
+        use_tombstone_id(h->object_id, use, id);
+        TRY(renew(a, h->keyring_id, id, h->use == use));
+    }
+    if (h->use == 0) {
+        return ERR_OK;
+    }
+    use_tombstone_any_id(id);
+    return renew(a, h->keyring_id, id, true);
 }
 
 /* -- credentials ------------------------------------------------------------------------------- */

@@ -153,6 +153,31 @@ static bool outlived(const struct deleted_set *d,
     return other != NULL && deleted_of(d, item)->handle < deleted_of(d, other)->number;
 }
 
+static bool went_together(const struct deleted_set *d,
+                          const struct inventory_item *item,
+                          const struct inventory_item *other)
+{
+    return other != NULL && deleted_of(d, item)->together != 0 &&
+           deleted_of(d, item)->together == deleted_of(d, other)->together;
+}
+
+/* The neighbor that the same command destroyed, or NULL. */
+static struct inventory_item *partner_of(const struct deleted_set *d,
+                                         const struct inventory_item *item,
+                                         struct neighbors n)
+{
+    if (went_together(d, item, n.before)) {
+        return n.before;
+    }
+    return went_together(d, item, n.after) ? n.after : NULL;
+}
+
+/* Whether the record may have been withdrawn after a refused first rotation or a refused copy. */
+static bool is_provisional(const struct key_state *k)
+{
+    return (k->flags & (KEY_LACKS_HMAC | KEY_RETURNING)) != 0 && (k->flags & KEY_DELETING) == 0;
+}
+
 static bool state_of(const struct inventory_item *item, struct key_state *out)
 {
     return item->kind == STORED_KEY_STATE &&
@@ -165,10 +190,10 @@ static void attach_versions(const struct deleted_set *d,
 {
     struct entry at = { .item = head };
     struct key_state k;
-    /* An unmarked record without an HMAC secret is that of a refused first rotation. */
-    if (!state_of(head, &k) || (k.flags & (KEY_LACKS_HMAC | KEY_DELETING)) == KEY_LACKS_HMAC) {
+    if (!state_of(head, &k)) {
         return;
     }
+    const bool at_once = deleted_of(d, head)->together != 0 && (k.flags & KEY_DELETING) == 0;
     for (uint32_t version = k.latest + 1; version > k.oldest - MIN(k.oldest, KEY_VERSIONS_MAX);
          version--) {
         for (unsigned part = 0; part < KEY_PARTS; part++) {
@@ -176,7 +201,10 @@ static void attach_versions(const struct deleted_set *d,
                 continue;
             }
             const struct neighbors n = index_around(ids, &at);
-            struct inventory_item *item = n.before != NULL ? n.before : n.after;
+            struct inventory_item *item = partner_of(d, head, n);
+            if (item == NULL && !is_provisional(&k)) {
+                item = n.before != NULL ? n.before : n.after;
+            }
             if (item == NULL || item->head != item || !outlived(d, item, head)) {
                 continue;
             }
@@ -184,7 +212,7 @@ static void attach_versions(const struct deleted_set *d,
             item->version = version;
             item->part = part;
             deleted_of(d, item)->earlier =
-                version < k.min_available ||
+                version < k.min_available || (at_once && !went_together(d, item, head)) ||
                 ((k.flags & KEY_DELETING) != 0 && !outlived(d, head, item));
         }
     }
@@ -205,10 +233,14 @@ static enum err attach_companions(const struct deleted_set *d, hash_cb *hash)
             continue;
         }
         const struct neighbors n = index_around(&keys, &at);
-        if (outlived(d, item, n.before)) {
+        const struct inventory_item *partner = partner_of(d, item, n);
+        if (partner != NULL) {
+            attach(d, item, partner);
+        } else if (outlived(d, item, n.before) && deleted_of(d, n.before)->together == 0) {
             attach(d, item, n.before);
             deleted_of(d, n.before)->companions |= 1u << item->kind;
         } else if (n.after != NULL && outlived(d, n.after, item) &&
+                   deleted_of(d, n.after)->together == 0 && deleted_of(d, item)->together == 0 &&
                    (deleted_of(d, n.after)->companions & 1u << item->kind) == 0 &&
                    deleted_of(d, n.after)->deleted_s - deleted_of(d, item)->deleted_s <=
                        DELETED_TOGETHER_S) {
@@ -236,7 +268,10 @@ enum err deleted_set_group(struct deleted_set *d)
             continue;
         }
         const struct neighbors n = index_around(&ids, &at);
-        if (n.after != NULL && outlived(d, n.after, item)) {
+        const struct inventory_item *partner = partner_of(d, item, n);
+        if (partner != NULL) {
+            attach(d, item, partner);
+        } else if (n.after != NULL && outlived(d, n.after, item)) {
             attach(d, item, n.after);
         } else if (n.before != NULL) {
             attach(d, item, n.before);
@@ -255,7 +290,7 @@ bool deleted_is_listed(const struct inventory_item *item)
         return false;
     }
     if (item->kind == STORED_KEY_STATE) {
-        return state_of(item, &k) && (k.flags & (KEY_LACKS_HMAC | KEY_DELETING)) != KEY_LACKS_HMAC;
+        return state_of(item, &k) && (!is_provisional(&k) || item->next != NULL);
     }
     if (item->kind == STORED_KMIP_STATE) {
         return inventory_subject(item, subject);

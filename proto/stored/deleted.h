@@ -1,23 +1,27 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Groups a keyring's deleted objects by the key that they were destroyed with, and selects a key.
- * Objects are destroyed one at a time, by any protocol, and labels and ids recur. The order of
- * creations and destructions therefore decides what belongs together. O(n log n), and no I/O. */
+ * The objects that one command destroyed have a common number. PKCS#11 and older releases destroy
+ * objects one at a time, and labels and ids recur, so among those the order of creations and
+ * destructions decides what belongs together. O(n log n), and no I/O. */
 #ifndef RINGKEEP_PROTO_STORED_DELETED_H
 #define RINGKEEP_PROTO_STORED_DELETED_H
 
 #include "proto/stored/inventory.h"
 
-/* A certificate or public key belongs to a key that was destroyed at most this much later. */
+/* Without common numbers, a certificate or public key belongs to a key that was destroyed at most
+ * this much later. */
 #define DELETED_TOGETHER_S 60u
 
 struct deleted_object {
     uint64_t handle, number; /* when it was created and destroyed, by the keyring's counter */
+    uint64_t together;       /* the common number, or 0 if it was destroyed alone */
     uint64_t deleted_s, until_s;
     struct buf attributes; /* all of a key's, and a certificate's CKA_ID */
     bool fixed;            /* its label and id cannot be changed */
     bool earlier;          /* of a version that was destroyed before its key */
     unsigned companions;   /* a bit for each kind that was destroyed after this key */
     bool selected;
+    bool is_back, has_newer_state; /* the keyring has it again; with an older sealed state */
 };
 struct deleted_set {
     struct inventory v; /* in the order of destruction; inventory_find does not work */

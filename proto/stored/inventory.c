@@ -110,6 +110,7 @@ enum err inventory_add(struct inventory *v, const uint8_t id[ID_SIZE], struct by
     memcpy(item.id, id, ID_SIZE);
     stored_fingerprint(attributes, item.fingerprint);
     set_link(&item, attributes, n.name);
+    item.restriction = restriction_of(attributes);
     if (is_key(item.kind)) {
         item.rules = rules_of(attributes);
     }

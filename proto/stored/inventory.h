@@ -5,6 +5,7 @@
 #ifndef RINGKEEP_PROTO_STORED_INVENTORY_H
 #define RINGKEEP_PROTO_STORED_INVENTORY_H
 
+#include "proto/key/restriction.h"
 #include "proto/stored/key_state.h"
 
 /* What a copy knows about an item (proto/stored/plan.h). */
@@ -17,7 +18,8 @@ enum inventory_mark {
     INVENTORY_HAS_PROOF = 1 << 5,
     INVENTORY_UNPROVABLE = 1 << 6,
     INVENTORY_LABEL_SEARCHED = 1 << 7,
-    INVENTORY_OMITTED = 1 << 8 /* by the planner */
+    INVENTORY_OMITTED = 1 << 8,    /* by the planner */
+    INVENTORY_COMPROMISED = 1 << 9 /* the planner found that the target has revoked it so */
 };
 struct inventory_item {
     uint8_t id[ID_SIZE];
@@ -29,6 +31,7 @@ struct inventory_item {
     struct buf value; /* a record's value without its id; filled in by the caller */
     uint64_t tag;     /* free for the caller's use */
     uint64_t rules;   /* a hash of the attributes that restrict a key's use */
+    struct restriction restriction;
     /* Filled in for a copy. Two proofs are equal only if the objects' values are. */
     unsigned marks;
     uint64_t revision;

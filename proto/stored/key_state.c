@@ -105,6 +105,7 @@ enum err key_state_mark_returning(struct bytes value, struct buf *out)
 {
     struct key_state k;
     TRY(key_state_decode(value, &k));
+    k.flags &= ~(unsigned)KEY_DELETING;
     k.flags |= KEY_IMPORTING | KEY_RETURNING;
     return key_state_encode(&k, out);
 }

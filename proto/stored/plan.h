@@ -8,7 +8,7 @@
  * adds that and plans again, so that copying one key does not read a whole keyring.
  *
  * proto/table/stored.def says which kinds an operation copies. plan.c decides on single objects and
- * records, and plan_key.c on named keys. */
+ * records, plan_key.c on named keys, and plan_restriction.c on their sealed state. */
 #ifndef RINGKEEP_PROTO_STORED_PLAN_H
 #define RINGKEEP_PROTO_STORED_PLAN_H
 
@@ -34,16 +34,18 @@ struct copy_alias {
 };
 
 enum copy_action {
-    COPY_STORE,   /* store `item`; with `own`, only so that the cores check domain and policies */
-    COPY_RENAME,  /* store `item` under the ids and label of copy_step_rename */
-    COPY_MERGE,   /* write `value` to the record copy_step_name, if that is still `own` */
-    COPY_RELABEL, /* give the target's `own` the label of copy_step_rename */
+    COPY_STORE,    /* store `item`; with `own`, only so that the cores check domain and policies */
+    COPY_RENAME,   /* store `item` under the ids and label of copy_step_rename */
+    COPY_MERGE,    /* write `value` to the record copy_step_name, if that is still `own` */
+    COPY_RELABEL,  /* give the target's `own` the label of copy_step_rename */
+    COPY_RESTRICT, /* only give the target's `own` the step's restriction */
     COPY_REPORT
 };
 enum copy_report {
     /* Things that are left out. */
     COPY_KIND_LEFT_OUT, /* `number` things of the item's kind */
     COPY_GUARDED,
+    COPY_RESTRICTED, /* the target could not enforce the key's sealed state */
     COPY_DAMAGED,
     COPY_PART_DAMAGED,  /* of version `number` */
     COPY_STATE_DAMAGED, /* without its KMIP state, a revoked key would be active */
@@ -74,6 +76,9 @@ struct copy_step {
     struct buf value;
     bool from_target; /* MERGE: `item`, from which the record is made, is the target's */
     enum kmip_revocation revocation; /* MERGE: what `value` adds to the KMIP state of `item` */
+    bool restricts;                  /* the resulting object must then adopt `restriction` */
+    struct restriction restriction;
+    uint64_t marker; /* for the caller: the revision of the KEY_RETURNING record that it wrote */
     enum copy_report report;
     bool problem; /* the copy is incomplete */
     uint32_t number, wanted;
@@ -95,6 +100,7 @@ struct copy_plan {
     enum stored_operation operation;
     struct inventory *source, *target; /* both grouped */
     bool target_is_listed;             /* its inventory has all of its objects */
+    bool target_is_old;                /* its cluster version stores no restrictions */
     /* Optional: whether the target has destroyed this object. */
     bool (*was_destroyed)(const void *arg, const uint8_t id[ID_SIZE]);
     const void *arg;
@@ -111,7 +117,7 @@ struct copy_plan {
 void copy_plan_drop(struct copy_plan *p); /* frees the results */
 #define COPY_PLAN_SCOPED __attribute__((cleanup(copy_plan_drop))) struct copy_plan
 
-/* Replaces the results. Objects are stored first, then the MERGE steps follow in their order. */
+/* Replaces the results. proto/stored/writes.h puts the steps into the order of their writes. */
 enum err copy_plan_make(struct copy_plan *p) MUST_USE;
 /* Only reports, and marks as OMITTED, what the operation leaves out whatever the target. */
 enum err copy_plan_filter(struct copy_plan *p) MUST_USE;
@@ -127,7 +133,20 @@ static inline bool copy_step_is_refused(const struct copy_step *s)
 {
     return s->alias != NULL && s->alias->refusal != ERR_OK;
 }
+/* Whether a key arrives with less use than its source gave it. HMAC secrets follow their keys. */
+static inline bool copy_step_stays_disabled(const struct copy_step *s)
+{
+    return s->restricts && s->own == NULL && inventory_is_key(s->item) &&
+           s->item->part != KEY_PART_HMAC && !copy_step_is_refused(s) &&
+           (s->restriction.flags & RESTRICTION_USE) >
+               (s->item->restriction.flags & RESTRICTION_USE);
+}
+static inline bool copy_step_adds_object(const struct copy_step *s)
+{
+    return (s->action == COPY_STORE && s->own == NULL) || s->action == COPY_RENAME;
+}
 void copy_step_rename(const struct copy_step *s, struct key_rename *out);
+void copy_step_id(const struct copy_step *s, uint8_t out[ID_SIZE]); /* of the resulting object */
 void copy_step_name(const struct copy_step *s, char out[STORED_NAME_MAX + 1]);
 
 /* How a record's incoming value relates to the target's. HA groups compare their members by it. */

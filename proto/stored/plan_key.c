@@ -227,6 +227,9 @@ static void rename_parts(const struct named *k, struct copy_alias *a, uint32_t a
             planner_add(k->p, s);
         } else if (planner_differs(i, own)) {
             a->refusal = ERR_EXISTS;
+        } else {
+            planner_restrict(k->p, (struct copy_step){ .item = i, .own = own, .alias = a },
+                             i->restriction);
         }
     }
 }

@@ -63,7 +63,7 @@ void planner_reset(struct copy_plan *p)
     p->joins = false;
     p->error = ERR_OK;
     for (size_t i = 0; i < p->source->count; i++) {
-        p->source->item[i].marks &= ~(unsigned)INVENTORY_OMITTED;
+        p->source->item[i].marks &= ~(unsigned)(INVENTORY_OMITTED | INVENTORY_COMPROMISED);
     }
     for (size_t i = 0; p->target != NULL && i < p->target->count; i++) {
         const struct inventory_item *item = &p->target->item[i];
@@ -90,9 +90,13 @@ void planner_add(struct copy_plan *p, struct copy_step step)
 
 void planner_add_record(struct copy_plan *p, struct copy_step step, struct bytes value)
 {
+    const bool is_key = step.item->kind == STORED_KEY_STATE;
     step.action = COPY_MERGE;
-    if ((step.own == NULL || !bytes_equal(buf_bytes(&step.own->value), value)) &&
-        planner_ok(p, buf_append(&step.value, value, LIMIT_BLOB))) {
+    if (step.own != NULL && bytes_equal(buf_bytes(&step.own->value), value)) {
+        if (is_key) {
+            planner_restrict(p, step, step.item->restriction);
+        }
+    } else if (planner_ok(p, buf_append(&step.value, value, LIMIT_BLOB))) {
         planner_add(p, step);
     }
 }
@@ -149,6 +153,23 @@ void copy_step_name(const struct copy_step *s, char out[STORED_NAME_MAX + 1])
     } else {
         (void)snprintf(out, STORED_NAME_MAX + 1, "%s",
                        s->alias != NULL ? s->alias->key.name : s->item->name);
+    }
+}
+
+void copy_step_id(const struct copy_step *s, uint8_t out[ID_SIZE])
+{
+    char name[STORED_NAME_MAX + 1];
+    struct key_rename rename;
+    if (s->own != NULL) {
+        memcpy(out, s->own->id, ID_SIZE);
+    } else if (s->action == COPY_RENAME) {
+        copy_step_rename(s, &rename);
+        memcpy(out, rename.object_id, ID_SIZE);
+    } else if (s->alias != NULL) {
+        copy_step_name(s, name);
+        planner_record_id(s->item->kind, name, out);
+    } else {
+        memcpy(out, s->item->id, ID_SIZE);
     }
 }
 

@@ -60,4 +60,12 @@ bool planner_adopted_key(struct copy_plan *p,
                          struct inventory_item *key,
                          const struct inventory_item *own);
 
+/* -- plan_restriction.c -- */
+/* Adds a RESTRICT step if merging this state would change step.own. */
+void planner_restrict(struct copy_plan *p, struct copy_step step, struct restriction state);
+/* Leaves out the keys whose state the target cannot enforce. */
+void planner_filter_restricted(struct copy_plan *p);
+/* Once all other steps are planned: merges the states of what arrives and what the target has. */
+void planner_restrictions(struct copy_plan *p);
+
 #endif

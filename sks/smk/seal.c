@@ -285,6 +285,9 @@ static enum err fill_header(const struct seal_ring *ring,
     }
     h->kind = d->kind;
     h->mark = (uint8_t)mark_of(d);
+    if (h->mark != BLOB_UNMARKED) {
+        h->use = (uint8_t)(restriction_of(d->a).flags & RESTRICTION_USE);
+    }
     if (d->follows) {
         h->mark = BLOB_MARK_FOLLOWS;
     }

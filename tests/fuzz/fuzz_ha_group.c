@@ -40,7 +40,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 #define ID "00112233445566778899aabbccddeeff"
 void fuzz_seeds(void)
 {
-    static const uint8_t checkpoint[322 + 2 * 28] = { 1 };
+    static const uint8_t checkpoint[322 + 2 * 28] = { 1, 2 };
     fuzz_seed("checkpoint", bytes_of(checkpoint, sizeof checkpoint));
     fuzz_seed("file", bytes_of_text("only = no\n[0 ha]\nsecret = " ID ID
                                     "\nmanual = yes\nmember = " ID " " ID " web\n"));

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/parse.h"
+#include "client/base/text.h"
 #include "client/named/key.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -157,13 +158,23 @@ enum err key_version_attach(struct cli *s,
     const uint32_t number = cut_version(name);
     const enum err e = named_load(&store, name, 0, &k);
     if (e != ERR_OK) {
-        const bool nameless = e == ERR_NOTFOUND || e == ERR_USAGE || e == ERR_BAD_CONTENT;
+        /* A version whose settings are missing is an ordinary key, but not by the key's name. */
+        const bool by_name = m->name != NULL && strcmp(m->name, name) == 0;
+        const bool nameless = e == ERR_NOTFOUND || e == ERR_USAGE || e == ERR_BAD_CONTENT ||
+                              (e == ERR_WRONG_STATE && !by_name);
         if (nameless) {
             return ERR_OK;
         }
         return client_use_fail(s, e, "find");
     }
     const struct ringkeep_named_version v = named_version(&k, number == 0 ? 1 : number);
+    if (id_equal(v.key_id, m->found[0]) && named_has(&k.shown, KEY_IMPORTING)) {
+        if (named_check_not_returning(&k) == ERR_OK) {
+            client_text_set(
+                "the key is being imported; if that was interrupted, repeat the import");
+        }
+        return client_use_fail(s, ERR_WRONG_STATE, s->command->name);
+    }
     /* A trimmed version that was restored from a backup is an ordinary key. */
     if (!named_is_usable(&k) || memcmp(v.key_id, m->found[0], ID_SIZE) != 0 ||
         v.version < k.shown.settings.min_available_version) {

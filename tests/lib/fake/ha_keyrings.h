@@ -13,7 +13,8 @@
 #define record_find fake_record_find
 #define record_read_value fake_read_value
 #define ringkeep_masking_status(...) fake_masking_status(__VA_ARGS__)
-#define ringkeep_clone fake_clone
+#define client_clone_planned fake_clone
+#define transaction_run fake_transaction_run
 #define ringkeep_destroy fake_destroy
 #define ringkeep_list fake_list
 #define ringkeep_logged_in fake_logged_in
@@ -34,13 +35,14 @@
 #include "client/ha/refusal.c"
 #include "client/ha/settings.c"
 #include "client/ha/sync.c"
+#include "client/ha/sync_fill.c"
 #include "client/ha/sync_keys.c"
 #include "client/ha/verdict.c"
 /* NOLINTEND(bugprone-suspicious-include) */
 
 #include <assert.h>
 
-enum { FAKE_KEYRINGS = 3, FAKE_OBJECTS = LIMIT_HA_BATCH + 16 };
+enum { FAKE_KEYRINGS = 3, FAKE_MANY = 4 * LIMIT_COPY_WRITES, FAKE_OBJECTS = FAKE_MANY + 16 };
 
 struct fake_object {
     uint8_t id[ID_SIZE];
@@ -261,15 +263,19 @@ int fake_set_attributes(struct ringkeep_client *c,
     return ERR_OK;
 }
 
-int fake_clone(const struct ringkeep_keyring *from,
-               const struct ringkeep_keyring *to,
-               const struct ringkeep_key *objects,
-               size_t count,
-               ringkeep_object_cb cb,
-               void *arg)
+enum err fake_transaction_run(const struct transaction *t)
+{
+    return t->build(t->arg);
+}
+
+enum err fake_clone(const struct ringkeep_keyring *from,
+                    const struct ringkeep_keyring *to,
+                    const struct ringkeep_key *objects,
+                    const struct key_rename *renames,
+                    size_t count)
 {
     struct fake_keyring *target = &keyrings[*to->id];
-    assert(cb == NULL && arg == NULL && count <= LIMIT_HA_BATCH);
+    assert(renames == NULL && count <= LIMIT_COPY_WRITES);
     for (size_t i = 0; i < count; i++) {
         struct fake_object *o = NULL;
         TRY(fake_open(from->client, from->id, objects[i].object_id, &o));

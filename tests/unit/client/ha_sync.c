@@ -135,13 +135,13 @@ Test(ha_sync, every_member_receives_every_key_and_a_second_run_changes_nothing)
 
 Test(ha_sync, a_refused_key_is_named_and_the_rest_of_several_batches_is_copied)
 {
-    for (uint32_t key = 0; key < LIMIT_HA_BATCH + 2; key++) {
+    for (uint32_t key = 0; key < FAKE_MANY + 2; key++) {
         create(A | B, key);
     }
     copy_at(A, 77)->refusal = copy_at(B, 77)->refusal = ERR_POLICY;
     synchronize();
-    cr_expect_eq(report.copied, LIMIT_HA_BATCH + 1);
-    cr_expect_eq(keyring(C)->count, LIMIT_HA_BATCH + 2, "the copies and a checkpoint");
+    cr_expect_eq(report.copied, FAKE_MANY + 1);
+    cr_expect_eq(keyring(C)->count, FAKE_MANY + 2, "the copies and a checkpoint");
     cr_expect_eq(report.refused, 1);
     cr_expect_eq(last_refused, 77);
 }

@@ -627,3 +627,71 @@ Test(copy_plan, a_kmip_name_is_taken_only_if_it_is_free_and_still_wanted)
         }
     }
 }
+
+/* -- sealed states -- */
+
+static void set_use(struct inventory *v, uint32_t flags, uint64_t counter)
+{
+    for (size_t i = 0; i < v->count; i++) {
+        v->item[i].restriction = (struct restriction){ .flags = flags, .use_counter = counter };
+    }
+    OK(inventory_group(v));
+}
+
+/* Expects so many objects to adopt a state, and that state to have these flags. */
+static void expect_adopted(struct world *w,
+                           enum stored_operation op,
+                           unsigned count,
+                           uint32_t flags)
+{
+    for (int listed = 0; listed < 2; listed++) {
+        unsigned adopted = 0;
+        (void)plan_once(w, op, listed);
+        COPY_EACH_STEP (&w->plan, s) {
+            adopted += s->restricts;
+            cr_expect(!s->restricts || s->restriction.flags == flags);
+        }
+        cr_expect_eq(adopted, count, "operation %d, listed %d: %u", op, listed, adopted);
+    }
+}
+
+Test(proto_copy_plan, the_newer_state_wins_and_in_a_tie_the_stricter)
+{
+    static const uint32_t uses[] = { 0, RESTRICTION_DECRYPT_ONLY, RESTRICTION_DISABLED };
+    EACH_OPERATION (op) {
+        for (unsigned i = 0; i < 27; i++) {
+            WORLD w = { 0 };
+            const uint32_t incoming = uses[i % 3], own = uses[i / 3 % 3], counter = 1 + i / 9;
+            NAMED(&w.source, 1, 11, 12);
+            NAMED(&w.target, 1, 11, 12);
+            set_use(&w.source, incoming, counter);
+            set_use(&w.target, own, 2);
+            const bool wins = counter > 2 || (counter == 2 && incoming > own);
+            expect_adopted(&w, op, wins ? 3 : 0, incoming);
+        }
+    }
+}
+
+Test(proto_copy_plan, the_conflict_copy_of_a_disabled_key_is_disabled)
+{
+    EACH_OPERATION (op) {
+        WORLD w = { 0 };
+        NAMED(&w.source, 1, 11, 12);
+        NAMED(&w.target, 1, 11, 13);
+        set_use(&w.source, 0, 0);
+        set_use(&w.target, RESTRICTION_DISABLED, 1);
+        expect_adopted(&w, op, 3, RESTRICTION_DISABLED);
+    }
+}
+
+Test(proto_copy_plan, another_key_of_the_same_name_keeps_its_own_state)
+{
+    EACH_OPERATION (op) {
+        WORLD w = { 0 };
+        NAMED(&w.source, 1, 11);
+        NAMED(&w.target, 2, 21);
+        set_use(&w.source, 0, 0);
+        set_use(&w.target, RESTRICTION_DISABLED, 1);
+        expect_adopted(&w, op, 0, 0);
+    }
+}

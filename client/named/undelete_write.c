@@ -1,0 +1,222 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Writes the undeletion or the purge that undeletion_plan has selected. */
+#include <sys/param.h>
+
+#include "client/base/text.h"
+#include "client/named/target.h"
+#include "client/named/undelete.h"
+#include "client/named/restrict.h"
+#include "client/transaction.h"
+
+static bool is_selected(const struct undeletion *u, const struct inventory_item *item)
+{
+    return deleted_of(&u->set, item)->selected;
+}
+
+/* In single writes, no key may be usable, or undeletable, without the KMIP state that restricts it.
+ * The object by which the key is found comes last, so that the command can be repeated. */
+enum rank {
+    RANK_RETURNED_RECORDS,
+    RANK_COMPANIONS,
+    RANK_KEYS,
+    RANK_HEADS,
+    RANK_PURGED_RECORDS,
+    RANKS
+};
+
+static enum rank rank_of(const struct undeletion *u, const struct inventory_item *item)
+{
+    if (item->head == item) {
+        return RANK_HEADS;
+    }
+    if (stored_is_record(item->kind)) {
+        return u->purges ? RANK_PURGED_RECORDS : RANK_RETURNED_RECORDS;
+    }
+    return inventory_is_key(item) ? RANK_KEYS : RANK_COMPANIONS;
+}
+
+typedef enum err write_cb(struct undeletion *u, const struct inventory_item *item);
+
+static enum err each_selected(struct undeletion *u, write_cb *write)
+{
+    for (enum rank rank = RANK_RETURNED_RECORDS; rank < RANKS; rank++) {
+        for (size_t i = u->set.v.count; i-- > 0;) {
+            const struct inventory_item *item = &u->set.v.item[i];
+            if (is_selected(u, item) && rank_of(u, item) == rank) {
+                TRY(write(u, item));
+            }
+        }
+    }
+    return ERR_OK;
+}
+
+static enum err purge_item(struct undeletion *u, const struct inventory_item *item)
+{
+    return named_deleted_purge(&u->store, &u->set, item);
+}
+
+/* -- the record of a named key -- */
+
+static enum err put_record(const struct undeletion *u, const struct key_state *k)
+{
+    BUF_SCOPED value = { 0 };
+    struct ringkeep_record record = { RECORD_SPACE_KEYS, u->name, u->revision };
+    TRY(key_state_encode(k, &value));
+    return (enum err)ringkeep_record_put(u->store.client, u->store.keyring_id, &record, value.data,
+                                         value.size);
+}
+
+/* Withdraws the live key's trim or deletion. Its minimum decryption version stays. */
+static enum err readmit_versions(const struct undeletion *u)
+{
+    static const uint8_t unknown[sizeof(uint64_t)];
+    BUF_SCOPED created = { 0 };
+    struct key_state k;
+    TRY(key_state_decode(buf_bytes(&u->state), &k));
+    for (; k.oldest > u->first_version; k.oldest--) {
+        TRY(buf_append(&created, bytes_of(unknown, sizeof unknown),
+                       sizeof unknown * KEY_VERSIONS_MAX));
+    }
+    TRY(buf_append(&created, k.created, sizeof unknown * KEY_VERSIONS_MAX));
+    k.created = buf_bytes(&created);
+    k.min_available = MIN(k.min_available, u->first_version);
+    k.flags &= ~(unsigned)KEY_DELETING;
+    k.configured++;
+    return put_record(u, &k);
+}
+
+static enum err adopt(const struct undeletion *u, const uint8_t *id, struct restriction state)
+{
+    return client_restrict(u->store.client, u->store.keyring_id, id,
+                           &(struct restriction_change){ .state = state });
+}
+
+/* The deleted record cannot return while the marker has its id, so the marker takes its value. */
+static enum err finish_marker(const struct undeletion *u)
+{
+    struct key_state k;
+    uint8_t id[ID_SIZE];
+    TRY(key_state_decode(buf_bytes(&u->head->value), &k));
+    k.flags &= ~(unsigned)KEY_DELETING;
+    TRY(put_record(u, &k));
+    if (!restriction_is_set(u->head->restriction)) {
+        return ERR_OK;
+    }
+    stored_record_id(bytes_of_text(RECORD_SPACE_KEYS), bytes_of_text(u->name), id);
+    return adopt(u, id, u->head->restriction);
+}
+
+static bool has_marker(const struct undeletion *u)
+{
+    return u->head->kind == STORED_KEY_STATE && u->revision != 0;
+}
+
+/* -- undeleting -- */
+
+static enum err return_item(struct undeletion *u, const struct inventory_item *item)
+{
+    BUF_SCOPED changes = { 0 };
+    if (item == u->head && has_marker(u)) {
+        return finish_marker(u);
+    }
+    TRY(undeletion_changes(u, item, &changes));
+    const enum err e = named_deleted_return(&u->store, &u->set, item, buf_bytes(&changes));
+    /* A newer copy came first, or an HA group has cloned the object meanwhile. */
+    if (e == ERR_EXISTS && (item->head != item || !stored_is_record(item->kind))) {
+        return ERR_OK;
+    }
+    TRY(e);
+    u->has_key = u->has_key || inventory_is_key(item);
+    const struct restriction state = restriction_tighten(item->restriction, u->restriction);
+    if ((inventory_is_key(item) || item->kind == STORED_PUBLIC_KEY) &&
+        state.flags != item->restriction.flags) {
+        return adopt(u, item->id, state);
+    }
+    return ERR_OK;
+}
+
+static enum err build(void *arg)
+{
+    struct undeletion *u = arg;
+    if (u->first_version != 0) {
+        TRY(readmit_versions(u));
+    }
+    DELETED_EACH (&u->set, item) {
+        const struct deleted_object *o = deleted_of(&u->set, item);
+        if (o->is_back) {
+            TRY(transaction_require(&u->store, item->id, true));
+        }
+        if (o->has_newer_state) {
+            TRY(adopt(u, item->id, item->restriction));
+        }
+    }
+    return each_selected(u, return_item);
+}
+
+static enum err mark(void *arg)
+{
+    struct undeletion *u = arg;
+    struct ringkeep_record record = { RECORD_SPACE_KEYS, u->name, 0 };
+    u->is_piecemeal = true;
+    u->has_key = has_marker(u);
+    if (u->head->kind != STORED_KEY_STATE || has_marker(u)) {
+        return ERR_OK;
+    }
+    const enum err e = named_marker_put(&u->store, &record, buf_bytes(&u->head->value));
+    u->revision = record.revision;
+    if (e != ERR_FULL) {
+        return e;
+    }
+    /* The record itself needs no space, and also keeps retired versions from being used. */
+    deleted_of(&u->set, u->head)->selected = false;
+    return return_item(u, u->head);
+}
+
+static enum err unmark(void *arg)
+{
+    const struct undeletion *u = arg;
+    const struct ringkeep_record record = { RECORD_SPACE_KEYS, u->name, u->revision };
+    if (!has_marker(u) || u->has_key) {
+        return ERR_OK;
+    }
+    return (enum err)ringkeep_record_delete(u->store.client, u->store.keyring_id, &record);
+}
+
+/* A destruction between single writes finds a certificate without its key, and takes only that. */
+static enum err check_companion(struct undeletion *u, const struct inventory_item *item)
+{
+    char hex[2 * ID_SIZE + 1];
+    if (rank_of(u, item) != RANK_COMPANIONS) {
+        return ERR_OK;
+    }
+    const enum err e = transaction_require(&u->store, item->id, true);
+    if (e == ERR_CONFLICT) {
+        client_text_set("the key is back, but its %s %s was destroyed meanwhile: undelete that id",
+                        stored_row(item->kind)->noun, hex_from(bytes_of(item->id, ID_SIZE), hex));
+    }
+    return e;
+}
+
+enum err undeletion_run(struct undeletion *u)
+{
+    struct transaction t = {
+        .store = u->store, .build = build, .mark = mark, .undo = unmark, .arg = u
+    };
+    if (u->purges) {
+        return each_selected(u, purge_item);
+    }
+    if (u->head == NULL) {
+        return ERR_OK;
+    }
+    DELETED_EACH (&u->set, item) {
+        t.objects += is_selected(u, item) ? 1 : 0;
+    }
+    TRY(transaction_run(&t));
+    if (has_marker(u)) {
+        TRY(purge_item(u, u->head));
+    }
+    if (u->is_piecemeal) {
+        return each_selected(u, check_companion);
+    }
+    return ERR_OK;
+}

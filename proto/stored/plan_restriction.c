@@ -1,0 +1,206 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Plans the sealed state (proto/key/restriction.h) of the keys in a copy. Two copies of one object
+ * merge their states. The record of a named key holds the state of the entire key, which also
+ * restricts the versions that only one side has. */
+#include <sys/param.h>
+
+#include "proto/stored/planner.h"
+#include "proto/stored/use_tombstone.h"
+
+static bool is_key_object(const struct inventory_item *item)
+{
+    return inventory_is_key(item) || item->kind == STORED_PUBLIC_KEY;
+}
+
+static bool is_selected(const struct inventory_item *item)
+{
+    return item != NULL && (item->marks & INVENTORY_UNSELECTED) == 0;
+}
+
+void planner_restrict(struct copy_plan *p, struct copy_step step, struct restriction state)
+{
+    step.action = COPY_RESTRICT;
+    step.restricts = !p->target_is_old && restriction_is_behind(step.own->restriction, state);
+    step.restriction = state;
+    if (step.restricts) {
+        planner_add(p, step);
+    }
+}
+
+void planner_filter_restricted(struct copy_plan *p)
+{
+    for (size_t i = 0; p->target_is_old && i < p->source->count; i++) {
+        const struct inventory_item *item = &p->source->item[i];
+        if (copy_includes(item) && restriction_is_set(item->restriction)) {
+            planner_problem(p, COPY_RESTRICTED, item->head, 0);
+            planner_omit_key(item->head);
+        }
+    }
+}
+
+/* -- the target's named key -- */
+
+/* The target's record with the name of this incoming key, if the plan has read one; or NULL. */
+static const struct inventory_item *own_record(struct copy_plan *p,
+                                               const struct inventory_item *head,
+                                               struct key_state *state)
+{
+    uint8_t id[ID_SIZE];
+    planner_record_id(STORED_KEY_STATE, head->name, id);
+    const struct inventory_item *own = inventory_find(p->target, id);
+    if (own == NULL || own->kind != STORED_KEY_STATE ||
+        key_state_decode(buf_bytes(&own->value), state) != ERR_OK) {
+        return NULL;
+    }
+    return own;
+}
+
+static bool is_same_key(const struct inventory_item *head, const struct key_state *own)
+{
+    struct key_state incoming;
+    if (head->kind != STORED_KEY_STATE) {
+        return id_equal(own->adopted, head->id);
+    }
+    return key_state_decode(buf_bytes(&head->value), &incoming) == ERR_OK &&
+           id_equal(incoming.instance, own->instance);
+}
+
+/* Tightens the state of an incoming object by that of the target's key, which may hold the same
+ * value under another id. */
+static struct restriction within_key(struct copy_plan *p,
+                                     const struct copy_step *s,
+                                     struct restriction state)
+{
+    const struct inventory_item *item = s->item;
+    struct key_state k;
+    uint8_t id[ID_SIZE];
+    const struct inventory_item *record = own_record(p, item->head, &k);
+    if (record == NULL) {
+        return state;
+    }
+    bool related =
+        is_same_key(item->head, &k) || (s->alias != NULL && s->alias->kind != COPY_AS_CONFLICT);
+    if (item->part != KEY_PARTS && key_part_id(&k, item->version, item->part, id)) {
+        const struct inventory_item *twin = planner_own(p, id);
+        if (twin != NULL && !planner_differs(item, twin)) {
+            state = restriction_tighten(state, twin->restriction);
+            related = true;
+        }
+    }
+    if (!related) {
+        return state;
+    }
+    return restriction_tighten(state, record->restriction);
+}
+
+/* -- what arrives -- */
+
+static void mark_compromised(const struct copy_plan *p, const struct copy_step *s)
+{
+    uint8_t id[ID_SIZE];
+    const bool stays = s->action == COPY_REPORT && s->report == COPY_STAYS_REVOKED &&
+                       s->number == REVOKED_COMPROMISED;
+    if ((stays || s->revocation == REVOKED_COMPROMISED) && inventory_subject(s->item, id) &&
+        inventory_find(p->source, id) != NULL) {
+        inventory_find(p->source, id)->marks |= INVENTORY_COMPROMISED;
+    }
+}
+
+/* How the target had restricted the use of a key that it has lost. A live source that has changed
+ * the state itself is taken to be newer, and the members of a group decide among themselves. */
+static uint32_t last_use(const struct copy_plan *p, const struct copy_step *s, bool has_tombstones)
+{
+    const struct inventory_item *item = s->item;
+    const bool source_decides =
+        p->operation == STORED_SYNCHRONIZE ||
+        (p->operation == STORED_CLONE && item->restriction.use_counter != 0);
+    uint32_t use = 0;
+    if (has_tombstones && !source_decides && is_key_object(item)) {
+        use = use_tombstone_find(item->id, p->was_destroyed, p->arg);
+    }
+    if (use == 0 && (item->marks & INVENTORY_COMPROMISED) != 0) {
+        return RESTRICTION_DECRYPT_ONLY;
+    }
+    return use;
+}
+
+/* An object brings its state along. A record that is written keeps that of the one it replaces. */
+static void plan_arrival(struct copy_plan *p, struct copy_step *s, bool has_tombstones)
+{
+    struct restriction written = { 0 };
+    if (s->action == COPY_MERGE && s->item->kind == STORED_KEY_STATE) {
+        if (s->own != NULL) {
+            written = s->own->restriction;
+        }
+    } else if (copy_step_adds_object(s) && is_key_object(s->item)) {
+        written = s->item->restriction;
+    } else {
+        return;
+    }
+    s->restriction = within_key(p, s, s->item->restriction);
+    struct restriction last = use_tombstone_state(last_use(p, s, has_tombstones), p->now_s);
+    last.use_counter = MAX(last.use_counter, s->restriction.use_counter);
+    s->restriction = restriction_tighten(s->restriction, last);
+    s->restricts = restriction_is_behind(written, s->restriction);
+}
+
+/* -- what the target has -- */
+
+static void plan_shared(struct copy_plan *p, struct inventory_item *item)
+{
+    if (!copy_includes(item) && !restriction_is_set(item->restriction)) {
+        return;
+    }
+    const struct copy_step s = { .item = item, .own = planner_own(p, item->id) };
+    if (s.own != NULL && !planner_differs(item, s.own)) {
+        const struct restriction merged = restriction_merge(s.own->restriction, item->restriction);
+        planner_restrict(p, s, within_key(p, &s, merged));
+    }
+}
+
+static void plan_own_versions(struct copy_plan *p, struct inventory_item *head)
+{
+    struct key_state k;
+    uint8_t id[ID_SIZE];
+    const struct inventory_item *record = own_record(p, head, &k);
+    if (record == NULL || !is_same_key(head, &k)) {
+        return;
+    }
+    const struct restriction wide = restriction_merge(record->restriction, head->restriction);
+    for (uint32_t version = k.oldest; version <= k.latest; version++) {
+        for (enum key_part part = KEY_PART_KEY; part < KEY_PARTS; part++) {
+            if (!key_part_id(&k, version, part, id) || is_selected(inventory_find(p->source, id))) {
+                continue;
+            }
+            const struct copy_step s = { .item = head, .own = planner_own(p, id) };
+            if (s.own != NULL && is_key_object(s.own)) {
+                planner_restrict(p, s, restriction_tighten(s.own->restriction, wide));
+            }
+        }
+    }
+}
+
+void planner_restrictions(struct copy_plan *p)
+{
+    uint8_t any[ID_SIZE];
+    if (p->target_is_old) {
+        return;
+    }
+    use_tombstone_any_id(any);
+    const bool has_tombstones = p->operation != STORED_SYNCHRONIZE && planner_was_destroyed(p, any);
+    COPY_EACH_STEP (p, s) {
+        mark_compromised(p, s);
+    }
+    COPY_EACH_STEP (p, s) {
+        plan_arrival(p, s, has_tombstones);
+    }
+    for (size_t i = 0; i < p->source->count; i++) {
+        struct inventory_item *item = &p->source->item[i];
+        if (is_selected(item) && is_key_object(item)) {
+            plan_shared(p, item);
+        } else if (copy_includes(item) && item->kind == STORED_KEY_STATE &&
+                   item->restriction.flags != 0) {
+            plan_own_versions(p, item);
+        }
+    }
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Lets a restore or an insertion see that a key was disabled, even if the key or its keyring is
+ * gone. While a key is disabled or decrypt-only, the log keeps a tombstone
+ * (keyring/store/tombstones.h) under an id that is derived from the key's id and that state. One
+ * more, for the zero id and state, shows that the keyring has any. Thread-safe. */
+#ifndef RINGKEEP_PROTO_STORED_USE_TOMBSTONE_H
+#define RINGKEEP_PROTO_STORED_USE_TOMBSTONE_H
+
+#include "proto/key/restriction.h"
+
+/* `use` is one flag of RESTRICTION_USE. */
+void use_tombstone_id(const uint8_t object_id[ID_SIZE], uint32_t use, uint8_t out[ID_SIZE]);
+void use_tombstone_any_id(uint8_t out[ID_SIZE]);
+
+typedef bool use_tombstone_exists(const void *arg, const uint8_t id[ID_SIZE]);
+/* The flag that the object's tombstones show, or 0. */
+uint32_t use_tombstone_find(const uint8_t object_id[ID_SIZE],
+                            use_tombstone_exists *exists,
+                            const void *arg);
+/* The state with which such a key returns. A tombstone has no counter, so it counts as set now. */
+struct restriction use_tombstone_state(uint32_t use, uint64_t now_s);
+
+#endif
