@@ -5,8 +5,10 @@
 #include <sys/param.h>
 
 #include "base/crypt/x509_sign.h"
+#include "base/limits.h"
 #include "client/base/text.h"
 #include "client/entry/entry.h"
+#include "client/transaction.h"
 
 enum err version_chain_get(const struct record_store *s,
                            const struct ringkeep_named_version *v,
@@ -34,9 +36,10 @@ static enum err count_certificate(void *count, struct bytes der)
     return ERR_OK;
 }
 
-enum err version_chain_set(const struct record_store *s,
-                           const struct ringkeep_named_version *v,
-                           struct bytes pem)
+static enum err replace(const struct record_store *s,
+                        const struct ringkeep_named_version *v,
+                        struct bytes pem,
+                        struct buf *staged)
 {
     const struct entry_store entries = { .client = s->client, .keyring_id = s->keyring_id };
     KEYFILE_SCOPED file = { .count = 0 };
@@ -50,19 +53,29 @@ enum err version_chain_set(const struct record_store *s,
         return ERR_DATA_INVALID;
     }
     TRY(record_find(s, v->key_id, 0, &key, &o));
-    return entry_chain_replace(&entries, buf_bytes(&key), &file);
+    return entry_chain_replace(&entries, buf_bytes(&key), &file, staged);
+}
+
+enum err version_chain_set(const struct record_store *s,
+                           const struct ringkeep_named_version *v,
+                           struct bytes pem)
+{
+    return replace(s, v, pem, NULL);
 }
 
 enum err version_chain_import(const struct record_store *s,
                               const struct ringkeep_named *key,
                               const struct named_import *import)
 {
+    BUF_SCOPED ids = { 0 };
+    struct buf *staged = transaction_is_staging(s) ? &ids : NULL;
     const uint32_t first = MAX(import->settings.min_available_version, 1);
     for (uint32_t i = 0; i < import->count; i++) {
         if (import->versions[i].chain.size > 0) {
             const struct ringkeep_named_version v =
                 named_version((const struct named_key *)key, first + i);
-            TRY(version_chain_set(s, &v, buf_bytes(&import->versions[i].chain)));
+            TRY(buf_append(&ids, bytes_of(v.key_id, ID_SIZE), LIMIT_COMMAND));
+            TRY(replace(s, &v, buf_bytes(&import->versions[i].chain), staged));
         }
     }
     return ERR_OK;

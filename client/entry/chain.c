@@ -20,15 +20,18 @@ static enum err begin(struct entry_view *v, struct bytes attributes, struct entr
 
 enum err entry_chain_replace(const struct entry_store *s,
                              struct bytes key,
-                             const struct keyfile *file)
+                             const struct keyfile *file,
+                             struct buf *staged)
 {
     ENTRY_VIEW_SCOPED v = { .store = s };
     ENTRY_OBJECT_SCOPED own = { .class = 0 };
     char label[KEYFILE_NAME];
     TRY(begin(&v, key, &own));
-    const struct entry_import im = {
-        .file = file, .names = key, .file_name = entry_value(&own, CKA_LABEL), .replace = true
-    };
+    const struct entry_import im = { .file = file,
+                                     .names = key,
+                                     .file_name = entry_value(&own, CKA_LABEL),
+                                     .replace = true,
+                                     .staged = staged };
     for (size_t i = 0; i < file->count; i++) {
         struct entry_object o = { .item = &file->item[i] };
         if (o.item->kind == KEYFILE_CERTIFICATE && entry_same_key(&v, &own, &o)) {

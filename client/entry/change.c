@@ -123,7 +123,8 @@ enum err entry_change_run(const struct entry_store *s, const struct entry_change
     r.store.note = keep_note;
     r.store.note_arg = &r.notes;
     enum err e = transaction_run(&t);
-    for (unsigned i = 1; i < LIMIT_CLAIM_ATTEMPTS && e == ERR_CONFLICT && r.staged; i++) {
+    const unsigned attempts = transaction_is_staging(&t.store) ? 1 : LIMIT_CLAIM_ATTEMPTS;
+    for (unsigned i = 1; i < attempts && e == ERR_CONFLICT && r.staged; i++) {
         e = transaction_run(&t);
     }
     change->view->store = s;

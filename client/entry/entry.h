@@ -46,14 +46,19 @@ struct entry_import {
     /* Starts a key's template. If it is NULL, only certificates are stored. */
     enum err (*begin_key)(void *arg, struct buf *list, uint64_t class, uint64_t type);
     void *arg;
+    /* Optional, inside the caller's transaction: the ids of staged keys and certificates, which no
+     * search finds. An import of certificates takes them into account, and appends its own. */
+    struct buf *staged;
 };
 /* Stores a file's entries. ERR_EXISTS: a key is a duplicate, or nothing is new and `replace` is not
  * set. ERR_DATA_INVALID: the names are those of a key that no certificate of the file is for. */
 enum err entry_import(const struct entry_store *s, const struct entry_import *im) MUST_USE;
-/* Makes the file's certificates, in any order, the chain of the key with these attributes. */
+/* Makes the file's certificates, in any order, the chain of the key with these attributes.
+ * `staged` is as in struct entry_import. */
 enum err entry_chain_replace(const struct entry_store *s,
                              struct bytes key,
-                             const struct keyfile *file) MUST_USE;
+                             const struct keyfile *file,
+                             struct buf *staged) MUST_USE;
 
 struct entry_chain {
     size_t count;

@@ -243,7 +243,7 @@ static enum err build(const struct entry_store *s, void *arg)
     struct entry_plan *p = arg;
     const struct entry_import *im = p->import;
     entry_plan_drop(p);
-    *p = (struct entry_plan){ .import = im, .view.store = s };
+    *p = (struct entry_plan){ .import = im, .view = { .store = s, .staged = im->staged } };
     TRY(entry_plan_file(p));
     TRY(entry_plan_pairs(p));
     for (size_t i = 0; i < p->count; i++) {

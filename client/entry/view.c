@@ -15,6 +15,7 @@
 #include "client/base/text.h"
 #include "client/claim.h"
 #include "client/link/internal.h"
+#include "client/named/record.h"
 #include "proto/key/search.h"
 
 /* -- objects -- */
@@ -232,13 +233,27 @@ enum err entry_fetch(struct entry_view *v, const uint8_t id[ID_SIZE], struct ent
     return v->error;
 }
 
+static enum err add_staged(struct entry_view *v)
+{
+    BUF_SCOPED attributes = { 0 };
+    const struct record_store store = { v->store->client, v->store->keyring_id };
+    const struct buf *ids = v->staged;
+    struct ringkeep_object o;
+    for (size_t at = 0; ids != NULL && at < ids->size; at += ID_SIZE) {
+        TRY(record_find(&store, ids->data + at, 0, &attributes, &o));
+        TRY(add(v, &o, false));
+    }
+    return ERR_OK;
+}
+
 enum err entry_search_all(struct entry_view *v, const struct entry_index *wanted)
 {
     v->wanted = wanted;
     const int e = ringkeep_list(v->store->client, v->store->keyring_id, true, take_found, v);
     v->wanted = NULL;
     TRY((enum err)e);
-    return v->error;
+    TRY(v->error);
+    return add_staged(v);
 }
 
 /* -- writing -- */
@@ -248,6 +263,9 @@ static bool take_created(void *arg, const struct ringkeep_object *o)
     struct entry_view *v = arg;
     v->created++;
     v->error = add(v, o, true);
+    if (v->error == ERR_OK && v->staged != NULL) {
+        v->error = buf_append(v->staged, bytes_of(o->object_id, ID_SIZE), LIMIT_COMMAND);
+    }
     return v->error == ERR_OK;
 }
 

@@ -36,7 +36,8 @@ struct entry_view {
     struct entry_index others;    /* certificates that are not new, by their attributes */
     struct entry_index searched;  /* the values that entry_search has looked up */
     const struct entry_index *wanted;
-    bool only_reads; /* its searches need no majority */
+    struct buf *staged; /* as in struct entry_import */
+    bool only_reads;    /* its searches need no majority */
     size_t created;
     enum err error;
 };

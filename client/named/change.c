@@ -2,7 +2,6 @@
 /* Runs a change of a named key, and repeats it after a conflict. */
 #include "client/named/change.h"
 
-#include <stdio.h>
 #include <string.h>
 #include <time.h>
 
@@ -52,23 +51,15 @@ enum err named_complete_adoption(const struct named_change *x, struct named_key 
 
 /* Keeps the refusal's explanation. The record stays if anyone has changed it since, or if single
  * writes have stored a key that only the record accounts for. */
-static void withdraw_adoption(const struct named_change *x,
-                              const struct named_key *k,
-                              enum err refusal)
+static void withdraw_adoption(const struct named_change *x, const struct named_key *k)
 {
-    char text[LIMIT_ERROR_TEXT];
     const struct ringkeep_record record = { RECORD_SPACE_KEYS, x->name, x->adopted_revision };
     const struct ringkeep_named_version second = named_version(k, 2);
-    const bool own = client_text_states_cause(refusal);
-    (void)snprintf(text, sizeof text, "%s", client_text_get());
+    const struct client_text text = client_text_save();
     if (transaction_require(&x->store, second.key_id, false) == ERR_OK) {
         (void)ringkeep_record_delete(x->store.client, x->store.keyring_id, &record);
     }
-    if (own) {
-        client_text_set("%s", text);
-    } else {
-        client_text_set_foreign(text);
-    }
+    client_text_restore(&text);
 }
 
 /* -- the transaction -- */
@@ -169,7 +160,7 @@ enum err named_change_run(struct named_change *x,
     const enum err e = repeat(x, attempt, &k);
     if (e != ERR_OK && err_class_of(e) == ERR_CLASS_CALLER && x->adopted_revision != 0 &&
         x->adopted_revision == k.shown.revision) {
-        withdraw_adoption(x, &k, e);
+        withdraw_adoption(x, &k);
     }
     client_grant_end(&x->grant);
     inventory_drop(&x->selected);

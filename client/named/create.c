@@ -6,15 +6,18 @@
 #include "base/random.h"
 #include "client/base/limits.h"
 #include "client/base/text.h"
+#include "client/certificate/version_chain.h"
 #include "client/named/change.h"
 #include "client/named/discard.h"
 #include "client/named/import.h"
+#include "client/transaction.h"
 #include "proto/key/pkcs11_numbers.h"
 
 struct creation {
     const struct ringkeep_named_params *params;
     unsigned traits;
     const struct named_import *import;
+    bool omits_chains;
     bool marked; /* this call has stored the record of an unfinished import */
 };
 
@@ -131,6 +134,19 @@ static enum err mark_importing(struct named_change *x, struct named_key *k)
     return ERR_OK;
 }
 
+/* A chain that is refused must not cost the key, so the import then starts again without them. */
+static enum err stage_chains(struct named_change *x, const struct named_key *k)
+{
+    struct creation *c = x->arg;
+    if (c->omits_chains || !transaction_is_staging(&x->store)) {
+        return ERR_OK;
+    }
+    const enum err e = version_chain_import(&x->store, &k->shown, c->import);
+    c->omits_chains = e != ERR_OK && err_class_of(e) == ERR_CLASS_CALLER;
+    REQUIRE(!c->omits_chains, ERR_CONFLICT);
+    return e;
+}
+
 static enum err store_versions(struct named_change *x, struct named_key *k)
 {
     const struct named_import *im = ((const struct creation *)x->arg)->import;
@@ -148,6 +164,7 @@ static enum err store_versions(struct named_change *x, struct named_key *k)
         TRY(e);
         TRY(named_store_hmac(&x->store, k, version, buf_bytes(&m->hmac)));
     }
+    TRY(stage_chains(x, k));
     k->traits &= ~(unsigned)KEY_IMPORTING;
     return named_change_save(x, k);
 }

@@ -22,7 +22,9 @@ struct named_import {
     uint32_t count;
     const struct ringkeep_unwrapping *wrapping; /* NULL unless the keys are wrapped */
 };
-/* Creates a key with all its versions, or none. ERR_EXISTS if a key has this name or label. */
+/* Creates a key with all its versions, or none. ERR_EXISTS if a key has this name or label.
+ * Call version_chain_import afterwards: chains are left out of single writes, or if one is refused.
+ */
 enum err named_import(const struct record_store *s,
                       const char *name,
                       const struct named_import *import,

@@ -20,6 +20,8 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from cryptography.hazmat.primitives.serialization import load_pem_private_key
+
 MODE, RING, *CHECKS = sys.argv[1:]
 BUILD, BASE = os.environ["BUILD"], int(os.environ["BASE"])
 PIN, OWN = "secrets/demo.pin", "client/ringkeep.conf"
@@ -38,6 +40,7 @@ COMMANDS = {
     "create-pair": "key create R K --type ec:P-256",
     "import": "key import R export.json --label K --min-decryption 2 --min-encryption 2 --deletion allow",
     "import-large": "key import R large.json --label K --min-decryption 2 --min-encryption 2 --deletion allow",
+    "import-chains": "key import R chains.json --label K",
     "import-p12": f"key import R entry.p12 --label K --file-pin-file {PIN}",
     "rotate": "key rotate R K --if-version 3",
     "rotate-first": "key rotate R K --if-version 1",
@@ -64,6 +67,7 @@ STARTS = {
     "extracted": (["import", "key extract R K --out key.blob --destroy"], "absent", {"insert": ROTATED}),
     "saved": (["import", "backup create --out backup", "destroy"], "absent", {"undelete": ROTATED, "restore": ROTATED}),
     "file": ([], "absent", {"import-p12": "plain 1-1"}),
+    "transit-backup": ([], "absent", {"import-chains": "named 1-2"}),
     "entry": (["import-p12"], "plain 1-1", {"renew": "plain 1-1", "renew-other": "plain 1-1", "destroy": "absent"}),
     "entry-deleted": (["import-p12", "destroy"], "absent", {"undelete": "plain 1-1"}),
     "large-file": ([], "absent", {"import-large": WIDE}),
@@ -74,15 +78,26 @@ STARTS = {
 }
 
 
+def transit_version(key, leaf):
+    numbers = load_pem_private_key(Path(key).read_bytes(), None).private_numbers()
+    chain = ["".join(Path(path).read_text(encoding="ascii").splitlines()[1:-1]) for path in (leaf, "ca.crt")]
+    return {"ec_d": numbers.private_value, "ec_x": numbers.public_numbers.x, "ec_y": numbers.public_numbers.y,
+            "hmac_key": base64.b64encode(os.urandom(32)).decode(), "certificate_chain": chain}
+
+
 def write_inputs():
     for path, count in (("export.json", 3), ("large.json", LARGE)):
         keys = {n + 1: base64.b64encode(os.urandom(32)).decode() for n in range(count)}
         Path(path).write_text(json.dumps({"name": "k", "type": "aes256-gcm96", "keys": keys}), encoding="ascii")
-    script = f"""for k in ca leaf; do openssl ecparam -name prime256v1 -genkey -noout -out $k.key; done
+    script = f"""for k in ca leaf next; do openssl ecparam -name prime256v1 -genkey -noout -out $k.key; done
         openssl req -x509 -key ca.key -subj /CN=ca -set_serial 1 -out ca.crt
         for n in 2 3 4; do openssl req -x509 -key leaf.key -subj /CN=leaf -CA ca.crt -CAkey ca.key -set_serial $n -out $n.crt; done
+        openssl req -x509 -key next.key -subj /CN=leaf -CA ca.crt -CAkey ca.key -set_serial 5 -out 5.crt
         openssl pkcs12 -export -inkey leaf.key -in 2.crt -certfile ca.crt -passout file:{PIN} -out entry.p12"""
     subprocess.run(["sh", "-ec", script], check=True)
+    keys = {1: transit_version("leaf.key", "2.crt"), 2: transit_version("next.key", "5.crt")}
+    policy = {"name": "k", "type": 1, "keys": keys, "latest_version": 2, "min_decryption_version": 1}
+    Path("chains.json").write_text(json.dumps({"policy": policy}), encoding="ascii")
 
 
 class Stoppable:
@@ -274,6 +289,7 @@ def check_kill(start, command):
     writes = must(command, trial.name)
     old, new = trial.old, trial.settled()
     assert new[0] == STARTS[start][2][command] and trial.seen == {old[0], new[0]}, f"it ends as {new}, after {trial.seen}"
+    assert new.count("certificate ca #1") <= 1, f"the issuer is stored twice: {new}"
     kills, found = 0, [new]
     for n in points(writes):
         if set(found) != {old} or MODE != "whole":

@@ -9,7 +9,7 @@ MEMBERS=1 t "a member is up" up
 t "its keyrings are ready" prepare_changes 9
 t "two KMIP gateways are configured" prepare_gateways
 t "blobs and backups are possible" prepare_restores
-changes whole demo count:{nothing,rotated,file,kmip-nothing,kmip}:'*'
+changes whole demo count:{nothing,rotated,file,kmip-nothing,kmip}:'*' {count,kill}:transit-backup:'*'
 every_change whole demo
 changes whole blobs kill:extracted:insert pair:extracted:insert:{insert,destroy} pair:saved:undelete:restore
 changes whole demo kill:{kmip-nothing,kmip}:'*' pair:kmip-nothing:'*':kmip-create pair:kmip:'*:*'
