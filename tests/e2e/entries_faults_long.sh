@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Imports that are refused, killed, or overtaken by another client and an SMK rollover.
+# Imports that are refused, killed, or overtaken by another client and an SMK rollover. The cluster starts at version 8,
+# where each object is a write of its own.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/entries.sh
@@ -9,7 +10,10 @@
 . "$here/tests/lib/rollover.sh"
 # shellcheck source=tests/lib/approval.sh
 . "$here/tests/lib/approval.sh"
-MEMBERS=1 t "a member is up" up
+# shellcheck source=tests/lib/version_hold.sh
+. "$here/tests/lib/version_hold.sh"
+BIN=$BUILD/tests/older MEMBERS=1 t "a member is up" up
+t "it has version 8" wait_ok 30 "version 8" version_is "8 no"
 cd "$DIR" || exit 1
 umask 077
 printf changeit >pass
@@ -154,6 +158,16 @@ t "another unwrapping is approved" approve cut
 t "it is killed before the public key" killed 2 "${unwrap[@]}" --label cut
 t "repeating it adds the public key" refused_text 6 'added the missing public key' ring key "${unwrap[@]}" --label cut
 t "the pair is complete" is_pair cut
+
+# -- transactions --
+t "the member is upgraded" restart_alone
+t "it has version 9" wait_ok 30 "version 9" version_is "9 no"
+t "a CU's refused bundle still stores nothing" cu_refused 'nothing was stored' cert import long.pem
+t "a third unwrapping is approved" approve whole
+t "it is killed after the private key" killed 2 "${unwrap[@]}" --label whole
+t "it has stored nothing, and is approved again" approve whole
+t "that approval is enough" ring key "${unwrap[@]}" --label whole
+t "the whole pair is stored" is_pair whole
 
 # -- rollovers --
 # The first key must stay under the old SMK. So a restart ends all logins, and the next login first reseals deleted keys.

@@ -277,8 +277,11 @@ def check_count(start, command):
     name = next(NAMES)  # nothing uses it, because a key's first use is recorded in the log
     for step in STARTS[start][0]:
         must(step, name)
-    before = applied()
-    must(command, name)
+    run = Command(command, name, 1)
+    assert run.pauses(), "no write was noticed"
+    before = applied()  # the login has entries of its own
+    failure = run.finish()
+    assert failure is None, failure
     entries = applied() - before
     assert 1 <= entries <= 2, f"{entries} entries"
     return f"takes at most two log entries ({entries})"
