@@ -97,7 +97,10 @@ static enum err keep_if_settled(void *arg, const struct kmip_object *o, uint64_t
 static enum err search_name(struct kmip_call *c, const char *name, struct search *s)
 {
     KMIP_OBJECT_SCOPED o = { 0 };
-    enum err e = kmip_by_name(c, name, false, 0, &o);
+    /* In an HA group nothing has caught up yet, and another gateway may just have moved the name.
+     */
+    const unsigned flags = client_is_virtual(c->client, c->keyring) ? RECORD_CONFIRM : 0;
+    enum err e = kmip_by_name(c, name, false, flags, &o);
     if (e == ERR_OK) {
         TRY(keep_if_matching(s, &o, 1));
     } else if (e != ERR_NOTFOUND) {
