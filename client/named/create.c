@@ -6,7 +6,6 @@
 #include "base/random.h"
 #include "client/base/limits.h"
 #include "client/base/text.h"
-#include "client/certificate/version_chain.h"
 #include "client/named/change.h"
 #include "client/named/discard.h"
 #include "client/named/import.h"
@@ -138,10 +137,10 @@ static enum err mark_importing(struct named_change *x, struct named_key *k)
 static enum err stage_chains(struct named_change *x, const struct named_key *k)
 {
     struct creation *c = x->arg;
-    if (c->omits_chains || !transaction_is_staging(&x->store)) {
+    if (c->import->store_chains == NULL || c->omits_chains || !transaction_is_staging(&x->store)) {
         return ERR_OK;
     }
-    const enum err e = version_chain_import(&x->store, &k->shown, c->import);
+    const enum err e = c->import->store_chains(&x->store, &k->shown, c->import);
     c->omits_chains = e != ERR_OK && err_class_of(e) == ERR_CLASS_CALLER;
     REQUIRE(!c->omits_chains, ERR_CONFLICT);
     return e;

@@ -21,10 +21,13 @@ struct named_import {
     struct named_material *versions;
     uint32_t count;
     const struct ringkeep_unwrapping *wrapping; /* NULL unless the keys are wrapped */
+    /* Optional. It stores the chains in the key's transaction. Call it again afterwards, because
+     * chains are left out of single writes, and if one is refused. */
+    enum err (*store_chains)(const struct record_store *s,
+                             const struct ringkeep_named *key,
+                             const struct named_import *import);
 };
-/* Creates a key with all its versions, or none. ERR_EXISTS if a key has this name or label.
- * Call version_chain_import afterwards: chains are left out of single writes, or if one is refused.
- */
+/* Creates a key with all its versions, or none. ERR_EXISTS if a key has this name or label. */
 enum err named_import(const struct record_store *s,
                       const char *name,
                       const struct named_import *import,

@@ -165,6 +165,7 @@ static enum err store(struct copy *x, struct key_copy *k, enum copy_route by, ui
     f.key.settings = settings_for(x, k);
     f.key.params.derived = k->theirs.key.params.derived;
     f.key.params.rotate_period_s = f.key.settings.rotate_period_s;
+    f.key.store_chains = version_chain_import;
     NAMED_SCOPED *key = NULL;
     TRY(named_import(&s, k->name, &f.key, &key));
     return version_chain_import(&s, key, &f.key); /* only a backup has those of retired versions */

@@ -177,9 +177,32 @@ static enum err mark_replaced(struct kmip_call *c, struct kmip_object *old)
     return ERR_OK;
 }
 
+static bool has_names_of(const struct kmip_object *o, const struct kmip_object *other)
+{
+    struct bytes rest = buf_bytes(&other->list.buf);
+    for (char name[RINGKEEP_NAME_MAX + 1]; kmip_next_name(&rest, name);) {
+        if (!kmip_state_claims(buf_bytes(&o->list.buf), name)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static enum err retire_replaced(const struct publication *p)
+{
+    KMIP_OBJECT_SCOPED now = { 0 };
+    struct kmip_call *c = p->call;
+    TRY(kmip_load(c, p->replaced->id, RINGKEEP_LINEARIZABLE, &now));
+    if (kmip_is_staging(c) && !p->stored &&
+        !(has_names_of(&now, p->replaced) && has_names_of(p->replaced, &now))) {
+        return KMIP_FAIL(c, KMIP_GENERAL_FAILURE,
+                         "another request has just renamed the key: repeat the ReKey");
+    }
+    return kmip_update(c, &now, mark_replaced);
+}
+
 static enum err build(void *arg)
 {
-    KMIP_OBJECT_SCOPED old = { 0 };
     struct publication *p = arg;
     struct kmip_call *c = p->call;
     if (p->stored) {
@@ -201,8 +224,7 @@ static enum err build(void *arg)
         TRY(kmip_settle(c, p->made[i]));
     }
     if (p->replaced != NULL) {
-        TRY(kmip_load(c, p->replaced->id, RINGKEEP_LINEARIZABLE, &old));
-        TRY(kmip_update(c, &old, mark_replaced));
+        TRY(retire_replaced(p));
     }
     kmip_label(c, p->made, p->count);
     return ERR_OK;

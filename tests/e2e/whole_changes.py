@@ -137,10 +137,11 @@ def wait_until(condition):
 
 def kmip_request(slot, command, name):
     from kmip import enums
+    from kmip.core.exceptions import OperationFailure
     from kmip.pie import client, exceptions, objects
     folder, aes = ("gateway", "gateway2")[slot], enums.CryptographicAlgorithm.AES
     files = {"cert": f"{folder}/client.crt", "key": f"{folder}/client.key", "ca": f"{folder}/ca.crt"}
-    with client.ProxyKmipClient("127.0.0.1", BASE + 1799 + 10 * slot, **files) as kmip:
+    with client.ProxyKmipClient("127.0.0.1", BASE + 1799 + 10 * slot, config_file=os.devnull, **files) as kmip:
         uid = Path("kmip.uid")
         try:
             if command == "kmip-create":
@@ -156,7 +157,7 @@ def kmip_request(slot, command, name):
                 kmip.modify_attribute(uid.read_text(encoding="ascii"), attribute=other)
             else:
                 kmip.destroy(uid.read_text(encoding="ascii"))
-        except exceptions.KmipOperationFailure as failure:
+        except (OperationFailure, exceptions.KmipOperationFailure) as failure:
             return str(failure)
     return None
 
@@ -292,6 +293,7 @@ def check_kill(start, command):
     writes = must(command, trial.name)
     old, new = trial.old, trial.settled()
     assert new[0] == STARTS[start][2][command] and trial.seen == {old[0], new[0]}, f"it ends as {new}, after {trial.seen}"
+    assert new != old, "it changes nothing"
     assert new.count("certificate ca #1") <= 1, f"the issuer is stored twice: {new}"
     kills, found = 0, [new]
     for n in points(writes):
@@ -304,7 +306,7 @@ def check_kill(start, command):
         assert MODE == "single" or set(found) <= {old, new}, f"write {n} leaves {found}"
         if MODE != "whole" or n == writes:
             trial.synchronize()
-            failure = None if set(trial.look()) == {new} != {old} else Command(command, trial.name).finish()
+            failure = None if set(trial.look()) == {new} else Command(command, trial.name).finish()
             found = [trial.settled()]
             assert found == [new], f"after write {n}, a repeat leaves {found}: {failure}"
         assert trial.seen <= {old[0], new[0]}, f"at write {n}, the application saw {trial.seen}"

@@ -89,6 +89,6 @@ refused_imports() { # do not call inside t
     jq '.keys |= with_entries(select(.key | tonumber <= 12))' large.json >twelve.json
     t "a small partition has a grace period" small_partition
     t "an entry that does not fit uses no quota" uses_no_quota 'nothing was stored' key import small bundle.pem
-    t "nor does a named key" uses_no_quota 'full|limit|quota' key import small twelve.json
-    t "nor one that is too large for one command" uses_no_quota 'full|limit|quota' key import small large.json
+    t "a named key that does not fit uses no quota" uses_no_quota 'full|limit|quota' key import small twelve.json
+    t "a refused key that exceeds one command uses no quota" uses_no_quota 'full|limit|quota' key import small large.json
 }

@@ -133,6 +133,9 @@ static bool print_object(void *separator, const struct ringkeep_object *o)
         if (template_get(list, CKA_SERIAL_NUMBER, &serial) == ERR_OK && serial.size > 0) {
             printf(" #%u", serial.data[serial.size - 1]);
         }
+        if (strstr(label, "-name") != NULL && record_name_of(o, CKA_APPLICATION, label)) {
+            printf(" %s", label);
+        }
         printf("\"");
         *(const char **)separator = ",";
     }

@@ -126,6 +126,7 @@ enum err key_transit_import(struct cli *s, struct buf *text)
     TRY(apply_options(s, &f));
     TRY(key_use_keyring(s, &c, id));
     const char *name = s->options.label != NULL ? s->options.label : f.name;
+    f.key.store_chains = version_chain_import;
     const enum err e = named_import(&(struct record_store){ c, id }, name, &f.key, &key);
     if (e == ERR_EXISTS) {
         return cli_error(s, e,
