@@ -49,6 +49,26 @@ static enum err limit_public_keys(struct kmip_call *c, const struct kmip_object 
     return ERR_OK;
 }
 
+/* A key that has become version 1 of a named key has an HMAC secret, which shares its state. */
+static enum err limit_hmac_secret(const struct kmip_call *c, const struct kmip_object *o)
+{
+    NAMED_KEY_SCOPED key = { .oldest = 0 };
+    KMIP_OBJECT_SCOPED secret = { 0 };
+    const struct record_store store = { c->client, c->keyring };
+    char name[RINGKEEP_NAME_MAX + 1];
+    if (!o->versioned || !kmip_text(kmip_native(o, CKA_LABEL), name)) {
+        return ERR_OK;
+    }
+    TRY(named_load(&store, name, RINGKEEP_LINEARIZABLE, &key));
+    REQUIRE(named_is_usable(&key) && key.oldest == 1, ERR_NOTFOUND);
+    const struct ringkeep_named_version v = named_version(&key, 1);
+    if (!v.has_hmac || !id_equal(v.key_id, o->id) || id_equal(v.hmac_id, o->id)) {
+        return ERR_OK;
+    }
+    TRY((enum err)ringkeep_find_object(c->client, c->keyring, v.hmac_id, kmip_take, &secret));
+    return limit_key(c, &secret);
+}
+
 static bool is_compromised(const struct kmip_object *o)
 {
     return kmip_number(&o->list, ATTR_STATE) == KMIP_COMPROMISED;
@@ -64,6 +84,8 @@ static enum err enforce(struct kmip_call *c, const uint8_t id[ID_SIZE])
     if (o.class == CKO_PRIVATE_KEY) { /* first, because a sweep finds only the private key */
         TRY(limit_public_keys(c, &o));
     }
+    const enum err e = limit_hmac_secret(c, &o);
+    REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
     return limit_key(c, &o);
 }
 

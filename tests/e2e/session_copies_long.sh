@@ -42,7 +42,7 @@ restart() { stop_member "$1" && start_member "$1" && wait_ok 60 "$1" member_is "
 upgrade_held() { po m1 cluster hold && restart m1 && restart m2 && restart m3 && version_is "8 yes"; }
 prepare() {
     strict_keyrings keys && make_pair && po m1 client register secure --out "$DIR/secure" --stc --keyring keys "${krco[@]}" &&
-        sed -i '/^relogin/d; 1i relogin = yes' "$DIR"/{client,secure}/ringkeep.conf
+        sed -i '/^\[client]/a relogin = yes' "$DIR"/{client,secure}/ringkeep.conf
 }
 t "0.6.0's module is built" release_client "$LAST_RELEASE" "$DIR"
 BIN=$BUILD/tests/older t "a cluster of the previous command version is up" up
