@@ -15,7 +15,7 @@
 # shellcheck source=tests/lib/version_hold.sh
 . "$here/tests/lib/version_hold.sh"
 clock_shift_begin && shifts=yes
-applications=({new,old}-{client-keys,secure-keys,client-pair})
+applications=({new,old}-{client,secure}-{keys,pair})
 run() { # run MODULE-CLIENT-TOKEN SCENARIO...
     local age client token path=$module
     IFS=- read -r age client token <<<"$1"
@@ -40,8 +40,10 @@ across() { # across SCENARIO WHAT COMMAND...: runs COMMAND while all application
 }
 restart() { stop_member "$1" && start_member "$1" && wait_ok 60 "$1" member_is "$1" authorized && wait_ok 60 "health" admin "$1" status --check; }
 upgrade_held() { po m1 cluster hold && restart m1 && restart m2 && restart m3 && version_is "8 yes"; }
+admit() { po m1 keyring assign "$1" secure && as_user stc register "$1" secure "$DIR/secure/client.crt"; }
 prepare() {
     strict_keyrings keys && make_pair && po m1 client register secure --out "$DIR/secure" --stc --keyring keys "${krco[@]}" &&
+        admit left && admit right && cp -p "$RINGKEEP_CONF.ha" "$DIR/secure" &&
         sed -i '/^\[client]/a relogin = yes' "$DIR"/{client,secure}/ringkeep.conf
 }
 t "0.6.0's module is built" release_client "$LAST_RELEASE" "$DIR"
@@ -57,6 +59,6 @@ if [ -n "${shifts:-}" ]; then
 else
     skip "copies outlast a rollover" "the clock cannot be shifted here"
 fi
-lose() { po m1 keyring unassign left demo-client && restart m2 && restart m3 && stop_member m1; }
+lose() { po m1 keyring unassign left demo-client && po m1 keyring unassign left secure && restart m2 && restart m3 && stop_member m1; }
 across outage "the group loses a keyring, two members restart and the third stops" lose
 e2e_finish

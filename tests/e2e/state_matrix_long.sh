@@ -14,7 +14,8 @@
 load_probe() {
     cd "$DIR" && build_modules probe && po module load keys --in probe.rkm --publisher publisher.pub --password-pin-file "$(pin demo)"
 }
-t "0.6.0's module is built" release_client "$LAST_RELEASE" "$DIR"
+t "0.6.0 is built" release_build "$LAST_RELEASE" programs
+old=$(release_tree "$LAST_RELEASE")/build/dev
 MEMBERS=1 t "a member is up" up
 t "it allows modules" set_policy_50 1
 t "strict keyrings are created" strict_keyrings keys target
@@ -22,6 +23,6 @@ t "a module is loaded" load_probe
 t "an HA group is created" make_pair
 t "a gateway serves the keyring" gateway_for keys $((8200 + BASE))
 t "a gateway serves the group" gateway_for pair $((8210 + BASE))
-matrix keys all "$DIR/module-then.so"
-matrix pair all "$DIR/module-then.so"
+matrix keys all "$old"
+matrix pair all "$old"
 e2e_finish

@@ -28,6 +28,10 @@ class Api(Library):
     name, stopped, kept = "the C API", "170", "171|71"
 
 
+class OldApi(Library):
+    name, stopped, kept = "0.6.0's library", "30", "71"
+
+
 class CommandLine:
     name, stopped, kept = "the command line", "exit 1: .*disabled.*", "exit 1: .*(protected|--deletion allow).*"
 
@@ -69,5 +73,6 @@ class Kms:
         return fields
 
 
-MODULES = [Pkcs11("PKCS#11", BUILD / "libringkeep-pkcs11.so"), *(Pkcs11("0.6.0's module", old) for old in sys.argv[5:])]
+MODULES = [Pkcs11("PKCS#11", BUILD / "libringkeep-pkcs11.so"), *(Pkcs11("0.6.0's module", old + "/libringkeep-pkcs11.so") for old in sys.argv[5:])]
 API, CLI, TRANSIT, KMIP, KMS = Api(BUILD / "libringkeep.so.0", RING, PIN), CommandLine(), Transit(), Kmip(kmip_rules.FIRST), Kms()
+LIBRARIES = [API, *(OldApi(old + "/libringkeep.so.0", RING, PIN) for old in sys.argv[5:])]

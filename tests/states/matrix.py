@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Crosses every state of a key with every way to use, copy or destroy it:
-matrix.py TOKEN GATEWAY GATEWAY quick|all [OLD_MODULE]. The gateway is named twice, as kmip_rules.py expects.
+matrix.py TOKEN GATEWAY GATEWAY quick|all [OLD_BUILD]. The gateway is named twice, as kmip_rules.py expects.
 
 This process and the gateway log in once. Each way in ways.py is prepared and tried while its key is enabled. Another
 process then changes the state, and the way must work or give its interface's refusal, as the table says."""

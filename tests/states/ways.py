@@ -7,7 +7,7 @@ import typing
 
 import library
 from cluster import DIR, PIN_FILE
-from interfaces import API, CLI, KMIP, KMS, MODULES, TRANSIT
+from interfaces import API, CLI, KMIP, KMS, LIBRARIES, MODULES, TRANSIT
 from keys import fresh_name
 from kmip_rules import E, MODE
 from token_session import (AES_GEN, CLASS, DATA, ECB, ECDSA, ECDSA_SHA256, EXTRACTABLE, KEY_TYPE, KWP, LABEL, TOKEN, UNWRAP, VALUE_LEN,
@@ -147,29 +147,29 @@ def p11_destroys(p, key):
 
 # -- the C API --
 
-@way(API, "produce", "ec")
+@way(LIBRARIES, "produce", "ec")
 def api_signs(c, key):
     return lambda: c.operate(library.SIGN, key.id, ECDSA)
 
 
-@way(API, "produce", "ec")
+@way(LIBRARIES, "produce", "ec")
 def api_signs_in_a_queue(c, key):
     return lambda: c.queued(library.SIGN, key.id, ECDSA)
 
 
-@way(API, "produce", "ec")
+@way(LIBRARIES, "produce", "ec")
 def api_signs_in_a_queue_with_an_earlier_copy(c, key):
     copy = c.copy(key.id)
     return lambda: c.queued(library.SIGN, copy, ECDSA)
 
 
-@way(API, "consume", "aes")
+@way(LIBRARIES, "consume", "aes")
 def api_decrypts(c, key):
     sealed = sealed_by(key.id)
     return lambda: same(c.operate(library.DECRYPT, key.id, ECB, sealed))
 
 
-@way(API, "copy", "aes")
+@way(LIBRARIES, "copy", "aes")
 def api_copies(c, key):
     return lambda: c.copy(key.id)
 
@@ -192,12 +192,12 @@ def api_extracts_an_earlier_copy_and_decrypts(c, key):
     return lambda: same(c.operate(library.DECRYPT, c.extract(copy), ECB, sealed))
 
 
-@way(API, "object", "aes")
+@way(LIBRARIES, "object", "aes")
 def api_destroys(c, key):
     return lambda: c.call("destroy", ctypes.c_char_p(key.first))
 
 
-@way(API, "named", "aes")
+@way(LIBRARIES, "named", "aes")
 def api_deletes(c, key):
     return lambda: c.call("named_delete", ctypes.c_char_p(key.name.encode()))
 

@@ -5,6 +5,7 @@
 
 #include "base/minimum.h"
 #include "hsm-sim/core/worker/internal.h"
+#include "hsm-sim/core/worker/restrict.h"
 #include "proto/key/mechanism.h"
 
 #define BUDGET_NS (UINT64_C(1000) * LIMIT_INPUTS_US)
@@ -158,6 +159,10 @@ static enum err run_inputs(struct run *x, const struct core_request *r)
     KEY_USE_SCOPED use = { 0 };
     struct worker *w = x->worker;
     TRY(key_use_open_for(&use, w, r, x->act.op));
+    /* The request fails as one, because older clients do not know this error in a result. */
+    if ((use.info->flags & SEAL_RESTRICTED) != 0) {
+        TRY(restrict_check_use(use.info, &x->act));
+    }
     const bool may_batch = worker_multibuf_allowed(w, use.keys);
     x->began_ns = w->clock->mono_ns(w->clock->impl);
     x->began_cpu_ns = clock_thread_cpu_ns();

@@ -260,6 +260,9 @@ static bool is_private_error(const struct stc_exchange *x, enum err e)
     if (x->combined && inputs_return_singly(e)) {
         return false;
     }
+    if (e == ERR_KEY_DISABLED || e == ERR_KEY_PROTECTED) {
+        return false; /* the daemon translates them for older clients */
+    }
     const struct core_command_row *row = core_command_find(command);
     return e != ERR_OK && e != ERR_APPROVAL && err_class_of(e) == ERR_CLASS_CALLER &&
            command != CORE_KEY_AUTH && row != NULL && row->runs == CORE_RUNS_WORKER;

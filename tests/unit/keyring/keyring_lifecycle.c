@@ -287,7 +287,8 @@ Test(keyring_lifecycle, an_imported_keyring_has_the_tables_of_its_objects)
     APPLY(&target, objects_reseal, 1, 1, 1, 1);
     EACH_TABLE(t)
     {
-        if (t == STORE_DELETED_OBJECTS) { /* they stay behind, where a purge reaches them */
+        /* Deleted objects stay behind, where a purge reaches them. Logins do not move either. */
+        if (t == STORE_DELETED_OBJECTS || t == STORE_DESTROYERS) {
             cr_expect_eq(rows_with(&target, t, 0, 0), 0);
             continue;
         }
