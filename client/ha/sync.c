@@ -4,8 +4,10 @@
 
 #include <stdlib.h>
 
+#include "client/named/destroy.h"
 #include "client/named/revocation.h"
 #include "client/named/restrict.h"
+#include "client/transaction.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 #include "proto/stored/key_state.h"
@@ -263,9 +265,71 @@ static enum err apply_tombstones(struct ha_sync *s, bool key_records)
     return ERR_OK;
 }
 
-/* The records of named keys come last, because they hold the deletion protection. */
+struct key_destruction {
+    struct ha_sync *sync;
+    const struct ha_member *member;
+    struct record_store store;
+    const struct inventory *parts;
+    unsigned count;
+};
+
+static enum err destroy_part(void *arg, const struct inventory_item *item)
+{
+    struct key_destruction *d = arg;
+    const struct ha_difference *r = ha_baseline_find(&d->sync->found, item->id);
+    REQUIRE(r != NULL && awaits_destruction(r) && (r->avoid & d->member->bit) != 0 &&
+                !stored_is_record(r->kind),
+            ERR_REFUSED);
+    TRY(destroy_copy(d->sync, d->member, r));
+    d->count++;
+    return ERR_OK;
+}
+
+static enum err destroy_parts(void *arg)
+{
+    struct key_destruction *d = arg;
+    d->count = 0;
+    REQUIRE(transaction_is_staging(&d->store), ERR_RELEASE);
+    TRY(named_destroy_items(&d->store, d->parts, destroy_part, d));
+    REQUIRE(d->count > 0, ERR_NOTFOUND);
+    return ERR_OK;
+}
+
+/* Destroys m's copy of a named key in one transaction, if each of its objects has a tombstone. */
+static enum err destroy_named(struct ha_sync *s,
+                              const struct ha_member *m,
+                              const uint8_t *record_id)
+{
+    INVENTORY_SCOPED parts = { 0 };
+    BUF_SCOPED attributes = { 0 };
+    struct key_destruction d = { s, m, { m->client, m->id }, &parts, 0 };
+    char name[RINGKEEP_NAME_MAX + 1];
+    struct ringkeep_object o;
+    TRY(record_find(&d.store, record_id, 0, &attributes, &o));
+    REQUIRE(record_name_of(&o, CKA_APPLICATION, name), ERR_BAD_CONTENT);
+    TRY(named_gather_key(&d.store, name, 0, &parts));
+    for (size_t i = 0; i < parts.count; i++) { /* an abandoned attempt would spend an approval */
+        REQUIRE((parts.item[i].tag & NAMED_GUARDED) == 0, ERR_KEY_GUARDED);
+    }
+    TRY(named_check_deletions(&d.store, &parts));
+    TRY(transaction_run(&(struct transaction){
+        .store = d.store, .build = destroy_parts, .arg = &d, .objects = parts.count }));
+    s->report->destroyed += d.count;
+    return ERR_OK;
+}
+
+/* What cannot go in one transaction goes object by object, which also reports any refusal. There
+ * the records of named keys come last, because they hold the deletion protection. */
 static enum err destroy_copies(struct ha_sync *s)
 {
+    for (size_t i = 0; i < ha_row_count(&s->found); i++) {
+        const struct ha_difference *r = &ha_rows(&s->found)[i];
+        if (awaits_destruction(r) && r->kind == STORED_KEY_STATE) {
+            HA_EACH_OF (s->group, s->present & r->avoid, m) {
+                (void)destroy_named(s, m, r->id);
+            }
+        }
+    }
     TRY(apply_tombstones(s, false));
     return apply_tombstones(s, true);
 }

@@ -102,11 +102,8 @@ static enum err withdraw_trim(struct named_change *x, struct named_key *k)
 static enum err try_configuration(struct named_change *x, struct named_key *k)
 {
     struct configuration *c = x->arg;
-    if (c->fields != RINGKEEP_SET_DELETION_ALLOWED) { /* an abandoned copy must be removable */
-        TRY(named_check_not_returning(k));
-    }
-    const bool returning = named_has(&k->shown, KEY_RETURNING) && !k->deleting;
-    REQUIRE(named_is_usable(k) || returning, ERR_NOTFOUND);
+    TRY(named_check_not_returning(k));
+    REQUIRE(named_is_usable(k), ERR_NOTFOUND);
     c->wanted = k->shown.settings;
     TRY(merge(c, &c->wanted));
     TRY(named_check_settings(k, &c->wanted));

@@ -82,9 +82,9 @@ static enum err try_deletion(struct named_change *x, struct named_key *k)
     if (d->marked && !id_equal(d->instance, k->instance)) {
         return ERR_OK; /* another caller completed the deletion */
     }
-    const bool returning = named_has(&k->shown, KEY_RETURNING) && !k->deleting;
-    if ((named_is_usable(k) || returning) && !k->shown.settings.deletion_allowed) {
-        TRY(named_check_not_returning(k));
+    /* Its single writes are unconditional, and would go on to store versions without a record. */
+    TRY(named_check_not_returning(k));
+    if (named_is_usable(k) && !k->shown.settings.deletion_allowed) {
         client_text_set(
             "deletion is not allowed for this key: allow it in the key's configuration");
         return ERR_PROHIBITED;

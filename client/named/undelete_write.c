@@ -191,7 +191,8 @@ static enum err check_companion(struct undeletion *u, const struct inventory_ite
     }
     const enum err e = transaction_require(&u->store, item->id, true);
     if (e == ERR_CONFLICT) {
-        client_text_set("the key is back, but its %s %s was destroyed meanwhile: undelete that id",
+        client_text_set("the key is back, but its %s %s was destroyed meanwhile: undelete that id, "
+                        "and any other part that 'ringkeep key deleted' lists",
                         stored_row(item->kind)->noun, hex_from(bytes_of(item->id, ID_SIZE), hex));
     }
     return e;

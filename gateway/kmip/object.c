@@ -678,13 +678,16 @@ struct erasure {
 /* The object goes first, because records that single writes leave behind are ignored. */
 static enum err erase(void *arg)
 {
+    KMIP_OBJECT_SCOPED now = { 0 };
     const struct erasure *x = arg;
     struct kmip_call *c = x->call;
     const struct kmip_object *o = x->object;
     char hex[2 * ID_SIZE + 1];
     struct ringkeep_record state = { SPACE, hex_from(bytes_of(o->id, ID_SIZE), hex), 0 };
     TRY((enum err)ringkeep_destroy(c->client, c->keyring, o->id));
-    kmip_release(c, o, bytes_of(NULL, 0));
+    /* Nothing keeps a rename from overtaking single writes. */
+    const bool reloaded = !kmip_is_staging(c) && load_record(c, o->id, 0, &now) == ERR_OK;
+    kmip_release(c, reloaded ? &now : o, bytes_of(NULL, 0));
     if (x->keeps_state) {
         return ERR_OK;
     }

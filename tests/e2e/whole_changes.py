@@ -5,6 +5,7 @@ MODE is `whole`, `group`, or `single` where the writes take effect one by one. A
 
   count:START:COMMAND        the command takes at most two log entries
   kill:START:COMMAND         kills the command before each of its writes
+  abandon:START:COMMAND      kills the command, and destroys the unfinished key by its object ids
   pair:START:COMMAND:RIVAL   runs the rival before each write of the command, and then both at once
 """
 import base64
@@ -209,6 +210,13 @@ def must(command, name):
     return NEVER - run.target.left()
 
 
+def rows_of(command):
+    run = Command(f"{command} --json", "")
+    failure = run.finish()
+    assert failure is None, failure
+    return json.loads(run.target.log.read_text(encoding="utf-8"))["rows"]
+
+
 KEYRINGS = [(OWN, "demo"), (f"second/{OWN}", "demo")] if MODE == "group" else [(OWN, RING)]
 WATCHERS = [subprocess.Popen([f"{BUILD}/tests/standalone/key_watcher", conf, ring, PIN], stdin=subprocess.PIPE,
                              stdout=subprocess.PIPE, text=True) for conf, ring in KEYRINGS]
@@ -327,6 +335,9 @@ def check_pair(start, command, rival):
         if None in failures:
             allowed.add(trial.outcome(*failures))
         states |= trial.seen
+    if MODE == "single" and (command, rival) == ("destroy", "undelete"):
+        # The undeletion stops the destruction by restoring the record first. Until its versions follow, uses fail as before.
+        states.add("unusable: not found, or not accessible")
     for n in (*points(writes), NEVER):
         trial = Trial(start)
         run = Command(command, trial.name, n)
@@ -335,12 +346,36 @@ def check_pair(start, command, rival):
         second = Command(rival, trial.name, slot=1).finish()
         trial.look()
         first = run.finish()
+        if MODE == "single" and "destroyed meanwhile: undelete that id" in (first or ""):
+            while rows := rows_of("key deleted R"):
+                must(f"key undelete R {rows[0]['object']}", trial.name)
         outcome = trial.outcome(first, second)
-        # With single writes, a command can complete the other's work, and then both or neither report it.
-        skip = 0 if MODE == "whole" else 1
-        assert outcome[skip:] in {one[skip:] for one in allowed}, f"write {n}: {outcome} is none of {allowed}: {first}, {second}"
+        if MODE == "whole":
+            expected = outcome in allowed
+        else:  # one command can complete the other's work, or destroy a key that has both its old and its new certificate
+            expected = all(outcome[i] in {one[i] for one in allowed} for i in (1, 2))
+        assert expected, f"write {n}: {outcome} is none of {allowed}: {first}, {second}"
         assert trial.seen <= states, f"at write {n}, the application saw {trial.seen}"
     return f"is overtaken by {rival} before each write ({writes})"
+
+
+def check_abandon(start, command):
+    trial = Trial(start)
+    writes = must(command, trial.name)
+    trial = Trial(start)
+    run = Command(command, trial.name, writes - 1)
+    assert run.pauses()
+    run.target.kill()
+    failure = Command("destroy", trial.name).finish()
+    assert "repeat the command" in (failure or ""), f"destroy: {failure}"
+    rows = rows_of("key list R --objects")
+    for label in (trial.name, "ringkeep/key"):
+        for row in rows:
+            if row["label"].startswith(label):
+                must(f"key destroy R {row['object']}", trial.name)
+    assert trial.settled() == ("absent",) and trial.seen == {"absent"}, f"the application saw {trial.seen}"
+    must("create", trial.name)
+    return "is killed, and its key is given up"
 
 
 def cases():
@@ -355,7 +390,7 @@ def main():
     write_inputs()
     for kind, start, commands in cases():
         try:
-            text = {"count": check_count, "kill": check_kill, "pair": check_pair}[kind](start, *commands)
+            text = {"count": check_count, "kill": check_kill, "pair": check_pair, "abandon": check_abandon}[kind](start, *commands)
             print(f"ok {MODE}, from '{start}': {commands[0]} {text}", flush=True)
         except AssertionError as error:
             print(f"{str(error)[:3000]}\nnot ok {MODE}, from '{start}': {kind} {' '.join(commands)}", flush=True)

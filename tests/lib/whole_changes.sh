@@ -63,10 +63,11 @@ changes() { # MODE KEYRING CHECK...; do not call inside t
     ADMIN=${ADMIN_OPTIONS[*]} /usr/bin/python3 -B -W ignore "$here/tests/e2e/whole_changes.py" "$@" || e2e_failed=1
 }
 every_change() { # MODE KEYRING
-    changes "$@" kill:{nothing,new,rotated,pairs,deleted,elsewhere,file,entry-deleted}:'*' kill:entry:{renew,destroy} \
+    changes "$@" kill:{nothing,new,rotated,pairs,deleted,file,entry-deleted}:'*' kill:entry:{renew,destroy} \
         pair:nothing:{create,import}:{create,import} pair:{new,rotated,file}:'*:*' pair:entry:{renew,destroy}:{renew-other,destroy} \
-        pair:{rotated,entry}:destroy:undelete pair:{deleted,entry-deleted}:undelete:{undelete,destroy} pair:deleted:undelete:{create,rotate} \
-        pair:elsewhere:clone:{clone,rotate,destroy}
+        pair:{rotated,entry}:destroy:undelete pair:{deleted,entry-deleted}:undelete:{undelete,destroy} pair:deleted:undelete:{create,rotate}
+    # An HA group cannot be the target of a clone.
+    [ "$1" = group ] || changes "$@" kill:elsewhere:clone pair:elsewhere:clone:{clone,rotate,destroy}
 }
 
 # -- quotas; these need the files that `changes` writes --
