@@ -42,9 +42,10 @@ static enum err each_selected(struct undeletion *u, write_cb *write)
     for (enum rank rank = RANK_RETURNED_RECORDS; rank < RANKS; rank++) {
         for (size_t i = u->set.v.count; i-- > 0;) {
             const struct inventory_item *item = &u->set.v.item[i];
-            if (is_selected(u, item) && rank_of(u, item) == rank) {
-                TRY(write(u, item));
+            if (!is_selected(u, item) || rank_of(u, item) != rank) {
+                continue;
             }
+            TRY(write(u, item));
         }
     }
     return ERR_OK;

@@ -84,7 +84,7 @@ t "the taken name is refused" refused_text 6 'another key has this label' key un
 t "the key returns under another name" key undelete orders --label former
 t "transit decrypts under that name" transit_opens former orders.transit
 t "the renamed key rotates" key rotate former
-t "a key gets 70 more versions, which take two pages" stored rotate former 70
+t "a key gets 520 more versions, which exceed one command" stored rotate former 520
 contents >before
 traced() { # STRACE_EXPRESSION VERB
     ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 strace -o writes -e trace=sendto,write -e "$1" \
@@ -93,8 +93,8 @@ traced() { # STRACE_EXPRESSION VERB
 killed_at() { traced "inject=sendto,write:signal=KILL:when=$1" "$2"; is $? 137; }
 t "that key is destroyed" traced signal=none destroy
 halfway=$(($(cut -d '(' -f 1 writes | sort | uniq -c | sort -rn | awk '{ print $1; exit }') - 70))
-is_partial() { local left; left=$(deleted .objects) && echo "$left" && ((left > 1 && left < 149)); }
-t "an undeletion is killed" killed_at 230 undelete
+is_partial() { local left; left=$(deleted .objects) && echo "$left" && ((left > 1 && left < 1049)); }
+t "an undeletion is killed" killed_at 1500 undelete
 t "a part of the key is still deleted" is_partial
 t "repeating the command completes it" key undelete former
 t "the key is complete" contents_are before
