@@ -350,6 +350,9 @@ def check_pair(start, command, rival):
             while rows := rows_of("key deleted R"):
                 must(f"key undelete R {rows[0]['object']}", trial.name)
         outcome = trial.outcome(first, second)
+        if MODE == "single" and (command, rival) == ("rotate", "destroy") and first is not None:
+            must(command, trial.name)  # the undeleted key has the objects of the unfinished rotation, which this completes
+            outcome = (*outcome[:2], trial.settled())
         if MODE == "whole":
             expected = outcome in allowed
         else:  # one command can complete the other's work, or destroy a key that has both its old and its new certificate
