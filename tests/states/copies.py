@@ -106,6 +106,7 @@ def forked():
         child.call("DestroyObject", stored)
         os._exit(child.use("Encrypt", ECB, copy) != key.ciphertext)
     expect("the child keeps its copy", os.wait()[1], 0)
+    settle(RING)
     key.check("after a child destroyed the key", KEY_INVALID, KEY_INVALID)
 
 
