@@ -48,7 +48,6 @@
 #define LIMIT_GRACE_SAVE_MS 600000u /* elapsed deletion grace time that a crash may lose */
 #define LIMIT_DELETED_ROWS 128u     /* deleted objects that one request lists */
 #define LIMIT_EXPIRY_PASS_MS 60000u /* pause between searches for expired deleted objects */
-#define LIMIT_USES 32768u           /* keys whose uses a member counts (policy 63) */
 #define LIMIT_USES_SHOWN 1000u      /* keys whose use counts appear in metrics */
 #define LIMIT_RESERVED_MS 1000u     /* wait for a login's reservation; then fail over */
 #define LIMIT_CLIENT_LINES 20u      /* security log lines per connection and second */
@@ -60,6 +59,16 @@
 #define LIMIT_SIGNED_HEARTBEAT_S 600u
 #define LIMIT_CA_AFTER_SMK_S 86400u /* delay of CA rotation after an SMK rollover for cause */
 #define LIMIT_CA_ROWS 256u          /* clients, and secrets, in one `ca rotate status` */
+
+/* Key uses (docs/operations/key-usage.md) */
+#define LIMIT_USES 131072u          /* keys whose last use a member holds in memory */
+#define LIMIT_USES_COUNTED 32768u   /* keys with a count (policy 63) that are evicted last */
+#define LIMIT_USES_RESERVED 16384u  /* rows kept for keyrings with few unreported uses */
+#define LIMIT_USES_SHARE 1024u      /* unreported uses up to which a keyring may take those rows */
+#define LIMIT_USES_REPORT_MS 10000u /* average time between reports that are not full */
+#define LIMIT_USES_REPORT_BURST 30u /* such reports that may follow each other after a pause */
+#define LIMIT_USES_ROUND_MS 1000u   /* least time between any two reports */
+#define LIMIT_USES_STOP_MS 500u     /* for the last reports before an orderly stop */
 
 /* Quorum approval (docs/operations/approvals.md) */
 #define LIMIT_RELATED_STEPS 4096u /* search steps for keys with a CU public key's label or id */

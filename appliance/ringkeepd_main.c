@@ -31,6 +31,7 @@
 #include "appliance/task/core_port.h"
 #include "appliance/periodic/audit_query.h"
 #include "appliance/periodic/periodic.h"
+#include "appliance/periodic/use_reports.h"
 #include "appliance/state/logins.h"
 #include "appliance/recover.h"
 #include "appliance/reload.h"
@@ -158,6 +159,7 @@ static void stop(struct daemon *d)
     periodic_close(d->a.periodic);
     d->a.clients = NULL; /* commands applied from now on notify no client */
     d->a.periodic = NULL;
+    use_reports_save(d->a.use_reports);
     cluster_stop(d->a.cluster);
     uv_stop(d->a.loop);
 }
@@ -166,7 +168,8 @@ static void on_leave(uv_timer_t *timer)
 {
     struct daemon *d = timer->data;
     if (d->leave_until_ms == 0) {
-        if (!stopping_is_done(&d->a)) {
+        const bool reported = use_reports_flush(d->a.use_reports);
+        if (!stopping_is_done(&d->a) || !reported) {
             return;
         }
         cluster_leave(d->a.cluster);
@@ -507,10 +510,14 @@ static int start_cluster(struct daemon *d)
         return fail(EXIT_RESTART, "timers", began, NULL);
     }
     const enum err web_error = web_open(&d->a, &d->a.web, text, sizeof text);
-    if (web_error == ERR_OK) {
-        return 0;
+    if (web_error != ERR_OK) {
+        return fail(web_error == ERR_CONFIG ? EXIT_CONFIG : EXIT_RESTART, "watch", web_error, text);
     }
-    return fail(web_error == ERR_CONFIG ? EXIT_CONFIG : EXIT_RESTART, "watch", web_error, text);
+    /* This comes last, so that a failed start keeps the uses that the last daemon has saved. */
+    if (use_reports_open(&d->a, &d->a.use_reports) != ERR_OK) {
+        return fail(EXIT_RESTART, "start", ERR_NOMEM, NULL);
+    }
+    return 0;
 }
 
 static int watch_signals(struct daemon *d)

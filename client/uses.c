@@ -1,49 +1,200 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Collects key usage counts from every member, since each counts only its own. */
+/* Collects key uses from every member, since each has counts and unreported uses of its own, and
+ * merges them with the replicated ones. */
+#include "client/uses.h"
+
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/checksum.h"
+#include "base/clock.h"
 #include "client.pb-c.h"
+#include "client/ha/group.h"
 #include "client/link/call.h"
-#include "client/link/internal.h"
 #include "client/route.h"
+#include "proto/wire.h"
 
-static enum err report_rows(const struct Ringkeep__Reply *reply,
-                            ringkeep_use_count_cb cb,
-                            void *arg)
+#define MINOR_OF_LAST_USES 8u
+#define IDS_AT_ONCE ((size_t)256 * ID_SIZE)
+#define NOTED_KEYS 1024u
+#define NOTE_EVERY_S 60u
+
+/* -- rows -- */
+
+void client_uses_drop(struct client_uses *u)
 {
-    for (size_t i = 0; i < reply->n_uses; i++) {
-        const Ringkeep__UsesRow *row = reply->uses[i];
-        struct ringkeep_use_count use = { .count = row->count, .last_s = row->last_s };
-        if (row->object_id.len != ID_SIZE) {
-            return ERR_PROTOCOL;
+    free(u->row);
+}
+
+static void raise_to(uint64_t *value, uint64_t other)
+{
+    if (other > *value) {
+        *value = other;
+    }
+}
+
+void client_use_merge(struct client_use *into, const struct client_use *other)
+{
+    if (other->last_s > into->last_s) {
+        into->last_s = other->last_s;
+        memcpy(into->client, other->client, sizeof into->client);
+    }
+    into->count += other->count;
+    raise_to(&into->created_s, other->created_s);
+    raise_to(&into->arrived_s, other->arrived_s);
+}
+
+static int by_object(const void *a, const void *b)
+{
+    const struct client_use *one = a, *two = b;
+    return memcmp(one->object_id, two->object_id, ID_SIZE);
+}
+
+static void merge_rows(struct client_uses *u)
+{
+    size_t last = 0;
+    if (u->count == 0) {
+        return;
+    }
+    qsort(u->row, u->count, sizeof u->row[0], by_object);
+    for (size_t i = 1; i < u->count; i++) {
+        if (by_object(&u->row[last], &u->row[i]) == 0) {
+            client_use_merge(&u->row[last], &u->row[i]);
+        } else {
+            u->row[++last] = u->row[i];
         }
-        memcpy(use.object_id, row->object_id.data, ID_SIZE);
-        REQUIRE(cb(arg, &use), ERR_NOMEM);
+    }
+    u->count = last + 1;
+}
+
+struct client_use client_uses_of(const struct client_uses *u, const uint8_t object_id[ID_SIZE])
+{
+    struct client_use wanted = { 0 };
+    const struct client_use *found = NULL;
+    memcpy(wanted.object_id, object_id, ID_SIZE);
+    if (u->count != 0) {
+        found = bsearch(&wanted, u->row, u->count, sizeof u->row[0], by_object);
+    }
+    return found == NULL ? wanted : *found;
+}
+
+static enum err add_row(struct client_uses *u, const Ringkeep__UsesRow *row)
+{
+    struct client_use use = { .count = row->count, .last_s = row->last_s };
+    REQUIRE(row->object_id.len == ID_SIZE, ERR_PROTOCOL);
+    memcpy(use.object_id, row->object_id.data, ID_SIZE);
+    if (row->created) {
+        use.created_s = row->since_s;
+    } else {
+        use.arrived_s = row->since_s;
+    }
+    if (row->client != NULL) {
+        (void)snprintf(use.client, sizeof use.client, "%s", row->client);
+    }
+    if (u->count == u->capacity) {
+        const size_t capacity = 2 * u->capacity + 16;
+        struct client_use *rows = realloc(u->row, capacity * sizeof *rows);
+        REQUIRE(rows != NULL, ERR_NOMEM);
+        u->row = rows;
+        u->capacity = capacity;
+    }
+    u->row[u->count++] = use;
+    return ERR_OK;
+}
+
+/* -- asking the members of one cluster -- */
+
+struct survey {
+    struct ringkeep_client *c;
+    const uint8_t *keyring_id;
+    struct client_uses *out;
+    unsigned members, newest; /* as the member with the newest state has counted; that member */
+    uint64_t index;
+    uint64_t heard; /* a bit for each member, since two endpoints may lead to the same one */
+};
+
+/* An older member has only counts. */
+static enum err adapt(struct client_call *call, void *arg)
+{
+    Ringkeep__Uses *m = arg;
+    m->has_last_uses = m->last_uses = call->first.conn->minor >= MINOR_OF_LAST_USES;
+    REQUIRE(m->last_uses || !(m->has_object_ids || m->has_stored_after || m->has_used),
+            ERR_UNSUPPORTED);
+    return ERR_OK;
+}
+
+static enum err take_reply(struct survey *s, unsigned member, const Ringkeep__Reply *reply)
+{
+    const Ringkeep__UsesKnown *known = reply->uses_known;
+    for (size_t i = 0; i < reply->n_uses; i++) {
+        TRY(add_row(s->out, reply->uses[i]));
+    }
+    if (known == NULL) {
+        s->out->counted = true;
+        s->out->since_s = CLIENT_USES_NOT_KEPT;
+        return ERR_OK;
+    }
+    s->out->counted = s->out->counted || known->counted;
+    raise_to(&s->out->since_s, known->since_s);
+    if (s->out->now_s == 0 || known->now_s < s->out->now_s) {
+        s->out->now_s = known->now_s;
+    }
+    s->heard |= UINT64_C(1) << known->member % 64;
+    if (reply->index >= s->index) {
+        s->index = reply->index;
+        s->newest = member;
+        s->members = known->members;
     }
     return ERR_OK;
 }
 
-static enum err query_member(struct ringkeep_client *c,
-                             const uint8_t keyring_id[16],
-                             unsigned member,
-                             ringkeep_use_count_cb cb,
-                             void *arg)
+/* Returns false unless the reply's cursor advances. */
+static bool turn_page(Ringkeep__Uses *m, const Ringkeep__Reply *reply)
 {
-    Ringkeep__Uses m = RINGKEEP__USES__INIT;
-    do {
-        struct client_request r = { CLIENT_REQUEST(keyring_id, USES, m),
-                                    .timeout_ms = LIMIT_READ_BARRIER_MS,
+    if (reply->uses_known != NULL && reply->uses_known->stored_after > m->stored_after) {
+        m->stored_after = reply->uses_known->stored_after;
+        return true;
+    }
+    m->has_after = reply->after > m->after;
+    m->after = reply->after;
+    return m->has_after;
+}
+
+static enum err read_pages(struct survey *s, unsigned member, Ringkeep__Uses m)
+{
+    for (bool more = true; more;) {
+        struct client_request r = { CLIENT_REQUEST(s->keyring_id, USES, m), .prepare = adapt,
+                                    .arg = &m, .timeout_ms = LIMIT_READ_BARRIER_MS,
                                     .excluded = ~(UINT64_C(1) << member) };
-        enum err e = client_call_run(c, &r);
+        enum err e = client_call_run(s->c, &r);
         if (e == ERR_OK) {
-            e = report_rows(r.reply, cb, arg);
-            m.has_after = r.reply->has_after &&
-                          r.reply->after > m.after; /* stop unless the cursor advances */
-            m.after = r.reply->after;
+            e = take_reply(s, member, r.reply);
+            more = turn_page(&m, r.reply);
         }
         message_drop(&r.arena);
+        if (e == ERR_POLICY || e == ERR_UNSUPPORTED) {
+            s->out->since_s = CLIENT_USES_NOT_KEPT;
+            return ERR_OK;
+        }
         TRY(e);
-    } while (m.has_after);
+    }
+    return ERR_OK;
+}
+
+static enum err read_member(struct survey *s, unsigned member, struct bytes ids)
+{
+    Ringkeep__Uses m = RINGKEEP__USES__INIT;
+    if (ids.size == 0) {
+        return read_pages(s, member, m);
+    }
+    m.has_object_ids = 1;
+    for (size_t at = 0; at < ids.size; at += IDS_AT_ONCE) {
+        const size_t left = ids.size - at;
+        m.object_ids = wire_array(ids.data + at, left < IDS_AT_ONCE ? left : IDS_AT_ONCE);
+        TRY(read_pages(s, member, m));
+    }
     return ERR_OK;
 }
 
@@ -61,22 +212,98 @@ static uint64_t all_members(struct ringkeep_client *c)
     return set;
 }
 
-int ringkeep_uses(struct ringkeep_client *c,
-                  const uint8_t keyring_id[16],
-                  ringkeep_use_count_cb cb,
-                  void *arg,
-                  unsigned *silent)
+/* The newest store is read last, so it has whatever a member had evicted before it answered. */
+static enum err read_keyring(struct survey *s, struct bytes ids)
 {
-    c = client_route(c, keyring_id);
-    *silent = 0;
-    for (uint64_t left = all_members(c); left != 0; left &= left - 1) {
-        const enum err e = query_member(c, keyring_id, (unsigned)__builtin_ctzll(left), cb, arg);
-        if (e == ERR_POLICY || e == ERR_NOMEM || err_class_of(e) == ERR_CLASS_LOGIN) {
-            return (int)e;
-        }
-        if (e != ERR_OK) {
-            (*silent)++;
-        }
+    Ringkeep__Uses stored = RINGKEEP__USES__INIT;
+    unsigned asked = 0, answered = 0;
+    for (uint64_t left = all_members(s->c); left != 0; left &= left - 1) {
+        const enum err e = read_member(s, (unsigned)__builtin_ctzll(left), ids);
+        REQUIRE(e != ERR_NOMEM, e);
+        asked++;
+        answered += e == ERR_OK;
+    }
+    stored.has_stored_after = 1;
+    if (answered > 0 && ids.size == 0 && s->members > 0 &&
+        read_pages(s, s->newest, stored) != ERR_OK) {
+        answered--;
+    }
+    const unsigned heard = (unsigned)__builtin_popcountll(s->heard);
+    if (answered < asked) {
+        s->out->silent += asked - answered;
+    } else if (heard < s->members && s->out->since_s != CLIENT_USES_NOT_KEPT) {
+        s->out->silent += s->members - heard;
     }
     return ERR_OK;
+}
+
+/* -- keyrings and HA groups -- */
+
+static const char *group_of(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE])
+{
+    for (size_t i = 0; c->groups != NULL && i < c->groups->count; i++) {
+        struct ha_group *g = ha_find(c, c->groups->slot[i].keyring_id);
+        HA_EACH (g, m) {
+            if (g->count > 1 && memcmp(m->id, keyring_id, ID_SIZE) == 0) {
+                return g->definition->label;
+            }
+        }
+    }
+    return NULL;
+}
+
+enum err client_uses_read(struct ringkeep_client *c,
+                          const uint8_t keyring_id[ID_SIZE],
+                          struct bytes object_ids,
+                          struct client_uses *out)
+{
+    struct ha_group *g = ha_find(c, keyring_id);
+    if (g == NULL) {
+        struct survey s = { .c = client_route(c, keyring_id),
+                            .keyring_id = keyring_id,
+                            .out = out };
+        out->group = group_of(c, keyring_id);
+        TRY(read_keyring(&s, object_ids));
+    } else {
+        HA_EACH (g, m) {
+            struct survey s = { .c = m->client, .keyring_id = m->id, .out = out };
+            TRY(read_keyring(&s, object_ids));
+        }
+    }
+    merge_rows(out);
+    return ERR_OK;
+}
+
+static enum err note_in(struct ringkeep_client *c,
+                        const uint8_t keyring_id[ID_SIZE],
+                        const uint8_t object_id[ID_SIZE])
+{
+    Ringkeep__Uses m = RINGKEEP__USES__INIT;
+    struct client_request r = { CLIENT_REQUEST(keyring_id, USES, m), .prepare = adapt, .arg = &m,
+                                .timeout_ms = LIMIT_READ_BARRIER_MS };
+    m.has_used = 1;
+    m.used = wire_array(object_id, ID_SIZE);
+    return client_call_run_discard(c, &r);
+}
+
+void client_uses_note(struct ringkeep_client *c,
+                      const uint8_t keyring_id[ID_SIZE],
+                      const uint8_t object_id[ID_SIZE])
+{
+    static _Atomic uint64_t noted[NOTED_KEYS];
+    const uint64_t key = checksum_of(get_u64(keyring_id), bytes_of(object_id, ID_SIZE));
+    const uint64_t mark = key + clock_wall_s(clock_system()) / NOTE_EVERY_S;
+    if (atomic_exchange(&noted[key % NOTED_KEYS], mark) == mark) {
+        return;
+    }
+    struct ha_group *g = ha_find(c, keyring_id);
+    if (g == NULL) {
+        (void)note_in(client_route(c, keyring_id), keyring_id, object_id);
+        return;
+    }
+    HA_EACH (g, m) {
+        if (m->error == 0 && note_in(m->client, m->id, object_id) == ERR_OK) {
+            return;
+        }
+    }
 }

@@ -13,8 +13,9 @@
 #define LIMIT_INVITES 64u
 #define LIMIT_OUTCOME_WINDOW 1000000u /* indexes whose outcomes are remembered */
 #define LIMIT_RESERVATIONS 64u
-#define LIMIT_LOGIN_NOTES 64u  /* clients whose last login one command records */
-#define LIMIT_OLD_LOGINS 1024u /* clients with an old password that a member lists */
+#define LIMIT_LOGIN_NOTES 64u     /* clients whose last login one command records */
+#define LIMIT_OLD_LOGINS 1024u    /* clients with an old password that a member lists */
+#define LIMIT_USES_REPORTED 1024u /* key uses in one command */
 
 /* Connections and queues */
 #define LIMIT_CHANGES 65536u /* changes per keyring that a member keeps for searches */

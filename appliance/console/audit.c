@@ -75,7 +75,8 @@ static void on_record(struct console_task *t, json_t *line)
 static void on_searched(struct console_task *t, json_t *result)
 {
     const json_int_t code = json_integer_value(json_object_get(t->held, "code"));
-    const bool partial = code == ERR_UNREACHABLE || code == ERR_WRONG_KEY;
+    const bool partial =
+        code == ERR_UNREACHABLE || code == ERR_WRONG_KEY || code == ERR_LOGIN_REQUIRED;
     (void)result;
     if (t->succeeded || partial || console_cli_succeeded(t, t->held)) {
         json_t *page = paging_result(&t->paging);

@@ -219,7 +219,8 @@ static enum err put_uses(const struct monitoring *w, const char *name, bool last
     for (unsigned i = 0; i < LIMIT_USES_SHOWN; i++) {
         const unsigned at = i % USES_AT_ONCE;
         if (at == 0 && (i == 0 || from != 0)) {
-            count = uses_copy(w->a->uses, NULL, use, USES_AT_ONCE, &from);
+            count = uses_copy(w->a->uses, (struct uses_filter){ .counted = true }, use,
+                              USES_AT_ONCE, &from);
         } else if (at == 0) {
             break;
         }

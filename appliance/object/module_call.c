@@ -9,7 +9,6 @@
 #include "appliance/request/current.h"
 #include "appliance/request/dispatch.h"
 #include "appliance/request/ops.h"
-#include "appliance/state/uses.h"
 #include "keyring/store/query.h"
 #include "proto/module.h"
 
@@ -38,11 +37,8 @@ static void call_drop(void *state)
 
 static void release(struct request *r, struct bytes output, struct bytes reason)
 {
-    const Ringkeep__ModuleCall *m = r->message;
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
-    if (r->counts_uses && r->a->uses != NULL && m->key_ids.len > 0 && reason.size == 0) {
-        uses_add(r->a->uses, r->session.keyring_id, m->key_ids.data, clock_wall_s(r->a->clock));
-    }
+    r->counts_uses = r->counts_uses && reason.size == 0;
     reply.has_data = 1;
     reply.data = wire_data(output);
     reply.has_module_reason = reason.size > 0;

@@ -127,6 +127,7 @@ static enum err ask_wrap(struct request *r, const Ringkeep__Wrap *m)
     OP_REF_SCOPED key = { 0 };
     ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
     TRY(op_ref_open(r, m->wrapping, &wrapping));
+    r->counts_uses = r->counts_uses && wrapping.row != NULL;
     TRY(op_ref_open(r, m->key, &key));
     TRY(query_keyring(r->view, r->session.keyring_id, &keyring));
     struct core_request q = { .command = CORE_WRAP,
@@ -148,6 +149,15 @@ void op_wrap(struct request *r)
     }
 }
 
+/* Reading a record, such as a named key's settings or a gateway's token, is no use of a key. */
+static void on_revealed(struct request *r, enum err e, const struct core_reply *core)
+{
+    if (e == ERR_OK && core->number != 0) {
+        r->key_count = 0;
+    }
+    request_reply_data(r, e, core);
+}
+
 void op_reveal(struct request *r)
 {
     const Ringkeep__Reveal *m = r->message;
@@ -164,7 +174,7 @@ void op_reveal(struct request *r)
     }
     q.section[CORE_IN(REVEAL, blob)] = key.blob;
     q.section[CORE_IN(REVEAL, authorization)] = wire_bytes(m->authorization);
-    request_core(r, &q, request_reply_data);
+    request_core(r, &q, on_revealed);
 }
 
 void op_attest(struct request *r)

@@ -78,6 +78,9 @@ enum err op_ref_stored(struct request *r, struct bytes id, struct op_ref *out)
         return ERR_CORRUPT;
     }
     REQUIRE(h.kind == BLOB_PUBLIC || session_sees_private(&r->session), ERR_NOTFOUND);
+    if (out->row != NULL) {
+        request_uses_key(r, id.data, out->row->handle);
+    }
     return ERR_OK;
 }
 

@@ -1,26 +1,194 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reports this member's usage counts for a keyring's keys. Loop thread. */
+/* Lists the uses of a keyring's keys, from this member's memory and from the store. Loop thread. */
 #include "appliance/state/uses.h"
-#include "appliance/request/ops.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "appliance/object/ref.h"
+#include "keyring/store/last_use.h"
 #include "proto/policy.h"
 
 #include <client.pb-c.h>
+#include <command.pb-c.h>
 
 #include "proto/wire.h"
 
-#define ROWS 1024u
+#define ROWS 512u
 
 struct uses_op {
+    const struct request *r;
+    Ringkeep__Reply reply;
+    Ringkeep__UsesKnown known;
     struct use use[ROWS];
-    Ringkeep__UsesRow row[ROWS], *pointer[ROWS];
+    struct listed {
+        Ringkeep__UsesRow row;
+        uint8_t object_id[ID_SIZE];
+        char client[LIMIT_NAME + 1];
+    } listed[ROWS];
+    Ringkeep__UsesRow *pointer[ROWS];
+    uint8_t named[DIGEST_SIZE]; /* the client that was looked up last, and its name */
+    char *name;
 };
+
+static struct listed *add_row(struct uses_op *op, const uint8_t object_id[ID_SIZE], uint64_t last_s)
+{
+    struct listed *l = &op->listed[op->reply.n_uses];
+    op->pointer[op->reply.n_uses++] = &l->row;
+    ringkeep__uses_row__init(&l->row);
+    memcpy(l->object_id, object_id, ID_SIZE);
+    l->row.object_id = wire_array(l->object_id, ID_SIZE);
+    l->row.last_s = last_s;
+    return l;
+}
+
+static void name_client(struct uses_op *op, struct bytes hash, struct listed *l)
+{
+    ROW_SCOPED Ringkeep__ClientRow *client = NULL;
+    if (hash.size != DIGEST_SIZE || op->reply.uses_known == NULL) {
+        return;
+    }
+    if (op->name == NULL || memcmp(hash.data, op->named, DIGEST_SIZE) != 0) {
+        (void)hex_from(hash, l->client);
+        if (rows_get_client(op->r->view, hash, &client) == ERR_OK) {
+            (void)snprintf(l->client, sizeof l->client, "%s", client->name);
+        }
+        memcpy(op->named, hash.data, DIGEST_SIZE);
+        op->name = l->client;
+    }
+    l->row.client = op->name;
+}
+
+static void add_recent(struct uses_op *op, const struct use *use)
+{
+    struct listed *l = add_row(op, use->object_id, use->last_s);
+    l->row.count = use->count;
+    name_client(op, bytes_of(use->client, DIGEST_SIZE), l);
+}
+
+static enum err add_stored(struct uses_op *op, const uint8_t object_id[ID_SIZE], uint64_t handle)
+{
+    ROW_SCOPED Ringkeep__LastUseRow *stored = NULL;
+    TRY(last_use_get(op->r->view, op->r->session.keyring_id, handle, &stored));
+    if (stored != NULL) {
+        struct listed *l = add_row(op, object_id, stored->last_s);
+        l->row.has_since_s = l->row.has_created = 1;
+        l->row.since_s = stored->since_s;
+        l->row.created = stored->created;
+        name_client(op, wire_bytes(stored->client), l);
+    }
+    return ERR_OK;
+}
+
+static void list_recent(struct uses_op *op, const Ringkeep__Uses *m)
+{
+    const struct uses_filter filter = { op->r->session.keyring_id, !m->last_uses };
+    unsigned from = m->after;
+    const unsigned count = uses_copy(op->r->a->uses, filter, op->use, ROWS, &from);
+    for (unsigned i = 0; i < count; i++) {
+        add_recent(op, &op->use[i]);
+    }
+    op->reply.has_after = from != 0;
+    op->reply.after = from;
+}
+
+static enum err list_stored(struct uses_op *op, uint64_t after)
+{
+    STORE_CURSOR_SCOPED *cursor = NULL;
+    const struct bytes keyring_id = bytes_of(op->r->session.keyring_id, ID_SIZE);
+    const struct rows_key from = rows_key_number(keyring_id, after + 1);
+    TRY(store_cursor_open(op->r->view, STORE_HANDLES, keyring_id, rows_key_bytes(&from), &cursor));
+    for (unsigned i = 0; i < ROWS; i++) {
+        struct bytes key, object_id;
+        const enum err e = store_cursor_next(cursor, &key, &object_id);
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        TRY(e);
+        REQUIRE(key.size == from.size && object_id.size == ID_SIZE, ERR_CORRUPT);
+        op->known.stored_after = rows_get_be64(key.data + ID_SIZE);
+        TRY(add_stored(op, object_id.data, op->known.stored_after));
+    }
+    op->known.has_stored_after = 1;
+    return ERR_OK;
+}
+
+static enum err list_chosen(struct uses_op *op, struct bytes ids)
+{
+    const uint8_t *keyring_id = op->r->session.keyring_id;
+    REQUIRE(ids.size % ID_SIZE == 0 && ids.size / ID_SIZE <= ROWS / 2, ERR_MALFORMED);
+    for (size_t at = 0; at < ids.size; at += ID_SIZE) {
+        ROW_SCOPED Ringkeep__ObjectRow *object = NULL;
+        const enum err e = query_object(op->r->view, keyring_id, ids.data + at, &object);
+        if (e == ERR_NOTFOUND) {
+            continue;
+        }
+        TRY(e);
+        TRY(add_stored(op, ids.data + at, object->handle));
+        const struct use *use = uses_find(op->r->a->uses, keyring_id, object->handle);
+        if (use != NULL) {
+            add_recent(op, use);
+        }
+    }
+    return ERR_OK;
+}
+
+static enum err count_member(void *arg, struct bytes member_id, const Ringkeep__MemberRow *row)
+{
+    struct uses_op *op = arg;
+    uint8_t own[ID_SIZE];
+    (void)row;
+    cluster_member_id(op->r->a->cluster, own);
+    if (bytes_equal(member_id, bytes_of(own, ID_SIZE))) {
+        op->known.member = op->known.members;
+    }
+    op->known.members++;
+    return ERR_OK;
+}
+
+/* Until the cluster stores uses, nothing shows when a key arrived or a member left. */
+static enum err describe_known(struct uses_op *op)
+{
+    const struct request *r = op->r;
+    const uint64_t own_s = uses_since(r->a->uses, r->session.keyring_id);
+    uint64_t stored_s = UINT64_MAX;
+    const enum err e = last_use_since(r->view, r->session.keyring_id, &stored_s);
+    REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
+    ringkeep__uses_known__init(&op->known);
+    op->known.since_s = MAX(own_s, stored_s);
+    op->known.now_s = clock_wall_s(r->a->clock);
+    op->known.counted = r->counts_uses;
+    op->reply.uses_known = &op->known;
+    return query_each_member(r->view, bytes_of(NULL, 0), count_member, op);
+}
+
+static enum err list(struct uses_op *op, const Ringkeep__Uses *m)
+{
+    ringkeep__reply__init(&op->reply);
+    op->reply.uses = op->pointer;
+    if (m->last_uses) {
+        TRY(describe_known(op));
+    }
+    if (m->has_object_ids) {
+        return list_chosen(op, wire_bytes(m->object_ids));
+    }
+    if (m->has_stored_after) {
+        return list_stored(op, m->stored_after);
+    }
+    list_recent(op, m);
+    return ERR_OK;
+}
 
 void op_uses(struct request *r)
 {
     const Ringkeep__Uses *m = r->message;
-    Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
-    unsigned from = m->has_after ? m->after : 0;
-    if (!r->counts_uses || r->a->uses == NULL) {
+    if (m->has_used) {
+        OP_REF_SCOPED key = { 0 };
+        request_reply_empty(r, op_ref_stored(r, wire_bytes(m->used), &key), NULL);
+        return;
+    }
+    if ((!r->counts_uses && !m->last_uses) || r->a->uses == NULL) {
         r->denial = policy_denial(POLICY_OF_KEYRING, POLICY_COUNT_USES);
         request_fail(r, ERR_POLICY);
         return;
@@ -29,16 +197,8 @@ void op_uses(struct request *r)
     if (op == NULL) {
         return;
     }
-    reply.n_uses = uses_copy(r->a->uses, r->session.keyring_id, op->use, ROWS, &from);
-    reply.uses = op->pointer;
-    reply.has_after = from != 0;
-    reply.after = from;
-    for (size_t i = 0; i < reply.n_uses; i++) {
-        op->pointer[i] = &op->row[i];
-        ringkeep__uses_row__init(&op->row[i]);
-        op->row[i].object_id = wire_array(op->use[i].object_id, ID_SIZE);
-        op->row[i].count = op->use[i].count;
-        op->row[i].last_s = op->use[i].last_s;
+    op->r = r;
+    if (request_require(r, list(op, m))) {
+        request_reply(r, &op->reply);
     }
-    request_reply(r, &reply);
 }

@@ -72,21 +72,6 @@ bool dispatch_bytes(const struct request *r, const char *name, struct bytes *out
     return at != NULL;
 }
 
-/* For WRAP, the key in use is the wrapping key, not the wrapped one. */
-bool dispatch_key(const struct request *r, struct bytes *object_id)
-{
-    const void *at = field(r, r->type == FRAME_WRAP ? "wrapping" : "key", PROTOBUF_C_TYPE_MESSAGE);
-    const Ringkeep__KeyRef *key = NULL;
-    if (at != NULL) {
-        memcpy(&key, at, sizeof key);
-    }
-    if (key == NULL || !key->has_object_id) {
-        return false;
-    }
-    *object_id = wire_bytes(key->object_id);
-    return true;
-}
-
 /* Returns the request's `write` submessage, or NULL if it has none. */
 static const Ringkeep__Write *write_of(const struct request *r)
 {
@@ -285,6 +270,7 @@ static void run_in(struct request *r, struct store_view *view)
             return;
         }
     }
+    r->key_count = 0;
     r->row->handler(r);
 }
 

@@ -21,8 +21,6 @@ struct op_row {
 #define DISPATCH_TYPES 64u
 /* Gets the named bytes field of the request's message. False if it is absent or not yet parsed. */
 bool dispatch_bytes(const struct request *r, const char *name, struct bytes *out);
-/* Gets the id of the stored key that the request uses. Returns false if it uses none. */
-bool dispatch_key(const struct request *r, struct bytes *object_id);
 /* Whether the request writes to the store. */
 bool dispatch_writes(const struct request *r);
 /* Checks the frame against its row, then runs the row's handler. Replies now or later. */

@@ -44,18 +44,41 @@ static void note_worker_death(struct request *r)
 }
 
 /* Request types that count as a key use. A multi-part operation counts once, at its final part. */
-static const uint64_t uses_keys = UINT64_C(1) << FRAME_SIGN | UINT64_C(1) << FRAME_VERIFY |
-                                  UINT64_C(1) << FRAME_ENCRYPT | UINT64_C(1) << FRAME_DECRYPT |
-                                  UINT64_C(1) << FRAME_WRAP | UINT64_C(1) << FRAME_UNWRAP |
-                                  UINT64_C(1) << FRAME_DERIVE | UINT64_C(1) << FRAME_ENCAPSULATE |
-                                  UINT64_C(1) << FRAME_DECAPSULATE | UINT64_C(1) << FRAME_REVEAL;
+static const uint64_t counted_types =
+    UINT64_C(1) << FRAME_SIGN | UINT64_C(1) << FRAME_VERIFY | UINT64_C(1) << FRAME_ENCRYPT |
+    UINT64_C(1) << FRAME_DECRYPT | UINT64_C(1) << FRAME_WRAP | UINT64_C(1) << FRAME_UNWRAP |
+    UINT64_C(1) << FRAME_DERIVE | UINT64_C(1) << FRAME_ENCAPSULATE |
+    UINT64_C(1) << FRAME_DECAPSULATE | UINT64_C(1) << FRAME_REVEAL |
+    UINT64_C(1) << FRAME_MODULE_CALL;
+/* These set a key's last use too, but do not count. */
+static const uint64_t uncounted_types = UINT64_C(1) << FRAME_PART | UINT64_C(1) << FRAME_DIGEST |
+                                        UINT64_C(1) << FRAME_COPY | UINT64_C(1) << FRAME_USES;
 
-static void count_use(const struct request *r)
+void request_uses_key(struct request *r, const uint8_t object_id[ID_SIZE], uint64_t handle)
 {
-    struct bytes id;
-    if ((uses_keys >> r->type & 1) != 0 && r->a->uses != NULL && dispatch_key(r, &id) &&
-        id.size == ID_SIZE) {
-        uses_add(r->a->uses, r->session.keyring_id, id.data, clock_wall_s(r->a->clock));
+    if (r->key_count < LIMIT_MODULE_KEYS) {
+        memcpy(r->key[r->key_count].object_id, object_id, ID_SIZE);
+        r->key[r->key_count++].handle = handle;
+    }
+}
+
+/* Only the first key counts, such as the wrapping key and not the wrapped one. */
+static void record_uses(const struct request *r, unsigned calls)
+{
+    if (((counted_types | uncounted_types) >> r->type & 1) == 0 || r->a->uses == NULL) {
+        return;
+    }
+    struct use use = { .last_s = clock_wall_s(r->a->clock) };
+    if (r->counts_uses && (counted_types >> r->type & 1) != 0) {
+        use.count = calls;
+    }
+    memcpy(use.keyring_id, r->session.keyring_id, ID_SIZE);
+    memcpy(use.client, r->client->spki_hash, sizeof use.client);
+    for (unsigned i = 0; i < r->key_count; i++) {
+        memcpy(use.object_id, r->key[i].object_id, ID_SIZE);
+        use.handle = r->key[i].handle;
+        uses_add(r->a->uses, &use);
+        use.count = 0;
     }
 }
 
@@ -69,8 +92,11 @@ void request_note(struct request *r, enum err e, unsigned calls)
     if (r->inputs > 0 && r->in_partition) {
         rates_add(&r->a->rates, r->partition, calls);
     }
-    for (unsigned i = 0; i < calls && r->counts_uses && e == ERR_OK; i++) {
-        count_use(r);
+    /* Rejecting a signature uses the key too. A Secure Trusted Channel hides that result. */
+    const bool rejected =
+        r->type == FRAME_VERIFY && (e == ERR_SIGNATURE_INVALID || e == ERR_STC_PRIVATE);
+    if ((e == ERR_OK || rejected) && calls > 0 && r->key_count > 0) {
+        record_uses(r, rejected ? 0 : calls);
     }
 }
 

@@ -62,6 +62,12 @@ struct request {
     uint64_t transaction; /* stages its command in this one (staging.h), unless 0 */
     uint64_t transaction_serial;
     uint8_t recovery_epoch[ID_SIZE]; /* storage for the reply's field */
+    /* The stored objects that it has looked up. Set key_count to 0 if that was no use of them. */
+    struct request_key {
+        uint8_t object_id[ID_SIZE];
+        uint64_t handle;
+    } key[LIMIT_MODULE_KEYS];
+    unsigned key_count;
 };
 
 /* `reply` is an unpacked Ringkeep__Reply *. This fills in its error, index, recovery epoch and
@@ -71,6 +77,9 @@ void request_fail(struct request *r, enum err e) FREES_FIRST;
 /* Records a result of `calls` inputs in the metrics, the use counts and the security log. The two
  * functions above do this, except for a combined request that succeeds. */
 void request_note(struct request *r, enum err e, unsigned calls);
+/* Notes a stored object, whose use is recorded if the request is of a type that uses keys and
+ * succeeds. */
+void request_uses_key(struct request *r, const uint8_t object_id[ID_SIZE], uint64_t handle);
 /* Returns whether e is ERR_OK. If it is not, the request has failed and is freed. */
 MUST_USE static inline bool request_require(struct request *r, enum err e)
 {

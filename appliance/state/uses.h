@@ -1,28 +1,55 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Records each key's use count and last use since this member started, for keyrings that enable
- * usage counting (policy 63). Beyond LIMIT_USES keys, the least recently used are evicted. The loop
- * thread writes; any thread may read. */
+/* Holds the last use of each key at this member, and its count if the keyring has policy 63. A
+ * key's first use in each hour queues it for a report to the cluster. Beyond LIMIT_USES keys, the
+ * least recently used of the reported ones are evicted. The loop thread calls these functions; any
+ * thread may call uses_copy. Release the table with free. */
 #ifndef RINGKEEP_APPLIANCE_STATE_USES_H
 #define RINGKEEP_APPLIANCE_STATE_USES_H
 
 #include "base/bytes.h"
+#include "base/crypt/digest.h"
 #include "base/limits.h"
 #include "base/random.h"
 
 struct uses;
+/* With the handle LAST_USE_OF_KEYRING, it says that a use in this keyring was lost at last_s. */
 struct use {
-    uint8_t keyring_id[ID_SIZE], object_id[ID_SIZE];
-    uint64_t count, last_s; /* count is 0 in a free slot */
+    uint8_t keyring_id[ID_SIZE], object_id[ID_SIZE], client[DIGEST_SIZE];
+    uint64_t handle, count, last_s;
 };
 
 enum err uses_open(const struct random_source *random, struct uses **out) MUST_USE;
-void uses_add(struct uses *u,
-              const uint8_t keyring_id[ID_SIZE],
-              const uint8_t object_id[ID_SIZE],
-              uint64_t now_s);
-/* Copies up to `capacity` rows of one keyring, or of all if keyring_id is NULL, starting at slot
- * *from. Returns their number, and sets *from to the next slot, or to 0 at the end. */
+/* Adds use->count, which may be 0, and replaces the key's time and client. */
+void uses_add(struct uses *u, const struct use *use);
+/* Returns NULL if there is no row. The result is valid until the next uses_add. */
+const struct use *uses_find(struct uses *u, const uint8_t keyring_id[ID_SIZE], uint64_t handle);
+struct uses_filter {
+    const uint8_t *keyring_id; /* NULL for all keyrings */
+    bool counted;              /* only rows with a count */
+};
+/* Copies up to `capacity` rows, starting at slot *from. Returns their number, and sets *from to the
+ * next slot, or to 0 at the end. */
 unsigned uses_copy(
-    struct uses *u, const uint8_t *keyring_id, struct use *out, unsigned capacity, unsigned *from);
+    struct uses *u, struct uses_filter filter, struct use *out, unsigned capacity, unsigned *from);
+
+/* Notes that uses of any keyring up to this time may be missing. */
+void uses_lose(struct uses *u, uint64_t at_s);
+/* The time from which on this member has lost no use of the keyring, as far as the store does not
+ * say so yet, or 0. With NULL, only losses that concern all keyrings count. */
+uint64_t uses_since(struct uses *u, const uint8_t *keyring_id);
+/* Forgets the loss that uses_since(u, NULL) has returned, once the store has it. */
+void uses_loss_stored(struct uses *u, uint64_t since_s);
+
+/* Starts the queue with all rows. Before that, the cluster cannot store uses, and every eviction
+ * is a loss. */
+void uses_start_queue(struct uses *u);
+unsigned uses_queued(const struct uses *u);
+/* Visits up to `limit` rows at the queue's head, and returns their number. They stay queued. */
+unsigned uses_peek(struct uses *u,
+                   unsigned limit,
+                   void (*visit)(void *arg, const struct use *use),
+                   void *arg);
+/* Removes the rows of the last uses_peek, except for those that need another report by now. */
+void uses_dequeue(struct uses *u, unsigned count);
 
 #endif

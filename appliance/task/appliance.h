@@ -35,6 +35,7 @@ struct service;
 struct stored_certs;
 struct counts;
 struct uses;
+struct use_reports;
 struct web;
 struct console_sessions;
 struct backups;
@@ -80,6 +81,7 @@ struct appliance {
     struct counts *counts; /* NULL if monitoring is off */
     struct rates rates;
     struct uses *uses;                 /* NULL in most tests */
+    struct use_reports *use_reports;   /* NULL in most tests */
     struct web *web;                   /* NULL in most tests */
     struct backups *backups;           /* NULL in most tests */
     struct console_sessions *browsers; /* NULL if the web console is off */

@@ -32,21 +32,6 @@ int ringkeep_policies_within(struct ringkeep_client *c,
                              uint32_t *abilities,
                              uint64_t timeout_ms);
 
-/* -- key usage counts, if the keyring enables them (policy 63) ---------------------------- */
-struct ringkeep_use_count {
-    uint8_t object_id[16];
-    uint64_t count, last_s; /* uses since the member started; Unix time of the last */
-};
-typedef bool (*ringkeep_use_count_cb)(
-    void *arg, const struct ringkeep_use_count *use); /* false if out of memory */
-/* Calls cb once for each key and member that used it. *silent counts the members that did not
- * answer. Returns ERR_POLICY if the keyring does not count uses. */
-int ringkeep_uses(struct ringkeep_client *c,
-                  const uint8_t keyring_id[16],
-                  ringkeep_use_count_cb cb,
-                  void *arg,
-                  unsigned *silent);
-
 /* -- a keyring's objects, for callers that mirror them in a table ------------------------- */
 /* Returns a shared, immutable snapshot. Release it with ringkeep_check_end, which accepts NULL. */
 struct client_catalogue;

@@ -3,6 +3,7 @@
  * bytes, has more data than one frame, or verifies locally. */
 #include "base/crypt/public_key.h"
 #include "client/link/internal.h"
+#include "client/uses.h"
 #include "gateway/transit/batch.h"
 #include "proto/key/key_type.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -99,6 +100,8 @@ static enum err verify_locally(struct item *item, struct reused *r)
         TRY(public_key_from_parts(&parts, &key));
         public_key_close(r->public_key);
         r->public_key = key;
+        client_uses_note(item->batch->call->mount->client, item->batch->call->mount->keyring_id,
+                         item->version.key_id);
         r->version = item->version.version;
     }
     REQUIRE(public_key_verify(r->public_key, PUBLIC_PSS, item->batch->hash->name,

@@ -82,6 +82,18 @@ static enum err rewind_deleted_object(struct apply *a, struct bytes key, struct 
     return rows_put(a->t, STORE_DELETED_OBJECTS, key, row);
 }
 
+static enum err rewind_last_use(struct apply *a, struct bytes key, struct bytes value)
+{
+    ROW_SCOPED Ringkeep__LastUseRow *row = NULL;
+    TRY(rows_unpack(STORE_LAST_USES, value, &row));
+    if (MAX(row->since_s, row->last_s) <= a->stamp) {
+        return ERR_OK;
+    }
+    row->since_s = MIN(row->since_s, a->stamp);
+    row->last_s = MIN(row->last_s, a->stamp);
+    return rows_put(a->t, STORE_LAST_USES, key, row);
+}
+
 static enum err rewind_rows(struct apply *a,
                             enum store_table table,
                             enum err (*rewind_row)(struct apply *, struct bytes, struct bytes))
@@ -114,5 +126,7 @@ enum err apply_cluster_clock(struct apply *a, const struct Ringkeep__Command *c)
     TRY(rewind_rows(a, STORE_INVITES, rewind_invite));
     TRY(rewind_rows(a, STORE_SOFT_DELETED, rewind_soft_deleted));
     TRY(rewind_rows(a, STORE_DELETED_OBJECTS, rewind_deleted_object));
+    TRY(rewind_rows(a, STORE_LAST_USES, rewind_last_use));
+    TRY(apply_uses_lost(a));
     return rewind_rows(a, STORE_LEASES, rewind_lease);
 }

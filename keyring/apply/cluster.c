@@ -6,6 +6,7 @@
 #include "command.pb-c.h"
 #include "keyring/store/command.h"
 #include "keyring/store/internal.h"
+#include "keyring/store/last_use.h"
 #include "keyring/store/rollover.h"
 #include "keyring/store/version_hold.h"
 #include "proto/stored/destroys.h"
@@ -156,6 +157,7 @@ enum err apply_cluster_recover(struct apply *a, const struct Ringkeep__Command *
     }
     Ringkeep__ClusterRow row = *a->cluster;
     row.recovery_epoch = recover->recovery_epoch;
+    TRY(apply_uses_lost(a));
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
 }
 
@@ -180,6 +182,10 @@ enum err apply_cluster_raise(struct apply *a, const struct Ringkeep__Command *c)
     if (a->cluster->cluster_version < COMMAND_WITH_REVOKED &&
         raise->version >= COMMAND_WITH_REVOKED) {
         TRY(apply_tombstone_index(a));
+    }
+    if (a->cluster->cluster_version < COMMAND_WITH_LAST_USE &&
+        raise->version >= COMMAND_WITH_LAST_USE) {
+        TRY(apply_uses_start(a, a->stamp));
     }
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
 }

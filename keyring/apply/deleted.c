@@ -19,6 +19,7 @@ enum err apply_deleted_dispose(struct apply *a,
     if (k->key_grace_days == 0 || !m->has_destroys ||
         (m->destroys != DESTROYS_OBJECT && m->destroys != DESTROYS_RECORD)) {
         apply_rollover_forget(a, k, wire_bytes(object->blob));
+        TRY(apply_uses_forget(a, wire_bytes(k->keyring_id), object->handle));
         return apply_partition_charge(k, 0, object->blob.len);
     }
     /* An attempt in progress counts as failed, or destroying and undeleting would gain a guess. */
@@ -68,6 +69,7 @@ enum err apply_objects_purge(struct apply *a, const struct Ringkeep__Command *c)
         TRY(e);
         TRY(apply_partition_charge(k, 0, row->object->blob.len));
         TRY(apply_deleted_remove(a, k, m->numbers[i], row->object));
+        TRY(apply_uses_forget(a, wire_bytes(m->keyring_id), row->object->handle));
         a->out->number++;
     }
     REQUIRE(a->out->number > 0, ERR_NOTFOUND);

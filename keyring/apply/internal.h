@@ -70,6 +70,17 @@ struct Ringkeep__LoginResolve;
 enum err apply_login_notes(struct apply *a,
                            const struct Ringkeep__KeyringRow *keyring,
                            const struct Ringkeep__LoginResolve *resolve) MUST_USE;
+/* Last uses (keyring/store/last_use.h). Call apply_uses_begin for every object that gets a handle,
+ * and apply_uses_forget once that handle cannot return. None of these refuses. */
+enum err apply_uses_begin(struct apply *a,
+                          struct bytes keyring_id,
+                          uint64_t handle,
+                          bool created) MUST_USE;
+enum err apply_uses_forget(struct apply *a, struct bytes keyring_id, uint64_t handle) MUST_USE;
+/* These record that earlier uses are unknown: in the whole cluster, or in a restored keyring. */
+enum err apply_uses_start(struct apply *a, uint64_t since_s) MUST_USE;
+enum err apply_uses_lost(struct apply *a) MUST_USE;
+enum err apply_uses_restored(struct apply *a, struct bytes keyring_id) MUST_USE;
 /* Deletes a member's list of logins with an old password, if it has one. */
 enum err apply_old_logins_forget(struct apply *a, struct bytes member_id) MUST_USE;
 /* ERR_MALFORMED, as on older members, if the record has rotations before they can all read them. */

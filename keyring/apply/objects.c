@@ -199,7 +199,8 @@ static enum err note_change(struct apply *a,
 static enum err write_object(struct apply *a,
                              ProtobufCBinaryData keyring_id,
                              const Ringkeep__NewObject *object,
-                             uint64_t handle)
+                             uint64_t handle,
+                             bool created)
 {
     Ringkeep__ObjectRow row = RINGKEEP__OBJECT_ROW__INIT;
     const struct rows_key key = object_key(keyring_id, object->object_id);
@@ -212,6 +213,7 @@ static enum err write_object(struct apply *a,
     TRY(store_txn_put(a->t, STORE_HANDLES, rows_key_bytes(&handle_key),
                       wire_bytes(object->object_id)));
     TRY(apply_tombstone_cancel(a, &key, h.generation));
+    TRY(apply_uses_begin(a, wire_bytes(keyring_id), handle, created));
     if (object->has_tags) {
         TRY(tags_put(a->t, keyring_id.data, handle, wire_bytes(object->tags)));
         TRY(tags_advance(a->t, keyring_id.data, LIMIT_OBJECTS_PER_COMMAND));
@@ -251,11 +253,12 @@ static enum err replace_object(struct apply *a,
     memcpy(a->out->object_ids[0], object->object_id.data, ID_SIZE);
     TRY(store_txn_delete(a->t, STORE_HANDLES, rows_key_bytes(&handle_key)));
     TRY(tags_remove(a->t, create->keyring_id.data, old->handle));
+    TRY(apply_uses_forget(a, wire_bytes(create->keyring_id), old->handle));
     TRY(note_change(a, create->keyring_id, object->object_id, old->handle, 0, was_private));
     if (create->revokes) {
         TRY(apply_tombstone_revoke(a, &key, old));
     }
-    TRY(write_object(a, create->keyring_id, object, keyring->next_handle));
+    TRY(write_object(a, create->keyring_id, object, keyring->next_handle, true));
     return write_keyring(a, keyring, keyring->object_count, 1);
 }
 
@@ -276,7 +279,8 @@ enum err apply_objects_create(struct apply *a, const struct Ringkeep__Command *c
     a->out->object_count = (unsigned)create->n_objects;
     for (size_t i = 0; i < create->n_objects; i++) {
         memcpy(a->out->object_ids[i], create->objects[i]->object_id.data, ID_SIZE);
-        TRY(write_object(a, create->keyring_id, create->objects[i], keyring->next_handle + i));
+        TRY(write_object(a, create->keyring_id, create->objects[i], keyring->next_handle + i,
+                         true));
     }
     return write_keyring(a, keyring, keyring->object_count + create->n_objects, create->n_objects);
 }
@@ -333,7 +337,7 @@ enum err apply_objects_insert(struct apply *a, const struct Ringkeep__Command *c
     }
     a->out->number = count == m->n_objects ? keyring->next_handle : 0;
     for (size_t i = 0; i < count; i++) {
-        TRY(write_object(a, m->keyring_id, added[i], keyring->next_handle + i));
+        TRY(write_object(a, m->keyring_id, added[i], keyring->next_handle + i, false));
     }
     if (count == 0) {
         return ERR_OK;
@@ -387,7 +391,7 @@ enum err apply_object_restore(struct apply *a, const struct Ringkeep__Command *c
     }
     TRY(apply_partition_charge(keyring, m->object->blob.len, 0));
     a->out->number = keyring->next_handle;
-    TRY(write_object(a, m->keyring_id, m->object, keyring->next_handle));
+    TRY(write_object(a, m->keyring_id, m->object, keyring->next_handle, false));
     if (m->failed > 0) {
         TRY(set_history(a, &key, m->failed, 0));
     }
@@ -422,7 +426,10 @@ enum err apply_object_undelete(struct apply *a, const struct Ringkeep__Command *
     const struct rows_key key = object_key(m->keyring_id, m->object->object_id);
     a->out->number = handle;
     TRY(apply_deleted_remove(a, keyring, m->number, deleted->object));
-    TRY(write_object(a, m->keyring_id, m->object, handle));
+    if (!keeps) {
+        TRY(apply_uses_forget(a, wire_bytes(m->keyring_id), deleted->object->handle));
+    }
+    TRY(write_object(a, m->keyring_id, m->object, handle, false));
     if (!m->object->has_tags) {
         TRY(tags_invalidate(a->t, m->keyring_id.data, handle));
     }

@@ -186,6 +186,7 @@ enum err apply_restore_rows(struct apply *a, const struct Ringkeep__Command *c)
     }
     Ringkeep__ClusterRow row = *a->cluster;
     row.has_restoring = 0;
+    TRY(apply_uses_lost(a));
     if (row.cluster_version >= COMMAND_WITH_REVOKED) {
         TRY(apply_tombstone_index(a));
     }
@@ -299,6 +300,7 @@ enum err apply_keyring_restore(struct apply *a, const struct Ringkeep__Command *
     TRY(apply_partition_recount(a, &row)); /* destroyed objects may have been left out */
     TRY(write_keyring(a, &row));
     TRY(apply_tombstone_cancel_restored(a, id));
+    TRY(apply_uses_restored(a, id));
     if (c->keyring_restore->reassign) {
         TRY(apply_clients_reassign(a, id));
     }

@@ -60,7 +60,8 @@ FILES = [
     File("backup", "backup/*.rkbackup"),
 ]
 # What a member's directory holds besides its data: the operator's configuration, logs, and what repairs set aside.
-NOT_DATA = ["ringkeepd.conf", "run.*", "*.log", "ctl/*", "*damaged*", "store/SUSPECT", "raft/repairing/*", "core/core.hold", "core/*.lock"]
+NOT_DATA = ["ringkeepd.conf", "run.*", "*.log", "ctl/*", "*damaged*", "store/SUSPECT", "raft/repairing/*", "core/core.hold", "core/*.lock",
+            "tls/uses"]  # only a stopped member has it, and no member needs it
 
 DAMAGES = ["flipped_bit", "zeroed_page", "truncation", "deletion", "older_copy"]
 # These strike a whole disk, so they apply to each directory of FILES on a disk of its own, and to all on one disk.

@@ -22,6 +22,7 @@ t "loading a module fails with the CO password instead of the PO password" refus
 t "a key cannot be bound to an unknown module" refused_text 5 'no module of this name' user key generate demo --module payment
 t "the PO and the KRSO load the payment module" install_module payment
 t "module show prints the hash of the code" refused_text 0 "$(sha256sum <payment.wasm | cut -c1-64)" admin m1 module show demo payment
+t "a module's new key is unused" refused_text 0 '^last_used +never' user key show demo payment
 
 user key export-public demo payment --out public.pem >/dev/null
 verifies() { second der signature >signature.der && printf %s "$1" | openssl dgst -sha256 -verify public.pem -signature signature.der; }
@@ -66,4 +67,5 @@ t "an unloaded module cannot be called" refused_text 5 'no module of this name' 
 echo '100001 to dave' >large
 t "module test gives the module's verdict" refused_text 8 '^large: module test refused.*daily limit' \
     "$BUILD/ringkeep" module test payment.wasm order large --dir "$DIR"
+t "calling a module uses its key" refused_text 0 '^last_used +20' user key show demo payment
 e2e_finish

@@ -8,7 +8,9 @@
 MEMBERS=1 t "a member is up" up
 t "a strict keyring is created" strict_keyrings keys
 t "copies follow their key" states copies.py "$module" keys basics api
+t "using a copy is a use of its stored key" states copies.py "$module" keys last_use
 t "a forked child is another process" states copies.py "$module" keys forked
 t "an HA group is created" make_pair
 t "copies follow their key in the group" states copies.py "$module" pair basics api
+t "using a copy is a use of its stored key" states copies.py "$module" pair last_use
 e2e_finish

@@ -66,8 +66,8 @@ rotated() { key create "$@" && key rotate "$1"; }
 day='[0-9]{4}-[0-9]{2}-[0-9]{2}'
 t "a secret key is rotated" rotated orders --rotate-every 90d
 t "a key pair is rotated" rotated signer --type ec:P-256
-t "key list has a header" shows '^LABEL +CLASS +TYPE +BITS +VERSIONS +CREATED +ROTATED +NEXT ROTATION +GUARDS' key list demo "${user[@]}"
-t "key list shows versions, dates and guards" on_screen "^orders +secret key +AES +256 +1-2 +$day +$day +$day +no deletion"
+t "key list has a header" shows '^LABEL +CLASS +TYPE +BITS +VERSIONS +CREATED +ROTATED +NEXT ROTATION +LAST USE +CLIENT +GUARDS' key list demo "${user[@]}"
+t "key list shows versions, dates and guards" on_screen "^orders +secret key +AES +256 +1-2 +$day +$day +$day +never +- +no deletion"
 t "key list shows one row per key" is "$(on_screen '^(orders|signer|as-RSA-2048|ringkeep/)' | cut -d' ' -f1 | xargs)" "as-RSA-2048 orders signer"
 signer() { key list --json "${@:2}" | json "sorted(($1) for r in d['rows'] if (r['label'] or '').startswith('signer'))"; }
 t "key list --json lists each object with its type and size" is "$(signer "r['type'] + '/' + str(r['bits'])" | tr -d "[]',")" \

@@ -41,8 +41,11 @@ step "its version is held" version_stays "8 yes"
 step "finalize names the mistake" refused_text 1 'an account has the reserved role' po m1 cluster finalize
 step "the account gets another role" po m1 account role rita monitor
 step "it stores data" write_data alone
+t "a listing says that uses are not kept yet" refused_text 0 'until its upgrade is final' user key list demo --keys
+t "it shows the uses since the start" refused_text 0 '^last_used +20' user key show demo alone
 step "the only member returns to 0.6.0" old restart_alone
 t "0.6.0 has the data" old has_data alone
+t "with 0.6.0's member, the last use is unknown" refused_text 0 '^alone .* unknown ' user key list demo --keys
 step "0.6.0 removes the hold" old po m1 account delete-role cluster-version-hold
 
 # -- three members --
@@ -85,6 +88,7 @@ t "the hold has outlasted the rollback" version_stays "8 yes"
 t "a follower finalizes" po "$(await_role follower)" cluster finalize
 t "all members have this build's version" wait_ok 10 "the version" version_is "$(command_version "$here") no"
 application_end
+t "a key from before the upgrade does not pass for never used" refused_text 0 '^last_used +(none since|unknown)' user key show demo alone
 # While the application writes, the log may have records that are newer than any head.
 t "0.6.0's command line finds every audit record covered by the heads" old admin m1 audit verify --check
 for name in alone held back; do t "the finalized cluster has the data '$name'" has_data "$name"; done

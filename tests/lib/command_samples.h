@@ -141,6 +141,9 @@ void sample_client_resolve(struct buf *out,
 /* An edit for a destruction: names a destroyer, whose fingerprint is the object's id. */
 void sample_with_destroyer(void *op);
 void sample_old_logins_put(struct buf *out, struct sample *s, unsigned member, unsigned count);
+/* Reports a use by client 1, age_s seconds before the command. */
+void sample_uses_report(
+    struct buf *out, struct sample *s, unsigned keyring, uint64_t handle, int age_s, bool lost);
 void sample_key_reserve(struct buf *out,
                         struct sample *s,
                         unsigned keyring,

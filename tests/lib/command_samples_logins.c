@@ -80,3 +80,21 @@ void sample_with_destroyer(void *op)
     m->has_destroys = m->has_destroyer = 1;
     m->destroyer = (ProtobufCBinaryData){ sizeof destroyer, (uint8_t *)&destroyer };
 }
+
+void sample_uses_report(
+    struct buf *out, struct sample *s, unsigned keyring, uint64_t handle, int age_s, bool lost)
+{
+    Ringkeep__UsesReport m = RINGKEEP__USES_REPORT__INIT;
+    Ringkeep__ReportedUse use = RINGKEEP__REPORTED_USE__INIT, *uses = &use;
+    uint8_t id[ID_SIZE], client[DIGEST_SIZE];
+    sample_id(id, 'K', keyring);
+    sample_spki(client, 1);
+    use.keyring_id = wire_array(id, ID_SIZE);
+    use.handle = handle;
+    use.last_s = s->stamp_s - (uint64_t)age_s;
+    use.client = wire_array(client, sizeof client);
+    m.n_uses = 1;
+    m.uses = &uses;
+    m.lost = lost;
+    sample_command(out, s, RINGKEEP__COMMAND__OP_USES_REPORT, &m);
+}

@@ -4,6 +4,7 @@
  * ha_client CONF LABEL PIN_FILE MODE ARGUMENT
  *   sign|queue STOP  signs with a new stored key and a session key until the file STOP exists
  *   fill COUNT       creates key pairs
+ *   each ROUNDS      signs with every private key
  *   threads ROUNDS   four threads create, use, change and destroy keys
  *   forbid KEY       clears CKA_SIGN
  *   brim MAX         fills a partition with at most MAX tiny objects, and destroys one */
@@ -15,6 +16,7 @@
 #include "client/ha/group.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
 
 static struct ringkeep_client *client;
 static uint8_t slot[ID_SIZE];
@@ -260,6 +262,38 @@ static void fill_partition(unsigned long max_objects)
     ringkeep_data_free(&list);
 }
 
+static bool keep_private_id(void *arg, const struct ringkeep_object *o)
+{
+    uint64_t class = 0;
+    MUST((int)template_get_u64(bytes_of(o->attributes, o->attributes_size), CKA_CLASS, &class));
+    if (class == CKO_PRIVATE_KEY) {
+        MUST((int)buf_append(arg, bytes_of(o->object_id, ID_SIZE),
+                             (size_t)LIMIT_OBJECTS_PER_KEYRING * ID_SIZE));
+    }
+    return true;
+}
+
+static void sign_with_each(unsigned long rounds)
+{
+    enum { AT_ONCE = 64 };
+    BUF_SCOPED ids = { 0 };
+    uint8_t digest[32] = { 1 }, out[AT_ONCE][64];
+    struct ringkeep_item item[AT_ONCE];
+    MUST(ringkeep_list(client, slot, false, keep_private_id, &ids));
+    for (size_t at = 0; at < rounds * ids.size;) {
+        unsigned n = 0;
+        for (; n < AT_ONCE && at < rounds * ids.size; n++, at += ID_SIZE) {
+            item[n] = (struct ringkeep_item){ .use = { .key.object_id = ids.data + at % ids.size,
+                                                       .mechanism = CKM_ECDSA,
+                                                       .data = digest,
+                                                       .data_size = sizeof digest },
+                                              .out = out[n],
+                                              .out_size = sizeof out[n] };
+        }
+        MUST(ringkeep_operate_many(client, slot, item, n));
+    }
+}
+
 int main(int argc, char **argv)
 {
     if (argc != 6) {
@@ -269,6 +303,8 @@ int main(int argc, char **argv)
     log_in(argv);
     if (strcmp(argv[4], "fill") == 0) {
         create(strtoul(argv[5], NULL, 10), true, NULL);
+    } else if (strcmp(argv[4], "each") == 0) {
+        sign_with_each(strtoul(argv[5], NULL, 10));
     } else if (strcmp(argv[4], "threads") == 0) {
         run_threads(argv[5]);
     } else if (strcmp(argv[4], "forbid") == 0) {

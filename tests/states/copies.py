@@ -2,8 +2,10 @@
 """Tests that session copies follow their stored key: copies.py MODULE TOKEN SCENARIO...
 
 A scenario that needs a change to the cluster prints "waiting", and continues after a line of input."""
+import json
 import os
 import sys
+import time
 from ctypes import c_char_p
 
 import library
@@ -143,6 +145,15 @@ def outage():
     live.ends()
 
 
+def last_use():
+    key = Copied()
+    time.sleep(1.1)
+    began = int(time.time())
+    token.use("Encrypt", ECB, key.second)
+    shown = json.loads(ringkeep("key", "show", RING, key.name, "--json"))
+    assert shown["last_used"] >= began, f"a copy's use at {began} is missing from {shown}"
+
+
 def held():
     """Starts at cluster version 8, and waits until the upgrade is final."""
     early, gone = Copied(), Copied()
@@ -156,5 +167,6 @@ def held():
 
 
 for scenario in sys.argv[3:]:
-    {"basics": basics, "api": api, "forked": forked, "rollover": rollover, "outage": outage, "held": held}[scenario]()
+    {"basics": basics, "api": api, "forked": forked, "rollover": rollover, "outage": outage, "held": held,
+     "last_use": last_use}[scenario]()
 print("passed", flush=True)

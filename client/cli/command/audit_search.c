@@ -10,6 +10,7 @@
 #include "client/cli/command/audit_heads.h"
 #include "client/cli/command/audit_names.h"
 #include "client/cli/command/audit_source.h"
+#include "client/cli/command/audit_uses.h"
 #include "client/base/limits.h"
 
 #define HEX_DIGITS "0123456789abcdefABCDEF"
@@ -20,6 +21,7 @@ enum term_kind {
     TERM_TEXT,
     TERM_NUMBER,
     TERM_NAME,
+    TERM_KEY,
     TERM_MEMBER,
     TERM_AFTER,
     TERM_BEFORE
@@ -34,6 +36,7 @@ static const struct {
     { "result", TERM_TEXT },  { "from", TERM_TEXT },      { "object", TERM_TEXT },
     { "op", TERM_TEXT },      { "mechanism", TERM_TEXT }, { "note", TERM_TEXT },
     { "time", TERM_TEXT },    { "n", TERM_NUMBER },       { "times", TERM_NUMBER },
+    { "key", TERM_KEY },
 };
 #define FIELDS (sizeof fields / sizeof fields[0])
 
@@ -42,6 +45,7 @@ struct term {
     const char *field, *value;
     char time[24];
     struct audit_name name;
+    json_t *ids; /* of a key's objects; owned */
 };
 
 /* A matching record that waits for its seal, because only the seal identifies the member. */
@@ -64,6 +68,8 @@ struct searching {
     uint8_t plain[AUDIT_PLAIN];   /* the record that was decrypted last */
     uint64_t unread, damaged;     /* encrypted records without a key, and those that it fails on */
     char missing[AUDIT_KEY_TEXT]; /* the id of the last key that was needed but not given */
+    bool printed;
+    struct audit_coverage coverage;
 };
 
 /* -- terms ------------------------------------------------------------------------------------ */
@@ -102,6 +108,13 @@ static enum err read_term(struct cli *s, const char *text, struct term *t)
     if (t->field == NULL) {
         return refuse_field(s, text);
     }
+    const bool is_hex = consists_of(t->value, HEX_DIGITS);
+    if (t->kind == TERM_KEY && is_hex && (t->value[0] == '\0' || strlen(t->value) == ID_DIGITS)) {
+        t->kind = TERM_TEXT;
+        t->field = "object";
+    } else if (strcmp(t->field, "object") == 0 && !is_hex) {
+        t->kind = TERM_KEY;
+    }
     if ((t->kind == TERM_AFTER || t->kind == TERM_BEFORE) &&
         audit_time_read(t->value, t->time) != ERR_OK) {
         return cli_error(s, ERR_USAGE,
@@ -137,6 +150,9 @@ static bool matches(const struct term *t, const json_t *record, struct bytes lin
     }
     if (t->kind == TERM_NAME) {
         return audit_name_matches(&t->name, record);
+    }
+    if (t->kind == TERM_KEY) {
+        return audit_uses_is_of_key(record, t->value, t->ids);
     }
     return t->kind == TERM_MEMBER || (text[0] != '\0' && strcasestr(text, t->value) != NULL);
 }
@@ -300,6 +316,28 @@ static enum err resolve_names(struct searching *x)
     return ERR_OK;
 }
 
+static const struct term *term_of(const struct searching *x, const char *field)
+{
+    for (size_t i = 0; i < x->terms; i++) {
+        if (x->term[i].field != NULL && strcmp(x->term[i].field, field) == 0) {
+            return &x->term[i];
+        }
+    }
+    return NULL;
+}
+
+static enum err resolve_keys(struct searching *x)
+{
+    const struct term *keyring = term_of(x, "keyring");
+    const char *label = keyring == NULL ? NULL : keyring->value;
+    for (struct term *t = x->term; t < x->term + x->terms; t++) {
+        if (t->kind == TERM_KEY) {
+            TRY(audit_uses_find_key(x->s, label, t->value, &t->ids));
+        }
+    }
+    return ERR_OK;
+}
+
 static enum err resolve_member(struct searching *x)
 {
     bool needs_heads = x->s->options.all_members && x->from->in != NULL;
@@ -333,9 +371,10 @@ static enum err resolve_member(struct searching *x)
 /* -- results ---------------------------------------------------------------------------------- */
 
 /* Prints a record. With --all-members it appends the field "member", which is null if unknown. */
-static void print(const struct searching *x, struct bytes line, const char *member)
+static void print(struct searching *x, struct bytes line, const char *member)
 {
     FILE *out = x->s->out;
+    x->printed = true;
     if (!x->s->options.all_members) {
         (void)fprintf(out, "%.*s\n", (int)line.size, (const char *)line.data);
         return;
@@ -415,6 +454,9 @@ static enum err search_line(void *arg, struct bytes line, bool relayed)
     for (size_t i = 0; i < x->terms; i++) {
         all = all && matches(&x->term[i], record, line);
     }
+    if (record != NULL) {
+        audit_coverage_add(&x->coverage, record);
+    }
     json_decref(record);
     if (!all) {
         return e;
@@ -430,6 +472,34 @@ static enum err search_input(void *arg)
     return e;
 }
 
+static bool could_match_uses(const struct searching *x)
+{
+    const struct term *class = term_of(x, "class");
+    return term_of(x, "account") == NULL && term_of(x, "n") == NULL && term_of(x, "note") == NULL &&
+           (class == NULL || strcasestr("usage first", class->value) != NULL);
+}
+
+/* Keeps a result without uses from being taken as proof that a key is unused. */
+static enum err report_missing_uses(const struct searching *x)
+{
+    const struct term *after = term_of(x, "after");
+    const bool explains = !x->printed && could_match_uses(x);
+    if (explains) {
+        audit_coverage_explain(x->s, &x->coverage, after == NULL ? "" : after->time);
+    }
+    for (const struct term *t = x->term; t < x->term + x->terms; t++) {
+        if (t->kind == TERM_KEY) {
+            TRY(audit_uses_require_key(x->s, t->value, t->ids));
+        } else if (t->kind == TERM_WORD && explains) {
+            (void)fprintf(
+                x->s->err,
+                "ringkeep: if '%s' is the name of a key, search with keyring=NAME key=%s\n",
+                t->value, t->value);
+        }
+    }
+    return ERR_OK;
+}
+
 static enum err search(struct searching *x)
 {
     struct cli *s = x->s;
@@ -439,6 +509,7 @@ static enum err search(struct searching *x)
     TRY(audit_keys_load(s, &x->from->keys));
     TRY(resolve_member(x));
     TRY(resolve_names(x));
+    TRY(resolve_keys(x));
     x->unread = x->damaged = 0; /* resolving names may have read the input once already */
     x->from->member = x->member == NULL ? NULL : x->member->member;
     enum err e;
@@ -450,6 +521,7 @@ static enum err search(struct searching *x)
     const char *also = e == ERR_OK ? "" : "; also, not every member answered";
     if (e == ERR_OK || e == ERR_UNREACHABLE) {
         TRY(report_unread(x, also));
+        TRY(report_missing_uses(x));
     }
     return e;
 }
@@ -464,6 +536,9 @@ enum err cli_audit_search(struct cli *s)
     x->s = s;
     x->from = &from;
     const enum err e = search(x);
+    for (size_t i = 0; i < x->terms; i++) {
+        json_decref(x->term[i].ids);
+    }
     audit_heads_drop(&x->heads);
     free(x);
     return e;

@@ -69,6 +69,9 @@ static enum err destroy_objects(struct cli *s, const struct record_store *store,
         if (e != ERR_OK) {
             return client_use_fail(s, e, "key destroy");
         }
+        if (i == 1) {
+            key_uses_mention_rows(s, store, rows);
+        }
         if (s->options.dry_run) {
             return output_preview(s, "destroy %s", key_match_names(rows, names));
         }

@@ -2,13 +2,14 @@
 /* `key list`: one row for each key on a terminal, and one for each object elsewhere. */
 #include <string.h>
 
+#include "base/parse.h"
 #include "client/cli/format.h"
 #include "client/cli/key/summary.h"
 
 #define CELL 256u
 #define WIDTH_MAX 48 /* a longer cell shifts only its own row */
 
-enum format { PLAIN, LABEL, VERSIONS, DATE, GUARDS };
+enum format { PLAIN, LABEL, VERSIONS, DATE, USE, GUARDS };
 static const struct column {
     const char *title, *field;
     enum format format;
@@ -25,7 +26,8 @@ static const struct column {
     { "EXPIRES", "end_date", PLAIN, true },
     { "CERTIFICATES", "certificates", PLAIN, true },
     { "USES", "uses", PLAIN, true },
-    { "LAST USE", "last_used", DATE, true },
+    { "LAST USE", "last_used", USE, false },
+    { "CLIENT", "last_client", PLAIN, true },
     { "PROBLEM", "problem", PLAIN, true },
     { "GUARDS", "guards", GUARDS, false },
 };
@@ -53,6 +55,8 @@ static void format_cell(const struct column *column, const json_t *row, char out
     }
     if (column->format == GUARDS) {
         join(value, out);
+    } else if (column->format == USE) {
+        key_usage_text(row, out);
     } else if (json_is_string(value)) {
         (void)snprintf(out, CELL, "%s", json_string_value(value));
     } else if (column->format == VERSIONS && oldest != number) {
@@ -66,7 +70,9 @@ static void format_cell(const struct column *column, const json_t *row, char out
 }
 
 /* Computes the column widths. An optional column without values gets 0, which hides it. */
-static void measure(const struct key_summaries *k, const struct key_uses *uses, int width[COLUMNS])
+static void measure(const struct key_summaries *k,
+                    const struct client_uses *uses,
+                    int width[COLUMNS])
 {
     char cell[CELL];
     for (size_t i = 0; i < k->count; i++) {
@@ -112,7 +118,9 @@ static void print_row(FILE *out, const json_t *row, const int width[COLUMNS])
     }
 }
 
-static void print_table(struct cli *s, const struct key_summaries *k, const struct key_uses *uses)
+static void print_table(struct cli *s,
+                        const struct key_summaries *k,
+                        const struct client_uses *uses)
 {
     int width[COLUMNS] = { 0 };
     measure(k, uses, width);
@@ -121,16 +129,65 @@ static void print_table(struct cli *s, const struct key_summaries *k, const stru
         json_auto_t *row = key_summaries_row(k, i, uses);
         print_row(s->out, row, width);
     }
-    if (k->inventory.count > k->count && output_is_terminal(s)) {
+    if (k->inventory.count > k->count && s->options.unused == NULL && output_is_terminal(s)) {
         (void)fprintf(s->out, "\nAdd --objects to list each object (%zu in all).\n",
                       k->inventory.count);
     }
 }
 
-static enum err list_keys(struct key_listing *l, struct ringkeep_client *c, const uint8_t *id)
+static enum err read_uses(struct key_listing *l, struct ringkeep_client *c, const uint8_t *id)
+{
+    struct client_uses *uses = l->uses;
+    struct cli *s = l->s;
+    char date[FORMAT_TIME_SIZE];
+    TRY(client_uses_read(c, id, bytes_of(NULL, 0), uses));
+    key_uses_warn(s, uses);
+    if (s->options.verbose && !uses->counted) {
+        (void)fprintf(s->err, "ringkeep: this keyring does not count key uses: keyring policy 63 "
+                              "(count_uses) is off\n");
+    }
+    if (!s->options.json && uses->since_s != 0 && uses->since_s != CLIENT_USES_NOT_KEPT) {
+        format_time(uses->since_s, date);
+        (void)fprintf(s->err, "ringkeep: last uses are known since %s\n", date);
+    }
+    return ERR_OK;
+}
+
+static void keep_unused(struct key_listing *l, struct key_summaries *k, uint64_t period_s)
+{
+    size_t kept = 0, unknown = 0;
+    for (size_t i = 0; i < k->count; i++) {
+        const struct key_usage usage = key_summaries_usage(k, i, l->uses);
+        const enum key_idle idle = key_usage_idle(&usage, period_s);
+        unknown += idle == KEY_IDLE_UNKNOWN;
+        if (idle == KEY_IDLE_YES || (idle == KEY_IDLE_UNKNOWN && l->s->options.with_unknown)) {
+            k->order[kept++] = k->order[i];
+        }
+    }
+    k->count = kept;
+    (void)json_object_set_new(l->fields, "unknown", json_integer((json_int_t)unknown));
+    if (unknown > 0) {
+        (void)fprintf(l->s->err,
+                      "ringkeep: warning: for %zu of the keys, the records do not cover the whole "
+                      "period; %s\n",
+                      unknown,
+                      l->s->options.with_unknown ? "they may have been used"
+                                                 : "add --with-unknown to list them too");
+    }
+}
+
+static enum err list_keys(struct key_listing *l,
+                          struct ringkeep_client *c,
+                          const uint8_t *id,
+                          uint64_t unused_s)
 {
     KEY_SUMMARIES_SCOPED k = { 0 };
     TRY(key_summaries_read(c, id, l->s->options.linearizable, &k));
+    /* Uses are read second, or a key that arrives in between would pass for an old, unused one. */
+    TRY(read_uses(l, c, id));
+    if (l->s->options.unused != NULL) {
+        keep_unused(l, &k, unused_s);
+    }
     if (!l->s->options.json) {
         print_table(l->s, &k, l->uses);
         return ERR_OK;
@@ -145,6 +202,9 @@ static enum err list_keys(struct key_listing *l, struct ringkeep_client *c, cons
 
 static enum err list_objects(struct key_listing *l, struct ringkeep_client *c, const uint8_t *id)
 {
+    if (l->s->options.verbose) {
+        TRY(read_uses(l, c, id));
+    }
     if (l->s->options.json) {
         l->rows = json_array();
     } else {
@@ -159,21 +219,31 @@ static enum err list_objects(struct key_listing *l, struct ringkeep_client *c, c
 enum err cli_key_list(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
-    KEY_USES_SCOPED uses = { 0 };
+    CLIENT_USES_SCOPED uses = { 0 };
+    json_auto_t *fields = json_object();
+    uint64_t unused_s = 0;
     uint8_t id[ID_SIZE];
     const struct cli_options *o = &s->options;
-    struct key_listing l = { .s = s, .uses = &uses, .streams = true };
+    struct key_listing l = { .s = s, .fields = fields, .streams = true };
     if (o->keys && o->objects) {
         return cli_error(s, ERR_USAGE, "key list takes either --keys or --objects");
     }
-    TRY(key_use_keyring(s, &c, id));
-    if (o->verbose) {
-        TRY(key_uses_fetch(s, c, id, &uses));
+    if (o->unused != NULL && o->objects) {
+        return cli_error(s, ERR_USAGE, "key list: --unused selects whole keys; omit --objects");
     }
-    const bool by_key = o->keys || (!o->objects && !o->json && output_is_terminal(s));
+    if (o->unused != NULL && !duration_parse_simple(o->unused, "smhd", &unused_s)) {
+        return cli_error(s, ERR_USAGE, "invalid --unused '%.64s'; give a period such as 12h or 90d",
+                         o->unused);
+    }
+    TRY(key_use_keyring(s, &c, id));
+    const bool by_key =
+        o->keys || o->unused != NULL || (!o->objects && !o->json && output_is_terminal(s));
+    if (by_key || o->verbose) {
+        l.uses = &uses;
+    }
     enum err e;
     if (by_key) {
-        e = list_keys(&l, c, id);
+        e = list_keys(&l, c, id, unused_s);
     } else {
         e = list_objects(&l, c, id);
     }

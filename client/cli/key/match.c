@@ -50,38 +50,61 @@ static void hex_attribute(struct bytes list, uint32_t type, char out[129])
     }
 }
 
-/* Formats the time of a key's last use, or "never". */
-static void last_use(const struct ringkeep_use_count *use, char out[32])
+static struct key_usage usage_of(const struct key_listing *l, const struct ringkeep_object *o)
 {
-    if (use->count == 0 || !utc_format(use->last_s, UTC_RFC3339, out, 32)) {
-        (void)snprintf(out, 32, "never");
+    uint64_t class = UINT64_MAX;
+    (void)!template_get_u64(bytes_of(o->attributes, o->attributes_size), CKA_CLASS, &class);
+    struct key_usage k = { .all = l->uses,
+                           .is_secret = class == CKO_PRIVATE_KEY || class == CKO_SECRET_KEY };
+    key_usage_add(&k, o->object_id);
+    output_clean(k.use.client);
+    return k;
+}
+
+static const char *time_or(uint64_t seconds, const char *otherwise, char out[FORMAT_TIME_SIZE])
+{
+    if (seconds == 0 || !utc_format(seconds, UTC_RFC3339, out, FORMAT_TIME_SIZE)) {
+        return otherwise;
+    }
+    return out;
+}
+
+static void print_uses(const struct key_listing *l, const struct ringkeep_object *o)
+{
+    char last[FORMAT_TIME_SIZE], since[FORMAT_TIME_SIZE];
+    if (l->uses == NULL) {
+        return;
+    }
+    const struct key_usage k = usage_of(l, o);
+    (void)fputc(' ', l->s->out);
+    if (l->uses->counted) {
+        (void)fprintf(l->s->out, " uses=%llu", (unsigned long long)k.use.count);
+    }
+    (void)fprintf(l->s->out, " last=%s known_since=%s",
+                  time_or(k.use.last_s, key_usage_state(&k), last),
+                  time_or(key_usage_since(&k), "-", since));
+    if (k.use.client[0] != '\0') {
+        (void)fprintf(l->s->out, " client=%s", k.use.client);
     }
 }
 
-static bool counts_uses(const struct key_listing *l)
+static void put_uses(const struct key_listing *l, const struct ringkeep_object *o, json_t *row)
 {
-    return l->uses != NULL && l->uses->counted;
-}
-
-static void show_uses(const struct key_listing *l, const struct ringkeep_object *o, json_t *row)
-{
-    char last[32];
-    if (!counts_uses(l)) {
+    char last[FORMAT_TIME_SIZE];
+    if (l->uses == NULL) {
         return;
     }
-    const struct ringkeep_use_count use = key_uses_of(l->uses, o->object_id);
-    last_use(&use, last);
-    if (l->rows == NULL) {
-        (void)fprintf(l->s->out, "  uses=%llu last=%s", (unsigned long long)use.count, last);
-        return;
+    const struct key_usage k = usage_of(l, o);
+    if (l->uses->counted) {
+        (void)json_object_set_new(row, "uses", json_integer((json_int_t)k.use.count));
     }
-    (void)json_object_set_new(row, "uses", json_integer((json_int_t)use.count));
-    (void)json_object_set_new(row, "last_use", use.count == 0 ? json_null() : json_string(last));
+    (void)json_object_set_new(row, "last_use", json_pack("s?", time_or(k.use.last_s, NULL, last)));
+    key_usage_put(&k, row);
 }
 
 /* The widths are fixed so that rows can be printed as they arrive, in constant memory. */
 #define KEY_COLUMNS "%-20s  %-11s  %-18s  %4s  %-32s  "
-#define USE_COLUMNS "%8s  %-23s  "
+#define USE_COLUMNS "%8s  %-31s  %-16s  "
 
 /* Before the first row: chooses the layout, and prints the header on a terminal. */
 static void begin_layout(struct key_listing *l)
@@ -92,8 +115,8 @@ static void begin_layout(struct key_listing *l)
     l->layout = output_is_terminal(l->s) ? KEY_LAYOUT_TERMINAL : KEY_LAYOUT_PIPE;
     if (l->layout == KEY_LAYOUT_TERMINAL) {
         (void)fprintf(l->s->out, KEY_COLUMNS, "LABEL", "CLASS", "TYPE", "BITS", "OBJECT ID");
-        if (counts_uses(l)) {
-            (void)fprintf(l->s->out, USE_COLUMNS, "USES", "LAST USE");
+        if (l->uses != NULL) {
+            (void)fprintf(l->s->out, USE_COLUMNS, "USES", "LAST USE", "CLIENT");
         }
         (void)fputs("CKA_ID\n", l->s->out);
     }
@@ -105,20 +128,21 @@ static void show_on_terminal(const struct key_listing *l,
                              const char *label,
                              const char *id)
 {
-    char object_id[2 * ID_SIZE + 1], number[24] = "-", last[FORMAT_TIME_SIZE] = "never";
+    char object_id[2 * ID_SIZE + 1], number[24] = "-", last[KEY_USAGE_TEXT];
     const struct key_type type = key_type_of(bytes_of(o->attributes, o->attributes_size));
     if (type.bits > 0) {
         (void)snprintf(number, sizeof(number), "%llu", (unsigned long long)type.bits);
     }
     (void)fprintf(l->s->out, KEY_COLUMNS, label[0] == '\0' ? "-" : label, class, type.name, number,
                   hex_from(bytes_of(o->object_id, ID_SIZE), object_id));
-    if (counts_uses(l)) {
-        const struct ringkeep_use_count use = key_uses_of(l->uses, o->object_id);
-        if (use.count > 0) {
-            format_time(use.last_s, last);
-        }
-        (void)snprintf(number, sizeof(number), "%llu", (unsigned long long)use.count);
-        (void)fprintf(l->s->out, USE_COLUMNS, number, last);
+    if (l->uses != NULL) {
+        const struct key_usage k = usage_of(l, o);
+        json_auto_t *fields = json_object();
+        key_usage_put(&k, fields);
+        key_usage_text(fields, last);
+        (void)snprintf(number, sizeof(number), "%llu", (unsigned long long)k.use.count);
+        (void)fprintf(l->s->out, USE_COLUMNS, l->uses->counted ? number : "-", last,
+                      k.use.client[0] == '\0' ? "-" : k.use.client);
     }
     (void)fputs(id[0] == '\0' ? "-" : id, l->s->out);
 }
@@ -157,7 +181,7 @@ bool key_listing_object(void *arg, const struct ringkeep_object *o)
         } else {
             (void)fprintf(l->s->out, "%s  %-11s  %-24s  %s", object_id, key_class_name(class),
                           label, id);
-            show_uses(l, o, NULL);
+            print_uses(l, o);
         }
         (void)fputc('\n', l->s->out);
         return !l->streams || ferror(l->s->out) == 0;
@@ -171,7 +195,7 @@ bool key_listing_object(void *arg, const struct ringkeep_object *o)
     }
     (void)json_object_set_new(row, "id", json_string(id));
     key_listing_type(row, key_type_of(list));
-    show_uses(l, o, row);
+    put_uses(l, o, row);
     return key_listing_add(l, row);
 }
 
@@ -185,6 +209,7 @@ void key_listing_end(struct key_listing *l, bool succeeded)
     }
     json_t *object = json_object();
     (void)json_object_set_new(object, "ok", json_true());
+    (void)json_object_update(object, l->fields);
     if (l->s->rows_open) {
         json_decref(l->rows);
     } else {

@@ -63,9 +63,10 @@ enum err key_public_pem(struct bytes list, struct buf *out) MUST_USE;
 /* -- printing objects -- */
 struct key_listing {
     struct cli *s;
-    json_t *rows;                /* -- rows for --json; NULL for text output -- */
-    const struct key_uses *uses; /* usage counters, or NULL to omit them */
-    bool streams;                /* -- print a long JSON listing as its rows arrive -- */
+    json_t *rows;             /* -- rows for --json; NULL for text output -- */
+    struct client_uses *uses; /* NULL to omit them */
+    json_t *fields;           /* more fields for the JSON result, or NULL */
+    bool streams;             /* -- print a long JSON listing as its rows arrive -- */
     enum {
         KEY_LAYOUT_UNKNOWN,
         KEY_LAYOUT_PIPE,

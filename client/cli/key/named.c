@@ -323,6 +323,7 @@ enum err key_named_destroy(struct cli *s,
                          "'ringkeep key config %s %s --deletion allow'",
                          key->name, s->argument[0], key->name);
     }
+    key_uses_mention_named(s, &(struct record_store){ c, id }, key);
     if (s->options.dry_run) {
         return output_preview(s, "destroy key '%s' with versions %u to %u", key->name,
                               oldest_of(key), key->latest_version);

@@ -251,6 +251,7 @@ enum err cli_key_show(struct cli *s)
     }
     json_auto_t *certificate = json_object();
     TRY(cert_describe_key(s, &(struct record_store){ c, id }, &m, certificate));
+    TRY(key_uses_describe(s, &(struct record_store){ c, id }, &m, certificate));
     json_auto_t *all = fields_of(s, m.named, &m, certificate);
     TRY(key_restriction_describe(s, &(struct record_store){ c, id }, &m, all));
     print_fields(s, json_incref(all));

@@ -140,7 +140,6 @@ struct tally {
     unsigned objects, certificates, versions;
     unsigned approved, bound, assigned, permanent; /* number of versions with each guard */
     unsigned protected, decrypt_only, disabled;
-    struct ringkeep_use_count use;
 };
 
 static const struct detail *detail_of(const struct key_summaries *k,
@@ -174,22 +173,16 @@ static void count_version(struct tally *t, const struct detail *d)
 
 static struct tally count_objects(const struct key_summaries *k,
                                   const struct inventory_item *head,
-                                  uint32_t latest,
-                                  const struct key_uses *uses)
+                                  uint32_t latest)
 {
     struct tally t = { .newest = head };
     for (const struct inventory_item *item = head; item != NULL; item = item->next) {
-        const struct ringkeep_use_count use = key_uses_of(uses, item->id);
         t.objects++;
         if (stored_is_record(item->kind)) {
             continue;
         }
         if (item != head && item->kind == STORED_CERTIFICATE) {
             t.certificates++;
-        }
-        t.use.count += use.count;
-        if (use.last_s > t.use.last_s) {
-            t.use.last_s = use.last_s;
         }
         if (item == head || (item->part == KEY_PART_KEY && item->version <= latest)) {
             t.newest = item;
@@ -278,7 +271,38 @@ static void put_versions(json_t *row, const struct key_state *state, bool is_key
     put_number(row, "next_rotation", state->period_s > 0 ? state->rotated_s + state->period_s : 0);
 }
 
-json_t *key_summaries_row(const struct key_summaries *k, size_t index, const struct key_uses *uses)
+struct key_usage key_summaries_usage(const struct key_summaries *k,
+                                     size_t index,
+                                     const struct client_uses *uses)
+{
+    const struct inventory_item *head = &k->inventory.item[k->order[index]];
+    struct key_usage usage = { .all = uses, .trimmed = head->kind == STORED_KEY_STATE };
+    for (const struct inventory_item *item = head; item != NULL; item = item->next) {
+        const uint64_t class = detail_of(k, item)->class;
+        if (stored_is_record(item->kind) || (item != head && class == CKO_CERTIFICATE)) {
+            continue;
+        }
+        key_usage_add(&usage, item->id);
+        usage.is_secret = usage.is_secret || class == CKO_PRIVATE_KEY || class == CKO_SECRET_KEY;
+        usage.trimmed = usage.trimmed && item->version > 1;
+    }
+    return usage;
+}
+
+static void put_usage(json_t *row, struct key_usage usage)
+{
+    if (json_is_null(json_object_get(row, "created"))) {
+        put_number(row, "created", usage.created_s);
+    }
+    if (usage.all->counted) {
+        (void)json_object_set_new(row, "uses", json_integer((json_int_t)usage.use.count));
+    }
+    key_usage_put(&usage, row);
+}
+
+json_t *key_summaries_row(const struct key_summaries *k,
+                          size_t index,
+                          const struct client_uses *uses)
 {
     const struct inventory_item *head = &k->inventory.item[k->order[index]];
     const bool named = head->kind == STORED_KEY_STATE;
@@ -287,7 +311,7 @@ json_t *key_summaries_row(const struct key_summaries *k, size_t index, const str
     if (!named || key_state_decode(buf_bytes(&head->value), &state) != ERR_OK) {
         state = (struct key_state){ 0 };
     }
-    const struct tally t = count_objects(k, head, state.latest, uses);
+    const struct tally t = count_objects(k, head, state.latest);
     const struct detail *d = detail_of(k, t.newest);
     json_t *row = json_object();
     put_text(row, "label", head->name);
@@ -309,9 +333,7 @@ json_t *key_summaries_row(const struct key_summaries *k, size_t index, const str
     put_text(row, "problem", named ? problem_of(&state, &t) : "");
     put_number(row, "objects", t.objects);
     (void)json_object_set_new(row, "certificates", json_integer(t.certificates));
-    if (uses->counted) {
-        (void)json_object_set_new(row, "uses", json_integer((json_int_t)t.use.count));
-        put_number(row, "last_used", t.use.last_s);
-    }
+    (void)json_object_set_new(row, "named", json_boolean(state.latest > 0));
+    put_usage(row, key_summaries_usage(k, index, uses));
     return row;
 }

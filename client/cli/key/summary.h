@@ -20,7 +20,12 @@ enum err key_summaries_read(struct ringkeep_client *c,
                             const uint8_t keyring_id[ID_SIZE],
                             bool linearizable,
                             struct key_summaries *out) MUST_USE;
+struct key_usage key_summaries_usage(const struct key_summaries *k,
+                                     size_t index,
+                                     const struct client_uses *uses);
 /* Returns a new row. Times are Unix seconds, and fields that do not apply are null. */
-json_t *key_summaries_row(const struct key_summaries *k, size_t index, const struct key_uses *uses);
+json_t *key_summaries_row(const struct key_summaries *k,
+                          size_t index,
+                          const struct client_uses *uses);
 
 #endif

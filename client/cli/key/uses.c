@@ -1,96 +1,247 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Collects the key usage counts of all members for `key list`. */
+/* Interprets and prints the recorded uses of keys. */
 #include "client/cli/key/uses.h"
 
-#include <stdlib.h>
 #include <string.h>
 
-void key_uses_drop(struct key_uses *u)
+#include "client/cli/format.h"
+#include "client/cli/key/match.h"
+#include "client/named/key.h"
+#include "proto/key/pkcs11_numbers.h"
+
+#define HOUR_S 3600u
+#define RECENT_S (UINT64_C(30) * 24 * HOUR_S) /* `key destroy` mentions a use within this time */
+#define IDS_MAX ((size_t)LIMIT_OBJECTS_PER_KEYRING * ID_SIZE)
+
+/* -- what is known -- */
+
+void key_usage_add(struct key_usage *k, const uint8_t object_id[ID_SIZE])
 {
-    free(u->row);
+    const struct client_use use = client_uses_of(k->all, object_id);
+    client_use_merge(&k->use, &use);
+    if (k->objects++ == 0 || use.created_s < k->created_s) {
+        k->created_s = use.created_s;
+    }
 }
 
-static bool add(void *arg, const struct ringkeep_use_count *use)
+static uint64_t later_of(uint64_t a, uint64_t b)
 {
-    struct key_uses *u = arg;
-    if (u->count == u->capacity) {
-        const size_t capacity = u->capacity == 0 ? 256 : 2 * u->capacity;
-        struct ringkeep_use_count *row = realloc(u->row, capacity * sizeof *row);
-        if (row == NULL) {
-            return false;
-        }
-        u->row = row;
-        u->capacity = capacity;
-    }
-    u->row[u->count++] = *use;
-    return true;
+    return a > b ? a : b;
 }
 
-static int by_object(const void *a, const void *b)
+uint64_t key_usage_since(const struct key_usage *k)
 {
-    const struct ringkeep_use_count *one = a, *two = b;
-    return memcmp(one->object_id, two->object_id, ID_SIZE);
+    const struct client_uses *u = k->all;
+    const uint64_t since_s = later_of(u->since_s, later_of(k->use.arrived_s, k->created_s));
+    if (!k->is_secret || u->silent > 0 || u->group != NULL || u->since_s > u->now_s) {
+        return 0;
+    }
+    return since_s;
 }
 
-/* Merges the rows that several members report for one key. */
-static void merge(struct key_uses *u)
+const char *key_usage_state(const struct key_usage *k)
 {
-    size_t kept = 0;
-    if (u->count > 0) {
-        qsort(u->row, u->count, sizeof u->row[0], by_object);
+    if (k->use.last_s != 0) {
+        return "used";
     }
-    for (size_t i = 0; i < u->count; i++) {
-        struct ringkeep_use_count *last = kept == 0 ? NULL : &u->row[kept - 1];
-        if (last == NULL || by_object(last, &u->row[i]) != 0) {
-            u->row[kept++] = u->row[i];
-            continue;
-        }
-        last->count += u->row[i].count;
-        if (u->row[i].last_s > last->last_s) {
-            last->last_s = u->row[i].last_s;
-        }
+    const bool from_creation = k->created_s != 0 && key_usage_since(k) == k->created_s;
+    if (from_creation && k->use.arrived_s == 0 && !k->trimmed) {
+        return "never";
     }
-    u->count = kept;
+    return "unknown";
 }
 
-enum err key_uses_fetch(struct cli *s,
-                        struct ringkeep_client *c,
-                        const uint8_t keyring_id[ID_SIZE],
-                        struct key_uses *out)
+enum key_idle key_usage_idle(const struct key_usage *k, uint64_t period_s)
 {
-    unsigned silent = 0;
-    const enum err e = (enum err)ringkeep_uses(c, keyring_id, add, out, &silent);
-    if (e == ERR_POLICY) {
-        (void)fprintf(s->err, "ringkeep: this keyring does not count key uses: keyring policy 63 "
-                              "(count_uses) is off\n");
-        return ERR_OK;
+    const uint64_t now_s = k->all->now_s, since_s = key_usage_since(k);
+    uint64_t active_s = k->created_s;
+    if (k->use.last_s != 0) {
+        active_s = (k->use.last_s / HOUR_S + 1) * HOUR_S;
     }
-    if (e == ERR_OK) {
-        TRY(e);
+    if (!k->is_secret || (active_s != 0 && active_s + period_s > now_s)) {
+        return KEY_IDLE_NO;
+    }
+    if (since_s == 0 || since_s + period_s > now_s) {
+        return KEY_IDLE_UNKNOWN;
+    }
+    return KEY_IDLE_YES;
+}
+
+/* -- output -- */
+
+static void put_time(json_t *row, const char *field, uint64_t seconds, bool as_date)
+{
+    char date[FORMAT_TIME_SIZE];
+    json_t *value = json_null();
+    if (seconds != 0 && as_date) {
+        format_time(seconds, date);
+        value = json_string(date);
+    } else if (seconds != 0) {
+        value = json_integer((json_int_t)seconds);
+    }
+    (void)json_object_set_new(row, field, value);
+}
+
+void key_usage_put(const struct key_usage *k, json_t *row)
+{
+    struct client_use use = k->use;
+    output_clean(use.client);
+    (void)json_object_set_new(row, "use_state", json_string(key_usage_state(k)));
+    put_time(row, "last_used", use.last_s, false);
+    if (use.client[0] == '\0' ||
+        json_object_set_new(row, "last_client", json_string(use.client)) != 0) {
+        (void)json_object_set_new(row, "last_client", json_null());
+    }
+    put_time(row, "uses_known_since", key_usage_since(k), false);
+}
+
+void key_usage_text(const json_t *row, char out[KEY_USAGE_TEXT])
+{
+    char date[FORMAT_TIME_SIZE];
+    const int minutes = (int)strlen("2030-12-31 23:59");
+    const json_int_t last_s = json_integer_value(json_object_get(row, "last_used"));
+    const json_int_t since_s = json_integer_value(json_object_get(row, "uses_known_since"));
+    const char *state = json_string_value(json_object_get(row, "use_state"));
+    if (last_s != 0) {
+        format_time((uint64_t)last_s, date);
+        (void)snprintf(out, KEY_USAGE_TEXT, "%.*s UTC", minutes, date);
+    } else if (state != NULL && strcmp(state, "never") == 0) {
+        (void)snprintf(out, KEY_USAGE_TEXT, "never");
+    } else if (since_s != 0) {
+        format_time((uint64_t)since_s, date);
+        (void)snprintf(out, KEY_USAGE_TEXT, "none since %.*s UTC", minutes, date);
     } else {
-        TRY(client_use_fail(s, e, "use counts"));
+        (void)snprintf(out, KEY_USAGE_TEXT, "unknown");
     }
-    out->counted = true;
-    if (silent > 0) {
+}
+
+void key_uses_warn(struct cli *s, const struct client_uses *u)
+{
+    if (u->since_s == CLIENT_USES_NOT_KEPT) {
         (void)fprintf(s->err,
-                      "ringkeep: warning: the use counts are incomplete, because %u of the members "
-                      "did not answer\n",
-                      silent);
+                      "ringkeep: warning: until its upgrade is final, this cluster knows at "
+                      "most the key uses since its members started\n");
     }
-    merge(out);
+    if (u->silent > 0) {
+        (void)fprintf(s->err,
+                      "ringkeep: warning: key uses may be missing, because %u of the members "
+                      "did not answer\n",
+                      u->silent);
+    }
+    if (u->group != NULL) {
+        (void)fprintf(s->err,
+                      "ringkeep: warning: these are the key uses in one keyring of an HA group; "
+                      "give the group '%s' to see all\n",
+                      u->group);
+    }
+}
+
+/* -- single keys -- */
+
+static enum err add_id(struct buf *ids, const uint8_t id[ID_SIZE])
+{
+    return buf_append(ids, bytes_of(id, ID_SIZE), IDS_MAX);
+}
+
+static uint32_t oldest_version(const struct ringkeep_named *named)
+{
+    return (uint32_t)later_of(named->settings.min_available_version, 1);
+}
+
+static enum err add_versions(struct buf *ids, const struct ringkeep_named *named)
+{
+    for (uint32_t n = oldest_version(named); n <= named->latest_version; n++) {
+        const struct ringkeep_named_version v = named_version((const struct named_key *)named, n);
+        TRY(add_id(ids, v.key_id));
+        if (v.has_public) {
+            TRY(add_id(ids, v.public_id));
+        }
+        if (v.has_hmac) {
+            TRY(add_id(ids, v.hmac_id));
+        }
+    }
     return ERR_OK;
 }
 
-struct ringkeep_use_count key_uses_of(const struct key_uses *u, const uint8_t object_id[ID_SIZE])
+static enum err read_usage(const struct record_store *store,
+                           const struct buf *ids,
+                           struct client_uses *all,
+                           struct key_usage *k)
 {
-    struct ringkeep_use_count wanted = { 0 };
-    memcpy(wanted.object_id, object_id, ID_SIZE);
-    const struct ringkeep_use_count *found = NULL;
-    if (u->count != 0) {
-        found = bsearch(&wanted, u->row, u->count, sizeof u->row[0], by_object);
+    k->all = all;
+    if (ids->size > 0) {
+        TRY(client_uses_read(store->client, store->keyring_id, buf_bytes(ids), all));
     }
-    if (found == NULL) {
-        return wanted;
+    for (size_t at = 0; at < ids->size; at += ID_SIZE) {
+        key_usage_add(k, ids->data + at);
     }
-    return *found;
+    return ERR_OK;
+}
+
+enum err key_uses_describe(struct cli *s,
+                           const struct record_store *store,
+                           const struct key_match *m,
+                           json_t *fields)
+{
+    BUF_SCOPED ids = { 0 };
+    CLIENT_USES_SCOPED all = { 0 };
+    struct key_usage k = { .is_secret = m->class[0] != CKO_PUBLIC_KEY };
+    char text[KEY_USAGE_TEXT];
+    uint64_t created_s = 0;
+    TRY(add_id(&ids, m->found[0]));
+    if (m->named != NULL) {
+        TRY(add_versions(&ids, m->named));
+        k.trimmed = oldest_version(m->named) > 1;
+        created_s =
+            named_version((const struct named_key *)m->named, oldest_version(m->named)).created_s;
+    }
+    TRY(read_usage(store, &ids, &all, &k));
+    put_time(fields, "created", created_s != 0 ? created_s : k.created_s, !s->options.json);
+    key_usage_put(&k, fields);
+    if (!s->options.json) {
+        key_uses_warn(s, &all);
+        key_usage_text(fields, text);
+        (void)json_object_del(fields, "use_state");
+        (void)json_object_set_new(fields, "last_used", json_string(text));
+        put_time(fields, "uses_known_since", key_usage_since(&k), true);
+    }
+    return ERR_OK;
+}
+
+static void mention(struct cli *s, const struct record_store *store, const struct buf *ids)
+{
+    CLIENT_USES_SCOPED all = { 0 };
+    struct key_usage k = { 0 };
+    char date[FORMAT_TIME_SIZE];
+    if (read_usage(store, ids, &all, &k) != ERR_OK || k.use.last_s == 0 ||
+        k.use.last_s + RECENT_S < all.now_s) {
+        return;
+    }
+    format_time(k.use.last_s, date);
+    output_clean(k.use.client);
+    (void)fprintf(s->err, "ringkeep: warning: this key was used recently, at %s by client '%s'\n",
+                  date, k.use.client);
+}
+
+void key_uses_mention_named(struct cli *s,
+                            const struct record_store *store,
+                            const struct ringkeep_named *named)
+{
+    BUF_SCOPED ids = { 0 };
+    if (add_versions(&ids, named) == ERR_OK) {
+        mention(s, store, &ids);
+    }
+}
+
+void key_uses_mention_rows(struct cli *s, const struct record_store *store, const json_t *rows)
+{
+    BUF_SCOPED ids = { 0 };
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const char *hex = json_string_value(json_object_get(json_array_get(rows, i), "object"));
+        uint8_t id[ID_SIZE];
+        if (hex == NULL || hex_to(hex, id, sizeof id) != ERR_OK || add_id(&ids, id) != ERR_OK) {
+            return;
+        }
+    }
+    mention(s, store, &ids);
 }

@@ -1,24 +1,50 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Key usage counts for key listings, summed over all members. */
+/* Decides what the recorded uses say about a key, for `key list`, `key show` and `key destroy`. */
 #ifndef RINGKEEP_CLIENT_CLI_KEY_USES_H
 #define RINGKEEP_CLIENT_CLI_KEY_USES_H
 
-#include "client/link/internal.h"
-#include "client/cli/internal.h"
+#include <jansson.h>
 
-struct key_uses {
-    struct ringkeep_use_count *row; /* sorted by object id */
-    size_t count, capacity;
-    bool counted; /* the keyring's count_uses policy is on */
+#include "client/cli/internal.h"
+#include "client/named/record.h"
+#include "client/uses.h"
+
+/* The uses of all objects of one key. Set `all`, and add each object. */
+struct key_usage {
+    const struct client_uses *all;
+    struct client_use use;
+    uint64_t created_s; /* of its oldest object, or 0 if that is unknown */
+    unsigned objects;
+    bool trimmed;   /* earlier versions are gone, with their uses */
+    bool is_secret; /* it has a private or secret key; other objects are used without a core */
 };
-#define KEY_USES_SCOPED __attribute__((cleanup(key_uses_drop))) struct key_uses
-void key_uses_drop(struct key_uses *u);
-/* Fetches the counts. Warns on standard error if counting is off or members did not answer. */
-enum err key_uses_fetch(struct cli *s,
-                        struct ringkeep_client *c,
-                        const uint8_t keyring_id[ID_SIZE],
-                        struct key_uses *out) MUST_USE;
-/* Returns a key's usage. The count is 0 if no member has used the key. */
-struct ringkeep_use_count key_uses_of(const struct key_uses *u, const uint8_t object_id[ID_SIZE]);
+void key_usage_add(struct key_usage *k, const uint8_t object_id[ID_SIZE]);
+/* The time since which all its uses are known, or 0 if there is none. */
+uint64_t key_usage_since(const struct key_usage *k);
+/* Returns "used", "never" or "unknown". */
+const char *key_usage_state(const struct key_usage *k);
+enum key_idle { KEY_IDLE_NO, KEY_IDLE_UNKNOWN, KEY_IDLE_YES };
+/* Whether the key has existed without a use for this long. */
+enum key_idle key_usage_idle(const struct key_usage *k, uint64_t period_s);
+/* Adds the fields use_state, last_used, last_client and uses_known_since. */
+void key_usage_put(const struct key_usage *k, json_t *row);
+/* Formats those fields as a time, "never", "none since" a time, or "unknown". */
+#define KEY_USAGE_TEXT 64u
+void key_usage_text(const json_t *row, char out[KEY_USAGE_TEXT]);
+
+/* Says on standard error why uses may be missing, if they may. */
+void key_uses_warn(struct cli *s, const struct client_uses *u);
+/* Adds the creation and last use to the fields of `key show`. */
+struct key_match;
+enum err key_uses_describe(struct cli *s,
+                           const struct record_store *store,
+                           const struct key_match *m,
+                           json_t *fields) MUST_USE;
+/* These warn on standard error if a key that is about to be destroyed was used recently. `rows` are
+ * those of `key list --json`. */
+void key_uses_mention_named(struct cli *s,
+                            const struct record_store *store,
+                            const struct ringkeep_named *named);
+void key_uses_mention_rows(struct cli *s, const struct record_store *store, const json_t *rows);
 
 #endif

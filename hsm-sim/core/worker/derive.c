@@ -13,6 +13,7 @@
 #include "hsm-sim/core/worker/secrecy.h"
 #include "hsm-sim/core/worker/session_copy.h"
 #include "proto/stored/destroys.h"
+#include "proto/stored/kind.h"
 #include "proto/envelope.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -303,6 +304,12 @@ static struct bytes value_of(const struct key_use *use)
     return bytes_of(NULL, 0);
 }
 
+static bool is_record(const struct key_use *use)
+{
+    struct stored_name name;
+    return stored_is_record(stored_kind_of(use->opened.header.object_id, use->opened.a, &name));
+}
+
 enum err worker_reveal(struct worker *w, const struct core_request *r, struct answer *a)
 {
     KEY_USE_SCOPED use = { 0 };
@@ -317,6 +324,7 @@ enum err worker_reveal(struct worker *w, const struct core_request *r, struct an
     worker_event_read(&use);
     TRY(may_reveal(&use));
     TRY(worker_auth_use(&use, r->section[CORE_IN(REVEAL, authorization)]));
+    const bool record = is_record(&use);
     size = value_of(&use).size + ENVELOPE_REVEAL_OVERHEAD;
     if (size > a->left) {
         return ERR_TOO_LARGE;
@@ -332,6 +340,7 @@ enum err worker_reveal(struct worker *w, const struct core_request *r, struct an
     }
     worker_scratch_wipe(w);
     TRY(e);
+    a->reply->number = record;
     answer_add(a, size);
     return ERR_OK;
 }

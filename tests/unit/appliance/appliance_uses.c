@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests the per-key usage counters that POLICY_COUNT_USES enables. */
+/* Tests the member's table of key uses, and the counters that POLICY_COUNT_USES enables. */
 #include <criterion/criterion.h>
 
+#include <stdio.h>
+#include <unistd.h>
+
 #include "appliance/limits.h"
-#include "appliance/state/uses.h"
+#include "appliance/state/uses_file.h"
 #include "tests/lib/fixture/appliance.h"
 
 TestSuite(uses, .timeout = 60);
@@ -74,41 +77,125 @@ Test(uses, key_uses_are_counted_and_reported_only_when_the_policy_is_on)
     k->a.uses = NULL;
 }
 
-Test(uses, keyrings_count_the_same_object_id_separately)
+static const uint8_t one[ID_SIZE] = { 1 }, two[ID_SIZE] = { [8] = 1 }; /* equal hashes */
+static struct uses *table;
+
+static void open_table(void)
 {
-    struct uses *u = NULL;
-    const uint8_t keyring[2][ID_SIZE] = { { 1 }, { [8] = 1 } }; /* equal hashes */
-    const uint8_t object[ID_SIZE] = { 3 };
-    struct use rows[3];
-    unsigned from = 0;
-    cr_assert_eq(uses_open(random_system(), &u), ERR_OK);
-    uses_add(u, keyring[0], object, 1);
-    uses_add(u, keyring[1], object, 2);
-    cr_assert_eq(uses_copy(u, NULL, rows, 3, &from), 2);
-    cr_expect(rows[0].count == 1 && rows[1].count == 1);
-    free(u);
+    cr_assert_eq(uses_open(random_system(), &table), ERR_OK);
 }
 
-Test(uses, a_full_usage_table_prefers_recently_used_keys)
+static void close_table(void)
 {
-    struct uses *u = NULL;
-    uint8_t keyring[ID_SIZE] = { 1 }, object[ID_SIZE] = { 0 };
+    free(table);
+}
+
+TestSuite(use_table, .init = open_table, .fini = close_table, .timeout = 60);
+
+static void add(const uint8_t *keyring, uint64_t handle, uint64_t count, uint64_t now_s)
+{
+    struct use use = { .handle = handle, .count = count, .last_s = now_s, .client = { 7 } };
+    memcpy(use.keyring_id, keyring, ID_SIZE);
+    uses_add(table, &use);
+}
+
+static void ignore(void *arg, const struct use *use)
+{
+    (void)arg;
+    (void)use;
+}
+
+static void report_all(void)
+{
+    uses_dequeue(table, uses_peek(table, LIMIT_USES, ignore, NULL));
+}
+
+Test(use_table, keyrings_count_the_same_object_separately)
+{
+    struct use rows[3];
+    unsigned from = 0;
+    add(one, 3, 1, 1);
+    add(two, 3, 1, 2);
+    cr_assert_eq(uses_copy(table, (struct uses_filter){ 0 }, rows, 3, &from), 2);
+    cr_expect(rows[0].count == 1 && rows[1].count == 1);
+}
+
+Test(use_table, a_full_table_keeps_recent_keys_and_admits_the_loss)
+{
     static struct use all[LIMIT_USES];
     unsigned from = 0, recent = 0;
-    cr_assert_eq(uses_open(random_system(), &u), ERR_OK);
-    for (unsigned i = 0; i < 3 * LIMIT_USES; i++) {
-        put_u32(object, i);
-        random_fill(random_system(), object + 4, 12);
-        uses_add(u, keyring, object, 1 + i);
+    for (unsigned i = 1; i <= 2 * LIMIT_USES; i++) {
+        add(one, i, 1, i);
     }
-    const unsigned count = uses_copy(u, keyring, all, LIMIT_USES, &from);
-    cr_expect_gt(count, LIMIT_USES / 4 * 3);
+    cr_assert_eq(uses_copy(table, (struct uses_filter){ one, true }, all, LIMIT_USES, &from),
+                 LIMIT_USES);
     cr_expect_eq(from, 0);
-    for (unsigned i = 0; i < count; i++) {
-        recent += all[i].last_s > LIMIT_USES ? 1 : 0;
+    for (unsigned i = 0; i < LIMIT_USES; i++) {
+        recent += all[i].last_s > LIMIT_USES;
     }
-    cr_expect_gt(recent, count / 4 * 3, "%u of %u", recent, count);
-    keyring[0] = 2;
-    cr_expect_eq(uses_copy(u, keyring, all, LIMIT_USES, &from), 0);
-    free(u);
+    cr_expect_eq(recent, LIMIT_USES);
+    cr_expect_eq(uses_since(table, one), LIMIT_USES + 1);
+    cr_expect_eq(uses_copy(table, (struct uses_filter){ two, true }, all, LIMIT_USES, &from), 0);
+}
+
+Test(use_table, evicting_reported_keys_loses_no_use_and_no_count)
+{
+    uses_start_queue(table);
+    add(two, 1, 5, 1);
+    for (unsigned i = 1; i <= 2 * LIMIT_USES; i++) {
+        add(one, i, 0, 2);
+        report_all();
+    }
+    cr_expect_eq(uses_since(table, one), 0);
+    cr_expect_eq(uses_find(table, two, 1)->count, 5);
+}
+
+Test(use_table, a_key_is_queued_once_an_hour_even_during_its_report)
+{
+    uses_start_queue(table);
+    add(one, 1, 0, 3600);
+    report_all();
+    add(one, 1, 0, 7199);
+    cr_expect_eq(uses_queued(table), 0);
+    add(one, 1, 0, 7200);
+    cr_assert_eq(uses_peek(table, 9, ignore, NULL), 1);
+    add(one, 1, 0, 10800);
+    uses_dequeue(table, 1);
+    cr_expect_eq(uses_queued(table), 1);
+}
+
+Test(use_table, a_keyring_that_fills_the_queue_loses_only_its_own_uses)
+{
+    unsigned kept = 0;
+    uses_start_queue(table);
+    for (unsigned i = 1; i <= LIMIT_USES; i++) {
+        add(one, i, 0, 50);
+    }
+    cr_expect_eq(uses_since(table, one), 51);
+    cr_expect_eq(uses_since(table, NULL), 0);
+    for (uint8_t other[ID_SIZE] = { 2 }; other[0] < 102; other[0]++) {
+        add(other, 1, 0, 60);
+        kept += uses_find(table, other, 1) != NULL;
+        cr_expect_eq(uses_find(table, other, 1) != NULL, uses_since(table, other) == 0);
+    }
+    cr_expect_geq(kept, 90); /* one keyring in 1,024 has the same share */
+}
+
+Test(use_table, the_file_is_read_once_and_only_if_it_is_intact)
+{
+    char path[] = "/tmp/ringkeep-uses.XXXXXX";
+    cr_assert_eq(close(mkstemp(path)), 0);
+    uses_start_queue(table);
+    add(one, 4, 0, 50);
+    uses_lose(table, 20);
+    cr_assert_eq(uses_file_save(table, path), ERR_OK);
+    cr_assert_eq(truncate(path, 24), 0);
+    cr_expect_eq(uses_file_take(table, path), ERR_CORRUPT);
+    cr_assert_eq(uses_file_save(table, path), ERR_OK);
+    close_table();
+    open_table();
+    cr_assert_eq(uses_file_take(table, path), ERR_OK);
+    cr_expect(uses_find(table, one, 4)->last_s == 50 && uses_find(table, one, 4)->client[0] == 7);
+    cr_expect_eq(uses_since(table, NULL), 21);
+    cr_expect_eq(uses_file_take(table, path), ERR_NOTFOUND);
 }

@@ -281,6 +281,7 @@ Test(keyring_lifecycle, an_imported_keyring_has_the_tables_of_its_objects)
     uint8_t id[ID_SIZE];
     sample_id(id, 'K', 1);
     fixture_cluster(&target, 0);
+    APPLY(&target, cluster_raise, COMMAND_VERSION, 1);
     cr_assert_eq(export_keyring(view, id, send_row, &m.keyring), ERR_OK);
     APPLY(&target, command, RINGKEEP__COMMAND__OP_KEYRING_RESTORE, &m);
     target.sample.tags = source.sample.tags;

@@ -482,6 +482,8 @@ static void edit_role(void *op)
     assign->has_role = 1;
     assign->role = ROLE_CU;
 }
+ENTRY(use_reported, RECOVERED(sample_uses_report(o, s, 63, 1, 5, false)))
+ENTRY(uses_lost, RECOVERED(sample_uses_report(o, s, 63, 0, 0, true)))
 ENTRY(role_recorded, RECOVERED(EDIT(edit_role, sample_assign(o, s, 63, 83))))
 ENTRY(role_inherited, RECOVERED(EDIT(edit_replacing, sample_client_put(o, s, 84, "neighbor"))))
 
@@ -640,6 +642,8 @@ static void (*const more[])(struct buf *, struct sample *) = {
     third_key,
     keys_replaced,
     raise_9,
+    use_reported,
+    uses_lost,
     role_recorded,
     role_inherited,
     change_undone,

@@ -8,7 +8,7 @@ import { live } from "../live.js";
 import { list } from "../table.js";
 import { badge, button, heading, link, properties, section, shortId } from "../widgets.js";
 import { trials } from "./key_trial.js";
-import { downloads, expiry, rotate, typeOf } from "./keys.js";
+import { downloads, expiry, lastUse, rotate, typeOf } from "./keys.js";
 
 const HOUR_S = 3600;
 const DAY_S = 86400;
@@ -88,6 +88,10 @@ const attributes = (key) => properties({
   Usage: key.usage.join(", "),
   Extractable: key.class !== "public key" && (key.extractable ? "yes" : "no"),
   Origin: key.generated_here ? "generated in a core" : "imported or derived",
+  Created: key.created && time(key.created),
+  "Last use": lastUse(key, time),
+  "Last client": key.last_client,
+  "Uses known since": key.uses_known_since && time(key.uses_known_since),
   "Bound to module": key.module,
   "Derived keys": key.derived_keys_note || key.derived_keys,
   "Refuses messages": key.refuses_messages_note,

@@ -29,13 +29,19 @@ export const typeOf = ({ type, bits }) => (bits && !/\d/.test(type) ? `${type} $
 /** @param {number | null} seconds */
 const day = (seconds) => (seconds ? time(seconds).slice(0, 10) : "");
 
+/** @param {Json} key @param {(seconds: number) => string} format */
+export function lastUse({ use_state: state, last_used: last, uses_known_since: since }, format) {
+  if (last) return format(last);
+  return state === "unknown" && since ? `none since ${format(since)}` : state;
+}
+
 /**
- * Only a named key, which has a creation date, is sure to have a unique label.
+ * Only a named key is sure to have a unique label.
  * @param {string} keyring @param {Json} row
  */
 function keyLink(keyring, row) {
   const text = row.label || shortId(row.object);
-  return / key$/.test(row.class) ? h("a", { href: address("key", keyring, row.created && row.label || row.object) }, text) : text;
+  return / key$/.test(row.class) ? h("a", { href: address("key", keyring, row.named && row.label || row.object) }, text) : text;
 }
 
 /** @param {string} keyring @returns {Column[]} */
@@ -46,6 +52,7 @@ const keyColumns = (keyring) => [
     [oldest === latest ? String(latest || "–") : `${oldest}–${latest}`, problem && h("div", {}, badge("warning", problem))] },
   { title: "Created", field: "created", cell: (row) => [day(row.created) || "–", below(row.end_date && `expires ${row.end_date}`)] },
   { title: "Rotated", field: "rotated", cell: (row) => [day(row.rotated) || "–", below(row.next_rotation && `next ${day(row.next_rotation)}`)] },
+  { title: "Last use", field: "last_used", cell: (row) => [lastUse(row, day), below(row.last_client && `by ${row.last_client}`)] },
   { title: "Guards", cell: ({ guards }) => guards.join(", ") },
 ];
 

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads what a cluster knows about the uses of a keyring's objects. Times are Unix seconds, and 0
+ * means none. */
+#ifndef RINGKEEP_CLIENT_USES_H
+#define RINGKEEP_CLIENT_USES_H
+
+#include "base/bytes.h"
+#include "base/limits.h"
+#include "client/ringkeep.h"
+
+#define CLIENT_USES_NOT_KEPT UINT64_MAX
+
+struct client_use {
+    uint8_t object_id[ID_SIZE];
+    uint64_t count;     /* since the members started, if the keyring counts uses */
+    uint64_t last_s;    /* a later use in the same hour may be missing */
+    uint64_t created_s; /* when it was generated or imported */
+    uint64_t arrived_s; /* when it was cloned or restored, without its earlier uses */
+    char client[LIMIT_NAME + 1];
+};
+struct client_uses {
+    struct client_use *row; /* sorted by object id */
+    size_t count, capacity;
+    uint64_t since_s;  /* no later use was lost; CLIENT_USES_NOT_KEPT before cluster version 9 */
+    uint64_t now_s;    /* by the members' clocks */
+    unsigned silent;   /* members that did not answer, and may hold unreported uses */
+    bool counted;      /* the keyring counts uses (policy 63) */
+    const char *group; /* the label of an HA group whose other keyrings were not asked, or NULL */
+};
+#define CLIENT_USES_SCOPED __attribute__((cleanup(client_uses_drop))) struct client_uses
+void client_uses_drop(struct client_uses *u);
+
+/* Asks all members about these objects, or about all objects if object_ids is empty. For an HA
+ * group, it merges the answers for all its keyrings. It fails only with ERR_NOMEM. */
+enum err client_uses_read(struct ringkeep_client *c,
+                          const uint8_t keyring_id[ID_SIZE],
+                          struct bytes object_ids,
+                          struct client_uses *out) MUST_USE;
+/* Returns an empty row if nothing is known about the object. */
+struct client_use client_uses_of(const struct client_uses *u, const uint8_t object_id[ID_SIZE]);
+/* Adds the counts, and keeps the later of each two times. */
+void client_use_merge(struct client_use *into, const struct client_use *other);
+/* Tells a member that this process has used a key's public part without a core. It sends one
+ * request in each minute for a key, and ignores failures. */
+void client_uses_note(struct ringkeep_client *c,
+                      const uint8_t keyring_id[ID_SIZE],
+                      const uint8_t object_id[ID_SIZE]);
+
+#endif

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the replicated last uses of keys (docs/internals/key-usage.md). An object's row is stored
+ * under its handle, so that it stays through a grace period and never passes to a later object with
+ * the same id. The cluster and each keyring may have a row too, which says from when on no
+ * use was lost. */
+#ifndef RINGKEEP_KEYRING_STORE_LAST_USE_H
+#define RINGKEEP_KEYRING_STORE_LAST_USE_H
+
+#include "keyring/store/rows.h"
+
+#define COMMAND_WITH_LAST_USE 9u
+#define LAST_USE_STEP_S 3600u       /* a member reports a key once in each hour of the clock */
+#define LAST_USE_OF_KEYRING 0u      /* the handle of a keyring's own row */
+#define LAST_USE_OF_CLUSTER "since" /* the key in STORE_USES_SINCE */
+
+/* *out stays NULL if there is no row. */
+enum err last_use_get(const struct store_view *v,
+                      const uint8_t keyring_id[ID_SIZE],
+                      uint64_t handle,
+                      struct Ringkeep__LastUseRow **out) MUST_USE;
+/* The time since which the keyring's rows are complete. ERR_NOTFOUND: recording has not begun. */
+enum err last_use_since(const struct store_view *v,
+                        const uint8_t keyring_id[ID_SIZE],
+                        uint64_t *out) MUST_USE;
+
+#endif
