@@ -5,6 +5,8 @@
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/kms_kmip.sh
 . "$here/tests/lib/kms_kmip.sh"
+# shellcheck source=tests/lib/restore.sh
+. "$here/tests/lib/restore.sh"
 # shellcheck source=tests/lib/key_copies.sh
 . "$here/tests/lib/key_copies.sh"
 # shellcheck source=tests/lib/key_config.sh
@@ -14,7 +16,8 @@ MEMBERS=1 t "a cluster is up" up
 t "a gateway is up" both_up gateway $((BASE + 1797))
 t "a key has three versions" three_versions demo orders
 
-t "deny names the setting that binds" refused_text 0 'orders --deletion protect' config orders --deletion deny
+t "deny says whom it does not bind" refused_text 0 'can destroy this key' config orders --deletion deny
+t "key show names the setting that binds" refused_text 0 'orders --deletion protect' as_user key show demo orders
 t "the list shows deny" is "$(guards demo orders)" "no deletion"
 t "the key is protected" config orders --deletion protect
 t "the gateway rotates it" api transit/keys/orders/rotate '{}'
@@ -24,6 +27,8 @@ t "PKCS#11 cannot destroy its record" undeletable data ringkeep/key
 t "transit allows deletion" api transit/keys/orders/config '{"deletion_allowed": true}'
 t "that does not lift the protection" refused_text 1 'is protected' as_user key destroy demo orders
 t "minimum versions name the setting that binds" refused_text 0 'key-version 1 --state disabled' config orders --min-{de,en}cryption=2
+t "key show says whom they do not bind" refused_text 0 'not bound by minimum versions' as_user key show demo orders
+t "a preview of the trim is refused" refused_text 1 'is protected; the KRCO' as_user key trim demo orders 2 --dry-run
 t "the key cannot be trimmed" refused_text 1 'is protected' as_user key trim demo orders 2
 t "the minimum is lowered again" config orders --min-decryption 1
 
@@ -36,7 +41,7 @@ t "the whole key is disabled" config orders --state disabled
 t "it does not decrypt" disabled opens demo orders orders.1
 t "the gateway rotates the disabled key" api transit/keys/orders/rotate '{}'
 t "the new version is disabled too" refused_text 22 disabled api transit/encrypt/orders '{"plaintext": "YQ=="}'
-t "so is its HMAC secret" refused_text 22 disabled api transit/hmac/orders '{"input": "YQ=="}'
+t "the new HMAC secret is disabled" refused_text 22 disabled api transit/hmac/orders '{"input": "YQ=="}'
 t "the key is enabled, and may be deleted" config orders --state enabled --deletion allow
 t "all its data decrypts" opens demo orders orders.{1,2,3,5}
 t "it is destroyed" as_user key destroy demo orders

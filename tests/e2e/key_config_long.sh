@@ -64,7 +64,7 @@ t "a key without a label is created" as_user key create demo --type aes:256 --id
 t "it is protected by its id" refused_text 0 'protected +yes' config c0ffee --deletion protect
 t "it cannot be destroyed" refused_text 1 'is protected' as_user key destroy demo c0ffee
 t "its protection is lifted" config c0ffee --deletion allow
-t "then it is destroyed" as_user key destroy demo c0ffee
+t "the unprotected key is destroyed" as_user key destroy demo c0ffee
 
 for k in one two; do t "keyring $k joins a domain" domain_keyring $k; done
 t "they form a group" as_user hagroup create both one two
@@ -82,12 +82,12 @@ for k in one two; do t "its data decrypts in keyring $k" opens $k shared shared.
 
 t "a keyring allows C_InitToken" new_keyring scratch token_functions=1
 t "it has a key" three_versions scratch kept
-t "which is protected" as_user key config scratch kept --deletion protect
+t "that key is protected" as_user key config scratch kept --deletion protect
 init_token() { tool --token-label scratch --init-token --label scratch --so-pin "$(cat "$(pin demo)")"; }
-t "C_InitToken is refused" refused 1 init_token
+t "C_InitToken is refused" refused_text 1 0x1b init_token
 t "the key has survived" opens scratch kept kept.1
 t "the protection is lifted" as_user key config scratch kept --deletion deny
-t "then C_InitToken works" init_token
+t "C_InitToken works without protection" init_token
 
 t "a gateway is up" both_up gateway $((BASE + 1797))
 kmip() { /usr/bin/python3 -B -W ignore "$here/tests/lib/kmip_life.py" gateway $((BASE + 1799)) "$@"; }

@@ -292,6 +292,7 @@ enum err cli_key_trim(struct cli *s)
         if (keep <= oldest_of(&found)) {
             return output_preview(s, "destroy no version of key '%s'", found.name);
         }
+        TRY(key_restriction_may_destroy(s, &(struct record_store){ c, id }, &found));
         return output_preview(s, "destroy versions %u to %u of key '%s'", oldest_of(&found),
                               keep - 1, found.name);
     }
@@ -325,6 +326,7 @@ enum err key_named_destroy(struct cli *s,
     }
     key_uses_mention_named(s, &(struct record_store){ c, id }, key);
     if (s->options.dry_run) {
+        TRY(key_restriction_may_destroy(s, &(struct record_store){ c, id }, key));
         return output_preview(s, "destroy key '%s' with versions %u to %u", key->name,
                               oldest_of(key), key->latest_version);
     }

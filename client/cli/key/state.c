@@ -43,7 +43,7 @@ enum err key_restriction_parse(struct cli *s, struct key_restriction *out)
 /* -- reading -- */
 
 struct survey {
-    uint32_t whole;      /* the flags of the whole key */
+    uint32_t key;        /* the flags of the whole key */
     uint32_t any, every; /* the flags that some version has, and that all have */
     bool mixed;          /* a version's state differs from the key's */
     uint32_t unbound;    /* a version that can do more than the minimum versions allow, or 0 */
@@ -69,7 +69,7 @@ static enum err survey_key(const struct record_store *store,
     if (key != NULL) {
         TRY(named_restriction(store, key, 0, &state));
     }
-    *out = (struct survey){ .whole = state.flags, .any = state.flags, .every = state.flags };
+    *out = (struct survey){ .key = state.flags, .any = state.flags, .every = state.flags };
     if (key == NULL) {
         return ERR_OK;
     }
@@ -84,7 +84,7 @@ static enum err survey_key(const struct record_store *store,
         (void)json_object_set_new(row, "state", json_string(restriction_use_name(state.flags)));
         out->any |= state.flags;
         out->every &= state.flags;
-        out->mixed = out->mixed || ((state.flags ^ out->whole) & RESTRICTION_USE) != 0;
+        out->mixed = out->mixed || ((state.flags ^ out->key) & RESTRICTION_USE) != 0;
         if (exceeds_minimums(key, n, state.flags)) {
             out->unbound = n;
         }
@@ -125,7 +125,7 @@ enum err key_restriction_describe(struct cli *s,
     if (e != ERR_OK) {
         return client_use_fail(s, e, "find");
     }
-    uint32_t shown = v.whole;
+    uint32_t shown = v.key;
     if (!m->any_version) {
         shown = restriction_of(buf_bytes(&m->attributes)).flags;
     }
@@ -139,6 +139,28 @@ enum err key_restriction_describe(struct cli *s,
     }
     if (m->named != NULL && m->named->revision != 0 && !s->options.json) {
         print_notes(s, m->named, &v);
+    }
+    return ERR_OK;
+}
+
+enum err key_restriction_may_destroy(struct cli *s,
+                                     const struct record_store *store,
+                                     const struct ringkeep_named *key)
+{
+    NAMED_KEY_SCOPED k = { .oldest = 0 };
+    struct restriction state = { 0 };
+    enum err e = named_load(store, key->name, 0, &k);
+    if (e == ERR_OK) {
+        e = named_restriction(store, &k.shown, 0, &state);
+    }
+    if (e != ERR_OK) {
+        return client_use_fail(s, e, "find");
+    }
+    if ((state.flags & RESTRICTION_PROTECTED) != 0) {
+        return cli_error(s, ERR_KEY_PROTECTED,
+                         "%s: '%s' is protected; the KRCO can lift that with 'ringkeep key config' "
+                         "and --deletion allow",
+                         s->command->name, key->name);
     }
     return ERR_OK;
 }

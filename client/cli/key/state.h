@@ -18,6 +18,10 @@ enum err key_restriction_apply(struct cli *s,
                                const struct record_store *store,
                                const struct key_match *m,
                                struct key_restriction wanted) MUST_USE;
+/* For a preview of a destruction. ERR_KEY_PROTECTED if the core would refuse it. */
+enum err key_restriction_may_destroy(struct cli *s,
+                                     const struct record_store *store,
+                                     const struct ringkeep_named *key) MUST_USE;
 /* Adds the state to a key's fields and to their rows of versions. Notes on
  * standard error say which settings do not bind PKCS#11 programs. */
 enum err key_restriction_describe(struct cli *s,
