@@ -5,10 +5,10 @@
 #include <time.h>
 
 #include "client.pb-c.h"
-#include "client/base/limits.h"
 #include "client/base/text.h"
 #include "client/guard.h"
 #include "client/link/internal.h"
+#include "client/named/change.h"
 #include "client/ops.h"
 #include "client/route.h"
 #include "client/transaction.h"
@@ -75,7 +75,10 @@ enum err named_restriction(const struct record_store *s,
 static enum err check_member(struct client_call *call, void *arg)
 {
     (void)arg;
-    REQUIRE(call->first.conn->minor >= MINOR_OF_RESTRICTIONS, ERR_RELEASE);
+    if (call->first.conn->minor < MINOR_OF_RESTRICTIONS) {
+        client_text_set("disabling or protecting a key needs release 0.7.0: upgrade every member");
+        return ERR_RELEASE;
+    }
     return ERR_OK;
 }
 
@@ -103,13 +106,7 @@ static enum err send_change(const struct record_store *s,
         condition.handle = revision;
         write.condition = &condition;
     }
-    const enum err e = client_call_run_discard(c, &r);
-    if (e == ERR_RELEASE) {
-        client_text_set("disabling or protecting a key needs cluster version %u: upgrade every "
-                        "member, and finalize the upgrade",
-                        COMMAND_WITH_RESTRICTIONS);
-    }
-    return e;
+    return client_call_run_discard(c, &r);
 }
 
 enum err client_restrict(struct ringkeep_client *c,
@@ -130,32 +127,29 @@ enum err client_restrict(struct ringkeep_client *c,
 struct plan {
     const struct record_store *store;
     const struct restrict_request *request;
-    struct named_key key;
+    const struct named_key *key;
     struct buf ids; /* of the parts to change, newest first; some may not exist */
 };
 static void plan_drop(struct plan *p)
 {
-    named_key_drop(&p->key);
     buf_drop(&p->ids);
 }
 #define PLAN_SCOPED __attribute__((cleanup(plan_drop))) struct plan
 
 /* The whole key includes the next version, which a rotation in single writes may have begun. */
-static enum err plan_load(struct plan *p)
+static enum err list_parts(struct plan *p)
 {
     const uint32_t version = p->request->version;
-    TRY(named_load(p->store, p->request->name, RINGKEEP_LINEARIZABLE, &p->key));
-    REQUIRE(named_is_usable(&p->key) || p->key.shown.revision != 0, ERR_NOTFOUND);
-    const struct key_state k = named_state(&p->key);
+    REQUIRE(named_is_usable(p->key) || p->key->shown.revision != 0, ERR_NOTFOUND);
+    const struct key_state k = named_state(p->key);
     uint32_t first = version, last = version;
     if (version == 0) {
         first = k.oldest;
-        last = p->key.shown.revision != 0 ? k.latest + 1 : k.latest;
+        last = p->key->shown.revision != 0 ? k.latest + 1 : k.latest;
     } else if (version < k.oldest || version > k.latest) {
         client_text_set("the key has no version %u; see 'ringkeep key show'", version);
         return ERR_KEY_VERSION;
     }
-    buf_clear(&p->ids);
     for (uint32_t n = last; n >= first; n--) {
         uint8_t id[ID_SIZE];
         for (unsigned part = 0; part < KEY_PARTS; part++) {
@@ -175,15 +169,15 @@ static enum err change_record(const struct plan *p)
     struct restriction_change change = p->request->change;
     uint8_t id[ID_SIZE];
     record_id_of(p->request->name, id);
-    if (p->key.shown.revision == 0) {
+    if (p->key->shown.revision == 0) {
         return transaction_require(p->store, id, false);
     }
     if (p->request->version != 0) {
         change.parts = 0;
-        TRY(named_restriction(p->store, &p->key.shown, 0, &change.state));
+        TRY(named_restriction(p->store, &p->key->shown, 0, &change.state));
         change.state.use_counter = 1; /* counts only if the record has no state yet */
     }
-    return send_change(p->store, id, p->key.shown.revision, &change);
+    return send_change(p->store, id, p->key->shown.revision, &change);
 }
 
 /* The record comes first, so that even with single writes no later version escapes the change. */
@@ -203,19 +197,22 @@ static enum err build(void *arg)
     return ERR_OK;
 }
 
+static enum err attempt(struct named_change *x, struct named_key *k)
+{
+    PLAN_SCOPED p = { .store = &x->store, .request = x->arg, .key = k };
+    TRY(list_parts(&p));
+    return transaction_run(&(struct transaction){
+        .store = x->store, .build = build, .arg = &p, .objects = p.ids.size / ID_SIZE + 1 });
+}
+
 enum err restrict_run(const struct record_store *s, const struct restrict_request *q)
 {
-    PLAN_SCOPED p = { .store = s, .request = q };
-    enum err e = ERR_CONFLICT;
+    struct restrict_request request = *q;
+    struct named_change x = { .store = *s, .name = q->name, .arg = &request };
     if (q->name == NULL) {
         return client_restrict(s->client, s->keyring_id, q->object_id, &q->change);
     }
-    for (unsigned i = 0; i < LIMIT_NAMED_ATTEMPTS && e == ERR_CONFLICT; i++) {
-        TRY(plan_load(&p));
-        e = transaction_run(&(struct transaction){
-            .store = *s, .build = build, .arg = &p, .objects = p.ids.size / ID_SIZE + 1 });
-    }
-    return e;
+    return named_change_run(&x, attempt, NULL);
 }
 
 /* -- the public calls -- */
@@ -296,20 +293,22 @@ int ringkeep_named_restrict(struct ringkeep_client *c,
 {
     const struct record_store s = { c, keyring_id };
     struct restrict_request q = { .name = name, .version = version };
-    PLAN_SCOPED p = { .store = &s, .request = &q };
+    NAMED_KEY_SCOPED k = { .oldest = 0 };
+    PLAN_SCOPED p = { .store = &s, .request = &q, .key = &k };
     TRY(prepare_change(&s, state, protection, &q.change));
     if (version != 0 && protection != RINGKEEP_PROTECTION_UNCHANGED) {
         client_text_set("protection applies to the whole key: leave out the version");
         return ERR_USAGE;
     }
-    TRY(plan_load(&p));
+    TRY(named_load(&s, name, RINGKEEP_LINEARIZABLE, &k));
     /* A record that a later rotation created would be unprotected, and unaware of the version. */
-    if (p.key.shown.revision == 0 && (version != 0 || protection == RINGKEEP_PROTECTION_ON)) {
+    if (k.shown.revision == 0 && (version == 1 || protection == RINGKEEP_PROTECTION_ON)) {
         TRY((enum err)ringkeep_named_configure(c, keyring_id, name, 0, NULL, NULL));
-        TRY(plan_load(&p));
+        TRY(named_load(&s, name, RINGKEEP_LINEARIZABLE, &k));
     }
+    TRY(list_parts(&p));
     const struct ringkeep_named_version v =
-        named_version(&p.key, version != 0 ? version : p.key.shown.latest_version);
+        named_version(&k, version != 0 ? version : k.shown.latest_version);
     q.object_id = v.key_id;
     return (int)run_approved(&s, &q, buf_bytes(&p.ids));
 }

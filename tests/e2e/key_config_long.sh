@@ -5,6 +5,8 @@
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/kms_kmip.sh
 . "$here/tests/lib/kms_kmip.sh"
+# shellcheck source=tests/lib/restore.sh
+. "$here/tests/lib/restore.sh"
 # shellcheck source=tests/lib/key_copies.sh
 . "$here/tests/lib/key_copies.sh"
 # shellcheck source=tests/lib/key_config.sh
@@ -80,7 +82,13 @@ t "the group does not use its stale copy" disabled opens both shared shared.1
 t "the group enables the key" as_user key config both shared --state enabled
 for k in one two; do t "its data decrypts in keyring $k" opens $k shared shared.{1,3}; done
 
-t "a keyring allows C_InitToken" new_keyring scratch token_functions=1
+echo the-first-password >first
+dual_keyring() {
+    admin m1 keyring create scratch --identity dual --policy token_functions=1 --co-pin-file "$(pin co)" --password-pin-file first &&
+        back scratch && client keyring passwd scratch --role krso --pin-file first --new-pin-file "$(pin demo)" &&
+        user role set scratch krco --new-pin-file first && client keyring passwd scratch --pin-file first --new-pin-file "$(pin demo)"
+}
+t "a keyring allows C_InitToken" dual_keyring
 t "it has a key" three_versions scratch kept
 t "that key is protected" as_user key config scratch kept --deletion protect
 init_token() { tool --token-label scratch --init-token --label scratch --so-pin "$(cat "$(pin demo)")"; }
@@ -103,7 +111,17 @@ t "the gateway starts" gateway_start gateway
 t "it restricts the key" wait_ok 20 "the state" disabled seal demo stolen refused
 t "KMIP destroys the key" kmip stolen:destroy
 
-echo the-first-password >first
+t "KMIP creates an RSA pair" kmip pair:create_pair
+t "the command line encrypts with the pair" seal demo pair pair.1
+t "KMIP revokes only the private key" kmip pair:compromise
+t "the public key no longer encrypts" disabled seal demo pair refused
+t "the private key still decrypts" opens demo pair pair.1
+
+many_versions() { api transit/keys/large '{"type": "ecdsa-p256"}' && api 'transit/keys/large/rotate?n=[1-350]' '{}' >/dev/null; }
+t "a key is too large for one command" many_versions
+t "the large key is restricted" config large --state disabled --deletion protect
+t "each of its versions has the state" is "$(states demo large | grep -o disabled | wc -l) $(guards demo large)" "351 disabled, protected"
+
 t "an LCO is created" user role set demo lco --new-pin-file first
 t "it sets its password" client keyring passwd demo --role lco --pin-file first --new-pin-file "$(pin demo)"
 t "it cannot enable a key" refused_text 1 'only the KRCO' config orders --state enabled --role lco

@@ -28,6 +28,12 @@ def run(kmip, name, step):
         kmip.activate(uid)
         saved.write_text(json.dumps([uid, *(part.hex() for part in kmip.encrypt(b"old", uid, CBC))]))
         return
+    if step == "create_pair":
+        usage = enums.CryptographicUsageMask
+        _, uid = kmip.create_key_pair(enums.CryptographicAlgorithm.RSA, 2048, public_name=name, private_name=name,
+                                      public_usage_mask=[usage.ENCRYPT], private_usage_mask=[usage.DECRYPT])
+        saved.write_text(json.dumps([uid, "", ""]))
+        return
     uid, ciphertext, iv = json.loads(saved.read_text())
     attribute = kmip.attribute_factory.create_attribute(enums.AttributeType.NAME, name)
     if step in REASONS:
