@@ -70,6 +70,7 @@ function changeState(keys, key) {
   const given = ({ state, key_version }) => (key_version ? { state, key_version } : { state });
   return {
     title: "Change state",
+    label: "Change state",
     command: "console keys",
     about: "The core enforces the state for every application at once. You can enable the key again.",
     fields: [
