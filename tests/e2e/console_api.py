@@ -279,6 +279,9 @@ def keys():
     check(act("verify", name=name, signature=signature).get("error") == "SIGNATURE_INVALID", "it does not verify for another text")
     refused(act("sign", name=name, **{"in": "ringkeepd.conf"}), 400, "hexadecimal", "data is never taken for a file name")
     refused(act("config", name=name, min_decryption=3), 400, "latest version", "an impossible setting is refused")
+    act("config", name=name, state="disabled", key_version=1)
+    check(act("show", name=name)["versions"][0]["state"] == "disabled", "the console disables a version, and shows that")
+    act("config", name=name, state="enabled")
     refused(act("list", ticket=login["ticket"][:-32] + "0" * 32), 409, "refused", "a forged ticket is refused")
     refused(act("list", ticket=""), 403, "log in", "a missing ticket is refused")
     login = root.log_in("demo", password("demo"), "krso")
@@ -353,7 +356,7 @@ def audit():
     check([row.get(f) for f in ("keyring_label", "client_name", "refused", "reason")] == ["demo", "console-m1", True, "wrong password"],
           "a record names its keyring, its client and why it was refused", row)
     rows = root.ask("/console/audit", {"terms": ["note=action=config"]})["rows"]
-    check([r["result"] for r in rows] == ["USAGE", "OK"], "a key action is recorded when it starts, and again if it is refused", rows)
+    check([r["result"] for r in rows] == ["OK", "OK", "USAGE", "OK"], "a key action is recorded when it starts, and again if it is refused", rows)
     check(rows[0]["op"] != rows[1]["op"], "each request has its own operation id", rows)
     rows = root.ask("/console/audit", {"limit": 3})["rows"]
     check(len(rows) == 3 and rows[0]["n"] > rows[2]["n"], "the newest record comes first", rows)

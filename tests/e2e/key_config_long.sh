@@ -117,10 +117,10 @@ t "KMIP revokes only the private key" kmip pair:compromise
 t "the public key no longer encrypts" disabled seal demo pair refused
 t "the private key still decrypts" opens demo pair pair.1
 
-many_versions() { api transit/keys/large '{"type": "ecdsa-p256"}' && api 'transit/keys/large/rotate?n=[1-350]' '{}' >/dev/null; }
+many_versions() { api transit/keys/large '{}' && api 'transit/keys/large/rotate?n=[1-512]' '{}' >/dev/null; }
 t "a key is too large for one command" many_versions
 t "the large key is restricted" config large --state disabled --deletion protect
-t "each of its versions has the state" is "$(states demo large | grep -o disabled | wc -l) $(guards demo large)" "351 disabled, protected"
+t "each of its versions has the state" is "$(states demo large | grep -o disabled | wc -l) $(guards demo large)" "513 disabled, protected"
 
 t "an LCO is created" user role set demo lco --new-pin-file first
 t "it sets its password" client keyring passwd demo --role lco --pin-file first --new-pin-file "$(pin demo)"
