@@ -153,10 +153,11 @@ static enum err list_parts(struct plan *p)
     for (uint32_t n = last; n >= first; n--) {
         uint8_t id[ID_SIZE];
         for (unsigned part = 0; part < KEY_PARTS; part++) {
-            if (key_part_id(&k, n, part, id)) {
-                TRY(buf_append(&p->ids, bytes_of(id, ID_SIZE),
-                               (size_t)(KEY_VERSIONS_MAX + 1) * KEY_PARTS * ID_SIZE));
+            if (!key_part_id(&k, n, part, id)) {
+                continue;
             }
+            TRY(buf_append(&p->ids, bytes_of(id, ID_SIZE),
+                           (size_t)(KEY_VERSIONS_MAX + 1) * KEY_PARTS * ID_SIZE));
         }
     }
     return ERR_OK;
