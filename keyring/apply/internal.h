@@ -107,6 +107,9 @@ enum err apply_tombstone_remove(struct apply *a,
 enum err apply_tombstone_cancel_restored(struct apply *a, struct bytes keyring_id) MUST_USE;
 /* Indexes the newest tombstones of an upgraded or restored cluster. */
 enum err apply_tombstone_index(struct apply *a) MUST_USE;
+/* Notes whether the key that is stored with this header is disabled or decrypt-only. */
+struct blob_header;
+enum err apply_tombstone_use(struct apply *a, const struct blob_header *h) MUST_USE;
 /* Keeps an object that is being destroyed for its grace period, or else releases its space. This
  * and apply_deleted_remove change *k, which the caller then writes. Neither refuses. */
 struct Ringkeep__ObjectDestroy;

@@ -213,6 +213,7 @@ static enum err write_object(struct apply *a,
     TRY(store_txn_put(a->t, STORE_HANDLES, rows_key_bytes(&handle_key),
                       wire_bytes(object->object_id)));
     TRY(apply_tombstone_cancel(a, &key, h.generation));
+    TRY(apply_tombstone_use(a, &h));
     TRY(apply_uses_begin(a, wire_bytes(keyring_id), handle, created));
     if (object->has_tags) {
         TRY(tags_put(a->t, keyring_id.data, handle, wire_bytes(object->tags)));
@@ -472,6 +473,9 @@ enum err apply_object_update(struct apply *a, const struct Ringkeep__Command *c)
     apply_rollover_forget(a, keyring, wire_bytes(old->blob));
     a->out->number = fresh.generation;
     TRY(rows_put(a->t, STORE_OBJECTS, rows_key_bytes(&key), &row));
+    if (fresh.use != stored.use) {
+        TRY(apply_tombstone_use(a, &fresh));
+    }
     if (update->has_tags) {
         TRY(tags_put(a->t, update->keyring_id.data, old->handle, wire_bytes(update->tags)));
     } else {

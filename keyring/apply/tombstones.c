@@ -240,7 +240,6 @@ static enum err renew(struct apply *a, const uint8_t *keyring_id, const uint8_t 
     return apply_tombstone_remove(a, &object, index.position);
 }
 
-enum err apply_tombstone_use(struct apply *a, const struct blob_header *h);
 enum err apply_tombstone_use(struct apply *a, const struct blob_header *h)
 {
     uint8_t id[ID_SIZE];
