@@ -158,11 +158,10 @@ enum err app_passwords_find(struct app *app, const json_t *roles)
         TRY(app_passwords_need_officer(app));
     }
     if (app->role != ROLE_KRCO && user->size > 0 && password_same(user, officer)) {
-        return cli_error(
-            app->s, ERR_REFUSED,
-            "the application would hold the officer's password; %s %s, or add --role krco",
-            app->user.saved ? "omit --pin-file and move away" : "omit",
-            app->user.saved ? app->user.file : "--pin-file");
+        return cli_error(app->s, ERR_REFUSED,
+                         "the application would hold the officer's password; omit --pin-file and "
+                         "move %s away if it exists, or add --role krco",
+                         app->user.file);
     }
     return ERR_OK;
 }
