@@ -162,7 +162,9 @@ t "the pair is complete" is_pair cut
 # -- transactions --
 t "the member is upgraded" restart_alone
 t "it has version 9" wait_ok 30 "version 9" version_is "9 no"
-t "the CU is created again" add_crypto_user
+echo another-first-password >initial
+t "the CU is created again" ring role set cu --new-pin-file initial
+t "it changes its password" client keyring passwd demo --role cu --pin-file initial --new-pin-file "$(pin demo)"
 t "a CU's refused bundle still stores nothing" cu_refused 'nothing was stored' cert import long.pem
 t "a third unwrapping is approved" approve whole
 t "it is killed after the private key" killed 2 "${unwrap[@]}" --label whole
