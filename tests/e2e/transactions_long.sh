@@ -1,12 +1,21 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Transactions on an HA group, at a frozen member, and on a cluster of the previous version.
+# Transactions on an HA group, at a frozen member, on a cluster of the previous version, in a strict keyring, across
+# an SMK rollover, and with an approval.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/ha.sh
 . "$here/tests/lib/ha.sh"
 # shellcheck source=tests/lib/transactions.sh
 . "$here/tests/lib/transactions.sh"
+# shellcheck source=tests/lib/whole_changes.sh
+. "$here/tests/lib/whole_changes.sh"
+# shellcheck source=tests/lib/stepping.sh
+. "$here/tests/lib/stepping.sh"
+# shellcheck source=tests/lib/approval.sh
+. "$here/tests/lib/approval.sh"
+# shellcheck source=tests/lib/rollover.sh
+. "$here/tests/lib/rollover.sh"
 trap 'ha_end; e2e_end' EXIT
 MEMBERS=3 t "two clusters start" two_clusters
 t "the HA group is created" make_group
@@ -52,4 +61,50 @@ t "the second cluster stops" second kill_cluster
 rm -rf "$DIR/second"
 BIN=$BUILD/tests/older MEMBERS=1 t "a member of the previous command version is up" second up
 t "there the key is marked, and written singly" refused_text 0 'version=1 marks=1 builds=1' second transact old rotate
+t "that member stops" second kill_cluster
+
+# -- an SMK rollover between staging and commit --
+roll_over() { start && wait_ok 60 "the resealing" field_is phase "ready to end" && end; }
+uses_all() { is "$(transact "$1" watch </dev/null | xargs)" "$2"; }
+t "a key is created before a rollover" transact rolled rotate
+t "writes that were staged under the retired SMK are built again" refused_text 0 'version=2 marks=0 builds=[2-9]' interrupted rolled roll_over
+t "both versions work" uses_all rolled "1 2"
+t "the next rollover reseals every object" roll_over
+t "both versions still work" uses_all rolled "1 2"
+
+# -- an approved destruction that meets a conflict --
+new_approver alice && new_approver bob
+approve_destruction() { # NAME
+    user key create demo "$1" && user key config demo "$1" --deletion allow &&
+        po m1 approval rule key 2 alice.pub,bob.pub demo "$(object_id "$1" secret)" && asks user key destroy demo "$1" && consent
+}
+destroy_until() { step_begin "$1" "$BUILD/ringkeep" --config "$DIR/client/ringkeep.conf" --pin-file "$(pin demo)" key destroy demo "$2"; }
+overtaken() { # the twin shows how many writes lead to the commit
+    local writes code
+    destroy_until 0 twin && wait "$stepped" || return
+    writes=$((-$(writes_left)))
+    destroy_until "$writes" guarded && stops && user key config demo guarded --min-encryption 1
+    code=$?
+    kill -CONT "$stepped"
+    wait "$stepped" || code=$?
+    cat "$DIR/stepped.log"
+    is "$code" 0 && [ "$(writes_left)" -le "-$writes" ] # it has made all its writes again
+}
+t "the library that stops writes is built" build_stopper
+for key in twin guarded; do t "the destruction of the key '$key' is approved" approve_destruction "$key"; done
+t "after a conflict at its commit, it succeeds with the same approval" overtaken
+t "the key is gone" lacks guarded
+
+# -- strict keyrings --
+clients_at m1 m2 m3
+destroys_past_paused() {
+    local leader other=m1
+    leader=$(await_role leader) || return
+    [ "$leader" != m1 ] || other=m2
+    "$BUILD/tests/standalone/strict_races" --transaction demo "$(pin demo)" "5:$(daemon_pid "$other")" "$(at "$leader")" "$(at "$other")"
+}
+for mode in 1 2; do
+    t "the keyring gets strict mode $mode" krso --policy "strict=$mode"
+    t "a member that was paused uses no key that a transaction destroyed" refused_text 0 '^stale 0 races 5 refused [1-5]' destroys_past_paused
+done
 e2e_finish

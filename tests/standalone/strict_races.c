@@ -9,7 +9,7 @@
  * With a PID, that process is paused before each destruction and resumed shortly after the other
  * clients have sent their requests, which wait in its sockets.
  *
- *   strict_races KEYRING PIN_FILE COUNT[:PID] CONF_WRITER CONF_USER.. */
+ *   strict_races [--transaction] KEYRING PIN_FILE COUNT[:PID] CONF_WRITER CONF_USER.. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "client/transaction.h"
 #include "tests/lib/fixture/client.h"
 
 #define CLIENTS 8
@@ -25,6 +26,14 @@
 static struct client_fixture clients[CLIENTS];
 static int count;
 static pid_t stopped; /* the process to pause, or 0 */
+static bool in_transaction;
+
+static enum err destroy(void *key_id)
+{
+    const struct record_store store = { clients[0].client, clients[0].keyring_id };
+    REQUIRE(transaction_is_staging(&store) == in_transaction, ERR_UNSUPPORTED);
+    return (enum err)ringkeep_destroy(store.client, store.keyring_id, key_id);
+}
 
 struct tally {
     unsigned stale, races, refused, other;
@@ -53,7 +62,10 @@ static int race(struct tally *t)
     if (stopped != 0) {
         (void)kill(stopped, SIGSTOP);
     }
-    const enum err e = (enum err)ringkeep_destroy(clients[0].client, clients[0].keyring_id, key_id);
+    const struct transaction whole = { .store = { clients[0].client, clients[0].keyring_id },
+                                       .build = destroy,
+                                       .arg = key_id };
+    const enum err e = in_transaction ? transaction_run(&whole) : destroy(key_id);
     resume_later();
     TRY(e);
     for (int i = 1; i < count; i++) {
@@ -68,6 +80,11 @@ static int race(struct tally *t)
 
 int main(int argc, char **argv)
 {
+    in_transaction = argc > 1 && strcmp(argv[1], "--transaction") == 0;
+    if (in_transaction) {
+        argc--;
+        argv++;
+    }
     struct tally t = { 0 };
     unsigned failed = 0, in_a_row = 0;
     count = argc - 4;
