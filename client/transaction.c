@@ -20,6 +20,11 @@ bool transaction_is_staging(const struct record_store *s)
     return staging_of(s) != NULL;
 }
 
+bool transaction_commits_in_turn(const struct record_store *s)
+{
+    return client_is_virtual(s->client, s->keyring_id) && !transaction_is_staging(s);
+}
+
 enum err transaction_claim(const struct record_store *s,
                            const uint8_t id[ID_SIZE],
                            struct Ringkeep__WriteClaim *claim)

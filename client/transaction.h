@@ -45,6 +45,10 @@ struct transaction {
  * Inside another transaction on the same store, the writes join that one. */
 enum err transaction_run(const struct transaction *t) MUST_USE;
 
+/* Whether a transaction would take effect in one keyring after another, as in an HA group. A new
+ * key then needs two: one stores it everywhere, and the next lets applications find it. Otherwise
+ * they could encrypt with a key that only one cluster has. */
+bool transaction_commits_in_turn(const struct record_store *s);
 /* Whether this thread's writes to the store are being staged. */
 bool transaction_is_staging(const struct record_store *s);
 /* For `build`: ERR_CONFLICT unless the object exists, or is absent, as stated. Staged writes then

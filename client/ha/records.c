@@ -5,6 +5,7 @@
 
 #include "client/ha/group.h"
 #include "client/ringkeep_blobs.h"
+#include "client/transaction.h"
 #include "proto/stored/plan.h"
 
 #define MEMBER_SHIFT 48u
@@ -303,7 +304,12 @@ static enum err generate(struct access *a)
         const struct ringkeep_keyring from = { a->primary->client, a->primary->id },
                                       to = { m->client, m->id };
         const size_t key_count = pair ? 2 : 1;
-        const enum err cloned = (enum err)ringkeep_clone(&from, &to, keys, key_count, NULL, NULL);
+        /* A late commit must not bring a version to a member that has since destroyed the key. */
+        enum err cloned =
+            transaction_claim(&(struct record_store){ m->client, m->id }, a->id, NULL);
+        if (cloned == ERR_OK) {
+            cloned = (enum err)ringkeep_clone(&from, &to, keys, key_count, NULL, NULL);
+        }
         if (cloned != ERR_OK) {
             return ha_staging_missed(a->group, m->bit, ha_result(a->group, m, cloned));
         }

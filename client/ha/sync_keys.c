@@ -135,12 +135,35 @@ static enum err copy_key(struct key_copy *x, const struct ha_member *source)
     return ERR_OK;
 }
 
+/* Without its record, the first version of an unfinished key would arrive as an ordinary key. */
+static enum err copy_reservation(const struct key_copy *x, const struct ha_member *source)
+{
+    BUF_SCOPED value = { 0 };
+    struct ringkeep_record record = { RECORD_SPACE_KEYS, x->name, 0 }, own = record;
+    struct key_state k;
+    TRY(ha_record_read(x->target, &own, 0, NULL));
+    TRY(ha_record_read(source, &record, 0, &value));
+    if (own.revision != 0 || key_state_decode(buf_bytes(&value), &k) != ERR_OK || k.latest != 0 ||
+        (k.flags & KEY_DELETING) != 0) {
+        return ERR_NOTFOUND;
+    }
+    const enum err e = (enum err)ringkeep_record_put(x->target->client, x->target->id, &own,
+                                                     value.data, value.size);
+    REQUIRE(e != ERR_CONFLICT, ERR_NOTFOUND);
+    TRY(e);
+    x->sync->report->copied++;
+    return ERR_OK;
+}
+
 static enum err spread_key(struct key_copy *x, const struct ha_member *source)
 {
     struct ha_sync *s = x->sync;
     HA_EACH_OF (s->group, s->present & ~source->bit, m) {
         x->target = m;
-        const enum err e = copy_key(x, source);
+        enum err e = copy_key(x, source);
+        if (e == ERR_NOTFOUND) {
+            e = copy_reservation(x, source);
+        }
         if (e != ERR_NOTFOUND) {
             TRY(ha_refuse_key(s, m, x->name, e));
         }

@@ -213,7 +213,7 @@ static enum err judge_key(struct ha_group *g,
                           struct ha_difference *r)
 {
     struct key_state k[RINGKEEP_HA_MEMBERS] = { 0 };
-    unsigned usable = 0, unfinished = 0;
+    unsigned usable = 0, unfinished = 0, unreserved = 0;
     HA_EACH_OF (g, x->holders, m) {
         struct key_state *own = &k[ha_index(m)];
         bool deleted = false;
@@ -229,8 +229,11 @@ static enum err judge_key(struct ha_group *g,
         if (own->latest == 0 || (own->flags & KEY_IMPORTING) != 0) {
             unfinished |= m->bit;
         }
+        if (own->latest == 0 && (own->flags & KEY_DELETING) == 0) {
+            unreserved = present & ~x->holders;
+        }
     }
-    r->behind = usable == 0 ? r->avoid : (uint16_t)(r->behind | unfinished);
+    r->behind = (uint16_t)(usable == 0 ? r->avoid | unreserved : r->behind | unfinished);
     if ((r->flags & HA_CONFLICT) != 0) {
         r->flags = HA_CONFLICT; /* an unreadable record must not be deleted */
     }

@@ -68,6 +68,7 @@ struct commit {
     struct named_change *change;
     const struct named_writes *writes;
     struct named_key *key, *copy;
+    bool in_turn; /* `publish` has its own transaction */
 };
 
 static enum err run_step(const struct commit *c, named_step_cb step)
@@ -93,7 +94,14 @@ static enum err run_mark(void *arg)
 static enum err run_build(void *arg)
 {
     const struct commit *c = arg;
-    return run_step(c, c->writes->build);
+    if (c->in_turn && transaction_is_staging(&c->change->store)) {
+        TRY(run_step(c, c->writes->mark));
+    }
+    TRY(run_step(c, c->writes->build));
+    if (c->in_turn || c->writes->publish == NULL) {
+        return ERR_OK;
+    }
+    return c->writes->publish(c->change, c->copy);
 }
 
 static enum err run_undo(void *arg)
@@ -102,12 +110,13 @@ static enum err run_undo(void *arg)
     return run_step(c, c->writes->undo);
 }
 
-enum err named_change_commit(struct named_change *x,
-                             struct named_key *k,
-                             const struct named_writes *writes)
+static enum err commit(struct named_change *x,
+                       struct named_key *k,
+                       const struct named_writes *writes,
+                       bool in_turn)
 {
     NAMED_KEY_SCOPED copy = { .oldest = 0 };
-    struct commit c = { x, writes, k, &copy };
+    struct commit c = { x, writes, k, &copy, in_turn };
     const struct transaction t = { .store = x->store,
                                    .build = run_build,
                                    .mark = run_mark,
@@ -122,6 +131,25 @@ enum err named_change_commit(struct named_change *x,
     k->shown.revision = x->record.revision;
     copy.created = (struct buf){ 0 };
     return ERR_OK;
+}
+
+static enum err require_latest(struct named_change *x, struct named_key *k)
+{
+    const struct ringkeep_named_version v = named_version(k, k->shown.latest_version);
+    return transaction_require(&x->store, v.key_id, true);
+}
+
+enum err named_change_commit(struct named_change *x,
+                             struct named_key *k,
+                             const struct named_writes *writes)
+{
+    if (writes->publish == NULL || !transaction_commits_in_turn(&x->store)) {
+        return commit(x, k, writes, false);
+    }
+    const struct named_writes second = { .build = require_latest, .publish = writes->publish };
+    TRY(commit(x, k, writes, true));
+    x->stored = true;
+    return commit(x, k, &second, false);
 }
 
 /* -- attempts -- */

@@ -17,6 +17,7 @@ struct named_change {
     uint64_t adopted_revision;     /* of the record that this call gave an ordinary key */
     struct inventory selected;     /* see named_select_versions */
     struct client_grant grant;
+    bool stored; /* set when `build` takes effect ahead of `publish` */
 };
 typedef enum err (*named_step_cb)(struct named_change *x, struct named_key *k);
 
@@ -31,6 +32,9 @@ enum err named_change_run(struct named_change *x,
 struct named_writes {
     named_step_cb mark, build, undo;
     size_t objects;
+    /* Optional. It continues `build` by saving the record that lists a new version. In an HA group
+     * it is a second transaction, and `mark` is part of the first. */
+    named_step_cb publish;
 };
 /* On success, *k is the key as `build` left it. */
 enum err named_change_commit(struct named_change *x,

@@ -59,7 +59,8 @@ static enum err commit_new(struct named_change *x,
 
 static enum err reserve_name(struct named_change *x, struct named_key *k)
 {
-    if (k->shown.revision != 0) {
+    /* In an HA group, an interrupted caller may have reserved it in only some keyrings. */
+    if (k->shown.revision != 0 && !transaction_is_staging(&x->store)) {
         return ERR_OK;
     }
     return named_change_save(x, k);
@@ -69,14 +70,14 @@ static enum err generate_first(struct named_change *x, struct named_key *k)
 {
     TRY(named_add_version(k, named_now_s()));
     TRY(named_generate_key(&x->store, k, 1));
-    TRY(named_generate_hmac(&x->store, k, 1));
-    return named_change_save(x, k);
+    return named_generate_hmac(&x->store, k, 1);
 }
 
 static enum err try_creation(struct named_change *x, struct named_key *k)
 {
     static const struct named_writes writes = { .mark = reserve_name,
                                                 .build = generate_first,
+                                                .publish = named_change_save,
                                                 .undo = discard_new };
     const bool importing = named_has(&k->shown, KEY_IMPORTING);
     TRY(named_check_not_returning(k));

@@ -6,8 +6,10 @@
 #include <sys/param.h>
 
 #include "client/base/text.h"
+#include "client/link/virtual.h"
 #include "client/named/change.h"
 #include "client/named/import.h"
+#include "client/named/restrict.h"
 #include "client/transaction.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -19,7 +21,7 @@ struct rotation {
     const uint32_t *if_version;
     const struct named_import *import;
     uint32_t next_version;     /* the version that named_import_next adds */
-    uint32_t stored_version;   /* the version whose key this call has imported by a single write */
+    uint32_t stored_version;   /* the version whose key this call has imported and stored */
     uint8_t instance[ID_SIZE]; /* of the key that got it */
     bool foreign;              /* the last attempt completed another caller's version */
     bool rotated;
@@ -42,8 +44,55 @@ static enum err finish_version(struct named_change *x, struct named_key *k)
         TRY(named_accept_key(&x->store, k, k->shown.latest_version));
     }
     TRY(named_complete_adoption(x, k));
-    TRY(named_generate_hmac(&x->store, k, k->shown.latest_version));
+    return named_generate_hmac(&x->store, k, k->shown.latest_version);
+}
+
+static enum err pass_on_state(const struct record_store *s,
+                              const uint8_t *id,
+                              struct restriction state)
+{
+    BUF_SCOPED attributes = { 0 };
+    struct ringkeep_object o;
+    const struct ringkeep_key key = { .object_id = id };
+    const struct restrict_request q = { .object_id = id, .change.state = state };
+    const enum err e = record_find(s, id, 0, &attributes, &o);
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    TRY(e);
+    const struct restriction own = restriction_of(buf_bytes(&attributes));
+    if (restriction_merge(own, state).flags == own.flags) {
+        return ERR_OK;
+    }
+    if (client_is_virtual(s->client, s->keyring_id)) {
+        return (enum err)VIRTUAL_CALL(s->client, s->keyring_id, VIRTUAL_RESTRICT, .key = &key,
+                                      .token = true, .restriction = &q);
+    }
+    return restrict_run(s, &q);
+}
+
+/* The core gives new objects the key's sealed state, but those that an interrupted caller left may
+ * have missed a later one, which arrived from another keyring. */
+static enum err publish_version(struct named_change *x, struct named_key *k)
+{
+    const struct key_state key = named_state(k);
+    struct restriction state = { 0 };
+    uint8_t id[ID_SIZE];
+    const enum err e = named_restriction(&x->store, &k->shown, 0, &state);
+    REQUIRE(e != ERR_NOTFOUND, ERR_CONFLICT);
+    TRY(e);
+    for (unsigned part = 0; part < KEY_PARTS && restriction_is_set(state); part++) {
+        if (key_part_id(&key, key.latest, part, id)) {
+            TRY(pass_on_state(&x->store, id, state));
+        }
+    }
     return named_change_save(x, k);
+}
+
+static enum err commit_version(struct named_change *x, struct named_key *k, named_step_cb build)
+{
+    const struct named_writes writes = { .build = build, .publish = publish_version };
+    return named_change_commit(x, k, &writes);
 }
 
 static enum err add_version(struct named_change *x, struct named_key *k, named_step_cb build)
@@ -51,7 +100,7 @@ static enum err add_version(struct named_change *x, struct named_key *k, named_s
     struct rotation *r = x->arg;
     TRY(named_change_adopt(x, k));
     TRY(named_add_version(k, named_now_s()));
-    TRY(named_change_commit(x, k, &(struct named_writes){ .build = build }));
+    TRY(commit_version(x, k, build));
     REQUIRE(!r->foreign, ERR_CONFLICT);
     r->rotated = true;
     return ERR_OK;
@@ -155,6 +204,12 @@ int ringkeep_named_rotate_due(struct ringkeep_client *c,
 
 /* -- importing -- */
 
+static void note_stored(struct rotation *r, const struct named_key *k)
+{
+    r->stored_version = k->shown.latest_version;
+    memcpy(r->instance, k->instance, ID_SIZE);
+}
+
 static enum err store_key(struct named_change *x,
                           struct named_key *k,
                           const struct named_material *m)
@@ -165,8 +220,7 @@ static enum err store_key(struct named_change *x,
     bool stored = false;
     const enum err e = named_store_key(&x->store, k, k->shown.latest_version, object, &stored);
     if (stored && !transaction_is_staging(&x->store)) {
-        r->stored_version = k->shown.latest_version;
-        memcpy(r->instance, k->instance, ID_SIZE);
+        note_stored(r, k);
     }
     return e;
 }
@@ -187,7 +241,7 @@ static enum err import_version(struct named_change *x, struct named_key *k)
 
 static enum err try_import_version(struct named_change *x, struct named_key *k)
 {
-    const struct rotation *r = x->arg;
+    struct rotation *r = x->arg;
     if (!named_is_usable(k) || (r->stored_version != 0 && !id_equal(r->instance, k->instance))) {
         return ERR_NOTFOUND;
     }
@@ -198,7 +252,12 @@ static enum err try_import_version(struct named_change *x, struct named_key *k)
         client_text_set("import_version requires an imported key without convergent encryption");
         return ERR_USAGE;
     }
-    return add_version(x, k, import_version);
+    x->stored = false;
+    const enum err e = add_version(x, k, import_version);
+    if (x->stored && !r->foreign) {
+        note_stored(r, k);
+    }
+    return e;
 }
 
 enum err named_import_version(const struct record_store *s,
@@ -239,10 +298,8 @@ static enum err import_next(struct named_change *x, struct named_key *k)
     }
     TRY(e);
     e = named_store_hmac(&x->store, k, r->next_version, buf_bytes(&m->hmac));
-    if (e != ERR_EXISTS) {
-        TRY(e);
-    }
-    return named_change_save(x, k);
+    REQUIRE(e == ERR_OK || e == ERR_EXISTS, e);
+    return ERR_OK;
 }
 
 static enum err try_import_next(struct named_change *x, struct named_key *k)
@@ -252,7 +309,7 @@ static enum err try_import_next(struct named_change *x, struct named_key *k)
     if (r->next_version <= k->shown.latest_version) {
         return ERR_OK;
     }
-    return named_change_commit(x, k, &(struct named_writes){ .build = import_next });
+    return commit_version(x, k, import_next);
 }
 
 enum err named_import_next(const struct record_store *s,

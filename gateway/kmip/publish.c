@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "client/base/text.h"
 #include "client/named/discard.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -15,7 +16,9 @@ struct publication {
     struct kmip_object *made[2];
     size_t count;
     const struct kmip_object *replaced;
-    bool stored;  /* by the single writes of this call or of an interrupted one */
+    bool in_turn; /* the objects get a transaction of their own, ahead of their names */
+    bool resumed; /* an interrupted call has stored them, and moved a name */
+    bool stored;  /* ahead of their names, by this call or by an interrupted one */
     bool visible; /* single writes have given it a name, so a client may already use it */
 };
 
@@ -144,6 +147,9 @@ static enum err store_objects(struct publication *p)
         kmip_link(p->made[1], KMIP_TO_PRIVATE, p->made[0]->uid);
     }
     for (size_t i = 0; i < p->count; i++) {
+        if (p->in_turn) {
+            kmip_set_number(&p->made[i]->list, ATTR_PENDING, true);
+        }
         TRY(save_new(p->call, p->made[i]));
     }
     return ERR_OK;
@@ -165,7 +171,7 @@ static enum err move_names(struct publication *p)
     struct bytes rest = buf_bytes(&p->replaced->list.buf);
     for (char name[RINGKEEP_NAME_MAX + 1]; kmip_next_name(&rest, name);) {
         TRY(kmip_claim(p->call, name, p->made[0], p->replaced));
-        p->visible = true;
+        p->visible = !kmip_is_staging(p->call);
     }
     return ERR_OK;
 }
@@ -193,7 +199,7 @@ static enum err retire_replaced(const struct publication *p)
     KMIP_OBJECT_SCOPED now = { 0 };
     struct kmip_call *c = p->call;
     TRY(kmip_load(c, p->replaced->id, RINGKEEP_LINEARIZABLE, &now));
-    if (kmip_is_staging(c) && !p->stored &&
+    if (kmip_is_staging(c) && !p->resumed &&
         !(has_names_of(&now, p->replaced) && has_names_of(p->replaced, &now))) {
         return KMIP_FAIL(c, KMIP_GENERAL_FAILURE,
                          "another request has just renamed the key: repeat the ReKey");
@@ -208,7 +214,6 @@ static enum err build(void *arg)
     if (p->stored) {
         TRY(load_objects(p));
     } else {
-        p->visible = false;
         TRY(store_objects(p));
         p->stored = !kmip_is_staging(c);
     }
@@ -219,7 +224,7 @@ static enum err build(void *arg)
     if (p->replaced != NULL) {
         TRY(move_names(p));
     }
-    p->visible = true;
+    p->visible = !kmip_is_staging(c);
     for (size_t i = 0; i < p->count; i++) {
         TRY(kmip_settle(c, p->made[i]));
     }
@@ -234,13 +239,40 @@ static enum err undo(void *arg)
 {
     const struct publication *p = arg;
     const struct record_store store = { p->call->client, p->call->keyring };
-    for (size_t i = 0; i < p->count && !p->visible && p->made[i]->uid[0] != '\0'; i++) {
+    if (p->visible || p->resumed) {
+        return ERR_OK;
+    }
+    for (size_t i = 0; i < p->count && p->made[i]->uid[0] != '\0'; i++) {
         if (kmip_erase(p->call, p->made[i]) != ERR_OK ||
             named_discard(&store, bytes_of(p->made[i]->id, ID_SIZE)) != ERR_OK) {
             log_warn("kmip: a failed creation may have left object %s behind", p->made[i]->uid);
         }
     }
     return ERR_OK;
+}
+
+static enum err store_pending(void *arg)
+{
+    return store_objects(arg);
+}
+
+static enum err publish(struct publication *p)
+{
+    struct kmip_call *c = p->call;
+    p->in_turn =
+        !p->resumed && transaction_commits_in_turn(&(struct record_store){ c->client, c->keyring });
+    if (!p->in_turn) {
+        return kmip_transact(c, (struct transaction){ .build = build, .undo = undo, .arg = p });
+    }
+    TRY(kmip_transact(c, (struct transaction){ .build = store_pending, .undo = undo, .arg = p }));
+    p->stored = true;
+    const enum err e = kmip_transact(c, (struct transaction){ .build = build, .arg = p });
+    if (e != ERR_OK && err_class_of(e) == ERR_CLASS_CALLER) {
+        const struct client_text text = client_text_save();
+        (void)undo(p);
+        client_text_restore(&text);
+    }
+    return e;
 }
 
 enum err kmip_publish(struct kmip_call *c, struct kmip_draft *d, struct kmip_draft *public_key)
@@ -251,8 +283,7 @@ enum err kmip_publish(struct kmip_call *c, struct kmip_draft *d, struct kmip_dra
     if (public_key != NULL) {
         p.made[p.count++] = &public_key->made;
     }
-    const enum err e =
-        kmip_transact(c, (struct transaction){ .build = build, .undo = undo, .arg = &p });
+    const enum err e = publish(&p);
     memcpy(c->current->uid, d->made.uid, KMIP_UID);
     return e;
 }
@@ -264,6 +295,6 @@ enum err kmip_publish_replacement(struct kmip_call *c,
     struct publication p = {
         .call = c, .draft = { d }, .made = { &d->made }, .count = 1, .replaced = old
     };
-    p.stored = p.visible = d->made.revision != 0;
-    return kmip_transact(c, (struct transaction){ .build = build, .undo = undo, .arg = &p });
+    p.stored = p.resumed = d->made.revision != 0;
+    return publish(&p);
 }

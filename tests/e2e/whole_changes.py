@@ -296,6 +296,16 @@ def check_count(start, command):
     return f"takes at most two log entries ({entries})"
 
 
+def stages(command, old, new):
+    """What the keyrings may hold after a kill. In a group, both store a new version whole before either lists it."""
+    if MODE != "group":
+        return [[old], [new]]
+    if not command.startswith(("create", "rotate")):
+        return [[old, old], [new, old], [old, new], [new, new]]
+    stored = (old[0], *new[1:])
+    return [[old, old], [stored, old], [stored, stored], [new, stored], [new, new]]
+
+
 def check_kill(start, command):
     trial = Trial(start)
     writes = must(command, trial.name)
@@ -311,7 +321,7 @@ def check_kill(start, command):
         kills += run.pauses()
         run.target.kill()
         found = trial.look()
-        assert MODE == "single" or set(found) <= {old, new}, f"write {n} leaves {found}"
+        assert MODE == "single" or found in stages(command, old, new), f"write {n} leaves {found}"
         if MODE != "whole" or n == writes:
             trial.synchronize()
             failure = None if set(trial.look()) == {new} else Command(command, trial.name).finish()

@@ -175,6 +175,11 @@ enum err key_version_attach(struct cli *s,
         }
         return client_use_fail(s, ERR_WRONG_STATE, s->command->name);
     }
+    if (id_equal(v.key_id, m->found[0]) && k.shown.latest_version == 0) {
+        client_text_set(
+            "the key is being created; if that was interrupted, repeat 'ringkeep key create'");
+        return client_use_fail(s, ERR_WRONG_STATE, s->command->name);
+    }
     /* A trimmed version that was restored from a backup is an ordinary key. */
     if (!named_is_usable(&k) || memcmp(v.key_id, m->found[0], ID_SIZE) != 0 ||
         v.version < k.shown.settings.min_available_version) {
