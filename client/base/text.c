@@ -28,7 +28,7 @@ void client_text_set(const char *format, ...)
 
 void client_text_set_foreign(const char *text)
 {
-    (void)snprintf(last_text, sizeof(last_text), "%s", text);
+    (void)snprintf(last_text, sizeof(last_text), "%.*s", (int)TEXT_SIZE - 1, text);
     from_member = true;
     for (char *at = last_text; *at != '\0'; at++) {
         if ((unsigned char)*at < ' ' || *at == 0x7f) {
