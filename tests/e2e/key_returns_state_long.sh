@@ -53,7 +53,11 @@ t "a backup has it protected" backup "$DIR/protected.rkbackup"
 t "the protection is lifted, and the key destroyed" delete_key orders
 t "the older backup is restored" from_backup
 t "the newer one is restored over it" restore "$DIR/protected.rkbackup" --with-destroyed
-is_protected() { refused_text 1 protected as_user key destroy "$1" "$2" && as_user key show "$1" "$2" | grep -w protected; }
+is_protected() { # KEYRING KEY: the core refuses PKCS#11, which knows nothing of the key's settings
+    as_user key show "$1" "$2" | grep -w protected &&
+        RINGKEEP_CONF=$DIR/client/ringkeep.conf PIN=$(<"$(pin demo)") refused_text 1 '0x1b' foreign pkcs11-tool --module "$BUILD/libringkeep-pkcs11.so" \
+            --token-label "$1" --login --pin env:PIN --delete-object --type secrkey --label "$2"
+}
 t "the key is protected again" is_protected demo orders
 
 t "the original gets a fourth version" rotate_and_seal origin orders orders.4
