@@ -138,7 +138,7 @@ static enum err clone_missing(struct filling *f)
                              .build = build,
 
                              .arg = f };
-    size_t limit = LIMIT_COPY_WRITES, most = limit;
+    size_t limit = LIMIT_COPY_WRITES, max = limit;
     while (f->first < f->missing.count) {
         const struct inventory_item *head = &f->missing.item[f->first];
         if (head->head != head) {
@@ -150,10 +150,10 @@ static enum err clone_missing(struct filling *f)
         const enum err e = transaction_run(&t);
         if (e == ERR_OK) {
             f->sync->report->copied += f->objects;
-            limit = MIN(2 * limit, most);
+            limit = MIN(2 * limit, max);
         } else if (f->keys > 1 && !ha_failed(f->sync->group, f->target, e)) {
             limit = MIN(limit, f->objects) / 2;
-            most = e == ERR_TOO_LARGE ? limit : most;
+            max = e == ERR_TOO_LARGE ? limit : max;
             continue;
         }
         TRY(ha_refuse_object(f->sync, f->target, f->source, head->id, e));
