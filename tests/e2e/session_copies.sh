@@ -12,5 +12,5 @@ t "using a copy is a use of its stored key" states copies.py "$module" keys last
 t "a forked child is another process" states copies.py "$module" keys forked
 t "an HA group is created" make_pair
 t "copies follow their key in the group" states copies.py "$module" pair basics api
-t "using a copy is a use of its stored key" states copies.py "$module" pair last_use
+t "using a copy is a use of its stored key in the group" states copies.py "$module" pair last_use
 e2e_finish

@@ -33,22 +33,28 @@ static enum err add_id(json_t *ids, const uint8_t id[ID_SIZE])
     return ERR_OK;
 }
 
+static enum err add_version(json_t *ids, const struct key_state *state, uint32_t version)
+{
+    uint8_t id[ID_SIZE];
+    for (enum key_part part = KEY_PART_KEY; part < KEY_PARTS; part++) {
+        if (key_part_id(state, version, part, id)) {
+            TRY(add_id(ids, id));
+        }
+    }
+    return ERR_OK;
+}
+
 /* A named key's record also gives the ids of its trimmed versions. */
 static enum err add_item(json_t *ids, const struct inventory_item *item)
 {
     struct key_state state;
-    uint8_t id[ID_SIZE];
     TRY(add_id(ids, item->id));
     if (item->kind != STORED_KEY_STATE ||
         key_state_decode(buf_bytes(&item->value), &state) != ERR_OK) {
         return ERR_OK;
     }
     for (uint32_t n = 1; n < state.oldest && n < LIMIT_OBJECTS_PER_KEYRING; n++) {
-        for (enum key_part part = KEY_PART_KEY; part < KEY_PARTS; part++) {
-            if (key_part_id(&state, n, part, id)) {
-                TRY(add_id(ids, id));
-            }
-        }
+        TRY(add_version(ids, &state, n));
     }
     return ERR_OK;
 }
