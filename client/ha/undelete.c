@@ -72,7 +72,18 @@ static enum err withdraw_tombstones(struct ha_group *g, const struct undeletion 
     return ERR_OK;
 }
 
-/* Clones the key to the members that have no grace period, or never had the key. */
+static size_t count_selected(const struct undeletion *u)
+{
+    size_t count = 0;
+    DELETED_EACH (&u->set, item) {
+        if (deleted_of(&u->set, item)->selected) {
+            count++;
+        }
+    }
+    return count;
+}
+
+/* Clones the key to the members that have no grace period, or never had all of it. */
 static enum err fill_others(const struct ha_undeletion *x)
 {
     BUF_SCOPED attributes = { 0 };
@@ -103,7 +114,8 @@ enum err ha_undeletion_run(struct ha_undeletion *x)
     }
     for (unsigned i = 0; i < x->count; i++) {
         TRY(result_at(x, i, undeletion_run(&x->at[i])));
-        everywhere = everywhere && x->at[i].head != NULL;
+        everywhere = everywhere && x->at[i].head != NULL &&
+                     count_selected(&x->at[i]) == count_selected(x->at);
     }
     if (returns_to_group && !everywhere) {
         return fill_others(x);

@@ -360,7 +360,7 @@ def check_pair(start, command, rival):
             while rows := rows_of("key deleted R"):
                 must(f"key undelete R {rows[0]['object']}", trial.name)
         outcome = trial.outcome(first, second)
-        if MODE == "single" and (command, rival) == ("rotate", "destroy") and first is not None:
+        if MODE != "whole" and (command, rival) == ("rotate", "destroy") and first is not None:
             must(command, trial.name)  # the undeleted key has the objects of the unfinished rotation, which this completes
             outcome = (*outcome[:2], trial.settled())
         if MODE == "whole":
