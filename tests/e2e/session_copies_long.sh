@@ -52,6 +52,9 @@ t "its members are upgraded under a hold" upgrade_held
 t "keyrings and clients are created" prepare
 across held "the upgrade is finalized" po m1 cluster finalize
 for a in "${applications[@]}"; do t "the copies of $a follow their key" run "$a" basics forked; done
+t "a key is created" as_user key create keys --type aes:256 --label previewed
+t "it is extracted" as_user key extract keys previewed --out "$DIR/blob"
+t "a previewed key follows it over STC" "$BUILD/tests/standalone/blob_preview" "$DIR/secure/ringkeep.conf" keys "$(pin demo)" previewed "$DIR/blob"
 
 roll_and_wait() { roll && clock_shift $((13 * 3600)); }
 if [ -n "${shifts:-}" ]; then

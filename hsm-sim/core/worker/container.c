@@ -247,7 +247,8 @@ static enum err rename_object(struct container_job *job,
     return ERR_OK;
 }
 
-/* A cloned session copy follows this keyring's instance of its key, as an HA group needs. */
+/* A cloned session copy follows this keyring's instance of its key, as an HA group needs.
+ * So does a previewed key, because its container may predate the stored key's state. */
 static enum err seal_here(struct container_job *job,
                           const struct unpacked *u,
                           uint8_t *out,
@@ -258,7 +259,11 @@ static enum err seal_here(struct container_job *job,
     KEY_USE_SCOPED stored = { .worker = job->w, .keys = u->keys };
     if (o->header.kind == BLOB_SESSION) {
         memcpy(o->header.bind, u->keys->session_info.family, ID_SIZE);
-        TRY(worker_copy_adopt(&stored, o, &job->header));
+        if (container_is_preview(job->request->number) && is_key(o)) {
+            TRY(worker_copy_preview(&stored, o));
+        } else {
+            TRY(worker_copy_adopt(&stored, o, &job->header));
+        }
     }
     o->header.generation = u->generation;
     o->header.mark = stored.follows ? BLOB_MARK_FOLLOWS : 0;

@@ -12,6 +12,8 @@
 
 /* The stamp of a cloned copy whose stored key may never have been in this keyring. */
 static const uint8_t unconfirmed[ID_SIZE] = { 1 };
+/* The stamp of a previewed key. Like its container, it outlasts the stored key. */
+static const uint8_t previewed[ID_SIZE] = { 2 };
 
 /* -- the link -- */
 
@@ -154,6 +156,19 @@ enum err worker_copy_adopt(struct key_use *u,
     return ERR_OK;
 }
 
+bool worker_copy_unpacks(unsigned command)
+{
+    return command == CORE_BLOB_INSERT || command == CORE_DOMAIN_RECEIVE;
+}
+
+enum err worker_copy_preview(struct key_use *u, const struct seal_opened *key)
+{
+    if (u->worker->request->mechanism != 0) {
+        return ERR_OK;
+    }
+    return follow(u, key->header.object_id, key->info.material, previewed);
+}
+
 /* -- opening a copy -- */
 
 /* Places the attributes after the opened sections, so that they last and are wiped as those are. */
@@ -196,11 +211,17 @@ static enum err open_destroyed(struct key_use *u,
                                const struct seal_source *source)
 {
     const struct copy_destroyer *d = copy->destroyer;
+    const bool was_destroyed = id_equal(d->fingerprint, copy->origin->fingerprint);
+    const struct restriction last = { .flags = was_destroyed ? d->use & RESTRICTION_USE : 0 };
     u->follows = false;
-    if (id_equal(d->fingerprint, copy->origin->fingerprint)) {
+    if (id_equal(copy->origin->stamp, previewed)) {
+        TRY(unseal(u, copy->own, source, SEAL_A | SEAL_K));
+        if (last.flags > (restriction_of(u->opened.a).flags & RESTRICTION_USE)) {
+            TRY(open_with_state(u, copy->own, source, last));
+        }
+    } else if (was_destroyed) {
         REQUIRE(id_equal(d->family, source->family), ERR_NOTFOUND);
-        TRY(open_with_state(u, copy->own, source,
-                            (struct restriction){ .flags = d->use & RESTRICTION_USE }));
+        TRY(open_with_state(u, copy->own, source, last));
     } else {
         REQUIRE(id_equal(copy->origin->stamp, unconfirmed), ERR_NOTFOUND);
         TRY(unseal(u, copy->own, source, SEAL_A | SEAL_K));

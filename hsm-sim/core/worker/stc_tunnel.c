@@ -8,6 +8,7 @@
 #include "base/crypt/fresh.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/worker/internal.h"
+#include "hsm-sim/core/worker/session_copy.h"
 #include "proto/inputs.h"
 #include "proto/policy.h"
 #include "sks/annex.h"
@@ -138,7 +139,8 @@ static enum err take_request(const struct session_keys *k,
             TRY(take_section(k, &inner->in, i, &r->section[i]));
         }
     }
-    if (r->command != CORE_KEY_AUTH) { /* KEY_AUTH carries the cluster's failure count here */
+    /* These commands have no mechanism, and carry a fact about the cluster in its place. */
+    if (r->command != CORE_KEY_AUTH && !worker_copy_unpacks(r->command)) {
         r->mechanism = inner->mechanism;
     }
     /* The daemon limits and counts the inputs that the client has announced to it. */

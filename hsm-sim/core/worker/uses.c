@@ -8,6 +8,7 @@
 
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/worker/internal.h"
+#include "hsm-sim/core/worker/session_copy.h"
 
 #define EVERY_NS (UINT64_C(1000000) * LIMIT_AUDIT_MS)
 #define FIRSTS 4096u
@@ -51,7 +52,7 @@ static void fill(const struct core_request *r,
                                .role = (uint8_t)session_info->role,
                                .result = e,
                                .times = 1,
-                               .mechanism = r->mechanism,
+                               .mechanism = worker_copy_unpacks(r->command) ? 0 : r->mechanism,
                                .operation = r->origin.operation };
     memcpy(out->address, r->origin.address, sizeof out->address);
     memcpy(out->client, session_info->client_spki, sizeof out->client);
