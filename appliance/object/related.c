@@ -9,6 +9,7 @@
 #include "keyring/store/query.h"
 #include "proto/approval.h"
 #include "proto/key/restriction.h"
+#include "sks/blob.h"
 
 #include <command.pb-c.h>
 
@@ -43,6 +44,10 @@ static enum err ask_inherit(struct request *r, const uint8_t *source_id, request
     TRY(query_object(view, r->session.keyring_id, condition.object_id.data, &record));
     if (record->handle != condition.handle) {
         return ERR_NOTFOUND; /* proposing yields a conflict, or an earlier attempt's outcome */
+    }
+    if (id_equal(condition.object_id.data, op->object[0].object_id) &&
+        record->blob.len + op->object[0].blob.size > LIMIT_BLOB) {
+        return ERR_NOTFOUND; /* too large for the request, and for the record of one version */
     }
     enum err e = ERR_NOTFOUND;
     if (source_id != NULL) {
@@ -193,6 +198,14 @@ static void on_tags(struct request *r, enum err e, const struct core_reply *core
     }
 }
 
+/* Whether the write may complete the record of an adopted key, which only the core can tell. */
+static bool replaces_stateless(const struct request *r, const Ringkeep__ObjectCondition *condition)
+{
+    const struct create_op *op = r->state;
+    return r->type == FRAME_IMPORT && condition->handle != 0 &&
+           blob_mark(buf_bytes(&op->object[0].blob)) == BLOB_UNMARKED;
+}
+
 void op_related_propose(struct request *r)
 {
     const struct create_op *op = r->state;
@@ -201,7 +214,8 @@ void op_related_propose(struct request *r)
     const bool adds_key = r->type == FRAME_GENERATE || r->type == FRAME_UNWRAP ||
                           cluster_version(r->a->cluster) >= COMMAND_WITH_RESTRICTIONS;
     if (enabled && adds_key && op_condition_of(r, &condition) != NULL &&
-        !id_equal(condition.object_id.data, op->object[0].object_id)) {
+        (!id_equal(condition.object_id.data, op->object[0].object_id) ||
+         replaces_stateless(r, &condition))) {
         request_visible(r, op->origin.base_index, on_record_visible);
     } else if (enabled && r->type == FRAME_CREATE_PUBLIC && r->session.role == ROLE_CU) {
         ask_public(r, bytes_of(NULL, 0), on_tags);

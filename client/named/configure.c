@@ -120,7 +120,7 @@ static enum err try_configuration(struct named_change *x, struct named_key *k)
     if (k->lacks_hmac) {
         return named_change_commit(x, k, &(struct named_writes){ .build = save_settings });
     }
-    if (c->fields == 0) {
+    if (c->fields == 0 && x->adopted_revision == 0) { /* a new record has yet to inherit */
         return ERR_OK;
     }
     return save_settings(x, k);

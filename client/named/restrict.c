@@ -302,8 +302,8 @@ int ringkeep_named_restrict(struct ringkeep_client *c,
         return ERR_USAGE;
     }
     TRY(named_load(&s, name, RINGKEEP_LINEARIZABLE, &k));
-    /* A record that a later rotation created would be unprotected, and unaware of the version. */
-    if (k.shown.revision == 0 && (version == 1 || protection == RINGKEEP_PROTECTION_ON)) {
+    /* A record that a later rotation created would pass the state on to every version. */
+    if (k.shown.revision == 0 && version == 1) {
         TRY((enum err)ringkeep_named_configure(c, keyring_id, name, 0, NULL, NULL));
         TRY(named_load(&s, name, RINGKEEP_LINEARIZABLE, &k));
     }

@@ -66,6 +66,23 @@ t "a mismatch mentions it" refused_text 1 'or was made by a disabled version' as
 t "the pair is disabled" config pair --state disabled
 t "the gateway no longer verifies" refused_text 22 disabled api transit/verify/pair "$signed"
 
+is_ordinary() { is "$(as_user --json key show demo "$1" | json '"deletion_allowed" in d')" False; }
+t "an ordinary key is created" as_user key create demo --type aes:256 --label plain
+t "the ordinary key is protected" refused_text 0 'protected +yes' config plain --deletion protect
+t "it stays ordinary" is_ordinary plain
+t "the command line cannot destroy it" refused_text 1 'is protected' as_user key destroy demo plain
+t "its protection is lifted" refused_text 0 'protected +no' config plain --deletion allow
+t "it is still ordinary" is_ordinary plain
+t "it is protected and disabled" config plain --deletion protect --state disabled
+t "the gateway gives it a second version" api transit/keys/plain/rotate '{}'
+t "both versions have the state" is "$(guards demo plain)" "disabled, protected"
+for label in plain@2 plain@{1,2}/hmac; do t "$label inherits the protection" undeletable secrkey "$label"; done
+t "its record inherits the protection" keeps_record plain
+t "an ordinary HMAC key is created" as_user key create demo --type hmac:256 --label mac
+t "the HMAC key is protected" config mac --deletion protect
+t "it becomes a named key" config mac
+t "that record inherits the protection too" keeps_record mac
+
 t "an unknown state is refused" refused_text 2 'use enabled, decrypt-only or disabled' config pair --state off
 t "a version needs a state" refused_text 2 'and requires --state' config pair --key-version 1
 t "an unknown version is refused" refused_text 1 'no version 3' config pair --key-version 3 --state enabled

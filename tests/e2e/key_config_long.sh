@@ -39,6 +39,13 @@ TOOL_MODULE=$DIR/module-then.so t "the old module cannot destroy it" undeletable
 t "its data decrypts" opens demo orders orders.{2,3}
 logged() { admin m1 audit search --all-members | grep 'key state changed' | grep -q 'state=decrypt-only protected=yes'; }
 t "the audit log has the change" wait_ok 10 "the record" logged
+for who in old secure; do
+    t "$who: an ordinary key is created" as_user key create demo --type aes:256 --label "by-$who"
+    t "$who: it is restricted" config "by-$who" --deletion protect --state decrypt-only
+    t "$who: the client rotates it" "$who" key rotate demo "by-$who"
+    t "$who: its versions inherit" is "$(guards demo "by-$who")" "decrypt-only, protected"
+    t "$who: its record inherits" keeps_record "by-$who"
+done
 
 beside_rotations() { # STATE
     local first second
@@ -74,6 +81,10 @@ t "the group has a key" three_versions both shared
 t "the group restricts it" as_user key config both shared --deletion protect --state decrypt-only
 t "the group rotates it" as_user key rotate both shared
 for k in one two; do t "keyring $k has the state" is "$(guards $k shared)" "decrypt-only, protected"; done
+t "the group has an ordinary key" as_user key create both --type ec:P-256 --label plain
+t "the group protects it" as_user key config both plain --deletion protect
+t "the group gives it a second version" as_user key rotate both plain
+for k in one two; do t "keyring $k protects both versions" is "$(guards $k plain)" protected; done
 t "the members agree" as_user hagroup list both --check
 t "a member is unavailable" away one
 t "the group still disables the key" as_user key config both shared --state disabled

@@ -9,3 +9,6 @@ tool() { RINGKEEP_CONF=$DIR/client/ringkeep.conf foreign pkcs11-tool --module "$
 undeletable() { # TYPE LABEL; 0x1b is CKR_ACTION_PROHIBITED
     refused_text 1 '0x1b' tool --token-label demo --login --pin "$(cat "$(pin demo)")" --delete-object --type "$1" --label "$2"
 }
+keeps_record() { # NAME
+    refused_text 1 '0x1b' tool --token-label demo --login --pin "$(cat "$(pin demo)")" --delete-object --type data --application-label "$1"
+}

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """Creates the keys of matrix.py: named keys with two versions, or KMIP's own keys, which have one."""
-import ctypes
 import os
 
 import library
@@ -13,7 +12,6 @@ BY_TRANSIT = {"aes": {}, "ec": {"type": "ecdsa-p256"}, "rsa": {"type": "rsa-2048
 BY_COMMAND = {"wrapping": ["--usage", "wrap"], "extractable": ["--extractable"]}
 BY_KMIP = "aes", "ec", "rsa", "kmip"
 KMS_KEY, NOT_FOUND = "etcd", 8
-PROTECTION_OFF, PROTECTION_ON = 1, 2
 
 
 def fresh_name() -> str:
@@ -48,11 +46,7 @@ class Key:
         self.id, self.public, self.first = bytes(latest.key), bytes(latest.public), bytes(API.version(name, 1).key)
 
     def configure(self, options):
-        if self.kind == "kmip" and "--deletion" in options:  # that option would make it a named key, which KMIP never destroys
-            API.call("restrict", ctypes.c_char_p(self.id), 0, PROTECTION_ON if "protect" in options else PROTECTION_OFF)
-            options = options[:options.index("--deletion")]
-        if options:
-            CLI("key config", self.name, *options)
+        CLI("key config", self.name, *options)
 
     def compromise(self):
         for uid in self.uids:

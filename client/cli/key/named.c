@@ -205,8 +205,8 @@ enum err key_named_settings(struct cli *s, struct ringkeep_named_settings *set)
     return parse_period(s, &set->rotate_period_s);
 }
 
-/* Changes the settings, and puts the result into m. A state alone leaves an ordinary key ordinary.
- */
+/* Changes the settings, and puts the result into m. Without `fields`, a state or a protection
+ * leaves an ordinary key ordinary. */
 static enum err configure(struct cli *s,
                           const struct record_store *store,
                           unsigned fields,
@@ -215,7 +215,7 @@ static enum err configure(struct cli *s,
 {
     struct ringkeep_named *key = NULL;
     int error;
-    if (fields == 0 && s->options.state != NULL) {
+    if (fields == 0 && (s->options.state != NULL || s->options.deletion != NULL)) {
         error = ringkeep_named_get(store->client, store->keyring_id, m->named->name, 0, &key);
     } else {
         error = ringkeep_named_configure(store->client, store->keyring_id, m->named->name, fields,
@@ -255,13 +255,17 @@ enum err cli_key_config(struct cli *s)
         (denies || !restricts || (fields & ~RINGKEEP_SET_DELETION_ALLOWED) != 0)) {
         return refuse_nameless(s);
     }
-    TRY(key_restriction_apply(s, &store, &m, wanted));
+    TRY(key_restriction_apply(s, &store, &m, &wanted));
     if (m.named == NULL) {
         uint8_t object_id[ID_SIZE];
         memcpy(object_id, m.found[0], ID_SIZE);
         TRY(key_version_take(s, c, id, object_id, &m));
     } else {
-        TRY(configure(s, &store, fields, &set, &m));
+        /* 'deny' is a setting, which only a named key can have. */
+        const bool only_protection = m.named->revision == 0 && !denies &&
+                                     fields == RINGKEEP_SET_DELETION_ALLOWED &&
+                                     wanted.protection != RINGKEEP_PROTECTION_UNCHANGED;
+        TRY(configure(s, &store, only_protection ? 0 : fields, &set, &m));
     }
     return key_show_configured(s, &store, &m);
 }

@@ -185,27 +185,27 @@ static enum err change(const struct record_store *store,
 
 static enum err apply(const struct record_store *store,
                       const struct key_match *m,
-                      struct key_restriction x)
+                      struct key_restriction *x)
 {
     /* For an unprotected key, 'allow' and 'deny' need no KRCO, approval or cluster version 9. */
-    if (x.protection == RINGKEEP_PROTECTION_OFF) {
+    if (x->protection == RINGKEEP_PROTECTION_OFF) {
         struct survey v;
         TRY(survey_key(store, m, NULL, &v));
         if ((v.any & RESTRICTION_PROTECTED) == 0) {
-            x.protection = RINGKEEP_PROTECTION_UNCHANGED;
+            x->protection = RINGKEEP_PROTECTION_UNCHANGED;
         }
     }
-    if (x.version == 0 && x.state != RINGKEEP_STATE_UNCHANGED && !m->any_version &&
+    if (x->version == 0 && x->state != RINGKEEP_STATE_UNCHANGED && !m->any_version &&
         m->named != NULL && m->named->revision != 0) {
-        x.version = m->version.version;
+        x->version = m->version.version;
     }
-    return change(store, m, x);
+    return change(store, m, *x);
 }
 
 enum err key_restriction_apply(struct cli *s,
                                const struct record_store *store,
                                const struct key_match *m,
-                               struct key_restriction wanted)
+                               struct key_restriction *wanted)
 {
     const enum err e = apply(store, m, wanted);
     if (e != ERR_OK) {

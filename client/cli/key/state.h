@@ -13,11 +13,12 @@ struct key_restriction {
 };
 /* Parses --state, --key-version and --deletion. */
 enum err key_restriction_parse(struct cli *s, struct key_restriction *out) MUST_USE;
-/* Changes the matched key. If the match names one version, the state is that version's. */
+/* Changes the matched key. If the match names one version, the state is that version's. If there is
+ * no protection to lift, wanted->protection becomes UNCHANGED. */
 enum err key_restriction_apply(struct cli *s,
                                const struct record_store *store,
                                const struct key_match *m,
-                               struct key_restriction wanted) MUST_USE;
+                               struct key_restriction *wanted) MUST_USE;
 /* For a preview of a destruction. ERR_KEY_PROTECTED if the core would refuse it. */
 enum err key_restriction_may_destroy(struct cli *s,
                                      const struct record_store *store,

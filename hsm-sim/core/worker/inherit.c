@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Passes a named key's guards to a new version or HMAC secret, whichever client generated it: the
  * sealed state, the module binding, and an approval rule that names an earlier version by its
- * object id. */
+ * object id. The record of an adopted key inherits that key's sealed state. */
 #include <string.h>
 
 #include "hsm-sim/core/worker/approval.h"
@@ -17,7 +17,9 @@ struct inheritance {
     struct buf record; /* the value of the named key's state record */
     struct key_state state;
     struct restriction restriction; /* the record's */
+    bool is_record;                 /* the heir is the next revision of the record */
     enum key_part part;
+    uint32_t version, source_version;
     char label[KEY_LABEL_SIZE];
     uint8_t source_id[ID_SIZE];
     struct buf source; /* the source key's attributes; empty if it was destroyed */
@@ -37,8 +39,25 @@ static bool is_part(const struct key_state *k,
     return key_part_id(k, version, part, expected) && id_equal(expected, id);
 }
 
+/* A record inherits when it is first rewritten, which completes the adoption. Until then it must
+ * stay unprotected, so that a refused adoption can be withdrawn. */
+static enum err find_adopted(struct inheritance *x, const struct key_use *record)
+{
+    struct bytes value;
+    struct key_state k;
+    if (stored_record_value(record->opened.header.object_id, record->info->material, &value) !=
+            ERR_OK ||
+        key_state_decode(value, &k) != ERR_OK || k.latest != 1 || !key_state_is_usable(&k) ||
+        bytes_all_zero(bytes_of(k.adopted, ID_SIZE))) {
+        return ERR_NOTFOUND;
+    }
+    x->is_record = true;
+    memcpy(x->source_id, k.adopted, ID_SIZE);
+    return ERR_OK;
+}
+
 /* Finds the source: a key inherits from its predecessor, and an HMAC secret from its key.
- * ERR_NOTFOUND if the object is not the named key's next version or HMAC secret. */
+ * ERR_NOTFOUND if the object is not the named key's record, next version or HMAC secret. */
 static enum err find_source(struct inheritance *x, const uint8_t id[ID_SIZE])
 {
     KEY_USE_SCOPED use = { 0 };
@@ -52,6 +71,9 @@ static enum err find_source(struct inheritance *x, const uint8_t id[ID_SIZE])
         name.name.size > STORED_NAME_MAX) {
         return ERR_NOTFOUND;
     }
+    if (id_equal(id, record_id)) {
+        return find_adopted(x, &use);
+    }
     TRY(stored_record_value(record_id, use.info->material, &value));
     TRY(buf_append(&x->record, value, STORED_VALUE_MAX));
     TRY(key_state_decode(buf_bytes(&x->record), &x->state));
@@ -61,17 +83,19 @@ static enum err find_source(struct inheritance *x, const uint8_t id[ID_SIZE])
         x->part++;
     }
     const bool is_key = x->part != KEY_PART_HMAC;
-    uint32_t version = 1;
-    if (is_key || (x->state.flags & KEY_LACKS_HMAC) == 0) {
-        version = x->state.latest + 1;
+    uint32_t version = x->state.latest + 1;
+    if ((x->state.flags & KEY_LACKS_HMAC) != 0 && is_part(&x->state, 1, KEY_PART_HMAC, id)) {
+        version = 1;
     }
     if (x->state.latest == 0 || (!is_key && !is_part(&x->state, version, KEY_PART_HMAC, id))) {
         return ERR_NOTFOUND;
     }
+    x->version = version;
     memcpy(text, name.name.data, name.name.size);
     key_part_label(text, version, x->part, x->label);
-    REQUIRE(key_part_id(&x->state, is_key ? version - 1 : version, KEY_PART_KEY, x->source_id),
-            ERR_NOTFOUND);
+    /* In a first rotation, the record may have no state yet, and version 2 may be only staged. */
+    x->source_version = is_key || x->state.latest == 1 ? x->state.latest : version;
+    REQUIRE(key_part_id(&x->state, x->source_version, KEY_PART_KEY, x->source_id), ERR_NOTFOUND);
     return ERR_OK;
 }
 
@@ -147,19 +171,21 @@ static enum err reseal(const struct inheritance *x, struct answer *a)
     size_t size = 0;
     TRY(key_use_open(&use, x->w, x->r->handle, x->r->section[CORE_IN(KEY_INHERIT, blob)],
                      SEAL_A | SEAL_K));
-    if (use.opened.header.kind == BLOB_SESSION || use.opened.header.generation != 1 ||
-        use.info->class < SEAL_CLASS_PUBLIC ||
+    const bool fits = x->is_record ? stored_kind_of(use.opened.header.object_id, use.opened.a,
+                                                    NULL) == STORED_KEY_STATE
+                                   : use.info->class >= SEAL_CLASS_PUBLIC;
+    if (use.opened.header.kind == BLOB_SESSION || use.opened.header.generation != 1 || !fits ||
         is_public != (use.info->class == SEAL_CLASS_PUBLIC)) {
         return ERR_REFUSED;
     }
     TRY(buf_append(&attributes, use.opened.a, LIMIT_BLOB));
     struct restriction state = restriction_of(buf_bytes(&x->source));
-    if (x->part != KEY_PART_HMAC || x->source.size == 0) {
+    if (x->source_version != x->version || x->source.size == 0) {
         state = restriction_of_key(x->restriction, state);
     }
     state = restriction_merge(restriction_of(use.opened.a), state);
     TRY(object_restrict(state, &attributes, &use.opened.info));
-    if (!is_public) {
+    if (!is_public && !x->is_record) {
         TRY(inherit_guards(x, &use, &attributes));
     }
     if (bytes_equal(buf_bytes(&attributes), use.opened.a)) {

@@ -22,7 +22,7 @@ const DELETIONS = { protect: "Protected in every protocol", deny: "Denied, excep
 /** @param {Json} key @returns {keyof typeof DELETIONS} */
 function deletionOf(key) {
   if (key.protected) return "protect";
-  return key.deletion_allowed ? "allow" : "deny";
+  return key.deletion_allowed === false ? "deny" : "allow";
 }
 
 /** @param {number} seconds */
