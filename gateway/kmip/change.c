@@ -29,7 +29,18 @@ static enum err change(struct kmip_call *c, kmip_edit *edit)
 struct renaming {
     struct kmip_call *call;
     kmip_edit *edit;
+    struct kmip_attribute name;
 };
+
+/* With single writes, a destruction can miss the claim of the new name. */
+static void release_if_destroyed(const struct renaming *r, struct kmip_object *before)
+{
+    char name[RINGKEEP_NAME_MAX + 1];
+    if (!kmip_is_staging(r->call) && kmip_unique_name(&r->name, name)) {
+        kmip_attribute_put(&before->list, &r->name);
+        kmip_release(r->call, before, bytes_of(NULL, 0)); /* keeps the names of a live object */
+    }
+}
 
 static enum err change_name(void *arg)
 {
@@ -40,7 +51,11 @@ static enum err change_name(void *arg)
     TRY(load_own(c, &o));
     bytes_copy(before.id, bytes_of(o.id, ID_SIZE));
     TRY(buf_append(&before.list.buf, buf_bytes(&o.list.buf), LIMIT_KMIP_RESPONSE));
-    TRY(kmip_update(c, &o, r->edit));
+    const enum err e = kmip_update(c, &o, r->edit);
+    if (e == ERR_OK || err_class_of(e) == ERR_CLASS_CALLER) {
+        release_if_destroyed(r, &before);
+    }
+    TRY(e);
     kmip_release(c, &before, buf_bytes(&o.list.buf));
     if (o.class == CKO_SECRET_KEY && kmip_native(&o, CKA_LABEL).size == 0 &&
         kmip_unreadable_check_rules(c, &o) == ERR_OK) {
@@ -51,8 +66,8 @@ static enum err change_name(void *arg)
 
 static enum err change_attribute(struct kmip_call *c, struct ttlv given, kmip_edit *edit)
 {
-    struct renaming r = { c, edit };
-    if (kmip_attribute_of(given).kind != ATTR_NAME) {
+    struct renaming r = { c, edit, kmip_attribute_of(given) };
+    if (r.name.kind != ATTR_NAME) {
         return change(c, edit);
     }
     return kmip_transact(c, (struct transaction){ .build = change_name, .arg = &r });

@@ -16,7 +16,10 @@ t "blobs and backups are possible" prepare_restores
 every_change single demo
 changes single demo abandon:deleted:undelete
 changes single blobs kill:extracted:insert pair:extracted:insert:insert pair:saved:undelete:restore
-changes single demo pair:kmip-nothing:'*':kmip-create pair:kmip:kmip-{rename,destroy}:kmip-rename
+changes single demo pair:kmip-nothing:'*':kmip-create pair:kmip:kmip-{rename,destroy}:kmip-rename pair:kmip:kmip-rename:kmip-destroy
+t "an ordinary key is created" as_user key create demo --type aes:256 --label plain
+t "it cannot be protected yet" refused_text 1 'version|upgrade' as_user key config demo plain --deletion protect
+t "it is still ordinary, and so can be destroyed" as_user key destroy demo plain
 refused_imports
 t "the version is still 8" version_is "8 yes"
 e2e_finish
