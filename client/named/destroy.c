@@ -32,7 +32,8 @@ static enum err check_allowed(struct bytes name, struct bytes value)
         return e;
     }
     client_text_set("key '%.*s' is protected from deletion, so nothing was destroyed; first run "
-                    "'ringkeep key config' with --deletion allow",
+                    "'ringkeep key config' with --deletion allow (only --deletion protect also "
+                    "binds PKCS#11 programs)",
                     (int)name.size, (const char *)name.data);
     return ERR_PROHIBITED;
 }

@@ -284,6 +284,11 @@ static void put_lines(const struct app *app, FILE *out)
     if (app->key == NULL) {
         (void)fprintf(out, "# KEY stands for a key's label; --key LABEL %s.\n",
                       command_is(app->s->command, "app add") ? "creates one" : "fills it in");
+    } else if (command_is(app->s->command, "app add")) {
+        expand(app, directory,
+               "# The officer can keep every program from destroying the key:\n"
+               "#   ringkeep key config @R @K --deletion protect --role krco\n",
+               out);
     }
     const char *text = text_of(&app->s->options);
     if (app->s->options.keyring != NULL && adapter()->limit != NULL && strstr(text, "@P") != NULL) {
