@@ -503,6 +503,9 @@ static void change(struct buf *o, struct sample *s, unsigned destroyed)
 }
 ENTRY(change_undone, RECOVERED(change(o, s, 13)))
 ENTRY(change_applied, RECOVERED(change(o, s, 12)))
+ENTRY(copied_key, RECOVERED(sample_objects_create(o, s, 59, 14, 1)))
+ENTRY(destroyer_recorded,
+      RECOVERED(EDIT(sample_with_destroyer, sample_object_destroy(o, s, 59, 14))))
 
 static void (*const more[])(struct buf *, struct sample *) = {
     keyring,
@@ -648,6 +651,8 @@ static void (*const more[])(struct buf *, struct sample *) = {
     role_inherited,
     change_undone,
     change_applied,
+    copied_key,
+    destroyer_recorded,
 };
 #define MORE (sizeof(more) / sizeof(more[0]))
 
