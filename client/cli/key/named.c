@@ -265,7 +265,8 @@ enum err cli_key_config(struct cli *s)
         const bool only_protection = m.named->revision == 0 && !denies &&
                                      fields == RINGKEEP_SET_DELETION_ALLOWED &&
                                      wanted.protection != RINGKEEP_PROTECTION_UNCHANGED;
-        TRY(configure(s, &store, only_protection ? 0 : fields, &set, &m));
+        const unsigned settings = only_protection ? 0 : fields;
+        TRY(configure(s, &store, settings, &set, &m));
     }
     return key_show_configured(s, &store, &m);
 }
