@@ -18,7 +18,10 @@ three_versions() { # KEYRING KEY [ARGUMENT...]: writes KEY.1 to KEY.3
     as_user key create "$@" && seal "$1" "$2" "$2.1" && rotate_and_seal "$1" "$2" "$2.2" && rotate_and_seal "$1" "$2" "$2.3"
 }
 conflict_copy() { as_user key list "$1" | grep -oE "$2\.conflict-[0-9a-f]{8}" | sort -u; }
-snapshot() { as_user --json key show "$1" "$2" && objects_of "$1"; }
+snapshot() { # leaves out the last use, because a comparison of two keys uses both
+    local shown
+    shown=$(as_user --json key show "$1" "$2") && jq -c 'del(.use_state, .last_used, .last_client)' <<<"$shown" && objects_of "$1"
+}
 unchanged_by() { # KEYRING KEY COMMAND...
     local before
     before=$(snapshot "$1" "$2") && "${@:3}" && is "$(snapshot "$1" "$2")" "$before"
