@@ -25,7 +25,8 @@ t "it creates a key" encrypts 200 kept
 t "it creates a key to destroy" says caller 200 status transit/keys/gone '{"type":"ecdsa-p256"}'
 t "that key may be deleted" says caller 200 status transit/keys/gone/config '{"deletion_allowed":true}'
 signs() { says caller "$1" status transit/sign/gone '{"input":"YQ=="}'; }
-destroyed() { signs 200 && grouped key destroy demo-ha gone && signs 400; }
+# The keyring is not strict, so a follower may use the key until it has applied the destruction.
+destroyed() { signs 200 && grouped key destroy demo-ha gone && digests_agree && signs 400; }
 t "a cached key that another process destroys is missing" destroyed
 
 daemons() { local m; for m in $(members); do daemon_pid "$m"; done; }
