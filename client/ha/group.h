@@ -176,6 +176,10 @@ bool ha_is_record(const struct ringkeep_object *o);
 enum ha_kind ha_kind_of(const struct ha_group *g,
                         const struct ringkeep_object *o,
                         uint8_t id[ID_SIZE]);
+void ha_tombstone_id(const struct ha_group *g, const uint8_t *object_id, uint8_t out[ID_SIZE]);
+/* Makes the member's transaction conflict with a new tombstone for an object that it stores. The
+ * first member's commit shows the object, so another caller can destroy it before this one's. */
+enum err ha_tombstone_guard(const struct ha_member *at, const uint8_t *object_id) MUST_USE;
 enum err ha_tombstone_put(const struct ha_group *g,
                           const struct ha_member *at,
                           const uint8_t *object_id) MUST_USE;

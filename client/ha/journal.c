@@ -6,6 +6,7 @@
 #include "base/crypt/digest.h"
 #include "base/minimum.h"
 #include "client/ha/group.h"
+#include "client/transaction.h"
 #include "client/named/record.h"
 #include "client/search.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -28,6 +29,20 @@ static const char *tombstone_name(const struct ha_group *g,
     (void)hex_from(bytes_of(id, ID_SIZE), out);
     (void)hex_from(bytes_of(mac, ID_SIZE), out + HEX_ID);
     return out;
+}
+
+void ha_tombstone_id(const struct ha_group *g, const uint8_t *object_id, uint8_t out[ID_SIZE])
+{
+    char name[2 * HEX_ID + 1];
+    stored_record_id(bytes_of_text(HA_TOMBSTONES),
+                     bytes_of_text(tombstone_name(g, object_id, name)), out);
+}
+
+enum err ha_tombstone_guard(const struct ha_member *at, const uint8_t *object_id)
+{
+    uint8_t id[ID_SIZE];
+    ha_tombstone_id(at->group, object_id, id);
+    return transaction_claim(&(struct record_store){ at->client, at->id }, id, NULL);
 }
 
 bool ha_is_record(const struct ringkeep_object *o)

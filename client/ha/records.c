@@ -307,6 +307,9 @@ static enum err generate(struct access *a)
         /* A late commit must not bring a version to a member that has since destroyed the key. */
         enum err cloned =
             transaction_claim(&(struct record_store){ m->client, m->id }, a->id, NULL);
+        if (cloned == ERR_OK && a->record.revision == 0) { /* the record would be absent again */
+            cloned = ha_tombstone_guard(m, keys->object_id);
+        }
         if (cloned == ERR_OK) {
             cloned = (enum err)ringkeep_clone(&from, &to, keys, key_count, NULL, NULL);
         }

@@ -72,6 +72,19 @@ static enum err withdraw_tombstones(struct ha_group *g, const struct undeletion 
     return ERR_OK;
 }
 
+/* Once the first keyring has the key, another caller can destroy it. It must then stay deleted. */
+static enum err require_no_tombstones(const struct ha_group *g, struct undeletion *u)
+{
+    uint8_t id[ID_SIZE];
+    DELETED_EACH (&u->set, item) {
+        if (deleted_of(&u->set, item)->selected && item->part != KEY_PART_HMAC) {
+            ha_tombstone_id(g, item->id, id);
+            TRY(buf_append(&u->absent, bytes_of(id, ID_SIZE), u->set.v.count * ID_SIZE));
+        }
+    }
+    return ERR_OK;
+}
+
 static size_t count_selected(const struct undeletion *u)
 {
     size_t count = 0;
@@ -91,6 +104,11 @@ static enum err fill_others(const struct ha_undeletion *x)
     uint8_t id[ID_SIZE];
     deleted_shown_id(x->first->head, id);
     TRY(ha_synchronize(x->group, &report));
+    if (ha_fetch(&x->group->member[x->first - x->at], id, &attributes) == ERR_NOTFOUND) {
+        client_text_set("the key came back, but another caller has destroyed it again: repeat the "
+                        "command if you still need it");
+        return ERR_CONFLICT;
+    }
     HA_EACH (x->group, m) {
         if (ha_fetch(m, id, &attributes) != ERR_OK) {
             client_text_set("the key is back, but not in %s: run 'ringkeep hagroup synchronize'",
@@ -113,8 +131,15 @@ enum err ha_undeletion_run(struct ha_undeletion *x)
         TRY(withdraw_tombstones(x->group, &x->at[i]));
     }
     for (unsigned i = 0; i < x->count; i++) {
-        TRY(result_at(x, i, undeletion_run(&x->at[i])));
-        everywhere = everywhere && x->at[i].head != NULL &&
+        const bool follows = returns_to_group && x->first != NULL && &x->at[i] > x->first;
+        if (follows) {
+            TRY(require_no_tombstones(x->group, &x->at[i]));
+        }
+        const enum err e = undeletion_run(&x->at[i]);
+        if (e != ERR_CONFLICT || !follows || x->at[i].is_piecemeal) {
+            TRY(result_at(x, i, e));
+        }
+        everywhere = everywhere && e == ERR_OK && x->at[i].head != NULL &&
                      count_selected(&x->at[i]) == count_selected(x->at);
     }
     if (returns_to_group && !everywhere) {

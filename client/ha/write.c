@@ -85,6 +85,9 @@ static enum err repeat_at(struct write *w, struct ha_member *m)
     for (; n < w->made.count && (w->call.token || w->made.blob[n].size > 0); n++) {
         const struct ringkeep_object *o = &w->made.object[n];
         keys[n] = (struct ringkeep_key){ o->object_id, o->blob, o->blob_size, NULL };
+        if (w->call.token) {
+            TRY(ha_tombstone_guard(m, o->object_id));
+        }
     }
     ringkeep_object_cb keep = w->call.token ? NULL : ha_objects_keep;
     TRY((enum err)ringkeep_clone(&from, &to, keys, n, keep, &copies));

@@ -16,6 +16,7 @@ void undeletion_drop(struct undeletion *u)
     client_grant_end(&u->grant);
     deleted_set_drop(&u->set);
     buf_drop(&u->state);
+    buf_drop(&u->absent);
 }
 
 /* -- selecting -- */

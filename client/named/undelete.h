@@ -14,6 +14,7 @@ struct undeletion {
     struct bytes names; /* a template with that label, and perhaps a new CKA_ID */
     void (*warn)(void *arg, const char *text);
     void *arg;
+    struct buf absent; /* ids; the transaction conflicts if one of these objects exists */
     /* Results. */
     struct deleted_set set;
     const struct inventory_item *head; /* NULL if nothing is selected */

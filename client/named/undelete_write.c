@@ -139,6 +139,9 @@ static enum err return_item(struct undeletion *u, const struct inventory_item *i
 static enum err build(void *arg)
 {
     struct undeletion *u = arg;
+    for (size_t at = 0; at < u->absent.size && !u->is_piecemeal; at += ID_SIZE) {
+        TRY(transaction_require(&u->store, u->absent.data + at, false));
+    }
     if (u->first_version != 0) {
         TRY(readmit_versions(u));
     }
