@@ -3,6 +3,7 @@
 #include "client/ha/sync.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "client/named/destroy.h"
 #include "client/named/revocation.h"
@@ -254,10 +255,7 @@ static bool awaits_destruction(const struct ha_difference *r)
 static enum err apply_tombstones(struct ha_sync *s, bool key_records)
 {
     for (size_t i = 0; i < ha_row_count(&s->found); i++) {
-        struct ha_difference *r = &ha_rows(&s->found)[i];
-        if (awaits_destruction(r) && r->kind == STORED_KMIP_STATE && !key_records) {
-            TRY(keep_revocation(s, r));
-        }
+        const struct ha_difference *r = &ha_rows(&s->found)[i];
         if (awaits_destruction(r) && (r->kind == STORED_KEY_STATE) == key_records) {
             TRY(apply_tombstone(s, r));
         }
@@ -271,15 +269,19 @@ struct key_destruction {
     struct record_store store;
     const struct inventory *parts;
     unsigned count;
+    const struct inventory_item *first, *end; /* for destroy_heads */
 };
+
+static bool awaits_destruction_at(const struct ha_difference *r, const struct ha_member *m)
+{
+    return r != NULL && awaits_destruction(r) && (r->avoid & m->bit) != 0;
+}
 
 static enum err destroy_part(void *arg, const struct inventory_item *item)
 {
     struct key_destruction *d = arg;
     const struct ha_difference *r = ha_baseline_find(&d->sync->found, item->id);
-    REQUIRE(r != NULL && awaits_destruction(r) && (r->avoid & d->member->bit) != 0 &&
-                !stored_is_record(r->kind),
-            ERR_REFUSED);
+    REQUIRE(awaits_destruction_at(r, d->member) && !stored_is_record(r->kind), ERR_REFUSED);
     TRY(destroy_copy(d->sync, d->member, r));
     d->count++;
     return ERR_OK;
@@ -302,7 +304,9 @@ static enum err destroy_named(struct ha_sync *s,
 {
     INVENTORY_SCOPED parts = { 0 };
     BUF_SCOPED attributes = { 0 };
-    struct key_destruction d = { s, m, { m->client, m->id }, &parts, 0 };
+    struct key_destruction d = {
+        .sync = s, .member = m, .store = { m->client, m->id }, .parts = &parts
+    };
     char name[RINGKEEP_NAME_MAX + 1];
     struct ringkeep_object o;
     TRY(record_find(&d.store, record_id, 0, &attributes, &o));
@@ -318,17 +322,126 @@ static enum err destroy_named(struct ha_sync *s,
     return ERR_OK;
 }
 
+/* Retires at m the versions that another member has trimmed. ha_sync_keys merges the rest. */
+static enum err retire_trimmed(struct ha_sync *s, const struct ha_member *m, const char *name)
+{
+    BUF_SCOPED stored = { 0 };
+    BUF_SCOPED value = { 0 };
+    struct ringkeep_record record = { RECORD_SPACE_KEYS, name, 0 }, other = record;
+    struct key_state own, k;
+    TRY(ha_record_read(m, &record, 0, &stored));
+    TRY(key_state_decode(buf_bytes(&stored), &own));
+    const uint32_t before = own.min_available;
+    HA_EACH_OF (s->group, s->present & ~m->bit, source) {
+        TRY(ha_record_read(source, &other, 0, &value));
+        if (key_state_decode(buf_bytes(&value), &k) == ERR_OK &&
+            id_equal(k.instance, own.instance) && k.configured > own.configured) {
+            own.min_available = MAX(own.min_available, k.min_available);
+        }
+    }
+    if (own.min_available == before || key_state_problem(&own) != NULL) {
+        return ERR_OK;
+    }
+    buf_clear(&value);
+    TRY(key_state_encode(&own, &value));
+    return (enum err)ringkeep_record_put(m->client, m->id, &record, value.data, value.size);
+}
+
+/* Destroys those of a key's objects that have a tombstone. For a named key, that is a trim. */
+static enum err destroy_head(struct key_destruction *d, const struct inventory_item *head)
+{
+    const unsigned before = d->count;
+    for (const struct inventory_item *item = head; item != NULL; item = item->next) {
+        const struct ha_difference *r = ha_baseline_find(&d->sync->found, item->id);
+        if (!awaits_destruction_at(r, d->member) || !named_is_selected(item)) {
+            continue;
+        }
+        REQUIRE((item->tag & NAMED_GUARDED) == 0, ERR_KEY_GUARDED);
+        const enum err e = destroy_copy(d->sync, d->member, r);
+        if (e != ERR_NOTFOUND) {
+            TRY(e);
+            d->count++;
+        }
+    }
+    if (head->kind == STORED_KEY_STATE && d->count > before) {
+        return retire_trimmed(d->sync, d->member, head->name);
+    }
+    return ERR_OK;
+}
+
+static enum err destroy_heads(void *arg)
+{
+    struct key_destruction *d = arg;
+    d->count = 0;
+    REQUIRE(transaction_is_staging(&d->store), ERR_RELEASE);
+    for (const struct inventory_item *item = d->first; item < d->end; item++) {
+        if (item->head == item) {
+            TRY(destroy_head(d, item));
+        }
+    }
+    return ERR_OK;
+}
+
+static enum err destroy_range(struct key_destruction *d, size_t first, size_t count)
+{
+    d->first = d->parts->item + first;
+    d->end = d->first + count;
+    TRY(transaction_run(&(struct transaction){ .store = d->store,
+                                               .build = destroy_heads,
+                                               .arg = d,
+                                               .divisible = true,
+                                               .objects = count }));
+    d->sync->report->destroyed += d->count;
+    return ERR_OK;
+}
+
+/* Applies m's other missed destructions in one transaction, or else in one for each key. */
+static enum err destroy_others(struct ha_sync *s, struct ha_member *m)
+{
+    INVENTORY_SCOPED parts = { 0 };
+    BUF_SCOPED ids = { 0 };
+    struct key_destruction d = {
+        .sync = s, .member = m, .store = { m->client, m->id }, .parts = &parts
+    };
+    bool any = false;
+    for (size_t i = 0; i < ha_row_count(&s->found); i++) {
+        const struct ha_difference *r = &ha_rows(&s->found)[i];
+        const bool destroyed = awaits_destruction_at(r, m) && !stored_is_record(r->kind);
+        if (destroyed ||
+            (r->kind == STORED_KEY_STATE && (r->flags & HA_STORED_FLAGS) == HA_DIFFERS)) {
+            TRY(buf_append(&ids, bytes_of(r->id, ID_SIZE), ha_row_count(&s->found) * ID_SIZE));
+        }
+        any = any || destroyed;
+    }
+    REQUIRE(any, ERR_NOTFOUND);
+    TRY(named_gather_objects(&d.store, buf_bytes(&ids), &parts));
+    enum err e = destroy_range(&d, 0, parts.count);
+    const bool divides = e != ERR_OK && e != ERR_RELEASE;
+    for (size_t i = 0; divides && i < parts.count && !ha_failed(s->group, m, e); i++) {
+        if (parts.item[i].head == &parts.item[i] && parts.item[i].next != NULL) {
+            e = destroy_range(&d, i, 1);
+        }
+    }
+    return e;
+}
+
 /* What cannot go in one transaction goes object by object, which also reports any refusal. There
  * the records of named keys come last, because they hold the deletion protection. */
 static enum err destroy_copies(struct ha_sync *s)
 {
     for (size_t i = 0; i < ha_row_count(&s->found); i++) {
-        const struct ha_difference *r = &ha_rows(&s->found)[i];
+        struct ha_difference *r = &ha_rows(&s->found)[i];
+        if (awaits_destruction(r) && r->kind == STORED_KMIP_STATE) {
+            TRY(keep_revocation(s, r));
+        }
         if (awaits_destruction(r) && r->kind == STORED_KEY_STATE) {
             HA_EACH_OF (s->group, s->present & r->avoid, m) {
                 (void)destroy_named(s, m, r->id);
             }
         }
+    }
+    HA_EACH_OF (s->group, s->present, m) {
+        (void)destroy_others(s, m);
     }
     TRY(apply_tombstones(s, false));
     return apply_tombstones(s, true);

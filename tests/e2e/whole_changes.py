@@ -6,6 +6,7 @@ MODE is `whole`, `group`, or `single` where the writes take effect one by one. A
   count:START:COMMAND        the command takes at most two log entries
   kill:START:COMMAND         kills the command before each of its writes
   abandon:START:COMMAND      kills the command, and destroys the unfinished key by its object ids
+  missed:START:COMMAND       the second keyring misses the command; kills the synchronization before each write
   pair:START:COMMAND:RIVAL   runs the rival before each write of the command, and then both at once
 """
 import base64
@@ -332,6 +333,33 @@ def check_kill(start, command):
     return f"is killed before each write ({kills} of {writes})"
 
 
+def check_missed(start, command):
+    trial = Trial(start)
+    writes = must(command, trial.name)
+    old, new = trial.old, trial.settled()
+    trial = Trial(start)
+    run = Command(command, trial.name, writes)
+    assert run.pauses()
+    run.target.kill()
+    found = trial.look()
+    assert found == [new, old], f"the command leaves {found}"
+    n = 0
+    while found == [new, old]:
+        n += 1
+        run = Command("hagroup synchronize R", trial.name, n)
+        paused = run.pauses()
+        run.target.kill()
+        found = trial.look()
+        assert found == [new, new] or (paused and found == [new, old]), f"write {n} leaves {found}"
+    if command == "trim":
+        lower = subprocess.run([f"{BUILD}/ringkeep", "--config", f"second/{OWN}", "--pin-file", PIN, "key", "config", "demo",
+                                trial.name, "--min-decryption", "1"], capture_output=True, text=True, check=False)
+        assert "a trim keeps" in lower.stderr, f"the record lacks the trim: {lower}"
+    trial.synchronize()
+    assert trial.settled() == new and trial.seen <= {old[0], new[0]}, f"the application saw {trial.seen}"
+    return f"reaches the keyring that missed it whole ({n} kills)"
+
+
 def check_pair(start, command, rival):
     """The result must be that of one command after the other, or of one alone if the other reports a failure."""
     allowed, states, writes = set(), set(), 0
@@ -399,11 +427,12 @@ def cases():
 
 
 def main():
+    checks = {"count": check_count, "kill": check_kill, "missed": check_missed, "pair": check_pair, "abandon": check_abandon}
     failed = False
     write_inputs()
     for kind, start, commands in cases():
         try:
-            text = {"count": check_count, "kill": check_kill, "pair": check_pair, "abandon": check_abandon}[kind](start, *commands)
+            text = checks[kind](start, *commands)
             print(f"ok {MODE}, from '{start}': {commands[0]} {text}", flush=True)
         except AssertionError as error:
             print(f"{str(error)[:3000]}\nnot ok {MODE}, from '{start}': {kind} {' '.join(commands)}", flush=True)

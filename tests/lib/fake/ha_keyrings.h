@@ -14,6 +14,7 @@
 #define record_read_value fake_read_value
 #define ringkeep_masking_status(...) fake_masking_status(__VA_ARGS__)
 #define client_clone_planned fake_clone
+#define transaction_is_staging fake_is_staging
 #define transaction_run fake_transaction_run
 #define ringkeep_destroy fake_destroy
 #define ringkeep_list fake_list
@@ -38,6 +39,7 @@
 #include "client/ha/sync_fill.c"
 #include "client/ha/sync_keys.c"
 #include "client/ha/verdict.c"
+#include "client/named/gather.c"
 /* NOLINTEND(bugprone-suspicious-include) */
 
 #include <assert.h>
@@ -261,6 +263,12 @@ int fake_set_attributes(struct ringkeep_client *c,
         TRY(template_put(&o->attributes, entry.type, entry.value));
     }
     return ERR_OK;
+}
+
+bool fake_is_staging(const struct record_store *s)
+{
+    (void)s;
+    return false;
 }
 
 enum err fake_transaction_run(const struct transaction *t)
