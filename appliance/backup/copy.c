@@ -106,12 +106,35 @@ static enum err copy_current(struct restore *x)
     return restore_ask(x, q, on_resealed);
 }
 
+/* The record of a named key that is gone gets the last state of its versions. */
+static void on_key_record(void *arg, enum err e, const struct core_reply *reply)
+{
+    struct restore *x = arg;
+    struct key_state k;
+    if (e == ERR_OK &&
+        key_state_decode(reply->section[CORE_OUT(RESTORE_INSPECT, value)], &k) == ERR_OK) {
+        const uint32_t use = use_tombstone_of_key(&k, restore_has_tombstone, x);
+        x->reseal.restriction = use_tombstone_state(use, clock_wall_s(x->b->a->clock));
+    }
+    if (e == ERR_OK) {
+        e = copy_current(x);
+    }
+    if (e != ERR_OK) {
+        restore_object_failed(x, e);
+    }
+}
+
 /* Copies an object that was deleted or replaced since the backup, unless it is a revoked
  * credential. */
 static enum err copy_unless_revoked(struct restore *x, struct bytes attributes)
 {
     ROW_SCOPED Ringkeep__ObjectRow *live = NULL;
-    const enum destroys kind = destroys_of(stored_kind_of(x->reseal.id, attributes, NULL));
+    const enum stored_kind stored = stored_kind_of(x->reseal.id, attributes, NULL);
+    const enum destroys kind = destroys_of(stored);
+    if (stored == STORED_KEY_STATE) {
+        return restore_ask(x, (struct core_request){ .command = CORE_RESTORE_INSPECT },
+                           on_key_record);
+    }
     TRY(restore_find_live(x, x->reseal.id, &live));
     const bool deleted = live == NULL || restore_is_destroyed(x, x->reseal.id);
     if (kind != DESTROYS_LOGIN && (kind != DESTROYS_CREDENTIAL || !deleted)) {

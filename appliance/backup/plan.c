@@ -232,7 +232,8 @@ void restore_plan_report(const struct restore_plan *p,
         if (s->action == COPY_REPORT) {
             report_step(s->problem ? problems : notes, s);
         } else if (copy_step_stays_disabled(s)) {
-            restore_report_add(notes, "key '%.255s' stays %s", s->item->name,
+            restore_report_add(notes, "key '%.255s%s' stays %s", s->item->name,
+                               s->item->version == 1 ? "@1" : "",
                                restriction_use_name(s->restriction.flags));
         } else if (s->revocation != REVOKED_NEVER && !copy_step_is_refused(s)) {
             report_revoked(notes, s, s->revocation);

@@ -81,16 +81,24 @@ static enum err add_stored(struct uses_op *op, const uint8_t object_id[ID_SIZE],
     return ERR_OK;
 }
 
-static void list_recent(struct uses_op *op, const Ringkeep__Uses *m)
+/* A restored key has its old id and a new handle, so the uses of a destroyed one are left out. */
+static enum err list_recent(struct uses_op *op, const Ringkeep__Uses *m)
 {
     const struct uses_filter filter = { op->r->session.keyring_id, !m->last_uses };
     unsigned from = m->after;
     const unsigned count = uses_copy(op->r->a->uses, filter, op->use, ROWS, &from);
     for (unsigned i = 0; i < count; i++) {
-        add_recent(op, &op->use[i]);
+        const struct rows_key key =
+            rows_key_number(bytes_of(filter.keyring_id, ID_SIZE), op->use[i].handle);
+        const enum err e = rows_exist(op->r->view, STORE_HANDLES, rows_key_bytes(&key));
+        REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
+        if (e == ERR_OK) {
+            add_recent(op, &op->use[i]);
+        }
     }
     op->reply.has_after = from != 0;
     op->reply.after = from;
+    return ERR_OK;
 }
 
 static enum err list_stored(struct uses_op *op, uint64_t after)
@@ -176,8 +184,7 @@ static enum err list(struct uses_op *op, const Ringkeep__Uses *m)
     if (m->has_stored_after) {
         return list_stored(op, m->stored_after);
     }
-    list_recent(op, m);
-    return ERR_OK;
+    return list_recent(op, m);
 }
 
 void op_uses(struct request *r)

@@ -37,9 +37,10 @@ static void report(struct named_copy *x, const struct copy_plan *p)
             named_report_step(x, s);
         } else if (copy_step_stays_disabled(s)) {
             named_report(x, false,
-                         "key '%.255s' was %s in the target, and stays so; see --state of "
+                         "key '%.255s%s' was %s in the target, and stays so; see --state of "
                          "'ringkeep key config'",
-                         s->item->name, restriction_use_name(s->restriction.flags));
+                         s->item->name, s->item->version == 1 ? "@1" : "",
+                         restriction_use_name(s->restriction.flags));
         }
     }
 }

@@ -268,6 +268,36 @@ static enum err check_certificate(const struct undeletion *u, const char *name)
     return ERR_EXISTS;
 }
 
+/* A restore, an insertion or a clone has brought the deleted key back. */
+static enum err refuse_returned(const struct key_state *live, const struct key_state *deleted)
+{
+    if (live->latest < deleted->latest) {
+        client_text_set("this key is already back, so nothing was undeleted; it lacks the versions "
+                        "after %u: restore them from a later backup before it rotates",
+                        live->latest);
+    } else {
+        client_text_set(
+            "this key is already back, so nothing was undeleted: see 'ringkeep key show'");
+    }
+    return ERR_EXISTS;
+}
+
+/* Under a second name the key would share its versions, and destroying either would take both. */
+static enum err check_former_name(const struct undeletion *u, const struct key_state *deleted)
+{
+    BUF_SCOPED value = { 0 };
+    struct ringkeep_record record = { RECORD_SPACE_KEYS, u->head->name, 0 };
+    struct key_state live;
+    const enum err e = (enum err)ringkeep_record_get(u->store.client, u->store.keyring_id, &record,
+                                                     0, (struct ringkeep_data *)&value);
+    REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
+    if (e == ERR_OK && key_state_decode(buf_bytes(&value), &live) == ERR_OK &&
+        key_state_is_usable(&live) && id_equal(live.instance, deleted->instance)) {
+        return refuse_returned(&live, deleted);
+    }
+    return ERR_OK;
+}
+
 /* Sets u->revision if an interrupted undeletion has left this key's marker, or had just replaced
  * that with the finished record. */
 static enum err find_marker(struct undeletion *u, struct key_state deleted)
@@ -281,7 +311,7 @@ static enum err find_marker(struct undeletion *u, struct key_state deleted)
                                                      0, (struct ringkeep_data *)&u->state);
     REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
     if (e != ERR_OK || key_state_decode(buf_bytes(&u->state), &live) != ERR_OK ||
-        !id_equal(live.instance, deleted.instance) || live.latest != deleted.latest) {
+        !id_equal(live.instance, deleted.instance)) {
         return ERR_OK;
     }
     deleted.flags &= ~(unsigned)KEY_DELETING;
@@ -290,8 +320,11 @@ static enum err find_marker(struct undeletion *u, struct key_state deleted)
     for (const struct inventory_item *item = u->head->next; item != NULL; item = item->next) {
         is_finished = is_finished && !deleted_of(&u->set, item)->selected;
     }
-    if (is_finished || (live.flags & (KEY_RETURNING | KEY_DELETING)) == KEY_RETURNING) {
+    const unsigned unfinished = live.flags & (KEY_RETURNING | KEY_DELETING);
+    if (is_finished || (unfinished == KEY_RETURNING && live.latest == deleted.latest)) {
         u->revision = record.revision;
+    } else if (unfinished == 0) {
+        return refuse_returned(&live, &deleted);
     }
     return ERR_OK;
 }
@@ -325,6 +358,7 @@ static enum err check_named(struct undeletion *u)
     (void)key_part_id(&k, 1, KEY_PART_KEY, id);
     TRY(find_marker(u, k));
     if (u->revision == 0) {
+        TRY(check_former_name(u, &k));
         TRY(check_label(u, id));
     }
     const uint32_t first = MAX(k.oldest, k.min_available);

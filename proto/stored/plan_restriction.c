@@ -124,23 +124,56 @@ static uint32_t last_use(const struct copy_plan *p, const struct copy_step *s, b
     return use;
 }
 
+static struct restriction with_last_use(const struct copy_plan *p,
+                                        struct restriction state,
+                                        uint32_t use)
+{
+    struct restriction last = use_tombstone_state(use, p->now_s);
+    last.use_counter = MAX(last.use_counter, state.use_counter);
+    return restriction_tighten(state, last);
+}
+
+/* Whether the step's key returns to a target that has lost it. The restore of a keyring leaves out
+ * disabled versions, so the target may have an outdated record without them. */
+static bool is_lost_key(struct copy_plan *p, const struct copy_step *s, struct key_state *k)
+{
+    uint8_t id[ID_SIZE];
+    if (s->own == NULL) {
+        return key_state_decode(buf_bytes(&s->item->value), k) == ERR_OK;
+    }
+    return key_state_decode(buf_bytes(&s->own->value), k) == ERR_OK &&
+           key_part_id(k, k->latest, KEY_PART_KEY, id) &&
+           is_selected(inventory_find(p->source, id)) && planner_own(p, id) == NULL;
+}
+
+struct restriction planner_record_restriction(struct copy_plan *p, const struct copy_step *s)
+{
+    struct key_state k;
+    const bool source_is_live = p->operation == STORED_SYNCHRONIZE || p->operation == STORED_CLONE;
+    if (source_is_live || p->was_destroyed == NULL || !is_lost_key(p, s, &k)) {
+        return s->item->restriction;
+    }
+    return with_last_use(p, s->item->restriction,
+                         use_tombstone_of_key(&k, p->was_destroyed, p->arg));
+}
+
 /* An object brings its state along. A record that is written keeps that of the one it replaces. */
 static void plan_arrival(struct copy_plan *p, struct copy_step *s, bool has_tombstones)
 {
-    struct restriction written = { 0 };
+    struct restriction written = { 0 }, incoming = s->item->restriction;
     if (s->action == COPY_MERGE && s->item->kind == STORED_KEY_STATE) {
         if (s->own != NULL) {
             written = s->own->restriction;
+        }
+        if (has_tombstones) {
+            incoming = planner_record_restriction(p, s);
         }
     } else if (copy_step_adds_object(s) && is_key_object(s->item)) {
         written = s->item->restriction;
     } else {
         return;
     }
-    s->restriction = within_key(p, s, s->item->restriction);
-    struct restriction last = use_tombstone_state(last_use(p, s, has_tombstones), p->now_s);
-    last.use_counter = MAX(last.use_counter, s->restriction.use_counter);
-    s->restriction = restriction_tighten(s->restriction, last);
+    s->restriction = with_last_use(p, within_key(p, s, incoming), last_use(p, s, has_tombstones));
     s->restricts = restriction_is_behind(written, s->restriction);
 }
 

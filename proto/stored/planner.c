@@ -94,7 +94,7 @@ void planner_add_record(struct copy_plan *p, struct copy_step step, struct bytes
     step.action = COPY_MERGE;
     if (step.own != NULL && bytes_equal(buf_bytes(&step.own->value), value)) {
         if (is_key) {
-            planner_restrict(p, step, step.item->restriction);
+            planner_restrict(p, step, planner_record_restriction(p, &step));
         }
     } else if (planner_ok(p, buf_append(&step.value, value, LIMIT_BLOB))) {
         planner_add(p, step);

@@ -63,6 +63,8 @@ bool planner_adopted_key(struct copy_plan *p,
 /* -- plan_restriction.c -- */
 /* Adds a RESTRICT step if merging this state would change step.own. */
 void planner_restrict(struct copy_plan *p, struct copy_step step, struct restriction state);
+/* The state of an incoming named key's record, tightened if the target lost that key restricted. */
+struct restriction planner_record_restriction(struct copy_plan *p, const struct copy_step *s);
 /* Leaves out the keys whose state the target cannot enforce. */
 void planner_filter_restricted(struct copy_plan *p);
 /* Once all other steps are planned: merges the states of what arrives and what the target has. */

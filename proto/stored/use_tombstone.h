@@ -17,6 +17,11 @@ typedef bool use_tombstone_exists(const void *arg, const uint8_t id[ID_SIZE]);
 uint32_t use_tombstone_find(const uint8_t object_id[ID_SIZE],
                             use_tombstone_exists *exists,
                             const void *arg);
+/* The flag of an entire named key, whose record has no tombstone: the mildest of its versions. */
+struct key_state;
+uint32_t use_tombstone_of_key(const struct key_state *k,
+                              use_tombstone_exists *exists,
+                              const void *arg);
 /* The state with which such a key returns. A tombstone has no counter, so it counts as set now. */
 struct restriction use_tombstone_state(uint32_t use, uint64_t now_s);
 

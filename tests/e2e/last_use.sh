@@ -27,7 +27,7 @@ t "key destroy mentions a recent use" refused_text 0 "was used recently, at 20.*
 t "an undeleted key has its last use" eval 'keys undelete root && used_by root demo-client'
 t "a named key may be deleted" keys config orders --deletion allow
 t "a dry run mentions its use" refused_text 0 'was used recently' keys destroy orders --dry-run
-t "nothing is said about an unused key" prints_no 'used recently' with_errors keys destroy idle --dry-run
+t "nothing is said about an unused key" prints_no recent with_errors keys destroy idle --dry-run
 
 search() { admin m1 audit search "$@"; }
 by_name() { search keyring=demo "$@" --config client/ringkeep.conf --pin-file "$(pin demo)"; }

@@ -23,6 +23,7 @@ t "the application signs" says app True signs first
 t "its member stops" stop_member m3
 t "the others know the use" used_by first at-m3
 t "the listing warns of the absent member" refused_text 0 'key uses may be missing, because 1 ' keys list --keys
+t "key destroy warns of the absent member" refused_text 0 'recent uses of this key are unknown, because 1 ' keys destroy idle --dry-run
 t "no key passes for never used" use_is idle unknown
 t "no key passes for unused" unused_are "" 0s
 t "the listing counts those keys" refused_text 0 'for 4 of the keys, the records do not cover' keys list --unused 0s

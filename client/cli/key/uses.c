@@ -213,8 +213,16 @@ static void mention(struct cli *s, const struct record_store *store, const struc
     CLIENT_USES_SCOPED all = { 0 };
     struct key_usage k = { 0 };
     char date[FORMAT_TIME_SIZE];
-    if (read_usage(store, ids, &all, &k) != ERR_OK || k.use.last_s == 0 ||
-        k.use.last_s + RECENT_S < all.now_s) {
+    if (read_usage(store, ids, &all, &k) != ERR_OK) {
+        return;
+    }
+    if (k.use.last_s == 0 || k.use.last_s + RECENT_S < all.now_s) {
+        if (all.silent > 0) {
+            (void)fprintf(s->err,
+                          "ringkeep: warning: recent uses of this key are unknown, because %u of "
+                          "the members did not answer\n",
+                          all.silent);
+        }
         return;
     }
     format_time(k.use.last_s, date);
