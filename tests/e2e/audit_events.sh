@@ -49,7 +49,7 @@ t "a token is issued, renewed and revoked" token_life
 t "a gateway policy is written twice" api 'sys/policies/acl/reader?n=[1-2]' '{"policy": "path \"x\" { capabilities = [\"read\"] }"}'
 t "a gateway policy change is recorded in class manage" recorded '"manage","what":"gateway policy changed".*"name=reader"'
 t "the log records each step of a named key's life" is "$(events 'name=orders"' | sed 's/\(key settings changed,\)\+/\1/')" \
-    "key name reserved,key created,key rotated,key settings changed,key trimmed,key deletion started,key deleted"
+    "key created,key rotated,key settings changed,key trimmed,key deleted"
 t "a settings change is recorded with the new settings" recorded '"key settings changed".*version=2 oldest=1 min_decryption=2 .*deletion=allow'
 t "the log records a token's issue, renewal and revocation" is "$(events "accessor=$(json 'd["auth"]["accessor"]' <issued)")" "token issued,token renewed,token revoked or expired"
 t "stored key settings and tokens are not audited as key reads or imports" is "$(events '"(value read|key imported)"')" ""

@@ -60,6 +60,10 @@ enum audit_change audit_change_of(const struct audit_subject *before,
         if (is_key && to.latest == 0) {
             return AUDIT_CHANGE_RESERVED;
         }
+        /* A transaction stores the finished key. An ordinary key only gains its settings. */
+        if (is_key && key_state_is_usable(&to) && bytes_all_zero(bytes_of(to.adopted, ID_SIZE))) {
+            return AUDIT_CHANGE_FIRST_VERSION;
+        }
         return AUDIT_CHANGE_CREATED;
     }
     if (!is_key || !decode_key(before, &from)) {
