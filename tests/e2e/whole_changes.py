@@ -5,6 +5,7 @@ MODE is `whole`, `group`, or `single` where the writes take effect one by one. A
 
   count:START:COMMAND        the command takes at most two log entries
   kill:START:COMMAND         kills the command before each of its writes
+  phases:START:COMMAND...    runs long commands in turn on one key, and kills each in each of its phases
   abandon:START:COMMAND      kills the command, and destroys the unfinished key by its object ids
   missed:START:COMMAND       the second keyring misses the command; kills the synchronization before each write
   pair:START:COMMAND:RIVAL   runs the rival before each write of the command, and then both at once
@@ -72,9 +73,7 @@ STARTS = {
     "transit-backup": ([], "absent", {"import-chains": "named 1-2"}),
     "entry": (["import-p12"], "plain 1-1", {"renew": "plain 1-1", "renew-other": "plain 1-1", "destroy": "absent"}),
     "entry-deleted": (["import-p12", "destroy"], "absent", {"undelete": "plain 1-1"}),
-    "large-file": ([], "absent", {"import-large": WIDE}),
-    "large": (["import-large"], WIDE, {"destroy": "absent"}),
-    "large-deleted": (["import-large", "destroy"], "absent", {"undelete": WIDE}),
+    "large-file": ([], "absent", {"import-large": WIDE, "destroy": "absent", "undelete": WIDE}),
     "kmip-nothing": ([], "absent", {"kmip-create": "plain 1-1", "kmip-register": "plain 1-1", "kmip-pair": "plain 1-1"}),
     "kmip": (["kmip-create"], "plain 1-1", {"kmip-rekey": "plain 1-1", "kmip-rename": "plain 1-1", "kmip-destroy": "absent"}),
 }
@@ -333,6 +332,32 @@ def check_kill(start, command):
     return f"is killed before each write ({kills} of {writes})"
 
 
+def check_phases(start, *commands):
+    """The kills come after the mark, among the objects, and before each of the last two writes."""
+    trial, steps = Trial(start), []
+    for command in commands:
+        writes, new = must(command, trial.name), trial.settled()
+        assert new[0] == STARTS[start][2][command], f"{command} ends as {new}"
+        steps.append([(command, n, new) for n in (2, writes // 2, writes - 1, writes)])
+    states = {trial.old[0], *STARTS[start][2].values()}
+    for phase in zip(*steps):
+        trial = Trial(start)
+        old = trial.old
+        for command, n, new in phase:
+            run = Command(command, trial.name, n)
+            assert run.pauses(), f"{command} has no write {n}: {run.finish()}"
+            run.target.kill()
+            found = trial.settled()
+            assert found != old, f"{command} has changed nothing before write {n}"
+            failure = None if found == new else Command(command, trial.name).finish()
+            old = trial.settled()
+            assert old == new, f"after write {n}, a repeat of {command} says {failure}, and leaves {old}"
+            assert trial.seen <= states, f"at write {n} of {command}, the application saw {trial.seen}"
+            if command.startswith("import"):  # the repeat has deleted the unfinished key, which has the same name
+                must("key purge R --all-objects", trial.name)
+    return f"is killed in each phase, and so are {' and '.join(commands[1:])}"
+
+
 def check_missed(start, command):
     trial = Trial(start)
     writes = must(command, trial.name)
@@ -427,7 +452,8 @@ def cases():
 
 
 def main():
-    checks = {"count": check_count, "kill": check_kill, "missed": check_missed, "pair": check_pair, "abandon": check_abandon}
+    checks = {"count": check_count, "kill": check_kill, "missed": check_missed, "pair": check_pair, "abandon": check_abandon,
+              "phases": check_phases}
     failed = False
     write_inputs()
     for kind, start, commands in cases():

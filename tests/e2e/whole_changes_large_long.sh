@@ -7,5 +7,5 @@
 . "$here/tests/lib/whole_changes.sh"
 MEMBERS=1 t "a member is up" up
 t "its keyrings are ready" prepare_changes 9
-changes single demo kill:{large-file,large,large-deleted}:'*'
+changes single demo phases:large-file:import-large:destroy:undelete
 e2e_finish
