@@ -169,23 +169,41 @@ static enum err apply_tombstone(struct ha_sync *s, const struct ha_difference *r
     return ERR_OK;
 }
 
-/* Takes the sealed state out of the changes, because only its own operation can set it. */
-static enum err adopt_restriction(struct ha_sync *s,
-                                  const struct ha_member *m,
-                                  const uint8_t *id,
-                                  struct buf *changes)
+static enum err count_change(struct ha_sync *s, const struct ha_member *m, enum err e)
+{
+    if (e == ERR_OK) {
+        s->report->changed++;
+    } else {
+        s->unsafe |= m->bit;
+    }
+    return e;
+}
+
+/* The sealed state has its own operation. It comes last if it protects the key, because a protected
+ * key cannot be narrowed. */
+static enum err adopt_changes(struct ha_sync *s,
+                              const struct ha_member *m,
+                              const uint8_t *id,
+                              struct buf *changes)
 {
     const struct restriction_change change = { .state = restriction_of(buf_bytes(changes)) };
-    if (!restriction_is_set(change.state)) {
-        return ERR_OK;
+    const bool protects = (change.state.flags & RESTRICTION_PROTECTED) != 0;
+    enum err e = ERR_OK;
+    if (restriction_is_set(change.state)) {
+        TRY(template_remove(changes, RESTRICTION_ATTRIBUTE));
+        if (!protects) {
+            TRY(count_change(s, m, client_restrict(m->client, m->id, id, &change)));
+        }
     }
-    const enum err e = client_restrict(m->client, m->id, id, &change);
-    if (e != ERR_OK) {
-        s->unsafe |= m->bit;
-        return e;
+    if (changes->size > 0) {
+        e = count_change(s, m,
+                         (enum err)ringkeep_set_attributes(m->client, m->id, id, changes->data,
+                                                           changes->size, NULL, NULL));
     }
-    s->report->changed++;
-    return template_remove(changes, RESTRICTION_ATTRIBUTE);
+    if (protects) {
+        TRY(count_change(s, m, client_restrict(m->client, m->id, id, &change)));
+    }
+    return e;
 }
 
 static enum err reconcile(struct ha_sync *s,
@@ -202,16 +220,7 @@ static enum err reconcile(struct ha_sync *s,
     if (assigned) {
         TRY(template_remove(&changes, CKA_RINGKEEP_ASSIGNED));
     }
-    TRY(adopt_restriction(s, m, r->id, &changes));
-    if (changes.size > 0) {
-        const enum err e = (enum err)ringkeep_set_attributes(m->client, m->id, r->id, changes.data,
-                                                             changes.size, NULL, NULL);
-        if (e != ERR_OK) {
-            s->unsafe |= m->bit;
-        }
-        TRY(e);
-        s->report->changed++;
-    }
+    TRY(adopt_changes(s, m, r->id, &changes));
     if (assigned) {
         client_text_set("another member's copy has authorization data; run 'ringkeep key assign' "
                         "on this keyring too");

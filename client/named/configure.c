@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Changes the settings of a named key, and trims its versions. */
+#include "client/named/configure.h"
+
 #include <sys/param.h>
 
 #include "client/base/text.h"
@@ -99,14 +101,27 @@ static enum err withdraw_trim(struct named_change *x, struct named_key *k)
     return named_change_save(x, k);
 }
 
-static enum err try_configuration(struct named_change *x, struct named_key *k)
+static enum err prepare(struct configuration *c, const struct named_key *k)
 {
-    struct configuration *c = x->arg;
     TRY(named_check_not_returning(k));
     REQUIRE(named_is_usable(k), ERR_NOTFOUND);
     c->wanted = k->shown.settings;
     TRY(merge(c, &c->wanted));
-    TRY(named_check_settings(k, &c->wanted));
+    return named_check_settings(k, &c->wanted);
+}
+
+enum err named_check_configuration(const struct ringkeep_named *key,
+                                   unsigned fields,
+                                   const struct ringkeep_named_settings *settings)
+{
+    struct configuration c = { .fields = fields, .settings = settings };
+    return prepare(&c, (const struct named_key *)key);
+}
+
+static enum err try_configuration(struct named_change *x, struct named_key *k)
+{
+    struct configuration *c = x->arg;
+    TRY(prepare(c, k));
     if ((c->fields & RINGKEEP_SET_MIN_AVAILABLE) != 0 &&
         c->wanted.min_available_version > k->oldest) {
         TRY(named_select_versions(x, c->wanted.min_available_version - 1));

@@ -21,6 +21,17 @@ static bool is_target(const struct inventory_item *item)
     return (item->tag & (NAMED_IGNORED | NAMED_CONTEXT)) == 0;
 }
 
+static enum err check_unprotected(const struct inventory_item *item)
+{
+    if ((item->tag & NAMED_PROTECTED) == 0 || !is_target(item)) {
+        return ERR_OK;
+    }
+    client_text_set("key '%s' is protected, so nothing was destroyed; the KRCO can lift that with "
+                    "'ringkeep key config' and --deletion allow",
+                    item->head->name);
+    return ERR_KEY_PROTECTED;
+}
+
 static enum err check_allowed(struct bytes name, struct bytes value)
 {
     struct key_state k;
@@ -107,6 +118,7 @@ enum err named_check_deletions(const struct record_store *s, const struct invent
         if (!is_target(item)) {
             continue;
         }
+        TRY(check_unprotected(item));
         if (head->kind == STORED_KEY_STATE) {
             TRY(check_allowed(bytes_of_text(head->name), buf_bytes(&head->value)));
         }
@@ -129,13 +141,7 @@ enum err named_check_destroyable(struct inventory *v)
                                      bytes_of_text(item->head->name)))) {
             item->tag |= NAMED_CONTEXT;
         }
-        if ((item->tag & NAMED_PROTECTED) != 0 && is_target(item)) {
-            client_text_set(
-                "key '%s' is protected, so nothing was destroyed; the KRCO can lift that with "
-                "'ringkeep key config' and --deletion allow",
-                item->head->name);
-            return ERR_KEY_PROTECTED;
-        }
+        TRY(check_unprotected(item));
         if (refuses && is_target(item)) {
             client_text_set(
                 "%s %s does not allow its destruction (CKA_DESTROYABLE), so nothing was destroyed",

@@ -150,6 +150,11 @@ enum err kmip_revoke(struct kmip_call *c)
     TRY(kmip_update(c, &o, kmip_make_revoked));
     (void)kmip_mark_revocation(c, &o); /* the revocation itself is in force */
     const enum err e = kmip_compromise_enforce(c, o.id);
+    if (e == ERR_KEY_PROTECTED) { /* an LCO cannot remove its usages */
+        return KMIP_FAIL(c, KMIP_GENERAL_FAILURE,
+                         "the key is revoked, but other protocols can still use it; the KRCO must "
+                         "run 'ringkeep key config' with --state decrypt-only");
+    }
     if (e != ERR_OK && e != ERR_RELEASE) {
         return KMIP_FAIL(
             c, KMIP_GENERAL_FAILURE,

@@ -3,6 +3,7 @@
 #include "base/crypt/base64.h"
 #include "client/base/public_key.h"
 #include "client/certificate/version_chain.h"
+#include "client/named/restrict.h"
 #include "client/search.h"
 #include "gateway/transit/transit.h"
 #include "proto/key/curve.h"
@@ -236,21 +237,52 @@ static void write_traits(struct writer *w, const struct ringkeep_named *key)
     }
 }
 
-/* Finds the newest permitted version whose key exists, or 0. PKCS#11 can destroy any of them. */
-static enum err find_newest(struct call *c, const struct ringkeep_named *key, uint32_t *out)
+struct abilities {
+    uint32_t newest; /* the newest permitted version that exists, or 0; PKCS#11 can destroy any */
+    uint32_t flags;  /* its sealed state */
+    bool decrypts;   /* some permitted version is not disabled */
+};
+
+static enum err find_abilities(struct call *c,
+                               const struct ringkeep_named *key,
+                               struct abilities *out)
 {
-    BUF_SCOPED attributes = { 0 };
     const struct record_store store = { c->mount->client, c->mount->keyring_id };
-    struct ringkeep_object o;
-    for (*out = key->latest_version; *out >= key->settings.min_decryption_version; --*out) {
-        const struct ringkeep_named_version v = named_version((const struct named_key *)key, *out);
-        const enum err e = record_find(&store, v.key_id, 0, &attributes, &o);
-        if (e != ERR_NOTFOUND) {
-            return e;
+    for (uint32_t n = key->latest_version;
+         n >= key->settings.min_decryption_version && !out->decrypts; n--) {
+        struct restriction state;
+        const enum err e = named_restriction(&store, key, n, &state);
+        if (e == ERR_NOTFOUND) {
+            continue;
         }
+        TRY(e);
+        if (out->newest == 0) {
+            out->newest = n;
+            out->flags = state.flags;
+        }
+        out->decrypts = (state.flags & RESTRICTION_DISABLED) == 0;
     }
-    *out = 0;
     return ERR_OK;
+}
+
+static void warn_of_limits(struct call *c,
+                           const struct ringkeep_named *key,
+                           const struct abilities *can)
+{
+    if (can->newest != key->latest_version) {
+        call_warn(c,
+                  "version %u of the key was destroyed: undelete or restore it, or delete the key",
+                  key->latest_version);
+    } else if ((can->flags & RESTRICTION_USE) != 0) {
+        call_warn(c,
+                  "version %u of the key is %s: the KRCO can change that with 'ringkeep key "
+                  "config' and --state",
+                  key->latest_version, restriction_use_name(can->flags));
+    }
+    if (key->settings.deletion_allowed && (can->flags & RESTRICTION_PROTECTED) != 0) {
+        call_warn(c, "deletion_allowed has no effect while the key is protected: the KRCO can lift "
+                     "that with 'ringkeep key config' and --deletion allow");
+    }
 }
 
 static enum err describe(struct call *c, const struct ringkeep_named *key)
@@ -260,14 +292,10 @@ static enum err describe(struct call *c, const struct ringkeep_named *key)
     const bool pair =
         type == CKK_RSA || type == CKK_EC || type == CKK_EC_EDWARDS || type == CKK_ML_DSA;
     struct writer *w = &c->out;
-    uint32_t newest = 0;
-    TRY(find_newest(c, key, &newest));
-    const bool has_latest = newest == key->latest_version;
-    if (!has_latest) {
-        call_warn(c,
-                  "version %u of the key was destroyed: undelete or restore it, or delete the key",
-                  key->latest_version);
-    }
+    struct abilities can = { 0 };
+    TRY(find_abilities(c, key, &can));
+    const bool produces = can.newest == key->latest_version && (can.flags & RESTRICTION_USE) == 0;
+    warn_of_limits(c, key, &can);
     call_begin_data(c);
     writer_format(w, "{\"name\":\"%s\",\"type\":\"%s\",\"latest_version\":%u,", c->argument[0],
                   key->type, key->latest_version);
@@ -281,14 +309,14 @@ static enum err describe(struct call *c, const struct ringkeep_named *key)
     write_flag(w, "allow_plaintext_backup", false);
     write_flag(w, "deletion_allowed", s->deletion_allowed);
     write_flag(w, "imported_key", key->imported);
-    write_flag(w, "supports_encryption", key->encrypts && has_latest);
-    write_flag(w, "supports_decryption", key->encrypts && newest > 0);
-    write_flag(w, "supports_signing", key->signs && pair && has_latest);
+    write_flag(w, "supports_encryption", key->encrypts && produces);
+    write_flag(w, "supports_decryption", key->encrypts && can.decrypts);
+    write_flag(w, "supports_signing", key->signs && pair && produces);
     write_flag(w, "supports_derivation",
                type == CKK_AES || type == CKK_CHACHA20 || type == CKK_EC_EDWARDS);
     write_traits(w, key);
     writer_text(w, "\"keys\":{");
-    for (uint32_t number = s->min_decryption_version; number <= newest; number++) {
+    for (uint32_t number = s->min_decryption_version; number <= can.newest; number++) {
         struct ringkeep_named_version version;
         TRY((enum err)ringkeep_named_select(key, number, RINGKEEP_DECRYPT, &version));
         writer_format(w, "%s\"%u\":", number == s->min_decryption_version ? "" : ",", number);

@@ -24,7 +24,17 @@ t "the gateway rotates it" api transit/keys/orders/rotate '{}'
 t "the list shows every version as protected" is "$(guards demo orders)" protected
 for label in orders orders@4 orders@4/hmac; do t "PKCS#11 cannot destroy $label" undeletable secrkey $label; done
 t "PKCS#11 cannot destroy its record" undeletable data ringkeep/key
-t "transit allows deletion" api transit/keys/orders/config '{"deletion_allowed": true}'
+for options in "--deletion allow" "--state disabled"; do
+    # shellcheck disable=SC2086
+    t "an invalid minimum stops $options" changes_nothing orders refused_text 2 version config orders $options --min-decryption 99
+done
+t "a version does not lift the protection" changes_nothing orders refused_text 2 'protection applies to the whole key' config orders@1 --deletion allow
+t "two versions are refused" changes_nothing orders refused_text 2 'give only one version' config orders@1 --state disabled --key-version 2
+for name in orders orders@2; do
+    t "a preview says that $name is protected" refused_text 1 'is protected.*the KRCO' as_user key destroy demo $name --dry-run
+done
+t "transit allows deletion, with a warning" refused_text 0 'no effect while the key is protected' api transit/keys/orders/config '{"deletion_allowed": true}'
+t "key show does not offer deletion" refused_text 0 'deletion_allowed +no' as_user key show demo orders
 t "that does not lift the protection" refused_text 1 'is protected' as_user key destroy demo orders
 t "minimum versions name the setting that binds" refused_text 0 'key-version 1 --state disabled' config orders --min-{de,en}cryption=2
 t "key show says whom they do not bind" refused_text 0 'not bound by minimum versions' as_user key show demo orders
@@ -34,16 +44,22 @@ t "the minimum is lowered again" config orders --min-decryption 1
 
 t "the latest version is disabled" config orders --state disabled --key-version 4
 t "it does not encrypt" disabled seal demo orders refused
+t "transit warns of that" refused_text 0 'version 4 of the key is disabled' api transit/keys/orders
+t "it offers only decryption" refused_text 0 'encryption":false,"supports_decryption":true' api transit/keys/orders
 t "a rotation gives a usable version" rotate_and_seal demo orders orders.5
 t "a version is named by its label" config orders@2 --state decrypt-only
 t "key show gives each state" is "$(states demo orders)" "enabled decrypt-only enabled disabled enabled"
-t "the whole key is disabled" config orders --state disabled
+t "the whole key is disabled, with a warning" refused_text 0 'orders --key-version 4 --state disabled' config orders --state disabled
+t "transit offers nothing" refused_text 0 'encryption":false,"supports_decryption":false' api transit/keys/orders
 t "it does not decrypt" disabled opens demo orders orders.1
 t "the gateway rotates the disabled key" api transit/keys/orders/rotate '{}'
 t "the new version is disabled too" refused_text 22 disabled api transit/encrypt/orders '{"plaintext": "YQ=="}'
 t "the new HMAC secret is disabled" refused_text 22 disabled api transit/hmac/orders '{"input": "YQ=="}'
 t "the key is enabled, and may be deleted" config orders --state enabled --deletion allow
 t "all its data decrypts" opens demo orders orders.{1,2,3,5}
+t "a version still names an unprotected key" config orders@1 --deletion allow
+t "one version is limited" config orders@2 --state decrypt-only --key-version 2
+t "enabling the key warns of it" refused_text 0 'version 2 was decrypt-only, and now follows the whole key' config orders --state enabled
 t "it is destroyed" as_user key destroy demo orders
 
 t "transit creates a derived key" api transit/keys/derived '{"derived": true}'
@@ -57,6 +73,7 @@ t "an ordinary RSA pair is created" as_user key create demo --type rsa:2048 --la
 signed=$(api transit/sign/pair '{"input": "YQ=="}' | json 'json.dumps({"signature": d["data"]["signature"], "input": "YQ=="})')
 t "it signs a file" as_user sign demo pair --in orders.1 --out signature
 t "the pair becomes decrypt-only" config pair --state decrypt-only
+t "transit does not offer signing" refused_text 0 'signing":false' api transit/keys/pair
 t "the gateway verifies with it" refused_text 0 '"valid":true' api transit/verify/pair "$signed"
 t "the pair is rotated" as_user key rotate demo pair
 for n in 1 2; do t "public key $n does not encrypt" disabled seal demo pair@$n refused; done
@@ -82,6 +99,14 @@ t "an ordinary HMAC key is created" as_user key create demo --type hmac:256 --la
 t "the HMAC key is protected" config mac --deletion protect
 t "it becomes a named key" config mac
 t "that record inherits the protection too" keeps_record mac
+
+(umask 077 && printf the-key-secret >owner)
+t "another key is created" as_user key create demo --type aes:256 --label kept
+t "that key is protected" config kept --deletion protect
+t "PKCS#11 sees that, and narrows only copies" pkcs11_sees kept protected
+t "it gets no authorization data" refused_text 1 'is protected' as_user key assign demo kept --new-key-secret-file owner
+t "that protection is lifted" config kept --deletion allow
+t "PKCS#11 then narrows the key" pkcs11_sees kept unprotected
 
 t "an unknown state is refused" refused_text 2 'use enabled, decrypt-only or disabled' config pair --state off
 t "a version needs a state" refused_text 2 'and requires --state' config pair --key-version 1

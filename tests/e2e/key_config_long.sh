@@ -67,6 +67,12 @@ t "the approvers see the state" shows '^State: disabled$'
 t "they agree" consent
 t "that approves no other state" asks config guarded --state decrypt-only
 t "one approval disables every version" config guarded --state disabled
+t "without approval, the settings stay too" changes_nothing guarded asks config guarded --state enabled --min-decryption 2
+t "an ordinary key is created for a rule" as_user key create demo --type aes:256 --label ruled
+t "the ordinary key is protected" config ruled --deletion protect
+t "the ordinary key gets an approval rule" po m1 approval rule key 2 alice.pub,bob.pub demo "$(as_user --json key show demo ruled | json 'd["object"]')"
+t "a refusal reports what it cannot undo" refused_text 1 'has become a named key' config ruled --deletion deny
+t "the ordinary key stays protected" refused_text 0 'protected +yes' as_user key show demo ruled
 t "all are disabled" is "$(states demo guarded)" "disabled disabled disabled"
 
 t "a key without a label is created" as_user key create demo --type aes:256 --id c0ffee
@@ -110,7 +116,8 @@ t "C_InitToken works without protection" init_token
 
 t "a gateway is up" both_up gateway $((BASE + 1797))
 kmip() { /usr/bin/python3 -B -W ignore "$here/tests/lib/kmip_life.py" gateway $((BASE + 1799)) "$@"; }
-t "KMIP creates keys" kmip {stolen,limited,retired}:create
+t "KMIP creates keys" kmip {stolen,limited,retired,shielded}:create
+t "one KMIP key is protected" config shielded --deletion protect
 for k in stolen limited; do t "the command line encrypts with $k" seal demo $k $k.1; done
 t "KMIP revokes two" kmip stolen:compromise,COMPROMISED retired:retire
 t "the compromised key no longer encrypts" disabled seal demo stolen refused
@@ -136,9 +143,11 @@ t "each of its versions has the state" is "$(states demo large | grep -o disable
 t "an LCO is created" user role set demo lco --new-pin-file first
 t "it sets its password" client keyring passwd demo --role lco --pin-file first --new-pin-file "$(pin demo)"
 t "it cannot enable a key" refused_text 1 'only the KRCO' config orders --state enabled --role lco
+t "a refused LCO changes no setting" changes_nothing large refused_text 1 'only the KRCO' config large --deletion allow --role lco
 as_lco() { sed -i '/^role *=/d; /^keyring *=/a role = lco' gateway/gateway.conf && gateway_stop gateway && gateway_start gateway; }
 t "the gateway becomes the LCO" as_lco
 t "it revokes a key" kmip limited:compromise,COMPROMISED
 t "that key no longer encrypts" refused 1 seal demo limited refused
 t "that key still decrypts" opens demo limited limited.1
+t "revoking a protected key says what remains to do" refused_text 1 'the KRCO must run' kmip shielded:compromise
 e2e_finish

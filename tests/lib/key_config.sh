@@ -12,3 +12,11 @@ undeletable() { # TYPE LABEL; 0x1b is CKR_ACTION_PROHIBITED
 keeps_record() { # NAME
     refused_text 1 '0x1b' tool --token-label demo --login --pin "$(cat "$(pin demo)")" --delete-object --type data --application-label "$1"
 }
+changes_nothing() { # KEY COMMAND...
+    local before fields='{k: v for k, v in d.items() if not k.startswith("last_")}'
+    before=$(as_user --json key show demo "$1" | json "$fields") && "${@:2}" &&
+        is "$(as_user --json key show demo "$1" | json "$fields")" "$before"
+}
+pkcs11_sees() { # LABEL protected|unprotected
+    RINGKEEP_CONF=$DIR/client/ringkeep.conf foreign python3 -B "${here:?}/tests/states/protected.py" "$BUILD/libringkeep-pkcs11.so" "$(pin demo)" "$@"
+}

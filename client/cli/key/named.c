@@ -9,7 +9,8 @@
 #include "client/cli/key/state.h"
 #include "client/cli/key/template.h"
 #include "client/cli/key/version.h"
-#include "client/named/key.h"
+#include "client/link/internal.h"
+#include "client/named/configure.h"
 #include "proto/key/key_type.h"
 #include "proto/key/pkcs11_numbers.h"
 
@@ -211,6 +212,7 @@ static enum err configure(struct cli *s,
                           const struct record_store *store,
                           unsigned fields,
                           const struct ringkeep_named_settings *set,
+                          bool partly,
                           struct key_match *m)
 {
     struct ringkeep_named *key = NULL;
@@ -222,15 +224,61 @@ static enum err configure(struct cli *s,
                                          set, &key);
     }
     if (error != 0) {
-        const bool partly = s->options.state != NULL;
-        return client_use_fail(s, (enum err)error,
-                               partly ? "key config set the state, but not the settings"
-                                      : "key config");
+        return client_use_fail(
+            s, (enum err)error,
+            partly ? "key config set the state or protection, but not the settings" : "key config");
     }
     ringkeep_named_free(m->named);
     m->named = key;
     m->any_version = true;
     return ERR_OK;
+}
+
+/* After anything but a refusal, the key may be looser already, so it keeps the new settings. */
+static void restore_settings(struct cli *s,
+                             enum err failure,
+                             const struct record_store *store,
+                             unsigned fields,
+                             const struct ringkeep_named *before)
+{
+    if (err_class_of(failure) != ERR_CLASS_CALLER ||
+        ringkeep_named_configure(store->client, store->keyring_id, before->name, fields,
+                                 &before->settings, NULL) != 0) {
+        (void)fprintf(
+            s->err,
+            "ringkeep: warning: the other settings were changed; see 'ringkeep key show'\n");
+    } else if (before->revision == 0) {
+        (void)fprintf(s->err, "ringkeep: warning: the key has become a named key\n");
+    }
+}
+
+/* The settings and the sealed state are two writes, in the order that leaves the stricter key if
+ * only one succeeds. Any role but the KRCO is refused at the state, so for those it comes first. */
+static enum err configure_all(struct cli *s,
+                              const struct record_store *store,
+                              unsigned fields,
+                              const struct ringkeep_named_settings *set,
+                              const struct key_restriction *wanted,
+                              struct key_match *m)
+{
+    const struct ringkeep_named before = *m->named;
+    const bool has_both = fields != 0 && key_restriction_changes(wanted);
+    if (has_both) {
+        const enum err invalid = named_check_configuration(m->named, fields, set);
+        REQUIRE(invalid == ERR_OK, client_use_fail(s, invalid, "key config"));
+    }
+    const unsigned role = ringkeep_login_role(store->client, store->keyring_id);
+    const bool may_restrict = role == 0 || role == RINGKEEP_ROLE_KRCO; /* 0: not known here */
+    if (!has_both || !wanted->loosens || !may_restrict) {
+        TRY(key_restriction_apply(s, store, m, wanted));
+        return configure(s, store, fields, set, has_both, m);
+    }
+    TRY(configure(s, store, fields, set, false, m));
+    const enum err e = key_restriction_apply(s, store, m, wanted);
+    if (e != ERR_OK) {
+        restore_settings(s, e, store, fields, &before);
+    }
+    return e;
 }
 
 enum err cli_key_config(struct cli *s)
@@ -255,8 +303,9 @@ enum err cli_key_config(struct cli *s)
         (denies || !restricts || (fields & ~RINGKEEP_SET_DELETION_ALLOWED) != 0)) {
         return refuse_nameless(s);
     }
-    TRY(key_restriction_apply(s, &store, &m, &wanted));
+    TRY(key_restriction_prepare(s, &store, &m, &wanted));
     if (m.named == NULL) {
+        TRY(key_restriction_apply(s, &store, &m, &wanted));
         uint8_t object_id[ID_SIZE];
         memcpy(object_id, m.found[0], ID_SIZE);
         TRY(key_version_take(s, c, id, object_id, &m));
@@ -266,7 +315,7 @@ enum err cli_key_config(struct cli *s)
                                      fields == RINGKEEP_SET_DELETION_ALLOWED &&
                                      wanted.protection != RINGKEEP_PROTECTION_UNCHANGED;
         const unsigned settings = only_protection ? 0 : fields;
-        TRY(configure(s, &store, settings, &set, &m));
+        TRY(configure_all(s, &store, settings, &set, &wanted, &m));
     }
     return key_show_configured(s, &store, &m);
 }
@@ -323,6 +372,9 @@ enum err key_named_destroy(struct cli *s,
                            const uint8_t id[ID_SIZE],
                            const struct ringkeep_named *key)
 {
+    if (s->options.dry_run || !key->settings.deletion_allowed) {
+        TRY(key_restriction_may_destroy(s, &(struct record_store){ c, id }, key));
+    }
     if (!key->settings.deletion_allowed) {
         return cli_error(s, ERR_PROHIBITED,
                          "key destroy: '%s' is a named key; to destroy all its versions, first run "
@@ -331,7 +383,6 @@ enum err key_named_destroy(struct cli *s,
     }
     key_uses_mention_named(s, &(struct record_store){ c, id }, key);
     if (s->options.dry_run) {
-        TRY(key_restriction_may_destroy(s, &(struct record_store){ c, id }, key));
         return output_preview(s, "destroy key '%s' with versions %u to %u", key->name,
                               oldest_of(key), key->latest_version);
     }

@@ -134,6 +134,10 @@ enum err key_restriction_describe(struct cli *s,
         (void)json_object_set_new(fields, "versions_differ", json_true());
     }
     (void)json_object_set_new(fields, "protected", json_boolean(v.every & RESTRICTION_PROTECTED));
+    if (!s->options.json && (v.any & RESTRICTION_PROTECTED) != 0 &&
+        json_is_true(json_object_get(fields, "deletion_allowed"))) {
+        (void)json_object_set_new(fields, "deletion_allowed", json_string("no (protected)"));
+    }
     if (json_object_del(fields, "versions") == 0) { /* the table comes last */
         (void)json_object_set(fields, "versions", rows);
     }
@@ -171,9 +175,6 @@ static enum err change(const struct record_store *store,
                        const struct key_match *m,
                        struct key_restriction x)
 {
-    if (x.state == RINGKEEP_STATE_UNCHANGED && x.protection == RINGKEEP_PROTECTION_UNCHANGED) {
-        return ERR_OK;
-    }
     if (m->named == NULL) {
         REQUIRE(x.version <= 1, ERR_KEY_VERSION);
         return (enum err)ringkeep_restrict(store->client, store->keyring_id, m->found[0], x.state,
@@ -183,33 +184,123 @@ static enum err change(const struct record_store *store,
                                              x.version, x.state, x.protection);
 }
 
-static enum err apply(const struct record_store *store,
-                      const struct key_match *m,
-                      struct key_restriction *x)
+static enum err compare(const struct record_store *store,
+                        const struct key_match *m,
+                        struct key_restriction *x)
 {
+    static const uint32_t stricter[RINGKEEP_STATE_DISABLED + 1] = {
+        [RINGKEEP_STATE_ENABLED] = RESTRICTION_USE,
+        [RINGKEEP_STATE_DECRYPT_ONLY] = RESTRICTION_DISABLED,
+    };
+    struct survey v;
+    TRY(survey_key(store, m, NULL, &v));
     /* For an unprotected key, 'allow' and 'deny' need no KRCO, approval or cluster version 9. */
-    if (x->protection == RINGKEEP_PROTECTION_OFF) {
-        struct survey v;
-        TRY(survey_key(store, m, NULL, &v));
-        if ((v.any & RESTRICTION_PROTECTED) == 0) {
-            x->protection = RINGKEEP_PROTECTION_UNCHANGED;
-        }
+    if (x->protection == RINGKEEP_PROTECTION_OFF && (v.any & RESTRICTION_PROTECTED) == 0) {
+        x->protection = RINGKEEP_PROTECTION_UNCHANGED;
     }
-    if (x->version == 0 && x->state != RINGKEEP_STATE_UNCHANGED && !m->any_version &&
-        m->named != NULL && m->named->revision != 0) {
+    struct restriction present = { .flags = v.any };
+    if (x->version != 0 && m->named != NULL) {
+        const enum err e = named_restriction(store, m->named, x->version, &present);
+        REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
+    }
+    x->loosens =
+        x->protection == RINGKEEP_PROTECTION_OFF || (present.flags & stricter[x->state]) != 0;
+    return ERR_OK;
+}
+
+enum err key_restriction_prepare(struct cli *s,
+                                 const struct record_store *store,
+                                 const struct key_match *m,
+                                 struct key_restriction *x)
+{
+    if (!key_restriction_changes(x)) {
+        return ERR_OK;
+    }
+    if (!m->any_version && m->named != NULL && m->named->revision != 0) {
+        if (x->version != 0 && x->version != m->version.version) {
+            return cli_error(
+                s, ERR_USAGE,
+                "key config: '%s' is version %u, but --key-version is %u; give only one version",
+                s->argument[1], m->version.version, x->version);
+        }
         x->version = m->version.version;
     }
-    return change(store, m, *x);
+    const enum err e = compare(store, m, x);
+    if (e != ERR_OK) {
+        return client_use_fail(s, e, s->command->name);
+    }
+    if (m->named != NULL && x->version != 0 && x->protection != RINGKEEP_PROTECTION_UNCHANGED) {
+        return cli_error(
+            s, ERR_USAGE,
+            "key config: protection applies to the whole key; name it as '%s', without a version",
+            m->named->name);
+    }
+    return ERR_OK;
+}
+
+/* Notes the use flags of each version, oldest first, or 0 if they are those of the whole key. */
+static enum err read_own_states(const struct record_store *store,
+                                const struct ringkeep_named *key,
+                                struct buf *out)
+{
+    struct restriction common, state;
+    TRY(named_restriction(store, key, 0, &common));
+    for (uint32_t n = ((const struct named_key *)key)->oldest; n <= key->latest_version; n++) {
+        const enum err e = named_restriction(store, key, n, &state);
+        REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
+        uint8_t use = (uint8_t)(state.flags & RESTRICTION_USE);
+        if (use == (common.flags & RESTRICTION_USE)) {
+            use = 0;
+        }
+        TRY(buf_append(out, bytes_of(&use, 1), RINGKEEP_NAMED_VERSIONS));
+    }
+    return ERR_OK;
+}
+
+static void warn_of_own_states(struct cli *s,
+                               const struct ringkeep_named *key,
+                               struct bytes uses,
+                               enum ringkeep_key_state state)
+{
+    const char *when = state == RINGKEEP_STATE_ENABLED ? "" : " after you enable the key";
+    char name[sizeof key->name];
+    memcpy(name, key->name, sizeof name);
+    output_clean(name);
+    for (uint32_t i = 0; i < uses.size; i++) {
+        const uint32_t version = ((const struct named_key *)key)->oldest + i;
+        const char *was = restriction_use_name(uses.data[i]);
+        const bool is_looser =
+            state == RINGKEEP_STATE_DECRYPT_ONLY && uses.data[i] == RESTRICTION_DISABLED;
+        if (uses.data[i] != 0) {
+            (void)fprintf(s->err,
+                          "ringkeep: warning: version %u was %s, and now follows the whole key. To "
+                          "restore its state%s:\n"
+                          "  ringkeep key config %s %s --key-version %u --state %s\n",
+                          version, was, is_looser ? "" : when, s->argument[0], name, version, was);
+        }
+    }
 }
 
 enum err key_restriction_apply(struct cli *s,
                                const struct record_store *store,
                                const struct key_match *m,
-                               struct key_restriction *wanted)
+                               const struct key_restriction *x)
 {
-    const enum err e = apply(store, m, wanted);
+    BUF_SCOPED uses = { 0 };
+    const bool replaces =
+        m->named != NULL && x->version == 0 && x->state != RINGKEEP_STATE_UNCHANGED;
+    enum err e = ERR_OK;
+    if (replaces) {
+        e = read_own_states(store, m->named, &uses);
+    }
+    if (e == ERR_OK && key_restriction_changes(x)) {
+        e = change(store, m, *x);
+    }
     if (e != ERR_OK) {
         return client_use_fail(s, e, s->command->name);
+    }
+    if (replaces) {
+        warn_of_own_states(s, m->named, buf_bytes(&uses), x->state);
     }
     return ERR_OK;
 }

@@ -10,15 +10,25 @@ struct key_restriction {
     enum ringkeep_key_state state;
     enum ringkeep_protection protection;
     uint32_t version; /* 0: the whole key */
+    bool loosens;     /* it lifts the protection, or lets some version do more */
 };
+static inline bool key_restriction_changes(const struct key_restriction *x)
+{
+    return x->state != RINGKEEP_STATE_UNCHANGED || x->protection != RINGKEEP_PROTECTION_UNCHANGED;
+}
 /* Parses --state, --key-version and --deletion. */
 enum err key_restriction_parse(struct cli *s, struct key_restriction *out) MUST_USE;
-/* Changes the matched key. If the match names one version, the state is that version's. If there is
- * no protection to lift, wanted->protection becomes UNCHANGED. */
+/* Fits the request to the matched key, and changes nothing. If the match names one version, the
+ * state is that version's. If there is no protection to lift, x->protection becomes UNCHANGED. */
+enum err key_restriction_prepare(struct cli *s,
+                                 const struct record_store *store,
+                                 const struct key_match *m,
+                                 struct key_restriction *x) MUST_USE;
+/* Carries out a prepared request, and warns of versions that lose a state of their own. */
 enum err key_restriction_apply(struct cli *s,
                                const struct record_store *store,
                                const struct key_match *m,
-                               struct key_restriction *wanted) MUST_USE;
+                               const struct key_restriction *x) MUST_USE;
 /* For a preview of a destruction. ERR_KEY_PROTECTED if the core would refuse it. */
 enum err key_restriction_may_destroy(struct cli *s,
                                      const struct record_store *store,

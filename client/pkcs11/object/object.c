@@ -14,6 +14,7 @@
 #include "client/pkcs11/refusal.h"
 #include "client/route.h"
 #include "proto/key/pkcs11_numbers.h"
+#include "proto/key/restriction.h"
 #include "proto/key/search.h"
 #include "proto/key/template.h"
 
@@ -301,6 +302,23 @@ static bool object_is_key(const struct p11_object *o)
            (class_number == CKO_PRIVATE_KEY || class_number == CKO_SECRET_KEY);
 }
 
+/* The list from which an application reads this attribute. A protected key reads as not
+ * destroyable, but keeps its own value for when the protection is lifted. */
+static struct bytes shown_list(const struct p11_object *o,
+                               CK_ATTRIBUTE_TYPE type,
+                               struct buf *scratch)
+{
+    const struct bytes own = buf_bytes(&o->attributes);
+    if (type != CKA_DESTROYABLE || o->session != 0 ||
+        (restriction_of(own).flags & RESTRICTION_PROTECTED) == 0) {
+        return own;
+    }
+    if (template_put_bool(scratch, CKA_DESTROYABLE, false) != ERR_OK) {
+        return bytes_of(NULL, 0);
+    }
+    return buf_bytes(scratch);
+}
+
 /* Fills every attribute that it can, then returns the first error. */
 CK_RV p11_GetAttributeValue(CK_SESSION_HANDLE session,
                             CK_OBJECT_HANDLE object,
@@ -321,7 +339,9 @@ CK_RV p11_GetAttributeValue(CK_SESSION_HANDLE session,
         if (attributes[i].type == CKA_VALUE && p11_value_reveal(s, &o, &value)) {
             one = p11_attr_fill(buf_bytes(&value.tlv), false, &attributes[i]);
         } else {
-            one = p11_attr_fill(buf_bytes(&o.attributes), is_key, &attributes[i]);
+            BUF_SCOPED scratch = { 0 };
+            one =
+                p11_attr_fill(shown_list(&o, attributes[i].type, &scratch), is_key, &attributes[i]);
         }
         if (rv == CKR_OK) {
             rv = one;
@@ -439,7 +459,8 @@ static void add_if_matching(struct search *q, const struct p11_object *o)
         return;
     }
     for (CK_ULONG i = 0; i < q->count; i++) {
-        if (!p11_attr_match(buf_bytes(&o->attributes), &q->attributes[i])) {
+        BUF_SCOPED scratch = { 0 };
+        if (!p11_attr_match(shown_list(o, q->attributes[i].type, &scratch), &q->attributes[i])) {
             return;
         }
     }

@@ -159,6 +159,9 @@ static enum err may_assign(const struct key_use *u)
     if (!key || u->opened.header.kind != BLOB_TOKEN) {
         return ERR_KEY_TYPE;
     }
+    /* Whoever gives a key its first authorization data takes it from everybody else. */
+    REQUIRE(u->opened.header.mark != BLOB_PROTECTED || (u->info->flags & SEAL_PKA_ASSIGNED) != 0,
+            ERR_KEY_PROTECTED);
     return worker_policy_check(u->keys->session_info.policies, &asked,
                                worker_now_s(u->worker, u->keys), &u->worker->denial);
 }

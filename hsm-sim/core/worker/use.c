@@ -463,7 +463,12 @@ enum err key_use_change(struct key_use *use,
     TRY(worker_auth_owner(use, authorization));
     TRY(buf_append(changed, use->opened.a, LIMIT_BLOB));
     struct key_info *info = use->opened.has_info ? &use->opened.info : NULL;
+    const uint32_t usage = use->opened.info.usage, flags = use->opened.info.flags;
     TRY(object_change(template, changed, info));
+    if (use->opened.header.mark == BLOB_PROTECTED) { /* no change of these bits can be undone */
+        REQUIRE(use->opened.info.usage == usage && use->opened.info.flags == flags,
+                ERR_KEY_PROTECTED);
+    }
     TRY(note_changes(use, changed));
     const size_t before = use->opened.a.size + use->opened.info.material.size;
     use->opened.a = buf_bytes(changed);

@@ -4,6 +4,7 @@
 #include <p11-kit/pkcs11.h>
 
 #include "hsm-sim/core/worker/restrict.h"
+#include "proto/key/pkcs11_numbers.h"
 #include "sks/continuation.h"
 #include "tests/lib/fixture/worker.h"
 
@@ -107,6 +108,14 @@ Test(hsm_restrictions, no_template_sheds_the_state)
     IS(work(CORE_SIGN, 0, none), ERR_KEY_DISABLED);
     IS(work(CORE_DESTROY_CHECK, 0, none), ERR_KEY_PROTECTED);
     IS(work(CORE_DESTROY_CHECK, CORE_DESTROY_REPLACES, none), ERR_KEY_PROTECTED);
+}
+
+Test(hsm_restrictions, a_protected_key_is_not_bound_to_a_module)
+{
+    BUF_SCOPED list = { 0 };
+    IS(template_put(&list, CKA_RINGKEEP_MODULE, bytes_of_text("pay")), ERR_OK);
+    change(RESTRICTION_PROTECTED, (struct restriction){ .flags = RESTRICTION_PROTECTED });
+    IS(work(CORE_SET_ATTRIBUTES, 0, buf_bytes(&list)), ERR_KEY_PROTECTED);
 }
 
 Test(hsm_restrictions, the_mark_in_the_header_is_authenticated)
