@@ -17,7 +17,7 @@
 #include "proto/wire.h"
 
 #define MINOR_OF_LAST_USES 8u
-#define IDS_AT_ONCE ((size_t)256 * ID_SIZE)
+#define IDS_AT_ONCE ((size_t)240 * ID_SIZE) /* with the other fields, below 4,096 bytes */
 #define NOTED_KEYS 1024u
 #define NOTE_EVERY_S 60u
 

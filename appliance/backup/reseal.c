@@ -17,8 +17,8 @@
 
 #include "proto/wire.h"
 
-#define STEP_GROWTH 256u   /* a step's fields and guard, and a sealed state that its blob may gain \
-                            */
+/* A step's fields and guard, and a sealed state that its blob may gain. */
+#define STEP_GROWTH 256u
 #define RECORD_FRAME 1024u /* a record's blob without its value */
 #define COMMAND_BYTES (LIMIT_COMMAND - 1024u)
 _Static_assert(COMMAND_BYTES / STEP_GROWTH <= LIMIT_TRANSACTION_OBJECTS,
