@@ -24,6 +24,7 @@
 #include "proto/stc/message.h"
 
 #include <client.pb-c.h>
+#include <command.pb-c.h>
 
 #include "proto/wire.h"
 
@@ -356,7 +357,8 @@ void request_propose(struct request *r,
                      request_outcome_cb cb)
 {
     r->outcome_cb = cb;
-    if (r->transaction != 0) {
+    /* What the core requires of the keyring's record before a write (trust.c) cannot wait. */
+    if (r->transaction != 0 && field != RINGKEEP__COMMAND__OP_KEYRING_PUT) {
         const struct outcome staged = { .error = staging_add(r, field, op_message),
                                         .index = r->index };
         cb(r, staged.error, &staged);

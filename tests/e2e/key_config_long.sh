@@ -138,6 +138,7 @@ t "the private key still decrypts" opens demo pair pair.1
 many_versions() { api transit/keys/large '{}' && api 'transit/keys/large/rotate?n=[1-512]' '{}' >/dev/null; }
 t "a key is too large for one command" many_versions
 t "the large key is restricted" config large --state disabled --deletion protect
+t "its uses are known" is "$(as_user --json key show demo large | json 'd["uses_known_since"] is not None')" True
 t "each of its versions has the state" is "$(states demo large | grep -o disabled | wc -l) $(guards demo large)" "513 disabled, protected"
 
 t "an LCO is created" user role set demo lco --new-pin-file first
