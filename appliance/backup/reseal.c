@@ -499,6 +499,7 @@ static enum err next_write(struct restore *x)
             return begin_marker(x);
         }
         const struct copy_step *s = r->writes.at[r->next++].step;
+        REQUIRE(s != NULL, ERR_WRONG_STATE);
         if (!copy_step_is_refused(s)) {
             return begin_step(x, s);
         }

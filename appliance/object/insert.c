@@ -139,7 +139,7 @@ static enum err insert(struct request *r, const struct core_reply *core)
 {
     const Ringkeep__Transfer *request = r->message;
     struct insertion *x = r->state;
-    Ringkeep__NewObject rows[MAX_OBJECTS], *list[MAX_OBJECTS];
+    Ringkeep__NewObject rows[MAX_OBJECTS] = { 0 }, *list[MAX_OBJECTS];
     Ringkeep__ObjectsCreate m = RINGKEEP__OBJECTS_CREATE__INIT;
     TRY(parse_objects(x, core, rows));
     if (x->stored == 0) {
