@@ -3,8 +3,7 @@
  * processes. A finding ends the process with a signal, which fails the script even during shutdown
  * (tests/lib/deaths.sh). With the default quarantine of 256 MiB, the suite's hundred concurrent
  * processes would need over 10 GiB. */
-#include <sanitizer/asan_interface.h>
-
+const char *__asan_default_options(void);
 __attribute__((visibility("default"))) const char *__asan_default_options(void)
 {
     return "abort_on_error=1:handle_segv=0:quarantine_size_mb=8:malloc_context_size=12";
