@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The option --kit. */
+#ifndef RINGKEEP_CLIENT_CLI_KIT_H
+#define RINGKEEP_CLIENT_CLI_KIT_H
+
+#include "base/kit.h"
+#include "client/cli/internal.h"
+
+/* Both functions do nothing without --kit. */
+/* Refuses a directory that is not a kit, and makes its secrets file the default of --secrets. */
+enum err kit_open(struct cli *s) MUST_USE;
+/* Stores the password of a keyring's role, unless it is empty. */
+enum err kit_add_password(struct cli *s,
+                          const char *keyring,
+                          unsigned role,
+                          const struct cli_password *p) MUST_USE;
+
+#endif
