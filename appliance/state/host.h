@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds out how the services beside this member are configured. The daemon's sandbox hides their
+ * processes, so this reads only their files below `etc`. */
+#ifndef RINGKEEP_APPLIANCE_STATE_HOST_H
+#define RINGKEEP_APPLIANCE_STATE_HOST_H
+
+#include <stdbool.h>
+
+bool host_forwards(const char *etc, const char *audit_directory);
+/* The service unseals only the member that runs with the machine's configuration file. */
+bool host_unseals(const char *etc, const char *configuration);
+
+#endif
