@@ -17,6 +17,9 @@
 #define LIMIT_OLD_LOGINS 1024u    /* clients with an old password that a member lists */
 #define LIMIT_USES_REPORTED 1024u /* key uses in one command */
 
+#define LIMIT_FINDINGS 128u       /* checks of the production checklist that the store remembers */
+#define LIMIT_FINDING_REASON 128u /* bytes */
+
 /* Connections and queues */
 #define LIMIT_CHANGES 65536u /* changes per keyring that a member keeps for searches */
 

@@ -17,9 +17,7 @@ int old_login_order(const void *a, const void *b)
 }
 
 /* A weaker role has a higher number. */
-static enum entitlement entitlement_of(const Ringkeep__AssignmentRow *row,
-                                       unsigned role,
-                                       bool has_logged_in)
+unsigned passwords_weakest_role(const Ringkeep__AssignmentRow *row)
 {
     unsigned weakest = row->role;
     for (size_t i = 0; i < row->n_logins; i++) {
@@ -27,6 +25,14 @@ static enum entitlement entitlement_of(const Ringkeep__AssignmentRow *row,
             weakest = row->logins[i]->role;
         }
     }
+    return weakest;
+}
+
+static enum entitlement entitlement_of(const Ringkeep__AssignmentRow *row,
+                                       unsigned role,
+                                       bool has_logged_in)
+{
+    const unsigned weakest = passwords_weakest_role(row);
     if (role == weakest || (weakest == 0 && role == ROLE_CU)) {
         return ENTITLED_YES;
     }

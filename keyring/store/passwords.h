@@ -27,6 +27,9 @@ enum entitlement {
     ENTITLED_TO_STRONGER,
 };
 
+/* Of the recorded role and those as which the client has logged in; 0 if there are none. */
+unsigned passwords_weakest_role(const struct Ringkeep__AssignmentRow *row);
+
 struct last_login {
     unsigned recorded_role; /* or 0 */
     enum entitlement entitled;

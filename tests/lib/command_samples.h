@@ -144,6 +144,8 @@ void sample_old_logins_put(struct buf *out, struct sample *s, unsigned member, u
 /* Reports a use by client 1, age_s seconds before the command. */
 void sample_uses_report(
     struct buf *out, struct sample *s, unsigned keyring, uint64_t handle, int age_s, bool lost);
+void sample_findings_mark(
+    struct buf *out, struct sample *s, const char *check, bool passed, const char *account);
 void sample_key_reserve(struct buf *out,
                         struct sample *s,
                         unsigned keyring,

@@ -81,6 +81,18 @@ void sample_with_destroyer(void *op)
     m->destroyer = (ProtobufCBinaryData){ sizeof destroyer, (uint8_t *)&destroyer };
 }
 
+void sample_findings_mark(
+    struct buf *out, struct sample *s, const char *check, bool passed, const char *account)
+{
+    Ringkeep__FindingsMark m = RINGKEEP__FINDINGS_MARK__INIT;
+    char *name = wire_text(check);
+    m.n_checks = 1;
+    m.checks = &name;
+    m.passed = passed;
+    m.account = wire_text(account);
+    sample_command(out, s, RINGKEEP__COMMAND__OP_FINDINGS_MARK, &m);
+}
+
 void sample_uses_report(
     struct buf *out, struct sample *s, unsigned keyring, uint64_t handle, int age_s, bool lost)
 {

@@ -93,6 +93,7 @@ static void fill(void)
     DO(approval_open, 1, 1, 1);
     DO(transfer_lease, 3, LIMIT_LEASE_S, 1000);
     add_account();
+    DO(findings_mark, "mtk", false, "alice");
     sample_request(&source.sample, 1, 1, source.index);
     DO(affinity_put, "north");
     sample_no_request(&source.sample);

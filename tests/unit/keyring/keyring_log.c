@@ -484,6 +484,9 @@ static void edit_role(void *op)
 }
 ENTRY(use_reported, RECOVERED(sample_uses_report(o, s, 63, 1, 5, false)))
 ENTRY(uses_lost, RECOVERED(sample_uses_report(o, s, 63, 0, 0, true)))
+ENTRY(finding_accepted, RECOVERED(sample_findings_mark(o, s, "mtk", false, "alice")))
+ENTRY(check_passed, RECOVERED(sample_findings_mark(o, s, "mtk", true, NULL)))
+ENTRY(finding_withdrawn, RECOVERED(sample_findings_mark(o, s, "mtk", false, NULL)))
 ENTRY(role_recorded, RECOVERED(EDIT(edit_role, sample_assign(o, s, 63, 83))))
 ENTRY(role_inherited, RECOVERED(EDIT(edit_replacing, sample_client_put(o, s, 84, "neighbor"))))
 
@@ -649,6 +652,9 @@ static void (*const more[])(struct buf *, struct sample *) = {
     uses_lost,
     role_recorded,
     role_inherited,
+    finding_accepted,
+    check_passed,
+    finding_withdrawn,
     change_undone,
     change_applied,
     copied_key,
