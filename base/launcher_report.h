@@ -13,12 +13,18 @@
 /* Members send these numbers to each other, so they must not change. */
 enum launcher_process { LAUNCHER_DAEMON = 1, LAUNCHER_KEYMGR, LAUNCHER_WORKER, LAUNCHER_ITSELF };
 
+enum launcher_mtk {
+    LAUNCHER_MTK_OTHER, /* on the data's file system, or not known */
+    LAUNCHER_MTK_OWN,   /* in core/mtk */
+    LAUNCHER_MTK_APART  /* in the TPM, or on another file system */
+};
+
 /* The start of the file, in the host's byte order. */
 struct launcher_report {
     uint32_t restarting;  /* from launcher_restarting; 0: no process keeps restarting */
     uint32_t tpm_binding; /* enum tpm_binding */
     uint32_t core_fault;  /* enum core_fault: the damage that has stopped the core */
-    uint32_t own_mtk;     /* 1 if the core was last started with core/mtk */
+    uint32_t mtk;         /* enum launcher_mtk, as of the core's last start */
 };
 
 /* Reads the file in the working directory. Without one, all fields are zero. */

@@ -98,7 +98,7 @@ static struct findings guess(const char *dir, const enum slot slot[2])
     } else if (fd >= 0 && read(fd, &last, sizeof last) == (ssize_t)sizeof last) {
         found.fault = last.core_fault;
     }
-    if (last.own_mtk == 1 && slot[0] == SLOT_INTACT && !has_file(dir, "core/mtk")) {
+    if (last.mtk == LAUNCHER_MTK_OWN && slot[0] == SLOT_INTACT && !has_file(dir, "core/mtk")) {
         found.fault = CORE_FAULT_MTK_MISSING;
     }
     return found;

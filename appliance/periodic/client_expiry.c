@@ -52,6 +52,7 @@ void expiry_check(struct expiry *e, const struct appliance *a)
 {
     if (take_chunk(e, a) == ERR_NOTFOUND) {
         e->last = e->found;
+        e->last.complete = true;
         e->found = (struct expiry_found){ .clients = 0 };
         memset(e->next, 0, sizeof e->next);
     }

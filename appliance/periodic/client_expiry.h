@@ -10,6 +10,7 @@ struct expiry_found {
     unsigned clients; /* certificates expired, or expiring within LIMIT_EXPIRING_DAYS */
     int64_t first_s;  /* seconds until the earliest expiry */
     char first[LIMIT_NAME + 1];
+    bool complete; /* every client was examined */
 };
 struct expiry {
     uint8_t next[32];          /* client key at which the scan resumes */

@@ -61,9 +61,9 @@ void run_health_set_fault(uint32_t fault)
     changed = true;
 }
 
-void run_health_set_own_mtk(bool own)
+void run_health_set_mtk(enum launcher_mtk place)
 {
-    health.report.own_mtk = own;
+    health.report.mtk = place;
     changed = true;
 }
 
@@ -71,6 +71,7 @@ void run_health_set_core(struct launcher_report report)
 {
     run_health_set_fault(report.core_fault);
     core_restarting = report.restarting;
+    run_health_set_mtk((enum launcher_mtk)report.mtk);
     run_health_set_binding((enum tpm_binding)report.tpm_binding);
 }
 

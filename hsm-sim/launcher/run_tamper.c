@@ -5,11 +5,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/fsuid.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -470,6 +472,23 @@ static enum err fetch_mtk(struct run_tamper *t, bool *transient)
     return ERR_OK;
 }
 
+/* The MTK's file may not exist yet, or be in a directory that only the core can enter. */
+static enum launcher_mtk place_of_file(const struct run_setup *s)
+{
+    const char *option = strchr(s->mtk, '=');
+    char path[sizeof s->mtk];
+    struct stat key, state;
+    if (option == NULL) {
+        return LAUNCHER_MTK_OWN;
+    }
+    (void)snprintf(path, sizeof path, "%s", option + 1);
+    const bool found = stat(path, &key) == 0 || stat(dirname(path), &key) == 0;
+    if (found && stat("core", &state) == 0 && key.st_dev != state.st_dev) {
+        return LAUNCHER_MTK_APART;
+    }
+    return LAUNCHER_MTK_OTHER;
+}
+
 enum err run_tamper_before_start(struct run_tamper *t, bool *transient)
 {
     int pair[2];
@@ -478,7 +497,7 @@ enum err run_tamper_before_start(struct run_tamper *t, bool *transient)
     const enum err e = fetch_mtk(t, transient);
     const bool failed = e != ERR_OK && e != ERR_NOTFOUND;
     run_health_set_fault(failed && !*transient ? CORE_FAULT_TPM : CORE_FAULT_NONE);
-    run_health_set_own_mtk(e == ERR_NOTFOUND && t->setup->mtk[0] == 0);
+    run_health_set_mtk(e == ERR_NOTFOUND ? place_of_file(t->setup) : LAUNCHER_MTK_APART);
     REQUIRE(!failed, e);
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) != 0) {
         run_setup_refuse("cannot create", "a socket pair");

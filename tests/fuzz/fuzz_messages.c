@@ -29,6 +29,7 @@ static const struct {
     { "CLUSTER_ROW", &ringkeep__cluster_row__descriptor },
     { "OUTCOME_ROW", &ringkeep__outcome_row__descriptor },
     { "LOGIN_ROW", &ringkeep__login_row__descriptor },
+    { "MEMBER_FACTS", &ringkeep__member_facts__descriptor },
 };
 #define MESSAGES (sizeof messages / sizeof messages[0])
 

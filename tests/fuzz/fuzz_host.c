@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Fuzzes the reader of rsyslog's configuration, in a temporary directory. */
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "appliance/state/host.h"
+#include "base/file.h"
+#include "tests/fuzz/fuzz.h"
+#include "tests/lib/keyring_fixture.h"
+
+#define WANTS "systemd/system/multi-user.target.wants"
+
+static char root[] = "/tmp/fuzz-host.XXXXXX";
+
+static void remove_root(void)
+{
+    fixture_remove(root);
+}
+
+static void put(const char *name, struct bytes text)
+{
+    static const char *const directories[] = { "rsyslog.d", "systemd", "systemd/system", WANTS };
+    static int directory = -1;
+    if (directory < 0) {
+        fuzz_must(mkdtemp(root) != NULL && atexit(remove_root) == 0, "a directory");
+        directory = open(root, O_PATH | O_CLOEXEC);
+        for (size_t i = 0; i < sizeof directories / sizeof directories[0]; i++) {
+            fuzz_must(mkdirat(directory, directories[i], 0700) == 0, "a subdirectory");
+        }
+    }
+    FD_SCOPED fd = openat(directory, name, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    fuzz_must(file_write(fd, text) == ERR_OK && ftruncate(fd, (off_t)text.size) == 0, "a file");
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    put(WANTS "/rsyslog.service", bytes_of_text("[Unit]"));
+    put("rsyslog.d/audit.conf", bytes_of(data, size));
+    fuzz_must(!host_forwards(root, ".") || memchr(data, '/', size) != NULL,
+              "only a file that names a directory forwards it");
+    return 0;
+}
+
+void fuzz_seeds(void)
+{
+    fuzz_seed("forwards", bytes_of_text("input(file=\"./*.log\") # all\naction(target=\"a\")\n"));
+}
