@@ -85,7 +85,7 @@ enum err backup_move_to_output(struct cli *s,
                                const char *name,
                                char path[BACKUP_OUT]) MUST_USE;
 /* Collects the required number of shares from --share or the terminal. out receives x and y of
- * each, with the PIN protection removed. */
+ * each, with the PIN protection removed. b is NULL for a command that opens no backup. */
 enum err backup_shares(struct cli *s,
                        const struct backup_file_info *b,
                        struct cli_password *out) MUST_USE;

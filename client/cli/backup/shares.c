@@ -351,16 +351,15 @@ enum err cli_backup_key(struct cli *s)
 
 /* -- reading shares -- */
 
-static enum err read_one(struct cli *s,
-                         const struct backup_file_info *b,
-                         size_t i,
-                         struct backup_share *out)
+/* `needed` is 0 while it is unknown. */
+static enum err read_one(struct cli *s, size_t needed, size_t i, struct backup_share *out)
 {
     PASSWORD_SCOPED typed = { .size = 0 };
     BUF_SCOPED text = { 0 };
-    char name[64];
-    (void)snprintf(name, sizeof(name), "share %zu of %u (22 words)", i + 1,
-                   b->share_manifest.needed);
+    char name[80] = "share 1 (22 words)";
+    if (needed > 0) {
+        (void)snprintf(name, sizeof(name), "share %zu of %zu (22 words)", i + 1, needed);
+    }
     if (i < s->options.share_count) {
         TRY(cli_file_text(s, s->options.share[i], 4096, &text));
     } else {
@@ -403,23 +402,35 @@ static const char *holder_of(const struct backup_file_info *b, unsigned x)
     return "nobody";
 }
 
+static enum err refuse_twice(struct cli *s, const struct backup_file_info *b, unsigned x)
+{
+    char numbered[32];
+    (void)snprintf(numbered, sizeof numbered, "holder %u", x);
+    return cli_error(s, ERR_USAGE, "the share of %s is given twice",
+                     b != NULL ? holder_of(b, x) : numbered);
+}
+
 enum err backup_shares(struct cli *s, const struct backup_file_info *b, struct cli_password *out)
 {
     const size_t given = s->options.share_count;
+    /* More shares than the threshold give the same secret. */
+    size_t needed = b != NULL ? b->share_manifest.needed : given;
     out->size = 0;
-    if (given > 0 && given < b->share_manifest.needed) {
+    if (b != NULL && given > 0 && given < needed) {
         return cli_error(
             s, ERR_USAGE,
             "this backup requires %u shares, but got only %zu: ask %s and the other holders",
             b->share_manifest.needed, given, holder_of(b, b->share_manifest.count));
     }
-    for (size_t i = 0; i < b->share_manifest.needed; i++) {
+    for (size_t i = 0; i == 0 || (i < needed && i < LIMIT_SHARES_NEEDED); i++) {
         BACKUP_SHARE_SCOPED share = { .x = 0 };
-        TRY(read_one(s, b, i, &share));
+        TRY(read_one(s, needed, i, &share));
+        if (needed == 0) {
+            needed = share.needed;
+        }
         for (size_t at = 0; at < out->size; at += BACKUP_SHARE_SENT) {
             if (out->data[at] == share.x) {
-                return cli_error(s, ERR_USAGE, "the share of %s is given twice",
-                                 holder_of(b, share.x));
+                return refuse_twice(s, b, share.x);
             }
         }
         TRY(take_pin(s, i, &share));

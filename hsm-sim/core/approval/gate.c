@@ -256,11 +256,15 @@ static enum err require(struct keymgr_call *call, const struct guarded *row)
     return approval_require(call, &target, &details);
 }
 
-/* Exempts dry runs, which change nothing, and scheduled rollovers, which the handler verifies. */
+/* Exempts dry runs, which change nothing, scheduled rollovers, which the handler verifies, and
+ * the withdrawal of a permission. */
 static bool is_exempt(const struct core_request *q)
 {
     if (q->command == CORE_POLICY_CORE || q->command == CORE_POLICY_KEYRING) {
         return (q->number & CORE_DRY_RUN) != 0;
+    }
+    if (q->command == CORE_PO_RESET_ALLOW) {
+        return q->number == 0;
     }
     return q->command == CORE_ROLLOVER_START && q->mechanism == ROLLOVER_SCHEDULED;
 }

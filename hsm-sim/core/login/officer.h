@@ -19,6 +19,14 @@ enum err keymgr_officer_settle(struct keymgr_job *job, struct keymgr_out *out) M
 enum err keymgr_officer_check_current(const struct keymgr_job *job) MUST_USE;
 /* A job's `work`: compares the old password, and gives job->row the new one. */
 enum err keymgr_officer_work_password(struct keymgr_job *job) MUST_USE;
+/* Prepares a job that gives the PO or CO the password in pin[0], and ends the officers' logins. The
+ * caller has checked the authority for that, and sets `finish`. */
+enum err keymgr_officer_prepare_reset(struct keymgr_job *job, unsigned role) MUST_USE;
+/* For `finish`: replies with the job's cluster record, which has the changed row. */
+enum err keymgr_officer_reply(struct keymgr_job *job, struct keymgr_out *out) MUST_USE;
+/* Whether the recovery shares may reset the PO: ERR_POLICY unless the PO has allowed it, and
+ * ERR_ROLE while the PO has key holders. */
+enum err keymgr_officer_check_po_reset(const struct keymgr *k) MUST_USE;
 /* Zeroizes what a full counter requires: the core for the HSM SO, and the cluster partition for the
  * PO if HSM policy `luna_lockout` is on. Also called at startup, because a last attempt that was
  * interrupted between counting and comparison still counts as a failure. */

@@ -49,12 +49,21 @@ static bool co_resettable(const struct keymgr_state *s)
     return po != NULL && (po->flags & RECORD_NO_WRAP) == 0;
 }
 
+enum err keymgr_officer_check_po_reset(const struct keymgr *k)
+{
+    const struct record *r = &k->state.cluster_record;
+    REQUIRE(!ped_is_enrolled(k, r, RECORD_PO), ERR_ROLE);
+    REQUIRE(annex_get(&r->annex, ANNEX_PO_RESET).size > 0, ERR_POLICY);
+    return ERR_OK;
+}
+
 static struct core_role describe(struct keymgr *k, unsigned role)
 {
     const struct record_row *row = own_row(&k->state, role);
     const struct keymgr_counter c = keymgr_officer_counter(k, role);
     unsigned flags = 0u;
-    if (role == RECORD_CO && co_resettable(&k->state)) {
+    if ((role == RECORD_CO && co_resettable(&k->state)) ||
+        (role == RECORD_PO && keymgr_officer_check_po_reset(k) == ERR_OK)) {
         flags = CORE_ROLE_RESETTABLE;
     }
     if (destroys(&c, role)) {
@@ -194,7 +203,7 @@ enum err keymgr_officer_work_password(struct keymgr_job *job)
     return work_set(job);
 }
 
-static enum err output_record(struct keymgr_job *job, struct keymgr_out *out)
+enum err keymgr_officer_reply(struct keymgr_job *job, struct keymgr_out *out)
 {
     struct keymgr *k = job->k;
     size_t size = 0;
@@ -219,7 +228,7 @@ static enum err finish_password(struct keymgr_job *job, struct keymgr_out *out)
     struct keymgr *k = job->k;
     TRY(keymgr_officer_settle(job, out));
     if (job->role == RECORD_PO || job->role == RECORD_CO) {
-        TRY(output_record(job, out));
+        TRY(keymgr_officer_reply(job, out));
     } else {
         TRY(auditor_key_keep(job, true));
         *(job->role == RECORD_HSM_SO ? &k->state.so : &k->state.auditor) = job->row;
@@ -269,6 +278,21 @@ enum err keymgr_officer_password(struct keymgr_call *call, struct keymgr_out *ou
 
 /* -- ROLE_RESET --------------------------------------------------------------------- */
 
+enum err keymgr_officer_prepare_reset(struct keymgr_job *job, unsigned role)
+{
+    copy_cluster_record(job->k, job);
+    const struct record_row *row = record_row_of(&job->record, role);
+    if (row == NULL) {
+        return ERR_NOTFOUND;
+    }
+    job->row = *row;
+    job->row.flags &= RECORD_NO_WRAP; /* a PO who had no wrap of CUK gains none */
+    job->number = KEYMGR_END_SESSIONS;
+    memcpy(job->kk, job->k->cuk, CRYPT_KEY);
+    job->work = work_set;
+    return ERR_OK;
+}
+
 static enum err finish_reset(struct keymgr_job *job, struct keymgr_out *out)
 {
     TRY(job->error);
@@ -276,7 +300,7 @@ static enum err finish_reset(struct keymgr_job *job, struct keymgr_out *out)
     if (job->k->state.policy.value[POLICY_HSM_FORCE_CHANGE] != 0) {
         job->row.flags = (uint8_t)(job->row.flags | RECORD_MUST_CHANGE);
     }
-    TRY(output_record(job, out));
+    TRY(keymgr_officer_reply(job, out));
     keymgr_note(job->k, "admin", "CO password reset by the PO", ERR_OK);
     return ERR_OK;
 }
@@ -310,18 +334,8 @@ static enum err prepare_reset(struct keymgr_call *call,
     }
     TRY(keymgr_envelope_open(k, &e, &job->pin[0]));
     TRY(keymgr_set_check(k, handle, &job->pin[0]));
-    copy_cluster_record(k, job);
-    const struct record_row *row = record_row_of(&job->record, RECORD_CO);
-    if (row == NULL) {
-        return ERR_NOTFOUND;
-    }
-    job->row = *row;
-    job->row.flags = 0;
-    job->number = KEYMGR_END_SESSIONS;
-    memcpy(job->kk, k->cuk, CRYPT_KEY);
-    job->work = work_set;
     job->finish = finish_reset;
-    return ERR_OK;
+    return keymgr_officer_prepare_reset(job, RECORD_CO);
 }
 
 enum err keymgr_officer_reset(struct keymgr_call *call, struct keymgr_out *out)

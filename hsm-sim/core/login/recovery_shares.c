@@ -29,9 +29,15 @@ enum err keymgr_recovery_join(struct keymgr_call *call,
                                        .envelope = in->envelope,
                                        .command = ENVELOPE_SET,
                                        .kr_id = k->state.core_id };
-    TRY(keymgr_admin(k, call->request->handle, RECORD_PO, &handle));
+    const uint8_t *ts = in->ts;
+    if (ts == NULL) {
+        TRY(keymgr_admin(k, call->request->handle, RECORD_PO, &handle));
+        ts = handle->ticket.ts;
+    }
     TRY(keymgr_envelope_open(k, &e, &s.pin));
-    TRY(keymgr_set_check(k, handle, &s.pin));
+    if (envelope_pin_check_set(&s.pin, ts) != ERR_OK) {
+        return keymgr_refuse(k, "login", "shares sealed for another request", ERR_REFUSED);
+    }
     const struct bytes given = keymgr_new_pin(&s.pin);
     const size_t count = given.size / BACKUP_SHARE_SENT;
     if (count == 0 || count > LIMIT_SHARES_NEEDED || given.size % BACKUP_SHARE_SENT != 0) {

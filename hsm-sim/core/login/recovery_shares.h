@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Rebuilds the recovery key from shares that the PO presents. Key manager thread. */
+/* Rebuilds the recovery key from its shares. Key manager thread. */
 #ifndef RINGKEEP_HSM_SIM_CORE_LOGIN_RECOVERY_SHARES_H
 #define RINGKEEP_HSM_SIM_CORE_LOGIN_RECOVERY_SHARES_H
 
@@ -9,6 +9,8 @@
 struct keymgr_recovery_shares {
     struct bytes challenge, envelope;
     struct bytes smk_id; /* the SMK at the key's creation; empty for the current one */
+    const uint8_t
+        *ts; /* the secret that the envelope must carry; NULL for that of the PO's login */
 };
 /* ERR_KEY_AUTH: the shares do not give the expected public key. The caller wipes *out. */
 enum err keymgr_recovery_join(struct keymgr_call *call,

@@ -12,9 +12,11 @@ static enum err add_recovery(struct keymgr_call *call,
                              struct suite_section *s)
 {
     const struct bytes *in = call->request->section;
-    const struct keymgr_recovery_shares shares = { in[CORE_IN(SUITE_RAISE, challenge)],
-                                                   in[CORE_IN(SUITE_RAISE, envelope)],
-                                                   in[CORE_IN(SUITE_RAISE, recovery_smk_id)] };
+    const struct keymgr_recovery_shares shares = {
+        .challenge = in[CORE_IN(SUITE_RAISE, challenge)],
+        .envelope = in[CORE_IN(SUITE_RAISE, envelope)],
+        .smk_id = in[CORE_IN(SUITE_RAISE, recovery_smk_id)],
+    };
     const struct blob_membership_row *recovery = membership_recovery(list);
     __attribute__((cleanup(recovery_key_wipe))) struct recovery_key key = { 0 };
     if (recovery == NULL) {

@@ -38,6 +38,7 @@ static const char *const samples[ANNEX_TYPES] = {
     [ANNEX_AUDIT_ENCRYPTION] = "audit encryption",
     [ANNEX_ROTATIONS] = "rotations",
     [ANNEX_TRUST] = "trust",
+    [ANNEX_PO_RESET] = "po reset",
 };
 
 static struct bytes sealed(void)

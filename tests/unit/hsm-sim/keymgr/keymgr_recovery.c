@@ -221,3 +221,102 @@ Test(keymgr_recovery, backups_are_sealed_only_to_the_current_recovery_key)
     cr_expect_neq(begin(&c, &first), ERR_OK, "the previous membership list");
     fixture_drop(&c);
 }
+
+/* -- resetting the PO -- */
+
+#define NEW_PO "po-from-the-shares"
+struct reset {
+    struct fixture_envelope password, shares;
+};
+
+static enum err commit(struct fixture *c, const struct fixture_reply *r)
+{
+    TRY(r->error);
+    c->record_size = r->section[0].size;
+    memcpy(c->record, r->section[0].data, c->record_size);
+    return fixture_record_seen(c);
+}
+
+static enum err allow_reset(struct fixture *c, uint64_t handle, bool on)
+{
+    const struct bytes s[] = { bytes_of(c->record, c->record_size),
+                               bytes_of(c->membership, c->membership_size) };
+    struct fixture_reply r;
+    fixture_ask(c, CORE_PO_RESET_ALLOW, handle, on, s, 2, &r);
+    return commit(c, &r);
+}
+
+static void seal_reset(struct fixture *c,
+                       const struct saved *b,
+                       const uint8_t *ts,
+                       struct reset *out)
+{
+    seal_shares(c, bytes_of(b->share, (size_t)NEEDED * BACKUP_SHARE_SENT), &out->shares);
+    const struct fixture_pin p = { .command = ENVELOPE_SET,
+                                   .role = 3,
+                                   .kr_id = c->status.cluster_id,
+                                   .new_pin = NEW_PO,
+                                   .ts = ts };
+    fixture_seal(c, &p, &out->password);
+}
+
+/* `store` supplies the cluster record and the membership list. */
+static enum err send_reset(struct fixture *c, const struct fixture *store, const struct reset *x)
+{
+    const struct bytes s[] = { bytes_of(store->record, store->record_size),
+                               bytes_of(store->membership, store->membership_size),
+                               bytes_of(NULL, 0),
+                               bytes_of(x->password.challenge, 16),
+                               bytes_of(x->password.envelope, 593),
+                               bytes_of(x->shares.challenge, 16),
+                               bytes_of(x->shares.envelope, 593) };
+    struct fixture_reply r;
+    fixture_ask(c, CORE_PO_RESET, 0, 0, s, 7, &r);
+    return commit(c, &r);
+}
+
+Test(keymgr_recovery, shares_reset_the_po_once_and_only_to_the_password_sent_with_them)
+{
+    static const uint8_t other_ts[ENVELOPE_TS] = { 9 };
+    struct fixture c;
+    struct saved b;
+    struct reset x;
+    struct core_role co;
+    uint64_t po = 0;
+    found(&c, &b);
+    cr_assert_eq(fixture_login_core(&c, 3, FIXTURE_PO, &po), ERR_OK);
+    seal_reset(&c, &b, fixture_ts, &x);
+    cr_expect_eq(send_reset(&c, &c, &x), ERR_POLICY);
+    cr_assert_eq(allow_reset(&c, po, true), ERR_OK);
+    cr_expect_eq(send_reset(&c, &c, &x), ERR_REFUSED, "the refusal spent the request");
+    seal_reset(&c, &b, other_ts, &x);
+    cr_expect_eq(send_reset(&c, &c, &x), ERR_REFUSED);
+    seal_reset(&c, &b, fixture_ts, &x);
+    cr_expect_eq(send_reset(&c, &c, &x), ERR_OK);
+    cr_expect_eq(send_reset(&c, &c, &x), ERR_REFUSED);
+    cr_expect_neq(allow_reset(&c, po, false), ERR_OK, "the earlier login has ended");
+    cr_expect_eq(fixture_login_core(&c, 3, NEW_PO, &po), ERR_OK);
+    fixture_own_role(&c, 4, &co);
+    cr_expect_eq(co.flags & CORE_ROLE_RESETTABLE, 0, "the PO gains no power over the CO");
+    fixture_drop(&c);
+}
+
+Test(keymgr_recovery, an_outdated_store_revives_neither_old_shares_nor_a_withdrawn_permission)
+{
+    struct fixture c;
+    struct saved old, current;
+    struct reset x;
+    uint64_t po = 0;
+    found(&c, &old);
+    cr_assert_eq(fixture_login_core(&c, 3, FIXTURE_PO, &po), ERR_OK);
+    cr_assert_eq(allow_reset(&c, po, true), ERR_OK);
+    struct fixture outdated = c;
+    make_key(&c, &current);
+    seal_reset(&c, &old, fixture_ts, &x);
+    cr_expect_eq(send_reset(&c, &outdated, &x), ERR_REFUSED);
+    outdated = c;
+    cr_assert_eq(allow_reset(&c, po, false), ERR_OK);
+    seal_reset(&c, &current, fixture_ts, &x);
+    cr_expect_eq(send_reset(&c, &outdated, &x), ERR_POLICY);
+    fixture_drop(&c);
+}
