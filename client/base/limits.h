@@ -35,9 +35,9 @@
 #define LIMIT_SEND_LOOP_CALLS 32u    /* such calls after which a thread counts as looping */
 #define LIMIT_CLIENT_CATALOGUE (UINT64_C(2) << 30) /* bytes of object cache per keyring */
 #define LIMIT_NAMED_ATTEMPTS 1000u      /* attempts to change a named key despite conflicts */
+#define LIMIT_NAMED_PAUSE_MS 10u        /* longest pause between those attempts */
 #define LIMIT_TRANSACTION_PAUSE_MS 400u /* longest pause before a transaction starts again */
 #define LIMIT_HA_COMMIT_MS 500u    /* wait for another caller's commit at the remaining members */
-#define LIMIT_NAMED_PAUSE_MS 10u   /* longest pause between those attempts */
 #define LIMIT_NAMED_IMPORT_S 3600u /* how long an unfinished import keeps its name */
 #define LIMIT_CLAIM_ATTEMPTS 32u   /* searches for one new object, while others take its names */
 #define LIMIT_KEY_FILE 33554432u   /* bytes of a file with keys or certificates */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Formats dates for display. */
+/* Formats dates and JSON fields for display. */
 #ifndef RINGKEEP_CLIENT_CLI_FORMAT_H
 #define RINGKEEP_CLIENT_CLI_FORMAT_H
 
@@ -8,5 +8,8 @@
 /* Seconds since 1970 as a date in UTC (output.c). */
 #define FORMAT_TIME_SIZE 40u
 void format_time(uint64_t seconds, char out[FORMAT_TIME_SIZE]);
+/* The string in a JSON object's field, or "" if there is none. */
+struct json_t;
+const char *format_field(const struct json_t *object, const char *field);
 
 #endif

@@ -30,6 +30,12 @@ static const char *const times[] = { "expires", "since", "time" };
 
 /* -- JSON ---------------------------------------------------------------------------- */
 
+const char *format_field(const json_t *object, const char *field)
+{
+    const char *text = json_string_value(json_object_get(object, field));
+    return text == NULL ? "" : text;
+}
+
 void output_json(struct cli *s, json_t *object)
 {
     const size_t flags = JSON_ENSURE_ASCII | (s->rows_open ? JSON_EMBED : 0);

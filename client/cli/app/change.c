@@ -75,7 +75,7 @@ static enum err find_keyring(struct change *c)
             app->name);
     }
     if (keyring == NULL && json_array_size(rows) == 1) {
-        keyring = step_text(json_array_get(rows, 0), "keyring");
+        keyring = format_field(json_array_get(rows, 0), "keyring");
     }
     e = step_query(&app->apply, NULL, "keyring show", keyring != NULL ? keyring : app->name, &shown,
                    &f);
@@ -86,8 +86,8 @@ static enum err find_keyring(struct change *c)
             app->name);
     }
     TRY(cli_report(s, e, &f));
-    (void)snprintf(c->label, sizeof c->label, "%s", step_text(shown, "label"));
-    return hex_to(step_text(shown, "keyring"), c->keyring_id, ID_SIZE);
+    (void)snprintf(c->label, sizeof c->label, "%s", format_field(shown, "label"));
+    return hex_to(format_field(shown, "keyring"), c->keyring_id, ID_SIZE);
 }
 
 /* -- the passwords -- */

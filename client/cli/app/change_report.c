@@ -60,7 +60,7 @@ static void print_sharing(const struct change *c, const char *names)
 static void warn_of_unclear(const struct app *app, const json_t *reply)
 {
     char names[LIMIT_ERROR_TEXT];
-    (void)snprintf(names, sizeof names, "%s", step_text(reply, "role_unclear"));
+    (void)snprintf(names, sizeof names, "%s", format_field(reply, "role_unclear"));
     output_clean(names);
     if (names[0] != '\0') {
         (void)fprintf(app->s->err,
@@ -109,7 +109,7 @@ static void print_result(const struct change *c, const json_t *reply, const json
         (void)fprintf(out, "officer      %s (rewritten)\n", app->officer.file);
     }
     if (!step_is(reply, "shared_with", "")) {
-        print_sharing(c, step_text(reply, "shared_with"));
+        print_sharing(c, format_field(reply, "shared_with"));
     }
     (void)fputc('\n', out);
     if (c->kind == CHANGE_ROTATE) {
@@ -151,7 +151,7 @@ enum err change_report(const struct change *c, const json_t *reply)
     output_json(s, json_pack("{sb,ss,ss,ss,ss,ss*,ss,sO*,sO*,sO*,sO*}", "ok", 1, "name", app->name,
                              "keyring", c->label, "role", role_name(app->role), "directory",
                              app->directory, "secret", s->options.kubernetes, "shared_with",
-                             step_text(reply, "shared_with"), "client",
+                             format_field(reply, "shared_with"), "client",
                              json_object_get(reply, "client"), "revoked",
                              json_object_get(reply, "revoked"), "role_unclear",
                              json_object_get(reply, "role_unclear"), "lines", lines));

@@ -96,7 +96,8 @@ static enum err check_secret(struct change *c)
                                                     "present Secret or --out, or add --new-key"));
         return ERR_OK;
     }
-    TRY(app_secret_read(app->s, app->name, step_text(app->apply.status[0], "cluster_id"), &secret));
+    TRY(app_secret_read(app->s, app->name, format_field(app->apply.status[0], "cluster_id"),
+                        &secret));
     if (configured) {
         return ERR_OK;
     }

@@ -19,12 +19,12 @@ static enum err survey(struct app *app)
     a->gave_up = a->status[0] == NULL; /* a member that never answered is not waited for */
     TRY(step_read(a, a->serving, "status", NULL, &a->status[0]));
     (void)snprintf(app->member_name, sizeof app->member_name, "%s",
-                   step_text(a->status[0], "name"));
+                   format_field(a->status[0], "name"));
     a->gave_up = step_state(a, a->serving) != STATE_MEMBER_AUTHORIZED;
     REQUIRE(!a->gave_up, cli_error(app->s, ERR_SEALED,
                                    "member %s does not serve a cluster (state: %s); 'ringkeep "
                                    "status' names the next step",
-                                   app->member_name, step_text(a->status[0], "state")));
+                                   app->member_name, format_field(a->status[0], "state")));
     return ERR_OK;
 }
 

@@ -70,7 +70,7 @@ static enum err ask(struct cli *s, const json_t *request, json_t **reply)
     if (refusal == ERR_OK) {
         return ERR_OK;
     }
-    return cli_error(s, refusal, "%s", step_text(*reply, "message"));
+    return cli_error(s, refusal, "%s", format_field(*reply, "message"));
 }
 
 static enum err put_text(struct cli *s, json_t *object, const char *name, const char *text)
@@ -129,12 +129,12 @@ static enum err write_directory(struct cli *s, const json_t *reply)
     char path[CLI_PATH];
     if (json_object_set(content, "address", json_object_get(reply, "address")) != 0 ||
         json_object_set_new(content, "header",
-                            json_sprintf("X-Vault-Token: %s\n", step_text(content, "token"))) !=
+                            json_sprintf("X-Vault-Token: %s\n", format_field(content, "token"))) !=
             0) {
         return ERR_NOMEM;
     }
     for (size_t i = 0; files[i] != NULL; i++) {
-        const struct bytes text = bytes_of_text(step_text(content, files[i]));
+        const struct bytes text = bytes_of_text(format_field(content, files[i]));
         (void)has_file(s, files[i], path);
         if (text.size != 0) {
             TRY(file_replace(path, text, 0600));
@@ -217,8 +217,8 @@ static void print_first_use(const struct cli *s, const json_t *reply)
     char ca[CLI_PATH];
     const bool has_ca = has_file(s, "ca.crt", ca);
     json_auto_t *url =
-        json_sprintf("%s/v1/%s/%s/%s", step_text(reply, "address"), step_text(reply, "mount"),
-                     step_text(reply, "operation"), step_text(reply, "key"));
+        json_sprintf("%s/v1/%s/%s/%s", format_field(reply, "address"), format_field(reply, "mount"),
+                     format_field(reply, "operation"), format_field(reply, "key"));
     put_word(s, "\n# Try the key:\ncurl -sS -H @", directory_of(s), "/header");
     if (has_ca) {
         put_word(s, " --cacert ", ca, "");
@@ -226,7 +226,7 @@ static void print_first_use(const struct cli *s, const json_t *reply)
     (void)fprintf(s->out, " -d '{\"%s\": \"aGVsbG8=\"}' \\\n",
                   step_is(reply, "operation", "encrypt") ? "plaintext" : "input");
     put_word(s, "  ", url != NULL ? json_string_value(url) : "", "\n");
-    put_word(s, "# For Vault's clients:\nexport VAULT_ADDR=", step_text(reply, "address"), "");
+    put_word(s, "# For Vault's clients:\nexport VAULT_ADDR=", format_field(reply, "address"), "");
     if (has_ca) {
         put_word(s, " VAULT_CACERT=", ca, "");
     }
@@ -236,7 +236,7 @@ static void print_first_use(const struct cli *s, const json_t *reply)
 /* Prints stored text, of which the API's administrators control every byte. */
 static void print_field(const struct cli *s, const json_t *reply, const char *name)
 {
-    char *text = strdup(step_text(reply, name));
+    char *text = strdup(format_field(reply, name));
     for (char *rest = text; rest != NULL && rest[0] != '\0'; name = "") {
         char *line = strsep(&rest, "\n");
         output_clean(line);
@@ -273,7 +273,7 @@ static enum err print_list(struct cli *s, const json_t *rows)
         if (i < columns) {
             cells[i] = heads[i];
         } else {
-            cells[i] = step_text(json_array_get(rows, i / columns - 1), fields[i % columns]);
+            cells[i] = format_field(json_array_get(rows, i / columns - 1), fields[i % columns]);
         }
     }
     output_table(s, cells, columns, count / columns);
@@ -287,7 +287,7 @@ static void print_changes(const struct cli *s, const json_t *reply, bool adds)
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
         (void)fprintf(s->out, "%s%s: %s\n", s->options.dry_run ? "would run " : "",
-                      step_text(row, "command"), step_text(row, "subject"));
+                      format_field(row, "command"), format_field(row, "subject"));
     }
     if (s->options.dry_run) {
         (void)fputs("nothing was changed (dry run)\n", s->out);

@@ -26,13 +26,13 @@ static enum err add_row(struct listing *l, struct ringkeep_record record)
     }
     size_t at = 0;
     while (at < json_array_size(l->rows) &&
-           strcmp(step_text(json_array_get(l->rows, at), "name"), record.name) < 0) {
+           strcmp(format_field(json_array_get(l->rows, at), "name"), record.name) < 0) {
         at++;
     }
     json_t *row =
         json_pack("{ss ss ss ss sO*}", "name", record.name, "mount",
-                  step_text(application, "mount"), "key", step_text(application, "key"), "role",
-                  record.name, "policies", json_object_get(role, "token_policies"));
+                  format_field(application, "mount"), "key", format_field(application, "key"),
+                  "role", record.name, "policies", json_object_get(role, "token_policies"));
     REQUIRE(json_array_insert_new(l->rows, at, row) == 0, ERR_NOMEM);
     return ERR_OK;
 }

@@ -118,7 +118,7 @@ static bool has_files(const struct declared_client *c)
 
 static bool is_revoked(const json_t *row)
 {
-    return state_client_of(step_text(row, "state")) == STATE_CLIENT_REVOKED;
+    return state_client_of(format_field(row, "state")) == STATE_CLIENT_REVOKED;
 }
 
 /* A person may use a revoked client's name again. A file may not, because that would undo the
@@ -147,7 +147,7 @@ static enum err check_registration(struct apply *a,
 {
     if (own != NULL && !step_is(own, "name", c->name)) {
         return cli_error(a->s, ERR_EXISTS, "client %s has the key of client %s; give it its own",
-                         c->name, step_text(own, "name"));
+                         c->name, format_field(own, "name"));
     }
     const json_t *row = own;
     if (own == NULL) {
@@ -213,7 +213,7 @@ static enum err check_no_rotation(struct apply *a, const char *client, const cha
 {
     json_auto_t *passwords = NULL;
     TRY(step_read(a, a->serving, "app passwords", keyring, &passwords));
-    if (strstr(step_text(passwords, "old_password"), role_name(ROLE_KRCO)) != NULL) {
+    if (strstr(format_field(passwords, "old_password"), role_name(ROLE_KRCO)) != NULL) {
         return cli_error(
             a->s, ERR_REFUSED,
             "replacing the key of client %s would end the KRCO's old password; first run "
@@ -238,7 +238,7 @@ static enum err replace_key(struct apply *a, struct client_registration *c)
                       "replacing the key of client %s needs the password of a keyring that it "
                       "already has; declare one with its pin_file, or give the client another name",
                       c->name));
-    const char *keyring = step_text(step_row(assigned, "label", k->label), "keyring");
+    const char *keyring = format_field(step_row(assigned, "label", k->label), "keyring");
     TRY(hex_to(keyring, id, sizeof id));
     TRY(step_read(a, a->serving, "keyring roles", keyring, &roles));
     TRY(step_check_attempts(a, roles, "krco", k->label));

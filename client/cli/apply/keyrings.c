@@ -126,7 +126,7 @@ static enum err assign(struct keyring_work *w,
     }
     step_begin(&x, w->a, w->a->serving, "keyring assign", w->k->label, c->name);
     if (row != NULL) {
-        const unsigned recorded = role_find(step_text(row, "role"));
+        const unsigned recorded = role_find(format_field(row, "role"));
         if (role == NULL || recorded == role_find(role) || step_is(row, "role", "")) {
             return ERR_OK;
         }
@@ -351,7 +351,7 @@ static const json_t *find_live(const json_t *list, const char *label)
     const json_t *rows = json_object_get(list, "rows");
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
-        const enum state_keyring state = state_keyring_of(step_text(row, "state"));
+        const enum state_keyring state = state_keyring_of(format_field(row, "state"));
         if (step_is(row, "label", label) &&
             (state == STATE_KEYRING_ACTIVE || state == STATE_KEYRING_UNUSED)) {
             return row;
@@ -371,7 +371,7 @@ static enum err apply_keyring(struct apply *a, const struct declared_keyring *k,
                          k->label);
     }
     if (w.existed) {
-        w.needs_change = state_keyring_of(step_text(row, "state")) == STATE_KEYRING_UNUSED;
+        w.needs_change = state_keyring_of(format_field(row, "state")) == STATE_KEYRING_UNUSED;
     } else {
         w.needs_change = a->hsm.value[POLICY_HSM_FORCE_CHANGE] != 0;
     }

@@ -66,7 +66,7 @@ static unsigned rank(const struct apply *a, const struct declared_member *m)
     if (!is_in(a, m, STATE_MEMBER_AUTHORIZED)) {
         return is_in(a, m, STATE_MEMBER_SEALED) ? 2 : 1;
     }
-    if (state_raft_of(step_text(status_of(a, m), "role")) == STATE_RAFT_LEADER) {
+    if (state_raft_of(format_field(status_of(a, m), "role")) == STATE_RAFT_LEADER) {
         return 4;
     }
     return 3;
@@ -79,7 +79,7 @@ static enum err survey_member(struct apply *a, const struct declared_member *m)
     if (!step_is(status, "name", m->name)) {
         return cli_error(a->s, ERR_CONFIG,
                          "[member %s] reaches the member %s; correct the name, socket or via",
-                         m->name, step_text(status, "name"));
+                         m->name, format_field(status, "name"));
     }
     /* A zeroized core reports itself as uninitialized, although the cluster's data remains. */
     if (is_in(a, m, STATE_MEMBER_REMOVED) || is_in(a, m, STATE_MEMBER_WITHOUT_SMK) ||
@@ -87,7 +87,7 @@ static enum err survey_member(struct apply *a, const struct declared_member *m)
         return cli_error(a->s, ERR_REFUSED,
                          "member %s has a cluster's data, but its core is not in that cluster "
                          "(state: %s); 'ringkeep status' on it names the next step",
-                         m->name, step_text(status, "state"));
+                         m->name, format_field(status, "state"));
     }
     if (rank(a, m) > rank(a, a->serving)) {
         a->serving = m;
@@ -108,7 +108,7 @@ static enum err check_unlisted(struct apply *a, const struct declared_member *m)
     json_auto_t *members = NULL;
     TRY(step_read(a, a->serving, "member list", NULL, &members));
     const json_t *row = step_row(members, "name", m->name);
-    if (row == NULL || step_is(row, "id", step_text(status_of(a, m), "core"))) {
+    if (row == NULL || step_is(row, "id", format_field(status_of(a, m), "core"))) {
         return ERR_OK;
     }
     return cli_error(a->s, ERR_EXISTS,
@@ -124,7 +124,7 @@ static enum err check_membership(struct apply *a, const struct declared_member *
     if (is_new(a, m) && step_row(cluster, "name", m->name) != NULL) {
         TRY(check_unlisted(a, m));
     }
-    if (differs(own, "cluster_id", step_text(cluster, "cluster_id"))) {
+    if (differs(own, "cluster_id", format_field(cluster, "cluster_id"))) {
         return cli_error(a->s, ERR_CONFIG,
                          "%s and %s belong to different clusters; remove one from the declaration",
                          a->serving->name, m->name);
@@ -133,7 +133,7 @@ static enum err check_membership(struct apply *a, const struct declared_member *
         return cli_error(
             a->s, ERR_CONFIG,
             "%s belongs to the cluster '%s', not '%s'; correct the label or the member", m->name,
-            step_text(own, "label"), a->d->label);
+            format_field(own, "label"), a->d->label);
     }
     return ERR_OK;
 }
@@ -194,7 +194,7 @@ static enum err await_unsealed(struct apply *a, const struct declared_member *m)
     return cli_error(a->s, ERR_TIMEOUT,
                      "member %s is still in state '%s'; see 'ringkeep status' on it and its log, "
                      "and run apply again",
-                     m->name, step_text(status_of(a, m), "state"));
+                     m->name, format_field(status_of(a, m), "state"));
 }
 
 /* The CO's login lifts the cluster's tamper mark, which a person must decide. A disk image from
@@ -203,16 +203,16 @@ static enum err check_tamper(struct apply *a, const struct declared_member *m)
 {
     json_auto_t *reply = NULL;
     uint64_t since_ms = 0;
-    if (state_tamper_of(step_text(status_of(a, m), "tamper")) == STATE_TAMPER_ABSENT) {
+    if (state_tamper_of(format_field(status_of(a, m), "tamper")) == STATE_TAMPER_ABSENT) {
         return ERR_OK; /* a release without tamper events */
     }
     do {
         TRY(step_read(a, m, "tamper show", NULL, &reply));
-        if (state_tamper_of(step_text(reply, "tamper")) != STATE_TAMPER_NONE) {
+        if (state_tamper_of(format_field(reply, "tamper")) != STATE_TAMPER_NONE) {
             return cli_error(a->s, ERR_REFUSED,
                              "member %s stays sealed after a tamper event (state: %s); see "
                              "'ringkeep tamper show' on it",
-                             m->name, step_text(reply, "tamper"));
+                             m->name, format_field(reply, "tamper"));
         }
         if (!step_is(reply, "current", "no")) {
             return ERR_OK;
@@ -348,7 +348,7 @@ static enum err join(struct apply *a, const struct declared_member *m)
 static bool is_set_non_voting(const json_t *row)
 {
     if (step_is(row, "may_vote", "")) {
-        return state_raft_of(step_text(row, "vote")) == STATE_RAFT_NON_VOTING;
+        return state_raft_of(format_field(row, "vote")) == STATE_RAFT_NON_VOTING;
     }
     return step_is(row, "may_vote", "no");
 }
@@ -389,7 +389,7 @@ static enum err set_schedule(struct apply *a, const struct declared_member *m)
                          m->name, (unsigned long long)kept, d->backup_every_hours, d->backup_keep);
     }
     if (!a->planning && m == a->serving && wanted != 0 &&
-        state_recovery_key_of(step_text(status, "recovery_key")) == STATE_RECOVERY_KEY_NONE) {
+        state_recovery_key_of(format_field(status, "recovery_key")) == STATE_RECOVERY_KEY_NONE) {
         (void)fputs("ringkeep: note: backups fail until you run 'ringkeep backup key'\n",
                     a->s->err);
     }

@@ -18,15 +18,9 @@
 #define PAUSE_MIN_MS 20u
 #define PAUSE_MAX_MS 500u
 
-const char *step_text(const json_t *object, const char *field)
-{
-    const char *text = json_string_value(json_object_get(object, field));
-    return text == NULL ? "" : text;
-}
-
 bool step_is(const json_t *object, const char *field, const char *text)
 {
-    return strcmp(step_text(object, field), text) == 0;
+    return strcmp(format_field(object, field), text) == 0;
 }
 
 const json_t *step_row(const json_t *reply, const char *field, const char *text)
@@ -42,7 +36,7 @@ const json_t *step_row(const json_t *reply, const char *field, const char *text)
 
 enum state_member step_state(const struct apply *a, const struct declared_member *m)
 {
-    return state_member_of(step_text(a->status[m - a->d->members], "state"));
+    return state_member_of(format_field(a->status[m - a->d->members], "state"));
 }
 
 bool step_is_transient(enum err e)

@@ -7,6 +7,7 @@
 #include <jansson.h>
 
 #include "client/cli/apply/declaration.h"
+#include "client/cli/format.h"
 #include "proto/state.h"
 
 struct apply {
@@ -98,7 +99,6 @@ bool step_is_transient(enum err e);
 /* Sleeps briefly. Returns false once limit_ms have passed since *since_ms, which starts as 0. */
 bool step_pause(uint64_t *since_ms, uint64_t limit_ms);
 
-const char *step_text(const json_t *object, const char *field); /* "" if it is missing */
 bool step_is(const json_t *object, const char *field, const char *text);
 /* The first of a reply's rows in which the field has this text, or NULL. */
 const json_t *step_row(const json_t *reply, const char *field, const char *text);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "admin.pb-c.h"
+#include "client/cli/format.h"
 #include "client/cli/internal.h"
 #include "client/base/limits.h"
 #include "proto/status.h"
@@ -63,23 +64,18 @@ enum err audit_name_ask(struct cli *s, struct audit_name *n)
 
 /* -- searching the log -- */
 
-static const char *text_of(const json_t *record, const char *field)
-{
-    const char *text = json_string_value(json_object_get(record, field));
-    return text == NULL ? "" : text;
-}
-
 /* Returns true if the record's note contains ARGUMENT=NAME, with quotes if the name has spaces.
  * Notes of the class `external` are ignored, because any client can write them. */
 static bool note_has_argument(const json_t *record, const char *argument, const char *name)
 {
     char word[2 * LIMIT_AUDIT_TEXT];
-    const char *note = text_of(record, "note"), *quote = strpbrk(name, " \t\n") != NULL ? "'" : "";
+    const char *note = format_field(record, "note"),
+               *quote = strpbrk(name, " \t\n") != NULL ? "'" : "";
     (void)snprintf(word, sizeof word, "%s=%s%s%s", argument, quote, name, quote);
     const size_t size = strlen(word);
     for (const char *at = strstr(note, word); at != NULL; at = strstr(at + 1, word)) {
         if ((at == note || at[-1] == ' ') && (at[size] == ' ' || at[size] == '\0')) {
-            return strcmp(text_of(record, "class"), "external") != 0;
+            return strcmp(format_field(record, "class"), "external") != 0;
         }
     }
     return false;
@@ -90,9 +86,9 @@ static bool note_has_argument(const json_t *record, const char *argument, const 
 static bool follows_login(struct audit_name *n, const json_t *record)
 {
     static const char create[] = "keyring create ";
-    const char *note = text_of(record, "note"), *op = text_of(record, "op");
+    const char *note = format_field(record, "note"), *op = format_field(record, "op");
     const size_t size = strlen(n->name);
-    if (is_keyring(n) && strcmp(text_of(record, "class"), "access") == 0 &&
+    if (is_keyring(n) && strcmp(format_field(record, "class"), "access") == 0 &&
         strncmp(note, create, strlen(create)) == 0) {
         const char *name = note + strlen(create);
         if (strncmp(name, n->name, size) == 0 &&
@@ -107,17 +103,18 @@ static bool follows_login(struct audit_name *n, const json_t *record)
 
 enum err audit_name_learn(struct audit_name *n, const json_t *record)
 {
-    const char *what = text_of(record, "what");
+    const char *what = format_field(record, "what");
     const bool creates = strcmp(what, is_keyring(n) ? "keyring create" : "client register") == 0;
     const bool names = follows_login(n, record) || note_has_argument(record, n->field, n->name) ||
                        (creates && note_has_argument(record, name_field(n), n->name));
     if (!names) {
         return ERR_OK;
     }
-    return add_id(n, text_of(record, n->field));
+    return add_id(n, format_field(record, n->field));
 }
 
 bool audit_name_matches(const struct audit_name *n, const json_t *record)
 {
-    return has_id(n, text_of(record, n->field)) || note_has_argument(record, n->field, n->name);
+    return has_id(n, format_field(record, n->field)) ||
+           note_has_argument(record, n->field, n->name);
 }

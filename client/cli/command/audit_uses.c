@@ -4,14 +4,9 @@
 
 #include <string.h>
 
+#include "client/cli/format.h"
 #include "client/cli/key/summary.h"
 #include "proto/audit/audit.h"
-
-static const char *text_of(const json_t *record, const char *field)
-{
-    const char *text = json_string_value(json_object_get(record, field));
-    return text == NULL ? "" : text;
-}
 
 /* -- a key's name -- */
 
@@ -90,10 +85,10 @@ enum err audit_uses_find_key(struct cli *s, const char *keyring, const char *nam
 bool audit_uses_is_of_key(const json_t *record, const char *name, const json_t *ids)
 {
     static const char field[] = " name=";
-    const char *named = strstr(text_of(record, "note"), field);
-    return json_object_get(ids, text_of(record, "object")) != NULL ||
+    const char *named = strstr(format_field(record, "note"), field);
+    return json_object_get(ids, format_field(record, "object")) != NULL ||
            (named != NULL && strcmp(named + strlen(field), name) == 0 &&
-            strcmp(text_of(record, "class"), "keymanage") == 0);
+            strcmp(format_field(record, "class"), "keymanage") == 0);
 }
 
 enum err audit_uses_require_key(struct cli *s, const char *name, const json_t *ids)
@@ -121,15 +116,15 @@ enum err audit_uses_require_key(struct cli *s, const char *name, const json_t *i
 static bool records_uses(const json_t *record, bool before)
 {
     const unsigned needed = AUDIT_USAGE | AUDIT_SUCCESS;
-    const char *what = text_of(record, "what"), *class = text_of(record, "class");
+    const char *what = format_field(record, "what"), *class = format_field(record, "class");
     char bad[LIMIT_NAME];
     unsigned choice = 0;
-    if (strcmp(text_of(record, "result"), "OK") != 0) {
+    if (strcmp(format_field(record, "result"), "OK") != 0) {
         return before;
     }
     const bool chooses = strcmp(what, "classes of the audit log chosen") == 0 ||
                          strstr(what, "cluster's audit classes applied") == what;
-    if (chooses && audit_choice_read(text_of(record, "note"), &choice, bad) == ERR_OK) {
+    if (chooses && audit_choice_read(format_field(record, "note"), &choice, bad) == ERR_OK) {
         return (choice & needed) == needed;
     }
     return before || strcmp(class, "usage") == 0;
@@ -145,8 +140,8 @@ void audit_coverage_add(struct audit_coverage *c, const json_t *record)
     c->n = n;
     const bool on = records_uses(record, c->on);
     char *time = on ? c->began : c->stopped;
-    if (on != c->on && strcmp(text_of(record, "time"), time) > 0) {
-        (void)snprintf(time, AUDIT_USES_TIME, "%s", text_of(record, "time"));
+    if (on != c->on && strcmp(format_field(record, "time"), time) > 0) {
+        (void)snprintf(time, AUDIT_USES_TIME, "%s", format_field(record, "time"));
         output_clean(time);
     }
     c->on = on;

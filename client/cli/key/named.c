@@ -320,14 +320,6 @@ enum err cli_key_config(struct cli *s)
     return key_show_configured(s, &store, &m);
 }
 
-static uint32_t oldest_of(const struct ringkeep_named *key)
-{
-    if (key->settings.min_available_version == 0) {
-        return 1;
-    }
-    return key->settings.min_available_version;
-}
-
 enum err cli_key_trim(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
@@ -343,16 +335,16 @@ enum err cli_key_trim(struct cli *s)
         return cli_error(s, ERR_USAGE, "key trim: %s; see 'ringkeep help key config'", problem);
     }
     if (s->options.dry_run) {
-        if (keep <= oldest_of(&found)) {
+        if (keep <= key_version_oldest(&found)) {
             return output_preview(s, "destroy no version of key '%s'", found.name);
         }
         TRY(key_restriction_may_destroy(s, &(struct record_store){ c, id }, &found));
-        return output_preview(s, "destroy versions %u to %u of key '%s'", oldest_of(&found),
+        return output_preview(s, "destroy versions %u to %u of key '%s'", key_version_oldest(&found),
                               keep - 1, found.name);
     }
     const int error =
         ringkeep_named_configure(c, id, found.name, RINGKEEP_SET_MIN_AVAILABLE, &set, &key);
-    if (error == 0 && keep > oldest_of(&found)) {
+    if (error == 0 && keep > key_version_oldest(&found)) {
         key_deleted_advise_versions(s, &(struct record_store){ c, id });
     }
     return finish(s, error, key);
@@ -360,7 +352,7 @@ enum err cli_key_trim(struct cli *s)
 
 static enum err warn_of_other_labels(const struct entry_store *s, const struct ringkeep_named *key)
 {
-    for (uint32_t n = oldest_of(key); n <= key->latest_version; n++) {
+    for (uint32_t n = key_version_oldest(key); n <= key->latest_version; n++) {
         const struct ringkeep_named_version v = named_version((const struct named_key *)key, n);
         TRY(entry_warn_of_other_labels(s, v.key_id, NULL));
     }
@@ -384,7 +376,7 @@ enum err key_named_destroy(struct cli *s,
     key_uses_mention_named(s, &(struct record_store){ c, id }, key);
     if (s->options.dry_run) {
         return output_preview(s, "destroy key '%s' with versions %u to %u", key->name,
-                              oldest_of(key), key->latest_version);
+                              key_version_oldest(key), key->latest_version);
     }
     const struct entry_store entries = key_entry_store(s, c, id, NULL);
     enum err e = warn_of_other_labels(&entries, key);

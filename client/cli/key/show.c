@@ -113,9 +113,8 @@ static void put_attributes(json_t *to, const struct key_match *m)
 static void put_versions(const struct cli *s, json_t *to, const struct ringkeep_named *key)
 {
     const struct named_key *k = (const struct named_key *)key;
-    const uint32_t trimmed = key->settings.min_available_version;
     json_t *rows = json_array();
-    for (uint32_t n = trimmed == 0 ? 1 : trimmed; n <= key->latest_version; n++) {
+    for (uint32_t n = key_version_oldest(key); n <= key->latest_version; n++) {
         const struct ringkeep_named_version v = named_version(k, n);
         char hex[2 * ID_SIZE + 1];
         json_t *row = json_object();

@@ -3,9 +3,10 @@
 #include "client/cli/key/uses.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "client/cli/format.h"
-#include "client/cli/key/match.h"
+#include "client/cli/key/version.h"
 #include "client/named/key.h"
 #include "proto/key/pkcs11_numbers.h"
 
@@ -24,15 +25,10 @@ void key_usage_add(struct key_usage *k, const uint8_t object_id[ID_SIZE])
     }
 }
 
-static uint64_t later_of(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
 uint64_t key_usage_since(const struct key_usage *k)
 {
     const struct client_uses *u = k->all;
-    const uint64_t since_s = later_of(u->since_s, later_of(k->use.arrived_s, k->created_s));
+    const uint64_t since_s = MAX(u->since_s, MAX(k->use.arrived_s, k->created_s));
     if (!k->is_secret || u->silent > 0 || u->group != NULL || u->since_s > u->now_s) {
         return 0;
     }
@@ -143,14 +139,9 @@ static enum err add_id(struct buf *ids, const uint8_t id[ID_SIZE])
     return buf_append(ids, bytes_of(id, ID_SIZE), IDS_MAX);
 }
 
-static uint32_t oldest_version(const struct ringkeep_named *named)
-{
-    return (uint32_t)later_of(named->settings.min_available_version, 1);
-}
-
 static enum err add_versions(struct buf *ids, const struct ringkeep_named *named)
 {
-    for (uint32_t n = oldest_version(named); n <= named->latest_version; n++) {
+    for (uint32_t n = key_version_oldest(named); n <= named->latest_version; n++) {
         const struct ringkeep_named_version v = named_version((const struct named_key *)named, n);
         TRY(add_id(ids, v.key_id));
         if (v.has_public) {
@@ -191,9 +182,9 @@ enum err key_uses_describe(struct cli *s,
     TRY(add_id(&ids, m->found[0]));
     if (m->named != NULL) {
         TRY(add_versions(&ids, m->named));
-        k.trimmed = oldest_version(m->named) > 1;
+        k.trimmed = key_version_oldest(m->named) > 1;
         created_s =
-            named_version((const struct named_key *)m->named, oldest_version(m->named)).created_s;
+            named_version((const struct named_key *)m->named, key_version_oldest(m->named)).created_s;
     }
     TRY(read_usage(store, &ids, &all, &k));
     put_time(fields, "created", created_s != 0 ? created_s : k.created_s, !s->options.json);

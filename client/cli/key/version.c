@@ -3,12 +3,18 @@
 #include "client/cli/key/version.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/parse.h"
 #include "client/base/text.h"
 #include "client/named/key.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
+
+uint32_t key_version_oldest(const struct ringkeep_named *key)
+{
+    return MAX(key->settings.min_available_version, 1);
+}
 
 enum err key_named_find(struct cli *s,
                         struct ringkeep_client *c,

@@ -6,6 +6,8 @@
 
 #include "client/cli/key/match.h"
 
+/* The oldest version that is not trimmed. */
+uint32_t key_version_oldest(const struct ringkeep_named *key);
 /* Sets *out if a named key has this name. */
 enum err key_named_find(struct cli *s,
                         struct ringkeep_client *c,

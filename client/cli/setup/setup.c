@@ -28,7 +28,7 @@ static enum err wait_state(struct apply *a, enum state_member wanted, bool leave
     return cli_error(a->s, ERR_TIMEOUT,
                      "setup: timed out while the member is in state '%s'; check 'ringkeep "
                      "status' and the member's log, then run setup again",
-                     step_text(a->status[0], "state"));
+                     format_field(a->status[0], "state"));
 }
 
 /* -- invites ---------------------------------------------------------------------------------- */
@@ -159,7 +159,7 @@ static enum err converge(struct apply *a)
         return cli_error(a->s, ERR_EXISTS,
                          "setup: this machine's member belongs to a cluster already (state: %s); "
                          "see 'ringkeep status'",
-                         step_text(a->status[0], "state"));
+                         format_field(a->status[0], "state"));
     }
     TRY(setup_check_config(x));
     TRY(setup_passwords_take(x, new_core));
