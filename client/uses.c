@@ -138,6 +138,7 @@ static enum err take_reply(struct survey *s, unsigned member, const Ringkeep__Re
     }
     s->out->counted = s->out->counted || known->counted;
     raise_to(&s->out->since_s, known->since_s);
+    raise_to(&s->out->begun_s, known->has_begun_s ? known->begun_s : known->since_s);
     if (s->out->now_s == 0 || known->now_s < s->out->now_s) {
         s->out->now_s = known->now_s;
     }
@@ -269,6 +270,9 @@ enum err client_uses_read(struct ringkeep_client *c,
             struct survey s = { .c = m->client, .keyring_id = m->id, .out = out };
             TRY(read_keyring(&s, object_ids));
         }
+    }
+    if (out->now_s == 0) {
+        out->now_s = clock_wall_s(clock_system());
     }
     merge_rows(out);
     return ERR_OK;

@@ -22,7 +22,8 @@ struct client_uses {
     struct client_use *row; /* sorted by object id */
     size_t count, capacity;
     uint64_t since_s;  /* no later use was lost; CLIENT_USES_NOT_KEPT before cluster version 9 */
-    uint64_t now_s;    /* by the members' clocks */
+    uint64_t begun_s;  /* from then until since_s, members have lost only unreported uses */
+    uint64_t now_s;    /* by the members' clocks, if one has told it */
     unsigned silent;   /* members that did not answer, and may hold unreported uses */
     bool counted;      /* the keyring counts uses (policy 63) */
     const char *group; /* the label of an HA group whose other keyrings were not asked, or NULL */

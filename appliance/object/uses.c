@@ -160,11 +160,13 @@ static enum err describe_known(struct uses_op *op)
 {
     const struct request *r = op->r;
     const uint64_t own_s = uses_since(r->a->uses, r->session.keyring_id);
-    uint64_t stored_s = UINT64_MAX;
-    const enum err e = last_use_since(r->view, r->session.keyring_id, &stored_s);
+    struct last_use_period stored = { UINT64_MAX, UINT64_MAX };
+    const enum err e = last_use_since(r->view, r->session.keyring_id, &stored);
     REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
     ringkeep__uses_known__init(&op->known);
-    op->known.since_s = MAX(own_s, stored_s);
+    op->known.since_s = MAX(own_s, stored.since_s);
+    op->known.has_begun_s = 1;
+    op->known.begun_s = stored.begun_s;
     op->known.now_s = clock_wall_s(r->a->clock);
     op->known.counted = r->counts_uses;
     op->reply.uses_known = &op->known;

@@ -80,6 +80,8 @@ enum err apply_uses_forget(struct apply *a, struct bytes keyring_id, uint64_t ha
 /* These record that earlier uses are unknown: in the whole cluster, or in a restored keyring. */
 enum err apply_uses_start(struct apply *a, uint64_t since_s) MUST_USE;
 enum err apply_uses_lost(struct apply *a) MUST_USE;
+/* Only the uses that one member had yet to report are lost. */
+enum err apply_uses_interrupted(struct apply *a) MUST_USE;
 enum err apply_uses_restored(struct apply *a, struct bytes keyring_id) MUST_USE;
 /* Deletes a member's list of logins with an old password, if it has one. */
 enum err apply_old_logins_forget(struct apply *a, struct bytes member_id) MUST_USE;

@@ -23,12 +23,17 @@ static enum err put_row(struct apply *a,
     return rows_put(a->t, STORE_LAST_USES, rows_key_bytes(&key), row);
 }
 
-enum err apply_uses_start(struct apply *a, uint64_t since_s)
+static enum err put_time(struct apply *a, const char *key, uint64_t seconds)
 {
     uint8_t value[8];
-    put_u64(value, since_s);
-    return store_txn_put(a->t, STORE_USES_SINCE, bytes_of_text(LAST_USE_OF_CLUSTER),
-                         bytes_of(value, sizeof value));
+    put_u64(value, seconds);
+    return store_txn_put(a->t, STORE_USES_SINCE, bytes_of_text(key), bytes_of(value, sizeof value));
+}
+
+enum err apply_uses_start(struct apply *a, uint64_t since_s)
+{
+    TRY(put_time(a, LAST_USE_BEGUN, since_s));
+    return put_time(a, LAST_USE_SINCE, since_s);
 }
 
 /* A lost use may date from the current second. */
@@ -38,6 +43,14 @@ enum err apply_uses_lost(struct apply *a)
         return ERR_OK;
     }
     return apply_uses_start(a, a->stamp + 1);
+}
+
+enum err apply_uses_interrupted(struct apply *a)
+{
+    if (!is_recording(a)) {
+        return ERR_OK;
+    }
+    return put_time(a, LAST_USE_SINCE, a->stamp + 1);
 }
 
 /* The keyring has its old handles, and members report no handle twice in one hour. */
@@ -133,5 +146,5 @@ enum err apply_uses_report(struct apply *a, const struct Ringkeep__Command *c)
     if (!m->lost) {
         return ERR_OK;
     }
-    return apply_uses_lost(a);
+    return apply_uses_interrupted(a);
 }

@@ -177,7 +177,7 @@ static enum err sync_member(struct apply *a, const Ringkeep__MemberRow *m, struc
     if (!find_active(membership, wire_bytes(m->member_id), &row)) {
         TRY(apply_affinity_forget(a, wire_bytes(m->member_id)));
         TRY(apply_old_logins_forget(a, wire_bytes(m->member_id)));
-        TRY(apply_uses_lost(a)); /* it may have served uses that it has not reported */
+        TRY(apply_uses_interrupted(a)); /* it may have served uses that it has not reported */
         TRY(apply_audit_keep_removed(a, m));
         return store_txn_delete(a->t, STORE_MEMBERS, wire_bytes(m->member_id));
     }

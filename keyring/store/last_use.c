@@ -2,6 +2,8 @@
 /* Reads the replicated last uses of keys. */
 #include "keyring/store/last_use.h"
 
+#include <sys/param.h>
+
 #include "command.pb-c.h"
 
 enum err last_use_get(const struct store_view *v,
@@ -15,18 +17,26 @@ enum err last_use_get(const struct store_view *v,
     return ERR_OK;
 }
 
+static enum err get_time(const struct store_view *v, const char *key, uint64_t *out)
+{
+    struct bytes value;
+    TRY(store_get(v, STORE_USES_SINCE, bytes_of_text(key), &value));
+    REQUIRE(value.size == sizeof *out, ERR_CORRUPT);
+    *out = get_u64(value.data);
+    return ERR_OK;
+}
+
 enum err last_use_since(const struct store_view *v,
                         const uint8_t keyring_id[ID_SIZE],
-                        uint64_t *out)
+                        struct last_use_period *out)
 {
-    struct bytes cluster;
     ROW_SCOPED Ringkeep__LastUseRow *keyring = NULL;
-    TRY(store_get(v, STORE_USES_SINCE, bytes_of_text(LAST_USE_OF_CLUSTER), &cluster));
-    REQUIRE(cluster.size == sizeof *out, ERR_CORRUPT);
+    TRY(get_time(v, LAST_USE_BEGUN, &out->begun_s));
+    TRY(get_time(v, LAST_USE_SINCE, &out->since_s));
     TRY(last_use_get(v, keyring_id, LAST_USE_OF_KEYRING, &keyring));
-    *out = get_u64(cluster.data);
-    if (keyring != NULL && keyring->since_s > *out) {
-        *out = keyring->since_s;
+    if (keyring != NULL) {
+        out->begun_s = MAX(out->begun_s, keyring->since_s);
+        out->since_s = MAX(out->since_s, keyring->since_s);
     }
     return ERR_OK;
 }

@@ -9,18 +9,24 @@
 #include "keyring/store/rows.h"
 
 #define COMMAND_WITH_LAST_USE 9u
-#define LAST_USE_STEP_S 3600u       /* a member reports a key once in each hour of the clock */
-#define LAST_USE_OF_KEYRING 0u      /* the handle of a keyring's own row */
-#define LAST_USE_OF_CLUSTER "since" /* the key in STORE_USES_SINCE */
+#define LAST_USE_STEP_S 3600u  /* a member reports a key once in each hour of the clock */
+#define LAST_USE_OF_KEYRING 0u /* the handle of a keyring's own row */
+/* The keys in STORE_USES_SINCE, for the two times of struct last_use_period. */
+#define LAST_USE_SINCE "since"
+#define LAST_USE_BEGUN "begun"
 
 /* *out stays NULL if there is no row. */
 enum err last_use_get(const struct store_view *v,
                       const uint8_t keyring_id[ID_SIZE],
                       uint64_t handle,
                       struct Ringkeep__LastUseRow **out) MUST_USE;
-/* The time since which the keyring's rows are complete. ERR_NOTFOUND: recording has not begun. */
+struct last_use_period {
+    uint64_t begun_s; /* from then on, only uses that a member had yet to report are missing */
+    uint64_t since_s; /* from then on, none is */
+};
+/* What the keyring's rows cover. ERR_NOTFOUND: recording has not begun. */
 enum err last_use_since(const struct store_view *v,
                         const uint8_t keyring_id[ID_SIZE],
-                        uint64_t *out) MUST_USE;
+                        struct last_use_period *out) MUST_USE;
 
 #endif

@@ -43,9 +43,16 @@ t "an empty search says since when uses are recorded" refused_text 0 'not being 
 t "it says nothing about a period that was recorded" prints_no 'not being recorded' with_errors by_name key=idle after=2999
 t "the login is announced" refused_text 0 'logging in to keyring' by_name key=idle
 
+nap 3 # so that a period can begin between the keys' creation and the crash
+crashed=$EPOCHSECONDS
+across_crash() { echo "$((EPOCHSECONDS - crashed + 1))s"; }
 t "the daemon is killed" kill -KILL "$(daemon_pid m1)"
 t "the member restarts" restart_only_member
 t "a reported use survives a crash" used_by root demo-client
 t "after a crash, no key passes for never used" use_is idle unknown
 t "the listing says how long that key is known to be unused" wait_ok 10 "the next second" refused_text 0 '^idle .* none since 20' keys list --keys
+t "a period with the crash gives an incomplete answer" left_out interrupted 1 "$(across_crash)"
+t "the listing says what may be missing" refused_text 8 'whole period was recorded.*none was lost since 20' keys list --unused "$(across_crash)"
+t "on request, it lists the key with that reason" refused_text 0 '^idle .* interrupted' keys list --with-unknown --unused "$(across_crash)"
+t "a period after the crash gives a complete answer" wait_ok 10 "the next second" unused_are idle 0s
 e2e_finish

@@ -25,8 +25,8 @@ t "the others know the use" used_by first at-m3
 t "the listing warns of the absent member" refused_text 0 'key uses may be missing, because 1 ' keys list --keys
 t "key destroy warns of the absent member" refused_text 0 'recent uses of this key are unknown, because 1 ' keys destroy idle --dry-run
 t "no key passes for never used" use_is idle unknown
-t "no key passes for unused" unused_are "" 0s
-t "the listing counts those keys" refused_text 0 'for 4 of the keys, the records do not cover' keys list --unused 0s
+t "no key passes for unused" left_out member_silent 4 0s
+t "the listing counts those keys" refused_text 8 'for 4 of the keys, the records do not cover' keys list --unused 0s
 t "it shows them on request" unused_are "alone cut idle lost" 0s --with-unknown
 t "the member returns" start_all m3
 
@@ -43,7 +43,7 @@ t "nothing was lost" use_is idle never
 worker second "$(at m3)"
 t "a second application finds its keys" eval 'says second True find cut && says second True find lost'
 t "m3 is cut off, and serves a use" eval 'cut_off m3 && says second True signs cut'
-not_unused() { prints_no "^$1 " keys list --unused 0s && [ "$(use_field "$1" use_state)" != never ]; }
+not_unused() { { keys list --unused 0s >unused || [ $? = 8 ]; } && ! grep "^$1 " unused && [ "$(use_field "$1" use_state)" != never ]; }
 t "that key does not pass for unused" not_unused cut
 t "m3 is reconnected" eval 'reconnect && wait_ok 60 "all members" all_connected'
 t "the use is known" used_by cut at-m3

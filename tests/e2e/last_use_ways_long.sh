@@ -17,11 +17,11 @@ t "two keys are cloned into an HA group" eval 'make_key far && make_key idle && 
 in_group() { CONF=$HA_CONF KEYRING=demo-ha "$@"; }
 t "cloning is no use of the original" use_is idle never
 t "a clone's earlier uses are unknown" second use_is idle unknown
-t "a clone does not pass for long unused" second unused_are "" 1h
+t "a clone does not pass for long unused" second left_out records_too_short 2 1h
 t "a key signs in the second cluster" second sign_by far
 t "the group knows that use" in_group use_is far used
 t "the group selects only the other key" in_group unused_are idle 0s
-CONF=$HA_CONF t "one keyring of the group selects none" unused_are "" 0s
+CONF=$HA_CONF t "one keyring of the group selects none" left_out ha_group 2 0s
 CONF=$HA_CONF t "it names the group" refused_text 0 "in one keyring of an HA group; give the group 'demo-ha'" keys list --keys
 t "a queue signs through the group" driver "$HA_CONF" demo-ha "$HA_PIN" each 1
 t "that use is recorded" in_group use_is idle used
@@ -42,5 +42,5 @@ t "that is a use too" use_is rsa used
 t "a recovery key is created" admin m1 backup key 1 alice --out shares --po-pin-file "$(pin po)"
 t "the keyring is destroyed and restored" eval 'backup saved && destroy_keyring && restore saved'
 t "a restored key's uses are unknown" use_is spare unknown
-t "no restored key passes for unused" unused_are "" 1m
+t "no restored key passes for unused" left_out records_too_short 1 1m
 e2e_finish

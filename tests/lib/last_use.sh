@@ -11,6 +11,10 @@ unused_are() { # unused_are "LABEL..." PERIOD [OPTION...]
     local found
     found=$(keys list --json --unused "${@:2}" | json '" ".join(r["label"] for r in d["rows"])') && is "$found" "$1"
 }
+left_out() { # left_out REASON COUNT PERIOD: no key is listed, and the answer says that it is incomplete
+    keys list --json --unused "$3" >unused.json
+    is "$? $(json '[d["rows"], d["complete"], d["unknown_reasons"]]' <unused.json)" "8 [[], False, {'$1': $2}]"
+}
 keeps_uses() { [ "$(member_field m1 cluster_version)" -ge 9 ]; }
 with_errors() { "$@" 2>&1; }
 restart_only_member() {

@@ -27,6 +27,7 @@ static const struct column {
     { "CERTIFICATES", "certificates", PLAIN, true },
     { "USES", "uses", PLAIN, true },
     { "LAST USE", "last_used", USE, false },
+    { "UNKNOWN", "unknown_reason", PLAIN, true },
     { "CLIENT", "last_client", PLAIN, true },
     { "PROBLEM", "problem", PLAIN, true },
     { "GUARDS", "guards", GUARDS, false },
@@ -69,14 +70,35 @@ static void format_cell(const struct column *column, const json_t *row, char out
     }
 }
 
+struct table {
+    struct key_summaries *keys;
+    const struct client_uses *uses;
+    bool only_unused;
+    uint64_t period_s;
+};
+
+static enum key_idle idle_of(const struct table *t, size_t index)
+{
+    const struct key_usage usage = key_summaries_usage(t->keys, index, t->uses);
+    return key_usage_idle(&usage, t->period_s);
+}
+
+static json_t *row_of(const struct table *t, size_t index)
+{
+    json_t *row = key_summaries_row(t->keys, index, t->uses);
+    if (t->only_unused) {
+        const char *reason = key_idle_reason(idle_of(t, index));
+        (void)json_object_set_new(row, "unknown_reason", json_pack("s?", reason));
+    }
+    return row;
+}
+
 /* Computes the column widths. An optional column without values gets 0, which hides it. */
-static void measure(const struct key_summaries *k,
-                    const struct client_uses *uses,
-                    int width[COLUMNS])
+static void measure(const struct table *t, int width[COLUMNS])
 {
     char cell[CELL];
-    for (size_t i = 0; i < k->count; i++) {
-        json_auto_t *row = key_summaries_row(k, i, uses);
+    for (size_t i = 0; i < t->keys->count; i++) {
+        json_auto_t *row = row_of(t, i);
         for (size_t c = 0; c < COLUMNS; c++) {
             format_cell(&columns[c], row, cell);
             const int size = (int)strnlen(cell, WIDTH_MAX);
@@ -118,18 +140,17 @@ static void print_row(FILE *out, const json_t *row, const int width[COLUMNS])
     }
 }
 
-static void print_table(struct cli *s,
-                        const struct key_summaries *k,
-                        const struct client_uses *uses)
+static void print_table(struct cli *s, const struct table *t)
 {
+    const struct key_summaries *k = t->keys;
     int width[COLUMNS] = { 0 };
-    measure(k, uses, width);
+    measure(t, width);
     print_row(s->out, NULL, width);
     for (size_t i = 0; i < k->count && ferror(s->out) == 0; i++) {
-        json_auto_t *row = key_summaries_row(k, i, uses);
+        json_auto_t *row = row_of(t, i);
         print_row(s->out, row, width);
     }
-    if (k->inventory.count > k->count && s->options.unused == NULL && output_is_terminal(s)) {
+    if (k->inventory.count > k->count && !t->only_unused && output_is_terminal(s)) {
         (void)fprintf(s->out, "\nAdd --objects to list each object (%zu in all).\n",
                       k->inventory.count);
     }
@@ -153,27 +174,47 @@ static enum err read_uses(struct key_listing *l, struct ringkeep_client *c, cons
     return ERR_OK;
 }
 
-static void keep_unused(struct key_listing *l, struct key_summaries *k, uint64_t period_s)
+/* A script must not take a list that lacks some keys for the answer, so that is a problem. */
+static void report_unknown(struct key_listing *l,
+                           const size_t count[KEY_IDLE_KINDS],
+                           size_t unknown)
 {
-    size_t kept = 0, unknown = 0;
-    for (size_t i = 0; i < k->count; i++) {
-        const struct key_usage usage = key_summaries_usage(k, i, l->uses);
-        const enum key_idle idle = key_usage_idle(&usage, period_s);
-        unknown += idle == KEY_IDLE_UNKNOWN;
-        if (idle == KEY_IDLE_YES || (idle == KEY_IDLE_UNKNOWN && l->s->options.with_unknown)) {
-            k->order[kept++] = k->order[i];
-        }
-    }
-    k->count = kept;
-    (void)json_object_set_new(l->fields, "unknown", json_integer((json_int_t)unknown));
+    struct cli *s = l->s;
+    json_t *reasons = json_object();
+    s->problem = unknown > 0 && !s->options.with_unknown;
     if (unknown > 0) {
-        (void)fprintf(l->s->err,
+        (void)fprintf(s->err,
                       "ringkeep: warning: for %zu of the keys, the records do not cover the whole "
                       "period; %s\n",
                       unknown,
-                      l->s->options.with_unknown ? "they may have been used"
-                                                 : "add --with-unknown to list them too");
+                      s->problem ? "they are left out unless you add --with-unknown"
+                                 : "they may have been used");
     }
+    for (enum key_idle idle = 0; idle < KEY_IDLE_KINDS; idle++) {
+        const char *reason = key_idle_reason(idle);
+        if (reason != NULL && count[idle] > 0) {
+            key_idle_explain(s, l->uses, idle, count[idle]);
+            (void)json_object_set_new(reasons, reason, json_integer((json_int_t)count[idle]));
+        }
+    }
+    (void)json_object_set_new(l->fields, "complete", json_boolean(!s->problem));
+    (void)json_object_set_new(l->fields, "unknown", json_integer((json_int_t)unknown));
+    (void)json_object_set_new(l->fields, "unknown_reasons", reasons);
+}
+
+static void keep_unused(struct key_listing *l, const struct table *t)
+{
+    struct key_summaries *k = t->keys;
+    size_t kept = 0, count[KEY_IDLE_KINDS] = { 0 };
+    for (size_t i = 0; i < k->count; i++) {
+        const enum key_idle idle = idle_of(t, i);
+        count[idle]++;
+        if (idle == KEY_IDLE_YES || (idle != KEY_IDLE_NO && l->s->options.with_unknown)) {
+            k->order[kept++] = k->order[i];
+        }
+    }
+    report_unknown(l, count, k->count - count[KEY_IDLE_NO] - count[KEY_IDLE_YES]);
+    k->count = kept;
 }
 
 static enum err list_keys(struct key_listing *l,
@@ -182,18 +223,19 @@ static enum err list_keys(struct key_listing *l,
                           uint64_t unused_s)
 {
     KEY_SUMMARIES_SCOPED k = { 0 };
+    const struct table t = { &k, l->uses, l->s->options.unused != NULL, unused_s };
     TRY(key_summaries_read(c, id, l->s->options.linearizable, &k));
     /* Uses are read second, or a key that arrives in between would pass for an old, unused one. */
     TRY(read_uses(l, c, id));
-    if (l->s->options.unused != NULL) {
-        keep_unused(l, &k, unused_s);
+    if (t.only_unused) {
+        keep_unused(l, &t);
     }
     if (!l->s->options.json) {
-        print_table(l->s, &k, l->uses);
+        print_table(l->s, &t);
         return ERR_OK;
     }
     l->rows = json_array();
-    for (size_t i = 0; i < k.count && key_listing_add(l, key_summaries_row(&k, i, l->uses));) {
+    for (size_t i = 0; i < k.count && key_listing_add(l, row_of(&t, i));) {
         i++;
     }
     key_listing_end(l, true);

@@ -47,6 +47,24 @@ const char *key_usage_state(const struct key_usage *k)
     return "unknown";
 }
 
+static enum key_idle why_unknown(const struct key_usage *k, uint64_t period_s)
+{
+    const struct client_uses *u = k->all;
+    if (u->since_s == CLIENT_USES_NOT_KEPT) {
+        return KEY_IDLE_NOT_KEPT;
+    }
+    if (u->silent > 0) {
+        return KEY_IDLE_SILENT;
+    }
+    if (u->group != NULL) {
+        return KEY_IDLE_GROUP;
+    }
+    if (MAX(u->begun_s, k->use.arrived_s) + period_s > u->now_s) {
+        return KEY_IDLE_LATE;
+    }
+    return KEY_IDLE_INTERRUPTED;
+}
+
 enum key_idle key_usage_idle(const struct key_usage *k, uint64_t period_s)
 {
     const uint64_t now_s = k->all->now_s, since_s = key_usage_since(k);
@@ -57,13 +75,40 @@ enum key_idle key_usage_idle(const struct key_usage *k, uint64_t period_s)
     if (!k->is_secret || (active_s != 0 && active_s + period_s > now_s)) {
         return KEY_IDLE_NO;
     }
-    if (since_s == 0 || since_s + period_s > now_s) {
-        return KEY_IDLE_UNKNOWN;
+    if (since_s != 0 && since_s + period_s <= now_s) {
+        return KEY_IDLE_YES;
     }
-    return KEY_IDLE_YES;
+    return why_unknown(k, period_s);
 }
 
 /* -- output -- */
+
+static const struct {
+    const char *name, *text;
+} reasons[KEY_IDLE_KINDS] = {
+    [KEY_IDLE_NOT_KEPT] = { "not_kept", "the cluster keeps uses only once its upgrade is final" },
+    [KEY_IDLE_SILENT] = { "member_silent", "a member that did not answer may know of a use" },
+    [KEY_IDLE_GROUP] = { "ha_group", "the HA group's other keyrings were not asked" },
+    [KEY_IDLE_LATE] = { "records_too_short", "their records begin later than the period" },
+    [KEY_IDLE_INTERRUPTED] = { "interrupted",
+                               "the whole period was recorded without a use, but a member that "
+                               "crashed or was removed may have lost uses that it had yet to "
+                               "report; none was lost since " },
+};
+
+const char *key_idle_reason(enum key_idle idle)
+{
+    return reasons[idle].name;
+}
+
+void key_idle_explain(struct cli *s, const struct client_uses *u, enum key_idle idle, size_t count)
+{
+    char date[FORMAT_TIME_SIZE] = "";
+    if (idle == KEY_IDLE_INTERRUPTED) {
+        format_time(u->since_s, date);
+    }
+    (void)fprintf(s->err, "  %zu %s: %s%s\n", count, reasons[idle].name, reasons[idle].text, date);
+}
 
 static void put_time(json_t *row, const char *field, uint64_t seconds, bool as_date)
 {
@@ -183,8 +228,8 @@ enum err key_uses_describe(struct cli *s,
     if (m->named != NULL) {
         TRY(add_versions(&ids, m->named));
         k.trimmed = key_version_oldest(m->named) > 1;
-        created_s =
-            named_version((const struct named_key *)m->named, key_version_oldest(m->named)).created_s;
+        created_s = named_version((const struct named_key *)m->named, key_version_oldest(m->named))
+                        .created_s;
     }
     TRY(read_usage(store, &ids, &all, &k));
     put_time(fields, "created", created_s != 0 ? created_s : k.created_s, !s->options.json);

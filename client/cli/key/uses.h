@@ -23,9 +23,23 @@ void key_usage_add(struct key_usage *k, const uint8_t object_id[ID_SIZE]);
 uint64_t key_usage_since(const struct key_usage *k);
 /* Returns "used", "never" or "unknown". */
 const char *key_usage_state(const struct key_usage *k);
-enum key_idle { KEY_IDLE_NO, KEY_IDLE_UNKNOWN, KEY_IDLE_YES };
+enum key_idle {
+    KEY_IDLE_NO,
+    KEY_IDLE_YES,
+    /* The others say why it is unknown. */
+    KEY_IDLE_NOT_KEPT,
+    KEY_IDLE_SILENT,
+    KEY_IDLE_GROUP,
+    KEY_IDLE_LATE,
+    KEY_IDLE_INTERRUPTED,
+    KEY_IDLE_KINDS
+};
 /* Whether the key has existed without a use for this long. */
 enum key_idle key_usage_idle(const struct key_usage *k, uint64_t period_s);
+/* The reason's name for scripts, or NULL if the answer is known. */
+const char *key_idle_reason(enum key_idle idle);
+/* Says on standard error that this reason applies to `count` keys. */
+void key_idle_explain(struct cli *s, const struct client_uses *u, enum key_idle idle, size_t count);
 /* Adds the fields use_state, last_used, last_client and uses_known_since. */
 void key_usage_put(const struct key_usage *k, json_t *row);
 /* Formats those fields as a time, "never", "none since" a time, or "unknown". */

@@ -31,11 +31,13 @@ static uint64_t last_use(uint64_t handle)
     return row == NULL ? 0 : row->last_s;
 }
 
-static uint64_t since(void)
+static struct last_use_period period(void)
 {
     STORE_VIEW_SCOPED *view = fixture_view(&f);
-    uint64_t since_s = 0;
-    return last_use_since(view, keyring, &since_s) == ERR_OK ? since_s : 0;
+    struct last_use_period p = { 0 };
+    const enum err e = last_use_since(view, keyring, &p);
+    cr_assert(e == ERR_OK || e == ERR_NOTFOUND);
+    return p;
 }
 
 /* Object 1 is from before the upgrade, and object 2 from after it. */
@@ -45,7 +47,7 @@ static void begin(void)
     fixture_keyring(&f, 0);
     DO(cluster_raise, 8, 1);
     DO(objects_create, 1, 1, 1);
-    cr_assert(rows() == 0 && since() == 0, "release 0.6.0 must have the same state");
+    cr_assert(rows() == 0 && period().since_s == 0, "release 0.6.0 must have the same state");
     DO(cluster_raise, 9, 1);
     DO(objects_create, 1, 2, 1);
 }
@@ -90,13 +92,25 @@ Test(keyring_last_use, a_deleted_key_keeps_its_row_until_it_is_purged)
 
 Test(keyring_last_use, a_loss_moves_the_start_of_what_is_known)
 {
-    cr_expect_eq(since(), f.sample.stamp_s);
+    cr_expect_eq(period().since_s, f.sample.stamp_s);
     f.sample.stamp_s += 100;
     DO(uses_report, 1, LAST_USE_OF_KEYRING, 0, false);
-    cr_expect_eq(since(), f.sample.stamp_s + 1);
+    cr_expect_eq(period().since_s, f.sample.stamp_s + 1);
     f.sample.stamp_s += 100;
     DO(uses_report, 1, 1, 0, true);
-    cr_expect_eq(since(), f.sample.stamp_s + 1);
+    cr_expect_eq(period().since_s, f.sample.stamp_s + 1);
+}
+
+Test(keyring_last_use, a_crash_keeps_the_time_at_which_recording_began)
+{
+    const uint64_t upgrade_s = f.sample.stamp_s;
+    f.sample.stamp_s += 100;
+    DO(uses_report, 1, 1, 0, true);
+    cr_expect_eq(period().begun_s, upgrade_s);
+    DO(cluster_clock, upgrade_s + 50);
+    cr_expect_eq(period().begun_s, upgrade_s + 51, "after a wrong clock, it begins again");
+    DO(uses_report, 1, LAST_USE_OF_KEYRING, 0, false);
+    cr_expect_eq(period().begun_s, f.sample.stamp_s + 1, "and after dropped uses");
 }
 
 Test(keyring_last_use, a_wrong_clock_leaves_no_use_in_the_future)
