@@ -278,6 +278,43 @@ enum err client_uses_read(struct ringkeep_client *c,
     return ERR_OK;
 }
 
+static uint64_t created_in(struct ringkeep_client *c,
+                           const uint8_t keyring_id[ID_SIZE],
+                           const uint8_t object_id[ID_SIZE])
+{
+    Ringkeep__Uses m = RINGKEEP__USES__INIT;
+    struct client_request r = { CLIENT_REQUEST(keyring_id, USES, m), .prepare = adapt, .arg = &m,
+                                .timeout_ms = LIMIT_READ_BARRIER_MS };
+    uint64_t created_s = 0;
+    m.has_object_ids = 1;
+    m.object_ids = wire_array(object_id, ID_SIZE);
+    const enum err e = client_call_run(c, &r);
+    for (size_t i = 0; e == ERR_OK && i < r.reply->n_uses; i++) {
+        if (r.reply->uses[i]->created) {
+            created_s = r.reply->uses[i]->since_s;
+        }
+    }
+    message_drop(&r.arena);
+    return created_s;
+}
+
+uint64_t client_uses_created(struct ringkeep_client *c,
+                             const uint8_t keyring_id[ID_SIZE],
+                             const uint8_t object_id[ID_SIZE])
+{
+    uint64_t created_s = 0;
+    struct ha_group *g = ha_find(c, keyring_id);
+    if (g == NULL) {
+        return created_in(client_route(c, keyring_id), keyring_id, object_id);
+    }
+    HA_EACH (g, m) {
+        if (m->error == 0 && created_s == 0) {
+            created_s = created_in(m->client, m->id, object_id);
+        }
+    }
+    return created_s;
+}
+
 static enum err note_in(struct ringkeep_client *c,
                         const uint8_t keyring_id[ID_SIZE],
                         const uint8_t object_id[ID_SIZE])

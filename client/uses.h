@@ -41,6 +41,10 @@ enum err client_uses_read(struct ringkeep_client *c,
 struct client_use client_uses_of(const struct client_uses *u, const uint8_t object_id[ID_SIZE]);
 /* Adds the counts, and keeps the later of each two times. */
 void client_use_merge(struct client_use *into, const struct client_use *other);
+/* Asks one member when the object was generated or imported. Returns 0 if that is unknown. */
+uint64_t client_uses_created(struct ringkeep_client *c,
+                             const uint8_t keyring_id[ID_SIZE],
+                             const uint8_t object_id[ID_SIZE]);
 /* Tells a member that this process has used a key's public part without a core. It sends one
  * request in each minute for a key, and ignores failures. */
 void client_uses_note(struct ringkeep_client *c,

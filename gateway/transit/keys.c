@@ -5,6 +5,7 @@
 #include "client/certificate/version_chain.h"
 #include "client/named/restrict.h"
 #include "client/search.h"
+#include "client/uses.h"
 #include "gateway/transit/transit.h"
 #include "proto/key/curve.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -319,6 +320,10 @@ static enum err describe(struct call *c, const struct ringkeep_named *key)
     for (uint32_t number = s->min_decryption_version; number <= can.newest; number++) {
         struct ringkeep_named_version version;
         TRY((enum err)ringkeep_named_select(key, number, RINGKEEP_DECRYPT, &version));
+        if (version.created_s == 0) { /* no record has the date of what began as an ordinary key */
+            version.created_s =
+                client_uses_created(c->mount->client, c->mount->keyring_id, version.key_id);
+        }
         writer_format(w, "%s\"%u\":", number == s->min_decryption_version ? "" : ",", number);
         if (!pair) {
             writer_number(w, version.created_s);

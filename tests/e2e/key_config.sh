@@ -92,6 +92,9 @@ t "its protection is lifted" refused_text 0 'protected +no' config plain --delet
 t "it is still ordinary" is_ordinary plain
 t "it is protected and disabled" config plain --deletion protect --state disabled
 t "the gateway gives it a second version" api transit/keys/plain/rotate '{}'
+created() { as_user --json key show demo "$1" | json 'd["created"]'; }
+t "transit dates its first version" refused_text 0 "\"1\":$(created plain)," api transit/keys/plain
+t "transit dates an adopted pair" refused_text 0 "\"1\":.\"creation_time\":\"$(date -ud "@$(created pair)" +%FT%T)" api transit/keys/pair
 t "both versions have the state" is "$(guards demo plain)" "disabled, protected"
 for label in plain@2 plain@{1,2}/hmac; do t "$label inherits the protection" undeletable secrkey "$label"; done
 t "its record inherits the protection" keeps_record plain
