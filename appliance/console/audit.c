@@ -67,7 +67,9 @@ static void on_record(struct console_task *t, json_t *line)
     if (json_object_get(line, "n") != NULL) {
         paging_add(&t->paging, line);
     } else if (t->held == NULL) {
-        t->held = json_incref(line); /* a line that is not a record reports an error */
+        t->held = json_incref(line); /* a line that is not a record explains the result */
+    } else {
+        (void)json_object_update_missing(t->held, line);
     }
 }
 
@@ -82,6 +84,7 @@ static void on_searched(struct console_task *t, json_t *result)
         json_t *page = paging_result(&t->paging);
         annotate(t->c->a, json_object_get(page, "rows"));
         console_put(page, "warning", json_incref(json_object_get(t->held, "text")));
+        console_put(page, "unrecorded", json_incref(json_object_get(t->held, "unrecorded")));
         console_put(page, "encrypted", json_boolean(code == ERR_WRONG_KEY));
         console_reply(t, page);
     }

@@ -218,6 +218,10 @@ def audit(page):
         "Password of a keyring not changed", "refused", "wrong password", "keyring web", "client web")
     search("class=keymanage")
     page.inspect("full-audit-keys")
+    check("a search with results needs no explanation", "not being recorded" not in page.text())
+    page.submit({"Search terms": "class=usage"})
+    has("an empty search says that uses were not recorded", page.text(), "No record matches", "key uses were not being recorded")
+    page.inspect("empty-audit-uses")
 
 
 def failing_schedule(page):

@@ -358,6 +358,8 @@ def audit():
     rows = root.ask("/console/audit", {"terms": ["note=action=config"]})["rows"]
     check([r["result"] for r in rows] == ["OK", "OK", "USAGE", "OK"], "a key action is recorded when it starts, and again if it is refused", rows)
     check(rows[0]["op"] != rows[1]["op"], "each request has its own operation id", rows)
+    found = root.ask("/console/audit", {"terms": ["class=usage", "key=absent"]})
+    check("not being recorded" in found["unrecorded"] and "keyring login" in found["warning"], "an empty search gives both its causes", found)
     rows = root.ask("/console/audit", {"limit": 3})["rows"]
     check(len(rows) == 3 and rows[0]["n"] > rows[2]["n"], "the newest record comes first", rows)
     refused(root.ask("/console/audit", {"terms": ["--in=ringkeepd.conf"]}), 400, "no field", "a search term is never parsed as an option")

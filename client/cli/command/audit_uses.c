@@ -7,6 +7,7 @@
 #include "client/cli/format.h"
 #include "client/cli/key/summary.h"
 #include "proto/audit/audit.h"
+#include "proto/client_files.h"
 
 /* -- a key's name -- */
 
@@ -149,6 +150,7 @@ void audit_coverage_add(struct audit_coverage *c, const json_t *record)
 
 void audit_coverage_explain(struct cli *s, const struct audit_coverage *c, const char *after)
 {
+    char text[LIMIT_ERROR_TEXT];
     const char *when = "", *time = "";
     if (c->on && !c->ended_off) {
         if (strcmp(after, c->began) >= 0) {
@@ -162,10 +164,14 @@ void audit_coverage_explain(struct cli *s, const struct audit_coverage *c, const
     } else if (c->began[0] != '\0') {
         when = " in every log";
     }
+    (void)snprintf(text, sizeof text,
+                   "As far as the log shows, key uses were not being recorded%s%s: that needs the "
+                   "audit classes usage and success.",
+                   when, time);
     (void)fprintf(s->err,
-                  "ringkeep: no record matches. As far as the log shows, key uses were not being "
-                  "recorded%s%s: "
-                  "that needs the audit classes usage and success. ringkeep key show gives a key's "
-                  "last use.\n",
-                  when, time);
+                  "ringkeep: no record matches. %s ringkeep key show gives a key's last use.\n",
+                  text);
+    if (cli_stdin_is(CLIENT_STDIN_ADMIN)) { /* the console; scripts expect only records here */
+        output_json(s, json_pack("{ss}", "unrecorded", text));
+    }
 }

@@ -7,7 +7,7 @@ import { fill, h } from "../dom.js";
 import { Control } from "../field.js";
 import { commandLine, sentence } from "../format.js";
 import { list } from "../table.js";
-import { button, copyable, heading, replyProperties } from "../widgets.js";
+import { button, copyable, heading, notice, replyProperties } from "../widgets.js";
 import { RECORD_COLUMNS, labelKeys } from "./audit_record.js";
 
 /** @type {Table} */
@@ -44,12 +44,13 @@ export function auditView() {
 
   function search() {
     const terms = termsOf(input.value);
-    const line = h("div");
+    const line = h("div", { class: "stack" });
     /** @type {List["load"]} */
     async function load({ offset, limit }) {
       /** @type {Json} */
       const page = await post("/console/audit", { terms, offset, limit }).catch(blameTerms);
-      fill(line, copyable("Command line", commandLine("audit search", terms, { all_members: true, decrypt_key: page.encrypted && "auditor.key" })));
+      fill(line, page.unrecorded && notice("warning", `${page.unrecorded} A key’s page shows its last use.`),
+        copyable("Command line", commandLine("audit search", terms, { all_members: true, decrypt_key: page.encrypted && "auditor.key" })));
       return labelKeys(page, labels);
     }
     fill(results, list({ ...RECORDS, fixed: true, load }), line);
