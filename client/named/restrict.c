@@ -254,6 +254,38 @@ static enum err prepare_change(const struct record_store *s,
     return ERR_OK;
 }
 
+static enum err run_granted(const struct record_store *s, const struct restrict_request *q)
+{
+    if (client_is_virtual(s->client, s->keyring_id)) {
+        const struct ringkeep_key key = { .object_id = q->object_id };
+        return (enum err)VIRTUAL_CALL(s->client, s->keyring_id, VIRTUAL_RESTRICT, .key = &key,
+                                      .token = true, .restriction = q);
+    }
+    return restrict_run(s, q);
+}
+
+/* The new record gets the key's present state: from change_record if one version changes, and
+ * otherwise when it is saved again. */
+static enum err attempt_adopted(struct named_change *x, struct named_key *k)
+{
+    const struct restrict_request *q = x->arg;
+    REQUIRE(named_is_usable(k), ERR_NOTFOUND);
+    TRY(named_change_adopt(x, k));
+    if (q->version == 0) {
+        TRY(named_change_save(x, k));
+    }
+    return run_granted(&x->store, q);
+}
+
+static enum err run_adopted(const struct record_store *s, struct restrict_request q)
+{
+    struct named_change x = { .store = *s, .name = q.name, .arg = &q };
+    TRY(named_change_run(&x, attempt_adopted, NULL));
+    /* This adds the HMAC secret. If it fails, the first HMAC or the next change does. */
+    (void)ringkeep_named_configure(s->client, s->keyring_id, q.name, 0, NULL, NULL);
+    return ERR_OK;
+}
+
 static enum err run_approved(const struct record_store *s,
                              const struct restrict_request *q,
                              struct bytes ids)
@@ -265,12 +297,10 @@ static enum err run_approved(const struct record_store *s,
                                           .ids = ids,
                                           .argument = bytes_of(encoded, sizeof encoded) };
     TRY(client_grant_begin(&grant, s->client, s->keyring_id, &intent));
-    if (client_is_virtual(s->client, s->keyring_id)) {
-        const struct ringkeep_key key = { .object_id = q->object_id };
-        return (enum err)VIRTUAL_CALL(s->client, s->keyring_id, VIRTUAL_RESTRICT, .key = &key,
-                                      .token = true, .restriction = q);
+    if (q->adopts) {
+        return run_adopted(s, *q);
     }
-    return restrict_run(s, q);
+    return run_granted(s, q);
 }
 
 int ringkeep_restrict(struct ringkeep_client *c,
@@ -285,6 +315,28 @@ int ringkeep_restrict(struct ringkeep_client *c,
     return (int)run_approved(&s, &q, bytes_of(object_id, ID_SIZE));
 }
 
+enum err named_restrict(const struct record_store *s,
+                        struct restrict_request q,
+                        enum ringkeep_key_state state,
+                        enum ringkeep_protection protection)
+{
+    NAMED_KEY_SCOPED k = { .oldest = 0 };
+    PLAN_SCOPED p = { .store = s, .request = &q, .key = &k };
+    TRY(prepare_change(s, state, protection, &q.change));
+    if (q.version != 0 && protection != RINGKEEP_PROTECTION_UNCHANGED) {
+        client_text_set("protection applies to the whole key: leave out the version");
+        return ERR_USAGE;
+    }
+    TRY(named_load(s, q.name, RINGKEEP_LINEARIZABLE, &k));
+    /* A record that a later rotation created would pass one version's state on to every version. */
+    q.adopts = k.shown.revision == 0 && (q.adopts || q.version != 0);
+    TRY(list_parts(&p));
+    const struct ringkeep_named_version v =
+        named_version(&k, q.version != 0 ? q.version : k.shown.latest_version);
+    q.object_id = v.key_id;
+    return run_approved(s, &q, buf_bytes(&p.ids));
+}
+
 int ringkeep_named_restrict(struct ringkeep_client *c,
                             const uint8_t keyring_id[16],
                             const char *name,
@@ -292,24 +344,6 @@ int ringkeep_named_restrict(struct ringkeep_client *c,
                             enum ringkeep_key_state state,
                             enum ringkeep_protection protection)
 {
-    const struct record_store s = { c, keyring_id };
-    struct restrict_request q = { .name = name, .version = version };
-    NAMED_KEY_SCOPED k = { .oldest = 0 };
-    PLAN_SCOPED p = { .store = &s, .request = &q, .key = &k };
-    TRY(prepare_change(&s, state, protection, &q.change));
-    if (version != 0 && protection != RINGKEEP_PROTECTION_UNCHANGED) {
-        client_text_set("protection applies to the whole key: leave out the version");
-        return ERR_USAGE;
-    }
-    TRY(named_load(&s, name, RINGKEEP_LINEARIZABLE, &k));
-    /* A record that a later rotation created would pass the state on to every version. */
-    if (k.shown.revision == 0 && version == 1) {
-        TRY((enum err)ringkeep_named_configure(c, keyring_id, name, 0, NULL, NULL));
-        TRY(named_load(&s, name, RINGKEEP_LINEARIZABLE, &k));
-    }
-    TRY(list_parts(&p));
-    const struct ringkeep_named_version v =
-        named_version(&k, version != 0 ? version : k.shown.latest_version);
-    q.object_id = v.key_id;
-    return (int)run_approved(&s, &q, buf_bytes(&p.ids));
+    const struct restrict_request q = { .name = name, .version = version };
+    return (int)named_restrict(&(struct record_store){ c, keyring_id }, q, state, protection);
 }

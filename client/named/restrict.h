@@ -20,7 +20,13 @@ struct restrict_request {
     uint32_t version; /* 0: the whole key */
     const uint8_t *object_id;
     struct restriction_change change;
+    bool adopts; /* once the change is approved, an ordinary key first becomes a named key */
 };
+/* Like ringkeep_named_restrict. The caller sets q's name, version and `adopts`. */
+enum err named_restrict(const struct record_store *s,
+                        struct restrict_request q,
+                        enum ringkeep_key_state state,
+                        enum ringkeep_protection protection) MUST_USE;
 /* Carries out a request in a real keyring, such as one member of an HA group. */
 enum err restrict_run(const struct record_store *s, const struct restrict_request *q) MUST_USE;
 

@@ -111,6 +111,10 @@ t "it gets no authorization data" refused_text 1 'is protected' as_user key assi
 t "that protection is lifted" config kept --deletion allow
 t "PKCS#11 then narrows the key" pkcs11_sees kept unprotected
 
+t "that key is protected and disabled" config kept --deletion protect --state disabled
+t "one command enables and adopts it" refused_text 0 'state +enabled' config kept --state enabled --rotate-every 90d
+t "its new record is protected" keeps_record kept
+
 t "an unknown state is refused" refused_text 2 'use enabled, decrypt-only or disabled' config pair --state off
 t "a version needs a state" refused_text 2 'and requires --state' config pair --key-version 1
 t "an unknown version is refused" refused_text 1 'no version 3' config pair --key-version 3 --state enabled

@@ -71,7 +71,11 @@ t "without approval, the settings stay too" changes_nothing guarded asks config 
 t "an ordinary key is created for a rule" as_user key create demo --type aes:256 --label ruled
 t "the ordinary key is protected" config ruled --deletion protect
 t "the ordinary key gets an approval rule" po m1 approval rule key 2 alice.pub,bob.pub demo "$(as_user --json key show demo ruled | json 'd["object"]')"
-t "a refusal reports what it cannot undo" refused_text 1 'has become a named key' config ruled --deletion deny
+t "a refused 'deny' leaves it ordinary" changes_nothing ruled asks config ruled --deletion deny
+t "a version's refused state leaves it ordinary" changes_nothing ruled asks config ruled --state disabled --key-version 1
+t "the approvers agree to that state" consent
+t "the version is then disabled" config ruled --state disabled --key-version 1
+t "the adopted key's record is protected" keeps_record ruled
 t "the ordinary key stays protected" refused_text 0 'protected +yes' as_user key show demo ruled
 t "all are disabled" is "$(states demo guarded)" "disabled disabled disabled"
 
@@ -91,6 +95,9 @@ t "the group has an ordinary key" as_user key create both --type ec:P-256 --labe
 t "the group protects it" as_user key config both plain --deletion protect
 t "the group gives it a second version" as_user key rotate both plain
 for k in one two; do t "keyring $k protects both versions" is "$(guards $k plain)" protected; done
+t "the group has a second ordinary key" as_user key create both --type aes:256 --label leaked
+t "the group disables its version, and rotates it" eval 'as_user key config both leaked --state disabled --key-version 1 && as_user key rotate both leaked'
+for k in one two; do t "keyring $k has a usable second version" is "$(states $k leaked)" "disabled enabled"; done
 t "the members agree" as_user hagroup list both --check
 t "a member is unavailable" away one
 t "the group still disables the key" as_user key config both shared --state disabled

@@ -24,6 +24,9 @@ t "a client is registered" po m1 client register web --out "$DIR/web"
 t "a feature that waits names the hold" refused_text 1 'is held.*cluster finalize' po m1 keyring assign demo web --role krco
 t "a key is made during the hold" make_key held
 t "no state is sealed into it" refused_text 1 'is held.*cluster finalize' client key config demo held --state disabled --pin-file "$(pin demo)"
+objects=$(client key list demo --pin-file "$(pin demo)")
+t "no state is sealed into its version" refused_text 1 'is held' client key config demo held --state disabled --key-version 1 --pin-file "$(pin demo)"
+t "the refusal has not adopted it" is "$(client key list demo --pin-file "$(pin demo)")" "$objects"
 BIN=$older t "the member is rolled back" restart_alone
 t "it has the key" refused_text 0 held client key list demo --pin-file "$(pin demo)"
 t "the member is upgraded again" restart_alone

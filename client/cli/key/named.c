@@ -247,8 +247,6 @@ static void restore_settings(struct cli *s,
         (void)fprintf(
             s->err,
             "ringkeep: warning: the other settings were changed; see 'ringkeep key show'\n");
-    } else if (before->revision == 0) {
-        (void)fprintf(s->err, "ringkeep: warning: the key has become a named key\n");
     }
 }
 
@@ -258,7 +256,7 @@ static enum err configure_all(struct cli *s,
                               const struct record_store *store,
                               unsigned fields,
                               const struct ringkeep_named_settings *set,
-                              const struct key_restriction *wanted,
+                              struct key_restriction *wanted,
                               struct key_match *m)
 {
     const struct ringkeep_named before = *m->named;
@@ -269,7 +267,9 @@ static enum err configure_all(struct cli *s,
     }
     const unsigned role = ringkeep_login_role(store->client, store->keyring_id);
     const bool may_restrict = role == 0 || role == RINGKEEP_ROLE_KRCO; /* 0: not known here */
-    if (!has_both || !wanted->loosens || !may_restrict) {
+    /* An adoption cannot be put back, so it waits for the state's approval. It denies deletion. */
+    wanted->adopts = has_both && wanted->loosens && before.revision == 0;
+    if (!has_both || !wanted->loosens || !may_restrict || wanted->adopts) {
         TRY(key_restriction_apply(s, store, m, wanted));
         return configure(s, store, fields, set, has_both, m);
     }
@@ -287,7 +287,7 @@ enum err cli_key_config(struct cli *s)
     const struct cli_options *o = &s->options;
     KEY_MATCH_SCOPED m = { .class = { CKO_PRIVATE_KEY, CKO_SECRET_KEY }, .or_public = true };
     struct ringkeep_named_settings set = { 0 };
-    struct key_restriction wanted;
+    KEY_RESTRICTION_SCOPED wanted = { .version = 0 };
     const unsigned fields = (o->min_decryption != NULL ? RINGKEEP_SET_MIN_DECRYPTION : 0) |
                             (o->min_encryption != NULL ? RINGKEEP_SET_MIN_ENCRYPTION : 0) |
                             (o->rotate_every != NULL ? RINGKEEP_SET_ROTATE_PERIOD : 0) |
@@ -339,8 +339,8 @@ enum err cli_key_trim(struct cli *s)
             return output_preview(s, "destroy no version of key '%s'", found.name);
         }
         TRY(key_restriction_may_destroy(s, &(struct record_store){ c, id }, &found));
-        return output_preview(s, "destroy versions %u to %u of key '%s'", key_version_oldest(&found),
-                              keep - 1, found.name);
+        return output_preview(s, "destroy versions %u to %u of key '%s'",
+                              key_version_oldest(&found), keep - 1, found.name);
     }
     const int error =
         ringkeep_named_configure(c, id, found.name, RINGKEEP_SET_MIN_AVAILABLE, &set, &key);

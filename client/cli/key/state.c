@@ -7,6 +7,11 @@
 #include "base/parse.h"
 #include "client/named/restrict.h"
 
+void key_restriction_drop(struct key_restriction *x)
+{
+    buf_drop(&x->own);
+}
+
 enum err key_restriction_parse(struct cli *s, struct key_restriction *out)
 {
     static const char *const states[] = { [RINGKEEP_STATE_ENABLED] = "enabled",
@@ -58,10 +63,11 @@ static bool exceeds_minimums(const struct ringkeep_named *key, uint32_t version,
 }
 
 /* Reads every version. If there are `rows`, whose last is the latest version's, each gets a state.
- */
+ * `own` may be NULL; see struct key_restriction. */
 static enum err survey_key(const struct record_store *store,
                            const struct key_match *m,
                            json_t *rows,
+                           struct buf *own,
                            struct survey *out)
 {
     const struct ringkeep_named *key = m->named;
@@ -76,6 +82,11 @@ static enum err survey_key(const struct record_store *store,
     for (uint32_t n = ((const struct named_key *)key)->oldest; n <= key->latest_version; n++) {
         json_t *row = json_array_get(rows, json_array_size(rows) - 1 - (key->latest_version - n));
         const enum err e = named_restriction(store, key, n, &state);
+        const bool differs = ((state.flags ^ out->key) & RESTRICTION_USE) != 0;
+        const uint8_t use = (uint8_t)(differs ? state.flags & RESTRICTION_USE : 0);
+        if (own != NULL) {
+            TRY(buf_append(own, bytes_of(&use, 1), RINGKEEP_NAMED_VERSIONS));
+        }
         if (e == ERR_NOTFOUND) {
             (void)json_object_set_new(row, "state", json_string("destroyed"));
             continue;
@@ -84,7 +95,7 @@ static enum err survey_key(const struct record_store *store,
         (void)json_object_set_new(row, "state", json_string(restriction_use_name(state.flags)));
         out->any |= state.flags;
         out->every &= state.flags;
-        out->mixed = out->mixed || ((state.flags ^ out->key) & RESTRICTION_USE) != 0;
+        out->mixed = out->mixed || differs;
         if (exceeds_minimums(key, n, state.flags)) {
             out->unbound = n;
         }
@@ -121,7 +132,7 @@ enum err key_restriction_describe(struct cli *s,
 {
     struct survey v;
     json_auto_t *rows = json_incref(json_object_get(fields, "versions"));
-    const enum err e = survey_key(store, m, rows, &v);
+    const enum err e = survey_key(store, m, rows, NULL, &v);
     if (e != ERR_OK) {
         return client_use_fail(s, e, "find");
     }
@@ -180,8 +191,10 @@ static enum err change(const struct record_store *store,
         return (enum err)ringkeep_restrict(store->client, store->keyring_id, m->found[0], x.state,
                                            x.protection);
     }
-    return (enum err)ringkeep_named_restrict(store->client, store->keyring_id, m->named->name,
-                                             x.version, x.state, x.protection);
+    const struct restrict_request q = { .name = m->named->name,
+                                        .version = x.version,
+                                        .adopts = x.adopts };
+    return named_restrict(store, q, x.state, x.protection);
 }
 
 static enum err compare(const struct record_store *store,
@@ -192,8 +205,12 @@ static enum err compare(const struct record_store *store,
         [RINGKEEP_STATE_ENABLED] = RESTRICTION_USE,
         [RINGKEEP_STATE_DECRYPT_ONLY] = RESTRICTION_DISABLED,
     };
-    struct survey v;
-    TRY(survey_key(store, m, NULL, &v));
+    struct survey v = { 0 };
+    const bool replaces = x->version == 0 && x->state != RINGKEEP_STATE_UNCHANGED;
+    if (replaces || x->protection == RINGKEEP_PROTECTION_OFF) {
+        struct buf *own = replaces ? &x->own : NULL;
+        TRY(survey_key(store, m, NULL, own, &v));
+    }
     /* For an unprotected key, 'allow' and 'deny' need no KRCO, approval or cluster version 9. */
     if (x->protection == RINGKEEP_PROTECTION_OFF && (v.any & RESTRICTION_PROTECTED) == 0) {
         x->protection = RINGKEEP_PROTECTION_UNCHANGED;
@@ -238,25 +255,6 @@ enum err key_restriction_prepare(struct cli *s,
     return ERR_OK;
 }
 
-/* Notes the use flags of each version, oldest first, or 0 if they are those of the whole key. */
-static enum err read_own_states(const struct record_store *store,
-                                const struct ringkeep_named *key,
-                                struct buf *out)
-{
-    struct restriction common, state;
-    TRY(named_restriction(store, key, 0, &common));
-    for (uint32_t n = ((const struct named_key *)key)->oldest; n <= key->latest_version; n++) {
-        const enum err e = named_restriction(store, key, n, &state);
-        REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
-        uint8_t use = (uint8_t)(state.flags & RESTRICTION_USE);
-        if (use == (common.flags & RESTRICTION_USE)) {
-            use = 0;
-        }
-        TRY(buf_append(out, bytes_of(&use, 1), RINGKEEP_NAMED_VERSIONS));
-    }
-    return ERR_OK;
-}
-
 static void warn_of_own_states(struct cli *s,
                                const struct ringkeep_named *key,
                                struct bytes uses,
@@ -286,21 +284,15 @@ enum err key_restriction_apply(struct cli *s,
                                const struct key_match *m,
                                const struct key_restriction *x)
 {
-    BUF_SCOPED uses = { 0 };
-    const bool replaces =
-        m->named != NULL && x->version == 0 && x->state != RINGKEEP_STATE_UNCHANGED;
     enum err e = ERR_OK;
-    if (replaces) {
-        e = read_own_states(store, m->named, &uses);
-    }
-    if (e == ERR_OK && key_restriction_changes(x)) {
+    if (key_restriction_changes(x)) {
         e = change(store, m, *x);
     }
     if (e != ERR_OK) {
         return client_use_fail(s, e, s->command->name);
     }
-    if (replaces) {
-        warn_of_own_states(s, m->named, buf_bytes(&uses), x->state);
+    if (m->named != NULL) {
+        warn_of_own_states(s, m->named, buf_bytes(&x->own), x->state);
     }
     return ERR_OK;
 }

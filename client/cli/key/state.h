@@ -11,7 +11,11 @@ struct key_restriction {
     enum ringkeep_protection protection;
     uint32_t version; /* 0: the whole key */
     bool loosens;     /* it lifts the protection, or lets some version do more */
+    bool adopts;      /* see struct restrict_request */
+    struct buf own;   /* the use flags of each version, oldest first, or 0 if they are the key's */
 };
+void key_restriction_drop(struct key_restriction *x);
+#define KEY_RESTRICTION_SCOPED __attribute__((cleanup(key_restriction_drop))) struct key_restriction
 static inline bool key_restriction_changes(const struct key_restriction *x)
 {
     return x->state != RINGKEEP_STATE_UNCHANGED || x->protection != RINGKEEP_PROTECTION_UNCHANGED;
