@@ -12,6 +12,7 @@
 /* The cluster */
 #define LIMIT_PARTITION_BURST_MS 50u  /* how early a rate-limited operation may start */
 #define LIMIT_PARTITION_WAIT_MS 2000u /* longest rate-limit delay; beyond it, ERR_BUSY */
+#define LIMIT_DELETION_SURVEY 10000u  /* objects in which a deletion looks for protected keys */
 #define LIMIT_SWEEP_COMMANDS 256u     /* per second, 32 rows each, to purge a deleted keyring */
 #define LIMIT_CERT_NAMES_TEXT 512u    /* bytes in a certificate's list of host names */
 

@@ -10,6 +10,7 @@
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "appliance/command/preview.h"
+#include "appliance/limits.h"
 #include "appliance/state/catalogue.h"
 #include "keyring/store/command.h"
 #include "sks/blob.h"
@@ -30,6 +31,7 @@ struct deletion {
     uint64_t recoverable; /* objects in their own grace period */
     uint32_t days;        /* grace period; 0: destroyed immediately */
     bool soft_deleted;    /* already in its grace period */
+    enum err protection;  /* the result of query_check_unprotected */
 };
 
 /* -- soft-deleted keyrings ---------------------------------------------------------------- */
@@ -113,6 +115,32 @@ static bool has_confirmation(const struct admin_request *r, const char *wanted)
     return confirmation != NULL && strcmp(confirmation, wanted) == 0;
 }
 
+static void find_protected(const struct store_view *view, struct deletion *d)
+{
+    d->protection =
+        query_check_unprotected(view, bytes_of(d->keyring_id, ID_SIZE), LIMIT_DELETION_SURVEY);
+}
+
+/* Protection does not bind the CO, so each description of a deletion mentions it. */
+static const char *protected_clause(const struct deletion *d)
+{
+    if (d->protection == ERR_OK) {
+        return "";
+    }
+    if (d->protection == ERR_KEY_PROTECTED) {
+        return ", including keys that are protected from deletion";
+    }
+    return ", including any keys that are protected from deletion";
+}
+
+static void put_protected(struct admin_request *r, const struct deletion *d)
+{
+    if (d->protection != ERR_OK) {
+        admin_text(r, "protected_keys",
+                   d->protection == ERR_KEY_PROTECTED ? "included" : "unknown");
+    }
+}
+
 /* Resolves the keyring to delete and its grace period, or fails the request and returns false.
  * Called again after the barrier, because the label may have moved to another keyring. */
 static bool find_target(struct admin_request *r, struct deletion *d)
@@ -128,6 +156,7 @@ static bool find_target(struct admin_request *r, struct deletion *d)
         e = find_soft_deleted(r, view, d);
     }
     if (e == ERR_OK) {
+        find_protected(view, d);
         return true;
     }
     if (e == ERR_USAGE) {
@@ -141,6 +170,7 @@ static bool find_target(struct admin_request *r, struct deletion *d)
     if (!admin_require(r, e)) {
         return false;
     }
+    find_protected(view, d);
     d->objects = row->object_count;
     d->recoverable = row->deleted_count;
     if (has_confirmation(r, DESTROY_CONFIRM)) {
@@ -157,6 +187,7 @@ static void deleted(struct admin_request *r)
     char text[160];
     admin_hex(r, "keyring", bytes_of(d->keyring_id, ID_SIZE));
     admin_number(r, "objects", d->objects);
+    put_protected(r, d);
     if (d->days == 0) {
         admin_text(r, "state", "deleted, with its keys, roles and assignments");
     } else {
@@ -228,16 +259,16 @@ static void require_confirmation(struct admin_request *r, const struct deletion 
     const unsigned long long objects = d->objects + d->recoverable;
     if (d->days == 0) {
         (void)snprintf(advice, sizeof advice,
-                       "this permanently destroys the keyring and its %llu objects. To confirm, "
+                       "this permanently destroys the keyring and its %llu objects%s. To confirm, "
                        "add the argument: " DELETE_CONFIRM,
-                       objects);
+                       objects, protected_clause(d));
     } else {
         (void)snprintf(advice, sizeof advice,
-                       "this removes the keyring and its %llu objects from all clients, and "
+                       "this removes the keyring and its %llu objects from all clients%s, and "
                        "destroys it after %u days; until then, 'ringkeep keyring undelete' "
                        "recovers it. To confirm, add the argument: " DELETE_CONFIRM
                        ". To destroy it immediately and permanently, add: " DESTROY_CONFIRM,
-                       objects, d->days);
+                       objects, protected_clause(d), d->days);
     }
     admin_fail(r, ERR_CONFIRM, advice);
 }
@@ -265,11 +296,16 @@ void admin_keyring_delete_preview(struct admin_request *r)
     const unsigned long long objects = d.objects + d.recoverable;
     if (!has_confirmation(r, DELETE_CONFIRM) && !has_confirmation(r, DESTROY_CONFIRM)) {
         require_confirmation(r, &d);
-    } else if (d.days == 0) {
-        admin_preview(r, "destroy keyring %s and its %llu objects permanently", name, objects);
+        return;
+    }
+    put_protected(r, &d);
+    if (d.days == 0) {
+        admin_preview(r, "destroy keyring %s and its %llu objects permanently%s", name, objects,
+                      protected_clause(&d));
     } else {
-        admin_preview(r, "delete keyring %s and its %llu objects; it can be recovered for %u days",
-                      name, objects, d.days);
+        admin_preview(r,
+                      "delete keyring %s and its %llu objects%s; it can be recovered for %u days",
+                      name, objects, protected_clause(&d), d.days);
     }
 }
 

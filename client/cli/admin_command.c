@@ -102,6 +102,33 @@ enum err admin_command_ask(struct cli *s, const struct cli_ask *ask, struct cli_
     return e;
 }
 
+/* The password prompt is the last chance to stop a deletion. If the dry run fails, the command
+ * itself reports why. */
+static void warn_of_protected_keys(struct cli *s, const struct cli_ask *ask)
+{
+    REPLY_SCOPED r = { 0 };
+    char text[LIMIT_PREVIEW];
+    struct admin_call call = admin_command_call(s, ask);
+    const bool deletes = strcmp(call.command, "keyring delete") == 0 ||
+                         strcmp(call.command, "partition delete") == 0;
+    if (!deletes || call.dry_run || s->seals || s->options.source_count > 0) {
+        return;
+    }
+    struct admin_link link = cli_link(s);
+    call.dry_run = true;
+    if (admin_call(&link, &call, &r) != ERR_OK ||
+        admin_socket_field(&r, "protected_keys") == NULL) {
+        return;
+    }
+    const Ringkeep__AdminField *would = admin_socket_field(&r, "would");
+    if (would != NULL && would->text != NULL) {
+        (void)snprintf(text, sizeof text, "%s", would->text);
+        output_clean(text);
+        (void)fprintf(s->err, "ringkeep: warning: the password confirms that you want to %s\n",
+                      text);
+    }
+}
+
 /* Sends the command unchanged and prints its reply. */
 enum err admin_command_run(struct cli *s)
 {
@@ -109,6 +136,7 @@ enum err admin_command_run(struct cli *s)
     const struct cli_ask ask = { .command = s->command,
                                  .argument = s->argument,
                                  .argument_count = s->argument_count };
+    warn_of_protected_keys(s, &ask);
     TRY(admin_command_ask(s, &ask, &r));
     return output_reply(s, &r);
 }

@@ -13,6 +13,7 @@
 #include "keyring/store/command.h"
 #include "keyring/store/destroyers.h"
 #include "keyring/store/lifecycle.h"
+#include "keyring/store/query.h"
 #include "proto/role.h"
 #include "keyring/store/tags.h"
 #include "sks/blob.h"
@@ -356,21 +357,6 @@ static enum err sweep_objects(struct apply *a, struct bytes keyring_id, unsigned
 
 /* -- reset ----------------------------------------------------------------------------------- */
 
-static enum err check_unprotected(const struct apply *a, struct bytes keyring_id)
-{
-    STORE_CURSOR_SCOPED *cursor = NULL;
-    struct bytes key, value;
-    enum err e = ERR_OK;
-    TRY(store_cursor_open(a->v, STORE_OBJECTS, keyring_id, bytes_of(NULL, 0), &cursor));
-    while ((e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
-        ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
-        TRY(rows_get_object(a->v, key, &row));
-        REQUIRE(blob_mark(wire_bytes(row->blob)) != BLOB_PROTECTED, ERR_KEY_PROTECTED);
-    }
-    REQUIRE(e == ERR_NOTFOUND, e);
-    return ERR_OK;
-}
-
 static enum err check_reset(const struct apply *a,
                             const Ringkeep__KeyringReset *reset,
                             const Ringkeep__KeyringRow *old)
@@ -395,7 +381,7 @@ static enum err check_reset(const struct apply *a,
         TRY(check_absent(a, STORE_LABELS, bytes_of_text(reset->label)));
     }
     REQUIRE(deleted_and_live(old) <= LIMIT_RESET_OBJECTS, ERR_TOO_LARGE);
-    return check_unprotected(a, wire_bytes(reset->keyring_id));
+    return query_check_unprotected(a->v, wire_bytes(reset->keyring_id), UINT64_MAX);
 }
 
 static enum err delete_objects(struct apply *a, struct bytes keyring_id)

@@ -14,6 +14,7 @@
 #include "proto/key/pqc.h"
 #include "proto/role.h"
 #include "proto/wire.h"
+#include "sks/blob.h"
 
 static struct bytes id_of(const uint8_t *id)
 {
@@ -208,6 +209,24 @@ enum err query_object(const struct store_view *v,
     TRY(keyring_exists(v, keyring_id));
     const struct rows_key key = rows_key_pair(id_of(keyring_id), id_of(object_id));
     return rows_get_object(v, rows_key_bytes(&key), out);
+}
+
+enum err query_check_unprotected(const struct store_view *v,
+                                 struct bytes keyring_id,
+                                 uint64_t limit)
+{
+    STORE_CURSOR_SCOPED *cursor = NULL;
+    struct bytes key, value;
+    enum err e = ERR_OK;
+    TRY(store_cursor_open(v, STORE_OBJECTS, keyring_id, bytes_of(NULL, 0), &cursor));
+    for (uint64_t n = 0; (e = store_cursor_next(cursor, &key, &value)) == ERR_OK; n++) {
+        ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
+        REQUIRE(n < limit, ERR_TOO_LARGE);
+        TRY(rows_get_object(v, key, &row));
+        REQUIRE(blob_mark(wire_bytes(row->blob)) != BLOB_PROTECTED, ERR_KEY_PROTECTED);
+    }
+    REQUIRE(e == ERR_NOTFOUND, e);
+    return ERR_OK;
 }
 
 enum err query_client(const struct store_view *v,

@@ -39,6 +39,11 @@ enum err query_object(const struct store_view *v,
                       const uint8_t keyring_id[ID_SIZE],
                       const uint8_t object_id[ID_SIZE],
                       struct Ringkeep__ObjectRow **out) MUST_USE;
+/* ERR_KEY_PROTECTED if the keyring has a protected object, and ERR_TOO_LARGE if its first `limit`
+ * objects leave that open. The keyring may be soft-deleted. */
+enum err query_check_unprotected(const struct store_view *v,
+                                 struct bytes keyring_id,
+                                 uint64_t limit) MUST_USE;
 enum err query_client(const struct store_view *v,
                       const uint8_t spki_hash[32],
                       struct Ringkeep__ClientRow **out) MUST_USE;

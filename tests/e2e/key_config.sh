@@ -19,6 +19,7 @@ t "a key has three versions" three_versions demo orders
 t "deny says whom it does not bind" refused_text 0 'can destroy this key' config orders --deletion deny
 t "key show names the setting that binds" refused_text 0 'orders --deletion protect' as_user key show demo orders
 t "the list shows deny" is "$(guards demo orders)" "no deletion"
+t "a keyring's deletion has no protected key to mention" prints_no protected admin m1 keyring delete demo destroy --dry-run
 t "the key is protected" config orders --deletion protect
 t "the gateway rotates it" api transit/keys/orders/rotate '{}'
 t "the list shows every version as protected" is "$(guards demo orders)" protected
@@ -115,9 +116,29 @@ t "that key is protected and disabled" config kept --deletion protect --state di
 t "one command enables and adopts it" refused_text 0 'state +enabled' config kept --state enabled --rotate-every 90d
 t "its new record is protected" keeps_record kept
 
+reads() { RINGKEEP_DEBUG=1 config kept --state enabled 2>&1 | grep -ci ' find at '; }
+before=$(reads)
+t "the key gets ten more versions" api 'transit/keys/kept/rotate?n=[1-10]' '{}'
+t "a version is read once before a change, and once after it" is $((($(reads) - before + 5) / 10)) 2
+t "a further ordinary key is protected" eval 'as_user key create demo --type aes:256 --label leaked && config leaked --deletion protect'
+t "a state for its version adopts it" config leaked --state disabled --key-version 1
+t "its new HMAC secret is protected" undeletable secrkey leaked@1/hmac
+t "that secret is disabled" refused_text 22 disabled api transit/hmac/leaked '{"input": "YQ=="}'
+
 t "an unknown state is refused" refused_text 2 'use enabled, decrypt-only or disabled' config pair --state off
 t "a version needs a state" refused_text 2 'and requires --state' config pair --key-version 1
 t "an unknown version is refused" refused_text 1 'no version 3' config pair --key-version 3 --state enabled
 echo '{"data": {"name": "moved", "type": "aes128-gcm96", "keys": {"1": "AAAAAAAAAAAAAAAAAAAAAA=="}}}' >export.json
 t "an import does not protect" refused_text 2 'import the key first' as_user key import demo export.json --deletion protect
+
+remove() { admin m1 keyring delete demo "$@"; }
+included='including keys that are protected'
+t "a preview of the keyring's deletion mentions protected keys" refused_text 0 "$included" remove delete --dry-run
+t "the request for a confirmation does" refused_text 1 "$included.*To confirm" remove yes --co-pin-file "$(pin co)"
+t "a warning precedes the password prompt" refused_text 2 "the password confirms that you want to destroy.*$included" \
+    setsid -w "$BUILD/ringkeep" --socket m1/ctl/admin.sock keyring delete demo destroy </dev/null
+t "the deletion takes them, and says so" refused_text 0 'protected_keys +included' remove delete --co-pin-file "$(pin co)"
+t "a preview of the final destruction mentions them" refused_text 0 "$included" remove destroy --dry-run
+t "the keyring is undeleted" admin m1 keyring undelete demo --co-pin-file "$(pin co)"
+t "its key is still protected" is "$(guards demo kept)" protected
 e2e_finish
