@@ -9,24 +9,39 @@
 #include "client/login.h"
 #include "client/route.h"
 
-static void probe_login(struct ringkeep_client *c,
-                        const uint8_t keyring_id[16],
-                        uint64_t timeout_ms)
+static enum err probe_login(struct ringkeep_client *c,
+                            const uint8_t keyring_id[16],
+                            uint64_t timeout_ms)
 {
     Ringkeep__Refresh m = RINGKEEP__REFRESH__INIT;
     struct client_request r = { CLIENT_REQUEST(keyring_id, REFRESH, m),
                                 .request_ms = LIMIT_REQUEST_MS, .timeout_ms = timeout_ms };
-    if (timeout_ms > 0 && client_login_status(c, keyring_id).has_ticket) {
-        (void)!client_call_run(client_route(c, keyring_id), &r);
-        message_drop(&r.arena);
+    if (timeout_ms == 0 || !client_login_status(c, keyring_id).has_ticket) {
+        return ERR_OK;
     }
+    return client_call_run_discard(client_route(c, keyring_id), &r);
 }
 
-static enum err check_group(struct ha_group *g, uint64_t probe_ms, struct client_health *out)
+enum err client_probe_login(struct ringkeep_client *c,
+                            const uint8_t keyring_id[16],
+                            uint64_t timeout_ms)
 {
-    HA_EACH_OF (g, ha_reachable(g), m) {
-        probe_login(m->client, m->id, probe_ms);
+    struct ha_group *g = ha_find(c, keyring_id);
+    enum err failure = ERR_OK;
+    if (g == NULL) {
+        return probe_login(c, keyring_id, timeout_ms);
     }
+    HA_EACH_OF (g, ha_reachable(g), m) {
+        const enum err e = probe_login(m->client, m->id, timeout_ms);
+        if (e != ERR_OK) {
+            failure = e;
+        }
+    }
+    return failure;
+}
+
+static enum err check_group(struct ha_group *g, struct client_health *out)
+{
     TRY(ha_login_complete(g));
     ha_supervise(g);
     out->member_count = g->count;
@@ -49,10 +64,10 @@ enum err client_check_keyring(struct ringkeep_client *c,
 {
     struct ha_group *g = ha_find(c, keyring_id);
     *out = (struct client_health){ .member_count = 0 };
+    (void)!client_probe_login(c, keyring_id, probe_ms);
     if (g != NULL) {
-        TRY(check_group(g, probe_ms, out));
+        TRY(check_group(g, out));
     } else {
-        probe_login(c, keyring_id, probe_ms);
         TRY(client_login_complete(c, keyring_id));
     }
     /* Like any request, this also renews the ticket when due. */

@@ -8,6 +8,11 @@
 #include "client/ringkeep_blobs.h"
 #include "client/ringkeep_ha.h"
 
+/* Has a core confirm each keyring's ticket, so that client_login_status is current. */
+enum err client_probe_login(struct ringkeep_client *c,
+                            const uint8_t keyring_id[16],
+                            uint64_t timeout_ms) MUST_USE;
+
 struct client_health {
     struct ringkeep_policies policies; /* valid after a successful check */
     unsigned member_count;             /* 0 unless it is a group with a login */

@@ -12,6 +12,7 @@
 #include "client/pkcs11/deferred.h"
 #include "client/pkcs11/object/issuers.h"
 #include "client/pkcs11/object/reuse.h"
+#include "client/probe.h"
 #include "client/ringkeep_pkcs11.h"
 #include "client/route.h"
 #include "base/clock.h"
@@ -152,6 +153,43 @@ CK_RV p11_session_rv(struct p11_session *s, int error)
     return rv_from_err(error);
 }
 
+static bool is_undecided(int error)
+{
+    return error != 0 && !login_is_refusal((enum err)error);
+}
+
+static bool is_logged_in(const struct p11_session *s)
+{
+    p11_lock();
+    const bool in = s->slot->logged_in && !s->slot->deferred;
+    p11_unlock();
+    return in;
+}
+
+CK_RV p11_login_check(struct p11_session *s)
+{
+    if (is_logged_in(s) && client_login_status(p11_client(), s->slot->info.keyring_id).role == 0) {
+        return p11_session_rv(s, ERR_LOGIN_REQUIRED);
+    }
+    return CKR_OK;
+}
+
+/* Applications take CKR_USER_ALREADY_LOGGED_IN for success, so a member is asked whether the login
+ * still holds. Without an answer, it is presumed to. */
+static void confirm_login(struct p11_session *s)
+{
+    p11_lock();
+    const bool asks = s->slot->logged_in && !p11_slot_is_quiet(s->slot);
+    p11_unlock();
+    if (asks && is_undecided((int)client_probe_login(p11_client(), s->slot->info.keyring_id,
+                                                     LIMIT_READ_BARRIER_MS))) {
+        p11_lock();
+        *retry_at_ms(s->slot) = clock_boot_ms(clock_system()) + LIMIT_SLOT_EVENT_MS;
+        p11_unlock();
+    }
+    (void)p11_login_check(s);
+}
+
 static CK_RV login_allowed(const struct p11_session *s, unsigned role)
 {
     if (role == 0) {
@@ -198,11 +236,6 @@ static void login_end(struct p11_session *s, unsigned role, bool done, bool defe
     }
     p11_wake();
     p11_unlock();
-}
-
-static bool is_undecided(int error)
-{
-    return error != 0 && !login_is_refusal((enum err)error);
 }
 
 /* Notes the cluster's verdict on a password, for forked children. */
@@ -259,6 +292,7 @@ CK_RV p11_login_complete(struct p11_session *s)
 
 static CK_RV login(struct p11_session *s, unsigned role, const void *pin, CK_ULONG size)
 {
+    confirm_login(s);
     P11_TRY(login_begin(s, role));
     if (pin == NULL || size == 0 || size > LIMIT_PASSWORD) {
         login_end(s, role, false, false);

@@ -222,6 +222,9 @@ struct p11_session *p11_enter(CK_SESSION_HANDLE handle, CK_RV *rv);
 void p11_leave(struct p11_session *s);
 /* Without the lock: has the slot's deferred login checked. A refusal logs the slot out. */
 CK_RV p11_login_complete(struct p11_session *s);
+/* Without the lock: if the library has lost the slot's login in a call that could not report that,
+ * logs the slot out and returns CKR_USER_NOT_LOGGED_IN. It sends no request of its own. */
+CK_RV p11_login_check(struct p11_session *s);
 /* P11_HOLD holds the session until the calling function ends, and returns from it on failure.
  * P11_ENTER also completes a deferred login. */
 static inline void p11_session_left(struct p11_session **s)

@@ -305,6 +305,7 @@ CK_RV p11_GetSessionInfo(CK_SESSION_HANDLE session, CK_SESSION_INFO_PTR info)
     if (info == NULL) {
         return CKR_ARGUMENTS_BAD;
     }
+    (void)p11_login_check(s);
     p11_lock();
     info->slotID = p11_ulong(s->slot->info.slot);
     info->state = session_state(s);

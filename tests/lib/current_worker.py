@@ -8,7 +8,7 @@ import sys
 import time
 from ctypes import CDLL, addressof, byref, c_ulong, c_void_p, create_string_buffer
 
-from p11 import call, must, open_session
+from p11 import call, info, must, open_session
 
 CLASS, TOKEN, LABEL, SIGN, VALUE_LEN = 0, 1, 3, 0x108, 0x161
 AES_KEY_GEN, AES_CMAC, SECRET_KEY = 0x1080, 0x108A, 4
@@ -65,6 +65,20 @@ def destroy(label: str) -> bool:
     return not call("DestroyObject", session, handles[label])
 
 
+def login() -> str:
+    return hex(call("Login", session, 1, pathlib.Path(sys.argv[3]).read_bytes().rstrip(b"\n")))
+
+
+def session_state() -> int:
+    return (c_ulong * 2).from_buffer_copy(info("GetSessionInfo", session))[1]
+
+
+def inspect_token() -> None:
+    """These calls ask the cluster, but succeed even if the login has ended."""
+    info("GetTokenInfo", token)
+    must("GetMechanismList", token, None, byref(c_ulong()))
+
+
 def slots() -> int:
     number = c_ulong()
     must("GetSlotList", 1, None, byref(number))
@@ -113,7 +127,7 @@ def slow_rounds(label: str, seconds: str) -> int:
     return slow
 
 
-_, session = open_session(sys.argv[2])
+token, session = open_session(sys.argv[2])
 with open(sys.argv[3], "rb") as file:
     must("Login", session, 1, file.read().rstrip(b"\n"))
 for line in sys.stdin:

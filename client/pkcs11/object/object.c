@@ -634,6 +634,7 @@ CK_RV p11_FindObjectsInit(CK_SESSION_HANDLE session, CK_ATTRIBUTE_PTR attributes
     if (s->finding) {
         return CKR_OPERATION_ACTIVE;
     }
+    P11_TRY(p11_login_check(s)); /* or private objects would seem to be gone */
     const CK_RV rv = search(s, &q);
     /* A search names no object, so what is missing is the keyring. */
     return rv == CKR_OBJECT_HANDLE_INVALID ? CKR_DEVICE_REMOVED : rv;
