@@ -63,12 +63,26 @@ keyring() { "$BUILD/ringkeep" --config "$DIR/client/ringkeep.conf" "$@"; }
 serve() {
     local names
     mapfile -t names < <(members)
+    write_env
     if [[ -e $DIR/made && (-e $DIR/client || -e $(pin domain)) ]]; then
         declare_members '' "${names[@]}" | apply_declared
     else
         new_pin domain.pin
         { declare_members demo-cluster "${names[@]}" && declare_client; } | apply_declared && touch "$DIR/made"
     fi
+}
+
+quoted() { printf "'%s'" "${1//\'/\'\\\'\'}"; } # for any POSIX shell, unlike printf %q
+
+# Writes the variables that let key commands omit the keyring and its password.
+write_env() {
+    cat >"$DIR/ringkeep.env" <<EOF
+export PATH=$(quoted "$BUILD"):"\$PATH"
+export RINGKEEP_CONF=$(quoted "$DIR/client/ringkeep.conf")
+export RINGKEEP_PIN_FILE=$(quoted "$(pin demo)")
+export RINGKEEP_KEYRING=demo
+export RINGKEEP_PIN_FOR="\$RINGKEEP_PIN_FILE:krco:\$RINGKEEP_KEYRING:\$RINGKEEP_CONF"
+EOF
 }
 
 print_summary() { # the argument is the prefix of the make targets
@@ -78,6 +92,7 @@ A cluster of $(members | wc -l) members is up with the keyring 'demo'.
   module         $BUILD/libringkeep-pkcs11.so
   configuration  export RINGKEEP_CONF=$DIR/client/ringkeep.conf
   PIN file       $DIR/secrets/demo.pin
+  key commands   . $(quoted "$DIR/ringkeep.env") && ringkeep key list
   try            pkcs11-tool --module $BUILD/libringkeep-pkcs11.so --list-slots
   next           make ${1}demo · make ${1}status · make ${1}down
 The PIN files under $DIR/secrets are a convenience for development; a real cluster has none.

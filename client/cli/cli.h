@@ -93,6 +93,7 @@ struct cli {
     FILE *out, *err;
     bool rows_open;          /* output_json_rows has begun a JSON object, which output_json ends */
     bool problem;            /* the command ran but found a problem: CLI_PROBLEM */
+    bool keyring_implied;    /* argument 0 comes from RINGKEEP_KEYRING */
     bool seals, sealed;      /* `seal` will print, or has printed, the request */
     unsigned challenges;     /* number of challenges used from --challenges */
     struct failure *attempt; /* receives errors during cli_attempt */

@@ -9,6 +9,7 @@
 #include "client/base/text.h"
 #include "client/cli/internal.h"
 #include "client/cli/attempts.h"
+#include "client/cli/environment.h"
 #include "client/login.h"
 #include "client/route.h"
 #include "proto/client_files.h"
@@ -184,6 +185,14 @@ enum err client_use_login(struct cli *s, struct ringkeep_client *c, const uint8_
     if (cli_stdin_is(CLIENT_STDIN_TICKET)) {
         return client_use_ticket(c, id, role);
     }
-    TRY(password_get(s, "", "keyring password", false, &p));
+    const char *file = environment_pin_file(s, role, client_user_role(c));
+    struct cli login = *s; /* the file is for this login alone */
+    char prompt[LIMIT_NAME + 32] = "keyring password";
+    if (file != NULL) {
+        options_set_source(&login.options, "", file, NULL);
+    } else if (s->keyring_implied) {
+        (void)snprintf(prompt, sizeof prompt, "password of keyring %s", s->argument[0]);
+    }
+    TRY(password_get(&login, "", prompt, false, &p));
     return client_use_password(s, c, id, role, &p);
 }

@@ -303,7 +303,7 @@ static enum err obtain(
     }
     /* A reset must not silently reinstate the password that it is meant to replace. */
     const bool resets =
-        is_new && s->options.secrets != NULL && strcmp(s->command->name, "co reset") == 0;
+        is_new && (command_is(s->command, "co reset") || command_is(s->command, "po reset"));
     out->size = 0;
     if (!resets) {
         TRY(secrets_file_get(s, purpose, out));

@@ -120,10 +120,15 @@ static enum err check_options(struct app *app)
 static void print_result(const struct app *app, const json_t *lines)
 {
     FILE *out = app->s->out;
+    char path[CLI_PATH];
     (void)fprintf(out, "%s\napplication  %s (role %s on keyring %s)\n",
                   json_array_size(app->apply.changes) == 0 ? "nothing to change in the cluster\n"
                                                            : "",
                   app->directory, role_name(app->role), app->keyring.label);
+    if (app_has_file(app->directory, APP_ENVIRONMENT, path)) {
+        (void)fprintf(out, "variables    %s (source it as its owner, for short key commands)\n",
+                      path);
+    }
     if (app->s->options.kubernetes != NULL) {
         (void)fprintf(out, "secret       %s (for kubectl apply -f)\n", app->s->options.kubernetes);
     }

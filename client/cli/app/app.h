@@ -14,6 +14,7 @@
 
 #define APP_PATH 512u /* the longest directory; its files must fit CLIENT_PATH */
 #define APP_FILE_MAX 65536u
+#define APP_ENVIRONMENT "ringkeep.env"   /* for a shell to source; a Secret omits it */
 #define APP_SECRET_NOTE "pin.kubernetes" /* holds the path of the last Secret that was written */
 
 struct app_owner {
@@ -131,6 +132,8 @@ void app_put_word(FILE *out, const char *text); /* quoted for a shell if necessa
 enum err app_lines_check(const struct app *app) MUST_USE;
 /* The commands and settings for --program, as an array of strings, or NULL without memory. */
 json_t *app_lines(const struct app *app);
+/* The text of APP_ENVIRONMENT, which the caller frees, or NULL without memory. */
+char *app_environment(const struct app *app);
 /* The PKCS#11 module's path where the application runs; for Windows, as java.cfg spells it. */
 void app_module(const struct app *app, char out[CLI_PATH]);
 

@@ -53,7 +53,7 @@ static enum err check_entry(const void *arg, int directory, const char *name)
 {
     const struct listing *l = arg;
     (void)directory;
-    if (strncmp(name, TEMPORARY, strlen(TEMPORARY)) == 0) {
+    if (strncmp(name, TEMPORARY, strlen(TEMPORARY)) == 0 || strcmp(name, APP_ENVIRONMENT) == 0) {
         return ERR_OK;
     }
     for (const char *const *f = l->known; *f != NULL; f++) {
@@ -348,6 +348,20 @@ static enum err write_java(struct app *app, const char *directory)
     return cli_file_write(app->s, path, bytes_of_text(text), 0644, false);
 }
 
+/* An existing file may have been edited. */
+static enum err write_environment(const struct app *app, const char *directory)
+{
+    char path[CLI_PATH];
+    if (app->s->options.windows != NULL || app_has_file(directory, APP_ENVIRONMENT, path)) {
+        return ERR_OK;
+    }
+    char *text = app_environment(app);
+    REQUIRE(text != NULL, ERR_NOMEM);
+    const enum err e = cli_file_write(app->s, path, bytes_of_text(text), 0644, false);
+    free(text);
+    return e;
+}
+
 /* Only a warning, because a further group or an access control list may admit the owner. */
 static void warn_if_closed(struct cli *s, const char *directory, const struct app_owner *owner)
 {
@@ -386,6 +400,7 @@ enum err app_directory_configure(struct app *app, const char *directory)
 {
     const struct cli_options *o = &app->s->options;
     TRY(warn_of_linux_module(app));
+    TRY(write_environment(app, directory));
     if (o->program != NULL && strcmp(o->program, "java") == 0) {
         TRY(write_java(app, directory));
     }

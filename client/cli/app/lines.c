@@ -9,6 +9,7 @@
 #include "client/cli/app/app.h"
 #include "client/cli/apply/dev.h"
 
+#define ELSEWHERE "/etc/ringkeep/%.32s" /* an application's directory on another machine */
 #define IMAGE_MODULE "/usr/lib/pkcs11/libringkeep-pkcs11.so"
 #define PACKAGE_MODULE "/usr/lib/x86_64-linux-gnu/pkcs11/libringkeep-pkcs11.so"
 
@@ -270,7 +271,7 @@ static void put_lines(const struct app *app, FILE *out)
 {
     char elsewhere[APP_PATH];
     const char *directory = elsewhere;
-    (void)snprintf(elsewhere, sizeof elsewhere, "/etc/ringkeep/%.32s", app->name);
+    (void)snprintf(elsewhere, sizeof elsewhere, ELSEWHERE, app->name);
     if (app->s->options.windows != NULL) {
         put_windows_directory(app, out);
     } else if (app->s->options.kubernetes != NULL) {
@@ -315,4 +316,29 @@ json_t *app_lines(const struct app *app)
     }
     free(text);
     return lines;
+}
+
+char *app_environment(const struct app *app)
+{
+    char *text = NULL, elsewhere[APP_PATH];
+    size_t size = 0;
+    FILE *out = open_memstream(&text, &size);
+    if (out == NULL) {
+        return NULL;
+    }
+    (void)snprintf(elsewhere, sizeof elsewhere, ELSEWHERE, app->name);
+    expand(app, app->client[0].public_key != NULL ? elsewhere : app->directory,
+           "# Source this file as its owner. If the directory moves, correct both paths.\n"
+           "export " CONFIG "\n"
+           "export RINGKEEP_PIN_FILE=@D/pin\n"
+           "export RINGKEEP_KEYRING=@R\n",
+           out);
+    (void)fprintf(
+        out, "export RINGKEEP_PIN_FOR=\"$RINGKEEP_PIN_FILE:%s:$RINGKEEP_KEYRING:$RINGKEEP_CONF\"\n",
+        role_name(app->role));
+    if (fclose(out) != 0) {
+        free(text);
+        return NULL;
+    }
+    return text;
 }

@@ -369,7 +369,7 @@ static enum err complete_stage(struct change *c, const struct cli_reply *r)
     return ERR_OK;
 }
 
-/* With the role krco, the application's password is the officer's, which nobody can reset. */
+/* With the role krco, the application's password is the officer's. */
 static enum err update_officer(struct change *c)
 {
     const struct cli_password *next = &c->passwords.next;
@@ -400,6 +400,7 @@ enum err stage_install(struct change *c, const struct cli_reply *r)
         TRY(install(c, renewed[i], true));
     }
     TRY(install(c, "java.cfg", false));
+    TRY(install(c, APP_ENVIRONMENT, false));
     TRY(install(c, "ringkeep.conf", false));
     if (o->kubernetes != NULL) {
         TRY(app_note_secret(app));

@@ -46,6 +46,9 @@ static json_t *variables_of(const struct dev *d)
                   "RINGKEEP_MODULE", dev_find_module(module) ? module : NULL, "RINGKEEP_KEYRING",
                   DEV_NAME, "RINGKEEP_PIN_FILE", d->dir, "/" DEV_PIN, "RINGKEEP_SOCKET", d->dir,
                   "/" DEV_SOCKET, "RINGKEEP_SECRETS", d->dir, "/" DEV_SECRETS);
+    (void)json_object_set_new(
+        all, "RINGKEEP_PIN_FOR",
+        json_sprintf("%s/" DEV_PIN ":krco:" DEV_NAME ":%s/" DEV_CLIENT, d->dir, d->dir));
     if (d->gateway[0] != '\0') {
         (void)json_object_set_new(all, "VAULT_ADDR",
                                   json_sprintf("https://127.0.0.1:%u", d->port[DEV_PORT_TRANSIT]));

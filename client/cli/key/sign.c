@@ -32,8 +32,9 @@ struct use {
     uint64_t mechanism;
     struct buf data, parameter;
     bool ecdsa, hmac;
-    int file;       /* input descriptor, or -1 */
-    bool multipart; /* the file exceeds one request and is read during the operation */
+    const char *name; /* of the input */
+    int file;         /* input descriptor, or -1 */
+    bool multipart;   /* the file exceeds one request and is read during the operation */
 };
 
 static void end_use(struct use *u)
@@ -153,23 +154,45 @@ static enum err read_data(struct cli *s, struct use *u)
                          "%s is larger than %u bytes, the limit of a single-part mechanism; use a "
                          "mechanism that hashes (ECDSA_SHA256, SHA256_RSA_PKCS, "
                          "HASH_SLH_DSA_SHA512), or sign a digest of the file",
-                         s->options.in, LIMIT_DATA);
+                         u->name, LIMIT_DATA);
     }
     return hash_rest(&h, u);
 }
 
+static bool names_standard_input(const char *path)
+{
+    struct os_file_id file, input;
+    return path != NULL && os_path_id(path, &file) && os_file_id(STDIN_FILENO, &input) &&
+           file.volume == input.volume && file.number == input.number;
+}
+
+/* False if standard input carries something else: a password, the signature or a shell's lines. */
+static bool has_standard_input(const struct cli *s)
+{
+    const struct cli_source *password = options_source(&s->options, "");
+    if (password != NULL &&
+        (password->fd == STDIN_FILENO || names_standard_input(password->file))) {
+        return false;
+    }
+    return !os_is_terminal(STDIN_FILENO) && s->rights == NULL &&
+           !names_standard_input(s->options.signature);
+}
+
 static enum err open_input(struct cli *s, struct use *u)
 {
-    if (s->options.in == NULL) {
-        return cli_error(s, ERR_USAGE,
-                         "the input file is missing; use --in FILE, or --in - for standard input");
+    if (s->options.in == NULL && !has_standard_input(s)) {
+        return cli_error(
+            s, ERR_USAGE,
+            "the input file is missing; use --in FILE, or a pipe that carries only the data");
     }
-    if (strcmp(s->options.in, "-") == 0) {
+    u->name = s->options.in;
+    if (s->options.in == NULL || strcmp(s->options.in, "-") == 0) {
+        u->name = "standard input";
         u->file = STDIN_FILENO;
     } else {
         u->file = open(s->options.in, O_RDONLY | O_CLOEXEC);
     }
-    REQUIRE(u->file >= 0, cli_error(s, ERR_USAGE, "%s: %s", s->options.in, strerror(errno)));
+    REQUIRE(u->file >= 0, cli_error(s, ERR_USAGE, "%s: %s", u->name, strerror(errno)));
     return ERR_OK;
 }
 
@@ -179,7 +202,7 @@ static enum err read_input(struct cli *s, struct use *u)
     if (e != ERR_IO) {
         return e;
     }
-    return cli_error(s, e, "%s: %s", s->options.in, strerror(errno));
+    return cli_error(s, e, "%s: %s", u->name, strerror(errno));
 }
 
 /* Selects the version's HMAC secret, or else the key itself if it is an HMAC key. */
@@ -210,7 +233,7 @@ static enum err find_key(struct cli *s, struct ringkeep_client **c, struct use *
 /* Without --mechanism the key must be known before the file is read. */
 static enum err begin_use(struct cli *s, struct ringkeep_client **c, struct use *u)
 {
-    if (s->options.mechanism != NULL && s->options.in != NULL) {
+    if (s->options.mechanism != NULL) {
         TRY(key_mechanism_option(s, &u->mechanism));
     }
     TRY(open_input(s, u));

@@ -3,6 +3,7 @@
  * an optional one as --keyring, but --keyring works for both. */
 #include <string.h>
 
+#include "client/cli/environment.h"
 #include "client/cli/main/help.h"
 
 static const struct move {
@@ -106,6 +107,9 @@ enum err arguments_resolve(struct cli *s)
         if (!argument[i].optional) {
             required++;
         }
+    }
+    if (s->options.keyring == NULL) {
+        TRY(environment_keyring(s, required, &s->options.keyring));
     }
     if (s->options.keyring != NULL && !option_is_own(s->command, "keyring")) {
         insert_keyring(s, argument, count, required);

@@ -10,6 +10,7 @@
 
 #include "base/os/command.h"
 #include "base/os/os.h"
+#include "client/cli/environment.h"
 #include "client/cli/main/help.h"
 #include "client/config.h"
 #include "proto/client_files.h"
@@ -255,7 +256,8 @@ static enum err spare_client(const struct output *o)
 static enum err spare_implied(const struct output *o)
 {
     const struct cli *s = o->s;
-    const bool filters = o->row->kind == OUTPUT_REVERSIBLE && s->options.in == NULL;
+    const bool signs = command_is(s->command, "sign") || command_is(s->command, "hmac");
+    const bool filters = (o->row->kind == OUTPUT_REVERSIBLE || signs) && s->options.in == NULL;
     if ((filters && !o->spares_input) || s->rights != NULL) { /* the shell reads its lines there */
         TRY(spare_descriptor(o, STDIN_FILENO, "standard input"));
     }
@@ -263,6 +265,7 @@ static enum err spare_implied(const struct output *o)
         TRY(spare_joined(o, secure_getenv("HOME"), CORES_OF_USER, "the file of pinned cores"));
     }
     TRY(spare_path(o, secure_getenv("OPENSSL_CONF"), "OpenSSL's configuration"));
+    TRY(spare_path(o, environment_protected_file(s), "the file of RINGKEEP_PIN_FILE"));
     return spare_client(o);
 }
 
