@@ -164,6 +164,12 @@ enum core_rotation { CORE_ROTATION_BEGIN = 1, CORE_ROTATION_END = 2, CORE_ROTATI
  * core replies or serves, it writes a new ticket key to disk, which voids all existing handles and
  * tickets. */
 #define KEYMGR_RENEW 0x200u
+/* For AUDITOR_INIT and ROLE_PASSWORD: the operation concerns the cluster's Auditor. */
+#define KEYMGR_ALL_MEMBERS 0x1000u
+/* For the HSM SO's LOGIN_CORE: another member has passed the request on. */
+#define KEYMGR_RELAYED 0x2000u
+/* Flags in the mechanism field of BACKUP_BEGIN. */
+enum keymgr_backup_flag { KEYMGR_BACKUP_UNCONFIRMED = 1, KEYMGR_BACKUP_POLICIES = 2 };
 
 /* RESTORE_OPEN's number to get only the key that decrypts the backup's rows. */
 #define KEYMGR_ROWS_ONLY 1u

@@ -13,15 +13,8 @@ static const struct policy_row *settable(unsigned number)
 
 void invite_policies_put(struct envelope_token *t, const struct policy_set *core)
 {
-    struct policy_changes changes = { .count = 0 };
-    for (unsigned n = 0; n < POLICY_NUMBERS; n++) {
-        const struct policy_row *row = settable(n);
-        if (row != NULL && core->value[n] != row->initial) {
-            changes.row[changes.count++] = (struct policy_change){ (uint8_t)n, core->value[n] };
-        }
-    }
     t->has_policies = true;
-    t->policies_size = (uint16_t)policy_change_encode(&changes, t->policies);
+    t->policies_size = (uint16_t)policy_change_encode_chosen(core, t->policies);
 }
 
 bool invite_policies_get(const struct envelope_token *t, struct policy_set *out)

@@ -239,6 +239,19 @@ size_t policy_change_encode(const struct policy_changes *c,
     return (size_t)POLICY_CHANGE * c->count;
 }
 
+size_t policy_change_encode_chosen(const struct policy_set *hsm,
+                                   uint8_t out[POLICY_CHANGE * POLICY_NUMBERS])
+{
+    struct policy_changes changes = { .count = 0 };
+    for (unsigned n = 0; n < POLICY_NUMBERS; n++) {
+        const struct policy_row *row = policy_find(POLICY_OF_HSM, n);
+        if (row != NULL && row->supported && hsm->value[n] != row->initial) {
+            changes.row[changes.count++] = (struct policy_change){ (uint8_t)n, hsm->value[n] };
+        }
+    }
+    return policy_change_encode(&changes, out);
+}
+
 enum err policy_change_decode(struct bytes b, struct policy_changes *out)
 {
     struct policy_changes c = { 0 };

@@ -106,6 +106,9 @@ struct policy_changes {
 enum err policy_change_add(struct policy_changes *c, unsigned number, uint32_t value) MUST_USE;
 size_t policy_change_encode(const struct policy_changes *c,
                             uint8_t out[POLICY_CHANGE * POLICY_NUMBERS]);
+/* Encodes the changes that lead from the default HSM policies to these. */
+size_t policy_change_encode_chosen(const struct policy_set *hsm,
+                                   uint8_t out[POLICY_CHANGE * POLICY_NUMBERS]);
 /* Returns ERR_MALFORMED for a wrong size, or numbers that are out of range or out of order. */
 enum err policy_change_decode(struct bytes b, struct policy_changes *out) MUST_USE;
 /* The command version from which all members enforce these encoded keyring policies, or 0. */

@@ -11,7 +11,8 @@
 
 /* The box's fixed part: CUK, DK, domain id, chunk key, SMK set, and the list and record sizes. */
 #define FIXED (3u * CRYPT_KEY + ID_SIZE + SMK_SET_SIZE + 8u)
-_Static_assert(HYBRID_SHARE + CRYPT_TAG + FIXED + LIMIT_MEMBERSHIP + LIMIT_RECORD <=
+_Static_assert(HYBRID_SHARE + CRYPT_TAG + FIXED + LIMIT_MEMBERSHIP + LIMIT_RECORD +
+                       LIMIT_POLICY_CHANGES <=
                    LIMIT_BACKUP_BOX,
                "it fits");
 
@@ -106,9 +107,14 @@ enum err membership_put_recovery(struct membership *r,
 
 /* the box */
 
+static size_t plain_size(const struct recovery_box *b)
+{
+    return FIXED + b->membership_size + b->record_size + b->policies_size;
+}
+
 size_t recovery_box_size(const struct recovery_box *b, bool hybrid)
 {
-    return key_box_around(hybrid) + FIXED + b->membership_size + b->record_size;
+    return key_box_around(hybrid) + plain_size(b);
 }
 
 static void encode(const struct recovery_box *b, struct secret *plain)
@@ -126,6 +132,7 @@ static void encode(const struct recovery_box *b, struct secret *plain)
     write_u32(&w, (uint32_t)b->record_size);
     write_bytes(&w, b->membership, b->membership_size);
     write_bytes(&w, b->record, b->record_size);
+    write_bytes(&w, b->policies, b->policies_size);
 }
 
 static enum err decode(struct bytes plain, struct recovery_box *out)
@@ -140,7 +147,8 @@ static enum err decode(struct bytes plain, struct recovery_box *out)
     const size_t record_size = read_count(&r, LIMIT_RECORD);
     const struct bytes membership = read_span(&r, membership_size);
     const struct bytes record = read_span(&r, record_size);
-    REQUIRE(reader_done(&r), ERR_BAD_CONTENT);
+    const struct bytes policies = read_span(&r, r.left);
+    REQUIRE(reader_done(&r) && policies.size <= sizeof out->policies, ERR_BAD_CONTENT);
     bytes_copy(out->cuk, cuk);
     bytes_copy(out->dk, dk);
     bytes_copy(out->domain_id, domain_id);
@@ -149,6 +157,8 @@ static enum err decode(struct bytes plain, struct recovery_box *out)
     bytes_copy(out->record, record);
     out->membership_size = membership_size;
     out->record_size = record_size;
+    bytes_copy(out->policies, policies);
+    out->policies_size = policies.size;
     return smk_set_decode(set, &out->set);
 }
 
@@ -158,7 +168,7 @@ enum err recovery_box_seal(const struct recovery_box *b,
                            uint8_t *out)
 {
     SECRET_SCOPED plain = { 0 };
-    TRY(secret_alloc(&plain, FIXED + b->membership_size + b->record_size));
+    TRY(secret_alloc(&plain, plain_size(b)));
     encode(b, &plain);
     const struct hybrid_use use = { .label = "backup" };
     return key_box_seal(&use, to, NULL, clear, secret_bytes(&plain), out);

@@ -36,6 +36,9 @@ struct recovery_box {
     struct smk_set set;
     size_t membership_size, record_size;
     uint8_t membership[LIMIT_MEMBERSHIP], record[LIMIT_RECORD]; /* both sealed */
+    /* The core's HSM policies that are not at their defaults, as changes (proto/policy.h). */
+    size_t policies_size;
+    uint8_t policies[LIMIT_POLICY_CHANGES];
 };
 void recovery_box_wipe(struct recovery_box *b);
 size_t recovery_box_size(const struct recovery_box *b, bool hybrid); /* size when sealed */

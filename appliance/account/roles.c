@@ -215,11 +215,13 @@ static bool take_envelope(struct admin_request *r, const char *purpose, struct c
     return false;
 }
 
-/* The HSM SO and Auditor passwords change in this core only. The PO and CO passwords are in the
- * cluster record, so they also need a replicated command. */
-static void change_password(struct admin_request *r, const char *purpose, unsigned role)
+/* The passwords of the PO, the CO and the cluster's Auditor are in the cluster record, so they also
+ * need a replicated command. The others change in this core only. */
+static void change_password(struct admin_request *r, const char *purpose, unsigned role_and_flags)
 {
-    struct core_request q = { .command = CORE_ROLE_PASSWORD, .number = role };
+    const unsigned role = role_and_flags & ~KEYMGR_ALL_MEMBERS;
+    const bool replicated = role >= ROLE_PO || role != role_and_flags;
+    struct core_request q = { .command = CORE_ROLE_PASSWORD, .number = role_and_flags };
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     if (admin_argument(r, "sessions") != NULL) {
         if (strcmp(admin_argument(r, "sessions"), "end") != 0) {
@@ -230,10 +232,10 @@ static void change_password(struct admin_request *r, const char *purpose, unsign
         q.number |= KEYMGR_END_SESSIONS;
     }
     r->role = role;
-    if (!take_envelope(r, purpose, &q) || (role >= ROLE_PO && !admin_cluster_record(r, &q, &row))) {
+    if (!take_envelope(r, purpose, &q) || (replicated && !admin_cluster_record(r, &q, &row))) {
         return;
     }
-    admin_core(r, &q, "changing the password", role >= ROLE_PO ? on_record : on_changed);
+    admin_core(r, &q, "changing the password", replicated ? on_record : on_changed);
 }
 
 void admin_hsm_password(struct admin_request *r)
@@ -241,9 +243,28 @@ void admin_hsm_password(struct admin_request *r)
     change_password(r, "so", ROLE_HSM_SO);
 }
 
+static void change_cluster_auditor(struct admin_request *r)
+{
+    admin_text(
+        r, "next",
+        "every member with the cluster's Auditor takes the new password. Update your secrets "
+        "file and take a backup, because an earlier one restores the old password");
+    change_password(r, "auditor", ROLE_AUDITOR | KEYMGR_ALL_MEMBERS);
+}
+
+static void on_auditor_scope(struct admin_request *r, const struct core_reply *core)
+{
+    if ((core->number & KEYMGR_ALL_MEMBERS) == 0) {
+        change_password(r, "auditor", ROLE_AUDITOR);
+    } else if (admin_require(r, appliance_state_check(r->a, CORE_AUTHORIZED))) {
+        admin_quorum(r, change_cluster_auditor);
+    }
+}
+
 void admin_auditor_password(struct admin_request *r)
 {
-    change_password(r, "auditor", ROLE_AUDITOR);
+    const struct core_request q = { .command = CORE_ROLE_STATUS };
+    admin_core(r, &q, "querying the core", on_auditor_scope);
 }
 
 static void change_po(struct admin_request *r)
@@ -282,14 +303,6 @@ void admin_co_reset(struct admin_request *r)
 }
 
 /* -- the auditor ------------------------------------------------------------------------------ */
-
-void admin_auditor_init(struct admin_request *r)
-{
-    struct core_request q = { .command = CORE_AUDITOR_INIT };
-    if (take_envelope(r, "auditor", &q)) {
-        admin_core(r, &q, "creating the Auditor", admin_done_after_core);
-    }
-}
 
 static void on_log_status(struct admin_request *r, const struct core_reply *core)
 {

@@ -23,6 +23,7 @@ static void put_core(struct admin_request *r, const struct audit_export_status *
     admin_number(r, "room_bytes", f->core.size);
     admin_number(r, "full_percent", f->percent);
     admin_number(r, "lost", f->core.lost);
+    admin_text(r, "cluster_auditor", (f->core.choice & AUDIT_CLUSTER_AUDITOR) != 0 ? "yes" : "no");
     admin_text(r, "encryption", audit_key_mark(f->core.key_id) != 0 ? "on" : "off");
     if (audit_key_mark(f->core.key_id) != 0) {
         admin_hex(r, "key_id", bytes_of(f->core.key_id, AUDIT_KEY_ID));
@@ -144,6 +145,7 @@ void admin_audit_put_next(struct admin_request *r)
     }
     admin_audit_put_classes(r);
     admin_audit_put_encryption(r);
+    admin_audit_put_auditor(r);
 }
 
 /* -- rotation -- */

@@ -13,7 +13,12 @@ void admin_audit_put_next(struct admin_request *r);
 void admin_audit_put_classes(struct admin_request *r);
 /* Warns if members differ in whether they encrypt records, or in the key. */
 void admin_audit_put_encryption(struct admin_request *r);
-/* The audit_key_mark that this member reports to the others. */
-uint32_t admin_audit_key_mark(const struct admin_request *r);
+/* Warns if a member lacks the cluster's Auditor. */
+void admin_audit_put_auditor(struct admin_request *r);
+/* Returns the member's classes and marks (proto/audit/audit.h), or 0 if they are unknown. */
+struct cluster_member;
+uint32_t admin_audit_classes_of(const struct admin_request *r, const struct cluster_member *m);
+/* The marks that this member reports to the others with its classes. */
+uint32_t admin_audit_marks(const struct admin_request *r);
 
 #endif

@@ -6,6 +6,7 @@
 
 #include "appliance/admin/audit.h"
 #include "appliance/command/handlers.h"
+#include "appliance/command/record_edit.h"
 #include "appliance/command/request.h"
 #include "appliance/periodic/export.h"
 #include "appliance/task/core_port.h"
@@ -31,7 +32,7 @@ static unsigned find_differing(const struct admin_request *r, unsigned choice, c
 {
     struct cluster_member members[LIMIT_MEMBERS];
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
-    const unsigned ignored = (unsigned)AUDIT_HOLD | AUDIT_LOGMANAGE | AUDIT_KEY_MARK;
+    const unsigned ignored = (unsigned)AUDIT_HOLD | AUDIT_LOGMANAGE | ~AUDIT_CHOICES;
     unsigned found = 0;
     names[0] = '\0';
     for (unsigned i = 0; i < count; i++) {
@@ -134,19 +135,33 @@ static void on_committed(struct admin_request *r, const struct outcome *outcome)
     admin_visible(r, outcome->index, apply_here);
 }
 
-static void on_issued(struct admin_request *r, const struct core_reply *core)
+static void propose(struct admin_request *r, const struct core_reply *core)
 {
-    struct classes *c = r->state;
+    const struct classes *c = r->state;
     Ringkeep__AuditClasses m = RINGKEEP__AUDIT_CLASSES__INIT;
-    if (core->section[CORE_OUT(AUDIT_CLASSES_ISSUE, setting)].size != sizeof c->setting) {
-        admin_fail(r, ERR_PROTOCOL, NULL);
-        return;
-    }
-    memcpy(c->setting, core->section[CORE_OUT(AUDIT_CLASSES_ISSUE, setting)].data,
-           sizeof c->setting);
+    (void)core;
     m.setting = wire_array(c->setting, sizeof c->setting);
     admin_propose(r, RINGKEEP__COMMAND__OP_AUDIT_CLASSES, &m,
                   "this member has the classes, but setting them on the others", on_committed);
+}
+
+/* The cluster's Auditor first signs the classes. The setting then serves the remaining members. */
+static void on_issued(struct admin_request *r, const struct core_reply *core)
+{
+    struct classes *c = r->state;
+    const struct bytes setting = core->section[CORE_OUT(AUDIT_CLASSES_ISSUE, setting)];
+    const struct core_request q = { .command = CORE_AUDITOR_SHARE,
+                                    .number = audit_setting_generation(setting) };
+    if (setting.size != sizeof c->setting) {
+        admin_fail(r, ERR_PROTOCOL, NULL);
+        return;
+    }
+    bytes_copy(c->setting, setting);
+    if (core->number == KEYMGR_ALL_MEMBERS) {
+        admin_record_edit(r, NULL, &q, "this member has the classes, but issuing them", propose);
+    } else {
+        propose(r, core);
+    }
 }
 
 static void issue(struct admin_request *r)
@@ -181,7 +196,7 @@ static void on_chosen(struct admin_request *r, const struct core_reply *core)
     const struct classes *c = r->state;
     const char *reason = local_only_reason(r);
     (void)core;
-    core_port_set_audit_classes(r->a->port, c->choice | AUDIT_LOGMANAGE | admin_audit_key_mark(r));
+    core_port_set_audit_classes(r->a->port, c->choice | AUDIT_LOGMANAGE | admin_audit_marks(r));
     if (r->a->audit != NULL) {
         audit_export_round(r->a->audit); /* so that `audit status` shows the new classes */
     }

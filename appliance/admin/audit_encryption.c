@@ -25,13 +25,12 @@ static uint32_t own_classes(const struct admin_request *r)
     return core->audit_classes(core->impl);
 }
 
-uint32_t admin_audit_key_mark(const struct admin_request *r)
+uint32_t admin_audit_marks(const struct admin_request *r)
 {
-    return own_classes(r) & AUDIT_KEY_MARK;
+    return own_classes(r) & ~AUDIT_CHOICES;
 }
 
-/* Returns the member's classes and key mark, or 0 if they are unknown. */
-static uint32_t classes_of(const struct admin_request *r, const struct cluster_member *m)
+uint32_t admin_audit_classes_of(const struct admin_request *r, const struct cluster_member *m)
 {
     if (m->self) {
         return own_classes(r);
@@ -48,7 +47,7 @@ static bool find_differing(const struct admin_request *r, uint32_t mark, struct 
     struct cluster_member members[LIMIT_MEMBERS];
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
     for (unsigned i = 0; i < count; i++) {
-        const uint32_t classes = classes_of(r, &members[i]);
+        const uint32_t classes = admin_audit_classes_of(r, &members[i]);
         if (classes != 0 && (classes & AUDIT_KEY_MARK) != mark) {
             *out = members[i];
             return true;
@@ -61,7 +60,7 @@ void admin_audit_put_encryption(struct admin_request *r)
 {
     struct cluster_member m;
     char text[sizeof m.name + 192];
-    if (own_classes(r) != 0 && find_differing(r, admin_audit_key_mark(r), &m)) {
+    if (own_classes(r) != 0 && find_differing(r, own_classes(r) & AUDIT_KEY_MARK, &m)) {
         (void)snprintf(text, sizeof text,
                        "the audit encryption of %s differs from this member's: unseal both, or "
                        "have the Auditor repeat 'ringkeep audit encryption' at each",
@@ -75,7 +74,8 @@ static void put_members(struct admin_request *r, uint32_t wanted)
     struct cluster_member members[LIMIT_MEMBERS];
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
     for (unsigned i = 0; i < count; i++) {
-        const uint32_t classes = classes_of(r, &members[i]), mark = classes & AUDIT_KEY_MARK;
+        const uint32_t classes = admin_audit_classes_of(r, &members[i]),
+                       mark = classes & AUDIT_KEY_MARK;
         const char *on = wanted == 0 || mark == wanted ? "on" : "another key";
         admin_row_begin(r);
         admin_text(r, "member", members[i].name);

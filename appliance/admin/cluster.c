@@ -3,6 +3,7 @@
  * `cluster unseal` and `cluster unseal-from-peer`. Loop thread. */
 #include <string.h>
 
+#include "appliance/admin/relay.h"
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "appliance/admin/preflight.h"
@@ -77,9 +78,23 @@ static void ask_challenge(struct admin_request *r)
     admin_core(r, &q, "requesting a challenge", on_challenge);
 }
 
+static void on_voucher(struct admin_request *r, const struct core_reply *core)
+{
+    admin_data(r, "voucher", core->section[CORE_OUT(VOUCH, voucher)]);
+    admin_refresh(r, ask_challenge);
+}
+
 void admin_challenge(struct admin_request *r)
 {
-    admin_refresh(r, ask_challenge);
+    struct core_request q = { .command = CORE_VOUCH };
+    if (admin_relay(r)) {
+        return;
+    }
+    if (admin_argument_data(r, "vouch_for", &q.section[CORE_IN(VOUCH, question)])) {
+        admin_core(r, &q, "vouching for the other member's core", on_voucher);
+    } else {
+        admin_refresh(r, ask_challenge);
+    }
 }
 
 /* -- init --------------------------------------------------------------------------------- */

@@ -3,6 +3,7 @@
  * here; its KRSO sets them through the client listener. Loop thread. */
 #include <string.h>
 
+#include "appliance/admin/relay.h"
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "appliance/backup/backup.h"
@@ -52,6 +53,9 @@ static void list_policies(struct admin_request *r)
 
 void admin_policy_list(struct admin_request *r)
 {
+    if (admin_relay(r)) {
+        return;
+    }
     if (admin_argument(r, "keyring") != NULL) {
         admin_read_barrier(r, list_policies);
     } else {
@@ -91,11 +95,17 @@ static void on_set(struct admin_request *r, const struct core_reply *core)
     admin_refresh(r, admin_done);
 }
 
+/* A destructive change is confirmed only at the core's own member. */
+static bool is_confirmed(const struct admin_request *r)
+{
+    return admin_argument(r, "word") != NULL && !r->who->relayed;
+}
+
 static void ask_core(struct admin_request *r, unsigned flags, admin_core_cb cb)
 {
     struct core_request q = { .command = CORE_POLICY_CORE, .handle = r->handle, .number = flags };
     (void)admin_argument_data(r, "changes", &q.section[CORE_IN(POLICY_CORE, changes)]);
-    if (admin_argument(r, "word") != NULL) {
+    if (is_confirmed(r)) {
         q.section[CORE_IN(POLICY_CORE, confirmation)] = bytes_of_text(admin_argument(r, "word"));
     }
     admin_core(r, &q, "setting the HSM policies", cb);
@@ -118,7 +128,7 @@ static void on_evaluated(struct admin_request *r, const struct core_reply *core)
 {
     const bool destroys = (core->number & CORE_DESTROYS) != 0;
     if (admin_argument(r, "dry_run") != NULL || !is_possible(core) ||
-        (destroys && admin_argument(r, "word") == NULL)) {
+        (destroys && !is_confirmed(r))) {
         put_verdicts(r, core, false);
         admin_done(r);
         return;
@@ -193,6 +203,9 @@ void admin_policy_set(struct admin_request *r)
         (confirm_code != NULL && strlen(confirm_code) > POLICY_CONFIRM_CODE)) {
         admin_fail(r, ERR_USAGE,
                    "no policy given: use --policy 33=10, or --policy 33,37 --value 10,0");
+        return;
+    }
+    if (admin_relay(r)) {
         return;
     }
     const enum err unsafe = check_with_cluster(r->a, changes);

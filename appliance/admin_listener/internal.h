@@ -6,9 +6,11 @@
 #include <pthread.h>
 
 #include "appliance/admin_listener/listener.h"
+#include "appliance/admin_listener/relayed.h"
 
 struct admin_listener {
     struct appliance *a;
+    struct relayed relayed;
     struct server *root, *accounts, *https;
     uv_async_t wake;
     unsigned parts;                   /* how many of the three servers and `wake` are open */

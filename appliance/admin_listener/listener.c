@@ -337,6 +337,7 @@ enum err admin_listener_open(struct appliance *a, const char *path, struct admin
         admin_listener_close(d);
         return e;
     }
+    a->serve_relayed = relayed_serve;
     *out = d;
     return ERR_OK;
 }
@@ -345,6 +346,8 @@ enum err admin_listener_open(struct appliance *a, const char *path, struct admin
 void admin_listener_close(struct admin_listener *d)
 {
     if (d != NULL) {
+        d->a->serve_relayed = NULL;
+        relayed_close(&d->relayed);
         server_close(d->root);
         server_close(d->accounts);
         server_close(d->https);

@@ -351,6 +351,8 @@ static void on_front(void *arg, enum err e, const struct core_reply *reply)
 }
 
 /* Asks the core to seal the file's front to the recovery key. Fails if the cluster has none. */
+#define BACKUP_WITH_POLICIES 9u /* first cluster version whose cores read them in a backup */
+
 static enum err ask_core(struct make *m)
 {
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
@@ -365,7 +367,8 @@ static enum err ask_core(struct make *m)
     const struct core_request q = {
         .command = CORE_BACKUP_BEGIN,
         .number = store_view_index(m->view),
-        .mechanism = m->unconfirmed ? 1 : 0,
+        .mechanism = (m->unconfirmed ? KEYMGR_BACKUP_UNCONFIRMED : 0u) |
+                     (row->cluster_version >= BACKUP_WITH_POLICIES ? KEYMGR_BACKUP_POLICIES : 0u),
         .section = { wire_bytes(row->membership), wire_bytes(row->cluster_record),
                      wire_bytes(row->recovery), secret_bytes(&m->key), bytes_of_text(row->label),
                      wire_bytes(rollover_of(row)->recovery_smk_id) }

@@ -75,6 +75,14 @@ static const struct {
     { "audit note", ERR_POLICY,
       "the note was not recorded: it requires the audit classes external and success, which the "
       "Auditor enables with ringkeep audit classes" },
+    { "policy set", ERR_PIN_LOCKED,
+      "the password was not tried: after a failed login, the HSM SO must log in at this core's own "
+      "member" },
+    { "auditor init", ERR_IDENTITY,
+      "the cluster already has another Auditor: change to that password here with ringkeep auditor "
+      "password" },
+    { "auditor init", ERR_PED_REQUIRED,
+      "an Auditor with key holders belongs to one core: create and enroll it on each member" },
     { "auditor init", ERR_EXISTS,
       "this core already has an Auditor: to change the password, run ringkeep auditor password" },
     { "auditor init", ERR_WRONG_STATE,

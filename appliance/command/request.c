@@ -661,6 +661,9 @@ void admin_login(struct admin_request *r, const char *purpose, unsigned role, ad
     if (role == ROLE_CO && core_port_holds(r->a->port)) {
         q.number |= KEYMGR_RENEW;
     }
+    if (r->who->relayed) {
+        q.number |= KEYMGR_RELAYED;
+    }
     if (admin_envelope(r, purpose, &q.section[CORE_IN(LOGIN_CORE, challenge)],
                        &q.section[CORE_IN(LOGIN_CORE, envelope)]) != ERR_OK) {
         admin_fail(r, ERR_USAGE, "the password envelope is missing or has the wrong size");

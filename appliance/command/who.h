@@ -24,6 +24,7 @@ struct admin_who {
     enum admin_listener_kind kind;
     bool browser;    /* a session of the web console */
     bool by_console; /* the console itself composed the request */
+    bool relayed;    /* another member has passed the request on */
     /* The fields below apply to SSH and console sessions; REST also records its key. */
     const char *refusal; /* why this process maps to no account; NULL if it maps to one */
     unsigned number;     /* account number; differs for a later account of the same name */

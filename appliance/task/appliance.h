@@ -39,8 +39,10 @@ struct use_reports;
 struct web;
 struct console_sessions;
 struct backups;
+struct checklist;
 
 #define APPLIANCE_RUN 8u
+struct Ringkeep__AuditQuery;
 struct appliance {
     uv_loop_t *loop;
     const struct clock *clock;
@@ -64,6 +66,10 @@ struct appliance {
     struct poison poison;
     struct client_listener *clients; /* NULL until opened */
     struct admin_listener *admins;
+    /* relayed_serve while that listener is open, or NULL. */
+    enum err (*serve_relayed)(struct appliance *a,
+                              const struct Ringkeep__AuditQuery *q,
+                              struct buf *answer);
     struct periodic *periodic;         /* NULL in most tests */
     struct audit_export *audit;        /* owned by the periodic tasks; NULL in most tests */
     struct audit_heads *heads;         /* owned by the periodic tasks */
@@ -84,6 +90,7 @@ struct appliance {
     struct use_reports *use_reports;   /* NULL in most tests */
     struct web *web;                   /* NULL in most tests */
     struct backups *backups;           /* NULL in most tests */
+    struct checklist *checklist;       /* NULL in most tests */
     struct console_sessions *browsers; /* NULL if the web console is off */
     /* cluster_override_address and cluster_fetch_keys. Both are NULL in tests with simulated
      * members. */

@@ -135,7 +135,9 @@ enum err admin_command_run(struct cli *s)
     REPLY_SCOPED r = { 0 };
     const struct cli_ask ask = { .command = s->command,
                                  .argument = s->argument,
-                                 .argument_count = s->argument_count };
+                                 .argument_count = s->argument_count,
+                                 .extra = { { .name = "all_members", .text = "yes" } },
+                                 .extra_count = s->options.all_members ? 1 : 0 };
     warn_of_protected_keys(s, &ask);
     TRY(admin_command_ask(s, &ask, &r));
     return output_reply(s, &r);

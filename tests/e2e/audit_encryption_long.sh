@@ -11,12 +11,6 @@ cd "$DIR" || exit
 BIN=$BUILD/tests/version6 MEMBERS=2 t "two members of command version 6 are up" up
 new_pin auditor && new_pin changed && new_pin other
 restart() { stop_member "$1" && start_member "$1" && wait_ok 60 "$1 to unseal" member_is "$1" authorized; }
-new_member() { # new_member NUMBER
-    mkdir "m$1" && cp "$(pin so-m1)" "$(pin "so-m$1")" || return
-    printf '[member]\nname = m%s\nclient = 127.0.0.1:%s\npeer = 127.0.0.1:%s\nadmin = 127.0.0.1:%s\n[paths]\nsocket = ctl/admin.sock\n' \
-        "$1" $((BASE + 1782 + 10 * $1)) $((BASE + 1783 + 10 * $1)) $((BASE + 1785 + 10 * $1)) >"m$1/ringkeepd.conf"
-    start_member "m$1" && init_core "m$1"
-}
 rest() {
     curl -sS --fail-with-body --noproxy '*' --max-time 60 --cacert client/ca.crt -H "Authorization: Bearer $token" \
         "https://127.0.0.1:$((BASE + 98))/api/v1/$1" "${@:2}"

@@ -18,3 +18,9 @@ decrypts_independently() {
     /usr/bin/python3 "${here:?}/tests/e2e/audit_decrypt.py" first.key "$1" >plain && test -s plain &&
         offline audit search --in "$1" --decrypt-key first.key | cmp - plain
 }
+new_member() { # new_member NUMBER
+    mkdir "m$1" && cp "$(pin so-m1)" "$(pin "so-m$1")" || return
+    printf '[member]\nname = m%s\nclient = 127.0.0.1:%s\npeer = 127.0.0.1:%s\nadmin = 127.0.0.1:%s\n[paths]\nsocket = ctl/admin.sock\n' \
+        "$1" $((BASE + 1782 + 10 * $1)) $((BASE + 1783 + 10 * $1)) $((BASE + 1785 + 10 * $1)) >"m$1/ringkeepd.conf"
+    start_member "m$1" && init_core "m$1"
+}

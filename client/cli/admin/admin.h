@@ -22,6 +22,7 @@ struct admin_link {
     const char *socket;
     const char *via;  /* a shell command whose standard input and output replace the socket */
     const char *pins; /* the file of pinned cores, or NULL for the user's own */
+    const char *peer; /* the id of another member, to which this one passes the calls; or NULL */
     bool confined;    /* an account's login shell, which uses root's pins and stores none */
     /* A file of challenges that were fetched over REST, and how many of them are used up. */
     const char *challenges;
@@ -181,6 +182,7 @@ bool fingerprint_matches(const char *reported, const char *shown);
 /* -- envelopes (challenge.c, challenge_file.c) -------------------------------------------- */
 struct cli_challenge {
     struct known_core core;
+    struct known_core voucher; /* with link->peer: the pinned core that vouches for `core` */
     uint8_t challenge[ID_SIZE];
     uint8_t cluster_id[ID_SIZE]; /* all zero if the member has no cluster yet */
     struct buf login_key, identities, suite_offer;
@@ -189,6 +191,8 @@ struct cli_challenge {
 void cli_challenge_drop(struct cli_challenge *c);
 #define CHALLENGE_SCOPED __attribute__((cleanup(cli_challenge_drop))) struct cli_challenge
 enum err admin_challenge_get(struct admin_link *link, struct cli_challenge *out) MUST_USE;
+/* Gets a challenge from the pinned core or, with link->peer, from a core that it vouches for. */
+enum err admin_challenge_checked(struct admin_link *link, struct cli_challenge *out) MUST_USE;
 /* Reads the next unused challenge of link->challenges. */
 enum err admin_challenge_read(struct admin_link *link, struct cli_challenge *out) MUST_USE;
 /* Describes a member that has no login key yet. Returns ERR_SEALED. */

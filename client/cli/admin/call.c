@@ -9,7 +9,7 @@
 #include "client/cli/admin/admin.h"
 #include "proto/wire.h"
 
-#define ARGUMENTS (CLI_ARGUMENTS + CLI_EXTRAS + 2u) /* with `after` and `dry_run` */
+#define ARGUMENTS (CLI_ARGUMENTS + CLI_EXTRAS + 3u) /* with `after`, `dry_run`, `member` */
 #define PAGE_KEY 80u                                /* buffer size for a row's key as text */
 
 /* -- passwords -- */
@@ -87,9 +87,10 @@ static enum err seal(struct admin_link *link,
 {
     CHALLENGE_SCOPED c = { 0 };
     const struct admin_passwords *p = call->passwords;
-    TRY(admin_challenge_get(link, &c));
-    if (!call->new_core) {
-        TRY(admin_cores_check(link, &c.core));
+    if (call->new_core) {
+        TRY(admin_challenge_get(link, &c));
+    } else {
+        TRY(admin_challenge_checked(link, &c));
     }
     TRY(admin_challenge_seal(link, &c, &p->login[i], &p->password[i], &p->fresh, b->ts,
                              call->keyring_id, b->sealed[i]));
@@ -140,6 +141,9 @@ enum err admin_call_build(struct admin_link *link,
     b.request.envelopes = b.envelopes;
     if (!add_arguments(&b, call)) {
         return failure_set(&link->failure, ERR_USAGE, "%s: invalid arguments", call->command);
+    }
+    if (link->peer != NULL) {
+        add_argument(&b, (struct cli_extra){ .name = "member", .text = link->peer });
     }
     if (call->passwords != NULL) {
         TRY(add_envelopes(link, call, &b));

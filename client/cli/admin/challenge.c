@@ -11,6 +11,7 @@
 #include "proto/envelope_purpose.h"
 #include "proto/role.h"
 #include "proto/suite.h"
+#include "proto/voucher.h"
 
 void cli_challenge_drop(struct cli_challenge *c)
 {
@@ -32,28 +33,76 @@ static enum err copy_field(const struct cli_reply *r,
     return buf_append(out, wire_bytes(f->data), limit);
 }
 
-enum err admin_challenge_get(struct admin_link *link, struct cli_challenge *out)
+/* `argument` may be NULL. */
+static enum err fetch(struct admin_link *link,
+                      Ringkeep__AdminArgument *argument,
+                      struct cli_reply *r,
+                      struct cli_challenge *out)
 {
-    REPLY_SCOPED r = { 0 };
     Ringkeep__AdminRequest request = RINGKEEP__ADMIN_REQUEST__INIT;
-    static char command[] = "challenge";
-    if (link->challenges != NULL) {
-        return admin_challenge_read(link, out);
-    }
-    request.command = command;
-    TRY(admin_link_ask(link, &request, &r));
-    TRY(admin_reply_bytes(&link->failure, &r, "challenge", out->challenge, ID_SIZE));
-    TRY(admin_reply_bytes(&link->failure, &r, "ak", out->core.ak_pub, 32));
-    TRY(admin_reply_bytes(&link->failure, &r, "id", out->core.id_pub, 32));
-    TRY(admin_reply_bytes(&link->failure, &r, "core", out->core.core_id, ID_SIZE));
+    request.command = wire_text("challenge");
+    request.arguments = &argument;
+    request.n_arguments = argument != NULL ? 1 : 0;
+    TRY(admin_link_ask(link, &request, r));
+    TRY(admin_reply_bytes(&link->failure, r, "challenge", out->challenge, ID_SIZE));
+    TRY(admin_reply_bytes(&link->failure, r, "ak", out->core.ak_pub, 32));
+    TRY(admin_reply_bytes(&link->failure, r, "id", out->core.id_pub, 32));
+    TRY(admin_reply_bytes(&link->failure, r, "core", out->core.core_id, ID_SIZE));
     memset(out->cluster_id, 0, ID_SIZE);
-    const Ringkeep__AdminField *cluster = admin_socket_field(&r, "cluster");
+    const Ringkeep__AdminField *cluster = admin_socket_field(r, "cluster");
     if (cluster != NULL && cluster->has_data && cluster->data.len == ID_SIZE) {
         memcpy(out->cluster_id, cluster->data.data, ID_SIZE);
     }
-    TRY(copy_field(&r, "login_key", ENVELOPE_LOGIN_KEY, &out->login_key));
-    TRY(copy_field(&r, "suite_offer", LIMIT_KEM_OFFER, &out->suite_offer));
-    return copy_field(&r, "identities", ENVELOPE_IDENTITIES_MAX, &out->identities);
+    TRY(copy_field(r, "login_key", ENVELOPE_LOGIN_KEY, &out->login_key));
+    TRY(copy_field(r, "suite_offer", LIMIT_KEM_OFFER, &out->suite_offer));
+    return copy_field(r, "identities", ENVELOPE_IDENTITIES_MAX, &out->identities);
+}
+
+enum err admin_challenge_get(struct admin_link *link, struct cli_challenge *out)
+{
+    REPLY_SCOPED r = { 0 };
+    Ringkeep__AdminArgument member = RINGKEEP__ADMIN_ARGUMENT__INIT;
+    if (link->challenges != NULL) {
+        return admin_challenge_read(link, out);
+    }
+    member.name = wire_text("member");
+    member.text = wire_text(link->peer);
+    return fetch(link, link->peer != NULL ? &member : NULL, &r, out);
+}
+
+static enum err check_voucher(struct admin_link *link, struct cli_challenge *peer)
+{
+    REPLY_SCOPED r = { 0 };
+    CHALLENGE_SCOPED own = { 0 };
+    Ringkeep__AdminArgument question = RINGKEEP__ADMIN_ARGUMENT__INIT;
+    struct voucher_text text = { .label = VOUCHER_LABEL };
+    uint8_t voucher[VOUCHER_SIZE];
+    TRY(crypt_init());
+    TRY(hex_to(link->peer, text.question.core_id, ID_SIZE));
+    TRY(crypt_random(text.question.nonce, sizeof text.question.nonce));
+    memcpy(text.id_pub, peer->core.id_pub, sizeof text.id_pub);
+    memcpy(text.ak_pub, peer->core.ak_pub, sizeof text.ak_pub);
+    question.name = wire_text("vouch_for");
+    question.has_data = 1;
+    question.data = wire_data(bytes_of(&text.question, sizeof text.question));
+    TRY(fetch(link, &question, &r, &own));
+    TRY(admin_cores_check(link, &own.core));
+    TRY(admin_reply_bytes(&link->failure, &r, "voucher", voucher, sizeof voucher));
+    if (ed25519_verify(own.core.id_pub, bytes_of(&text, sizeof text), voucher) != ERR_OK) {
+        return failure_set(&link->failure, ERR_IDENTITY,
+                           "its core is not the one in the membership list; no password was sent");
+    }
+    peer->voucher = own.core;
+    return ERR_OK;
+}
+
+enum err admin_challenge_checked(struct admin_link *link, struct cli_challenge *out)
+{
+    TRY(admin_challenge_get(link, out));
+    if (link->peer != NULL) {
+        return check_voucher(link, out);
+    }
+    return admin_cores_check(link, &out->core);
 }
 
 enum err admin_challenge_too_early(struct admin_link *link)
@@ -134,7 +183,8 @@ static enum err choose_suite(struct admin_link *link,
     const bool early = raises || bytes_all_zero(bytes_of(c->cluster_id, ID_SIZE));
     *hybrid = false;
     if (hybrid_available()) {
-        TRY(admin_cores_suite(link, &c->core, valid && level != SUITE_CLASSICAL, hybrid));
+        const struct known_core *pinned = link->peer != NULL ? &c->voucher : &c->core;
+        TRY(admin_cores_suite(link, pinned, valid && level != SUITE_CLASSICAL, hybrid));
         *hybrid = *hybrid || level != SUITE_CLASSICAL || (early && given.size > 0);
     }
     if (*hybrid && !valid) {

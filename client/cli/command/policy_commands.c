@@ -9,6 +9,7 @@
 #include "proto/wire.h"
 #include "client/cli/command/operations.h"
 #include "client/ringkeep.h"
+#include "client/cli/command/policy_members.h"
 #include "client/cli/command/policy_text.h"
 #include "client/cli/command/policy_warning.h"
 #include "proto/client_files.h"
@@ -530,6 +531,23 @@ enum err operation_set_policies(struct cli *s,
     return set_all(s, &x, &j);
 }
 
+static enum err set_on_members(struct cli *s, const struct setting *x)
+{
+    struct evaluation j = { .done = false };
+    struct policy_set initial, after;
+    if (x->keyring != NULL || s->options.confirm != NULL || s->options.ped_count > 0 || s->seals) {
+        return cli_error(s, ERR_USAGE,
+                         "--all-members sets HSM policies with a password: it cannot be combined "
+                         "with --keyring, --confirm, --ped or seal");
+    }
+    policy_set_initial(POLICY_OF_HSM, &initial);
+    if (policy_change_evaluate(POLICY_OF_HSM, &x->changes, &initial, NULL, &j.verdicts, &after) !=
+        ERR_OK) {
+        return report_refusals(s, x, &j);
+    }
+    return policy_members_set(s, &x->changes);
+}
+
 enum err cli_policy_set(struct cli *s)
 {
     struct setting x = setting_of(s->options.keyring);
@@ -538,6 +556,9 @@ enum err cli_policy_set(struct cli *s)
         TRY(policy_text_given(s, x.scope, &x.changes));
     } else {
         TRY(policy_text_options(s, x.scope, &x.changes));
+    }
+    if (s->options.all_members) {
+        return set_on_members(s, &x);
     }
     TRY(set_all(s, &x, &j));
     show(s, &x, &j);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "hsm-sim/core/login/session.h"
+#include "hsm-sim/core/state/cluster_auditor.h"
 #include "hsm-sim/core/state/events.h"
 #include "hsm-sim/core/state/answer.h"
 #include "hsm-sim/core/state/audit_encryption.h"
@@ -31,6 +32,9 @@ enum err keymgr_audit_status(struct keymgr_call *call, struct keymgr_out *out)
         s.blocks = call->k->state.policy.value[POLICY_HSM_AUDIT_FULL];
     } else {
         s.blocks = 0;
+    }
+    if (cluster_auditor_is_own(call->k)) {
+        s.choice |= AUDIT_CLUSTER_AUDITOR;
     }
     audit_status_encode(&s, keymgr_out_space(out, AUDIT_STATUS));
     call->k->repairs &= ~(unsigned)call->request->number;
@@ -116,12 +120,44 @@ static enum err check_recipient(const uint8_t public_key[32])
     return ERR_OK;
 }
 
+/* Begins an edit of the cluster record, which may bring a password that ends this login. */
+static enum err begin_edit(struct keymgr_call *call,
+                           struct bytes sealed,
+                           struct record *edited,
+                           struct cluster_auditor_change *change)
+{
+    struct keymgr_handle *auditor = NULL;
+    TRY(keymgr_cluster_record_edit(call->k, sealed, edited));
+    TRY(cluster_auditor_follow(call->k));
+    TRY(keymgr_admin(call->k, call->request->handle, RECORD_AUDITOR, &auditor));
+    change->password_key = auditor->password_key;
+    return ERR_OK;
+}
+
+enum err keymgr_auditor_share(struct keymgr_call *call, struct keymgr_out *out)
+{
+    struct keymgr *k = call->k;
+    const struct core_request *q = call->request;
+    struct cluster_auditor_change change = { .generation = q->number };
+    RECORD_SCOPED edited = { 0 };
+    REQUIRE(k->acts.log != NULL, ERR_UNSUPPORTED);
+    REQUIRE(change.generation <= UINT32_MAX, ERR_MALFORMED);
+    TRY(begin_edit(call, q->section[CORE_IN(AUDITOR_SHARE, cluster_record)], &edited, &change));
+    if (change.generation == 0 && cluster_auditor_is_own(k)) {
+        return ERR_OK;
+    }
+    change.signs_encryption = audit_encryption_is_own(k);
+    TRY(cluster_auditor_issue(k, &change, &edited.annex));
+    return keymgr_cluster_record_reply(k, &edited, out);
+}
+
 enum err keymgr_audit_encryption(struct keymgr_call *call, struct keymgr_out *out)
 {
     const struct bytes *in = call->request->section;
     const struct bytes given = in[CORE_IN(AUDIT_ENCRYPTION, public_key)];
     RECORD_SCOPED edited = { 0 };
     struct audit_log *log = NULL;
+    struct cluster_auditor_change change = { .signs_encryption = true };
     uint8_t public_key[32];
     TRY(log_of(call->k, &log));
     TRY(take_id(given, public_key, sizeof public_key));
@@ -129,9 +165,11 @@ enum err keymgr_audit_encryption(struct keymgr_call *call, struct keymgr_out *ou
         TRY(check_recipient(public_key));
     }
     TRY(keymgr_act_may(call->k, AUDIT_MANAGE));
-    TRY(keymgr_cluster_record_edit(call->k, in[CORE_IN(AUDIT_ENCRYPTION, cluster_record)],
-                                   &edited));
+    TRY(begin_edit(call, in[CORE_IN(AUDIT_ENCRYPTION, cluster_record)], &edited, &change));
     TRY(audit_encryption_issue(call->k, public_key, &edited.annex));
+    if (cluster_auditor_is_own(call->k)) {
+        TRY(cluster_auditor_issue(call->k, &change, &edited.annex));
+    }
     return keymgr_cluster_record_reply(call->k, &edited, out);
 }
 

@@ -9,6 +9,7 @@
 
 #include "hsm-sim/core/state/answer.h"
 #include "hsm-sim/core/state/class_tags.h"
+#include "hsm-sim/core/state/cluster_auditor.h"
 #include "hsm-sim/core/state/memory.h"
 #include "hsm-sim/core/state/time.h"
 #include "proto/audit/classes.h"
@@ -25,6 +26,7 @@ enum err keymgr_audit_classes_issue(struct keymgr_call *call, struct keymgr_out 
     }
     const uint64_t own = audit_log_shared(k->acts.log)->generation;
     uint8_t *setting = keymgr_out_space(out, AUDIT_SETTING);
+    out->number = cluster_auditor_is_own(k) ? KEYMGR_ALL_MEMBERS : 0;
     put_u32(setting, audit_log_classes(k->acts.log));
     put_u64(setting + AUDIT_SETTING_GENERATION, (own > current ? own : current) + 1);
     memcpy(setting + AUDIT_SETTING_ISSUER, k->state.core_id, ID_SIZE);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "hsm-sim/core/state/audit_encryption.h"
+#include "hsm-sim/core/state/cluster_auditor.h"
 #include "hsm-sim/core/state/memory.h"
 #include "sks/scrypt_cost.h"
 
@@ -19,6 +20,9 @@ void auditor_key_prepare(const struct keymgr *k, struct keymgr_job *job, bool ne
     job->derives_auditor_key = job->row.role == RECORD_AUDITOR && k->acts.log != NULL &&
                                k->state.state >= CORE_MEMBER && (new_password || !has_key(k));
     memcpy(job->cluster_id, k->state.cluster_id, ID_SIZE);
+    if (job->row.role == RECORD_AUDITOR) {
+        memcpy(job->owner_id, cluster_auditor_row_owner(k), ID_SIZE);
+    }
 }
 
 enum err auditor_key_derive(struct keymgr_job *job, struct bytes password)

@@ -8,7 +8,8 @@
 
 #include "hsm-sim/core/login/job.h"
 
-/* Decides whether the job derives the key, which only the Auditor's does. Set job->row first. */
+/* Decides whether the job derives the key, which only the Auditor's does. Set job->row and open
+ * the envelope first, because job->owner_id becomes the id to which the Auditor's row is bound. */
 void auditor_key_prepare(const struct keymgr *k, struct keymgr_job *job, bool new_password);
 /* Derives the key on the scrypt thread. The password must be new or already verified. */
 enum err auditor_key_derive(struct keymgr_job *job, struct bytes password) MUST_USE;

@@ -10,6 +10,7 @@
 #include "hsm-sim/core/state/memory.h"
 #include "hsm-sim/core/state/suite.h"
 #include "hsm-sim/core/state/time.h"
+#include "proto/voucher.h"
 
 #define LOGIN_KEY_S 3600u /* age at which the login key is signed again */
 
@@ -67,6 +68,22 @@ static enum err put_offer(struct keymgr_call *call, struct keymgr_out *out)
     }
     return keymgr_suite_offer(call->k, probe.size == 32 && call->k->authorized ? probe.data : NULL,
                               keymgr_out_space(out, LIMIT_KEM_OFFER));
+}
+
+enum err keymgr_identity_vouch(struct keymgr_call *call, struct keymgr_out *out)
+{
+    const struct keymgr_state *s = &call->k->state;
+    struct voucher_text text = { .label = VOUCHER_LABEL };
+    struct membership list;
+    TRY(keymgr_section(call->request, CORE_IN(VOUCH, question), sizeof text.question));
+    bytes_copy(&text.question, call->request->section[CORE_IN(VOUCH, question)]);
+    TRY(keymgr_state_membership(s, &list));
+    const struct blob_membership_row *row = membership_find_active(&list, text.question.core_id);
+    REQUIRE(row != NULL && !envelope_is_recovery(row->member_id), ERR_NOTFOUND);
+    memcpy(text.id_pub, row->id_pub, sizeof text.id_pub);
+    memcpy(text.ak_pub, row->ak_pub, sizeof text.ak_pub);
+    return ed25519_sign(s->id_private, bytes_of(&text, sizeof text),
+                        keymgr_out_space(out, VOUCHER_SIZE));
 }
 
 enum err keymgr_identity_challenge(struct keymgr_call *call, struct keymgr_out *out)

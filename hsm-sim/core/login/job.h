@@ -64,8 +64,9 @@ struct keymgr_job {
     uint8_t object_id[ID_SIZE], family[ID_SIZE]; /* used by CONTEXT */
     uint8_t client_spki[32], request_id[ID_SIZE], spki_hash[32], invite_secret[32];
     uint8_t kk[CRYPT_KEY], dk[CRYPT_KEY];
-    uint8_t password_key[RECORD_DK]; /* scrypt of the password that was compared */
-    bool derives_auditor_key;        /* see auditor_key.h */
+    uint8_t password_key[RECORD_DK];     /* scrypt of the password that was compared */
+    uint8_t new_password_key[RECORD_DK]; /* likewise of a new password of the cluster's Auditor */
+    bool derives_auditor_key;            /* see auditor_key.h */
     uint8_t cluster_id[ID_SIZE], auditor_key[CRYPT_KEY];
     struct clone_request request;
     struct record record;

@@ -62,7 +62,8 @@ enum err keymgr_officer_settle(struct keymgr_job *job, struct keymgr_out *out)
     }
     TRY(e);
     TRY(job->error);
-    if (!ped_is_enrolled(job->k, &job->k->state.cluster_record, job->role)) {
+    if (job->role != RECORD_AUDITOR &&
+        !ped_is_enrolled(job->k, &job->k->state.cluster_record, job->role)) {
         return ERR_OK;
     }
     return keymgr_officer_check_current(job);
@@ -191,30 +192,21 @@ static enum err authorize(struct keymgr *k, const struct keymgr_job *job)
     return ERR_OK;
 }
 
-static enum err work_login(struct keymgr_job *job)
+enum err keymgr_officer_work_login(struct keymgr_job *job)
 {
     TRY(keymgr_job_compare(job));
-    return auditor_key_derive(job, bytes_of(job->pin[0].pin, job->pin[0].pin_size));
+    const struct bytes password = bytes_of(job->pin[0].pin, job->pin[0].pin_size);
+    return auditor_key_derive(job, password);
 }
 
-static enum err finish_login(struct keymgr_job *job, struct keymgr_out *out)
+enum err keymgr_officer_open_login(const struct keymgr_job *job, struct keymgr_out *out)
 {
     struct keymgr *k = job->k;
     struct keymgr_handle handle = { .admin = true,
                                     .role = (uint8_t)job->role,
                                     .ped_request = job->ped_request };
     struct keymgr_handle *added = NULL;
-    TRY(keymgr_officer_settle(job, out));
-    TRY(auditor_key_keep(job, false));
-    if (job->role == RECORD_CO) {
-        TRY(authorize(k, job));
-        /* A sealed core learns only now that the cluster has enrolled other holders. */
-        if (ped_is_enrolled(k, &k->state.cluster_record, RECORD_CO) &&
-            keymgr_officer_check_current(job) != ERR_OK) {
-            return ERR_PED_REQUIRED;
-        }
-    }
-    if (job->role == RECORD_PO || job->role == RECORD_CO) {
+    if (job->role != RECORD_HSM_SO) {
         memcpy(handle.password_key, job->password_key, sizeof handle.password_key);
     }
     memcpy(handle.ticket.ts, job->pin[0].ts, sizeof handle.ticket.ts);
@@ -226,18 +218,37 @@ static enum err finish_login(struct keymgr_job *job, struct keymgr_out *out)
     return ERR_OK;
 }
 
+static enum err finish_login(struct keymgr_job *job, struct keymgr_out *out)
+{
+    struct keymgr *k = job->k;
+    TRY(keymgr_officer_settle(job, out));
+    TRY(auditor_key_keep(job, false));
+    if (job->role == RECORD_CO) {
+        TRY(authorize(k, job));
+        /* A sealed core learns only now that the cluster has enrolled other holders. */
+        if (ped_is_enrolled(k, &k->state.cluster_record, RECORD_CO) &&
+            keymgr_officer_check_current(job) != ERR_OK) {
+            return ERR_PED_REQUIRED;
+        }
+    }
+    return keymgr_officer_open_login(job, out);
+}
+
 static enum err prepare_login(struct keymgr_call *call,
                               struct keymgr_out *out,
                               struct keymgr_job *job)
 {
     const struct bytes record = call->request->section[CORE_IN(LOGIN_CORE, cluster_record)];
     const uint64_t number = call->request->number;
-    if (number > RECORD_CU && number != (RECORD_CO | KEYMGR_RENEW)) {
+    if (number == (RECORD_HSM_SO | KEYMGR_RELAYED)) {
+        /* Other members get one attempt, so that they can neither guess nor zeroize this core. */
+        REQUIRE(call->k->state.failures[RECORD_HSM_SO] == 0, ERR_PIN_LOCKED);
+    } else if (number > RECORD_CU && number != (RECORD_CO | KEYMGR_RENEW)) {
         return ERR_MALFORMED;
     }
     job->sealed_size = record.size;
     bytes_copy(job->sealed, record);
-    job->work = work_login;
+    job->work = keymgr_officer_work_login;
     job->finish = finish_login;
     return keymgr_officer_prepare(call, out, ENVELOPE_LOGIN, job);
 }

@@ -17,6 +17,10 @@ enum err keymgr_officer_prepare(struct keymgr_call *call,
 enum err keymgr_officer_settle(struct keymgr_job *job, struct keymgr_out *out) MUST_USE;
 /* ERR_LAGGING: the role's row was replaced during the comparison. */
 enum err keymgr_officer_check_current(const struct keymgr_job *job) MUST_USE;
+/* A job's `work`: compares the password. */
+enum err keymgr_officer_work_login(struct keymgr_job *job) MUST_USE;
+/* Replies with a handle for the job's role, whose password the caller has verified. */
+enum err keymgr_officer_open_login(const struct keymgr_job *job, struct keymgr_out *out) MUST_USE;
 /* A job's `work`: compares the old password, and gives job->row the new one. */
 enum err keymgr_officer_work_password(struct keymgr_job *job) MUST_USE;
 /* Prepares a job that gives the PO or CO the password in pin[0], and ends the officers' logins. The

@@ -9,6 +9,7 @@
 #include "hsm-sim/core/login/officer.h"
 #include "hsm-sim/core/login/password.h"
 #include "hsm-sim/core/login/session.h"
+#include "hsm-sim/core/state/cluster_auditor.h"
 #include "hsm-sim/core/state/memory.h"
 #include "hsm-sim/core/state/policy.h"
 #include "hsm-sim/core/state/seen.h"
@@ -76,6 +77,7 @@ static struct core_role describe(struct keymgr *k, unsigned role)
 enum err keymgr_officer_status(struct keymgr_call *call, struct keymgr_out *out)
 {
     uint8_t *at = keymgr_out_space(out, (size_t)4 * CORE_ROLE_SIZE);
+    out->number = cluster_auditor_is_own(call->k) ? KEYMGR_ALL_MEMBERS : 0;
     for (unsigned role = RECORD_HSM_SO; role <= RECORD_CO; role++) {
         const struct core_role r = describe(call->k, role);
         core_role_encode(&r, at + (size_t)(role - 1) * CORE_ROLE_SIZE);
@@ -164,10 +166,32 @@ enum err keymgr_officer_init(struct keymgr_call *call, struct keymgr_out *out)
     return keymgr_job_run(call, out, prepare_init);
 }
 
+static bool is_for_cluster(const struct keymgr_job *job)
+{
+    return (job->number & KEYMGR_ALL_MEMBERS) != 0;
+}
+
+/* The daemon presents the newest cluster record, which may bring or change the Auditor. */
+static enum err catch_up_auditor(struct keymgr *k, struct bytes cluster_record)
+{
+    bool newer = false;
+    REQUIRE(k->authorized, ERR_SEALED);
+    TRY(keymgr_cluster_record_see(k, cluster_record, &newer));
+    return cluster_auditor_follow(k);
+}
+
+static enum err work_auditor(struct keymgr_job *job)
+{
+    TRY(work_set(job));
+    if (!is_for_cluster(job)) {
+        return ERR_OK;
+    }
+    return record_derive(&job->row, job->owner_id, keymgr_new_pin(&job->pin[0]), job->password_key);
+}
+
 static enum err finish_auditor(struct keymgr_job *job, struct keymgr_out *out)
 {
     struct keymgr *k = job->k;
-    (void)out;
     TRY(job->error);
     if (k->state.state < CORE_INITIALISED || k->state.auditor.role != 0) {
         return ERR_EXISTS;
@@ -175,19 +199,54 @@ static enum err finish_auditor(struct keymgr_job *job, struct keymgr_out *out)
     TRY(auditor_key_keep(job, true));
     k->state.auditor = job->row;
     keymgr_note(k, "admin", "Auditor created", ERR_OK);
-    return keymgr_store(k);
+    TRY(keymgr_store(k));
+    return is_for_cluster(job) ? keymgr_officer_open_login(job, out) : ERR_OK;
+}
+
+static enum err finish_existing_auditor(struct keymgr_job *job, struct keymgr_out *out)
+{
+    TRY(keymgr_officer_settle(job, out));
+    TRY(auditor_key_keep(job, false));
+    TRY(cluster_auditor_reconsider(job->k));
+    return is_for_cluster(job) ? keymgr_officer_open_login(job, out) : ERR_OK;
+}
+
+/* Treats the given password as a login attempt of the Auditor that the core already has. */
+static enum err prepare_existing_auditor(struct keymgr_job *job, struct keymgr_out *out)
+{
+    struct keymgr *k = job->k;
+    struct envelope_pin *pin = &job->pin[0];
+    REQUIRE(!ped_is_enrolled(k, &k->state.cluster_record, RECORD_AUDITOR), ERR_PED_REQUIRED);
+    memcpy(pin->pin, pin->new_pin, pin->new_pin_size);
+    pin->pin_size = pin->new_pin_size;
+    job->row = k->state.auditor;
+    memcpy(job->compared_salt, job->row.salt, sizeof job->row.salt);
+    auditor_key_prepare(k, job, false);
+    job->act.record.what = "auditor password checked";
+    job->work = keymgr_officer_work_login;
+    job->finish = finish_existing_auditor;
+    return keymgr_count_begin(job, keymgr_officer_counter(k, RECORD_AUDITOR), &out->number);
 }
 
 static enum err prepare_auditor(struct keymgr_call *call,
                                 struct keymgr_out *out,
                                 struct keymgr_job *job)
 {
-    (void)out;
-    if (call->k->state.auditor.role != 0) {
+    struct keymgr *k = call->k;
+    job->number = call->request->number;
+    job->role = RECORD_AUDITOR;
+    if (is_for_cluster(job)) {
+        TRY(catch_up_auditor(k, call->request->section[CORE_IN(AUDITOR_INIT, cluster_record)]));
+    } else if (k->state.auditor.role != 0 && !cluster_auditor_is_own(k)) {
         return ERR_EXISTS;
     }
+    TRY(prepare_first(call, job, RECORD_AUDITOR, LIMIT_MAX_FAIL));
+    if (k->state.auditor.role != 0) {
+        return prepare_existing_auditor(job, out);
+    }
+    job->work = work_auditor;
     job->finish = finish_auditor;
-    return prepare_first(call, job, RECORD_AUDITOR, LIMIT_MAX_FAIL);
+    return ERR_OK;
 }
 
 enum err keymgr_officer_auditor(struct keymgr_call *call, struct keymgr_out *out)
@@ -223,16 +282,41 @@ enum err keymgr_officer_reply(struct keymgr_job *job, struct keymgr_out *out)
     return ERR_OK;
 }
 
+static enum err work_cluster_auditor(struct keymgr_job *job)
+{
+    TRY(keymgr_officer_work_password(job));
+    return record_derive(&job->row, job->owner_id, keymgr_new_pin(&job->pin[0]),
+                         job->new_password_key);
+}
+
+/* The password changes here only once the record is committed, as it does at the other cores. */
+static enum err output_auditor(struct keymgr_job *job, struct keymgr_out *out)
+{
+    struct keymgr *k = job->k;
+    const struct cluster_auditor_change change = { .password_key = job->password_key,
+                                                   .row = &job->row,
+                                                   .new_password_key = job->new_password_key,
+                                                   .auditor_key = job->auditor_key };
+    REQUIRE(is_for_cluster(job) && cluster_auditor_is_own(k), ERR_LAGGING);
+    REQUIRE(k->authorized, ERR_SEALED);
+    job->record = k->state.cluster_record;
+    TRY(cluster_auditor_issue(k, &change, &job->record.annex));
+    return keymgr_cluster_record_reply(k, &job->record, out);
+}
+
 static enum err finish_password(struct keymgr_job *job, struct keymgr_out *out)
 {
     struct keymgr *k = job->k;
     TRY(keymgr_officer_settle(job, out));
     if (job->role == RECORD_PO || job->role == RECORD_CO) {
         TRY(keymgr_officer_reply(job, out));
+    } else if (job->role == RECORD_AUDITOR && (is_for_cluster(job) || cluster_auditor_is_own(k))) {
+        TRY(output_auditor(job, out));
     } else {
         TRY(auditor_key_keep(job, true));
         *(job->role == RECORD_HSM_SO ? &k->state.so : &k->state.auditor) = job->row;
         TRY(keymgr_store(k));
+        TRY(cluster_auditor_reconsider(k));
         if ((job->number & KEYMGR_END_SESSIONS) != 0) {
             keymgr_handles_end_admin(k->handles, UINT32_C(1) << job->role);
         }
@@ -256,13 +340,19 @@ static enum err prepare_password(struct keymgr_call *call,
     const uint64_t number = call->request->number;
     const unsigned role = (unsigned)(number & 0xffu);
     const bool of_cluster = role == RECORD_PO || role == RECORD_CO;
-    if ((number & ~(uint64_t)(0xffu | KEYMGR_END_SESSIONS)) != 0) {
+    const unsigned flags = KEYMGR_END_SESSIONS | (role == RECORD_AUDITOR ? KEYMGR_ALL_MEMBERS : 0);
+    if ((number & ~(uint64_t)(0xffu | flags)) != 0) {
         return ERR_MALFORMED;
     }
     job->work = keymgr_officer_work_password;
     job->finish = finish_password;
     if (of_cluster && !call->k->authorized) {
         return ERR_SEALED;
+    }
+    if ((number & KEYMGR_ALL_MEMBERS) != 0) {
+        TRY(catch_up_auditor(call->k,
+                             call->request->section[CORE_IN(ROLE_PASSWORD, cluster_record)]));
+        job->work = work_cluster_auditor;
     }
     TRY(keymgr_officer_prepare(call, out, ENVELOPE_CHANGE, job));
     if (of_cluster) {

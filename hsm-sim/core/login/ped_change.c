@@ -12,6 +12,7 @@
 #include "hsm-sim/core/login/officer.h"
 #include "hsm-sim/core/login/password.h"
 #include "hsm-sim/core/ped/internal.h"
+#include "hsm-sim/core/state/cluster_auditor.h"
 #include "hsm-sim/core/state/policy.h"
 #include "hsm-sim/core/state/seen.h"
 #include "hsm-sim/core/state/time.h"
@@ -151,7 +152,8 @@ static enum err store_core_role(struct keymgr_job *job, const struct ped_quorum 
         return e;
     }
     keymgr_handles_end_admin(k->handles, UINT32_C(1) << job->role);
-    return keymgr_store(k);
+    TRY(keymgr_store(k));
+    return cluster_auditor_reconsider(k);
 }
 
 static enum err store(struct keymgr_job *job, const struct ped_quorum *q, struct keymgr_out *out)

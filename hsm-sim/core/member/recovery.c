@@ -145,7 +145,7 @@ static enum err fill_head(struct keymgr *k,
            q->section[CORE_IN(BACKUP_BEGIN, label)].size);
     h->share_manifest_size = (uint32_t)q->section[CORE_IN(BACKUP_BEGIN, share_manifest)].size;
     TRY(crypt_random(h->backup_id, ID_SIZE));
-    if (q->mechanism != 0) {
+    if ((q->mechanism & KEYMGR_BACKUP_UNCONFIRMED) != 0) {
         backup_mark_unconfirmed(h);
     }
     return ERR_OK;
@@ -193,6 +193,9 @@ enum err keymgr_backup_begin(struct keymgr_call *call, struct keymgr_out *out)
                                                             &k->state.cluster_record, recovery) };
     head.hybrid = to.kem != NULL;
     REQUIRE(head.hybrid || keymgr_suite(k) != SUITE_REQUIRED, ERR_SUITE_RECOVERY);
+    if ((q->mechanism & KEYMGR_BACKUP_POLICIES) != 0) {
+        box.policies_size = policy_change_encode_chosen(&k->state.policy, box.policies);
+    }
     enum err e = fill_box(k, q->section[CORE_IN(BACKUP_BEGIN, rows_key)], &box);
     const size_t clear = BACKUP_HEAD + q->section[CORE_IN(BACKUP_BEGIN, share_manifest)].size;
     head.box_size = (uint32_t)recovery_box_size(&box, head.hybrid);

@@ -151,6 +151,7 @@ static enum err restart(struct keymgr_call *call, struct opening *o, struct keym
                                   call->request->section[CORE_IN(RESTORE_OPEN, spki_hash)].data,
                                   &o->opener, r));
     TRY(keymgr_rebuild_set(k, r));
+    r->from_backup = true;
     TRY(keymgr_rebuild_begin(k, o->head.cluster_id, r));
     keymgr_out_put(out, r->box.rows_key, CRYPT_KEY);
     keymgr_out_put(out, r->box.domain_id, ID_SIZE);
@@ -228,6 +229,8 @@ enum err keymgr_restore(struct keymgr_call *call, struct keymgr_out *out)
     if (k->state.state != CORE_INITIALISED) {
         return ERR_WRONG_STATE;
     }
+    struct policy_set policies;
+    TRY(keymgr_changes_restored(k, bytes_of(r->box.policies, r->box.policies_size), &policies));
     TRY(smk_opener_make(&r->set, SMK_CLUSTER_RECORD, r->cluster_id, &opener));
     enum err e = record_open(bytes_of(r->box.record, r->box.record_size), BLOB_CLUSTER_RECORD,
                              r->cluster_id, &opener, &cluster_record);
@@ -240,8 +243,10 @@ enum err keymgr_restore(struct keymgr_call *call, struct keymgr_out *out)
         .set = &r->set,
         .cluster_record = &cluster_record,
         .membership = bytes_of(r->membership, r->membership_size),
+        .from_backup = r->from_backup,
     };
     if (e == ERR_OK) {
+        k->state.policy = policies;
         e = keymgr_become_member(k, &m);
     }
     record_wipe(&cluster_record);

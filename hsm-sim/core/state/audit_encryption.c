@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "hsm-sim/core/state/answer.h"
+#include "hsm-sim/core/state/cluster_auditor.h"
 #include "hsm-sim/core/state/memory.h"
 #include "hsm-sim/core/state/time.h"
 #include "proto/audit/cipher.h"
@@ -64,7 +65,7 @@ static enum err make_tag(const struct keymgr *k, const struct setting *s, uint8_
 static bool is_own(const struct keymgr *k, const struct setting *s)
 {
     uint8_t tag[32];
-    return id_equal(s->issuer, k->state.core_id) ||
+    return id_equal(s->issuer, k->state.core_id) || cluster_auditor_chose_encryption(k) ||
            (is_key(audit_log_shared(k->acts.log)->auditor_key) && make_tag(k, s, tag) == ERR_OK &&
             memory_equal(tag, s->auditor_tag, sizeof tag));
 }
@@ -144,6 +145,12 @@ enum err audit_encryption_follow(struct keymgr *k)
     }
     const bool has_left = !is_key(c.public_key) && is_key(audit_log_recipient(k->acts.log));
     return has_left ? announce(k, &(struct setting){ 0 }, ERR_OK, no_key) : ERR_OK;
+}
+
+bool audit_encryption_is_own(const struct keymgr *k)
+{
+    const struct setting *s = setting_of(&k->state.cluster_record.annex);
+    return s != NULL && is_own(k, s);
 }
 
 enum err audit_encryption_reconsider(struct keymgr *k)

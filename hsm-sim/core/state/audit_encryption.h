@@ -17,6 +17,8 @@ void audit_encryption_resume(struct keymgr *k);
 void audit_encryption_inherit(struct keymgr *k, const struct annex *of_cluster);
 /* Applies or refuses the cluster's setting if it is new, and records which. */
 enum err audit_encryption_follow(struct keymgr *k) MUST_USE;
+/* Whether this core's Auditor issued the cluster's setting. */
+bool audit_encryption_is_own(const struct keymgr *k);
 /* Call when the auditor key has changed: the setting may now be that of this core's Auditor. */
 enum err audit_encryption_reconsider(struct keymgr *k) MUST_USE;
 /* Puts a new setting into the annex; zeros turn encryption off. ERR_IDENTITY: this core encrypts

@@ -9,6 +9,7 @@
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/state/answer.h"
 #include "hsm-sim/core/state/audit_encryption.h"
+#include "hsm-sim/core/state/cluster_auditor.h"
 #include "hsm-sim/core/state/memory.h"
 #include "hsm-sim/core/state/repairs.h"
 #include "hsm-sim/core/state/time.h"
@@ -60,6 +61,7 @@ enum err keymgr_events_open(struct keymgr *k, int fd, size_t size)
     }
     audit_encryption_resume(k);
     TRY(keymgr_events_begin(k));
+    TRY(cluster_auditor_follow(k));
     TRY(audit_encryption_follow(k));
     return keymgr_repairs_report(k, repairs);
 }
@@ -313,7 +315,8 @@ enum err keymgr_act_end(struct keymgr *k, struct keymgr_act *act, enum err e)
 {
     struct audit_record *r = &act->record;
     const struct audit_act *row = audit_act_of(act->command);
-    TRY(audit_encryption_follow(k)); /* many operations can bring a newer cluster record */
+    TRY(cluster_auditor_follow(k)); /* many operations can bring a newer cluster record */
+    TRY(audit_encryption_follow(k));
     if (k->acts.log == NULL || k->broken || act->silent ||
         (e == ERR_OK ? row == NULL || row->when == AUDIT_WHEN_REFUSED : !keymgr_is_refusal(e))) {
         return e;

@@ -21,7 +21,7 @@ struct keymgr_handle {
             uint8_t bk[CRYPT_KEY]; /* seals private objects; zero unless has_bk */
             uint8_t pub[CRYPT_KEY];
         };
-        uint8_t password_key[2 * CRYPT_KEY]; /* PO or CO only; wraps a rollover's new CUK */
+        uint8_t password_key[2 * CRYPT_KEY]; /* scrypt of a PO, CO or Auditor password */
     };
     uint8_t ck[CRYPT_KEY]; /* seals states of multi-part operations */
     struct secret channel; /* struct stc_channel, if the ticket requires one */

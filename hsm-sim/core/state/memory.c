@@ -10,6 +10,7 @@
 #include "hsm-sim/core/state/annexes.h"
 #include "hsm-sim/core/state/answer.h"
 #include "hsm-sim/core/state/audit_encryption.h"
+#include "hsm-sim/core/state/cluster_auditor.h"
 #include "hsm-sim/core/state/shares.h"
 #include "hsm-sim/core/state/ticket_keys.h"
 #include "hsm-sim/core/state/time.h"
@@ -271,6 +272,7 @@ enum err keymgr_become_member(struct keymgr *k, const struct keymgr_membership *
         TRY(keymgr_shares_follow(k, m->set));
     }
     TRY(smk_set_seal(m->set, m->cuk, m->cluster_id, sealed));
+    cluster_auditor_inherit(k, &m->cluster_record->annex, m->from_backup);
     audit_encryption_inherit(k, &m->cluster_record->annex);
     s->state = CORE_MEMBER;
     memmove(s->cluster_id, m->cluster_id, ID_SIZE);

@@ -134,6 +134,7 @@ struct keymgr_membership {
     const struct smk_set *set;
     const struct record *cluster_record;
     struct bytes membership; /* sealed and verified */
+    bool from_backup;        /* the holders of recovery shares have opened a backup */
 };
 /* Adopts the cluster's keys and authorizes the core. The state is on disk on return. */
 enum err keymgr_become_member(struct keymgr *k, const struct keymgr_membership *m) MUST_USE;

@@ -113,6 +113,21 @@ enum err keymgr_changes_initial(const struct keymgr *k,
     return ERR_OK;
 }
 
+enum err keymgr_changes_restored(const struct keymgr *k,
+                                 struct bytes changes,
+                                 struct policy_set *out)
+{
+    struct policy_set initial;
+    policy_set_initial(POLICY_OF_HSM, &initial);
+    TRY(keymgr_changes_initial(k, changes, out));
+    for (unsigned n = 0; n < POLICY_NUMBERS; n++) {
+        if (k->state.policy.value[n] != initial.value[n]) {
+            out->value[n] = k->state.policy.value[n];
+        }
+    }
+    return ERR_OK;
+}
+
 static enum err write_defaults(struct record *r)
 {
     size_t count = 0;

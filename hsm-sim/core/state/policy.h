@@ -40,6 +40,11 @@ enum err keymgr_changes_write(const struct keymgr_changes *c, struct record *r) 
 enum err keymgr_changes_initial(const struct keymgr *k,
                                 struct bytes changes,
                                 struct policy_set *out) MUST_USE;
+/* Computes the HSM policies for a core that restores a backup with these changes. What its own HSM
+ * SO has changed from the default stays. ERR_MALFORMED, ERR_POLICY. */
+enum err keymgr_changes_restored(const struct keymgr *k,
+                                 struct bytes changes,
+                                 struct policy_set *out) MUST_USE;
 /* Writes the default policies and the changes into a new record. ERR_MALFORMED, ERR_POLICY. */
 enum err keymgr_changes_record(const struct keymgr *k,
                                struct bytes changes,

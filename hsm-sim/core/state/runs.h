@@ -41,6 +41,7 @@ struct keymgr_restore {
     uint64_t until_ms;
     uint8_t cluster_id[ID_SIZE];
     struct recovery_box box;
+    bool from_backup;   /* false for an SMK backup */
     struct smk_set set; /* the backup's SMK, with new ticket and login keys */
     size_t membership_size;
     uint8_t membership[LIMIT_MEMBERSHIP];

@@ -8,6 +8,7 @@
 #include "hsm-sim/limits.h"
 #include "proto/audit/classes.h"
 #include "tests/lib/fixture/keymgr.h"
+#include "tests/lib/keymgr_hooks.h"
 
 TestSuite(keymgr_audit_commands, .timeout = 120);
 
@@ -282,6 +283,120 @@ Test(keymgr_audit_commands, neither_a_late_auditor_nor_a_new_log_file_ends_encry
     cr_assert_eq(fixture_login_core(&b, ROLE_HSM_SO, FIXTURE_SO, &so), ERR_OK);
     cr_expect_gt(count_in_log(&b, "\"encrypted\""), 0);
     cr_expect_eq(count_in_log(&b, "\"what\""), 0);
+    fixture_drop(&a);
+    fixture_drop(&b);
+}
+
+/* -- the cluster's Auditor -- */
+
+static struct fixture_reply shared;
+
+static void show_record(struct fixture *c, struct bytes record)
+{
+    fixture_ask(c, CORE_CLUSTER_RECORD_SEEN, 0, 0, &record, 1, &reply);
+    cr_assert_eq(reply.error, ERR_OK);
+}
+
+static enum err share(struct fixture *c, const char *password)
+{
+    uint64_t auditor = 0;
+    cr_assert_eq(fixture_login_core(c, ROLE_AUDITOR, password, &auditor), ERR_OK);
+    fixture_ask(c, CORE_AUDITOR_SHARE, auditor, 0, NULL, 0, &shared);
+    TRY(shared.error);
+    show_record(c, shared.section[0]);
+    return ERR_OK;
+}
+
+static void issue_password(struct fixture *c, const char *from, const char *to)
+{
+    struct fixture_envelope e;
+    const struct fixture_pin p = {
+        .command = 2, .role = ROLE_AUDITOR, .kr_id = c->status.core_id, .pin = from, .new_pin = to
+    };
+    fixture_seal(c, &p, &e);
+    const struct bytes in[] = { bytes_of(e.challenge, 16), bytes_of(e.envelope, 593) };
+    fixture_ask(c, CORE_ROLE_PASSWORD, 0, ROLE_AUDITOR | KEYMGR_ALL_MEMBERS, in, 2, &shared);
+    cr_assert_eq(shared.error, ERR_OK);
+}
+
+static bool accepts(struct fixture *c, const char *password)
+{
+    uint64_t auditor = 0;
+    return fixture_login_core(c, ROLE_AUDITOR, password, &auditor) == ERR_OK;
+}
+
+Test(keymgr_audit_commands, a_core_follows_password_changes_that_it_missed)
+{
+    struct fixture a, b;
+    make_pair(&a, &b);
+    make_auditor(&b, AUDITOR);
+    cr_assert_eq(share(&a, AUDITOR), ERR_OK);
+    show_record(&b, shared.section[0]);
+    cr_expect_eq(fixture_own_password(&b, ROLE_AUDITOR, AUDITOR, "only-here", 0), ERR_LAGGING);
+    issue_password(&a, AUDITOR, "second-password");
+    cr_expect(accepts(&a, AUDITOR), "the change is not committed yet");
+    show_record(&a, shared.section[0]);
+    issue_password(&a, "second-password", "third-password");
+    show_record(&b, shared.section[0]);
+    cr_assert_eq(fixture_restart(&b), ERR_OK);
+    cr_expect(accepts(&b, "third-password") && !accepts(&b, AUDITOR));
+    fixture_drop(&a);
+    fixture_drop(&b);
+}
+
+Test(keymgr_audit_commands, only_an_older_auditor_displaces_the_clusters_and_no_core_loses_its_own)
+{
+    struct fixture a, b;
+    make_pair(&a, &b);
+    b.wall_s += 10;
+    b.boot_ms += 10000;
+    make_auditor(&b, "another-password");
+    cr_assert_eq(share(&b, "another-password"), ERR_OK);
+    show_record(&a, shared.section[0]);
+    cr_expect_not(accepts(&a, "another-password"));
+    cr_assert_eq(share(&a, AUDITOR), ERR_OK);
+    show_record(&b, shared.section[0]);
+    cr_expect_not(accepts(&b, AUDITOR));
+    cr_expect_eq(share(&b, "another-password"), ERR_IDENTITY);
+    fixture_drop(&a);
+    fixture_drop(&b);
+}
+
+static void open_shared(struct fixture *c, struct smk_opener *opener, struct record *out)
+{
+    keymgr_test_opener(c->keymgr, SMK_CLUSTER_RECORD, opener);
+    cr_assert_eq(
+        record_open(shared.section[0], BLOB_CLUSTER_RECORD, c->status.cluster_id, opener, out),
+        ERR_OK);
+}
+
+static void show_resealed(struct fixture *c, const struct smk_opener *opener, struct record *r)
+{
+    static uint8_t sealed[LIMIT_RECORD];
+    size_t size = 0;
+    cr_assert_eq(record_seal(r, opener, sealed, &size), ERR_OK);
+    show_record(c, bytes_of(sealed, size));
+}
+
+Test(keymgr_audit_commands, the_smk_does_not_bring_back_an_old_auditor_password)
+{
+    static struct record old;
+    struct smk_opener opener;
+    struct fixture a, b;
+    make_pair(&a, &b);
+    cr_assert_eq(share(&a, AUDITOR), ERR_OK);
+    open_shared(&a, &opener, &old);
+    issue_password(&a, AUDITOR, "second-password");
+    show_record(&a, shared.section[0]);
+    show_record(&b, shared.section[0]);
+    old.version += 2;
+    show_resealed(&a, &opener, &old);
+    cr_expect(accepts(&a, "second-password"));
+    old.annex.data[annex_get(&old.annex, ANNEX_AUDITOR).data - old.annex.data + 32] =
+        9; /* serial */
+    show_resealed(&b, &opener, &old);
+    cr_expect(accepts(&b, "second-password"));
+    cr_expect_eq(count_in_log(&b, "password applied\",\"result\":\"REFUSED"), 1);
     fixture_drop(&a);
     fixture_drop(&b);
 }

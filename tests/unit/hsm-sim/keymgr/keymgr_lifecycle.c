@@ -36,6 +36,7 @@ static const char *const samples[ANNEX_TYPES] = {
     [ANNEX_CA] = "ca",
     [ANNEX_PARTITION] = "reserved 11",
     [ANNEX_AUDIT_ENCRYPTION] = "audit encryption",
+    [ANNEX_AUDITOR] = "auditor",
     [ANNEX_ROTATIONS] = "rotations",
     [ANNEX_TRUST] = "trust",
     [ANNEX_PO_RESET] = "po reset",
