@@ -25,6 +25,7 @@
 #define END_MS 20000u
 #define WATCH_MS 200
 #define POLL_MS 20
+#define PAIR_ATTEMPTS 256u
 
 static int remove_one(const char *path, const struct stat *st, int kind, struct FTW *where)
 {
@@ -166,6 +167,11 @@ bool scratch_await_socket(const struct scratch *x, const char *path)
     return false;
 }
 
+static enum err report_no_port(struct cli *s, int why)
+{
+    return cli_error(s, ERR_IO, "cannot get a port on 127.0.0.1: %s", strerror(why));
+}
+
 /* The socket is bound but never listens. The kernel then assigns its port to nobody else, while a
  * server that names it and sets SO_REUSEADDR can still use it. */
 enum err scratch_port(struct cli *s, struct scratch *x, uint16_t *port)
@@ -182,20 +188,38 @@ enum err scratch_port(struct cli *s, struct scratch *x, uint16_t *port)
          bind(fd, (const struct sockaddr *)&any, size) != 0) ||
         getsockname(fd, (struct sockaddr *)&at, &size) != 0) {
         file_close(&fd);
-        return cli_error(s, ERR_IO, "cannot get a port on 127.0.0.1: %s", strerror(errno));
+        return report_no_port(s, errno);
     }
     x->port_fd[x->port_count++] = fd;
     *port = ntohs(at.sin_port);
     return ERR_OK;
 }
 
+/* A member also listens one above its peer port, for state transfers. Linux prefers just such ports
+ * for outgoing connections, so that one is often taken. */
+static enum err reserve_pair(struct cli *s, struct scratch *x, uint16_t *port)
+{
+    for (unsigned i = 0; i < PAIR_ATTEMPTS; i++) {
+        TRY(scratch_port(s, x, port));
+        uint16_t next = (uint16_t)(*port + 1);
+        TRY(scratch_port(s, x, &next));
+        if (next == *port + 1) {
+            return ERR_OK;
+        }
+        (void)close(x->port_fd[--x->port_count]);
+        (void)close(x->port_fd[--x->port_count]);
+        *port = 0;
+    }
+    return report_no_port(s, EADDRINUSE);
+}
+
 enum err scratch_member(
     struct cli *s, struct scratch *x, const char *path, const char *name, uint16_t port[3])
 {
     char text[512];
-    for (unsigned i = 0; i < 3; i++) {
-        TRY(scratch_port(s, x, &port[i]));
-    }
+    TRY(reserve_pair(s, x, &port[1]));
+    TRY(scratch_port(s, x, &port[0]));
+    TRY(scratch_port(s, x, &port[2]));
     (void)snprintf(text, sizeof text,
                    "[member]\nname = %s\nclient = 127.0.0.1:%u\npeer = 127.0.0.1:%u\n"
                    "admin = 127.0.0.1:%u\n[paths]\nsocket = ctl/admin.sock\n",

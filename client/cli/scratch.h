@@ -7,7 +7,7 @@
 #include "client/cli/internal.h"
 
 #define SCRATCH_PROGRAMS 2u
-#define SCRATCH_PORTS 5u
+#define SCRATCH_PORTS 6u
 
 struct scratch_program {
     const char *const *argv;
