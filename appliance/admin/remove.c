@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "appliance/admin/audit_read.h"
+#include "appliance/backup/overview.h"
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "appliance/command/preview.h"
@@ -34,6 +35,7 @@ struct removal {
     unsigned waited_ms;
     uint64_t version;
     struct buf membership;
+    char loss[BACKUPS_LOSS]; /* what ends with the member */
 };
 
 static void drop_removal(void *state)
@@ -100,6 +102,7 @@ static void reply_removed(struct admin_request *r)
     admin_text(r, "removed", m->member.name);
     admin_number(r, "roster_version", m->version);
     admin_text(r, "core", m->orderly ? "it erased its keys" : "it may hold the SMK still");
+    admin_text(r, "ends_with_it", m->loss);
     admin_text(r, "next", next_text(m));
     admin_done(r);
 }
@@ -283,6 +286,7 @@ static void find_leaving(struct admin_request *r)
         admin_fail(r, e, why);
         return;
     }
+    backups_loss(r->a, m->member.member_id, m->loss);
     m->next(r);
 }
 
@@ -311,7 +315,8 @@ static void preview(struct admin_request *r)
     } else if (m->for_cause) {
         effect = "its core would keep the SMK, and every login and activation would end";
     }
-    admin_preview(r, "remove member %s from the cluster; %s", m->member.name, effect);
+    admin_preview(r, "remove member %s from the cluster; %s. The cluster would lose %s",
+                  m->member.name, effect, m->loss);
 }
 
 void admin_member_remove(struct admin_request *r)

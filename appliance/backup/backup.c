@@ -80,6 +80,9 @@ void backup_job_end(struct backups *b, enum err e, const char *text)
     b->busy = false;
     b->error = e;
     (void)snprintf(b->text, sizeof b->text, "%s", text != NULL ? text : err_text(e));
+    if (backup_is_name(b->name)) {
+        b->made_s = b->known.last_s;
+    }
     copy_job(b, &b->ended[b->ended_count++ % LIMIT_BACKUP_JOBS]);
     log_security("backup", "local", b->what, err_name(e));
     command_record_end_job(b->record, e);
@@ -136,7 +139,11 @@ static void on_scanned(void *arg)
     }
     b->known = b->seen;
     b->scanned_ms = clock_mono_ms(b->a->clock);
-    if (backup_job_stopped(b) == ERR_OK && backup_schedule_is_due(b)) {
+    if (backup_job_stopped(b) != ERR_OK) {
+        return;
+    }
+    backup_announce_now(b);
+    if (backup_schedule_is_due(b)) {
         backup_schedule_run(b);
     }
 }
@@ -159,6 +166,7 @@ static void on_timer(uv_timer_t *timer)
 {
     struct backups *b = timer->data;
     partial_restore_check(b);
+    backup_announce(b);
     backup_schedule_tick(b);
     const bool old = clock_mono_ms(b->a->clock) >= b->scanned_ms + RESCAN_S * UINT64_C(1000);
     if (!b->scanning && (old || backup_schedule_is_due(b))) {

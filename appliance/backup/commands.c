@@ -14,16 +14,20 @@
 #include "appliance/command/preview.h"
 #include "appliance/command/request.h"
 #include "appliance/backup/internal.h"
+#include "appliance/listener/server.h"
 #include "appliance/task/membership.h"
 #include "base/file.h"
 #include "base/parse.h"
 #include "base/syserr.h"
+#include "keyring/store/backups.h"
 #include "keyring/store/rows.h"
 
 #include <command.pb-c.h>
 
 #include "proto/state.h"
 #include "proto/wire.h"
+
+#define SCHEDULED_POLL_MS 100u
 
 static bool require_backups(struct admin_request *r)
 {
@@ -187,6 +191,10 @@ void admin_backup_create(struct admin_request *r)
         return;
     }
     struct backups *b = r->a->backups;
+    if (b->schedule.running && task_remaining_ms(&r->task) > LIMIT_ADMIN_MS / 2) {
+        admin_later(r, SCHEDULED_POLL_MS, admin_backup_create);
+        return;
+    }
     const bool busy = b->busy;
     const enum err e = backup_make(b, on_begun, r);
     if (e != ERR_OK) {
@@ -283,6 +291,7 @@ static void end_change(struct job *x, const char *text)
     }
     if (b != NULL) {
         b->known = x->known;
+        backup_announce_now(b);
     }
     admin_done(x->r);
 }
@@ -572,6 +581,19 @@ static const char *drill_refusal(const struct admin_request *r)
     return NULL;
 }
 
+/* Commits the result, so that it outlives this member. */
+static void commit_drill(struct admin_request *r, const struct backups_known *result)
+{
+    Ringkeep__BackupNote note = RINGKEEP__BACKUP_NOTE__INIT;
+    Ringkeep__BackupDrill drill = backup_drill_note(result);
+    const uint64_t version = number_of(r, "secrets_version");
+    drill.secrets_version = version == UINT64_MAX ? 0 : version;
+    drill.kit = admin_argument(r, "kit") != NULL;
+    note.drill = &drill;
+    admin_propose(r, RINGKEEP__COMMAND__OP_BACKUP_NOTE, &note, "saving the drill's result",
+                  admin_done_when_visible);
+}
+
 void admin_backup_drilled(struct admin_request *r)
 {
     const char *refusal = drill_refusal(r);
@@ -591,5 +613,10 @@ void admin_backup_drilled(struct admin_request *r)
         .drill_opened = opened == UINT64_MAX ? 0 : opened,
         .drill_objects = objects == UINT64_MAX ? 0 : objects,
     };
-    run_job(x, run_drilled, on_drilled);
+    if (cluster_is_member(r->a->cluster) &&
+        cluster_version(r->a->cluster) >= COMMAND_WITH_BACKUP_NOTES) {
+        commit_drill(r, &x->known);
+    } else {
+        run_job(x, run_drilled, on_drilled);
+    }
 }

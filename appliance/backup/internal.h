@@ -39,9 +39,11 @@ struct backup_job {
 /* The state of schedule.c. Millisecond times use the boot clock. */
 struct backup_schedule {
     _Atomic uint64_t every_h, keep; /* from `backup schedule`, or 0; monitoring reads them */
+    _Atomic uint64_t cluster_every_h, cluster_keep; /* the cluster's schedule, or 0 */
     uint64_t retry_at_ms, announce_at_ms;
     uint64_t membership_version; /* at the last attempt */
     bool overdue;
+    bool running; /* the current job is a scheduled backup */
     uint64_t overdue_since_ms;
     char failure[256];     /* why the last attempt failed, or empty */
     int64_t boot_s;        /* wall time of the boot, as last computed */
@@ -60,7 +62,8 @@ struct backups {
     atomic_bool stop;
     char upload[BACKUP_NAME]; /* set once, by backup_upload_path */
     struct backup_schedule schedule;
-    bool made;                                  /* this process has completed a backup */
+    bool made;       /* this process has completed a backup */
+    uint64_t made_s; /* the time of the last one, which may be gone from the directory */
     struct backup_job ended[LIMIT_BACKUP_JOBS]; /* a ring of the last results */
     uint64_t ended_count;
 
@@ -126,6 +129,12 @@ void backup_schedule_run(struct backups *b);
 void backup_schedule_ended(struct backups *b, enum err e, const char *text);
 /* False for an hour after the wall clock was set. */
 bool backup_clock_is_steady(struct backups *b);
+
+/* -- notes for the cluster: announce.c ------------------------------------------------------- */
+
+void backup_announce(struct backups *b);     /* every second */
+void backup_announce_now(struct backups *b); /* after a change */
+struct Ringkeep__BackupDrill backup_drill_note(const struct backups_known *known);
 
 /* -- the backup directory: directory.c ---------------------------------------------------- */
 
@@ -222,6 +231,11 @@ void backup_row_head(unsigned table,
                      struct bytes key,
                      struct bytes value,
                      uint8_t out[BACKUP_ROW_HEAD]);
+
+/* -- a drill's secrets: drill_secret.c ---------------------------------------------------- */
+
+/* Ends the request with the result of trying a role's password or, for "domain", that secret. */
+void backup_try_secret(struct admin_request *r, const char *name);
 
 /* -- cleanup after a failed cluster restore: partial_restore.c ---------------------------- */
 

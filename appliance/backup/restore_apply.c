@@ -458,6 +458,13 @@ void restore_cluster_begin(struct restore *x)
     from.ca = old->ca;
     from.has_history = old->has_history;
     from.history = old->history;
+    Ringkeep__BackupsRow backups;
+    if (old->backups != NULL) {
+        backups = *old->backups;
+        backups.newest_s = x->head.time;
+        backups.since_s = clock_wall_s(a->clock);
+        from.backups = &backups;
+    }
     from.successors = wire_data(buf_bytes(&x->part[RESTORE_SUCCESSORS]));
     m.cluster_id = wire_array(x->head.cluster_id, ID_SIZE);
     m.recovery_epoch = wire_array(x->recovery_epoch, ID_SIZE);

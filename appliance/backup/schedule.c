@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Scheduled backups: when one is due, whether the schedule works, and whether the wall clock can be
- * trusted to expire files. Also tells the cluster that it has a backup. Loop thread. */
+ * trusted to expire files. Loop thread. */
 #include "appliance/backup/internal.h"
 
 #include <stdio.h>
@@ -8,12 +8,8 @@
 
 #include "appliance/limits.h"
 #include "appliance/task/core_port.h"
-#include "keyring/store/query.h"
-
-#include <command.pb-c.h>
 
 #define HOUR_S 3600u
-#define BACKUP_MADE_VERSION 5u /* the command version of BackupMade */
 
 /* -- the wall clock -------------------------------------------------------------------------- */
 
@@ -76,6 +72,7 @@ void backup_schedule_run(struct backups *b)
     watch_clock(b);
     p->retry_at_ms = clock_boot_ms(b->a->clock) + LIMIT_BACKUP_RETRY_S * UINT64_C(1000);
     p->membership_version = core_port_status(b->a->port)->membership_version;
+    p->running = true;
     const enum err e = backup_make_scheduled(b, !p->jumped);
     if (e != ERR_OK) {
         backup_schedule_ended(b, e, NULL);
@@ -85,6 +82,7 @@ void backup_schedule_run(struct backups *b)
 void backup_schedule_ended(struct backups *b, enum err e, const char *text)
 {
     struct backup_schedule *p = &b->schedule;
+    p->running = false;
     if (e == ERR_OK) {
         p->failure[0] = '\0';
         p->jumped = false;
@@ -113,43 +111,6 @@ const char *backups_schedule_failure(const struct backups *b)
     return "a backup is overdue: another job is running, or the backup directory hangs";
 }
 
-/* -- whether the cluster has a backup -------------------------------------------------------- */
-
-static bool seen_here(const struct backups *b)
-{
-    return b != NULL && (b->made || b->known.last_s != 0 || b->known.future_dated);
-}
-
-bool backups_exist(const struct backups *b, const struct Ringkeep__ClusterRow *cluster)
-{
-    return cluster->backed_up || cluster->has_successors ||
-           seen_here(b); /* has_successors: it came from a restore */
-}
-
-static void on_announced(void *arg, enum err e, const struct outcome *outcome)
-{
-    (void)arg, (void)e, (void)outcome; /* the next round reads the result from the store */
-}
-
-/* Records in the log that a backup exists, since other members cannot see this member's files. */
-static void announce(struct backups *b)
-{
-    STORE_VIEW_SCOPED *view = NULL;
-    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
-    const Ringkeep__BackupMade m = RINGKEEP__BACKUP_MADE__INIT;
-    const uint64_t now_ms = clock_boot_ms(b->a->clock);
-    if (!seen_here(b) || now_ms < b->schedule.announce_at_ms || b->busy || b->a->restoring ||
-        !cluster_is_member(b->a->cluster) || cluster_version(b->a->cluster) < BACKUP_MADE_VERSION) {
-        return;
-    }
-    b->schedule.announce_at_ms = now_ms + LIMIT_BACKUP_ANNOUNCE_MS;
-    if (store_view_open(b->a->store, &view) == ERR_OK && query_cluster(view, &row) == ERR_OK &&
-        !row->backed_up) {
-        task_extend(&b->task, LIMIT_REQUEST_MS);
-        (void)!task_send(&b->task, NULL, RINGKEEP__COMMAND__OP_BACKUP_MADE, &m, on_announced, NULL);
-    }
-}
-
 void backup_schedule_tick(struct backups *b)
 {
     struct backup_schedule *p = &b->schedule;
@@ -161,5 +122,4 @@ void backup_schedule_tick(struct backups *b)
         p->failure[0] = '\0';
     }
     p->overdue = overdue;
-    announce(b);
 }

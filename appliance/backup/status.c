@@ -5,7 +5,7 @@
 #include <time.h>
 
 #include "appliance/command/request.h"
-#include "appliance/backup/backup.h"
+#include "appliance/backup/overview.h"
 #include "base/utc.h"
 #include "keyring/store/query.h"
 #include "proto/state.h"
@@ -77,11 +77,38 @@ static void put_next_dates(struct admin_request *r)
     }
 }
 
+static const char *drill_due(const struct backups_overview *o)
+{
+    if (o->drill == DRILL_FAILED) {
+        return "the last restore drill failed; correct the cause, and repeat: ringkeep backup "
+               "drill FILE";
+    }
+    if (o->drill == DRILL_OUTDATED) {
+        return "a password or the recovery key has changed since the backup of the last drill; "
+               "update the recovery kit, take a backup, and run: ringkeep backup drill FILE "
+               "--secrets FILE";
+    }
+    return NULL;
+}
+
+static void put_next_lapses(struct admin_request *r)
+{
+    struct backups_overview o;
+    backups_overview(r->a, &o);
+    if (o.stopped != NULL) {
+        admin_text(r, "next", o.stopped);
+    }
+    if (drill_due(&o) != NULL) {
+        admin_text(r, "next", drill_due(&o));
+    }
+}
+
 void backups_put_next(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     put_next_dates(r);
+    put_next_lapses(r);
     if (store_view_open(r->a->store, &view) != ERR_OK || query_cluster(view, &row) != ERR_OK ||
         backups_exist(r->a->backups, row)) {
         return;
@@ -187,6 +214,32 @@ static void put_schedule(struct admin_request *r)
                    failure != NULL ? text : state_schedule_text(STATE_SCHEDULE_ON));
         admin_number(r, "backup_every_hours", every_h);
         admin_number(r, "backup_keep", backups_kept(r->a, r->a->backups));
+        admin_text(r, "backup_schedule_of",
+                   backups_own_every_h(r->a, r->a->backups) != 0 ? "member" : "cluster");
+    }
+}
+
+static void put_overview(struct admin_request *r, const struct backups_overview *o, uint64_t own_s)
+{
+    char date[DATE_TEXT], text[DATE_TEXT + BACKUPS_NAMES + 32];
+    const bool unannounced = own_s > o->newest_s;
+    const char *holders = unannounced ? r->a->settings->name : o->holders;
+    (void)snprintf(text, sizeof text, "%s%s%s",
+                   date_of(unannounced ? own_s : o->newest_s, "", date),
+                   holders[0] != '\0' ? " on " : ", not kept on a member", holders);
+    admin_text(r, "cluster_last_backup", own_s == 0 && o->newest_s == 0 ? "none" : text);
+    if (o->every_h != 0) {
+        admin_number(r, "cluster_backup_every_hours", o->every_h);
+        admin_number(r, "cluster_backup_keep", o->keep);
+    }
+    if (o->scheduled > 0) {
+        admin_text(r, "cluster_backup_members", o->takers);
+    }
+    if (o->stopped != NULL) {
+        admin_text(r, "cluster_backup_stopped", o->stopped);
+    }
+    if (drill_due(o) != NULL) {
+        admin_text(r, "drill_due", drill_due(o));
     }
 }
 
@@ -194,9 +247,15 @@ void backups_put_status(struct admin_request *r)
 {
     struct backups_known known;
     char text[DATE_TEXT], drill[DRILL_TEXT];
+    struct backups_overview o;
     backups_known(r->a->backups, &known);
+    backups_overview(r->a, &o);
+    backups_merge_drill(&o, &known);
     put_cluster(r);
     admin_text(r, "last_backup", date_of(known.last_s, " (in this member's directory)", text));
     put_schedule(r);
     admin_text(r, "last_drill", date_of(known.drill_s, drill_text(&known, drill), text));
+    if (o.known) {
+        put_overview(r, &o, known.last_s);
+    }
 }

@@ -9,7 +9,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "appliance/backup/backup.h"
+#include "appliance/backup/overview.h"
 #include "appliance/state/attempts.h"
 #include "appliance/monitoring/internal.h"
 #include "base/crypt/x509.h"
@@ -205,7 +205,10 @@ static void collect_backups(const struct monitoring *w, struct monitoring_seen *
 {
     const double now_s = (double)clock_wall_s(w->a->clock);
     struct backups_known known;
+    struct backups_overview overview;
     backups_scan(w->a, &known);
+    backups_overview(w->a, &overview);
+    backups_merge_drill(&overview, &known);
     const bool expected = backups_every_h(w->a, w->a->backups) != 0 || known.future_dated;
     const double none = expected ? (double)INFINITY : (double)NAN;
     out->backup_s = known.last_s == 0 ? none : now_s - (double)known.last_s;

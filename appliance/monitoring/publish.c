@@ -4,7 +4,7 @@
 #include <math.h>
 #include <stdio.h>
 
-#include "appliance/backup/backup.h"
+#include "appliance/backup/overview.h"
 #include "appliance/limits.h"
 #include "appliance/periodic/export.h"
 #include "appliance/periodic/stored_certs.h"
@@ -135,6 +135,9 @@ static void report_backups(const struct appliance *a, struct monitoring_reported
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    struct backups_overview overview;
+    backups_overview(a, &overview);
+    out->backup_stopped = overview.stopped != NULL ? 1 : 0;
     out->backup_missing = out->backup_failing = (double)NAN;
     if (backups_every_h(a, a->backups) != 0) {
         out->backup_failing = backups_schedule_failure(a->backups) != NULL ? 1 : 0;

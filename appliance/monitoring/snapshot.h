@@ -30,7 +30,8 @@ struct monitoring_reported {
     uint64_t audit_records;
     double smk_age_s, smk_phase, smk_keyrings, smk_objects;
     double backup_missing, backup_failing; /* NAN without a recovery key / a schedule */
-    size_t stored_ending;                  /* see stored_certs_ending */
+    double backup_stopped;
+    size_t stored_ending; /* see stored_certs_ending */
 };
 
 /* Collected by the scraping thread: collect.c. */

@@ -2,6 +2,7 @@
 /* Copies a keyring record from the core's reply into a Raft log command. Loop thread. */
 #include "appliance/state/new_record.h"
 
+#include "keyring/store/backups.h"
 #include "keyring/store/command.h"
 
 #include <command.pb-c.h>
@@ -43,6 +44,11 @@ void new_record_put(const struct new_record *n, struct Ringkeep__KeyringPut *out
 void new_record_reset(const struct new_record *n, struct Ringkeep__KeyringReset *out)
 {
     FILL(n, out);
+}
+
+void new_record_put_password(uint32_t version, struct Ringkeep__KeyringPut *out)
+{
+    out->has_new_password = out->new_password = version >= COMMAND_WITH_BACKUP_NOTES;
 }
 
 /* Non-default values are always sent, so that an old cluster refuses instead of ignoring them. */

@@ -291,6 +291,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: Scheduled backups are failing"
           runbook: troubleshooting.md#ringkeepbackupschedulefailing
+      - alert: RingkeepBackupsStopped
+        expr: ringkeep_backup_stopped > 0
+        for: 900s
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: The cluster's backups have stopped"
+          runbook: troubleshooting.md#ringkeepbackupsstopped
       - alert: RingkeepGatewayCertificateExpires
         expr: ringkeep_gateway_certificate_seconds < 1209600
         for: 600s

@@ -488,6 +488,18 @@ tests:
             exp_annotations: { summary: "m1:9410: Scheduled backups are failing", runbook: "troubleshooting.md#ringkeepbackupschedulefailing" }
   - interval: 1m
     input_series:
+      - series: 'ringkeep_backup_stopped{job="ringkeep",instance="m1:9410"}'
+        values: 0x20 1x215
+    alert_rule_test:
+      - { eval_time: 20m, alertname: RingkeepBackupsStopped, exp_alerts: [] }
+      - { eval_time: 35m, alertname: RingkeepBackupsStopped, exp_alerts: [] }
+      - eval_time: 37m
+        alertname: RingkeepBackupsStopped
+        exp_alerts:
+          - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
+            exp_annotations: { summary: "m1:9410: The cluster's backups have stopped", runbook: "troubleshooting.md#ringkeepbackupsstopped" }
+  - interval: 1m
+    input_series:
       - series: 'ringkeep_gateway_certificate_seconds{job="ringkeep-gateway",instance="m1:9410"}'
         values: 1209600x20 1209599x210
     alert_rule_test:

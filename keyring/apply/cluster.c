@@ -97,6 +97,7 @@ enum err apply_cluster_init(struct apply *a, const struct Ringkeep__Command *c)
         row.ca = from->ca;
         row.has_history = from->has_history;
         row.history = from->history;
+        row.backups = from->backups;
         row.successors = from->successors;
     }
     TRY(rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row));
@@ -131,6 +132,10 @@ enum err apply_cluster_record_put(struct apply *a, const struct Ringkeep__Comman
     }
     if (put->ca != NULL) {
         TRY(apply_ca_change(a, put->ca, &row));
+    }
+    Ringkeep__BackupsRow backups;
+    if (put->new_password) {
+        apply_secrets_count(&row, &backups);
     }
     row.cluster_record = put->record;
     row.cluster_record_version = fresh.version;

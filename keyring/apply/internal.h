@@ -87,6 +87,11 @@ enum err apply_uses_restored(struct apply *a, struct bytes keyring_id) MUST_USE;
 enum err apply_old_logins_forget(struct apply *a, struct bytes member_id) MUST_USE;
 /* ERR_MALFORMED, as on older members, if the record has rotations before they can all read them. */
 enum err apply_rotations_readable(const struct apply *a, struct bytes record) MUST_USE;
+/* Counts a change of a password or the recovery key in `row`, which then points to *backups. */
+struct Ringkeep__BackupsRow;
+void apply_secrets_count(struct Ringkeep__ClusterRow *row, struct Ringkeep__BackupsRow *backups);
+/* The same for a command that does not write the cluster's row itself. */
+enum err apply_secrets_changed(struct apply *a) MUST_USE;
 /* Resets the failed login counts of all of a keyring's roles. */
 enum err apply_keyrings_clear_logins(struct apply *a, struct bytes keyring_id) MUST_USE;
 /* Tombstones; `object` is keyring id || object id. If backups may exist, apply_tombstone_add writes

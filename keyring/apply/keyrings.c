@@ -234,6 +234,9 @@ static enum err change(struct apply *a,
         row.has_kk_id = 1;
         row.kk_id = put->kk_id;
     }
+    if (put->new_password && old->active) {
+        TRY(apply_secrets_changed(a));
+    }
     a->out->number = put->version;
     for (size_t i = 0; i < put->n_clear_roles; i++) {
         TRY(clear_counter(a, wire_bytes(put->keyring_id), put->clear_roles[i]));

@@ -119,6 +119,7 @@ static void keep_optional(Ringkeep__MemberRow *row, const Ringkeep__MemberRow *o
     }
     row->has_tamper_s = old->has_tamper_s;
     row->tamper_s = old->tamper_s;
+    row->backups = old->backups;
     if (!row->has_audit_seal) {
         row->has_audit_seal = old->has_audit_seal;
         row->audit_seal = old->audit_seal;
@@ -215,6 +216,10 @@ enum err apply_membership_put(struct apply *a, const struct Ringkeep__Command *c
     row.membership = put->membership;
     row.membership_version = put->version;
     Ringkeep__RolloverRow rollover = *rollover_of(a->cluster);
+    Ringkeep__BackupsRow backups;
+    if (put->has_recovery && row.backups != NULL) {
+        apply_secrets_count(&row, &backups);
+    }
     if (put->has_recovery) {
         rollover.recovery_smk_id.len = 0;
         row.rollover = row.rollover != NULL ? &rollover : NULL;

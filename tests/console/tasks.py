@@ -251,7 +251,8 @@ def backups(page):
     page.go("backups")
     status = cli("status")
     same("the form sets the schedule", (status["backup_every_hours"], status["backup_keep"]), (12, 5))
-    same("the page shows the schedule", page.texts("dd")[3:], ["on", "12 hours", "5 scheduled backups"])
+    same("the page shows the schedule", page.texts("dd")[3:6], ["on", "12 hours", "5 scheduled backups"])
+    same("the schedule is the cluster's", (status["backup_schedule_of"], page.texts("dd")[7:]), ("cluster", [status["cluster_backup_members"]]))
     same("the page shows the last drill", page.texts("dd")[:2], ["succeeded", status["last_drill"][:20]])
     page.inspect("full-schedule")
 

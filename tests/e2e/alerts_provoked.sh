@@ -11,6 +11,7 @@
 # - `RingkeepClockWrong` needs separate clocks (`chaos_short`).
 # - `RingkeepInDoubt` and `RingkeepStateDamaged` need a damaged store (`tampered_store`).
 # - `backup_schedule` provokes the metrics of `RingkeepBackupMissing` and `RingkeepBackupScheduleFailing`.
+# - `backup_cluster` provokes the metric of `RingkeepBackupsStopped`.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/paths.sh

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The commands `backup create`, `backup verify` and `backup restore`. */
+/* The commands `backup create`, `backup schedule`, `backup verify` and `backup restore`. */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -100,8 +100,8 @@ static enum err fetch_to_file(struct cli *s, int fd, const char *name, char path
 
 _Static_assert(BACKUP_OUT == PATH_MAX, "backup.h");
 
-/* Deletes the member's copy. ERR_ROLE only causes a notice, because an account may be allowed to
- * create backups but not to delete them. */
+/* Deletes the member's copy. ERR_ROLE only causes a notice, because an account may not be allowed
+ * to delete an exported keyring or, at an older member, the backup that it has just created. */
 static enum err delete_member_copy(struct cli *s, int fd, const char *name)
 {
     REPLY_SCOPED r = { 0 };
@@ -182,6 +182,18 @@ enum err cli_backup_create(struct cli *s)
     const enum err e = create(s, listener.fd);
     admin_relay_close(&listener);
     return e;
+}
+
+enum err cli_backup_schedule(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    const struct cli_ask ask = { .command = command_admin("backup schedule"),
+                                 .argument = s->argument,
+                                 .argument_count = s->argument_count,
+                                 .extra = { { .name = "all_members", .text = "yes" } },
+                                 .extra_count = s->options.all_members ? 1 : 0 };
+    TRY(admin_command_ask(s, &ask, &r));
+    return output_reply(s, &r);
 }
 
 /* -- verify ------------------------------------------------------------------------------- */

@@ -174,6 +174,19 @@ static void format_drill(const char *drill, char out[STATUS_LINE])
     }
 }
 
+/* Describes the backups of all members, which a cluster knows from version 9 on. */
+static void format_cluster_backups(const Ringkeep__AdminReply *reply, char out[STATUS_LINE])
+{
+    const char *schedule = schedule_text(reply), *members = "";
+    if (*status_text(reply, "cluster_backup_stopped") != '\0') {
+        schedule = "STOPPED";
+    } else if (state_schedule_of(status_text(reply, "backup_schedule")) != STATE_SCHEDULE_FAILING) {
+        members = status_text(reply, "cluster_backup_members");
+    }
+    (void)snprintf(out, STATUS_LINE, "%s; schedule %s%s", status_text(reply, "cluster_last_backup"),
+                   *members != '\0' ? "on for " : schedule, members);
+}
+
 static void show_backups(struct cli *s, const Ringkeep__AdminReply *reply)
 {
     char text[STATUS_LINE];
@@ -187,6 +200,9 @@ static void show_backups(struct cli *s, const Ringkeep__AdminReply *reply)
     (void)snprintf(text, sizeof(text), "%.*s on this member; schedule %s",
                    (int)(note == NULL ? strlen(last) : (size_t)(note - last)), last,
                    schedule_text(reply));
+    if (*status_text(reply, "cluster_last_backup") != '\0') {
+        format_cluster_backups(reply, text);
+    }
     print_wrapped(s, "Last backup:", 15, text);
     format_drill(status_text(reply, "last_drill"), text);
     print_wrapped(s, "Last drill:", 15, text);

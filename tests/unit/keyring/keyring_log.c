@@ -305,6 +305,28 @@ ENTRY(tamper_marked, member_tamper(o, s, 0, 7))
 ENTRY(tamper_not_replaced, member_tamper(o, s, 0, 8))
 ENTRY(tamper_lifted, member_tamper(o, s, 7, 0))
 
+static void backup_note(struct buf *o, struct sample *s, uint32_t keep)
+{
+    Ringkeep__BackupNote m = RINGKEEP__BACKUP_NOTE__INIT;
+    Ringkeep__BackupSchedule schedule = RINGKEEP__BACKUP_SCHEDULE__INIT;
+    Ringkeep__MemberBackups member = RINGKEEP__MEMBER_BACKUPS__INIT;
+    Ringkeep__BackupDrill drill = RINGKEEP__BACKUP_DRILL__INIT;
+    uint8_t id[ID_SIZE];
+    sample_id(id, 'M', 6);
+    schedule.every_h = member.every_h = 24;
+    schedule.keep = keep;
+    drill.at_s = member.newest_s = m.made_s = s->stamp_s;
+    drill.succeeded = drill.kit = 1;
+    m.has_member_id = m.has_made_s = m.has_new_password = m.new_password = 1;
+    m.member_id = (ProtobufCBinaryData){ sizeof id, id };
+    m.schedule = &schedule;
+    m.member = &member;
+    m.drill = &drill;
+    pack_account(o, s, RINGKEEP__COMMAND__OP_BACKUP_NOTE, &m);
+}
+ENTRY(backups_noted, backup_note(o, s, 14))
+ENTRY(backups_keep_none, backup_note(o, s, 0))
+
 static Ringkeep__ObjectCondition *condition_of(uint64_t handle)
 {
     static Ringkeep__ObjectCondition condition = RINGKEEP__OBJECT_CONDITION__INIT;
@@ -652,6 +674,8 @@ static void (*const more[])(struct buf *, struct sample *) = {
     uses_lost,
     role_recorded,
     role_inherited,
+    backups_noted,
+    backups_keep_none,
     finding_accepted,
     check_passed,
     finding_withdrawn,
