@@ -93,17 +93,22 @@ static struct bytes winner_of(const struct ha_copies *x, size_t rule, struct byt
     return best;
 }
 
+struct restriction ha_merged_restriction(const struct ha_copies *x)
+{
+    struct restriction merged = { 0 };
+    for (unsigned i = 0; i < RINGKEEP_HA_MEMBERS; i++) {
+        merged = restriction_merge(merged, restriction_of(buf_bytes(&x->of[i])));
+    }
+    return merged;
+}
+
 enum err ha_attributes_missed(const struct ha_copies *x,
                               unsigned index,
                               struct buf *changes,
                               bool *weaker)
 {
     const struct bytes own = buf_bytes(&x->of[index]);
-    const struct restriction state = restriction_of(own);
-    struct restriction merged = state;
-    for (unsigned i = 0; i < RINGKEEP_HA_MEMBERS; i++) {
-        merged = restriction_merge(merged, restriction_of(buf_bytes(&x->of[i])));
-    }
+    const struct restriction state = restriction_of(own), merged = ha_merged_restriction(x);
     if (!restriction_equal(state, merged)) {
         TRY(restriction_put(changes, merged));
     }

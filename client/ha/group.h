@@ -40,6 +40,7 @@
 #include "client/link/staging.h"
 #include "client/link/virtual.h"
 #include "client/named/record.h"
+#include "proto/key/restriction.h"
 
 struct ha_member {
     struct ha_group *group;
@@ -249,6 +250,7 @@ enum err ha_attributes_missed(const struct ha_copies *x,
                               unsigned index,
                               struct buf *changes,
                               bool *weaker) MUST_USE;
+struct restriction ha_merged_restriction(const struct ha_copies *x);
 
 /* -- verdict.c -- */
 void ha_copies_drop(struct ha_copies *x);

@@ -54,7 +54,7 @@ enum err ha_refuse_key(struct ha_sync *s, struct ha_member *m, const char *name,
         return ha_result(s->group, m, e);
     }
     if (name != NULL) {
-        stored_record_id(bytes_of_text(RECORD_SPACE_KEYS), bytes_of_text(name), id);
+        record_id_of_key(name, id);
     }
     const char *label = name != NULL ? name : stored_row(STORED_MASKING_KEY)->noun;
     TRY(template_put(&attributes, CKA_LABEL, bytes_of_text(label)));

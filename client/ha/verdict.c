@@ -248,12 +248,9 @@ static enum err judge_key_restriction(struct ha_group *g, unsigned present, stru
 {
     HA_COPIES_SCOPED x = { 0 };
     struct ha_difference as_object = *r;
-    struct restriction merged = { 0 };
     as_object.kind = STORED_DATA;
     TRY(ha_copies_read(g, present, &as_object, &x));
-    HA_EACH_OF (g, x.holders, m) {
-        merged = restriction_merge(merged, restriction_of(copy_of(&x, m->bit)));
-    }
+    const struct restriction merged = ha_merged_restriction(&x);
     HA_EACH_OF (g, x.holders, m) {
         if (restriction_is_behind(restriction_of(copy_of(&x, m->bit)), merged)) {
             r->flags |= HA_DIFFERS;

@@ -49,7 +49,7 @@ static enum err commit_new(struct named_change *x,
     uint8_t id[ID_SIZE];
     const enum err e = named_change_commit(x, k, writes);
     if (e == ERR_CONFLICT && k->shown.revision == 0) {
-        stored_record_id(bytes_of_text(RECORD_SPACE_KEYS), bytes_of_text(x->name), id);
+        record_id_of_key(x->name, id);
         (void)!record_evict(&x->store, id);
     }
     return e;

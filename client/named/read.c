@@ -28,7 +28,7 @@ enum err named_check_not_returning(const struct named_key *k)
     if (named_has(&k->shown, KEY_RETURNING) && !k->deleting) {
         uint8_t id[ID_SIZE];
         char hex[2 * ID_SIZE + 1];
-        stored_record_id(bytes_of_text(RECORD_SPACE_KEYS), bytes_of_text(k->shown.name), id);
+        record_id_of_key(k->shown.name, id);
         client_text_set("a key with this name is being undeleted, copied or restored; if that was "
                         "interrupted, repeat the command, or give it up by destroying object %s",
                         hex_from(bytes_of(id, ID_SIZE), hex));

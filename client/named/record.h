@@ -5,8 +5,14 @@
 
 #include "base/bytes.h"
 #include "client/ringkeep.h"
+#include "proto/stored/kind.h"
 
 #define RECORD_SPACE_KEYS "key"
+
+static inline void record_id_of_key(const char *name, uint8_t out[ID_SIZE])
+{
+    stored_record_id(bytes_of_text(RECORD_SPACE_KEYS), bytes_of_text(name), out);
+}
 
 /* Internal flags of a read, beside RINGKEEP_LINEARIZABLE. They set the fields of ringkeep_filter.
  */

@@ -18,11 +18,6 @@ _Static_assert(RINGKEEP_ERR_KEY_DISABLED == ERR_KEY_DISABLED &&
                    RINGKEEP_ERR_KEY_PROTECTED == ERR_KEY_PROTECTED,
                "the public numbers are those of base/err.h");
 
-static void record_id_of(const char *name, uint8_t out[ID_SIZE])
-{
-    stored_record_id(bytes_of_text(RECORD_SPACE_KEYS), bytes_of_text(name), out);
-}
-
 /* -- reading -- */
 
 enum ringkeep_key_state ringkeep_state_of(const struct ringkeep_object *o)
@@ -64,7 +59,7 @@ enum err named_restriction(const struct record_store *s,
     if (version != 0 || key->revision == 0 || (e != ERR_OK && e != ERR_NOTFOUND)) {
         return e;
     }
-    record_id_of(key->name, id);
+    record_id_of_key(key->name, id);
     TRY(read_object(s, id, &record));
     *out = restriction_of_key(record, *out);
     return ERR_OK;
@@ -169,7 +164,7 @@ static enum err change_record(const struct plan *p)
 {
     struct restriction_change change = p->request->change;
     uint8_t id[ID_SIZE];
-    record_id_of(p->request->name, id);
+    record_id_of_key(p->request->name, id);
     if (p->key->shown.revision == 0) {
         return transaction_require(p->store, id, false);
     }
@@ -210,6 +205,11 @@ enum err restrict_run(const struct record_store *s, const struct restrict_reques
 {
     struct restrict_request request = *q;
     struct named_change x = { .store = *s, .name = q->name, .arg = &request };
+    if (client_is_virtual(s->client, s->keyring_id)) {
+        const struct ringkeep_key key = { .object_id = q->object_id };
+        return (enum err)VIRTUAL_CALL(s->client, s->keyring_id, VIRTUAL_RESTRICT, .key = &key,
+                                      .token = true, .restriction = q);
+    }
     if (q->name == NULL) {
         return client_restrict(s->client, s->keyring_id, q->object_id, &q->change);
     }
@@ -254,16 +254,6 @@ static enum err prepare_change(const struct record_store *s,
     return ERR_OK;
 }
 
-static enum err run_granted(const struct record_store *s, const struct restrict_request *q)
-{
-    if (client_is_virtual(s->client, s->keyring_id)) {
-        const struct ringkeep_key key = { .object_id = q->object_id };
-        return (enum err)VIRTUAL_CALL(s->client, s->keyring_id, VIRTUAL_RESTRICT, .key = &key,
-                                      .token = true, .restriction = q);
-    }
-    return restrict_run(s, q);
-}
-
 /* The new record gets the key's present state: from change_record if one version changes, and
  * otherwise when it is saved again. */
 static enum err attempt_adopted(struct named_change *x, struct named_key *k)
@@ -274,7 +264,7 @@ static enum err attempt_adopted(struct named_change *x, struct named_key *k)
     if (q->version == 0) {
         TRY(named_change_save(x, k));
     }
-    return run_granted(&x->store, q);
+    return restrict_run(&x->store, q);
 }
 
 static enum err run_adopted(const struct record_store *s, struct restrict_request q)
@@ -300,7 +290,7 @@ static enum err run_approved(const struct record_store *s,
     if (q->adopts) {
         return run_adopted(s, *q);
     }
-    return run_granted(s, q);
+    return restrict_run(s, q);
 }
 
 int ringkeep_restrict(struct ringkeep_client *c,

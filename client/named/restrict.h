@@ -27,7 +27,7 @@ enum err named_restrict(const struct record_store *s,
                         struct restrict_request q,
                         enum ringkeep_key_state state,
                         enum ringkeep_protection protection) MUST_USE;
-/* Carries out a request in a real keyring, such as one member of an HA group. */
+/* Carries out a request in a keyring, or in each member of an HA group. */
 enum err restrict_run(const struct record_store *s, const struct restrict_request *q) MUST_USE;
 
 /* Reads the state of a version, or with version 0 of the whole key. ERR_NOTFOUND if the version was

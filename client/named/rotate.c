@@ -6,7 +6,6 @@
 #include <sys/param.h>
 
 #include "client/base/text.h"
-#include "client/link/virtual.h"
 #include "client/named/change.h"
 #include "client/named/import.h"
 #include "client/named/restrict.h"
@@ -53,7 +52,6 @@ static enum err pass_on_state(const struct record_store *s,
 {
     BUF_SCOPED attributes = { 0 };
     struct ringkeep_object o;
-    const struct ringkeep_key key = { .object_id = id };
     const struct restrict_request q = { .object_id = id, .change.state = state };
     const enum err e = record_find(s, id, 0, &attributes, &o);
     if (e == ERR_NOTFOUND) {
@@ -63,10 +61,6 @@ static enum err pass_on_state(const struct record_store *s,
     const struct restriction own = restriction_of(buf_bytes(&attributes));
     if (restriction_merge(own, state).flags == own.flags) {
         return ERR_OK;
-    }
-    if (client_is_virtual(s->client, s->keyring_id)) {
-        return (enum err)VIRTUAL_CALL(s->client, s->keyring_id, VIRTUAL_RESTRICT, .key = &key,
-                                      .token = true, .restriction = &q);
     }
     return restrict_run(s, &q);
 }

@@ -340,7 +340,7 @@ static enum err check_versions(struct undeletion *u)
     if (u->first_version < k.min_decryption) {
         u->warn(u->arg, "to use these versions, lower --min-decryption with 'ringkeep key config'");
     }
-    stored_record_id(bytes_of_text(RECORD_SPACE_KEYS), bytes_of_text(u->name), id);
+    record_id_of_key(u->name, id);
     TRY(record_find(&u->store, id, 0, &attributes, &record));
     u->restriction = restriction_of(buf_bytes(&attributes));
     return ERR_OK;

@@ -103,7 +103,7 @@ static enum err finish_marker(const struct undeletion *u)
     if (!restriction_is_set(u->head->restriction)) {
         return ERR_OK;
     }
-    stored_record_id(bytes_of_text(RECORD_SPACE_KEYS), bytes_of_text(u->name), id);
+    record_id_of_key(u->name, id);
     return adopt(u, id, u->head->restriction);
 }
 
