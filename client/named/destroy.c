@@ -69,41 +69,16 @@ static bool owns_ungrouped(const struct key_state *k, const struct inventory *v)
     return false;
 }
 
-struct owner_search {
-    const struct record_store *store;
-    const struct inventory *v;
-    enum err error;
-};
-
-static bool check_owner(void *arg, const struct ringkeep_record *listed)
-{
-    BUF_SCOPED value = { 0 };
-    struct owner_search *x = arg;
-    struct ringkeep_record record = *listed;
-    struct key_state k;
-    enum err e = (enum err)ringkeep_record_get(x->store->client, x->store->keyring_id, &record, 0,
-                                               (struct ringkeep_data *)&value);
-    if (e == ERR_OK) {
-        e = key_state_decode(buf_bytes(&value), &k);
-    }
-    if (e == ERR_OK && owns_ungrouped(&k, x->v)) {
-        e = check_allowed(bytes_of_text(record.name), buf_bytes(&value));
-    }
-    if (e == ERR_NOTFOUND || e == ERR_BAD_CONTENT) {
-        x->error = ERR_OK;
-    } else {
-        x->error = e;
-    }
-    return x->error == ERR_OK;
-}
-
 /* PKCS#11 can change any label and CKA_ID, so only the records tell which key owns an object. */
-static enum err check_owners(const struct record_store *s, const struct inventory *v)
+static enum err check_owner(const void *inventory, const char *name, struct bytes value)
 {
-    struct owner_search x = { s, v, ERR_OK };
-    TRY((enum err)ringkeep_record_list(s->client, s->keyring_id, RECORD_SPACE_KEYS, 0, check_owner,
-                                       &x));
-    return x.error;
+    struct key_state k;
+    const enum err e = key_state_decode(value, &k);
+    REQUIRE(e == ERR_OK || e == ERR_BAD_CONTENT, e);
+    if (e == ERR_OK && owns_ungrouped(&k, inventory)) {
+        return check_allowed(bytes_of_text(name), value);
+    }
+    return ERR_OK;
 }
 
 enum err named_check_deletions(const struct record_store *s, const struct inventory *v)
@@ -127,7 +102,7 @@ enum err named_check_deletions(const struct record_store *s, const struct invent
     if (!ungrouped) {
         return ERR_OK;
     }
-    return check_owners(s, v);
+    return named_each_record(s, check_owner, v);
 }
 
 enum err named_check_destroyable(struct inventory *v)

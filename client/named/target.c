@@ -96,7 +96,27 @@ static enum err search_label(const struct named_copy *x,
     return inventory_group(p->target);
 }
 
-static enum err supply(struct named_copy *x, const struct copy_plan *p, const struct copy_need *n)
+static bool take_record(void *arg, const struct ringkeep_object *o)
+{
+    struct search *s = arg;
+    if (inventory_find(s->p->target, o->object_id) == NULL) {
+        s->error = inventory_add(s->p->target, o->object_id, bytes_of(o->attributes, o->attributes_size));
+    }
+    return s->error == ERR_OK;
+}
+
+static enum err list_named_keys(const struct named_copy *x, struct copy_plan *p)
+{
+    BUF_SCOPED list = { 0 };
+    struct search s = { .p = p };
+    p->keys_are_listed = true;
+    TRY(template_put(&list, CKA_LABEL, bytes_of_text(STORED_LABEL_PREFIX RECORD_SPACE_KEYS)));
+    TRY((enum err)ringkeep_find_matching(x->to.client, x->to.keyring_id, list.data, list.size, take_record, &s));
+    TRY(s.error);
+    return inventory_group(p->target);
+}
+
+static enum err supply(struct named_copy *x, struct copy_plan *p, const struct copy_need *n)
 {
     struct inventory_item *incoming = inventory_find(p->source, n->id);
     switch (n->kind) {
@@ -105,11 +125,12 @@ static enum err supply(struct named_copy *x, const struct copy_plan *p, const st
         case COPY_NEED_VALUE: return read_value(x, incoming);
         case COPY_NEED_PROOF: return named_prove(x, incoming, inventory_find(p->target, n->other));
         case COPY_NEED_LABEL: return search_label(x, p, incoming);
+        case COPY_NEED_NAMED_KEYS: return list_named_keys(x, p);
         default: return ERR_UNSUPPORTED;
     }
 }
 
-static enum err supply_all(struct named_copy *x, const struct copy_plan *p)
+static enum err supply_all(struct named_copy *x, struct copy_plan *p)
 {
     const struct copy_need *needs = (const void *)p->needs.data;
     const size_t count = p->needs.size / sizeof *needs;

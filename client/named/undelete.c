@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #include "client/base/text.h"
+#include "client/named/gather.h"
 #include "client/search.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -269,31 +270,33 @@ static enum err check_certificate(const struct undeletion *u, const char *name)
 }
 
 /* A restore, an insertion or a clone has brought the deleted key back. */
-static enum err refuse_returned(const struct key_state *live, const struct key_state *deleted)
+static enum err refuse_returned(const char *name, const struct key_state *live, const struct key_state *deleted)
 {
     if (live->latest < deleted->latest) {
-        client_text_set("this key is already back, so nothing was undeleted; it lacks the versions "
+        client_text_set("this key is already back as '%s', so nothing was undeleted; it lacks the versions "
                         "after %u: restore them from a later backup before it rotates",
-                        live->latest);
+name, live->latest);
     } else {
         client_text_set(
-            "this key is already back, so nothing was undeleted: see 'ringkeep key show'");
+            "this key is already back as '%s', so nothing was undeleted: see 'ringkeep key show'", name);
     }
     return ERR_EXISTS;
 }
 
+struct name_search {
+    const struct undeletion *u;
+    const struct key_state *deleted;
+};
+
 /* Under a second name the key would share its versions, and destroying either would take both. */
-static enum err check_former_name(const struct undeletion *u, const struct key_state *deleted)
+static enum err check_other_name(const void *arg, const char *name, struct bytes value)
 {
-    BUF_SCOPED value = { 0 };
-    struct ringkeep_record record = { RECORD_SPACE_KEYS, u->head->name, 0 };
+    const struct name_search *x = arg;
     struct key_state live;
-    const enum err e = (enum err)ringkeep_record_get(u->store.client, u->store.keyring_id, &record,
-                                                     0, (struct ringkeep_data *)&value);
-    REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
-    if (e == ERR_OK && key_state_decode(buf_bytes(&value), &live) == ERR_OK &&
-        key_state_is_usable(&live) && id_equal(live.instance, deleted->instance)) {
-        return refuse_returned(&live, deleted);
+    uint8_t own[ID_SIZE], other[ID_SIZE];
+    if (strcmp(name, x->u->name) != 0 && key_state_decode(value, &live) == ERR_OK &&
+        key_part_id(x->deleted, 1, KEY_PART_KEY, own) && key_part_id(&live, 1, KEY_PART_KEY, other) && id_equal(own, other)) {
+        return refuse_returned(name, &live, x->deleted);
     }
     return ERR_OK;
 }
@@ -324,7 +327,7 @@ static enum err find_marker(struct undeletion *u, struct key_state deleted)
     if (is_finished || (unfinished == KEY_RETURNING && live.latest == deleted.latest)) {
         u->revision = record.revision;
     } else if (unfinished == 0) {
-        return refuse_returned(&live, &deleted);
+        return refuse_returned(u->name, &live, &deleted);
     }
     return ERR_OK;
 }
@@ -358,7 +361,8 @@ static enum err check_named(struct undeletion *u)
     (void)key_part_id(&k, 1, KEY_PART_KEY, id);
     TRY(find_marker(u, k));
     if (u->revision == 0) {
-        TRY(check_former_name(u, &k));
+        const struct name_search search = { u, &k };
+        TRY(named_each_record(&u->store, check_other_name, &search));
         TRY(check_label(u, id));
     }
     const uint32_t first = MAX(k.oldest, k.min_available);

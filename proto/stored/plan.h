@@ -28,6 +28,7 @@ struct copy_alias {
     const struct inventory_item *head;      /* the incoming key's record */
     const struct inventory_item *different; /* its first part that differs in the target, or NULL */
     uint8_t instance[ID_SIZE];              /* the incoming key's */
+    const struct inventory_item *renamed; /* the target's record of it under another name, or NULL */
     size_t objects;                         /* incoming objects that the alias covers */
     /* If set, the alias's steps are skipped. The caller sets it if a core refuses to rename. */
     enum err refusal;
@@ -54,6 +55,7 @@ enum copy_report {
     COPY_RECORD_KEPT,
     COPY_TOO_MANY_VERSIONS,
     COPY_INVALID_SETTINGS,
+    COPY_OTHER_NAME, /* the target has the key under the name of `own` */
     /* Things that arrive. */
     COPY_CONFLICT,
     COPY_EQUAL,
@@ -91,7 +93,8 @@ struct copy_need {
         COPY_NEED_OWN_VALUE, /* the value and revision of the target's record `id` */
         COPY_NEED_VALUE,     /* the value of the incoming record `id` */
         COPY_NEED_PROOF,     /* proofs for the incoming `id` and the target's `other` */
-        COPY_NEED_LABEL      /* the target's keys with the label of the incoming `id` */
+        COPY_NEED_LABEL,     /* the target's keys with the label of the incoming `id` */
+        COPY_NEED_NAMED_KEYS /* the records of the target's named keys; set keys_are_listed */
     } kind;
     uint8_t id[ID_SIZE], other[ID_SIZE];
 };
@@ -100,6 +103,7 @@ struct copy_plan {
     enum stored_operation operation;
     struct inventory *source, *target; /* both grouped */
     bool target_is_listed;             /* its inventory has all of its objects */
+    bool keys_are_listed; /* it has at least the records of all named keys */
     bool target_is_old;                /* its cluster version stores no restrictions */
     /* Optional: whether the target has destroyed this object. */
     bool (*was_destroyed)(const void *arg, const uint8_t id[ID_SIZE]);
@@ -111,7 +115,8 @@ struct copy_plan {
     size_t objects; /* incoming objects that the target ends up with, apart from the aliases' */
     bool joins;     /* an equal key is involved, which takes a copy in each direction */
     /* Internal. */
-    struct buf labels;
+    struct buf labels, named_keys;
+    bool has_named_keys;
     enum err error;
 };
 void copy_plan_drop(struct copy_plan *p); /* frees the results */

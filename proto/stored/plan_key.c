@@ -273,6 +273,7 @@ static void keep_both(const struct named *k, const struct inventory_item *differ
     struct copy_alias *a = add_alias(k, COPY_AS_CONFLICT);
     if (a != NULL) {
         a->different = different;
+        a->renamed = planner_renamed(k->p, k->head);
         key_conflict_init(k->head->name, k->restores ? &k->stored : &k->incoming,
                           different != NULL ? different->fingerprint : NULL, &a->key);
         store_as(k, a, COPY_CONFLICT);
@@ -492,17 +493,50 @@ static void leave_out(const struct named *k, enum err cause)
     }
 }
 
+/* A synchronization plans each key separately, and cannot afford to read all records each time. */
+static const struct inventory_item *find_renamed(const struct named *k)
+{
+    bool possible = k->operation != STORED_SYNCHRONIZE;
+    for (const struct inventory_item *i = k->head->next; i != NULL && !possible; i = i->next) {
+        possible = planner_own(k->p, i->id) != NULL;
+    }
+    if (k->own != NULL || !possible) {
+        return NULL;
+    }
+    return planner_renamed(k->p, k->head);
+}
+
+/* Two names must not share versions, because destroying either key would take both. */
+static void plan_renamed(const struct named *k,
+                         const struct inventory_item *record,
+                         const struct inventory_item *different)
+{
+    struct key_state own;
+    const bool is_complete = different == NULL && !adds_parts(k) &&
+                             key_state_decode(buf_bytes(&record->value), &own) == ERR_OK &&
+                             key_state_is_usable(&own);
+    planner_restrict_renamed(k->p, k->head, record);
+    if (!is_complete && k->operation != STORED_SYNCHRONIZE) {
+        keep_both(k, different);
+        return;
+    }
+    planner_add(k->p, (struct copy_step){ .action = COPY_REPORT, .report = COPY_OTHER_NAME, .item = k->head, .own = record, .problem = true });
+    planner_omit_key(k->head);
+}
+
 static void plan_versions(const struct named *k)
 {
     BUF_SCOPED value = { 0 };
     uint8_t first_id[ID_SIZE];
     const enum err e = merge_state(k->own, &k->incoming, k->operation, &value);
-    const struct inventory_item *different = first_difference(k);
+    const struct inventory_item *different = first_difference(k), *renamed = find_renamed(k);
     (void)key_part_id(&k->incoming, 1, KEY_PART_KEY, first_id);
     if (e == ERR_CONFLICT) {
         plan_other_key(k);
     } else if (e != ERR_OK && (!k->restores || e == ERR_NOMEM)) {
         leave_out(k, e); /* unlike a backup, the source can be copied into another keyring */
+    } else if (renamed != NULL) {
+        plan_renamed(k, renamed, different);
     } else if (k->own == NULL && planner_label_taken(k->p, k->head, first_id)) {
         keep_both(k, NULL);
     } else if (e != ERR_OK || different != NULL) {

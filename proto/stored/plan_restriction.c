@@ -41,18 +41,16 @@ void planner_filter_restricted(struct copy_plan *p)
 /* -- the target's named key -- */
 
 /* The target's record with the name of this incoming key, if the plan has read one; or NULL. */
-static const struct inventory_item *own_record(struct copy_plan *p,
-                                               const struct inventory_item *head,
-                                               struct key_state *state)
+static const struct inventory_item *own_record(const struct copy_plan *p, const struct inventory_item *head)
 {
     uint8_t id[ID_SIZE];
     planner_record_id(STORED_KEY_STATE, head->name, id);
-    const struct inventory_item *own = inventory_find(p->target, id);
-    if (own == NULL || own->kind != STORED_KEY_STATE ||
-        key_state_decode(buf_bytes(&own->value), state) != ERR_OK) {
-        return NULL;
-    }
-    return own;
+    return inventory_find(p->target, id);
+}
+
+static bool read_state(const struct inventory_item *record, struct key_state *out)
+{
+    return record != NULL && record->kind == STORED_KEY_STATE && key_state_decode(buf_bytes(&record->value), out) == ERR_OK;
 }
 
 static bool is_same_key(const struct inventory_item *head, const struct key_state *own)
@@ -74,8 +72,11 @@ static struct restriction within_key(struct copy_plan *p,
     const struct inventory_item *item = s->item;
     struct key_state k;
     uint8_t id[ID_SIZE];
-    const struct inventory_item *record = own_record(p, item->head, &k);
-    if (record == NULL) {
+    const struct inventory_item *record = own_record(p, item->head);
+    if (s->alias != NULL && s->alias->renamed != NULL) {
+        record = s->alias->renamed;
+    }
+    if (!read_state(record, &k)) {
         return state;
     }
     bool related =
@@ -191,12 +192,11 @@ static void plan_shared(struct copy_plan *p, struct inventory_item *item)
     }
 }
 
-static void plan_own_versions(struct copy_plan *p, struct inventory_item *head)
+static void plan_own_versions(struct copy_plan *p, struct inventory_item *head, const struct inventory_item *record)
 {
     struct key_state k;
     uint8_t id[ID_SIZE];
-    const struct inventory_item *record = own_record(p, head, &k);
-    if (record == NULL || !is_same_key(head, &k)) {
+    if (head->restriction.flags == 0 || !read_state(record, &k) || !is_same_key(head, &k)) {
         return;
     }
     const struct restriction wide = restriction_merge(record->restriction, head->restriction);
@@ -211,6 +211,12 @@ static void plan_own_versions(struct copy_plan *p, struct inventory_item *head)
             }
         }
     }
+}
+
+void planner_restrict_renamed(struct copy_plan *p, struct inventory_item *head, const struct inventory_item *record)
+{
+    planner_restrict(p, (struct copy_step){ .item = head, .own = record }, head->restriction);
+    plan_own_versions(p, head, record);
 }
 
 void planner_restrictions(struct copy_plan *p)
@@ -231,9 +237,8 @@ void planner_restrictions(struct copy_plan *p)
         struct inventory_item *item = &p->source->item[i];
         if (is_selected(item) && is_key_object(item)) {
             plan_shared(p, item);
-        } else if (copy_includes(item) && item->kind == STORED_KEY_STATE &&
-                   item->restriction.flags != 0) {
-            plan_own_versions(p, item);
+        } else if (copy_includes(item) && item->kind == STORED_KEY_STATE) {
+            plan_own_versions(p, item, own_record(p, item));
         }
     }
 }

@@ -25,6 +25,8 @@ void copy_plan_drop(struct copy_plan *p)
     buf_drop(&p->steps);
     buf_drop(&p->needs);
     buf_drop(&p->labels);
+    buf_drop(&p->named_keys);
+    p->has_named_keys = false;
 }
 
 bool planner_ok(struct copy_plan *p, enum err e)
@@ -325,6 +327,57 @@ bool planner_label_copied(const struct copy_plan *p, const struct inventory_item
 bool planner_was_destroyed(const struct copy_plan *p, const uint8_t id[ID_SIZE])
 {
     return p->was_destroyed != NULL && p->was_destroyed(p->arg, id);
+}
+
+/* -- keys that an undeletion has renamed -- */
+
+struct named_entry {
+    uint8_t first_id[ID_SIZE]; /* of version 1, which identifies the key even after a trim */
+    const struct inventory_item *record;
+};
+
+static bool make_entry(const struct inventory_item *record, struct named_entry *out)
+{
+    struct key_state k;
+    out->record = record;
+    return key_state_decode(buf_bytes(&record->value), &k) == ERR_OK &&
+           key_part_id(&k, 1, KEY_PART_KEY, out->first_id);
+}
+
+static void index_named_keys(struct copy_plan *p)
+{
+    struct named_entry e = { .record = NULL };
+    p->has_named_keys = true;
+    if (!p->target_is_listed && !p->keys_are_listed) {
+        need(p, COPY_NEED_NAMED_KEYS, e.first_id, e.first_id);
+    }
+    for (size_t i = 0; i < p->target->count; i++) {
+        const struct inventory_item *item = &p->target->item[i];
+        if (item->kind == STORED_KEY_STATE && planner_own_record(p, item->id) != NULL &&
+            make_entry(item, &e)) {
+            (void)append(p, &p->named_keys, &e, sizeof e);
+        }
+    }
+    if (p->named_keys.size > 0) {
+        qsort(p->named_keys.data, p->named_keys.size / sizeof e, sizeof e, id_order);
+    }
+}
+
+const struct inventory_item *planner_renamed(struct copy_plan *p, const struct inventory_item *head)
+{
+    struct named_entry e;
+    if (!p->has_named_keys) {
+        index_named_keys(p);
+    }
+    if (p->named_keys.size == 0 || !make_entry(head, &e)) {
+        return NULL;
+    }
+    const struct named_entry *found =
+        bsearch(&e, p->named_keys.data, p->named_keys.size / sizeof e, sizeof e, id_order);
+    if (found == NULL || id_equal(found->record->id, head->id)) {
+        return NULL;
+    }
+    return found->record;
 }
 
 /* -- revocations that only a tombstone shows -- */

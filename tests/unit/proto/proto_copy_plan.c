@@ -168,6 +168,13 @@ static void supply(struct world *w, const struct copy_need *n)
     } else if (n->kind == COPY_NEED_PROOF) {
         prove(incoming);
         prove(inventory_find(&w->known, n->other));
+    } else if (n->kind == COPY_NEED_NAMED_KEYS) {
+        w->plan.keys_are_listed = true;
+        for (size_t i = 0; i < w->target.count; i++) {
+            if (w->target.item[i].kind == STORED_KEY_STATE) {
+                learn(w, &w->target.item[i]);
+            }
+        }
     } else {
         cr_assert_eq(n->kind, COPY_NEED_LABEL);
         incoming->marks |= INVENTORY_LABEL_SEARCHED;
