@@ -89,7 +89,8 @@ enum err blob_header_check(const struct blob_header *h)
     if (bytes_all_zero(ARRAY_BYTES(h->kk_id)) == keyed) {
         return ERR_MALFORMED;
     }
-    if (bytes_all_zero(ARRAY_BYTES(h->bind)) == (h->kind == BLOB_SESSION)) {
+    const bool may_name_key = h->kind == BLOB_TOKEN && h->mark != BLOB_UNMARKED;
+    if (!may_name_key && bytes_all_zero(ARRAY_BYTES(h->bind)) == (h->kind == BLOB_SESSION)) {
         return ERR_MALFORMED;
     }
     return ERR_OK;

@@ -57,7 +57,7 @@ struct blob_header {
     uint8_t keyring_id[ID_SIZE]; /* the cluster's id for a system object */
     uint8_t kk_id[ID_SIZE];      /* keyring key id; zero only for public and system objects */
     uint8_t object_id[ID_SIZE];
-    uint8_t bind[ID_SIZE]; /* a session object's ticket family; otherwise zero */
+    uint8_t bind[ID_SIZE]; /* a session object's ticket family, a key_state_id, or zero */
     uint64_t generation;   /* starts at 1 and rises with each change */
     uint32_t len_a, len_k; /* sizes of the attribute and key sections, without tags */
     uint8_t nonce[BLOB_NONCE];

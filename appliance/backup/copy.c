@@ -106,15 +106,27 @@ static enum err copy_current(struct restore *x)
     return restore_ask(x, q, on_resealed);
 }
 
-/* The record of a named key that is gone gets the last state of its versions. */
+/* A named key that is gone gets its last state, even if another key has taken its name. */
+static enum err choose_key_state(struct restore *x, const struct key_state *k)
+{
+    ROW_SCOPED Ringkeep__ObjectRow *live = NULL;
+    struct blob_header h;
+    uint8_t id[ID_SIZE];
+    key_state_id(k, id);
+    TRY(restore_find_live(x, x->reseal.id, &live));
+    if (live == NULL || blob_parse(wire_bytes(live->blob), &h) != ERR_OK || !id_equal(h.bind, id)) {
+        x->reseal.restriction = use_tombstone_state(restore_use_of(x, id), clock_wall_s(x->b->a->clock));
+    }
+    return ERR_OK;
+}
+
 static void on_key_record(void *arg, enum err e, const struct core_reply *reply)
 {
     struct restore *x = arg;
     struct key_state k;
     if (e == ERR_OK &&
         key_state_decode(reply->section[CORE_OUT(RESTORE_INSPECT, value)], &k) == ERR_OK) {
-        const uint32_t use = use_tombstone_of_key(&k, restore_has_tombstone, x);
-        x->reseal.restriction = use_tombstone_state(use, clock_wall_s(x->b->a->clock));
+        e = choose_key_state(x, &k);
     }
     if (e == ERR_OK) {
         e = copy_current(x);
@@ -198,13 +210,18 @@ static void on_state(void *arg, enum err e, const struct core_reply *reply)
 static void on_live_attributes(void *arg, enum err e, const struct core_reply *reply)
 {
     struct restore *x = arg;
+    bool is_record = false;
     if (e == ERR_OK) {
-        x->reseal.restriction = restriction_of(reply->section[CORE_OUT(ATTRIBUTES, attributes)]);
+        const struct bytes attributes = reply->section[CORE_OUT(ATTRIBUTES, attributes)];
+        x->reseal.restriction = restriction_of(attributes);
+        is_record = stored_kind_of(x->reseal.id, attributes, NULL) == STORED_KEY_STATE;
     }
     if (e == ERR_OK || e == ERR_REFUSED || e == ERR_FAULT) { /* the live key may be damaged */
         e = restore_load_row(x, current(x));
     }
-    if (e == ERR_OK) {
+    if (e == ERR_OK && is_record) {
+        e = restore_ask(x, (struct core_request){ .command = CORE_RESTORE_INSPECT }, on_key_record);
+    } else if (e == ERR_OK) {
         e = copy_current(x);
     }
     if (e != ERR_OK) {

@@ -2,6 +2,8 @@
 /* Stores the objects that the core unpacked from a container. Session objects go back to the client
  * without a log write. If the keyring had some of the ids already, the reply gives no handles, and
  * the client reads the objects as they are stored. */
+#include <sys/param.h>
+
 #include "appliance/object/transfer.h"
 #include "appliance/request/create.h"
 #include "appliance/request/staging.h"
@@ -113,23 +115,39 @@ static bool has_tombstone(const void *arg, const uint8_t id[ID_SIZE])
     return tombstones_find(k->view, rows_key_bytes(&key), &index) != ERR_OK || index.position != 0;
 }
 
-/* Refuses a sealed state that the cluster cannot store, and a blob that would bring a disabled key
- * back with more use. A transaction gives such a key its state in a later step. */
-static enum err check_states(const struct request *r, const Ringkeep__NewObject *rows, size_t count)
+/* Refuses a sealed state that the cluster cannot store, and a copy that would give a disabled key
+ * more use, under its own id or a new one. A transaction can give the key its state in a later
+ * step. A clone's state may be the newer one, which clients from 0.7.0 on decide. */
+static enum err check_state(const struct request *r, const struct keyring_view *k, struct bytes blob, const uint8_t *former_id)
+{
+    struct blob_header h;
+    TRY(blob_parse(blob, &h));
+    REQUIRE(h.mark == BLOB_UNMARKED || cluster_version(r->a->cluster) >= COMMAND_WITH_RESTRICTIONS, ERR_RELEASE);
+    const bool is_renamed = !id_equal(former_id, h.object_id);
+    if (r->type != FRAME_BLOB && (!is_renamed || r->client->minor >= MINOR_OF_RESTRICTIONS)) {
+        return ERR_OK;
+    }
+    const struct rows_key key = rows_key_pair(k->id, bytes_of(h.object_id, ID_SIZE));
+    const uint32_t own = use_tombstone_find(h.object_id, has_tombstone, k);
+    const uint32_t former = is_renamed ? use_tombstone_find(former_id, has_tombstone, k) : 0;
+    if (MAX(own, former) <= h.use || rows_exist(k->view, STORE_OBJECTS, rows_key_bytes(&key)) == ERR_OK) {
+        return ERR_OK;
+    }
+    REQUIRE(r->transaction != 0, ERR_KEY_DISABLED);
+    return staging_require_use(r, k->view, h.object_id, MAX(own, former));
+}
+
+static enum err check_states(const struct request *r, const Ringkeep__NewObject *rows, struct bytes tags)
 {
     STORE_VIEW_SCOPED *view = NULL;
-    const bool has_states = cluster_version(r->a->cluster) >= COMMAND_WITH_RESTRICTIONS;
+    const struct insertion *x = r->state;
+    const bool renames = tags.size == x->count * (SEARCH_TAGS + ID_SIZE);
     TRY(store_view_open(r->a->store, &view));
     const struct keyring_view k = { view, bytes_of(r->session.keyring_id, ID_SIZE) };
-    for (size_t i = 0; i < count; i++) {
-        const struct rows_key key = rows_key_pair(k.id, wire_bytes(rows[i].object_id));
-        struct blob_header h;
-        TRY(blob_parse(wire_bytes(rows[i].blob), &h));
-        REQUIRE(has_states || h.mark == BLOB_UNMARKED, ERR_RELEASE);
-        if (r->type == FRAME_BLOB && r->transaction == 0 &&
-            use_tombstone_find(h.object_id, has_tombstone, &k) > h.use) {
-            REQUIRE(rows_exist(view, STORE_OBJECTS, rows_key_bytes(&key)) == ERR_OK,
-                    ERR_KEY_DISABLED);
+    for (size_t i = 0, row = 0; i < x->count && row < x->stored; i++) {
+        const uint8_t *former_id = renames ? tags.data + x->count * SEARCH_TAGS + i * ID_SIZE : x->id[i];
+        if (x->carried[i].len == 0) {
+            TRY(check_state(r, &k, wire_bytes(rows[row++].blob), former_id));
         }
     }
     return ERR_OK;
@@ -150,7 +168,7 @@ static enum err insert(struct request *r, const struct core_reply *core)
     if (request->write == NULL) {
         return ERR_PROHIBITED;
     }
-    TRY(check_states(r, rows, x->stored));
+    TRY(check_states(r, rows, core->section[CORE_OUT(BLOB_INSERT, tags)]));
     const struct bytes ids = bytes_of(x->id, x->count * ID_SIZE);
     TRY(op_create_origin(r, request->write, &ids, 1, &x->origin));
     for (size_t i = 0; i < x->stored; i++) {

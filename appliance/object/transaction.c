@@ -129,6 +129,7 @@ static enum err commit(struct request *r, struct commit *op)
     }
     TRY(read_rules(r, &rules));
     REQUIRE(rules == op->held->rules, ERR_CANCELLED);
+    TRY(staging_check_uses(op->held));
     TRY(message_unpack(&ringkeep__objects_change__descriptor, buf_bytes(&op->held->command), &arena,
                        &change));
     transactions_hold(op->held);

@@ -89,7 +89,8 @@ static void call_core(struct request *r, const struct transfer_step *step)
     } else if (m->step == CONTAINER_UNLOCK) {
         e = op_copy_resolve_masked(r, data, &stored);
         data = stored.blob;
-    } else if (container_is_preview(m->step) && !op_copies_follow(r)) {
+    }
+    if (step->effect == TRANSFER_UNPACKS && !op_copies_follow(r)) {
         q.mechanism = 1; /* an older member could not open a key that follows a stored one */
     }
     if (!request_require(r, e)) {

@@ -148,6 +148,31 @@ bool staging_has(const struct request *r, const uint8_t id[ID_SIZE])
     return o != NULL && o->written;
 }
 
+enum err staging_require_use(const struct request *r, const struct store_view *v, const uint8_t id[ID_SIZE], uint32_t use)
+{
+    struct open_transaction *t = NULL;
+    struct staged_object *o = NULL;
+    TRY(staging_find(r, &t));
+    TRY(staging_guard(t, v, bytes_of(id, ID_SIZE), &o));
+    if (use > o->use) {
+        o->use = (uint8_t)use;
+    }
+    return ERR_OK;
+}
+
+enum err staging_check_uses(const struct open_transaction *t)
+{
+    const struct staged_object *all = (const void *)t->objects.data;
+    for (size_t i = 0; i < t->objects.size / sizeof *all; i++) {
+        struct blob_header h;
+        if (all[i].use != 0 && all[i].written && all[i].size > 0) {
+            TRY(blob_parse(bytes_of(t->command.data + all[i].at, all[i].size), &h));
+            REQUIRE(h.use >= all[i].use, ERR_KEY_DISABLED);
+        }
+    }
+    return ERR_OK;
+}
+
 /* -- steps -- */
 
 enum effect { CREATES, INSERTS, UNDELETES, UPDATES, REPLACES, DESTROYS, PURGES };

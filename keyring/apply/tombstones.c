@@ -243,12 +243,13 @@ static enum err renew(struct apply *a, const uint8_t *keyring_id, const uint8_t 
 enum err apply_tombstone_use(struct apply *a, const struct blob_header *h)
 {
     uint8_t id[ID_SIZE];
-    /* At generation 1 it is a record, or a new key of which no older copy exists. */
-    if (h->mark == BLOB_UNMARKED || h->generation == 1) {
+    const bool is_record = !bytes_all_zero(bytes_of(h->bind, ID_SIZE));
+    /* No older copy of a new key exists. */
+    if (h->mark == BLOB_UNMARKED || (h->generation == 1 && !is_record)) {
         return ERR_OK;
     }
     for (uint32_t use = RESTRICTION_DECRYPT_ONLY; use <= RESTRICTION_DISABLED; use *= 2) {
-        use_tombstone_id(h->object_id, use, id);
+        use_tombstone_id(is_record ? h->bind : h->object_id, use, id);
         TRY(renew(a, h->keyring_id, id, h->use == use));
     }
     if (h->use == 0) {

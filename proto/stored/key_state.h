@@ -90,6 +90,11 @@ void key_part_derive_id(const uint8_t instance[ID_SIZE],
                         uint32_t version,
                         enum key_part part,
                         uint8_t out[ID_SIZE]);
+/* An id for the entire key that does not depend on its name. No object has it. */
+static inline void key_state_id(const struct key_state *k, uint8_t out[ID_SIZE])
+{
+    key_part_derive_id(k->instance, 0, KEY_PART_KEY, out);
+}
 /* Gets the object id of a part of any version, even a future one. Returns false and zeroes out if
  * the key has no such part. */
 bool key_part_id(const struct key_state *k,

@@ -116,7 +116,7 @@ struct copy_plan {
     bool joins;     /* an equal key is involved, which takes a copy in each direction */
     /* Internal. */
     struct buf labels, named_keys;
-    bool has_named_keys;
+    bool has_named_keys, has_use_tombstones;
     enum err error;
 };
 void copy_plan_drop(struct copy_plan *p); /* frees the results */

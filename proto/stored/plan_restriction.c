@@ -107,17 +107,45 @@ static void mark_compromised(const struct copy_plan *p, const struct copy_step *
     }
 }
 
-/* How the target had restricted the use of a key that it has lost. A live source that has changed
- * the state itself is taken to be newer, and the members of a group decide among themselves. */
-static uint32_t last_use(const struct copy_plan *p, const struct copy_step *s, bool has_tombstones)
+/* A live source that has changed the state itself is taken to be newer than a tombstone, and the
+ * members of a group decide among themselves. A record has the counter 1 if only a version changed. */
+static bool source_decides(const struct copy_plan *p, const struct inventory_item *item)
+{
+    return p->operation == STORED_SYNCHRONIZE ||
+           (p->operation == STORED_CLONE && item->restriction.use_counter > 1);
+}
+
+/* How the target had restricted an entire named key, unless its record still shows that. The
+ * restore of a keyring can leave an outdated record. */
+static uint32_t last_use_of_key(const struct copy_plan *p, const struct inventory_item *head)
+{
+    struct key_state k;
+    if (!p->has_use_tombstones || source_decides(p, head) || !read_state(head, &k)) {
+        return 0;
+    }
+    const uint32_t use = use_tombstone_of_key(&k, p->was_destroyed, p->arg);
+    const struct inventory_item *own = own_record(p, head);
+    if (read_state(own, &k) && is_same_key(head, &k) && (own->restriction.flags & RESTRICTION_USE) >= use) {
+        return 0;
+    }
+    return use;
+}
+
+/* How the target had restricted the use of a key that it has lost. */
+static uint32_t last_use(const struct copy_plan *p, const struct copy_step *s)
 {
     const struct inventory_item *item = s->item;
-    const bool source_decides =
-        p->operation == STORED_SYNCHRONIZE ||
-        (p->operation == STORED_CLONE && item->restriction.use_counter != 0);
     uint32_t use = 0;
-    if (has_tombstones && !source_decides && is_key_object(item)) {
+    if (p->has_use_tombstones && !source_decides(p, item)) {
+        const uint32_t of_key = last_use_of_key(p, item->head);
         use = use_tombstone_find(item->id, p->was_destroyed, p->arg);
+        use = MAX(use, of_key);
+    }
+    if (p->has_use_tombstones && !source_decides(p, item) && s->action == COPY_RENAME) {
+        uint8_t id[ID_SIZE];
+        copy_step_id(s, id);
+        const uint32_t of_copy = use_tombstone_find(id, p->was_destroyed, p->arg);
+        use = MAX(use, of_copy);
     }
     if (use == 0 && (item->marks & INVENTORY_COMPROMISED) != 0) {
         return RESTRICTION_DECRYPT_ONLY;
@@ -134,47 +162,27 @@ static struct restriction with_last_use(const struct copy_plan *p,
     return restriction_tighten(state, last);
 }
 
-/* Whether the step's key returns to a target that has lost it. The restore of a keyring leaves out
- * disabled versions, so the target may have an outdated record without them. */
-static bool is_lost_key(struct copy_plan *p, const struct copy_step *s, struct key_state *k)
-{
-    uint8_t id[ID_SIZE];
-    if (s->own == NULL) {
-        return key_state_decode(buf_bytes(&s->item->value), k) == ERR_OK;
-    }
-    return key_state_decode(buf_bytes(&s->own->value), k) == ERR_OK &&
-           key_part_id(k, k->latest, KEY_PART_KEY, id) &&
-           is_selected(inventory_find(p->source, id)) && planner_own(p, id) == NULL;
-}
-
 struct restriction planner_record_restriction(struct copy_plan *p, const struct copy_step *s)
 {
-    struct key_state k;
-    const bool source_is_live = p->operation == STORED_SYNCHRONIZE || p->operation == STORED_CLONE;
-    if (source_is_live || p->was_destroyed == NULL || !is_lost_key(p, s, &k)) {
-        return s->item->restriction;
-    }
-    return with_last_use(p, s->item->restriction,
-                         use_tombstone_of_key(&k, p->was_destroyed, p->arg));
+    const uint32_t use = s->alias == NULL ? last_use_of_key(p, s->item) : 0;
+    return with_last_use(p, s->item->restriction, use);
 }
 
 /* An object brings its state along. A record that is written keeps that of the one it replaces. */
-static void plan_arrival(struct copy_plan *p, struct copy_step *s, bool has_tombstones)
+static void plan_arrival(struct copy_plan *p, struct copy_step *s)
 {
-    struct restriction written = { 0 }, incoming = s->item->restriction;
+    const struct restriction incoming = s->item->restriction;
+    struct restriction written = { 0 };
     if (s->action == COPY_MERGE && s->item->kind == STORED_KEY_STATE) {
         if (s->own != NULL) {
             written = s->own->restriction;
-        }
-        if (has_tombstones) {
-            incoming = planner_record_restriction(p, s);
         }
     } else if (copy_step_adds_object(s) && is_key_object(s->item)) {
         written = s->item->restriction;
     } else {
         return;
     }
-    s->restriction = with_last_use(p, within_key(p, s, incoming), last_use(p, s, has_tombstones));
+    s->restriction = with_last_use(p, within_key(p, s, incoming), last_use(p, s));
     s->restricts = restriction_is_behind(written, s->restriction);
 }
 
@@ -221,17 +229,14 @@ void planner_restrict_renamed(struct copy_plan *p, struct inventory_item *head, 
 
 void planner_restrictions(struct copy_plan *p)
 {
-    uint8_t any[ID_SIZE];
     if (p->target_is_old) {
         return;
     }
-    use_tombstone_any_id(any);
-    const bool has_tombstones = p->operation != STORED_SYNCHRONIZE && planner_was_destroyed(p, any);
     COPY_EACH_STEP (p, s) {
         mark_compromised(p, s);
     }
     COPY_EACH_STEP (p, s) {
-        plan_arrival(p, s, has_tombstones);
+        plan_arrival(p, s);
     }
     for (size_t i = 0; i < p->source->count; i++) {
         struct inventory_item *item = &p->source->item[i];

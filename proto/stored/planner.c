@@ -9,6 +9,7 @@
 #include "base/crypt/digest.h"
 #include "base/limits.h"
 #include "proto/stored/kmip_state.h"
+#include "proto/stored/use_tombstone.h"
 
 #define ENTRIES_MAX (8 * (size_t)LIMIT_OBJECTS_PER_KEYRING) /* steps, or needs, of one plan */
 
@@ -60,10 +61,13 @@ static int label_order(const void *a, const void *b)
 
 void planner_reset(struct copy_plan *p)
 {
+    uint8_t any[ID_SIZE];
     copy_plan_drop(p);
     p->objects = 0;
     p->joins = false;
     p->error = ERR_OK;
+    use_tombstone_any_id(any);
+    p->has_use_tombstones = !p->target_is_old && p->operation != STORED_SYNCHRONIZE && planner_was_destroyed(p, any);
     for (size_t i = 0; i < p->source->count; i++) {
         p->source->item[i].marks &= ~(unsigned)(INVENTORY_OMITTED | INVENTORY_COMPROMISED);
     }

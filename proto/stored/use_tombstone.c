@@ -3,7 +3,6 @@
 #include "proto/stored/use_tombstone.h"
 
 #include <string.h>
-#include <sys/param.h>
 
 #include "base/crypt/digest.h"
 #include "proto/stored/key_state.h"
@@ -46,15 +45,9 @@ uint32_t use_tombstone_of_key(const struct key_state *k,
                               use_tombstone_exists *exists,
                               const void *arg)
 {
-    const uint32_t first = MAX(k->oldest, k->min_available);
-    uint32_t mildest = first <= k->latest ? RESTRICTION_DISABLED : 0;
     uint8_t id[ID_SIZE];
-    for (uint32_t version = first; version <= k->latest && mildest != 0; version++) {
-        (void)key_part_id(k, version, KEY_PART_KEY, id);
-        const uint32_t use = use_tombstone_find(id, exists, arg);
-        mildest = MIN(mildest, use);
-    }
-    return mildest;
+    key_state_id(k, id);
+    return use_tombstone_find(id, exists, arg);
 }
 
 struct restriction use_tombstone_state(uint32_t use, uint64_t now_s)

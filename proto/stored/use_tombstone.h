@@ -17,7 +17,7 @@ typedef bool use_tombstone_exists(const void *arg, const uint8_t id[ID_SIZE]);
 uint32_t use_tombstone_find(const uint8_t object_id[ID_SIZE],
                             use_tombstone_exists *exists,
                             const void *arg);
-/* The flag of an entire named key, whose record has no tombstone: the mildest of its versions. */
+/* The flag of an entire named key, whose tombstones are those of its key_state_id. */
 struct key_state;
 uint32_t use_tombstone_of_key(const struct key_state *k,
                               use_tombstone_exists *exists,

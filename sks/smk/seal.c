@@ -11,6 +11,7 @@
 #include "base/wipe.h"
 #include "proto/blob_offsets.h"
 #include "proto/key/restriction.h"
+#include "proto/stored/key_state.h"
 #include "sks/smk/smk.h"
 
 /* The last byte of the IV distinguishes a blob's two sections. */
@@ -269,6 +270,18 @@ static enum blob_mark mark_of(const struct seal_draft *d)
     return BLOB_HAS_STATE;
 }
 
+/* The log remembers the state of a destroyed named key, and must not confuse it with a namesake. */
+static void name_key(const struct seal_draft *d, struct blob_header *h)
+{
+    struct key_state k;
+    struct bytes value;
+    if (d->info != NULL && stored_kind_of(d->object_id, d->a, NULL) == STORED_KEY_STATE &&
+        stored_record_value(d->object_id, d->info->material, &value) == ERR_OK &&
+        key_state_decode(value, &k) == ERR_OK) {
+        key_state_id(&k, h->bind);
+    }
+}
+
 static enum err fill_header(const struct seal_ring *ring,
                             const struct seal_key *key,
                             const struct seal_draft *d,
@@ -284,9 +297,11 @@ static enum err fill_header(const struct seal_ring *ring,
         return ERR_TOO_LARGE;
     }
     h->kind = d->kind;
+    memcpy(h->bind, d->bind, ID_SIZE);
     h->mark = (uint8_t)mark_of(d);
     if (h->mark != BLOB_UNMARKED) {
         h->use = (uint8_t)(restriction_of(d->a).flags & RESTRICTION_USE);
+        name_key(d, h);
     }
     if (d->follows) {
         h->mark = BLOB_MARK_FOLLOWS;
@@ -297,7 +312,6 @@ static enum err fill_header(const struct seal_ring *ring,
         memcpy(h->kk_id, ring->kk_id, ID_SIZE);
     }
     memcpy(h->object_id, d->object_id, ID_SIZE);
-    memcpy(h->bind, d->bind, ID_SIZE);
     h->generation = d->generation;
     h->len_a = (uint32_t)d->a.size;
     h->len_k = (uint32_t)len_k;
@@ -381,7 +395,9 @@ enum err seal_again_with(const struct seal_ring *ring,
         return ERR_FULL;
     }
     memcpy(d.object_id, opened->header.object_id, ID_SIZE);
+    if (d.kind == BLOB_SESSION) {
     memcpy(d.bind, opened->header.bind, ID_SIZE);
+}
     d.follows = opened->header.mark == BLOB_MARK_FOLLOWS;
     d.generation = opened->header.generation + 1;
     d.info = opened->has_info ? &opened->info : NULL;

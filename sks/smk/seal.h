@@ -22,9 +22,14 @@
  * public keys and data. Public session objects stay in the client, without a blob.
  *
  *   0 H(kind)   8 smk_id 16   24 keyring_id 16 (kind 5: cluster_id)
- *   40 kk_id 16 (kinds 4, 5: zero)   56 object_id 16   72 ticket family 16 (kind 2; else zero)
+ *   40 kk_id 16 (kinds 4, 5: zero)   56 object_id 16   72 bind 16
  *   88 u64 generation, from 1   96 u32 size of A   100 u32 size of K (kind 4: 0)
- *   104 nonce 23   127 u8 enum blob_mark (kinds 1, 4), BLOB_MARK_FOLLOWS (kind 2) or zero
+ *   104 nonce 23   127 u8 mark
+ *
+ * In kinds 1 and 4, bits 0 and 1 of the mark are an enum blob_mark; a marked object also sets bit 2
+ * if it is decrypt-only, or bit 3 if it is disabled. In kind 2 the mark may be BLOB_MARK_FOLLOWS.
+ * bind is the ticket family in kind 2, and the key_state_id in the marked record of a named key.
+ * Otherwise both are zero.
  *
  * A is XA(key, nonce||'A', header) and K is XA(key, nonce||'K', header), under BK, PUB (kind 4)
  * or SYS (kind 5). The shared nonce binds them together. An attribute change reseals both and

@@ -187,7 +187,9 @@ struct unpacked {
     size_t size;
     bool has_key; /* a preview has given out a session key */
     struct buf attributes;
-    uint8_t tags[LIMIT_CONTAINER_OBJECTS][SEARCH_TAGS];
+    uint8_t tags[LIMIT_CONTAINER_OBJECTS * (SEARCH_TAGS + ID_SIZE)];
+    uint8_t former_ids[LIMIT_CONTAINER_OBJECTS][ID_SIZE];
+    bool renames;
 };
 static void unpacked_drop(struct unpacked *u)
 {
@@ -248,7 +250,8 @@ static enum err rename_object(struct container_job *job,
 }
 
 /* A cloned session copy follows this keyring's instance of its key, as an HA group needs.
- * So does a previewed key, because its container may predate the stored key's state. */
+ * So does a key from a container that may predate the stored key's state, if the daemon could not
+ * supply that state. */
 static enum err seal_here(struct container_job *job,
                           const struct unpacked *u,
                           uint8_t *out,
@@ -259,7 +262,9 @@ static enum err seal_here(struct container_job *job,
     KEY_USE_SCOPED stored = { .worker = job->w, .keys = u->keys };
     if (o->header.kind == BLOB_SESSION) {
         memcpy(o->header.bind, u->keys->session_info.family, ID_SIZE);
-        if (container_is_preview(job->request->number) && is_key(o)) {
+        const struct core_request *r = job->request;
+        const bool hidden = job->key_only && worker_stc_hides(r, r->section[CORE_IN(BLOB_INSERT, blob)]);
+        if (hidden || (container_is_preview(r->number) && is_key(o))) {
             TRY(worker_copy_preview(&stored, o));
         } else {
             TRY(worker_copy_adopt(&stored, o, &job->header));
@@ -303,16 +308,18 @@ static enum err seal_one(struct container_job *job,
         count_object(job, o);
         return add_attributes(u, o, bytes_of(NULL, 0));
     }
+    memcpy(u->former_ids[job->count], o->header.object_id, ID_SIZE);
     if (preview) {
         TRY(make_session_object(o, &attributes));
     } else if (rename != NULL) {
+        u->renames = true;
         TRY(rename_object(job, u, rename, &attributes));
     }
     uint8_t *at = u->a->at + u->size;
     TRY(seal_here(job, u, at + 4, u->a->left - u->size - 4, &size));
     put_u32(at, (uint32_t)size);
     u->size += 4 + size;
-    TRY(worker_tags_of(u->keys, bytes_of(at + 4, size), o->a, u->tags[job->count]));
+    TRY(worker_tags_of(u->keys, bytes_of(at + 4, size), o->a, u->tags + (size_t)job->count * SEARCH_TAGS));
     u->a->reply->number |= pqc_needs(o->info.type);
     count_object(job, o);
     return add_attributes(u, o, bytes_of(at + 4, size));
@@ -367,7 +374,9 @@ enum err worker_container_unpack(struct container_job *job,
     }
     answer_add(a, u.size);
     TRY(answer_copy(a, buf_bytes(&u.attributes)));
-    TRY(answer_copy(a, bytes_of(u.tags, job->count * sizeof u.tags[0])));
+    const size_t tags = (size_t)job->count * SEARCH_TAGS, ids = u.renames ? (size_t)job->count * ID_SIZE : 0;
+    memcpy(u.tags + tags, u.former_ids, ids);
+    TRY(answer_copy(a, bytes_of(u.tags, tags + ids)));
     if (container_is_preview(job->request->number) && !u.has_key) {
         job->w->audit.noted = true; /* no object has entered the keyring */
         return ERR_OK;

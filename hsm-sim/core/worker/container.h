@@ -41,7 +41,8 @@ enum err worker_container_seal(struct container_job *job,
                                struct bytes head,
                                struct answer *a) MUST_USE;
 /* Opens a container whose header is in the job, seals its objects for the login's keyring, and
- * answers with their blobs, attributes and search tags. */
+ * answers with their blobs, attributes and search tags. If it renames any, the ids that all had in
+ * the container follow the tags, where no Secure Trusted Channel hides them from the daemon. */
 enum err worker_container_unpack(struct container_job *job,
                                  const struct container_key *key,
                                  const struct container_passwords *passwords,

@@ -254,5 +254,10 @@ enum err worker_copy_open(struct key_use *u,
     if (header.len_k == 0 || !id_equal(header.smk_id, u->keys->session_info.smk_id)) {
         return rebuild(u, header, buf_bytes(&changeable));
     }
-    return open_with_state(u, copy.own, source, restriction_of(u->opened.a));
+    struct restriction state = restriction_of(u->opened.a);
+    if (id_equal(copy.origin->stamp, previewed)) { /* its container may have the newer state */
+        TRY(unseal(u, copy.own, source, SEAL_A));
+        state = restriction_merge(state, restriction_of(u->opened.a));
+    }
+    return open_with_state(u, copy.own, source, state);
 }
