@@ -306,13 +306,13 @@ enum err client_grant_begin(struct client_grant *g,
     const bool one_rule =
         get_u64(entries.data) == get_u64(entries.data + entries.size - sizeof(struct entry));
     enum err e = ERR_OK;
-    if (!one_rule) {
+    if (!one_rule || intent->only_checks) {
         e = ask_rules(&p, APPROVAL_STEP_CHECK);
     }
-    if (e == ERR_OK) {
+    if (e == ERR_OK && !intent->only_checks) {
         e = ask_rules(&p, APPROVAL_STEP_START);
     }
-    if (e != ERR_OK) {
+    if (e != ERR_OK || intent->only_checks) {
         client_grant_end(g);
     }
     return e;

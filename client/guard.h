@@ -40,6 +40,7 @@ struct client_intent {
     struct bytes argument;
     const struct client_guards *guards; /* if NULL, client_grant_begin fetches them */
     bool masking_key;                   /* APPROVAL_TO_CLONE includes the masking key */
+    bool only_checks; /* asks for missing approvals, but consumes none and gives no grant */
 };
 struct client_grant {
     struct ringkeep_client *client; /* NULL while the grant is inactive */

@@ -83,6 +83,22 @@ static void on_copied(void *arg, enum err e, const struct core_reply *reply)
     advance(x, e);
 }
 
+/* If a rule for all keyrings guards the copy, its key gets only the stricter parts of the state. */
+static void on_restricted(void *arg, enum err e, const struct core_reply *reply)
+{
+    struct restore *x = arg;
+    struct blob_header h;
+    if (e != ERR_APPROVAL || blob_parse(buf_bytes(&x->reseal.blob), &h) != ERR_OK) {
+        on_copied(x, e, reply);
+        return;
+    }
+    const struct restriction own = { .flags = h.use | (h.mark == BLOB_PROTECTED ? RESTRICTION_PROTECTED : 0u) };
+    e = restore_restrict(x, x->consent.handle[1], restriction_tighten(own, x->reseal.restriction), on_copied);
+    if (e != ERR_OK) {
+        restore_object_failed(x, e);
+    }
+}
+
 static void on_resealed(void *arg, enum err e, const struct core_reply *reply)
 {
     struct restore *x = arg;
@@ -92,7 +108,7 @@ static void on_resealed(void *arg, enum err e, const struct core_reply *reply)
     }
     e = restore_take_blob(x, reply->section[CORE_OUT(RESTORE_OBJECT, blob)]);
     if (e == ERR_OK) {
-        e = restore_restrict(x, x->consent.handle[1], x->reseal.restriction, on_copied);
+        e = restore_restrict(x, x->consent.handle[1], x->reseal.restriction, on_restricted);
     }
     if (e != ERR_OK) {
         restore_object_failed(x, e);

@@ -7,8 +7,11 @@
 #include "base/limits.h"
 #include "base/random.h"
 #include "client/base/text.h"
+#include "client/named/merges.h"
 #include "client/named/target.h"
 #include "client/transaction.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
 #include "proto/transaction.h"
 
 #define ATTEMPTS 8u /* plans of one copy, while other writers change the target's records */
@@ -130,13 +133,43 @@ static enum err list_stored(const struct named_copy *x, const struct copy_plan *
     return ERR_OK;
 }
 
-static enum err attempt(struct named_copy *x, struct inventory *v, bool again)
+/* The target's rules recognize a key that has not arrived yet by its id and label. */
+static enum err add_merge(const struct named_copy *x, const struct copy_step *s, struct state_merges *merges)
+{
+    BUF_SCOPED attributes = { 0 };
+    struct ringkeep_object o;
+    uint8_t id[ID_SIZE];
+    copy_step_id(s, id);
+    if (s->own != NULL) {
+        TRY(record_find(&x->to, id, 0, &attributes, &o));
+    } else {
+        TRY(template_put_u64(&attributes, CKA_CLASS, CKO_SECRET_KEY));
+        TRY(template_put(&attributes, CKA_LABEL, bytes_of_text(s->item->name)));
+    }
+    return state_merges_add(merges, id, buf_bytes(&attributes), s->restriction);
+}
+
+/* A guarded key is never renamed, so that needs no approval. */
+static enum err approve_merges(const struct named_copy *x, const struct copy_plan *p, struct state_merges *merges)
+{
+    COPY_EACH_STEP (p, s) {
+        if (s->restricts && s->action != COPY_RENAME && !copy_step_is_refused(s) &&
+            inventory_is_key(s->own != NULL ? s->own : s->item)) {
+            TRY(add_merge(x, s, merges));
+        }
+    }
+    TRY(state_merges_check(merges, &x->to));
+    return state_merges_begin(merges, &x->to);
+}
+
+static enum err attempt(struct named_copy *x, struct inventory *v, struct state_merges *merges, bool again)
 {
     INVENTORY_SCOPED target = { 0 };
     COPY_PLAN_SCOPED p = { .operation = x->operation, .source = v, .target = &target };
     mark_selection(x, v);
     random_fill(random_system(), x->challenge, sizeof x->challenge);
     TRY(named_plan(x, &p));
+    TRY(approve_merges(x, &p, merges));
     TRY(named_write_plan(x, &p, again));
     if (x->stored != NULL) {
         TRY(list_stored(x, &p));
@@ -154,9 +187,10 @@ static enum err attempt(struct named_copy *x, struct inventory *v, bool again)
 
 enum err named_copy(struct named_copy *x, struct inventory *v)
 {
+    STATE_MERGES_SCOPED merges = { 0 };
     enum err e = v->count > 0 ? ERR_CONFLICT : ERR_OK;
     for (unsigned i = 0; i < ATTEMPTS && e == ERR_CONFLICT; i++) {
-        e = attempt(x, v, i > 0);
+        e = attempt(x, v, &merges, i > 0);
     }
     x->present = x->objects - MIN(x->added, x->objects);
     return e;

@@ -15,6 +15,7 @@
 void undeletion_drop(struct undeletion *u)
 {
     client_grant_end(&u->grant);
+    state_merges_drop(&u->merges);
     deleted_set_drop(&u->set);
     buf_drop(&u->state);
     buf_drop(&u->absent);
@@ -481,6 +482,18 @@ enum err undeletion_plan(struct undeletion *u, const char *name)
     return ERR_OK;
 }
 
+static enum err list_merges(struct undeletion *u)
+{
+    DELETED_EACH (&u->set, item) {
+        const struct deleted_object *o = deleted_of(&u->set, item);
+        const struct restriction state = o->selected ? restriction_tighten(item->restriction, u->restriction) : item->restriction;
+        if (inventory_is_key(item) && (o->has_newer_state || state.flags != item->restriction.flags)) {
+            TRY(state_merges_add(&u->merges, item->id, buf_bytes(&o->attributes), state));
+        }
+    }
+    return ERR_OK;
+}
+
 enum err undeletion_approve(struct undeletion *u)
 {
     BUF_SCOPED ids = { 0 };
@@ -496,8 +509,10 @@ enum err undeletion_approve(struct undeletion *u)
                                               u->purges ? APPROVAL_TO_PURGE : APPROVAL_TO_UNDELETE,
                                           .ids = buf_bytes(&ids),
                                           .attributes = (const void *)lists.data };
-    if (ids.size == 0) {
-        return ERR_OK;
+    TRY(list_merges(u));
+    TRY(state_merges_check(&u->merges, &u->store));
+    if (ids.size > 0) {
+        TRY(client_grant_begin(&u->grant, u->store.client, u->store.keyring_id, &intent));
     }
-    return client_grant_begin(&u->grant, u->store.client, u->store.keyring_id, &intent);
+    return state_merges_begin(&u->merges, &u->store);
 }

@@ -6,6 +6,7 @@
 
 #include "client/guard.h"
 #include "client/named/deleted.h"
+#include "client/named/merges.h"
 
 struct undeletion {
     struct record_store store;
@@ -26,12 +27,13 @@ struct undeletion {
     struct restriction restriction; /* of their live key */
     bool is_piecemeal, has_key; /* it takes single writes; these have brought a key object back */
     struct client_grant grant;
+    struct state_merges merges;
 };
 void undeletion_drop(struct undeletion *u);
 
 /* Selects a key, or everything if name is NULL, and checks for conflicts. Changes nothing. */
 enum err undeletion_plan(struct undeletion *u, const char *name) MUST_USE;
-/* Obtains one approval for all selected keys, if a rule requires it. */
+/* Obtains one approval for all selected keys, and those for their states, if a rule requires it. */
 enum err undeletion_approve(struct undeletion *u) MUST_USE;
 /* The template that gives one part of the key its new label and id. Other labels stay. */
 enum err undeletion_changes(const struct undeletion *u,

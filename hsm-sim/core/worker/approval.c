@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "hsm-sim/core/quorum/text.h"
+#include "hsm-sim/core/worker/restrict.h"
 #include "hsm-sim/core/worker/session_copy.h"
 #include "proto/inputs.h"
 #include "proto/envelope.h"
@@ -117,8 +118,9 @@ static enum err query_keymgr(struct worker *w, uint64_t handle, const struct app
     return ERR_OK;
 }
 
-static bool needs_no_approval(const struct core_request *request, const struct key_info *key)
+static bool needs_no_approval(const struct core_request *request, const struct key_use *use)
 {
+    const struct key_info *key = use->info;
 #define USE(command, text, ...)
 #define FREE(name, reason) FREE_IF(name, true, reason)
 #define FREE_IF(name, condition, reason)                                                           \
@@ -199,7 +201,7 @@ enum err worker_approval_key(const struct key_use *u, struct bytes blob)
     if (u->info->class != SEAL_CLASS_PRIVATE && u->info->class != SEAL_CLASS_SECRET) {
         return ERR_OK;
     }
-    if (r != NULL && needs_no_approval(r, u->info)) {
+    if (r != NULL && needs_no_approval(r, u)) {
         return ERR_OK;
     }
     REQUIRE(r == NULL || !inputs_are_in(r), ERR_TOO_LARGE); /* an approval covers one input */

@@ -72,6 +72,18 @@ enum err restrict_pass_to_record(struct worker *w, struct object *o, struct byte
     return restriction_put(&o->a, restriction_of(use.opened.a));
 }
 
+/* Only a login at the admin socket has no client. */
+bool restrict_is_restoring(const struct key_use *use, const struct core_request *r)
+{
+    const struct keymgr_keys *session = &use->keys->session_info;
+    const struct restriction own = restriction_of(use->opened.a);
+    struct restriction_change change;
+    return bytes_all_zero(bytes_of(session->client_spki, sizeof session->client_spki)) &&
+           restriction_change_decode(r->section[CORE_IN(RESTRICT, change)], &change) == ERR_OK &&
+           change.parts == 0 &&
+           restriction_merge(own, change.state).flags == restriction_tighten(own, change.state).flags;
+}
+
 /* A record starts again at generation 1, and the daemon stores it as a new revision. */
 enum err worker_restrict(struct worker *w, const struct core_request *r, struct answer *a)
 {
