@@ -21,6 +21,17 @@ unsigned ha_sync_source(const struct ha_sync *s, const struct ha_difference *r)
                                                              : holders);
 }
 
+void ha_sync_await_approval(struct ha_sync *s, const struct ha_member *m, const struct inventory_item *head)
+{
+    for (const struct inventory_item *item = head; item != NULL; item = item->next) {
+        struct ha_difference *r = ha_baseline_find(&s->found, item->id);
+        if (r != NULL) {
+            r->settled |= (uint16_t)m->bit;
+        }
+    }
+    s->unsafe |= m->bit;
+}
+
 /* -- copies that a member has -- */
 
 /* A key's record stays while any member keeps a version, which the record may protect. */
@@ -110,7 +121,7 @@ static enum err keep_revocation(struct ha_sync *s, struct ha_difference *r)
     return ha_verdict(s->group, s->present, r);
 }
 
-static enum err destroy_copy(struct ha_sync *s,
+static enum err check_destruction(struct ha_sync *s,
                              const struct ha_member *m,
                              const struct ha_difference *r)
 {
@@ -118,9 +129,6 @@ static enum err destroy_copy(struct ha_sync *s,
     const struct record_store store = { m->client, m->id };
     struct ringkeep_object o;
     uint64_t destroyed_s = UINT64_MAX;
-    if (stored_is_record(r->kind)) {
-        return update_record(s, m, *r);
-    }
     TRY(record_find(&store, r->id, 0, &attributes, &o));
     if ((s->present & r->at[HA_TOMBSTONE]) == 0) { /* its fingerprint cannot be checked */
         client_text_set("the member that destroyed it is unavailable; synchronize when it returns");
@@ -132,16 +140,24 @@ static enum err destroy_copy(struct ha_sync *s,
     if (!is_own_clone(s, m, r->id)) {
         TRY(ha_tombstone_check_order(s->group, m, &o, destroyed_s));
     }
-    TRY(ha_sync_check_deletion(s, m, r));
+    return ha_sync_check_deletion(s, m, r);
+}
+
+enum err ha_sync_destroy(struct ha_sync *s, const struct ha_member *m, const struct ha_difference *r)
+{
+    if (stored_is_record(r->kind)) {
+        return update_record(s, m, *r);
+    }
+    TRY(check_destruction(s, m, r));
     return (enum err)ringkeep_destroy(m->client, m->id, r->id);
 }
 
 static enum err apply_tombstone(struct ha_sync *s, const struct ha_difference *r)
 {
     const unsigned sources = s->present & r->at[HA_TOMBSTONE];
-    unsigned refused = 0;
-    HA_EACH_OF (s->group, s->present & r->avoid, m) {
-        const enum err e = destroy_copy(s, m, r);
+    unsigned refused = r->settled;
+    HA_EACH_OF (s->group, s->present & r->avoid & ~(unsigned)r->settled, m) {
+        const enum err e = ha_sync_destroy(s, m, r);
         if (e == ERR_OK && r->kind != STORED_KEY_STATE) {
             s->report->destroyed++;
         }
@@ -238,7 +254,7 @@ static enum err update_copy(struct ha_sync *s,
                         "copied nor destroyed; destroy it if that was intended");
         return ERR_REFUSED;
     }
-    if ((r->behind & m->bit) == 0 || r->kind == STORED_KEY_STATE) {
+    if ((r->behind & ~(unsigned)r->settled & m->bit) == 0 || r->kind == STORED_KEY_STATE) {
         return ERR_OK;
     }
     if ((r->flags & HA_CONFLICT) == 0 && !stored_is_record(r->kind)) {
@@ -283,7 +299,7 @@ struct key_destruction {
 
 static bool awaits_destruction_at(const struct ha_difference *r, const struct ha_member *m)
 {
-    return r != NULL && awaits_destruction(r) && (r->avoid & m->bit) != 0;
+    return r != NULL && awaits_destruction(r) && (r->avoid & ~(unsigned)r->settled & m->bit) != 0;
 }
 
 static enum err destroy_part(void *arg, const struct inventory_item *item)
@@ -291,7 +307,7 @@ static enum err destroy_part(void *arg, const struct inventory_item *item)
     struct key_destruction *d = arg;
     const struct ha_difference *r = ha_baseline_find(&d->sync->found, item->id);
     REQUIRE(awaits_destruction_at(r, d->member) && !stored_is_record(r->kind), ERR_REFUSED);
-    TRY(destroy_copy(d->sync, d->member, r));
+    TRY(ha_sync_destroy(d->sync, d->member, r));
     d->count++;
     return ERR_OK;
 }
@@ -321,9 +337,6 @@ static enum err destroy_named(struct ha_sync *s,
     TRY(record_find(&d.store, record_id, 0, &attributes, &o));
     REQUIRE(record_name_of(&o, CKA_APPLICATION, name), ERR_BAD_CONTENT);
     TRY(named_gather_key(&d.store, name, 0, &parts));
-    for (size_t i = 0; i < parts.count; i++) { /* an abandoned attempt would spend an approval */
-        REQUIRE((parts.item[i].tag & NAMED_GUARDED) == 0, ERR_KEY_GUARDED);
-    }
     TRY(named_check_deletions(&d.store, &parts));
     TRY(transaction_run(&(struct transaction){
         .store = d.store, .build = destroy_parts, .arg = &d, .objects = parts.count }));
@@ -365,8 +378,7 @@ static enum err destroy_head(struct key_destruction *d, const struct inventory_i
         if (!awaits_destruction_at(r, d->member) || !named_is_selected(item)) {
             continue;
         }
-        REQUIRE((item->tag & NAMED_GUARDED) == 0, ERR_KEY_GUARDED);
-        const enum err e = destroy_copy(d->sync, d->member, r);
+        const enum err e = ha_sync_destroy(d->sync, d->member, r);
         if (e != ERR_NOTFOUND) {
             TRY(e);
             d->count++;
@@ -404,26 +416,60 @@ static enum err destroy_range(struct key_destruction *d, size_t first, size_t co
     return ERR_OK;
 }
 
-/* Applies m's other missed destructions in one transaction, or else in one for each key. */
-static enum err destroy_others(struct ha_sync *s, struct ha_member *m)
+/* Gathers the objects whose destruction m has missed, with the records of the keys that differ, and
+ * perhaps of those that are destroyed. ERR_NOTFOUND if there is no such object. */
+static enum err gather_destroyed(const struct ha_sync *s, const struct ha_member *m, bool all_records, struct inventory *out)
 {
-    INVENTORY_SCOPED parts = { 0 };
     BUF_SCOPED ids = { 0 };
-    struct key_destruction d = {
-        .sync = s, .member = m, .store = { m->client, m->id }, .parts = &parts
-    };
     bool any = false;
     for (size_t i = 0; i < ha_row_count(&s->found); i++) {
         const struct ha_difference *r = &ha_rows(&s->found)[i];
         const bool destroyed = awaits_destruction_at(r, m) && !stored_is_record(r->kind);
-        if (destroyed ||
-            (r->kind == STORED_KEY_STATE && (r->flags & HA_STORED_FLAGS) == HA_DIFFERS)) {
+        const bool groups = (r->flags & HA_STORED_FLAGS) == HA_DIFFERS || (all_records && awaits_destruction_at(r, m));
+        if (destroyed || (r->kind == STORED_KEY_STATE && groups)) {
             TRY(buf_append(&ids, bytes_of(r->id, ID_SIZE), ha_row_count(&s->found) * ID_SIZE));
         }
         any = any || destroyed;
     }
     REQUIRE(any, ERR_NOTFOUND);
-    TRY(named_gather_objects(&d.store, buf_bytes(&ids), &parts));
+    return named_gather_objects(&(struct record_store){ m->client, m->id }, buf_bytes(&ids), out);
+}
+
+/* Obtains one approval for the guarded keys that m can destroy. Until then, they stay whole. */
+static enum err approve_destructions(struct ha_sync *s, struct ha_member *m, const struct inventory *parts, struct client_grant *grant)
+{
+    BUF_SCOPED ids = { 0 };
+    for (size_t i = 0; i < parts->count; i++) {
+        const struct inventory_item *item = &parts->item[i];
+        if ((item->tag & (NAMED_GUARDED | NAMED_PROTECTED | NAMED_UNDESTROYABLE)) == NAMED_GUARDED &&
+            check_destruction(s, m, ha_baseline_find(&s->found, item->id)) == ERR_OK) {
+            TRY(buf_append(&ids, bytes_of(item->id, ID_SIZE), parts->count * ID_SIZE));
+        }
+    }
+    if (ids.size == 0) {
+        return ERR_OK;
+    }
+    const struct client_intent intent = { .action = APPROVAL_TO_DESTROY, .ids = buf_bytes(&ids) };
+    const enum err e = client_grant_begin(grant, m->client, m->id, &intent);
+    const struct client_text text = client_text_save();
+    for (size_t at = 0; e != ERR_OK && at < ids.size; at += ID_SIZE) {
+        if (awaits_destruction_at(ha_baseline_find(&s->found, ids.data + at), m)) {
+            ha_sync_await_approval(s, m, inventory_find(parts, ids.data + at)->head);
+            client_text_restore(&text);
+            TRY(ha_refuse_object(s, m, m, ids.data + at, e));
+        }
+    }
+    return ERR_OK;
+}
+
+/* Applies m's other missed destructions in one transaction, or else in one for each key. */
+static enum err destroy_others(struct ha_sync *s, struct ha_member *m)
+{
+    INVENTORY_SCOPED parts = { 0 };
+    struct key_destruction d = {
+        .sync = s, .member = m, .store = { m->client, m->id }, .parts = &parts
+    };
+    TRY(gather_destroyed(s, m, false, &parts));
     enum err e = destroy_range(&d, 0, parts.count);
     const bool divides = e != ERR_OK && e != ERR_RELEASE;
     for (size_t i = 0; divides && i < parts.count && !ha_failed(s->group, m, e); i++) {
@@ -434,17 +480,35 @@ static enum err destroy_others(struct ha_sync *s, struct ha_member *m)
     return e;
 }
 
+struct member_grants {
+    struct client_grant of[RINGKEEP_HA_MEMBERS];
+};
+static void member_grants_end(struct member_grants *g)
+{
+    for (unsigned i = 0; i < RINGKEEP_HA_MEMBERS; i++) {
+        client_grant_end(&g->of[i]);
+    }
+}
+
 /* What cannot go in one transaction goes object by object, which also reports any refusal. There
  * the records of named keys come last, because they hold the deletion protection. */
 static enum err destroy_copies(struct ha_sync *s)
 {
+    __attribute__((cleanup(member_grants_end))) struct member_grants grants = { 0 };
+    HA_EACH_OF (s->group, s->present, m) {
+        INVENTORY_SCOPED parts = { 0 };
+        if (gather_destroyed(s, m, true, &parts) == ERR_OK) {
+            ha_sync_renewals(s, m, &parts);
+            TRY(approve_destructions(s, m, &parts, &grants.of[ha_index(m)]));
+        }
+    }
     for (size_t i = 0; i < ha_row_count(&s->found); i++) {
         struct ha_difference *r = &ha_rows(&s->found)[i];
         if (awaits_destruction(r) && r->kind == STORED_KMIP_STATE) {
             TRY(keep_revocation(s, r));
         }
         if (awaits_destruction(r) && r->kind == STORED_KEY_STATE) {
-            HA_EACH_OF (s->group, s->present & r->avoid, m) {
+            HA_EACH_OF (s->group, s->present & r->avoid & ~(unsigned)r->settled, m) {
                 (void)destroy_named(s, m, r->id);
             }
         }

@@ -4,6 +4,7 @@
 #define RINGKEEP_CLIENT_HA_SYNC_H
 
 #include "client/ha/group.h"
+#include "proto/stored/inventory.h"
 
 struct ha_sync {
     struct ha_group *group;
@@ -19,9 +20,16 @@ struct ha_sync {
 
 /* Returns the bit of the member to copy from: the first up-to-date holder, or else the first. */
 unsigned ha_sync_source(const struct ha_sync *s, const struct ha_difference *r);
+/* Keeps the rest of the synchronization from changing single objects of this key at m. */
+void ha_sync_await_approval(struct ha_sync *s, const struct ha_member *m, const struct inventory_item *head);
+/* Destroys m's copy of an object, if its tombstones and its key allow that. It can be staged. */
+enum err ha_sync_destroy(struct ha_sync *s, const struct ha_member *m, const struct ha_difference *r) MUST_USE;
 
 /* -- sync_fill.c -- */
 enum err ha_sync_fill(struct ha_sync *s, struct ha_member *m) MUST_USE;
+/* Replaces the certificates among `destroyed`, which m still has, with those that it lacks. What
+ * fails is left to the other steps, which report it. */
+void ha_sync_renewals(struct ha_sync *s, struct ha_member *m, const struct inventory *destroyed);
 
 /* refusal.c: both report that m refused an item, and return an error only for an outage. */
 enum err ha_refuse_object(struct ha_sync *s,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Clones to a member the objects that it lacks. A key arrives in one transaction with its public
- * key, its certificates and its KMIP records. */
+ * key, its certificates and its KMIP records, and a certificate with the destruction of the one that it replaces. */
 #include <sys/param.h>
 
 #include "client/ha/sync.h"
@@ -21,13 +21,14 @@ static void filling_drop(struct filling *f)
 {
     inventory_drop(&f->missing);
 }
+#define FILLING_SCOPED __attribute__((cleanup(filling_drop))) struct filling
 
 /* -- what is missing -- */
 
 static bool is_missing(const struct filling *f, const struct ha_difference *r)
 {
     return r != NULL && (r->flags & (HA_DESTROYED | HA_HANDLED)) == 0 && r->at[HA_FORGED] == 0 &&
-           r->kind != STORED_KEY_STATE && (r->at[HA_OBJECT] & f->target->bit) == 0 &&
+           r->kind != STORED_KEY_STATE && ((r->at[HA_OBJECT] | r->settled) & f->target->bit) == 0 &&
            ha_sync_source(f->sync, r) == f->source->bit;
 }
 
@@ -165,12 +166,116 @@ static enum err clone_missing(struct filling *f)
 enum err ha_sync_fill(struct ha_sync *s, struct ha_member *m)
 {
     HA_EACH_OF (s->group, s->present & ~m->bit, source) {
-        __attribute__((
-            cleanup(filling_drop))) struct filling f = { .sync = s, .source = source, .target = m };
+        FILLING_SCOPED f = { .sync = s, .source = source, .target = m };
         TRY(ha_result(s->group, source, gather(&f)));
         if (f.missing.count > 0) {
             TRY(clone_missing(&f));
         }
     }
     return ERR_OK;
+}
+
+/* -- renewed certificates -- */
+
+struct renewal {
+    struct filling *filling;
+    const struct inventory *destroyed;
+    const uint8_t *link; /* of the one key to renew, or NULL for all keys and their issuers */
+    unsigned removed;
+};
+
+static bool is_renewed(const struct inventory_item *item, const uint8_t *link)
+{
+    return item->kind == STORED_CERTIFICATE && item->head == item && item->next == NULL &&
+           (link == NULL || id_equal(item->link, link));
+}
+
+static enum err build_renewal(void *arg)
+{
+    BUF_SCOPED objects = { 0 };
+    struct renewal *x = arg;
+    struct filling *f = x->filling;
+    const struct ringkeep_keyring from = { f->source->client, f->source->id },
+                                  to = { f->target->client, f->target->id };
+    REQUIRE(transaction_is_staging(&(struct record_store){ to.client, to.id }), ERR_RELEASE);
+    x->removed = 0;
+    for (size_t i = 0; i < x->destroyed->count; i++) {
+        const struct inventory_item *old = &x->destroyed->item[i];
+        if (is_renewed(old, x->link)) {
+            TRY(ha_sync_destroy(f->sync, f->target, ha_baseline_find(&f->sync->found, old->id)));
+            x->removed++;
+        }
+    }
+    for (size_t i = 0; i < f->missing.count; i++) {
+        if (is_renewed(&f->missing.item[i], x->link)) {
+            TRY(add_object(f, &f->missing.item[i], &objects));
+        }
+    }
+    return client_clone_planned(&from, &to, (const void *)objects.data, NULL, f->objects);
+}
+
+static size_t count_renewed(const struct inventory *v, const uint8_t *link)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < v->count; i++) {
+        count += is_renewed(&v->item[i], link) ? 1 : 0;
+    }
+    return count;
+}
+
+static enum err renew(struct filling *f, const struct inventory *destroyed, const uint8_t *link)
+{
+    struct renewal x = { f, destroyed, link, 0 };
+    f->objects = count_renewed(&f->missing, link);
+    if (f->objects == 0) {
+        return ERR_OK;
+    }
+    TRY(transaction_run(&(struct transaction){ .store = { f->target->client, f->target->id }, .build = build_renewal, .arg = &x, .divisible = true, .objects = f->objects }));
+    f->sync->report->destroyed += x.removed;
+    f->sync->report->copied += f->objects;
+    for (size_t i = 0; i < f->missing.count; i++) {
+        if (is_renewed(&f->missing.item[i], link)) {
+            ha_baseline_find(&f->sync->found, f->missing.item[i].id)->settled |= (uint16_t)f->target->bit;
+        }
+    }
+    return ERR_OK;
+}
+
+static bool has_conflict(const struct ha_baseline *found)
+{
+    for (size_t i = 0; i < ha_row_count(found); i++) {
+        if ((ha_rows(found)[i].flags & HA_CONFLICT) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Takes one transaction, or else one for each key. A certificate without a predecessor may belong
+ * to a key that is in conflict, and must then go with that key. */
+static void renew_all(struct filling *f, const struct inventory *destroyed)
+{
+    enum err e = ERR_CONFLICT;
+    if (!has_conflict(&f->sync->found)) {
+        e = renew(f, destroyed, NULL);
+    }
+    const bool divides = e != ERR_OK && e != ERR_RELEASE;
+    for (size_t i = 0; divides && i < destroyed->count && !ha_failed(f->sync->group, f->target, e); i++) {
+        if (is_renewed(&destroyed->item[i], NULL)) {
+            e = renew(f, destroyed, destroyed->item[i].link);
+        }
+    }
+}
+
+void ha_sync_renewals(struct ha_sync *s, struct ha_member *m, const struct inventory *destroyed)
+{
+    if (count_renewed(destroyed, NULL) == 0) {
+        return;
+    }
+    HA_EACH_OF (s->group, s->present & ~m->bit, source) {
+        FILLING_SCOPED f = { .sync = s, .source = source, .target = m };
+        if (gather(&f) == ERR_OK) {
+            renew_all(&f, destroyed);
+        }
+    }
 }

@@ -129,7 +129,11 @@ static enum err copy_key(struct key_copy *x, const struct ha_member *source)
             item->kind = STORED_KEY;
         }
     }
-    TRY(named_copy(&copy, &v));
+    const enum err e = named_copy(&copy, &v);
+    if (e == ERR_APPROVAL) {
+        ha_sync_await_approval(x->sync, x->target, v.item);
+    }
+    TRY(e);
     x->joined = x->joined || copy.joined;
     x->sync->report->copied += copy.added;
     x->sync->report->changed += copy.changed;
@@ -223,7 +227,7 @@ enum err ha_sync_keys(struct ha_sync *s)
         if (stored_is_record(r->kind)) {
             concerned = r->kind == STORED_KEY_STATE;
         } else {
-            concerned = (r->flags & HA_CONFLICT) != 0;
+            concerned = (r->flags & HA_CONFLICT) != 0 || ((r->flags & HA_DIFFERS) != 0 && r->avoid != 0);
         }
         if (concerned && (r->flags & HA_HANDLED) == 0) {
             TRY(collect_names(s, r, &names));

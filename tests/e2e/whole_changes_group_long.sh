@@ -16,5 +16,5 @@ t "the HA group is created" make_group
 every_change group demo-ha
 t "two KMIP gateways are configured" prepare_gateways
 t "the first one mounts the group" sed -i 's/ringkeep.conf/group.conf/; s/= demo$/= demo-ha/' gateway/gateway.conf
-changes group demo-ha missed:rotated:{trim,destroy} missed:entry:destroy missed:kmip:kmip-destroy
+changes group demo-ha missed:rotated:{trim,destroy} missed:entry:{renew,destroy} missed:kmip:kmip-destroy
 e2e_finish
