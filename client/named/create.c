@@ -181,6 +181,10 @@ static enum err try_import(struct named_change *x, struct named_key *k)
     }
     if (k->shown.revision != 0) {
         TRY(named_remove_unfinished(x, k));
+        /* If the role or a rule forbids the purge, the grace period frees the space. */
+        if ((k->traits & (KEY_IMPORTING | KEY_RETURNING)) == KEY_IMPORTING) {
+            (void)!named_discard(&x->store, bytes_of(k->instance, ID_SIZE));
+        }
         return ERR_CONFLICT;
     }
     k->shown.settings = im->settings;

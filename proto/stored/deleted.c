@@ -330,6 +330,13 @@ static enum err make_pattern(const char *name, struct inventory *out)
     return inventory_add(out, id, buf_bytes(&attributes));
 }
 
+/* No application has used such a key by its name, so a namesake takes precedence. */
+static bool is_unfinished_import(const struct inventory_item *item)
+{
+    struct key_state k;
+    return state_of(item, &k) && (k.flags & (KEY_IMPORTING | KEY_RETURNING)) == KEY_IMPORTING;
+}
+
 enum match { MATCH_NONE, MATCH_PART, MATCH_HEAD, MATCH_PART_ID, MATCH_HEAD_ID };
 
 static enum match match_of(const struct inventory_item *item,
@@ -347,7 +354,7 @@ static enum match match_of(const struct inventory_item *item,
     }
     if ((name[0] != '\0' && strcmp(item->name, name) == 0) ||
         (by_link(item, id) && id_equal(id, pattern->link))) {
-        return listed ? MATCH_HEAD : MATCH_PART;
+        return listed && !is_unfinished_import(item) ? MATCH_HEAD : MATCH_PART;
     }
     return MATCH_NONE;
 }

@@ -353,8 +353,8 @@ def check_phases(start, *commands):
             old = trial.settled()
             assert old == new, f"after write {n}, a repeat of {command} says {failure}, and leaves {old}"
             assert trial.seen <= states, f"at write {n} of {command}, the application saw {trial.seen}"
-            if command.startswith("import"):  # the repeat has deleted the unfinished key, which has the same name
-                must("key purge R --all-objects", trial.name)
+            if command.startswith("import"):
+                assert not rows_of("key deleted R"), f"after write {n}, the repeat leaves the unfinished key deleted"
     return f"is killed in each phase, and so are {' and '.join(commands[1:])}"
 
 
