@@ -99,6 +99,22 @@ def api():
     expect("after deleting the key", c.operate(library.DECRYPT, copy, ECB, ciphertext), DATA)
 
 
+def unlocked():
+    """A blob predates its key's state. The library is that of the module's release."""
+    c = library.Library(os.path.dirname(MODULE) + "/libringkeep.so.0", RING, PIN)
+    key = Copied()
+    blob = c.extract(bytes(c.version(key.name).key))
+    key.command("config", "--state", "decrypt-only")
+    for handle in blob, c.unlock(blob), c.copy(c.unlock(blob)):
+        expect("encrypting", type(outcome(c.operate, library.ENCRYPT, handle, ECB)), int)
+        expect("decrypting", c.operate(library.DECRYPT, handle, ECB, key.ciphertext), DATA)
+    key.command("config", "--state", "enabled")
+    early = c.unlock(blob)
+    key.command("destroy")
+    for handle in early, c.unlock(blob), c.copy(c.unlock(blob)):
+        expect("without the stored key", c.operate(library.ENCRYPT, handle, ECB), key.ciphertext)
+
+
 def forked():
     key = Copied()
     if os.fork() == 0:
@@ -168,5 +184,5 @@ def held():
 
 for scenario in sys.argv[3:]:
     {"basics": basics, "api": api, "forked": forked, "rollover": rollover, "outage": outage, "held": held,
-     "last_use": last_use}[scenario]()
+     "last_use": last_use, "unlocked": unlocked}[scenario]()
 print("passed", flush=True)

@@ -252,7 +252,7 @@ static const char *problem_of(const struct key_state *state, const struct tally 
         if ((state->flags & KEY_DELETING) != 0) {
             return "being deleted";
         }
-        return "being imported";
+        return (state->flags & KEY_RETURNING) != 0 ? "being restored" : "being imported";
     }
     if (t->versions <= state->latest - state->oldest) {
         return "versions missing";
