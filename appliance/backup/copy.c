@@ -92,8 +92,11 @@ static void on_restricted(void *arg, enum err e, const struct core_reply *reply)
         on_copied(x, e, reply);
         return;
     }
-    const struct restriction own = { .flags = h.use | (h.mark == BLOB_PROTECTED ? RESTRICTION_PROTECTED : 0u) };
-    e = restore_restrict(x, x->consent.handle[1], restriction_tighten(own, x->reseal.restriction), on_copied);
+    const struct restriction own = {
+        .flags = h.use | (h.mark == BLOB_PROTECTED ? RESTRICTION_PROTECTED : 0u)
+    };
+    e = restore_restrict(x, x->consent.handle[1], restriction_tighten(own, x->reseal.restriction),
+                         on_copied);
     if (e != ERR_OK) {
         restore_object_failed(x, e);
     }
@@ -131,7 +134,8 @@ static enum err choose_key_state(struct restore *x, const struct key_state *k)
     key_state_id(k, id);
     TRY(restore_find_live(x, x->reseal.id, &live));
     if (live == NULL || blob_parse(wire_bytes(live->blob), &h) != ERR_OK || !id_equal(h.bind, id)) {
-        x->reseal.restriction = use_tombstone_state(restore_use_of(x, id), clock_wall_s(x->b->a->clock));
+        x->reseal.restriction =
+            use_tombstone_state(restore_use_of(x, id), clock_wall_s(x->b->a->clock));
     }
     return ERR_OK;
 }

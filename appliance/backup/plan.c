@@ -128,7 +128,10 @@ enum err restore_plan_make(struct restore_plan *p)
 static void report_conflict(struct restore_report *r, const struct copy_alias *a)
 {
     if (a->refusal == ERR_OK && a->renamed != NULL) {
-        restore_report_add(r, "conflict: key '%s' has the name '%s' now, and the backup's versions are stored separately as '%s'", a->head->name, a->renamed->name, a->key.name);
+        restore_report_add(r,
+                           "conflict: key '%s' has the name '%s' now, and the backup's versions "
+                           "are stored separately as '%s'",
+                           a->head->name, a->renamed->name, a->key.name);
     } else if (a->refusal == ERR_OK) {
         restore_report_add(r,
                            "conflict: key '%s' differs from the backup's and is unchanged, and "
@@ -152,7 +155,10 @@ static void report_problem(struct restore_report *r, const struct copy_step *s)
     if (s->report == COPY_CONFLICT) {
         report_conflict(r, s->alias);
     } else if (s->report == COPY_OTHER_NAME) {
-        restore_report_add(r, "left out key '%s', which has the name '%s' now: use that name, or destroy that key and undelete it with --label", name, s->own->name);
+        restore_report_add(r,
+                           "left out key '%s', which has the name '%s' now: use that name, or "
+                           "destroy that key and undelete it with --label",
+                           name, s->own->name);
     } else if (s->report == COPY_DAMAGED) {
         restore_report_add(r, "left out object %s, which is damaged in the backup", id);
     } else if (s->report == COPY_RESTRICTED) {

@@ -100,7 +100,8 @@ enum err restore_restrict(struct restore *x,
 static const char *cause_of(enum err e)
 {
     if (e == ERR_APPROVAL) {
-        return "the backup would enable this guarded key or lift its protection, so first set its --state and --deletion with ringkeep key config";
+        return "the backup would enable this guarded key or lift its protection, so first set its "
+               "--state and --deletion with ringkeep key config";
     }
     return e == ERR_CONFLICT ? "it changed meanwhile, so repeat the command" : err_text(e);
 }
@@ -110,8 +111,7 @@ void restore_object_failed(struct restore *x, enum err e)
     char hex[2 * ID_SIZE + 1];
     (void)snprintf(x->text, sizeof x->text,
                    "cannot restore object %s: %s; objects that were added before it: %llu",
-                   hex_from(bytes_of(x->reseal.id, ID_SIZE), hex),
-cause_of(e),
+                   hex_from(bytes_of(x->reseal.id, ID_SIZE), hex), cause_of(e),
                    (unsigned long long)x->reseal.restored);
     restore_end(x, e, NULL);
 }

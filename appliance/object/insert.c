@@ -118,11 +118,15 @@ static bool has_tombstone(const void *arg, const uint8_t id[ID_SIZE])
 /* Refuses a sealed state that the cluster cannot store, and a copy that would give a disabled key
  * more use, under its own id or a new one. A transaction can give the key its state in a later
  * step. A clone's state may be the newer one, which clients from 0.7.0 on decide. */
-static enum err check_state(const struct request *r, const struct keyring_view *k, struct bytes blob, const uint8_t *former_id)
+static enum err check_state(const struct request *r,
+                            const struct keyring_view *k,
+                            struct bytes blob,
+                            const uint8_t *former_id)
 {
     struct blob_header h;
     TRY(blob_parse(blob, &h));
-    REQUIRE(h.mark == BLOB_UNMARKED || cluster_version(r->a->cluster) >= COMMAND_WITH_RESTRICTIONS, ERR_RELEASE);
+    REQUIRE(h.mark == BLOB_UNMARKED || cluster_version(r->a->cluster) >= COMMAND_WITH_RESTRICTIONS,
+            ERR_RELEASE);
     const bool is_renamed = !id_equal(former_id, h.object_id);
     if (r->type != FRAME_BLOB && (!is_renamed || r->client->minor >= MINOR_OF_RESTRICTIONS)) {
         return ERR_OK;
@@ -130,14 +134,17 @@ static enum err check_state(const struct request *r, const struct keyring_view *
     const struct rows_key key = rows_key_pair(k->id, bytes_of(h.object_id, ID_SIZE));
     const uint32_t own = use_tombstone_find(h.object_id, has_tombstone, k);
     const uint32_t former = is_renamed ? use_tombstone_find(former_id, has_tombstone, k) : 0;
-    if (MAX(own, former) <= h.use || rows_exist(k->view, STORE_OBJECTS, rows_key_bytes(&key)) == ERR_OK) {
+    if (MAX(own, former) <= h.use ||
+        rows_exist(k->view, STORE_OBJECTS, rows_key_bytes(&key)) == ERR_OK) {
         return ERR_OK;
     }
     REQUIRE(r->transaction != 0, ERR_KEY_DISABLED);
     return staging_require_use(r, k->view, h.object_id, MAX(own, former));
 }
 
-static enum err check_states(const struct request *r, const Ringkeep__NewObject *rows, struct bytes tags)
+static enum err check_states(const struct request *r,
+                             const Ringkeep__NewObject *rows,
+                             struct bytes tags)
 {
     STORE_VIEW_SCOPED *view = NULL;
     const struct insertion *x = r->state;
@@ -145,7 +152,8 @@ static enum err check_states(const struct request *r, const Ringkeep__NewObject 
     TRY(store_view_open(r->a->store, &view));
     const struct keyring_view k = { view, bytes_of(r->session.keyring_id, ID_SIZE) };
     for (size_t i = 0, row = 0; i < x->count && row < x->stored; i++) {
-        const uint8_t *former_id = renames ? tags.data + x->count * SEARCH_TAGS + i * ID_SIZE : x->id[i];
+        const uint8_t *former_id =
+            renames ? tags.data + x->count * SEARCH_TAGS + i * ID_SIZE : x->id[i];
         if (x->carried[i].len == 0) {
             TRY(check_state(r, &k, wire_bytes(rows[row++].blob), former_id));
         }

@@ -148,7 +148,10 @@ bool staging_has(const struct request *r, const uint8_t id[ID_SIZE])
     return o != NULL && o->written;
 }
 
-enum err staging_require_use(const struct request *r, const struct store_view *v, const uint8_t id[ID_SIZE], uint32_t use)
+enum err staging_require_use(const struct request *r,
+                             const struct store_view *v,
+                             const uint8_t id[ID_SIZE],
+                             uint32_t use)
 {
     struct open_transaction *t = NULL;
     struct staged_object *o = NULL;

@@ -45,8 +45,9 @@ struct ha_difference {
     uint16_t seen;         /* members that reported the object or its destruction */
     uint16_t behind;       /* members that lack it or have an outdated copy */
     uint16_t avoid;        /* members that must not use their copy */
-    uint16_t settled;      /* members where this synchronization has made the change whole, or awaits its approval */
-    uint8_t kind, flags;   /* enum stored_kind, enum ha_flag */
+    uint16_t settled; /* members where this synchronization has made the change whole, or awaits its
+                         approval */
+    uint8_t kind, flags; /* enum stored_kind, enum ha_flag */
 };
 
 /* A comparison's result: at these log positions, the members differed only in `rows`. */

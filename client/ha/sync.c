@@ -21,7 +21,9 @@ unsigned ha_sync_source(const struct ha_sync *s, const struct ha_difference *r)
                                                              : holders);
 }
 
-void ha_sync_await_approval(struct ha_sync *s, const struct ha_member *m, const struct inventory_item *head)
+void ha_sync_await_approval(struct ha_sync *s,
+                            const struct ha_member *m,
+                            const struct inventory_item *head)
 {
     for (const struct inventory_item *item = head; item != NULL; item = item->next) {
         struct ha_difference *r = ha_baseline_find(&s->found, item->id);
@@ -122,8 +124,8 @@ static enum err keep_revocation(struct ha_sync *s, struct ha_difference *r)
 }
 
 static enum err check_destruction(struct ha_sync *s,
-                             const struct ha_member *m,
-                             const struct ha_difference *r)
+                                  const struct ha_member *m,
+                                  const struct ha_difference *r)
 {
     BUF_SCOPED attributes = { 0 };
     const struct record_store store = { m->client, m->id };
@@ -143,7 +145,9 @@ static enum err check_destruction(struct ha_sync *s,
     return ha_sync_check_deletion(s, m, r);
 }
 
-enum err ha_sync_destroy(struct ha_sync *s, const struct ha_member *m, const struct ha_difference *r)
+enum err ha_sync_destroy(struct ha_sync *s,
+                         const struct ha_member *m,
+                         const struct ha_difference *r)
 {
     if (stored_is_record(r->kind)) {
         return update_record(s, m, *r);
@@ -418,14 +422,18 @@ static enum err destroy_range(struct key_destruction *d, size_t first, size_t co
 
 /* Gathers the objects whose destruction m has missed, with the records of the keys that differ, and
  * perhaps of those that are destroyed. ERR_NOTFOUND if there is no such object. */
-static enum err gather_destroyed(const struct ha_sync *s, const struct ha_member *m, bool all_records, struct inventory *out)
+static enum err gather_destroyed(const struct ha_sync *s,
+                                 const struct ha_member *m,
+                                 bool all_records,
+                                 struct inventory *out)
 {
     BUF_SCOPED ids = { 0 };
     bool any = false;
     for (size_t i = 0; i < ha_row_count(&s->found); i++) {
         const struct ha_difference *r = &ha_rows(&s->found)[i];
         const bool destroyed = awaits_destruction_at(r, m) && !stored_is_record(r->kind);
-        const bool groups = (r->flags & HA_STORED_FLAGS) == HA_DIFFERS || (all_records && awaits_destruction_at(r, m));
+        const bool groups = (r->flags & HA_STORED_FLAGS) == HA_DIFFERS ||
+                            (all_records && awaits_destruction_at(r, m));
         if (destroyed || (r->kind == STORED_KEY_STATE && groups)) {
             TRY(buf_append(&ids, bytes_of(r->id, ID_SIZE), ha_row_count(&s->found) * ID_SIZE));
         }
@@ -436,12 +444,16 @@ static enum err gather_destroyed(const struct ha_sync *s, const struct ha_member
 }
 
 /* Obtains one approval for the guarded keys that m can destroy. Until then, they stay whole. */
-static enum err approve_destructions(struct ha_sync *s, struct ha_member *m, const struct inventory *parts, struct client_grant *grant)
+static enum err approve_destructions(struct ha_sync *s,
+                                     struct ha_member *m,
+                                     const struct inventory *parts,
+                                     struct client_grant *grant)
 {
     BUF_SCOPED ids = { 0 };
     for (size_t i = 0; i < parts->count; i++) {
         const struct inventory_item *item = &parts->item[i];
-        if ((item->tag & (NAMED_GUARDED | NAMED_PROTECTED | NAMED_UNDESTROYABLE)) == NAMED_GUARDED &&
+        if ((item->tag & (NAMED_GUARDED | NAMED_PROTECTED | NAMED_UNDESTROYABLE)) ==
+                NAMED_GUARDED &&
             check_destruction(s, m, ha_baseline_find(&s->found, item->id)) == ERR_OK) {
             TRY(buf_append(&ids, bytes_of(item->id, ID_SIZE), parts->count * ID_SIZE));
         }

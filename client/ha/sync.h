@@ -21,9 +21,13 @@ struct ha_sync {
 /* Returns the bit of the member to copy from: the first up-to-date holder, or else the first. */
 unsigned ha_sync_source(const struct ha_sync *s, const struct ha_difference *r);
 /* Keeps the rest of the synchronization from changing single objects of this key at m. */
-void ha_sync_await_approval(struct ha_sync *s, const struct ha_member *m, const struct inventory_item *head);
+void ha_sync_await_approval(struct ha_sync *s,
+                            const struct ha_member *m,
+                            const struct inventory_item *head);
 /* Destroys m's copy of an object, if its tombstones and its key allow that. It can be staged. */
-enum err ha_sync_destroy(struct ha_sync *s, const struct ha_member *m, const struct ha_difference *r) MUST_USE;
+enum err ha_sync_destroy(struct ha_sync *s,
+                         const struct ha_member *m,
+                         const struct ha_difference *r) MUST_USE;
 
 /* -- sync_fill.c -- */
 enum err ha_sync_fill(struct ha_sync *s, struct ha_member *m) MUST_USE;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Clones to a member the objects that it lacks. A key arrives in one transaction with its public
- * key, its certificates and its KMIP records, and a certificate with the destruction of the one that it replaces. */
+ * key, its certificates and its KMIP records, and a certificate with the destruction of the one
+ * that it replaces. */
 #include <sys/param.h>
 
 #include "client/ha/sync.h"
@@ -230,12 +231,17 @@ static enum err renew(struct filling *f, const struct inventory *destroyed, cons
     if (f->objects == 0) {
         return ERR_OK;
     }
-    TRY(transaction_run(&(struct transaction){ .store = { f->target->client, f->target->id }, .build = build_renewal, .arg = &x, .divisible = true, .objects = f->objects }));
+    TRY(transaction_run(&(struct transaction){ .store = { f->target->client, f->target->id },
+                                               .build = build_renewal,
+                                               .arg = &x,
+                                               .divisible = true,
+                                               .objects = f->objects }));
     f->sync->report->destroyed += x.removed;
     f->sync->report->copied += f->objects;
     for (size_t i = 0; i < f->missing.count; i++) {
         if (is_renewed(&f->missing.item[i], link)) {
-            ha_baseline_find(&f->sync->found, f->missing.item[i].id)->settled |= (uint16_t)f->target->bit;
+            ha_baseline_find(&f->sync->found, f->missing.item[i].id)->settled |=
+                (uint16_t)f->target->bit;
         }
     }
     return ERR_OK;
@@ -260,7 +266,8 @@ static void renew_all(struct filling *f, const struct inventory *destroyed)
         e = renew(f, destroyed, NULL);
     }
     const bool divides = e != ERR_OK && e != ERR_RELEASE;
-    for (size_t i = 0; divides && i < destroyed->count && !ha_failed(f->sync->group, f->target, e); i++) {
+    for (size_t i = 0; divides && i < destroyed->count && !ha_failed(f->sync->group, f->target, e);
+         i++) {
         if (is_renewed(&destroyed->item[i], NULL)) {
             e = renew(f, destroyed, destroyed->item[i].link);
         }

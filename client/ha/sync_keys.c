@@ -227,7 +227,8 @@ enum err ha_sync_keys(struct ha_sync *s)
         if (stored_is_record(r->kind)) {
             concerned = r->kind == STORED_KEY_STATE;
         } else {
-            concerned = (r->flags & HA_CONFLICT) != 0 || ((r->flags & HA_DIFFERS) != 0 && r->avoid != 0);
+            concerned =
+                (r->flags & HA_CONFLICT) != 0 || ((r->flags & HA_DIFFERS) != 0 && r->avoid != 0);
         }
         if (concerned && (r->flags & HA_HANDLED) == 0) {
             TRY(collect_names(s, r, &names));

@@ -134,7 +134,9 @@ static enum err list_stored(const struct named_copy *x, const struct copy_plan *
 }
 
 /* The target's rules recognize a key that has not arrived yet by its id and label. */
-static enum err add_merge(const struct named_copy *x, const struct copy_step *s, struct state_merges *merges)
+static enum err add_merge(const struct named_copy *x,
+                          const struct copy_step *s,
+                          struct state_merges *merges)
 {
     BUF_SCOPED attributes = { 0 };
     struct ringkeep_object o;
@@ -150,7 +152,9 @@ static enum err add_merge(const struct named_copy *x, const struct copy_step *s,
 }
 
 /* A guarded key is never renamed, so that needs no approval. */
-static enum err approve_merges(const struct named_copy *x, const struct copy_plan *p, struct state_merges *merges)
+static enum err approve_merges(const struct named_copy *x,
+                               const struct copy_plan *p,
+                               struct state_merges *merges)
 {
     COPY_EACH_STEP (p, s) {
         if (s->restricts && s->action != COPY_RENAME && !copy_step_is_refused(s) &&
@@ -162,7 +166,10 @@ static enum err approve_merges(const struct named_copy *x, const struct copy_pla
     return state_merges_begin(merges, &x->to);
 }
 
-static enum err attempt(struct named_copy *x, struct inventory *v, struct state_merges *merges, bool again)
+static enum err attempt(struct named_copy *x,
+                        struct inventory *v,
+                        struct state_merges *merges,
+                        bool again)
 {
     INVENTORY_SCOPED target = { 0 };
     COPY_PLAN_SCOPED p = { .operation = x->operation, .source = v, .target = &target };

@@ -30,7 +30,10 @@ static void report_alias(struct named_copy *x, const struct copy_alias *a)
     key_part_label(a->head->name, a->different != NULL ? a->different->version : 1, KEY_PART_KEY,
                    label);
     if (a->renamed != NULL && a->refusal == ERR_OK) {
-        named_report(x, true, "conflict: key '%s' has the name '%s' in the target; the incoming versions are stored separately as '%s'", a->head->name, a->renamed->name, a->key.name);
+        named_report(x, true,
+                     "conflict: key '%s' has the name '%s' in the target; the incoming versions "
+                     "are stored separately as '%s'",
+                     a->head->name, a->renamed->name, a->key.name);
     } else if (a->kind == COPY_AS_CONFLICT && a->refusal == ERR_OK) {
         named_report(
             x, true,
@@ -75,7 +78,10 @@ static void report_left_out(struct named_copy *x, const struct copy_step *s)
         named_report(x, s->problem, "left out key '%.255s': " RESTRICTION_NEEDS_UPGRADE,
                      item->name);
     } else if (s->report == COPY_OTHER_NAME) {
-        named_report(x, s->problem, "left out key '%s', which has the name '%s' in the target; use that name, or destroy that key there and undelete it with --label", item->name, s->own->name);
+        named_report(x, s->problem,
+                     "left out key '%s', which has the name '%s' in the target; use that name, or "
+                     "destroy that key there and undelete it with --label",
+                     item->name, s->own->name);
     } else if (s->report == COPY_MAY_BE_REVOKED) {
         named_report(
             x, s->problem,

@@ -288,7 +288,8 @@ static bool visit_record(void *arg, const struct ringkeep_record *listed)
     BUF_SCOPED value = { 0 };
     struct record_visit *x = arg;
     struct ringkeep_record record = *listed;
-    const enum err e = (enum err)ringkeep_record_get(x->store->client, x->store->keyring_id, &record, 0, (struct ringkeep_data *)&value);
+    const enum err e = (enum err)ringkeep_record_get(x->store->client, x->store->keyring_id,
+                                                     &record, 0, (struct ringkeep_data *)&value);
     if (e == ERR_OK) {
         x->error = x->cb(x->arg, record.name, buf_bytes(&value));
     } else if (e != ERR_BAD_CONTENT) {
@@ -300,6 +301,7 @@ static bool visit_record(void *arg, const struct ringkeep_record *listed)
 enum err named_each_record(const struct record_store *s, named_record_cb cb, const void *arg)
 {
     struct record_visit x = { s, cb, arg, ERR_OK };
-    TRY((enum err)ringkeep_record_list(s->client, s->keyring_id, RECORD_SPACE_KEYS, 0, visit_record, &x));
+    TRY((enum err)ringkeep_record_list(s->client, s->keyring_id, RECORD_SPACE_KEYS, 0, visit_record,
+                                       &x));
     return x.error;
 }

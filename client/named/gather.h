@@ -45,6 +45,8 @@ enum err named_selected_ids(const struct inventory *v, struct buf *ids) MUST_USE
 
 /* Passes the record of each named key to `cb`, until that fails. Skips damaged records. */
 typedef enum err (*named_record_cb)(const void *arg, const char *name, struct bytes value);
-enum err named_each_record(const struct record_store *s, named_record_cb cb, const void *arg) MUST_USE;
+enum err named_each_record(const struct record_store *s,
+                           named_record_cb cb,
+                           const void *arg) MUST_USE;
 
 #endif

@@ -25,7 +25,10 @@ void state_merges_drop(struct state_merges *m)
     }
 }
 
-enum err state_merges_add(struct state_merges *m, const uint8_t id[ID_SIZE], struct bytes attributes, struct restriction state)
+enum err state_merges_add(struct state_merges *m,
+                          const uint8_t id[ID_SIZE],
+                          struct bytes attributes,
+                          struct restriction state)
 {
     struct merge key = { .flags = state.flags };
     memcpy(key.id, id, ID_SIZE);
@@ -34,7 +37,10 @@ enum err state_merges_add(struct state_merges *m, const uint8_t id[ID_SIZE], str
     return buf_append(&added->attributes, attributes, LIMIT_BLOB);
 }
 
-static enum err ask(struct state_merges *m, const struct record_store *s, uint32_t flags, bool only_checks)
+static enum err ask(struct state_merges *m,
+                    const struct record_store *s,
+                    uint32_t flags,
+                    bool only_checks)
 {
     BUF_SCOPED ids = { 0 };
     BUF_SCOPED lists = { 0 };

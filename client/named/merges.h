@@ -16,7 +16,10 @@ struct state_merges {
 void state_merges_drop(struct state_merges *m); /* ends the grants */
 #define STATE_MERGES_SCOPED __attribute__((cleanup(state_merges_drop))) struct state_merges
 
-enum err state_merges_add(struct state_merges *m, const uint8_t id[ID_SIZE], struct bytes attributes, struct restriction state) MUST_USE;
+enum err state_merges_add(struct state_merges *m,
+                          const uint8_t id[ID_SIZE],
+                          struct bytes attributes,
+                          struct restriction state) MUST_USE;
 /* Opens the requests for all missing approvals (ERR_APPROVAL), and consumes none. */
 enum err state_merges_check(struct state_merges *m, const struct record_store *s) MUST_USE;
 /* After that check: consumes the approvals, unless their grants are active already. */

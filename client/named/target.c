@@ -100,7 +100,8 @@ static bool take_record(void *arg, const struct ringkeep_object *o)
 {
     struct search *s = arg;
     if (inventory_find(s->p->target, o->object_id) == NULL) {
-        s->error = inventory_add(s->p->target, o->object_id, bytes_of(o->attributes, o->attributes_size));
+        s->error =
+            inventory_add(s->p->target, o->object_id, bytes_of(o->attributes, o->attributes_size));
     }
     return s->error == ERR_OK;
 }
@@ -111,7 +112,8 @@ static enum err list_named_keys(const struct named_copy *x, struct copy_plan *p)
     struct search s = { .p = p };
     p->keys_are_listed = true;
     TRY(template_put(&list, CKA_LABEL, bytes_of_text(STORED_LABEL_PREFIX RECORD_SPACE_KEYS)));
-    TRY((enum err)ringkeep_find_matching(x->to.client, x->to.keyring_id, list.data, list.size, take_record, &s));
+    TRY((enum err)ringkeep_find_matching(x->to.client, x->to.keyring_id, list.data, list.size,
+                                         take_record, &s));
     TRY(s.error);
     return inventory_group(p->target);
 }

@@ -271,15 +271,19 @@ static enum err check_certificate(const struct undeletion *u, const char *name)
 }
 
 /* A restore, an insertion or a clone has brought the deleted key back. */
-static enum err refuse_returned(const char *name, const struct key_state *live, const struct key_state *deleted)
+static enum err refuse_returned(const char *name,
+                                const struct key_state *live,
+                                const struct key_state *deleted)
 {
     if (live->latest < deleted->latest) {
-        client_text_set("this key is already back as '%s', so nothing was undeleted; it lacks the versions "
-                        "after %u: restore them from a later backup before it rotates",
-name, live->latest);
+        client_text_set(
+            "this key is already back as '%s', so nothing was undeleted; it lacks the versions "
+            "after %u: restore them from a later backup before it rotates",
+            name, live->latest);
     } else {
         client_text_set(
-            "this key is already back as '%s', so nothing was undeleted: see 'ringkeep key show'", name);
+            "this key is already back as '%s', so nothing was undeleted: see 'ringkeep key show'",
+            name);
     }
     return ERR_EXISTS;
 }
@@ -296,7 +300,8 @@ static enum err check_other_name(const void *arg, const char *name, struct bytes
     struct key_state live;
     uint8_t own[ID_SIZE], other[ID_SIZE];
     if (strcmp(name, x->u->name) != 0 && key_state_decode(value, &live) == ERR_OK &&
-        key_part_id(x->deleted, 1, KEY_PART_KEY, own) && key_part_id(&live, 1, KEY_PART_KEY, other) && id_equal(own, other)) {
+        key_part_id(x->deleted, 1, KEY_PART_KEY, own) &&
+        key_part_id(&live, 1, KEY_PART_KEY, other) && id_equal(own, other)) {
         return refuse_returned(name, &live, x->deleted);
     }
     return ERR_OK;
@@ -486,8 +491,11 @@ static enum err list_merges(struct undeletion *u)
 {
     DELETED_EACH (&u->set, item) {
         const struct deleted_object *o = deleted_of(&u->set, item);
-        const struct restriction state = o->selected ? restriction_tighten(item->restriction, u->restriction) : item->restriction;
-        if (inventory_is_key(item) && (o->has_newer_state || state.flags != item->restriction.flags)) {
+        const struct restriction state =
+            o->selected ? restriction_tighten(item->restriction, u->restriction)
+                        : item->restriction;
+        if (inventory_is_key(item) &&
+            (o->has_newer_state || state.flags != item->restriction.flags)) {
             TRY(state_merges_add(&u->merges, item->id, buf_bytes(&o->attributes), state));
         }
     }

@@ -28,8 +28,9 @@ struct copy_alias {
     const struct inventory_item *head;      /* the incoming key's record */
     const struct inventory_item *different; /* its first part that differs in the target, or NULL */
     uint8_t instance[ID_SIZE];              /* the incoming key's */
-    const struct inventory_item *renamed; /* the target's record of it under another name, or NULL */
-    size_t objects;                         /* incoming objects that the alias covers */
+    const struct inventory_item
+        *renamed;   /* the target's record of it under another name, or NULL */
+    size_t objects; /* incoming objects that the alias covers */
     /* If set, the alias's steps are skipped. The caller sets it if a core refuses to rename. */
     enum err refusal;
 };
@@ -103,7 +104,7 @@ struct copy_plan {
     enum stored_operation operation;
     struct inventory *source, *target; /* both grouped */
     bool target_is_listed;             /* its inventory has all of its objects */
-    bool keys_are_listed; /* it has at least the records of all named keys */
+    bool keys_are_listed;              /* it has at least the records of all named keys */
     bool target_is_old;                /* its cluster version stores no restrictions */
     /* Optional: whether the target has destroyed this object. */
     bool (*was_destroyed)(const void *arg, const uint8_t id[ID_SIZE]);

@@ -520,7 +520,11 @@ static void plan_renamed(const struct named *k,
         keep_both(k, different);
         return;
     }
-    planner_add(k->p, (struct copy_step){ .action = COPY_REPORT, .report = COPY_OTHER_NAME, .item = k->head, .own = record, .problem = true });
+    planner_add(k->p, (struct copy_step){ .action = COPY_REPORT,
+                                          .report = COPY_OTHER_NAME,
+                                          .item = k->head,
+                                          .own = record,
+                                          .problem = true });
     planner_omit_key(k->head);
 }
 

@@ -41,7 +41,8 @@ void planner_filter_restricted(struct copy_plan *p)
 /* -- the target's named key -- */
 
 /* The target's record with the name of this incoming key, if the plan has read one; or NULL. */
-static const struct inventory_item *own_record(const struct copy_plan *p, const struct inventory_item *head)
+static const struct inventory_item *own_record(const struct copy_plan *p,
+                                               const struct inventory_item *head)
 {
     uint8_t id[ID_SIZE];
     planner_record_id(STORED_KEY_STATE, head->name, id);
@@ -50,7 +51,8 @@ static const struct inventory_item *own_record(const struct copy_plan *p, const 
 
 static bool read_state(const struct inventory_item *record, struct key_state *out)
 {
-    return record != NULL && record->kind == STORED_KEY_STATE && key_state_decode(buf_bytes(&record->value), out) == ERR_OK;
+    return record != NULL && record->kind == STORED_KEY_STATE &&
+           key_state_decode(buf_bytes(&record->value), out) == ERR_OK;
 }
 
 static bool is_same_key(const struct inventory_item *head, const struct key_state *own)
@@ -108,7 +110,8 @@ static void mark_compromised(const struct copy_plan *p, const struct copy_step *
 }
 
 /* A live source that has changed the state itself is taken to be newer than a tombstone, and the
- * members of a group decide among themselves. A record has the counter 1 if only a version changed. */
+ * members of a group decide among themselves. A record has the counter 1 if only a version changed.
+ */
 static bool source_decides(const struct copy_plan *p, const struct inventory_item *item)
 {
     return p->operation == STORED_SYNCHRONIZE ||
@@ -125,7 +128,8 @@ static uint32_t last_use_of_key(const struct copy_plan *p, const struct inventor
     }
     const uint32_t use = use_tombstone_of_key(&k, p->was_destroyed, p->arg);
     const struct inventory_item *own = own_record(p, head);
-    if (read_state(own, &k) && is_same_key(head, &k) && (own->restriction.flags & RESTRICTION_USE) >= use) {
+    if (read_state(own, &k) && is_same_key(head, &k) &&
+        (own->restriction.flags & RESTRICTION_USE) >= use) {
         return 0;
     }
     return use;
@@ -200,7 +204,9 @@ static void plan_shared(struct copy_plan *p, struct inventory_item *item)
     }
 }
 
-static void plan_own_versions(struct copy_plan *p, struct inventory_item *head, const struct inventory_item *record)
+static void plan_own_versions(struct copy_plan *p,
+                              struct inventory_item *head,
+                              const struct inventory_item *record)
 {
     struct key_state k;
     uint8_t id[ID_SIZE];
@@ -221,7 +227,9 @@ static void plan_own_versions(struct copy_plan *p, struct inventory_item *head, 
     }
 }
 
-void planner_restrict_renamed(struct copy_plan *p, struct inventory_item *head, const struct inventory_item *record)
+void planner_restrict_renamed(struct copy_plan *p,
+                              struct inventory_item *head,
+                              const struct inventory_item *record)
 {
     planner_restrict(p, (struct copy_step){ .item = head, .own = record }, head->restriction);
     plan_own_versions(p, head, record);

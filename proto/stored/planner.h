@@ -43,7 +43,8 @@ bool planner_label_taken(struct copy_plan *p,
 /* Whether a key that both sides have has the item's label in the target. */
 bool planner_label_copied(const struct copy_plan *p, const struct inventory_item *item);
 /* The target's record of this incoming named key, if that has another name; or NULL. */
-const struct inventory_item *planner_renamed(struct copy_plan *p, const struct inventory_item *head);
+const struct inventory_item *planner_renamed(struct copy_plan *p,
+                                             const struct inventory_item *head);
 bool planner_was_destroyed(const struct copy_plan *p, const uint8_t id[ID_SIZE]);
 /* The revocation that the target's tombstones show for this KMIP state. */
 enum kmip_revocation planner_revocation(const struct copy_plan *p, const uint8_t state_id[ID_SIZE]);
@@ -68,7 +69,9 @@ void planner_restrict(struct copy_plan *p, struct copy_step step, struct restric
 /* The state of an incoming named key's record, tightened if the target lost that key restricted. */
 struct restriction planner_record_restriction(struct copy_plan *p, const struct copy_step *s);
 /* Merges the state of an incoming named key into the target's, whose `record` has another name. */
-void planner_restrict_renamed(struct copy_plan *p, struct inventory_item *head, const struct inventory_item *record);
+void planner_restrict_renamed(struct copy_plan *p,
+                              struct inventory_item *head,
+                              const struct inventory_item *record);
 /* Leaves out the keys whose state the target cannot enforce. */
 void planner_filter_restricted(struct copy_plan *p);
 /* Once all other steps are planned: merges the states of what arrives and what the target has. */

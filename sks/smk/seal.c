@@ -396,8 +396,8 @@ enum err seal_again_with(const struct seal_ring *ring,
     }
     memcpy(d.object_id, opened->header.object_id, ID_SIZE);
     if (d.kind == BLOB_SESSION) {
-    memcpy(d.bind, opened->header.bind, ID_SIZE);
-}
+        memcpy(d.bind, opened->header.bind, ID_SIZE);
+    }
     d.follows = opened->header.mark == BLOB_MARK_FOLLOWS;
     d.generation = opened->header.generation + 1;
     d.info = opened->has_info ? &opened->info : NULL;

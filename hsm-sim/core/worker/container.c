@@ -263,7 +263,8 @@ static enum err seal_here(struct container_job *job,
     if (o->header.kind == BLOB_SESSION) {
         memcpy(o->header.bind, u->keys->session_info.family, ID_SIZE);
         const struct core_request *r = job->request;
-        const bool hidden = job->key_only && worker_stc_hides(r, r->section[CORE_IN(BLOB_INSERT, blob)]);
+        const bool hidden =
+            job->key_only && worker_stc_hides(r, r->section[CORE_IN(BLOB_INSERT, blob)]);
         if (hidden || (container_is_preview(r->number) && is_key(o))) {
             TRY(worker_copy_preview(&stored, o));
         } else {
@@ -319,7 +320,8 @@ static enum err seal_one(struct container_job *job,
     TRY(seal_here(job, u, at + 4, u->a->left - u->size - 4, &size));
     put_u32(at, (uint32_t)size);
     u->size += 4 + size;
-    TRY(worker_tags_of(u->keys, bytes_of(at + 4, size), o->a, u->tags + (size_t)job->count * SEARCH_TAGS));
+    TRY(worker_tags_of(u->keys, bytes_of(at + 4, size), o->a,
+                       u->tags + (size_t)job->count * SEARCH_TAGS));
     u->a->reply->number |= pqc_needs(o->info.type);
     count_object(job, o);
     return add_attributes(u, o, bytes_of(at + 4, size));
@@ -374,7 +376,8 @@ enum err worker_container_unpack(struct container_job *job,
     }
     answer_add(a, u.size);
     TRY(answer_copy(a, buf_bytes(&u.attributes)));
-    const size_t tags = (size_t)job->count * SEARCH_TAGS, ids = u.renames ? (size_t)job->count * ID_SIZE : 0;
+    const size_t tags = (size_t)job->count * SEARCH_TAGS,
+                 ids = u.renames ? (size_t)job->count * ID_SIZE : 0;
     memcpy(u.tags + tags, u.former_ids, ids);
     TRY(answer_copy(a, bytes_of(u.tags, tags + ids)));
     if (container_is_preview(job->request->number) && !u.has_key) {

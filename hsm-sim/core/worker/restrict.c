@@ -81,7 +81,8 @@ bool restrict_is_restoring(const struct key_use *use, const struct core_request 
     return bytes_all_zero(bytes_of(session->client_spki, sizeof session->client_spki)) &&
            restriction_change_decode(r->section[CORE_IN(RESTRICT, change)], &change) == ERR_OK &&
            change.parts == 0 &&
-           restriction_merge(own, change.state).flags == restriction_tighten(own, change.state).flags;
+           restriction_merge(own, change.state).flags ==
+               restriction_tighten(own, change.state).flags;
 }
 
 /* A record starts again at generation 1, and the daemon stores it as a new revision. */
