@@ -15,8 +15,9 @@ static enum err report_refusal(struct ha_sync *s,
     char why[2 * LIMIT_ERROR_TEXT];
     struct ringkeep_object o = { .attributes = attributes->data,
                                  .attributes_size = attributes->size };
+    const bool names_request = e == ERR_APPROVAL && client_text_get()[0] != '\0';
     (void)snprintf(why, sizeof why, "%s",
-                   client_text_states_cause(e) ? client_text_get() : err_text(e));
+                   client_text_states_cause(e) || names_request ? client_text_get() : err_text(e));
     memcpy(o.object_id, id, ID_SIZE);
     s->report->refused++;
     if (e == ERR_FULL) {

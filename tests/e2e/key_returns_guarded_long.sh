@@ -7,6 +7,8 @@
 . "$here/tests/lib/key_returns.sh"
 # shellcheck source=tests/lib/approval.sh
 . "$here/tests/lib/approval.sh"
+# shellcheck source=tests/lib/stopper.sh
+. "$here/tests/lib/stopper.sh"
 cd "$DIR" && umask 077 || exit
 t "a cluster is up" returns_up 9
 new_approver alice && new_approver bob
@@ -32,6 +34,7 @@ t "nothing is left to merge" clone origin demo orders
 lose_first() { key config orders --min-decryption 2 --min-encryption 2 && approved key trim orders 2 && approved state demo orders disabled; }
 t "a version is trimmed, and the key disabled" lose_first
 t "its undeletion and its state each take one approval" twice key undelete orders@1
+t "it is no longer retired" key config orders --min-decryption 1
 t "the version is disabled" state_is demo orders@1 disabled
 t "the key is destroyed" approved key destroy orders
 t "an older blob takes one approval" approved key insert blob
@@ -68,19 +71,15 @@ t "the version is enabled" state_is west pair@1 enabled
 t "the group has an ordinary pair" as_user key generate group --label plain
 t "the second member is away" away west
 t "the group destroys the ordinary pair" as_user key destroy group plain
-t "the member returns, and guards that pair" eval 'back west && guard west plain'
+t "the member returns" back west
+t "it guards that pair" guard west "$(objects_of west | awk '/private key +plain/ { print $1 }')"
 t "its public key stays until the approval" sync_approved plain
 t "both halves are gone" prints_no plain objects_of west
-misses_destruction() { # kills the command once the first member has committed
-    local n
-    for ((n = 1; n < 999; n++)); do
-        traced "signal=KILL:when=$n" key destroy group missed
-        objects_of east | grep -q missed || break
-    done
-    objects_of west | grep missed@2
+misses_destruction() { # the last write is the second member's commit
+    build_stopper && killed_at_write "$(count_writes key destroy group twin)" key destroy group missed &&
+        prints_no missed objects_of east && objects_of west | grep missed@2
 }
-t "the group has another named key" eval 'as_user key create group missed && as_user key rotate group missed'
-t "that may be deleted" as_user key config group missed --deletion allow
+for k in twin missed; do t "the group has the named key $k" retired_key group $k; done
 t "the second member misses its destruction" misses_destruction
 t "it guards that key" guard west missed
 t "one approval destroys all versions" sync_approved missed

@@ -5,37 +5,10 @@
 . "${here:?}/tests/lib/blobs.sh"
 # shellcheck source=tests/lib/kms_kmip.sh
 . "$here/tests/lib/kms_kmip.sh"
+# shellcheck source=tests/lib/stopper.sh
+. "$here/tests/lib/stopper.sh"
 cd "$DIR" && umask 077 || exit 1
 
-# Builds a library that counts down the number in the file $WRITES_LEFT before each request that may write, and stops
-# its process at zero.
-build_stopper() {
-    gcc -shared -fPIC -I "$here" -o stopper.so -x c - -ldl <<'END'
-#define _GNU_SOURCE
-#include <dlfcn.h>
-#include <fcntl.h>
-#include <signal.h>
-#include <stdlib.h>
-#include <sys/mman.h>
-#include "proto/frame.h"
-static _Atomic long *left;
-__attribute__((constructor)) static void begin(void)
-{
-    left = mmap(NULL, sizeof *left, PROT_READ | PROT_WRITE, MAP_SHARED, open(getenv("WRITES_LEFT"), O_RDWR), 0);
-}
-int SSL_write_ex(void *ssl, const uint8_t *data, size_t size, size_t *written)
-{
-    __typeof__(SSL_write_ex) *real = dlsym(RTLD_NEXT, "SSL_write_ex");
-    switch (size >= FRAME_HEAD ? data[4] | data[5] << 8 : 0) {
-        case FRAME_GENERATE: case FRAME_IMPORT: case FRAME_CREATE_PUBLIC: case FRAME_UNWRAP: case FRAME_SET_ATTRIBUTES:
-        case FRAME_DESTROY: case FRAME_SUPERSEDE: case FRAME_UNDELETE: case FRAME_PURGE: case FRAME_BLOB: case FRAME_CLONE:
-        case FRAME_RESTRICT: case FRAME_TRANSACTION:
-            if (--*left == 0) raise(SIGSTOP);
-    }
-    return real(ssl, data, size, written);
-}
-END
-}
 has_version() { [ "$(member_field m1 cluster_version)" -ge "$1" ]; }
 allow_changes() { # KEYRING
     as_user policy set --keyring "$1" --policy private_cloning=1 --policy secret_cloning=1 --policy key_grace_days=7
