@@ -58,8 +58,8 @@ t "they form a group" as_user hagroup create group east west
 t "the group recovers only when told to" as_user hagroup recover group manual
 t "the second member guards the key" guard west pair
 sync_asks() { # it opens exactly one request
-    refused_text 8 'request [0-9a-f]{32}' as_user hagroup synchronize group | tee asked &&
-        grep -oP 'request \K[0-9a-f]{32}' asked | sort -u >request.id && is "$(wc -l <request.id)" 1
+    refused_text 8 'request [0-9a-f]{32}' as_user hagroup synchronize group >asked || { cat asked; return 1; }
+    grep -oP 'request \K[0-9a-f]{32}' asked | sort -u >request.id && is "$(wc -l <request.id)" 1
 }
 sync_approved() { unchanged_by west "$1" sync_asks && consent && as_user hagroup synchronize group; }
 t "the first member disables it" state east pair disabled

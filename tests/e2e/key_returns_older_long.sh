@@ -83,6 +83,6 @@ unlocks() { # CLIENT BUILD
 }
 for c in client secure; do
     t "a blob that 0.6.0 unlocks ($c) has the stored key's state" unlocks $c "$released"
-    t "so has one that this release unlocks ($c)" unlocks $c "$BUILD"
+    t "a blob that this release unlocks ($c) has the stored key's state" unlocks $c "$BUILD"
 done
 e2e_finish
