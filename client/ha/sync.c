@@ -431,9 +431,10 @@ static enum err gather_destroyed(const struct ha_sync *s,
     bool any = false;
     for (size_t i = 0; i < ha_row_count(&s->found); i++) {
         const struct ha_difference *r = &ha_rows(&s->found)[i];
-        const bool destroyed = awaits_destruction_at(r, m) && !stored_is_record(r->kind);
-        const bool groups = (r->flags & HA_STORED_FLAGS) == HA_DIFFERS ||
-                            (all_records && awaits_destruction_at(r, m));
+        const bool differs = (r->flags & HA_STORED_FLAGS) == HA_DIFFERS;
+        const bool missed = awaits_destruction_at(r, m);
+        const bool destroyed = missed && !stored_is_record(r->kind);
+        const bool groups = differs || (all_records && missed);
         if (destroyed || (r->kind == STORED_KEY_STATE && groups)) {
             TRY(buf_append(&ids, bytes_of(r->id, ID_SIZE), ha_row_count(&s->found) * ID_SIZE));
         }
