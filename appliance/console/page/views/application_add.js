@@ -2,7 +2,7 @@
 // The steps of `ringkeep app add`. The browser generates the client's key and all passwords, so the daemon sees none of them.
 import { openAction } from "../action.js";
 import { Failure, asFailure, may, post, read, run } from "../api.js";
-import { generateClientKey } from "../bundle.js";
+import { generateClientKey, packBundle } from "../bundle.js";
 import { randomHex, toHex, utf8 } from "../bytes.js";
 import { download, h } from "../dom.js";
 import { commandLine } from "../format.js";
@@ -104,15 +104,22 @@ async function createFirstKey({ name: keyring, key, type }, password, seal) {
   }
 }
 
-/** @param {string} keyring @param {string} password */
-function deliverOfficer(keyring, password) {
-  const file = `${keyring}.officer.pin`;
-  const save = () => download(file, [password]);
+/**
+ * Saves one archive, because a browser may block a page's second download.
+ * @param {string} name @param {string} keyPem @param {Json[]} files @param {string} officer that role's password
+ */
+function deliverWithOfficer(name, keyPem, files, officer) {
+  const file = `${name}.officer.pin`;
+  const save = () => download(`${name}.tar`, packBundle(name, keyPem, files, { [file]: officer }));
   save();
-  return notice("warning",
-    h("p", {}, `${file} has the only copy of the officer's password, which creates and destroys keys. `,
-      "Make it private with chmod 600, and keep it away from the application."),
-    button("Download the password again", save));
+  return [
+    notice("warning",
+      h("p", {}, `${name}.tar has the only copies of the client's private key and the officer's password. Check that it was saved before you close this.`),
+      h("p", {}, `Give the application only the directory ${name}. Keep the archive and ${file} away from it, because that password destroys keys.`),
+      button("Download again", save)),
+    copyable("On your own machine", `tar xf ${name}.tar`),
+    copyable("On the application's machine, beside that directory", `export RINGKEEP_CONF=$PWD/${name}/ringkeep.conf`),
+  ];
 }
 
 export async function addApplication() {
@@ -139,8 +146,7 @@ export async function addApplication() {
     },
     result: ({ files, problem }, { name, key }) => [
       problem && notice("critical", `The application exists, but creating its key did not finish: ${problem}. Check the keyring's keys and clients.`),
-      deliverOfficer(name, officer),
-      deliver(name, client.pem, [...files, { name: "pin", mode: 0o600, data: toHex(utf8(user)) }]),
+      deliverWithOfficer(name, client.pem, [...files, { name: "pin", mode: 0o600, data: toHex(utf8(user)) }], officer),
       key && !problem && copyable("Its first signature", commandLine("sign", [name, key], { in: "FILE", out: "FILE.sig", pin_file: `${name}/pin` })),
     ],
   });
