@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+#define PO_HAS_HOLDERS                                                                             \
+    "the PO has key holders, whom the recovery shares never replace: see ringkeep ped holders po"
 #define SAME_PASSWORD "the new password must differ from the current one"
 #define KEYRINGS_FULL                                                                              \
     "the cluster has its limit of 35,000 keyrings (3,500 until every member runs release 0.5.0): " \
@@ -94,6 +96,16 @@ static const struct {
     { "co reset", ERR_REFUSED,
       "denied by HSM policy 15 (so_reset), which was off when the cluster was created: only the CO "
       "can change this password (ringkeep co password)" },
+    { "po allow-reset", ERR_NOTFOUND,
+      "the cluster has no recovery key: create one with ringkeep backup key" },
+    { "po allow-reset", ERR_ROLE, PO_HAS_HOLDERS },
+    { "po reset", ERR_ROLE, PO_HAS_HOLDERS },
+    { "po reset", ERR_POLICY,
+      "the PO has not allowed the recovery shares to reset this password (ringkeep po allow-reset "
+      "on); nothing was changed" },
+    { "po reset", ERR_KEY_AUTH,
+      "the shares are too few or not those of the present recovery key, or a share's PIN is wrong; "
+      "nothing was changed" },
     { "app add", ERR_EXISTS,
       "a client with this name or key is already registered: see ringkeep client list" },
     { "client register", ERR_EXISTS,

@@ -3,6 +3,7 @@
 #include "appliance/command/record_edit.h"
 
 #include "appliance/state/record_edit.h"
+#include "keyring/store/backups.h"
 
 #include <command.pb-c.h>
 
@@ -55,6 +56,8 @@ static void on_edited(struct admin_request *r, const struct core_reply *core)
         Ringkeep__ClusterRecordPut m = RINGKEEP__CLUSTER_RECORD_PUT__INIT;
         m.record = wire_data(buf_bytes(&n->sealed));
         m.version = n->header.version;
+        m.has_new_password = m.new_password =
+            r->edit->new_password && cluster_version(r->a->cluster) >= COMMAND_WITH_BACKUP_NOTES;
         admin_propose(r, RINGKEEP__COMMAND__OP_CLUSTER_RECORD_PUT, &m, "saving the cluster record",
                       on_put);
     }
@@ -71,6 +74,7 @@ void admin_record_edit(struct admin_request *r,
         return;
     }
     filled.handle = q->handle != 0 ? q->handle : r->handle;
+    r->edit->new_password = q->command == CORE_PO_RESET;
     r->edit->done = (void (*)(void))cb;
     admin_core(r, &filled, doing, on_edited);
 }

@@ -13,6 +13,7 @@
 
 struct record_edit {
     bool of_keyring;
+    bool new_password;            /* the edit sets an officer's password, so a drill is due */
     struct command_origin origin; /* set only for a client's request */
     struct new_record record;
     struct buf encoded;

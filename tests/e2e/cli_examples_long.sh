@@ -162,6 +162,7 @@ t "the dry run of console end left the links alone" is "$(field 'd["ended"] > 0'
 run "backup key" 2 alice,bob,carol
 (umask 077 && for n in 1 2; do field "d['rows'][$n - 1]['words']" >share-$n.txt; done)
 OMIT=--pin-file each "backup create" "backup verify" "backup drill" "backup schedule"
+each "po allow-reset" "po reset"
 run "keyring delete" third destroy
 MORE="--keyring third" OMIT=--pin-file run "backup restore"
 run "backup create" --verbose

@@ -11,6 +11,7 @@ MEMBERS=1 t "a member is up" up
 t "an application is added" add web --key tls
 t "its officer gets a client" add manager --keyring web --role krco
 t "an application has odd names" add odd --key tls --out "$odd" --keyring "$odd"
+t "--resettable needs so_reset" refused_text 1 'resettable needs HSM policy 15' add other --resettable
 echo hello >data
 
 t "a POSIX shell sources the file of make up" sh -ec '. ./ringkeep.env; ringkeep key create --label first

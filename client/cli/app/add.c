@@ -137,6 +137,12 @@ static void print_result(const struct app *app, const json_t *lines)
                       "officer      %s (this password manages the keys; move it to a safe place)\n",
                       app->officer.file);
     }
+    if (app->krso.saved) {
+        (void)fprintf(
+            out,
+            "krso         %s (this password resets the officer's; keep a copy apart from it)\n",
+            app->krso.file);
+    }
     (void)fputc('\n', out);
     for (size_t i = 0; i < json_array_size(lines); i++) {
         (void)fprintf(out, "%s\n", json_string_value(json_array_get(lines, i)));
@@ -153,12 +159,13 @@ static enum err report(const struct app *app)
         return ERR_NOMEM;
     }
     if (o->json) {
-        output_json(s, json_pack("{sb,sb,ss,ss,ss,ss,ss*,ss*,ss*,sO,sO}", "ok", 1, "changed",
+        output_json(s, json_pack("{sb,sb,ss,ss,ss,ss,ss*,ss*,ss*,ss*,sO,sO}", "ok", 1, "changed",
                                  json_array_size(changes) > 0 && !o->dry_run, "name", app->name,
                                  "keyring", app->keyring.label, "role", role_name(app->role),
                                  "directory", app->directory, "officer_file",
-                                 app->officer.saved ? app->officer.file : NULL, "secret",
-                                 o->kubernetes, "key", app->key, "lines", lines, "rows", changes));
+                                 app->officer.saved ? app->officer.file : NULL, "krso_file",
+                                 app->krso.saved ? app->krso.file : NULL, "secret", o->kubernetes,
+                                 "key", app->key, "lines", lines, "rows", changes));
     } else if (o->dry_run) {
         (void)fputs("nothing was changed (dry run)\n", s->out);
     } else {

@@ -46,6 +46,8 @@ struct app {
     bool handed_over;
     struct app_owner owner;
     struct app_password officer, user;
+    struct app_password krso; /* only with --resettable */
+    char krso_file[CLI_PATH];
 };
 
 /* -- add.c -- */

@@ -78,6 +78,52 @@ static enum err find_officer(struct app *app, const json_t *roles)
     return app_password_generate(&p->value);
 }
 
+/* -- the KRSO of --resettable -- */
+
+/* The file is beside the officer's: web.officer.pin and web.krco.pin give web.krso.pin. */
+static void name_krso_file(struct app *app)
+{
+    static const char *const endings[] = { ".pin", ".officer", ".krco" };
+    const char *file = app->officer.file;
+    size_t size = strlen(file);
+    for (size_t i = 0; i < sizeof endings / sizeof endings[0]; i++) {
+        const size_t ending = strlen(endings[i]);
+        if (size > ending && memcmp(file + size - ending, endings[i], ending) == 0) {
+            size -= ending;
+        }
+    }
+    (void)snprintf(app->krso_file, sizeof app->krso_file, "%.*s.krso.pin", (int)size, file);
+    app->krso.file = app->krso_file;
+}
+
+static enum err find_krso(struct app *app, const json_t *roles)
+{
+    struct app_password *p = &app->krso;
+    const json_t *krco = step_row(roles, "role", "krco");
+    const char *label = app->keyring.label;
+    if (krco != NULL && !step_is(krco, "reset_by", "krso")) {
+        return cli_error(app->s, ERR_EXISTS,
+                         "keyring %s was not created resettable, which is permanent; omit "
+                         "--resettable, or name a new keyring",
+                         label);
+    }
+    name_krso_file(app);
+    TRY(load(app, p));
+    app->keyring.krso = NULL;
+    if (step_is(krco, "must_change", "no")) {
+        return ERR_OK;
+    }
+    app->keyring.krso = &p->value;
+    if (p->saved) {
+        return ERR_OK;
+    }
+    REQUIRE(roles == NULL, cli_error(app->s, ERR_USAGE,
+                                     "keyring %s is unfinished, and its KRSO's password belongs in "
+                                     "%s; repeat the command where it was interrupted",
+                                     label, p->file));
+    return app_password_generate(&p->value);
+}
+
 /* -- the application -- */
 
 enum err app_password_check_origin(const struct app *app,
@@ -143,6 +189,9 @@ enum err app_passwords_find(struct app *app, const json_t *roles)
 {
     struct cli_password *user = &app->user.value, *officer = &app->officer.value;
     const bool exists = step_row(roles, "role", role_name(app->role)) != NULL;
+    if (app->s->options.resettable) {
+        TRY(find_krso(app, roles));
+    }
     TRY(find_officer(app, roles));
     if (app->handed_over) {
         return ERR_OK;

@@ -155,6 +155,11 @@ static enum err take_steps(struct app *app, bool planning)
     a->planning = planning;
     a->planned = 0;
     TRY(apply_members(a)); /* only reads the HSM policies */
+    if (app->keyring.krso != NULL && a->hsm.value[POLICY_HSM_SO_RESET] == 0) {
+        return cli_error(app->s, ERR_POLICY,
+                         "--resettable needs HSM policy 15 (so_reset), which is chosen at setup; "
+                         "omit the option, and keep a copy of the officer's password");
+    }
     TRY(apply_clients(a));
     TRY(apply_keyrings(a));
     if (!planning) {
@@ -219,6 +224,9 @@ enum err app_converge(struct apply *a)
     const bool is_new =
         app->role != ROLE_KRCO && step_row(roles, "role", role_name(app->role)) == NULL;
     TRY(cli_file_directory(app->s, app->directory));
+    if (app->keyring.krso != NULL) {
+        TRY(app_password_save(app, &app->krso));
+    }
     if (app->keyring.pin_file != NULL) {
         TRY(app_password_save(app, &app->officer));
     }

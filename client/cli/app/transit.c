@@ -313,10 +313,10 @@ static enum err check_options(struct cli *s)
                          "--socket, --via, --member and --config");
     }
     if (s->argument_count > 1 || o->key_count > 1 || o->role != NULL || o->officer_file != NULL ||
-        o->program != NULL || o->policy_count > 0 || o->policy_template != NULL) {
+        o->program != NULL || o->resettable || o->policy_count > 0 || o->policy_template != NULL) {
         return cli_error(s, ERR_USAGE,
                          "a transit application has one key, and no public key, --role, "
-                         "--officer-file, --program or keyring policy");
+                         "--officer-file, --program, --resettable or keyring policy");
     }
     return ERR_OK;
 }

@@ -22,6 +22,7 @@ struct declared_keyring {
     const struct cli_password *password; /* for planning: what pin_file is going to hold */
     struct declared_policies policies;
     const char *cu_pin_file, *lco_pin_file;
+    const struct cli_password *krso; /* of a separate KRSO, who creates the KRCO */
 };
 struct declared_client {
     const char *name, *directory, *public_key;

@@ -52,6 +52,14 @@ static enum err give_initial(struct keyring_work *w,
                              struct cli_password *p)
 {
     const struct declared_keyring *k = w->k;
+    if (k->krso != NULL) {
+        *p = *k->krso;
+        if (w->needs_change) {
+            step_derive_initial(p);
+        }
+        step_secret(x, purpose, p);
+        return ERR_OK;
+    }
     if (k->pin_file != NULL) {
         TRY(read_password(w, k->pin_file, p));
     }
@@ -94,6 +102,10 @@ static enum err create(struct keyring_work *w)
     step_begin(&x, w->a, w->a->serving, "keyring create", k->label, NULL);
     TRY(step_policies(&x, k->label, false, &k->policies.values));
     TRY(give_initial(w, &x, "password", &initial));
+    if (k->krso != NULL) {
+        x.ask.extra[x.ask.extra_count++] = (struct cli_extra){ .name = "identity", .text = "dual" };
+        x.ask.set_role = ROLE_KRSO;
+    }
     x.run = send_creation;
     return step_take(&x, "%s%s%s", k->label, x.policies[0] != '\0' ? " with " : "", x.policies);
 }
@@ -284,6 +296,27 @@ static enum err set_password(struct keyring_work *w)
     return step_take(&x, "%s", w->k->label);
 }
 
+/* With dual identity, the KRSO replaces the initial password, and then creates the KRCO. */
+static enum err set_officers(struct keyring_work *w)
+{
+    json_auto_t *roles = NULL;
+    PASSWORD_SCOPED officer = { .size = 0 };
+    struct apply *a = w->a;
+    const struct declared_keyring *k = w->k;
+    TRY(check_access(w, "role set"));
+    TRY(read_password(w, k->pin_file, &officer));
+    if (!a->planning) {
+        TRY(apply_await_slot(a, w->config, k->label));
+    }
+    if (w->existed || !a->planning) {
+        TRY(step_read(a, a->serving, "keyring roles", k->label, &roles));
+    }
+    TRY(apply_role(a, &(struct wanted_role){ k->label, w->config, ROLE_KRSO, NULL, k->krso },
+                   roles));
+    return apply_role(a, &(struct wanted_role){ k->label, w->config, ROLE_KRCO, k->krso, &officer },
+                      roles);
+}
+
 static enum err send_policies(struct step *x)
 {
     const struct keyring_work *w = x->arg;
@@ -379,7 +412,9 @@ static enum err apply_keyring(struct apply *a, const struct declared_keyring *k,
         TRY(create(&w));
     }
     TRY(assign_all(&w));
-    if (k->pin_file != NULL && w.needs_change) {
+    if (k->krso != NULL) {
+        TRY(set_officers(&w));
+    } else if (k->pin_file != NULL && w.needs_change) {
         TRY(set_password(&w));
     }
     if (w.existed && k->policies.values.count > 0) {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The steps for the LCO and the CU: create the role, and name it in a client's configuration. */
+/* The steps for a keyring's role: create it, and name it in a client's configuration. */
 #include "client/cli/apply/step.h"
 #include "client/config.h"
 #include "client/ringkeep.h"
@@ -43,10 +43,13 @@ enum err apply_role(struct apply *a, struct wanted_role *w, const json_t *roles)
     const json_t *row = step_row(roles, "role", name);
     bool changes = step_is(row, "must_change", "yes");
     step_derive_initial(&initial);
-    if (row == NULL) {
+    if (row == NULL && w->role == ROLE_KRSO) { /* it comes with the planned keyring */
         changes = a->hsm.value[POLICY_HSM_FORCE_CHANGE] != 0;
-        TRY(step_check_attempts(a, roles, role_name(ROLE_KRCO), w->keyring));
-        begin_as(&x, a, w, "role set", ROLE_KRCO);
+    } else if (row == NULL) {
+        changes = a->hsm.value[POLICY_HSM_FORCE_CHANGE] != 0;
+        const unsigned above = w->role == ROLE_KRCO ? ROLE_KRSO : ROLE_KRCO;
+        TRY(step_check_attempts(a, roles, role_name(above), w->keyring));
+        begin_as(&x, a, w, "role set", above);
         x.run = create_role;
         step_secret(&x, "", w->officer);
         step_secret(&x, "new", changes ? &initial : w->password);

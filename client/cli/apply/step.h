@@ -121,7 +121,7 @@ enum err apply_keyrings(struct apply *a) MUST_USE; /* with assignments, password
 enum err apply_client_roles(struct apply *a) MUST_USE; /* the role in each ringkeep.conf */
 void apply_client_slots(struct apply *a); /* a cache, so it does not count as a change */
 
-/* A keyring's LCO or CU, and what it takes to create it. */
+/* A keyring's role, and what it takes to create it. */
 struct wanted_role {
     const char *keyring;
     const char *config; /* of an assigned client */

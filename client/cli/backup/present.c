@@ -4,23 +4,15 @@
 #include "client/cli/backup/backup.h"
 #include "proto/role.h"
 
-static enum err present(struct cli *s, struct cli_request *l)
+/* The PO's password is a new one if `resets` is set, and otherwise the current one. */
+static enum err present(struct cli *s, struct cli_request *l, bool resets)
 {
     REPLY_SCOPED r = { 0 };
     PASSWORD_SCOPED po = { .size = 0 };
     PASSWORD_SCOPED shares = { .size = 0 };
-    struct backup_file_info given = { .share_manifest.count = LIMIT_SHARES };
-    /* More shares than the threshold give the same secret. */
-    given.share_manifest.needed =
-        (uint8_t)(s->options.share_count < LIMIT_SHARES_NEEDED ? s->options.share_count
-                                                               : LIMIT_SHARES_NEEDED);
-    for (unsigned i = 0; i < LIMIT_SHARES; i++) {
-        (void)snprintf(given.share_manifest.row[i].holder,
-                       sizeof given.share_manifest.row[i].holder, "holder %u", i + 1);
-    }
-    TRY(backup_shares(s, &given, &shares));
-    TRY(password_get(s, "po", "PO password", false, &po));
-    TRY(cli_request_seal(s, l, "po", ROLE_PO, false, &po));
+    TRY(backup_shares(s, NULL, &shares));
+    TRY(password_get(s, "po", "PO password", resets, &po));
+    TRY(cli_request_seal(s, l, "po", ROLE_PO, resets, &po));
     TRY(cli_request_seal(s, l, "shares", 0, true, &shares));
     TRY(admin_socket_ask(s, &l->m, &r));
     return output_reply(s, &r);
@@ -33,8 +25,17 @@ enum err backup_present_shares(struct cli *s, struct cli_request *l)
     if (s->options.dry_run) {
         e = admin_command_run(s);
     } else {
-        e = present(s, l);
+        e = present(s, l, false);
     }
     bytes_wipe(l, sizeof *l);
+    return e;
+}
+
+enum err cli_po_reset(struct cli *s)
+{
+    struct cli_request l;
+    TRY(cli_request_begin(s, &l, s->command->name));
+    const enum err e = present(s, &l, true);
+    bytes_wipe(&l, sizeof l);
     return e;
 }

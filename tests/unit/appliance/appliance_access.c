@@ -215,6 +215,7 @@ static const struct need {
     { "cluster create", NULL, NULL, CORE_INITIALISED },
     { "cluster authorize", NULL, NULL, CORE_MEMBER },
     { "cluster suite", "suite", "2", 0 },
+    { "po allow-reset", "allow", "off", 0 },
     { "member join", "token", NULL, CORE_INITIALISED },
     { "member remove", "member", "m2", 0 },
     { "member delete", "member", "m3", 0 },

@@ -111,8 +111,8 @@ static const char *const governs[] = {
 /* Every account may vote: the signature is the credential. */
 static const char *const approves[] = { "approval rules", "approval list", "approval show",
                                         "approval approve", "approval reject" };
-static const char *const sets_rules[] = { "cluster suite", "approval rule",
-                                          "approval remove-rule" };
+static const char *const sets_rules[] = { "po allow-reset", "po reset", "cluster suite",
+                                          "approval rule", "approval remove-rule" };
 
 static bool is_in(const char *command, const char *const *list, size_t count)
 {
