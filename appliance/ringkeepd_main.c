@@ -27,9 +27,10 @@
 #include "appliance/task/appliance.h"
 #include "appliance/state/catalogue.h"
 #include "appliance/check.h"
+#include "appliance/admin/status.h"
+#include "appliance/checklist/checklist.h"
 #include "appliance/client_listener/listener.h"
 #include "appliance/task/core_port.h"
-#include "appliance/periodic/audit_query.h"
 #include "appliance/periodic/periodic.h"
 #include "appliance/periodic/use_reports.h"
 #include "appliance/state/logins.h"
@@ -154,6 +155,7 @@ static void stop(struct daemon *d)
     web_close(d->a.web);
     client_listener_close(d->a.clients);
     admin_listener_close(d->a.admins);
+    checklist_close(&d->a);
     backups_close(d->a.backups);
     d->a.backups = NULL;
     periodic_close(d->a.periodic);
@@ -470,7 +472,7 @@ static enum err open_cluster(struct daemon *d)
                                              .stay_down = stay_down,
                                              .on_authorized = on_authorized,
                                              .on_applied = on_applied,
-                                             .on_query = audit_query_serve,
+                                             .on_query = checklist_serve,
                                              .arg = &d->a };
     return cluster_open(&options, &d->a.cluster);
 }
@@ -492,6 +494,7 @@ static enum err open_parts(struct daemon *d)
     core_port_hold(a->port, cluster_needs_renewal(a->cluster));
     TRY(client_listener_open(a, &a->clients));
     TRY(backups_open(a, &a->backups));
+    TRY(checklist_open(a, status_first_problem));
     TRY(admin_listener_open(a, d->settings.socket, &a->admins));
     core_rings_on_restart(a->rings, on_restart, a);
     core_port_on_change(a->port, on_core_change, a);

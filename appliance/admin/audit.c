@@ -143,9 +143,7 @@ void admin_audit_put_next(struct admin_request *r)
                        (unsigned long long)f->core.lost);
         admin_text(r, "next", text);
     }
-    admin_audit_put_classes(r);
     admin_audit_put_encryption(r);
-    admin_audit_put_auditor(r);
 }
 
 /* -- rotation -- */

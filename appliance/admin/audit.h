@@ -9,12 +9,8 @@ struct admin_request;
 /* Add the log's fill level to the status, and advice if the log needs attention. */
 void admin_audit_put(struct admin_request *r);
 void admin_audit_put_next(struct admin_request *r);
-/* Warns if members record different audit classes. */
-void admin_audit_put_classes(struct admin_request *r);
 /* Warns if members differ in whether they encrypt records, or in the key. */
 void admin_audit_put_encryption(struct admin_request *r);
-/* Warns if a member lacks the cluster's Auditor. */
-void admin_audit_put_auditor(struct admin_request *r);
 /* Returns the member's classes and marks (proto/audit/audit.h), or 0 if they are unknown. */
 struct cluster_member;
 uint32_t admin_audit_classes_of(const struct admin_request *r, const struct cluster_member *m);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `audit classes`: sets the classes of this core, then of the other members through a replicated
- * setting that each core verifies. Also warns in `status` if members differ. Loop thread. */
+ * setting that each core verifies. Loop thread. */
 #include <stdio.h>
 #include <string.h>
 
@@ -44,20 +44,6 @@ static unsigned find_differing(const struct admin_request *r, unsigned choice, c
         }
     }
     return found;
-}
-
-void admin_audit_put_classes(struct admin_request *r)
-{
-    const struct cluster_core *core = core_port_cluster(r->a->port);
-    const unsigned own = core->audit_classes(core->impl);
-    char names[NAMES], text[NAMES + 160];
-    if (own != 0 && find_differing(r, own, names) > 0) {
-        (void)snprintf(text, sizeof text,
-                       "the audit classes of %s differ from this member's; to set them on all "
-                       "members as the Auditor, run: ringkeep audit classes CLASSES",
-                       names);
-        admin_text(r, "next", text);
-    }
 }
 
 /* -- the reply -- */

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `auditor init`, for this core or for the cluster. Also warns in `status` if a member lacks the
- * cluster's Auditor. Loop thread. */
+/* `auditor init`, for this core or for the cluster. Loop thread. */
 #include <stdio.h>
 
 #include "appliance/admin/audit.h"
@@ -32,7 +31,7 @@ static bool find_member(const struct admin_request *r, bool shared, struct clust
     return false;
 }
 
-void admin_audit_put_auditor(struct admin_request *r)
+static void put_next(struct admin_request *r)
 {
     struct cluster_member m;
     char text[sizeof m.name + 224];
@@ -67,7 +66,7 @@ static void await_members(struct admin_request *r)
         admin_later(r, LIMIT_AUDIT_RETRY_MS, await_members);
         return;
     }
-    admin_audit_put_auditor(r);
+    put_next(r);
     put_members(r);
     admin_done(r);
 }

@@ -4,6 +4,7 @@
 #include "appliance/admin/status.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "appliance/admin/audit.h"
@@ -23,6 +24,7 @@
 #include "keyring/store/query.h"
 #include "keyring/store/version_hold.h"
 
+#include <admin.pb-c.h>
 #include <command.pb-c.h>
 
 #include "proto/state.h"
@@ -211,9 +213,8 @@ static void put_reload(struct admin_request *r)
     }
 }
 
-static void put_all(struct admin_request *r)
+static void put_fields(struct admin_request *r, struct status_tally *t)
 {
-    struct status_tally t = { .voters = 1, .alive = 1 };
     char text[LAUNCHER_REPORT_TEXT];
     admin_text(r, "name", r->a->settings->name);
     admin_text(r, "version", RINGKEEP_VERSION);
@@ -226,13 +227,45 @@ static void put_all(struct admin_request *r)
         put_log(r);
         backups_put_status(r);
         admin_access_put(r);
-        status_put_members(r, &t);
+        status_put_members(r, t);
     }
     admin_audit_put(r);
     status_put_repairs(r);
     put_counters(r);
     admin_text(r, "restarting", launcher_restarting_text(launcher_report_read().restarting, text));
     put_reload(r);
+}
+
+static void keep_first(void *arg, const char *problem, const char *detail, bool critical)
+{
+    char *first = arg;
+    (void)detail;
+    (void)critical;
+    if (first[0] == '\0') {
+        (void)snprintf(first, STATUS_LINE, "%s", problem);
+    }
+}
+
+enum err status_first_problem(struct appliance *a, char out[STATUS_LINE])
+{
+    static const struct admin_who nobody;
+    struct status_tally t = { 0 };
+    Ringkeep__AdminReply *reply = malloc(sizeof *reply);
+    REQUIRE(reply != NULL, ERR_NOMEM);
+    ringkeep__admin_reply__init(reply);
+    struct admin_request r = { .a = a, .who = &nobody, .reply = reply };
+    put_fields(&r, &t);
+    out[0] = '\0';
+    (void)status_problems(out, reply, keep_first);
+    ringkeep__admin_reply__free_unpacked(reply, NULL);
+    REQUIRE(!r.failed_memory, ERR_NOMEM);
+    return ERR_OK;
+}
+
+static void put_all(struct admin_request *r)
+{
+    struct status_tally t = { .voters = 1, .alive = 1 };
+    put_fields(r, &t);
     status_put_next(r, &t);
     admin_done(r);
 }

@@ -6,6 +6,7 @@
 #define RINGKEEP_APPLIANCE_ADMIN_STATUS_H
 
 #include "appliance/command/request.h"
+#include "proto/status.h"
 
 #define STATUS_NAMES 256u /* a comma-separated list of member names; longer ones are cut */
 #define STATUS_NETWORK 1024u
@@ -28,6 +29,9 @@ struct status_tally {
     char full[STATUS_NAMES], low[STATUS_NAMES]; /* members with full or nearly full disks */
 };
 
+/* Writes the first problem that `status --check` would report, or "". It builds the reply for a
+ * request without a caller, so the functions that add fields must not end their request. */
+enum err status_first_problem(struct appliance *a, char out[STATUS_LINE]) MUST_USE;
 /* Adds the field contact_ms; UINT64_MAX means never. */
 void status_put_contact(struct admin_request *r, uint64_t ms);
 /* Adds a row for each member and fills the tally. */

@@ -10,6 +10,7 @@
 #include "appliance/admin/rollover_status.h"
 #include "appliance/admin/status.h"
 #include "appliance/backup/backup.h"
+#include "appliance/checklist/checklist.h"
 #include "appliance/periodic/periodic.h"
 #include "appliance/periodic/service.h"
 #include "appliance/client_listener/listener.h"
@@ -481,6 +482,7 @@ void status_put_next(struct admin_request *r, const struct status_tally *t)
                    "certificate");
     }
     admin_audit_put_next(r);
+    checklist_put_next(r);
     if (r->who->by_console) {
         admin_text(r, "advice", "follows");
     }

@@ -22,6 +22,8 @@ static const struct {
     { "console passwords", NULL },
     { "console passwd", "console login" },
     { "console keys", "console login" },
+    { "status production", "status" },
+    { "status withdraw", "status accept" },
     { "app password", "app add" },
     { "app user", "app add" },
     { "app passwords", "app show" },

@@ -8,6 +8,7 @@
 #include "appliance/limits.h"
 #include "appliance/periodic/export.h"
 #include "appliance/periodic/stored_certs.h"
+#include "appliance/checklist/checklist.h"
 #include "appliance/client_listener/listener.h"
 #include "appliance/rollover/rollover.h"
 #include "appliance/state/catalogue.h"
@@ -174,6 +175,7 @@ void monitoring_report(const struct appliance *a, struct monitoring_reported *ou
     out->stored_ending = stored_certs_ending(a->stored_certs);
     if (cluster_is_member(a->cluster)) {
         report_cluster(a, out);
+        out->lapses = checklist_lapses(a);
     }
     report_audit(a, out);
     report_backups(a, out);

@@ -137,6 +137,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A process of another member keeps restarting"
           runbook: troubleshooting.md#ringkeepmemberrestarting
+      - alert: RingkeepProtectionLapsed
+        expr: ringkeep_protections_lapsed > 0
+        for: 900s
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: A member differs from the rest, or a protection has lapsed"
+          runbook: troubleshooting.md#ringkeepprotectionlapsed
       - alert: RingkeepNoSpare
         expr: ringkeep_voters_spare < 1
         for: 900s

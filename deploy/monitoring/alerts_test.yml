@@ -229,6 +229,18 @@ tests:
             exp_annotations: { summary: "m1:9410: A process of another member keeps restarting", runbook: "troubleshooting.md#ringkeepmemberrestarting" }
   - interval: 1m
     input_series:
+      - series: 'ringkeep_protections_lapsed{job="ringkeep",instance="m1:9410"}'
+        values: 0x20 1x215
+    alert_rule_test:
+      - { eval_time: 20m, alertname: RingkeepProtectionLapsed, exp_alerts: [] }
+      - { eval_time: 35m, alertname: RingkeepProtectionLapsed, exp_alerts: [] }
+      - eval_time: 37m
+        alertname: RingkeepProtectionLapsed
+        exp_alerts:
+          - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
+            exp_annotations: { summary: "m1:9410: A member differs from the rest, or a protection has lapsed", runbook: "troubleshooting.md#ringkeepprotectionlapsed" }
+  - interval: 1m
+    input_series:
       - series: 'ringkeep_voters_spare{job="ringkeep",instance="m1:9410"}'
         values: 1x20 0x215
     alert_rule_test:

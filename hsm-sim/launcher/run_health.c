@@ -61,9 +61,9 @@ void run_health_set_fault(uint32_t fault)
     changed = true;
 }
 
-void run_health_set_mtk(enum launcher_mtk place)
+void run_health_set_mtk(enum launcher_mtk location)
 {
-    health.report.mtk = place;
+    health.report.mtk = location;
     changed = true;
 }
 

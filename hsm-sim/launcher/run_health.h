@@ -16,7 +16,7 @@ void run_health_open(bool after_crash, uint64_t now_s);
 void run_health_count(enum launcher_process process, unsigned child, int status, uint64_t now_s);
 void run_health_set_binding(enum tpm_binding binding);
 void run_health_set_fault(uint32_t fault); /* enum core_fault */
-void run_health_set_mtk(enum launcher_mtk place);
+void run_health_set_mtk(enum launcher_mtk location);
 /* Includes the report of the core's own launcher. */
 void run_health_set_core(struct launcher_report report);
 struct launcher_report run_health_report(void);

@@ -473,7 +473,7 @@ static enum err fetch_mtk(struct run_tamper *t, bool *transient)
 }
 
 /* The MTK's file may not exist yet, or be in a directory that only the core can enter. */
-static enum launcher_mtk place_of_file(const struct run_setup *s)
+static enum launcher_mtk locate_file(const struct run_setup *s)
 {
     const char *option = strchr(s->mtk, '=');
     char path[sizeof s->mtk];
@@ -497,7 +497,7 @@ enum err run_tamper_before_start(struct run_tamper *t, bool *transient)
     const enum err e = fetch_mtk(t, transient);
     const bool failed = e != ERR_OK && e != ERR_NOTFOUND;
     run_health_set_fault(failed && !*transient ? CORE_FAULT_TPM : CORE_FAULT_NONE);
-    run_health_set_mtk(e == ERR_NOTFOUND ? place_of_file(t->setup) : LAUNCHER_MTK_APART);
+    run_health_set_mtk(e == ERR_NOTFOUND ? locate_file(t->setup) : LAUNCHER_MTK_APART);
     REQUIRE(!failed, e);
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) != 0) {
         run_setup_refuse("cannot create", "a socket pair");

@@ -94,6 +94,7 @@ check executables tests/lint/executables.py
 check retries tests/lint/retries.py
 check paths tests/lint/paths.py
 check policy-page tests/lint/policy_page.py
+check checklist-page tests/lint/checklist_page.py
 check error-page tests/lint/error_page.py
 check route-page tests/lint/route_page.py
 check monitoring-files deploy/monitoring/make.py --check

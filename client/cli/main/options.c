@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/parse.h"
+#include "client/cli/command/status_production.h"
 #include "client/cli/main/help.h"
 
 enum {
@@ -381,6 +382,7 @@ enum err options_parse(struct cli *s, int argc, char **argv)
     if (s->options.help) {
         return ERR_OK;
     }
+    TRY(status_select(s));
     TRY(arguments_resolve(s));
     TRY(check_confined(s));
     /* `seal` checks them later */

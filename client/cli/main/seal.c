@@ -4,6 +4,7 @@
  * core. */
 #include <string.h>
 
+#include "client/cli/command/status_production.h"
 #include "client/cli/internal.h"
 #include "client/cli/main/outputs.h"
 
@@ -21,6 +22,7 @@ enum err cli_seal(struct cli *s)
     }
     inner.argument_count = s->argument_count - used;
     memmove(inner.argument, s->argument + used, inner.argument_count * sizeof(s->argument[0]));
+    TRY(status_select(&inner));
     TRY(arguments_resolve(&inner));
     inner.seals = true;
     TRY(options_check(&inner));

@@ -64,7 +64,7 @@ Test(admin_table, commands_are_unique_and_have_help_unless_internal, .timeout = 
         "audit read",       "backup try",        "ped load",      "console sign-in",
         "console sign-out", "console passwords", "console login", "console passwd",
         "console keys",     "app password",      "app user",      "app passwords",
-        "app end-old",
+        "app end-old",      "status production", "status accept", "status withdraw",
     };
     size_t count = 0;
     const struct admin_row *rows = admin_listener_rows(&count);

@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The facts that a member reports about its core and its host (MemberFacts in peer.proto). */
+#include <stdio.h>
+#include <string.h>
+
+#include "appliance/checklist/internal.h"
+#include "appliance/state/host.h"
+#include "appliance/task/core_port.h"
+#include "base/launcher_report.h"
+#include "proto/frame.h"
+#include "proto/role.h"
+
+#include <peer.pb-c.h>
+
+#include "proto/wire.h"
+
+/* -- the core -- */
+
+static void ask_core(struct checklist *c, unsigned command, core_reply_cb cb)
+{
+    const struct core_request q = { .command = command };
+    task_extend(&c->task, CHECKLIST_WAIT_MS);
+    if (task_ask(&c->task, &q, cb, c) == ERR_OK) {
+        c->held++;
+    } else {
+        c->reading.read_ms = 0;
+    }
+}
+
+static void on_policies(void *arg, enum err e, const struct core_reply *reply)
+{
+    struct checklist *c = arg;
+    if (!checklist_release(c)) {
+        return;
+    }
+    if (e == ERR_OK && policy_change_decode_set(reply->section[CORE_OUT(POLICIES, core)],
+                                                &c->reading.policies) == ERR_OK) {
+        c->core = c->reading;
+    }
+    c->reading.read_ms = 0;
+}
+
+static bool lists_auditor(struct bytes rows)
+{
+    for (size_t at = 0; at + CORE_ROLE_SIZE <= rows.size; at += CORE_ROLE_SIZE) {
+        struct core_role role;
+        if (core_role_decode(bytes_of(rows.data + at, CORE_ROLE_SIZE), &role) == ERR_OK &&
+            role.role == ROLE_AUDITOR) {
+            return (role.flags & CORE_ROLE_EXISTS) != 0;
+        }
+    }
+    return false;
+}
+
+static void on_roles(void *arg, enum err e, const struct core_reply *reply)
+{
+    struct checklist *c = arg;
+    if (!checklist_release(c)) {
+        return;
+    }
+    if (e != ERR_OK) {
+        c->reading.read_ms = 0;
+        return;
+    }
+    c->reading.has_auditor = lists_auditor(reply->section[CORE_OUT(ROLE_STATUS, roles)]);
+    c->reading.has_cluster_auditor = (reply->number & KEYMGR_ALL_MEMBERS) != 0;
+    ask_core(c, CORE_POLICIES, on_policies);
+}
+
+/* -- the message -- */
+
+static size_t list_passed(const struct checklist *c, char *names[CHECK_COUNT])
+{
+    const struct settings *settings = c->task.a->settings;
+    const struct core_status *core = core_port_status(c->task.a->port);
+    const bool passes[CHECK_COUNT] = {
+        [CHECK_CORE_USER] = core->isolated != 0,
+        [CHECK_MTK] = launcher_report_read().mtk == LAUNCHER_MTK_APART,
+        [CHECK_AUTO_UNSEAL] = host_unseals("/etc", "ringkeepd.conf"),
+        [CHECK_MONITORING] = settings->monitoring_listen[0] != '\0',
+        [CHECK_AUDITOR] = c->core.has_auditor,
+        [CHECK_CLUSTER_AUDITOR] = !c->core.has_auditor || c->core.has_cluster_auditor,
+        [CHECK_AUDIT_FORWARDING] = host_forwards("/etc", settings->audit),
+    };
+    size_t count = 0;
+    for (enum check_id id = 0; id < CHECK_COUNT; id++) {
+        if (passes[id]) {
+            names[count++] = wire_text(check_at(id)->name);
+        }
+    }
+    return count;
+}
+
+enum err facts_encode(struct checklist *c, bool with_health, struct buf *out)
+{
+    struct appliance *a = c->task.a;
+    const struct cluster_core *core = core_port_cluster(a->port);
+    Ringkeep__MemberFacts m = RINGKEEP__MEMBER_FACTS__INIT;
+    uint8_t policies[POLICY_VALUES];
+    char *passed[CHECK_COUNT], problem[STATUS_LINE];
+    if (c->reading.read_ms == 0) {
+        c->reading.read_ms = clock_mono_ms(a->clock);
+        ask_core(c, CORE_ROLE_STATUS, on_roles);
+    }
+    m.audit_classes = core->audit_classes(core->impl);
+    REQUIRE(c->core.read_ms != 0 && m.audit_classes != 0, ERR_BUSY);
+    m.age_ms = clock_mono_ms(a->clock) - c->core.read_ms;
+    m.wall_s = clock_wall_s(a->clock);
+    m.n_passed = list_passed(c, passed);
+    m.passed = passed;
+    policy_change_encode_set(&c->core.policies, policies);
+    m.policies = wire_array(policies, sizeof policies);
+    if (with_health) {
+        TRY(c->health(a, problem));
+        m.problem = problem;
+    }
+    return message_pack(out, &m, LIMIT_FRAME_ADMIN);
+}
+
+enum err facts_decode(struct bytes answer, struct surveyed *s)
+{
+    MESSAGE_SCOPED *arena = NULL;
+    void *message = NULL;
+    struct facts *f = &s->facts;
+    TRY(message_unpack_lenient(&ringkeep__member_facts__descriptor, answer, &arena, &message));
+    const Ringkeep__MemberFacts *m = message;
+    REQUIRE(m->age_ms < s->asked_ms && m->wall_s < INT64_MAX / 2, ERR_MALFORMED);
+    TRY(policy_change_decode_set(wire_bytes(m->policies), &f->policies));
+    memset(f->passes, 0, sizeof f->passes);
+    for (size_t i = 0; i < m->n_passed; i++) {
+        const enum check_id id = check_named(bytes_of_text(m->passed[i]));
+        if (id != CHECK_COUNT) {
+            f->passes[id] = true;
+        }
+    }
+    f->classes = m->audit_classes;
+    f->ahead_min_s = (int64_t)m->wall_s - (int64_t)clock_wall_s(s->c->task.a->clock);
+    f->ahead_max_s = (int64_t)m->wall_s - (int64_t)s->asked_s;
+    s->facts_ms = s->asked_ms - m->age_ms;
+    if (m->problem != NULL) {
+        (void)snprintf(f->problem, sizeof f->problem, "%s", m->problem);
+        s->health_ms = s->asked_ms;
+    }
+    return ERR_OK;
+}

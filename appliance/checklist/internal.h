@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The parts of the checklist: facts.c describes this member, survey.c asks all members, judge*.c
+ * turn the answers into verdicts, and report.c and lapses.c show these. Loop thread. */
+#ifndef RINGKEEP_APPLIANCE_CHECKLIST_INTERNAL_H
+#define RINGKEEP_APPLIANCE_CHECKLIST_INTERNAL_H
+
+#include "appliance/checklist/checklist.h"
+#include "appliance/task/task.h"
+#include "keyring/store/query.h"
+#include "proto/policy.h"
+
+#define CHECKLIST_VERSION 9u     /* the first command version with facts and accepted findings */
+#define CHECKLIST_ROUND_MS 2000u /* between two queries to a member */
+#define CHECKLIST_WAIT_MS 5000u  /* for a member's answer */
+#define CHECKLIST_TEXT 768u
+#define CHECKLIST_NAMES (LIMIT_MEMBERS * (LIMIT_NAME + 2u))
+
+enum check_id {
+#define CHECK(id, ...) CHECK_##id,
+#include "appliance/checklist/checks.def"
+    CHECK_COUNT
+};
+
+/* -- facts.c, survey.c -- */
+
+struct facts {
+    bool passes[CHECK_COUNT]; /* of the checks that each member judges itself */
+    struct policy_set policies;
+    uint32_t classes;
+    int64_t ahead_min_s, ahead_max_s; /* its clock minus ours lies between these */
+    char problem[STATUS_LINE];        /* from the last answer that included its health */
+};
+
+struct surveyed {
+    struct checklist *c;
+    uint64_t raft_id; /* 0 marks a free slot */
+    bool asking;
+    uint64_t asked_ms, asked_s;
+    uint64_t facts_ms, health_ms; /* these are no older than this time; 0 if there are none */
+    struct facts facts;
+};
+
+struct checklist {
+    struct task task;
+    checklist_health health;
+    uv_timer_t timer;
+    unsigned held; /* references: the timer, and each pending call */
+    bool closing, remembering;
+    struct core_facts {
+        uint64_t read_ms; /* when the reading began, or 0 */
+        bool has_auditor, has_cluster_auditor;
+        struct policy_set policies;
+    } core, reading;
+    struct surveyed member[LIMIT_MEMBERS];
+};
+
+/* Drops a reference. Returns false if the checklist is closing, and may have been freed. */
+bool checklist_release(struct checklist *c);
+/* Appends this member's packed MemberFacts, and starts to read the core for the next answer. */
+enum err facts_encode(struct checklist *c, bool with_health, struct buf *out) MUST_USE;
+enum err facts_decode(struct bytes answer, struct surveyed *s) MUST_USE;
+/* Asks the members whose facts and health predate since_ms. Returns true once there are none. */
+bool survey_refresh(struct checklist *c, uint64_t since_ms);
+
+/* -- judge_clients.c -- */
+
+#define CHECKLIST_GATEWAY_KEYRINGS 256u
+
+struct client_scan {
+    struct rows_key next;
+    unsigned officers; /* assignments in which an application may be the officer */
+    bool first_is_unclear;
+    char first_client[LIMIT_NAME + 1], first_keyring[LIMIT_LABEL + 1];
+    struct served_keyring {
+        uint8_t id[ID_SIZE];
+        unsigned gateways;
+    } served[CHECKLIST_GATEWAY_KEYRINGS];
+    bool overflowed;
+};
+/* Reads the next chunk of assignments. */
+enum err client_scan_step(struct client_scan *s, const struct store_view *v, bool *ended) MUST_USE;
+
+/* -- judge.c -- */
+
+struct evidence {
+    const struct appliance *a;
+    const struct store_view *view;
+    unsigned count;
+    struct cluster_member member[LIMIT_MEMBERS];
+    const struct facts *facts[LIMIT_MEMBERS]; /* NULL for a member without current facts */
+    const struct client_scan *clients;        /* only ADVISED checks need it */
+};
+/* Takes the facts that survey_refresh has got since since_ms or, with 0, the recent ones. */
+void survey_evidence(const struct appliance *a,
+                     const struct store_view *view,
+                     uint64_t since_ms,
+                     struct evidence *out);
+
+enum check_kind { KIND_ESSENTIAL, KIND_ADVISED, KIND_COMPARED, KIND_REMEMBERED };
+enum fix_where { FIX_ANYWHERE, FIX_THERE };
+
+struct verdict {
+    enum check_id id;
+    bool found;      /* the requirement is not met */
+    bool incomplete; /* something could not be examined */
+    bool differs;    /* the members are not all alike */
+    enum fix_where where;
+    char members[CHECKLIST_NAMES], problem[CHECKLIST_TEXT], fix[CHECKLIST_TEXT];
+};
+
+struct check {
+    const char *name;
+    enum check_kind kind;
+    enum fix_where where;
+    void (*judge)(const struct evidence *e, struct verdict *v);
+    const char *requirement, *problem, *fix;
+};
+const struct check *check_at(enum check_id id);
+enum check_id check_named(struct bytes name); /* or CHECK_COUNT */
+void check_judge(enum check_id id, const struct evidence *e, struct verdict *out);
+
+/* Returns the facts of member i. If there are none, marks the verdict as incomplete. */
+const struct facts *verdict_facts(struct verdict *v, const struct evidence *e, unsigned i);
+/* These append to the verdict's texts. The first two also make it a finding. */
+void verdict_member(struct verdict *v, const struct cluster_member *m);
+void verdict_problem(struct verdict *v, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+void verdict_fix(struct verdict *v, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Appends `before`, and a word that is quoted for a shell if necessary. */
+void verdict_fix_word(struct verdict *v, const char *before, const char *word);
+
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wredundant-decls" /* checks may share a judge */
+#define CHECK(id, name, kind, judge, ...)                                                          \
+    void judge_##judge(const struct evidence *e, struct verdict *v);
+#include "appliance/checklist/checks.def"
+#pragma GCC diagnostic pop
+
+/* -- lapses.c -- */
+
+/* Records in the store which of the REMEMBERED checks this member passes. */
+void lapses_remember(struct checklist *c, const struct facts *own);
+
+#endif

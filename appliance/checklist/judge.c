@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The table of checks, and the functions with which a judge writes its verdict. */
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "appliance/checklist/internal.h"
+
+static const struct check checks[CHECK_COUNT] = {
+#define CHECK(id, name, kind, judge, where, requirement, problem, fix)                             \
+    { name, KIND_##kind, FIX_##where, judge_##judge, requirement, problem, fix },
+#include "appliance/checklist/checks.def"
+};
+
+const struct check *check_at(enum check_id id)
+{
+    return &checks[id];
+}
+
+enum check_id check_named(struct bytes name)
+{
+    enum check_id id = 0;
+    while (id < CHECK_COUNT && !bytes_equal(name, bytes_of_text(checks[id].name))) {
+        id++;
+    }
+    return id;
+}
+
+void check_judge(enum check_id id, const struct evidence *e, struct verdict *out)
+{
+    const struct check *check = &checks[id];
+    *out = (struct verdict){ .id = id, .where = check->where };
+    check->judge(e, out);
+    if (out->found && out->problem[0] == '\0') {
+        verdict_problem(out, "%s%s%s", check->problem, out->members[0] == '\0' ? "" : " on ",
+                        out->members);
+    }
+    if (out->found && out->fix[0] == '\0') {
+        verdict_fix(out, "%s", check->fix);
+    }
+}
+
+const struct facts *verdict_facts(struct verdict *v, const struct evidence *e, unsigned i)
+{
+    v->incomplete = v->incomplete || e->facts[i] == NULL;
+    return e->facts[i];
+}
+
+void verdict_member(struct verdict *v, const struct cluster_member *m)
+{
+    const size_t used = strlen(v->members);
+    (void)snprintf(v->members + used, sizeof v->members - used, "%s%s", used == 0 ? "" : ", ",
+                   m->name);
+    v->found = true;
+}
+
+void verdict_problem(struct verdict *v, const char *format, ...)
+{
+    const size_t used = strlen(v->problem);
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(v->problem + used, sizeof v->problem - used, format, arguments);
+    va_end(arguments);
+    v->found = true;
+}
+
+void verdict_fix(struct verdict *v, const char *format, ...)
+{
+    const size_t used = strlen(v->fix);
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(v->fix + used, sizeof v->fix - used, format, arguments);
+    va_end(arguments);
+}
+
+void verdict_fix_word(struct verdict *v, const char *before, const char *word)
+{
+    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+    const char *quote = word[strspn(word, plain)] == '\0' ? "" : "'";
+    verdict_fix(v, "%s%s", before, quote);
+    for (; *word != '\0'; word++) {
+        if (*word == '\'') {
+            verdict_fix(v, "'\\''");
+        } else {
+            verdict_fix(v, "%c", *word);
+        }
+    }
+    verdict_fix(v, "%s", quote);
+}

@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The checks of the cluster's backups. Below cluster version 9, the members do not share what these
+ * need. */
+#include <stdio.h>
+#include <string.h>
+
+#include "appliance/backup/overview.h"
+#include "appliance/checklist/internal.h"
+
+#include <command.pb-c.h>
+
+static bool read_overview(const struct evidence *e, struct verdict *v, struct backups_overview *o)
+{
+    backups_overview(e->a, o);
+    v->incomplete = !o->known;
+    return o->known;
+}
+
+void judge_recovery_key(const struct evidence *e, struct verdict *v)
+{
+    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    v->incomplete = query_cluster(e->view, &row) != ERR_OK;
+    v->found = !v->incomplete && !row->has_recovery;
+}
+
+void judge_schedule(const struct evidence *e, struct verdict *v)
+{
+    struct backups_overview o;
+    if (!read_overview(e, v, &o)) {
+        return;
+    }
+    v->found = o.every_h == 0;
+    if (o.with_own[0] == '\0') {
+        return;
+    }
+    (void)snprintf(v->members, sizeof v->members, "%s", o.with_own);
+    v->differs = o.every_h != 0 || o.scheduled < e->count;
+    if (o.every_h == 0) {
+        verdict_problem(v, "backups are scheduled only on %s, and not for the cluster", v->members);
+        return;
+    }
+    verdict_problem(v,
+                    "a member's own backup schedule overrides the cluster's on %s (if it is in "
+                    "ringkeepd.conf, remove every_hours and restart)",
+                    v->members);
+    verdict_fix(v, "ringkeep backup schedule 0");
+    v->where = FIX_THERE;
+}
+
+void judge_backup(const struct evidence *e, struct verdict *v)
+{
+    struct backups_overview o;
+    if (!read_overview(e, v, &o)) {
+        return;
+    }
+    v->found = o.newest_s == 0;
+    if (o.stopped != NULL) {
+        verdict_problem(v, "%.*s", (int)strcspn(o.stopped, ";"), o.stopped);
+    }
+    if (o.stopped != NULL && o.scheduled == 0) {
+        verdict_fix(v, "%s", check_at(CHECK_BACKUP_SCHEDULE)->fix);
+    }
+}
+
+void judge_drill(const struct evidence *e, struct verdict *v)
+{
+    struct backups_overview o;
+    if (!read_overview(e, v, &o)) {
+        return;
+    }
+    switch (o.drill) {
+        case DRILL_NONE: v->found = true; break;
+        case DRILL_FAILED: verdict_problem(v, "the last restore drill failed"); break;
+        case DRILL_OUTDATED:
+            verdict_problem(v, "a password or the recovery key has changed since the backup of the "
+                               "last drill: update the recovery kit");
+            break;
+        case DRILL_WITHOUT_KIT:
+            verdict_problem(v, "the last drill did not try the passwords of the recovery kit");
+            break;
+        case DRILL_PROVED_KIT: break;
+    }
+}

@@ -1,0 +1,261 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The checks of the members, their hosts and their cores. */
+#include <string.h>
+
+#include "appliance/checklist/internal.h"
+#include "base/address.h"
+#include "proto/audit/audit.h"
+
+#define VOTERS_WANTED 3u
+#define CLOCKS_APART_S 5
+
+void judge_each(const struct evidence *e, struct verdict *v)
+{
+    bool any_passes = false;
+    for (unsigned i = 0; i < e->count; i++) {
+        const struct facts *f = verdict_facts(v, e, i);
+        if (f != NULL && f->passes[v->id]) {
+            any_passes = true;
+        } else if (f != NULL) {
+            verdict_member(v, &e->member[i]);
+        }
+    }
+    v->differs = v->found && any_passes;
+}
+
+void judge_cluster_auditor(const struct evidence *e, struct verdict *v)
+{
+    judge_each(e, v);
+    v->differs = false;
+    for (unsigned i = 0; i < e->count && v->found; i++) {
+        const struct facts *f = e->facts[i];
+        v->differs |= f != NULL && f->passes[CHECK_AUDITOR] && f->passes[CHECK_CLUSTER_AUDITOR];
+    }
+    if (v->differs) {
+        verdict_problem(v,
+                        "%s %s not have the cluster's Auditor: the Auditor there must change to "
+                        "that one's password",
+                        v->members, strchr(v->members, ',') == NULL ? "does" : "do");
+        verdict_fix(v, "ringkeep auditor password");
+        v->where = FIX_THERE;
+    }
+}
+
+static bool is_older(const struct cluster_member *m)
+{
+    return m->alive && m->max_version != 0 && m->max_version < CHECKLIST_VERSION;
+}
+
+void judge_answers(const struct evidence *e, struct verdict *v)
+{
+    bool all_older = true;
+    for (unsigned i = 0; i < e->count; i++) {
+        const struct cluster_member *m = &e->member[i];
+        if (e->facts[i] == NULL) {
+            verdict_problem(v, "%s%s %s", v->found ? "; " : "", m->name,
+                            is_older(m) ? "runs an older release" : "does not answer");
+            verdict_member(v, m);
+            all_older = all_older && is_older(m);
+        }
+    }
+    if (v->found && all_older) {
+        verdict_fix(v, "apt-get install ./ringkeep_*.deb ./ringkeep-client_*.deb");
+    }
+    if (!v->found && cluster_version(e->a->cluster) < CHECKLIST_VERSION) {
+        verdict_problem(v, "backups cannot be checked until the upgrade is final");
+        verdict_fix(v, "ringkeep cluster finalize");
+    }
+}
+
+void judge_health(const struct evidence *e, struct verdict *v)
+{
+    for (unsigned i = 0; i < e->count; i++) {
+        const struct facts *f = verdict_facts(v, e, i);
+        if (f == NULL || f->problem[0] == '\0') {
+            continue;
+        }
+        if (strstr(v->problem, f->problem) == NULL) {
+            verdict_problem(v, "%s%s reports that %s", v->found ? "; " : "", e->member[i].name,
+                            f->problem);
+        }
+        verdict_member(v, &e->member[i]);
+    }
+}
+
+void judge_voters(const struct evidence *e, struct verdict *v)
+{
+    const struct cluster_member *non_voting = NULL;
+    unsigned voters = 0;
+    for (unsigned i = 0; i < e->count; i++) {
+        if (e->member[i].vote == REPLICA_VOTER) {
+            voters++;
+        } else if (e->member[i].non_voting) {
+            non_voting = &e->member[i];
+        }
+    }
+    v->found = voters < VOTERS_WANTED;
+    if (v->found && non_voting != NULL) {
+        verdict_fix_word(v, "ringkeep member promote ", non_voting->name);
+    }
+}
+
+static bool share_host(const char *one, const char *other)
+{
+    char host[2][LIMIT_ADDRESS];
+    unsigned port = 0;
+    if (settings_is_local(one) && settings_is_local(other)) {
+        return true;
+    }
+    return address_split(one, host[0], sizeof host[0], &port) == ERR_OK &&
+           address_split(other, host[1], sizeof host[1], &port) == ERR_OK &&
+           strcasecmp(host[0], host[1]) == 0;
+}
+
+void judge_hosts(const struct evidence *e, struct verdict *v)
+{
+    for (unsigned i = 0; i < e->count; i++) {
+        for (unsigned k = 0; k < e->count; k++) {
+            if (k != i && share_host(e->member[i].peer_address, e->member[k].peer_address)) {
+                verdict_member(v, &e->member[i]);
+                break;
+            }
+        }
+    }
+    if (v->found) {
+        verdict_problem(v, "%s share a host: replace them with members on separate machines",
+                        v->members);
+    }
+}
+
+/* Nothing shows which of two clocks is wrong, so the finding names both. */
+void judge_clocks(const struct evidence *e, struct verdict *v)
+{
+    for (unsigned i = 0; i < e->count; i++) {
+        const struct facts *f = verdict_facts(v, e, i);
+        for (unsigned k = 0; f != NULL && k < e->count; k++) {
+            const struct facts *other = e->facts[k];
+            if (other != NULL && (f->ahead_min_s > other->ahead_max_s + CLOCKS_APART_S ||
+                                  other->ahead_min_s > f->ahead_max_s + CLOCKS_APART_S)) {
+                verdict_member(v, &e->member[i]);
+                break;
+            }
+        }
+    }
+}
+
+/* -- settings that all cores should share -- */
+
+typedef bool (*facts_alike)(const struct facts *one, const struct facts *other);
+
+/* Names the members outside the largest group of alike ones, and returns a member of that group.
+ * In a tie, this member's group wins. */
+static unsigned find_minority(const struct evidence *e, struct verdict *v, facts_alike alike)
+{
+    unsigned model = 0, largest = 0;
+    for (unsigned i = 0; i < e->count; i++) {
+        unsigned size = 0;
+        if (verdict_facts(v, e, i) == NULL) {
+            continue;
+        }
+        for (unsigned k = 0; k < e->count; k++) {
+            if (e->facts[k] != NULL && alike(e->facts[i], e->facts[k])) {
+                size++;
+            }
+        }
+        if (size > largest || (size == largest && e->member[i].self)) {
+            largest = size;
+            model = i;
+        }
+    }
+    for (unsigned i = 0; i < e->count; i++) {
+        if (e->facts[i] != NULL && !alike(e->facts[i], e->facts[model])) {
+            verdict_member(v, &e->member[i]);
+        }
+    }
+    v->differs = v->found;
+    return model;
+}
+
+static bool policies_alike(const struct facts *one, const struct facts *other)
+{
+    return memcmp(&one->policies, &other->policies, sizeof one->policies) == 0;
+}
+
+/* Adds the policy to the verdict if a member has another value. Returns whether setting the wanted
+ * one would erase a core. */
+static bool note_policy(const struct evidence *e,
+                        struct verdict *v,
+                        const struct policy_row *row,
+                        uint32_t wanted)
+{
+    char name[LIMIT_NAME];
+    bool differs = false, destroys = false;
+    for (unsigned i = 0; i < e->count; i++) {
+        if (e->facts[i] != NULL && e->facts[i]->policies.value[row->number] != wanted) {
+            differs = true;
+            destroys |= policy_destroys(row, e->facts[i]->policies.value[row->number], wanted);
+        }
+    }
+    if (differs) {
+        policy_name(row, name);
+        verdict_problem(v, " %s=%u", name, wanted);
+        verdict_fix(v, " --policy %s=%u", name, wanted);
+    }
+    return destroys;
+}
+
+void judge_policies(const struct evidence *e, struct verdict *v)
+{
+    const unsigned model = find_minority(e, v, policies_alike);
+    bool destroys = false;
+    if (!v->found) {
+        return;
+    }
+    verdict_problem(v, "the HSM policies of %s differ from those of %s, which has", v->members,
+                    e->member[model].name);
+    verdict_fix(v, "ringkeep policy set");
+    for (unsigned number = 0; number < POLICY_NUMBERS; number++) {
+        const struct policy_row *row = policy_find(POLICY_OF_HSM, number);
+        if (row != NULL) {
+            destroys |= note_policy(e, v, row, e->facts[model]->policies.value[number]);
+        }
+    }
+    if (destroys) {
+        verdict_problem(v, "; that change erases a core, and its member must then join again");
+        verdict_fix(v, " --dry-run");
+    }
+}
+
+/* `hold` is set for each member, and `logmanage` is always on. */
+static unsigned shared_classes(const struct facts *f)
+{
+    return f->classes & AUDIT_CHOICES & ~((unsigned)AUDIT_HOLD | AUDIT_LOGMANAGE);
+}
+
+static bool classes_alike(const struct facts *one, const struct facts *other)
+{
+    return shared_classes(one) == shared_classes(other);
+}
+
+/* The fix selects whatever any member records, because each core lets any Auditor add classes. */
+void judge_classes(const struct evidence *e, struct verdict *v)
+{
+    const unsigned model = find_minority(e, v, classes_alike);
+    char text[AUDIT_CHOICE_TEXT];
+    unsigned all = 0;
+    if (!v->found) {
+        return;
+    }
+    for (unsigned i = 0; i < e->count; i++) {
+        if (e->facts[i] != NULL) {
+            all |= shared_classes(e->facts[i]);
+        }
+        if (e->facts[i] != NULL && e->member[i].self) {
+            all |= e->facts[i]->classes & AUDIT_HOLD;
+        }
+    }
+    audit_choice_text(all, text);
+    verdict_problem(v, "the audit classes of %s differ from those of %s", v->members,
+                    e->member[model].name);
+    verdict_fix(v, "ringkeep audit classes %s", text);
+}

@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Handles `status --production`. It judges only facts that were read after the request arrived. */
+#include "appliance/checklist/internal.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/request.h"
+
+#include <command.pb-c.h>
+
+#define POLL_MS 5u
+
+struct report {
+    uint64_t since_ms;
+    struct client_scan clients;
+    struct evidence evidence;
+};
+
+static enum state_check result_of(const struct verdict *v, bool accepted)
+{
+    if (!v->found && !v->incomplete) {
+        return STATE_CHECK_PASSED;
+    }
+    if (accepted) {
+        return STATE_CHECK_ACCEPTED;
+    }
+    return v->found ? STATE_CHECK_FINDING : STATE_CHECK_UNCHECKED;
+}
+
+static enum state_check put_check(struct admin_request *r,
+                                  const struct evidence *e,
+                                  enum check_id id)
+{
+    const struct check *check = check_at(id);
+    ROW_SCOPED Ringkeep__FindingRow *row = NULL;
+    struct verdict v;
+    check_judge(id, e, &v);
+    const bool accepted = rows_get_finding(e->view, bytes_of_text(check->name), &row) == ERR_OK &&
+                          row->account != NULL;
+    const enum state_check result = result_of(&v, accepted);
+    admin_row_begin(r);
+    admin_text(r, "check", check->name);
+    admin_text(r, "result", state_check_text(result));
+    admin_text(r, "requirement", check->requirement);
+    admin_text(r, "members", v.members);
+    admin_text(r, "problem", v.problem);
+    admin_text(r, "fix", v.fix);
+    admin_text(r, "fix_on", v.where == FIX_THERE ? v.members : "");
+    if (accepted) {
+        admin_text(r, "accepted_by", row->account);
+        admin_number(r, "accepted_at", row->accepted_s);
+        admin_text(r, "reason", row->reason != NULL ? row->reason : "");
+    }
+    admin_row_end(r);
+    return result;
+}
+
+static void reply(struct admin_request *r)
+{
+    struct report *p = r->state;
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *cluster = NULL;
+    unsigned findings = 0;
+    bool ready = true;
+    if (!admin_view(r, &view, &cluster)) {
+        return;
+    }
+    survey_evidence(r->a, view, p->since_ms, &p->evidence);
+    p->evidence.clients = &p->clients;
+    for (enum check_id id = 0; id < CHECK_COUNT; id++) {
+        const enum state_check result = put_check(r, &p->evidence, id);
+        if (result == STATE_CHECK_FINDING) {
+            findings++;
+        }
+        ready = ready && (result == STATE_CHECK_PASSED || result == STATE_CHECK_ACCEPTED);
+    }
+    admin_text(r, "label", cluster->label);
+    admin_number(r, "findings", findings);
+    admin_text(r, "ready", ready ? "yes" : "no");
+    admin_done(r);
+}
+
+static void await_members(struct admin_request *r)
+{
+    const struct report *p = r->state;
+    const uint64_t waited_ms = clock_mono_ms(r->a->clock) - p->since_ms;
+    if (r->a->checklist == NULL || survey_refresh(r->a->checklist, p->since_ms) ||
+        waited_ms >= CHECKLIST_WAIT_MS) {
+        reply(r);
+    } else {
+        admin_later(r, POLL_MS + (unsigned)waited_ms / 4, await_members);
+    }
+}
+
+static void scan_clients(struct admin_request *r)
+{
+    struct report *p = r->state;
+    STORE_VIEW_SCOPED *view = NULL;
+    bool ended = false;
+    if (admin_view(r, &view, NULL) &&
+        admin_require(r, client_scan_step(&p->clients, view, &ended))) {
+        p->since_ms = clock_mono_ms(r->a->clock);
+        admin_later(r, 1, ended ? await_members : scan_clients);
+    }
+}
+
+void admin_status_production(struct admin_request *r)
+{
+    if (admin_state(r, sizeof(struct report), NULL) != NULL) {
+        admin_read_barrier(r, scan_clients);
+    }
+}

@@ -1,0 +1,26 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# Helpers for the tests of `status --production`. They ask m1, or the member in AT.
+po() { admin "$@" --po-pin-file "$(pin po)"; }
+check_field() { # check_field CHECK FIELD...
+    admin "${AT:-m1}" --json status --production |
+        json "' '.join(str(r.get(f, '')) for r in d['rows'] if r['check'] == '$1' for f in '${*:2}'.split()).strip()"
+}
+result_is() { is "$(check_field "$1" result)" "$2"; }
+finds() { is "$(check_field "$1" result members | tr -d , | tr ' ' '\n' | sort | xargs)" "finding${2:+ $2}"; } # CHECK ["m1 m2"]
+# paste_fix CHECK [OPTION...]: runs the finding's command where it says. The options stand for what a user would type at
+# the prompts, and the sed script in FILL replaces the placeholders.
+paste_fix() {
+    local fix places place typed=("${@:2}")
+    fix=$(check_field "$1" fix | sed "${FILL:-}") && places=$(check_field "$1" fix_on | tr -d ,) && [ -n "$fix" ] || return
+    # shellcheck disable=SC2317 # the fix calls it
+    ringkeep() { admin "$place" "$@" "${typed[@]}"; }
+    for place in ${places:-m1}; do eval "$fix" || return; done
+}
+fixes() { result_is "$1" finding && paste_fix "$@" && wait_ok 10 "the check $1" result_is "$1" passed; }
+open_findings() { admin m1 --json status --production | json '",".join(r["check"] for r in d["rows"] if r["result"] == "finding")'; }
+reports() { wait_ok 20 "the status of $1: $2" status_has "$@"; }
+checklist_up() {
+    up && (umask 077 && echo the-auditors-password >"$(pin auditor)") &&
+        wait_ok 30 "all answers" result_is unchecked passed && wait_ok 30 "health" result_is health passed
+}
