@@ -176,8 +176,8 @@ static void on_policies(struct admin_request *r, const struct core_reply *core)
     admin_text(r, "resets",
                admin_find_resets(core)
                    ? "on (HSM policy 15, so_reset): the PO can reset a forgotten CO password; the "
-                     "PO's password cannot be reset"
-                   : "off (HSM policy 15, so_reset), permanently: a forgotten PO or CO password "
+                     "recovery shares can reset the PO's after 'ringkeep po allow-reset on'"
+                   : "off (HSM policy 15, so_reset), permanently: a forgotten CO password "
                      "cannot be reset. While the cluster holds no keys, you can start over without "
                      "loss and let the PO reset the CO: ringkeep policy set --policy 15=1");
     admin_text(r, "next",

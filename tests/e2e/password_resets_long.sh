@@ -32,6 +32,8 @@ typed() {
 t "the member restarts with REST" rest_on
 t "a reset works over REST" over_rest
 t "a reset works with typed shares" typed
+in_shell() { forget && admin m1 shell <<<"po reset ${shares[*]} ${po[*]}" && logs_in m1; }
+t "a reset works in the shell" in_shell
 t "the same REST request does not work again" refused_text 22 'resetting the password.*refused' api po/reset -d @body
 t "a request without shares is refused" refused_text 22 'needs the envelopes' api po/reset -d "$(jq 'del(.logins.shares)' body)"
 (umask 077 && echo 'po = the forgotten one' >cluster.secrets)
