@@ -70,6 +70,10 @@ static const char usage[] =
     "  --pin-file FILE        The password of an existing keyring\n"
     "  --name NAME            The name of the new client (default: gateway-HOSTNAME)\n"
     "  --client FILE          Use the registered client with this ringkeep.conf instead\n"
+    "  --kit DIRECTORY        Read the officers' passwords from this recovery kit, and store\n"
+    "                         the gateway's identity and passwords in it\n"
+    "  --restore              Bring back the gateway NAME from the kit; it needs --tokens\n"
+    "  --tokens keep|revoke   With keep, tokens that were revoked after the backup work again\n"
     "  --no-start             Only write the files\n"
     "As for 'ringkeep app add': --member, --via, --socket, --pins, --secrets, --po-pin-file,\n"
     "--co-pin-file and --policy.\n\n"
@@ -278,6 +282,9 @@ static bool take_setup_option(struct setup_options *o, int option, const char *n
         case 'n': o->name = optarg; return true;
         case 'l': o->client = optarg; return true;
         case 's': o->no_start = true; return true;
+        case 'i': o->kit = optarg; return true;
+        case 'e': o->restore = true; return true;
+        case 'x': o->tokens = optarg; return true;
         case 'r': break;
         default: return false;
     }
@@ -324,6 +331,9 @@ static const struct option options[] = { VALUED("config", 'c'),
                                          VALUED("pin-file", 'p'),
                                          VALUED("name", 'n'),
                                          VALUED("client", 'l'),
+                                         VALUED("kit", 'i'),
+                                         VALUED("tokens", 'x'),
+                                         { "restore", no_argument, NULL, 'e' },
                                          VALUED("member", 'r'),
                                          VALUED("via", 'r'),
                                          VALUED("socket", 'r'),
@@ -333,6 +343,7 @@ static const struct option options[] = { VALUED("config", 'c'),
                                          VALUED("co-pin-file", 'r'),
                                          VALUED("policy", 'r'),
                                          VALUED("token-file", 'T'),
+                                         VALUED("token", 'T'), /* not short for --tokens */
                                          VALUED("ca-file", 'C'),
                                          VALUED("mount", 'M'),
                                          VALUED("skip", 'S'),

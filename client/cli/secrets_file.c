@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/file.h"
 #include "base/parse.h"
@@ -15,7 +16,7 @@ static const struct secret_kind kinds[] = {
       "The HSM Security Officer sets a member's HSM policies and can zeroize it.",
       "Change: 'ringkeep hsm password'. No reset; 3 failures in a row zeroize it." },
     { "po", "PO password", "The Partition Officer adds and removes members and clients.",
-      "Change: 'ringkeep po password'. It cannot be reset if it is lost." },
+      "Change: 'ringkeep po password'. Reset only after 'po allow-reset on'." },
     { "co", "CO password", "The cluster Crypto Officer unseals members and creates keyrings.",
       "Change: 'ringkeep co password'. Reset by the PO only with so_reset on." },
     { "domain", "cluster secret", "A new member needs it to join, in addition to its invite.",
@@ -37,12 +38,36 @@ const struct secret_kind *secret_kind_of(const char *purpose)
 
 /* -- reading ---------------------------------------------------------------------------------- */
 
+static struct buf input;
+
+enum err secrets_file_take_input(struct cli *s)
+{
+    if (s->options.secrets == NULL || strcmp(s->options.secrets, "-") != 0) {
+        return ERR_OK;
+    }
+    REQUIRE(
+        isatty(STDIN_FILENO) == 0 && buf_read(&input, STDIN_FILENO, LIMIT_SECRETS_FILE) == ERR_OK &&
+            input.size > 0,
+        cli_error(s, ERR_USAGE, "with --secrets -, redirect standard input from a secrets file"));
+    return ERR_OK;
+}
+
+void secrets_file_drop_input(void)
+{
+    buf_drop(&input);
+}
+
 static enum err read_text(struct cli *s, const char *path, struct buf *text)
 {
     FD_SCOPED fd = -1;
     const char *why = "contains a zero byte: save it as UTF-8";
-    TRY(password_open_file(s, path, &fd));
-    enum err e = buf_read(text, fd, LIMIT_SECRETS_FILE);
+    enum err e;
+    if (input.size > 0) {
+        e = buf_append(text, buf_bytes(&input), LIMIT_SECRETS_FILE);
+    } else {
+        TRY(password_open_file(s, path, &fd));
+        e = buf_read(text, fd, LIMIT_SECRETS_FILE);
+    }
     if (e == ERR_OK) {
         e = text_clean(text, LIMIT_SECRETS_FILE, &why);
     }

@@ -19,6 +19,10 @@ const struct secret_kind *secret_kind_of(const char *purpose);
 /* Reads one secret from the file of --secrets. out->size is 0 if that option is not given or the
  * file has no such line. Errors are reported, and never quote the file's content. */
 enum err secrets_file_get(struct cli *s, const char *purpose, struct cli_password *out) MUST_USE;
+/* With `--secrets -`, reads standard input once, for all calls of secrets_file_get until
+ * secrets_file_drop_input. */
+enum err secrets_file_take_input(struct cli *s) MUST_USE;
+void secrets_file_drop_input(void);
 /* Generates a secret for each purpose into a new file of mode 0600. Returns ERR_EXISTS if the path
  * exists. */
 enum err secrets_file_create(struct cli *s,

@@ -14,26 +14,17 @@
 #include "base/crypt/x509.h"
 #include "base/crypt/x509_chain.h"
 #include "base/file.h"
+#include "base/kit.h"
 #include "base/log.h"
 #include "base/syserr.h"
 #include "base/text.h"
 #include "gateway/common/writer.h"
 #include "gateway/setup/setup.h"
 #include "http/stream.h"
+#include "proto/role.h"
 
 #define DEFAULT_PORT 8200u
 #define PIN_FILE "transit.pin"
-#define ADDRESS_TEXT (LIMIT_ADDRESS + 24u)
-
-struct plan {
-    const struct setup_options *o;
-    const char *config_path, *keyring;
-    bool service;
-    uid_t user; /* of the service */
-    gid_t group;
-    char host[LIMIT_ADDRESS], url[ADDRESS_TEXT], listen[ADDRESS_TEXT], monitoring[ADDRESS_TEXT];
-    char client[PATH_MAX], pin_file[PATH_MAX]; /* as the configuration names them */
-};
 
 static bool exists(const char *path)
 {
@@ -42,10 +33,10 @@ static bool exists(const char *path)
 
 /* -- the options -- */
 
-static enum err choose_addresses(struct plan *p)
+static enum err choose_addresses(struct setup_plan *p)
 {
     const char *given = p->o->address != NULL ? p->o->address : "127.0.0.1";
-    char text[ADDRESS_TEXT];
+    char text[GATEWAY_URL];
     unsigned port = 0;
     (void)snprintf(text, sizeof text, "%s:%u", given, DEFAULT_PORT);
     const char *full = address_is_valid(given) ? given : text;
@@ -72,7 +63,7 @@ static enum err choose_addresses(struct plan *p)
     return ERR_OK;
 }
 
-static enum err check_ports(const struct plan *p)
+static enum err check_ports(const struct setup_plan *p)
 {
     char text[LIMIT_ADDRESS];
     FD_SCOPED transit = -1;
@@ -102,7 +93,7 @@ static enum err check_value(const char *value, size_t capacity)
 }
 
 /* A relative path stays so if it means the same in the configuration. */
-static enum err refer_to(const struct plan *p, const char *given, char out[PATH_MAX])
+static enum err refer_to(const struct setup_plan *p, const char *given, char out[PATH_MAX])
 {
     if (realpath(given, out) == NULL) {
         return syserr("read %s", given);
@@ -113,7 +104,7 @@ static enum err refer_to(const struct plan *p, const char *given, char out[PATH_
     return check_value(out, GATEWAY_PATH);
 }
 
-static enum err choose_paths(struct plan *p)
+static enum err choose_paths(struct setup_plan *p)
 {
     const struct setup_options *o = p->o;
     if (o->client != NULL && (o->pin_file == NULL || o->name != NULL)) {
@@ -133,7 +124,7 @@ static enum err choose_paths(struct plan *p)
 }
 
 /* Refuses options that contradict the configuration, since they would have no effect. */
-static enum err compare(const struct plan *p, const struct gateway_config *c)
+static enum err compare(const struct setup_plan *p, const struct gateway_config *c)
 {
     char url[GATEWAY_URL];
     bool mounted = p->o->keyring == NULL;
@@ -151,7 +142,7 @@ static enum err compare(const struct plan *p, const struct gateway_config *c)
 
 /* -- the service's user -- */
 
-static enum err find_user(struct plan *p)
+static enum err find_user(struct setup_plan *p)
 {
     if (geteuid() != 0) {
         log_error("installing the service requires root; to run a gateway as your own user, give "
@@ -173,13 +164,10 @@ static enum err find_user(struct plan *p)
     return ERR_OK;
 }
 
-/* Lets the service read a file beside its configuration, but not change it. A link's target belongs
- * to whatever made the link, such as an ACME client. */
-static enum err share(const struct plan *p, const char *name, mode_t mode)
+/* A link's target belongs to whatever made the link, such as an ACME client. */
+enum err setup_share(const struct setup_plan *p, const char *path, mode_t mode)
 {
-    char path[PATH_MAX];
-    FD_SCOPED fd =
-        open(gateway_beside(p->config_path, name, path), O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    FD_SCOPED fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (!p->service || (fd < 0 && (errno == ENOENT || errno == ELOOP))) {
         return ERR_OK;
     }
@@ -188,10 +176,31 @@ static enum err share(const struct plan *p, const char *name, mode_t mode)
     return ERR_OK;
 }
 
-static enum err give_directories(const struct plan *p)
+static enum err share(const struct setup_plan *p, const char *name, mode_t mode)
+{
+    char path[PATH_MAX];
+    return setup_share(p, gateway_beside(p->config_path, name, path), mode);
+}
+
+/* The directory stays root's while passwords pass through the client in it, but the service may
+ * already enter it. */
+enum err setup_make_state(const struct setup_plan *p)
+{
+    struct stat st;
+    if (!p->service) {
+        return ERR_OK;
+    }
+    TRY(file_make_directory(SERVICE_STATE, 0700, NULL));
+    if (stat(SERVICE_STATE, &st) == 0 && st.st_uid == 0) {
+        return setup_share(p, SERVICE_STATE, 0710);
+    }
+    return ERR_OK;
+}
+
+static enum err give_directories(const struct setup_plan *p)
 {
     static const char *const paths[] = { SERVICE_STATE, SERVICE_LOGS, SERVICE_RUN };
-    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+    for (size_t i = 0; p->service && i < sizeof paths / sizeof paths[0]; i++) {
         TRY(file_make_directory(paths[i], 0700, NULL));
         if (chown(paths[i], p->user, p->group) != 0) {
             return syserr("give %s to the service", paths[i]);
@@ -202,30 +211,22 @@ static enum err give_directories(const struct plan *p)
 
 /* -- the files -- */
 
-static enum err read_file(const char *path, struct buf *out)
-{
-    FD_SCOPED fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    REQUIRE(!(fd < 0), syserr("open %s", path));
-    return buf_read(out, fd, LIMIT_SETUP_FILE);
-}
-
-/* Never replaces another password, which may be the only copy. */
-static enum err copy_password(const char *from, const char *to)
+enum err setup_copy(const char *from, const char *to, const char *what)
 {
     BUF_SCOPED given = { 0 }, present = { 0 };
-    TRY(read_file(from, &given));
+    TRY(kit_read(from, &given));
     if (!exists(to)) {
         return file_replace(to, buf_bytes(&given), 0600);
     }
-    TRY(read_file(to, &present));
+    TRY(kit_read(to, &present));
     if (!secret_equal(buf_bytes(&given), buf_bytes(&present))) {
-        log_error("%s holds another password; move it away, and run setup again", to);
+        log_error("%s holds another %s; move it away, and run setup again", to, what);
         return ERR_CONFIG;
     }
     return ERR_OK;
 }
 
-static enum err make_certificate(const struct plan *p)
+static enum err make_certificate(const struct setup_plan *p)
 {
     BUF_SCOPED der = { 0 };
     char key[PATH_MAX], certificate[PATH_MAX], ca[PATH_MAX];
@@ -258,37 +259,51 @@ static enum err make_certificate(const struct plan *p)
     return ERR_OK;
 }
 
-static enum err add_client(const struct plan *p)
+/* -- the client -- */
+
+/* Runs `ringkeep` with these words and the options that setup passes on. */
+static bool run_ringkeep(const struct setup_plan *p, const char *const *words)
 {
     const struct setup_options *o = p->o;
-    char program[PATH_MAX], directory[PATH_MAX], pin[PATH_MAX], copy[PATH_MAX];
-    char host[HOST_NAME_MAX + 1] = "", name[LIMIT_LABEL + 1] = "gateway-";
-    const char *state = p->service ? SERVICE_STATE "/" : p->config_path;
-    (void)gethostname(host, sizeof host - 1);
-    host[strcspn(host, ".")] = '\0';
-    memcpy(name + strlen(name), host, strnlen(host, LIMIT_LABEL - strlen(name)));
-    (void)gateway_beside(p->config_path, PIN_FILE, pin);
-    /* clang-format off */
+    char program[PATH_MAX], secrets[PATH_MAX];
     const char *argv[2 * LIMIT_SETUP_ARGUMENTS] = {
-        program_find_sibling("ringkeep", ".", program, sizeof program) ? program : "ringkeep",
-        "app", "add", o->name != NULL ? o->name : name,
-        "--keyring", p->keyring,
-        "--role", "krco",
-        "--out", gateway_beside(state, "client", directory),
-        "--officer-file", o->pin_file != NULL ? o->pin_file : pin,
+        program_find_sibling("ringkeep", ".", program, sizeof program) ? program : "ringkeep"
+    };
+    size_t count = 1;
+    bool has_secrets = false;
+    for (; *words != NULL; words++) {
+        argv[count++] = *words;
+    }
+    for (size_t i = 0; i < o->passed_count; i++) {
+        argv[count++] = o->passed[i];
+        has_secrets = has_secrets || bytes_start_with(bytes_of_text(o->passed[i]), "--secrets=");
+    }
+    if (o->kit != NULL && !has_secrets && kit_path(o->kit, KIT_SECRETS, secrets) == ERR_OK) {
+        argv[count++] = "--secrets";
+        argv[count] = secrets;
+    }
+    return setup_run(argv);
+}
+
+static enum err run_app_add(const struct setup_plan *p,
+                            const char *keyring,
+                            unsigned role,
+                            const char *pin_file)
+{
+    char directory[PATH_MAX], copy[PATH_MAX];
+    /* clang-format off */
+    const char *const words[] = {
+        "app", "add", p->name,
+        "--keyring", keyring,
+        "--role", role_name(role),
+        "--out", gateway_beside(p->state, "client", directory),
+        role == ROLE_KRCO ? "--officer-file" : "--pin-file", pin_file,
         p->service ? "--owner=" SERVICE_NAME : NULL,
+        NULL,
     };
     /* clang-format on */
-    size_t count = 0;
-    while (argv[count] != NULL) {
-        count++;
-    }
-    memcpy((void *)(argv + count), (const void *)o->passed, o->passed_count * sizeof *argv);
-    if (p->service) {
-        TRY(file_make_directory(SERVICE_STATE, 0700, NULL));
-    }
-    const bool had_copy = exists(gateway_beside(state, "client/pin", copy));
-    const bool added = setup_run(argv);
+    const bool had_copy = exists(gateway_beside(p->state, "client/pin", copy));
+    const bool added = run_ringkeep(p, words);
     if (!had_copy) {
         (void)unlink(copy); /* it repeats the officer's file, and would go stale */
     }
@@ -296,17 +311,52 @@ static enum err add_client(const struct plan *p)
         log_error("cannot set up the keyring '%s' and the client '%s'; correct the problem above, "
                   "and run setup again (--member names a remote member, --pin-file an existing "
                   "keyring's password, and --name another client)",
-                  p->keyring, argv[3]);
+                  keyring, p->name);
         return ERR_REFUSED;
     }
-    if (o->pin_file != NULL) {
-        TRY(copy_password(o->pin_file, pin));
-    }
-    (void)printf("The client '%s' uses the keyring '%s'.\nKeep a copy of the keyring's password, "
-                 "which is in %s. Without it, the keys are lost.\n",
-                 argv[3], p->keyring, pin);
     return ERR_OK;
 }
+
+/* `app add` would create a missing keyring, and the gateway would then serve none of its keys. */
+enum err setup_register_again(const struct setup_plan *p, const struct gateway_mount_config *m)
+{
+    if (!run_ringkeep(p, (const char *const[]){ "keyring", "roles", m->keyring, NULL })) {
+        log_error("cannot find the keyring '%s'; first restore the cluster from a backup that has "
+                  "it (--member names a remote member)",
+                  m->keyring);
+        return ERR_REFUSED;
+    }
+    return run_app_add(p, m->keyring, m->role, m->pin_file);
+}
+
+static enum err add_client(const struct setup_plan *p)
+{
+    const struct setup_options *o = p->o;
+    const char *given = o->pin_file;
+    char pin[PATH_MAX], kept[PATH_MAX];
+    (void)gateway_beside(p->config_path, PIN_FILE, pin);
+    if (given == NULL && o->kit != NULL) {
+        TRY(kit_password_path(o->kit, p->keyring, role_name(ROLE_KRCO), kept));
+        if (exists(kept)) {
+            given = kept;
+        }
+    }
+    TRY(setup_make_state(p));
+    TRY(run_app_add(p, p->keyring, ROLE_KRCO, given != NULL ? given : pin));
+    if (given != NULL) {
+        TRY(setup_copy(given, pin, "password"));
+    }
+    (void)printf("The client '%s' uses the keyring '%s'.\n", p->name, p->keyring);
+    if (o->kit == NULL) {
+        (void)printf("Keep a copy of the keyring's password, which is in %s. Without it, the keys "
+                     "are lost.\nTo store it and the gateway's TLS identity in the recovery kit, "
+                     "repeat this command with --kit DIRECTORY.\n",
+                     pin);
+    }
+    return ERR_OK;
+}
+
+/* -- the configuration -- */
 
 static void write_setting(struct writer *w, const char *key, const char *value)
 {
@@ -316,7 +366,7 @@ static void write_setting(struct writer *w, const char *key, const char *value)
     writer_format(w, "%s\n", quote);
 }
 
-static enum err write_config(const struct plan *p)
+static enum err write_config(const struct setup_plan *p)
 {
     struct writer w = { 0 };
     writer_text(&w, "[gateway]\n");
@@ -340,21 +390,27 @@ static enum err write_config(const struct plan *p)
     return e;
 }
 
-static enum err create(struct plan *p)
+static enum err lock_directory(const struct setup_plan *p, int *lock)
 {
     char directory[PATH_MAX];
+    if (gateway_beside(p->config_path, "", directory)[0] != '\0') {
+        TRY(file_make_directory(directory, 0700, NULL));
+    }
+    *lock = open(gateway_beside(p->config_path, ".", directory), O_RDONLY | O_CLOEXEC);
+    REQUIRE(*lock >= 0 && flock(*lock, LOCK_EX | LOCK_NB) == 0,
+            syserr("lock %s against another setup", directory));
+    return ERR_OK;
+}
+
+static enum err create(struct setup_plan *p)
+{
+    FD_SCOPED lock = -1;
     TRY(check_value(p->keyring, GATEWAY_NAME));
     TRY(choose_paths(p));
     if (!p->o->no_start) {
         TRY(check_ports(p));
     }
-    if (gateway_beside(p->config_path, "", directory)[0] != '\0') {
-        TRY(file_make_directory(directory, 0700, NULL));
-    }
-    FD_SCOPED lock = open(gateway_beside(p->config_path, ".", directory), O_RDONLY | O_CLOEXEC);
-    if (lock < 0 || flock(lock, LOCK_EX | LOCK_NB) != 0) {
-        return syserr("lock %s against another setup", directory);
-    }
+    TRY(lock_directory(p, &lock));
     TRY(make_certificate(p));
     if (p->o->client == NULL) {
         TRY(add_client(p));
@@ -369,12 +425,53 @@ static enum err create(struct plan *p)
     return ERR_OK;
 }
 
-static enum err prepare(struct plan *p, struct gateway_config *out)
+static enum err settle_tokens(const struct setup_plan *p, const char *config)
+{
+    char program[PATH_MAX];
+    if (strcmp(p->o->tokens, "keep") == 0) {
+        log_warn("if the cluster was restored, the tokens and secret ids that were revoked after "
+                 "its backup work again; revoke them again");
+        return ERR_OK;
+    }
+    (void)program_find_sibling(SERVICE_NAME, ".", program, sizeof program);
+    REQUIRE(setup_run((const char *const[]){ program, "--config", config, "revoke-tokens", NULL }),
+            ERR_REFUSED);
+    return ERR_OK;
+}
+
+/* The configuration gets its name last, so that the gateway cannot start with unwanted tokens. */
+static enum err restore(const struct setup_plan *p, struct gateway_config *out)
+{
+    FD_SCOPED lock = -1;
+    char staged[PATH_MAX];
+    const char *config = p->config_path;
+    TRY(lock_directory(p, &lock));
+    if (!exists(config)) {
+        config = gateway_beside(p->config_path, "gateway.restoring", staged);
+        (void)unlink(config);
+    }
+    TRY(setup_kit_config(p, config));
+    TRY(gateway_config_read(config, out));
+    TRY(compare(p, out));
+    TRY(setup_kit_restore(p, out));
+    TRY(share(p, ".", 0755));
+    TRY(give_directories(p));
+    TRY(settle_tokens(p, config));
+    REQUIRE(rename(config, p->config_path) == 0, syserr("write %s", p->config_path));
+    (void)printf("Restored %s from the kit.\n", p->config_path);
+    return file_sync_name(p->config_path);
+}
+
+static enum err prepare(struct setup_plan *p, struct gateway_config *out)
 {
     TRY(check_value(p->config_path, GATEWAY_PATH));
     TRY(choose_addresses(p));
     if (p->service) {
         TRY(find_user(p));
+    }
+    TRY(setup_kit_check(p));
+    if (p->o->restore) {
+        return restore(p, out);
     }
     if (exists(p->config_path)) {
         (void)printf("Keeping %s with its client and password.\n", p->config_path);
@@ -383,8 +480,8 @@ static enum err prepare(struct plan *p, struct gateway_config *out)
     }
     TRY(gateway_config_read(p->config_path, out));
     TRY(compare(p, out));
-    if (!p->service) {
-        return ERR_OK;
+    if (p->o->kit != NULL) {
+        TRY(setup_kit_save(p, out));
     }
     return give_directories(p);
 }
@@ -393,10 +490,16 @@ enum err setup_files(const char *config_path,
                      const struct setup_options *o,
                      struct gateway_config *out)
 {
-    struct plan p = { .o = o,
-                      .config_path = config_path,
-                      .keyring = o->keyring != NULL ? o->keyring : GATEWAY_USUAL_MOUNT,
-                      .service = strcmp(config_path, SERVICE_CONFIG) == 0 };
+    char host[HOST_NAME_MAX + 1] = "", name[LIMIT_LABEL + 1] = "gateway-";
+    (void)gethostname(host, sizeof host - 1);
+    host[strcspn(host, ".")] = '\0';
+    memcpy(name + strlen(name), host, strnlen(host, LIMIT_LABEL - strlen(name)));
+    struct setup_plan p = { .o = o,
+                            .name = o->name != NULL ? o->name : name,
+                            .config_path = config_path,
+                            .keyring = o->keyring != NULL ? o->keyring : GATEWAY_USUAL_MOUNT,
+                            .service = strcmp(config_path, SERVICE_CONFIG) == 0 };
+    p.state = p.service ? SERVICE_STATE "/" : config_path;
     const enum err e = prepare(&p, out);
     if (e != ERR_OK && e != ERR_CONFIG && e != ERR_REFUSED) {
         log_error("%s", syserr_text(e));

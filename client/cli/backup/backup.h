@@ -84,6 +84,9 @@ enum err backup_move_to_output(struct cli *s,
                                int fd,
                                const char *name,
                                char path[BACKUP_OUT]) MUST_USE;
+/* Creates the recovery key that the two arguments describe, and issues its shares into --out. */
+enum err backup_create_key(struct cli *s) MUST_USE;
+#define BACKUP_SHARE_PATH "%s/share-%zu.txt"
 /* Collects the required number of shares from --share or the terminal. out receives x and y of
  * each, with the PIN protection removed. b is NULL for a command that opens no backup. */
 enum err backup_shares(struct cli *s,

@@ -59,7 +59,7 @@ static size_t count_holders(const char *holders)
 
 static enum err share_path(struct cli *s, size_t x, char path[PATH_MAX])
 {
-    const int n = snprintf(path, PATH_MAX, "%s/share-%zu.txt", s->options.out, x);
+    const int n = snprintf(path, PATH_MAX, BACKUP_SHARE_PATH, s->options.out, x);
     REQUIRE(n > 0 && n < PATH_MAX, cli_error(s, ERR_USAGE, "--out: the path is too long"));
     return ERR_OK;
 }
@@ -327,7 +327,7 @@ static enum err ask_key(struct cli *s, struct issued_shares *g)
     return e;
 }
 
-enum err cli_backup_key(struct cli *s)
+enum err backup_create_key(struct cli *s)
 {
     __attribute__((cleanup(issued_shares_wipe))) struct issued_shares g = { .holders =
                                                                                 s->argument[1] };
@@ -347,6 +347,11 @@ enum err cli_backup_key(struct cli *s)
     }
     g.needed = (unsigned)decimal_prefix(s->argument[0], NULL); /* the member has validated it */
     return issue_all(s, &g);
+}
+
+enum err cli_backup_key(struct cli *s)
+{
+    return backup_create_key(s);
 }
 
 /* -- reading shares -- */

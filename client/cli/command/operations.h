@@ -19,6 +19,8 @@ void operation_add_policies(struct cli *s,
 void operation_add_keyring_id(uint8_t id[ID_SIZE], struct cli_ask *ask);
 /* Initializes a core, and pins it. */
 enum err operation_init(struct cli *s, struct cli_ask ask, struct cli_reply *r) MUST_USE;
+/* Prints a generated cluster secret. It cannot be shown again. */
+void operation_show_domain(struct cli *s, const struct cli_password *domain);
 /* Unless a cluster secret is given, this generates one, and shows it or writes it to --domain-out.
  */
 enum err operation_create_cluster(struct cli *s, struct cli_ask ask, struct cli_reply *r) MUST_USE;

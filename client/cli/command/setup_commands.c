@@ -103,8 +103,7 @@ enum err cli_init(struct cli *s)
 
 /* -- cluster create ------------------------------------------------------------------------ */
 
-/* Prints the generated cluster secret. It cannot be shown again. */
-static void show_domain(struct cli *s, const struct cli_password *domain)
+void operation_show_domain(struct cli *s, const struct cli_password *domain)
 {
     (void)fprintf(s->err,
                   "Cluster secret (shown only once; every new member needs it):\n\n    %.*s\n\n",
@@ -127,7 +126,7 @@ static void keep_domain(struct cli *s, const struct cli_password *domain, bool u
     const char *file = s->options.domain_out;
     const bool needed = unsure || s->sealed;
     if (needed && file == NULL) {
-        show_domain(s, domain);
+        operation_show_domain(s, domain);
     } else if (!needed && file != NULL) {
         (void)remove(file);
     }
@@ -179,7 +178,7 @@ enum err operation_create_cluster(struct cli *s, struct cli_ask ask, struct cli_
         return e;
     }
     if (made && s->options.domain_out == NULL) {
-        show_domain(s, &domain);
+        operation_show_domain(s, &domain);
     }
     return ERR_OK;
 }

@@ -1,14 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `ringkeep setup`: turns an installed machine into a cluster member. It declares that one member,
  * and takes those steps of `apply` that an earlier run has not completed. */
+#include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <jansson.h>
 
 #include "admin.pb-c.h"
-#include "client/cli/apply/step.h"
+#include "base/crypt/digest.h"
+#include "base/file.h"
+#include "base/syserr.h"
 #include "client/cli/backup/backup.h"
+#include "client/cli/command/machine.h"
+#include "client/cli/command/operations.h"
 #include "client/cli/command/policy_text.h"
 #include "client/cli/setup/setup.h"
 #include "client/cli/format.h"
@@ -31,6 +37,40 @@ static enum err wait_state(struct apply *a, enum state_member wanted, bool leave
                      format_field(a->status[0], "state"));
 }
 
+/* -- resuming -- */
+
+/* This file in the member's directory holds a digest of what an unfinished setup was asked to do.
+ * Only the same request may continue on a member that has a cluster. */
+#define UNFINISHED "setup.unfinished"
+
+static struct bytes request_digest(const struct setup *x, uint8_t out[DIGEST_SIZE])
+{
+    const struct cli_options *o = &x->s->options;
+    const char *source = x->token != NULL ? x->token : o->restore;
+    const struct bytes parts[] = { bytes_of_text(x->guided ? "guided " : "plain "),
+                                   bytes_of_text(source != NULL ? source : "") };
+    digest_sha256(parts, 2, out);
+    return bytes_of(out, DIGEST_SIZE);
+}
+
+static bool is_unfinished(const struct setup *x)
+{
+    BUF_SCOPED stored = { 0 };
+    char path[CLI_PATH];
+    uint8_t digest[DIGEST_SIZE];
+    FD_SCOPED fd = open(machine_path(x->s, UNFINISHED, path), O_RDONLY | O_CLOEXEC);
+    return x->s->options.secrets_out == NULL && fd >= 0 &&
+           buf_read(&stored, fd, LIMIT_NAME) == ERR_OK &&
+           bytes_equal(buf_bytes(&stored), request_digest(x, digest));
+}
+
+static enum err mark_unfinished(const struct setup *x)
+{
+    char path[CLI_PATH];
+    uint8_t digest[DIGEST_SIZE];
+    return file_replace(machine_path(x->s, UNFINISHED, path), request_digest(x, digest), 0600);
+}
+
 /* -- invites ---------------------------------------------------------------------------------- */
 
 static enum err invite(struct cli *s, json_t *tokens)
@@ -43,7 +83,11 @@ static enum err invite(struct cli *s, json_t *tokens)
         return cli_error(s, ERR_PROTOCOL,
                          "setup: the member's reply to 'member invite' contains no token");
     }
-    if (!s->options.json) {
+    if (!s->options.json && s->options.kit != NULL) {
+        (void)fprintf(s->out,
+                      "next  ssh HOST ringkeep setup NAME %s --address HOST --secrets - <%s\n",
+                      f->text, s->options.secrets);
+    } else if (!s->options.json) {
         (void)fprintf(s->out, "next  on another machine: ringkeep setup NAME %s%s\n", f->text,
                       s->options.secrets != NULL ? " --secrets FILE" : "");
     }
@@ -74,7 +118,9 @@ static enum err report(struct setup *x)
                       fingerprint);
     }
     const enum err e = invite_all(x, tokens);
-    if (!x->s->options.json) {
+    if (!x->s->options.json && x->guided) {
+        setup_kit_report(x);
+    } else if (!x->s->options.json) {
         setup_passwords_list(x);
     }
     if (e != ERR_OK || !x->s->options.json) {
@@ -87,6 +133,9 @@ static enum err report(struct setup *x)
     const size_t words = strcspn(fingerprint, " "); /* only the words, as in `status` */
     (void)json_object_set_new(object, "fingerprint", json_stringn(fingerprint, words));
     (void)json_object_set_new(object, "tokens", tokens);
+    if (x->guided) {
+        (void)json_object_set_new(object, "backup", json_string(x->backup));
+    }
     output_json(x->s, object);
     return ERR_OK;
 }
@@ -147,15 +196,60 @@ struct enrollment {
     struct setup *x;
 };
 
+/* The answer about resets is a policy of the core, which only a new core can take. */
+static enum err add_reset_policy(struct setup *x, bool new_core, struct policy_changes *wanted)
+{
+    struct policy_set set = { .value[POLICY_HSM_SO_RESET] = x->resets };
+    bool given = false;
+    if (!new_core) {
+        TRY(operation_read_policies(x->s, NULL, &set));
+    }
+    for (unsigned i = 0; i < wanted->count; i++) {
+        if (wanted->row[i].number == POLICY_HSM_SO_RESET) {
+            set.value[POLICY_HSM_SO_RESET] = wanted->row[i].value;
+            given = true;
+        }
+    }
+    REQUIRE((set.value[POLICY_HSM_SO_RESET] != 0) == x->resets,
+            cli_error(x->s, ERR_POLICY,
+                      "setup: the answer about resets contradicts the core's policy so_reset; give "
+                      "--resets %s",
+                      x->resets ? "no" : "yes"));
+    if (given || !x->resets) {
+        return ERR_OK;
+    }
+    return policy_change_add(wanted, POLICY_HSM_SO_RESET, 1);
+}
+
+static enum err enter_cluster(struct setup *x, struct apply *a)
+{
+    if (a->s->options.restore != NULL) {
+        return restore(a);
+    }
+    if (x->token != NULL) {
+        return apply_join(a, a->d->members, x->token);
+    }
+    TRY(setup_passwords_show_domain(x));
+    return apply_create_cluster(a);
+}
+
+static bool is_outside_cluster(enum state_member state)
+{
+    return state == STATE_MEMBER_UNINITIALISED || state == STATE_MEMBER_INITIALISED;
+}
+
 static enum err converge(struct apply *a)
 {
     struct enrollment *e = (struct enrollment *)a;
     struct setup *x = e->x;
     const struct declared_member *m = a->d->members;
-    a->gave_up = true; /* the user decides whether to run setup again */
     TRY(wait_state(a, STATE_MEMBER_SILENT, true));
+    if (x->resumes) {
+        TRY(wait_state(a, STATE_MEMBER_RESTORING, true));
+    }
     const bool new_core = step_state(a, m) == STATE_MEMBER_UNINITIALISED;
-    if (!new_core && step_state(a, m) != STATE_MEMBER_INITIALISED) {
+    x->is_member = !is_outside_cluster(step_state(a, m));
+    if (x->is_member && !x->resumes) {
         return cli_error(a->s, ERR_EXISTS,
                          "setup: this machine's member belongs to a cluster already (state: %s); "
                          "see 'ringkeep status'",
@@ -165,30 +259,104 @@ static enum err converge(struct apply *a)
     TRY(setup_passwords_take(x, new_core));
     if (new_core) {
         TRY(policy_text_given(a->s, POLICY_OF_HSM, &e->wanted.policies.values));
+    }
+    if (x->guided) {
+        TRY(add_reset_policy(x, new_core, &e->wanted.policies.values));
+    }
+    TRY(mark_unfinished(x));
+    if (new_core) {
         TRY(apply_core(a, m));
     }
-    if (a->s->options.restore != NULL) {
-        TRY(restore(a));
-    } else if (x->token != NULL) {
-        TRY(apply_join(a, m, x->token));
+    if (x->is_member) {
+        (void)fputs("ringkeep: resuming an unfinished setup in the member's present cluster\n",
+                    a->s->err);
+        a->serving = x->token == NULL ? m : NULL; /* peers get time to unseal a joiner */
+        TRY(apply_unseal(a));
     } else {
-        TRY(apply_create_cluster(a));
+        TRY(enter_cluster(x, a));
     }
-    return wait_state(a, STATE_MEMBER_AUTHORIZED, false);
+    TRY(wait_state(a, STATE_MEMBER_AUTHORIZED, false));
+    if (x->guided) {
+        TRY(setup_kit_finish(x, a));
+    }
+    return setup_host_finish(x, a);
 }
 
-static enum err make_member(struct setup *x)
+static enum err take_steps(struct setup *x, enum err (*steps)(struct apply *a))
 {
     struct declared_member member = { .name = x->name,
                                       .voting = x->s->options.non_voting ? "no" : NULL };
     struct enrollment e = {
-        .apply = { .s = x->s, .d = &e.wanted, .unchecked = true },
+        /* gave_up: the user decides whether to run setup again */
+        .apply = { .s = x->s, .d = &e.wanted, .unchecked = true, .gave_up = true },
         .wanted = { .label = x->cluster, .members = &member, .member_count = 1 },
         .x = x
     };
-    TRY(apply_run(&e.apply, converge));
-    return report(x);
+    return apply_run(&e.apply, steps);
 }
+
+/* -- a member that is set up already -- */
+
+/* Whether the command gives a configured member only options of its host. The MTK of a running
+ * member cannot move. */
+static bool names_only_host(struct setup *x)
+{
+    const struct cli *s = x->s;
+    char config[CLI_PATH];
+    struct cli_options rest = s->options;
+    rest.dir = rest.mtk = rest.backup_dir = rest.monitoring = rest.audit_to = rest.audit_ca = NULL;
+    rest.auto_unseal = false;
+    for (size_t n = 0; option_at(n) != NULL; n++) {
+        if (!option_at(n)->common && option_value(&rest, option_at(n), 0) != NULL) {
+            return false;
+        }
+    }
+    if (s->argument_count > 0 || access(machine_path(s, "ringkeepd.conf", config), F_OK) != 0) {
+        return false;
+    }
+    if (s->options.mtk != NULL) {
+        return !setup_find_member(x);
+    }
+    return setup_host_is_given(&s->options);
+}
+
+/* Automatic unsealing logs the CO in, which would unseal a member that was sealed on purpose. */
+static enum err finish_host(struct apply *a)
+{
+    struct setup *x = ((struct enrollment *)a)->x;
+    TRY(wait_state(a, STATE_MEMBER_SILENT, true));
+    const enum state_member state = step_state(a, a->d->members);
+    x->is_member = !is_outside_cluster(state) || !step_is(a->status[0], "cluster_id", "");
+    if (!x->is_member) {
+        return ERR_OK;
+    }
+    REQUIRE(state == STATE_MEMBER_AUTHORIZED ||
+                (state == STATE_MEMBER_SEALED && !a->s->options.auto_unseal),
+            cli_error(a->s, ERR_SEALED,
+                      "setup: the member does not serve (state: %s); follow 'ringkeep status', and "
+                      "repeat the command",
+                      format_field(a->status[0], "state")));
+    if (state == STATE_MEMBER_SEALED) {
+        (void)fputs(
+            "ringkeep: note: the member is sealed until a peer or 'ringkeep cluster unseal' "
+            "unseals it\n",
+            a->s->err);
+    }
+    return setup_host_finish(x, a);
+}
+
+/* Leaves x->is_member false if the member has no cluster yet. */
+static enum err change_host(struct setup *x)
+{
+    if (x->s->options.mtk != NULL) {
+        (void)snprintf(x->mtk, sizeof x->mtk, "%s", x->s->options.mtk);
+        TRY(setup_check_mtk(x));
+    }
+    TRY(setup_install(x));
+    return take_steps(x, finish_host);
+}
+
+/* -- the command -- */
 
 /* Some options apply only to a new cluster, and one only to a member that joins. */
 static enum err check_options(const struct setup *x)
@@ -229,23 +397,49 @@ static enum err check_secrets(struct cli *s)
     return ERR_OK;
 }
 
+static enum err run(struct setup *x)
+{
+    struct cli *s = x->s;
+    char marker[CLI_PATH];
+    TRY(secrets_file_take_input(s));
+    TRY(setup_host_check(x));
+    if (names_only_host(x)) {
+        TRY(change_host(x));
+    }
+    if (x->is_member) {
+        client_use_ok(s);
+        return ERR_OK;
+    }
+    x->resumes = is_unfinished(x);
+    TRY(setup_kit_check(x));
+    TRY(check_secrets(s));
+    TRY(check_restore(s));
+    TRY(setup_ask(x));
+    x->resumes = is_unfinished(x); /* the answers can turn the setup into a join */
+    TRY(check_options(x));
+    if (x->token != NULL) {
+        TRY(setup_join_policies(x));
+    }
+    TRY(setup_install(x));
+    TRY(take_steps(x, converge));
+    TRY(report(x));
+    (void)fflush(s->out);
+    REQUIRE(unlink(machine_path(s, UNFINISHED, marker)) == 0, syserr("remove %s", marker));
+    return file_sync_name(marker);
+}
+
 enum err cli_setup(struct cli *s)
 {
-    struct setup x = { .s = s };
+    const struct cli_options *o = &s->options;
+    struct setup x = { .s = s,
+                       .guided = o->kit != NULL && o->restore == NULL && s->argument_count < 2,
+                       .shares = o->shares != NULL ? o->shares : "shares" };
     REQUIRE(s->options.via == NULL, cli_error(s, ERR_USAGE,
                                               "setup writes local files; run it on the member's "
                                               "machine, without --via or --member"));
-    TRY(check_secrets(s));
-    TRY(check_restore(s));
-    TRY(setup_ask(&x));
-    TRY(check_options(&x));
-    if (x.token != NULL) {
-        TRY(setup_join_policies(&x));
-    }
-    TRY(setup_install(&x));
-    const enum err e = make_member(&x);
+    const enum err e = run(&x);
     setup_passwords_wipe(&x);
-    if (e != ERR_OK && s->options.secrets_out != NULL && s->options.secrets != NULL) {
+    if (e != ERR_OK && o->secrets_out != NULL && o->secrets == o->secrets_out) {
         (void)fprintf(s->err,
                       "ringkeep: keep %s, because its secrets may be in use already; to resume, "
                       "run setup with --secrets in place of --secrets-out\n",

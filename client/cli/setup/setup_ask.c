@@ -54,6 +54,16 @@ static enum err ask(struct cli *s, const struct question *q, char *out, size_t s
     return ERR_OK;
 }
 
+static enum err ask_yes(struct cli *s, const struct question *q, bool *yes)
+{
+    char answer[64];
+    TRY(ask(s, q, answer, sizeof(answer)));
+    *yes = strcmp(answer, "yes") == 0;
+    REQUIRE(*yes || strcmp(answer, "no") == 0,
+            cli_error(s, ERR_USAGE, "answer yes or no, not '%s'", answer));
+    return ERR_OK;
+}
+
 /* Refuses text that is empty or would break a quoted value in the configuration file. */
 static enum err check_text(struct cli *s, const char *what, const char *text)
 {
@@ -132,7 +142,8 @@ static enum err ask_token(struct setup *x)
     const struct question q = { NULL, x->s->argument_count > 1 ? x->s->argument[1] : NULL,
                                 "Invite token, to join an existing cluster",
                                 "none: a new cluster" };
-    const bool creates = x->s->options.cluster != NULL || x->s->options.secrets_out != NULL;
+    const bool creates =
+        x->guided || x->s->options.cluster != NULL || x->s->options.secrets_out != NULL;
     if (creates && x->s->argument_count < 2) {
         return ERR_OK;
     }
@@ -151,7 +162,7 @@ static enum err ask_token(struct setup *x)
 static enum err ask_policy(struct setup *x)
 {
     struct cli_options *o = &x->s->options;
-    char answer[64];
+    bool allowed = false;
     const struct question q = {
         NULL, NULL,
         x->token == NULL ? "Allow resets of forgotten CO and KRCO passwords (HSM policy 15, "
@@ -162,11 +173,8 @@ static enum err ask_policy(struct setup *x)
     if (o->policy_count > 0 || o->policy_template != NULL) {
         return ERR_OK;
     }
-    TRY(ask(x->s, &q, answer, sizeof(answer)));
-    if (strcmp(answer, "yes") != 0 && strcmp(answer, "no") != 0) {
-        return cli_error(x->s, ERR_USAGE, "answer yes or no, not '%s'", answer);
-    }
-    if (answer[0] == 'y') {
+    TRY(ask_yes(x->s, &q, &allowed));
+    if (allowed) {
         o->policy[o->policy_count++] = "15=1";
     }
     return ERR_OK;
@@ -240,32 +248,77 @@ static enum err ask_invites(struct setup *x)
     return ERR_OK;
 }
 
-/* Validates the MTK's path. It goes into a systemd unit's command line, so special characters are
- * refused, as are directories that the sandboxed service cannot see. */
-static enum err check_mtk(struct setup *x)
+static enum err ask_holders(struct setup *x)
+{
+    const struct cli_options *o = &x->s->options;
+    const struct question q = { NULL, o->holders,
+                                "People who each get a share of the key that opens backups",
+                                "first,second,third" };
+    unsigned count = 1;
+    TRY(ask(x->s, &q, x->holders, sizeof x->holders));
+    TRY(check_text(x->s, "list of holders", x->holders));
+    for (char *at = x->holders; (at = strchr(at, ',')) != NULL; count++) {
+        at++;
+        const char *name = at + strspn(at, " ");
+        memmove(at, name, strlen(name) + 1);
+    }
+    uint64_t need = count / 2 + 1;
+    if (o->need != NULL) {
+        need = decimal_or(o->need, count, 0);
+    }
+    REQUIRE(need >= 1 && need <= LIMIT_SHARES_NEEDED && count <= LIMIT_SHARES,
+            cli_error(x->s, ERR_USAGE,
+                      "setup: name up to %u holders, and give --need a number from 1 to %u that "
+                      "does not exceed theirs",
+                      LIMIT_SHARES, LIMIT_SHARES_NEEDED));
+    (void)snprintf(x->need, sizeof x->need, "%u", (unsigned)need);
+    return ERR_OK;
+}
+
+static enum err ask_resets(struct setup *x)
+{
+    const struct question q = {
+        NULL, x->s->options.resets,
+        "With 'yes' below, enough share holders can take over the PO, the PO can take over\n"
+        "the CO, and a keyring's security officer can take over its keys. With 'no', a lost\n"
+        "CO or keyring password is final, and you cannot change that later.\n"
+        "Should it be possible to reset a forgotten password?",
+        "no"
+    };
+    return ask_yes(x->s, &q, &x->resets);
+}
+
+/* The path goes into a systemd unit, so special characters are refused, as are directories that the
+ * sandboxed service cannot see. */
+enum err setup_check_path(struct cli *s, const char *option, const char *path)
 {
     static const char *const hidden[] = { "/home/",    "/root/",     "/tmp/",
                                           "/var/tmp/", "/run/user/", "/dev/" };
-    const char *path = x->mtk;
-    x->tpm = strcmp(path, "tpm") == 0;
-    if (x->tpm || strcmp(path, MTK_DEFAULT) == 0) {
-        x->mtk[0] = '\0';
-        return ERR_OK;
-    }
-    if (path[0] != '/' || strpbrk(path, " \t\"'\\$%#") != NULL) {
+    char directory[PATH_MAX];
+    if (path[0] != '/' || strpbrk(path, " \t\r\n\"'\\$%#") != NULL) {
         return cli_error(
-            x->s, ERR_USAGE,
-            "setup: --mtk requires an absolute path without spaces, quotes, \\, $, %% or #");
+            s, ERR_USAGE,
+            "setup: %s requires an absolute path without spaces, quotes, \\, $, %% or #", option);
     }
+    (void)snprintf(directory, sizeof directory, "%.64s/", path);
     for (size_t i = 0; i < sizeof(hidden) / sizeof(hidden[0]); i++) {
-        if (x->s->options.dir == NULL && strncmp(path, hidden[i], strlen(hidden[i])) == 0) {
-            return cli_error(
-                x->s, ERR_USAGE,
-                "setup: the service cannot access %s; choose another directory for --mtk",
-                hidden[i]);
+        if (s->options.dir == NULL && strncmp(directory, hidden[i], strlen(hidden[i])) == 0) {
+            return cli_error(s, ERR_USAGE,
+                             "setup: the service cannot access %s; choose another directory for %s",
+                             hidden[i], option);
         }
     }
     return ERR_OK;
+}
+
+enum err setup_check_mtk(struct setup *x)
+{
+    x->tpm = strcmp(x->mtk, "tpm") == 0;
+    if (x->tpm || strcmp(x->mtk, MTK_DEFAULT) == 0) {
+        x->mtk[0] = '\0';
+        return ERR_OK;
+    }
+    return setup_check_path(x->s, "--mtk", x->mtk);
 }
 
 enum err setup_ask(struct setup *x)
@@ -275,10 +328,12 @@ enum err setup_ask(struct setup *x)
     (void)gethostname(host, sizeof(host) - 1);
     const struct question name = { NULL, s->argument_count > 0 ? s->argument[0] : NULL,
                                    "Name of this member", host };
-    const struct question cluster = { NULL, s->options.cluster, "Name of the new cluster",
-                                      "ringkeep" };
+    const struct question cluster = { NULL,
+                                      x->guided && s->options.cluster == NULL ? "ringkeep"
+                                                                              : s->options.cluster,
+                                      "Name of the new cluster", "ringkeep" };
     /* With a secrets file, setup does not ask for the MTK's location. */
-    const bool brief = s->options.secrets != NULL || s->options.secrets_out != NULL;
+    const bool brief = x->guided || s->options.secrets != NULL || s->options.secrets_out != NULL;
     const struct question mtk = { NULL,
                                   brief && s->options.mtk == NULL ? MTK_DEFAULT : s->options.mtk,
                                   "File for the MTK, which seals the core's state (a separate "
@@ -305,8 +360,11 @@ enum err setup_ask(struct setup *x)
                     s->err);
     }
     TRY(ask(s, &mtk, x->mtk, sizeof(x->mtk)));
-    TRY(check_mtk(x));
-    if (x->token == NULL) {
+    TRY(setup_check_mtk(x));
+    if (x->guided) {
+        TRY(ask_holders(x));
+        TRY(ask_resets(x));
+    } else if (x->token == NULL && s->options.kit == NULL) {
         TRY(ask_policy(x));
     }
     if (x->token != NULL) {

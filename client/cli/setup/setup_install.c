@@ -21,6 +21,7 @@
 
 #define SERVICE_CONFIG "/etc/ringkeep/ringkeepd.conf"
 #define START_MS 120000u
+#define CONFIG_MAX 65536u
 #define POLL_MS 200
 
 static const char *directory(const struct setup *x)
@@ -121,14 +122,71 @@ enum err setup_check_config(struct setup *x)
                      path, name, client, x->name, wanted);
 }
 
+struct lookup {
+    const char *section, *key;
+    char *value;
+    bool inside;
+};
+
+static const char *note_setting(void *arg, unsigned line, const char *key, const char *value)
+{
+    struct lookup *l = arg;
+    (void)line;
+    if (key == NULL) {
+        l->inside = strcasecmp(value, l->section) == 0;
+    } else if (l->inside && strcasecmp(key, l->key) == 0) {
+        (void)snprintf(l->value, PATH_MAX, "%s", value);
+    }
+    return NULL;
+}
+
+enum err setup_config_get(struct setup *x, const char *section, const char *key, char out[PATH_MAX])
+{
+    char path[CLI_PATH], why[512];
+    struct lookup l = { .section = section, .key = key };
+    l.value = out;
+    (void)machine_path(x->s, "ringkeepd.conf", path);
+    REQUIRE(config_each(path, note_setting, &l, why, sizeof why) == ERR_OK,
+            cli_error(x->s, ERR_CONFIG, "%s", why));
+    return ERR_OK;
+}
+
+enum err setup_config_add(
+    struct setup *x, const char *section, const char *key, const char *value, bool *added)
+{
+    BUF_SCOPED text = { 0 };
+    char path[CLI_PATH], present[PATH_MAX] = "", lines[PATH_MAX + 64];
+    TRY(setup_config_get(x, section, key, present));
+    if (strcmp(present, value) == 0) {
+        return ERR_OK;
+    }
+    (void)machine_path(x->s, "ringkeepd.conf", path);
+    REQUIRE(present[0] == '\0',
+            cli_error(x->s, ERR_EXISTS,
+                      "setup: %s already sets %s = %s under [%s]; remove that line, or omit the "
+                      "option",
+                      path, key, present, section));
+    TRY(cli_file_text(x->s, path, CONFIG_MAX, &text));
+    text.size = strlen((const char *)text.data);
+    (void)snprintf(lines, sizeof lines, "\n[%s]\n%s = %s\n", section, key, value);
+    TRY(buf_append(&text, bytes_of_text(lines), CONFIG_MAX));
+    *added = true;
+    return cli_file_write(x->s, path, buf_bytes(&text), 0644, true);
+}
+
 /* -- the MTK on a separate medium -- */
 
 /* Creates an empty MTK file, which the core fills at its first start. */
-static enum err prepare_key(struct setup *x)
+static enum err prepare_key(struct setup *x, bool is_there)
 {
     const struct passwd *core = getpwnam("ringkeep-core");
-    TRY(cli_file_write(x->s, x->mtk, bytes_of(NULL, 0), 0600, false));
-    if (geteuid() == 0 && core != NULL && chown(x->mtk, core->pw_uid, core->pw_gid) != 0) {
+    struct stat st;
+    if (!is_there) {
+        TRY(cli_file_write(x->s, x->mtk, bytes_of(NULL, 0), 0600, false));
+    }
+    const bool unused = lstat(x->mtk, &st) == 0 && S_ISREG(st.st_mode) && st.st_size == 0;
+    if (unused && geteuid() == 0 && core != NULL &&
+        chown(x->mtk, core->pw_uid, core->pw_gid) != 0) {
         return cli_error(x->s, ERR_IO, "%s: %s", x->mtk, strerror(errno));
     }
     return ERR_OK;
@@ -137,14 +195,11 @@ static enum err prepare_key(struct setup *x)
 static enum err write_drop_in(struct setup *x)
 {
     char text[3 * PATH_MAX + 128];
-    const int size =
-        snprintf(text, sizeof(text),
-                 "[Unit]\nRequiresMountsFor=%s\n[Service]\nEnvironment=\"MTK=--mtk %s\"\n"
-                 "# The core draws the key itself, once.\nReadWritePaths=-%s\n",
-                 x->mtk, x->mtk, x->mtk);
-    TRY(make_directory(x->s, MACHINE_DROP_IN, 0755));
-    return cli_file_write(x->s, MACHINE_DROP_IN "/mtk.conf", bytes_of(text, (size_t)size), 0644,
-                          true);
+    (void)snprintf(text, sizeof(text),
+                   "[Unit]\nRequiresMountsFor=%s\n[Service]\nEnvironment=\"MTK=--mtk %s\"\n"
+                   "# The core draws the key itself, once.\nReadWritePaths=-%s\n",
+                   x->mtk, x->mtk, x->mtk);
+    return setup_drop_in(x, MACHINE_DROP_IN "/mtk.conf", text);
 }
 
 static bool core_has(const struct setup *x, const char *name)
@@ -173,21 +228,34 @@ static enum err install_mtk_file(struct setup *x)
                          "file and run setup again",
                          x->mtk);
     }
-    if (x->s->options.dir == NULL) {
-        TRY(write_drop_in(x));
-    }
-    if (is_there) {
-        return ERR_OK;
-    }
-    return prepare_key(x);
+    TRY(write_drop_in(x));
+    return prepare_key(x, is_there);
 }
 
 /* -- the service -------------------------------------------------------------------------- */
 
-static bool run_systemctl(const char *first, const char *second, const char *third)
+bool setup_has_systemd(const struct setup *x)
 {
-    const char *const argv[] = { "systemctl", first, second, third, NULL };
-    const struct child_options child = { .argv = argv, .stdio = { -1, -1, -1 } };
+    return x->s->options.dir == NULL && access("/run/systemd/system", F_OK) == 0;
+}
+
+enum err setup_drop_in(struct setup *x, const char *path, const char *text)
+{
+    if (x->s->options.dir != NULL) {
+        return ERR_OK;
+    }
+    TRY(make_directory(x->s, MACHINE_DROP_IN, 0755));
+    return cli_file_write(x->s, path, bytes_of_text(text), 0644, true);
+}
+
+bool setup_systemctl(const char *first, const char *second, const char *third)
+{
+    return setup_run((const char *const[]){ "systemctl", first, second, third, NULL }, -1);
+}
+
+bool setup_run(const char *const *argv, int input)
+{
+    const struct child_options child = { .argv = argv, .stdio = { input, -1, -1 } };
     pid_t pid = 0;
     int status = -1;
     return child_start(&child, &pid) == 0 && child_wait(pid, CHILD_NO_TIMEOUT, &status) &&
@@ -276,6 +344,26 @@ static enum err start_by_hand(struct setup *x)
     return ERR_OK;
 }
 
+bool setup_find_member(struct setup *x)
+{
+    choose_socket(x);
+    return is_listening(x->s);
+}
+
+/* A restart seals the member, so its time is the operator's choice. */
+static enum err reconfigure(struct setup *x)
+{
+    if (!x->needs_reload && !x->needs_restart) {
+        return ERR_OK;
+    }
+    const bool reloaded = setup_has_systemd(x) && setup_systemctl("daemon-reload", NULL, NULL) &&
+                          !x->needs_restart && setup_systemctl("reload", "ringkeep.service", NULL);
+    REQUIRE(reloaded, cli_error(x->s, ERR_REFUSED,
+                                "setup: the new settings are saved, but the member must restart "
+                                "to use them; restart it, and repeat the command"));
+    return ERR_OK;
+}
+
 enum err setup_install(struct setup *x)
 {
     struct cli *s = x->s;
@@ -291,16 +379,18 @@ enum err setup_install(struct setup *x)
     } else {
         TRY(install_mtk_file(x));
     }
-    choose_socket(x);
-    if (is_listening(s)) {
-        return ERR_OK;
+    TRY(setup_host_configure(x));
+    if (setup_find_member(x)) {
+        return reconfigure(x);
     }
-    TRY(setup_check_config(x));
-    if (!service || access("/run/systemd/system", F_OK) != 0) {
+    if (x->name[0] != '\0') {
+        TRY(setup_check_config(x));
+    }
+    if (!setup_has_systemd(x)) {
         return start_by_hand(x);
     }
-    (void)run_systemctl("daemon-reload", NULL, NULL);
-    REQUIRE(run_systemctl("enable", "--now", "ringkeep.service"),
+    (void)setup_systemctl("daemon-reload", NULL, NULL);
+    REQUIRE(setup_systemctl("enable", "--now", "ringkeep.service"),
             cli_error(s, ERR_UNREACHABLE,
                       "setup: the service failed to start; see 'journalctl -u ringkeep', then "
                       "run setup again"));

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "client/cli/command/machine.h"
+#include "client/cli/command/operations.h"
 #include "client/cli/setup/setup.h"
 #include "client/cli/secrets_file.h"
 
@@ -53,6 +54,12 @@ static enum err generate(struct setup *x, bool new_core)
 enum err setup_passwords_take(struct setup *x, bool new_core)
 {
     struct cli *s = x->s;
+    if (x->guided) {
+        TRY(setup_kit_secrets(x, new_core));
+    }
+    if (x->is_member) {
+        return x->invites > 0 ? take(x, "po", false) : ERR_OK;
+    }
     if (s->options.secrets_out != NULL) {
         TRY(generate(x, new_core));
     }
@@ -67,10 +74,32 @@ enum err setup_passwords_take(struct setup *x, bool new_core)
     return take(x, "co", is_new);
 }
 
+/* It is shown before it takes effect, so that an interruption cannot lose it. */
+enum err setup_passwords_show_domain(struct setup *x)
+{
+    bool given = false;
+    TRY(password_is_given(x->s, "domain", &given));
+    if (given || x->s->options.domain_out != NULL) {
+        return ERR_OK;
+    }
+    struct cli_password *p = &x->password[x->password_count++];
+    TRY(password_generate(x->s, "cluster secret", p));
+    options_set_source(&x->s->options, "domain", NULL, p);
+    if (x->resumes) {
+        (void)fputs("Discard any cluster secret that the unfinished setup showed.\n", x->s->err);
+    }
+    operation_show_domain(x->s, p);
+    REQUIRE(fflush(x->s->err) == 0 && ferror(x->s->err) == 0, ERR_IO);
+    return ERR_OK;
+}
+
 void setup_passwords_list(const struct setup *x)
 {
     const struct cli_options *o = &x->s->options;
     FILE *out = x->s->out;
+    if (o->kit != NULL || (o->secrets != NULL && strcmp(o->secrets, "-") == 0)) {
+        return;
+    }
     (void)fputs("\nSecrets to keep:\n", out);
     describe(out, "so");
     if (x->token == NULL) {
@@ -107,5 +136,6 @@ void setup_passwords_list(const struct setup *x)
 void setup_passwords_wipe(struct setup *x)
 {
     bytes_wipe(x->password, sizeof x->password);
+    secrets_file_drop_input();
     x->s->options.source_count = 0;
 }
