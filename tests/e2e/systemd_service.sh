@@ -53,8 +53,8 @@ page() { # page PREFIX: prints the command block in docs/operations that starts 
         /^```/ { if (inside && index(text, first) == 1) printf "%s", text; inside = 0 }
         inside { text = text $0 "\n" }' "$here"/docs/operations/{install,accounts,restart-and-unseal,gateway}.md
 }
-install_on() { # install_on MACHINE PACKAGE_SET
-    on "$1" sh -c "cd /packages/$2 && $(page "apt-get install ./ringkeep_")" 2>&1
+install_on() { # install_on MACHINE PACKAGE_SET: only the packages that a member needs
+    on "$1" sh -c "cd /packages/$2 && apt-get install ./ringkeep_*.deb ./ringkeep-client_*.deb" 2>&1
 }
 tpm_at() { echo "SYSTEMD_TPM2_DEVICE=swtpm:host=127.0.0.1,port=$1"; }
 starts() { # starts N: boots machine mN and makes apt non-interactive
@@ -76,7 +76,7 @@ t "the service survives an OOM kill of one process (OOMPolicy=continue)" goes_on
 t "installing the service requires root" refused_text 1 "installing the service requires root" on m1 setpriv --reuid=ringkeep --clear-groups ringkeep setup m1 --address 192.0.2.1
 
 # -- the commands of install.md --
-page "ringkeep setup m1" >"$DIR/commands"
+page "ringkeep setup m1 --address 192.0.2.1 --invites" >"$DIR/commands"
 ten() { [ "$(wc -l <"$DIR/commands")" -eq 10 ]; }
 t "the installation guide's setup block has ten commands" ten
 type_line() { # type_line MACHINE LINE: runs LINE at a terminal and answers its prompts
@@ -126,7 +126,7 @@ no_user() { ! is_user; }
 if [ -n "${WHOLE:-}" ]; then
     exports=""
     t "alice generates an SSH key on m2" desk
-    types m1 "ringkeep account create"
+    types m1 "ringkeep account create alice operator"
     types m1 "apt-get install openssh-server"
     t "alice becomes a Unix user on m1" wait_ok 20 "a user" is_user
     types m2 "ssh alice@m1"
@@ -139,6 +139,7 @@ exports=""
 on m1 sh -c 'echo "192.0.2.1 gateway.example.com" >>/etc/hosts'
 t "the gateway's package is installed" on m1 sh -c "cd /packages/1 && $(page "apt-get install ./ringkeep-gateway_")"
 for block in "ringkeep-gateway setup" "ringkeep app add shop --transit" "curl -sS -H @shop/header"; do types m1 "$block"; done
+t "the gateway's setup gives no false warning" no_match 'cannot enter' "$DIR/typed"
 t "the first transit application encrypts" grep vault:v1: "$DIR/typed"
 t "the gateway's service is active and enabled" on m1 sh -c 'systemctl is-active ringkeep-gateway && systemctl is-enabled ringkeep-gateway'
 t "a repeated gateway setup needs no password" on m1 sh -c 'ringkeep-gateway setup </dev/null'
@@ -271,6 +272,15 @@ elsewhere() {
             ringkeep status --verbose | grep "^mtk .*elsewhere"' && [ "$(on m3 stat -c '%U %a %s' /mnt/mtk)" = "ringkeep-core 600 32" ]
 }
 t "setup creates the MTK on a separate medium" elsewhere
+t "forwarding names the package that it needs" refused_text 2 "install the package rsyslog-openssl" \
+    on m3 ringkeep setup --audit-to localhost --audit-ca /var/lib/ringkeep/tls/ca.crt
+t "a wrong CO password is not stored" refused 4 on m3 ringkeep setup --auto-unseal --co-pin-file po
+t "a failure to store the password is reported" refused_text 7 "systemd cannot set up automatic unsealing" \
+    on m3 sh -c 'mkdir /etc/ringkeep/co.cred && ringkeep setup --auto-unseal --co-pin-file co'
+t "host options are added later" on m3 sh -c 'rmdir /etc/ringkeep/co.cred && ringkeep setup --auto-unseal --monitoring 127.0.0.1:9410 --co-pin-file co'
+t "the MTK is moved" on m3 sh -c 'systemctl stop ringkeep && mv /mnt/mtk /srv/mtk && ringkeep setup --mtk /srv/mtk --backup-dir /srv/backup'
+t "the member then unseals itself" wait_ok 30 m3 on m3 sh -c 'ringkeep status --verbose | grep -E "^state +authorized"'
+t "its backups go to the new directory" on m3 sh -c 'ringkeep backup key 1 a --out shares --po-pin-file po && ringkeep backup create && ls /srv/backup/*.rkbackup'
 forget() { destroy && on m3 sh -c 'rm -rf /mnt/mtk /etc/ringkeep /etc/systemd/system/ringkeep.service.d && systemctl daemon-reload'; }
 t "the member is purged again" forget
 
