@@ -15,6 +15,8 @@ enum err kit_open(struct cli *s)
     if (o->kit == NULL) {
         return ERR_OK;
     }
+    REQUIRE(!s->seals,
+            cli_error(s, ERR_USAGE, "a sealed request cannot update the kit; omit --kit"));
     TRY(kit_path(o->kit, KIT_SECRETS, secrets));
     REQUIRE(access(secrets, R_OK) == 0,
             cli_error(s, ERR_USAGE, "%s: %s; give --kit the directory of the recovery kit", secrets,

@@ -132,17 +132,20 @@ static void print_result(const struct app *app, const json_t *lines)
     if (app->s->options.kubernetes != NULL) {
         (void)fprintf(out, "secret       %s (for kubectl apply -f)\n", app->s->options.kubernetes);
     }
-    if (app->officer.saved) {
+    const char *kit = app->s->options.kit;
+    const bool in_kit = kit != NULL && bytes_start_with(bytes_of_text(app->officer.file), kit);
+    if (app->officer.saved && !in_kit) {
         (void)fprintf(out,
                       "officer      %s (this password manages the keys; move it to a safe place)\n",
                       app->officer.file);
     }
-    if (app->krso.saved) {
+    if (app->krso.saved && !in_kit) {
         (void)fprintf(
             out,
             "krso         %s (this password resets the officer's; keep a copy apart from it)\n",
             app->krso.file);
     }
+    app_kit_print(app);
     (void)fputc('\n', out);
     for (size_t i = 0; i < json_array_size(lines); i++) {
         (void)fprintf(out, "%s\n", json_string_value(json_array_get(lines, i)));
@@ -211,6 +214,7 @@ static enum err run(struct app *app)
         output_json_rows(s, changes);
     }
     TRY(e);
+    TRY(app_kit_fill(app));
     return report(app);
 }
 
@@ -264,6 +268,7 @@ enum err cli_app_add(struct cli *s)
         .officer.file = o->officer_file != NULL ? o->officer_file : officer_file,
     };
     TRY(check_options(&app));
+    TRY(app_kit_open(&app, officer_file));
     FD_SCOPED lock = -1;
     /* `ringkeep-gateway setup` names a file in a directory that it has locked itself. */
     if (!o->dry_run && o->officer_file == NULL) {

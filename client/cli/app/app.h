@@ -56,6 +56,13 @@ const char *app_officer_file(const char *name, const char *label, char out[CLI_P
 /* Waits for other commands that work in this file's directory. The caller closes *fd. */
 enum err app_lock_beside(struct cli *s, const char *file, int *fd) MUST_USE;
 
+/* -- kit.c -- */
+/* With --kit, makes the kit's file the default for the officer's password, unless only the usual
+ * `officer_file` exists. */
+enum err app_kit_open(struct app *app, char officer_file[CLI_PATH]) MUST_USE;
+enum err app_kit_fill(const struct app *app) MUST_USE;
+void app_kit_print(const struct app *app); /* what the kit holds, or what to add to it */
+
 /* -- steps.c -- */
 enum err app_converge(struct apply *a) MUST_USE;
 

@@ -9,6 +9,7 @@
 #include "base/crypt/crypt.h"
 #include "base/crypt/x509.h"
 #include "base/file.h"
+#include "client/cli/kit.h"
 #include "proto/answer_json.h"
 #include "proto/password.h"
 
@@ -279,13 +280,19 @@ static bool changed_nothing(enum err e)
            e == ERR_USAGE || e == ERR_EXISTS || e == ERR_REFUSED || e == ERR_NOTFOUND;
 }
 
+static enum err install(struct change *c, const struct cli_reply *r)
+{
+    TRY(kit_add_password(c->app.s, c->label, c->app.role, &c->passwords.next));
+    return stage_install(c, r);
+}
+
 static enum err change_files(struct change *c, struct cli_reply *r)
 {
     struct cli *s = c->app.s;
     TRY(stage_fill(c));
     enum err e = send_change(c, r);
     if (e == ERR_OK) {
-        e = stage_install(c, r);
+        e = install(c, r);
     } else if (!c->resumes && changed_nothing(e)) {
         TRY(stage_remove(c->stage));
         return e;
@@ -316,6 +323,7 @@ static enum err run(struct apply *a)
     if (app->officer.file == NULL) {
         app->officer.file = app_officer_file(app->name, c->label, c->officer_file);
     }
+    TRY(app_kit_open(app, c->officer_file));
     if (files) {
         TRY(stage_check(c));
         TRY(check_state(c));

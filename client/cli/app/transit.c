@@ -307,6 +307,9 @@ static enum err check_options(struct cli *s)
     REQUIRE(o->windows == NULL,
             cli_error(s, ERR_USAGE,
                       "a transit application has the same files on every system; omit --windows"));
+    REQUIRE(o->kit == NULL, cli_error(s, ERR_USAGE,
+                                      "a transit application is in the next backup, and adds "
+                                      "nothing to the kit; omit --kit"));
     if (s->seals || o->socket != NULL || o->via != NULL || o->member != NULL || o->config != NULL) {
         return cli_error(s, ERR_USAGE,
                          "--transit works through the gateway on this machine; omit 'seal', "
