@@ -19,6 +19,7 @@ t "a policy against the answer is refused" refused_text 1 'the answer about rese
 under=("$here/tests/lib/typist.py" 'opens backups=ann, bo, cy' 'forgotten password\? =yes' --)
 t "the guided setup finishes" set_up m1 --kit kit --invites 1 "${host[@]}"
 under=()
+[ "$e2e_failed" -eq 0 ] || e2e_finish
 t "it asks two questions" is "$(grep -c '\]: ' m1.out)" 2
 t "it shows no secret" is "$(grep -cFf <(sed -n 's/^[a-z]* = //p' kit/cluster.secrets; grep -hv '^#' shares/*) m1.out)" 0
 t "the kit and the shares are private and apart" is "$(find kit shares -type f -perm 600 | LC_ALL=C sort | xargs)" \
@@ -41,7 +42,7 @@ t "an added setting asks for its restart" refused_text 1 'the member must restar
 # -- applications --
 t "app add fills the kit" rk m1 app add web --key tls --kit kit --resettable
 t "no officer's password is left outside the kit" prints_nothing find . -maxdepth 1 -name '*.pin'
-t "without --kit, app add says what to add" refused_text 0 'keyrings/mail.krco.pin' rk m1 app add mail
+t "without --kit, app add says what to add" refused_text 0 'keyrings/mail.krco.pin' rk m1 app add mail --secrets kit/cluster.secrets
 t "a repetition adds it" rk m1 app add mail --kit kit
 t "the kit has that password" cmp mail.officer.pin kit/keyrings/mail.krco.pin
 cp web/pin old

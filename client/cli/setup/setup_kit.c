@@ -14,6 +14,7 @@
 
 #define BACKUP_HOURS "24"
 #define BACKUPS_KEPT "14"
+#define SETTINGS_SINCE 9 /* the first cluster version with settings for all members */
 #define AUDIT_CLASSES "access,manage,keymanage,first,external,failure,success"
 
 static const char *const purposes[] = { "so", "po", "co", "domain", "auditor" };
@@ -88,6 +89,17 @@ enum err setup_kit_secrets(struct setup *x, bool new_core)
 }
 
 /* -- the steps in the new cluster -- */
+
+/* A new cluster takes a moment to raise its version. If it does not, the next step says why. */
+static enum err await_version(struct apply *a)
+{
+    uint64_t since_ms = 0;
+    while (json_integer_value(json_object_get(a->status[0], "cluster_version")) < SETTINGS_SINCE &&
+           step_pause(&since_ms, a->wait_ms)) {
+        TRY(step_read(a, NULL, "status", NULL, &a->status[0]));
+    }
+    return ERR_OK;
+}
 
 static enum err send_for_cluster(struct apply *a,
                                  const char *command,
@@ -189,6 +201,7 @@ static enum err write_instructions(struct setup *x, const json_t *status)
 
 enum err setup_kit_finish(struct setup *x, struct apply *a)
 {
+    TRY(await_version(a));
     TRY(send_for_cluster(a, "auditor init", NULL, NULL));
     TRY(send_setting(a, "audit classes", AUDIT_CLASSES));
     TRY(setup_shares_issue(x, a));
