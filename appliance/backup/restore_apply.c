@@ -201,6 +201,39 @@ static const char *write_text(const struct restore *x, enum err e)
            "ringkeep keyring undelete";
 }
 
+static void restore_classes(void *restore);
+
+static void on_classes(void *arg, enum err e, const struct outcome *outcome)
+{
+    struct restore *x = arg;
+    if (e == ERR_OK && outcome->error != ERR_REFUSED) { /* refused: an earlier attempt set them */
+        e = outcome->error;
+    }
+    if (restore_retry_write(x, e, restore_classes)) {
+        return;
+    }
+    if (e != ERR_OK) {
+        restore_end(x, e, write_text(x, e));
+        return;
+    }
+    x->last_index = outcome->index;
+    all_written(x);
+}
+
+/* The cores verify the audit class setting, as they did when the Auditor issued it. */
+static void restore_classes(void *restore)
+{
+    struct restore *x = restore;
+    Ringkeep__AuditClasses m = RINGKEEP__AUDIT_CLASSES__INIT;
+    m.setting = x->cluster->audit_classes;
+    task_extend(&x->b->task, LIMIT_CALL_MS);
+    const enum err e =
+        task_send(&x->b->task, NULL, RINGKEEP__COMMAND__OP_AUDIT_CLASSES, &m, on_classes, x);
+    if (e != ERR_OK && !restore_retry_write(x, e, restore_classes)) {
+        restore_end(x, e, write_text(x, e));
+    }
+}
+
 static void on_written(void *arg, enum err e, const struct outcome *outcome)
 {
     struct restore *x = arg;
@@ -218,10 +251,12 @@ static void on_written(void *arg, enum err e, const struct outcome *outcome)
     x->staged += x->batch->count;
     x->waiting = outcome->number;
     atomic_fetch_add(&x->b->done, x->batch->count);
-    if (x->batch->last) {
-        all_written(x);
-    } else {
+    if (!x->batch->last) {
         next_batch(x);
+    } else if (x->kind == RESTORE_CLUSTER && x->cluster->audit_classes.len > 0) {
+        restore_classes(x);
+    } else {
+        all_written(x);
     }
 }
 

@@ -16,8 +16,10 @@ t "a key is generated" make_key kept
 clients_at m3
 t "two holders get PED keys protected by a PKCS#11 token" token_holders alice bob
 t "a holder gets a PED key protected by a passphrase" ringkeep ped key create carol --out carol.ped --new-pin-file holder.pin
-t "the Auditor exists" admin m1 auditor init --auditor-pin-file other.pin
+t "the Auditor exists" admin m2 auditor init --all-members --auditor-pin-file other.pin
 t "the Auditor is enrolled" enroll auditor --pin-file other.pin
+t "its key holders do not become the cluster's" refused_text 4 'an Auditor with key holders belongs to one core' \
+    admin m1 auditor init --all-members --auditor-pin-file other.pin
 t "the HSM SO is enrolled" enroll so --so-pin-file "$(pin so-m1)"
 t "the PO is enrolled" enroll po --po-pin-file "$(pin po)"
 AT=m2 t "the CO is enrolled, at another member" enroll co --co-pin-file "$(pin co)" --out co.quorum

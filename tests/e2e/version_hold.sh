@@ -22,6 +22,7 @@ t "it cannot be deleted as a role" refused_text 2 'cluster finalize' po m1 accou
 t "a dry run names both versions" refused_text 0 "from $was to $((was + 1))" admin m1 cluster finalize --dry-run
 t "a client is registered" po m1 client register web --out "$DIR/web"
 t "a feature that waits names the hold" refused_text 1 'is held.*cluster finalize' po m1 keyring assign demo web --role krco
+t "the cluster's Auditor waits too" refused_text 1 'is held' admin m1 auditor init --all-members --auditor-pin-file "$(pin demo)"
 t "a key is made during the hold" make_key held
 t "no state is sealed into it" refused_text 1 'is held.*cluster finalize' client key config demo held --state disabled --pin-file "$(pin demo)"
 objects=$(client key list demo --pin-file "$(pin demo)")
@@ -34,4 +35,5 @@ t "the PO finalizes" po m1 cluster finalize
 t "the version has risen" version_is "$((was + 1)) no"
 t "status no longer shows a hold" status_lacks m1 'is held'
 t "finalizing can be repeated" po m1 cluster finalize
+t "the cluster gets its Auditor" refused_text 0 'm1 +yes' admin m1 auditor init --all-members --auditor-pin-file "$(pin po)"
 e2e_finish
