@@ -143,6 +143,7 @@ enum err keymgr_auditor_share(struct keymgr_call *call, struct keymgr_out *out)
     REQUIRE(k->acts.log != NULL, ERR_UNSUPPORTED);
     REQUIRE(change.generation <= UINT32_MAX, ERR_MALFORMED);
     TRY(begin_edit(call, q->section[CORE_IN(AUDITOR_SHARE, cluster_record)], &edited, &change));
+    REQUIRE(!ped_is_enrolled(k, &edited, RECORD_AUDITOR), ERR_PED_REQUIRED); /* holders are local */
     if (change.generation == 0 && cluster_auditor_is_own(k)) {
         return ERR_OK;
     }
