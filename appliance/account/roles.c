@@ -9,6 +9,7 @@
 #include "appliance/command/handlers.h"
 #include "appliance/backup/backup.h"
 #include "appliance/state/attempts.h"
+#include "keyring/store/backups.h"
 #include "keyring/store/query.h"
 #include "sks/blob.h"
 
@@ -204,6 +205,8 @@ static void on_record(struct admin_request *r, const struct core_reply *core)
     }
     m.record = wire_data(core->section[CORE_OUT(ROLE_PASSWORD, cluster_record)]);
     m.version = h.version;
+    m.has_new_password = m.new_password =
+        cluster_version(r->a->cluster) >= COMMAND_WITH_BACKUP_NOTES;
     admin_propose(r, RINGKEEP__COMMAND__OP_CLUSTER_RECORD_PUT, &m, "saving the new cluster record",
                   on_committed);
 }

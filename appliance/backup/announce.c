@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #include "appliance/state/host.h"
+#include "command.pb-c.h"
 #include "keyring/store/backups.h"
 #include "keyring/store/query.h"
 #include "proto/wire.h"

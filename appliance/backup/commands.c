@@ -204,6 +204,8 @@ void admin_backup_create(struct admin_request *r)
         return;
     }
     admin_text(r, "job_id", b->job_id);
+    struct admin_who *who = server_user(r->conn);
+    (void)snprintf(who->backup_job, sizeof who->backup_job, "%s", b->job_id);
 }
 
 void admin_backup_progress(struct admin_request *r)
@@ -217,6 +219,10 @@ void admin_backup_progress(struct admin_request *r)
                    "this member knows no job with this id: it has restarted, or "
                    "many jobs have run since; see ringkeep backup list");
         return;
+    }
+    struct admin_who *who = server_user(r->conn);
+    if (strcmp(j.id, who->backup_job) == 0) {
+        (void)snprintf(who->own_backup, sizeof who->own_backup, "%s", j.name);
     }
     enum state_job state = j.error == ERR_OK ? STATE_JOB_DONE : STATE_JOB_FAILED;
     if (j.busy) {

@@ -17,6 +17,7 @@
 #include "appliance/backup/internal.h"
 #include "appliance/periodic/periodic.h"
 #include "appliance/state/sessions.h"
+#include "keyring/store/backups.h"
 #include "proto/key/template.h"
 #include "sks/blob.h"
 
@@ -301,7 +302,8 @@ static void begin(struct admin_request *r)
 {
     struct trial *t = trial_of(r);
     STORE_VIEW_SCOPED *view = NULL;
-    if (!admin_view(r, &view, NULL)) {
+    ROW_SCOPED Ringkeep__ClusterRow *cluster = NULL;
+    if (!admin_view(r, &view, &cluster)) {
         return;
     }
     if (!admin_require(r, backup_job_begin(t->b, "drill"))) {
@@ -310,6 +312,7 @@ static void begin(struct admin_request *r)
     atomic_store(&t->b->total, store_count(view, STORE_OBJECTS));
     *(struct trial **)r->state = NULL;
     admin_text(r, "job_id", t->b->job_id);
+    admin_number(r, "secrets_version", backups_of(cluster)->secrets_version);
     backup_job_record(r);
     admin_done(r);
     open_ca(t);
@@ -369,14 +372,19 @@ static void log_in(struct admin_request *r)
 
 void admin_backup_try(struct admin_request *r)
 {
-    struct trial **t = admin_state(r, sizeof *t, drop_trial);
-    if (t == NULL) {
-        return;
-    }
     if (r->a->backups == NULL || !r->a->backups->drill) {
         admin_fail(
             r, ERR_REFUSED,
             "this command runs only on the temporary member that ringkeep backup drill starts");
+        return;
+    }
+    const char *role = admin_argument(r, "role");
+    if (role != NULL) {
+        backup_try_secret(r, role);
+        return;
+    }
+    struct trial **t = admin_state(r, sizeof *t, drop_trial);
+    if (t == NULL) {
         return;
     }
     *t = calloc(1, sizeof **t);

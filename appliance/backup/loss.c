@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <sys/param.h>
 
+#include "command.pb-c.h"
 #include "keyring/store/backups.h"
 #include "keyring/store/query.h"
 

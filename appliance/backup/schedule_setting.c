@@ -12,6 +12,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/parse.h"
+#include "command.pb-c.h"
 #include "keyring/store/backups.h"
 
 #define FILE_NAME "backup-schedule"

@@ -106,6 +106,7 @@ static void put_record(struct admin_request *r, const struct core_reply *core)
         return;
     }
     new_record_put(&l->record, &m);
+    new_record_put_password(cluster_version(r->a->cluster), &m);
     l->new_mark = (uint32_t)(core->number >> KEYMGR_MARK_SHIFT);
     m.has_active = 1;
     m.active = (core->number & CORE_ACTIVE) != 0;

@@ -292,9 +292,18 @@ static enum err check_arguments(const struct admin_request *r, char *text, size_
     return ERR_OK;
 }
 
+/* Whoever may create a backup may delete it over the same connection, after downloading it. */
+static bool deletes_own_backup(const struct admin_request *r)
+{
+    const char *name = admin_argument(r, "backup");
+    return strcmp(r->row->command, "backup delete") == 0 && name != NULL && name[0] != '\0' &&
+           strcmp(name, r->who->own_backup) == 0;
+}
+
 static enum err check_allowed(struct admin_request *r, char *text, size_t text_size)
 {
-    TRY(access_check(r->a->store, r->who, r->row, text, text_size));
+    const enum err e = access_check(r->a->store, r->who, r->row, text, text_size);
+    REQUIRE(e == ERR_OK || (e == ERR_ROLE && deletes_own_backup(r)), e);
     TRY(check_arguments(r, text, text_size));
     return appliance_state_check(r->a, r->row->state);
 }

@@ -30,6 +30,8 @@ struct admin_who {
     unsigned number;     /* account number; differs for a later account of the same name */
     bool has_key;        /* the shell reported which key sshd accepted */
     uint8_t key[ACCOUNT_KEY_ID];
+    /* The last `backup create` of this connection: its job's id, and then its file's name. */
+    char backup_job[17], own_backup[64];
 };
 
 /* Whether the caller is root. Comparing the name is safe, because no account can be named

@@ -324,6 +324,7 @@ static void put_record(struct request *r)
     const struct login_op *op = r->state;
     Ringkeep__KeyringPut m = RINGKEEP__KEYRING_PUT__INIT;
     new_record_put(&op->record, &m);
+    new_record_put_password(cluster_version(r->a->cluster), &m);
     m.has_active = 1;
     m.active = op->active;
     request_propose(r, &op->put, RINGKEEP__COMMAND__OP_KEYRING_PUT, &m, on_put);

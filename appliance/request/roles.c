@@ -63,6 +63,9 @@ static void put_record(struct request *r)
     struct roles_op *op = r->state;
     Ringkeep__KeyringPut m = RINGKEEP__KEYRING_PUT__INIT;
     new_record_put(&op->record, &m);
+    if (op->command == CORE_KEYRING_ROLE_SET) {
+        new_record_put_password(cluster_version(r->a->cluster), &m);
+    }
     m.n_clear_roles = op->role != ROLE_PUBLIC ? 1 : 0;
     m.clear_roles = &op->role;
     m.has_active = op->command == CORE_KEYRING_ROLE_SET;

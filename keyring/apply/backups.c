@@ -2,6 +2,7 @@
 /* Applies notes about backups: the cluster's schedule, each member's part, and the last drill. */
 #include "keyring/apply/internal.h"
 
+#include "command.pb-c.h"
 #include "keyring/store/backups.h"
 
 void apply_secrets_count(Ringkeep__ClusterRow *row, Ringkeep__BackupsRow *backups)
@@ -70,9 +71,6 @@ enum err apply_backup_note(struct apply *a, const struct Ringkeep__Command *c)
         drill = *note->drill;
         drill.kit = drill.succeeded && (drill.kit || keeps_kit(backups.drill, &drill));
         backups.drill = &drill;
-    }
-    if (note->new_password) {
-        backups.secrets_version++;
     }
     row.backups = &backups;
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);

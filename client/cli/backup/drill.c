@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `backup drill` rehearses a restore. It restores the backup into a temporary member, as after a
  * real loss. That member's core opens everything that needs no password and, given a password, one
- * keyring's keys. */
+ * keyring's keys. With --secrets, it also tries the recovery kit. */
 #include <string.h>
 
 #include <admin.pb-c.h>
 
-#include "client/cli/backup/backup.h"
+#include "client/cli/backup/drill.h"
 #include "client/cli/ped/ped.h"
+#include "client/cli/secrets_file.h"
 #include "proto/role.h"
 
 /* The inputs and results of a drill. */
@@ -16,6 +17,8 @@ struct result {
     const uint8_t *cluster_id;
     const struct cli_password *shares, *password;
     uint64_t opened, objects;
+    uint64_t secrets_version; /* of the backup */
+    struct drill_kit kit;
     bool needs_holders; /* the keyring is skipped because it needs its key holders */
 };
 
@@ -94,6 +97,7 @@ static enum err ask_to_open(struct cli *s, int fd, struct result *x)
         TRY(cli_request_seal(s, &l, "password", ROLE_KRCO, false, x->password));
     }
     TRY(admin_socket_ask_at(s, fd, &l.m, &r));
+    x->secrets_version = admin_socket_number(&r, "secrets_version");
     const enum err e = backup_follow(s, fd, &r);
     x->opened = admin_socket_number(&r, "done");
     x->objects = admin_socket_number(&r, "total");
@@ -129,7 +133,11 @@ static enum err run(struct cli *s, struct drill *d, struct result *x)
     if (s->options.keyring != NULL) {
         TRY(ask_holders(s, x));
     }
-    return open_all(s, x);
+    TRY(open_all(s, x));
+    if (s->options.secrets == NULL) {
+        return ERR_OK;
+    }
+    return drill_try_kit(s, &so, &x->kit);
 }
 
 /* Records the drill's result on the real member. */
@@ -137,7 +145,8 @@ static enum err record_drill(struct cli *s, const struct result *x, bool ok)
 {
     REPLY_SCOPED r = { 0 };
     struct cli_request l;
-    char opened[24], objects[24];
+    char opened[24], objects[24], version[24];
+    (void)snprintf(version, sizeof(version), "%llu", (unsigned long long)x->secrets_version);
     (void)snprintf(opened, sizeof(opened), "%llu", (unsigned long long)x->opened);
     (void)snprintf(objects, sizeof(objects), "%llu", (unsigned long long)x->objects);
     TRY(cli_request_begin(s, &l, "backup drilled"));
@@ -146,7 +155,15 @@ static enum err record_drill(struct cli *s, const struct result *x, bool ok)
     cli_request_text(&l, "objects", objects);
     cli_request_data(&l, "cluster_id", bytes_of(x->cluster_id, ID_SIZE));
     struct admin_link link = cli_link(s);
-    const enum err e = admin_link_ask(&link, &l.m, &r);
+    const size_t released_arguments = l.m.n_arguments;
+    cli_request_text(&l, "secrets_version", version);
+    cli_request_text(&l, "kit",
+                     x->kit.proved.count > 0 && x->kit.missing.count == 0 ? "yes" : NULL);
+    enum err e = admin_link_ask(&link, &l.m, &r);
+    if (e == ERR_USAGE) { /* a member of release 0.6.0 or earlier */
+        l.m.n_arguments = released_arguments;
+        e = admin_link_ask(&link, &l.m, &r);
+    }
     if (e != ERR_OK) {
         char why[256];
         (void)snprintf(why, sizeof(why), "%s",
@@ -155,7 +172,7 @@ static enum err record_drill(struct cli *s, const struct result *x, bool ok)
         (void)fprintf(s->err, "ringkeep: the member has not recorded this drill: %s\n", why);
     }
     /* the drill itself is still valid */
-    if (e == ERR_POLICY) {
+    if (e == ERR_POLICY || e == ERR_NO_QUORUM) {
         return ERR_OK;
     }
     return e;
@@ -165,6 +182,9 @@ static enum err run_and_record(struct cli *s, struct drill *d, struct result *x)
 {
     const char *socket = s->options.socket, *via = s->options.via;
     const enum err e = run(s, d, x);
+    if (e != ERR_OK) {
+        drill_keep_log(s, d);
+    }
     drill_end(d);
     s->options.socket = socket;
     s->options.via = via;
@@ -179,6 +199,8 @@ static enum err ask_secrets(struct cli *s,
                             struct cli_password *password)
 {
     char what[LIMIT_LABEL + 32];
+    PASSWORD_SCOPED any = { .size = 0 };
+    TRY(secrets_file_get(s, "co", &any)); /* an unreadable file is no failed drill */
     TRY(backup_shares(s, b, shares));
     if (s->options.keyring == NULL) {
         return ERR_OK;
@@ -188,6 +210,26 @@ static enum err ask_secrets(struct cli *s,
     }
     (void)snprintf(what, sizeof(what), "password of keyring %.32s", s->options.keyring);
     return password_get(s, "", what, false, password);
+}
+
+static void show_names(struct cli_fields *a, const char *field, const struct drill_names *names)
+{
+    if (names->count > 0) {
+        cli_fields_text(a, field, names->text);
+    }
+}
+
+static void show_kit(struct cli_fields *a, const struct drill_kit *kit)
+{
+    show_names(a, "secrets_proved", &kit->proved);
+    show_names(a, "secrets_skipped", &kit->skipped);
+    show_names(a, "secrets_missing", &kit->missing);
+    show_names(a, "keyrings_not_in_kit", &kit->keyrings);
+    if (kit->missing.count > 0 || kit->keyrings.count > 0) {
+        cli_fields_text(a, "warning",
+                        "the recovery kit is incomplete: add the missing secrets to the secrets "
+                        "file, and keyrings' passwords as keyrings/KEYRING.ROLE.pin beside it");
+    }
 }
 
 enum err cli_backup_drill(struct cli *s)
@@ -218,6 +260,7 @@ enum err cli_backup_drill(struct cli *s)
     cli_fields_number(&a, "time", b.head.time);
     cli_fields_number(&a, "objects", b.end.objects);
     cli_fields_number(&a, "opened", x.opened);
+    show_kit(&a, &x.kit);
     cli_fields_text(
         &a, "result",
         "restored, compared and removed: this backup and these shares can restore the cluster");

@@ -13,7 +13,9 @@
 #include <admin.pb-c.h>
 
 #include "client/cli/backup/backup.h"
+#include "client/cli/ped/ped.h"
 #include "client/cli/progress.h"
+#include "proto/role.h"
 
 #define POLL_MS 100
 
@@ -289,10 +291,10 @@ static void name_upload(const struct backup_input *in, struct backup_head *h, st
     }
 }
 
-enum err backup_open(struct cli *s,
-                     const struct backup_opening *o,
-                     char *message,
-                     size_t message_size)
+static enum err upload_and_open(struct cli *s,
+                                const struct backup_opening *o,
+                                char *message,
+                                size_t message_size)
 {
     REPLY_SCOPED r = { 0 };
     struct cli_request l;
@@ -326,4 +328,43 @@ enum err backup_open(struct cli *s,
     (void)snprintf(message, message_size, "%s", e == ERR_OK ? backup_field(&r, "text") : "");
     admin_relay_close(&listener);
     return e;
+}
+
+/* The shares alone restore a cluster, so a wrong CO password would otherwise show only when the
+ * member next restarts. It is tried afterwards, so that it never keeps anyone from the keys. */
+static enum err check_restored_co(struct cli *s, const struct cli_password *co)
+{
+    REPLY_SCOPED r = { 0 };
+    struct cli_request l;
+    struct admin_link link = cli_link(s);
+    TRY(cli_request_begin(s, &l, "cluster authorize"));
+    TRY(cli_request_seal(s, &l, "co", ROLE_CO, false, co));
+    const enum err e = admin_link_ask(&link, &l.m, &r);
+    /* A password that must be changed is not compared, so that is only a warning. */
+    REQUIRE(e == ERR_OK,
+            cli_error(s, e == ERR_PIN_MUST_CHANGE ? ERR_OK : e,
+                      "the cluster is restored and serves, but it did not accept the CO password: "
+                      "%s. Do not restart this member until 'ringkeep cluster unseal' accepts the "
+                      "password from the time of the backup, or 'ringkeep co reset' has replaced "
+                      "it; " BACKUP_REVOCATIONS_UNKNOWN,
+                      err_text(e)));
+    return ERR_OK;
+}
+
+enum err backup_open(struct cli *s,
+                     const struct backup_opening *o,
+                     char *message,
+                     size_t message_size)
+{
+    PASSWORD_SCOPED co = { .size = 0 };
+    bool has_co = false;
+    if (strcmp(o->kind, "cluster") == 0 && !o->drill && !ped_replaces(s, "co")) {
+        TRY(password_is_given(s, "co", &has_co));
+    }
+    TRY(upload_and_open(s, o, message, message_size));
+    if (!has_co) {
+        return ERR_OK;
+    }
+    TRY(password_get(s, "co", "CO password", false, &co));
+    return check_restored_co(s, &co);
 }

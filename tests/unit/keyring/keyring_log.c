@@ -317,7 +317,7 @@ static void backup_note(struct buf *o, struct sample *s, uint32_t keep)
     schedule.keep = keep;
     drill.at_s = member.newest_s = m.made_s = s->stamp_s;
     drill.succeeded = drill.kit = 1;
-    m.has_member_id = m.has_made_s = m.has_new_password = m.new_password = 1;
+    m.has_member_id = m.has_made_s = 1;
     m.member_id = (ProtobufCBinaryData){ sizeof id, id };
     m.schedule = &schedule;
     m.member = &member;

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The parts of `backup drill`. Include admin.pb-c.h first. */
+#ifndef RINGKEEP_CLIENT_CLI_BACKUP_DRILL_H
+#define RINGKEEP_CLIENT_CLI_BACKUP_DRILL_H
+
+#include "client/cli/backup/backup.h"
+
+/* Copies the temporary member's logs to a file beside its directory, and says where. */
+void drill_keep_log(struct cli *s, const struct drill *d);
+
+/* -- the recovery kit: drill_kit.c -------------------------------------------------------- */
+#define DRILL_NAMES 1024u
+struct drill_names {
+    char text[DRILL_NAMES + 32]; /* ends with the number of names that did not fit */
+    size_t size;
+    unsigned count, omitted;
+};
+struct drill_kit {
+    struct drill_names proved, failed;
+    struct drill_names missing;  /* secrets of the cluster that the secrets file lacks */
+    struct drill_names skipped;  /* roles at which no password logs in after a restore */
+    struct drill_names keyrings; /* keyrings without a password in the kit */
+};
+/* Tries the secrets of --secrets, and the keyrings' password files beside it. The options must name
+ * the temporary member, whose own HSM SO password is `so`. Start with {0}. */
+enum err drill_try_kit(struct cli *s,
+                       const struct cli_password *so,
+                       struct drill_kit *out) MUST_USE;
+
+#endif

@@ -1,0 +1,96 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Tests what a cluster keeps about its backups while its members are replaced and it is restored: the schedule, the
+# newest backup, and a drill that proves the recovery kit.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=deploy/steps.sh
+. "$here/deploy/steps.sh"
+set +e +o pipefail
+cd "$DIR" || exit
+MEMBERS=2 t "two members are up" up
+po=(--po-pin-file "$(pin po)") share=(--share "$DIR/shares/share-1.txt")
+has() { admin "$1" status --verbose | grep -E -- "$2"; }
+shows() { wait_ok 20 "$2" has "$@"; }
+has_scheduled() { admin "$1" backup list | grep -- -scheduled-; }
+backs_up() { wait_ok 20 "a scheduled backup on $1" has_scheduled "$1"; }
+metric() { curl -s --noproxy '*' "http://127.0.0.1:$((9410 + BASE))/metrics" | grep -Fx "ringkeep_backup_$1"; }
+wipe() { stop_member "$1" && rm -rf "${DIR:?}/$1"/{store,raft,core,tls,ctl,backup,run.pid} && start_member "$1"; }
+t "the cluster has its newest version" shows m1 '^cluster_last_backup +none'
+t "a recovery key is made" admin m1 backup key 1 alice --out shares "${po[@]}"
+
+# -- a member's own schedule --------------------------------------------------------------------
+t "one member gets a schedule" admin m1 backup schedule 24 14
+t "the other member shows its backup" shows m2 '^cluster_last_backup .* on m1$'
+t "the other member has no schedule" status_lacks m2 '^backup_schedule'
+t "a dry run says what would end" refused_text 0 'the only backup schedule.*no other member has any.*audit files' admin m2 member remove m1 --dry-run
+
+# -- the drill ----------------------------------------------------------------------------------
+drill_programs
+mkdir -p kit/keyrings drills
+secrets() { for line; do echo "${line%=*} = $(cat "$(pin "${line#*=}")")"; done | install -m 600 /dev/stdin kit/cluster.secrets; }
+drill() { BUILD=$DIR/bin admin "$1" backup drill "$2" "${share[@]}" --dir "$DIR/drills" --secrets kit/cluster.secrets; }
+attempts() { admin m1 hsm roles && admin m1 keyring roles demo; }
+echo Another-password-1 | install -m 600 /dev/stdin "$(pin other)"
+t "the cluster gets an Auditor" admin m1 auditor init --all-members --auditor-pin-file "$(pin other)"
+t "a backup is made" admin m1 backup create --out one.rkbackup
+before=$(attempts)
+secrets auditor=po po=other co=other domain=other
+install -m 600 "$(pin other)" kit/keyrings/demo.krco.pin
+t "a drill names each wrong secret" refused_text 4 'would not work after a restore.*: domain .wrong., auditor .wrong., po .wrong., co .wrong., demo.krco.pin .wrong.;' drill m1 one.rkbackup
+t "the cluster has lost no attempt" is "$(attempts)" "$before"
+t "the temporary member's log is kept" grep 'restored as the first member' drills/ringkeep-drill.*.log
+t "the other member reports the failure" shows m2 'the last restore drill failed'
+rm drills/*.log
+secrets so=other auditor=other po=po co=co domain=domain
+install -m 600 "$(pin demo)" kit/keyrings/demo.krco.pin
+t "a drill proves the kit without the SO's password" refused_text 0 'secrets_proved +domain, auditor, po, co, demo.krco.pin$' drill m1 one.rkbackup
+t "a successful drill leaves nothing" prints_nothing ls drills
+t "no drill is due" status_lacks m1 drill_due
+
+# -- replacing the members ----------------------------------------------------------------------
+t "the removal says what ends" refused_text 0 'ends_with_it +the only backup schedule' admin m2 member remove m1 "${po[@]}"
+t "status says that backups have stopped" refused_text 0 'backups have stopped' admin m2 status
+t "status --check is still about the member's health" wait_ok 20 "a healthy member" admin m2 status --check
+t "the drill outlives its member" has m2 '^last_drill .*: well'
+printf '[monitoring]\nlisten = 127.0.0.1:%s\n' $((9410 + BASE)) >>m1/ringkeepd.conf
+t "the removed member is wiped" wipe m1
+t "it joins again" join_member m1 m2
+t "its metric says that backups have stopped" wait_ok 20 "the metric" metric 'stopped 1'
+t "the cluster gets a schedule" admin m2 backup schedule 12 5 --all-members
+t "the other member follows it" backs_up m1
+t "the metric recovers" wait_ok 20 "the metric" metric 'stopped 0'
+t "a member cannot turn the cluster's schedule off" refused_text 1 "follows the cluster's schedule" admin m1 backup schedule 0
+t "a member gets its own schedule" admin m1 backup schedule 6
+t "that takes precedence" has m1 '^backup_every_hours +6$'
+t "the member returns to the cluster's" refused_text 0 'backup_every_hours +12' admin m1 backup schedule 0
+t "the member that set the schedule is removed" prints_no 'backup schedule' admin m1 member remove m2 "${po[@]}"
+t "that member is wiped" wipe m2
+t "a new member joins" join_member m2 m1
+t "the new member takes backups" backs_up m2
+
+# -- password changes ---------------------------------------------------------------------------
+t "the CO password changes" admin m1 co password --co-pin-file "$(pin co)" --new-pin-file "$(pin other)"
+t "status asks for a drill" shows m2 '^drill_due +a password'
+rm kit/keyrings/*
+t "a drill names a keyring that the kit lacks" refused_text 0 'keyrings_not_in_kit +demo$' drill m2 one.rkbackup
+t "a drill of the old backup is not enough" has m2 '^drill_due +a password'
+t "a new backup is made" admin m2 backup create --out two.rkbackup
+secrets co=other domain=domain
+t "a drill names a secret that the kit lacks" refused_text 0 'secrets_missing +auditor, po$' drill m2 two.rkbackup
+t "a drill of the new backup is enough" status_lacks m2 drill_due
+t "a new client is registered" client_at m2
+t "a keyring's password changes" "$BUILD/ringkeep" --config "$(at m2)" keyring passwd demo --pin-file "$(pin demo)" --new-pin-file "$(pin other)"
+t "status asks for a drill again" shows m1 '^drill_due +a password'
+
+# -- a restore ----------------------------------------------------------------------------------
+lose_all() { stop_member m2 && wipe m1 && init_core m1; }
+t "all members are lost" lose_all
+t "a restore reports a wrong CO password" refused_text 4 'is restored.*did not accept the CO password' \
+    admin m1 backup restore two.rkbackup "${share[@]}" --so-pin-file "$(pin so-m1)" --co-pin-file "$(pin co)"
+t "the right password works" admin m1 cluster unseal --co-pin-file "$(pin other)"
+t "the restored cluster takes backups" backs_up m1
+t "it has the old retention" has m1 '^backup_keep +5$'
+t "the schedule is turned off" admin m1 backup schedule 0 --all-members
+t "that is no lapse" status_lacks m1 '^backup_schedule|have stopped'
+e2e_finish
