@@ -496,7 +496,7 @@ void status_put_next(struct admin_request *r, const struct status_tally *t)
     backups_put_next(r);
     admin_rollover_put(r);
     admin_ca_put_next(r);
-    if (core_port_status(r->a->port)->mtk_in_state != 0) {
+    if (core_port_status(r->a->port)->mtk_in_state != 0 && !checklist_is_accepted(r->a, "mtk")) {
         admin_text(
             r, "next",
             "the MTK, which seals the core's state, is stored beside that state: stop the "

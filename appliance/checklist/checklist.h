@@ -16,6 +16,7 @@ void checklist_close(struct appliance *a);
 /* Implements cluster_options.on_query, and passes on the queries that are not about facts. */
 enum err checklist_serve(void *appliance, struct bytes query, struct buf *answer);
 
+bool checklist_is_accepted(const struct appliance *a, const char *check);
 /* Counts the checks in which members differ or have lost a protection, unless that is accepted. */
 unsigned checklist_lapses(const struct appliance *a);
 /* Adds a field `next` for each of them. */

@@ -23,6 +23,17 @@ void judge_each(const struct evidence *e, struct verdict *v)
     v->differs = v->found && any_passes;
 }
 
+void judge_core_user(const struct evidence *e, struct verdict *v)
+{
+    judge_each(e, v);
+    if (v->found) {
+        verdict_problem(v,
+                        "the core shares the daemon's user on %s: replace each such member "
+                        "with one that root sets up",
+                        v->members);
+    }
+}
+
 void judge_cluster_auditor(const struct evidence *e, struct verdict *v)
 {
     judge_each(e, v);
@@ -167,7 +178,7 @@ static unsigned find_minority(const struct evidence *e, struct verdict *v, facts
             model = i;
         }
     }
-    for (unsigned i = 0; i < e->count; i++) {
+    for (unsigned i = 0; i < e->count && e->facts[model] != NULL; i++) {
         if (e->facts[i] != NULL && !alike(e->facts[i], e->facts[model])) {
             verdict_member(v, &e->member[i]);
         }

@@ -15,13 +15,19 @@ struct marks {
     bool accepted, passed;
 };
 
-static struct marks marks_of(const struct store_view *view, enum check_id id)
+static struct marks marks_of(const struct store_view *view, const char *check)
 {
     ROW_SCOPED Ringkeep__FindingRow *row = NULL;
-    if (rows_get_finding(view, bytes_of_text(check_at(id)->name), &row) != ERR_OK) {
+    if (rows_get_finding(view, bytes_of_text(check), &row) != ERR_OK) {
         return (struct marks){ .accepted = false };
     }
     return (struct marks){ .accepted = row->account != NULL, .passed = row->passed != 0 };
+}
+
+bool checklist_is_accepted(const struct appliance *a, const char *check)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    return store_view_open(a->store, &view) == ERR_OK && marks_of(view, check).accepted;
 }
 
 /* After a failure, the next round tries again. */
@@ -49,7 +55,7 @@ void lapses_remember(struct checklist *c, const struct facts *own)
     }
     for (enum check_id id = 0; id < CHECK_COUNT; id++) {
         if (check_at(id)->kind == KIND_REMEMBERED && own->passes[id] &&
-            !marks_of(view, id).passed) {
+            !marks_of(view, check_at(id)->name).passed) {
             names[m.n_checks++] = wire_text(check_at(id)->name);
         }
     }
@@ -99,7 +105,7 @@ static unsigned find_lapses(const struct appliance *a, struct admin_request *r)
             continue;
         }
         check_judge(id, &e, &v);
-        const struct marks marks = marks_of(view, id);
+        const struct marks marks = marks_of(view, check_at(id)->name);
         const bool lapsed = v.differs || (v.found && marks.passed);
         if (lapsed && !marks.accepted) {
             count++;

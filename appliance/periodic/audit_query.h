@@ -7,7 +7,7 @@
 #include "appliance/task/appliance.h"
 
 struct Ringkeep__AuditQuery;
-/* Serves a packed AuditQuery by appending the packed answer. Used as cluster_options.on_query. */
+/* Serves a packed AuditQuery by appending the packed answer. */
 enum err audit_query_serve(void *appliance, struct bytes query, struct buf *answer);
 /* Asks the member with this raft id, or this member for 0. Calls cb exactly once, possibly before
  * it returns. */

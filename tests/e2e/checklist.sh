@@ -31,7 +31,7 @@ t "these changed nothing" result_is auditor finding
 t "with all findings accepted, the exit code is 0" refused_text 0 ": 0 findings" \
     po m2 status --production --accept "$(open_findings)" --reason "a laboratory"
 t "another member shows the acceptance" is "$(check_field auditor result accepted_by reason)" "accepted root a laboratory"
-t "plain status is quiet about it" status_lacks m1 "no Auditor"
+t "plain status is quiet about it" status_lacks m1 "no Auditor|MTK"
 t "an acceptance is withdrawn" po m2 status --withdraw hosts
 t "only that finding is open again" is "$(open_findings)" hosts
 t "the acceptance is audited" refused_text 0 "status accept.*a.laboratory" admin m2 audit search status
