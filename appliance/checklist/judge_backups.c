@@ -73,7 +73,7 @@ void judge_drill(const struct evidence *e, struct verdict *v)
         case DRILL_FAILED: verdict_problem(v, "the last restore drill failed"); break;
         case DRILL_OUTDATED:
             verdict_problem(v, "a password or the recovery key has changed since the backup of the "
-                               "last drill: update the recovery kit");
+                               "last drill: update the recovery kit, and test a new backup");
             break;
         case DRILL_WITHOUT_KIT:
             verdict_problem(v, "the last drill did not try the passwords of the recovery kit");

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Asks every member, including this one, for its facts, and keeps each one's last answer. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "appliance/checklist/internal.h"
 #include "appliance/periodic/audit_query.h"
@@ -159,6 +160,12 @@ enum err checklist_serve(void *appliance, struct bytes query, struct buf *answer
 
 /* -- the answers -- */
 
+static int by_name(const void *one, const void *other)
+{
+    return strverscmp(((const struct cluster_member *)one)->name,
+                      ((const struct cluster_member *)other)->name);
+}
+
 void survey_evidence(const struct appliance *a,
                      const struct store_view *view,
                      uint64_t since_ms,
@@ -166,6 +173,7 @@ void survey_evidence(const struct appliance *a,
 {
     *out = (struct evidence){ .a = a, .view = view };
     out->count = cluster_members(a->cluster, out->member, LIMIT_MEMBERS);
+    qsort(out->member, out->count, sizeof out->member[0], by_name);
     for (unsigned i = 0; i < out->count; i++) {
         const struct surveyed *s = find(a->checklist, out->member[i].raft_id);
         if (s == NULL || s->facts_ms == 0 || !can_answer(&out->member[i])) {

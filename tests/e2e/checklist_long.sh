@@ -87,7 +87,7 @@ t "two gateways pass" result_is gateways passed
 t "the fix creates a recovery key" fixes recovery-key "${as_po[@]}"
 t "the fix takes a backup" fixes backup
 drill() {
-    drill_programs && mkdir kit && (umask 077 && for role in so-m1 po co domain auditor; do
+    admin m1 backup create --out first.rkbackup && drill_programs && mkdir kit && (umask 077 && for role in so-m1 po co domain auditor; do
         echo "${role%-m1} = $(<"$(pin $role)")"
     done >kit/cluster.secrets) &&
         BUILD=$DIR/bin FILL='s/FILE/first.rkbackup/g; s/KIT/kit/; s|$| --share shares/share-1.txt --share shares/share-2.txt|' fixes drill

@@ -44,6 +44,7 @@ t "ssh alice@m1 member list runs one command" listed
 t "ssh returns exit code 1 for a command that the role forbids" refused_text 1 'requires the role operator' by_ssh alice@127.0.0.1 affinity create x
 t "ssh returns exit code 2 for a usage error" refused 2 by_ssh alice@127.0.0.1 no such verb
 t "ssh returns exit code 5 for an unknown keyring" refused 5 by_ssh alice@127.0.0.1 keyring roles nothing
+t "the SSH shell runs the checklist" refused_text 8 'checks passed' by_ssh alice@127.0.0.1 status --production
 for what in 'status --via id' 'status --socket /etc/passwd' 'policy list --config /etc/passwd' 'sign a b' '/bin/sh' 'setup' 'smk list /tmp'; do
     t "the SSH shell refuses: $what" refused_text 2 'not a command that you may use|options that name files, programs or hosts' by_ssh alice@127.0.0.1 "$what"
 done

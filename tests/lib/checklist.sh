@@ -7,7 +7,7 @@ check_field() { # check_field CHECK FIELD...
         json "' '.join(str(r.get(f, '')) for r in d['rows'] if r['check'] == '$1' for f in '${*:2}'.split()).strip()"
 }
 result_is() { is "$(check_field "$1" result)" "$2"; }
-finds() { is "$(check_field "$1" result members | tr -d , | tr ' ' '\n' | sort | xargs)" "finding${2:+ $2}"; } # CHECK ["m1 m2"]
+finds() { is "$(check_field "$1" result members | tr -d ,)" "finding${2:+ $2}"; } # CHECK ["m1 m2"]
 # paste_fix CHECK [OPTION...]: runs the finding's command where it says. The options stand for what a user would type at
 # the prompts, and the sed script in FILL replaces the placeholders.
 paste_fix() {

@@ -27,11 +27,17 @@ static unsigned count_of(const Ringkeep__AdminReply *reply, enum state_check res
     return count;
 }
 
-static void show_text(struct cli *s, size_t indent, char *text)
+static void show_text(struct cli *s, const char *name, const char *text)
 {
-    output_clean(text);
-    (void)fprintf(s->out, "%*s", (int)indent, "");
-    output_wrapped(s->out, indent, INDENT, text);
+    char prefix[LIMIT_NAME] = "", line[TEXT];
+    if (name != NULL) {
+        (void)snprintf(prefix, sizeof prefix, "  %.32s:", name);
+    }
+    (void)snprintf(line, sizeof line, "%s", text);
+    output_clean(prefix);
+    output_clean(line);
+    (void)fputs(prefix, s->out);
+    output_wrapped(s->out, strlen(prefix), INDENT, line);
 }
 
 /* The command is never wrapped, so that it can be copied. */
@@ -54,12 +60,11 @@ static void show_check(struct cli *s, const Ringkeep__AdminRow *row)
     if (*what == '\0') {
         what = status_row_text(row, "requirement");
     }
-    (void)snprintf(text, sizeof text, "%s: %s", status_row_text(row, "check"), what);
-    show_text(s, INDENT / 2, text);
+    show_text(s, status_row_text(row, "check"), what);
     if (*account != '\0') {
         (void)snprintf(text, sizeof text, "accepted by %s%s%s", account,
                        *reason == '\0' ? "" : ": ", reason);
-        show_text(s, INDENT, text);
+        show_text(s, NULL, text);
     }
     if (result_of(row) == STATE_CHECK_FINDING) {
         show_fix(s, row);
