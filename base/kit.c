@@ -4,12 +4,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/os/os.h"
 #include "base/syserr.h"
 
 enum err kit_path(const char *directory, const char *name, char out[PATH_MAX])
@@ -42,8 +42,8 @@ enum err kit_read(const char *path, struct buf *out)
 enum err kit_make_parent(const char *path)
 {
     char copy[PATH_MAX];
-    (void)snprintf(copy, sizeof copy, "%s", path);
-    return file_make_directory(dirname(copy), 0700, NULL);
+    (void)snprintf(copy, sizeof copy, "%.*s", (int)os_path_directory_size(path) - 1, path);
+    return file_make_directory(copy, 0700, NULL);
 }
 
 static enum err keep_version(const char *path, struct bytes content)

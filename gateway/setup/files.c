@@ -342,7 +342,8 @@ static enum err add_client(const struct setup_plan *p)
         }
     }
     TRY(setup_make_state(p));
-    TRY(run_app_add(p, p->keyring, ROLE_KRCO, given != NULL ? given : pin));
+    const char *officer_file = given != NULL ? given : pin;
+    TRY(run_app_add(p, p->keyring, ROLE_KRCO, officer_file));
     if (given != NULL) {
         TRY(setup_copy(given, pin, "password"));
     }

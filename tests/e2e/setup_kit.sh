@@ -11,7 +11,7 @@ host=(--backup-dir "$DIR/backups" --monitoring "127.0.0.1:$((BASE + 5))")
 
 # -- a new cluster --
 t "shares inside the kit are refused" refused_text 2 'go to other people than the kit' set_up m1 --kit bad --shares bad/shares
-t "too few holders are refused" refused_text 2 'does not exceed theirs' set_up m1 --kit bad --holders a,b --need 3
+t "a threshold above the number of holders is refused" refused_text 2 'does not exceed theirs' set_up m1 --kit bad --holders a,b --need 3
 t "a directory with other files is not given to the daemon" refused_text 2 'an empty directory that this user can reach' set_up m1 --kit bad --backup-dir "$DIR"
 install -m 600 <(echo 'so = a password of my own') bad/cluster.secrets
 t "an incomplete kit is refused" refused_text 2 'a kit holds every secret' set_up m1 --kit bad "${host[@]}"

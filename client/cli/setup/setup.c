@@ -411,7 +411,7 @@ static enum err run(struct setup *x)
         return ERR_OK;
     }
     x->resumes = is_unfinished(x);
-    TRY(setup_kit_check(x));
+    TRY(setup_kit_prepare(x));
     TRY(check_secrets(s));
     TRY(check_restore(s));
     TRY(setup_ask(x));

@@ -43,7 +43,7 @@ enum err setup_join_policies(struct setup *x) MUST_USE;
 /* -- setup_install.c -- */
 bool setup_has_systemd(const struct setup *x);
 /* Runs a program to its end, with this standard input unless it is -1. */
-bool setup_run(const char *const *argv, int input);
+bool setup_execute(const char *const *argv, int input);
 bool setup_systemctl(const char *first, const char *second, const char *third);
 /* Writes a file of the service's drop-in directory, unless the member has its own --dir. */
 enum err setup_drop_in(struct setup *x, const char *path, const char *text) MUST_USE;
@@ -71,7 +71,7 @@ enum err setup_host_configure(struct setup *x) MUST_USE; /* before the member st
 enum err setup_host_finish(struct setup *x, struct apply *a) MUST_USE; /* once it serves */
 
 /* -- setup_kit.c, in the order of the calls -- */
-enum err setup_kit_check(struct setup *x) MUST_USE;
+enum err setup_kit_prepare(struct setup *x) MUST_USE;
 /* Generates the kit's secrets unless it has them, and makes them those of the command. */
 enum err setup_kit_secrets(struct setup *x, bool new_core) MUST_USE;
 enum err setup_kit_finish(struct setup *x, struct apply *a) MUST_USE;

@@ -123,7 +123,7 @@ static enum err give_to_daemon(struct cli *s, const char *path)
     if (stat(path, &st) == 0 && st.st_uid == 0 && holds_only_backups(path)) {
         REQUIRE(chown(path, user->pw_uid, user->pw_gid) == 0, syserr("chown %s", path));
     }
-    REQUIRE(setup_run(probe, -1),
+    REQUIRE(setup_execute(probe, -1),
             cli_error(s, ERR_USAGE,
                       "setup: the user ringkeep cannot write to %s; give --backup-dir an empty "
                       "directory that this user can reach",
@@ -205,7 +205,7 @@ static enum err store_credential(struct cli *s, const struct cli_password *p)
     (void)close(ends[1]);
     TRY(e);
     const mode_t mask = umask(0077);
-    const bool stored = setup_run(encrypt, input);
+    const bool stored = setup_execute(encrypt, input);
     (void)umask(mask);
     REQUIRE(stored && setup_systemctl("enable", "--quiet", "ringkeep-authorize.service"),
             cli_error(s, ERR_IO,

@@ -250,10 +250,10 @@ enum err setup_drop_in(struct setup *x, const char *path, const char *text)
 
 bool setup_systemctl(const char *first, const char *second, const char *third)
 {
-    return setup_run((const char *const[]){ "systemctl", first, second, third, NULL }, -1);
+    return setup_execute((const char *const[]){ "systemctl", first, second, third, NULL }, -1);
 }
 
-bool setup_run(const char *const *argv, int input)
+bool setup_execute(const char *const *argv, int input)
 {
     const struct child_options child = { .argv = argv, .stdio = { input, -1, -1 } };
     pid_t pid = 0;

@@ -46,7 +46,7 @@ static enum err check_complete(struct cli *s)
     return ERR_OK;
 }
 
-enum err setup_kit_check(struct setup *x)
+enum err setup_kit_prepare(struct setup *x)
 {
     const struct cli_options *o = &x->s->options;
     if (!x->guided) {
