@@ -82,6 +82,21 @@ bool child_wait(pid_t pid, uint64_t timeout_ms, int *status)
     return true;
 }
 
+bool child_run(const char *const *argv, const void *input, size_t size)
+{
+    int ends[2], status = -1;
+    pid_t pid = 0;
+    if (size > PIPE_BUF || pipe2(ends, O_CLOEXEC) != 0) {
+        return false;
+    }
+    const bool written = size == 0 || write(ends[1], input, size) == (ssize_t)size;
+    (void)close(ends[1]);
+    const struct child_options child = { .argv = argv, .stdio = { ends[0], -1, -1 } };
+    const bool started = written && child_start(&child, &pid) == 0;
+    (void)close(ends[0]);
+    return started && child_wait(pid, CHILD_NO_TIMEOUT, &status) && status == 0;
+}
+
 bool program_directory(char out[PATH_MAX])
 {
     char self[PATH_MAX] = "";

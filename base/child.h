@@ -29,6 +29,10 @@ int child_start(const struct child_options *options, pid_t *pid);
  * NULL, and is unchanged if there is no such child. */
 bool child_wait(pid_t pid, uint64_t timeout_ms, int *status);
 
+/* Runs a program to its end with these bytes, at most PIPE_BUF, as its standard input. Returns
+ * whether it succeeded. */
+bool child_run(const char *const *argv, const void *input, size_t size);
+
 /* Finds the directory of the running executable. On failure, `out` is unchanged. */
 bool program_directory(char out[PATH_MAX]);
 /* Looks for an executable beside the running one, and then in the directory `relative` to it. On

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Kills `setup` at each sync of a file and between all its requests, each time on an empty machine. The same command
-# must then finish, with the secrets that the killed one had saved.
+# must then finish, with the secrets that the killed one had saved. SWEEPS is a pattern that selects sweeps.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/setup.sh
@@ -21,6 +21,7 @@ resumes() { # a setup that was killed after its report has nothing left to do
 }
 sweep() { # sweep KIND SYSCALL: KIND_begin sets `line`, and KIND_end resumes and checks
     local n=1
+    [[ "$1 $2" =~ ${SWEEPS:-.} ]] || return 0
     while "$1_begin" >/dev/null && killed "$2" "$n" "${line[@]}"; do
         t "$1 resumes after a kill at $2 $n" "$1_end"
         n=$((n + 1))

@@ -61,7 +61,7 @@ t "a backup is taken" rk m1 backup create --out latest
 
 # -- the loss of everything --
 lose_gateway() { gateway_stop gateway && rm -r gateway; }
-restore() { lose m1 && rm -rf home/.config backups && set_up m1 --kit kit --restore "$1" --share shares/share-2.txt --share shares/share-3.txt --invites 1 "${host[@]}"; }
+restore() { lose m1 && rm -rf backups && set_up m1 --kit kit --restore "$1" --share shares/share-2.txt --share shares/share-3.txt --invites 1 "${host[@]}"; }
 lose_gateway
 lose m2
 t "the early backup is restored" restore early

@@ -26,7 +26,7 @@ set_up() { # set_up MEMBER ARGUMENT..: starts the member when setup asks for tha
     cat "$m.out"
     return "$code"
 }
-lose() { stop_member "$1" && rm -rf "${DIR:?}/$1"; }
+lose() { stop_member "$1" && rm -rf "${DIR:?}/$1" "$DIR/home/.config"; } # with the machine's pinned cores
 invite() { grep -o 'rk1-[^ ]*' m1.out | head -n 1; }
 field() { rk "$1" --json "${@:3}" | json "d['$2']"; } # field MEMBER NAME COMMAND..
 is_protected() {

@@ -42,8 +42,6 @@ enum err setup_join_policies(struct setup *x) MUST_USE;
 
 /* -- setup_install.c -- */
 bool setup_has_systemd(const struct setup *x);
-/* Runs a program to its end, with this standard input unless it is -1. */
-bool setup_execute(const char *const *argv, int input);
 bool setup_systemctl(const char *first, const char *second, const char *third);
 /* Writes a file of the service's drop-in directory, unless the member has its own --dir. */
 enum err setup_drop_in(struct setup *x, const char *path, const char *text) MUST_USE;

@@ -2,7 +2,6 @@
 /* What belongs to the host rather than to the cluster: the backup directory, the monitoring
  * endpoint, forwarding of the audit log and automatic unsealing. Every step can be repeated. */
 #include <dirent.h>
-#include <fcntl.h>
 #include <glob.h>
 #include <pwd.h>
 #include <stdlib.h>
@@ -10,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/address.h"
+#include "base/child.h"
 #include "base/crypt/crypt.h"
 #include "base/crypt/x509.h"
 #include "base/file.h"
@@ -123,7 +123,7 @@ static enum err give_to_daemon(struct cli *s, const char *path)
     if (stat(path, &st) == 0 && st.st_uid == 0 && holds_only_backups(path)) {
         REQUIRE(chown(path, user->pw_uid, user->pw_gid) == 0, syserr("chown %s", path));
     }
-    REQUIRE(setup_execute(probe, -1),
+    REQUIRE(child_run(probe, NULL, 0),
             cli_error(s, ERR_USAGE,
                       "setup: the user ringkeep cannot write to %s; give --backup-dir an empty "
                       "directory that this user can reach",
@@ -198,14 +198,8 @@ static enum err store_credential(struct cli *s, const struct cli_password *p)
 {
     static const char *const encrypt[] = { "systemd-creds", "encrypt", "--name=co", "-",
                                            CREDENTIAL,      NULL };
-    int ends[2];
-    REQUIRE(pipe2(ends, O_CLOEXEC) == 0, syserr("create a pipe"));
-    FD_SCOPED input = ends[0];
-    const enum err e = file_write(ends[1], bytes_of(p->data, p->size));
-    (void)close(ends[1]);
-    TRY(e);
     const mode_t mask = umask(0077);
-    const bool stored = setup_execute(encrypt, input);
+    const bool stored = child_run(encrypt, p->data, p->size);
     (void)umask(mask);
     REQUIRE(stored && setup_systemctl("enable", "--quiet", "ringkeep-authorize.service"),
             cli_error(s, ERR_IO,

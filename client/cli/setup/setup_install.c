@@ -250,16 +250,7 @@ enum err setup_drop_in(struct setup *x, const char *path, const char *text)
 
 bool setup_systemctl(const char *first, const char *second, const char *third)
 {
-    return setup_execute((const char *const[]){ "systemctl", first, second, third, NULL }, -1);
-}
-
-bool setup_execute(const char *const *argv, int input)
-{
-    const struct child_options child = { .argv = argv, .stdio = { input, -1, -1 } };
-    pid_t pid = 0;
-    int status = -1;
-    return child_start(&child, &pid) == 0 && child_wait(pid, CHILD_NO_TIMEOUT, &status) &&
-           status == 0;
+    return child_run((const char *const[]){ "systemctl", first, second, third, NULL }, NULL, 0);
 }
 
 static bool is_listening(const struct cli *s)
