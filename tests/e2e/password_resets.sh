@@ -34,7 +34,7 @@ rk() { "$BUILD/ringkeep" "$@"; }
 store() { rk key create orders --role krco --pin-file web.officer.pin && rk encrypt orders --in "$here/VERSION" --out old.rk; }
 decrypts() { rk decrypt --in old.rk "$@" | cmp - "$here/VERSION"; }
 t "the application encrypts data" store
-keep_calling() { while [[ -e old.rk && ! -e enough ]]; do decrypts && echo ok || echo failed; done; }
+keep_calling() { while [[ -e old.rk && ! -e enough ]]; do decrypts --role cu && echo ok || echo failed; done; }
 keep_calling >calls 2>&1 &
 caller=$!
 mv web.officer.pin forgotten.pin

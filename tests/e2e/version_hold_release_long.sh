@@ -41,6 +41,8 @@ step "its version is held" version_stays "8 yes"
 step "finalize names the mistake" refused_text 1 'an account has the reserved role' po m1 cluster finalize
 step "the account gets another role" po m1 account role rita monitor
 step "it stores data" write_data alone
+t "allowing a reset of the PO waits for version 9" refused_text 1 '"RELEASE"' po m1 --json po allow-reset on
+t "forbidding it stores nothing that 0.6.0 refuses" po m1 po allow-reset off
 t "a listing says that uses are not kept yet" refused_text 0 'until its upgrade is final' user key list demo --keys
 t "it shows the uses since the start" refused_text 0 '^last_used +20' user key show demo alone
 step "the only member returns to 0.6.0" old restart_alone
