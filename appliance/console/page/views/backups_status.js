@@ -8,7 +8,10 @@ import { REFRESH_MS, live } from "../live.js";
 import { STATE } from "../states.js";
 import { badge, below, properties, section } from "../widgets.js";
 
-/** Changes the member's own schedule if it has one, and otherwise the cluster's. @param {Json} status @returns {Action} */
+/**
+ * Changes the member's own schedule if it has one, and otherwise the cluster's.
+ * @param {Json} status @returns {Action}
+ */
 const changeSchedule = ({ backup_every_hours: hours = 24, backup_keep: keep = 14, backup_schedule_of: owner, cluster_last_backup: known }) => ({
   title: "Change schedule",
   label: "Change",
@@ -54,7 +57,7 @@ function drill({ last_drill: text = "", drill_due: due }) {
 /** @param {Json} status */
 const cluster = ({ cluster_last_backup: last, cluster_backup_members: members, cluster_backup_stopped: stopped }) => properties({
   "Newest backup": last,
-  "Scheduled on": members ?? "no member",
+  "Scheduled on": members || "no member",
   Problem: stopped && [badge("critical", "stopped"), below(sentence(stopped))],
 });
 

@@ -48,7 +48,7 @@ function render({ level, verdict, problems, steps, advice, members, status, load
       Cluster: status.label,
       Release: status.version,
       "Core fingerprint": status.fingerprint && h("code", {}, status.fingerprint),
-      "Last backup": status.cluster_last_backup ?? status.last_backup,
+      "Last backup": status.cluster_last_backup || status.last_backup,
       SMK: status.smk,
     }))),
   ];
