@@ -399,6 +399,10 @@ def load():
     check(until(lambda: total("operations") >= operations + 40) and total("latency_us") > 0, "m1's graphs count the work of m3")
     view = until(lambda: (v := root.ask("/console/overview"))["level"] == "HEALTHY" and v)
     check(view["advice"] and not view["problems"] and not view["steps"] and len(view["members"]) == 3, "advice is kept apart from problems", view)
+    cli("policy", "set", "--policy", "partitions=9", "--so-pin-file", DIR / "secrets/so-m3.pin", member="m3")
+    steps = until(lambda: root.ask("/console/overview")["steps"])
+    check("HSM policies of m3 differ" in steps[0], "the overview names a member that differs", steps)
+    cli("policy", "set", "--policy", "partitions=0", "--so-pin-file", DIR / "secrets/so-m3.pin", member="m3")
     check(not Browser(1800).works(**root.sent), "a session is valid on its member only")
 
 
