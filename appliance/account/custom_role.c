@@ -34,11 +34,14 @@ static const struct composite {
     { "backup drill", { "backup drilled" } },
     { "console login", { "console login" } }, /* listed so that the role's description shows it */
     { "policy export", { "policy list" } },
+    { "status accept", { "status accept" } }, /* as for console login */
 };
 
-/* Groups omit these commands, because they use keys or move them between clusters. */
+/* Groups omit these commands, because they use keys or move them between clusters, or because
+ * `status` must only grant reading. */
 static const char *const named_only[] = { "keyring export", "keyring import", "console login",
-                                          "console passwd", "console keys" };
+                                          "console passwd", "console keys",   "status accept",
+                                          "status withdraw" };
 
 enum {
     COMMANDS = 0

@@ -90,16 +90,26 @@ static void await_members(struct admin_request *r)
     }
 }
 
+static enum err scan_chunk(const struct appliance *a, struct client_scan *scan, bool *ended)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    TRY(store_view_open(a->store, &view));
+    return client_scan_step(scan, view, ended);
+}
+
 static void scan_clients(struct admin_request *r)
 {
     struct report *p = r->state;
-    STORE_VIEW_SCOPED *view = NULL;
     bool ended = false;
-    if (admin_view(r, &view, NULL) &&
-        admin_require(r, client_scan_step(&p->clients, view, &ended))) {
-        p->since_ms = clock_mono_ms(r->a->clock);
-        admin_later(r, 1, ended ? await_members : scan_clients);
+    if (!admin_require(r, scan_chunk(r->a, &p->clients, &ended))) {
+        return;
     }
+    if (!ended) {
+        admin_later(r, 1, scan_clients);
+        return;
+    }
+    p->since_ms = clock_mono_ms(r->a->clock);
+    await_members(r);
 }
 
 void admin_status_production(struct admin_request *r)

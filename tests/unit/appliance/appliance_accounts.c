@@ -86,13 +86,18 @@ static const char *field(const Ringkeep__AdminReply *reply, const char *name)
 
 /* These lists are independent of admin.def, so that a wrong permission there fails the test. */
 static const char *const read_only[] = {
-    "keyring show",  "client show",     "member show",      "partition list",     "partition show",
-    "status",        "challenge",       "whoami",           "member list",        "domain list",
-    "module list",   "module show",     "affinity list",    "client list",        "cert expiry",
-    "keyring list",  "policy list",     "keyring roles",    "hsm roles",          "tamper show",
-    "objects",       "invite list",     "account holdings", "account list",       "account keys",
-    "account roles", "keyring clients", "client keyrings",  "audit status",       "audit heads",
-    "backup list",   "backup progress", "ca rotate status", "smk rollover status"
+    "keyring show",        "client show",      "member show",
+    "partition list",      "partition show",   "status",
+    "challenge",           "whoami",           "member list",
+    "domain list",         "module list",      "module show",
+    "affinity list",       "client list",      "cert expiry",
+    "keyring list",        "policy list",      "keyring roles",
+    "hsm roles",           "tamper show",      "objects",
+    "invite list",         "account holdings", "account list",
+    "account keys",        "account roles",    "keyring clients",
+    "client keyrings",     "audit status",     "audit heads",
+    "backup list",         "backup progress",  "ca rotate status",
+    "smk rollover status", "status production"
 };
 static const char *const audits[] = { "auditor init",    "auditor password", "auditor status",
                                       "audit classes",   "audit rotate",     "audit read",
@@ -248,6 +253,8 @@ Test(accounts, a_custom_role_can_finish_the_backups_and_migrations_it_starts, .t
             cr_expect_eq(reply->error != ERR_ROLE, rows[i].may[j], "%s, %s: %s", rows[i].role,
                          asked[j], err_name(err_from_wire(reply->error)));
         }
+        EXPECT(ERR_ROLE, "status accept", NULL);
+        EXPECT(ERR_ROLE, "status withdraw", NULL);
         EXPECT(ERR_ROLE, "backup delete", NULL); /* must be granted explicitly */
     }
 }
