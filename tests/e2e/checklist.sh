@@ -14,7 +14,7 @@ t "the fix creates a recovery key" fixes recovery-key --po-pin-file "$(pin po)"
 
 t "one member gets another policy" admin m3 policy set --policy keyrings=10 --so-pin-file "$(pin so-m3)"
 t "the next checklist names it" finds hsm-policies m3
-AT=m3 t "so does its own" finds hsm-policies m3
+AT=m3 t "the checklist at that member names it too" finds hsm-policies m3
 t "plain status names it" status_has m1 "HSM policies of m3 differ"
 t "status --check still passes" admin m1 status --check
 t "the fix aligns the policies" fixes hsm-policies --so-pin-file "$(pin so-m3)"
