@@ -86,18 +86,13 @@ static const char *field(const Ringkeep__AdminReply *reply, const char *name)
 
 /* These lists are independent of admin.def, so that a wrong permission there fails the test. */
 static const char *const read_only[] = {
-    "keyring show",     "client show",        "member show",
-    "partition list",   "partition show",     "status production",
-    "status",           "challenge",          "whoami",
-    "member list",      "domain list",        "module list",
-    "module show",      "affinity list",      "client list",
-    "cert expiry",      "keyring list",       "policy list",
-    "keyring roles",    "hsm roles",          "tamper show",
-    "objects",          "invite list",        "account holdings",
-    "account list",     "account keys",       "account roles",
-    "keyring clients",  "client keyrings",    "audit status",
-    "audit heads",      "backup list",        "backup progress",
-    "ca rotate status", "smk rollover status"
+    "status",      "member list", "tamper show",  "account keys",   "keyring clients",
+    "whoami",      "domain list", "invite list",  "audit status",   "client keyrings",
+    "objects",     "module list", "audit heads",  "affinity list",  "backup progress",
+    "challenge",   "module show", "backup list",  "keyring roles",  "account holdings",
+    "hsm roles",   "client list", "keyring show", "account roles",  "ca rotate status",
+    "client show", "cert expiry", "keyring list", "partition list", "status production",
+    "member show", "policy list", "account list", "partition show", "smk rollover status"
 };
 static const char *const audits[] = { "auditor init",    "auditor password", "auditor status",
                                       "audit classes",   "audit rotate",     "audit read",
