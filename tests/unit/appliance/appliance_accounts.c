@@ -107,7 +107,6 @@ static const char *const governs[] = {
     "smk rollover abort", "smk rollover end", "smk rollover schedule",
     "keyring export",     "keyring import"
 };
-
 /* Every account may vote: the signature is the credential. */
 static const char *const approves[] = { "approval rules", "approval list", "approval show",
                                         "approval approve", "approval reject" };
