@@ -275,7 +275,10 @@ t "setup creates the MTK on a separate medium" elsewhere
 t "forwarding names the package that it needs" refused_text 2 "install the package rsyslog-openssl" \
     on m3 ringkeep setup --audit-to localhost --audit-ca /var/lib/ringkeep/tls/ca.crt
 t "a wrong CO password is not stored" refused 4 on m3 ringkeep setup --auto-unseal --co-pin-file po
-t "a failure to store the password is reported" refused_text 7 "systemd cannot set up automatic unsealing" \
+t "automatic unsealing is not added to a sealed member" refused_text 7 "setup: the member does not serve" \
+    on m3 sh -c 'systemctl restart ringkeep && ringkeep setup --auto-unseal --co-pin-file co'
+t "the CO unseals it" on m3 ringkeep cluster unseal --co-pin-file co
+t "a failure to store the password is reported" refused_text 70 "systemd cannot set up automatic unsealing" \
     on m3 sh -c 'mkdir /etc/ringkeep/co.cred && ringkeep setup --auto-unseal --co-pin-file co'
 t "host options are added later" on m3 sh -c 'rmdir /etc/ringkeep/co.cred && ringkeep setup --auto-unseal --monitoring 127.0.0.1:9410 --co-pin-file co'
 t "the MTK is moved" on m3 sh -c 'systemctl stop ringkeep && mv /mnt/mtk /srv/mtk && ringkeep setup --mtk /srv/mtk --backup-dir /srv/backup'

@@ -2,6 +2,7 @@
 /* What belongs to the host rather than to the cluster: the backup directory, the monitoring
  * endpoint, forwarding of the audit log and automatic unsealing. Every step can be repeated. */
 #include <dirent.h>
+#include <fcntl.h>
 #include <glob.h>
 #include <pwd.h>
 #include <stdlib.h>
@@ -10,8 +11,6 @@
 
 #include "base/address.h"
 #include "base/child.h"
-#include "base/crypt/crypt.h"
-#include "base/crypt/x509.h"
 #include "base/file.h"
 #include "base/syserr.h"
 #include "client/cli/command/machine.h"
@@ -19,6 +18,7 @@
 
 #define SYSLOG_TLS_PORT 6514u
 #define SYSTEM_CAS "/etc/ssl/certs/ca-certificates.crt"
+#define PEM_BEGIN "-----BEGIN CERTIFICATE-----"
 #define CA_FILE_MAX (1u << 20)
 #define FORWARDING "/etc/rsyslog.d/ringkeep-audit.conf"
 #define FORWARDING_CA "/etc/rsyslog.d/ringkeep-audit.crt"
@@ -35,14 +35,14 @@ static bool has_tls_driver(void)
 {
     glob_t found;
     const int result =
-        glob("/usr/{lib,lib64,lib/*}/rsyslog/lmnsd_ossl.so", GLOB_BRACE, NULL, &found);
+        glob("/usr/{lib,lib64,lib/?*}/rsyslog/lmnsd_ossl.so", GLOB_BRACE, NULL, &found);
     globfree(&found);
     return result == 0;
 }
 
 static enum err check_receiver(struct setup *x)
 {
-    BUF_SCOPED der = { 0 };
+    BUF_SCOPED pem = { 0 };
     const struct cli_options *o = &x->s->options;
     const char *ca = o->audit_ca != NULL ? o->audit_ca : SYSTEM_CAS;
     char text[LIMIT_ADDRESS + 8];
@@ -54,8 +54,9 @@ static enum err check_receiver(struct setup *x)
                          "setup: --audit-to takes the name in the log server's certificate, as in "
                          "logs.example.com or logs.example.com:6514");
     }
-    TRY(crypt_init());
-    REQUIRE(x509_cert_read(ca, &der) == ERR_OK,
+    FD_SCOPED fd = open(ca, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    REQUIRE(fd >= 0 && buf_read(&pem, fd, CA_FILE_MAX) == ERR_OK && pem.size > 0 &&
+                memmem(pem.data, pem.size, PEM_BEGIN, strlen(PEM_BEGIN)) != NULL,
             cli_error(x->s, ERR_USAGE,
                       "setup: cannot read a certificate from %s; give --audit-ca the log server's "
                       "CA, as PEM in UTF-8",
