@@ -165,11 +165,12 @@ static unsigned find_minority(const struct evidence *e, struct verdict *v, facts
     unsigned model = 0, largest = 0;
     for (unsigned i = 0; i < e->count; i++) {
         unsigned size = 0;
-        if (verdict_facts(v, e, i) == NULL) {
+        const struct facts *f = verdict_facts(v, e, i);
+        if (f == NULL) {
             continue;
         }
         for (unsigned k = 0; k < e->count; k++) {
-            if (e->facts[k] != NULL && alike(e->facts[i], e->facts[k])) {
+            if (e->facts[k] != NULL && alike(f, e->facts[k])) {
                 size++;
             }
         }
