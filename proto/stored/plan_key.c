@@ -493,14 +493,36 @@ static void leave_out(const struct named *k, enum err cause)
     }
 }
 
-/* A synchronization plans each key separately, and cannot afford to read all records each time. */
+static bool target_knows_version(const struct named *k, uint32_t version)
+{
+    uint8_t id[ID_SIZE];
+    return key_part_id(&k->incoming, version, KEY_PART_KEY, id) &&
+           (planner_own(k->p, id) != NULL || planner_was_destroyed(k->p, id));
+}
+
+/* Reading all records for each single key would make a series of copies quadratic, so that takes a
+ * trace of the key in the target. The loops run to their end, to state all needs in one round. */
+static bool may_be_renamed(const struct named *k)
+{
+    bool found = false;
+    for (const struct inventory_item *i = k->head->next; i != NULL; i = i->next) {
+        found = planner_own(k->p, i->id) != NULL || found;
+    }
+    if (found || k->operation == STORED_SYNCHRONIZE) {
+        return found;
+    }
+    if (k->p->target_is_listed || k->p->keys_are_listed) {
+        return true;
+    }
+    for (uint32_t version = k->incoming.oldest; version <= k->incoming.latest + 1; version++) {
+        found = target_knows_version(k, version) || found;
+    }
+    return found || (k->incoming.oldest > 1 && target_knows_version(k, 1));
+}
+
 static const struct inventory_item *find_renamed(const struct named *k)
 {
-    bool possible = k->operation != STORED_SYNCHRONIZE;
-    for (const struct inventory_item *i = k->head->next; i != NULL && !possible; i = i->next) {
-        possible = planner_own(k->p, i->id) != NULL;
-    }
-    if (k->own != NULL || !possible) {
+    if (k->own != NULL || !may_be_renamed(k)) {
         return NULL;
     }
     return planner_renamed(k->p, k->head);
