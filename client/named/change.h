@@ -57,8 +57,8 @@ enum err named_check_settings(const struct named_key *k,
 enum err named_check_rotates(const struct named_key *k) MUST_USE;
 
 /* -- delete.c -- */
-/* Gathers the versions up to `last` in x->selected, checks that they are destroyable, and obtains
- * approval. */
+/* Gathers the versions up to `last` in x->selected, checks that they are destroyable and that no
+ * other name uses them, and obtains approval. */
 enum err named_select_versions(struct named_change *x, uint32_t last) MUST_USE;
 /* Destroys a key that is not usable, with its record. */
 enum err named_remove_unfinished(struct named_change *x, struct named_key *k) MUST_USE;

@@ -5,6 +5,7 @@
 #include "client/base/text.h"
 #include "client/entry/entry.h"
 #include "client/named/change.h"
+#include "client/named/shared.h"
 #include "client/transaction.h"
 
 enum err named_select_versions(struct named_change *x, uint32_t last)
@@ -15,6 +16,7 @@ enum err named_select_versions(struct named_change *x, uint32_t last)
     const enum err e = named_gather_versions(&x->store, x->name, 1, last, &x->selected);
     REQUIRE(e != ERR_NOTFOUND, ERR_CONFLICT);
     TRY(e);
+    TRY(named_check_unshared(&x->store, &x->selected, x->name));
     TRY(entry_spare_issuers(&entries, &x->selected));
     TRY(named_destroy_prepare(&x->store, &x->selected, &x->grant));
     return named_spare_revocations(&x->store, &x->selected);

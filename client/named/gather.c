@@ -7,6 +7,7 @@
 
 #include "client/base/text.h"
 #include "client/guard.h"
+#include "client/route.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/restriction.h"
 #include "proto/key/template.h"
@@ -283,15 +284,27 @@ struct record_visit {
     enum err error;
 };
 
+/* In a real keyring, the listing has found the record already, which saves a request. */
+static enum err read_listed(const struct record_store *s,
+                            struct ringkeep_record record,
+                            struct buf *value)
+{
+    uint8_t id[ID_SIZE];
+    if (client_is_virtual(s->client, s->keyring_id)) {
+        return (enum err)ringkeep_record_get(s->client, s->keyring_id, &record, 0,
+                                             (struct ringkeep_data *)value);
+    }
+    record_id_of_key(record.name, id);
+    return record_read_value(s, id, bytes_of(NULL, 0), value);
+}
+
 static bool visit_record(void *arg, const struct ringkeep_record *listed)
 {
     BUF_SCOPED value = { 0 };
     struct record_visit *x = arg;
-    struct ringkeep_record record = *listed;
-    const enum err e = (enum err)ringkeep_record_get(x->store->client, x->store->keyring_id,
-                                                     &record, 0, (struct ringkeep_data *)&value);
+    const enum err e = read_listed(x->store, *listed, &value);
     if (e == ERR_OK) {
-        x->error = x->cb(x->arg, record.name, buf_bytes(&value));
+        x->error = x->cb(x->arg, listed->name, buf_bytes(&value));
     } else if (e != ERR_BAD_CONTENT) {
         x->error = unless_absent(e);
     }

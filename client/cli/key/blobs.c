@@ -9,6 +9,7 @@
 #include "client/cli/key/deleted.h"
 #include "client/cli/key/selection.h"
 #include "client/named/destroy.h"
+#include "client/named/shared.h"
 #include "client/transfer.h"
 #include "proto/password.h"
 #include "proto/role.h"
@@ -108,6 +109,9 @@ static enum err extract_selected(struct key_copy *k,
         spare_guarded_keys(v);
         TRY(result(s, named_check_deletions(&k->x.from, v)));
         TRY(result(s, named_check_destroyable(v)));
+        if (!s->options.all_objects) {
+            TRY(result(s, named_check_unshared(&k->x.from, v, s->argument[1])));
+        }
     }
     for (size_t i = 0; i < v->count && with.count <= LIMIT_CONTAINER_OBJECTS; i++) {
         if (named_is_selected(&v->item[i])) {

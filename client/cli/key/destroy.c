@@ -6,6 +6,7 @@
 #include "client/cli/key/selection.h"
 #include "client/cli/key/version.h"
 #include "client/named/key.h"
+#include "client/named/shared.h"
 
 static enum err add_row(const struct record_store *store,
                         const struct inventory_item *item,
@@ -41,6 +42,7 @@ static enum err prepare(const struct record_store *store,
                         struct client_grant *grant)
 {
     TRY(named_check_deletions(store, v));
+    TRY(named_check_unshared(store, v, l->s->argument[1]));
     TRY(spare_issuers(l->s, store, v));
     TRY(named_check_destroyable(v));
     for (size_t i = 0; i < v->count; i++) {

@@ -11,6 +11,7 @@
 #include "client/cli/key/version.h"
 #include "client/link/internal.h"
 #include "client/named/configure.h"
+#include "client/named/shared.h"
 #include "proto/key/key_type.h"
 #include "proto/key/pkcs11_numbers.h"
 
@@ -320,6 +321,15 @@ enum err cli_key_config(struct cli *s)
     return key_show_configured(s, &store, &m);
 }
 
+static enum err preview_sharing(struct cli *s,
+                                const struct record_store *store,
+                                const char *name,
+                                uint32_t last)
+{
+    const enum err e = named_check_versions_unshared(store, name, last);
+    return e == ERR_OK ? e : client_use_fail(s, e, s->command->name);
+}
+
 enum err cli_key_trim(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
@@ -339,6 +349,7 @@ enum err cli_key_trim(struct cli *s)
             return output_preview(s, "destroy no version of key '%s'", found.name);
         }
         TRY(key_restriction_may_destroy(s, &(struct record_store){ c, id }, &found));
+        TRY(preview_sharing(s, &(struct record_store){ c, id }, found.name, keep - 1));
         return output_preview(s, "destroy versions %u to %u of key '%s'",
                               key_version_oldest(&found), keep - 1, found.name);
     }
@@ -375,6 +386,7 @@ enum err key_named_destroy(struct cli *s,
     }
     key_uses_mention_named(s, &(struct record_store){ c, id }, key);
     if (s->options.dry_run) {
+        TRY(preview_sharing(s, &(struct record_store){ c, id }, key->name, UINT32_MAX));
         return output_preview(s, "destroy key '%s' with versions %u to %u", key->name,
                               key_version_oldest(key), key->latest_version);
     }

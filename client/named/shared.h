@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Keeps the destruction of one name from taking the versions of another. Two names share versions
+ * if a client that copies mere objects has brought back the record of a renamed key. That leaves no
+ * trace in the other record or in the versions, so these checks read the record of every key. */
+#ifndef RINGKEEP_CLIENT_NAMED_SHARED_H
+#define RINGKEEP_CLIENT_NAMED_SHARED_H
+
+#include "client/named/gather.h"
+
+/* ERR_WRONG_STATE, with advice, if another named key uses an object that `label` has selected for
+ * destruction. It passes objects that were selected in another way, such as by id. */
+enum err named_check_unshared(const struct record_store *s,
+                              const struct inventory *v,
+                              const char *label) MUST_USE;
+/* The same for a named key's versions up to `last`. */
+enum err named_check_versions_unshared(const struct record_store *s,
+                                       const char *name,
+                                       uint32_t last) MUST_USE;
+
+#endif
