@@ -4,7 +4,7 @@
 
 typist.py PATTERN=ANSWER.. -- COMMAND..: each prompt gets the answer of the first pattern that it contains. A
 prompt is output that ends in ": ", or that matches PROMPT (for ssh and an account's shell). Prints all of the
-command's output."""
+command's output, and appends each prompt to the file that TYPIST_PROMPTS names."""
 import os
 import pty
 import re
@@ -33,6 +33,8 @@ while select.select([terminal], [], [], 240)[0]:
         answer = next((a for p, a in answers if re.search(p, prompt)), None)
         if answer is None:
             sys.exit(f"{output}\nno answer to: {prompt}")
+        with open(os.environ.get("TYPIST_PROMPTS", os.devnull), "a", encoding="utf-8") as prompts:
+            print(prompt, file=prompts)
         os.write(terminal, answer.encode() + b"\n")
         asked = ""
 print(output.replace("\r", ""))

@@ -1,0 +1,140 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Follows docs/operations/install.md verbatim on three systemd machines, and counts its commands and prompts. Then
+# replaces each member, and restores the cluster from the recovery kit. The applications and the log server run outside
+# the machines, and nothing changes on their side.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/service_e2e.sh
+. "$here/tests/lib/service_e2e.sh"
+MAX_COMMANDS=20 MAX_PROMPTS=8
+outside=$SERVICE_NET.100
+secrets=(--secrets /media/kit/cluster.secrets)
+servers=()
+trap 'kill "${servers[@]}" 2>/dev/null; machines_end' EXIT
+cd "$DIR" || exit 1
+block() { "$here/tests/lib/docs_block.py" "$@"; }
+stop_if_failed() { [ "$e2e_failed" -eq 0 ] || e2e_finish; }
+
+# -- the site: a log server, SSH keys and two removable media --
+ip addr add "$outside/24" dev ringkeep0
+ip link set ringkeep0 address 02:00:00:00:01:00 # otherwise it changes with the machines
+mkdir -m 700 media media/{kit,shares} received
+ssh-keygen -q -t ed25519 -N "" -f media/id_ed25519
+openssl req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=logs.example.com -addext subjectAltName=DNS:logs.example.com \
+    -keyout logs.key -out media/logs.crt 2>/dev/null
+cat >rsyslog.conf <<END
+global(defaultNetstreamDriverCAFile="$DIR/media/logs.crt" defaultNetstreamDriverCertFile="$DIR/media/logs.crt"
+       defaultNetstreamDriverKeyFile="$DIR/logs.key" workDirectory="$DIR/received" net.enableDNS="off")
+module(load="imtcp")
+input(type="imtcp" port="6514" streamDriver.name="ossl" streamDriver.mode="1" streamDriver.authMode="anon")
+action(type="omfile" file="$DIR/received/audit")
+END
+rsyslogd -n -f "$DIR/rsyslog.conf" -i "$DIR/received/pid" >received/errors 2>&1 &
+servers+=($!)
+
+mount_media() { on "$1" sh -c 'mount --bind /site/kit /media/kit && mount --bind /site/shares /media/shares'; }
+prepare() { # prepare N: a new machine, as "Prepare the machines" leaves it
+    starts "$1" --bind="$DIR/media:/site" && on "m$1" sh -ec "
+        cd /packages/1 && $(block "apt-get install rsyslog-openssl") && apt-get install openssh-server ca-certificates
+        mkdir -p /mnt/key /mnt/backup /media/kit /media/shares /root/.ssh
+        mount -t tmpfs -o mode=755 key /mnt/key && mount -t tmpfs -o mode=755 backup /mnt/backup
+        cp /site/id_ed25519 /root/.ssh && cp /site/id_ed25519.pub /root/.ssh/authorized_keys
+        cat /site/logs.crt >>/etc/ssl/certs/ca-certificates.crt
+        printf '%s\n' '$outside logs.example.com' '$SERVICE_NET.1 gateway.example.com' >>/etc/hosts" && mount_media "m$1"
+}
+
+# type_on MACHINE: types the lines of its input. Each TOKEN stands for the next invite that was printed.
+host="" invites_used=0
+type_on() {
+    local line
+    while read -r line; do
+        echo "$line" >>commands
+        if [[ $line == *TOKEN* ]]; then
+            invites_used=$((invites_used + 1))
+            line=${line/TOKEN/$(grep -o 'rk1-[a-z0-9]*' typed | sed -n "${invites_used}p")}
+        fi
+        if [[ $line == host=* ]]; then
+            host=$line
+        else
+            TYPIST_PROMPTS=$DIR/prompts t "$1: ${line:0:48}" at_terminal "$1" "$host; $line" '\]: $=' "yes/no=yes" </dev/null
+        fi
+        stop_if_failed
+    done
+}
+
+# -- what must hold after each step --
+transit() { # transit OPERATION FIELD VALUE RESULT_FIELD
+    curl -sS --fail-with-body --noproxy '*' -H @shop/header --cacert shop/ca.crt --resolve "gateway.example.com:8200:$SERVICE_NET.1" \
+        -d "{\"$2\": \"$3\"}" "https://gateway.example.com:8200/v1/transit/$1/shop" | tee /dev/stderr | json "d['data']['$4']"
+}
+decrypts() { is "$(transit decrypt ciphertext "$ciphertext" plaintext)" aGVsbG8=; }
+signed_since() { tail -n "+$(($1 + 1))" signatures | grep -qx 0x0; }
+keeps_signing() { wait_ok 30 "a signature" signed_since "$(wc -l <signatures)" || { uniq -c signatures; return 1; }; }
+has_backup() { on "$1" sh -ec 'for file in /mnt/backup/*.rkbackup; do ringkeep backup verify "$file"; done'; }
+audit_classes() { on "$1" ringkeep --json audit status | json "d['classes']"; }
+use_is_forwarded() { grep " m$1 ringkeep-audit" received/audit | grep '"class":"first"'; }
+audits_use() { # audits_use N: signs at that member, as the application
+    rm -rf only && cp -a web only && rm -f only/*.members && sed -i '/^member *=/d' only/ringkeep.conf &&
+        printf 'member = %s:1792\ndiscovery = no\n' "$SERVICE_NET.$1" >>only/ringkeep.conf &&
+        "$BUILD/ringkeep" --config only/ringkeep.conf sign web tls --in rsyslog.conf --out only/signature --pin-file only/pin &&
+        wait_ok 30 "the record" use_is_forwarded "$1" && is "$(audit_classes "m$1")" "$classes"
+}
+is_safe() { # is_safe STEP NEW_MEMBER_NUMBER...
+    local n
+    for n in "${@:2}"; do
+        t "$1: m$n takes backups" wait_ok 30 "a backup" has_backup "m$n"
+        t "$1: m$n audits key use, and forwards the record" audits_use "$n"
+    done
+    for n in 1 2 3; do t "$1: the checklist has no finding at m$n" on "m$n" ringkeep status --production; done
+    t "$1: the running PKCS#11 application signs" keeps_signing
+    t "$1: the transit application decrypts its first ciphertext" decrypts
+}
+
+# -- the install page --
+for n in 1 2 3; do t "m$n has the packages" prepare "$n"; done
+stop_if_failed
+type_on m1 < <(sed -n '/^## Create the cluster/,/^## Set up without/p' "$here/docs/operations/install.md" |
+    awk '/^```/ { inside = /sh$/; next } inside')
+for application in web shop; do
+    echo "copy $application to its machine" >>commands
+    on m1 tar -c "$application" | tar -x
+done
+t "the page takes $(wc -l <commands) commands and edits" test "$(wc -l <commands)" -le "$MAX_COMMANDS"
+t "the page takes $(wc -l <prompts) prompts" test "$(wc -l <prompts)" -le "$MAX_PROMPTS"
+no_secret_on() { # the officers' passwords and the cluster secret
+    sed -n 's/^[a-z]* = //p' media/kit/cluster.secrets | on "$1" grep -rlF -D skip -f - /etc /root /tmp /mnt /var/lib/ringkeep /var/log
+    [ $? -eq 1 ]
+}
+for n in 1 2 3; do t "no file of m$n holds a secret of the kit" no_secret_on "m$n"; done
+
+RINGKEEP_CONF=$DIR/web/ringkeep.conf python3 -B "$here/tests/lib/steady_signer.py" "$BUILD/libringkeep-pkcs11.so" web web/pin >signatures 2>&1 &
+servers+=($!)
+ciphertext=$(transit encrypt plaintext aGVsbG8= ciphertext 2>/dev/null)
+classes=$(audit_classes m1)
+is_safe installed 1 2 3
+
+# -- each machine is lost and replaced at its address --
+lose() { machine_down "m$1" && : >received/audit; }
+mount_media m1
+for n in 1 2 3; do
+    survivor=m$((n % 3 + 1))
+    lose "$n"
+    t "a new m$n has the packages" prepare "$n"
+    type_on "$survivor" <<END
+ringkeep cluster pair ${secrets[*]}
+ringkeep member delete m$n --yes ${secrets[*]}
+ringkeep member invite ${secrets[*]}
+$(block host= | grep 'setup m2' | sed "s/m2/m$n/; s/$SERVICE_NET.2/$SERVICE_NET.$n/g")
+END
+    [ "$n" != 1 ] || type_on m1 <<<"ringkeep-gateway setup --kit /media/kit --restore --tokens keep"
+    is_safe "m$n replaced" "$n"
+done
+t "no signature failed during the replacements" no_match -vx 0x0 signatures
+
+# -- all machines are lost --
+for n in 1 2 3; do lose "$n"; done
+for n in 1 2 3; do t "a new m$n has the packages" prepare "$n"; done
+type_on m1 < <(block "ringkeep setup m1" "--kit /media/kit --restore")
+is_safe restored 1 2 3
+e2e_finish
