@@ -2,40 +2,14 @@
 # SPDX-License-Identifier: Apache-2.0
 # Installs the packages on three minimal systemd machines (tests/lib/service.sh). The commands in
 # docs/operations/install.md, run verbatim, must produce a cluster that signs. Then tests an upgrade while keys are
-# in use, removal, purge, and data from a released version. Skipped unless `make service-test` has built the
-# machines' root file system. RELEASE selects the Debian release (default: the host's). RELEASED_PACKAGES names a
+# in use, removal, purge, and data from a released version. RELEASED_PACKAGES names a
 # directory with the last release's packages, to test an upgrade from them.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
-export SERVICE_NET=192.0.2 # the addresses in install.md
-# shellcheck source=tests/lib/release_root.sh
-. "$here/tests/lib/release_root.sh"
-# shellcheck source=tests/lib/service.sh
-. "$here/tests/lib/service.sh"
-set +e +o pipefail
-release=${RELEASE:-$(debian_release)}
-none() { # none REASON: skips the rest of the script
-    skip "the service" "$1"
-    e2e_finish
-}
-[[ $BUILD != */asan ]] || none "packages hold the release build"
-why=$(service_unavailable_reason)
-[ -z "$why" ] || none "$why"
-[ -e "$RELEASE_ROOTS/$release/service-root" ] || none "there is no bare Debian $release with systemd: make service-test makes one"
-machines_end() {
-    local m
-    for m in m1 m2 m3; do machine_down "$m"; done
-    e2e_end
-}
-trap machines_end EXIT
+# shellcheck source=tests/lib/service_e2e.sh
+. "$here/tests/lib/service_e2e.sh"
 
 # -- packages -------------------------------------------------------------------------------
-packages() {
-    mkdir -p "$DIR/packages/1" "$DIR/packages/2"
-    [ -n "${SERVICE_PACKAGES:-}" ] || { "$here/deploy/package/build.sh" && SERVICE_PACKAGES=$here/build/deb; } || return 1
-    [ -z "${RELEASED_PACKAGES:-}" ] || cp -r "$RELEASED_PACKAGES" "$DIR/packages/released" || return 1
-    cp "$SERVICE_PACKAGES"/*.deb "$DIR/packages/1"
-}
 newer() { # repacks the packages with a higher Debian revision
     local p
     for p in "$DIR"/packages/1/*.deb; do
@@ -43,11 +17,9 @@ newer() { # repacks the packages with a higher Debian revision
             dpkg-deb --root-owner-group -Znone -b "$DIR/packages/tree" "$DIR/packages/2" >/dev/null && rm -r "$DIR/packages/tree" || return 1
     done
 }
-t "the Debian packages are built" packages
 t "the packages are repacked with a newer version" newer
 
 # -- three machines -------------------------------------------------------------------------
-service_net
 page() { # page PREFIX: prints the command block in docs/operations that starts with PREFIX
     awk -v first="$1" '/^```sh/ { inside = 1; text = ""; next }
         /^```/ { if (inside && index(text, first) == 1) printf "%s", text; inside = 0 }
@@ -57,12 +29,8 @@ install_on() { # install_on MACHINE PACKAGE_SET: only the packages that a member
     on "$1" sh -c "cd /packages/$2 && apt-get install ./ringkeep_*.deb ./ringkeep-client_*.deb" 2>&1
 }
 tpm_at() { echo "SYSTEMD_TPM2_DEVICE=swtpm:host=127.0.0.1,port=$1"; }
-starts() { # starts N: boots machine mN and makes apt non-interactive
-    machine_up "$release" "m$1" "$1" --bind-ro="$DIR/packages:/packages" --setenv="$(tpm_at 2321)" &&
-        on "m$1" sh -c 'cat >/etc/apt/apt.conf.d/00test' <<<'APT::Get::Assume-Yes "1"; APT::Install-Recommends "0"; quiet "2";'
-}
 for n in 1 2 3; do
-    t "the machine m$n starts" starts "$n"
+    t "the machine m$n starts" starts "$n" --setenv="$(tpm_at 2321)"
     t "the packages are installed" install_on "m$n" 1
 done
 waits_for_setup() { [ "$(on m1 systemctl is-enabled ringkeep)" = enabled ] && [ "$(on m1 systemctl is-active ringkeep)" = inactive ]; }
@@ -82,11 +50,8 @@ t "the installation guide's setup block has ten commands" ten
 type_line() { # type_line MACHINE LINE: runs LINE at a terminal and answers its prompts
     local fresh="second password"
     [[ $2 != *"keyring create"* ]] || fresh="first password"
-    "$here/tests/lib/typist.py" '\]: $=' "(domain|cluster) secret=$(cat "$DIR/domain" 2>/dev/null)" "Current keyring=first password" "New keyring=$fresh" \
-        "keyring password=second password" "[Pp]assword=officers' password" "yes/no=yes" "alice@m1> =exit" -- \
-        nsenter --target "$(machine_lead "$1")" --all --wdns=/root \
-        env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root TERM=dumb DEBIAN_FRONTEND=noninteractive sh -c "$exports $2" | tee -a "$DIR/typed"
-    return "${PIPESTATUS[0]}"
+    at_terminal "$1" "$exports $2" '\]: $=' "(domain|cluster) secret=$(cat "$DIR/domain" 2>/dev/null)" "Current keyring=first password" "New keyring=$fresh" \
+        "keyring password=second password" "[Pp]assword=officers' password" "yes/no=yes" "alice@m1> =exit"
 }
 machine=m1 exports="" token=0
 while read -r line; do
@@ -104,7 +69,6 @@ while read -r line; do
     fi
 done <"$DIR/commands"
 [ "$e2e_failed" -eq 0 ] || e2e_finish # everything below needs a working cluster
-all_well() { on "$1" ringkeep status --check; }
 for m in m1 m2 m3; do t "$m is healthy" wait_ok 30 "$m" all_well "$m"; done
 again() { refused_text 6 "belongs to a cluster already" type_line m1 "ringkeep setup m1 --address 192.0.2.1"; }
 t "setup refuses a member that already belongs to a cluster" again
