@@ -28,7 +28,8 @@ global(defaultNetstreamDriverCAFile="$DIR/media/logs.crt" defaultNetstreamDriver
        defaultNetstreamDriverKeyFile="$DIR/logs.key" workDirectory="$DIR/received" net.enableDNS="off")
 module(load="imtcp")
 input(type="imtcp" port="6514" streamDriver.name="ossl" streamDriver.mode="1" streamDriver.authMode="anon")
-action(type="omfile" file="$DIR/received/audit")
+template(name="sender" type="string" string="%fromhost-ip% %msg%\n")
+action(type="omfile" file="$DIR/received/audit" template="sender")
 END
 rsyslogd -n -f "$DIR/rsyslog.conf" -i "$DIR/received/pid" >received/errors 2>&1 &
 servers+=($!)
@@ -73,7 +74,7 @@ signed_since() { tail -n "+$(($1 + 1))" signatures | grep -qx 0x0; }
 keeps_signing() { wait_ok 30 "a signature" signed_since "$(wc -l <signatures)" || { uniq -c signatures; return 1; }; }
 has_backup() { on "$1" sh -ec 'for file in /mnt/backup/*.rkbackup; do ringkeep backup verify "$file"; done'; }
 audit_classes() { on "$1" ringkeep --json audit status | json "d['classes']"; }
-use_is_forwarded() { grep " m$1 ringkeep-audit" received/audit | grep '"class":"first"'; }
+use_is_forwarded() { grep "^$SERVICE_NET.$1 " received/audit | grep '"class":"first"'; }
 audits_use() { # audits_use N: signs at that member, as the application
     rm -rf only && cp -a web only && rm -f only/*.members && sed -i '/^member *=/d' only/ringkeep.conf &&
         printf 'member = %s:1792\ndiscovery = no\n' "$SERVICE_NET.$1" >>only/ringkeep.conf &&

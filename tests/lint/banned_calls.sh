@@ -28,6 +28,7 @@ renames=(
     ':!raft-glue/log_repair.c'             # moves a damaged Raft log aside
     ':!client/cli/app/stage.c'             # replaces a file by a link
     ':!client/cli/command/client_setup.c'  # moves an old configuration aside
+    ':!gateway/setup/files.c'              # another program uses a restored configuration before it gets its name
 )
 ban "write files with file_save or file_writer_open (base/file.h)" '\b(rename(at2?)?|linkat|uv_fs_rename)\(' "${product[@]}" ':!base/os/' "${renames[@]}"
 ban "a new directory's parent needs a sync: file_make_directory" '\b(mkdir(at)?|uv_fs_mkdir)\(' "${product[@]}" ':!base/os/'
@@ -37,6 +38,7 @@ writers=(
     ':!client/cli/admin/cores.c' ':!client/cli/command/tpm_commands.c'     # --pins and --mtk, which refuse "-"
     ':!client/cli/app/' ':!client/cli/command/client_*.c'                  # fixed names in a client's directory
     ':!client/cli/apply/dev_cluster.c' ':!client/cli/scratch.c'            # fixed names in a temporary member
+    ':!client/cli/backup/drill_member.c' ':!client/cli/setup/setup.c'      # a new log and a marker, which no option names
 )
 ban "write a command's output with cli_file_write or staged_open, and list it in client/cli/main/outputs.def" \
     'file_(save|replace|writer_open(_at)?)\(|\bO_(CREAT|TRUNC)\b|\bfopen\(.*"[wa]' client/cli "${writers[@]}"

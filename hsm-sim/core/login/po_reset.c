@@ -65,8 +65,7 @@ static enum err finish_reset(struct keymgr_job *job, struct keymgr_out *out)
     return ERR_OK;
 }
 
-/* The shares must carry the new password's ts, or a daemon could pair them with its own password.
- */
+/* The shares must carry the new password's ts, or a daemon could pair them with its own. */
 static enum err check_shares(struct keymgr_call *call, const struct envelope_pin *password)
 {
     const struct bytes *in = call->request->section;

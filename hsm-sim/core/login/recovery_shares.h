@@ -9,8 +9,7 @@
 struct keymgr_recovery_shares {
     struct bytes challenge, envelope;
     struct bytes smk_id; /* the SMK at the key's creation; empty for the current one */
-    const uint8_t
-        *ts; /* the secret that the envelope must carry; NULL for that of the PO's login */
+    const uint8_t *ts;   /* the secret that the envelope must carry; NULL for the PO login's */
 };
 /* ERR_KEY_AUTH: the shares do not give the expected public key. The caller wipes *out. */
 enum err keymgr_recovery_join(struct keymgr_call *call,
