@@ -70,7 +70,7 @@ static enum err collect(struct relayed_request *r, struct buf *out)
 {
     Ringkeep__AuditAnswer answer = RINGKEEP__AUDIT_ANSWER__INIT;
     uint8_t input[RELAYED_FRAME];
-    struct frame frame;
+    struct frame frame = { 0 };
     size_t used = 0;
     const ssize_t size = recv(r->fd, input, sizeof input, MSG_PEEK | MSG_DONTWAIT);
     if (size > 0) {

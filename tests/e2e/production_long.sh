@@ -124,7 +124,7 @@ for n in 1 2 3; do
     t "a new m$n has the packages" prepare "$n"
     type_on "$survivor" <<END
 ringkeep cluster pair ${secrets[*]}
-ringkeep member delete m$n --yes ${secrets[*]}
+ringkeep member delete m$n ${secrets[*]}
 ringkeep member invite ${secrets[*]}
 $(block host= | grep 'setup m2' | sed "s/m2/m$n/; s/$SERVICE_NET.2/$SERVICE_NET.$n/g")
 END
