@@ -36,6 +36,19 @@ t "an empty search says that uses were not recorded" refused_text 0 'key uses we
 t "a search without a login says what it needs" refused_text 4 'only a keyring login can look up' search key=orders
 t "it still finds a named key's changes" refused_text 4 '"key rotated"' search object=orders
 t "an unknown name is an error" refused_text 5 'the keyring has no key named' by_name key=absent
+t "it is not blamed on unrecorded uses" is "$(by_name key=absent 2>&1 | grep -c 'not being recorded')" 0
+t "without a login, it names what is left out" refused_text 4 'uses, state changes and copies.*ordinary key' search key=orders
+t "a key is destroyed" eval 'make_key tls && keys destroy tls'
+earlier=$(keys deleted | grep '^tls ' | grep -oE '[0-9a-f]{32}' || echo unlisted)
+t "its name finds it" refused_text 0 "$earlier" by_name key=tls
+t "another key takes the name" make_key tls
+t "the name still finds the earlier key" refused_text 0 "$earlier" by_name key=tls
+t "the search says what a purged key needs" refused_text 0 'covers live and deleted keys.*purged.*object=ID' by_name key=tls
+t "an application runs as the CU" admin m1 app add web --keyring demo --officer-file "$(pin demo)" --co-pin-file "$(pin co)" --po-pin-file "$(pin po)"
+t "its search says what it lacks" refused_text 0 'deleted keys could not be looked up' \
+    search keyring=demo key=tls --config web/ringkeep.conf --pin-file web/pin
+t "both keys are purged" eval 'keys destroy tls && keys purge --all-objects'
+t "the id finds a purged key" refused_text 0 "$earlier" search "object=$earlier"
 t "a bare name gets advice" refused_text 0 'is the name of a key, search with' search idle
 t "uses are audited from now on" eval 'auditor auditor init && auditor audit classes usage,success && sign_by orders@2'
 t "a use of any version is found by the key's name" wait_ok 10 "the record" refused_text 0 '"class":"usage"' by_name key=orders

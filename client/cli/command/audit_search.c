@@ -479,11 +479,21 @@ static bool could_match_uses(const struct searching *x)
            (class == NULL || strcasestr("usage first", class->value) != NULL);
 }
 
+static bool has_unknown_key(const struct searching *x)
+{
+    for (const struct term *t = x->term; t < x->term + x->terms; t++) {
+        if (t->ids != NULL && json_object_size(t->ids) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Keeps a result without uses from being taken as proof that a key is unused. */
 static enum err report_missing_uses(const struct searching *x)
 {
     const struct term *after = term_of(x, "after");
-    const bool explains = !x->printed && could_match_uses(x);
+    const bool explains = !x->printed && could_match_uses(x) && !has_unknown_key(x);
     if (explains) {
         audit_coverage_explain(x->s, &x->coverage, after == NULL ? "" : after->time);
     }

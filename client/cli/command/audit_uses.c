@@ -6,6 +6,8 @@
 
 #include "client/cli/format.h"
 #include "client/cli/key/summary.h"
+#include "client/named/deleted.h"
+#include "client/route.h"
 #include "proto/audit/audit.h"
 #include "proto/client_files.h"
 
@@ -40,7 +42,7 @@ static enum err add_version(json_t *ids, const struct key_state *state, uint32_t
     return ERR_OK;
 }
 
-/* A named key's record also gives the ids of its trimmed versions. */
+/* A named key's record also gives the ids of its trimmed and destroyed versions. */
 static enum err add_item(json_t *ids, const struct inventory_item *item)
 {
     struct key_state state;
@@ -49,10 +51,41 @@ static enum err add_item(json_t *ids, const struct inventory_item *item)
         key_state_decode(buf_bytes(&item->value), &state) != ERR_OK) {
         return ERR_OK;
     }
-    for (uint32_t n = 1; n < state.oldest && n < LIMIT_OBJECTS_PER_KEYRING; n++) {
+    for (uint32_t n = 1; n <= state.latest && n < LIMIT_OBJECTS_PER_KEYRING; n++) {
         TRY(add_version(ids, &state, n));
     }
     return ERR_OK;
+}
+
+static enum err add_named(json_t *ids, const struct inventory *v, const char *name)
+{
+    for (size_t i = 0; i < v->count; i++) {
+        const struct inventory_item *item = &v->item[i];
+        if (strcmp(item->name, name) == 0 || strcmp(item->head->name, name) == 0) {
+            TRY(add_item(ids, item));
+        }
+    }
+    return ERR_OK;
+}
+
+/* Any user can search for live keys, even without a majority, so a failure only narrows the search.
+ */
+static enum err add_deleted(struct cli *s,
+                            const struct record_store *store,
+                            const char *name,
+                            json_t *ids)
+{
+    DELETED_SET_SCOPED d = { 0 };
+    if (ringkeep_login_role(store->client, store->keyring_id) != RINGKEEP_ROLE_KRCO ||
+        named_deleted_read(store, &d) != ERR_OK) {
+        (void)fprintf(s->err,
+                      "ringkeep: warning: deleted keys could not be looked up, which needs the "
+                      "KRCO and a majority; for a deleted or purged key, give object=ID\n");
+        return ERR_OK;
+    }
+    (void)fprintf(s->err, "ringkeep: note: the search covers live and deleted keys; for a key that "
+                          "was purged, or destroyed without a grace period, give object=ID\n");
+    return add_named(ids, &d.v, name);
 }
 
 enum err audit_uses_find_key(struct cli *s, const char *keyring, const char *name, json_t **ids)
@@ -73,13 +106,8 @@ enum err audit_uses_find_key(struct cli *s, const char *keyring, const char *nam
         return client_use_fail(s, e, "audit search");
     }
     *ids = json_object();
-    for (size_t i = 0; i < k.inventory.count; i++) {
-        const struct inventory_item *item = &k.inventory.item[i];
-        if (strcmp(item->name, name) == 0 || strcmp(item->head->name, name) == 0) {
-            TRY(add_item(*ids, item));
-        }
-    }
-    return ERR_OK;
+    TRY(add_named(*ids, &k.inventory, name));
+    return add_deleted(s, &(struct record_store){ c, id }, name, *ids);
 }
 
 /* The name ends the note of a named key's event. */
@@ -97,15 +125,15 @@ enum err audit_uses_require_key(struct cli *s, const char *name, const json_t *i
     if (ids == NULL) {
         return cli_error(
             s, ERR_LOGIN_REQUIRED,
-            "audit search: the uses of '%s' were not searched, because only a keyring login can "
-            "look up "
-            "its ids: add keyring=NAME and --pin-file, or give object=ID from ringkeep key show",
+            "audit search: the uses, state changes and copies of '%s', and all records of an "
+            "ordinary key, were not searched, because only a keyring login can look up its ids: "
+            "add keyring=NAME and --pin-file, or give object=ID from ringkeep key show",
             name);
     }
     if (json_object_size(ids) == 0) {
         return cli_error(s, ERR_NOTFOUND,
-                         "audit search: the keyring has no key named '%s'; for the uses of a "
-                         "destroyed key, give object=ID",
+                         "audit search: the keyring has no key named '%s'; for an earlier key of "
+                         "that name, give object=ID",
                          name);
     }
     return ERR_OK;

@@ -8,9 +8,10 @@
 
 #include "client/cli/cli.h"
 
-/* Sets *ids to a new JSON object whose keys are the ids of the key's objects. Labels are sealed, so
- * this logs in to the keyring. *ids stays NULL if `keyring` is NULL or no password can be had, and
- * is empty if there is no such key. */
+/* Sets *ids to a new JSON object whose keys are the object ids of the live and deleted keys of this
+ * name, and says on standard error which keys that leaves out. Labels are sealed, so this logs in
+ * to the keyring. *ids stays NULL if `keyring` is NULL or no password can be had, and is empty if
+ * there is no such key. */
 enum err audit_uses_find_key(struct cli *s,
                              const char *keyring,
                              const char *name,
