@@ -12,11 +12,12 @@
 # shellcheck source=tests/lib/key_config.sh
 . "$here/tests/lib/key_config.sh"
 cd "$DIR" || exit 1
+with_errors() { "$@" 2>&1; }
 MEMBERS=1 t "a cluster is up" up
 t "a gateway is up" both_up gateway $((BASE + 1797))
 t "a key has three versions" three_versions demo orders
 
-t "deny says whom it does not bind" refused_text 0 'can destroy this key' config orders --deletion deny
+t "deny says whom it does not bind" refused_text 0 "can destroy this key, because '--deletion deny'" config orders --deletion deny
 t "key show names the setting that binds" refused_text 0 'orders --deletion protect' as_user key show demo orders
 t "the list shows deny" is "$(guards demo orders)" "no deletion"
 t "a keyring's deletion has no protected key to mention" prints_no protected admin m1 keyring delete demo destroy --dry-run
@@ -56,7 +57,9 @@ t "it does not decrypt" disabled opens demo orders orders.1
 t "the gateway rotates the disabled key" api transit/keys/orders/rotate '{}'
 t "the new version is disabled too" refused_text 22 disabled api transit/encrypt/orders '{"plaintext": "YQ=="}'
 t "the new HMAC secret is disabled" refused_text 22 disabled api transit/hmac/orders '{"input": "YQ=="}'
+t "key rotate says so" refused_text 0 'is disabled, and so is its new version 7' as_user key rotate demo orders
 t "the key is enabled, and may be deleted" config orders --state enabled --deletion allow
+t "its rotation mentions no state" prints_no 'and so is' with_errors as_user key rotate demo orders
 t "all its data decrypts" opens demo orders orders.{1,2,3,5}
 t "a version still names an unprotected key" config orders@1 --deletion allow
 t "one version is limited" config orders@2 --state decrypt-only --key-version 2
@@ -76,7 +79,8 @@ t "it signs a file" as_user sign demo pair --in orders.1 --out signature
 t "the pair becomes decrypt-only" config pair --state decrypt-only
 t "transit does not offer signing" refused_text 0 'signing":false' api transit/keys/pair
 t "the gateway verifies with it" refused_text 0 '"valid":true' api transit/verify/pair "$signed"
-t "the pair is rotated" as_user key rotate demo pair
+t "the pair is rotated" refused_text 0 'is decrypt-only, and so is its new version 2' as_user key rotate demo pair
+t "a rotation that is not due names no new version" prints_no 'new version' with_errors as_user key rotate demo pair --if-due
 for n in 1 2; do t "public key $n does not encrypt" disabled seal demo pair@$n refused; done
 t "the second version is disabled" config pair@2 --state disabled
 t "verification skips it" as_user verify demo pair --in orders.1 --signature signature

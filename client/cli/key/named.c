@@ -188,6 +188,9 @@ enum err cli_key_rotate(struct cli *s)
     const int error = (int)named_rotate(&(struct record_store){ c, id }, found.name,
                                         s->options.if_due ? RINGKEEP_NAMED_IF_DUE : 0,
                                         s->options.if_version != NULL ? &expected : NULL, &key);
+    if (error == 0 && key->latest_version > found.latest_version) {
+        key_restriction_note_latest(s, &(struct record_store){ c, id }, key);
+    }
     return finish(s, error, key);
 }
 

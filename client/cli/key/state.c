@@ -110,8 +110,8 @@ static void print_notes(struct cli *s, const struct ringkeep_named *key, const s
     output_clean(name);
     if (!key->settings.deletion_allowed && (v->every & RESTRICTION_PROTECTED) == 0) {
         (void)fprintf(s->err,
-                      "ringkeep: note: PKCS#11 programs are not bound by 'deny', and can destroy "
-                      "this key. To bind them:\n"
+                      "ringkeep: note: PKCS#11 programs can destroy this key, because '--deletion "
+                      "deny' does not bind them. To prevent its deletion:\n"
                       "  ringkeep key config %s %s --deletion protect\n",
                       s->argument[0], name);
     }
@@ -156,6 +156,25 @@ enum err key_restriction_describe(struct cli *s,
         print_notes(s, m->named, &v);
     }
     return ERR_OK;
+}
+
+void key_restriction_note_latest(struct cli *s,
+                                 const struct record_store *store,
+                                 const struct ringkeep_named *key)
+{
+    struct restriction state = { 0 };
+    char name[sizeof key->name];
+    if (named_restriction(store, key, 0, &state) != ERR_OK ||
+        (state.flags & RESTRICTION_USE) == 0) {
+        return;
+    }
+    memcpy(name, key->name, sizeof name);
+    output_clean(name);
+    (void)fprintf(
+        s->err,
+        "ringkeep: note: the key is %s, and so is its new version %u. To enable all its versions:\n"
+        "  ringkeep key config %s %s --state enabled\n",
+        restriction_use_name(state.flags), key->latest_version, s->argument[0], name);
 }
 
 enum err key_restriction_may_destroy(struct cli *s,

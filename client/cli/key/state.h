@@ -33,6 +33,10 @@ enum err key_restriction_apply(struct cli *s,
                                const struct record_store *store,
                                const struct key_match *m,
                                const struct key_restriction *x) MUST_USE;
+/* After a rotation, says if the new version has inherited a state that limits its use. */
+void key_restriction_note_latest(struct cli *s,
+                                 const struct record_store *store,
+                                 const struct ringkeep_named *key);
 /* For a preview of a destruction. ERR_KEY_PROTECTED if the core would refuse it. */
 enum err key_restriction_may_destroy(struct cli *s,
                                      const struct record_store *store,
