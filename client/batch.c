@@ -173,6 +173,30 @@ int ringkeep_operate_many(struct ringkeep_client *c,
     return first_error(items, count);
 }
 
+static void on_revealed(void *arg, const struct ringkeep_result *result)
+{
+    struct client_value *item = arg;
+    item->error = (enum err)result->error;
+}
+
+enum err client_reveal_many(struct ringkeep_client *c,
+                            const uint8_t keyring_id[ID_SIZE],
+                            struct client_value *items,
+                            size_t count)
+{
+    c = client_route(c, keyring_id);
+    struct client_batch *b = NULL;
+    TRY(open_batch(c, keyring_id, &b));
+    for (size_t i = 0; i < count; i++) {
+        items[i].error = client_queue_reveal(b->queue, &items[i], on_revealed, &items[i]);
+    }
+    while (ringkeep_queue_pending(b->queue) > 0) {
+        (void)ringkeep_queue_poll(b->queue, BATCH_POLL_MS);
+    }
+    cache_batch(c, b);
+    return ERR_OK;
+}
+
 struct generation {
     ringkeep_object_cb cb;
     void *arg;

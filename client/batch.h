@@ -14,6 +14,23 @@ enum err client_generate_many(struct ringkeep_client *c,
                               ringkeep_object_cb cb,
                               void *arg) MUST_USE;
 
+struct client_value {
+    uint8_t id[ID_SIZE];
+    struct buf value; /* starts empty; the caller drops it */
+    enum err error;
+};
+/* Reveals the values of `count` stored objects, at most 256, in a real keyring. Each item gets its
+ * own error. */
+enum err client_reveal_many(struct ringkeep_client *c,
+                            const uint8_t keyring_id[ID_SIZE],
+                            struct client_value *items,
+                            size_t count) MUST_USE;
+/* Submits one of these calls. Its error goes to cb. */
+enum err client_queue_reveal(struct ringkeep_queue *q,
+                             struct client_value *item,
+                             ringkeep_done_cb cb,
+                             void *arg) MUST_USE;
+
 /* Closes the cached queues. Call it before the client's connections are closed. */
 void client_batches_close(struct ringkeep_client *c);
 /* In a forked child, these free all cached queues, or one queue, without sending anything. */

@@ -8,6 +8,7 @@
 #include "proto/wire.h"
 #include "client/claim.h"
 #include "client/ops.h"
+#include "client/reveal.h"
 #include "client/route.h"
 #include "client/base/limits.h"
 #include "proto/envelope.h"
@@ -258,11 +259,11 @@ static enum err copy_ticket_secret(struct ringkeep_client *c,
     return e;
 }
 
-static enum err open_value(struct ringkeep_client *c,
-                           const struct client_request *r,
-                           const uint8_t request_id[ID_SIZE],
-                           void *out,
-                           size_t *out_size)
+enum err client_reveal_open(struct ringkeep_client *c,
+                            const struct client_request *r,
+                            const uint8_t request_id[ID_SIZE],
+                            void *out,
+                            size_t *out_size)
 {
     uint8_t ts[ENVELOPE_TS];
     if (!r->reply->has_data || r->reply->data.len < ENVELOPE_REVEAL_OVERHEAD) {
@@ -282,6 +283,24 @@ static enum err open_value(struct ringkeep_client *c,
     return ERR_OK;
 }
 
+enum err client_reveal_request(const struct ringkeep_key *key,
+                               uint8_t request_id[ID_SIZE],
+                               Ringkeep__KeyRef *ref,
+                               Ringkeep__Reveal *m,
+                               struct client_request *r)
+{
+    ringkeep__reveal__init(m);
+    *r = (struct client_request){ CLIENT_REQUEST_AT(r->keyring_id, REVEAL, *m),
+                                  .request_ms = LIMIT_REQUEST_MS };
+    TRY(client_ops_ref(key, ref));
+    random_fill(random_system(), request_id, ID_SIZE);
+    m->key = ref;
+    m->type = 0x11; /* CKA_VALUE */
+    m->request_id = wire_array(request_id, ID_SIZE);
+    m->authorization = authorization_of(key, &m->has_authorization);
+    return ERR_OK;
+}
+
 int ringkeep_reveal(struct ringkeep_client *c,
                     const uint8_t keyring_id[16],
                     const struct ringkeep_key *key,
@@ -290,20 +309,14 @@ int ringkeep_reveal(struct ringkeep_client *c,
 {
     RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_REVEAL, .key = key, .reveal = { out, out_size });
     c = client_route(c, keyring_id);
-    Ringkeep__Reveal m = RINGKEEP__REVEAL__INIT;
+    Ringkeep__Reveal m;
     Ringkeep__KeyRef ref;
     uint8_t request_id[ID_SIZE];
-    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, REVEAL, m),
-                                .request_ms = LIMIT_REQUEST_MS };
-    TRY(client_ops_ref(key, &ref));
-    random_fill(random_system(), request_id, ID_SIZE);
-    m.key = &ref;
-    m.type = 0x11; /* CKA_VALUE */
-    m.request_id = wire_array(request_id, ID_SIZE);
-    m.authorization = authorization_of(key, &m.has_authorization);
+    struct client_request r = { .keyring_id = keyring_id };
+    TRY(client_reveal_request(key, request_id, &ref, &m, &r));
     enum err e = client_call_run(c, &r);
     if (e == ERR_OK) {
-        e = open_value(c, &r, request_id, out, out_size);
+        e = client_reveal_open(c, &r, request_id, out, out_size);
     }
     message_drop(&r.arena);
     return (int)e;

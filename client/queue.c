@@ -13,6 +13,7 @@
 #include "client/link/pool.h"
 #include "client/module.h"
 #include "client/ops.h"
+#include "client/reveal.h"
 #include "client/route.h"
 
 #define DEPTH_MAX 1024u
@@ -32,7 +33,12 @@ struct queue_entry {
     Ringkeep__KeyRef key;
     Ringkeep__Generate generate;
     Ringkeep__Derive derive;
-    Ringkeep__ModuleCall module;
+    union {
+        Ringkeep__ModuleCall module;
+        Ringkeep__Reveal reveal;
+    };
+    uint8_t reveal_id[ID_SIZE];
+    struct buf *value; /* receives what is revealed */
     Ringkeep__Write write;
     struct ringkeep_object made[LIMIT_OBJECTS_PER_COMMAND]; /* new objects, for the callback */
     size_t made_count;
@@ -104,6 +110,16 @@ static enum err read_reply(struct queue_entry *p, struct ringkeep_result *out)
     return ERR_OK;
 }
 
+static enum err read_value(const struct ringkeep_queue *q, const struct queue_entry *p)
+{
+    size_t size = p->request.reply->data.len;
+    uint8_t *at = NULL;
+    TRY(buf_reserve(p->value, size, size, &at));
+    TRY(client_reveal_open(q->client, &p->request, p->reveal_id, at, &size));
+    p->value->size = size;
+    return ERR_OK;
+}
+
 /* Runs the callback of an ended call. The entry is released first, so that the callback can submit
  * another call. */
 static void finish(struct ringkeep_queue *q, struct queue_entry *p)
@@ -112,7 +128,9 @@ static void finish(struct ringkeep_queue *q, struct queue_entry *p)
     struct message_arena *arena = p->request.arena;
     const ringkeep_done_cb cb = p->cb;
     void *arg = p->arg;
-    if (p->error == ERR_OK) {
+    if (p->error == ERR_OK && p->request.type == FRAME_REVEAL) {
+        result.error = (int)read_value(q, p);
+    } else if (p->error == ERR_OK) {
         result.error = (int)read_reply(p, &result);
     } else {
         result.error = (int)p->error;
@@ -181,6 +199,20 @@ int ringkeep_queue_module_call(struct ringkeep_queue *q,
     struct queue_entry *p = NULL;
     TRY(prepare_entry(q, &p));
     return submit(q, p, cb, arg, client_module_request(request, &p->module, &p->request));
+}
+
+enum err client_queue_reveal(struct ringkeep_queue *q,
+                             struct client_value *item,
+                             ringkeep_done_cb cb,
+                             void *arg)
+{
+    const struct ringkeep_key key = { .object_id = item->id };
+    struct queue_entry *p = NULL;
+    TRY(client_call_real_only(q->client, q->keyring_id));
+    TRY(prepare_entry(q, &p));
+    p->value = &item->value;
+    return (enum err)submit(
+        q, p, cb, arg, client_reveal_request(&key, p->reveal_id, &p->key, &p->reveal, &p->request));
 }
 
 int ringkeep_queue_generate(struct ringkeep_queue *q,

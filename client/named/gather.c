@@ -2,10 +2,12 @@
 /* Fetches the objects that may belong to a key. proto/stored/inventory.c decides which ones do. */
 #include "client/named/gather.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
 
 #include "client/base/text.h"
+#include "client/batch.h"
 #include "client/guard.h"
 #include "client/route.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -277,11 +279,17 @@ enum err named_selected_ids(const struct inventory *v, struct buf *ids)
 
 /* -- all named keys -- */
 
+/* The first records are read singly, so that a small keyring needs no queue. */
+#define SINGLE_READS 16u
+#define PAGE_RECORDS 64u
+
 struct record_visit {
     const struct record_store *store;
     named_record_cb cb;
     const void *arg;
     enum err error;
+    size_t listed, waiting;
+    char name[PAGE_RECORDS][RINGKEEP_NAME_MAX + 1]; /* of the records that wait to be read */
 };
 
 /* In a real keyring, the listing has found the record already, which saves a request. */
@@ -298,23 +306,69 @@ static enum err read_listed(const struct record_store *s,
     return record_read_value(s, id, bytes_of(NULL, 0), value);
 }
 
+static enum err visit_value(const struct record_visit *x,
+                            const char *name,
+                            enum err e,
+                            struct bytes value)
+{
+    if (e == ERR_OK) {
+        return x->cb(x->arg, name, value);
+    }
+    REQUIRE(e == ERR_BAD_CONTENT || e == ERR_NOTFOUND, e);
+    return ERR_OK;
+}
+
+static enum err visit_revealed(const struct record_visit *x,
+                               const char *name,
+                               const struct client_value *item)
+{
+    struct bytes value = { 0 };
+    enum err e = item->error;
+    if (e == ERR_OK) {
+        e = stored_record_value(item->id, buf_bytes(&item->value), &value);
+    }
+    return visit_value(x, name, e, value);
+}
+
+static enum err visit_waiting(struct record_visit *x)
+{
+    struct client_value page[PAGE_RECORDS] = { 0 };
+    for (size_t i = 0; i < x->waiting; i++) {
+        record_id_of_key(x->name[i], page[i].id);
+    }
+    enum err e = client_reveal_many(x->store->client, x->store->keyring_id, page, x->waiting);
+    for (size_t i = 0; i < x->waiting; i++) {
+        if (e == ERR_OK) {
+            e = visit_revealed(x, x->name[i], &page[i]);
+        }
+        buf_drop(&page[i].value);
+    }
+    x->waiting = 0;
+    return e;
+}
+
 static bool visit_record(void *arg, const struct ringkeep_record *listed)
 {
-    BUF_SCOPED value = { 0 };
     struct record_visit *x = arg;
-    const enum err e = read_listed(x->store, *listed, &value);
-    if (e == ERR_OK) {
-        x->error = x->cb(x->arg, listed->name, buf_bytes(&value));
-    } else if (e != ERR_BAD_CONTENT) {
-        x->error = unless_absent(e);
+    x->listed++;
+    if (x->listed <= SINGLE_READS || client_is_virtual(x->store->client, x->store->keyring_id)) {
+        BUF_SCOPED value = { 0 };
+        const enum err e = read_listed(x->store, *listed, &value);
+        x->error = visit_value(x, listed->name, e, buf_bytes(&value));
+    } else {
+        (void)snprintf(x->name[x->waiting++], sizeof x->name[0], "%s", listed->name);
+    }
+    if (x->waiting == PAGE_RECORDS) {
+        x->error = visit_waiting(x);
     }
     return x->error == ERR_OK;
 }
 
 enum err named_each_record(const struct record_store *s, named_record_cb cb, const void *arg)
 {
-    struct record_visit x = { s, cb, arg, ERR_OK };
+    struct record_visit x = { .store = s, .cb = cb, .arg = arg };
     TRY((enum err)ringkeep_record_list(s->client, s->keyring_id, RECORD_SPACE_KEYS, 0, visit_record,
                                        &x));
-    return x.error;
+    TRY(x.error);
+    return x.waiting > 0 ? visit_waiting(&x) : ERR_OK;
 }

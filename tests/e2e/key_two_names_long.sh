@@ -25,6 +25,8 @@ t "a key is cloned" eval 'retired_key demo old && clone demo origin old'
 t "an undeletion renames it" eval 'key destroy old && key undelete old --label new'
 BUILD=$released t "0.6.0 brings back the former name" clone origin demo old
 BUILD=$released t "0.6.0 gives the clone the new name too" clone demo origin new
+t "many keys precede both names" transit POST 'keys/ahead[1-200]' -d '{}'
+t "others come between them" transit POST 'keys/next[1-70]' -d '{}'
 for pair in old:new new:old; do
     name=${pair%:*} other=${pair#*:}
     t "$name: a dry run foresees the refused destruction" is_shared key destroy "$name" --dry-run
@@ -61,4 +63,9 @@ cost_is_constant() {
         echo "$few messages, then $many" && [ "$many" -lt $((few + 20)) ]
 }
 t "cloning a new key does not read the target's other keys" cost_is_constant
+reads_in_batches() {
+    local sent
+    key config ahead200 --deletion allow && sent=$(messages key destroy demo ahead200) && echo "$sent messages" && [ "$sent" -lt 150 ]
+}
+t "a destruction reads 300 other keys in batches" reads_in_batches
 e2e_finish
