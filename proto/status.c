@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "admin.pb-c.h"
+#include "proto/service.h"
 
 #define COUNT(table) (sizeof(table) / sizeof((table)[0]))
 
@@ -250,11 +251,37 @@ static bool is_unsealed(const Ringkeep__AdminRow *row)
     return status_row_is(row, "alive", "yes") && member_of(row).state == STATE_MEMBER_AUTHORIZED;
 }
 
-bool status_serves(const Ringkeep__AdminReply *reply, const Ringkeep__AdminRow *row)
+static bool can_serve(const Ringkeep__AdminReply *reply, const Ringkeep__AdminRow *row)
 {
     return is_unsealed(row) && member_of(row).blocks != STATE_BLOCKS_USE &&
            member_of(row).service != STATE_SERVICE_STOPPED &&
            !(status_is_self(reply, row) && is_stopped(reply));
+}
+
+static bool has_fault(const Ringkeep__AdminRow *row, enum service_fault fault)
+{
+    return status_row_is(row, "service", service_fault_text(fault));
+}
+
+bool status_is_unconfirmed(const Ringkeep__AdminRow *row)
+{
+    return has_fault(row, SERVICE_BEHIND) || has_fault(row, SERVICE_LEADER);
+}
+
+static bool has_current_member(const Ringkeep__AdminReply *reply)
+{
+    for (size_t i = 0; i < reply->n_rows; i++) {
+        if (can_serve(reply, reply->rows[i]) && !status_is_unconfirmed(reply->rows[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* As for /ready, a member that is behind serves only while no other is current. */
+bool status_serves(const Ringkeep__AdminReply *reply, const Ringkeep__AdminRow *row)
+{
+    return can_serve(reply, row) && !(has_fault(row, SERVICE_BEHIND) && has_current_member(reply));
 }
 
 struct quorum {

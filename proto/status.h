@@ -21,6 +21,8 @@ bool status_row_is(const struct Ringkeep__AdminRow *row, const char *name, const
 bool status_is_self(const struct Ringkeep__AdminReply *reply, const struct Ringkeep__AdminRow *row);
 /* Whether clients can use the member's keys, as far as the reply shows. */
 bool status_serves(const struct Ringkeep__AdminReply *reply, const struct Ringkeep__AdminRow *row);
+/* Whether the member reports that no majority confirms its data (cluster_currency). */
+bool status_is_unconfirmed(const struct Ringkeep__AdminRow *row);
 
 /* Calls `found`, unless it is NULL, for each problem, and returns their number. `detail` may be
  * "". Any problem makes `status --check` fail and the verdict other than HEALTHY. A critical

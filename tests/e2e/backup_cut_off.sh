@@ -25,6 +25,8 @@ t "the majority warning also appears with --out -" refused_text 0 'made without 
 t "m3 stores a backup without a majority" admin m3 backup create
 t "verify warns about a backup made without a majority" refused_text 0 'made without a majority' admin m3 backup verify "$file"
 t "backup list marks only the backup made without a majority" is "$(admin m3 --json backup list | json "sorted(r['majority'] for r in d['rows'])")" "['', 'no']"
+own_row() { admin m3 status | grep -E '^m3 .* no quorum +now +may be stale'; }
+t "m3's own row says that it is cut off" wait_ok 20 "the row" own_row
 t "m1 and m2 resume" signal CONT m1 m2
 t "a key is destroyed" retry_ok 30 "a majority" client key destroy demo "$gone" "${krco[@]}"
 t "the keyring is destroyed" admin m1 keyring delete demo destroy "${co[@]}"

@@ -16,6 +16,8 @@ t "a follower's firewall drops peer traffic" block "$(peer_port "$deaf")"
 t "every member names the port and the direction" come_to_report \
     "$deaf cannot be reached at its peer port 127.0.0.1:$(peer_port "$deaf") from m., m.$" "${all[@]}"
 t "no member promises to survive a failure" come_to_report 'DEGRADED, .*; one more failure stops writes' "${all[@]}"
+t "no member counts it as serving" come_to_report '2 of 3 members serve' "${all[@]}"
+t "its row agrees" come_to_report "^$deaf .* not serving .* may be stale" "${all[@]}"
 t "the working direction is not blamed" status_lacks "$deaf" ":$(peer_port "$lead") from"
 t "a member that the majority needs is not removed" refused_text 1 'would have no majority' \
     admin "$lead" member remove "$other" --po-pin-file "$(pin po)"
@@ -30,6 +32,10 @@ t "every member names that port" come_to_report "m3 accepts no new connections a
 t "an election might now fail" reports 'one more failure stops writes' "${all[@]}"
 t "both ports are opened" unblock
 t "all are healthy at last" become_healthy "${all[@]}"
+address=$(admin m2 --json status | json "[r['address'] for r in d['rows'] if r['name'] == 'm2'][0]")
+t "a client port is blocked" block "${address##*:}"
+t "client doctor warns of it" refused_text 0 "^warn .*$address" client client doctor
+t "the client port is opened" unblock
 t "the leader stops" stop_member "$(await_role leader)"
 t "a write succeeds, as promised" make_key after
 e2e_finish

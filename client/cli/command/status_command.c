@@ -48,7 +48,7 @@ static void format_age(const Ringkeep__AdminRow *row, char out[CELL])
 static const char *state_text(const Ringkeep__AdminReply *reply, const Ringkeep__AdminRow *row)
 {
     if (status_serves(reply, row)) {
-        return "serving";
+        return status_is_unconfirmed(row) ? "no quorum" : "serving";
     }
     const char *state = status_row_text(row, "state");
     if (state_member_of(state) == STATE_MEMBER_AUTHORIZED) {
@@ -60,7 +60,8 @@ static const char *state_text(const Ringkeep__AdminReply *reply, const Ringkeep_
 static const char *data_text(const Ringkeep__AdminRow *row)
 {
     switch (state_copy_of(status_row_text(row, "copy"))) {
-        case STATE_COPY_CONSISTENT: return "consistent";
+        case STATE_COPY_CONSISTENT:
+            return status_is_unconfirmed(row) ? "may be stale" : "consistent";
         case STATE_COPY_WAITING:
         case STATE_COPY_DAMAGED: return "damaged";
         case STATE_COPY_DIFFERS:
