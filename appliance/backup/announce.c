@@ -44,6 +44,7 @@ Ringkeep__BackupDrill backup_drill_note(const struct backups_known *known)
     drill.succeeded = known->drill_succeeded;
     drill.opened = known->drill_opened;
     drill.objects = known->drill_objects;
+    drill.secrets_version = BACKUPS_KIT_UNTRIED;
     return drill;
 }
 

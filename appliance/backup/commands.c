@@ -593,7 +593,9 @@ static void commit_drill(struct admin_request *r, const struct backups_known *re
     Ringkeep__BackupNote note = RINGKEEP__BACKUP_NOTE__INIT;
     Ringkeep__BackupDrill drill = backup_drill_note(result);
     const uint64_t version = number_of(r, "secrets_version");
-    drill.secrets_version = version == UINT64_MAX ? 0 : version;
+    if (version != UINT64_MAX) { /* given only if the drill tried the kit */
+        drill.secrets_version = version;
+    }
     drill.kit = admin_argument(r, "kit") != NULL;
     note.drill = &drill;
     admin_propose(r, RINGKEEP__COMMAND__OP_BACKUP_NOTE, &note, "saving the drill's result",

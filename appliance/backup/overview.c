@@ -79,6 +79,9 @@ static enum backups_drill drill_state(const Ringkeep__BackupsRow *backups)
     if (!backups->drill->succeeded) {
         return DRILL_FAILED;
     }
+    if (backups->drill->secrets_version == BACKUPS_KIT_FAILED) {
+        return DRILL_KIT_FAILED;
+    }
     if (backups->drill->secrets_version != backups->secrets_version) {
         return DRILL_OUTDATED;
     }

@@ -11,8 +11,9 @@
 enum backups_drill {
     DRILL_NONE,
     DRILL_FAILED,
-    DRILL_OUTDATED, /* a password or the recovery key has changed since the tested backup */
-    DRILL_WITHOUT_KIT,
+    DRILL_KIT_FAILED,  /* the last drill succeeded, but without the kit, which had failed before */
+    DRILL_OUTDATED,    /* a password, a keyring or the recovery key is newer than the kit's test */
+    DRILL_WITHOUT_KIT, /* or with an incomplete one */
     DRILL_PROVED_KIT,
 };
 

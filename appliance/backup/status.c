@@ -17,6 +17,7 @@
 
 #define DATE_TEXT 96u
 #define DRILL_TEXT 64u
+#define RUN_DRILL "run: ringkeep backup drill FILE --secrets KIT/cluster.secrets"
 
 /* Formats the time followed by `more`, or returns "none" for time 0. */
 static const char *date_of(uint64_t s, const char *more, char out[DATE_TEXT])
@@ -80,13 +81,14 @@ static void put_next_dates(struct admin_request *r)
 static const char *drill_due(const struct backups_overview *o)
 {
     if (o->drill == DRILL_FAILED) {
-        return "the last restore drill failed; correct the cause, and repeat: ringkeep backup "
-               "drill FILE";
+        return "the last restore drill failed; correct the cause, and " RUN_DRILL;
+    }
+    if (o->drill == DRILL_KIT_FAILED) {
+        return "the recovery kit failed its last drill; correct it, and " RUN_DRILL;
     }
     if (o->drill == DRILL_OUTDATED) {
-        return "a password or the recovery key has changed since the backup of the last drill; "
-               "update the recovery kit, take a backup, and run: ringkeep backup drill FILE "
-               "--secrets FILE";
+        return "a password, a keyring or the recovery key is new; update the recovery kit, take a "
+               "backup, and " RUN_DRILL;
     }
     return NULL;
 }

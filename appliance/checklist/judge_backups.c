@@ -71,12 +71,14 @@ void judge_drill(const struct evidence *e, struct verdict *v)
     switch (o.drill) {
         case DRILL_NONE: v->found = true; break;
         case DRILL_FAILED: verdict_problem(v, "the last restore drill failed"); break;
+        case DRILL_KIT_FAILED: verdict_problem(v, "the recovery kit failed its last drill"); break;
         case DRILL_OUTDATED:
-            verdict_problem(v, "a password or the recovery key has changed since the backup of the "
-                               "last drill: update the recovery kit, and test a new backup");
+            verdict_problem(v, "a password, a keyring or the recovery key is new: update the "
+                               "recovery kit, and test it with a new backup");
             break;
         case DRILL_WITHOUT_KIT:
-            verdict_problem(v, "the last drill did not try the passwords of the recovery kit");
+            verdict_problem(
+                v, "the last drill ran without the recovery kit, or with an incomplete one");
             break;
         case DRILL_PROVED_KIT: break;
     }

@@ -36,10 +36,21 @@ static enum err note_member(struct apply *a,
     return rows_put(a->t, STORE_MEMBERS, wire_bytes(note->member_id), &row);
 }
 
-/* A drill without the secrets file does not undo an earlier proof of the same secrets. */
-static bool keeps_kit(const Ringkeep__BackupDrill *old, const Ringkeep__BackupDrill *drill)
+/* Only a drill that tries the kit clears its failure, or the request that follows a change. Any
+ * failure ends the kit's proof. */
+static Ringkeep__BackupDrill merge_drill(const Ringkeep__BackupsRow *backups,
+                                         const Ringkeep__BackupDrill *noted)
 {
-    return old != NULL && old->kit && old->secrets_version == drill->secrets_version;
+    const Ringkeep__BackupDrill *old = backups->drill;
+    Ringkeep__BackupDrill drill = *noted;
+    if (noted->secrets_version == BACKUPS_KIT_UNTRIED) {
+        drill.secrets_version = old != NULL ? old->secrets_version : backups->secrets_version;
+        drill.kit = old != NULL && old->kit;
+    } else if (!noted->succeeded) {
+        drill.secrets_version = BACKUPS_KIT_FAILED;
+    }
+    drill.kit = drill.kit && drill.succeeded;
+    return drill;
 }
 
 static bool is_scheduled(const Ringkeep__BackupsRow *backups)
@@ -68,8 +79,7 @@ enum err apply_backup_note(struct apply *a, const struct Ringkeep__Command *c)
         backups.newest_s = note->made_s; /* also replaces a date in the future */
     }
     if (note->drill != NULL) {
-        drill = *note->drill;
-        drill.kit = drill.succeeded && (drill.kit || keeps_kit(backups.drill, &drill));
+        drill = merge_drill(&backups, note->drill);
         backups.drill = &drill;
     }
     row.backups = &backups;

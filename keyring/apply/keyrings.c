@@ -163,6 +163,10 @@ static enum err create(struct apply *a, const Ringkeep__KeyringPut *put)
     row.has_kk_id = put->has_kk_id;
     row.kk_id = put->kk_id;
     row.order = cluster.next_order++;
+    Ringkeep__BackupsRow backups;
+    if (cluster.backups != NULL) {
+        apply_secrets_count(&cluster, &backups); /* no drill has tried its password */
+    }
     a->out->number = put->version;
     TRY(rows_put(a->t, STORE_KEYRINGS, wire_bytes(put->keyring_id), &row));
     TRY(store_txn_put(a->t, STORE_LABELS, bytes_of_text(put->label), wire_bytes(put->keyring_id)));
@@ -234,7 +238,7 @@ static enum err change(struct apply *a,
         row.has_kk_id = 1;
         row.kk_id = put->kk_id;
     }
-    if (put->new_password && old->active) {
+    if (put->new_password) {
         TRY(apply_secrets_changed(a));
     }
     a->out->number = put->version;

@@ -296,6 +296,10 @@ enum err apply_keyring_restore(struct apply *a, const struct Ringkeep__Command *
     Ringkeep__ClusterRow cluster = *a->cluster;
     Ringkeep__KeyringRow row = *given;
     row.order = cluster.next_order++;
+    Ringkeep__BackupsRow backups;
+    if (cluster.backups != NULL && !cluster.restoring) {
+        apply_secrets_count(&cluster, &backups); /* the recovery kit may lack its passwords */
+    }
     row.has_deleted_count = 0;             /* they may have been purged since, so none are staged */
     TRY(apply_partition_recount(a, &row)); /* destroyed objects may have been left out */
     TRY(write_keyring(a, &row));

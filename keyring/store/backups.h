@@ -18,4 +18,9 @@ const struct Ringkeep__MemberBackups *backups_of_member(const struct Ringkeep__M
 /* The interval of the cluster's schedule, or 0. */
 uint32_t backups_interval_h(const struct Ringkeep__BackupsRow *backups);
 
+/* A drill's secrets_version is that of the backup against which the recovery kit was last tried, or
+ * one of these. */
+#define BACKUPS_KIT_UNTRIED UINT64_MAX      /* in a note: this drill did not try the kit */
+#define BACKUPS_KIT_FAILED (UINT64_MAX - 1) /* in the store: the kit did not work */
+
 #endif

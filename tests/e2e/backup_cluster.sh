@@ -29,7 +29,9 @@ t "a dry run says what would end" refused_text 0 'the only backup schedule.*no o
 drill_programs
 mkdir -p kit/keyrings drills
 secrets() { for line; do echo "${line%=*} = $(cat "$(pin "${line#*=}")")"; done | install -m 600 /dev/stdin kit/cluster.secrets; }
-drill() { BUILD=$DIR/bin admin "$1" backup drill "$2" "${share[@]}" --dir "$DIR/drills" --secrets kit/cluster.secrets; }
+bare_drill() { BUILD=$DIR/bin admin "$1" backup drill "$2" "${share[@]}" --dir "$DIR/drills" "${@:3}"; }
+drill() { bare_drill "$@" --secrets kit/cluster.secrets; }
+finding() { admin "$1" --json status --production | json "[r for r in d['rows'] if r['check'] == 'drill']" | grep -E -- "$2"; }
 attempts() { admin m1 hsm roles && admin m1 keyring roles demo; }
 echo Another-password-1 | install -m 600 /dev/stdin "$(pin other)"
 t "the cluster gets an Auditor" admin m1 auditor init --all-members --auditor-pin-file "$(pin other)"
@@ -40,13 +42,24 @@ install -m 600 "$(pin other)" kit/keyrings/demo.krco.pin
 t "a drill names each wrong secret" refused_text 4 'would not work after a restore.*: domain .wrong., auditor .wrong., po .wrong., co .wrong., demo.krco.pin .wrong.;' drill m1 one.rkbackup
 t "the cluster has lost no attempt" is "$(attempts)" "$before"
 t "the temporary member's log is kept" grep 'restored as the first member' drills/ringkeep-drill.*.log
-t "the other member reports the failure" shows m2 'the last restore drill failed'
+t "the other member reports the failure" shows m2 'the last restore drill failed.* --secrets '
+t "a drill without the kit succeeds" bare_drill m1 one.rkbackup
+t "the kit's failure remains" has m1 '^drill_due +the recovery kit failed.* --secrets '
 rm drills/*.log
 secrets so=other auditor=other po=po co=co domain=domain
 install -m 600 "$(pin demo)" kit/keyrings/demo.krco.pin
 t "a drill proves the kit without the SO's password" refused_text 0 'secrets_proved +domain, auditor, po, co, demo.krco.pin$' drill m1 one.rkbackup
 t "a successful drill leaves nothing" prints_nothing ls drills
 t "no drill is due" status_lacks m1 drill_due
+t "the checklist counts the kit as proved" finding m1 passed
+t "a keyring is added, with its passwords in the kit" admin m1 app add web --kit kit
+t "the proof does not cover it" finding m1 'a keyring .* is new'
+t "a backup has that keyring" admin m1 backup create --out web.rkbackup
+t "a drill proves the larger kit" drill m1 web.rkbackup
+t "the checklist agrees" finding m1 passed
+rm kit/keyrings/web.krco.pin
+t "a user's password does not replace the officer's" refused_text 0 'keyrings_not_in_kit +web$' drill m1 web.rkbackup
+t "an incomplete kit is a finding" finding m1 incomplete
 
 # -- replacing the members ----------------------------------------------------------------------
 t "the removal says what ends" refused_text 0 'ends_with_it +the only backup schedule' admin m2 member remove m1 "${po[@]}"
@@ -76,6 +89,8 @@ rm kit/keyrings/*
 t "a drill names a keyring that the kit lacks" refused_text 0 'keyrings_not_in_kit +demo$' drill m2 one.rkbackup
 t "a drill of the old backup is not enough" has m2 '^drill_due +a password'
 t "a new backup is made" admin m2 backup create --out two.rkbackup
+t "it passes a drill without the kit" bare_drill m2 two.rkbackup
+t "that is not enough either" has m2 '^drill_due +a password'
 secrets co=other domain=domain
 t "a drill names a secret that the kit lacks" refused_text 0 'secrets_missing +auditor, po$' drill m2 two.rkbackup
 t "a drill of the new backup is enough" status_lacks m2 drill_due

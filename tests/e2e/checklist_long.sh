@@ -89,7 +89,7 @@ t "the fix takes a backup" fixes backup
 drill() {
     admin m1 backup create --out first.rkbackup && drill_programs && mkdir kit && (umask 077 && for role in so-m1 po co domain auditor; do
         echo "${role%-m1} = $(<"$(pin $role)")"
-    done >kit/cluster.secrets) &&
+    done >kit/cluster.secrets) && install -D -m 600 "$(pin demo)" kit/keyrings/demo.krco.pin &&
         BUILD=$DIR/bin FILL='s/FILE/first.rkbackup/g; s/KIT/kit/; s|$| --share shares/share-1.txt --share shares/share-2.txt|' fixes drill
 }
 t "the fix runs a drill" drill

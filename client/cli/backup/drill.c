@@ -140,6 +140,11 @@ static enum err run(struct cli *s, struct drill *d, struct result *x)
     return drill_try_kit(s, &so, &x->kit);
 }
 
+static bool is_incomplete(const struct drill_kit *kit)
+{
+    return kit->missing.count > 0 || kit->keyrings.count > 0;
+}
+
 /* Records the drill's result on the real member. */
 static enum err record_drill(struct cli *s, const struct result *x, bool ok)
 {
@@ -156,9 +161,10 @@ static enum err record_drill(struct cli *s, const struct result *x, bool ok)
     cli_request_data(&l, "cluster_id", bytes_of(x->cluster_id, ID_SIZE));
     struct admin_link link = cli_link(s);
     const size_t released_arguments = l.m.n_arguments;
-    cli_request_text(&l, "secrets_version", version);
-    cli_request_text(&l, "kit",
-                     x->kit.proved.count > 0 && x->kit.missing.count == 0 ? "yes" : NULL);
+    if (x->kit.tried) {
+        cli_request_text(&l, "secrets_version", version);
+        cli_request_text(&l, "kit", is_incomplete(&x->kit) ? NULL : "yes");
+    }
     enum err e = admin_link_ask(&link, &l.m, &r);
     if (e == ERR_USAGE) { /* a member of release 0.6.0 or earlier */
         l.m.n_arguments = released_arguments;
@@ -225,10 +231,11 @@ static void show_kit(struct cli_fields *a, const struct drill_kit *kit)
     show_names(a, "secrets_skipped", &kit->skipped);
     show_names(a, "secrets_missing", &kit->missing);
     show_names(a, "keyrings_not_in_kit", &kit->keyrings);
-    if (kit->missing.count > 0 || kit->keyrings.count > 0) {
+    if (is_incomplete(kit)) {
         cli_fields_text(a, "warning",
-                        "the recovery kit is incomplete: add the missing secrets to the secrets "
-                        "file, and keyrings' passwords as keyrings/KEYRING.ROLE.pin beside it");
+                        "the recovery kit is incomplete, so it is not proved: add the missing "
+                        "secrets to the secrets file, and each keyring officer's password as "
+                        "keyrings/KEYRING.krco.pin beside it");
     }
 }
 

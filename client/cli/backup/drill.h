@@ -19,7 +19,8 @@ struct drill_kit {
     struct drill_names proved, failed;
     struct drill_names missing;  /* secrets of the cluster that the secrets file lacks */
     struct drill_names skipped;  /* roles at which no password logs in after a restore */
-    struct drill_names keyrings; /* keyrings without a password in the kit */
+    struct drill_names keyrings; /* keyrings whose KRCO password the kit lacks */
+    bool tried;
 };
 /* Tries the secrets of --secrets, and the keyrings' password files beside it. The options must name
  * the temporary member, whose own HSM SO password is `so`. Start with {0}. */

@@ -157,7 +157,9 @@ static enum err try_keyring(struct cli *s,
                             struct drill_kit *kit)
 {
     const char *label = status_row_text(row, "label");
-    bool found = false;
+    const struct attempt officer = { .role = ROLE_KRCO,
+                                     .keyring = status_row_text(row, "keyring") };
+    bool has_officer = false;
     for (unsigned role = ROLE_KRSO; role < ROLE_COUNT; role++) {
         char path[PATH_MAX];
         if (kit_password_path(directory, label, role_name(role), path) != ERR_OK ||
@@ -166,11 +168,11 @@ static enum err try_keyring(struct cli *s,
         }
         const struct attempt a = { .name = strrchr(path, '/') + 1,
                                    .role = role,
-                                   .keyring = status_row_text(row, "keyring") };
-        found = true;
+                                   .keyring = officer.keyring };
+        has_officer = has_officer || role == ROLE_KRCO;
         TRY(try_file(s, &a, path, kit));
     }
-    if (!found) {
+    if (!has_officer && !has_holders(s, &officer)) {
         add_name(&kit->keyrings, label);
     }
     return ERR_OK;
@@ -195,6 +197,7 @@ static enum err try_keyrings(struct cli *s, struct drill_kit *kit)
 enum err drill_try_kit(struct cli *s, const struct cli_password *so, struct drill_kit *out)
 {
     const struct attempt cluster_secret = { .name = "domain", .so = so };
+    out->tried = true;
     TRY(try_line(s, &cluster_secret, true, out));
     TRY(try_officers(s, out));
     TRY(try_keyrings(s, out));

@@ -93,10 +93,21 @@ Test(backup_overview, a_kit_stays_proved_until_a_drill_fails_or_a_password_chang
 {
     FIXTURE;
     cr_expect_eq(after_drill(k, true, true, 0), DRILL_PROVED_KIT);
-    cr_expect_eq(after_drill(k, true, false, 0), DRILL_PROVED_KIT);
-    cr_expect_eq(after_drill(k, false, true, 0), DRILL_FAILED);
-    cr_expect_eq(after_drill(k, true, false, 0), DRILL_WITHOUT_KIT);
+    cr_expect_eq(after_drill(k, true, false, BACKUPS_KIT_UNTRIED), DRILL_PROVED_KIT);
+    cr_expect_eq(after_drill(k, false, false, BACKUPS_KIT_UNTRIED), DRILL_FAILED);
+    cr_expect_eq(after_drill(k, true, false, BACKUPS_KIT_UNTRIED), DRILL_WITHOUT_KIT);
     cr_expect_eq(after_drill(k, true, true, 1), DRILL_OUTDATED);
+    cr_expect_eq(after_drill(k, true, false, BACKUPS_KIT_UNTRIED), DRILL_OUTDATED);
+}
+
+Test(backup_overview, only_a_drill_with_the_kit_clears_its_failure, .timeout = 60)
+{
+    FIXTURE;
+    cr_expect_eq(after_drill(k, false, true, 0), DRILL_FAILED);
+    cr_expect_eq(after_drill(k, false, false, BACKUPS_KIT_UNTRIED), DRILL_FAILED);
+    cr_expect_eq(after_drill(k, true, false, BACKUPS_KIT_UNTRIED), DRILL_KIT_FAILED);
+    cr_expect_eq(after_drill(k, true, true, 0), DRILL_PROVED_KIT);
+    cr_expect_eq(after_drill(k, true, false, 0), DRILL_WITHOUT_KIT, "the kit is incomplete");
 }
 
 Test(backup_overview, the_only_member_that_unseals_itself_is_a_loss, .timeout = 60)
