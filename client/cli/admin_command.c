@@ -129,6 +129,30 @@ static void warn_of_protected_keys(struct cli *s, const struct cli_ask *ask)
     }
 }
 
+static void remind_of_secrets_file(const struct cli *s)
+{
+    static const struct {
+        const char *command, *line, *needs_old;
+    } changes[] = {
+        { "hsm password", "so", "other members that have it" },
+        { "auditor password", "auditor", "earlier backups" },
+        { "po password", "po", "earlier backups" },
+        { "co password", "co", "earlier backups" },
+        { "co reset", "co", "earlier backups" },
+    };
+    if (s->options.secrets == NULL || s->seals) {
+        return;
+    }
+    for (size_t i = 0; i < sizeof changes / sizeof changes[0]; i++) {
+        if (command_is(s->command, changes[i].command)) {
+            (void)fprintf(s->err,
+                          "ringkeep: note: %s was not changed; put the new password into its line "
+                          "'%s', and keep the old one for %s\n",
+                          s->options.secrets, changes[i].line, changes[i].needs_old);
+        }
+    }
+}
+
 /* Sends the command unchanged and prints its reply. */
 enum err admin_command_run(struct cli *s)
 {
@@ -140,6 +164,7 @@ enum err admin_command_run(struct cli *s)
                                  .extra_count = s->options.all_members ? 1 : 0 };
     warn_of_protected_keys(s, &ask);
     TRY(admin_command_ask(s, &ask, &r));
+    remind_of_secrets_file(s);
     return output_reply(s, &r);
 }
 

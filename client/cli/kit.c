@@ -2,11 +2,65 @@
 /* Opens the recovery kit that a command line names, and adds passwords to it. */
 #include "client/cli/kit.h"
 
+#include <dirent.h>
 #include <errno.h>
+#include <libgen.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "proto/role.h"
+
+static bool has_instructions(const char *directory)
+{
+    BUF_SCOPED text = { 0 };
+    char path[PATH_MAX];
+    return kit_path(directory, KIT_README, path) == ERR_OK && access(path, R_OK) == 0 &&
+           kit_read(path, &text) == ERR_OK && bytes_start_with(buf_bytes(&text), KIT_TITLE);
+}
+
+/* A kit that was started by hand has no instructions. */
+static bool has_officer_password(const char *directory)
+{
+    char path[PATH_MAX];
+    if (kit_path(directory, KIT_KEYRINGS, path) != ERR_OK) {
+        return false;
+    }
+    DIR *keyrings = opendir(path);
+    if (keyrings == NULL) {
+        return false;
+    }
+    bool found = false;
+    for (const struct dirent *f; !found && (f = readdir(keyrings)) != NULL;) {
+        found = strstr(f->d_name, ".krco" KIT_PIN_ENDING) != NULL;
+    }
+    (void)closedir(keyrings);
+    return found;
+}
+
+static bool is_kit(const char *directory)
+{
+    char path[PATH_MAX];
+    return kit_path(directory, KIT_SECRETS, path) == ERR_OK && access(path, F_OK) == 0 &&
+           (has_instructions(directory) || has_officer_password(directory));
+}
+
+bool kit_encloses(const char *path, char kit[PATH_MAX])
+{
+    char copy[PATH_MAX];
+    (void)snprintf(copy, sizeof copy, "%s", path);
+    for (char *part = copy; realpath(part, kit) == NULL; part = dirname(part)) {
+        if (strcmp(part, ".") == 0 || strcmp(part, "/") == 0) {
+            return false;
+        }
+    }
+    for (char *slash; (slash = strrchr(kit, '/')) != NULL; *slash = '\0') {
+        if (is_kit(kit)) {
+            return true;
+        }
+    }
+    return false;
+}
 
 enum err kit_open(struct cli *s)
 {

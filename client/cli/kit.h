@@ -6,6 +6,11 @@
 #include "base/kit.h"
 #include "client/cli/internal.h"
 
+#define KIT_TITLE "Recovery kit of the Ringkeep cluster" /* begins its KIT_README */
+
+/* Whether this path, which need not exist, is in a kit. A secrets file alone makes no kit. */
+bool kit_encloses(const char *path, char kit[PATH_MAX]);
+
 /* Both functions do nothing without --kit. */
 /* Refuses a directory that is not a kit, and makes its secrets file the default of --secrets. */
 enum err kit_open(struct cli *s) MUST_USE;

@@ -11,7 +11,7 @@ t "a dry run writes nothing" test ! -e web -a ! -e web.officer.pin
 first() { add web --key tls >printed && sed -n '/^# Sign/,$p' printed >line.sh; }
 t "the first command adds the application" first
 t "its steps have the documented names" is "$(grep -cE '^(keyring password: web|key create: tls)$' printed)" 2
-t "it says how to protect the key" grep -q 'key config web tls --deletion protect --role krco$' printed
+t "it says how to protect the key" grep -q 'key config web tls --deletion protect --config MANAGER/ringkeep.conf --pin-file MANAGER/pin$' printed
 t "the second, as printed, signs with OpenSSL" foreign bash -e line.sh
 t "the signature verifies" hello_verifies web web tls
 mkdir modules && touch modules/pkcs11.so

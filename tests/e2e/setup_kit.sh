@@ -21,6 +21,8 @@ t "the guided setup finishes" set_up m1 --kit kit --invites 1 "${host[@]}"
 under=()
 [ "$e2e_failed" -eq 0 ] || e2e_finish
 t "it asks two questions" is "$(grep -c '\]: ' m1.out)" 2
+t "the joining command has the host options" grep -F -- "--secrets - ${host[*]} <kit/cluster.secrets" m1.out
+t "later shares stay out of the kit too" refused_text 2 'which must never hold shares' rk m1 backup key 2 a,b --out kit/shares --secrets kit/cluster.secrets
 t "it shows no secret" is "$(grep -cFf <(sed -n 's/^[a-z]* = //p' kit/cluster.secrets; grep -hv '^#' shares/*) m1.out)" 0
 t "the kit and the shares are private and apart" is "$(find kit shares -type f -perm 600 | LC_ALL=C sort | xargs)" \
     "kit/README.txt kit/cluster.secrets shares/share-1.txt shares/share-2.txt shares/share-3.txt"
@@ -40,10 +42,12 @@ t "an existing setting is not replaced" refused_text 6 'remove that line, or omi
 t "an added setting asks for its restart" refused_text 1 'the member must restart' host_only m2 --backup-dir "$DIR/backups2"
 
 # -- applications --
-t "app add fills the kit" rk m1 app add web --key tls --kit kit --resettable
+t "app add fills the kit" refused_text 0 '^resettable +yes' rk m1 app add web --key tls --kit kit
+t "the keyring is resettable, as the cluster allows" refused_text 0 '"reset_by": ?"krso"' rk m1 --json keyring roles web
+t "a repetition finds the KRSO's password" refused_text 0 'holds kit/keyrings/web.krso.pin' rk m1 app add web --kit kit
 t "no officer's password is left outside the kit" prints_nothing find . -maxdepth 1 -name '*.pin'
 t "without --kit, app add says what to add" refused_text 0 'keyrings/mail.krco.pin' rk m1 app add mail --secrets kit/cluster.secrets
-t "a repetition adds it" rk m1 app add mail --kit kit
+t "a repetition adds it" refused_text 0 '^resettable +no' rk m1 app add mail --kit kit
 t "the kit has that password" cmp mail.officer.pin kit/keyrings/mail.krco.pin
 cp web/pin old
 t "seal cannot keep the kit current" refused_text 2 'a sealed request cannot update the kit' rk m1 seal app rotate web --kit kit

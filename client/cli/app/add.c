@@ -145,6 +145,11 @@ static void print_result(const struct app *app, const json_t *lines)
             "krso         %s (this password resets the officer's; keep a copy apart from it)\n",
             app->krso.file);
     }
+    if (kit != NULL) {
+        (void)fprintf(out, "resettable   %s\n",
+                      app->resettable ? "yes (the KRSO's password resets the officer's)"
+                                      : "no (nobody can reset the officer's password)");
+    }
     app_kit_print(app);
     (void)fputc('\n', out);
     for (size_t i = 0; i < json_array_size(lines); i++) {

@@ -46,7 +46,8 @@ struct app {
     bool handed_over;
     struct app_owner owner;
     struct app_password officer, user;
-    struct app_password krso; /* only with --resettable */
+    bool resettable;          /* the keyring has, or will get, a KRSO who can reset the officer */
+    struct app_password krso; /* only with --resettable or --kit */
     char krso_file[CLI_PATH];
 };
 
@@ -137,7 +138,6 @@ enum err app_secret_read(struct cli *s,
 enum err app_secret_file(const char *text, const char *file, struct buf *out) MUST_USE;
 
 /* -- lines.c -- */
-void app_put_word(FILE *out, const char *text); /* quoted for a shell if necessary */
 enum err app_lines_check(const struct app *app) MUST_USE;
 /* The commands and settings for --program, as an array of strings, or NULL without memory. */
 json_t *app_lines(const struct app *app);

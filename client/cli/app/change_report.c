@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What `app rotate` and `app replace` print. The tests run the commands in it as printed. */
 #include "client/cli/app/change.h"
+#include "client/cli/shell_word.h"
 
 static void put_option(FILE *out, const char *name, const char *value)
 {
     if (value != NULL) {
         (void)fprintf(out, " --%s ", name);
-        app_put_word(out, value);
+        shell_word_put(out, value);
     }
 }
 
@@ -14,7 +15,7 @@ static void put_rotate(FILE *out, const struct app *app)
 {
     const struct cli_options *o = &app->s->options;
     (void)fputs("ringkeep app rotate ", out);
-    app_put_word(out, app->name);
+    shell_word_put(out, app->name);
     put_option(out, "out", o->out);
     put_option(out, "keyring", o->keyring);
     put_option(out, "role", o->role);

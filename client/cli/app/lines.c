@@ -8,6 +8,7 @@
 #include "base/crypt/pkcs11_provider.h"
 #include "client/cli/app/app.h"
 #include "client/cli/apply/dev.h"
+#include "client/cli/shell_word.h"
 
 #define ELSEWHERE "/etc/ringkeep/%.32s" /* an application's directory on another machine */
 #define IMAGE_MODULE "/usr/lib/pkcs11/libringkeep-pkcs11.so"
@@ -188,25 +189,6 @@ static bool is_plain(char c)
     return isalnum((unsigned char)c) || c == '.' || c == '_' || c == '-' || c == '/';
 }
 
-void app_put_word(FILE *out, const char *text)
-{
-    const char *quote = "";
-    for (const char *c = text; *c != '\0'; c++) {
-        if (!is_plain(*c)) {
-            quote = "'";
-        }
-    }
-    (void)fputs(quote, out);
-    for (const char *c = text; *c != '\0'; c++) {
-        if (*c == '\'') {
-            (void)fputs("'\\''", out);
-        } else {
-            (void)fputc(*c, out);
-        }
-    }
-    (void)fputs(quote, out);
-}
-
 static void put_attribute(FILE *out, const char *prefix, const char *value)
 {
     (void)fputs(prefix, out);
@@ -230,7 +212,7 @@ static void expand(const struct app *app, const char *directory, const char *tex
     const char *key = app->key != NULL ? app->key : "KEY";
     char module[CLI_PATH];
     void (*put)(FILE *, const char *) =
-        app->s->options.windows != NULL ? app_windows_put_word : app_put_word;
+        app->s->options.windows != NULL ? app_windows_put_word : shell_word_put;
     app_module(app, module);
     for (const char *c = text; *c != '\0'; c++) {
         switch (*c == '@' ? *++c : '\0') {
@@ -287,8 +269,13 @@ static void put_lines(const struct app *app, FILE *out)
                       command_is(app->s->command, "app add") ? "creates one" : "fills it in");
     } else if (command_is(app->s->command, "app add")) {
         expand(app, directory,
-               "# The officer can keep every program from destroying the key:\n"
-               "#   ringkeep key config @R @K --deletion protect --role krco\n",
+               "# The officer can keep every program from destroying the key. Use your own client, "
+               "MANAGER,\n"
+               "# because the application could intercept a password that is sent through its "
+               "configuration:\n"
+               "#   ringkeep app add MANAGER --keyring @R --role krco --officer-file FILE\n"
+               "#   ringkeep key config @R @K --deletion protect --config MANAGER/ringkeep.conf "
+               "--pin-file MANAGER/pin\n",
                out);
     }
     const char *text = text_of(&app->s->options);

@@ -7,6 +7,7 @@
 
 #include "base/crypt/crypt.h"
 #include "client/cli/app/app.h"
+#include "client/cli/command/operations.h"
 #include "client/config.h"
 #include "proto/password.h"
 
@@ -78,7 +79,7 @@ static enum err find_officer(struct app *app, const json_t *roles)
     return app_password_generate(&p->value);
 }
 
-/* -- the KRSO of --resettable -- */
+/* -- the KRSO of a resettable keyring -- */
 
 /* The file is beside the officer's: web.officer.pin and web.krco.pin give web.krso.pin. */
 static void name_krso_file(struct app *app)
@@ -122,6 +123,25 @@ static enum err find_krso(struct app *app, const json_t *roles)
                                      "%s; repeat the command where it was interrupted",
                                      label, p->file));
     return app_password_generate(&p->value);
+}
+
+/* With a kit, a new keyring is resettable if the cluster allows that. An existing one stays as it
+ * is; it has no KRCO yet if its creation as a resettable keyring was interrupted. */
+static enum err choose_resettable(struct app *app, const json_t *roles)
+{
+    struct policy_set hsm;
+    app->resettable = app->s->options.resettable;
+    if (app->resettable || app->s->options.kit == NULL) {
+        return ERR_OK;
+    }
+    if (roles != NULL) {
+        const json_t *krco = step_row(roles, "role", "krco");
+        app->resettable = krco == NULL || step_is(krco, "reset_by", "krso");
+        return ERR_OK;
+    }
+    TRY(operation_read_policies(app->s, NULL, &hsm));
+    app->resettable = hsm.value[POLICY_HSM_SO_RESET] != 0;
+    return ERR_OK;
 }
 
 /* -- the application -- */
@@ -189,7 +209,8 @@ enum err app_passwords_find(struct app *app, const json_t *roles)
 {
     struct cli_password *user = &app->user.value, *officer = &app->officer.value;
     const bool exists = step_row(roles, "role", role_name(app->role)) != NULL;
-    if (app->s->options.resettable) {
+    TRY(choose_resettable(app, roles));
+    if (app->resettable) {
         TRY(find_krso(app, roles));
     }
     TRY(find_officer(app, roles));

@@ -13,6 +13,7 @@
 #include "client/cli/app/app.h"
 #include "client/cli/key/named.h"
 #include "client/cli/key/transit_file.h"
+#include "client/cli/shell_word.h"
 
 #define MESSAGE_MAX 16777216u
 #define CREDENTIAL_MAX 1024u
@@ -208,7 +209,7 @@ static enum err add(struct cli *s, json_t *request, json_t **reply)
 static void put_word(const struct cli *s, const char *before, const char *word, const char *after)
 {
     (void)fputs(before, s->out);
-    app_put_word(s->out, word);
+    shell_word_put(s->out, word);
     (void)fputs(after, s->out);
 }
 

@@ -121,6 +121,9 @@ enum err backup_open(struct cli *s,
                      const struct backup_opening *o,
                      char *message,
                      size_t message_size) MUST_USE;
+/* Tries the CO password on a restored cluster, as backup_open does if one is given. A password
+ * that must be changed is not compared, which is only a warning unless `strict`. */
+enum err backup_check_restored_co(struct cli *s, bool strict) MUST_USE;
 /* Waits for the job that the reply r started; r is then the job's final report. */
 enum err backup_follow(struct cli *s, int fd, struct cli_reply *r) MUST_USE;
 /* Returns the text of a reply's field, or "" if it is missing. */

@@ -332,21 +332,23 @@ static enum err upload_and_open(struct cli *s,
 
 /* The shares alone restore a cluster, so a wrong CO password would otherwise show only when the
  * member next restarts. It is tried afterwards, so that it never keeps anyone from the keys. */
-static enum err check_restored_co(struct cli *s, const struct cli_password *co)
+enum err backup_check_restored_co(struct cli *s, bool strict)
 {
+    PASSWORD_SCOPED co = { .size = 0 };
     REPLY_SCOPED r = { 0 };
     struct cli_request l;
     struct admin_link link = cli_link(s);
+    TRY(password_get(s, "co", "CO password", false, &co));
     TRY(cli_request_begin(s, &l, "cluster authorize"));
-    TRY(cli_request_seal(s, &l, "co", ROLE_CO, false, co));
+    TRY(cli_request_seal(s, &l, "co", ROLE_CO, false, &co));
     const enum err e = admin_link_ask(&link, &l.m, &r);
-    /* A password that must be changed is not compared, so that is only a warning. */
     REQUIRE(e == ERR_OK,
-            cli_error(s, e == ERR_PIN_MUST_CHANGE ? ERR_OK : e,
+            cli_error(s, e == ERR_PIN_MUST_CHANGE && !strict ? ERR_OK : e,
                       "the cluster is restored and serves, but it did not accept the CO password: "
                       "%s. Do not restart this member until 'ringkeep cluster unseal' accepts the "
-                      "password from the time of the backup, or 'ringkeep co reset' has replaced "
-                      "it; " BACKUP_REVOCATIONS_UNKNOWN,
+                      "password from the time of the backup. If that is lost and the cluster "
+                      "allows resets, replace it with 'ringkeep co reset' and 'ringkeep co "
+                      "password'; " BACKUP_REVOCATIONS_UNKNOWN,
                       err_text(e)));
     return ERR_OK;
 }
@@ -356,7 +358,6 @@ enum err backup_open(struct cli *s,
                      char *message,
                      size_t message_size)
 {
-    PASSWORD_SCOPED co = { .size = 0 };
     bool has_co = false;
     if (strcmp(o->kind, "cluster") == 0 && !o->drill && !ped_replaces(s, "co")) {
         TRY(password_is_given(s, "co", &has_co));
@@ -365,6 +366,5 @@ enum err backup_open(struct cli *s,
     if (!has_co) {
         return ERR_OK;
     }
-    TRY(password_get(s, "co", "CO password", false, &co));
-    return check_restored_co(s, &co);
+    return backup_check_restored_co(s, false);
 }

@@ -17,6 +17,7 @@
 #include <admin.pb-c.h>
 
 #include "client/cli/backup/backup.h"
+#include "client/cli/kit.h"
 
 /* -- issuing shares -- */
 
@@ -351,6 +352,13 @@ enum err backup_create_key(struct cli *s)
 
 enum err cli_backup_key(struct cli *s)
 {
+    char kit[PATH_MAX];
+    if (s->options.out != NULL && kit_encloses(s->options.out, kit)) {
+        return cli_error(
+            s, ERR_USAGE,
+            "%s is a recovery kit, which must never hold shares; give --out a directory outside it",
+            kit);
+    }
     return backup_create_key(s);
 }
 

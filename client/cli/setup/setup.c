@@ -18,7 +18,9 @@
 #include "client/cli/command/policy_text.h"
 #include "client/cli/setup/setup.h"
 #include "client/cli/format.h"
+#include "client/cli/quorum.h"
 #include "client/cli/secrets_file.h"
+#include "client/cli/shell_word.h"
 
 /* Waits until the member enters the state `wanted` or, with `leaves`, until it leaves that
  * state. */
@@ -84,9 +86,12 @@ static enum err invite(struct cli *s, json_t *tokens)
                          "setup: the member's reply to 'member invite' contains no token");
     }
     if (!s->options.json && s->options.kit != NULL) {
-        (void)fprintf(s->out,
-                      "next  ssh HOST ringkeep setup NAME %s --address HOST --secrets - <%s\n",
-                      f->text, s->options.secrets);
+        (void)fprintf(s->out, "next  ssh HOST ringkeep setup NAME %s --address HOST --secrets -",
+                      f->text);
+        setup_host_print(s);
+        (void)fputs(" <", s->out);
+        shell_word_put(s->out, s->options.secrets);
+        (void)fputc('\n', s->out);
     } else if (!s->options.json) {
         (void)fprintf(s->out, "next  on another machine: ringkeep setup NAME %s%s\n", f->text,
                       s->options.secrets != NULL ? " --secrets FILE" : "");
@@ -156,15 +161,20 @@ static enum err send_backup(struct step *x)
     return backup_open(s, &o, message, sizeof message);
 }
 
+static void warn_of_restore(const struct cli *s)
+{
+    (void)fputs("ringkeep: " BACKUP_REVOCATIONS_UNKNOWN "\n", s->err);
+    (void)fputs("ringkeep: a rotation can reuse version numbers that are newer than the file\n",
+                s->err);
+}
+
 static enum err restore(struct apply *a)
 {
     struct step x;
     step_begin(&x, a, NULL, "backup restore", a->s->options.restore, NULL);
     x.run = send_backup;
     TRY(step_take(&x, "%s", a->s->options.restore));
-    (void)fputs("ringkeep: " BACKUP_REVOCATIONS_UNKNOWN "\n", a->s->err);
-    (void)fputs("ringkeep: a rotation can reuse version numbers that are newer than the file\n",
-                a->s->err);
+    warn_of_restore(a->s);
     return ERR_OK;
 }
 
@@ -233,6 +243,22 @@ static enum err enter_cluster(struct setup *x, struct apply *a)
     return apply_create_cluster(a);
 }
 
+static enum err resume(struct setup *x, struct apply *a)
+{
+    (void)fputs("ringkeep: resuming an unfinished setup in the member's present cluster\n",
+                a->s->err);
+    a->serving = x->token == NULL ? a->d->members : NULL; /* peers get time to unseal a joiner */
+    TRY(apply_unseal(a));
+    if (a->s->options.restore == NULL) {
+        return ERR_OK;
+    }
+    if (!ped_replaces(a->s, "co")) {
+        TRY(backup_check_restored_co(a->s, true));
+    }
+    warn_of_restore(a->s);
+    return ERR_OK;
+}
+
 static bool is_outside_cluster(enum state_member state)
 {
     return state == STATE_MEMBER_UNINITIALISED || state == STATE_MEMBER_INITIALISED;
@@ -268,10 +294,7 @@ static enum err converge(struct apply *a)
         TRY(apply_core(a, m));
     }
     if (x->is_member) {
-        (void)fputs("ringkeep: resuming an unfinished setup in the member's present cluster\n",
-                    a->s->err);
-        a->serving = x->token == NULL ? m : NULL; /* peers get time to unseal a joiner */
-        TRY(apply_unseal(a));
+        TRY(resume(x, a));
     } else {
         TRY(enter_cluster(x, a));
     }
@@ -439,6 +462,11 @@ enum err cli_setup(struct cli *s)
                                               "machine, without --via or --member"));
     const enum err e = run(&x);
     setup_passwords_wipe(&x);
+    if (e == ERR_PIN_INCORRECT && o->restore != NULL) {
+        (void)fprintf(s->err, "ringkeep: correct the password, and repeat the command to finish "
+                              "the setup. If the CO password is lost, see 'The CO password is "
+                              "refused' in the manual's operations/disaster-recovery.md\n");
+    }
     if (e != ERR_OK && o->secrets_out != NULL && o->secrets == o->secrets_out) {
         (void)fprintf(s->err,
                       "ringkeep: keep %s, because its secrets may be in use already; to resume, "

@@ -67,6 +67,7 @@ bool setup_host_is_given(const struct cli_options *o);
 enum err setup_host_check(struct setup *x) MUST_USE;
 enum err setup_host_configure(struct setup *x) MUST_USE; /* before the member starts */
 enum err setup_host_finish(struct setup *x, struct apply *a) MUST_USE; /* once it serves */
+void setup_host_print(const struct cli *s); /* the options, as arguments of ssh */
 
 /* -- setup_kit.c, in the order of the calls -- */
 enum err setup_kit_prepare(struct setup *x) MUST_USE;

@@ -280,8 +280,9 @@ static enum err ask_resets(struct setup *x)
     const struct question q = {
         NULL, x->s->options.resets,
         "With 'yes' below, enough share holders can take over the PO, the PO can take over\n"
-        "the CO, and a keyring's security officer can take over its keys. With 'no', a lost\n"
-        "CO or keyring password is final, and you cannot change that later.\n"
+        "the CO, and the security officer of a keyring from 'app add --kit' can take over\n"
+        "its keys. With 'no', a lost CO or keyring password is final, and you cannot change\n"
+        "that later. The officer of a gateway's keyring cannot be reset in either case.\n"
         "Should it be possible to reset a forgotten password?",
         "no"
     };

@@ -15,6 +15,7 @@
 #include "base/syserr.h"
 #include "client/cli/command/machine.h"
 #include "client/cli/setup/setup.h"
+#include "client/cli/shell_word.h"
 
 #define SYSLOG_TLS_PORT 6514u
 #define SYSTEM_CAS "/etc/ssl/certs/ca-certificates.crt"
@@ -90,6 +91,27 @@ enum err setup_host_check(struct setup *x)
         o->audit_to == NULL || has_tls_driver(),
         cli_error(x->s, ERR_USAGE, "setup: install the package rsyslog-openssl for --audit-to"));
     return ERR_OK;
+}
+
+static void print_remote(FILE *out, const char *option, const char *value)
+{
+    if (value != NULL) {
+        (void)fprintf(out, " %s ", option);
+        shell_word_put_remote(out, value);
+    }
+}
+
+void setup_host_print(const struct cli *s)
+{
+    const struct cli_options *o = &s->options;
+    print_remote(s->out, "--mtk", o->mtk);
+    print_remote(s->out, "--backup-dir", o->backup_dir);
+    print_remote(s->out, "--audit-to", o->audit_to);
+    print_remote(s->out, "--audit-ca", o->audit_ca);
+    print_remote(s->out, "--monitoring", o->monitoring);
+    if (o->auto_unseal) {
+        (void)fputs(" --auto-unseal", s->out);
+    }
 }
 
 /* -- the backup directory -- */

@@ -120,9 +120,15 @@ static enum err send_setting(struct apply *a, const char *command, const char *v
     return step_take(&step, "%s", value);
 }
 
+static bool schedule_fails(const struct apply *a)
+{
+    return bytes_start_with(bytes_of_text(format_field(a->status[0], "backup_schedule")),
+                            state_schedule_text(STATE_SCHEDULE_FAILING));
+}
+
 /* The member runs one job at a time, and a new schedule starts one. If that fails, the next backup
- * reports the cause. */
-static enum err await_jobs(struct apply *a)
+ * reports the cause. The failure of the job `earlier` does not count. */
+static enum err await_jobs(struct apply *a, const char *earlier)
 {
     json_auto_t *job = NULL;
     uint64_t since_ms = 0;
@@ -130,10 +136,23 @@ static enum err await_jobs(struct apply *a)
     do {
         TRY(step_read(a, NULL, "status", NULL, &a->status[0]));
         TRY(step_read(a, NULL, "backup progress", NULL, &job));
-        done = !step_is(a->status[0], "last_backup", "none") &&
+        const bool failed = schedule_fails(a) && !step_is(job, "job_id", earlier);
+        done = (!step_is(a->status[0], "last_backup", "none") || failed) &&
                state_job_of(format_field(job, "state")) != STATE_JOB_RUNNING;
     } while (!done && step_pause(&since_ms, a->wait_ms));
     return ERR_OK;
+}
+
+/* After a failure, the member tries again at once only if its schedule changes. */
+static enum err start_schedule(struct apply *a)
+{
+    json_auto_t *failed = NULL;
+    if (schedule_fails(a)) {
+        TRY(step_read(a, NULL, "backup progress", NULL, &failed));
+        TRY(send_for_cluster(a, "backup schedule", "0", NULL));
+    }
+    TRY(send_for_cluster(a, "backup schedule", BACKUP_HOURS, BACKUPS_KEPT));
+    return await_jobs(a, failed != NULL ? format_field(failed, "job_id") : "");
 }
 
 static enum err take_backup(struct setup *x, int fd)
@@ -147,10 +166,9 @@ static enum err take_backup(struct setup *x, int fd)
     return ERR_OK;
 }
 
-static enum err first_backup(struct setup *x, struct apply *a)
+static enum err first_backup(struct setup *x)
 {
     struct admin_relay relay;
-    TRY(await_jobs(a));
     TRY(admin_socket_hold(x->s, &relay));
     const enum err e = take_backup(x, relay.fd);
     admin_relay_close(&relay);
@@ -164,7 +182,8 @@ static enum err write_instructions(struct setup *x, const json_t *status)
     TRY(kit_path(x->s->options.kit, KIT_README, path));
     (void)snprintf(
         text, sizeof text,
-        "Recovery kit of the Ringkeep cluster '%s' (%s)\n\n"
+        KIT_TITLE
+        " '%s' (%s)\n\n"
         "Keep this directory offline, with a second copy elsewhere. It holds:\n"
         "  " KIT_SECRETS "  the HSM SO, PO, CO and Auditor passwords, and the cluster secret\n"
         "  " KIT_KEYRINGS "/        each keyring's passwords, from 'ringkeep app add --kit KIT'\n"
@@ -208,8 +227,8 @@ enum err setup_kit_finish(struct setup *x, struct apply *a)
     if (x->resets) {
         TRY(send_setting(a, "po allow-reset", "on"));
     }
-    TRY(send_for_cluster(a, "backup schedule", BACKUP_HOURS, BACKUPS_KEPT));
-    TRY(first_backup(x, a));
+    TRY(start_schedule(a));
+    TRY(first_backup(x));
     return write_instructions(x, a->status[0]);
 }
 
@@ -224,7 +243,8 @@ void setup_kit_report(const struct setup *x)
                   "shares   %s (any %s of %s; give each holder one file, and delete it here)\n\n"
                   "Add applications with --kit, and finish with 'ringkeep status --production'.\n",
                   x->backup,
-                  x->resets ? "allowed; a keyring also needs 'app add --resettable'"
+                  x->resets ? "allowed for the PO, the CO and keyrings from 'app add --kit', but "
+                              "not a gateway's keyring"
                             : "not allowed, so a lost password is final",
                   x->s->options.kit, x->shares, x->need, x->holders);
 }

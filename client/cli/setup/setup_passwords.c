@@ -58,7 +58,10 @@ enum err setup_passwords_take(struct setup *x, bool new_core)
         TRY(setup_kit_secrets(x, new_core));
     }
     if (x->is_member) {
-        return x->invites > 0 ? take(x, "po", false) : ERR_OK;
+        if (x->invites > 0) {
+            TRY(take(x, "po", false));
+        }
+        return s->options.restore != NULL ? take(x, "co", false) : ERR_OK;
     }
     if (s->options.secrets_out != NULL) {
         TRY(generate(x, new_core));
