@@ -61,8 +61,8 @@ static void on_hsm_roles(struct admin_request *r, const struct core_reply *core)
             return;
         }
         const bool exists = (role.flags & CORE_ROLE_EXISTS) != 0;
-        if (exists && role.role == ROLE_PO) {
-            admin_text(r, "po_reset", (role.flags & CORE_ROLE_RESETTABLE) != 0 ? "yes" : "no");
+        if (exists && role.role == ROLE_PO && (role.flags & CORE_ROLE_RESETTABLE) != 0) {
+            admin_text(r, "po_reset", "yes"); /* otherwise scripts get the table alone */
         }
         admin_row_begin(r);
         admin_text(r, "role", role_name(role.role));

@@ -22,7 +22,7 @@ VALUES = {"keyring": "demo", "client": "demo-client", "account": "rita", "member
           "address": "127.0.0.1:1", "spki": "ab" * 32, "needed": "1", "verbs": "status", "classes": "manage",
           "word": "destroy", "operation": "invite", "interval": "90d", "need": "1",
           "approvers": "alice=SHA256:" + "A" * 43, "id": "ab" * 16, "key": "ab" * 32}
-VALUES |= {"request": "ab" * 16, "suite": "2", "size": "4K", "hours": "0", "keep": "14"}
+VALUES |= {"request": "ab" * 16, "suite": "2", "size": "4K", "hours": "0", "keep": "14", "checks": "gateways", "allow": "off"}
 # Overrides for routes on which an argument has a different meaning.
 ROUTE_VALUES = {"/ped/present": {"answer": "ab" * 80}, "/partition/create": {"rate": "10", "partition_version": "1"},
                 "/partition/resize": {"rate": "10"}}
@@ -33,7 +33,7 @@ ROUTE_VALUES["/audit/encryption"] = {"encryption": "on", "public_key": "12" * 32
 FORM = re.compile(r"' (must be|needs|does not take)|has no argument|must have|is missing")
 # Routes that require a file or a token that only another cluster or command can produce.
 OPAQUE = {"/member/join", "/keyring/export", "/keyring/import", "/backup/open", "/smk/restore", "/client/register",
-          "/member/address", "/ped/load", "/app/add"}
+          "/member/address", "/ped/load", "/app/add", "/po/reset"}
 # These refuse a bearer token; console_api.py tests them with a session.
 CONSOLE = {"/console/sign-in", "/console/sign-out", "/console/login", "/console/passwd", "/console/keys"}
 faults = []

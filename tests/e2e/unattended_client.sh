@@ -75,7 +75,7 @@ t "the read-only copy still signs" signs secret
 t "client renew fails there" refused_text 70 'cannot write' ./ringkeep --config secret/ringkeep.conf client renew
 pass 1800
 t "status warns of that copy's end, although another was renewed" wait_ok 20 "the warning" status_has m1 "use 'ringkeep client renew'"
-t "the checklist finds the expiring certificate" refused_text 8 'client-certificates: client certificates expire' admin m1 status --production
+t "the checklist finds the expiring certificate" refused_text 8 '^    client certificates expire within 30 days .1 in all' admin m1 status --production
 pass 1800
 t "the writable copy renews again after the other's end" lives load login sign 'lasts client 820'
 t "the warning ends" wait_ok 20 "the end of the warning" status_lacks m1 "use 'ringkeep client renew'"

@@ -16,7 +16,7 @@ fresh_member() { # fresh_member NUMBER [OPTION OF INIT...]
 has_version_9() { [ "$(member_field m1 cluster_version)" -ge 9 ]; }
 resets_up() { fresh_member 1 --policy so_reset=1 && MEMBERS=1 up && wait_ok 30 "version 9" has_version_9; }
 allow() { po m1 po allow-reset "$1"; }
-allowed_at() { is "$(admin "$1" --json hsm roles | jq -r .po_reset)" "$2"; }
+allowed_at() { is "$(admin "$1" --json hsm roles | jq -r 'select(.rows).po_reset // "no"')" "$2"; }
 new_shares() { po m1 backup key 2 alice,bob,carol --out "$1"; }
 reset_po() { # reset_po MEMBER DIRECTORY: on success, the PO's file has the new password
     new_pin next.pin && admin "$1" po reset --share "$2/share-1.txt" --share "$2/share-3.txt" --po-pin-file "$(pin next)" &&

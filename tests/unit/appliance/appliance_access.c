@@ -216,6 +216,8 @@ static const struct need {
     { "cluster authorize", NULL, NULL, CORE_MEMBER },
     { "cluster suite", "suite", "2", 0 },
     { "po allow-reset", "allow", "off", 0 },
+    { "status accept", "checks", "gateways", 0 },
+    { "status withdraw", "checks", "gateways", 0 },
     { "member join", "token", NULL, CORE_INITIALISED },
     { "member remove", "member", "m2", 0 },
     { "member delete", "member", "m3", 0 },

@@ -656,14 +656,19 @@ Test(cluster_transfer, trickled_bytes_do_not_extend_the_handshake_deadline)
     cluster_fixture_close(&k);
 }
 
-static void send_open(struct cluster_fixture *k, struct wire *w)
+static enum err try_open(struct cluster_fixture *k, struct wire *w)
 {
     Ringkeep__PeerHello hello = RINGKEEP__PEER_HELLO__INIT;
     Ringkeep__TransferOpen open = RINGKEEP__TRANSFER_OPEN__INIT;
     greet_fill(k->member[1].cluster, false, &hello);
     open.hello = &hello;
     open.state_index = 1;
-    cr_assert_eq(wire_send_frame(w, FRAME_TRANSFER_OPEN, &open), ERR_OK);
+    return wire_send_frame(w, FRAME_TRANSFER_OPEN, &open);
+}
+
+static void send_open(struct cluster_fixture *k, struct wire *w)
+{
+    cr_assert_eq(try_open(k, w), ERR_OK);
 }
 
 /* Connects to member 0's transfer listener as member 1. Retries while closing transfers still
@@ -740,12 +745,13 @@ Test(cluster_transfer, an_offer_has_the_right_digest_after_abandoned_requests)
     wire_close(first);
     wire_close(second);
     struct wire *third = member_wire(&k);
-    send_open(&k, third);
-    for (unsigned i = 0; i < 10 && !cluster_fixture_until(&k, is_served, &at, 3000); i++) {
+    enum err sent = try_open(&k, third); /* the source may turn it away before or after this */
+    for (unsigned i = 0;
+         i < 10 && (!cluster_fixture_until(&k, is_served, &at, 3000) || sent != ERR_OK); i++) {
         retried("a transfer was not served after two abandoned ones");
         wire_close(third);
         third = member_wire(&k);
-        send_open(&k, third);
+        sent = try_open(&k, third);
     }
     cr_expect(offer_is_true(third));
     wire_close(third);

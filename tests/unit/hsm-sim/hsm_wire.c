@@ -162,7 +162,11 @@ Test(hsm_wire, operation_numbers_are_unique_and_only_internal_operations_return_
         }
     }
     cr_expect_null(core_command_find(0));
-    cr_expect_null(core_command_find(CORE_COMMAND_NUMBERS - 1));
+    size_t found = 0;
+    for (unsigned n = 0; n <= CORE_COMMAND_NUMBERS; n++) {
+        found += core_command_find(n) != NULL;
+    }
+    cr_expect_eq(found, count, "an unused number finds an operation");
 }
 
 Test(hsm_wire, the_core_status_round_trips, TIMEOUT)
