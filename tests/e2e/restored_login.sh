@@ -12,10 +12,12 @@
 cd "$DIR" || exit 1
 OK=0x0 ALREADY_LOGGED_IN=0x100 NOT_LOGGED_IN=0x101 RW_PUBLIC_SESSION=2
 t "a member with a recovery key is up" backups_up
-for name in eager searching careful; do worker $name "$DIR/client/ringkeep.conf"; done
+for name in witness eager searching careful; do worker $name "$DIR/client/ringkeep.conf"; done
 t "a key is created" ask eager make kept
 t "a login that holds is not repeated" says eager $ALREADY_LOGGED_IN login
 t "the keyring is destroyed and restored" eval 'backup saved && destroy_keyring && restore saved'
+# no retry: a login still holds until the daemon's next periodic pass shows the restored record to the core
+t "the core ends the logins" wait_ok 5 "their end" says witness $OK login
 
 t "an application logs in again without a failed call" says eager $OK login
 t "the member restarts, so that any call finds the login ended" restart_only_member
