@@ -28,6 +28,7 @@ static void log_end(const struct serve *s)
 }
 
 static void take_waiting(struct cluster *c);
+static void on_connection(uv_poll_t *poll, int status, int events);
 
 static void on_done(void *arg)
 {
@@ -115,6 +116,8 @@ static void assign_slot(struct cluster *c, int fd)
     }
     if (s == NULL && c->phase == CLUSTER_MEMBER && t->waiting < 0 && evict_unauthenticated(c)) {
         t->waiting = fd; /* takes the evicted connection's slot once it is free */
+        /* Until then, others stay in the backlog, or a port probe could displace a transfer. */
+        (void)uv_poll_stop(&t->poll);
         return;
     }
     (void)close(fd); /* no slot is available; the target retries */
@@ -127,6 +130,7 @@ static void take_waiting(struct cluster *c)
     if (fd >= 0 && c->stopped) {
         (void)close(fd);
     } else if (fd >= 0) {
+        (void)uv_poll_start(&c->transfer->poll, UV_READABLE, on_connection); /* it started before */
         assign_slot(c, fd);
     }
 }
