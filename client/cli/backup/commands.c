@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The commands `backup create`, `backup schedule`, `backup verify` and `backup restore`. */
+/* The commands `backup create`, `backup verify` and `backup restore`. */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -182,18 +182,6 @@ enum err cli_backup_create(struct cli *s)
     const enum err e = create(s, listener.fd);
     admin_relay_close(&listener);
     return e;
-}
-
-enum err cli_backup_schedule(struct cli *s)
-{
-    REPLY_SCOPED r = { 0 };
-    const struct cli_ask ask = { .command = command_admin("backup schedule"),
-                                 .argument = s->argument,
-                                 .argument_count = s->argument_count,
-                                 .extra = { { .name = "all_members", .text = "yes" } },
-                                 .extra_count = s->options.all_members ? 1 : 0 };
-    TRY(admin_command_ask(s, &ask, &r));
-    return output_reply(s, &r);
 }
 
 /* -- verify ------------------------------------------------------------------------------- */

@@ -8,6 +8,7 @@
 
 #include "admin.pb-c.h"
 #include "client/cli/command/policy_warning.h"
+#include "proto/status.h"
 
 struct target {
     const char *name, *id; /* id is NULL for this member */
@@ -20,16 +21,6 @@ struct plan {
     struct target target[LIMIT_MEMBERS];
 };
 
-static const char *text_of(const Ringkeep__AdminRow *row, const char *name)
-{
-    for (size_t i = 0; i < row->n_fields; i++) {
-        if (strcmp(row->fields[i]->name, name) == 0 && row->fields[i]->text != NULL) {
-            return row->fields[i]->text;
-        }
-    }
-    return "";
-}
-
 /* The targets borrow their texts from `list`. */
 static enum err find_targets(struct admin_link *link, struct cli_reply *list, struct plan *p)
 {
@@ -41,10 +32,11 @@ static enum err find_targets(struct admin_link *link, struct cli_reply *list, st
     for (; p->count < list->reply->n_rows && p->count < LIMIT_MEMBERS; p->count++) {
         const Ringkeep__AdminRow *row = list->reply->rows[p->count];
         struct target *t = &p->target[p->count];
-        *t = (struct target){ .name = text_of(row, "name"), .id = text_of(row, "id") };
+        *t = (struct target){ .name = status_row_text(row, "name"),
+                              .id = status_row_text(row, "id") };
         if (strcmp(t->id, own_id) == 0) {
             *t = p->target[0];
-            p->target[0] = (struct target){ .name = text_of(row, "name") };
+            p->target[0] = (struct target){ .name = status_row_text(row, "name") };
         }
     }
     return ERR_OK;
