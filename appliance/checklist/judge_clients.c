@@ -57,8 +57,7 @@ void judge_certificates(const struct evidence *e, struct verdict *v)
     v->incomplete = f == NULL || !f->complete;
     if (f != NULL && f->clients > 0) {
         verdict_problem(v,
-                        "client certificates expire within %u days (%u in all), first that of %s: "
-                        "renew each on its client's machine",
+                        "client certificates expire within %u days (%u in all), first that of %s",
                         LIMIT_EXPIRING_DAYS, f->clients, f->first);
     }
 }

@@ -209,7 +209,8 @@ static enum err write_instructions(struct setup *x, const json_t *status)
         "  ringkeep-gateway setup --kit KIT --name NAME --restore --tokens keep\n"
         "  Tokens that were revoked after the backup then work again. With\n"
         "  '--tokens revoke', every transit application needs new credentials instead.\n"
-        "4. Repeat the changes made since the backup, above all revocations, and run:\n"
+        "4. Repeat the changes made since the backup, above all revocations.\n"
+        "5. Take a backup, test it with the drill above, and run:\n"
         "  ringkeep status --production\n\n"
         "Resets of forgotten passwords were %s at setup.\n"
         "The manual's page is operations/disaster-recovery.md.\n",
