@@ -36,7 +36,8 @@ enum ha_flag {
     HA_STORED_FLAGS = (1 << 3) - 1,
     HA_CARRIED = 1 << 3, /* unchanged since the previous comparison */
     HA_LOOK_UP = 1 << 4,
-    HA_HANDLED = 1 << 5 /* already handled by this synchronization */
+    HA_HANDLED = 1 << 5, /* already handled by this synchronization */
+    HA_VISITED = 1 << 6  /* by ha_sync_changes, for the current member */
 };
 struct ha_difference {
     uint8_t id[ID_SIZE];
@@ -49,6 +50,10 @@ struct ha_difference {
                          approval */
     uint8_t kind, flags; /* enum stored_kind, enum ha_flag */
 };
+static inline bool ha_is_kmip_name(const struct ha_difference *r)
+{
+    return r->kind == STORED_KMIP_NAME || r->kind == STORED_KMIP_PUBLIC_NAME;
+}
 
 /* A comparison's result: at these log positions, the members differed only in `rows`. */
 struct ha_baseline {

@@ -91,6 +91,7 @@ static enum err update_record(struct ha_sync *s, const struct ha_member *m, stru
     TRY((enum err)ringkeep_record_put(m->client, m->id, &own, value.data, value.size));
     s->report->changed++;
     if (r.kind == STORED_KMIP_STATE) { /* its backups may predate the revocation */
+        STAGING_SUSPENDED();           /* a staged marker could not be deleted again */
         return named_mark_revocation(&store, r.id, revocation_of(&value));
     }
     return ERR_OK;
@@ -249,9 +250,7 @@ static enum err reconcile(struct ha_sync *s,
     return ERR_OK;
 }
 
-static enum err update_copy(struct ha_sync *s,
-                            const struct ha_member *m,
-                            const struct ha_difference *r)
+enum err ha_sync_update(struct ha_sync *s, const struct ha_member *m, const struct ha_difference *r)
 {
     if (r->at[HA_FORGED] != 0) {
         client_text_set("its tombstone was not written with this group file, so it is neither "
@@ -281,11 +280,21 @@ static bool awaits_destruction(const struct ha_difference *r)
     return (r->flags & (HA_DESTROYED | HA_HANDLED)) == HA_DESTROYED;
 }
 
-static enum err apply_tombstones(struct ha_sync *s, bool key_records)
+enum tombstone_turn { TURN_OBJECTS, TURN_KEY_RECORDS, TURN_KMIP_NAMES };
+
+static enum tombstone_turn turn_of(const struct ha_difference *r)
+{
+    if (ha_is_kmip_name(r)) {
+        return TURN_KMIP_NAMES;
+    }
+    return r->kind == STORED_KEY_STATE ? TURN_KEY_RECORDS : TURN_OBJECTS;
+}
+
+static enum err apply_tombstones(struct ha_sync *s, enum tombstone_turn turn)
 {
     for (size_t i = 0; i < ha_row_count(&s->found); i++) {
         const struct ha_difference *r = &ha_rows(&s->found)[i];
-        if (awaits_destruction(r) && (r->kind == STORED_KEY_STATE) == key_records) {
+        if (awaits_destruction(r) && turn_of(r) == turn) {
             TRY(apply_tombstone(s, r));
         }
     }
@@ -529,8 +538,8 @@ static enum err destroy_copies(struct ha_sync *s)
     HA_EACH_OF (s->group, s->present, m) {
         (void)destroy_others(s, m);
     }
-    TRY(apply_tombstones(s, false));
-    return apply_tombstones(s, true);
+    TRY(apply_tombstones(s, TURN_OBJECTS));
+    return apply_tombstones(s, TURN_KEY_RECORDS);
 }
 
 static enum err update_copies(struct ha_sync *s, struct ha_member *m)
@@ -539,7 +548,7 @@ static enum err update_copies(struct ha_sync *s, struct ha_member *m)
         const struct ha_difference *r = &ha_rows(&s->found)[i];
         const bool held = (r->flags & HA_DESTROYED) == 0 && (r->at[HA_OBJECT] & m->bit) != 0;
         if (held) {
-            TRY(ha_refuse_object(s, m, m, r->id, update_copy(s, m, r)));
+            TRY(ha_refuse_object(s, m, m, r->id, ha_sync_update(s, m, r)));
         }
     }
     return ERR_OK;
@@ -576,6 +585,15 @@ static enum err each_present(struct ha_sync *s,
     return ERR_OK;
 }
 
+/* The tombstone of a KMIP name comes last, because it may be a part of a rename. */
+static enum err change_keys(struct ha_sync *s)
+{
+    TRY(destroy_copies(s));
+    TRY(ha_sync_keys(s));
+    TRY(each_present(s, ha_sync_changes));
+    return apply_tombstones(s, TURN_KMIP_NAMES);
+}
+
 /* Applies destructions that raced with the cloning, and replicates new conflict copies. */
 static enum err second_pass(struct ha_sync *s)
 {
@@ -589,8 +607,7 @@ static enum err second_pass(struct ha_sync *s)
             r->flags |= HA_HANDLED;
         }
     }
-    TRY(destroy_copies(s));
-    TRY(ha_sync_keys(s));
+    TRY(change_keys(s));
     if (ha_row_count(&s->found) > 0) {
         return ha_compare(s->group, s->present, HA_LINEARIZABLE, &s->found);
     }
@@ -609,8 +626,7 @@ static enum err run(struct ha_sync *s)
     }
     TRY(ha_compare(s->group, s->present, HA_LINEARIZABLE, &s->found));
     if (ha_row_count(&s->found) > 0) {
-        TRY(destroy_copies(s));
-        TRY(ha_sync_keys(s));
+        TRY(change_keys(s));
         TRY(each_present(s, update_copies));
         TRY(each_present(s, ha_sync_fill));
         TRY(second_pass(s));

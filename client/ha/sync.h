@@ -28,6 +28,14 @@ void ha_sync_await_approval(struct ha_sync *s,
 enum err ha_sync_destroy(struct ha_sync *s,
                          const struct ha_member *m,
                          const struct ha_difference *r) MUST_USE;
+/* Brings m's copy of an object or record up to date. It can be staged. */
+enum err ha_sync_update(struct ha_sync *s,
+                        const struct ha_member *m,
+                        const struct ha_difference *r) MUST_USE;
+
+/* sync_changes.c: what m refuses is left to the later steps, which report it. They apply the rest
+ * object by object, so that no refusal holds up a restriction or a revocation. */
+enum err ha_sync_changes(struct ha_sync *s, struct ha_member *m) MUST_USE;
 
 /* -- sync_fill.c -- */
 enum err ha_sync_fill(struct ha_sync *s, struct ha_member *m) MUST_USE;

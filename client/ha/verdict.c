@@ -3,6 +3,7 @@
 #include <sys/param.h>
 
 #include "client/ha/group.h"
+#include "proto/stored/kmip_state.h"
 #include "proto/stored/plan.h"
 
 /* Removes and returns the last member of *set. Writes go from first to last, so reading backward
@@ -161,6 +162,55 @@ static void judge_record(struct ha_group *g, const struct ha_copies *x, struct h
     set_outdated(r, others, ordered ? HA_DIFFERS : HA_CONFLICT);
 }
 
+/* Whether the newest state of the KMIP object `owner` no longer has this name. */
+static enum err has_released(struct ha_group *g,
+                             unsigned present,
+                             struct bytes owner,
+                             const struct ha_difference *name,
+                             bool *out)
+{
+    HA_COPIES_SCOPED x = { 0 };
+    struct ha_difference state = { .kind = STORED_KMIP_STATE, .at[HA_OBJECT] = (uint16_t)present };
+    uint8_t id[ID_SIZE];
+    if (owner.size == ID_SIZE) {
+        kmip_state_id(owner.data, state.id);
+        TRY(ha_copies_read(g, present, &state, &x));
+    }
+    if (x.holders == 0) {
+        return ERR_OK;
+    }
+    judge_record(g, &x, &state);
+    struct bytes rest = kmip_state_attributes(copy_of(&x, x.holders & ~(unsigned)state.behind));
+    *out = rest.size > 0;
+    for (char text[KMIP_STATE_CLAIM]; *out && kmip_state_next_claim(&rest, text);) {
+        stored_record_id(bytes_of_text(stored_row(name->kind)->space), bytes_of_text(text), id);
+        *out = !id_equal(id, name->id);
+    }
+    return ERR_OK;
+}
+
+/* A ReKey moves a name to another object. That is no conflict, since only one object claims it. */
+static enum err judge_name(struct ha_group *g,
+                           unsigned present,
+                           const struct ha_copies *x,
+                           struct ha_difference *r)
+{
+    unsigned claiming = 0;
+    HA_EACH_OF (g, x->holders, m) {
+        bool released = false;
+        TRY(has_released(g, present, copy_of(x, m->bit), r, &released));
+        if (!released) {
+            claiming |= m->bit;
+        }
+    }
+    if (claiming != 0 && holders_of(g, x, copy_of(x, claiming)) == claiming) {
+        set_outdated(r, x->holders & ~claiming, HA_DIFFERS);
+    } else {
+        judge_record(g, x, r);
+    }
+    return ERR_OK;
+}
+
 /* A key is deleted if all its versions are. Its record has no tombstone, as names can be reused. */
 static enum err is_deleted_key(struct ha_group *g,
                                unsigned present,
@@ -286,6 +336,9 @@ static enum err judge(struct ha_group *g, unsigned present, struct ha_difference
     }
     if (r->kind == STORED_KEY_STATE) {
         return judge_key(g, present, &x, r);
+    }
+    if (ha_is_kmip_name(r)) {
+        return judge_name(g, present, &x, r);
     }
     if (stored_is_record(r->kind)) {
         judge_record(g, &x, r);

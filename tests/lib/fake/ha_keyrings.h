@@ -36,6 +36,7 @@
 #include "client/ha/refusal.c"
 #include "client/ha/settings.c"
 #include "client/ha/sync.c"
+#include "client/ha/sync_changes.c"
 #include "client/ha/sync_fill.c"
 #include "client/ha/sync_keys.c"
 #include "client/ha/verdict.c"
