@@ -8,10 +8,12 @@ MODE is `whole`, `group`, or `single` where the writes take effect one by one. A
   phases:START:COMMAND...    runs long commands in turn on one key, and kills each in each of its phases
   abandon:START:COMMAND      kills the command, and destroys the unfinished key by its object ids
   missed:START:COMMAND       the second keyring misses the command; kills the synchronization before each write
+  bypassed:START:COMMAND     the same, for a request to the gateway that mounts only the first keyring
   pair:START:COMMAND:RIVAL   runs the rival before each write of the command, and then both at once
 """
 import base64
 import fnmatch
+import functools
 import itertools
 import json
 import os
@@ -47,6 +49,7 @@ COMMANDS = {
     "import-p12": f"key import R entry.p12 --label K --file-pin-file {PIN}",
     "rotate": "key rotate R K --if-version 3",
     "rotate-first": "key rotate R K --if-version 1",
+    "disable": "key config R K --state disabled",
     "trim": "key trim R K 2",
     "destroy": "key destroy R K",
     "undelete": "key undelete R K",
@@ -69,6 +72,7 @@ STARTS = {
     "elsewhere": ([COMMANDS["import"].replace(" R ", " source ")], "absent", {"clone": ROTATED}),
     "extracted": (["import", "key extract R K --out key.blob --destroy"], "absent", {"insert": ROTATED}),
     "saved": (["import", "backup create --out backup", "destroy"], "absent", {"undelete": ROTATED, "restore": ROTATED}),
+    "ordinary-pair": (["key generate R --label K"], "plain 1-1", {}),
     "file": ([], "absent", {"import-p12": "plain 1-1"}),
     "transit-backup": ([], "absent", {"import-chains": "named 1-2"}),
     "entry": (["import-p12"], "plain 1-1", {"renew": "plain 1-1", "renew-other": "plain 1-1", "destroy": "absent"}),
@@ -235,7 +239,6 @@ class Trial:
         steps, state, _ = STARTS[start]
         self.name, self.seen = next(NAMES), set()
         ask("clear")
-        must("key purge R --all-objects", self.name)
         for path in ("key.blob", "backup"):
             Path(path).unlink(missing_ok=True)
         for step in steps:
@@ -366,16 +369,35 @@ def check_missed(start, command):
     run = Command(command, trial.name, writes)
     assert run.pauses()
     run.target.kill()
+    if command == "kmip-rekey":  # its first change has stored the new key in both keyrings
+        old = (old[0], *new[1:])
+    return catch_up(trial, command, old, new)
+
+
+def check_bypassed(start, command):
+    trial = Trial(start)
+    RUNNING["gateway.left"].kill()  # it would synchronize the group
+    failure = Command(command, trial.name, slot=1).finish()
+    assert failure is None, failure
+    return "bypasses the group, and " + catch_up(trial, command, trial.old, trial.look()[0])
+
+
+def catch_up(trial, command, old, new):
+    """Kills the synchronization before each write, until the second keyring has what the first one has."""
     found = trial.look()
     assert found == [new, old], f"the command leaves {found}"
+    contents = ahead, behind = ask("contents")
+    assert ahead != behind, "nothing was missed"
     n = 0
-    while found == [new, old]:
+    while contents == [ahead, behind]:
         n += 1
         run = Command("hagroup synchronize R", trial.name, n)
         paused = run.pauses()
         run.target.kill()
         found = trial.look()
         assert found == [new, new] or (paused and found == [new, old]), f"write {n} leaves {found}"
+        contents = ask("contents")
+        assert contents == [ahead, ahead] or (paused and contents == [ahead, behind]), f"write {n} turns {behind} into {contents}"
     if command == "trim":
         lower = subprocess.run([f"{BUILD}/ringkeep", "--config", f"second/{OWN}", "--pin-file", PIN, "key", "config", "demo",
                                 trial.name, "--min-decryption", "1"], capture_output=True, text=True, check=False)
@@ -385,19 +407,28 @@ def check_missed(start, command):
     return f"reaches the keyring that missed it whole ({n} kills)"
 
 
+@functools.cache
+def in_turn(start, *commands):
+    """Runs one command after the other. Returns the outcome unless all fail, the states seen, and the first one's writes."""
+    trial, failures, writes = Trial(start), [], 0
+    for command in commands:
+        run = Command(command, trial.name)
+        failures.append(run.finish())
+        trial.look()
+        writes = writes or NEVER - run.target.left()
+    return trial.outcome(*failures) if None in failures else None, trial.seen, writes
+
+
 def check_pair(start, command, rival):
     """The result must be that of one command after the other, or of one alone if the other reports a failure."""
     allowed, states, writes = set(), set(), 0
     for order in ((0, 1), (1, 0), (0,), (1,)):
-        trial, failures = Trial(start), ["not run", "not run"]
-        for i in order:
-            run = Command((command, rival)[i], trial.name)
-            failures[i] = run.finish()
-            trial.look()
-            writes = writes or NEVER - run.target.left()
-        if None in failures:
-            allowed.add(trial.outcome(*failures))
-        states |= trial.seen
+        outcome, seen, count = in_turn(start, *((command, rival)[i] for i in order))
+        if outcome is not None:
+            succeeded = dict(zip(order, outcome[0]))
+            allowed.add(((succeeded.get(0, False), succeeded.get(1, False)), *outcome[1:]))
+        states |= seen
+        writes = writes or count
     if MODE == "single" and (command, rival) == ("destroy", "undelete"):
         # The undeletion stops the destruction by restoring the record first. Until its versions follow, uses fail as before.
         states.add("unusable: not found, or not accessible")
@@ -453,7 +484,7 @@ def cases():
 
 def main():
     checks = {"count": check_count, "kill": check_kill, "missed": check_missed, "pair": check_pair, "abandon": check_abandon,
-              "phases": check_phases}
+              "phases": check_phases, "bypassed": check_bypassed}
     failed = False
     write_inputs()
     for kind, start, commands in cases():

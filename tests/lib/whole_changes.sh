@@ -20,6 +20,14 @@ prepare_changes() {
     [ -e "$domain" ] || { "$BUILD/ringkeep" domain new "$domain" && add_domain demo "$domain"; } || return
     new_keyring source && add_domain source "$domain" && allow_changes source && allow_changes demo
 }
+prepare_group() { # needs ha.sh; do not call inside t
+    trap 'ha_end; e2e_end' EXIT
+    t "two clusters start" two_clusters
+    t "the first one's keyrings are ready" prepare_changes 9
+    t "the second one has the same version" second wait_ok 30 "version 9" has_version 9
+    t "its keyring is ready" second allow_changes demo
+    t "the HA group is created" make_group
+}
 # The test starts and kills these gateways itself.
 prepare_gateways() {
     both_up gateway $((BASE + 1797)) 'accept_unreadable = yes' && gateway_stop gateway &&
@@ -35,12 +43,20 @@ changes() { # MODE KEYRING CHECK...; do not call inside t
     admin_options m1
     ADMIN=${ADMIN_OPTIONS[*]} /usr/bin/python3 -B -W ignore "$here/tests/e2e/whole_changes.py" "$@" || e2e_failed=1
 }
-every_change() { # MODE KEYRING
-    changes "$@" kill:{nothing,new,rotated,pairs,deleted,file,entry-deleted}:'*' kill:entry:{renew,destroy} \
-        pair:nothing:{create,import}:{create,import} pair:{new,rotated,file}:'*:*' pair:entry:{renew,destroy}:{renew-other,destroy} \
-        pair:{rotated,entry}:destroy:undelete pair:{deleted,entry-deleted}:undelete:{undelete,destroy} pair:deleted:undelete:{create,rotate}
-    # An HA group cannot be the target of a clone.
-    [ "$1" = group ] || changes "$@" kill:elsewhere:clone pair:elsewhere:clone:{clone,rotate,destroy}
+# These take a MODE and a KEYRING.
+killed_changes() { changes "$@" kill:{nothing,new,rotated,pairs,deleted,file,entry-deleted}:'*' kill:entry:{renew,destroy}; }
+overtaken_creations() {
+    changes "$@" pair:nothing:{create,import}:{create,import} pair:file:'*:*' \
+        pair:{deleted,entry-deleted}:undelete:{undelete,destroy} pair:deleted:undelete:{create,rotate}
+}
+overtaken_updates() {
+    changes "$@" pair:{new,rotated}:'*:*' pair:entry:{renew,destroy}:{renew-other,destroy} pair:{rotated,entry}:destroy:undelete
+}
+every_change() { # not for an HA group, which cannot be the target of a clone
+    killed_changes "$@"
+    overtaken_creations "$@"
+    overtaken_updates "$@"
+    changes "$@" kill:elsewhere:clone pair:elsewhere:clone:{clone,rotate,destroy}
 }
 
 # -- quotas; these need the files that `changes` writes --

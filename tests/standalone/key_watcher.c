@@ -8,13 +8,16 @@
  *   watch NAME   forgets the previous key, and starts to use this one
  *   report       the states seen since the last report, the keyring's objects, and how many of all
  *                its ciphertexts decrypt now
- *   clear        destroys the keys and certificates of the keyring */
+ *   contents     each object's id, label and sealed state, and a checksum of each KMIP record
+ *   clear        destroys and purges the keyring's keys, certificates and HA tombstones */
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/checksum.h"
 #include "base/limits.h"
+#include "client/named/deleted.h"
 #include "client/named/key.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -152,6 +155,24 @@ static void report(void)
     printf("]");
 }
 
+static bool print_content(void *separator, const struct ringkeep_object *o)
+{
+    BUF_SCOPED value = { 0 };
+    char label[RINGKEEP_NAME_MAX + 1] = "", id[2 * ID_SIZE + 1];
+    if (!is_relevant(o, label)) {
+        return true;
+    }
+    if (strstr(label, "ringkeep/kmip") == label) {
+        must((int)record_read_value(&(struct record_store){ c, ring }, o->object_id,
+                                    bytes_of(NULL, 0), &value));
+    }
+    printf("%s\"%s\":\"%s %d %llx\"", *(const char **)separator,
+           hex_from(bytes_of(o->object_id, ID_SIZE), id), label, (int)ringkeep_state_of(o),
+           (unsigned long long)checksum_of(0, buf_bytes(&value)));
+    *(const char **)separator = ",";
+    return true;
+}
+
 static bool destroy_object(void *arg, const struct ringkeep_object *o)
 {
     char label[RINGKEEP_NAME_MAX + 1] = "";
@@ -162,6 +183,28 @@ static bool destroy_object(void *arg, const struct ringkeep_object *o)
     return true;
 }
 
+static bool delete_record(void *arg, const struct ringkeep_record *record)
+{
+    (void)arg;
+    must(ringkeep_record_delete(c, ring, record));
+    return true;
+}
+
+/* Tombstones that stayed would make each trial slower than the one before. */
+static void clear(void)
+{
+    DELETED_SET_SCOPED deleted = { 0 };
+    const struct record_store store = { c, ring };
+    name[0] = '\0';
+    must(ringkeep_list(c, ring, true, destroy_object, NULL));
+    must(ringkeep_record_list(c, ring, stored_row(STORED_HA_TOMBSTONE)->space, 0, delete_record,
+                              NULL));
+    must((int)named_deleted_read(&store, &deleted));
+    DELETED_EACH (&deleted, item) {
+        must((int)named_deleted_purge(&store, &deleted, item));
+    }
+}
+
 static void answer(const char *line)
 {
     printf("{");
@@ -169,9 +212,11 @@ static void answer(const char *line)
         sample_count = 0;
     } else if (strcmp(line, "report\n") == 0) {
         report();
+    } else if (strcmp(line, "contents\n") == 0) {
+        const char *separator = "";
+        must(ringkeep_list(c, ring, true, print_content, (void *)&separator));
     } else {
-        name[0] = '\0';
-        must(ringkeep_list(c, ring, true, destroy_object, NULL));
+        clear();
     }
     seen[0] = '\0';
     printf("}\n");
