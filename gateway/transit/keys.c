@@ -320,7 +320,7 @@ static enum err describe(struct call *c, const struct ringkeep_named *key)
     for (uint32_t number = s->min_decryption_version; number <= can.newest; number++) {
         struct ringkeep_named_version version;
         TRY((enum err)ringkeep_named_select(key, number, RINGKEEP_DECRYPT, &version));
-        if (version.created_s == 0) { /* no record has the date of what began as an ordinary key */
+        if (number == 1 && version.created_s == 0) { /* no record has an adopted key's date */
             version.created_s =
                 client_uses_created(c->mount->client, c->mount->keyring_id, version.key_id);
         }
