@@ -17,8 +17,11 @@ enum transaction_step {
     TRANSACTION_GUARD,  /* the commit requires that an object stays as it is now, or stays absent */
     TRANSACTION_COMMIT, /* proposes the staged writes as one command, and ends the transaction */
     TRANSACTION_ABORT,
-    TRANSACTION_RESOLVE /* at any member: tells whether a commit took effect, and else prevents it
-                         */
+    TRANSACTION_RESOLVE, /* at any member: tells whether a commit took effect, or prevents it */
+    /* Returns in `data` the ids of the key records whose version 1 is among the claim's objects,
+     * and sets `more` if the index may lack some. `object_id` is any key record. Unless `number` is
+     * 0, the commit requires that these records stay unchanged, and that none joins them. */
+    TRANSACTION_NAMES
 };
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Begins, commits and aborts transactions (proto/transaction.h). Loop thread. */
+#include "appliance/object/names.h"
 #include "appliance/request/create.h"
 #include "appliance/request/dispatch.h"
 #include "appliance/request/staging.h"
@@ -161,6 +162,7 @@ void op_transaction(struct request *r)
     switch (m->step) {
         case TRANSACTION_BEGIN: request_reply_empty(r, begin(r), NULL); break;
         case TRANSACTION_GUARD: request_reply_empty(r, guard(r), NULL); break;
+        case TRANSACTION_NAMES: names_answer(r); break;
         case TRANSACTION_ABORT: request_reply_empty(r, abandon(r), NULL); break;
         case TRANSACTION_COMMIT:
         case TRANSACTION_RESOLVE: finish(r); break;

@@ -9,7 +9,9 @@
 #include "appliance/task/task.h"
 #include "base/log.h"
 #include "keyring/store/query.h"
+#include "keyring/store/rollover.h"
 #include "keyring/store/tags.h"
+#include "proto/transaction.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>
@@ -25,10 +27,19 @@ struct item {
     uint8_t tags[SEARCH_TAGS];
 };
 
+#define REVIEWED_KEYRINGS 256u /* a keyring that loses its entry is reviewed again */
+
+/* How far a keyring's key records are known to be indexed by their version 1. */
+struct review {
+    uint8_t label[SEARCH_TAG]; /* the tag that these records share */
+    uint64_t handle; /* UINT64_MAX: all of them, since later records are indexed as they arrive */
+};
+
 struct resealer {
     struct appliance *a;
     struct task task;
     bool busy, closing;
+    struct review review[REVIEWED_KEYRINGS];
     /* The current batch. */
     uint8_t keyring_id[ID_SIZE];
     uint64_t handle; /* core handle of a logged-in user's session */
@@ -230,17 +241,23 @@ static enum err add_item(void *arg, const uint8_t object_id[ID_SIZE], uint64_t h
     return ERR_OK;
 }
 
-static void begin_batch(struct resealer *s,
-                        const struct store_view *view,
-                        const struct session_keyring *k)
+static void run_batch(struct resealer *s, const struct session_keyring *k)
 {
     s->busy = true;
     memcpy(s->keyring_id, k->keyring_id, ID_SIZE);
     s->handle = sessions_user_handle(k);
-    s->count = s->next = 0;
-    s->error = tags_each_pending(view, s->keyring_id, LIMIT_RESEAL_SCAN, add_item, s);
+    s->next = 0;
     task_begin(&s->task, s->a, LIMIT_CALL_MS, s);
     ask_more(s);
+}
+
+static void begin_batch(struct resealer *s,
+                        const struct store_view *view,
+                        const struct session_keyring *k)
+{
+    s->count = 0;
+    s->error = tags_each_pending(view, k->keyring_id, LIMIT_RESEAL_SCAN, add_item, s);
+    run_batch(s, k);
 }
 
 static bool may_begin(const struct resealer *s)
@@ -300,6 +317,87 @@ static void wake(struct resealer *s, const struct store_view *view, const uint8_
     }
 }
 
+/* -- key records that a release up to 0.6.0 has indexed (proto/key/search.h) -- */
+
+struct review_pass {
+    struct resealer *resealer;
+    const struct store_view *view;
+    const uint8_t *keyring_id;
+    struct review *review;
+    unsigned seen;
+};
+
+static enum err review_record(void *arg, const uint8_t object_id[ID_SIZE], uint64_t handle)
+{
+    struct review_pass *p = arg;
+    struct bytes tags;
+    REQUIRE(p->seen < LIMIT_RESEAL_SCAN, ERR_FULL);
+    p->seen++;
+    TRY(tags_get(p->view, p->keyring_id, handle, &tags));
+    REQUIRE(tags.size == SEARCH_TAGS, ERR_CORRUPT);
+    const struct bytes tag = bytes_of(tags.data + (size_t)SEARCH_ID * SEARCH_TAG, SEARCH_TAG);
+    TRY(add_item(p->resealer, object_id, handle, !bytes_all_zero(tag)));
+    if (p->resealer->count == 0) {
+        p->review->handle = handle;
+    }
+    return ERR_OK;
+}
+
+/* The records share the tag of their label only if one SMK seals them all. */
+static enum err review_records(struct review_pass *p)
+{
+    ROW_SCOPED Ringkeep__ClusterRow *cluster = NULL;
+    ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
+    TRY(query_cluster(p->view, &cluster));
+    TRY(query_keyring(p->view, p->keyring_id, &keyring));
+    const Ringkeep__KeyringCensus *census = rollover_census(cluster, keyring);
+    REQUIRE(cluster->cluster_version >= COMMAND_WITH_TRANSACTIONS, ERR_RELEASE);
+    REQUIRE(census != NULL ? !census->has_cursor && rollover_left(census) == 0
+                           : rollover_of(cluster)->phase != ROLLOVER_RESEAL,
+            ERR_BUSY);
+    return tags_each_holder(p->view, p->keyring_id, p->review->label, p->review->handle,
+                            review_record, p);
+}
+
+static enum err find_review(struct review_pass *p, const uint8_t *record_id)
+{
+    ROW_SCOPED Ringkeep__ObjectRow *record = NULL;
+    struct bytes tags;
+    TRY(query_object(p->view, p->keyring_id, record_id, &record));
+    TRY(tags_get(p->view, p->keyring_id, record->handle, &tags));
+    REQUIRE(tags.size == SEARCH_TAGS, ERR_NOTFOUND);
+    const uint8_t *label = tags.data + (size_t)SEARCH_LABEL * SEARCH_TAG;
+    p->review = &p->resealer->review[get_u64(label) % REVIEWED_KEYRINGS];
+    if (memcmp(p->review->label, label, SEARCH_TAG) != 0) {
+        memcpy(p->review->label, label, SEARCH_TAG);
+        p->review->handle = 0;
+    }
+    return ERR_OK;
+}
+
+static bool index_names(struct resealer *s,
+                        const struct store_view *view,
+                        const uint8_t *keyring_id,
+                        const uint8_t *record_id)
+{
+    struct review_pass p = { .resealer = s, .view = view, .keyring_id = keyring_id };
+    const struct session_keyring *k = sessions_keyring(s->a->sessions, keyring_id);
+    if (k == NULL || has_backlog(view, keyring_id) || find_review(&p, record_id) != ERR_OK) {
+        return false;
+    }
+    if (p.review->handle != UINT64_MAX && may_begin(s) && sessions_user_handle(k) != 0) {
+        s->count = 0;
+        s->error = ERR_OK;
+        const enum err e = review_records(&p);
+        if (s->count > 0) {
+            run_batch(s, k);
+        } else if (e == ERR_OK) {
+            p.review->handle = UINT64_MAX;
+        }
+    }
+    return p.review->handle == UINT64_MAX;
+}
+
 enum err resealer_open(struct appliance *a)
 {
     a->resealer = calloc(1, sizeof *a->resealer);
@@ -308,6 +406,7 @@ enum err resealer_open(struct appliance *a)
     }
     a->resealer->a = a;
     a->wake_resealer = wake;
+    a->index_names = index_names;
     return ERR_OK;
 }
 
@@ -320,4 +419,5 @@ void resealer_close(struct appliance *a)
     }
     a->resealer = NULL;
     a->wake_resealer = NULL;
+    a->index_names = NULL;
 }

@@ -12,6 +12,7 @@
 #include "keyring/store/query.h"
 #include "keyring/store/tags.h"
 #include "proto/key/pqc.h"
+#include "proto/stored/key_lineage.h"
 #include "proto/transaction.h"
 #include "sks/attributes.h"
 #include "sks/blob.h"
@@ -31,6 +32,7 @@ void op_create_drop(void *state)
         buf_drop(&op->object[i].attributes);
     }
     buf_drop(&op->ciphertext);
+    buf_drop(&op->lineage);
 }
 
 enum err op_create_check_abilities(struct request *r, unsigned needs)
@@ -91,7 +93,12 @@ enum err op_create_origin(struct request *r,
 
 enum err op_create_take(struct create_op *op, const struct core_reply *core)
 {
-    const struct bytes tags = core->section[SEARCH_TAGS_SECTION];
+    struct bytes tags = core->section[SEARCH_TAGS_SECTION];
+    if (tags.size == SEARCH_TAGS + sizeof(struct key_lineage)) {
+        TRY(buf_append(&op->lineage, bytes_of(tags.data + SEARCH_TAGS, tags.size - SEARCH_TAGS),
+                       sizeof(struct key_lineage)));
+        tags.size = SEARCH_TAGS;
+    }
     for (unsigned i = 0; i < op->count; i++) {
         struct create_object *o = &op->object[i];
         /* The core returns a pair's public key first, but the client expects the private key. */
@@ -326,6 +333,8 @@ void op_create_propose(struct request *r)
     m.has_needs = op->needs != 0;
     m.needs = op->needs;
     m.has_revokes = m.revokes = op->revokes;
+    m.has_lineage = op->lineage.size > 0;
+    m.lineage = wire_data(buf_bytes(&op->lineage));
     Ringkeep__ObjectCondition condition;
     Ringkeep__ObjectClaim claim;
     m.condition = op_condition_of(r, &condition);

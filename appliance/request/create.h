@@ -25,6 +25,7 @@ struct create_op { /* the request's state */
     bool revokes;          /* replaces a credential, which no restore may bring back */
     unsigned needs;        /* algorithms that every member's core must support (proto/key/pqc.h) */
     struct buf ciphertext; /* an encapsulation's ciphertext, returned to the client */
+    struct buf lineage;    /* of a named key whose record gets a new state */
     unsigned next;         /* index of the object whose attributes are being fetched */
     unsigned heir;         /* index of the object that is inheriting guards (related.c) */
     struct {               /* state of the search for a conflicting key (related.c) */

@@ -84,6 +84,12 @@ struct appliance {
     void (*wake_resealer)(struct resealer *s,
                           const struct store_view *v,
                           const uint8_t *keyring_id);
+    /* Whether all records of named keys are indexed by their version 1. If not, it starts on that.
+     * `record_id` is any one of them. NULL without a resealer. */
+    bool (*index_names)(struct resealer *s,
+                        const struct store_view *v,
+                        const uint8_t *keyring_id,
+                        const uint8_t *record_id);
     struct counts *counts; /* NULL if monitoring is off */
     struct rates rates;
     struct uses *uses;                 /* NULL in most tests */

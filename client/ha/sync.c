@@ -519,7 +519,10 @@ static enum err destroy_copies(struct ha_sync *s)
     __attribute__((cleanup(member_grants_end))) struct member_grants grants = { 0 };
     HA_EACH_OF (s->group, s->present, m) {
         INVENTORY_SCOPED parts = { 0 };
-        if (gather_destroyed(s, m, true, &parts) == ERR_OK) {
+        const enum err e = gather_destroyed(s, m, true, &parts);
+        if (e != ERR_NOTFOUND) {
+            TRY(ha_result(s->group, m, e));
+            TRY(ha_sync_spare_shared(s, m, &parts));
             ha_sync_renewals(s, m, &parts);
             TRY(approve_destructions(s, m, &parts, &grants.of[ha_index(m)]));
         }

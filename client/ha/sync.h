@@ -55,6 +55,11 @@ enum err ha_refuse_key(struct ha_sync *s,
                        const char *name,
                        enum err e) MUST_USE;
 
+/* sync_shared.c: reports and spares those of m's destroyed parts that have two names there. */
+enum err ha_sync_spare_shared(struct ha_sync *s,
+                              struct ha_member *m,
+                              const struct inventory *parts) MUST_USE;
+
 /* -- sync_keys.c -- */
 /* Merges the named keys that differ, and marks the rows of their parts as HA_HANDLED. */
 enum err ha_sync_keys(struct ha_sync *s) MUST_USE;

@@ -6,6 +6,7 @@
 
 #include "client/base/text.h"
 #include "client/named/change.h"
+#include "client/named/shared.h"
 #include "client/transaction.h"
 
 struct configuration {
@@ -82,6 +83,7 @@ static enum err trim(struct named_change *x, struct named_key *k)
 {
     const struct configuration *c = x->arg;
     const uint32_t keep = c->wanted.min_available_version;
+    TRY(named_keep_unshared(&x->store, &x->selected, x->name));
     TRY(named_destroy_items(&x->store, &x->selected, destroy_item, x));
     buf_consume(&k->created, sizeof(uint64_t) * (keep - k->oldest));
     k->oldest = keep;

@@ -31,6 +31,7 @@ static enum err destroy_item(void *arg, const struct inventory_item *item)
 static enum err destroy_key(struct named_change *x, struct named_key *k)
 {
     const struct ringkeep_record record = named_record(k);
+    TRY(named_keep_unshared(&x->store, &x->selected, x->name));
     TRY(named_destroy_items(&x->store, &x->selected, destroy_item, x));
     return (enum err)ringkeep_record_delete(x->store.client, x->store.keyring_id, &record);
 }

@@ -5,13 +5,25 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "client.pb-c.h"
 #include "client/base/text.h"
+#include "client/ha/group.h"
+#include "client/link/staging.h"
 #include "client/named/revocation.h"
 #include "client/route.h"
+#include "client/search.h"
+#include "client/transaction.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/search.h"
+#include "proto/wire.h"
+
+#define IDS_AT_ONCE ((size_t)SEARCH_CLAIM_IDS * ID_SIZE)
 
 struct selection {
     const struct inventory *v;
     const char *label;
+    const struct inventory_item *head; /* of the key that the label has selected */
+    bool incomplete;                   /* the index may have missed a name */
 };
 
 static bool is_destroyed_by_name(const struct selection *x, const struct inventory_item *item)
@@ -69,22 +81,152 @@ static enum err may_be_former_name(const struct record_store *s, const char *lab
     return named_has_tombstone(s, id, out);
 }
 
+/* -- the index -- */
+
+static enum err check_member(struct client_call *call, void *arg)
+{
+    (void)arg;
+    REQUIRE(call->first.conn->minor >= MINOR_OF_TRANSACTIONS, ERR_UNSUPPORTED);
+    return ERR_OK;
+}
+
+/* Appends the ids of the records whose version 1 is among these objects. */
+static enum err find_records(const struct record_store *s,
+                             struct selection *x,
+                             struct bytes ids,
+                             struct buf *out)
+{
+    struct ringkeep_client *c = client_route(s->client, s->keyring_id);
+    Ringkeep__Transaction m = RINGKEEP__TRANSACTION__INIT;
+    Ringkeep__WriteClaim claim = RINGKEEP__WRITE_CLAIM__INIT;
+    struct client_request r = { CLIENT_REQUEST_AT(s->keyring_id, TRANSACTION, m),
+                                .prepare = check_member,
+                                .staging = client_staging_of(c, s->keyring_id) };
+    claim.attribute = SEARCH_ID;
+    claim.known = wire_data(ids);
+    m.step = TRANSACTION_NAMES;
+    m.number = r.staging != NULL ? r.staging->number : 0;
+    m.has_object_id = 1;
+    m.object_id = wire_array(x->head->id, ID_SIZE);
+    m.claim = &claim;
+    enum err e = client_call_run(c, &r);
+    if (e == ERR_OK) {
+        x->incomplete = x->incomplete || r.reply->more;
+        e = buf_append(out, wire_bytes(r.reply->data), (size_t)LIMIT_OBJECTS_PER_KEYRING * ID_SIZE);
+    }
+    message_drop(&r.arena);
+    return e;
+}
+
+static enum err check_found(const struct record_store *s,
+                            const struct selection *x,
+                            const uint8_t id[ID_SIZE])
+{
+    BUF_SCOPED attributes = { 0 };
+    BUF_SCOPED value = { 0 };
+    struct ringkeep_object o;
+    char name[RINGKEEP_NAME_MAX + 1];
+    REQUIRE(!id_equal(id, x->head->id), ERR_NOTFOUND);
+    TRY(record_find(s, id, 0, &attributes, &o));
+    REQUIRE(record_name_of(&o, CKA_APPLICATION, name), ERR_NOTFOUND);
+    TRY(record_read_value(s, id, bytes_of(NULL, 0), &value));
+    return check_record(x, name, buf_bytes(&value));
+}
+
+/* An adopted key could be a later version of another name, if PKCS#11 has changed its label. */
+static bool may_be_later_version(const struct record_store *s,
+                                 const struct selection *x,
+                                 const struct key_state *k)
+{
+    struct client_age age;
+    if (!is_destroyed_by_name(x, inventory_find(x->v, k->adopted))) {
+        return false;
+    }
+    return key_label_parse(bytes_of_text(x->head->name)).version != 0 ||
+           client_generation(s->client, s->keyring_id, k->adopted, &age) != ERR_OK ||
+           age.generation != 1;
+}
+
+/* Another name has the same version 1, even if that is trimmed, or has adopted one of the keys. */
+static enum err check_keyring(const struct record_store *s, struct selection *x)
+{
+    BUF_SCOPED ids = { 0 };
+    BUF_SCOPED records = { 0 };
+    struct key_state k;
+    uint8_t first[ID_SIZE];
+    TRY(key_state_decode(buf_bytes(&x->head->value), &k));
+    (void)key_part_id(&k, 1, KEY_PART_KEY, first);
+    TRY(buf_append(&ids, bytes_of(first, ID_SIZE), ID_SIZE));
+    for (const struct inventory_item *item = x->head; item != NULL; item = item->next) {
+        if (is_destroyed_by_name(x, item) && inventory_is_key(item) && !id_equal(item->id, first)) {
+            TRY(buf_append(&ids, bytes_of(item->id, ID_SIZE), x->v->count * ID_SIZE));
+        }
+    }
+    for (size_t at = 0; at < ids.size; at += IDS_AT_ONCE) {
+        TRY(find_records(s, x, bytes_of(ids.data + at, MIN(ids.size - at, IDS_AT_ONCE)), &records));
+    }
+    for (size_t at = 0; at + ID_SIZE <= records.size; at += ID_SIZE) {
+        const enum err e = check_found(s, x, records.data + at);
+        REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
+    }
+    x->incomplete = x->incomplete || may_be_later_version(s, x, &k);
+    return ERR_OK;
+}
+
+static enum err check_index(const struct record_store *s, struct selection *x)
+{
+    struct ha_group *g = ha_find(s->client, s->keyring_id);
+    if (g == NULL) {
+        return check_keyring(s, x);
+    }
+    HA_EACH_OF (g, ha_reachable(g), m) {
+        TRY(check_keyring(&(struct record_store){ m->client, m->id }, x));
+    }
+    return ERR_OK;
+}
+
+/* -- the checks -- */
+
+static struct selection selection_of(const struct inventory *v, const char *label)
+{
+    struct selection x = { .v = v, .label = label };
+    for (size_t i = 0; i < v->count && x.head == NULL; i++) {
+        if (is_destroyed_by_name(&x, &v->item[i])) {
+            x.head = v->item[i].head;
+        }
+    }
+    return x;
+}
+
 enum err named_check_unshared(const struct record_store *s,
                               const struct inventory *v,
                               const char *label)
 {
-    const struct selection x = { v, label };
-    for (size_t i = 0; i < v->count; i++) {
-        if (!is_destroyed_by_name(&x, &v->item[i])) {
-            continue;
-        }
-        bool is_name = v->item[i].head->kind == STORED_KEY_STATE;
-        if (!is_name) {
-            TRY(may_be_former_name(s, label, &is_name));
-        }
-        return is_name ? named_each_record(s, check_record, &x) : ERR_OK;
+    struct selection x = selection_of(v, label);
+    if (x.head == NULL) {
+        return ERR_OK;
     }
-    return ERR_OK;
+    if (x.head->kind != STORED_KEY_STATE) {
+        TRY(may_be_former_name(s, label, &x.incomplete));
+    } else {
+        const enum err e = check_index(s, &x);
+        if (!client_is_virtual(s->client, s->keyring_id)) { /* a group can do without a member */
+            REQUIRE(e == ERR_OK || e == ERR_UNSUPPORTED || e == ERR_TOO_LARGE, e);
+        }
+        x.incomplete = x.incomplete || e != ERR_OK;
+    }
+    return x.incomplete ? named_each_record(s, check_record, &x) : ERR_OK;
+}
+
+enum err named_keep_unshared(const struct record_store *s,
+                             const struct inventory *v,
+                             const char *label)
+{
+    struct selection x = selection_of(v, label);
+    if (x.head == NULL || x.head->kind != STORED_KEY_STATE || !transaction_is_staging(s)) {
+        return ERR_OK;
+    }
+    return check_index(s, &x);
 }
 
 enum err named_check_versions_unshared(const struct record_store *s,

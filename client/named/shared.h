@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Keeps the destruction of one name from taking the versions of another. Two names share versions
- * if a client that copies mere objects has brought back the record of a renamed key. That leaves no
- * trace in the other record or in the versions, so these checks read the record of every key. */
+ * if a client that copies mere objects has brought back the record of a renamed key. The search
+ * index finds such records (proto/key/search.h). Where it may miss one, every record is read. */
 #ifndef RINGKEEP_CLIENT_NAMED_SHARED_H
 #define RINGKEEP_CLIENT_NAMED_SHARED_H
 
@@ -16,5 +16,10 @@ enum err named_check_unshared(const struct record_store *s,
 enum err named_check_versions_unshared(const struct record_store *s,
                                        const char *name,
                                        uint32_t last) MUST_USE;
+/* For the transaction that follows named_check_unshared, before its writes. It refuses a name that
+ * has arrived since, and makes the commit conflict with one that arrives later. */
+enum err named_keep_unshared(const struct record_store *s,
+                             const struct inventory *v,
+                             const char *label) MUST_USE;
 
 #endif

@@ -117,6 +117,11 @@ enum err apply_tombstone_index(struct apply *a) MUST_USE;
 /* Notes whether the key that is stored with this header is disabled or decrypt-only. */
 struct blob_header;
 enum err apply_tombstone_use(struct apply *a, const struct blob_header *h) MUST_USE;
+/* Gives the absent versions of a named key the state that its record's blob shows. */
+struct key_state;
+enum err apply_tombstone_absent(struct apply *a,
+                                struct bytes record,
+                                const struct key_state *k) MUST_USE;
 /* Keeps an object that is being destroyed for its grace period, or else releases its space. This
  * and apply_deleted_remove change *k, which the caller then writes. Neither refuses. */
 struct Ringkeep__ObjectDestroy;

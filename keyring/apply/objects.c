@@ -16,6 +16,7 @@
 #include "keyring/store/destroyers.h"
 #include "keyring/store/tombstones.h"
 #include "proto/stored/destroys.h"
+#include "proto/stored/key_lineage.h"
 #include "proto/transaction.h"
 #include "sks/blob.h"
 
@@ -232,6 +233,10 @@ static enum err replace_object(struct apply *a,
     ROW_SCOPED Ringkeep__ObjectRow *old = NULL;
     const Ringkeep__NewObject *object = create->objects[0];
     struct blob_header h;
+    struct key_state lineage = { 0 };
+    if (create->has_lineage) {
+        TRY(key_lineage_decode(wire_bytes(create->lineage), &lineage));
+    }
     const enum err e = check_new_object(a, keyring, object);
     if (e == ERR_EXISTS) {
         TRY(check_algorithms(a, create));
@@ -260,6 +265,7 @@ static enum err replace_object(struct apply *a,
         TRY(apply_tombstone_revoke(a, &key, old));
     }
     TRY(write_object(a, create->keyring_id, object, keyring->next_handle, true));
+    TRY(apply_tombstone_absent(a, wire_bytes(object->blob), &lineage));
     return write_keyring(a, keyring, keyring->object_count, 1);
 }
 
@@ -550,6 +556,19 @@ static enum err check_reseal(const Ringkeep__ObjectsReseal *reseal)
     return ERR_OK;
 }
 
+/* Whether the object has these tags already, except perhaps the last one. */
+static bool completes_tags(const struct apply *a,
+                           const uint8_t *keyring_id,
+                           const Ringkeep__ResealedObject *object)
+{
+    struct bytes old;
+    if (a->cluster->cluster_version < COMMAND_WITH_TRANSACTIONS || !object->has_tags) {
+        return false;
+    }
+    return tags_get(a->v, keyring_id, object->handle, &old) == ERR_OK && old.size == SEARCH_TAGS &&
+           memcmp(old.data, object->tags.data, SEARCH_TAGS - SEARCH_TAG) == 0;
+}
+
 /* Stores an object's search tags, unless it has changed since the resealer read it. */
 static enum err reseal_object(struct apply *a,
                               ProtobufCBinaryData keyring_id,
@@ -570,7 +589,7 @@ static enum err reseal_object(struct apply *a,
     }
     /* Keep existing tags: an SMK rollover writes newer ones without changing the generation. */
     enum err tagged = ERR_NOTFOUND;
-    if (a->cluster->rollover != NULL) {
+    if (a->cluster->rollover != NULL && !completes_tags(a, keyring_id.data, object)) {
         tagged = tags_exist(a->v, keyring_id.data, row->handle);
     }
     if (tagged != ERR_NOTFOUND) {

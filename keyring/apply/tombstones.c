@@ -9,6 +9,7 @@
 #include "keyring/store/deleted.h"
 #include "keyring/store/internal.h"
 #include "proto/stored/destroys.h"
+#include "proto/stored/key_state.h"
 #include "proto/stored/use_tombstone.h"
 #include "sks/blob.h"
 
@@ -240,6 +241,41 @@ static enum err renew(struct apply *a, const uint8_t *keyring_id, const uint8_t 
     return apply_tombstone_remove(a, &object, index.position);
 }
 
+static enum err inherit(struct apply *a,
+                        const uint8_t *keyring_id,
+                        const uint8_t *object_id,
+                        uint32_t key_use)
+{
+    uint8_t id[ID_SIZE];
+    for (uint32_t use = RESTRICTION_DECRYPT_ONLY; use <= RESTRICTION_DISABLED; use *= 2) {
+        use_tombstone_id(object_id, use | USE_TOMBSTONE_INHERITED, id);
+        TRY(renew(a, keyring_id, id, use == key_use));
+    }
+    return ERR_OK;
+}
+
+enum err apply_tombstone_absent(struct apply *a, struct bytes record, const struct key_state *k)
+{
+    struct blob_header h;
+    uint8_t id[ID_SIZE];
+    TRY(blob_parse(record, &h));
+    for (uint64_t n = k->latest; n > 0 && n + USE_TOMBSTONE_TRIMMED >= k->oldest; n--) {
+        for (unsigned part = 0; part < KEY_PARTS; part++) {
+            if (!key_part_id(k, (uint32_t)n, part, id)) {
+                continue;
+            }
+            const struct rows_key object =
+                rows_key_pair(bytes_of(h.keyring_id, ID_SIZE), bytes_of(id, ID_SIZE));
+            enum err e = rows_exist(a->v, STORE_OBJECTS, rows_key_bytes(&object));
+            if (e == ERR_NOTFOUND) {
+                e = inherit(a, h.keyring_id, id, h.use);
+            }
+            TRY(e);
+        }
+    }
+    return ERR_OK;
+}
+
 enum err apply_tombstone_use(struct apply *a, const struct blob_header *h)
 {
     uint8_t id[ID_SIZE];
@@ -252,6 +288,7 @@ enum err apply_tombstone_use(struct apply *a, const struct blob_header *h)
         use_tombstone_id(is_record ? h->bind : h->object_id, use, id);
         TRY(renew(a, h->keyring_id, id, h->use == use));
     }
+    TRY(inherit(a, h->keyring_id, h->object_id, 0));
     if (h->use == 0) {
         return ERR_OK;
     }

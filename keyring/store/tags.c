@@ -338,14 +338,41 @@ static enum err required(enum err e)
     return e;
 }
 
-static bool is_among(struct bytes id, struct bytes ids)
+enum err tags_each_holder(const struct store_view *v,
+                          const uint8_t keyring_id[ID_SIZE],
+                          const uint8_t tag[SEARCH_TAG],
+                          uint64_t after,
+                          tags_holder_cb cb,
+                          void *arg)
 {
-    for (size_t at = 0; at + ID_SIZE <= ids.size; at += ID_SIZE) {
-        if (bytes_equal(id, bytes_of(ids.data + at, ID_SIZE))) {
-            return true;
+    STORE_CURSOR_SCOPED *c = NULL;
+    const struct rows_key prefix = prefix_of(keyring_id, ROW_TAG, tag);
+    const struct rows_key from = key_of(keyring_id, ROW_TAG, tag, after + 1);
+    struct bytes key, value;
+    TRY(store_cursor_open(v, STORE_TAGS, rows_key_bytes(&prefix), rows_key_bytes(&from), &c));
+    enum err e = store_cursor_next(c, &key, &value);
+    for (; e == ERR_OK; e = store_cursor_next(c, &key, &value)) {
+        REQUIRE(key.size == from.size, ERR_CORRUPT);
+        const uint64_t handle = rows_get_be64(key.data + prefix.size);
+        const struct rows_key object = rows_key_number(bytes_of(keyring_id, ID_SIZE), handle);
+        TRY(required(store_get(v, STORE_HANDLES, rows_key_bytes(&object), &value)));
+        REQUIRE(value.size == ID_SIZE, ERR_CORRUPT);
+        TRY(cb(arg, value.data, handle));
+    }
+    REQUIRE(e == ERR_NOTFOUND, e);
+    return ERR_OK;
+}
+
+static enum err check_known(void *arg, const uint8_t object_id[ID_SIZE], uint64_t handle)
+{
+    const struct bytes *known = arg;
+    (void)handle;
+    for (size_t at = 0; at + ID_SIZE <= known->size; at += ID_SIZE) {
+        if (id_equal(object_id, known->data + at)) {
+            return ERR_OK;
         }
     }
-    return false;
+    return ERR_CONFLICT;
 }
 
 enum err tags_check_claim(const struct store_view *v,
@@ -353,20 +380,7 @@ enum err tags_check_claim(const struct store_view *v,
                           const uint8_t tag[SEARCH_TAG],
                           struct bytes known)
 {
-    STORE_CURSOR_SCOPED *c = NULL;
-    const struct rows_key prefix = prefix_of(keyring_id, ROW_TAG, tag);
-    struct bytes key, value;
-    TRY(store_cursor_open(v, STORE_TAGS, rows_key_bytes(&prefix), rows_key_bytes(&prefix), &c));
-    enum err e = store_cursor_next(c, &key, &value);
-    for (; e == ERR_OK; e = store_cursor_next(c, &key, &value)) {
-        REQUIRE(key.size == prefix.size + 8, ERR_CORRUPT);
-        const struct rows_key handle =
-            rows_key_number(bytes_of(keyring_id, ID_SIZE), rows_get_be64(key.data + prefix.size));
-        TRY(required(store_get(v, STORE_HANDLES, rows_key_bytes(&handle), &value)));
-        REQUIRE(is_among(value, known), ERR_CONFLICT);
-    }
-    REQUIRE(e == ERR_NOTFOUND, e);
-    return ERR_OK;
+    return tags_each_holder(v, keyring_id, tag, 0, check_known, &known);
 }
 
 static enum err require_all(const struct store_view *v, const struct rows_key *keys, unsigned count)

@@ -83,6 +83,14 @@ enum err tags_next(const struct store_view *v,
                    const struct tags_query *q,
                    uint64_t after,
                    struct tags_step *out) MUST_USE;
+/* Visits the objects with this tag and a handle above `after`, until cb returns an error. */
+typedef enum err (*tags_holder_cb)(void *arg, const uint8_t object_id[ID_SIZE], uint64_t handle);
+enum err tags_each_holder(const struct store_view *v,
+                          const uint8_t keyring_id[ID_SIZE],
+                          const uint8_t tag[SEARCH_TAG],
+                          uint64_t after,
+                          tags_holder_cb cb,
+                          void *arg) MUST_USE;
 /* Returns ERR_CONFLICT if an object has this tag, and its id is not among those in `known`. */
 enum err tags_check_claim(const struct store_view *v,
                           const uint8_t keyring_id[ID_SIZE],

@@ -2,7 +2,10 @@
 /* The attributes of the search index, as the core, the daemon and the client agree on them.
  *
  * The store holds a tag for each: a keyed hash that only a core can compute
- * (docs/internals/formats.md 2). An empty or absent value has no tag, written as zeros. */
+ * (docs/internals/formats.md 2). An empty or absent value has no tag, written as zeros.
+ *
+ * A named key's record has no CKA_ID. In place of that tag, it has the object id of version 1,
+ * unless a release up to 0.6.0 has indexed it. */
 #ifndef RINGKEEP_PROTO_KEY_SEARCH_H
 #define RINGKEEP_PROTO_KEY_SEARCH_H
 

@@ -30,12 +30,15 @@ uint32_t use_tombstone_find(const uint8_t object_id[ID_SIZE],
                             use_tombstone_exists *exists,
                             const void *arg)
 {
-    static const uint32_t uses[] = { RESTRICTION_DISABLED, RESTRICTION_DECRYPT_ONLY };
+    static const uint32_t uses[] = { RESTRICTION_DISABLED,
+                                     RESTRICTION_DISABLED | USE_TOMBSTONE_INHERITED,
+                                     RESTRICTION_DECRYPT_ONLY,
+                                     RESTRICTION_DECRYPT_ONLY | USE_TOMBSTONE_INHERITED };
     uint8_t id[ID_SIZE];
     for (size_t i = 0; i < sizeof uses / sizeof uses[0]; i++) {
         use_tombstone_id(object_id, uses[i], id);
         if (exists(arg, id)) {
-            return uses[i];
+            return uses[i] & RESTRICTION_USE;
         }
     }
     return 0;

@@ -8,7 +8,12 @@
 
 #include "proto/key/restriction.h"
 
-/* `use` is one flag of RESTRICTION_USE. */
+/* Marks the tombstone of a version that was absent when its named key got the state. It ends with
+ * that state, whereas the version's own tombstone stays. */
+#define USE_TOMBSTONE_INHERITED 0x80u
+#define USE_TOMBSTONE_TRIMMED 1024u /* trimmed versions that get one; part of the log format */
+
+/* `use` is one flag of RESTRICTION_USE, perhaps with USE_TOMBSTONE_INHERITED. */
 void use_tombstone_id(const uint8_t object_id[ID_SIZE], uint32_t use, uint8_t out[ID_SIZE]);
 void use_tombstone_any_id(uint8_t out[ID_SIZE]);
 

@@ -7,11 +7,17 @@
 . "$here/tests/lib/key_returns.sh"
 # shellcheck source=tests/lib/release_build.sh
 . "$here/tests/lib/release_build.sh"
+# shellcheck source=tests/lib/stopper.sh
+. "$here/tests/lib/stopper.sh"
+# shellcheck source=tests/lib/version_hold.sh
+. "$here/tests/lib/version_hold.sh"
+# shellcheck source=deploy/gateway_lib.sh
+. "$here/deploy/gateway_lib.sh"
 cd "$DIR" && umask 077 || exit
-t "a cluster is up" returns_up 9
-t "a gateway is up" "$here/deploy/gateway.sh"
 t "0.6.0 is built" release_build "$LAST_RELEASE" programs
 released=$(release_tree "$LAST_RELEASE")/build/dev
+BIN=$released t "a cluster of 0.6.0 is up" returns_up 8
+t "a gateway is up" "$here/deploy/gateway.sh"
 transit() ( # METHOD PATH [CURL_OPTION...]
     # shellcheck source=/dev/null
     . "$DIR/gateway/env"
@@ -27,6 +33,10 @@ BUILD=$released t "0.6.0 brings back the former name" clone origin demo old
 BUILD=$released t "0.6.0 gives the clone the new name too" clone demo origin new
 t "many keys precede both names" transit POST 'keys/ahead[1-200]' -d '{}'
 t "others come between them" transit POST 'keys/next[1-70]' -d '{}'
+t "a name is not destroyed at 0.6.0" refused_text 1 'also uses' key destroy old
+t "the member is upgraded" restart_alone
+t "its version rises" wait_ok 30 "version 9" has_version 9
+t "the gateway is back" restart_gateway
 for pair in old:new new:old; do
     name=${pair%:*} other=${pair#*:}
     t "$name: a dry run foresees the refused destruction" is_shared key destroy "$name" --dry-run
@@ -65,7 +75,55 @@ cost_is_constant() {
 t "cloning a new key does not read the target's other keys" cost_is_constant
 reads_in_batches() {
     local sent
-    key config ahead200 --deletion allow && sent=$(messages key destroy demo ahead200) && echo "$sent messages" && [ "$sent" -lt 150 ]
+    key create --label plain --type aes:256 && sent=$(messages key destroy demo plain) && echo "$sent messages" && [ "$sent" -lt 150 ]
 }
-t "a destruction reads 300 other keys in batches" reads_in_batches
+t "destroying an ordinary key reads 300 other keys in batches" reads_in_batches
+removal_cost() { # KEYRING
+    retired_key "$1" "in_$1" >&2 && echo $(($(messages key trim "$1" "in_$1" 2) + $(messages key destroy "$1" "in_$1")))
+}
+removal_is_constant() {
+    local few many
+    few=$(removal_cost origin) && many=$(removal_cost demo) && echo "$few messages, then $many" && [ "$many" -lt $((few + 10)) ]
+}
+t "trimming and destroying do not read the other keys" removal_is_constant
+
+renamed() { retired_key demo "$1" && clone demo "$2" "$1" && key destroy "$1" && key undelete "$1" --label "$1_new"; } # KEY KEYRING
+# overtaken KEY COMMAND SUFFIX [ARGUMENT]: the second name arrives just before the commit.
+overtaken() {
+    local writes pid
+    retired_key origin "$1_twin" && writes=$(count_writes key "$2" origin "$1_twin$3" "${@:4}") && renamed "$1" origin || return
+    start_stoppable "$writes" key "$2" origin "$1$3" "${@:4}"
+    pid=$!
+    wait_ok 60 "the commit" has_stopped && BUILD=$released clone demo origin "$1_new"
+    kill -CONT "$pid"
+    wait "$pid"
+}
+t "the stopper is built" build_stopper
+t "a concurrent second name stops a destruction" refused_text 1 'also uses' overtaken first_race destroy ""
+t "it stops a trim" refused_text 1 'also uses' overtaken second_race trim "" 2
+t "it stops the destruction of a version" refused_text 1 'also uses' overtaken third_race destroy @2
+for k in {first,second,third}_race; do t "$k: the second name decrypts" opens origin "${k}_new" "$k".{2,3}; done
+
+relabel() { # OLD NEW
+    RINGKEEP_CONF=$DIR/client/ringkeep.conf PYTHONPATH=$here/tests/e2e:$here/tests/states foreign /usr/bin/python3 -B -c '
+import os, sys
+from cluster import BUILD, PIN
+from token_session import LABEL, Token
+token = Token(str(BUILD / "libringkeep-pkcs11.so"), "demo", PIN)
+token.call("SetAttributeValue", token.find({LABEL: os.fsencode(sys.argv[1])}), {LABEL: os.fsencode(sys.argv[2])})' "$@"
+}
+t "another name adopts a relabeled version" eval 'retired_key demo owner && relabel owner@2 adopter && key config adopter --deletion allow'
+for k in owner adopter; do t "the $k is not destroyed" refused_text 1 'also uses' key destroy $k; done
+
+for k in one two; do t "keyring $k joins the domain" domain_keyring $k; done
+t "a group has a key" eval 'renamed grouped one && as_user hagroup create both one two'
+BUILD=$released t "one member gets a second name" clone demo two grouped_new
+t "the group does not destroy the key" refused_text 1 'also uses' as_user key destroy both grouped
+t "the other member destroys it" as_user key destroy one grouped
+for n in 1 2; do t "synchronization $n spares it" refused_text 8 "two names here.*grouped_new" as_user hagroup synchronize both; done
+t "the second name decrypts" opens two grouped_new grouped.{2,3}
+t "it is cloned back" clone two one grouped_new
+t "the first name is removed" remove_name two grouped
+t "the group is synchronized" as_user hagroup synchronize both
+for k in one two both; do t "$k: the key decrypts" opens $k grouped_new grouped.{2,3}; done
 e2e_finish

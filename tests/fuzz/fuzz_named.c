@@ -10,6 +10,7 @@
 #include "proto/key/restriction.h"
 #include "proto/key/template.h"
 #include "proto/stored/deleted.h"
+#include "proto/stored/key_lineage.h"
 #include "proto/stored/inventory.h"
 #include "proto/stored/kmip_revocation.h"
 #include "proto/stored/kmip_state.h"
@@ -164,6 +165,16 @@ static void seed_deleted(void)
     fuzz_seed("deleted", buf_bytes(&list));
 }
 
+static void lineage(struct bytes in)
+{
+    struct key_state k;
+    if (key_lineage_decode(in, &k) == ERR_OK) {
+        const struct key_lineage again = key_lineage_of(&k);
+        fuzz_must(memcmp(&again, in.data, offsetof(struct key_lineage, is_pair)) == 0,
+                  "a lineage is encoded as it was read");
+    }
+}
+
 static void restriction(struct bytes in)
 {
     BUF_SCOPED attributes = { 0 };
@@ -194,6 +205,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     deleted(bytes_of(data, size));
     transit(bytes_of(data, size));
     restriction(bytes_of(data, size));
+    lineage(bytes_of(data, size));
     if (size > 0 && size < sizeof text) {
         memcpy(text, data, size);
     }
@@ -234,6 +246,8 @@ void fuzz_seeds(void)
                       "\"archived_keys\":{\"keys\":[{},{\"ec_d\":1,\"ec_x\":1,\"ec_y\":2,\"rsa_"
                       "key\":{\"N\":15,\"E\":3,\"D\":3,\"Primes\":[3,5]}},{}]}}"));
     seed_deleted();
+    fuzz_seed("lineage",
+              bytes_of(&(struct key_lineage){ .latest = { 1 } }, sizeof(struct key_lineage)));
     restriction_change_encode(&(struct restriction_change){ .parts = RESTRICTION_USE }, out);
     fuzz_seed("restriction", bytes_of(out, RESTRICTION_CHANGE_SIZE));
     fuzz_seed("base64", bytes_of_text("{\"backup\":\"eyJwb2xpY3kiOnt9fQ==\"}"));

@@ -6,6 +6,7 @@
 
 #include "client/cli/key/owner.h"
 #include "client/named/destroy.h"
+#include "client/named/shared.h"
 #include "client/transaction.h"
 
 static enum err result(struct cli *s, enum err e)
@@ -110,6 +111,9 @@ static enum err destroy_all(void *arg)
 {
     struct destruction *d = arg;
     d->absent = 0;
+    if (!d->s->options.all_objects) {
+        TRY(named_keep_unshared(d->store, d->v, d->s->argument[1]));
+    }
     TRY(named_destroy_items(d->store, d->v, destroy_one, d));
     if (transaction_is_staging(d->store) || d->s->options.all_objects) {
         return ERR_OK;

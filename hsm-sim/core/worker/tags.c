@@ -7,6 +7,7 @@
 #include "hsm-sim/core/worker/internal.h"
 #include "proto/key/search.h"
 #include "proto/key/template.h"
+#include "proto/stored/key_lineage.h"
 
 _Static_assert(SEARCH_TAG == SEAL_TAG && SEARCH_KEYS == SEAL_RING_KEYS, "one size on both sides");
 _Static_assert(SEARCH_TAGS_SECTION < CORE_SECTIONS, "a section of the reply");
@@ -24,19 +25,65 @@ static enum err tags_of(const struct seal_key *key, struct bytes attributes, uin
     return ERR_OK;
 }
 
-enum err worker_tags_of(const struct session_keys *keys,
-                        struct bytes blob,
-                        struct bytes attributes,
-                        uint8_t *out)
+/* Leaves *out unchanged unless the blob is a valid record. It omits the creation times. */
+static enum err read_key_record(const struct session_keys *keys,
+                                struct bytes blob,
+                                struct key_state *out)
+{
+    static const struct seal_source store;
+    BUF_SCOPED plain = { 0 };
+    struct seal_opened o;
+    struct key_state k;
+    struct bytes value;
+    uint8_t *at = NULL;
+    TRY(buf_reserve(&plain, blob.size, LIMIT_BLOB, &at));
+    TRY(seal_open(blob, &keys->ring, &store, SEAL_K, at, blob.size, &o));
+    if (stored_record_value(o.header.object_id, o.info.material, &value) == ERR_OK &&
+        key_state_decode(value, &k) == ERR_OK) {
+        *out = k;
+        out->created = bytes_of(NULL, 0);
+    }
+    seal_opened_wipe(&o, at, blob.size);
+    return ERR_OK;
+}
+
+/* Also reads a named key's record into *k, which must be zero. Another object with the label of
+ * these records gets its own id as the last tag, so that it does not seem to await indexing. */
+static enum err tag_blob(const struct session_keys *keys,
+                         struct bytes blob,
+                         struct bytes attributes,
+                         uint8_t *out,
+                         struct key_state *k)
 {
     struct blob_header h;
     const struct seal_key *key = NULL;
+    uint8_t *last = out + (size_t)SEARCH_ID * SEARCH_TAG;
     TRY(blob_parse(blob, &h));
     TRY(seal_ring_find(&keys->ring, &h, &key));
     if (h.kind == BLOB_SESSION) {
         return ERR_OK;
     }
-    return tags_of(key, attributes, out);
+    TRY(tags_of(key, attributes, out));
+    if (h.kind != BLOB_TOKEN || search_value(attributes, SEARCH_ID).size > 0 ||
+        !bytes_equal(search_value(attributes, SEARCH_LABEL),
+                     bytes_of_text(STORED_LABEL_PREFIX "key"))) {
+        return ERR_OK;
+    }
+    if (stored_kind_of(h.object_id, attributes, NULL) == STORED_KEY_STATE) {
+        TRY(read_key_record(keys, blob, k));
+    }
+    if (k->oldest == 0 || !key_part_id(k, 1, KEY_PART_KEY, last)) {
+        memcpy(last, h.object_id, ID_SIZE);
+    }
+    return ERR_OK;
+}
+
+enum err worker_tags_of(const struct session_keys *keys,
+                        struct bytes blob,
+                        struct bytes attributes,
+                        uint8_t *out)
+{
+    return tag_blob(keys, blob, attributes, out, &(struct key_state){ 0 });
 }
 
 /* The number of objects at the start of the operation's reply: their blobs, then their
@@ -62,7 +109,8 @@ static unsigned objects_in_answer(unsigned command)
 
 enum err worker_tags_add(struct worker *w, const struct core_request *r, struct answer *a)
 {
-    uint8_t tags[LIMIT_OBJECTS_PER_COMMAND][SEARCH_TAGS];
+    uint8_t tags[LIMIT_OBJECTS_PER_COMMAND * SEARCH_TAGS + sizeof(struct key_lineage)];
+    struct key_state k = { 0 };
     const unsigned count = objects_in_answer(r->command);
     if (count == 0 || a->sections != 2 * count) {
         return ERR_OK;
@@ -73,18 +121,24 @@ enum err worker_tags_add(struct worker *w, const struct core_request *r, struct 
     const struct session_keys *keys = worker_keys_known(w, r->handle);
     for (unsigned i = 0; i < count; i++) {
         struct blob_header h;
-        const struct seal_key *key = NULL;
         if (keys == NULL || blob_parse(a->reply->section[i], &h) != ERR_OK ||
             (h.kind != BLOB_TOKEN && h.kind != BLOB_PUBLIC)) {
             return ERR_OK; /* session objects are not indexed */
         }
-        TRY(seal_ring_find(&keys->ring, &h, &key));
-        TRY(tags_of(key, a->reply->section[count + i], tags[i]));
+        TRY(tag_blob(keys, a->reply->section[i], a->reply->section[count + i],
+                     tags + i * SEARCH_TAGS, &k));
+    }
+    size_t size = count * SEARCH_TAGS;
+    /* The log needs the lineage, and a secure channel shows this section to the daemon. */
+    if (r->command == CORE_RESTRICT && key_state_is_usable(&k)) {
+        const struct key_lineage lineage = key_lineage_of(&k);
+        memcpy(tags + size, &lineage, sizeof lineage);
+        size += sizeof lineage;
     }
     while (a->sections < SEARCH_TAGS_SECTION) {
         answer_add(a, 0);
     }
-    return answer_copy(a, bytes_of(tags, count * SEARCH_TAGS));
+    return answer_copy(a, bytes_of(tags, size));
 }
 
 /* Adds one section: an attribute's tag under each SMK for which the keyring has a key. */
@@ -106,12 +160,12 @@ static enum err answer_each_smk(const struct key_use *use, unsigned attribute, s
 enum err worker_object_tags(struct worker *w, const struct core_request *r, struct answer *a)
 {
     KEY_USE_SCOPED use = { 0 };
-    uint8_t tags[SEARCH_TAGS];
+    uint8_t tags[SEARCH_TAGS] = { 0 };
     TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(OBJECT_TAGS, blob)], SEAL_A));
     if (r->number == SEARCH_LABEL || r->number == SEARCH_ID) {
         return answer_each_smk(&use, (unsigned)r->number, a);
     }
-    TRY(tags_of(use.opened.key, use.opened.a, tags));
+    TRY(worker_tags_of(use.keys, r->section[CORE_IN(OBJECT_TAGS, blob)], use.opened.a, tags));
     return answer_copy(a, bytes_of(tags, sizeof tags));
 }
 

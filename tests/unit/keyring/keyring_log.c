@@ -14,7 +14,10 @@
 #include "command.pb-c.h"
 #include "keyring/store/command.h"
 #include "proto/ca.h"
+#include "proto/key/restriction.h"
 #include "proto/stored/destroys.h"
+#include "proto/stored/key_lineage.h"
+#include "proto/transaction.h"
 #include "proto/frame.h"
 #include "proto/key/search.h"
 #include "sks/blob.h"
@@ -531,6 +534,32 @@ ENTRY(change_applied, RECOVERED(change(o, s, 12)))
 ENTRY(copied_key, RECOVERED(sample_objects_create(o, s, 59, 14, 1)))
 ENTRY(destroyer_recorded,
       RECOVERED(EDIT(sample_with_destroyer, sample_object_destroy(o, s, 59, 14))))
+
+static void edit_disabling(void *op)
+{
+    static struct key_lineage lineage = { .instance = { 1 }, .oldest = { 2 }, .latest = { 2 } };
+    Ringkeep__ObjectsCreate *create = op;
+    const ProtobufCBinaryData blob = create->objects[0]->blob;
+    struct blob_header h;
+    cr_assert_eq(blob_parse(bytes_of(blob.data, blob.len), &h), ERR_OK);
+    h.mark = BLOB_HAS_STATE;
+    h.use = RESTRICTION_DISABLED;
+    blob_header_write(&h, blob.data);
+    create->condition = condition_of(TRANSACTION_STAGED);
+    sample_id(create->condition->object_id.data, 'O', 15);
+    create->has_lineage = 1;
+    create->lineage = (ProtobufCBinaryData){ sizeof lineage, (uint8_t *)&lineage };
+}
+static void disable(struct buf *o, struct sample *s)
+{
+    struct buf parts = { 0 };
+    sample_objects_create(o, s, 59, 15, 1);
+    sample_step(&parts, o);
+    EDIT(edit_disabling, sample_objects_create(o, s, 59, 15, 1));
+    sample_step(&parts, o);
+    sample_objects_change(o, s, 59, &parts);
+}
+ENTRY(absent_versions_disabled, RECOVERED(disable(o, s)))
 
 static void (*const more[])(struct buf *, struct sample *) = {
 #include "tests/unit/keyring/keyring_log.def"
