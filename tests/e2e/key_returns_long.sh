@@ -10,6 +10,8 @@ cd "$DIR" && umask 077 || exit
 . "$here/tests/lib/version_hold.sh"
 # shellcheck source=tests/lib/release_build.sh
 . "$here/tests/lib/release_build.sh"
+# shellcheck source=tests/lib/stopper.sh
+. "$here/tests/lib/stopper.sh"
 trap 'ha_end; e2e_end' EXIT
 BIN=$BUILD/tests/older t "a cluster of version 8 is up" returns_up 8
 t "the client of 0.6.0 is built" release_client fb4f5ef4 "$DIR"
@@ -50,12 +52,9 @@ killed_everywhere() { # UNFINISHED ARGUMENT...: kills the command at each messag
 t "a killed undeletion can be repeated" killed_everywhere yes key undelete demo orders
 t "a killed insertion can be repeated" killed_everywhere yes key insert demo blob
 give_up() { # interrupts an insertion once its objects are stored, and follows the advice
-    local n
-    erase orders || return
-    for ((n = 1; n < 99; n++)); do
-        traced "signal=KILL:when=$n" key insert demo blob
-        ! objects_of demo | grep orders@2 || break
-    done
+    local writes
+    build_stopper && erase orders && writes=$(count_writes key insert demo blob) && erase orders &&
+        killed_at_write "$writes" key insert demo blob || return
     key destroy "$(key create orders 2>&1 | grep -oP 'destroying object \K\w+')" && is "$(objects_of demo | grep -c orders)" 6
 }
 t "giving up an unfinished key destroys no version" give_up
