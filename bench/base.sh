@@ -7,6 +7,7 @@
 work_table() {
     cat <<'END'
 p256_sign       ecdsap256   +F4  4
+p256_recorded   ecdsap256   +F4  4
 p256_verify     ecdsap256   +F4  5
 p384_sign       ecdsap384   +F4  4
 ed25519_sign    ed25519     +F6  5

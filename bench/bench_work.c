@@ -12,6 +12,7 @@
 #include "base/random.h"
 #include "bench/bench.h"
 #include "client/link/internal.h"
+#include "client/named/restrict.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -131,6 +132,14 @@ static void make_pair(struct run *r, struct key *k)
          "making a key pair");
 }
 
+static void make_recorded(struct run *r, struct key *k)
+{
+    const struct restriction_change change = { .parts = RESTRICTION_RECORDED,
+                                               .state.flags = RESTRICTION_RECORDED };
+    make_pair(r, k);
+    need(client_restrict(r->client, r->keyring_id, k->id, &change), "recording signatures");
+}
+
 static void make_signed(struct run *r, struct key *k)
 {
     const struct ringkeep_key key = { .object_id = k->id };
@@ -243,6 +252,7 @@ static const uint8_t ed25519[] = { 0x06, 0x03, 0x2b, 0x65, 0x70 };
 #define AES 0, { NULL, 0 }, 0
 static const struct work works[] = {
     { "p256_sign", CKM_ECDSA, RINGKEEP_SIGN, KEYS, 32, P256, make_pair, evaluate_ec },
+    { "p256_recorded", CKM_ECDSA, RINGKEEP_SIGN, 1, 32, P256, make_recorded, evaluate_ec },
     { "p384_sign", CKM_ECDSA, RINGKEEP_SIGN, KEYS, 32, P384, make_pair, evaluate_ec },
     { "rsa2048_sign", CKM_SHA256_RSA_PKCS, RINGKEEP_SIGN, KEYS_RSA, 32, RSA(2048), make_pair,
       evaluate_rsa },

@@ -59,10 +59,12 @@
 #define LIMIT_PED_LOADED 4u        /* quorum files that a core remembers */
 
 /* The audit log (docs/operations/audit.md) */
-#define LIMIT_AUDIT_NOTES 32u         /* messages per client and second */
-#define LIMIT_AUDIT_COMMANDS 64u      /* admin commands in progress; each reserves space */
-#define LIMIT_AUDIT_COMMAND_MS 80000u /* after this, an outcome is recorded as unknown */
-#define LIMIT_AUDIT_MS 1000u          /* key uses are buffered, so a crash may lose this much */
+#define LIMIT_AUDIT_NOTES 32u                  /* messages per client and second */
+#define LIMIT_AUDIT_COMMANDS 64u               /* admin commands in progress; each reserves space */
+#define LIMIT_AUDIT_COMMAND_MS 80000u          /* after this, an outcome is recorded as unknown */
+#define LIMIT_AUDIT_SIGNED_PERCENT 80u         /* signatures' records fill the log only this far */
+#define LIMIT_AUDIT_SYNC_WAITERS LIMIT_WORKERS /* reports that share one sync */
+#define LIMIT_AUDIT_MS 1000u /* key uses are buffered, so a crash may lose this much */
 
 /* Functionality modules. */
 #define LIMIT_MODULE_PROCESS_MIB 160u  /* address space, including the interpreter */

@@ -62,7 +62,7 @@ struct blob_header {
     uint32_t len_a, len_k; /* sizes of the attribute and key sections, without tags */
     uint8_t nonce[BLOB_NONCE];
     uint8_t mark; /* enum blob_mark */
-    uint8_t use;  /* of a marked object: its flag of RESTRICTION_USE, or 0 */
+    uint8_t use;  /* of a marked object: its flags of RESTRICTION_LASTING */
 };
 enum err blob_parse(struct bytes blob, struct blob_header *out) MUST_USE;
 /* Takes the first of several blobs, each followed by `extra` bytes, off *rest. ERR_MALFORMED. */

@@ -216,7 +216,8 @@ enum restore_omission restore_omission_of(const struct restore *x,
     }
     if (x->kind == RESTORE_KEYRING && x->destroyed_count > 0) {
         const enum restore_omission why = kmip_omission_of(x, h.object_id);
-        return why == OMIT_NOTHING && restore_use_of(x, h.object_id) > h.use ? OMIT_DISABLED : why;
+        const bool is_milder = !restriction_covers(h.use, restore_use_of(x, h.object_id));
+        return why == OMIT_NOTHING && is_milder ? OMIT_DISABLED : why;
     }
     return OMIT_NOTHING;
 }

@@ -229,7 +229,7 @@ bool restore_has_tombstone(const void *restore, const uint8_t object_id[ID_SIZE]
 /* How the object of this KMIP state was revoked since the backup. */
 enum kmip_revocation restore_revocation_of(const struct restore *x,
                                            const uint8_t state_id[ID_SIZE]);
-/* The flag of RESTRICTION_USE that this key got after the backup, or 0. */
+/* The flags of RESTRICTION_LASTING that this key got after the backup, or 0. */
 uint32_t restore_use_of(const struct restore *x, const uint8_t object_id[ID_SIZE]);
 /* Reads the stamp of the object's newest tombstone. Returns false if it has none. */
 bool restore_destroyed_at(const struct restore *x, const uint8_t object_id[ID_SIZE], uint64_t *out);

@@ -557,8 +557,9 @@ static void report_omissions(const struct restore *x, struct restore_report *r)
     if (x->omitted[OMIT_DISABLED] > 0) {
         restore_report_add(
             r,
-            "keys that were disabled after the backup were not restored (to add them "
-            "as disabled, repeat with the KRCO password and --with-destroyed or --key): %llu",
+            "keys that began to record signatures or were disabled after the backup were not "
+            "restored (to add them "
+            "in that state, repeat with the KRCO password and --with-destroyed or --key): %llu",
             (unsigned long long)x->omitted[OMIT_DISABLED]);
     }
     if (x->reseal.revoked > 0) {

@@ -134,12 +134,13 @@ static enum err check_state(const struct request *r,
     const struct rows_key key = rows_key_pair(k->id, bytes_of(h.object_id, ID_SIZE));
     const uint32_t own = use_tombstone_find(h.object_id, has_tombstone, k);
     const uint32_t former = is_renamed ? use_tombstone_find(former_id, has_tombstone, k) : 0;
-    if (MAX(own, former) <= h.use ||
+    const uint32_t last = restriction_stricter(own, former);
+    if (restriction_covers(h.use, last) ||
         rows_exist(k->view, STORE_OBJECTS, rows_key_bytes(&key)) == ERR_OK) {
         return ERR_OK;
     }
     REQUIRE(r->transaction != 0, ERR_KEY_DISABLED);
-    return staging_require_use(r, k->view, h.object_id, MAX(own, former));
+    return staging_require_use(r, k->view, h.object_id, last);
 }
 
 static enum err check_states(const struct request *r,

@@ -18,12 +18,13 @@
 #include "proto/wire.h"
 
 #define RETRY_S 10u
+#define SIGNED_MS 5000u /* between heads that are published because of recorded signatures */
 
 struct audit_heads {
     struct appliance *a;
     struct task task;
     bool busy, closing;
-    uint64_t due_ms;
+    uint64_t due_ms, signed_due_ms;
     /* Refreshes are numbered; one is under way while started > finished. */
     uint64_t wanted, started, finished;
     enum err result;         /* result of the last refresh */
@@ -134,12 +135,25 @@ static enum err ask_head(struct audit_heads *h, const struct audit_seal *known)
     return task_ask(&h->task, &q, on_head, h);
 }
 
+/* Until a head covers a signature's record, a rollback of this disk could remove it unnoticed. */
+static bool lacks_signatures(const struct audit_heads *h, const struct audit_seal *known)
+{
+    const struct audit_status *core = &audit_export_status(h->a->audit)->core;
+    return core->signed_to > (id_equal(core->log, known->log) ? known->count : 0);
+}
+
 void audit_heads_round(struct audit_heads *h, const struct store_view *view)
 {
     struct audit_seal known;
-    if (h != NULL && !h->busy && clock_mono_ms(h->a->clock) >= h->due_ms &&
-        read_known(h, view, &known) == ERR_OK) {
+    if (h == NULL || h->busy || read_known(h, view, &known) != ERR_OK) {
+        return;
+    }
+    const uint64_t now_ms = clock_mono_ms(h->a->clock);
+    if (now_ms >= h->due_ms) {
         h->busy = ask_head(h, &known) == ERR_OK;
+    } else if (now_ms >= h->signed_due_ms && lacks_signatures(h, &known)) {
+        h->signed_due_ms = now_ms + SIGNED_MS;
+        (void)audit_heads_refresh(h);
     }
 }
 

@@ -6,6 +6,7 @@
 
 #include "appliance/request/dispatch.h"
 #include "keyring/apply/revocation.h"
+#include "proto/key/restriction.h"
 #include "proto/key/search.h"
 #include "proto/stored/destroys.h"
 #include "sks/blob.h"
@@ -157,9 +158,7 @@ enum err staging_require_use(const struct request *r,
     struct staged_object *o = NULL;
     TRY(staging_find(r, &t));
     TRY(staging_guard(t, v, bytes_of(id, ID_SIZE), &o));
-    if (use > o->use) {
-        o->use = (uint8_t)use;
-    }
+    o->use = (uint8_t)restriction_stricter(o->use, use);
     return ERR_OK;
 }
 
@@ -170,7 +169,7 @@ enum err staging_check_uses(const struct open_transaction *t)
         struct blob_header h;
         if (all[i].use != 0 && all[i].written && all[i].size > 0) {
             TRY(blob_parse(bytes_of(t->command.data + all[i].at, all[i].size), &h));
-            REQUIRE(h.use >= all[i].use, ERR_KEY_DISABLED);
+            REQUIRE(restriction_covers(h.use, all[i].use), ERR_KEY_DISABLED);
         }
     }
     return ERR_OK;

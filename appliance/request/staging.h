@@ -37,7 +37,7 @@ enum err staging_claim(struct open_transaction *t,
  */
 enum err staging_read(const struct request *r, struct bytes id, struct bytes *blob) MUST_USE;
 /* Makes staging_check_uses return ERR_KEY_DISABLED while the object is staged with a milder flag of
- * RESTRICTION_USE than this. */
+ * RESTRICTION_LASTING than this. */
 enum err staging_require_use(const struct request *r,
                              const struct store_view *v,
                              const uint8_t id[ID_SIZE],

@@ -235,8 +235,8 @@ static enum err prepare_change(const struct record_store *s,
         return ERR_ROLE;
     }
     if (state != RINGKEEP_STATE_UNCHANGED) {
-        out->parts = RESTRICTION_USE;
-        out->state.flags = flags[state];
+        out->parts |= RESTRICTION_USE;
+        out->state.flags |= flags[state];
     }
     if (protection != RINGKEEP_PROTECTION_UNCHANGED) {
         out->parts |= RESTRICTION_PROTECTED;
@@ -249,6 +249,7 @@ static enum err prepare_change(const struct record_store *s,
         (void)clock_gettime(CLOCK_REALTIME, &now);
         out->state.use_counter = (uint64_t)now.tv_sec * 1000000u + (uint64_t)now.tv_nsec / 1000u;
         out->state.protection_counter = out->state.use_counter;
+        out->state.recording_counter = out->state.use_counter;
     }
     REQUIRE(out->parts != 0, ERR_USAGE);
     return ERR_OK;
@@ -300,9 +301,8 @@ int ringkeep_restrict(struct ringkeep_client *c,
                       enum ringkeep_protection protection)
 {
     const struct record_store s = { c, keyring_id };
-    struct restrict_request q = { .object_id = object_id };
-    TRY(prepare_change(&s, state, protection, &q.change));
-    return (int)run_approved(&s, &q, bytes_of(object_id, ID_SIZE));
+    const struct restrict_request q = { .object_id = object_id };
+    return (int)named_restrict(&s, q, state, protection);
 }
 
 enum err named_restrict(const struct record_store *s,
@@ -313,6 +313,9 @@ enum err named_restrict(const struct record_store *s,
     NAMED_KEY_SCOPED k = { .oldest = 0 };
     PLAN_SCOPED p = { .store = s, .request = &q, .key = &k };
     TRY(prepare_change(s, state, protection, &q.change));
+    if (q.name == NULL && q.object_id != NULL) {
+        return run_approved(s, &q, bytes_of(q.object_id, ID_SIZE));
+    }
     if (q.version != 0 && protection != RINGKEEP_PROTECTION_UNCHANGED) {
         client_text_set("protection applies to the whole key: leave out the version");
         return ERR_USAGE;

@@ -22,7 +22,8 @@ struct restrict_request {
     struct restriction_change change;
     bool adopts; /* once the change is approved, an ordinary key first becomes a named key */
 };
-/* Like ringkeep_named_restrict. The caller sets q's name, version and `adopts`. */
+/* Like ringkeep_named_restrict, or without a name like ringkeep_restrict. The state and the
+ * protection are added to q.change, which may have the part RESTRICTION_RECORDED. */
 enum err named_restrict(const struct record_store *s,
                         struct restrict_request q,
                         enum ringkeep_key_state state,

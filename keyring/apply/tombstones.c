@@ -247,9 +247,9 @@ static enum err inherit(struct apply *a,
                         uint32_t key_use)
 {
     uint8_t id[ID_SIZE];
-    for (uint32_t use = RESTRICTION_DECRYPT_ONLY; use <= RESTRICTION_DISABLED; use *= 2) {
+    for (uint32_t use = RESTRICTION_DECRYPT_ONLY; use <= RESTRICTION_RECORDED; use *= 2) {
         use_tombstone_id(object_id, use | USE_TOMBSTONE_INHERITED, id);
-        TRY(renew(a, keyring_id, id, use == key_use));
+        TRY(renew(a, keyring_id, id, (key_use & use) != 0));
     }
     return ERR_OK;
 }
@@ -284,9 +284,9 @@ enum err apply_tombstone_use(struct apply *a, const struct blob_header *h)
     if (h->mark == BLOB_UNMARKED || (h->generation == 1 && !is_record)) {
         return ERR_OK;
     }
-    for (uint32_t use = RESTRICTION_DECRYPT_ONLY; use <= RESTRICTION_DISABLED; use *= 2) {
+    for (uint32_t use = RESTRICTION_DECRYPT_ONLY; use <= RESTRICTION_RECORDED; use *= 2) {
         use_tombstone_id(is_record ? h->bind : h->object_id, use, id);
-        TRY(renew(a, h->keyring_id, id, h->use == use));
+        TRY(renew(a, h->keyring_id, id, (h->use & use) != 0));
     }
     TRY(inherit(a, h->keyring_id, h->object_id, 0));
     if (h->use == 0) {

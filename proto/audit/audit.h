@@ -147,6 +147,7 @@ struct audit_status {
     uint64_t records, lost;
     uint8_t log[ID_SIZE];
     uint8_t key_id[AUDIT_KEY_ID]; /* the key that records are encrypted to, or zeros */
+    uint64_t signed_to; /* the last record of the class "signature" since the core started, or 0 */
 };
 /* Members report their classes to each other with this mark in the upper 16 bits. It is 0 without
  * encryption, and otherwise tells keys apart. */

@@ -3,6 +3,7 @@
 #include "proto/key/restriction.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "base/codec.h"
 #include "proto/key/template.h"
@@ -14,6 +15,7 @@ static bool read_state(struct byte_reader *in, struct restriction *out)
     out->flags = read_u32(in);
     out->use_counter = read_u64(in);
     out->protection_counter = read_u64(in);
+    out->recording_counter = read_u64(in);
     return reader_done(in) && (out->flags & ~(uint32_t)RESTRICTION_ALL) == 0 &&
            (out->flags & RESTRICTION_USE) != RESTRICTION_USE;
 }
@@ -23,6 +25,7 @@ static void write_state(struct byte_writer *out, struct restriction state)
     write_u32(out, state.flags);
     write_u64(out, state.use_counter);
     write_u64(out, state.protection_counter);
+    write_u64(out, state.recording_counter);
 }
 
 struct restriction restriction_of(struct bytes attributes)
@@ -53,16 +56,21 @@ enum err restriction_put(struct buf *attributes, struct restriction state)
 bool restriction_equal(struct restriction a, struct restriction b)
 {
     return a.flags == b.flags && a.use_counter == b.use_counter &&
-           a.protection_counter == b.protection_counter;
+           a.protection_counter == b.protection_counter &&
+           a.recording_counter == b.recording_counter;
 }
 
-static const uint32_t all_parts[] = { RESTRICTION_USE, RESTRICTION_PROTECTED };
+static const uint32_t all_parts[] = { RESTRICTION_USE, RESTRICTION_PROTECTED,
+                                      RESTRICTION_RECORDED };
 #define PARTS (sizeof all_parts / sizeof all_parts[0])
 
 static uint64_t *counter_of(struct restriction *state, uint32_t part)
 {
     if (part == RESTRICTION_USE) {
         return &state->use_counter;
+    }
+    if (part == RESTRICTION_RECORDED) {
+        return &state->recording_counter;
     }
     return &state->protection_counter;
 }
@@ -93,6 +101,12 @@ struct restriction restriction_tighten(struct restriction own, struct restrictio
         }
     }
     return restriction_merge(own, other);
+}
+
+uint32_t restriction_stricter(uint32_t a, uint32_t b)
+{
+    const struct restriction first = { .flags = a }, second = { .flags = b };
+    return restriction_merge(first, second).flags;
 }
 
 bool restriction_is_set(struct restriction state)
@@ -146,11 +160,12 @@ enum err restriction_change_decode(struct bytes in, struct restriction_change *o
 {
     struct byte_reader reader = reader_of(in);
     out->parts = read_u32(&reader);
-    const uint32_t use = out->parts & ~(uint32_t)RESTRICTION_PROTECTED;
+    const uint32_t use = out->parts & ~(uint32_t)(RESTRICTION_PROTECTED | RESTRICTION_RECORDED);
     REQUIRE(read_state(&reader, &out->state), ERR_MALFORMED);
     REQUIRE(use == 0 || use == RESTRICTION_USE, ERR_MALFORMED);
-    REQUIRE(out->state.use_counter < COUNTER_MAX && out->state.protection_counter < COUNTER_MAX,
-            ERR_MALFORMED);
+    for (size_t i = 0; i < PARTS; i++) {
+        REQUIRE(*counter_of(&out->state, all_parts[i]) < COUNTER_MAX, ERR_MALFORMED);
+    }
     return ERR_OK;
 }
 
@@ -167,13 +182,18 @@ const char *restriction_use_name(uint32_t flags)
 
 const char *restriction_text(uint32_t parts, uint32_t flags, char out[RESTRICTION_TEXT])
 {
-    const char *protection = (flags & RESTRICTION_PROTECTED) != 0 ? "protected" : "not protected";
-    if (parts == RESTRICTION_PROTECTED) {
-        return protection;
+    const char *const texts[PARTS] = {
+        restriction_use_name(flags),
+        (flags & RESTRICTION_PROTECTED) != 0 ? "protected" : "not protected",
+        (flags & RESTRICTION_RECORDED) != 0 ? "signatures recorded" : "signatures not recorded",
+    };
+    out[0] = '\0';
+    for (size_t i = 0; i < PARTS; i++) {
+        const size_t used = strlen(out);
+        if (parts == 0 || (parts & all_parts[i]) != 0) {
+            (void)snprintf(out + used, RESTRICTION_TEXT - used, "%s%s", used > 0 ? ", " : "",
+                           texts[i]);
+        }
     }
-    if (parts == RESTRICTION_USE) {
-        return restriction_use_name(flags);
-    }
-    (void)snprintf(out, RESTRICTION_TEXT, "%s, %s", restriction_use_name(flags), protection);
     return out;
 }

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The state that is sealed into an object, and that the core enforces: what the key may still do,
- * and whether it may be destroyed. Only the core operation RESTRICT changes it. Pure.
+ * whether it may be destroyed, and whether its signatures are recorded. Only the core operation
+ * RESTRICT changes it. Pure.
  *
- * The attribute is u32 flags, u64 use counter, u64 protection counter. An object without it is
- * enabled and unprotected. Each change raises its part's counter, to at least the Unix time in
+ * The attribute is u32 flags, and a u64 counter each for use, protection and recording. An object
+ * without it has no flag. Each change raises its part's counter, to at least the Unix time in
  * microseconds. The parts count separately, so protecting a stale copy does not enable the key. */
 #ifndef RINGKEEP_PROTO_KEY_RESTRICTION_H
 #define RINGKEEP_PROTO_KEY_RESTRICTION_H
@@ -11,7 +12,7 @@
 #include "base/bytes.h"
 
 #define RESTRICTION_ATTRIBUTE 0xd24b0081u /* ignored in templates */
-#define RESTRICTION_SIZE 20u
+#define RESTRICTION_SIZE 28u
 #define COMMAND_WITH_RESTRICTIONS 9u /* the first cluster version that stores them */
 #define MINOR_OF_RESTRICTIONS 8u
 
@@ -20,12 +21,14 @@ enum restriction_flag {
     RESTRICTION_PROTECTED = 1 << 0,
     RESTRICTION_DECRYPT_ONLY = 1 << 1, /* it also verifies and unwraps */
     RESTRICTION_DISABLED = 1 << 2,
+    RESTRICTION_RECORDED = 1 << 3, /* affects only private keys (proto/audit/signature.h) */
     RESTRICTION_USE = RESTRICTION_DECRYPT_ONLY | RESTRICTION_DISABLED, /* at most one is set */
-    RESTRICTION_ALL = RESTRICTION_PROTECTED | RESTRICTION_USE
+    RESTRICTION_LASTING = RESTRICTION_USE | RESTRICTION_RECORDED, /* these outlast a stored key */
+    RESTRICTION_ALL = RESTRICTION_PROTECTED | RESTRICTION_USE | RESTRICTION_RECORDED
 };
 struct restriction {
     uint32_t flags;
-    uint64_t use_counter, protection_counter;
+    uint64_t use_counter, protection_counter, recording_counter;
 };
 
 /* Reads an object's state. A malformed or unknown value reads as protected and disabled. */
@@ -37,6 +40,12 @@ bool restriction_equal(struct restriction a, struct restriction b);
 struct restriction restriction_merge(struct restriction a, struct restriction b);
 /* Like a merge, but takes only the parts in which `other` is stricter. */
 struct restriction restriction_tighten(struct restriction own, struct restriction other);
+/* The stricter flags of each part, and whether `own` is at least as strict in every part. */
+uint32_t restriction_stricter(uint32_t a, uint32_t b);
+static inline bool restriction_covers(uint32_t own, uint32_t other)
+{
+    return restriction_stricter(own, other) == own;
+}
 /* Whether the state was ever changed. Only then does an object need COMMAND_WITH_RESTRICTIONS. */
 bool restriction_is_set(struct restriction state);
 #define RESTRICTION_NEEDS_UPGRADE                                                                  \
@@ -49,9 +58,10 @@ struct restriction restriction_of_key(struct restriction record, struct restrict
 /* "enabled", "decrypt-only" or "disabled". */
 const char *restriction_use_name(uint32_t flags);
 
-/* The argument of RESTRICT: u32 parts, then the state. `parts` is RESTRICTION_PROTECTED,
- * RESTRICTION_USE or both, and sets these to state.flags. A counter in `state` then stands for the
- * time, so that the members of an HA group agree. If `parts` is 0, `state` is merged in. */
+/* The argument of RESTRICT: u32 parts, then the state. `parts` combines RESTRICTION_PROTECTED,
+ * RESTRICTION_USE and RESTRICTION_RECORDED, and sets these to state.flags. A counter in `state`
+ * then stands for the time, so that the members of an HA group agree. If `parts` is 0, `state` is
+ * merged in. */
 struct restriction_change {
     uint32_t parts;
     struct restriction state;
@@ -65,7 +75,7 @@ struct restriction restriction_apply(struct restriction own,
                                      const struct restriction_change *change,
                                      uint64_t now_us);
 /* Describes these parts of a state for approvers and auditors, such as "disabled, protected". */
-#define RESTRICTION_TEXT 32u
+#define RESTRICTION_TEXT 64u
 const char *restriction_text(uint32_t parts, uint32_t flags, char out[RESTRICTION_TEXT]);
 
 #endif

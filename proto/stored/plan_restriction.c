@@ -109,13 +109,22 @@ static void mark_compromised(const struct copy_plan *p, const struct copy_step *
     }
 }
 
-/* A live source that has changed the state itself is taken to be newer than a tombstone, and the
- * members of a group decide among themselves. A record has the counter 1 if only a version changed.
- */
-static bool source_decides(const struct copy_plan *p, const struct inventory_item *item)
+/* The parts of the state for which the target's tombstones count. A live source that has changed a
+ * part itself is taken to be newer, and the members of a group decide among themselves. A record
+ * has the use counter 1 if only a version changed. */
+static uint32_t remembered_parts(const struct copy_plan *p, const struct inventory_item *item)
 {
-    return p->operation == STORED_SYNCHRONIZE ||
-           (p->operation == STORED_CLONE && item->restriction.use_counter > 1);
+    if (!p->has_use_tombstones || p->operation == STORED_SYNCHRONIZE) {
+        return 0;
+    }
+    uint32_t parts = RESTRICTION_LASTING;
+    if (p->operation == STORED_CLONE && item->restriction.use_counter > 1) {
+        parts &= ~(uint32_t)RESTRICTION_USE;
+    }
+    if (p->operation == STORED_CLONE && item->restriction.recording_counter > 0) {
+        parts &= ~(uint32_t)RESTRICTION_RECORDED;
+    }
+    return parts;
 }
 
 /* How the target had restricted an entire named key, unless its record still shows that. The
@@ -123,14 +132,14 @@ static bool source_decides(const struct copy_plan *p, const struct inventory_ite
 static uint32_t last_use_of_key(const struct copy_plan *p, const struct inventory_item *head)
 {
     struct key_state k;
-    if (!p->has_use_tombstones || source_decides(p, head) || !read_state(head, &k)) {
+    const uint32_t parts = remembered_parts(p, head);
+    if (parts == 0 || !read_state(head, &k)) {
         return 0;
     }
-    const uint32_t use = use_tombstone_of_key(&k, p->was_destroyed, p->arg);
+    const uint32_t use = parts & use_tombstone_of_key(&k, p->was_destroyed, p->arg);
     const struct inventory_item *own = own_record(p, head);
-    if (read_state(own, &k) && is_same_key(head, &k) &&
-        (own->restriction.flags & RESTRICTION_USE) >= use) {
-        return 0;
+    if (read_state(own, &k) && is_same_key(head, &k)) {
+        return restriction_stricter(own->restriction.flags, use) & ~own->restriction.flags;
     }
     return use;
 }
@@ -139,20 +148,21 @@ static uint32_t last_use_of_key(const struct copy_plan *p, const struct inventor
 static uint32_t last_use(const struct copy_plan *p, const struct copy_step *s)
 {
     const struct inventory_item *item = s->item;
+    const uint32_t parts = remembered_parts(p, item);
     uint32_t use = 0;
-    if (p->has_use_tombstones && !source_decides(p, item)) {
+    if (parts != 0) {
         const uint32_t of_key = last_use_of_key(p, item->head);
         use = use_tombstone_find(item->id, p->was_destroyed, p->arg);
-        use = MAX(use, of_key);
+        use = parts & restriction_stricter(use, of_key);
     }
-    if (p->has_use_tombstones && !source_decides(p, item) && s->action == COPY_RENAME) {
+    if (parts != 0 && s->action == COPY_RENAME) {
         uint8_t id[ID_SIZE];
         copy_step_id(s, id);
         const uint32_t of_copy = use_tombstone_find(id, p->was_destroyed, p->arg);
-        use = MAX(use, of_copy);
+        use = parts & restriction_stricter(use, of_copy);
     }
-    if (use == 0 && (item->marks & INVENTORY_COMPROMISED) != 0) {
-        return RESTRICTION_DECRYPT_ONLY;
+    if ((item->marks & INVENTORY_COMPROMISED) != 0) {
+        return restriction_stricter(use, RESTRICTION_DECRYPT_ONLY);
     }
     return use;
 }
@@ -163,6 +173,7 @@ static struct restriction with_last_use(const struct copy_plan *p,
 {
     struct restriction last = use_tombstone_state(use, p->now_s);
     last.use_counter = MAX(last.use_counter, state.use_counter);
+    last.recording_counter = MAX(last.recording_counter, state.recording_counter);
     return restriction_tighten(state, last);
 }
 

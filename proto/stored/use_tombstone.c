@@ -30,18 +30,16 @@ uint32_t use_tombstone_find(const uint8_t object_id[ID_SIZE],
                             use_tombstone_exists *exists,
                             const void *arg)
 {
-    static const uint32_t uses[] = { RESTRICTION_DISABLED,
-                                     RESTRICTION_DISABLED | USE_TOMBSTONE_INHERITED,
-                                     RESTRICTION_DECRYPT_ONLY,
-                                     RESTRICTION_DECRYPT_ONLY | USE_TOMBSTONE_INHERITED };
-    uint8_t id[ID_SIZE];
-    for (size_t i = 0; i < sizeof uses / sizeof uses[0]; i++) {
-        use_tombstone_id(object_id, uses[i], id);
-        if (exists(arg, id)) {
-            return uses[i] & RESTRICTION_USE;
+    uint32_t found = 0;
+    for (uint32_t use = RESTRICTION_DECRYPT_ONLY; use <= RESTRICTION_RECORDED; use *= 2) {
+        uint8_t own[ID_SIZE], inherited[ID_SIZE];
+        use_tombstone_id(object_id, use, own);
+        use_tombstone_id(object_id, use | USE_TOMBSTONE_INHERITED, inherited);
+        if (exists(arg, own) || exists(arg, inherited)) {
+            found = restriction_stricter(found, use);
         }
     }
-    return 0;
+    return found;
 }
 
 uint32_t use_tombstone_of_key(const struct key_state *k,
@@ -56,6 +54,9 @@ uint32_t use_tombstone_of_key(const struct key_state *k,
 struct restriction use_tombstone_state(uint32_t use, uint64_t now_s)
 {
     /* The end of this second is later than any change within it. */
+    const uint64_t end_us = (now_s + 1) * US_PER_S;
     return (struct restriction){ .flags = use,
-                                 .use_counter = use != 0 ? (now_s + 1) * US_PER_S : 0 };
+                                 .use_counter = (use & RESTRICTION_USE) != 0 ? end_us : 0,
+                                 .recording_counter =
+                                     (use & RESTRICTION_RECORDED) != 0 ? end_us : 0 };
 }

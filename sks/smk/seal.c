@@ -300,7 +300,7 @@ static enum err fill_header(const struct seal_ring *ring,
     memcpy(h->bind, d->bind, ID_SIZE);
     h->mark = (uint8_t)mark_of(d);
     if (h->mark != BLOB_UNMARKED) {
-        h->use = (uint8_t)(restriction_of(d->a).flags & RESTRICTION_USE);
+        h->use = (uint8_t)(restriction_of(d->a).flags & RESTRICTION_LASTING);
         name_key(d, h);
     }
     if (d->follows) {

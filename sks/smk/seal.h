@@ -27,7 +27,8 @@
  *   104 nonce 23   127 u8 mark
  *
  * In kinds 1 and 4, bits 0 and 1 of the mark are an enum blob_mark; a marked object also sets bit 2
- * if it is decrypt-only, or bit 3 if it is disabled. In kind 2 the mark may be BLOB_MARK_FOLLOWS.
+ * if it is decrypt-only, or bit 3 if it is disabled, and bit 4 if its signatures are recorded.
+ * In kind 2 the mark may be BLOB_MARK_FOLLOWS.
  * bind is the ticket family in kind 2, and the key_state_id in the marked record of a named key.
  * Otherwise both are zero.
  *
@@ -48,7 +49,7 @@
  * - Flags from bit 0: SENSITIVE, EXTRACTABLE, ALWAYS_SENSITIVE, NEVER_EXTRACTABLE, LOCAL,
  *   ALWAYS_AUTHENTICATE, TRUSTED, WRAP_WITH_TRUSTED, MODIFIABLE, COPYABLE, DESTROYABLE, has
  *   authorization data, has a template in A. Bit 14 belongs to modules (proto/module.h). Bit 15
- *   marks an imported AES wrapping key. Bits 16 to 18 repeat the flags of the key's state
+ *   marks an imported AES wrapping key. Bits 16 to 19 repeat the flags of the key's state
  *   (proto/key/restriction.h), so that a use need not open A. Cores up to 0.6.0 refuse them.
  * - Offset 4 is the modulus or secret size, a curve's TLS number (proto/table/curve.def), or a
  *   CKP_ parameter set (proto/table/pqc.def).
@@ -137,8 +138,9 @@ enum seal_flag {
     SEAL_PROTECTED = 1 << 16,
     SEAL_DECRYPT_ONLY = 1 << 17,
     SEAL_DISABLED = 1 << 18,
+    SEAL_RECORDED = 1 << 19,
     SEAL_RESTRICTED = SEAL_DECRYPT_ONLY | SEAL_DISABLED,
-    SEAL_STATE = SEAL_PROTECTED | SEAL_RESTRICTED,
+    SEAL_STATE = SEAL_PROTECTED | SEAL_RESTRICTED | SEAL_RECORDED,
     SEAL_FLAG_ALL = SEAL_STATE | ((1 << 13) - 1) | SEAL_MODULE | SEAL_IMPORTED_KEK
 };
 

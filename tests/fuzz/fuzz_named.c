@@ -181,7 +181,8 @@ static void restriction(struct bytes in)
     struct restriction_change change;
     uint8_t again[RESTRICTION_CHANGE_SIZE];
     const struct restriction own = { RESTRICTION_DECRYPT_ONLY, 1, 1 };
-    fuzz_must(restriction_of(in).flags < RESTRICTION_USE, "an object has one known state");
+    fuzz_must((restriction_of(in).flags & ~(uint32_t)RESTRICTION_RECORDED) < RESTRICTION_USE,
+              "an object has one known state");
     if (restriction_change_decode(in, &change) != ERR_OK) {
         return;
     }

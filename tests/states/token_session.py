@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A PKCS#11 login. Unlike tests/lib/p11.py, it lets one process load several modules."""
+import copy
 import ctypes
 from ctypes import byref, c_ulong
 
@@ -40,9 +41,16 @@ class Token:
         slots, count = (c_ulong * 16)(), c_ulong(16)
         self.function("C_Initialize", None)
         self.function("C_GetSlotList", 1, slots, byref(count))
-        slot = next(s for s in slots[:count.value] if self.label_of(s) == label)
-        self.function("C_OpenSession", slot, 6, None, None, byref(self.session))
+        self.slot = next(s for s in slots[:count.value] if self.label_of(s) == label)
+        self.function("C_OpenSession", self.slot, 6, None, None, byref(self.session))
         self.call("Login", 1, pin)
+
+    def another(self):
+        """Opens a second session under the same login."""
+        other = copy.copy(self)
+        other.session = c_ulong()
+        self.function("C_OpenSession", self.slot, 6, None, None, byref(other.session))
+        return other
 
     def function(self, name: str, *values) -> None:
         rv = getattr(self.library, name)(*arguments_of(values))

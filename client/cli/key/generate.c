@@ -7,6 +7,7 @@
 #include "client/base/key_id.h"
 #include "client/cli/key/generate.h"
 #include "client/cli/key/match.h"
+#include "client/cli/key/recording.h"
 #include "client/cli/key/template.h"
 #include "client/cli/key/type.h"
 #include "proto/key/template.h"
@@ -15,7 +16,7 @@ struct label_check {
     struct cli *s;
     struct bytes wanted; /* the template with the requested type and size */
     bool usable;         /* a private or secret key with the label matches --type and --id */
-    struct key_generation *g;
+    const struct entry_store *store;
 };
 
 static uint64_t class_of(const struct ringkeep_object *o)
@@ -49,16 +50,10 @@ static bool note_object(void *arg, const struct ringkeep_object *o)
     return true;
 }
 
-static bool pass_on(void *arg, const struct ringkeep_object *o)
-{
-    const struct key_generation *g = arg;
-    return g->each == NULL || g->each(g->arg, o);
-}
-
 static bool list_object(void *arg, const struct ringkeep_object *o)
 {
     struct label_check *x = arg;
-    return !is_key(o) || !agrees(x, o) || pass_on(x->g, o);
+    return !is_key(o) || !agrees(x, o) || x->store->each(x->store->arg, o);
 }
 
 static enum err each_with_label(struct ringkeep_client *c,
@@ -76,19 +71,22 @@ enum err key_generate(struct cli *s, struct key_generation *g)
     CLIENT_SCOPED *c = NULL;
     BUF_SCOPED private = { 0 };
     BUF_SCOPED public = { 0 };
+    KEY_RECORDING_SCOPED recording = { .error = ERR_OK };
     uint8_t id[ID_SIZE];
     uint64_t mechanism = 0;
     TRY(key_template_make(s, &mechanism, &private, &public));
     TRY(client_key_id_default(&private, &public));
     TRY(key_use_keyring(s, &c, id));
+    TRY(key_recording_check(s, c, id, public.size > 0));
+    struct entry_store store = key_entry_store(s, c, id, NULL);
     struct label_check x = { .s = s,
                              .wanted = buf_bytes(public.size > 0 ? &public : &private),
-                             .g = g };
+                             .store = &store };
     const struct ringkeep_keygen_params params = { mechanism,   private.data, private.size,
                                                    public.data, public.size,  true };
-    struct entry_store store = key_entry_store(s, c, id, NULL);
     store.each = g->each;
     store.arg = g->arg;
+    key_recording_watch(&recording, &store);
     enum err e = entry_generate(&store, &params, s->options.if_absent);
     if (e == ERR_EXISTS && s->options.if_absent) {
         e = each_with_label(c, id, note_object, &x);
@@ -103,7 +101,7 @@ enum err key_generate(struct cli *s, struct key_generation *g)
         e = each_with_label(c, id, list_object, &x);
     }
     REQUIRE(e == ERR_OK, client_use_fail(s, e, s->command->name));
-    return ERR_OK;
+    return key_recording_start(s, &recording, 1);
 }
 
 enum err cli_key_generate(struct cli *s)

@@ -16,6 +16,7 @@
 #include "client/base/limits.h"
 #include "client/base/public_key.h"
 #include "client/cli/key/match.h"
+#include "client/cli/key/recording.h"
 #include "client/cli/key/template.h"
 #include "client/cli/key/transit_file.h"
 #include "client/cli/key/type.h"
@@ -232,14 +233,18 @@ static enum err import(const struct import *im, bool with_keys)
 {
     CLIENT_SCOPED *c = NULL;
     BUF_SCOPED names = { 0 };
+    KEY_RECORDING_SCOPED recording = { .error = ERR_OK };
     struct cli *s = im->s;
     uint8_t keyring_id[ID_SIZE];
     char name[NAME_MAX + 1];
     TRY(check_content(im, with_keys));
     TRY(key_template_names(s, &names));
     TRY(key_use_keyring(s, &c, keyring_id));
+    const size_t private_keys = x509_keyfile_count(&im->content, KEYFILE_PRIVATE);
+    TRY(key_recording_check(s, c, keyring_id, private_keys > 0));
     struct key_listing l = { .s = s, .rows = s->options.json ? json_array() : NULL };
-    const struct entry_store store = key_entry_store(s, c, keyring_id, &l);
+    struct entry_store store = key_entry_store(s, c, keyring_id, &l);
+    key_recording_watch(&recording, &store);
     const struct entry_import request = {
         .file = &im->content,
         .names = buf_bytes(&names),
@@ -249,7 +254,10 @@ static enum err import(const struct import *im, bool with_keys)
         .begin_key = with_keys ? begin_key : NULL,
         .arg = s,
     };
-    const enum err e = entry_import(&store, &request);
+    enum err e = entry_import(&store, &request);
+    if (e == ERR_OK) {
+        e = key_recording_start(s, &recording, private_keys);
+    }
     key_listing_end(&l, e == ERR_OK);
     if (e == ERR_OK || cli_last_error()[0] != '\0') {
         return e;

@@ -5,6 +5,7 @@
 #include "base/parse.h"
 #include "client/cli/key/deleted.h"
 #include "client/cli/key/named.h"
+#include "client/cli/key/recording.h"
 #include "client/cli/key/show.h"
 #include "client/cli/key/state.h"
 #include "client/cli/key/template.h"
@@ -120,12 +121,20 @@ static enum err create_named(struct cli *s)
     TRY(parse_period(s, &params.rotate_period_s));
     TRY(key_named_type(s, &params));
     TRY(key_use_keyring(s, &c, id));
+    TRY(key_recording_check(s, c, id, key_recording_fits_type(params.type)));
     const int error = ringkeep_named_create(c, id, s->argument[1], &params, &key);
     if (error == ERR_EXISTS) {
         return cli_error(
             s, ERR_EXISTS,
             "key create: '%s' already exists; choose another name, or use 'ringkeep key rotate'",
             s->argument[1]);
+    }
+    if (error == 0) {
+        const enum err e = key_recording_start_named(s, &(struct record_store){ c, id }, key);
+        if (e != ERR_OK) {
+            ringkeep_named_free(key);
+            return e;
+        }
     }
     return finish(s, error, key);
 }
@@ -210,6 +219,11 @@ enum err key_named_settings(struct cli *s, struct ringkeep_named_settings *set)
     return parse_period(s, &set->rotate_period_s);
 }
 
+static bool names_sealed_state(const struct cli_options *o)
+{
+    return o->state != NULL || o->deletion != NULL || o->record_signatures != NULL;
+}
+
 /* Changes the settings, and puts the result into m. Without `fields`, a state or a protection
  * leaves an ordinary key ordinary. */
 static enum err configure(struct cli *s,
@@ -221,7 +235,7 @@ static enum err configure(struct cli *s,
 {
     struct ringkeep_named *key = NULL;
     int error;
-    if (fields == 0 && (s->options.state != NULL || s->options.deletion != NULL)) {
+    if (fields == 0 && names_sealed_state(&s->options)) {
         error = ringkeep_named_get(store->client, store->keyring_id, m->named->name, 0, &key);
     } else {
         error = ringkeep_named_configure(store->client, store->keyring_id, m->named->name, fields,
@@ -302,7 +316,7 @@ enum err cli_key_config(struct cli *s)
     TRY(find_key(s, &c, id, &m));
     const struct record_store store = { c, id };
     const bool denies = wanted.protection == RINGKEEP_PROTECTION_OFF && !set.deletion_allowed;
-    const bool restricts = o->state != NULL || o->deletion != NULL;
+    const bool restricts = names_sealed_state(o);
     if (m.named == NULL &&
         (denies || !restricts || (fields & ~RINGKEEP_SET_DELETION_ALLOWED) != 0)) {
         return refuse_nameless(s);

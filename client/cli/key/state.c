@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/parse.h"
+#include "client/cli/key/recording.h"
 #include "client/named/restrict.h"
 
 void key_restriction_drop(struct key_restriction *x)
@@ -42,7 +43,7 @@ enum err key_restriction_parse(struct cli *s, struct key_restriction *out)
         const bool protects = strcmp(o->deletion, "protect") == 0;
         out->protection = protects ? RINGKEEP_PROTECTION_ON : RINGKEEP_PROTECTION_OFF;
     }
-    return ERR_OK;
+    return key_recording_parse(s, &out->recording);
 }
 
 /* -- reading -- */
@@ -145,6 +146,10 @@ enum err key_restriction_describe(struct cli *s,
         (void)json_object_set_new(fields, "versions_differ", json_true());
     }
     (void)json_object_set_new(fields, "protected", json_boolean(v.every & RESTRICTION_PROTECTED));
+    if (key_recording_applies(m)) {
+        (void)json_object_set_new(fields, "record_signatures",
+                                  json_boolean(v.every & RESTRICTION_RECORDED));
+    }
     if (!s->options.json && (v.any & RESTRICTION_PROTECTED) != 0 &&
         json_is_true(json_object_get(fields, "deletion_allowed"))) {
         (void)json_object_set_new(fields, "deletion_allowed", json_string("no (protected)"));
@@ -205,14 +210,13 @@ static enum err change(const struct record_store *store,
                        const struct key_match *m,
                        struct key_restriction x)
 {
+    struct restrict_request q = { .change = x.recording, .version = x.version, .adopts = x.adopts };
     if (m->named == NULL) {
         REQUIRE(x.version <= 1, ERR_KEY_VERSION);
-        return (enum err)ringkeep_restrict(store->client, store->keyring_id, m->found[0], x.state,
-                                           x.protection);
+        q.object_id = m->found[0];
+    } else {
+        q.name = m->named->name;
     }
-    const struct restrict_request q = { .name = m->named->name,
-                                        .version = x.version,
-                                        .adopts = x.adopts };
     return named_restrict(store, q, x.state, x.protection);
 }
 
@@ -239,8 +243,9 @@ static enum err compare(const struct record_store *store,
         const enum err e = named_restriction(store, m->named, x->version, &present);
         REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
     }
-    x->loosens =
-        x->protection == RINGKEEP_PROTECTION_OFF || (present.flags & stricter[x->state]) != 0;
+    x->loosens = x->protection == RINGKEEP_PROTECTION_OFF ||
+                 (present.flags & stricter[x->state]) != 0 ||
+                 x->recording.parts != x->recording.state.flags;
     return ERR_OK;
 }
 
@@ -261,6 +266,7 @@ enum err key_restriction_prepare(struct cli *s,
         }
         x->version = m->version.version;
     }
+    TRY(key_recording_check(s, store->client, store->keyring_id, key_recording_applies(m)));
     const enum err e = compare(store, m, x);
     if (e != ERR_OK) {
         return client_use_fail(s, e, s->command->name);
@@ -270,6 +276,12 @@ enum err key_restriction_prepare(struct cli *s,
             s, ERR_USAGE,
             "key config: protection applies to the whole key; name it as '%s', without a version",
             m->named->name);
+    }
+    if (m->named != NULL && x->version != 0 && x->recording.parts != 0) {
+        return cli_error(s, ERR_USAGE,
+                         "key config: --record-signatures applies to the whole key; name it as "
+                         "'%s', without a version",
+                         m->named->name);
     }
     return ERR_OK;
 }
@@ -309,6 +321,9 @@ enum err key_restriction_apply(struct cli *s,
     }
     if (e != ERR_OK) {
         return client_use_fail(s, e, s->command->name);
+    }
+    if (x->recording.state.flags != 0) {
+        TRY(key_recording_warn(s, store, m));
     }
     if (m->named != NULL) {
         warn_of_own_states(s, m->named, buf_bytes(&x->own), x->state);

@@ -5,22 +5,25 @@
 
 #include "client/cli/key/match.h"
 #include "client/named/record.h"
+#include "proto/key/restriction.h"
 
 struct key_restriction {
     enum ringkeep_key_state state;
     enum ringkeep_protection protection;
-    uint32_t version; /* 0: the whole key */
-    bool loosens;     /* it lifts the protection, or lets some version do more */
-    bool adopts;      /* see struct restrict_request */
-    struct buf own;   /* the use flags of each version, oldest first, or 0 if they are the key's */
+    struct restriction_change recording; /* no parts without --record-signatures */
+    uint32_t version;                    /* 0: the whole key */
+    bool loosens;   /* it lifts the protection or the recording, or lets some version do more */
+    bool adopts;    /* see struct restrict_request */
+    struct buf own; /* the use flags of each version, oldest first, or 0 if they are the key's */
 };
 void key_restriction_drop(struct key_restriction *x);
 #define KEY_RESTRICTION_SCOPED __attribute__((cleanup(key_restriction_drop))) struct key_restriction
 static inline bool key_restriction_changes(const struct key_restriction *x)
 {
-    return x->state != RINGKEEP_STATE_UNCHANGED || x->protection != RINGKEEP_PROTECTION_UNCHANGED;
+    return x->state != RINGKEEP_STATE_UNCHANGED || x->protection != RINGKEEP_PROTECTION_UNCHANGED ||
+           x->recording.parts != 0;
 }
-/* Parses --state, --key-version and --deletion. */
+/* Parses --state, --key-version, --deletion and --record-signatures. */
 enum err key_restriction_parse(struct cli *s, struct key_restriction *out) MUST_USE;
 /* Fits the request to the matched key, and changes nothing. If the match names one version, the
  * state is that version's. If there is no protection to lift, x->protection becomes UNCHANGED. */

@@ -8,6 +8,7 @@
 #include "client/base/limits.h"
 #include "client/certificate/version_chain.h"
 #include "client/cli/key/show.h"
+#include "client/cli/key/recording.h"
 #include "client/cli/key/transit_file.h"
 #include "client/cli/key/version.h"
 #include "client/named/data_limits.h"
@@ -125,6 +126,7 @@ enum err key_transit_import(struct cli *s, struct buf *text)
     TRY(check_read(s, s->argument[1], &f, transit_file_read(text, &f)));
     TRY(apply_options(s, &f));
     TRY(key_use_keyring(s, &c, id));
+    TRY(key_recording_check(s, c, id, key_recording_fits_type(f.key.params.type)));
     const char *name = s->options.label != NULL ? s->options.label : f.name;
     f.key.store_chains = version_chain_import;
     const enum err e = named_import(&(struct record_store){ c, id }, name, &f.key, &key);
@@ -138,13 +140,15 @@ enum err key_transit_import(struct cli *s, struct buf *text)
         return client_use_fail(s, e, "key import");
     }
     const enum err chains = version_chain_import(&(struct record_store){ c, id }, key, &f.key);
-    if (chains == ERR_OK) {
+    const enum err recording = key_recording_start_named(s, &(struct record_store){ c, id }, key);
+    if (chains == ERR_OK && recording == ERR_OK) {
         key_show(s, key, NULL);
     }
     ringkeep_named_free(key);
     REQUIRE(chains == ERR_OK,
             client_use_fail(s, chains,
                             "the key was imported, but its certificates need 'cert import'"));
+    TRY(recording);
     report_differences(s, &f);
     if (!named_is_transit_name(name)) {
         (void)fprintf(

@@ -13,9 +13,13 @@
 
 #include "base/crypt/digest.h"
 #include "base/syserr.h"
+#include "hsm-sim/limits.h"
 #include "proto/audit/cipher.h"
 
 #define BATCH ((size_t)LIMIT_AUDIT_BATCH * 512 + (size_t)2 * LIMIT_AUDIT_LINE) /* in bytes */
+#define SIGNATURE_LINE                                                                             \
+    1280u                /* bytes of a signature's record, encrypted, with its part of a seal      \
+                          */
 #define RING_UNIT 65536u /* a ring whose size is no multiple of this was truncated */
 #define RESERVE 16u      /* 1/16 of the ring is kept for logins and the log's own records */
 #define LAST_RESERVE 64u /* 1/64 of the ring is kept even from logins and refusals */
@@ -38,6 +42,7 @@ struct audit_log {
     bool damaged;         /* the file had damage when it was opened */
     unsigned reserved;    /* records for which space is held */
     uint64_t lost_before; /* lost records already reported since the log was opened */
+    uint64_t signed_to;   /* see struct audit_status */
     unsigned waiting;     /* records in the batch */
     size_t used;
     uint8_t hash[LIMIT_AUDIT_BATCH][AUDIT_SHORT];
@@ -375,6 +380,13 @@ bool audit_log_has_space(const struct audit_log *l, enum audit_priority priority
     }
 }
 
+bool audit_log_takes_signatures(const struct audit_log *l, size_t count)
+{
+    const uint64_t share = l->size * LIMIT_AUDIT_SIGNED_PERCENT / 100;
+    const uint64_t needed = count * SIGNATURE_LINE;
+    return needed < share && has_space(l, share - needed);
+}
+
 bool audit_log_is_full(const struct audit_log *l)
 {
     return !audit_log_has_space(l, AUDIT_ORDINARY);
@@ -479,6 +491,9 @@ static enum err put_record(struct audit_log *l, const struct audit_record *r)
     if (l->waiting == LIMIT_AUDIT_BATCH ||
         l->used + size + 1 + LIMIT_AUDIT_LINE > sizeof l->batch) {
         TRY(write_batch(l, false, r->time_s));
+    }
+    if (r->signing != NULL) {
+        l->signed_to = l->slot.tree.count + 1;
     }
     audit_leaf(bytes_of(line, size), leaf);
     memcpy(l->hash[l->waiting++], leaf, AUDIT_SHORT);
@@ -589,6 +604,7 @@ enum err audit_log_begin(struct audit_log *l, const uint8_t core[ID_SIZE], uint6
     if (!has_space(l, l->size)) { /* a new log must start, so drop the unreleased text */
         s->from = s->to;
     }
+    l->signed_to = 0;
     s->heads = 1; /* other members have no head yet, so track from record 0 */
     memcpy(s->core, core, ID_SIZE);
     TRY(crypt_random(s->log, ID_SIZE));
@@ -743,6 +759,7 @@ void audit_log_status(const struct audit_log *l, struct audit_status *out)
                                   .from = s->from,
                                   .to = s->to,
                                   .records = s->tree.count,
+                                  .signed_to = l->signed_to,
                                   .lost = l->lost_before + s->lost };
     memcpy(out->log, s->log, ID_SIZE);
     if (encrypts(l)) {

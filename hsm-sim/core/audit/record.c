@@ -180,18 +180,32 @@ static void put_caller(struct line *l, const struct audit_record *r)
     put_address(l, r->address);
 }
 
+static void put_signing(struct line *l, const struct audit_signing *s)
+{
+    char hex[2 * AUDIT_SIGNATURE_DIGEST + 1];
+    put_id(l, "public_key", bytes_of(s->public_key, sizeof s->public_key));
+    if (s->event == SIGNING_MADE) {
+        put(l, ",\"digest\":\"%s\"", hex_from(bytes_of(s->digest, s->digest_size), hex));
+        put(l, ",\"signature\":\"%s\"", hex_from(bytes_of(s->prefix, sizeof s->prefix), hex));
+    }
+}
+
 size_t audit_record_line(const struct audit_record *r, uint64_t number, char out[LIMIT_AUDIT_LINE])
 {
     struct line l = { out, 0 };
     char time[24];
+    const char *class = r->signing != NULL ? AUDIT_SIGNATURE_CLASS : class_name(r->class);
     audit_time_text(r->time_s, time);
     put(&l, "{\"n\":%llu,\"time\":\"%s\",\"class\":\"%s\",\"what\":\"%s\",\"result\":\"%s\"",
-        (unsigned long long)number, time, class_name(r->class), r->what, err_name(r->result));
+        (unsigned long long)number, time, class, r->what, err_name(r->result));
     put_caller(&l, r);
     put_id(&l, "keyring", bytes_of(r->keyring, ID_SIZE));
     put_id(&l, "object", bytes_of(r->object, ID_SIZE));
     if (r->mechanism != 0) {
         put(&l, ",\"mechanism\":\"0x%llx\"", (unsigned long long)r->mechanism);
+    }
+    if (r->signing != NULL) {
+        put_signing(&l, r->signing);
     }
     if (r->times > 1) {
         put(&l, ",\"times\":%u", r->times);

@@ -5,6 +5,7 @@
 #define RINGKEEP_HSM_SIM_CORE_AUDIT_RECORD_H
 
 #include "proto/audit/audit.h"
+#include "proto/audit/signature.h"
 #include "proto/core.h"
 
 enum audit_when {
@@ -30,6 +31,21 @@ enum audit_priority {
     AUDIT_RECOVERY  /* records that free the log, and admitted commands: all of it */
 };
 
+/* An event of a key whose signatures are recorded. All fields are bytes, so the struct is also its
+ * wire format. */
+enum signing_event {
+    SIGNING_MADE,
+    SIGNING_STARTED,
+    SIGNING_INHERITED,
+    SIGNING_STOPPED,
+    SIGNING_EXPORTED,
+    SIGNING_EVENTS
+};
+struct audit_signing {
+    uint8_t event, digest_size;
+    uint8_t public_key[AUDIT_HASH], digest[AUDIT_SIGNATURE_DIGEST], prefix[AUDIT_SIGNATURE_PREFIX];
+};
+
 /* Fields that are zero are omitted. */
 struct audit_record {
     unsigned class;
@@ -41,6 +57,7 @@ struct audit_record {
     uint32_t times; /* number of occurrences, if several are combined */
     uint64_t time_s, operation, mechanism;
     uint8_t address[16], account[LIMIT_ACCOUNT], client[32], keyring[ID_SIZE], object[ID_SIZE];
+    const struct audit_signing *signing; /* borrowed; if set, it determines the class */
     size_t note_size;
     uint8_t note[LIMIT_AUDIT_TEXT]; /* free text from a user */
 };

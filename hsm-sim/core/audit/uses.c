@@ -9,7 +9,7 @@
 
 #define SESSION_NOTE "session key"
 
-_Static_assert(LIMIT_AUDIT_BATCH *AUDIT_USE + CORE_REQUEST_HEAD + CORE_FRAME_HEAD <
+_Static_assert(sizeof(struct audit_signings) + CORE_REQUEST_HEAD + CORE_FRAME_HEAD <
                    LIMIT_KEYMGR_FRAME,
                "all of them fit a frame");
 

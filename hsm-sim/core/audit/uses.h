@@ -17,8 +17,17 @@ struct audit_use {
 };
 #define AUDIT_USE 112u /* encoded size */
 /* Flags of a worker's report. HOLDS: the worker is still counting uses. EVENTS: the rows include
- * key creations or changes whose replies are waiting. */
-enum audit_report { AUDIT_REPORT_HOLDS = 1, AUDIT_REPORT_EVENTS = 2 };
+ * key creations or changes whose replies are waiting. SIGNING: each row is a struct
+ * audit_signing_row, and the reply waits for the disk. */
+enum audit_report { AUDIT_REPORT_HOLDS = 1, AUDIT_REPORT_EVENTS = 2, AUDIT_REPORT_SIGNING = 4 };
+struct audit_signing_row {
+    uint8_t use[AUDIT_USE];
+    struct audit_signing signing;
+};
+struct audit_signings {
+    unsigned count;
+    struct audit_signing_row row[LIMIT_AUDIT_BATCH];
+};
 
 /* Size of the cache of which client has used which key. A new entry may evict an old one, whose
  * next use is then reported as a first use again; a duplicate is better than an omission. */

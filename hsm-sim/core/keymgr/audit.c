@@ -13,7 +13,7 @@
 #include "hsm-sim/core/state/time.h"
 #include "proto/audit/cipher.h"
 
-#define CHUNK 15000u /* maximum bytes of log text in one reply */
+#define CHUNK 40000u /* maximum bytes of log text in one reply */
 
 static enum err log_of(const struct keymgr *k, struct audit_log **out)
 {
@@ -285,6 +285,9 @@ enum err keymgr_audit_uses(struct keymgr_call *call, struct keymgr_out *out)
     (void)out;
     if (call->k->acts.log == NULL) {
         return ERR_OK;
+    }
+    if (q->mechanism == AUDIT_REPORT_SIGNING) {
+        return keymgr_signings_add(call, q->section[CORE_IN(AUDIT_USES, rows)]);
     }
     if (q->section[CORE_IN(AUDIT_USES, rows)].size % AUDIT_USE != 0) {
         return ERR_MALFORMED;

@@ -216,6 +216,7 @@ enum err keymgr_open(struct keymgr_options *options, struct keymgr **out)
     k->isolated = options->isolated;
     k->locked = options->locked;
     k->unhealthy = options->unhealthy;
+    k->acts.signings.grouped = options->groups_syncs;
     k->abilities = options->abilities;
     memcpy(k->slots.fd, options->state_fd, sizeof k->slots.fd);
     memcpy(k->slots.mtk, mtk.data, CRYPT_KEY);

@@ -38,6 +38,7 @@ struct keymgr_options {
     size_t audit_size; /* 0: from HSM policy 60 (audit log size) */
     unsigned repaired; /* enum core_repair: what the caller has repaired in the state files */
     bool mtk_in_state, isolated, locked;
+    bool groups_syncs;  /* the caller runs keymgr_signings_sync after each round of requests */
     bool unhealthy;     /* the self-test failed */
     unsigned abilities; /* enum pqc_ability */
     const struct clock *clock;

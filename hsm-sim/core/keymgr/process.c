@@ -29,6 +29,7 @@
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/mechanism/selftest.h"
 #include "hsm-sim/core/state/repairs.h"
+#include "hsm-sim/core/state/signings.h"
 #include "hsm-sim/core/state/state.h"
 #include "hsm-sim/core/tamper/tamper.h"
 
@@ -198,6 +199,7 @@ static int run_loop(struct loop *l)
                 on_socket(l, &l->poll[i]);
             }
         }
+        keymgr_signings_sync(l->keymgr);
         keymgr_tick(l->keymgr);
         if (clock_boot_ms(clock_system()) >= l->scrub_ms) {
             scrub(l);
@@ -271,6 +273,7 @@ static int open_keymgr(struct loop *l, struct start *f, bool isolated)
         .repaired = f->repaired,
         .isolated = isolated,
         .locked = sandbox_locked(),
+        .groups_syncs = true,
         .unhealthy = !healthy,
         .abilities = abilities,
         .clock = clock_system(),

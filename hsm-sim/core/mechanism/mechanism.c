@@ -178,12 +178,14 @@ enum err mech_digest(
     *out = bytes_of(buffer, hash_row(hash)->size);
     if (c->continued) {
         TRY(fastkey_digest_add(m->digest, c->data));
-        return fastkey_digest_end(m->digest, buffer);
-    }
-    if (EVP_DigestInit_ex2(m->md_ctx, m->md[hash], NULL) != 1 ||
-        EVP_DigestUpdate(m->md_ctx, c->data.data, c->data.size) != 1 ||
-        EVP_DigestFinal_ex(m->md_ctx, buffer, NULL) != 1) {
+        TRY(fastkey_digest_end(m->digest, buffer));
+    } else if (EVP_DigestInit_ex2(m->md_ctx, m->md[hash], NULL) != 1 ||
+               EVP_DigestUpdate(m->md_ctx, c->data.data, c->data.size) != 1 ||
+               EVP_DigestFinal_ex(m->md_ctx, buffer, NULL) != 1) {
         return ERR_CRYPTO;
+    }
+    if (c->digest != NULL) {
+        bytes_copy(c->digest, *out);
     }
     return ERR_OK;
 }

@@ -81,6 +81,8 @@ struct mech_call {
     size_t capacity, size;
     uint8_t *sent; /* ENCAPSULATE: space for PQC_CIPHERTEXT_MAX bytes */
     size_t sent_size;
+    uint8_t
+        *digest; /* if set, MECH_DIGEST_MAX bytes that receive the hash that mech_digest computes */
 };
 typedef enum err (*mech_cb)(struct mech *m, struct mech_call *c);
 struct mech_row {

@@ -46,7 +46,7 @@ enum err keymgr_events_leave(struct keymgr *k)
     if (k->acts.log == NULL) {
         return ERR_OK;
     }
-    TRY(keymgr_events_commit(k));
+    TRY(keymgr_act_own(k, AUDIT_LOGMANAGE, "core left the cluster"));
     return keymgr_events_written(k, audit_log_set_shared(k->acts.log, &(struct audit_shared){ 0 }));
 }
 

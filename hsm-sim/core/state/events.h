@@ -9,6 +9,7 @@
 #include "hsm-sim/core/audit/log.h"
 #include "hsm-sim/core/audit/uses.h"
 #include "hsm-sim/core/state/commands.h"
+#include "hsm-sim/core/state/signings.h"
 
 struct keymgr;
 
@@ -26,6 +27,7 @@ struct keymgr_events {
     uint64_t since_ms;         /* when the oldest uncommitted record was added; boot clock */
     struct audit_uses counted; /* refusals, and the events of session keys */
     struct keymgr_commands commands;
+    struct keymgr_signings signings;
     /* Workers that hold unreported uses, and when each last reported. */
     struct {
         uint64_t run, heard_ms;

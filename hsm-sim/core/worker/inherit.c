@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "hsm-sim/core/worker/approval.h"
+#include "hsm-sim/core/worker/signing.h"
 #include "proto/approval.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -190,6 +191,9 @@ static enum err reseal(const struct inheritance *x, struct answer *a)
     }
     if (bytes_equal(buf_bytes(&attributes), use.opened.a)) {
         return ERR_OK;
+    }
+    if (signing_is_recorded(use.info)) {
+        TRY(signing_note(&use, SIGNING_INHERITED));
     }
     use.opened.a = buf_bytes(&attributes);
     use.opened.header.generation = 0;

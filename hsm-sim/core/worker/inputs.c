@@ -56,6 +56,9 @@ static void add_result(struct run *x)
     const size_t size = input_result_encode(r, x->out + x->size);
     if (size > x->space - x->size) {
         bytes_wipe(x->out + x->size, size);
+        if (r->error == ERR_OK && x->worker->audit.signings.count > 0) {
+            x->worker->audit.signings.count--; /* this signature never leaves the core */
+        }
         x->stopped = true;
         return;
     }

@@ -56,7 +56,9 @@ struct worker_audit {
     bool noted;               /* the request needs no further record if it succeeds */
     bool holds;               /* the key manager knows that uses may be pending */
     bool defers; /* key management events wait for worker_uses_flush, and so do their replies */
-    bool flush_needed; /* a key management event is waiting for that flush */
+    bool flush_needed;                /* a key management event is waiting for that flush */
+    struct audit_signings *collector; /* see worker_collect_signatures */
+    struct audit_signings signings;   /* the rows of the current request (signing.h) */
 };
 
 /* A request of the current multi-buffer batch (multibuf.c). */
@@ -148,6 +150,11 @@ struct session_keys *worker_keys_known(struct worker *w, uint64_t handle);
 /* hsm-sim/core/worker/uses.c: audits the request. Call once per reply; an error replaces a success.
  */
 enum err worker_uses_note(struct worker *w, const struct core_request *r, enum err e) MUST_USE;
+/* Fills in who made the request, and on which object. */
+void worker_uses_describe(const struct core_request *r,
+                          const struct keymgr_keys *session_info,
+                          enum err e,
+                          struct audit_use *out);
 /* Writes one audit record for each id, for a handler that succeeds with several objects. */
 enum err worker_uses_note_each(struct worker *w,
                                const struct core_request *r,

@@ -17,6 +17,7 @@
 #include "base/codec.h"
 #include "base/crypt/crypt.h"
 #include "hsm-sim/boundary/ring.h"
+#include "hsm-sim/core/audit/uses.h"
 #include "hsm-sim/exit.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/worker/module_pool.h"
@@ -33,12 +34,14 @@
 #define CPU_READ_NS 500000u
 #define HEAD CORE_FRAME_HEAD
 
-/* An operation that was relayed to the key manager. */
+/* An operation that was relayed to the key manager, or a signature that waits for its record. */
 struct pending {
     bool used;
     unsigned slot; /* the ring slot to reply to */
     uint64_t sequence, deadline_ms;
     struct stc_exchange exchange;
+    struct buf withheld; /* the encoded reply with the signature, or empty */
+    uint32_t cost_ns;
 };
 
 /* A request that is parked until the generator thread has finished its RSA key. */
@@ -65,6 +68,9 @@ struct worker_loop {
     uint64_t sequence;
     struct pending pending[PENDING];
     unsigned pending_count;
+    /* One report of signatures is at the key manager while the next one fills. */
+    struct audit_signings signings;
+    uint64_t filling, syncing;    /* their sequence numbers, or 0 */
     uint64_t began_ns;            /* start of the current request's time (see lap) */
     uint32_t share_ns;            /* each request's share of its batch's computation */
     uint64_t deferred_ns;         /* start time of the oldest reply whose wakeup is deferred */
@@ -163,32 +169,28 @@ static enum err receive_frame(struct worker_loop *l, uint64_t *sequence, struct 
     return ERR_OK;
 }
 
-static struct pending *find_pending(struct worker_loop *l, uint64_t sequence)
-{
-    for (unsigned i = 0; i < PENDING; i++) {
-        if (l->pending[i].used && l->pending[i].sequence == sequence) {
-            return &l->pending[i];
-        }
-    }
-    return NULL;
-}
-
 static void pending_end(struct worker_loop *l, struct pending *p)
 {
     bytes_wipe(&p->exchange, sizeof p->exchange);
+    buf_drop(&p->withheld);
+    if (p->sequence == l->syncing) {
+        l->syncing = 0;
+    }
     p->used = false;
     l->pending_count--;
 }
 
-/* Delivers the reply to a relayed operation to its slot. Any other reply is dropped. */
-static void deliver(struct worker_loop *l, uint64_t sequence, struct bytes body)
+/* Answers a pending request, given the key manager's reply. */
+static void complete(struct worker_loop *l, struct pending *p, struct bytes body)
 {
-    struct pending *p = find_pending(l, sequence);
     struct core_reply reply;
-    if (p == NULL) {
-        return;
+    enum err e = core_reply_decode(body, &reply);
+    if (e == ERR_OK && reply.error == ERR_OK && p->withheld.size > 0) {
+        body = buf_bytes(&p->withheld);
+        e = core_reply_decode(body, &reply);
+        ring_report_cost(l->ring, p->cost_ns);
     }
-    if (core_reply_decode(body, &reply) != ERR_OK) {
+    if (e != ERR_OK) {
         reply_error(l, p->slot, ERR_PROTOCOL);
     } else if (p->exchange.head.sequence != 0) {
         reply_sealed(l, p->slot, &p->exchange, &reply);
@@ -196,6 +198,18 @@ static void deliver(struct worker_loop *l, uint64_t sequence, struct bytes body)
         reply_bytes(l, p->slot, body);
     }
     pending_end(l, p);
+}
+
+/* Completes the requests that wait for this reply, if there are any. */
+static void deliver(struct worker_loop *l, uint64_t sequence, struct bytes body)
+{
+    ring_defer(l->ring);
+    for (unsigned i = 0; i < PENDING; i++) {
+        if (l->pending[i].used && l->pending[i].sequence == sequence) {
+            complete(l, &l->pending[i], body);
+        }
+    }
+    ring_kick(l->ring);
 }
 
 /* Reads the key manager's replies, up to the one for `wanted` (0: all). */
@@ -267,32 +281,93 @@ static enum err loop_ask(void *impl,
     return core_reply_decode(bytes_of(scratch, body.size), reply);
 }
 
-static void relay(struct worker_loop *l, unsigned slot, const struct core_request *request)
+/* Sets a request aside until the key manager answers `sequence`. If the table is full, refuses the
+ * request and returns NULL. */
+static struct pending *pending_begin(struct worker_loop *l,
+                                     unsigned slot,
+                                     const struct core_request *request,
+                                     uint64_t sequence)
 {
     struct pending *entry = NULL;
-    enum err e;
     for (unsigned i = 0; i < PENDING && entry == NULL; i++) {
         entry = l->pending[i].used ? NULL : &l->pending[i];
     }
     if (entry == NULL) {
         reply_error(l, slot, ERR_BUSY);
-        return;
+        return NULL;
     }
     entry->slot = slot;
-    entry->sequence = next_sequence(l);
+    entry->sequence = sequence;
     entry->deadline_ms = clock_mono_ms(l->clock) + RELAY_MS;
-    e = send_frame(l, entry->sequence, request->exchange != NULL ? CORE_FRAME_INTERNAL : 0,
-                   request);
-    if (e != ERR_OK) {
-        reply_error(l, slot, e);
-        return;
-    }
     if (request->exchange != NULL) {
         entry->exchange = *request->exchange;
     }
     entry->used = true;
     ring_mark(l->ring, slot, RING_SET_ASIDE);
     l->pending_count++;
+    return entry;
+}
+
+static void pending_fail(struct worker_loop *l, struct pending *p, enum err e)
+{
+    pending_end(l, p);
+    reply_error(l, p->slot, e);
+}
+
+static void relay(struct worker_loop *l, unsigned slot, const struct core_request *request)
+{
+    struct pending *p = pending_begin(l, slot, request, next_sequence(l));
+    if (p == NULL) {
+        return;
+    }
+    const enum err e =
+        send_frame(l, p->sequence, request->exchange != NULL ? CORE_FRAME_INTERNAL : 0, request);
+    if (e != ERR_OK) {
+        pending_fail(l, p, e);
+    }
+}
+
+/* Keeps a reply until the report that is now filling is on disk. */
+static void withhold(struct worker_loop *l,
+                     unsigned slot,
+                     const struct core_request *request,
+                     struct bytes reply,
+                     uint32_t cost_ns)
+{
+    if (l->filling == 0) {
+        l->filling = next_sequence(l);
+    }
+    struct pending *p = pending_begin(l, slot, request, l->filling);
+    if (p == NULL) {
+        return;
+    }
+    p->cost_ns = cost_ns;
+    const enum err e = buf_append(&p->withheld, reply, LIMIT_RING_LARGE);
+    if (e != ERR_OK) {
+        pending_fail(l, p, e);
+    }
+}
+
+/* Does not wait for the reply, so that a sync delays no other key. */
+static void report_signatures(struct worker_loop *l)
+{
+    if (l->filling == 0 || l->syncing != 0) {
+        return;
+    }
+    const struct core_request q = worker_signings_report(&l->signings);
+    const enum err e = send_frame(l, l->filling, CORE_FRAME_INTERNAL, &q);
+    for (struct pending *p = l->pending; p < l->pending + PENDING; p++) {
+        if (!p->used || p->sequence != l->filling) {
+            continue;
+        }
+        if (e == ERR_OK) {
+            l->syncing = l->filling;
+        } else {
+            pending_fail(l, p, e);
+        }
+    }
+    l->signings.count = 0;
+    l->filling = 0;
 }
 
 static void expire_pending(struct worker_loop *l)
@@ -300,8 +375,7 @@ static void expire_pending(struct worker_loop *l)
     uint64_t now = clock_mono_ms(l->clock);
     for (unsigned i = 0; i < PENDING && l->pending_count > 0; i++) {
         if (l->pending[i].used && l->pending[i].deadline_ms <= now) {
-            pending_end(l, &l->pending[i]);
-            reply_error(l, l->pending[i].slot, ERR_TIMEOUT);
+            pending_fail(l, &l->pending[i], ERR_TIMEOUT);
         }
     }
 }
@@ -375,15 +449,19 @@ static void park(struct worker_loop *l, unsigned slot, const struct core_request
     ring_mark(l->ring, slot, RING_SET_ASIDE);
 }
 
-/* Runs one request and replies, unless it must wait for the generator, a batch or a module. */
+/* Runs one request and replies, unless it must wait for the generator, a batch, a module or the
+ * audit log. */
 static void work(struct worker_loop *l, unsigned slot, const struct core_request *request)
 {
     struct core_reply reply;
     uint8_t *at = l->reply.data;
     size_t size;
+    const unsigned collected = l->signings.count;
     ring_mark(l->ring, slot, RING_EXECUTING);
+    worker_collect_signatures(l->worker, request->command == CORE_SIGN ? &l->signings : NULL);
     worker_answer(l->worker, request, at + CORE_REPLY_HEAD, l->reply.size - CORE_REPLY_HEAD,
                   &reply);
+    worker_collect_signatures(l->worker, NULL);
     if (worker_generator_began(l->generator)) {
         park(l, slot, request);
         return;
@@ -395,10 +473,14 @@ static void work(struct worker_loop *l, unsigned slot, const struct core_request
     size = core_reply_size(&reply);
     /* The sections are already in order after the header, so only the header is written. */
     core_reply_encode_head(&reply, at);
-    ring_report_cost(l->ring, lap(l) + l->share_ns);
-    if (request->exchange != NULL) {
+    const uint32_t cost_ns = lap(l) + l->share_ns;
+    if (l->signings.count > collected) {
+        withhold(l, slot, request, bytes_of(at, size), cost_ns);
+    } else if (request->exchange != NULL) {
+        ring_report_cost(l->ring, cost_ns);
         reply_sealed(l, slot, request->exchange, &reply);
     } else {
+        ring_report_cost(l->ring, cost_ns);
         reply_bytes(l, slot, bytes_of(at, size));
     }
     bytes_wipe(at, size);
@@ -564,6 +646,7 @@ static enum err take_all(struct worker_loop *l)
             return ERR_PROTOCOL;
         }
         TRY(poll_keymgr(l));
+        report_signatures(l);
         if (!module_pool_has_calls(l->modules)) {
             l->modules_due_ns = 0;
         } else if (l->modules_due_ns == 0) { /* let the first batch fill */
@@ -582,8 +665,13 @@ static enum err drain_ring(struct worker_loop *l)
 {
     enum err e = take_all(l);
     while (e == ERR_NOTFOUND && serve_modules(l)) {
-        e = take_all(l);
+        e = poll_keymgr(l);
+        report_signatures(l);
+        if (e == ERR_OK) {
+            e = take_all(l);
+        }
     }
+    report_signatures(l);
     l->modules_due_ns = 0;
     ring_kick(l->ring);
     return e;
@@ -705,6 +793,9 @@ void worker_loop_close(struct worker_loop *l)
 {
     if (l == NULL) {
         return;
+    }
+    for (unsigned i = 0; i < PENDING; i++) {
+        buf_drop(&l->pending[i].withheld);
     }
     module_pool_close(l->modules);
     worker_generator_close(l->generator);

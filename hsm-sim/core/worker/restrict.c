@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "hsm-sim/core/worker/signing.h"
 #include "proto/stored/key_state.h"
 
 static bool is_key_record(const struct key_use *use)
@@ -105,12 +106,17 @@ enum err worker_restrict(struct worker *w, const struct core_request *r, struct 
     const struct restriction state =
         restriction_apply(restriction_of(o->a), &change, worker_later_generation(w, use.keys));
     TRY(buf_append(&changed, o->a, LIMIT_BLOB));
+    const bool was_recorded = signing_is_recorded(use.info);
     TRY(object_restrict(state, &changed, &o->info));
+    if (signing_is_recorded(use.info) != was_recorded) {
+        TRY(signing_note(&use, was_recorded ? SIGNING_STOPPED : SIGNING_STARTED));
+    }
     o->a = buf_bytes(&changed);
     TRY(seal_again(&use.keys->ring, o, a->at, a->left, &size));
     answer_add(a, size);
-    (void)snprintf(w->audit.event.note, sizeof w->audit.event.note, "state=%s protected=%s",
-                   restriction_use_name(state.flags),
-                   (state.flags & RESTRICTION_PROTECTED) != 0 ? "yes" : "no");
+    (void)snprintf(w->audit.event.note, sizeof w->audit.event.note,
+                   "state=%s protected=%s record_signatures=%s", restriction_use_name(state.flags),
+                   (state.flags & RESTRICTION_PROTECTED) != 0 ? "yes" : "no",
+                   (state.flags & RESTRICTION_RECORDED) != 0 ? "yes" : "no");
     return answer_copy(a, buf_bytes(&changed));
 }

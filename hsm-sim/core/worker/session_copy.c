@@ -107,7 +107,7 @@ enum err worker_copy_destroyer(struct key_use *u, struct answer *a)
     if (!u->follows) {
         return ERR_OK;
     }
-    struct copy_destroyer d = { .use = restriction_of(u->opened.a).flags & RESTRICTION_USE };
+    struct copy_destroyer d = { .use = restriction_of(u->opened.a).flags & RESTRICTION_LASTING };
     memcpy(d.fingerprint, u->origin.fingerprint, ID_SIZE);
     memcpy(d.family, u->keys->session_info.family, ID_SIZE);
     return answer_copy(a, bytes_of(&d, sizeof d));
@@ -212,12 +212,14 @@ static enum err open_destroyed(struct key_use *u,
 {
     const struct copy_destroyer *d = copy->destroyer;
     const bool was_destroyed = id_equal(d->fingerprint, copy->origin->fingerprint);
-    const struct restriction last = { .flags = was_destroyed ? d->use & RESTRICTION_USE : 0 };
+    const struct restriction last = { .flags = was_destroyed ? d->use & RESTRICTION_LASTING : 0 };
     u->follows = false;
     if (id_equal(copy->origin->stamp, previewed)) {
         TRY(unseal(u, copy->own, source, SEAL_A | SEAL_K));
-        if (last.flags > (restriction_of(u->opened.a).flags & RESTRICTION_USE)) {
-            TRY(open_with_state(u, copy->own, source, last));
+        const struct restriction own = { .flags = restriction_of(u->opened.a).flags &
+                                                  RESTRICTION_LASTING };
+        if (restriction_is_behind(own, last)) {
+            TRY(open_with_state(u, copy->own, source, restriction_merge(own, last)));
         }
     } else if (was_destroyed) {
         REQUIRE(id_equal(d->family, source->family), ERR_NOTFOUND);

@@ -14,6 +14,7 @@
 #include "hsm-sim/core/worker/crypto_user.h"
 #include "hsm-sim/core/worker/policy.h"
 #include "hsm-sim/core/worker/internal.h"
+#include "hsm-sim/core/worker/signing.h"
 #include "hsm-sim/core/worker/reseal.h"
 #include "hsm-sim/core/worker/secrecy.h"
 #include "proto/blob_offsets.h"
@@ -144,10 +145,15 @@ static bool is_faulty(const struct worker *w, const uint8_t id[ID_SIZE])
 
 /* Calls mech_run on an opened key. A key whose result fails its check (ERR_FAULT) is not used
  * again. */
-static enum err key_use_run(struct key_use *u, enum mech_op op, struct mech_call *c)
+static enum err key_use_run(struct key_use *u, const struct key_act *act, struct mech_call *c)
 {
     struct worker *w = u->worker;
-    enum err e = mech_run(&w->mech, op, c);
+    enum err e;
+    if (act->op == MECH_SIGN && signing_is_recorded(u->info)) {
+        e = signing_run(u, act, c);
+    } else {
+        e = mech_run(&w->mech, act->op, c);
+    }
     if (e == ERR_FAULT) {
         char hex[2 * ID_SIZE + 1];
         memcpy(w->faulty[w->faulty_count++ % LIMIT_FAULTY_KEYS], u->opened.header.object_id,
@@ -299,6 +305,9 @@ enum err key_use_rules(struct key_use *u, const struct key_act *act)
     if ((u->info->flags & SEAL_RESTRICTED) != 0) {
         TRY(restrict_check_use(u->info, act));
     }
+    if (signing_is_recorded(u->info)) {
+        TRY(signing_check_use(act));
+    }
     const bool own_iv = mech_caller_supplies_iv(act->row, act->op, act->parameter);
     const struct worker_policy_query asked = {
         .act = operations[act->op].act,
@@ -347,7 +356,7 @@ enum err key_use_operate(struct key_use *u,
     if (act->op == MECH_SIGN) {
         TRY(secrecy_check_mac(u, call));
     }
-    const enum err e = key_use_run(u, act->op, call);
+    const enum err e = key_use_run(u, act, call);
     if (is_padding_oracle && e == ERR_DATA_INVALID) {
         return worker_guess_failed(u, e);
     }

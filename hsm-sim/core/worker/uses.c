@@ -42,12 +42,12 @@ static bool is_first(struct worker *w, const struct audit_use *use)
     return first;
 }
 
-static void fill(const struct core_request *r,
-                 const struct audit_act *act,
-                 const struct keymgr_keys *session_info,
-                 enum err e,
-                 struct audit_use *out)
+void worker_uses_describe(const struct core_request *r,
+                          const struct keymgr_keys *session_info,
+                          enum err e,
+                          struct audit_use *out)
 {
+    const struct audit_act *act = audit_act_of(r->command);
     *out = (struct audit_use){ .command = (uint16_t)r->command,
                                .role = (uint8_t)session_info->role,
                                .result = e,
@@ -57,7 +57,7 @@ static void fill(const struct core_request *r,
     memcpy(out->address, r->origin.address, sizeof out->address);
     memcpy(out->client, session_info->client_spki, sizeof out->client);
     memcpy(out->keyring, session_info->keyring_id, ID_SIZE);
-    if (act->object == CORE_SECTIONS) {
+    if (act == NULL || act->object == CORE_SECTIONS) {
         return;
     }
     struct bytes list = r->section[act->object], object = list;
@@ -191,7 +191,7 @@ static enum err note(struct worker *w, const struct core_request *r, enum err e)
     if ((keys->session_info.audit & (class | AUDIT_FIRST)) == 0) {
         return ERR_OK;
     }
-    fill(r, act, &keys->session_info, e, &use);
+    worker_uses_describe(r, &keys->session_info, e, &use);
     if (e != ERR_OK && !bytes_all_zero(bytes_of(w->audit.object, ID_SIZE))) {
         memcpy(use.object, w->audit.object, ID_SIZE);
     }
@@ -257,7 +257,7 @@ enum err worker_uses_note_each(struct worker *w, const struct core_request *r, s
         return ERR_LOGIN_REQUIRED;
     }
     w->audit.noted = true;
-    fill(r, act, &keys->session_info, ERR_OK, &use);
+    worker_uses_describe(r, &keys->session_info, ERR_OK, &use);
     if (!is_chosen(w, keys->session_info.audit, act->class, &use)) {
         return ERR_OK;
     }

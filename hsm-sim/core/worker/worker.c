@@ -15,6 +15,7 @@
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/mechanism/selftest.h"
 #include "hsm-sim/core/worker/internal.h"
+#include "hsm-sim/core/worker/signing.h"
 #include "proto/inputs.h"
 #include "proto/policy.h"
 
@@ -238,6 +239,9 @@ void worker_answer(struct worker *w,
     }
     if (!worker_multibuf_waits(w) && !returns_singly) {
         e = audit(w, request, e);
+    }
+    if (w->audit.signings.count > 0) {
+        e = signing_finish(w, e);
     }
     if (e != ERR_OK) {
         memset(reply, 0, sizeof *reply);

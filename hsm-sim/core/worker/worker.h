@@ -34,6 +34,13 @@ void worker_answer(struct worker *w,
                    size_t out_size,
                    struct core_reply *reply);
 
+/* worker_answer normally waits until a recorded key's signatures are in the log. While `batch` is
+ * set and has space, it adds their rows there instead. The caller must then withhold the reply
+ * until the key manager has accepted the batch's report, which borrows the rows. */
+struct audit_signings;
+void worker_collect_signatures(struct worker *w, struct audit_signings *batch);
+struct core_request worker_signings_report(const struct audit_signings *rows);
+
 /* Call every second: reports the counted key uses to the key manager. now_ns: monotonic. */
 void worker_tick(struct worker *w, uint64_t now_ns);
 

@@ -12,6 +12,7 @@
 #include "hsm-sim/core/object/rules.h"
 #include "hsm-sim/core/worker/policy.h"
 #include "hsm-sim/core/worker/internal.h"
+#include "hsm-sim/core/worker/signing.h"
 #include "hsm-sim/core/worker/trust.h"
 #include "hsm-sim/core/object/wrapping.h"
 #include "proto/key/curve.h"
@@ -106,7 +107,10 @@ static enum err take_leaving(struct worker *w, const struct core_request *r, str
     TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(WRAP, key)], SEAL_A | SEAL_K));
     TRY(may_leave(use.info, native));
     REQUIRE((use.info->flags & SEAL_RESTRICTED) == 0, ERR_KEY_DISABLED);
-    use.opened.info.flags &= ~(uint32_t)SEAL_PROTECTED; /* it concerns only the stored object */
+    if (signing_is_recorded(use.info)) {
+        TRY(signing_note(&use, SIGNING_EXPORTED));
+    }
+    use.opened.info.flags &= ~(uint32_t)SEAL_STATE; /* no wrapping format carries the state */
     TRY(buf_append(&l->a, use.opened.a, LIMIT_BLOB));
     l->info = *use.info;
     l->info.material = bytes_of(NULL, 0);

@@ -72,10 +72,13 @@ Test(hsm_restrictions, the_newer_state_wins_and_in_a_tie_the_stricter)
 {
     enum { P = RESTRICTION_PROTECTED, O = RESTRICTION_DECRYPT_ONLY, D = RESTRICTION_DISABLED };
     static const struct restriction rows[][3] = {
-        { { D | P, 1, 1 }, { 0, 2, 2 }, { 0, 2, 2 } },
-        { { O | P, 2, 2 }, { 0, 2, 2 }, { O | P, 2, 2 } },
-        { { O, 2, 0 }, { D, 2, 0 }, { D, 2, 0 } },
-        { { D, 1, 0 }, { P, 0, 9 }, { D | P, 1, 9 } },
+        { { D | P, 1, 1, 0 }, { 0, 2, 2, 0 }, { 0, 2, 2, 0 } },
+        { { O | P, 2, 2, 0 }, { 0, 2, 2, 0 }, { O | P, 2, 2, 0 } },
+        { { O, 2, 0, 0 }, { D, 2, 0, 0 }, { D, 2, 0, 0 } },
+        { { D, 1, 0, 0 }, { P, 0, 9, 0 }, { D | P, 1, 9, 0 } },
+        { { RESTRICTION_RECORDED, 0, 0, 1 },
+          { D, 9, 9, 0 },
+          { D | RESTRICTION_RECORDED, 9, 9, 1 } },
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         cr_expect(restriction_equal(restriction_merge(rows[i][0], rows[i][1]), rows[i][2]));
@@ -101,7 +104,8 @@ Test(hsm_restrictions, no_template_sheds_the_state)
     BUF_SCOPED list = { 0 };
     change(RESTRICTION_ALL,
            (struct restriction){ .flags = RESTRICTION_DECRYPT_ONLY | RESTRICTION_PROTECTED });
-    IS(restriction_put(&list, (struct restriction){ 0, UINT64_MAX, UINT64_MAX }), ERR_OK);
+    IS(restriction_put(&list, (struct restriction){ 0, UINT64_MAX, UINT64_MAX, UINT64_MAX }),
+       ERR_OK);
     IS(work(CORE_SET_ATTRIBUTES, 0, buf_bytes(&list)), ERR_ATTRIBUTE_READ_ONLY);
     IS(work(CORE_COPY, BLOB_TOKEN, buf_bytes(&list)), ERR_OK);
     keep_key();

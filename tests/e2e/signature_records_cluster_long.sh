@@ -1,0 +1,65 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Recorded signatures on three members: after an upgrade, by every protocol, and while members are killed under load.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/signatures.sh
+. "$here/tests/lib/signatures.sh"
+# shellcheck source=tests/lib/kms_kmip.sh
+. "$here/tests/lib/kms_kmip.sh"
+# shellcheck source=tests/lib/release_build.sh
+. "$here/tests/lib/release_build.sh"
+# shellcheck source=tests/lib/version_hold.sh
+. "$here/tests/lib/version_hold.sh"
+cd "$DIR" && umask 077 || exit
+restart() { stop_member "$1" && start_member "$1" && is_back "$1"; }
+is_back() { wait_ok 60 "$1" member_is "$1" authorized && wait_ok 60 "all members" all_connected; }
+upgrade_held() { po m1 cluster hold && restart m1 && restart m2 && restart m3 && version_is "8 yes"; }
+t "0.6.0's module is built" release_client "$LAST_RELEASE" "$DIR"
+BIN=$BUILD/tests/older t "a cluster of the previous command version is up" up
+t "its members are upgraded under a hold" upgrade_held
+t "a new key is not marked yet" refused_text 1 'the key is stored, but still needs' as_user key create demo --label ca --type ec:P-256 --record-signatures on
+t "the mark waits for the upgrade" refused_text 1 'upgrade' record demo ca on
+t "the log claims no mark" is "$(in_cores started)" 0
+t "the upgrade is finalized" po m1 cluster finalize
+t "the key is marked" record demo ca on
+
+t "keyrings are created" eval 'strict_keyrings keys && make_pair'
+t "a client uses a Secure Trusted Channel" po m1 client register secure --out "$DIR/secure" --stc --keyring keys --pin-file "$(pin demo)"
+for name in mechanisms copies; do
+    t "HA group: $name" scenario pair $name
+    RINGKEEP_CONF=$DIR/secure/ringkeep.conf t "STC: $name" scenario keys $name
+    module=$DIR/module-then.so t "0.6.0's module: $name" scenario keys $name
+done
+if openssl_has_ml_kem; then
+    t "post-quantum signatures are recorded" scenario keys post_quantum
+else
+    skip "post-quantum signatures are recorded" "they require OpenSSL 3.5"
+fi
+t "a gateway is up" gateway_for keys $((BASE + 1797))
+t "signatures of transit and KMIP are recorded" scenario keys gateway gateway-keys
+
+scenario demo load ca stop >>returned 2>load.errors &
+signer=$!
+has_returned() { [ "$(wc -l <returned)" -ge "$1" ]; }
+signs_more() { wait_ok 60 "more signatures" has_returned $(($(wc -l <returned) + 1000)); }
+kill_member() {
+    local pids
+    mapfile -t pids < <(member_pid "$1" && pgrep -P "$(member_pid "$1")")
+    kill -KILL "${pids[@]}"
+    signs_more && start_member "$1" && is_back "$1"
+}
+kill_child() { kill -KILL "$(pgrep -n -P "$(member_pid "$1")" -f "$2")" && signs_more && is_back "$1"; }
+t "32 threads sign" signs_more
+for m in m1 m2 m3; do
+    t "$m is killed entirely" kill_member $m
+    t "a worker of $m is killed" kill_child $m 'ringkeep-hsm worker'
+    t "the key manager of $m is killed" kill_child $m 'ringkeep-hsm keeper'
+done
+touch stop && wait $signer
+t "no call has failed" is "$? $(<load.errors)" "0 "
+t "the logs are exported" admin m1 audit export --all-members --out all.log
+t "they verify" admin m1 audit verify --all-members
+missing() { comm -23 <(sort returned) <(grep -o '"digest":"[0-9a-f]*","signature":"[0-9a-f]*"' all.log | sort); }
+t "each of the $(wc -l <returned) returned signatures is in a log" is "$(missing | wc -l)" 0
+e2e_finish
