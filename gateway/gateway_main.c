@@ -81,6 +81,7 @@ static const char usage[] =
     "  --token-file FILE      Vault's token; - reads standard input\n"
     "  --ca-file FILE         The CAs of Vault's certificate (default: the system's)\n"
     "  --mount NAME           The mount's name on both sides (default: transit)\n"
+    "  --namespace PATH       The mount's namespace in Vault (default: VAULT_NAMESPACE)\n"
     "  --dry-run              Only report what would happen, and what would not work the same\n"
     "  --make-exportable      Make keys exportable in Vault, which cannot be undone\n"
     "  --plain-export         Use export instead of byok-export\n"
@@ -88,6 +89,7 @@ static const char usage[] =
     "  --with-rotation        Also copy auto_rotate_period, when Vault is no longer used\n"
     "  --overwrite            Replace policies, roles and settings that were written here\n"
     "  --with-role PATH       Also copy a role that has no policy for the mount; repeatable\n"
+    "  --ignore-field NAME    Copy roles and login methods without this field; repeatable\n"
     "  --skip PATH            Leave out an item of the report; may contain * and be repeated\n\n"
     "Example: ringkeep-gateway setup --address gateway.example.com --member admin@m1\n"
     "         ringkeep-gateway vault-copy https://vault.example.com:8200 --token-file - "
@@ -298,20 +300,24 @@ static bool take_setup_option(struct setup_options *o, int option, const char *n
 
 static bool take_copy_option(struct copy_options *o, int option)
 {
+    struct copy_patterns *list = NULL;
     switch (option) {
         case 'T': o->token_file = optarg; return true;
         case 'C': o->ca_file = optarg; return true;
         case 'M': o->mount = optarg; return true;
+        case 'N': o->given_namespace = optarg; return true;
         case 'D': o->dry_run = true; return true;
         case 'E': o->make_exportable = true; return true;
         case 'P': o->plain_export = true; return true;
         case 'W': o->without_retired = true; return true;
         case 'R': o->with_rotation = true; return true;
         case 'O': o->overwrite = true; return true;
-        default: break;
+        case 'S': list = &o->skipped; break;
+        case 'L': list = &o->roles; break;
+        case 'F': list = &o->fields; break;
+        default: return false;
     }
-    struct copy_patterns *list = option == 'S' ? &o->skipped : &o->roles;
-    if ((option != 'S' && option != 'L') || list->count == LIMIT_COPY_SKIPPED) {
+    if (list->count == LIMIT_COPY_SKIPPED) {
         return false;
     }
     list->patterns[list->count++] = optarg;
@@ -346,6 +352,8 @@ static const struct option options[] = { VALUED("config", 'c'),
                                          VALUED("token", 'T'), /* not short for --tokens */
                                          VALUED("ca-file", 'C'),
                                          VALUED("mount", 'M'),
+                                         VALUED("namespace", 'N'),
+                                         VALUED("ignore-field", 'F'),
                                          VALUED("skip", 'S'),
                                          VALUED("with-role", 'L'),
                                          { "dry-run", no_argument, NULL, 'D' },

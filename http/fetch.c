@@ -13,7 +13,6 @@
 #include "base/child.h"
 #include "base/file.h"
 #include "base/text.h"
-#include "http/limits.h"
 
 #define MAX_ARGUMENTS 16u
 #define STATUS_DIGITS 3u
@@ -77,7 +76,7 @@ static enum err write_options(const struct fetch *f, struct buf *out)
 {
     BUF_SCOPED body = { 0 };
     TRY(add_option(out, "url \"", bytes_of_text(f->url)));
-    TRY(add_option(out, "write-out \"", bytes_of_text("%{http_code}")));
+    TRY(add_option(out, "write-out \"\\n", bytes_of_text("%{redirect_url}%{http_code}")));
     if (f->bearer[0] != '\0') {
         TRY(add_option(out, "header \"Authorization: Bearer ", bytes_of_text(f->bearer)));
     }
@@ -194,6 +193,7 @@ static json_t *fail(struct fetch *f, const char *problem, const char *detail)
 json_t *fetch_parse(struct fetch *f, struct bytes output, bool succeeded)
 {
     f->status = 0;
+    f->location[0] = '\0';
     if (!succeeded || output.size < STATUS_DIGITS) {
         if (!bytes_start_with(output, "curl: ")) {
             return fail(f, "the response is incomplete", "");
@@ -206,6 +206,11 @@ json_t *fetch_parse(struct fetch *f, struct bytes output, bool succeeded)
     const size_t size = output.size - STATUS_DIGITS;
     for (size_t i = size; i < output.size; i++) {
         f->status = f->status * 10 + (output.data[i] & 0xfu);
+    }
+    const uint8_t *line = memrchr(output.data, '\n', size);
+    if (f->status / 100 == 3 && line != NULL) {
+        (void)snprintf(f->location, sizeof(f->location), "%.*s",
+                       (int)(output.data + size - line - 1), (const char *)line + 1);
     }
     if (f->status / 100 != 2) {
         (void)snprintf(f->problem, sizeof(f->problem), "the response has status %u%s", f->status,

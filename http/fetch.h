@@ -7,6 +7,7 @@
 #include <jansson.h>
 
 #include "base/bytes.h"
+#include "http/limits.h"
 
 #define FETCH_PROGRAM "/usr/bin/curl"
 #define FETCH_PROBLEM 256u
@@ -26,11 +27,13 @@ struct fetch {
     /* The outcome */
     unsigned status; /* 0 without a complete response */
     char problem[FETCH_PROBLEM];
+    char location[LIMIT_FETCH_URL + 1]; /* of a redirect, or empty */
 };
 /* Returns the JSON object of a 2xx response, or NULL and sets `problem`. Blocks for up to
  * LIMIT_FETCH_S. Any thread. */
 json_t *fetch_json(struct fetch *f);
-/* The part of fetch_json that reads curl's output: the body, and then the three-digit status. */
+/* The part of fetch_json that reads curl's output: the body, and then a line with any redirect's
+ * URL and the three-digit status. */
 json_t *fetch_parse(struct fetch *f, struct bytes output, bool succeeded);
 /* Accepts HTTPS, and HTTP to a port on loopback, without a user name. */
 bool fetch_accepts_url(const char *url);

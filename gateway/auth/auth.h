@@ -60,7 +60,10 @@ enum setting_kind {
 enum setting_use {
     SETTING_REFUSED, /* unless it is empty */
     SETTING_HONORED,
-    SETTING_IGNORED /* has no effect, but is stored for Terraform to read back */
+    SETTING_IGNORED, /* has no effect, but is stored for Terraform to read back */
+    /* The same, but shown only if it was given. A new field with a default would make vault-copy
+     * take every role that it copied earlier for one that was changed here. */
+    SETTING_ECHOED
 };
 struct setting {
     const char *name; /* NULL ends a table */

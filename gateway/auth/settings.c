@@ -165,7 +165,7 @@ static bool is_kept(const struct setting *s, const json_t *given, const json_t *
 /* Release 0.5.0 ignored an empty value of any type in these fields. */
 static bool takes_any_empty(const struct setting *s)
 {
-    return s->use == SETTING_IGNORED ||
+    return s->use == SETTING_IGNORED || s->use == SETTING_ECHOED ||
            is_among(s->name, "|token_bound_cidrs|token_num_uses|token_strictly_bind_ip|num_uses|"
                              "secret_id_bound_cidrs|cidr_list|allowed_names|groups_claim|"
                              "clock_skew_leeway|expiration_leeway|not_before_leeway|"
@@ -283,7 +283,7 @@ enum err settings_complete(const struct setting *table, json_t *document)
         json_t *value = json_object_get(document, s->name);
         const bool renamed =
             s->kind != SETTING_CHOICE && s->other != NULL && strcmp(s->name, "name") != 0;
-        if (value == NULL) {
+        if (value == NULL && s->use != SETTING_ECHOED) {
             TRY(set_value(document, s->name, default_of(s)));
         }
         if (value != NULL && renamed) {

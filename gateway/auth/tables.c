@@ -15,6 +15,7 @@
     { "token_bound_cidrs", SETTING_LIST, "bound_cidrs", SETTING_HONORED },                         \
     { "token_strictly_bind_ip", SETTING_FLAG, NULL, SETTING_HONORED },                             \
     { "token_num_uses", SETTING_NUMBER, "num_uses", SETTING_HONORED },                             \
+    { "alias_metadata", SETTING_MAP, NULL, SETTING_ECHOED },                                       \
     { "token_type", SETTING_CHOICE, "|default|service|batch|default-service|default-batch|",       \
       SETTING_HONORED }
 #define SECRET_ID_SETTINGS                                                                         \
@@ -174,6 +175,8 @@ const struct setting cert_settings[] = {
     { "ocsp_servers_override", SETTING_LIST, NULL, SETTING_IGNORED },
     { "ocsp_fail_open", SETTING_FLAG, NULL, SETTING_IGNORED },
     { "ocsp_query_all_servers", SETTING_FLAG, NULL, SETTING_IGNORED },
+    { "ocsp_max_retries", SETTING_NUMBER, NULL, SETTING_ECHOED },
+    { "ocsp_this_update_max_age", SETTING_DURATION, NULL, SETTING_ECHOED },
     { 0 },
 };
 
@@ -264,5 +267,6 @@ const struct setting kubernetes_config_settings[] = {
     { "token_reviewer_jwt", SETTING_TEXT, NULL, SETTING_HONORED },
     { "token_reviewer_jwt_set", SETTING_FLAG, NULL, SETTING_HONORED },
     { "disable_local_ca_jwt", SETTING_FLAG, NULL, SETTING_HONORED },
+    { "use_annotations_as_alias_metadata", SETTING_FLAG, NULL, SETTING_ECHOED },
     { 0 },
 };

@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "base/crypt/public_key.h"
@@ -40,6 +41,33 @@ static enum err read_text(const char *option, const char *path, struct buf *out)
     return ERR_CONFIG;
 }
 
+static enum err choose_namespace(struct copy_options *o)
+{
+    const char *name = o->given_namespace;
+    if (name == NULL) {
+        name = getenv("VAULT_NAMESPACE");
+    }
+    if (name == NULL) {
+        return ERR_OK;
+    }
+    struct bytes text = bytes_of_text(name + (name[0] == '/'));
+    if (text.size > 0 && text.data[text.size - 1] == '/') {
+        text.size--;
+    }
+    if (text.size == 0 || bytes_equal(text, bytes_of_text("root"))) {
+        return ERR_OK;
+    }
+    (void)snprintf(o->prefix, sizeof o->prefix, "%.*s/", (int)text.size, (const char *)text.data);
+    if (text.size > LIMIT_COPY_NAMESPACE || text_has_control(text) || !text_is_utf8(text) ||
+        strstr(name, "//") != NULL || strstr(o->prefix, "./") != NULL) {
+        log_error(
+            "--namespace or VAULT_NAMESPACE must be a path such as admin/team, of at most %u bytes",
+            LIMIT_COPY_NAMESPACE);
+        return ERR_CONFIG;
+    }
+    return ERR_OK;
+}
+
 enum err copy_prepare(struct copy_options *o)
 {
     if (!fetch_accepts_url(o->url) || strchr(o->url, '?') != NULL) {
@@ -50,6 +78,7 @@ enum err copy_prepare(struct copy_options *o)
         log_error("give --mount without the final slash");
         return ERR_CONFIG;
     }
+    TRY(choose_namespace(o));
     if (o->token_file == NULL) {
         log_error("give Vault's token with --token-file FILE, or - for standard input");
         return ERR_CONFIG;
@@ -72,10 +101,16 @@ static enum err check_vault(struct copy *x)
     char path[COPY_PATH];
     json_auto_t *mounts = NULL;
     json_auto_t *config = NULL;
+    if (x->options->prefix[0] != '\0') {
+        copy_print(
+            "note", x->options->prefix,
+            "only this namespace is read; rules of its parents and Sentinel policies do not move");
+    }
     TRY(vault_call(x, "sys/mounts", NULL, &mounts));
     const json_t *mount = json_object_get(mounts, copy_path(path, "%s/", x->options->mount));
     if (strcmp(text_of(mount, "type"), "transit") != 0) {
-        return COPY_REFUSE(x, "Vault has no transit mount of this name; give one with --mount");
+        return COPY_REFUSE(x, "Vault has no transit mount of this name; give one with --mount, and "
+                              "any namespace with --namespace");
     }
     const enum err e =
         vault_call(x, copy_path(path, "%s/config/keys", x->options->mount), NULL, &config);

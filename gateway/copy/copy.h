@@ -11,10 +11,11 @@ struct copy_patterns {
 };
 
 struct copy_options {
-    const char *url, *mount, *token_file, *ca_file;
-    struct copy_patterns skipped, roles; /* --skip and --with-role */
+    const char *url, *mount, *token_file, *ca_file, *given_namespace;
+    struct copy_patterns skipped, roles, fields; /* --skip, --with-role and --ignore-field */
     bool dry_run, make_exportable, plain_export, overwrite, with_rotation, without_retired;
-    struct buf token, ca; /* the texts of the two files */
+    struct buf token, ca;                  /* the texts of the two files */
+    char prefix[LIMIT_COPY_NAMESPACE + 2]; /* the namespace with a final slash, or empty */
 };
 
 /* Checks the options and reads their files, while the process still has the caller's rights. */

@@ -4,7 +4,8 @@
  *
  * The record space `gateway/copied` shows whether an item was changed here since it was copied:
  *       Name: The SHA-256 of the item's path
- *       Contents: `path`, and `digest`, the SHA-256 of its settings */
+ *       Contents: `path`; `digest`, the SHA-256 of its settings; `namespace`, unless it is the root
+ */
 #ifndef RINGKEEP_GATEWAY_COPY_INTERNAL_H
 #define RINGKEEP_GATEWAY_COPY_INTERNAL_H
 
@@ -25,8 +26,10 @@ struct copy {
     size_t counts[COPY_RESULTS];
     char why[COPY_TEXT]; /* the cause of the last ERR_REFUSED */
     unsigned outages[2]; /* consecutive failures of each side */
-    json_t *warnings;    /* of the last request to the gateway's handlers */
-    json_t *policies;    /* Vault's, by name: `relevant`, and once it was tried, `usable` */
+    unsigned waited_s;   /* since Vault last answered */
+    bool redirected;
+    json_t *warnings; /* of the last request to the gateway's handlers */
+    json_t *policies; /* Vault's, by name: `relevant`, and once it was tried, `usable` */
     char wrapping_name[GATEWAY_NAME]; /* of our public wrapping key in Vault */
     bool wrapping_uploaded;
 };

@@ -49,8 +49,15 @@ static enum err digest_settings(const json_t *settings, char out[DIGEST_TEXT])
     return ERR_OK;
 }
 
+/* Namespaces can have unrelated items of one name, which must not replace each other. */
+static bool is_from_source(const struct copy *x, const json_t *value)
+{
+    return strcmp(text_of(value, "namespace"), x->options->prefix) == 0;
+}
+
 struct entry {
     char name[DIGEST_TEXT], digest[DIGEST_TEXT]; /* the digest is empty without a record */
+    bool foreign;                                /* it was copied from another namespace */
     struct ringkeep_record record;
 };
 
@@ -61,6 +68,7 @@ static enum err load(struct copy *x, const char *path, struct entry *out)
         (struct ringkeep_record){ SPACE_COPIED, digest_of(bytes_of_text(path), out->name), 0 };
     const enum err e = store_read(x->api.store, &out->record, RINGKEEP_LINEARIZABLE, &value);
     (void)snprintf(out->digest, sizeof out->digest, "%s", text_of(value, "digest"));
+    out->foreign = value != NULL && !is_from_source(x, value);
     if (e == ERR_NOTFOUND) {
         return ERR_OK;
     }
@@ -71,7 +79,7 @@ enum err journal_has(struct copy *x, const char *path, bool *out)
 {
     struct entry entry;
     TRY(load(x, path, &entry));
-    *out = entry.digest[0] != '\0';
+    *out = entry.digest[0] != '\0' && !entry.foreign;
     return ERR_OK;
 }
 
@@ -88,17 +96,18 @@ enum err journal_decide(
     *out = COPY_CHANGED;
     TRY(load(x, path, &entry));
     TRY(digest_settings(local, digest));
-    if (strcmp(entry.digest, digest) == 0) {
+    const char *origin = entry.foreign ? "copied from another namespace" : "written here";
+    if (!entry.foreign && strcmp(entry.digest, digest) == 0) {
         return ERR_OK;
     }
     if (x->options->overwrite) {
-        copy_print("note", path, "Vault's settings replace those that were written here");
+        copy_print("note", path, "Vault's settings replace those that were %s", origin);
         return ERR_OK;
     }
     return COPY_REFUSE(x,
-                       "it was written here, and its '%s' differs from Vault's; replace it with "
+                       "it was %s, and its '%s' differs from Vault's; replace it with "
                        "--overwrite, or keep it with --skip",
-                       field);
+                       origin, field);
 }
 
 enum err journal_write(struct copy *x, const char *path, json_t *settings)
@@ -111,6 +120,9 @@ enum err journal_write(struct copy *x, const char *path, json_t *settings)
         return ERR_OK;
     }
     json_auto_t *value = json_pack("{ss ss}", "path", path, "digest", digest);
+    if (x->options->prefix[0] != '\0') {
+        TRY(set_value(value, "namespace", json_string(x->options->prefix)));
+    }
     return store_write(x->api.store, &entry.record, value);
 }
 
@@ -122,7 +134,9 @@ enum err journal_paths(struct copy *x, json_t *paths)
         json_auto_t *value = NULL;
         struct ringkeep_record record = { SPACE_COPIED, text_at(names, i), 0 };
         TRY(store_read(x->api.store, &record, 0, &value));
-        REQUIRE(json_array_append(paths, json_object_get(value, "path")) == 0, ERR_BAD_CONTENT);
+        if (is_from_source(x, value)) {
+            REQUIRE(json_array_append(paths, json_object_get(value, "path")) == 0, ERR_BAD_CONTENT);
+        }
     }
     return ERR_OK;
 }

@@ -24,7 +24,18 @@ static enum err write_below(struct copy *x, const struct method *m, const char *
 {
     char stand_in[COPY_PATH];
     (void)copy_path(stand_in, "auth/%s%s", m->type, path + strlen("auth/") + strlen(m->path));
-    return copy_document(x, path, m->absent ? stand_in : NULL, body);
+    for (size_t i = 0; i < x->options->fields.count; i++) {
+        const char *field = x->options->fields.patterns[i];
+        if (json_object_del(body, field) == 0) {
+            copy_print("note", path, "its field '%s' is left out", field);
+        }
+    }
+    const enum err e = copy_document(x, path, m->absent ? stand_in : NULL, body);
+    if (e == ERR_REFUSED && bytes_start_with(bytes_of_text(x->why), "the field '")) {
+        return COPY_REFUSE(x, "%s; unless logins depend on it, leave it out with --ignore-field",
+                           x->why);
+    }
+    return e;
 }
 
 /* Fails if Vault uses a feature that the gateway lacks. */
@@ -231,6 +242,8 @@ static enum err copy_method(struct copy *x, struct method *m)
     json_auto_t *names = NULL;
     if (has_type(m, "oidc")) {
         m->type = "jwt";
+    } else if (has_type(m, "ns_token")) {
+        m->type = "token";
     }
     if (!method_is_type(m->type)) {
         return COPY_REFUSE(x, "the gateway has no %s logins; to do without, add --skip auth/%s",

@@ -6,6 +6,8 @@
 #include "gateway/copy/internal.h"
 #include "http/fetch.h"
 
+#define CURL_CANNOT_CONNECT "curl: (7)"
+
 static json_t *url_of(const char *base, const char *path, const char *query)
 {
     char escaped[3 * COPY_PATH] = "";
@@ -20,10 +22,93 @@ static json_t *url_of(const char *base, const char *path, const char *query)
     return json_sprintf("%.*s" API_PREFIX "%s%s", size, base, escaped, query);
 }
 
+/* The system's CAs vouch for anybody's server, so only those of --ca-file count. curl checks the
+ * certificate before it sends the token. */
+static const char *redirect_refusal(const struct fetch *f, unsigned count)
+{
+    if (!bytes_start_with(bytes_of_text(f->location), "https://")) {
+        return "the token follows only to HTTPS; give the active server's address";
+    }
+    if (f->ca_pem[0] == '\0') {
+        return "give the CA of both servers with --ca-file, or the active server's address";
+    }
+    if (count == LIMIT_COPY_REDIRECTS) {
+        return "the redirects do not end; give the active server's address";
+    }
+    return NULL;
+}
+
+/* Follows a standby to the active server, whose URL is left in `target`. */
+static json_t *fetch_from_active(struct copy *x, struct fetch *f, char target[LIMIT_FETCH_URL + 1])
+{
+    const char *given = f->url;
+    json_t *answer = fetch_json(f);
+    target[0] = '\0';
+    for (unsigned count = 0; f->status == 307; count++) {
+        const char *refusal = redirect_refusal(f, count);
+        memcpy(target, f->location, sizeof f->location);
+        if (refusal != NULL) {
+            (void)snprintf(f->problem, sizeof f->problem, "%s", refusal);
+            break;
+        }
+        if (!x->redirected) {
+            copy_print("note", x->options->url, "it redirects to %s", target);
+        }
+        x->redirected = true;
+        f->url = target;
+        json_decref(answer);
+        answer = fetch_json(f);
+    }
+    f->url = given;
+    return answer;
+}
+
+/* Returns how many seconds this outcome is worth waiting out. Until an election, a standby
+ * redirects to a server that has stopped. */
+static unsigned timeout_for(const struct fetch *f, const json_t *answer, const char *target)
+{
+    if (f->status == 429) {
+        return LIMIT_COPY_THROTTLED_S;
+    }
+    if (f->status == 503 &&
+        strstr(text_at(json_object_get(answer, "errors"), 0), "is sealed") != NULL) {
+        return LIMIT_COPY_SEALED_S;
+    }
+    const bool vacant = f->status == 0 && target[0] != '\0' &&
+                        bytes_start_with(bytes_of_text(f->problem), CURL_CANNOT_CONNECT);
+    return vacant || f->status == 412 || f->status == 503 ? LIMIT_COPY_STANDBY_S : 0;
+}
+
+/* Requests share the wait, so that one outage is not waited for again by each item. */
+static json_t *fetch_with_retries(struct copy *x,
+                                  struct fetch *f,
+                                  const char *path,
+                                  char target[LIMIT_FETCH_URL + 1])
+{
+    json_t *answer = fetch_from_active(x, f, target);
+    for (; x->waited_s < timeout_for(f, answer, target); x->waited_s++) {
+        if (x->waited_s == 0) {
+            copy_print("note", path, "waiting for Vault%s: %s",
+                       f->status == 429 ? "'s rate limit" : "", f->problem);
+        }
+        (void)sleep(1);
+        json_decref(answer);
+        answer = fetch_from_active(x, f, target);
+    }
+    if (f->status == 0 || f->status == 412 || f->status == 429 || f->status > 500) {
+        x->outages[SIDE_VAULT]++;
+    } else {
+        x->outages[SIDE_VAULT] = x->waited_s = 0;
+    }
+    return answer;
+}
+
 static enum err send_to_vault(
     struct copy *x, struct fetch f, const char *path, const char *query, json_t **out)
 {
-    json_auto_t *url = url_of(x->options->url, path, query);
+    char full[COPY_PATH], target[LIMIT_FETCH_URL + 1];
+    json_auto_t *url =
+        url_of(x->options->url, copy_path(full, "%s%s", x->options->prefix, path), query);
     json_auto_t *answer = NULL;
     if (copy_has_stopped(x)) {
         return COPY_REFUSE(x, "not tried");
@@ -33,17 +118,7 @@ static enum err send_to_vault(
     f.ca_pem = x->options->ca.size == 0 ? "" : (const char *)x->options->ca.data;
     f.limit = LIMIT_COPY_ANSWER;
     f.any_status = true;
-    answer = fetch_json(&f);
-    for (unsigned i = 0; f.status == 429 && i < LIMIT_COPY_THROTTLED_S; i++) {
-        if (i == 0) {
-            copy_print("note", path, "waiting for Vault's rate limit");
-        }
-        (void)sleep(1);
-        json_decref(answer);
-        answer = fetch_json(&f);
-    }
-    const bool down = f.status == 0 || f.status == 429 || f.status > 500;
-    x->outages[SIDE_VAULT] = down ? x->outages[SIDE_VAULT] + 1 : 0;
+    answer = fetch_with_retries(x, &f, path, target);
     json_t *data = json_object_get(answer, "data");
     if (f.status / 100 == 2 && out == NULL) {
         return ERR_OK;
@@ -53,9 +128,13 @@ static enum err send_to_vault(
         *out = json_incref(data);
         return ERR_OK;
     }
-    copy_explain(x, "Vault's %s: %s %.300s", path,
+    copy_explain(x, "Vault's %s%s%.200s: %s %.300s", full,
+                 target[0] == '\0' ? "" : ", redirected to ", target,
                  f.status / 100 == 2 ? "the response has no data" : f.problem,
                  text_at(json_object_get(answer, "errors"), 0));
+    if (f.status == 403 && strcmp(full, "sys/mounts") == 0) {
+        copy_explain(x, "%s; a token of a namespace needs --namespace", x->why);
+    }
     REQUIRE(f.status != 404 || answer == NULL, ERR_NOTFOUND);
     return ERR_REFUSED;
 }

@@ -156,6 +156,7 @@ static void try_issuer(struct bytes input, const char *text)
     struct fetch f = { .url = text };
     json_auto_t *result = fetch_parse(&f, input, true);
     fuzz_must(result == NULL ? f.problem[0] != '\0' : f.status / 100 == 2, "a result or a cause");
+    fuzz_must(f.location[0] == '\0' || f.status / 100 == 3, "only a redirect has a location");
     fuzz_must(fetch_parse(&f, input, false) == NULL && f.status == 0, "no result after a failure");
     fuzz_must(!fetch_accepts_url(text) || strpbrk(text, "\r\n\"") == NULL, "a URL is one value");
     json_decref(jwt_peek(text, JWT_HEADER));

@@ -85,7 +85,8 @@ def setting(row: Row) -> Field:
     if "use" in row:  # the last row decides about unknown fields
         return Field(row["use"].removeprefix("SETTING_").lower(), [], "all others")
     names = [row[0], *re.findall(r"^\w+$", row.get(2, ""))]
-    kind = row[3] if row.get(3) in ("SETTING_IGNORED", "SETTING_REFUSED") else row[1]
+    use = row.get(3, "").replace("ECHOED", "IGNORED")
+    kind = use if use in ("SETTING_IGNORED", "SETTING_REFUSED") else row[1]
     return Field(kind.removeprefix("SETTING_").lower(), names, choices(row[2][1:-1]) if kind == "SETTING_CHOICE" else "")
 
 

@@ -108,19 +108,23 @@ class Handler(http.server.BaseHTTPRequestHandler):
         token = self.headers["Authorization"].removeprefix("Bearer ")
         status, answer = self.server.fault(name) or self.server.source.answer(name, self.command, path, body, token)
         text = json.dumps(answer).encode() if status != 204 else b""
-        self.wfile.write(b"HTTP/1.0 %d -\r\nContent-Length: %d\r\n\r\n%s" % (status, len(text), text))
+        location = f"Location: {answer}{self.path}\r\n".encode() if status == 307 else b""
+        self.wfile.write(b"HTTP/1.0 %d -\r\n%sContent-Length: %d\r\n\r\n%s" % (status, location, len(text), text))
 
     do_POST = do_DELETE = do_GET
 
 
 class Vault(http.server.HTTPServer):
-    def __init__(self):
+    def __init__(self, identity="gateway/tls", fault=None):
+        """`fault` can answer a request in OpenBao's place. One that is given here must answer all."""
         super().__init__(("127.0.0.1", 0), Handler)
-        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        tls.load_cert_chain(DIR / "gateway/tls.crt", DIR / "gateway/tls.key")
-        self.socket = tls.wrap_socket(self.socket, server_side=True)
-        self.source = Recorder(os.environ["BAO"]) if "BAO" in os.environ else Player()
-        self.url, self.requests, self.fault = f"https://127.0.0.1:{self.server_port}", [], lambda name: None
+        if identity:
+            tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            tls.load_cert_chain(DIR / f"{identity}.crt", DIR / f"{identity}.key")
+            self.socket = tls.wrap_socket(self.socket, server_side=True)
+        self.source = Recorder(os.environ["BAO"]) if "BAO" in os.environ and not fault else Player()
+        self.url = f"{'https' if identity else 'http'}://127.0.0.1:{self.server_port}"
+        self.requests, self.fault = [], fault or (lambda name: None)
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def arrange(self, path, method="POST", **fields):

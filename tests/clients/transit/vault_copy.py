@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import socket
 import subprocess
 
 from chains import chain_for, chains
@@ -16,12 +17,13 @@ ONLY_KEYS, NO_KEYS = ("--skip", "sys/policies"), ("--skip", "transit/*")
 SHOP = "auth/approle/role/shop"
 
 
-def copy(*options, code=0, says=(), token=TOKEN, start=None):
+def copy(*options, code=0, says=(), token=TOKEN, start=None, namespace=""):
     """Each of `says` is a pattern for one line."""
     VAULT.requests.clear()
     start = (VAULT.url, "--token-file", "-", "--ca-file", CA) if start is None else start
     result = subprocess.run([os.environ["BUILD"] + "/ringkeep-gateway", "--config", DIR / "gateway/gateway.conf", "vault-copy", *start, *options],
-                            input=(token + "\r\n").encode("utf-16"), capture_output=True, timeout=300, check=False)
+                            input=(token + "\r\n").encode("utf-16"), capture_output=True, timeout=300, check=False,
+                            env=os.environ | {"VAULT_NAMESPACE": namespace})
     text = re.sub(" +", " ", (result.stdout + result.stderr).decode())
     missing = [line for line in says if not re.search(line, text)]
     assert result.returncode == code and not missing and TOKEN not in text, f"{result.returncode} {missing}\n{text}"
@@ -43,6 +45,8 @@ def check_bad_input(_):
     copy(start=(VAULT.url.removeprefix("https://"),), code=2, says=["must be https"])
     copy(token="", code=2, says=["is empty"])
     copy("--mount", "transit/", code=2, says=["without the final slash"])
+    for namespace in ("a/../b", "a//b", "a\r", "a" * 256):
+        copy(namespace=namespace, code=2, says=["must be a path such as"])
     copy("--mount", "other", code=2, says=["no mount 'other'"])
     copy(start=(VAULT.url, "--token-file", "-"), code=1, says=["certificate"])
     copy(token="wrong", code=1, says=["permission denied"])
@@ -215,6 +219,78 @@ def check_a_role_that_issues_secret_ids(api):
     login = api.put("auth/approle/login", role_id="deployer-id", secret_id=api.put(role + "/secret-id")["secret_id"])
     assert Api(login["client_token"]).put(SHOP + "/secret-id")["secret_id"]
     copy(*options, says=["same " + role])
+
+
+def in_namespaces(*names):
+    """Returns a HashiCorp Vault, which has the fields that its source adds to OpenBao's, and the data that it serves."""
+    answers = first_answers()
+    data = {name.removeprefix("GET "): answer[1]["data"] for name, answer in answers.items() if answer and answer[0] == 200}
+    own = {"sys/mounts": data["sys/mounts"], "sys/auth": {"token/": {"type": "ns_token"}},
+           "sys/mounts/auth/token/tune": data["sys/mounts/auth/token/tune"],
+           "sys/policies/acl?list=true": {"keys": ["team"]}, "sys/policies/acl/team": {"policy": allow("transit/hmac/hmac")}}
+    for kind, role in (("approle", SHOP), ("cert", "auth/cert/certs/web"), ("jwt", "auth/teams/ci/role/build"), ("kubernetes", "auth/kubernetes/role/pod")):
+        roles = f"auth/h-{kind}/{role.split('/')[-2]}"
+        own["sys/auth"][f"h-{kind}/"] = {"type": kind}
+        own[f"sys/mounts/auth/h-{kind}/tune"] = data["sys/mounts/auth/token/tune"]
+        own[roles + "?list=true"] = {"keys": ["app"]}
+        own[roles + "/app"] = data[role] | {"token_policies": ["team"], "token_no_default_policy": True, "alias_metadata": {"team": "a"}}
+    own["auth/h-approle/role/app/role-id"] = {"role_id": "app-id"}
+    own["auth/h-cert/certs/app"] |= {"ocsp_max_retries": 4, "ocsp_this_update_max_age": 3600}
+    own["auth/h-jwt/config"] = data["auth/teams/ci/config"] | {"jwks_pairs": [], "unsupported_critical_cert_extensions": None}
+    own["auth/h-kubernetes/config"] = data["auth/kubernetes/config"] | {
+        "kubernetes_host": VAULT.url, "token_reviewer_jwt_set": False, "use_annotations_as_alias_metadata": True}
+
+    def answer(request):
+        found = re.fullmatch(f"GET (?:{'|'.join(names)})/(.*)", request)
+        if not found:
+            return 403, {"errors": ["permission denied"]}
+        return (200, {"data": own[found[1]]}) if found[1] in own else (404, {"errors": []})
+
+    return Vault(fault=answer), own
+
+
+def at(vault):
+    return vault.url, "--token-file", "-", "--ca-file", CA
+
+
+def check_namespaces_and_fields_of_hashicorp(api):
+    (vault, data), role = in_namespaces("admin/a", "admin/b"), "auth/h-cert/certs/app"
+    copy(start=at(vault), code=1, says=["needs --namespace"])
+    copy("--namespace", "/admin/a/", start=at(vault), namespace="other", says=["new " + role, "new auth/h-jwt/role/app", "new auth/h-kubernetes/role/app"])
+    login = api.put("auth/h-approle/login", role_id="app-id", secret_id=api.put("auth/h-approle/role/app/secret-id")["secret_id"])
+    assert login["policies"] == ["team"] and login["lease_duration"] == 32 * 86400 and api.get(role)["ocsp_max_retries"] == 4
+    api.put("auth/h-approle/role/manual", token_policies="team", role_id="manual-id")
+    assert "alias_metadata" not in api.get("auth/h-approle/role/manual")
+    assert api.put("auth/h-approle/login", role_id="manual-id", **api.put("auth/h-approle/role/manual/secret-id"))["lease_duration"] == 3600
+    data[role]["later"] = 7
+    copy(start=at(vault), namespace="admin/a", code=1, says=[f"FAILED {role}: the field 'later'.*--ignore-field", " 1 failed"])
+    data["sys/policies/acl/team"]["policy"] = allow("transit/*")
+    copy(start=at(vault), namespace="admin/b", code=1, says=["FAILED sys/policies/acl/team: it was copied from another namespace"])
+    assert "hmac" in api.get("sys/policies/acl/team")["policy"]
+    copy("--ignore-field", "later", start=at(vault), namespace="admin/a", says=["changed sys/policies/acl/team", "'later' is left out", "same " + role])
+
+
+def check_a_standby_leads_to_the_active_server(_):
+    active = Vault(fault=first_answers().get)
+    with socket.socket() as stopped:
+        stopped.bind(("127.0.0.1", 0))
+        troubles = [(412, {}), (307, f"https://127.0.0.1:{stopped.getsockname()[1]}"), (503, {}), (429, {})]
+        standby = Vault(fault=lambda _: troubles.pop(0) if troubles else (307, active.url))
+        copy(*only("rsa2048"), start=at(standby), says=["waiting for Vault.*412", "same transit/keys/rsa2048"])
+    assert standby.requests[4:] == active.requests and "POST transit/decrypt/rsa2048" in active.requests
+
+
+def check_the_token_stays_with_the_ca(_):
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=other", "-addext", "subjectAltName=IP:127.0.0.1",
+                    "-keyout", DIR / "other.key", "-out", DIR / "other.crt"], check=True, capture_output=True)
+    other, standby = Vault("other", first_answers().get), Vault(fault=first_answers().get)
+    plain = Vault(None, lambda _: (307, VAULT.url))
+    for target, cause in ((other.url, "certificate"), (plain.url, "only to HTTPS"), (standby.url, "do not end")):
+        standby.fault = lambda _, url=target: (307, url)
+        copy(start=at(standby), code=1, says=[f"FAILED.*redirected to {target}.*{cause}"])
+    assert not other.requests and not plain.requests
+    copy(start=(plain.url, "--token-file", "-"), code=1, says=["the CA of both servers with --ca-file"])
+    assert not VAULT.requests
 
 
 run(globals())
