@@ -248,11 +248,7 @@ static enum err read_file(const char *path, struct file *f, char *error, size_t 
     add_key(f, "client", "role", CONFIG_TEXT, f->role, sizeof(f->role), NULL);
     add_key(f, "client", "relogin", CONFIG_BOOL, &f->relogin, sizeof(f->relogin), NULL);
     const enum err e = config_read(path, f->keys, f->key_count, error, error_size);
-    if (e == ERR_OK && !os_config_is_trusted(path)) {
-        (void)snprintf(error, error_size,
-                       "%s: other users can change this configuration; let only the application's "
-                       "user and administrators write it and its directory",
-                       path);
+    if (e == ERR_OK && !os_config_is_trusted(path, error, error_size)) {
         return ERR_CONFIG;
     }
     if (e != ERR_OK && error[0] == '\0') {

@@ -65,9 +65,10 @@ const char *os_config_name(enum os_scope scope)
 }
 
 /* Other users cannot create files in /etc or in a home directory. */
-bool os_config_is_trusted(const char *path)
+bool os_config_is_trusted(const char *path, char *why, size_t capacity)
 {
     (void)path;
+    (void)snprintf(why, capacity, "%s", "");
     return true;
 }
 

@@ -137,8 +137,9 @@ enum os_scope { OS_SCOPE_USER, OS_SCOPE_SYSTEM };
 bool os_config_path(enum os_scope scope, char *out, size_t capacity);
 /* That path for messages, with its variables unexpanded. */
 const char *os_config_name(enum os_scope scope);
-/* False if other users can change this configuration. On Linux, that is its owner's choice. */
-bool os_config_is_trusted(const char *path);
+/* False if other users can change this configuration; `why` then receives a message that names one.
+ * On Linux, that is its owner's choice. */
+bool os_config_is_trusted(const char *path, char *why, size_t capacity);
 /* Names this process's user for a message, after the word "user". */
 void os_user_text(char *out, size_t capacity);
 

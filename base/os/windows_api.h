@@ -8,6 +8,7 @@
 #define WINDOWS_RENAME_MS 2000u    /* wait for other programs to close a file that is replaced */
 #define WINDOWS_RENAME_STEP_MS 10u /* pause between the attempts */
 #define WINDOWS_ACL_SIZE 4096u     /* bytes in a new file's access control list */
+#define WINDOWS_ACCOUNT 512u       /* bytes in an account's name with its domain */
 #define WINDOWS_LOCKED_BYTES (8u << 20) /* minimum working set, once secrets need more */
 
 #define FD_SETSIZE WINDOWS_SOCKETS
@@ -40,6 +41,13 @@ HANDLE windows_handle_open(const char *path, DWORD rights);
 HANDLE windows_handle_of(int fd);
 void windows_handle_close(const HANDLE *handle);
 #define HANDLE_SCOPED __attribute__((cleanup(windows_handle_close))) HANDLE
+
+/* These accept NULL. Only direct members of the local Administrators are recognized, because
+ * nested groups would need a domain controller. */
+bool windows_account_is_administrator(PSID account);
+bool windows_account_is_service(PSID account);
+/* Writes the account's name as icacls takes it. */
+void windows_account_name(PSID account, char out[WINDOWS_ACCOUNT]);
 
 /* The permissions of a new file. It points into itself, and must not be copied. */
 struct windows_permissions {

@@ -111,9 +111,15 @@ static bool stands_for_owner(PSID account)
            IsWellKnownSid(account, WinCreatorOwnerRightsSid);
 }
 
-/* Whether only trusted accounts have any of these rights. An owner can always obtain them. For a
+/* Explorer gives an administrator who opens a directory a permanent entry of their own. */
+static bool may_have_rights(PSID account, PSID also)
+{
+    return is_trusted(account, also) || windows_account_is_administrator(account);
+}
+
+/* Returns an entry that gives any of these rights to an account that is not trusted, or NULL. For a
  * directory, the rights that its files inherit count too. */
-static bool is_restricted(const struct security *s, DWORD rights, PSID also)
+static ACCESS_ALLOWED_ACE *untrusted_entry(const struct security *s, DWORD rights, PSID also)
 {
     ACCESS_ALLOWED_ACE *e = NULL;
     for (DWORD i = 0; (e = entry_at(s, i)) != NULL; i++) {
@@ -121,24 +127,59 @@ static bool is_restricted(const struct security *s, DWORD rights, PSID also)
             continue;
         }
         if (e->Header.AceType != ACCESS_ALLOWED_ACE_TYPE ||
-            !(is_trusted(&e->SidStart, also) || stands_for_owner(&e->SidStart))) {
-            return false;
+            !(stands_for_owner(&e->SidStart) || may_have_rights(&e->SidStart, also))) {
+            break;
         }
     }
-    return s->list != NULL && is_trusted(s->owner, also);
+    return e;
+}
+
+/* Whether only trusted accounts have any of these rights. An owner can always obtain them. */
+static bool is_restricted(const struct security *s, DWORD rights, PSID also)
+{
+    return s->list != NULL && may_have_rights(s->owner, also) &&
+           untrusted_entry(s, rights, also) == NULL;
+}
+
+/* Names who makes is_restricted fail, and returns the option of icacls that ends it. */
+static const char *find_writer(const struct security *s, PSID also, char name[WINDOWS_ACCOUNT])
+{
+    ACCESS_ALLOWED_ACE *e = untrusted_entry(s, WRITES, also);
+    if (s->list != NULL && !may_have_rights(s->owner, also)) {
+        windows_account_name(s->owner, name);
+        return " /setowner";
+    }
+    if (e != NULL && e->Header.AceType == ACCESS_ALLOWED_ACE_TYPE) {
+        windows_account_name(&e->SidStart, name);
+        return (e->Header.AceFlags & INHERITED_ACE) != 0 ? " /inheritance:d, then /remove"
+                                                         : " /remove";
+    }
+    windows_account_name(NULL, name);
+    return "";
 }
 
 /* Whoever can add a file to the directory can add an HA group, so the directory counts too. Any
- * user can create the one in %ProgramData%, so its owner is not trusted for being the owner. */
-bool os_config_is_trusted(const char *path)
+ * user can create the one in %ProgramData%, so its owner is trusted only if it is a service, which
+ * an administrator must have installed. */
+bool os_config_is_trusted(const char *path, char *why, size_t capacity)
 {
-    char shared[PATH_MAX];
+    char shared[PATH_MAX], name[WINDOWS_ACCOUNT];
     SECURITY_SCOPED file = security_at(path), directory = security_of_directory(path);
     PSID owner = directory.owner;
-    if (os_config_path(OS_SCOPE_SYSTEM, shared, sizeof shared) && strcasecmp(path, shared) == 0) {
+    if (os_config_path(OS_SCOPE_SYSTEM, shared, sizeof shared) && strcasecmp(path, shared) == 0 &&
+        !windows_account_is_service(owner)) {
         owner = NULL;
     }
-    return is_restricted(&file, WRITES, owner) && is_restricted(&directory, WRITES, owner);
+    const bool enclosed = is_restricted(&directory, WRITES, owner);
+    if (enclosed && is_restricted(&file, WRITES, owner)) {
+        return true;
+    }
+    const char *option = find_writer(enclosed ? &file : &directory, owner, name);
+    (void)snprintf(why, capacity,
+                   "%s: other users can change this configuration: %s can write %s; end that with "
+                   "icacls%s, or run this as the application's account",
+                   path, name, enclosed ? "it" : "its directory", option);
+    return false;
 }
 
 enum err os_file_check_writers(int fd, const char *path)

@@ -11,6 +11,10 @@
 #endif
 #define KEEPALIVE_IDLE_MS 20000u
 #define KEEPALIVE_EVERY_MS 1500u /* Windows sends ten probes */
+/* Windows also repeats a refused attempt, each time after half a second, so a stopped member would
+ * look silent. One repetition still replaces a lost packet, and no second fits in LIMIT_CONNECT_MS.
+ */
+#define SYN_REPEATS 1
 
 /* If this fails, so does every later call of Winsock. */
 static void start(void)
@@ -51,12 +55,15 @@ static void set_option(int fd, int name, DWORD value)
 int os_socket_open(const struct os_address *address)
 {
     struct tcp_keepalive keepalive = { 1, KEEPALIVE_IDLE_MS, KEEPALIVE_EVERY_MS };
+    TCP_INITIAL_RTO_PARAMETERS attempts = { TCP_INITIAL_RTO_UNSPECIFIED_RTT, SYN_REPEATS };
     struct sockaddr head;
     DWORD size = 0;
     memcpy(&head, address->data, sizeof head);
     const int fd = windows_socket(head.sa_family, SOCK_STREAM);
     if (fd >= 0) {
         set_option(fd, TCP_NODELAY, 1);
+        (void)WSAIoctl((SOCKET)fd, SIO_TCP_INITIAL_RTO, &attempts, sizeof attempts, NULL, 0, &size,
+                       NULL, NULL);
         (void)WSAIoctl((SOCKET)fd, SIO_KEEPALIVE_VALS, &keepalive, sizeof keepalive, NULL, 0, &size,
                        NULL, NULL);
     }

@@ -43,7 +43,7 @@ OPENSSL_CONF=openssl.cnf t "an OpenSSL configuration that allows no algorithm is
 sed -i 's/$/\r/' "$directory/ringkeep.conf"
 t "the configuration may have Windows line endings" signs
 chmod o+w "$directory/ringkeep.conf" # Wine presents this as an entry for Everyone
-RINGKEEP_DEBUG=1 t "a configuration that other users can write is refused" refused_text 1 'other users' signer demo rate
+RINGKEEP_DEBUG=1 t "a configuration that other users can write is refused" refused_text 1 'other users.*Everyone can write it' signer demo rate
 
 unset RINGKEEP_CONF
 t "without a configuration, the application gets an error" refused_text 1 'failed: 0x|find the token' signer demo rate

@@ -6,6 +6,8 @@ $(BUILD)/signer.exe: $(OBJ)/tests/windows/signer.o
 $(BUILD)/round_trips.exe: $(OBJ)/tests/windows/round_trips.o
 $(BUILD)/conformance.exe $(BUILD)/signer.exe $(BUILD)/round_trips.exe: $(OBJ)/tests/windows/system.o
 	$(CC) $(LDFLAGS) -o $@ $^ -lpthread -lws2_32
+$(BUILD)/imitated.exe: $(OBJ)/tests/windows/imitated.o $(OBJ)/library.a
+	$(CC) $(LDFLAGS) $(patsubst %,-Xlinker --wrap=__imp_%,GetSecurityInfo GetProcAddress WSAIoctl setsockopt getsockopt) -o $@ $^ $(LIBS_WINDOWS)
 $(BUILD)/signer-linux: tests/windows/signer.c tests/conformance/system.c | $(BUILD)/compile.flags
 	gcc $(WARN) -I. -isystem /usr/include/p11-kit-1 -o $@ $^
 $(BUILD)/go/bcryptprimitives.dll: $(OBJ)/tests/windows/process_prng.o
@@ -17,5 +19,5 @@ $(BUILD)/go/signer.exe: tests/clients/go/signer.go
 	  GOOS=windows GOARCH=amd64 CGO_ENABLED=1 CC=$(HOST)-gcc GO111MODULE=off GOPATH=/usr/share/gocode GOPROXY=off go build -o $@ $<
 
 .PHONY: windows-tests-build
-windows-tests-build: $(addprefix $(BUILD)/,conformance.exe signer.exe round_trips.exe signer-linux go/signer.exe go/bcryptprimitives.dll)
+windows-tests-build: $(addprefix $(BUILD)/,conformance.exe signer.exe round_trips.exe imitated.exe signer-linux go/signer.exe go/bcryptprimitives.dll)
 	@deploy/windows-library.sh opensc

@@ -28,9 +28,13 @@ files="$DRIVE_C/Zoë's 鍵 \$shop"
 there=$(win_path "$files")
 deploy() { mkdir -p "$files" && cp -p shop/* "$files"; }
 lines_of shop --key tls --windows "$there\\" --program java >printed
-t "the directory is quoted for PowerShell" grep -Fx "\$dir = 'C:\\Zoë''s 鍵 \$shop'" printed
+t "the directory is quoted for PowerShell" grep -Fx "\$dir = ('C:\\Zo' + [char]0xEB + '''s ' + [char]0x9375 + ' \$shop')" printed
+t "the lines are ASCII" iconv -f ASCII printed
+copying() { sed -n '/^\$from/,/^}/p' "$1"; }
+t "the manual has the block that copies the files" is "$(copying printed)" "$(copying "$here/docs/operations/windows.md" | grep . || echo none)"
 quote=$'\xe2\x80\x99'
-t "a typographic quote is doubled too" refused_text 0 "= 'D:.a$quote${quote}b'" lines_of shop --windows "D:/a${quote}b"
+t "a typographic quote and a surrogate pair are codes too" grep -Fx "\$dir = ('D:\\a' + [char]0x2019 + [char]0xD83D + [char]0xDD11)" \
+    <(lines_of shop --windows "D:/a$quote🔑")
 t "java.cfg names the DLL" grep -Fx 'library = "C:\\Program Files\\Ringkeep\\ringkeep-pkcs11.dll"' shop/java.cfg
 t "an application is added for Linux" add moved --program java
 t "its java.cfg is reported when it moves" refused_text 0 'names no DLL; delete it' add moved --windows C:/moved

@@ -20,7 +20,8 @@
 
 /* In these texts, @D is the directory, @M the module, @N the application, @R the keyring and @K
  * the key, each quoted for a shell. @U is the key's URI, @F the PIN file's, and @n the application
- * within quotes. @P, @V and @O are the package, variable and options of the adapter below. */
+ * within quotes. @P, @V and @O are the package, variable and options of the adapter below. @r and
+ * @k are for commands that run on Linux even with --windows. */
 #define CONFIG "RINGKEEP_CONF=@D/ringkeep.conf"
 #define CERTIFICATE                                                                                \
     "# Request a certificate from a CA, with your host's name in both places:\n"                   \
@@ -103,28 +104,51 @@ static const struct {
 };
 
 /* The rights of an existing directory are never changed: it may hold other files, or another user
- * may have prepared it. The two numbers are SYSTEM and the Administrators, in any language. */
+ * may have prepared it. The two numbers are SYSTEM and the Administrators, in any language. A
+ * console goes on after a pasted line fails, so steps that depend on each other form one block. */
 static const char windows_directory[] =
-    "# As an administrator, create a directory that only the application's account can use:\n"
-    "$account = \"$env:USERDOMAIN\\$env:USERNAME\"  # or, for example, 'NT SERVICE\\NAME'\n"
-    "if (New-Item -ItemType Directory $dir) {\n"
-    "  icacls $dir /inheritance:r /grant:r \"${account}:(OI)(CI)F\" '*S-1-5-18:(OI)(CI)F' "
+    "# As an administrator, copy the files to a directory that only the application can use:\n"
+    "$from = @N  # the files from Linux, in a place that only you can read\n"
+    "$account = [Security.Principal.WindowsIdentity]::GetCurrent().Name  # or 'NT SERVICE\\NAME'\n"
+    "& {\n"
+    "  $ErrorActionPreference = 'Stop'\n"
+    "  $id = [Security.Principal.SecurityIdentifier]\n"
+    "  $sid = ([Security.Principal.NTAccount]$account).Translate($id).Value\n"
+    "  if (-not (Test-Path -LiteralPath $dir)) {\n"
+    "    New-Item -ItemType Directory $dir\n"
+    "    icacls $dir /inheritance:r /grant:r \"*${sid}:(OI)(CI)F\" '*S-1-5-18:(OI)(CI)F' "
     "'*S-1-5-32-544:(OI)(CI)F'\n"
-    "  icacls $dir /setowner $account\n"
+    "    if ($LASTEXITCODE -or (Get-ChildItem -Force -LiteralPath $dir)) { throw \"Cannot protect "
+    "$dir; delete it\" }\n"
+    "    icacls $dir /setowner \"*$sid\"\n"
+    "    if ($LASTEXITCODE) { throw \"Cannot set the owner of $dir; delete it\" }\n"
+    "  }\n"
+    "  $acl = Get-Acl -LiteralPath $dir\n"
+    "  if ($acl.GetOwner($id).Value -ne $sid) { throw \"$dir does not belong to $account\" }\n"
+    "  foreach ($who in $acl.GetAccessRules($true, $true, $id).IdentityReference.Value) {\n"
+    "    if ($who -notin $sid, 'S-1-5-18', 'S-1-5-32-544') { throw \"$who can use $dir; see "
+    "icacls\" }\n"
+    "  }\n"
+    "  Get-ChildItem -LiteralPath $from | Copy-Item -Destination $dir -Recurse -Force\n"
     "}\n"
-    "# Copy the files into it; moved files would keep their old rights. Then, as that account:\n";
+    "# Delete $from. Then, as that account and with the same $dir:\n";
+#define WINDOWS_CHECK "if ($LASTEXITCODE) { throw 'ringkeep failed' }\n"
 #define WINDOWS_CONFIG                                                                             \
+    "# A service needs this variable in the value Environment of its registry key.\n"              \
     "$env:RINGKEEP_CONF = \"$dir\\ringkeep.conf\"\n"                                               \
     "$env:Path += ';" WINDOWS_PROGRAMS "'\n"
 static const char windows_ringkeep[] =
     WINDOWS_CONFIG "ringkeep key show @R @K --pin-file \"$dir\\pin\"";
 static const char windows_java[] = WINDOWS_CONFIG
     "# Java lists only keys that have a certificate in the keyring. This one is self-signed:\n"
+    "& {\n"
+    "$ErrorActionPreference = 'Stop'\n"
     "ringkeep cert issue @R @K --self-signed --profile code-signing --subject '/CN=@n' --out "
-    "'@n.pem' --pin-file \"$dir\\pin\"\n"
-    "ringkeep cert import @R '@n.pem' --label @K --pin-file \"$dir\\pin\"\n"
+    "'@n.pem' --pin-file \"$dir\\pin\"\n" WINDOWS_CHECK
+    "ringkeep cert import @R '@n.pem' --label @K --pin-file \"$dir\\pin\"\n" WINDOWS_CHECK
     "jarsigner app.jar @K -keystore NONE -storetype PKCS11 '-storepass:file' \"$dir\\pin\" `\n"
-    "  -addprovider SunPKCS11 -providerArg \"$dir\\java.cfg\"";
+    "  -addprovider SunPKCS11 -providerArg \"$dir\\java.cfg\"\n"
+    "}";
 
 static const char *windows_text_of(const char *program)
 {
@@ -222,6 +246,8 @@ static void expand(const struct app *app, const char *directory, const char *tex
             case 'n': put_attribute(out, "", app->name); break;
             case 'R': put(out, app->keyring.label); break;
             case 'K': put(out, key); break;
+            case 'r': shell_word_put(out, app->keyring.label); break;
+            case 'k': shell_word_put(out, key); break;
             case 'P': (void)fputs(adapter()->package, out); break;
             case 'V': (void)fputs(adapter()->variable, out); break;
             case 'O': (void)fputs(adapter()->options, out); break;
@@ -245,7 +271,7 @@ static void put_windows_directory(const struct app *app, FILE *out)
     if (app->client[0].public_key != NULL) {
         (void)fputs("# Copy the files to $dir, beside the application's client.key.\n", out);
     } else {
-        (void)fputs(windows_directory, out);
+        expand(app, directory, windows_directory, out);
     }
 }
 
@@ -273,8 +299,8 @@ static void put_lines(const struct app *app, FILE *out)
                "MANAGER,\n"
                "# because the application could intercept a password that is sent through its "
                "configuration:\n"
-               "#   ringkeep app add MANAGER --keyring @R --role krco --officer-file FILE\n"
-               "#   ringkeep key config @R @K --deletion protect --config MANAGER/ringkeep.conf "
+               "#   ringkeep app add MANAGER --keyring @r --role krco --officer-file FILE\n"
+               "#   ringkeep key config @r @k --deletion protect --config MANAGER/ringkeep.conf "
                "--pin-file MANAGER/pin\n",
                out);
     }

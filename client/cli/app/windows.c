@@ -56,18 +56,43 @@ enum err app_windows_check(const struct app *app)
     return ERR_OK;
 }
 
-/* PowerShell also ends a string at the typographic quotes U+2018 to U+201B. */
+/* Writes the character at `c`, which is valid UTF-8, as UTF-16 codes. Returns its last byte. */
+static const char *put_codes(FILE *out, const char *c)
+{
+    unsigned code = (unsigned char)*c, bits = 6;
+    for (; ((unsigned char)c[1] & 0xc0u) == 0x80u; c++) {
+        code = code << 6 | ((unsigned char)c[1] & 0x3fu);
+        bits += 5;
+    }
+    code &= (1u << bits) - 1;
+    if (code > 0xffffu) {
+        (void)fprintf(out, " + [char]0x%X", 0xd800u + ((code - 0x10000u) >> 10));
+        code = 0xdc00u + (code & 0x3ffu);
+    }
+    (void)fprintf(out, " + [char]0x%X", code);
+    return c;
+}
+
+/* Writes only ASCII, because PowerShell 5.1 reads a script without a byte order mark as ANSI. */
 void app_windows_put_word(FILE *out, const char *text)
 {
-    static const char *const quotes[] = { "'", "\u2018", "\u2019", "\u201a", "\u201b" };
-    (void)fputc('\'', out);
+    bool coded = false, quoted = true;
     for (const char *c = text; *c != '\0'; c++) {
-        for (size_t i = 0; i < sizeof quotes / sizeof quotes[0]; i++) {
-            if (strncmp(c, quotes[i], strlen(quotes[i])) == 0) {
-                (void)fputs(quotes[i], out);
-            }
-        }
-        (void)fputc(*c, out);
+        coded = coded || !isascii((unsigned char)*c);
     }
-    (void)fputc('\'', out);
+    coded = coded && text_is_utf8(bytes_of_text(text));
+    (void)fputs(coded ? "('" : "'", out);
+    for (const char *c = text; *c != '\0'; c++) {
+        const bool literal = !coded || isascii((unsigned char)*c);
+        if (literal != quoted) {
+            (void)fputs(literal ? " + '" : "'", out);
+        }
+        quoted = literal;
+        if (literal) {
+            (void)fprintf(out, "%c%s", *c, *c == '\'' ? "'" : "");
+        } else {
+            c = put_codes(out, c);
+        }
+    }
+    (void)fprintf(out, "%s%s", quoted ? "'" : "", coded ? ")" : "");
 }
