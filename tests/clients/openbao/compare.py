@@ -10,6 +10,7 @@ import subprocess
 import sys
 
 import recording
+from auth_cases import CONFIGS, METHODS
 from meaning import KEYS
 from run import connected, gateway_routes, observations
 from transit_cases import SHARED
@@ -89,11 +90,27 @@ def judge(recorded, observed, sent):
         check(f"the requests cover the gateway's {len(routes)} routes and their {sum(len(route['fields']) for route in routes)} fields", uncovered(routes, sent))])
 
 
+def echo_hashicorp_fields(server):
+    """OpenBao lacks these fields of HashiCorp's Vault. The gateway must show them once they are given, and not before."""
+    documents = [("auth/kubernetes/config", CONFIGS["kubernetes"], {"use_annotations_as_alias_metadata": True})]
+    for kind, (roles, role, _) in METHODS.items():
+        ocsp = {"ocsp_max_retries": 4, "ocsp_this_update_max_age": 60} if kind == "cert" else {}
+        documents.append((f"auth/{kind}/{roles}/hashicorp", role | {"token_ttl": 60}, ocsp | {"alias_metadata": {"team": "a"}}))
+    for path, body, fields in documents:
+        for given in ({}, fields):
+            server.must("PUT " + path, server.filled(body) | given)
+            assert {name: value for name, value in server.must("GET " + path)["data"].items() if name in fields} == given, path
+        server.sent.append(("PUT " + path, fields))
+
+
 def replay(recorded, importer):
     for name in SHARED:
         subprocess.run(importer, input=KEYS[name]["backup"], text=True, check=True, stdout=subprocess.DEVNULL)
     with connected(os.environ["VAULT_ADDR"], recorded["samples"]) as server:
-        return observations(server, recorded["schema"], known={}), server.sent
+        observed = observations(server, recorded["schema"], known={})
+        server.connection.close()  # it was idle while other threads ran the cases
+        echo_hashicorp_fields(server)
+        return observed, server.sent
 
 
 if __name__ == "__main__":
