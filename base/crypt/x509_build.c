@@ -2,7 +2,12 @@
 /* Decodes, encodes and copies OpenSSL's X.509 objects. */
 #include "base/crypt/x509_build.h"
 
+#include <stdarg.h>
+
 #include "base/crypt/crypt.h"
+#include "base/text.h"
+
+#define WARNING_MAX 1024u
 
 void *x509_decode(const ASN1_ITEM *type, struct bytes der)
 {
@@ -62,6 +67,36 @@ enum err x509_refuse(struct x509_draft *d, const char *why)
 {
     (void)snprintf(d->why, sizeof d->why, "%s", why);
     return ERR_DATA_INVALID;
+}
+
+enum err x509_note(struct x509_draft *d, struct bytes text)
+{
+    BUF_SCOPED line = { 0 };
+    BUF_SCOPED printable = { 0 };
+    uint8_t *at = NULL;
+    bool has_gap = false;
+    for (size_t i = 0; i < text.size; i++) {
+        const bool is_blank = text.data[i] == ' ' || text.data[i] == '\n';
+        if (!is_blank) {
+            TRY(buf_append(&line, bytes_of(" ", has_gap), X509_SIGN_FILE));
+            TRY(buf_append(&line, bytes_of(text.data + i, 1), X509_SIGN_FILE));
+        }
+        has_gap = is_blank;
+    }
+    TRY(buf_reserve(&printable, line.size + 1, X509_SIGN_FILE, &at));
+    const char *clean = text_printable(buf_bytes(&line), (char *)at, line.size + 1);
+    return buf_append(&d->notes, bytes_of(clean, strlen(clean) + 1), X509_SIGN_FILE);
+}
+
+enum err x509_warn(struct x509_draft *d, const char *format, ...)
+{
+    char text[WARNING_MAX] = "warning: ";
+    const size_t start = strlen(text);
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(text + start, sizeof text - start, format, arguments);
+    va_end(arguments);
+    return x509_note(d, bytes_of_text(text));
 }
 
 enum err x509_set_body(struct x509_draft *d, const uint8_t *der, int size)

@@ -25,6 +25,18 @@ static AUTHORITY_KEYID *authority_of(const struct x509_draft *d, const X509 *iss
     return id;
 }
 
+/* Whether the extensions have an authority key identifier, all of whose parts fit the issuer. */
+static bool identifies(const X509_EXTENSIONS *extensions,
+                       const X509 *issuer,
+                       const AUTHORITY_KEYID *usual)
+{
+    AUTHORITY_SCOPED *id = X509V3_get_d2i(extensions, NID_authority_key_identifier, NULL, NULL);
+    if (id == NULL || (id->keyid != NULL && ASN1_STRING_cmp(id->keyid, usual->keyid) != 0)) {
+        return false;
+    }
+    return (id->keyid != NULL || id->serial != NULL) && X509_check_akid(issuer, id) == X509_V_OK;
+}
+
 /* Without the issuer's certificate its identifier is unknown, and a wrong one breaks the chain. */
 static enum err check_without_issuer(struct x509_draft *d, const X509_EXTENSIONS *extensions)
 {
@@ -46,6 +58,9 @@ static enum err set_authority(const struct x509_draft *d, X509 *cert, const X509
 {
     AUTHORITY_SCOPED *id = authority_of(d, issuer);
     REQUIRE(id != NULL, ERR_NOMEM);
+    if (identifies(X509_get0_extensions(cert), issuer, id)) {
+        return ERR_OK;
+    }
     TRY(from_ossl(X509_set_version(cert, X509_VERSION_3)));
     return from_ossl(
         X509_add1_ext_i2d(cert, NID_authority_key_identifier, id, 0, X509V3_ADD_REPLACE));
@@ -99,6 +114,20 @@ enum err x509_draft_certificate(struct x509_draft *d, X509 *cert)
     return x509_set_body(d, der, size);
 }
 
+static enum err adopt_certificate(struct x509_draft *d, X509 *cert)
+{
+    DER_SCOPED *old = NULL;
+    const int size = i2d_re_X509_tbs(cert, &old);
+    REQUIRE(size > 0, ERR_CRYPTO);
+    TRY(x509_draft_certificate(d, cert));
+    if (x509_has_extension(cert, NID_ct_precert_scts) &&
+        !bytes_equal(bytes_of(old, (size_t)size), buf_bytes(&d->body))) {
+        return x509_warn(d, "the draft's precertificate timestamps stay valid only if the logged "
+                            "precertificate has the same changes");
+    }
+    return ERR_OK;
+}
+
 /* -- revocation lists -- */
 
 static enum err fit_list(struct x509_draft *d, X509_CRL *list, X509 *issuer)
@@ -111,6 +140,9 @@ static enum err fit_list(struct x509_draft *d, X509_CRL *list, X509 *issuer)
             x509_refuse(d, "this key's certificate lacks the key usage cRLSign"));
     TRY(from_ossl(X509_CRL_set_version(list, X509_CRL_VERSION_2)));
     TRY(from_ossl(X509_CRL_set_issuer_name(list, X509_get_subject_name(issuer))));
+    if (identifies(X509_CRL_get0_extensions(list), issuer, id)) {
+        return ERR_OK;
+    }
     return from_ossl(
         X509_CRL_add1_ext_i2d(list, NID_authority_key_identifier, id, 0, X509V3_ADD_REPLACE));
 }
@@ -154,7 +186,7 @@ enum err x509_draft_adopt(struct x509_draft *d, struct bytes der)
     CERT_SCOPED *cert = X509_DECODE(X509, der);
     CRL_SCOPED *list = X509_DECODE(X509_CRL, der);
     if (cert != NULL) {
-        return x509_draft_certificate(d, cert);
+        return adopt_certificate(d, cert);
     }
     REQUIRE(list != NULL, ERR_DATA_INVALID);
     return draft_list(d, list);

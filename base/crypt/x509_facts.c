@@ -208,10 +208,31 @@ bool x509_facts_has_key(struct bytes der, struct bytes key)
     return same || (o != NULL && is_rare_ec_form(o->body->key) && has_decoded_key(der, key));
 }
 
+bool x509_is_for_key(struct bytes der, const X509_PUBKEY *key)
+{
+    BUF_SCOPED encoded = { 0 };
+    return X509_ENCODE(X509_PUBKEY, key, &encoded) == ERR_OK &&
+           x509_facts_has_key(der, buf_bytes(&encoded));
+}
+
 bool x509_facts_has_subject(struct bytes der, struct bytes name)
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
     OUTLINE_SCOPED *o = X509_DECODE(outline, der);
     NAME_SCOPED *wanted = X509_DECODE(X509_NAME, name);
     return o != NULL && wanted != NULL && X509_NAME_cmp(o->body->subject, wanted) == 0;
+}
+
+bool x509_facts_names_serial(struct bytes der, struct bytes ca)
+{
+    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    OUTLINE_SCOPED *o = X509_DECODE(outline, der);
+    OUTLINE_SCOPED *issuer = X509_DECODE(outline, ca);
+    if (o == NULL || issuer == NULL || X509_NAME_cmp(o->body->issuer, issuer->body->subject) != 0) {
+        return false;
+    }
+    AUTHORITY_SCOPED *id =
+        X509V3_get_d2i(o->body->extensions, NID_authority_key_identifier, NULL, NULL);
+    return id != NULL && id->serial != NULL &&
+           ASN1_INTEGER_cmp(id->serial, issuer->body->serial) == 0;
 }

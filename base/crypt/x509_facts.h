@@ -29,5 +29,7 @@ bool x509_facts_has_key(struct bytes der, struct bytes key);
 bool x509_facts_has_rare_ec_form(struct bytes der);
 /* Whether the certificate's subject equals this encoded name, by the rules of path building. */
 bool x509_facts_has_subject(struct bytes der, struct bytes name);
+/* Whether its authority key identifier names the certificate `ca` by its serial number. */
+bool x509_facts_names_serial(struct bytes der, struct bytes ca);
 
 #endif

@@ -1,22 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The certificate profiles, and the checks of a request. */
+/* The certificate profiles, the checks of a request, and what a renewal changes. */
 #include "base/crypt/x509_issue.h"
 
 #include <openssl/core_names.h>
 
 #include "base/crypt/crypt.h"
 #include "base/crypt/x509_build.h"
-#include "base/crypt/x509_facts.h"
+#include "base/crypt/x509_succession.h"
 
 #define SERIAL_SIZE 16u
 #define BACKDATE_S 300        /* for verifiers whose clocks are slow */
 #define SECURITY_BITS_MIN 112 /* RSA-2048 */
 
 static const struct x509_profile profiles[] = {
-    { "ca", NULL, 3650, .is_ca = true },
-    { "server", "serverAuth", 365, .is_server = true },
-    { "client", "clientAuth", 365, .is_ca = false },
-    { "code-signing", "codeSigning", 365, .is_ca = false },
+    { "ca", NULL, .is_ca = true },
+    { "server", "serverAuth", .is_server = true },
+    { "client", "clientAuth", .is_ca = false },
+    { "code-signing", "codeSigning", .is_ca = false },
 };
 
 const struct x509_profile *x509_profile_named(const char *name)
@@ -29,6 +29,24 @@ const struct x509_profile *x509_profile_named(const char *name)
     return NULL;
 }
 
+struct issue {
+    struct x509_draft *d;
+    const struct x509_order *o;
+    X509 *cert;         /* it changes, so it must not reach a function that caches extensions */
+    X509 *old, *issuer; /* either may be NULL */
+    bool was_ca, is_ca, keeps_key;
+};
+
+static void issue_drop(struct issue *x)
+{
+    X509_free(x->cert);
+    X509_free(x->old);
+    X509_free(x->issuer);
+}
+#define ISSUE_SCOPED __attribute__((cleanup(issue_drop))) struct issue
+
+/* -- the key -- */
+
 static bool has_explicit_curve(const X509_PUBKEY *key)
 {
     X509_ALGOR *algorithm = NULL;
@@ -37,16 +55,23 @@ static bool has_explicit_curve(const X509_PUBKEY *key)
            (algorithm->parameter == NULL || algorithm->parameter->type != V_ASN1_OBJECT);
 }
 
-/* X509_set_pubkey takes only keys that OpenSSL can decode. OpenSSL 4 returns the field as const. */
-static enum err set_encoded_key(X509 *cert, const X509_PUBKEY *key)
+static enum err set_key(struct issue *x, const X509_PUBKEY *key)
 {
-    return x509_copy_key((X509_PUBKEY *)(uintptr_t)X509_get_X509_PUBKEY(cert), key);
+    x->keeps_key = x509_is_for_key(x->o->renewed, key);
+    if (x->keeps_key) {
+        return ERR_OK; /* the old encoding may restrict it to PSS */
+    }
+    /* X509_set_pubkey takes only keys that OpenSSL can decode. OpenSSL 4 returns the field as
+     * const. */
+    return x509_copy_key((X509_PUBKEY *)(uintptr_t)X509_get_X509_PUBKEY(x->cert), key);
 }
 
-static enum err take_request(struct x509_draft *d, const struct x509_order *o, X509 *cert)
+static enum err take_request(struct issue *x, struct x509_names *requested)
 {
-    CSR_SCOPED *request = X509_DECODE(X509_REQ, o->request);
-    REQUIRE(request != NULL && x509_names_copy(o->request, o->names) == ERR_OK,
+    struct x509_draft *d = x->d;
+    CSR_SCOPED *request = X509_DECODE(X509_REQ, x->o->request);
+    SPKI_SCOPED *uncompressed = NULL;
+    REQUIRE(request != NULL && x509_names_copy(x->o->request, requested) == ERR_OK,
             x509_refuse(d, "the request's extensions are malformed; ask for a new request"));
     EVP_PKEY *key = X509_REQ_get0_pubkey(request);
     REQUIRE(key != NULL, x509_refuse(d, "this machine's OpenSSL cannot read the request's key; "
@@ -61,10 +86,25 @@ static enum err take_request(struct x509_draft *d, const struct x509_order *o, X
     if (EVP_PKEY_is_a(key, "EC")) { /* Go and Java cannot read a compressed point */
         TRY(from_ossl(EVP_PKEY_set_utf8_string_param(
             key, OSSL_PKEY_PARAM_EC_POINT_CONVERSION_FORMAT, "uncompressed")));
-        return from_ossl(X509_set_pubkey(cert, key));
+        TRY(from_ossl(X509_PUBKEY_set(&uncompressed, key)));
+        return set_key(x, uncompressed);
     }
-    return set_encoded_key(cert, X509_REQ_get_X509_PUBKEY(request));
+    return set_key(x, X509_REQ_get_X509_PUBKEY(request));
 }
+
+/* A CA that keeps its key gets no first identifier, because what it issued may name another. */
+static enum err set_key_id(struct issue *x)
+{
+    if (x->keeps_key && (x->was_ca || !x->is_ca)) {
+        return ERR_OK;
+    }
+    STRING_SCOPED *id = x509_key_identifier(X509_get_X509_PUBKEY(x->cert));
+    REQUIRE(id != NULL, ERR_NOMEM);
+    return from_ossl(
+        X509_add1_ext_i2d(x->cert, NID_subject_key_identifier, id, 0, X509V3_ADD_REPLACE));
+}
+
+/* -- names -- */
 
 /* TLS clients ignore the common name, so it must be repeated as an alternative name. */
 static enum err name_host(const X509_NAME *subject, struct buf *alt_names)
@@ -78,171 +118,346 @@ static enum err name_host(const X509_NAME *subject, struct buf *alt_names)
     return x509_request_alt_name((const char *)text, alt_names);
 }
 
-static enum err set_names(struct x509_draft *d, const struct x509_order *o, X509 *cert)
+static enum err set_subject(struct issue *x, const struct buf *der)
 {
-    struct buf *alt_names = &o->names->alt_names;
-    NAME_SCOPED *subject = X509_DECODE(X509_NAME, buf_bytes(&o->names->subject));
-    const bool is_empty = X509_NAME_entry_count(subject) == 0;
-    REQUIRE(!is_empty || (alt_names->size > 0 && !o->profile->is_ca && o->request.size > 0),
-            x509_refuse(d, "the certificate needs a subject; add --subject"));
-    TRY(from_ossl(X509_set_subject_name(cert, subject)));
-    if (o->profile->is_server && alt_names->size == 0 && name_host(subject, alt_names) != ERR_OK) {
-        return x509_refuse(d, "a server's certificate needs a host name or address; add --san");
-    }
-    if (alt_names->size == 0) {
+    NAME_SCOPED *subject = X509_DECODE(X509_NAME, buf_bytes(der));
+    /* A CA keeps the encoding of its name, because Go compares names byte by byte. */
+    if (der->size == 0 ||
+        (x->was_ca && X509_NAME_cmp(subject, X509_get_subject_name(x->old)) == 0)) {
         return ERR_OK;
     }
-    ALT_NAMES_SCOPED *names = X509_DECODE(GENERAL_NAMES, buf_bytes(alt_names));
+    return from_ossl(X509_set_subject_name(x->cert, subject));
+}
+
+static enum err set_alt_names(struct issue *x, const struct buf *der)
+{
+    ALT_NAMES_SCOPED *names = X509_DECODE(GENERAL_NAMES, buf_bytes(der));
+    const bool is_critical = X509_NAME_entry_count(X509_get_subject_name(x->cert)) == 0;
+    if (der->size == 0) {
+        return ERR_OK;
+    }
     for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
         REQUIRE(x509_alt_name_is_valid(sk_GENERAL_NAME_value(names, i)),
-                x509_refuse(d, "an alternative name is not a valid host name, address, email "
-                               "address or URI; give the names with --san"));
+                x509_refuse(x->d, "an alternative name is not a valid host name, address, email "
+                                  "address or URI; give the names with --san"));
     }
-    return from_ossl(X509_add1_ext_i2d(cert, NID_subject_alt_name, names, is_empty, 0));
+    return from_ossl(
+        X509_add1_ext_i2d(x->cert, NID_subject_alt_name, names, is_critical, X509V3_ADD_REPLACE));
 }
 
-static enum err set_issuer(struct x509_draft *d, const struct x509_order *o, X509 *cert)
+static bool orders_alt_names(const struct x509_order *o)
 {
-    CERT_SCOPED *issuer = X509_DECODE(X509, buf_bytes(&d->issuer));
-    if (o->request.size == 0) {
-        return from_ossl(X509_set_issuer_name(cert, X509_get_subject_name(cert)));
+    for (size_t i = 0; i < o->extension_count; i++) {
+        if (bytes_start_with(bytes_of_text(o->extensions[i]), SN_subject_alt_name)) {
+            return true;
+        }
     }
-    REQUIRE(issuer != NULL, ERR_DATA_INVALID);
-    const long levels = X509_get_pathlen(issuer);
-    REQUIRE(ASN1_TIME_cmp_time_t(X509_get0_notBefore(issuer), (time_t)o->now_s + BACKDATE_S) < 0 &&
-                ASN1_TIME_cmp_time_t(X509_get0_notAfter(issuer), (time_t)o->now_s) > 0,
-            x509_refuse(d, "the issuer's certificate has expired or is not valid yet; renew it, or "
-                           "check this machine's clock"));
-    REQUIRE(!o->profile->is_ca || levels < 0 || (levels > 0 && o->path_length < levels),
-            x509_refuse(d, "the issuer's path length does not allow this CA below it"));
-    REQUIRE(
-        o->profile->is_ca ||
-            X509_NAME_cmp(X509_get_subject_name(cert), X509_get_subject_name(issuer)) != 0,
-        x509_refuse(d, "the request has the issuer's own subject; give another with --subject"));
-    return from_ossl(X509_set_issuer_name(cert, X509_get_subject_name(issuer)));
+    return false;
 }
 
-static enum err add_extension(X509 *cert, int nid, const char *value)
+/* A renewal takes no name from the request, unless a server would have none. */
+static enum err set_names(struct issue *x, struct x509_names *requested)
 {
-    X509_EXTENSION *extension = X509V3_EXT_nconf_nid(NULL, NULL, nid, value);
-    const bool added = extension != NULL && X509_add_ext(cert, extension, -1) == 1;
-    X509_EXTENSION_free(extension);
-    return from_ossl(added);
+    const struct x509_names *given = x->o->names;
+    const bool is_server = x->o->profile != NULL && x->o->profile->is_server;
+    if (x->old == NULL) {
+        TRY(set_subject(x, &requested->subject));
+    }
+    TRY(set_subject(x, &given->subject));
+    TRY(set_alt_names(x, &given->alt_names));
+    if (x509_has_extension(x->cert, NID_subject_alt_name) || orders_alt_names(x->o) ||
+        (x->old != NULL && !is_server)) {
+        return ERR_OK;
+    }
+    if (is_server && requested->alt_names.size == 0 &&
+        name_host(X509_get_subject_name(x->cert), &requested->alt_names) != ERR_OK) {
+        return x509_refuse(x->d, "a server's certificate needs a host name or address; add --san");
+    }
+    return set_alt_names(x, &requested->alt_names);
 }
 
-static enum err apply_profile(const struct x509_order *o, X509 *cert)
+/* -- extensions -- */
+
+static enum err set_constraints(struct issue *x)
 {
-    STRING_SCOPED *id = x509_key_identifier(X509_get_X509_PUBKEY(cert));
+    char text[64] = "critical,CA:false";
+    long levels = x->o->path_length;
+    if (x->was_ca && x->o->keeps_path_length) {
+        levels = X509_get_pathlen(x->old);
+    }
+    if (x->is_ca && levels < 0) {
+        (void)snprintf(text, sizeof text, "critical,CA:true");
+    } else if (x->is_ca) {
+        (void)snprintf(text, sizeof text, "critical,CA:true,pathlen:%ld", levels);
+    }
+    return x509_extension_set(x->d, x->cert, SN_basic_constraints, text);
+}
+
+static enum err set_usage(struct issue *x)
+{
     ASN1_OBJECT *type = NULL;
-    char limited[64];
-    const char *constraints = "critical,CA:false", *usage = "critical,digitalSignature";
-    REQUIRE(id != NULL, ERR_NOMEM);
-    TRY(from_ossl(X509_PUBKEY_get0_param(&type, NULL, NULL, NULL, X509_get_X509_PUBKEY(cert))));
-    if (o->profile->is_ca) {
-        (void)snprintf(limited, sizeof limited, "critical,CA:true,pathlen:%ld", o->path_length);
-        constraints = o->path_length < 0 ? "critical,CA:true" : limited;
+    const char *usage = "critical,digitalSignature";
+    TRY(from_ossl(X509_PUBKEY_get0_param(&type, NULL, NULL, NULL, X509_get_X509_PUBKEY(x->cert))));
+    if (x->is_ca) {
         usage = "critical,digitalSignature,keyCertSign,cRLSign";
-    } else if (o->profile->is_server && OBJ_obj2nid(type) == NID_rsaEncryption) {
+    } else if (x->o->profile->is_server && OBJ_obj2nid(type) == NID_rsaEncryption) {
         usage = "critical,digitalSignature,keyEncipherment";
     }
-    TRY(add_extension(cert, NID_basic_constraints, constraints));
-    TRY(add_extension(cert, NID_key_usage, usage));
-    if (o->profile->purpose != NULL) {
-        TRY(add_extension(cert, NID_ext_key_usage, o->profile->purpose));
-    }
-    return from_ossl(X509_add1_ext_i2d(cert, NID_subject_key_identifier, id, 0, 0));
+    return x509_extension_set(x->d, x->cert, SN_key_usage, usage);
 }
 
-bool x509_issue_renews(const struct x509_draft *d,
-                       const struct x509_order *o,
-                       struct bytes old,
-                       bool is_trusted)
+static bool has_purpose(const X509 *cert, const char *purpose)
+{
+    EXTENDED_KEY_USAGE *all = X509_get_ext_d2i(cert, NID_ext_key_usage, NULL, NULL);
+    bool found = false;
+    for (int i = 0; i < sk_ASN1_OBJECT_num(all); i++) {
+        found = found || OBJ_obj2nid(sk_ASN1_OBJECT_value(all, i)) == OBJ_sn2nid(purpose);
+    }
+    EXTENDED_KEY_USAGE_free(all);
+    return found;
+}
+
+/* These would limit a certificate of another kind in ways that nobody chose. */
+static void forget_kind(X509 *cert)
+{
+    static const int nids[] = {
+        NID_ext_key_usage,   NID_netscape_cert_type, NID_name_constraints,
+        NID_policy_mappings, NID_policy_constraints, NID_inhibit_any_policy
+    };
+    for (size_t i = 0; i < sizeof nids / sizeof nids[0]; i++) {
+        x509_extension_remove(cert, OBJ_nid2obj(nids[i]));
+    }
+}
+
+/* An old certificate that already serves the profile stays as it is. */
+static enum err apply_profile(struct issue *x)
+{
+    const char *purpose = x->o->profile->purpose;
+    if (x->old == NULL || x->was_ca != x->is_ca) {
+        forget_kind(x->cert);
+        TRY(set_constraints(x));
+        TRY(set_usage(x));
+    } else if (x->is_ca && !x->o->keeps_path_length) {
+        TRY(set_constraints(x));
+    }
+    if (purpose == NULL || has_purpose(x->cert, purpose)) {
+        return ERR_OK;
+    }
+    return x509_extension_set(x->d, x->cert, SN_ext_key_usage, purpose);
+}
+
+/* Only a root without any extension can stay at version 1, and be a CA without saying so. */
+static enum err set_version(struct issue *x)
+{
+    if (X509_get_ext_count(x->cert) == 0 && x->issuer == NULL && x->o->extension_count == 0) {
+        return ERR_OK;
+    }
+    if (x->is_ca && !x509_has_extension(x->cert, NID_basic_constraints)) {
+        TRY(set_constraints(x));
+    }
+    if (x->is_ca && X509_get_version(x->cert) != X509_VERSION_3 &&
+        !x509_has_extension(x->cert, NID_key_usage)) {
+        TRY(set_usage(x));
+    }
+    return from_ossl(X509_set_version(x->cert, X509_VERSION_3));
+}
+
+static enum err apply_options(struct issue *x)
+{
+    EXTENSIONS_SCOPED *before = x509_copy_extensions(x->cert);
+    REQUIRE(before != NULL, ERR_NOMEM);
+    TRY(x509_extension_apply(x->d, x->cert, x->o->extensions, x->o->extension_count));
+    if (x->old != NULL && x->o->names->alt_names.size == 0) {
+        return ERR_OK; /* the comparison with the old certificate tells */
+    }
+    return x509_compare_wanted(x->d, "note: --extension overrides", before,
+                               X509_get0_extensions(x->cert));
+}
+
+/* -- the issuer -- */
+
+static enum err check_issuer(struct issue *x, long path_length)
+{
+    const time_t now = (time_t)x->o->now_s;
+    const long levels = X509_get_pathlen(x->issuer);
+    REQUIRE(ASN1_TIME_cmp_time_t(X509_get0_notBefore(x->issuer), now + BACKDATE_S) < 0 &&
+                ASN1_TIME_cmp_time_t(X509_get0_notAfter(x->issuer), now) > 0,
+            x509_refuse(x->d,
+                        "the issuer's certificate has expired or is not valid yet; renew it, or "
+                        "check this machine's clock"));
+    REQUIRE(!x->is_ca || levels < 0 || (levels > 0 && path_length < levels),
+            x509_refuse(x->d, "the issuer's path length does not allow this CA below it"));
+    REQUIRE(
+        x->is_ca || X509_subject_name_cmp(x->cert, x->issuer) != 0,
+        x509_refuse(x->d, "the request has the issuer's own subject; give another with --subject"));
+    return ERR_OK;
+}
+
+/* Reads the basic constraints. Returns whether they are those of a CA. */
+static bool claims_ca(const X509 *cert, long *path_length)
+{
+    BASIC_CONSTRAINTS *basic = X509_get_ext_d2i(cert, NID_basic_constraints, NULL, NULL);
+    const bool is_ca = basic != NULL && basic->ca != 0;
+    *path_length = -1;
+    if (is_ca && basic->pathlen != NULL) {
+        *path_length = ASN1_INTEGER_get(basic->pathlen);
+    }
+    BASIC_CONSTRAINTS_free(basic);
+    return is_ca;
+}
+
+static enum err set_issuer(struct issue *x)
+{
+    long path_length = -1;
+    REQUIRE(
+        claims_ca(x->cert, &path_length) == x->is_ca || X509_get_version(x->cert) != X509_VERSION_3,
+        x509_refuse(x->d, "basicConstraints contradicts the profile; choose another --profile"));
+    REQUIRE(
+        X509_NAME_entry_count(X509_get_subject_name(x->cert)) > 0 ||
+            (x509_has_extension(x->cert, NID_subject_alt_name) && !x->is_ca && x->issuer != NULL),
+        x509_refuse(x->d, "the certificate needs a subject; add --subject"));
+    if (x->issuer == NULL) {
+        return from_ossl(X509_set_issuer_name(x->cert, X509_get_subject_name(x->cert)));
+    }
+    TRY(check_issuer(x, path_length));
+    return from_ossl(X509_set_issuer_name(x->cert, X509_get_subject_name(x->issuer)));
+}
+
+/* -- renewal -- */
+
+static bool has_signed(const struct x509_draft *d, X509 *cert)
+{
+    SPKI_SCOPED *signer = X509_DECODE(X509_PUBKEY, buf_bytes(&d->key));
+    return X509_verify(cert, X509_PUBKEY_get0(signer)) == 1;
+}
+
+bool x509_issue_renews(const struct x509_draft *d, const struct x509_order *o, struct bytes old)
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
-    if (!x509_facts_has_subject(old, buf_bytes(&o->names->subject))) {
-        return false;
-    }
     CERT_SCOPED *cert = X509_DECODE(X509, old);
     CSR_SCOPED *request = X509_DECODE(X509_REQ, o->request);
     SPKI_SCOPED *signer = X509_DECODE(X509_PUBKEY, buf_bytes(&d->key));
-    BUF_SCOPED key = { 0 };
     const X509_PUBKEY *subject = signer;
     if (request != NULL) {
         subject = X509_REQ_get_X509_PUBKEY(request);
     }
-    return cert != NULL && X509_check_ca(cert) != 0 &&
-           X509_ENCODE(X509_PUBKEY, subject, &key) == ERR_OK &&
-           x509_facts_has_key(old, buf_bytes(&key)) &&
-           (is_trusted || X509_verify(cert, X509_PUBKEY_get0(signer)) == 1);
+    return cert != NULL && (!o->profile->is_ca || X509_check_ca(cert) != 0) &&
+           x509_is_for_key(old, subject) && has_signed(d, cert);
 }
 
-bool x509_issue_changes_key_id(struct bytes old, struct bytes fresh)
+static enum err begin_renewal(struct issue *x)
 {
-    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
-    CERT_SCOPED *a = X509_DECODE(X509, old);
-    CERT_SCOPED *b = X509_DECODE(X509, fresh);
-    BUF_SCOPED key = { 0 };
-    if (a == NULL || b == NULL || X509_check_ca(a) == 0 || X509_check_ca(b) == 0 ||
-        X509_NAME_cmp(X509_get_subject_name(a), X509_get_subject_name(b)) != 0 ||
-        X509_ENCODE(X509_PUBKEY, X509_get_X509_PUBKEY(b), &key) != ERR_OK ||
-        !x509_facts_has_key(old, buf_bytes(&key))) {
-        return false;
-    }
-    const ASN1_OCTET_STRING *was = X509_get0_subject_key_id(a), *is = X509_get0_subject_key_id(b);
-    return was != NULL && (is == NULL || ASN1_OCTET_STRING_cmp(was, is) != 0);
-}
-
-/* What a CA has issued refers to its key identifier, and a renewal must not lift its limits. */
-static enum err inherit(const X509 *old, X509 *cert)
-{
-    static const int kept[] = { NID_subject_key_identifier, NID_name_constraints,
-                                NID_ext_key_usage,          NID_certificate_policies,
-                                NID_policy_mappings,        NID_policy_constraints,
-                                NID_inhibit_any_policy };
-    for (size_t i = 0; i < sizeof kept / sizeof kept[0]; i++) {
-        const int at = X509_get_ext_by_NID(old, kept[i], -1);
-        if (at >= 0) {
-            X509_EXTENSION_free(X509_delete_ext(cert, X509_get_ext_by_NID(cert, kept[i], -1)));
-            TRY(from_ossl(X509_add_ext(cert, X509_get_ext(old, at), -1)));
-        }
-    }
+    long path_length = -1;
+    x->old = X509_DECODE(X509, x->o->renewed);
+    x->cert = X509_DECODE(X509, x->o->renewed);
+    REQUIRE(x->old != NULL && x->cert != NULL, ERR_DATA_INVALID);
+    x->is_ca = claims_ca(x->old, &path_length);
+    x->was_ca = x->is_ca || X509_check_ca(x->old) != 0;
+    REQUIRE(
+        x->o->profile != NULL || x->is_ca == x->was_ca,
+        x509_refuse(x->d, "the old certificate does not say whether it is a CA; add --profile"));
+    /* Certificate Transparency binds these to the old serial number and dates. */
+    x509_extension_remove(x->cert, OBJ_nid2obj(NID_ct_precert_scts));
+    x509_extension_remove(x->cert, OBJ_nid2obj(NID_ct_precert_poison));
     return ERR_OK;
 }
 
-static enum err set_serial(X509 *cert)
+static enum err warn_if_kept(struct issue *x, int nid, const char *doubt)
 {
-    uint8_t serial[SERIAL_SIZE];
-    TRY(crypt_random(serial, sizeof serial));
-    serial[0] = (serial[0] & 0x3f) | 0x40; /* positive, and always of the same length */
-    return from_ossl(ASN1_STRING_set(X509_get_serialNumber(cert), serial, sizeof serial));
+    const int was = X509_get_ext_by_NID(x->old, nid, -1),
+              is = X509_get_ext_by_NID(x->cert, nid, -1);
+    if (was < 0 || is < 0 ||
+        ASN1_STRING_cmp(X509_EXTENSION_get_data(X509_get_ext(x->old, was)),
+                        X509_EXTENSION_get_data(X509_get_ext(x->cert, is))) != 0) {
+        return ERR_OK;
+    }
+    return x509_warn(x->d, "%s is kept, but %s; --extension can replace or remove it",
+                     OBJ_nid2sn(nid), doubt);
+}
+
+static enum err warn_of_outdated(struct issue *x)
+{
+    static const int about_issuer[] = { NID_crl_distribution_points, NID_freshest_crl,
+                                        NID_info_access, NID_issuer_alt_name };
+    const bool keeps_issuer =
+        X509_issuer_name_cmp(x->old, x->cert) == 0 && has_signed(x->d, x->old);
+    ASN1_OBJECT *type = NULL;
+    for (size_t i = 0; !keeps_issuer && i < sizeof about_issuer / sizeof about_issuer[0]; i++) {
+        TRY(warn_if_kept(x, about_issuer[i], "another issuer signed the old certificate"));
+    }
+    TRY(from_ossl(X509_PUBKEY_get0_param(&type, NULL, NULL, NULL, X509_get_X509_PUBKEY(x->cert))));
+    if (!x->keeps_key && OBJ_obj2nid(type) != NID_rsaEncryption &&
+        (X509_get_key_usage(x->old) & KU_KEY_ENCIPHERMENT) != 0) {
+        TRY(warn_if_kept(x, NID_key_usage, "the new key cannot encipher keys"));
+    }
+    if (!x->is_ca && X509_subject_name_cmp(x->old, x->cert) != 0) {
+        TRY(warn_if_kept(x, NID_subject_alt_name, "the subject has changed"));
+    }
+    return warn_if_kept(x, NID_private_key_usage_period, "has the old dates");
+}
+
+static enum err set_serial(struct issue *x)
+{
+    uint8_t bytes[SERIAL_SIZE];
+    const bool may_keep = x->was_ca && x->is_ca && x->keeps_key &&
+                          X509_subject_name_cmp(x->old, x->cert) == 0 &&
+                          X509_issuer_name_cmp(x->old, x->cert) == 0;
+    if (x->o->serial == X509_SERIAL_KEEP) {
+        REQUIRE(may_keep,
+                x509_refuse(x->d, "--serial keep needs the renewal of a CA with the same key, "
+                                  "subject and issuer; give its certificate with --from"));
+        return ERR_OK;
+    }
+    if (x->o->serial == X509_SERIAL_AS_NEEDED && may_keep &&
+        x509_succession_needs_serial(x->o->renewed)) {
+        return ERR_OK;
+    }
+    STRING_SCOPED *serial = ASN1_INTEGER_new();
+    TRY(crypt_random(bytes, sizeof bytes));
+    bytes[0] = (bytes[0] & 0x3f) | 0x40; /* positive, and always of the same length */
+    REQUIRE(serial != NULL && ASN1_STRING_set(serial, bytes, sizeof bytes) == 1, ERR_NOMEM);
+    return from_ossl(X509_set_serialNumber(x->cert, serial));
 }
 
 enum err x509_issue_draft(struct x509_draft *d, const struct x509_order *o)
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
     SPKI_SCOPED *own = X509_DECODE(X509_PUBKEY, buf_bytes(&d->key));
-    CERT_SCOPED *cert = X509_new();
-    REQUIRE(cert != NULL, ERR_NOMEM);
-    if (o->request.size > 0) {
-        TRY(take_request(d, o, cert));
+    X509_NAMES_SCOPED requested = { 0 };
+    ISSUE_SCOPED x = { .d = d, .o = o };
+    if (o->renewed.size > 0) {
+        TRY(begin_renewal(&x));
     } else {
-        TRY(set_encoded_key(cert, own));
+        x.cert = X509_new();
+        REQUIRE(x.cert != NULL, ERR_NOMEM);
     }
-    TRY(from_ossl(X509_set_version(cert, X509_VERSION_3)));
-    TRY(set_serial(cert));
-    REQUIRE(ASN1_TIME_set(X509_getm_notBefore(cert), (time_t)(o->now_s - BACKDATE_S)) != NULL &&
-                ASN1_TIME_set(X509_getm_notAfter(cert), (time_t)o->ends_s) != NULL,
+    if (o->request.size > 0) {
+        x.issuer = X509_DECODE(X509, buf_bytes(&d->issuer));
+        REQUIRE(x.issuer != NULL, ERR_DATA_INVALID);
+        /* Given names replace even those of the request that cannot be read. */
+        TRY(buf_append(&requested.alt_names, buf_bytes(&o->names->alt_names), X509_SIGN_FILE));
+        TRY(take_request(&x, &requested));
+    } else {
+        TRY(set_key(&x, own));
+    }
+    if (o->profile != NULL) {
+        x.is_ca = o->profile->is_ca;
+        TRY(apply_profile(&x));
+    }
+    TRY(set_key_id(&x));
+    TRY(set_names(&x, &requested));
+    TRY(set_version(&x));
+    TRY(apply_options(&x));
+    TRY(set_issuer(&x));
+    TRY(set_serial(&x));
+    REQUIRE(ASN1_TIME_set(X509_getm_notBefore(x.cert), (time_t)(o->now_s - BACKDATE_S)) != NULL &&
+                ASN1_TIME_set(X509_getm_notAfter(x.cert), (time_t)o->ends_s) != NULL,
             ERR_CRYPTO);
-    CERT_SCOPED *old = X509_DECODE(X509, o->renewed);
-    struct x509_order settled = *o;
-    if (old != NULL && o->keeps_path_length) {
-        settled.path_length = X509_get_pathlen(old);
+    if (x.old != NULL) {
+        TRY(warn_of_outdated(&x));
     }
-    TRY(apply_profile(&settled, cert));
-    if (old != NULL) {
-        TRY(inherit(old, cert));
+    if (!x.is_ca && x509_has_extension(x.cert, NID_name_constraints)) {
+        TRY(x509_warn(d, "nameConstraints limits nothing in a certificate that is not a CA's"));
     }
-    TRY(set_names(d, o, cert));
-    TRY(set_issuer(d, &settled, cert));
-    return x509_draft_certificate(d, cert);
+    return x509_draft_certificate(d, x.cert);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Drafts a new certificate under a profile. Thread-safe. */
+/* Drafts a new certificate under a profile, or the renewal of an old one. Thread-safe. */
 #ifndef RINGKEEP_BASE_CRYPT_X509_ISSUE_H
 #define RINGKEEP_BASE_CRYPT_X509_ISSUE_H
 
@@ -8,30 +8,29 @@
 struct x509_profile {
     const char *name;
     const char *purpose; /* the extended key usage, or NULL */
-    unsigned days;       /* the default validity */
     bool is_ca, is_server;
 };
 const struct x509_profile *x509_profile_named(const char *name); /* NULL if unknown */
 
+enum x509_serial { X509_SERIAL_AS_NEEDED, X509_SERIAL_KEEP, X509_SERIAL_NEW };
+
 struct x509_order {
-    const struct x509_profile *profile;
-    struct x509_names *names; /* its empty parts are filled in from the request */
-    struct bytes request;     /* empty for a self-signed certificate */
+    const struct x509_profile *profile; /* may be NULL for a renewal */
+    const struct x509_names *names;     /* override those of `renewed` and of the request */
+    struct bytes request;               /* empty for a self-signed certificate */
+    struct bytes renewed;               /* the old certificate, or empty */
     int64_t now_s, ends_s;
     long path_length;       /* the levels of CAs allowed below a CA; -1 for no limit */
-    struct bytes renewed;   /* the CA's old certificate, or empty */
     bool keeps_path_length; /* that of `renewed` overrides path_length */
+    enum x509_serial serial;
+    const char *const *extensions; /* NAME=VALUE in OpenSSL's syntax */
+    size_t extension_count;
 };
-/* Whether `old` is a CA's certificate with the order's key and subject. Unless it is trusted, the
- * draft's signer must have signed it. */
-bool x509_issue_renews(const struct x509_draft *d,
-                       const struct x509_order *o,
-                       struct bytes old,
-                       bool is_trusted);
-/* Whether both are certificates of one CA, by key and subject, and `fresh` lacks the key identifier
- * of `old`. What the CA issued under `old` then does not chain to `fresh`. */
-bool x509_issue_changes_key_id(struct bytes old, struct bytes fresh);
-/* Verifies the request, and takes only its key and names. */
+/* Whether `old` has the order's key, was signed by the draft's signer, and is a CA's certificate
+ * if the profile is for one. A Crypto User can store any other certificate. */
+bool x509_issue_renews(const struct x509_draft *d, const struct x509_order *o, struct bytes old);
+/* Verifies the request, and takes only its key and names. A renewal starts as a copy of the old
+ * certificate. d->why also explains ERR_USAGE. */
 enum err x509_issue_draft(struct x509_draft *d, const struct x509_order *o) MUST_USE;
 
 #endif

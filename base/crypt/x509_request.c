@@ -6,12 +6,6 @@
 
 #include "base/crypt/x509_build.h"
 
-static void extensions_drop(X509_EXTENSIONS **list)
-{
-    sk_X509_EXTENSION_pop_free(*list, X509_EXTENSION_free);
-}
-#define EXTENSIONS_SCOPED __attribute__((cleanup(extensions_drop))) X509_EXTENSIONS
-
 void x509_names_drop(struct x509_names *n)
 {
     buf_drop(&n->subject);
@@ -117,25 +111,43 @@ static enum err copy_names(const X509_NAME *subject,
     return X509_ENCODE(GENERAL_NAMES, names, &n->alt_names);
 }
 
+void x509_claims_drop(struct x509_claims *c)
+{
+    X509_NAME_free(c->subject);
+    scoped_extensions(&c->extensions);
+}
+
+enum err x509_claims_read(struct bytes der, struct x509_claims *out)
+{
+    CERT_SCOPED *cert = X509_DECODE(X509, der);
+    CSR_SCOPED *request = X509_DECODE(X509_REQ, der);
+    out->is_request = request != NULL;
+    if (cert != NULL) {
+        out->subject = X509_NAME_dup(X509_get_subject_name(cert));
+        out->extensions = x509_copy_extensions(cert);
+        REQUIRE(out->extensions != NULL, ERR_NOMEM);
+    } else {
+        REQUIRE(request != NULL, ERR_DATA_INVALID);
+        out->subject = X509_NAME_dup(X509_REQ_get_subject_name(request));
+        out->extensions = X509_REQ_get_extensions(request);
+        REQUIRE(out->extensions != NULL || X509_REQ_get_attr_by_NID(request, NID_ext_req, -1) < 0,
+                ERR_DATA_INVALID);
+    }
+    return from_ossl(out->subject != NULL);
+}
+
 enum err x509_names_copy(struct bytes der, struct x509_names *n)
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
-    CERT_SCOPED *cert = X509_DECODE(X509, der);
-    CSR_SCOPED *request = X509_DECODE(X509_REQ, der);
-    if (cert != NULL) {
-        return copy_names(X509_get_subject_name(cert), X509_get0_extensions(cert), n);
-    }
-    REQUIRE(request != NULL, ERR_DATA_INVALID);
-    EXTENSIONS_SCOPED *extensions = X509_REQ_get_extensions(request);
-    REQUIRE(extensions != NULL || X509_REQ_get_attr_by_NID(request, NID_ext_req, -1) < 0,
-            ERR_DATA_INVALID);
+    X509_CLAIMS_SCOPED c = { 0 };
+    TRY(x509_claims_read(der, &c));
     /* The identifier belongs to the old key. */
     X509_EXTENSION_free(X509v3_delete_ext(
-        extensions, X509v3_get_ext_by_NID(extensions, NID_subject_key_identifier, -1)));
-    if (sk_X509_EXTENSION_num(extensions) > 0) {
-        TRY(X509_ENCODE(X509_EXTENSIONS, extensions, &n->extensions));
+        c.extensions, X509v3_get_ext_by_NID(c.extensions, NID_subject_key_identifier, -1)));
+    if (c.is_request && sk_X509_EXTENSION_num(c.extensions) > 0) {
+        TRY(X509_ENCODE(X509_EXTENSIONS, c.extensions, &n->extensions));
     }
-    return copy_names(X509_REQ_get_subject_name(request), extensions, n);
+    return copy_names(c.subject, c.extensions, n);
 }
 
 enum err x509_request_draft(struct x509_draft *d, const struct x509_names *n)

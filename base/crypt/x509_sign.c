@@ -13,6 +13,7 @@ void x509_draft_drop(struct x509_draft *d)
     buf_drop(&d->key);
     buf_drop(&d->issuer);
     buf_drop(&d->body);
+    buf_drop(&d->notes);
 }
 
 /* -- files -- */
@@ -94,6 +95,11 @@ enum err x509_sign_finish(const struct x509_draft *d, struct bytes signature, st
     TRY(push_part(parts, V_ASN1_SEQUENCE, buf_bytes(&d->algorithm)));
     TRY(push_part(parts, V_ASN1_BIT_STRING, signature));
     return X509_ENCODE(ASN1_SEQUENCE_ANY, parts, der);
+}
+
+enum err x509_sign_blank(const struct x509_draft *d, struct buf *der)
+{
+    return x509_sign_finish(d, bytes_of_text("draft"), der);
 }
 
 /* Returns OpenSSL's objection, or NULL. Dates and private extensions are the CA's own choice. */

@@ -8,7 +8,7 @@
 #include "base/bytes.h"
 
 #define X509_SIGN_FILE (64u << 20) /* a revocation list with about a million entries */
-#define X509_WHY 256u
+#define X509_WHY 384u
 
 enum x509_kind { X509_KIND_NONE, X509_KIND_CERTIFICATE, X509_KIND_CRL, X509_KIND_REQUEST };
 
@@ -18,6 +18,7 @@ struct x509_draft {
     struct buf issuer;    /* the signer's certificate; empty if self-signed or unknown */
     enum x509_kind kind;
     struct buf body;         /* the bytes to sign */
+    struct buf notes;        /* lines for the user, each ending with a NUL */
     char why[X509_WHY];      /* the cause of ERR_DATA_INVALID */
     const char *strict_flaw; /* why strict verifiers refuse the result, or NULL */
 };
@@ -39,6 +40,8 @@ enum err x509_draft_adopt(struct x509_draft *d, struct bytes der) MUST_USE;
 enum err x509_sign_finish(const struct x509_draft *d,
                           struct bytes signature,
                           struct buf *der) MUST_USE;
+/* The same with a placeholder for the signature. */
+enum err x509_sign_blank(const struct x509_draft *d, struct buf *der) MUST_USE;
 /* Verifies the signature, and a certificate's path to d->issuer apart from its dates.
  * ERR_ALGORITHM: this OpenSSL cannot use the signer's key. */
 enum err x509_sign_verify(struct x509_draft *d, struct bytes der) MUST_USE;

@@ -3,9 +3,7 @@
 #include "client/certificate/signer.h"
 
 #include "base/crypt/signature.h"
-#include "base/crypt/x509_pss.h"
 #include "base/limits.h"
-#include "proto/key/parameter.h"
 #include "client/base/text.h"
 #include "proto/key/curve.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -86,35 +84,6 @@ enum err signer_choose(struct signer *g, struct bytes attributes)
     g->key_type = row.key_type;
     g->mechanism = row.mechanism;
     return buf_append(&g->draft.algorithm, bytes_of(row.der, row.size), ALGORITHM_MAX);
-}
-
-enum err signer_obey(struct signer *g, struct bytes certificate)
-{
-    static const struct {
-        size_t size;
-        uint64_t mechanism, hash, mgf;
-    } rows[] = { { 32, CKM_SHA256_RSA_PKCS_PSS, CKM_SHA256, CKG_MGF1_SHA256 },
-                 { 48, CKM_SHA384_RSA_PKCS_PSS, CKM_SHA384, CKG_MGF1_SHA384 },
-                 { 64, CKM_SHA512_RSA_PKCS_PSS, CKM_SHA512, CKG_MGF1_SHA512 } };
-    struct x509_pss pss = { 0 };
-    const enum err e = x509_pss_read(certificate, &pss);
-    if (e == ERR_NOTFOUND) {
-        return ERR_OK;
-    }
-    REQUIRE(e == ERR_OK || e == ERR_ALGORITHM, e);
-    for (size_t i = 0; e == ERR_OK && i < sizeof rows / sizeof rows[0]; i++) {
-        if (rows[i].size == pss.hash_size) {
-            const struct mechanism_pss parameter = { rows[i].hash, rows[i].mgf, pss.salt_size };
-            g->mechanism = rows[i].mechanism;
-            TRY(mechanism_pss_append(&g->parameter, &parameter));
-            buf_drop(&g->draft.algorithm);
-            return buf_append(&g->draft.algorithm, bytes_of(pss.algorithm, pss.algorithm_size),
-                              X509_PSS_ALGORITHM);
-        }
-    }
-    client_text_set("the CA's RSA-PSS certificate must allow SHA-256, SHA-384 or SHA-512, with the "
-                    "same hash for MGF1; renew it without its restriction");
-    return ERR_DATA_INVALID;
 }
 
 static enum err take_key(void *key, struct bytes der)

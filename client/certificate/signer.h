@@ -7,6 +7,7 @@
 #include "base/crypt/x509_keyfile.h"
 #include "base/crypt/x509_sign.h"
 #include "client/named/record.h"
+#include "proto/key/mechanism.h"
 
 struct signer {
     struct record_store store;
@@ -22,8 +23,17 @@ void signer_drop(struct signer *g);
 /* Chooses the algorithm from the private key's attributes. ERR_KEY_TYPE: it cannot sign. */
 enum err signer_choose(struct signer *g, struct bytes attributes) MUST_USE;
 enum err signer_set_public(struct signer *g, const struct keyfile_public *key) MUST_USE;
-/* Changes to RSA-PSS if the signer's certificate, which may be empty, demands that. */
-enum err signer_obey(struct signer *g, struct bytes certificate) MUST_USE;
+
+struct signer_wish {
+    struct bytes attributes;               /* of the private key */
+    struct bytes certificate;              /* the key's, which may restrict it to PSS, or empty */
+    struct bytes source;                   /* the draft or old certificate, or empty */
+    const struct mechanism_row *mechanism; /* the user's choice, or NULL */
+    const struct hash_row *hash;           /* likewise */
+};
+/* Changes to the algorithm that the user chose, or fails. Without a choice, it stays as close to
+ * that of the source as the key and its policies allow (algorithm.c). */
+enum err signer_adapt(struct signer *g, const struct signer_wish *wish) MUST_USE;
 /* Signs the draft's body and verifies the result. */
 enum err signer_sign(struct signer *g, struct buf *der) MUST_USE;
 

@@ -31,6 +31,7 @@ enum err entry_chain_replace(const struct entry_store *s,
                                      .names = key,
                                      .file_name = entry_value(&own, CKA_LABEL),
                                      .replace = true,
+                                     .is_sole = true,
                                      .staged = staged };
     for (size_t i = 0; i < file->count; i++) {
         struct entry_object o = { .item = &file->item[i] };

@@ -43,6 +43,7 @@ struct entry_import {
     struct bytes file_name; /* the default label */
     uint64_t secret_type;   /* the key type of a KEYFILE_SECRET */
     bool replace;           /* then destroys the certificates that the file supersedes */
+    bool is_sole;           /* the leaf also supersedes its key's root and cross-certificates */
     /* Starts a key's template. If it is NULL, only certificates are stored. */
     enum err (*begin_key)(void *arg, struct buf *list, uint64_t class, uint64_t type);
     void *arg;

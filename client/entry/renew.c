@@ -5,8 +5,9 @@
  * means creating a second copy first. So the last certificate that concurrent calls create is never
  * destroyed, and its claim makes its creator see all the others. */
 #include "base/clock.h"
-#include "base/crypt/x509_issue.h"
+#include "base/crypt/x509_facts.h"
 #include "base/crypt/x509_renewal.h"
+#include "base/crypt/x509_succession.h"
 #include "client/base/text.h"
 #include "client/claim.h"
 #include "client/entry/change.h"
@@ -46,6 +47,47 @@ static bool is_copy(const struct renewal *r, const struct entry_object *o)
            (!needs_label || entry_same(o, r->planned, CKA_LABEL));
 }
 
+static enum x509_succession succession(const struct entry_object *old,
+                                       const struct entry_object *fresh)
+{
+    return x509_succession_of(entry_value(old, CKA_VALUE), entry_value(fresh, CKA_VALUE));
+}
+
+/* Signatures tell a root from the certificate that its predecessor of the same name issued for it.
+ * Names serve for keys that OpenSSL cannot read. */
+static bool is_one_a_root(struct entry_object *a, struct entry_object *b)
+{
+    return entry_is_root(a) != entry_is_root(b) || entry_issued(a, a) != entry_issued(b, b);
+}
+
+/* Whether two certificates for one key have the same subject and issuer. */
+static bool are_counterparts(struct entry_object *a, struct entry_object *b)
+{
+    return succession(a, b) != X509_OTHER_SUBJECT && !is_one_a_root(a, b) &&
+           (entry_is_root(a) || entry_same(a, b, CKA_ISSUER));
+}
+
+/* A CA's root and its cross-certificates serve different chains. Only a CA with a single issuer can
+ * move to another issuer or subject. */
+static bool serves_other_chains(const struct entry_plan *p,
+                                struct entry_object *o,
+                                struct entry_object *fresh)
+{
+    const enum x509_succession change = succession(o, fresh);
+    if (change == X509_NO_CA || (p->import->is_sole && fresh == p->leaf) ||
+        are_counterparts(o, fresh)) {
+        return false;
+    }
+    for (const struct entry_link *at = entry_peers(&p->view.others, o, CKA_ID); at != NULL;
+         at = at->next) {
+        if (succession(o, at->object) != X509_NO_CA && entry_same_key(&p->view, o, at->object) &&
+            !are_counterparts(o, at->object)) {
+            return true;
+        }
+    }
+    return change != X509_OTHER_SUBJECT && is_one_a_root(o, fresh);
+}
+
 static bool supersedes(const struct renewal *r, struct entry_object *o)
 {
     struct entry_object *fresh = r->planned;
@@ -53,9 +95,9 @@ static bool supersedes(const struct renewal *r, struct entry_object *o)
         return entry_same(o, fresh, CKA_VALUE);
     }
     if (entry_same_key(&r->plan->view, o, fresh)) {
-        /* A root and its cross-certificate serve different chains. */
-        return fresh->key != NULL ||
-               (entry_same(o, fresh, CKA_SUBJECT) && entry_is_root(o) == entry_is_root(fresh));
+        const bool is_namesake =
+            entry_same(o, fresh, CKA_SUBJECT) && entry_is_root(o) == entry_is_root(fresh);
+        return (fresh->key != NULL || is_namesake) && !serves_other_chains(r->plan, o, fresh);
     }
     /* It was for an earlier key of this name, unless it is an issuer. */
     const struct entry_link *issued =
@@ -335,15 +377,55 @@ static enum err remove_one(const struct entry_view *v, const struct entry_object
     return ERR_OK;
 }
 
-static void warn_of_new_key_id(struct entry_view *v, const struct entry_object *o)
+static bool is_named_by_serial(const struct entry_view *v, struct entry_object *ca)
+{
+    const struct entry_link *at =
+        entry_index_find(&v->others, CKA_ISSUER, buf_bytes(&entry_item(ca)->subject));
+    for (; at != NULL; at = at->next) {
+        if (!at->object->is_gone && x509_facts_names_serial(entry_value(at->object, CKA_VALUE),
+                                                            entry_value(ca, CKA_VALUE))) {
+            return true;
+        }
+    }
+    return x509_succession_needs_serial(entry_value(ca, CKA_VALUE));
+}
+
+static void warn_of_broken_chains(struct entry_view *v, struct entry_object *o)
 {
     char label[KEYFILE_NAME];
-    if (o->successor != NULL && x509_issue_changes_key_id(entry_value(o, CKA_VALUE),
-                                                          entry_value(o->successor, CKA_VALUE))) {
+    if (o->successor == NULL) {
+        return;
+    }
+    const enum x509_succession change = succession(o, o->successor);
+    if (change == X509_OTHER_KEY_ID || change == X509_OTHER_ENCODING) {
         entry_note(v,
-                   "warning: CA '%s' now has another key identifier, so what it issued before no "
+                   "warning: CA '%s' now has another %s, so what it issued before no "
                    "longer chains; 'ringkeep cert issue --from' keeps an old certificate's",
-                   entry_label(o, label));
+                   entry_label(o, label),
+                   change == X509_OTHER_KEY_ID ? "key identifier" : "encoding of its subject");
+    } else if ((change == X509_OTHER_SERIAL || change == X509_OTHER_ISSUER) &&
+               is_named_by_serial(v, o)) {
+        entry_note(
+            v,
+            "warning: CA '%s' now has another serial number, so certificates that name the old one "
+            "no longer chain; see 'ringkeep cert issue --serial keep'",
+            entry_label(o, label));
+    }
+}
+
+static void note_spared(struct entry_plan *p)
+{
+    char hex[2 * ID_SIZE + 1];
+    for (const struct entry_link *at = entry_peers(&p->view.others, p->leaf, CKA_ID); at != NULL;
+         at = at->next) {
+        struct entry_object *o = at->object;
+        if (!o->is_gone && entry_same_key(&p->view, o, p->leaf) &&
+            serves_other_chains(p, o, p->leaf)) {
+            entry_note(&p->view,
+                       "kept this CA's certificate %s, which has another issuer or subject; "
+                       "'ringkeep cert delete' removes it",
+                       hex_from(bytes_of(o->stored.object_id, ID_SIZE), hex));
+        }
     }
 }
 
@@ -396,10 +478,11 @@ void entry_report_retired(struct entry_plan *p)
             entry_note(v, "removed the old certificate %s '%s'",
                        hex_from(bytes_of(o->stored.object_id, ID_SIZE), hex),
                        entry_label(o, label));
-            warn_of_new_key_id(v, o);
+            warn_of_broken_chains(v, o);
             warn_of_earlier_expiry(v, o);
         }
     }
+    note_spared(p);
     if (!removed && p->leaf->key == NULL && p->leaf->made != NULL) {
         entry_note(v, "warning: nothing was replaced: the keyring had neither a key nor a "
                       "certificate with this public key");

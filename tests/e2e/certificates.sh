@@ -85,7 +85,9 @@ works() { # LABEL: signs its own certificate, a request and a revocation list
 pss_ca() { openssl genpkey -quiet -algorithm RSA-PSS -out "$1.key" "${@:2}" && foreign_ca "$1" && works "$1"; }
 t "a CA with an RSA-PSS key works" pss_ca pss
 t "its restrictions are obeyed" pss_ca pss384 -pkeyopt rsa_pss_keygen_md:sha384 -pkeyopt rsa_pss_keygen_mgf1_md:sha384 -pkeyopt rsa_pss_keygen_saltlen:50
-t "unsupported ones are named" refused_text 1 'same hash for MGF1' pss_ca mixed -pkeyopt rsa_pss_keygen_md:sha256 -pkeyopt rsa_pss_keygen_mgf1_md:sha1
+t "another hash for MGF1 is obeyed" pss_ca mixed -pkeyopt rsa_pss_keygen_md:sha256 -pkeyopt rsa_pss_keygen_mgf1_md:sha1
+t "a choice against them is refused" refused_text 1 'demands another padding or hash' cert sign pss384 --in pss384.crt --hash sha256
+t "a renewal keeps them" shows 'this renews the stored certificate' changes 'serial number|validity' pss384.crt issue pss384 --self-signed --profile ca
 openssl ecparam -name prime256v1 -genkey | openssl ec -conv_form compressed -out short.key 2>/dev/null
 t "a compressed point gets a warning" shows 'Java cannot open' foreign_ca short
 t "that CA works" works short
@@ -107,4 +109,23 @@ t "a renewal that changes its key identifier warns" shows 'has another key ident
 t "a renewal with --from does not warn" prints_no 'another key identifier' reissue kept.crt --from aged.crt
 t "an import that keeps the identifier does not warn" prints_no 'another key identifier' replace_with kept.crt
 t "an import that changes it warns" shows 'now has another key identifier' replace_with changed.crt
+
+request team /CN=Team -addext extendedKeyUsage=codeSigning && request next /CN=Team
+t "what a request does not get is named" shows 'not taken from the request: extendedKeyUsage: Code Signing' \
+    cert issue ca --request team.csr --profile ca --hash sha512 --out team.crt --extension 'nameConstraints=critical,permitted;DNS:team.example' \
+    --extension crlDistributionPoints=URI:http://pki.example/ca.crl --extension 'authorityInfoAccess=OCSP;URI:http://ocsp.example' --extension certificatePolicies=1.2.3
+flat() { openssl x509 -in "$1" -noout -text | tr -d '\n'; }
+t "the hash and extensions are as chosen" shows 'with-SHA512.*DNS:team.example.*ca.crl.*ocsp.example.*Policy: 1.2.3' flat team.crt
+renewal() { changes "serial number|validity$1" team.crt issue ca --from team.crt --request "${@:2}"; }
+t "a renewal keeps them all" renewal '' team.csr
+t "a renewal with a new key keeps them" shows 'old certificate has another key,' renewal '|public key|subjectKeyIdentifier' next.csr --profile ca
+t "one can be removed" shows 'removed crlDistributionPoints: .*ca.crl' renewal '|crlDistributionPoints' team.csr --extension crlDistributionPoints=
+t "that CA is stored" cert import team.crt
+t "a request with only its name inherits nothing" shows 'an old certificate with this subject is not renewed' changes '.*' team.crt issue ca --request next.csr --profile ca
+t "a draft keeps its algorithm" changes '' team.crt sign ca --in team.crt
+t "the padding can be chosen" cert issue pss --self-signed --profile client --subject /CN=a --mechanism SHA384_RSA_PKCS_PSS --draft --out pss.draft
+t "the draft has it" shows 'rsassaPss.*sha384' flat pss.draft
+t "signing the draft keeps its padding" changes '' pss.draft sign pss --in pss.draft
+t "two choices are refused" refused_text 2 'includes the hash, as in' cert sign ca --in team.crt --mechanism ECDSA_SHA256 --hash sha384
+t "a name that linters reject gets a warning" shows 'ends with a dot' issue --san example.com.
 e2e_finish

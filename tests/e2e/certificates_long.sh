@@ -98,7 +98,7 @@ adopted() { # a root that another program made, and its leaf
         cat aged.key aged.crt >aged.pem && key import aged.pem && cert issue aged --request nameless.csr --profile server --out child.crt
 }
 renews() {
-    refused_text 0 'keeps the key identifier' cert issue "$@" --profile ca --out renewed.crt &&
+    refused_text 0 'changed serial number' cert issue "$@" --profile ca --out renewed.crt &&
         is "$(limits_of renewed.crt)" "$(limits_of aged.crt)" && strict renewed.crt -partial_chain child.crt
 }
 t "another program's root is imported" adopted

@@ -2,11 +2,12 @@
 /* `cert request` asks for a certificate, `cert issue` makes one under a profile, and `cert sign`
  * signs a certificate or revocation list that another program drafted. */
 #include "base/clock.h"
-#include "base/crypt/x509_issue.h"
 #include "base/parse.h"
-#include "client/cli/key/cert_signing.h"
+#include "client/cli/key/cert_renewal.h"
 
 #define PATH_LENGTH_MAX 16u
+#define CA_DAYS 3650
+#define LEAF_DAYS 365
 
 /* Reads a file that must not have several items. *der is empty if it has none. */
 static enum err read_one(struct cli *s, const char *path, struct cert_set *file, struct bytes *der)
@@ -19,13 +20,6 @@ static enum err read_one(struct cli *s, const char *path, struct cert_set *file,
     if (file->count == 1) {
         *der = buf_bytes(&cert_set_at(file, 0)->der);
     }
-    return ERR_OK;
-}
-
-static enum err obey(struct cert_signing *x, struct bytes certificate)
-{
-    const enum err e = signer_obey(&x->signer, certificate);
-    REQUIRE(e == ERR_OK, client_use_fail(x->s, e, x->s->command->name));
     return ERR_OK;
 }
 
@@ -43,8 +37,18 @@ static enum err find_issuer(struct cert_signing *x, struct bytes name, bool is_s
                              x->key.name);
         }
     }
-    TRY(obey(x, own));
     return buf_append(&x->signer.draft.issuer, own, X509_SIGN_FILE);
+}
+
+static enum err advise_on_draft(struct cert_signing *x, struct bytes der)
+{
+    CERT_SET_SCOPED stored = { .count = 0 };
+    X509_FACTS_SCOPED f = { 0 };
+    if (x509_facts_read(der, &f) != ERR_OK || !f.is_ca) {
+        return ERR_OK;
+    }
+    TRY(cert_set_fetch(x->s, &x->signer.store, bytes_of(NULL, 0), &stored));
+    return cert_renewal_advise(x, &stored, cert_renewal_predecessor(x, &stored));
 }
 
 enum err cli_cert_sign(struct cli *s)
@@ -69,10 +73,13 @@ enum err cli_cert_sign(struct cli *s)
     const bool is_self_issued = x509_facts_has_subject(der, buf_bytes(&name));
     if (!is_self_issued || !x509_facts_has_key(der, buf_bytes(&d->key))) {
         TRY(find_issuer(&x, buf_bytes(&name), is_self_issued));
+        TRY(cert_signing_adapt(&x, buf_bytes(&d->issuer), der));
     } else {
-        TRY(obey(&x, der));
+        TRY(cert_signing_adapt(&x, der, der));
     }
-    TRY(cert_signing_finish(&x, x509_draft_adopt(d, der)));
+    TRY(cert_signing_review(&x, x509_draft_adopt(d, der), &der, 1));
+    TRY(advise_on_draft(&x, der));
+    TRY(cert_signing_finish(&x));
     if (!is_self_issued && d->issuer.size == 0) {
         (void)fputs("ringkeep: warning: without the issuer's certificate, the key was not checked "
                     "and no authority key identifier was added; give --issuer FILE\n",
@@ -130,20 +137,21 @@ static struct bytes leaf_of(const struct cert_set *file)
     return bytes_of(leaf.data, leaves == 1 ? leaf.size : 0);
 }
 
-/* Completes the names from --from or, without a subject, from the key's stored certificate. */
-static enum err copy_names(struct cert_signing *x, struct x509_names *n, struct cert_set *file)
+/* Finds what to copy in --from or, without a subject, the key's stored certificate. */
+static enum err find_source(struct cert_signing *x, struct cert_set *file, struct bytes *out)
 {
+    X509_NAMES_SCOPED names = { 0 };
     struct cli *s = x->s;
-    struct bytes own = { NULL, 0 };
     if (s->options.from != NULL) {
         TRY(cert_set_read(s, s->options.from, file));
-        REQUIRE(x509_names_copy(leaf_of(file), n) == ERR_OK,
+        *out = leaf_of(file);
+        REQUIRE(x509_names_copy(*out, &names) == ERR_OK,
                 cli_error(s, ERR_DATA_INVALID,
                           "%s: %s must have one valid certificate or request to copy",
                           s->command->name, s->options.from));
-    } else if (n->subject.size == 0 && s->options.request == NULL) {
-        TRY(cert_signing_own(x, bytes_of(NULL, 0), &own));
-        REQUIRE(x509_names_copy(own, n) == ERR_OK, refuse_subject(s));
+    } else if (s->options.subject == NULL && s->options.request == NULL) {
+        TRY(cert_signing_own(x, bytes_of(NULL, 0), out));
+        REQUIRE(x509_names_copy(*out, &names) == ERR_OK, refuse_subject(s));
     }
     return ERR_OK;
 }
@@ -153,38 +161,75 @@ enum err cli_cert_request(struct cli *s)
     CERT_SIGNING_SCOPED x = { .s = s };
     X509_NAMES_SCOPED names = { 0 };
     CERT_SET_SCOPED old = { .count = 0 };
+    const struct bytes none = { NULL, 0 };
+    struct bytes source = none;
     TRY(parse_names(s, &names));
     TRY(cert_signing_open(&x));
-    TRY(copy_names(&x, &names, &old));
-    return cert_signing_finish(&x, x509_request_draft(&x.signer.draft, &names));
+    TRY(find_source(&x, &old, &source));
+    if (source.size > 0) {
+        TRY(x509_names_copy(source, &names));
+    }
+    /* A certificate's algorithm was its issuer's choice. */
+    const struct bytes model = x509_kind_of(source) == X509_KIND_REQUEST ? source : none;
+    TRY(cert_signing_adapt(&x, none, model));
+    TRY(cert_signing_review(&x, x509_request_draft(&x.signer.draft, &names), &source, 1));
+    return cert_signing_finish(&x);
 }
 
 /* -- cert issue -- */
 
+struct issuing {
+    struct cert_signing x;
+    struct x509_order order;
+    struct x509_names names;
+    struct cert_set request, from, stored;
+    struct bytes source; /* what the result is compared with, beside the request */
+    bool is_ca;
+};
+
+static void issuing_drop(struct issuing *job)
+{
+    cert_set_drop(&job->request);
+    cert_set_drop(&job->from);
+    cert_set_drop(&job->stored);
+    x509_names_drop(&job->names);
+    cert_signing_drop(&job->x);
+}
+#define ISSUING_SCOPED __attribute__((cleanup(issuing_drop))) struct issuing
+
+static enum err refuse_profile(struct cli *s)
+{
+    return cli_error(s, ERR_USAGE,
+                     "cert issue requires --profile ca, server, client or code-signing");
+}
+
 static enum err parse_order(struct cli *s, struct x509_order *order)
 {
     const struct cli_options *o = &s->options;
-    uint64_t levels = 0;
+    uint64_t levels = 0, days = 0;
     order->profile = x509_profile_named(o->profile);
     if (o->self_signed == (o->request != NULL)) {
         return cli_error(s, ERR_USAGE, "cert issue takes either --self-signed or --request FILE");
     }
-    if (order->profile == NULL) {
-        return cli_error(s, ERR_USAGE,
-                         "cert issue requires --profile ca, server, client or code-signing");
+    REQUIRE(order->profile != NULL || (o->profile == NULL && o->from != NULL), refuse_profile(s));
+    if (o->serial != NULL) {
+        order->serial = strcmp(o->serial, "keep") == 0 ? X509_SERIAL_KEEP : X509_SERIAL_NEW;
+        REQUIRE(order->serial == X509_SERIAL_KEEP || strcmp(o->serial, "new") == 0,
+                cli_error(s, ERR_USAGE, "--serial takes 'keep' or 'new'"));
     }
-    if (o->path_length != NULL &&
-        (!order->profile->is_ca || !decimal_parse(o->path_length, PATH_LENGTH_MAX, &levels))) {
+    if (o->path_length != NULL && (order->profile == NULL || !order->profile->is_ca ||
+                                   !decimal_parse(o->path_length, PATH_LENGTH_MAX, &levels))) {
         return cli_error(s, ERR_USAGE, "--path-length needs --profile ca and a number up to %u",
                          PATH_LENGTH_MAX);
     }
-    uint64_t days = order->profile->days;
     TRY(cert_days(s, "days", o->days, &days));
     order->path_length = o->self_signed && o->path_length == NULL ? -1 : (long)levels;
     order->keeps_path_length = o->path_length == NULL;
     order->now_s = (int64_t)clock_wall_s(clock_system());
     order->ends_s = order->now_s + (int64_t)days * X509_DAY_S;
-    return parse_names(s, order->names);
+    order->extensions = o->extension;
+    order->extension_count = o->extension_count;
+    return ERR_OK;
 }
 
 static enum err take_issuer(struct cert_signing *x, struct x509_order *order)
@@ -205,99 +250,105 @@ static enum err take_issuer(struct cert_signing *x, struct x509_order *order)
         (void)fprintf(
             s->err, "ringkeep: warning: the issuer's certificate expires earlier, at %s\n", f.ends);
     }
-    TRY(obey(x, own));
     return buf_append(&x->signer.draft.issuer, own, X509_SIGN_FILE);
 }
 
-/* Finds the CA's newest certificate in `old`, which holds --from, or else in the keyring. */
-static enum err find_renewed(struct cert_signing *x, struct cert_set *old, struct x509_order *order)
+/* Without --from, only what the signing key has signed is renewed. */
+static enum err find_stored(struct issuing *job)
 {
-    X509_FACTS_SCOPED newest = { 0 };
-    const bool is_given = old->count > 0;
-    if (!is_given) {
-        TRY(cert_set_fetch(x->s, &x->signer.store, bytes_of(NULL, 0), old));
-    }
-    (void)!x509_names_copy(order->request, order->names); /* drafting reports a bad request */
-    for (size_t i = 0; i < old->count; i++) {
-        X509_FACTS_SCOPED f = { 0 };
-        const struct bytes der = buf_bytes(&cert_set_at(old, i)->der);
-        if (x509_issue_renews(&x->signer.draft, order, der, is_given) &&
-            x509_facts_read(der, &f) == ERR_OK &&
-            (newest.serial == NULL || f.starts_s >= newest.starts_s)) {
-            x509_facts_drop(&newest);
-            newest = f;
-            f = (struct x509_facts){ 0 };
-            order->renewed = der;
-        }
-    }
-    if (newest.serial != NULL) {
-        (void)fprintf(x->s->err,
-                      "ringkeep: note: the CA keeps the key identifier and constraints of its "
-                      "certificate %s\n",
-                      newest.serial);
+    X509_NAMES_SCOPED names = { 0 };
+    X509_FACTS_SCOPED f = { 0 };
+    struct x509_order *order = &job->order;
+    TRY(buf_append(&names.subject, buf_bytes(&job->names.subject), X509_SIGN_FILE));
+    (void)!x509_names_copy(job->source, &names);
+    (void)!x509_names_copy(order->request, &names); /* drafting reports a bad request */
+    order->renewed = cert_renewal_source(&job->x, &job->stored, order, buf_bytes(&names.subject));
+    if (x509_facts_read(order->renewed, &f) == ERR_OK) {
+        job->source = order->renewed;
+        (void)fprintf(job->x.s->err, "ringkeep: note: this renews the stored certificate %s\n",
+                      f.serial);
     }
     return ERR_OK;
 }
 
-static bool changes_key_id(const struct cert_set *set, struct bytes subject, struct bytes fresh)
+static enum err find_renewed(struct issuing *job)
 {
-    for (size_t i = 0; i < set->count; i++) {
-        const struct bytes der = buf_bytes(&cert_set_at(set, i)->der);
-        if (x509_facts_has_subject(der, subject) && x509_issue_changes_key_id(der, fresh)) {
-            return true;
-        }
+    X509_FACTS_SCOPED f = { 0 };
+    struct x509_order *order = &job->order;
+    struct cli *s = job->x.s;
+    TRY(find_source(&job->x, &job->from, &job->source));
+    if (s->options.from != NULL && x509_kind_of(job->source) == X509_KIND_CERTIFICATE) {
+        order->renewed = job->source;
     }
-    return false;
+    REQUIRE(order->profile != NULL || x509_facts_read(order->renewed, &f) == ERR_OK,
+            refuse_profile(s));
+    job->is_ca = order->profile != NULL ? order->profile->is_ca : f.is_ca;
+    if (job->is_ca || (s->options.self_signed && s->options.from == NULL && job->source.size > 0)) {
+        TRY(cert_set_fetch(s, &job->x.signer.store, bytes_of(NULL, 0), &job->stored));
+    }
+    if (s->options.from == NULL) {
+        TRY(find_stored(job));
+    }
+    if (order->renewed.size == 0 && job->source.size > 0) {
+        TRY(x509_names_copy(job->source, &job->names));
+    }
+    return ERR_OK;
 }
 
-/* A CA that inherits nothing may still have an old certificate: one that another key signed, which
- * is not trusted, or one that is stored elsewhere. */
-static enum err warn_of_new_key_id(struct cert_signing *x, struct bytes subject)
+static enum err draft(struct issuing *job)
 {
-    CERT_SET_SCOPED stored = { .count = 0 };
-    BUF_SCOPED fresh = { 0 };
-    TRY(cert_set_fetch(x->s, &x->signer.store, bytes_of(NULL, 0), &stored));
-    TRY(x509_sign_finish(&x->signer.draft, bytes_of_text("draft"), &fresh));
-    if (changes_key_id(&stored, subject, buf_bytes(&fresh)) ||
-        changes_key_id(&x->known, subject, buf_bytes(&fresh))) {
-        (void)fputs("ringkeep: warning: this CA's old certificate has another key identifier, so "
-                    "what it issued will not chain to the new one; give the old one with --from\n",
+    struct cert_signing *x = &job->x;
+    const struct x509_order *order = &job->order;
+    const enum err drafted = x509_issue_draft(&x->signer.draft, order);
+    const bool is_new_ca = drafted == ERR_OK && job->is_ca && order->renewed.size == 0;
+    struct bytes predecessor = { NULL, 0 };
+    if (is_new_ca && x509_kind_of(job->source) != X509_KIND_CERTIFICATE) {
+        predecessor = cert_renewal_predecessor(x, &job->stored);
+    }
+    const struct bytes old = predecessor.size > 0 ? predecessor : job->source;
+    const struct bytes sources[] = { job->source, predecessor, order->request };
+    if (drafted == ERR_OK && order->renewed.size == 0 &&
+        x509_kind_of(old) == X509_KIND_CERTIFICATE) {
+        (void)fputs("ringkeep: warning: an old certificate with this subject is not renewed, so "
+                    "the new one "
+                    "differs as follows; to keep its extensions, give it with --from\n",
                     x->s->err);
-    } else if (!x->s->options.self_signed) {
+    } else if (is_new_ca && order->request.size > 0) {
         (void)fputs("ringkeep: note: if this renews a CA, give its old certificate with --from to "
                     "keep its key identifier and constraints\n",
                     x->s->err);
     }
-    return ERR_OK;
+    TRY(cert_signing_review(x, drafted, sources, sizeof sources / sizeof sources[0]));
+    return cert_renewal_advise(x, &job->stored, old);
 }
 
 enum err cli_cert_issue(struct cli *s)
 {
-    CERT_SIGNING_SCOPED x = { .s = s };
-    CERT_SET_SCOPED file = { .count = 0 };
-    X509_NAMES_SCOPED names = { 0 };
-    CERT_SET_SCOPED old = { .count = 0 };
-    struct x509_order order = { .names = &names };
-    TRY(parse_order(s, &order));
-    if (s->options.self_signed) {
-        TRY(cert_signing_open(&x));
-    } else {
-        TRY(read_one(s, s->options.request, &file, &order.request));
-        REQUIRE(x509_kind_of(order.request) == X509_KIND_REQUEST,
+    ISSUING_SCOPED job = { .x = { .s = s }, .order = { .names = &job.names } };
+    struct x509_order *order = &job.order;
+    struct bytes own = { NULL, 0 };
+    TRY(parse_order(s, order));
+    TRY(parse_names(s, &job.names));
+    if (!s->options.self_signed) {
+        TRY(read_one(s, s->options.request, &job.request, &order->request));
+        REQUIRE(x509_kind_of(order->request) == X509_KIND_REQUEST,
                 cli_error(s, ERR_DATA_INVALID,
                           "cert issue: %s is not a certificate request in PEM or DER; make one "
                           "with 'ringkeep cert request' or 'openssl req -new'",
                           s->options.request));
-        TRY(cert_signing_open(&x));
-        TRY(take_issuer(&x, &order));
     }
-    TRY(copy_names(&x, &names, &old));
-    if (order.profile->is_ca) {
-        TRY(find_renewed(&x, &old, &order));
+    TRY(cert_signing_open(&job.x));
+    TRY(find_renewed(&job));
+    if (s->options.days == NULL) {
+        order->ends_s = order->now_s + (int64_t)(job.is_ca ? CA_DAYS : LEAF_DAYS) * X509_DAY_S;
     }
-    const enum err drafted = x509_issue_draft(&x.signer.draft, &order);
-    if (drafted == ERR_OK && order.profile->is_ca && order.renewed.size == 0) {
-        TRY(warn_of_new_key_id(&x, buf_bytes(&names.subject)));
+    if (!s->options.self_signed) {
+        TRY(take_issuer(&job.x, order));
+        own = buf_bytes(&job.x.signer.draft.issuer);
+    } else if (x509_facts_has_key(order->renewed, buf_bytes(&job.x.signer.draft.key))) {
+        own = order->renewed;
     }
-    return cert_signing_finish(&x, drafted);
+    TRY(cert_signing_adapt(&job.x, own, order->renewed));
+    TRY(draft(&job));
+    return cert_signing_finish(&job.x);
 }

@@ -2,6 +2,7 @@
 /* Finds a signing key and its certificate, and writes what the key has signed. */
 #include "client/cli/key/cert_signing.h"
 
+#include "base/crypt/x509_review.h"
 #include "client/base/key_id.h"
 #include "client/base/public_key.h"
 #include "client/cli/key/owner.h"
@@ -125,6 +126,51 @@ enum err cert_signing_own(struct cert_signing *x, struct bytes subject, struct b
 
 /* -- the result -- */
 
+enum err cert_signing_adapt(struct cert_signing *x, struct bytes own, struct bytes source)
+{
+    struct cli *s = x->s;
+    struct signer_wish wish = { .attributes = buf_bytes(&x->key.attributes),
+                                .certificate = own,
+                                .source = source };
+    TRY(key_hash_option(s, &wish.hash));
+    if (s->options.mechanism != NULL) {
+        uint64_t number = 0;
+        TRY(key_mechanism_option(s, &number));
+        wish.mechanism = mechanism_find(number);
+        REQUIRE(wish.hash == NULL,
+                cli_error(s, ERR_USAGE,
+                          "--mechanism includes the hash, as in SHA384_RSA_PKCS_PSS; omit --hash"));
+    }
+    const enum err e = signer_adapt(&x->signer, &wish);
+    REQUIRE(e == ERR_OK, client_use_fail(s, e, s->command->name));
+    return ERR_OK;
+}
+
+enum err cert_signing_review(struct cert_signing *x,
+                             enum err drafted,
+                             const struct bytes *sources,
+                             size_t count)
+{
+    struct x509_draft *d = &x->signer.draft;
+    enum err e = drafted;
+    for (size_t i = 0; e == ERR_OK && i < count; i++) {
+        e = x509_review_changes(d, sources[i]);
+    }
+    if (e == ERR_OK) {
+        e = x509_review_flaws(d);
+    }
+    if (e != ERR_OK) {
+        return cli_error(x->s, e, "%s: %s", x->s->command->name,
+                         d->why[0] != '\0' ? d->why : err_text(e));
+    }
+    for (size_t at = 0; at < d->notes.size;) {
+        const char *line = (const char *)d->notes.data + at;
+        (void)fprintf(x->s->err, "ringkeep: %s\n", line);
+        at += strlen(line) + 1;
+    }
+    return ERR_OK;
+}
+
 static enum err sign(struct cert_signing *x, struct buf *der)
 {
     struct cli *s = x->s;
@@ -149,7 +195,7 @@ static enum err sign(struct cert_signing *x, struct buf *der)
     return e;
 }
 
-enum err cert_signing_finish(struct cert_signing *x, enum err drafted)
+enum err cert_signing_finish(struct cert_signing *x)
 {
     static const char *const fields[] = { [X509_KIND_CERTIFICATE] = "certificate",
                                           [X509_KIND_CRL] = "crl",
@@ -159,12 +205,8 @@ enum err cert_signing_finish(struct cert_signing *x, enum err drafted)
     BUF_SCOPED pem = { 0 };
     struct cli *s = x->s;
     const struct x509_draft *d = &x->signer.draft;
-    if (drafted != ERR_OK) {
-        return cli_error(s, drafted, "%s: %s", s->command->name,
-                         d->why[0] != '\0' ? d->why : err_text(drafted));
-    }
     if (s->options.draft) {
-        TRY(x509_sign_finish(d, bytes_of_text("draft"), &der));
+        TRY(x509_sign_blank(d, &der));
     } else {
         TRY(sign(x, &der));
     }

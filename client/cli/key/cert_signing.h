@@ -21,7 +21,14 @@ enum err cert_signing_open(struct cert_signing *x) MUST_USE;
 /* Finds the key's own certificate in --issuer, or else in the keyring, preferably one with this
  * encoded subject. *out is borrowed from x, and empty if the keyring has none. */
 enum err cert_signing_own(struct cert_signing *x, struct bytes subject, struct bytes *out) MUST_USE;
-/* Takes the result of drafting. Signs, verifies and writes the draft. */
-enum err cert_signing_finish(struct cert_signing *x, enum err drafted) MUST_USE;
+/* Chooses the algorithm from the options, the key's certificate and the draft's source. */
+enum err cert_signing_adapt(struct cert_signing *x, struct bytes own, struct bytes source) MUST_USE;
+/* Takes the result of drafting. Prints the draft's flaws, and how it differs from each source. */
+enum err cert_signing_review(struct cert_signing *x,
+                             enum err drafted,
+                             const struct bytes *sources,
+                             size_t count) MUST_USE;
+/* Signs, verifies and writes the draft. */
+enum err cert_signing_finish(struct cert_signing *x) MUST_USE;
 
 #endif

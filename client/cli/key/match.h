@@ -56,6 +56,9 @@ enum err key_match_with_related(struct cli *s,
 int key_match_name(const json_t *row, char *out, size_t size);
 const char *key_match_names(const json_t *rows, char out[KEY_NAMES]);
 
+/* Parses --hash (wrapping.c). Without that option, *out is unchanged. */
+struct hash_row;
+enum err key_hash_option(struct cli *s, const struct hash_row **out) MUST_USE;
 /* Parse --mechanism (sign.c), and encode a key's public part as PEM (import.c). */
 enum err key_mechanism_option(struct cli *s, uint64_t *out) MUST_USE;
 enum err key_public_pem(struct bytes list, struct buf *out) MUST_USE;

@@ -32,19 +32,21 @@ static bool is_same_name(const char *a, const char *b)
     }
 }
 
-static enum err choose_hash(struct cli *s, struct mechanism_oaep *out)
+enum err key_hash_option(struct cli *s, const struct hash_row **out)
 {
     static const char *const names[HASH_COUNT] = {
 #define DIGEST(name, ...) [HASH_##name] = #name,
 #define BARE_DIGEST(...)
 #include "base/crypt/digest.def"
     };
-    const char *name = s->options.hash != NULL ? s->options.hash : "sha256";
+    const char *name = s->options.hash;
+    if (name == NULL) {
+        return ERR_OK;
+    }
     for (unsigned i = HASH_NONE + 1; i < HASH_COUNT; i++) {
         const struct hash_row *row = hash_row(i);
         if (is_same_name(name, names[i]) || is_same_name(name, row->name)) {
-            *out = (struct mechanism_oaep){ .hash = row->number[HASH_BY_DIGEST],
-                                            .mgf = row->number[HASH_BY_MGF] };
+            *out = row;
             return ERR_OK;
         }
     }
@@ -67,7 +69,6 @@ static enum err choose_mechanism(struct cli *s,
                                  uint64_t *mechanism,
                                  struct buf *parameter)
 {
-    struct mechanism_oaep oaep = { 0 };
     const struct mechanism_rsa_aes hybrid = { .bits = 256 };
     const bool standard =
         number_of(key, CKA_CLASS) != CKO_SECRET_KEY || number_of(key, CKA_KEY_TYPE) == CKK_AES;
@@ -85,7 +86,10 @@ static enum err choose_mechanism(struct cli *s,
         TRY(mechanism_rsa_aes_append(parameter, &hybrid));
     }
     if (*mechanism == CKM_RSA_AES_KEY_WRAP || *mechanism == CKM_RSA_PKCS_OAEP) {
-        TRY(choose_hash(s, &oaep));
+        const struct hash_row *hash = hash_row(HASH_SHA256);
+        TRY(key_hash_option(s, &hash));
+        const struct mechanism_oaep oaep = { .hash = hash->number[HASH_BY_DIGEST],
+                                             .mgf = hash->number[HASH_BY_MGF] };
         return mechanism_oaep_append(parameter, &oaep);
     }
     REQUIRE(s->options.hash == NULL,

@@ -7,7 +7,7 @@
 
 #include "client/pkcs11/refusal.h"
 #include "client/ringkeep_pkcs11.h"
-#include "proto/key/mechanism.h"
+#include "proto/key/mechanism_policy.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/policy.h"
 
@@ -53,34 +53,14 @@ CK_MECHANISM_TYPE p11_mechanism_canonical(CK_MECHANISM_TYPE type)
 
 /* -- filtering by keyring policy -- */
 
-static const struct {
-    CK_MECHANISM_TYPE type;
-    enum policy policy; /* must be on to allow the uses in `flags` */
-    CK_FLAGS flags;
-} gates[] = {
-#define GATE(name, policy, uses) { name, POLICY_##policy, uses },
-#include "proto/table/mechanism.def"
-};
-
 static const struct p11_bounds nothing = { 0, 0 }, everything = { UINT64_MAX, UINT32_MAX };
 
 static CK_FLAGS allowed_uses(const struct mechanism_row *row, struct p11_bounds b)
 {
-    CK_FLAGS flags;
-    if (policy_on(b.policies, POLICY_NON_FIPS)) {
-        flags = row->flags;
-    } else {
-        flags = row->approved;
-    }
     if ((mechanism_needs(row->number) & ~b.abilities) != 0) {
         return 0;
     }
-    for (size_t i = 0; i < sizeof(gates) / sizeof(gates[0]); i++) {
-        if (gates[i].type == row->number && !policy_on(b.policies, gates[i].policy)) {
-            flags &= ~gates[i].flags;
-        }
-    }
-    return flags;
+    return mechanism_policy_uses(row, b.policies);
 }
 
 static bool is_curve(CK_KEY_TYPE type)

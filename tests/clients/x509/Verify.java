@@ -4,7 +4,7 @@ import java.security.cert.*;
 import java.util.List;
 import java.util.Set;
 
-/** Verifies the hierarchies of tests/e2e/certificates_long.sh, whose names are the arguments. */
+/** Verifies the hierarchies of tests/e2e/certificates_long.sh, whose names are the arguments. ROOT,INTERMEDIATE,LEAF is a single chain. */
 public class Verify {
     static CertificateFactory factory;
 
@@ -27,9 +27,20 @@ public class Verify {
         CertPathValidator.getInstance("PKIX").validate(path, parameters);
     }
 
+    static void validateChain(String[] chain) throws Exception {
+        var parameters = new PKIXParameters(Set.of(new TrustAnchor(certificate(chain[0]), null)));
+        parameters.setRevocationEnabled(false);
+        var path = factory.generateCertPath(List.of(certificate(chain[2]), certificate(chain[1])));
+        CertPathValidator.getInstance("PKIX").validate(path, parameters);
+    }
+
     public static void main(String[] names) throws Exception {
         factory = CertificateFactory.getInstance("X.509");
         for (String name : names) {
+            if (name.contains(",")) {
+                validateChain(name.split(","));
+                continue;
+            }
             for (var own : List.of(certificate(name), certificate(name + "-self"))) {
                 own.verify(own.getPublicKey());
             }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Verifies the hierarchies of tests/e2e/certificates_long.sh, whose names are the arguments.
+// An argument ROOT,INTERMEDIATE,LEAF is a single chain.
 package main
 
 import (
@@ -8,6 +9,7 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"os"
+	"strings"
 )
 
 func must[T any](value T, err error) T {
@@ -44,6 +46,10 @@ func main() {
 	usages := map[string]x509.ExtKeyUsage{"-server": x509.ExtKeyUsageServerAuth, "-client": x509.ExtKeyUsageClientAuth,
 		"-code-signing": x509.ExtKeyUsageCodeSigning, "-revoked": x509.ExtKeyUsageAny}
 	for _, name := range os.Args[1:] {
+		if chain := strings.Split(name, ","); len(chain) == 3 {
+			must(certificate(chain[2]).Verify(x509.VerifyOptions{Roots: pool(chain[0]), Intermediates: pool(chain[1])}))
+			continue
+		}
 		for leaf, usage := range usages {
 			options := x509.VerifyOptions{Roots: pool(name), Intermediates: pool(name + "-sub"), KeyUsages: []x509.ExtKeyUsage{usage}}
 			if leaf == "-server" {

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Judges whether what a CA has issued still chains to its new certificate. Thread-safe. */
+#ifndef RINGKEEP_BASE_CRYPT_X509_SUCCESSION_H
+#define RINGKEEP_BASE_CRYPT_X509_SUCCESSION_H
+
+#include "base/bytes.h"
+
+/* The first of these that applies. */
+enum x509_succession {
+    X509_NO_CA, /* one of the two is not a CA's certificate */
+    X509_OTHER_SUBJECT,
+    X509_OTHER_KEY,
+    X509_OTHER_KEY_ID,
+    X509_OTHER_ENCODING, /* of the subject, which Go compares byte by byte */
+    X509_OTHER_ISSUER,
+    X509_OTHER_SERIAL,
+    X509_SAME_SERIAL
+};
+enum x509_succession x509_succession_of(struct bytes old, struct bytes fresh);
+/* Whether what this CA has issued is likely to name its serial number: it names its own issuer in
+ * that way, as with Easy-RSA, or has no key identifier to be named by. */
+bool x509_succession_needs_serial(struct bytes ca);
+
+#endif
