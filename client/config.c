@@ -123,7 +123,9 @@ static enum err resolve_paths(struct client_config *c)
     TRY(resolve_path(c->path, c->certificate));
     TRY(resolve_path(c->path, c->key));
     TRY(resolve_path(c->path, c->ca));
-    return resolve_path(c->path, c->state);
+    TRY(resolve_path(c->path, c->state));
+    (void)snprintf(c->members_file, sizeof(c->members_file), "%s.members", c->state);
+    return ERR_OK;
 }
 
 static bool address_ok(const char *address)
@@ -234,10 +236,7 @@ static enum err set_defaults(struct section *s)
     TRY(set_default(c->certificate, s->directory, "client.crt"));
     TRY(set_default(c->key, s->directory, "client.key"));
     TRY(set_default(c->ca, s->directory, "ca.crt"));
-    TRY(set_default(c->state, s->directory, "login.state"));
-    TRY(resolve_paths(c));
-    (void)snprintf(c->members_file, sizeof(c->members_file), "%s.members", c->state);
-    return ERR_OK;
+    return set_default(c->state, s->directory, "login.state");
 }
 
 static enum err read_file(const char *path, struct file *f, char *error, size_t error_size)
@@ -275,7 +274,7 @@ static enum err take_section(struct section *s, const char *path, char *error, s
         (void)snprintf(error, error_size, "%s: [%s] needs id = 32 hex digits", path, c->section);
         return ERR_CONFIG;
     }
-    if (set_defaults(s) != ERR_OK) {
+    if (set_defaults(s) != ERR_OK || resolve_paths(c) != ERR_OK) {
         (void)snprintf(error, error_size, "%s: [%s]: a path is too long", path, c->section);
         return ERR_CONFIG;
     }
@@ -296,6 +295,36 @@ static enum err take_role(const char *name, struct client_config *c, char *error
     return ERR_OK;
 }
 
+/* Whether the client's files are missing beside `config`, judging by the first relative path. */
+static bool lacks_files(const char *config, const struct client_config *parsed)
+{
+    const char *const names[] = { parsed->key, parsed->certificate, parsed->ca };
+    char file[CLIENT_PATH];
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (!os_path_is_absolute(names[i])) {
+            memcpy(file, names[i], sizeof file);
+            return resolve_path(config, file) != ERR_OK ||
+                   (access(file, F_OK) != 0 && errno == ENOENT);
+        }
+    }
+    return false;
+}
+
+/* Follows symbolic links only until the client's files are beside the path. The final target may be
+ * short-lived: Kubernetes replaces that directory whenever a Secret changes. */
+static const char *follow_to_files(const char *path, struct section *first, char out[CLIENT_PATH])
+{
+    bool more = set_defaults(first) == ERR_OK;
+    memcpy(out, path, strlen(path) + 1);
+    for (unsigned links = 0; more && links <= OS_MAX_LINKS; links++) {
+        if (!lacks_files(out, &first->config)) {
+            return out;
+        }
+        more = os_path_follow(out, CLIENT_PATH);
+    }
+    return path;
+}
+
 static enum err find_section(struct file *f,
                              const char *path,
                              unsigned index,
@@ -309,7 +338,8 @@ static enum err find_section(struct file *f,
         (void)snprintf(error, error_size, "%s: section [%s] is missing", path, s->config.section);
         return ERR_NOTFOUND;
     }
-    TRY(take_section(s, path, error, error_size));
+    char target[CLIENT_PATH];
+    TRY(take_section(s, follow_to_files(path, &f->cluster[0], target), error, error_size));
     TRY(take_role(f->role, &s->config, error, error_size));
     *out = s->config;
     out->relogin = f->relogin;

@@ -153,30 +153,11 @@ bool os_file_appends(int fd)
 
 /* -- resolving an output path -- */
 
-#define MAX_SYMLINKS 40u /* the kernel's limit */
-
-/* Replaces the path of a symbolic link by that of its target. */
-static bool follow_link(char path[PATH_MAX])
-{
-    char target[PATH_MAX];
-    const ssize_t n = readlink(path, target, sizeof(target) - 1);
-    if (n <= 0) {
-        return false;
-    }
-    target[n] = '\0';
-    const size_t kept = target[0] == '/' ? 0 : os_path_directory_size(path);
-    if (kept + (size_t)n >= PATH_MAX) {
-        return false;
-    }
-    memcpy(path + kept, target, (size_t)n + 1);
-    return true;
-}
-
 bool os_path_of_new_file(const char *path, char out[PATH_MAX])
 {
     const bool fits = snprintf(out, PATH_MAX, "%s", path) < PATH_MAX;
-    for (unsigned links = 0; fits && links <= MAX_SYMLINKS; links++) {
-        if (!follow_link(out)) {
+    for (unsigned links = 0; fits && links <= OS_MAX_LINKS; links++) {
+        if (!os_path_follow(out, PATH_MAX)) {
             return true;
         }
     }
@@ -198,7 +179,7 @@ static int descriptor_of(const char *path)
 {
     char own[PATH_MAX], directory[PATH_MAX], at[PATH_MAX], next[PATH_MAX];
     (void)snprintf(at, sizeof(at), "%s", path);
-    for (unsigned links = 0; links < MAX_SYMLINKS && realpath("/proc/self/fd", own) != NULL;
+    for (unsigned links = 0; links < OS_MAX_LINKS && realpath("/proc/self/fd", own) != NULL;
          links++) {
         char *name = strrchr(at, '/');
         name = name == NULL ? at : name + 1;
@@ -213,7 +194,7 @@ static int descriptor_of(const char *path)
             }
             return -1;
         }
-        if (!follow_link(at)) {
+        if (!os_path_follow(at, sizeof at)) {
             return -1;
         }
     }

@@ -28,6 +28,22 @@ size_t os_path_directory_size(const char *path)
     return (size_t)(slash - path) + 1;
 }
 
+bool os_path_follow(char *path, size_t capacity)
+{
+    char target[PATH_MAX];
+    const ssize_t n = readlink(path, target, sizeof(target) - 1);
+    if (n <= 0) {
+        return false;
+    }
+    target[n] = '\0';
+    const size_t kept = target[0] == '/' ? 0 : os_path_directory_size(path);
+    if (kept + (size_t)n >= capacity) {
+        return false;
+    }
+    memcpy(path + kept, target, (size_t)n + 1);
+    return true;
+}
+
 void os_path_explain_denial(const char *path, char *out, size_t capacity)
 {
     char part[PATH_MAX];

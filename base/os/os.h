@@ -128,6 +128,10 @@ void os_notifier_close(struct os_notifier *n);
 bool os_path_is_absolute(const char *path);
 /* The length of the path's directory part with its final separator, or 0. */
 size_t os_path_directory_size(const char *path);
+/* Replaces the path of a symbolic link by that of its direct target. False for any other file, and
+ * on Windows. */
+bool os_path_follow(char *path, size_t capacity);
+#define OS_MAX_LINKS 40u /* the longest chain that Linux follows */
 /* For a path that this user may not read: writes "; ", the cause and the remedy, if it can tell. */
 void os_path_explain_denial(const char *path, char *out, size_t capacity);
 

@@ -56,6 +56,13 @@ bool os_path_is_absolute(const char *path)
     return is_separator(path[0]) || has_drive(path);
 }
 
+bool os_path_follow(char *path, size_t capacity)
+{
+    (void)path;
+    (void)capacity;
+    return false;
+}
+
 size_t os_path_directory_size(const char *path)
 {
     size_t size = strlen(path);

@@ -240,16 +240,16 @@ static enum err spare_client(const struct output *o)
         return ERR_OK;
     }
     TRY(differ(o, &file, "the client's configuration"));
-    TRY(spare_joined(o, path, CLIENT_HA_SUFFIX, "the client's HA group file"));
     for (unsigned i = 0, clusters = 1; i < LIMIT_CLUSTERS; i++) {
         struct client_config config;
         if ((clusters >> i & 1) != 0 &&
             client_config_read(path, i, &config, why, sizeof why) == ERR_OK) {
             clusters = config.clusters;
             TRY(spare_cluster(o, &config));
+            memcpy(path, config.path, sizeof path); /* a link's target has the group file */
         }
     }
-    return ERR_OK;
+    return spare_joined(o, path, CLIENT_HA_SUFFIX, "the client's HA group file");
 }
 
 /* The files that the command line does not name. */
