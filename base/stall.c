@@ -12,6 +12,7 @@
 #include "base/executor_thread.h"
 #include "base/log.h"
 #include "base/repair.h"
+#include "base/string_copy.h"
 
 #define NS_PER_MS 1000000u
 #define COMPUTING_NS (STALL_TICK_MS * NS_PER_MS / 100u) /* per tick; a thread with less waits */
@@ -80,7 +81,7 @@ void stall_record(const char *cause)
     if (!atomic_load(&state.watching)) {
         return;
     }
-    char *copy = strdup(cause);
+    char *copy = string_copy(cause, strlen(cause));
     if (copy == NULL || thread_start(&thread, note, copy) != 0) {
         log_warn("cannot record a stalled disk: %s", cause);
         free(copy);

@@ -10,6 +10,7 @@
 
 #include "base/crypt/x509_build.h"
 #include "base/os/os.h"
+#include "base/string_copy.h"
 #include "base/utc.h"
 
 typedef struct {
@@ -74,7 +75,7 @@ static enum err take_text(BIO *bio, char **out)
             p[0] = p[1] = '?';
         }
     }
-    *out = strdup(text);
+    *out = string_copy(text, strlen(text));
     REQUIRE(*out != NULL && BIO_reset(bio) == 1, ERR_NOMEM);
     return ERR_OK;
 }

@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "client.pb-c.h"
+#include "base/string_copy.h"
 #include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/link/internal.h"
@@ -558,7 +559,7 @@ bool record_names_add(struct record_names *n, const char *name, uint64_t revisio
     if (n->error != ERR_OK) {
         return false;
     }
-    row.name = strdup(name);
+    row.name = string_copy(name, strlen(name));
     memcpy(at, &row, sizeof row);
     n->rows.size += sizeof row;
     if (row.name == NULL) {

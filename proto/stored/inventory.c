@@ -7,6 +7,7 @@
 
 #include "base/crypt/digest.h"
 #include "base/limits.h"
+#include "base/string_copy.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
@@ -91,9 +92,9 @@ static enum err append(struct inventory *v,
                    sizeof *blank * LIMIT_OBJECTS_PER_KEYRING));
     v->item = (void *)v->storage.data;
     struct inventory_item *item = &v->item[v->count++];
-    item->name = strndup((const char *)n.name.data, n.name.size);
+    item->name = string_copy(n.name.data, n.name.size);
     if (n.space.size > 0) {
-        item->space = strndup((const char *)n.space.data, n.space.size);
+        item->space = string_copy(n.space.data, n.space.size);
     } else {
         item->space = NULL;
     }

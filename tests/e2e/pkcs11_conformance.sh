@@ -33,6 +33,8 @@ if [[ $BUILD == */asan ]]; then
     skip "valgrind" "this is built with AddressSanitizer"
 else
     t "the module exports exactly the standard functions and the CA_ functions" exported
+    t "the module takes no memory from the application's allocator (base/string_copy.h)" \
+        prints_no ' (strn?dup|v?asprintf|getline|getdelim|open_memstream|scandir)@' nm -D --undefined-only "$module"
     t "the loader resolves none of the module's references to them" prints_no ' CA?_' objdump -R "$module"
     t "the module needs only OpenSSL and libc" is "$(needed_libraries)" "libssl.so.3 libcrypto.so.3 libc.so.6"
     t "valgrind finds nothing" valgrind_finds_nothing
