@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/codec.h"
+#include "proto/key/narrowing.h"
 
 #define COMMAND_WITH_EXCHANGE 8u
 
@@ -66,7 +67,7 @@ bool policy_denial_text(uint64_t denial, char out[LIMIT_ERROR_TEXT])
     const struct policy_row *row = policy_find(is_hsm ? POLICY_OF_HSM : POLICY_OF_KEYRING, number);
     char name[LIMIT_NAME], detail[2 * LIMIT_NAME] = "";
     if (row == NULL || denial != policy_denial(row->scope, (enum policy)number)) {
-        return false;
+        return narrowing_denial_text(denial, out);
     }
     if (!is_hsm && number == POLICY_FORCE_STC) {
         (void)snprintf(detail, sizeof detail,

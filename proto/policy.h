@@ -39,12 +39,14 @@ static inline uint64_t policy_denial(enum policy_scope scope, enum policy policy
     return (uint64_t)(scope + 1) << 8 | (unsigned)policy;
 }
 /* Whether a core's reply with this error may carry a denial. What was refused before the policy
- * key_exchange existed keeps its error. */
+ * key_exchange existed keeps its error. The last three can come from a narrowed template. */
 static inline bool policy_may_cause(enum err e)
 {
-    return e == ERR_POLICY || e == ERR_TEMPLATE || e == ERR_KEY_SIZE || e == ERR_NOT_WRAPPABLE;
+    return e == ERR_POLICY || e == ERR_TEMPLATE || e == ERR_KEY_SIZE || e == ERR_NOT_WRAPPABLE ||
+           e == ERR_KEY_USAGE || e == ERR_UNEXTRACTABLE || e == ERR_MECHANISM;
 }
-/* Writes a message that names the policy. Returns false if `denial` identifies none. */
+/* Writes a message that names the policy, or the rule of a narrowing_denial(). Returns false if
+ * `denial` identifies neither. */
 bool policy_denial_text(uint64_t denial, char out[LIMIT_ERROR_TEXT]);
 
 const struct policy_row *policy_rows(size_t *count);

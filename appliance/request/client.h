@@ -40,6 +40,7 @@ struct client {
     uint64_t login_again_ms; /* a login before this boot clock time closely follows the last */
     uint64_t log_s;          /* the second to which log_lines applies */
     unsigned log_lines;
+    uint64_t log_narrowing;  /* the last narrowing of a template that was logged */
     uint64_t log_unreported; /* suppressed log lines not yet reported */
 };
 

@@ -8,9 +8,11 @@
 #include <string.h>
 
 #include "appliance/request/condition.h"
+#include "appliance/request/security.h"
 #include "base/crypt/digest.h"
 #include "keyring/store/query.h"
 #include "keyring/store/tags.h"
+#include "proto/key/narrowing.h"
 #include "proto/key/pqc.h"
 #include "proto/stored/key_lineage.h"
 #include "proto/transaction.h"
@@ -123,6 +125,25 @@ bool op_create_tagged(const struct request *r, const struct create_object *o)
 
 /* -- replies -- */
 
+/* Logs a new stored key's narrowed template, unless the connection's previous one was the same. */
+static void log_narrowing(const struct request *r, const struct create_op *op)
+{
+    char text[LIMIT_ERROR_TEXT];
+    uint64_t note = 0;
+    for (unsigned i = 0; i < op->count && note == 0; i++) {
+        note = narrowing_of(buf_bytes(&op->object[i].attributes));
+    }
+    if (note == 0 || note == r->client->log_narrowing) {
+        return;
+    }
+    r->client->log_narrowing = note;
+    for (unsigned cause = 1; cause < NARROWING_CAUSES; cause++) {
+        if (narrowing_text(note, cause, text)) {
+            security_log(r, text, ERR_OK);
+        }
+    }
+}
+
 static void answer(struct request *r, bool with_blobs)
 {
     const struct create_op *op = r->state;
@@ -139,6 +160,9 @@ static void answer(struct request *r, bool with_blobs)
         info[i].is_private = o->is_private;
         pointers[i] = &info[i];
         blobs[i] = wire_data(buf_bytes(&o->blob));
+    }
+    if (op->creates && !with_blobs) {
+        log_narrowing(r, op);
     }
     reply.n_objects = op->count;
     reply.objects = pointers;

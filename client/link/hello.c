@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "client.pb-c.h"
+#include "client/base/narrowing.h"
 #include "proto/wire.h"
 #include "client/link/call.h"
 #include "client/link/mux.h"
@@ -108,6 +109,7 @@ static enum err take(struct ringkeep_client *c,
         c->renewal.skew_s = (int64_t)(reply->wall_s - clock_wall_s(clock_system()));
     }
     conn->minor = reply->has_minor ? reply->minor : 0;
+    client_narrowing_meet(conn->minor);
     client_call_note(c, conn->member, reply);
     learn(c, conn, reply);
     if (reply->ca == NULL) {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reports why the module refused a call. An unusable configuration is always reported on stderr,
- * once; other refusals only if RINGKEEP_DEBUG is set. Key and data values are never printed, and
- * user text is escaped. */
+ * once, as is a narrowed template (object/narrowing.h); other refusals only if RINGKEEP_DEBUG is
+ * set. Key and data values are never printed, and user text is escaped. */
 #ifndef RINGKEEP_CLIENT_PKCS11_REFUSAL_H
 #define RINGKEEP_CLIENT_PKCS11_REFUSAL_H
 

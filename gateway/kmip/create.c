@@ -3,6 +3,7 @@
 #include "gateway/kmip/create.h"
 
 #include "client/base/key_id.h"
+#include "client/base/narrowing.h"
 #include "client/guard.h"
 #include "client/link/virtual.h"
 #include "gateway/kmip/material.h"
@@ -43,6 +44,33 @@ static void mark_generated(const struct kmip_call *c, struct kmip_object *o)
     if (kmip_value(&o->list, ATTR_ORIGIN).tag == 0) {
         kmip_set_number(&o->list, ATTR_ORIGIN, c->now_s);
     }
+}
+
+/* Notes all that the client asks for. The core keeps the part that the key does not get. */
+static enum err note_narrowing(const struct kmip_object *o, struct buf *out)
+{
+    enum { WRAPS = 0x10, UNWRAPS = 0x20, AGREES = 0x800, DERIVES = 0x200 };
+    static const struct {
+        uint32_t mask, type;
+    } usages[] = {
+        { KMIP_SIGNS | KMIP_MAKES_MAC, CKA_SIGN },
+        { KMIP_VERIFIES | KMIP_VERIFIES_MAC, CKA_VERIFY },
+        { KMIP_ENCRYPTS, CKA_ENCRYPT },
+        { KMIP_DECRYPTS, CKA_DECRYPT },
+        { WRAPS, CKA_WRAP },
+        { UNWRAPS, CKA_UNWRAP },
+        { AGREES | DERIVES, CKA_DERIVE },
+    };
+    const uint64_t mask = kmip_number(&o->list, ATTR_USAGE);
+    for (size_t i = 0; i < sizeof usages / sizeof usages[0]; i++) {
+        if ((mask & usages[i].mask) != 0) {
+            TRY(client_narrowing_add(out, usages[i].type, NARROWING_KMIP_USAGE));
+        }
+    }
+    if (kmip_number(&o->list, ATTR_EXTRACTABLE) == 0) {
+        return ERR_OK;
+    }
+    return client_narrowing_add(out, CKA_EXTRACTABLE, NARROWING_KMIP_EXPORT);
 }
 
 static enum err finish(struct kmip_call *c, struct kmip_draft *d)
@@ -91,6 +119,7 @@ static enum err symmetric_template(struct kmip_call *c,
     TRY(template_put_u64(out, CKA_CLASS, CKO_SECRET_KEY));
     TRY(template_put_u64(out, CKA_KEY_TYPE, symmetric_type(o)));
     TRY(client_key_id_default(out, NULL));
+    TRY(note_narrowing(o, out));
     TRY(template_put_bool(out, CKA_SENSITIVE, !readable));
     return template_put_bool(out, CKA_EXTRACTABLE, readable);
 }
@@ -273,6 +302,7 @@ static enum err put_usages(const struct kmip_object *o, bool is_public, struct b
         const uint32_t usage = is_public ? CKA_ENCRYPT : CKA_DECRYPT;
         TRY(template_put_bool(out, usage, true));
     }
+    TRY(note_narrowing(o, out));
     return template_put_bool(out, CKA_PRIVATE, true);
 }
 

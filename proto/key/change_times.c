@@ -19,12 +19,17 @@ uint64_t change_times_get(struct bytes attributes, uint32_t type)
     return template_u64_or_zero(list_of(attributes), type);
 }
 
-enum err change_times_put(struct buf *attributes, uint32_t type, uint64_t now_us)
+enum err change_times_set(struct buf *attributes, uint32_t type, uint64_t value)
 {
     BUF_SCOPED list = { 0 };
-    const uint64_t previous_us = change_times_get(buf_bytes(attributes), type);
     TRY(buf_append(&list, list_of(buf_bytes(attributes)), LIMIT_TEMPLATE));
-    const uint64_t changed_us = now_us > previous_us ? now_us : previous_us + 1;
-    TRY(template_put_u64(&list, type, changed_us));
+    TRY(template_put_u64(&list, type, value));
     return template_put(attributes, CHANGE_TIMES_ATTRIBUTE, buf_bytes(&list));
+}
+
+enum err change_times_put(struct buf *attributes, uint32_t type, uint64_t now_us)
+{
+    const uint64_t previous_us = change_times_get(buf_bytes(attributes), type);
+    const uint64_t changed_us = now_us > previous_us ? now_us : previous_us + 1;
+    return change_times_set(attributes, type, changed_us);
 }

@@ -376,6 +376,13 @@ def create():
         peer.create_key_pair(RSA, 2048, public_usage_mask=[USE.VERIFY], private_usage_mask=[USE.SIGN])
 
 
+def too_much():
+    """Creates two keys for narrowed.sh."""
+    r = Raw(FIRST)
+    r.create(named("kmip-wide"), attribute("Cryptographic Usage Mask", 0x3C), attribute("Extractable", True))
+    r.create(named("kmip-exact"), attribute("Cryptographic Usage Mask", 0x0C))
+
+
 def crypto_user():
     """The second gateway's mount has the role cu."""
     private = rsa.generate_private_key(65537, 2048)
@@ -396,6 +403,6 @@ def crypto_user():
 
 
 if __name__ == "__main__":
-    {"create": create, "crypto_user": crypto_user,
+    {"create": create, "crypto_user": crypto_user, "too_much": too_much,
      "guarded": guarded, "exporting": exporting, "unreadable": unreadable, "withheld": withheld, "stress": stress}[sys.argv[1]]()
     sys.exit(1 if failed else 0)

@@ -6,9 +6,19 @@
 
 #include "hsm-sim/core/object/object.h"
 #include "proto/key/mechanism.h"
+#include "proto/key/narrowing.h"
 #include "proto/key/template.h"
 #include "sks/attributes.h"
 #include "tests/fuzz/fuzz.h"
+
+static void narrowing(struct bytes b)
+{
+    char text[LIMIT_ERROR_TEXT];
+    const uint64_t note =
+        narrowing_confirmed(b.size < 8 ? 0 : get_u64(b.data) ^ narrowing_of(b), b);
+    fuzz_must(narrowing_denial_text(narrowing_denial(note), text) == (note != 0),
+              "every note that a core keeps has a text");
+}
 
 /* Both readers of the attribute list format must see the same number of entries in a valid list. */
 static void list(struct fuzz_input *in)
@@ -17,6 +27,7 @@ static void list(struct fuzz_input *in)
     struct template_entry entry;
     struct attributes_entry other;
     size_t at = 0, count = 0, same = 0;
+    narrowing(b);
     while (template_next(b, &at, &entry) == ERR_OK) {
         count++;
     }

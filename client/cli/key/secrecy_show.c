@@ -1,9 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Describes for `key show` how the rules of hsm-sim/core/worker/secrecy.h affect a key. */
+/* Describes for `key show` how the rules of hsm-sim/core/worker/secrecy.h and a narrowed template
+ * affect a key. */
 #include "client/cli/key/secrecy_show.h"
+
+#include <stdio.h>
+#include <string.h>
 
 #include "proto/key/derive_template.h"
 #include "proto/key/mechanism.h"
+#include "proto/key/narrowing.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
@@ -45,11 +50,33 @@ static void describe_derived(struct bytes a, bool is_aes, json_t *to)
     }
 }
 
+static void describe_narrowing(uint64_t note, json_t *to)
+{
+    char text[LIMIT_ERROR_TEXT], all[NARROWING_CAUSES * LIMIT_ERROR_TEXT] = "";
+    unsigned at = 0;
+    if (note == 0) {
+        return;
+    }
+    json_t *names = json_array();
+    for (const char *name; (name = narrowing_next_name(note, &at)) != NULL;) {
+        (void)json_array_append_new(names, json_string(name));
+    }
+    for (unsigned cause = 1; cause < NARROWING_CAUSES; cause++) {
+        const size_t used = strlen(all);
+        if (narrowing_text(note, cause, text)) {
+            (void)snprintf(all + used, sizeof all - used, "%s%s", used == 0 ? "" : "; ", text);
+        }
+    }
+    (void)json_object_set_new(to, "narrowed", names);
+    (void)json_object_set_new(to, "narrowed_note", json_string(all));
+}
+
 void secrecy_describe_key(struct bytes attributes, json_t *to)
 {
     const uint64_t type = template_u64_or_zero(attributes, CKA_KEY_TYPE);
     const bool is_base = type == CKK_AES || type == CKK_GENERIC_SECRET;
     const bool is_mac = is_base || hash_find(HASH_BY_KEY, type) != HASH_NONE;
+    describe_narrowing(narrowing_of(attributes), to);
     if (is_base && can(attributes, CKA_DERIVE, CKF_DERIVE)) {
         describe_derived(attributes, type == CKK_AES, to);
     }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The fields of `key show` that say whether a secret key's derived keys are protected, and what
- * that protection refuses. */
+/* The fields of `key show` that say whether a secret key's derived keys are protected, what
+ * that protection refuses, and what was taken from a key's template. */
 #ifndef RINGKEEP_CLIENT_CLI_KEY_SECRECY_SHOW_H
 #define RINGKEEP_CLIENT_CLI_KEY_SECRECY_SHOW_H
 

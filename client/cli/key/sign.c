@@ -12,6 +12,7 @@
 #include "base/crypt/signature.h"
 #include "base/file.h"
 #include "base/os/command.h"
+#include "client/base/narrowing.h"
 #include "client/external_mu.h"
 #include "client/link/internal.h"
 #include "client/cli/key/hash.h"
@@ -342,7 +343,7 @@ static enum err sign_file(struct cli *s, bool hmac)
     struct key_owned k = { .key = { .object_id = u.match.found[0] } };
     TRY(key_owner_authorize(s, c, u.keyring_id, &k));
     const enum err e = operate(c, &u, RINGKEEP_SIGN, &k.key, bytes_of(NULL, 0), raw, &size);
-    if (e == ERR_KEY_USAGE && u.hmac) {
+    if (e == ERR_KEY_USAGE && u.hmac && !client_narrowing_explains()) {
         return cli_error(
             s, e,
             "%s, or it refuses this message to protect its derived keys; see 'ringkeep key show'",

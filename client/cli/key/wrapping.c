@@ -3,6 +3,7 @@
 #include <ctype.h>
 
 #include "client/cli/key/match.h"
+#include "client/base/narrowing.h"
 #include "client/cli/key/owner.h"
 #include "client/cli/key/template.h"
 #include "proto/key/mechanism.h"
@@ -118,7 +119,7 @@ static enum err explain(struct cli *s, enum err e)
                         "not allow such a key; a --type of aes, hmac, rsa or ec accepts any size" },
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        if (rows[i].error == e) {
+        if (rows[i].error == e && !client_narrowing_explains()) {
             return cli_error(s, e, "%s: %s; %s", s->command->name, err_text(e), rows[i].advice);
         }
     }

@@ -5,6 +5,7 @@
 
 #include "client/cli/partition/adopt.h"
 #include "client/base/limits.h"
+#include "client/base/narrowing.h"
 #include "proto/password.h"
 
 enum err adopt_refuse(struct adoption *a, const char *why)
@@ -292,7 +293,10 @@ static enum err describe_usages(struct adoption *a, struct adopt_object *o, unsi
     for (size_t i = 0; i < ADOPT_COUNT(usages); i++) {
         const bool on = adopt_flag(a, o->handle, usages[i].type);
         if ((usages[i].kinds & kind) == 0) {
-            o->narrowed = o->narrowed || (on && (kind & (AES | HMAC | RSA | RSA_PUBLIC)) != 0);
+            if (on && (kind & (AES | HMAC | RSA | RSA_PUBLIC)) != 0) {
+                o->narrowed = true;
+                TRY(client_narrowing_add(&o->template, usages[i].type, NARROWING_ADOPTED));
+            }
             continue;
         }
         TRY(template_put_bool(&o->template, usages[i].type, on));

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "client/pkcs11/object/narrowing.h"
 #include "client/pkcs11/object/public_key.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -136,7 +137,7 @@ CK_RV p11_attr_key_to_tlv(const CK_ATTRIBUTE *attributes,
     struct bytes value = { 0 };
     CK_RV rv = p11_attr_to_tlv(attributes, count, skip, out);
     if (rv == CKR_OK && template_get(buf_bytes(out), CKA_PRIVATE, &value) == ERR_OK) {
-        rv = rv_from_err((int)template_put_bool(out, CKA_PRIVATE, true));
+        rv = rv_from_err((int)p11_narrow_private(out));
     }
     return rv;
 }

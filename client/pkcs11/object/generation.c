@@ -4,6 +4,7 @@
 #include "client/pkcs11/object/rule.h"
 
 #include "client/pkcs11/object/key_check.h"
+#include "client/pkcs11/object/narrowing.h"
 #include "client/pkcs11/refusal.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -118,7 +119,7 @@ static CK_RV to_lists(struct pair_template public_one,
         /* A session public key is made private, so that the core seals it for this login and can
          * use it later. */
         rv = rv_from_err(token ? (int)template_put_bool(public_tlv, CKA_TOKEN, true)
-                               : (int)template_put_bool(public_tlv, CKA_PRIVATE, true));
+                               : (int)p11_narrow_private(public_tlv));
     }
     if (rv == CKR_OK) {
         rv = rv_from_err((int)p11_rule_narrow(public_tlv));
@@ -159,7 +160,7 @@ static enum err import_list(struct pair_template t, const struct p11_object *mad
     TRY(template_remove(out, CKA_MODULUS_BITS));
     TRY(p11_rule_narrow(out));
     TRY(template_put_bool(out, CKA_TOKEN, false));
-    return template_put_bool(out, CKA_PRIVATE, true);
+    return p11_narrow_private(out);
 }
 
 /* Replaces the stored public key with a session object, and updates *handle. OpenDNSSEC requests

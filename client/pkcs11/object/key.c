@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "client/pkcs11/object/narrowing.h"
 #include "client/pkcs11/refusal.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -135,6 +136,17 @@ static CK_RV wrap_rv(struct p11_session *s, int error)
     }
 }
 
+static void explain_wrap(CK_RV rv, const struct p11_object *by, const struct p11_object *key)
+{
+    if (rv != CKR_OK) {
+        p11_narrowing_explain(buf_bytes(&by->attributes), CKA_WRAP);
+        p11_narrowing_explain(buf_bytes(&key->attributes), CKA_EXTRACTABLE);
+    }
+    if (rv == CKR_KEY_NOT_WRAPPABLE) {
+        p11_narrowing_explain(buf_bytes(&key->attributes), CKA_WRAP_WITH_TRUSTED);
+    }
+}
+
 static CK_RV wrap(struct p11_session *s,
                   const CK_MECHANISM *mechanism,
                   const struct p11_object *by,
@@ -154,6 +166,7 @@ static CK_RV wrap(struct p11_session *s,
     if (known == 0 || (out != NULL && *size >= known)) {
         rv = wrap_rv(s, ringkeep_wrap(p11_client(), s->slot->info.keyring_id, &wrapping, &target,
                                       type, parameter.data, parameter.size, wrapped, &made));
+        explain_wrap(rv, by, key);
     } else {
         made = known;
     }
@@ -233,11 +246,8 @@ static CK_RV from_rv(const struct from_key *f, const struct p11_made *m, int err
  * wrap. */
 static enum err narrow(const struct from_key *f, struct buf *tlv)
 {
-    struct bytes value = { 0 };
-    for (uint32_t usage = CKA_WRAP; !f->unwrap && usage <= CKA_UNWRAP; usage++) {
-        if (template_get(buf_bytes(tlv), usage, &value) == ERR_OK) {
-            TRY(template_put_bool(tlv, usage, false));
-        }
+    if (!f->unwrap) {
+        return p11_narrow_wrapping(tlv, NARROWING_DERIVED);
     }
     return p11_rule_narrow(tlv);
 }
@@ -288,7 +298,9 @@ static CK_RV make_from(struct p11_session *s, const struct from_key *f, CK_OBJEC
         const struct ringkeep_key key = p11_key_of(&o);
         rv = from_rv(f, &m, send_request(s, f, &key, &parameter, &tlv, &m));
     }
-    if (rv == CKR_OK && out != NULL) {
+    if (rv != CKR_OK) {
+        p11_narrowing_explain(buf_bytes(&o.attributes), f->unwrap ? CKA_UNWRAP : CKA_DERIVE);
+    } else if (out != NULL) {
         *out = m.handles[0];
     }
     p11_object_clear(&o);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/random.h"
+#include "client/pkcs11/object/narrowing.h"
 #include "client/pkcs11/object/public_key.h"
 #include "client/pkcs11/object/rule.h"
 #include "client/pkcs11/refusal.h"
@@ -114,6 +115,7 @@ static CK_RV store_local(struct p11_session *s, struct buf *tlv, CK_OBJECT_HANDL
     }
     o.attributes = tlv->data;
     o.attributes_size = tlv->size;
+    p11_narrowing_report(buf_bytes(tlv), false);
     p11_lock();
     const CK_RV rv = p11_object_store(s->slot, &o, s->handle, out);
     p11_unlock();
@@ -217,7 +219,8 @@ static enum err copy_importable(struct bytes from, struct buf *out)
             e = ERR_OK;
         }
     }
-    return e;
+    TRY(e);
+    return narrowing_add(out, narrowing_of(from));
 }
 
 /* Stores a local object as a token object. Computed attributes are left for the core to set. */
@@ -259,7 +262,7 @@ static enum err sealed_list(struct bytes all, bool is_public_key, bool token, st
         TRY(template_remove(tlv, CKA_VALUE));
     }
     TRY(template_put_bool(tlv, CKA_TOKEN, token));
-    return template_put_bool(tlv, CKA_PRIVATE, true);
+    return p11_narrow_private(tlv);
 }
 
 CK_RV p11_local_seal(struct p11_session *s,

@@ -9,6 +9,7 @@
 #include "client/pkcs11/object/copies.h"
 #include "client/pkcs11/object/issuers.h"
 #include "client/pkcs11/object/key_check.h"
+#include "client/pkcs11/object/narrowing.h"
 #include "client/pkcs11/object/public_key.h"
 #include "client/pkcs11/object/rule.h"
 #include "client/pkcs11/refusal.h"
@@ -60,7 +61,7 @@ CK_RV p11_write_allowed(const struct p11_session *s, bool token)
     return CKR_OK;
 }
 
-bool p11_on_made(void *arg, const struct ringkeep_object *object)
+static bool keep_object(void *arg, const struct ringkeep_object *object)
 {
     struct p11_made *m = arg;
     if (m->count == 2) {
@@ -77,6 +78,13 @@ bool p11_on_made(void *arg, const struct ringkeep_object *object)
     p11_unlock();
     m->count++;
     return m->rv == CKR_OK;
+}
+
+bool p11_on_made(void *arg, const struct ringkeep_object *object)
+{
+    const struct p11_made *m = arg;
+    p11_narrowing_report(bytes_of(object->attributes, object->attributes_size), m->token);
+    return keep_object(arg, object);
 }
 
 CK_RV p11_made_result(const struct p11_made *m, int error, size_t wanted)
@@ -134,7 +142,7 @@ static CK_RV create_private(struct p11_session *s,
         rv = CKR_ATTRIBUTE_VALUE_INVALID;
     }
     if (rv == CKR_OK) {
-        rv = rv_from_err((int)template_put_bool(&tlv, CKA_PRIVATE, true));
+        rv = rv_from_err((int)p11_narrow_private(&tlv));
     }
     if (rv == CKR_OK) {
         rv = rv_from_err((int)p11_rule_narrow(&tlv));
@@ -390,7 +398,7 @@ static CK_RV change_stored(struct p11_session *s, const struct p11_object *o, co
     struct p11_made m = { .session = s, .token = true };
     return p11_made_result(&m,
                            ringkeep_change(p11_client(), s->slot->info.keyring_id, &key, tlv->data,
-                                           tlv->size, p11_on_made, &m),
+                                           tlv->size, keep_object, &m),
                            1);
 }
 

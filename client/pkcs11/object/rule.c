@@ -2,6 +2,7 @@
 /* Checks PKCS#11 templates and supplies defaults from the shared attribute table. */
 #include "client/pkcs11/object/rule.h"
 
+#include "client/pkcs11/object/narrowing.h"
 #include "proto/key/template.h"
 
 #define D (1u << CKO_DATA)
@@ -189,15 +190,6 @@ static const uint32_t others[] = { CKA_ENCRYPT,      CKA_DECRYPT,     CKA_SIGN,
                                    CKA_DERIVE,       CKA_ENCAPSULATE, CKA_DECAPSULATE };
 #define OTHERS (sizeof(others) / sizeof(others[0]))
 
-static enum err clear_usage(uint32_t usage, struct buf *tlv)
-{
-    struct bytes value = { 0 };
-    if (template_get(buf_bytes(tlv), usage, &value) != ERR_OK) {
-        return ERR_OK;
-    }
-    return template_put_bool(tlv, usage, false);
-}
-
 enum err p11_rule_narrow(struct buf *tlv)
 {
     bool another = false;
@@ -207,8 +199,7 @@ enum err p11_rule_narrow(struct buf *tlv)
     if (!another) {
         return ERR_OK;
     }
-    TRY(clear_usage(CKA_WRAP, tlv));
-    return clear_usage(CKA_UNWRAP, tlv);
+    return p11_narrow_wrapping(tlv, NARROWING_MIXED);
 }
 
 bool p11_rule_has_usage(struct bytes tlv)

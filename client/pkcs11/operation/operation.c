@@ -10,6 +10,7 @@
 #include <time.h>
 
 #include "client/base/limits.h"
+#include "client/pkcs11/object/narrowing.h"
 #include "client/pkcs11/operation/output_size.h"
 #include "client/ringkeep_module.h"
 #include "client/ringkeep_pkcs11.h"
@@ -55,6 +56,7 @@ static CK_RV take_parameter(const CK_MECHANISM *mechanism, struct bytes attribut
     struct bytes name = { 0 };
     if (mechanism->mechanism != CKM_RINGKEEP_MODULE) {
         if (!p11_attr_allows_mechanism(attributes, mechanism->mechanism)) {
+            p11_narrowing_explain(attributes, CKA_ALLOWED_MECHANISMS);
             return CKR_MECHANISM_INVALID;
         }
         return p11_param_encode(mechanism, out);
@@ -95,6 +97,7 @@ static CK_RV begin(struct p11_session *s,
     if (!fits ||
         template_get_bool(buf_bytes(&o.attributes), kinds[kind].attribute, &allowed) != ERR_OK ||
         !allowed) {
+        p11_narrowing_explain(buf_bytes(&o.attributes), kinds[kind].attribute);
         p11_object_clear(&o);
         if (fits) {
             return p11_refuse(CKR_KEY_FUNCTION_NOT_PERMITTED, kinds[kind].refusal);

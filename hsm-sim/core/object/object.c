@@ -11,6 +11,7 @@
 #include "hsm-sim/core/object/rules.h"
 #include "proto/key/change_times.h"
 #include "proto/key/curve.h"
+#include "proto/key/narrowing.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/pqc.h"
 #include "proto/key/template.h"
@@ -362,6 +363,23 @@ static enum err report(struct object *o)
     return report_key(o);
 }
 
+/* Returns what object_begin is about to take from a derived key's template. */
+static uint64_t narrowing_by_base(const struct object *o)
+{
+    const uint32_t lost = o->usage & o->usage_withheld;
+    uint64_t note = 0;
+    for (unsigned i = 0; lost >> i != 0; i++) {
+        if ((lost & 1u << i) != 0) {
+            note |= narrowing_note(attributes_usage_type(i), NARROWING_COMPUTABLE);
+        }
+    }
+    if ((o->base_flags & ~o->flags & SEAL_WRAP_WITH_TRUSTED) != 0 &&
+        (o->flags & SEAL_EXTRACTABLE) != 0) {
+        note |= narrowing_note(CKA_WRAP_WITH_TRUSTED, NARROWING_INHERITED);
+    }
+    return note;
+}
+
 /* A public wrapping key defaults to private, so that a holder of the SMK cannot replace it. */
 bool object_private_of(struct bytes template, unsigned class)
 {
@@ -385,13 +403,16 @@ enum err object_begin(struct object *o, struct bytes id)
     TRY(apply_template(o));
     usage_complete(o);
     TRY(object_bounds_usage(o));
+    const uint64_t by_base = narrowing_by_base(o);
     o->usage &= ~o->usage_withheld;
     REQUIRE(o->usage != 0 || o->usage_withheld == 0, ERR_KEY_USAGE);
     TRY(flags_complete(o));
     if (o->not_after != 0 && o->not_before > o->not_after) {
         return ERR_TEMPLATE;
     }
-    return report(o);
+    TRY(report(o));
+    TRY(narrowing_add(&o->a, by_base));
+    return narrowing_add(&o->a, narrowing_confirmed(narrowing_of(o->template), buf_bytes(&o->a)));
 }
 
 /* -- attributes computed from the key -- */

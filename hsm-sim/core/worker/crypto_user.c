@@ -2,6 +2,7 @@
 /* Confines a Crypto User to session keys, and keeps it from reading a wrapped key. */
 #include "hsm-sim/core/worker/crypto_user.h"
 
+#include "proto/key/narrowing.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
@@ -55,5 +56,6 @@ enum err crypto_user_limit_unwrapped(const struct key_use *by,
     for (size_t i = 0; i < FORWARD_MODES; i++) {
         put_u64(list + i * sizeof(uint64_t), forward_modes[i]);
     }
+    TRY(narrowing_add(template, narrowing_note(CKA_ALLOWED_MECHANISMS, NARROWING_CRYPTO_USER)));
     return template_put(template, CKA_ALLOWED_MECHANISMS, bytes_of(list, sizeof list));
 }

@@ -12,6 +12,7 @@
 
 #include "base/log.h"
 #include "hsm-sim/core/worker/approval.h"
+#include "hsm-sim/core/worker/narrowed.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/mechanism/selftest.h"
 #include "hsm-sim/core/worker/internal.h"
@@ -219,6 +220,7 @@ void worker_answer(struct worker *w,
         }
         if (e == ERR_OK) {
             e = handler(w, request, &a);
+            worker_narrowed_explain(w, request, e);
         }
         if (e == ERR_OK) {
             e = worker_tags_add(w, request, &a);

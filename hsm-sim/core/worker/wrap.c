@@ -18,6 +18,7 @@
 #include "proto/key/curve.h"
 #include "proto/key/derive_template.h"
 #include "proto/key/mechanism.h"
+#include "proto/key/narrowing.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 #include "sks/attributes.h"
@@ -450,8 +451,13 @@ static enum err narrow_extractable(const struct key_use *use, struct buf *templa
         return ERR_OK;
     }
     if (allows_exchange(use) && !crypto_user_is(use->keys)) {
+        if (attributes_find_bool(buf_bytes(template), CKA_WRAP_WITH_TRUSTED, &asked) && asked) {
+            return ERR_OK;
+        }
+        TRY(narrowing_add(template, narrowing_note(CKA_WRAP_WITH_TRUSTED, NARROWING_EXCHANGED)));
         return template_put_bool(template, CKA_WRAP_WITH_TRUSTED, true);
     }
+    TRY(narrowing_add(template, narrowing_note(CKA_EXTRACTABLE, NARROWING_UNWRAPPED)));
     return template_put_bool(template, CKA_EXTRACTABLE, false);
 }
 
