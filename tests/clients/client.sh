@@ -6,6 +6,7 @@
 #   PIN_FILE       the user's PIN (SO_PIN_FILE has the SO's), with no trailing newline
 #   STATE          the directory that the module reads, for applications that switch users
 #   WORK           an empty working directory
+#   BUILD          the directory of the command `ringkeep`
 #   HERE           tests/clients
 #   PORT           the first of ten reserved ports on 127.0.0.1
 # It prints `ok NAME` or `not ok NAME` for each check, with the same names on both sides.
@@ -102,6 +103,9 @@ ${2:-}
 $requests
 END
 }
+# The provider binds a module to the allocator of the C library, which crashes SoftHSM in a program with jemalloc.
+# shellcheck disable=SC2034 # read by bind.sh and haproxy.sh
+if [[ $MODULE == *softhsm* ]]; then preload=$MODULE; else preload=${LD_PRELOAD:-}; fi
 # uri LABEL [TYPE]: prints an object's URI for the provider.
 uri() { printf 'pkcs11:token=%s;object=%s;type=%s' "$TOKEN" "$1" "${2:-private}"; }
 ssl() { within env OPENSSL_CONF="$WORK/openssl.cnf" openssl "$@"; }

@@ -7,6 +7,27 @@
 # skipped.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
+HERE=$PWD/tests/clients
+ONLY=${ONLY:-}
+SHORT=${SHORT:-}
+chosen() { # names of the scripts to run
+    local name
+    if [ -n "$SHORT" ]; then
+        grep -v '^#' "$HERE/short.txt"
+    else
+        for name in "$HERE"/*.sh; do
+            case $(basename "$name" .sh) in run | client | sides | kills | nginx_lib | debian13) ;; *) basename "$name" .sh ;; esac
+        done
+    fi | grep -e "$ONLY"
+}
+needs_13() { grep -qx '# debian: 13' "$HERE/$1.sh"; }
+mapfile -t clients < <(chosen)
+for client in "${clients[@]}"; do
+    if [ -z "${CLIENTS_ISOLATED:-}" ] && needs_13 "$client"; then
+        "$HERE/debian13.sh" install || exit 1
+        break
+    fi
+done
 # Run in a private network namespace, so that the applications' ports cannot conflict with others.
 if [ "$(id -u)" -eq 0 ] && [ -z "${CLIENTS_ISOLATED:-}" ]; then
     CLIENTS_ISOLATED=1 exec unshare -n -- bash -c 'ip link set lo up; exec "$0"' "$PWD/tests/clients/run.sh"
@@ -15,30 +36,18 @@ fi
 . tests/lib/e2e.sh
 # shellcheck source=tests/clients/sides.sh
 . tests/clients/sides.sh
-HERE=$PWD/tests/clients
-ONLY=${ONLY:-}
-SHORT=${SHORT:-}
 CACHE=$DIR/cache
 export HERE CACHE
-chosen() { # names of the scripts to run
-    local name
-    if [ -n "$SHORT" ]; then
-        grep -v '^#' "$HERE/short.txt"
-    else
-        for name in "$HERE"/*.sh; do
-            case $(basename "$name" .sh) in run | client | sides | kills | nginx_lib) ;; *) basename "$name" .sh ;; esac
-        done
-    fi | grep -e "$ONLY"
-}
 # one SIDE CLIENT PORT: runs the client's script against a fresh token on that side.
 one() {
-    local side=$1 client=$2 code
+    local side=$1 client=$2 code root=()
     WORK=$DIR/$side/$client/work PORT=$3
     mkdir -p "$WORK"
     chmod 755 "$DIR/$side" "$DIR/$side/$client" "$WORK"
     export WORK PORT
     "${side}_token" "$client" || { echo "not ok has a token"; return; }
-    foreign timeout -k 10 600 "$HERE/$client.sh" </dev/null
+    if needs_13 "$client"; then root=("$HERE/debian13.sh" run); fi
+    foreign timeout -k 10 600 "${root[@]}" "$HERE/$client.sh" </dev/null
     code=$?
     if [ "$code" -le 1 ]; then echo "ok the script runs to completion"; else
         echo "exit $code"
@@ -63,7 +72,6 @@ if ! clients_world >"$DIR.log" 2>&1; then
     exit 1
 fi
 rm -f "$DIR.log"
-mapfile -t clients < <(chosen)
 port=32000 # above the cluster's ports and below the ephemeral range
 echo "             SoftHSM  Ringkeep"
 for client in "${clients[@]}"; do
