@@ -46,12 +46,38 @@ static enum err add_id(struct audit_name *n, const char *id)
 
 /* -- asking the member -- */
 
+static enum err ask_list(struct cli *s, const struct audit_name *n, struct cli_reply *r)
+{
+    struct admin_link link = cli_link(s);
+    const struct admin_call call = { .command = is_keyring(n) ? "keyring list" : "client list" };
+    return admin_call_pages(&link, &call, r);
+}
+
+static void add_names(struct cli *s, const struct audit_name *n, json_t *names)
+{
+    REPLY_SCOPED r = { 0 };
+    if (ask_list(s, n, &r) != ERR_OK) {
+        return;
+    }
+    for (size_t i = 0; i < r.reply->n_rows; i++) {
+        const Ringkeep__AdminRow *row = r.reply->rows[i];
+        (void)json_object_set_new(names, status_row_text(row, n->field),
+                                  json_string(status_row_text(row, name_field(n))));
+    }
+}
+
+json_t *audit_names_by_id(struct cli *s)
+{
+    json_t *names = json_object();
+    add_names(s, &(struct audit_name){ .field = "keyring" }, names);
+    add_names(s, &(struct audit_name){ .field = "client" }, names);
+    return names;
+}
+
 enum err audit_name_ask(struct cli *s, struct audit_name *n)
 {
     REPLY_SCOPED r = { 0 };
-    struct admin_link link = cli_link(s);
-    const struct admin_call call = { .command = is_keyring(n) ? "keyring list" : "client list" };
-    TRY(admin_call_pages(&link, &call, &r));
+    TRY(ask_list(s, n, &r));
     for (size_t i = 0; i < r.reply->n_rows; i++) {
         const Ringkeep__AdminRow *row = r.reply->rows[i];
         if (strcmp(status_row_text(row, name_field(n)), n->name) != 0) {

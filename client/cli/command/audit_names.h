@@ -19,6 +19,9 @@ struct audit_name {
 /* Adds the ids that the member has for the name. Prints no error, because a log can be searched
  * without a member. */
 enum err audit_name_ask(struct cli *s, struct audit_name *n) MUST_USE;
+/* Returns a new object with the names of the member's keyrings and clients, by id. It is empty if
+ * no member answers. */
+struct json_t *audit_names_by_id(struct cli *s);
 /* Adds the record's keyring or client id if the record associates it with the name. */
 enum err audit_name_learn(struct audit_name *n, const struct json_t *record) MUST_USE;
 /* Returns true if the record has one of the ids, or has the name itself in its note. */

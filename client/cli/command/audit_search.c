@@ -9,6 +9,7 @@
 #include "client/cli/internal.h"
 #include "client/cli/command/audit_heads.h"
 #include "client/cli/command/audit_names.h"
+#include "client/cli/command/audit_signatures.h"
 #include "client/cli/command/audit_source.h"
 #include "client/cli/command/audit_uses.h"
 #include "client/base/limits.h"
@@ -30,13 +31,14 @@ static const struct {
     const char *name;
     enum term_kind kind;
 } fields[] = {
-    { "after", TERM_AFTER },  { "before", TERM_BEFORE },  { "member", TERM_MEMBER },
-    { "keyring", TERM_NAME }, { "client", TERM_NAME },    { "account", TERM_TEXT },
-    { "role", TERM_TEXT },    { "class", TERM_TEXT },     { "what", TERM_TEXT },
-    { "result", TERM_TEXT },  { "from", TERM_TEXT },      { "object", TERM_TEXT },
-    { "op", TERM_TEXT },      { "mechanism", TERM_TEXT }, { "note", TERM_TEXT },
-    { "time", TERM_TEXT },    { "n", TERM_NUMBER },       { "times", TERM_NUMBER },
-    { "key", TERM_KEY },
+    { "after", TERM_AFTER },     { "before", TERM_BEFORE },  { "member", TERM_MEMBER },
+    { "keyring", TERM_NAME },    { "client", TERM_NAME },    { "account", TERM_TEXT },
+    { "role", TERM_TEXT },       { "class", TERM_TEXT },     { "what", TERM_TEXT },
+    { "result", TERM_TEXT },     { "from", TERM_TEXT },      { "object", TERM_TEXT },
+    { "op", TERM_TEXT },         { "mechanism", TERM_TEXT }, { "note", TERM_TEXT },
+    { "time", TERM_TEXT },       { "n", TERM_NUMBER },       { "times", TERM_NUMBER },
+    { "key", TERM_KEY },         { "digest", TERM_TEXT },    { "signature", TERM_TEXT },
+    { "public_key", TERM_TEXT },
 };
 #define FIELDS (sizeof fields / sizeof fields[0])
 
@@ -476,6 +478,7 @@ static bool could_match_uses(const struct searching *x)
 {
     const struct term *class = term_of(x, "class");
     return term_of(x, "account") == NULL && term_of(x, "n") == NULL && term_of(x, "note") == NULL &&
+           term_of(x, "digest") == NULL &&
            (class == NULL || strcasestr("usage first", class->value) != NULL);
 }
 
@@ -493,6 +496,11 @@ static bool has_unknown_key(const struct searching *x)
 static enum err report_missing_uses(const struct searching *x)
 {
     const struct term *after = term_of(x, "after");
+    if (!x->printed && term_of(x, "digest") != NULL) {
+        (void)fputs("ringkeep: no record matches; add --check to search all members' logs, and "
+                    "to learn whether records are missing\n",
+                    x->s->err);
+    }
     const bool explains = !x->printed && could_match_uses(x) && !has_unknown_key(x);
     if (explains) {
         audit_coverage_explain(x->s, &x->coverage, after == NULL ? "" : after->time);
@@ -510,6 +518,60 @@ static enum err report_missing_uses(const struct searching *x)
     return ERR_OK;
 }
 
+/* -- signatures ------------------------------------------------------------------------------- */
+
+static bool names_keys(const struct term *t)
+{
+    return t->field != NULL &&
+           (t->kind == TERM_KEY || strcmp(t->field, "keyring") == 0 ||
+            strcmp(t->field, "object") == 0 || strcmp(t->field, "public_key") == 0);
+}
+
+static bool selects_key(const void *arg, const json_t *record)
+{
+    const struct searching *x = arg;
+    for (const struct term *t = x->term; t < x->term + x->terms; t++) {
+        if (names_keys(t) && !matches(t, record, bytes_of_text(""))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Any other term would hide signatures from an answer that claims to cover them all. */
+static enum err search_signatures(struct searching *x)
+{
+    struct cli *s = x->s;
+    struct audit_question q = { x->from, "", "", NULL, selects_key, x };
+    for (const struct term *t = x->term; t < x->term + x->terms; t++) {
+        if (t->kind == TERM_AFTER) {
+            q.after = t->time;
+        } else if (t->kind == TERM_BEFORE) {
+            q.before = t->time;
+        } else if (t == term_of(x, "digest")) {
+            q.digest = t->value;
+        } else if (!names_keys(t)) {
+            return cli_error(
+                s, ERR_USAGE,
+                "audit search: '%s' cannot narrow a search for signatures: use keyring=, "
+                "key=, public_key=, after= or before=, and repeat the option for each file",
+                s->argument[t - x->term]);
+        }
+    }
+    REQUIRE(
+        (q.digest != NULL) + (s->options.signed_file_count > 0) + (s->options.known_count > 0) == 1,
+        cli_error(s, ERR_USAGE, "audit search: give one of --signed, --known and digest=HEX"));
+    s->options.all_members = true;
+    TRY(resolve_names(x));
+    TRY(resolve_keys(x));
+    for (const struct term *t = x->term; t < x->term + x->terms; t++) {
+        if (t->kind == TERM_KEY) {
+            TRY(audit_uses_require_key(s, t->value, t->ids));
+        }
+    }
+    return audit_signatures_answer(&q);
+}
+
 static enum err search(struct searching *x)
 {
     struct cli *s = x->s;
@@ -517,6 +579,13 @@ static enum err search(struct searching *x)
         TRY(read_term(s, s->argument[x->terms], &x->term[x->terms]));
     }
     TRY(audit_keys_load(s, &x->from->keys));
+    if (s->options.signed_file_count > 0 || s->options.known_count > 0 ||
+        (s->options.check && term_of(x, "digest") != NULL)) {
+        return search_signatures(x);
+    }
+    if (s->options.check) {
+        (void)fputs("ringkeep: warning: audit search ignores --check without digest=HEX\n", s->err);
+    }
     TRY(resolve_member(x));
     TRY(resolve_names(x));
     TRY(resolve_keys(x));

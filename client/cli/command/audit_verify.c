@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `audit verify`: checks logs or a proof, compares each with its head, and says how far the heads
  * vouch for it. It needs no core: the cores' public keys and the heads are enough. */
+#include "client/cli/command/audit_verify.h"
+
 #include <jansson.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -8,11 +10,9 @@
 
 #include "client/cli/internal.h"
 #include "client/cli/command/audit_deleted.h"
-#include "client/cli/command/audit_heads.h"
-#include "client/cli/command/audit_source.h"
-#include "proto/audit/order.h"
 
 #define HEADS (sizeof((struct audit_known_heads *)NULL)->row / sizeof(struct audit_known_head))
+#define RESUMES_MAX 64u /* damaged places in one input that are skipped for an observer */
 #define N(number) ((unsigned long long)(number))
 
 /* A log or a proof that has passed verification against its core's signatures. */
@@ -38,13 +38,19 @@ struct verifying {
     uint8_t last_core[ID_SIZE]; /* of the last line that was verified */
     bool damaged;               /* a log contradicts its own seals */
     uint64_t repeated;
-    char failure[512]; /* the message of the first failure */
+    char failure[512];                     /* the message of the first failure */
+    const struct audit_observer *observer; /* or NULL */
+    const uint8_t *evaluated; /* the log that is being compared with its head, or NULL */
+    unsigned resumes;
 };
 
 static enum err fail(struct verifying *v, uint64_t at, const char *what, const uint8_t *core)
 {
     const struct audit_known_head *h = audit_heads_of_core(v->heads, core);
     const char *member = h != NULL ? h->member : v->from->member;
+    if (v->observer != NULL) {
+        return v->observer->failed(v->observer->arg, member, v->evaluated, what);
+    }
     (void)cli_error(v->s, ERR_SIGNATURE_INVALID, "at record %llu: %s%s%s%s", N(at), what,
                     member == NULL ? "" : " (", member == NULL ? "" : member,
                     member == NULL ? "" : ")");
@@ -102,6 +108,9 @@ static enum err on_ordered(void *arg, const struct audit_check *run, struct byte
     struct verifying *v = arg;
     const struct audit_seal *seal = &run->last, *wanted = v->wanted;
     memcpy(v->last_core, seal->core, ID_SIZE);
+    if (v->observer != NULL) {
+        TRY(v->observer->line(v->observer->arg, run, line));
+    }
     if (audit_record_number(line) != 0) {
         return audit_deleted_note(&v->deleted, line);
     }
@@ -113,16 +122,6 @@ static enum err on_ordered(void *arg, const struct audit_check *run, struct byte
         }
     }
     return compare(v, seal->log, seal->count, seal->root);
-}
-
-static enum err on_line(void *arg, struct bytes line, bool relayed)
-{
-    struct verifying *v = arg;
-    if (line.size == 0) {
-        audit_order_next_file(v->order);
-        return ERR_OK;
-    }
-    return audit_order_line(v->order, line, relayed);
 }
 
 /* An unreadable line names no core, so its place in the input has to identify it. */
@@ -138,13 +137,30 @@ static enum err fail_at_line(struct verifying *v, const struct audit_order_resul
     return fail(v, result->at, what, result->core);
 }
 
+static enum err on_line(void *arg, struct bytes line, bool relayed)
+{
+    struct verifying *v = arg;
+    if (line.size == 0) {
+        audit_order_next_file(v->order);
+        return ERR_OK;
+    }
+    const enum err e = audit_order_line(v->order, line, relayed);
+    if (e != ERR_CORRUPT || v->observer == NULL || v->resumes == RESUMES_MAX) {
+        return e;
+    }
+    v->resumes++;
+    TRY(fail_at_line(v, audit_order_result(v->order)));
+    audit_order_close(v->order);
+    v->order = NULL;
+    return audit_order_open(identity_of, on_ordered, v, &v->order);
+}
+
 /* Reads the input, and verifies its signatures and its roots against the heads. The caller closes
  * v->order. */
 static enum err read_input(struct verifying *v)
 {
     memset(v->seen, 0, sizeof v->seen);
     TRY(audit_order_open(identity_of, on_ordered, v, &v->order));
-    const struct audit_order_result *result = audit_order_result(v->order);
     enum err e = audit_source_each(v->from, on_line, v);
     const bool read_all = e == ERR_OK;
     if (read_all) {
@@ -156,6 +172,7 @@ static enum err read_input(struct verifying *v)
                          "large for one run: verify fewer files at a time");
     }
     if (e == ERR_CORRUPT && !v->from->unread) {
+        const struct audit_order_result *result = audit_order_result(v->order);
         v->damaged = result->proof == NULL;
         if (v->damaged && !read_all) {
             return fail_at_line(v, result);
@@ -343,6 +360,23 @@ static enum err verify_input(struct verifying *v)
     }
     audit_order_close(v->order);
     v->order = NULL;
+    return e;
+}
+
+enum err audit_verify_observed(struct audit_source *from,
+                               const struct audit_known_heads *heads,
+                               const struct audit_observer *observer)
+{
+    struct verifying v = { .s = from->s, .from = from, .heads = heads, .observer = observer };
+    enum err e = read_input(&v);
+    for (size_t i = 0; e == ERR_OK && !v.damaged && i < audit_order_result(v.order)->spans; i++) {
+        const struct audit_span *span = &audit_order_result(v.order)->span[i];
+        v.evaluated = span->log;
+        e = evaluate_log(&v, span);
+    }
+    audit_order_close(v.order);
+    buf_drop(&v.verified);
+    buf_drop(&v.deleted);
     return e;
 }
 
