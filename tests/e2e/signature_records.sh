@@ -33,7 +33,7 @@ t "it was not created" refused 5 as_user key show ca data
 t "the officer learns that a key can leave" refused_text 0 'the key is extractable' \
     as_user key create ca --label loose --type ec:P-256 --extractable --record-signatures on
 openssl genpkey -algorithm EC -pkeyopt group:P-256 -out old.pem
-t "or that it has been outside" refused_text 0 'was imported or once extractable' as_user key import ca old.pem --record-signatures on
+t "the officer learns that a key has been outside" refused_text 0 'was imported or once extractable' as_user key import ca old.pem --record-signatures on
 t "the imported key is marked" is_recorded ca old
 t "an unmarked key gets a stored copy" eval 'as_user key create ca --label plain --type ec:P-256 && scenario ca twin plain'
 t "the officer learns of that copy" refused_text 0 'has another copy of this key' record ca plain on

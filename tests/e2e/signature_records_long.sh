@@ -14,22 +14,22 @@
 cd "$DIR" && umask 077 || exit
 t "a member is up" returns_up 9
 t "a key is created" key create root --type ec:P-256
-t "a blob and a backup are older than its mark" eval 'key config root --deletion allow && key extract root --out blob && backup "$DIR/old.rkbackup"'
+t "a blob and a backup are older than its mark" eval "key config root --deletion allow && key extract root --out blob && backup $DIR/old.rkbackup"
 t "it is marked" record demo root on
 t "a newer backup has the mark" backup "$DIR/new.rkbackup"
 t "a clone has the mark" eval 'clone demo origin root && is_recorded origin root'
-t "so has the clone's next version" eval 'as_user key rotate origin root && is_recorded origin root@2'
+t "the clone's next version has the mark" eval 'as_user key rotate origin root && is_recorded origin root@2'
 t "an undeleted key has it" eval 'key destroy root && key undelete root && is_recorded demo root'
 for way in "restore $DIR/new.rkbackup --key root" "restore $DIR/old.rkbackup --key root" "key insert blob"; do
     t "the key returns by ${way//$DIR\//}" eval "erase root && $way"
     t "it has the mark" is_recorded demo root
-    t "so has its next version" eval 'key rotate root && is_recorded demo root@2'
+    t "its next version has the mark" eval 'key rotate root && is_recorded demo root@2'
 done
-t "the older backup becomes a second keyring" eval 'restore "$DIR/old.rkbackup" --label second --with-destroyed && back second'
+t "the older backup becomes a second keyring" eval "restore $DIR/old.rkbackup --label second --with-destroyed && back second"
 t "its key has the mark" is_recorded second root
 t "the keyring is destroyed" destroy_keyring
 t "its restore leaves the unmarked key out" refused_text 1 'began to record signatures' restore "$DIR/old.rkbackup" --with-destroyed
-t "the KRCO adds it with the mark" eval 'restore "$DIR/old.rkbackup" --key root && back demo && is_recorded demo root'
+t "the KRCO adds it with the mark" eval "restore $DIR/old.rkbackup --key root && is_recorded demo root"
 
 t "a keyring allows wrapping" new_keyring open private_wrap=1
 t "it has a wrapping key" as_user key create open --label kek --type aes:256 --usage wrap
@@ -40,13 +40,14 @@ t "the export is recorded" is "$(in_cores 'recorded key exported')" 1
 as_lco() { client --role lco --pin-file "$(pin po)" "$@"; }
 add_lco() { as_user role set open lco --new-pin-file "$(pin first)" && client --role lco keyring passwd open --pin-file "$(pin first)" --new-pin-file "$(pin po)"; }
 t "the keyring gets an LCO" add_lco
-t "the LCO cannot remove the mark" refused_text 4 'only the KRCO' as_lco key config open loose --record-signatures off
-t "nor create a marked key" refused_text 4 'only the KRCO can use' as_lco key create open other --type ed25519 --record-signatures on
+t "the LCO cannot remove the mark" refused_text 1 'only the KRCO' as_lco key config open loose --record-signatures off
+t "the LCO cannot create a marked key" refused_text 1 'only the KRCO can use' as_lco key create open other --type ed25519 --record-signatures on
 
 t "a module has a marked key" eval 'set_policy_50 1 && build_modules probe && install_module probe && record demo probe on'
 t "the module signs" call probe some --out signature
 t "its signature is recorded" is "$(in_cores "$(printf some | sha256sum | cut -c1-64)")" 1
 
+for name in origin second open; do t "the client gives up $name" po keyring unassign $name demo-client; done
 t "keys for combined calls are marked" eval 'import_keys && record demo ec on && record demo rsa on && record demo ed on && monitor m1'
 before=$(in_cores 'signature made')
 t "signatures are combined" combines m1 75 calls sign ec

@@ -23,26 +23,16 @@
 #include "hsm-sim/core/worker/module_pool.h"
 #include "hsm-sim/core/worker/gather.h"
 #include "hsm-sim/core/worker/linger.h"
+#include "hsm-sim/core/worker/pending.h"
 #include "hsm-sim/core/worker/worker.h"
 #include "hsm-sim/core/worker/generator.h"
 #include "proto/inputs.h"
 
-#define PENDING (LIMIT_RING_SMALL_SLOTS + LIMIT_RING_LARGE_SLOTS)
 #define ASK_MS LIMIT_REQUEST_MS
 #define RELAY_MS LIMIT_ADMIN_MS
 #define OWN_FDS 3u /* polled when idle: ring, key manager and generator */
 #define CPU_READ_NS 500000u
 #define HEAD CORE_FRAME_HEAD
-
-/* An operation that was relayed to the key manager, or a signature that waits for its record. */
-struct pending {
-    bool used;
-    unsigned slot; /* the ring slot to reply to */
-    uint64_t sequence, deadline_ms;
-    struct stc_exchange exchange;
-    struct buf withheld; /* the encoded reply with the signature, or empty */
-    uint32_t cost_ns;
-};
 
 /* A request that is parked until the generator thread has finished its RSA key. */
 struct parked {
@@ -66,8 +56,7 @@ struct worker_loop {
     uint64_t modules_due_ns; /* when modules next run while the ring is busy */
     struct lingering linger;
     uint64_t sequence;
-    struct pending pending[PENDING];
-    unsigned pending_count;
+    struct pending_table pending;
     /* One report of signatures is at the key manager while the next one fills. */
     struct audit_signings signings;
     uint64_t filling, syncing;    /* their sequence numbers, or 0 */
@@ -169,17 +158,6 @@ static enum err receive_frame(struct worker_loop *l, uint64_t *sequence, struct 
     return ERR_OK;
 }
 
-static void pending_end(struct worker_loop *l, struct pending *p)
-{
-    bytes_wipe(&p->exchange, sizeof p->exchange);
-    buf_drop(&p->withheld);
-    if (p->sequence == l->syncing) {
-        l->syncing = 0;
-    }
-    p->used = false;
-    l->pending_count--;
-}
-
 /* Answers a pending request, given the key manager's reply. */
 static void complete(struct worker_loop *l, struct pending *p, struct bytes body)
 {
@@ -197,17 +175,16 @@ static void complete(struct worker_loop *l, struct pending *p, struct bytes body
     } else {
         reply_bytes(l, p->slot, body);
     }
-    pending_end(l, p);
+    pending_end(&l->pending, p);
 }
 
 /* Completes the requests that wait for this reply, if there are any. */
 static void deliver(struct worker_loop *l, uint64_t sequence, struct bytes body)
 {
+    struct pending *p;
     ring_defer(l->ring);
-    for (unsigned i = 0; i < PENDING; i++) {
-        if (l->pending[i].used && l->pending[i].sequence == sequence) {
-            complete(l, &l->pending[i], body);
-        }
+    while ((p = pending_find(&l->pending, sequence)) != NULL) {
+        complete(l, p, body);
     }
     ring_kick(l->ring);
 }
@@ -288,10 +265,7 @@ static struct pending *pending_begin(struct worker_loop *l,
                                      const struct core_request *request,
                                      uint64_t sequence)
 {
-    struct pending *entry = NULL;
-    for (unsigned i = 0; i < PENDING && entry == NULL; i++) {
-        entry = l->pending[i].used ? NULL : &l->pending[i];
-    }
+    struct pending *entry = pending_add(&l->pending, request);
     if (entry == NULL) {
         reply_error(l, slot, ERR_BUSY);
         return NULL;
@@ -299,19 +273,14 @@ static struct pending *pending_begin(struct worker_loop *l,
     entry->slot = slot;
     entry->sequence = sequence;
     entry->deadline_ms = clock_mono_ms(l->clock) + RELAY_MS;
-    if (request->exchange != NULL) {
-        entry->exchange = *request->exchange;
-    }
-    entry->used = true;
     ring_mark(l->ring, slot, RING_SET_ASIDE);
-    l->pending_count++;
     return entry;
 }
 
 static void pending_fail(struct worker_loop *l, struct pending *p, enum err e)
 {
-    pending_end(l, p);
     reply_error(l, p->slot, e);
+    pending_end(&l->pending, p);
 }
 
 static void relay(struct worker_loop *l, unsigned slot, const struct core_request *request)
@@ -351,21 +320,16 @@ static void withhold(struct worker_loop *l,
 /* Does not wait for the reply, so that a sync delays no other key. */
 static void report_signatures(struct worker_loop *l)
 {
-    if (l->filling == 0 || l->syncing != 0) {
+    if (l->filling == 0 || pending_find(&l->pending, l->syncing) != NULL) {
         return;
     }
     const struct core_request q = worker_signings_report(&l->signings);
     const enum err e = send_frame(l, l->filling, CORE_FRAME_INTERNAL, &q);
-    for (struct pending *p = l->pending; p < l->pending + PENDING; p++) {
-        if (!p->used || p->sequence != l->filling) {
-            continue;
-        }
-        if (e == ERR_OK) {
-            l->syncing = l->filling;
-        } else {
-            pending_fail(l, p, e);
-        }
+    struct pending *p;
+    while (e != ERR_OK && (p = pending_find(&l->pending, l->filling)) != NULL) {
+        pending_fail(l, p, e);
     }
+    l->syncing = l->filling;
     l->signings.count = 0;
     l->filling = 0;
 }
@@ -373,9 +337,9 @@ static void report_signatures(struct worker_loop *l)
 static void expire_pending(struct worker_loop *l)
 {
     uint64_t now = clock_mono_ms(l->clock);
-    for (unsigned i = 0; i < PENDING && l->pending_count > 0; i++) {
-        if (l->pending[i].used && l->pending[i].deadline_ms <= now) {
-            pending_fail(l, &l->pending[i], ERR_TIMEOUT);
+    for (unsigned i = 0; i < PENDING && l->pending.count > 0; i++) {
+        if (l->pending.entry[i].used && l->pending.entry[i].deadline_ms <= now) {
+            pending_fail(l, &l->pending.entry[i], ERR_TIMEOUT);
         }
     }
 }
@@ -580,7 +544,7 @@ static enum err poll_keymgr(struct worker_loop *l)
 {
     struct bytes ignored;
     enum err e = ERR_OK;
-    if (l->pending_count > 0) {
+    if (l->pending.count > 0) {
         e = drain_keymgr(l, 0, &ignored);
     }
     if (e == ERR_NOTFOUND) {
@@ -680,7 +644,7 @@ static enum err drain_ring(struct worker_loop *l)
 /* Spins briefly on the ring, unless a key manager or module reply is due, which it would miss. */
 static void stay_awake(struct worker_loop *l)
 {
-    bool stays = linger_begin(&l->linger, l->began_ns) && l->pending_count == 0 &&
+    bool stays = linger_begin(&l->linger, l->began_ns) && l->pending.count == 0 &&
                  !module_pool_has_calls(l->modules);
     while (stays && !ring_has_batch(l->ring)) {
         (void)sched_yield();
@@ -794,9 +758,7 @@ void worker_loop_close(struct worker_loop *l)
     if (l == NULL) {
         return;
     }
-    for (unsigned i = 0; i < PENDING; i++) {
-        buf_drop(&l->pending[i].withheld);
-    }
+    pending_end_all(&l->pending);
     module_pool_close(l->modules);
     worker_generator_close(l->generator);
     worker_close(l->worker);

@@ -109,7 +109,8 @@ enum err worker_restrict(struct worker *w, const struct core_request *r, struct 
     const bool was_recorded = signing_is_recorded(use.info);
     TRY(object_restrict(state, &changed, &o->info));
     if (signing_is_recorded(use.info) != was_recorded) {
-        TRY(signing_note(&use, was_recorded ? SIGNING_STOPPED : SIGNING_STARTED));
+        const enum signing_event event = was_recorded ? SIGNING_STOPPED : SIGNING_STARTED;
+        TRY(signing_note(&use, event));
     }
     o->a = buf_bytes(&changed);
     TRY(seal_again(&use.keys->ring, o, a->at, a->left, &size));
