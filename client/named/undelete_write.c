@@ -37,7 +37,7 @@ static enum rank rank_of(const struct undeletion *u, const struct inventory_item
 
 typedef enum err write_cb(struct undeletion *u, const struct inventory_item *item);
 
-static enum err each_selected(struct undeletion *u, write_cb *write)
+static enum err each_selected(struct undeletion *u, write_cb *write_one)
 {
     for (enum rank rank = RANK_RETURNED_RECORDS; rank < RANKS; rank++) {
         for (size_t i = u->set.v.count; i-- > 0;) {
@@ -45,7 +45,7 @@ static enum err each_selected(struct undeletion *u, write_cb *write)
             if (!is_selected(u, item) || rank_of(u, item) != rank) {
                 continue;
             }
-            TRY(write(u, item));
+            TRY(write_one(u, item));
         }
     }
     return ERR_OK;

@@ -3,6 +3,7 @@
  * client/cli/windows.txt leaves out. */
 #include "base/os/command.h"
 #include "client/cli/command/doctor.h"
+#include "client/cli/command/status_production.h"
 #include "client/cli/quorum.h"
 
 const bool cli_administers = false;
@@ -26,6 +27,13 @@ enum err cli_execute(struct cli *s)
         }
     }
     return options_unavailable(s, s->command->name);
+}
+
+/* `status` is an administrative command. */
+enum err status_select(struct cli *s)
+{
+    (void)s;
+    return ERR_OK;
 }
 
 /* Key holders replace only the passwords of administrative commands. */
