@@ -25,7 +25,7 @@ static enum state_check result_of(const struct verdict *v, bool accepted)
     return v->found ? STATE_CHECK_FINDING : STATE_CHECK_UNCHECKED;
 }
 
-static const char *places_to_fix(const struct verdict *v)
+static const char *where_to_fix(const struct verdict *v)
 {
     if (v->where == FIX_CLIENT && v->found) {
         return "each such client";
@@ -51,7 +51,7 @@ static enum state_check put_check(struct admin_request *r,
     admin_text(r, "members", v.members);
     admin_text(r, "problem", v.problem);
     admin_text(r, "fix", v.fix);
-    admin_text(r, "fix_on", places_to_fix(&v));
+    admin_text(r, "fix_on", where_to_fix(&v));
     if (accepted) {
         admin_text(r, "accepted_by", row->account);
         admin_number(r, "accepted_at", row->accepted_s);
