@@ -17,12 +17,10 @@
 #include "proto/audit/cipher.h"
 
 #define BATCH ((size_t)LIMIT_AUDIT_BATCH * 512 + (size_t)2 * LIMIT_AUDIT_LINE) /* in bytes */
-#define SIGNATURE_LINE                                                                             \
-    1280u                /* bytes of a signature's record, encrypted, with its part of a seal      \
-                          */
-#define RING_UNIT 65536u /* a ring whose size is no multiple of this was truncated */
-#define RESERVE 16u      /* 1/16 of the ring is kept for logins and the log's own records */
-#define LAST_RESERVE 64u /* 1/64 of the ring is kept even from logins and refusals */
+#define SIGNATURE_LINE 1280u /* bytes of an encrypted signature record and its part of a seal */
+#define RING_UNIT 65536u     /* a ring whose size is no multiple of this was truncated */
+#define RESERVE 16u          /* 1/16 of the ring is kept for logins and the log's own records */
+#define LAST_RESERVE 64u     /* 1/64 of the ring is kept even from logins and refusals */
 
 /* Escaping takes up to 6 bytes for each byte of a note or account; the other fields take under
  * 1024. */

@@ -81,8 +81,7 @@ struct mech_call {
     size_t capacity, size;
     uint8_t *sent; /* ENCAPSULATE: space for PQC_CIPHERTEXT_MAX bytes */
     size_t sent_size;
-    uint8_t
-        *digest; /* if set, MECH_DIGEST_MAX bytes that receive the hash that mech_digest computes */
+    uint8_t *digest; /* if set, MECH_DIGEST_MAX bytes that receive the result of mech_digest */
 };
 typedef enum err (*mech_cb)(struct mech *m, struct mech_call *c);
 struct mech_row {
