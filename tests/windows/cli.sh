@@ -69,7 +69,7 @@ t "a key is generated under one" officer key create shop --type ec:P-256 --label
 t "Linux finds that label" as_app shop key show shop 'clé 🔑 10'
 for command in 'key list shop' 'key list shop --json' 'cert list shop' 'key show shop data' 'hagroup list' slots; do
     read -ra words <<<"$command"
-    t "'$command' prints the same on both systems" is "$(user "${words[@]}" 2>&1)" "$(as_app shop "${words[@]}" || echo failed)"
+    t "'$command' prints the same on both systems" is "$(user "${words[@]}" 2>&1)" "$(as_app shop "${words[@]}" 2>&1 || echo failed)"
 done
 t "the roles are listed" refused_text 0 '^cu +ready' exe keyring roles shop
 t "the certificate is renewed" exe client renew

@@ -24,8 +24,10 @@ t "the DLL accepts them" refused_text 0 'token label +: demo' pkcs11_tool --list
 
 t "a stray quote in a file name is reported" refused_text 70 'Invalid file name' sign_to 'signature"'
 t "a directory as output is reported" refused_text 70 'Is a directory' sign_to client
-t "an open output file is reported" refused_text 70 'file is in use' sign_to message
-t "that file is unchanged" is "$(<message)" hello
+cp message held
+t "an open output file is reported" refused_text 70 'file is in use' \
+    win cmd /c "$(win_path "$WINDOWS/ringkeep.exe")" sign demo signer --in message --out held --pin-file saved.pin '<held'
+t "that file is unchanged" is "$(<held)" hello
 t "no temporary file remains" is "$(find . -maxdepth 1 -name '.ringkeep-*')" ''
 
 LC_ALL=C sed 's/ca\.crt/c\xe4.crt/' client/ringkeep.conf >client/ansi.conf
