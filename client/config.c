@@ -124,7 +124,9 @@ static enum err resolve_paths(struct client_config *c)
     TRY(resolve_path(c->path, c->key));
     TRY(resolve_path(c->path, c->ca));
     TRY(resolve_path(c->path, c->state));
-    (void)snprintf(c->members_file, sizeof(c->members_file), "%s.members", c->state);
+    const size_t size = strlen(c->state);
+    memcpy(c->members_file, c->state, size);
+    (void)snprintf(c->members_file + size, sizeof(c->members_file) - size, ".members");
     return ERR_OK;
 }
 
