@@ -102,6 +102,11 @@ enum err x509_sign_blank(const struct x509_draft *d, struct buf *der)
     return x509_sign_finish(d, bytes_of_text("draft"), der);
 }
 
+static int ignore_signature(int ok, X509_STORE_CTX *path)
+{
+    return ok == 1 || X509_STORE_CTX_get_error(path) == X509_V_ERR_CERT_SIGNATURE_FAILURE;
+}
+
 /* Returns OpenSSL's objection, or NULL. Dates and private extensions are the CA's own choice. */
 static const char *path_flaw(X509 *cert, X509 *issuer, unsigned long flags)
 {
@@ -112,6 +117,7 @@ static const char *path_flaw(X509 *cert, X509 *issuer, unsigned long flags)
         X509_STORE_CTX_init(path, trusted, cert, NULL) == 1) {
         X509_STORE_CTX_set_flags(path, flags | X509_V_FLAG_PARTIAL_CHAIN |
                                            X509_V_FLAG_NO_CHECK_TIME | X509_V_FLAG_IGNORE_CRITICAL);
+        X509_STORE_CTX_set_verify_cb(path, ignore_signature);
         flaw = NULL;
         if (X509_verify_cert(path) != 1) {
             flaw = X509_verify_cert_error_string(X509_STORE_CTX_get_error(path));
@@ -141,14 +147,28 @@ enum err x509_sign_verify(struct x509_draft *d, struct bytes der)
         (request != NULL && X509_REQ_verify_ex(request, key, crypt_ossl_library(), NULL) == 1);
     REQUIRE(is_signed, x509_refuse(d, "the signature does not verify: check that the stored "
                                       "public key and certificate belong to this key"));
-    /* OpenSSL builds no path for a subject's key that it cannot read. */
-    if (cert == NULL || issuer == NULL || X509_get0_pubkey(cert) == NULL) {
+    return ERR_OK;
+}
+
+enum err x509_sign_check_path(struct x509_draft *d)
+{
+    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    BUF_SCOPED blank = { 0 };
+    if (d->kind != X509_KIND_CERTIFICATE) {
+        return ERR_OK;
+    }
+    TRY(x509_sign_blank(d, &blank));
+    CERT_SCOPED *issuer = X509_DECODE(X509, buf_bytes(&d->issuer));
+    CERT_SCOPED *cert = X509_DECODE(X509, buf_bytes(&blank));
+    /* OpenSSL builds no path with a key that it cannot read. */
+    if (cert == NULL || issuer == NULL || X509_get0_pubkey(cert) == NULL ||
+        X509_get0_pubkey(issuer) == NULL) {
         return ERR_OK;
     }
     const char *flaw = path_flaw(cert, issuer, 0);
     if (flaw != NULL) {
         (void)snprintf(d->why, sizeof d->why,
-                       "the result does not verify under the issuer's certificate: %s", flaw);
+                       "the result would not verify under the issuer's certificate: %s", flaw);
         return ERR_DATA_INVALID;
     }
     d->strict_flaw = path_flaw(cert, issuer, X509_V_FLAG_X509_STRICT);

@@ -42,8 +42,10 @@ enum err x509_sign_finish(const struct x509_draft *d,
                           struct buf *der) MUST_USE;
 /* The same with a placeholder for the signature. */
 enum err x509_sign_blank(const struct x509_draft *d, struct buf *der) MUST_USE;
-/* Verifies the signature, and a certificate's path to d->issuer apart from its dates.
- * ERR_ALGORITHM: this OpenSSL cannot use the signer's key. */
+/* Checks a certificate's path to d->issuer, apart from its dates and signature. Call it before
+ * signing: a discarded signature would stay unexplained in the audit log. */
+enum err x509_sign_check_path(struct x509_draft *d) MUST_USE;
+/* Verifies the signature. ERR_ALGORITHM: this OpenSSL cannot use the signer's key. */
 enum err x509_sign_verify(struct x509_draft *d, struct bytes der) MUST_USE;
 
 #endif

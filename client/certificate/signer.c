@@ -98,12 +98,17 @@ enum err signer_set_public(struct signer *g, const struct keyfile_public *key)
     return x509_each_block(buf_bytes(&pem), take_key, &g->draft.key);
 }
 
-static enum err verify(struct signer *g, struct ringkeep_use use, struct bytes der)
+static enum err with_cause(const struct signer *g, enum err e)
 {
-    const enum err e = x509_sign_verify(&g->draft, der);
     if (e == ERR_DATA_INVALID) {
         client_text_set("%s", g->draft.why);
     }
+    return e;
+}
+
+static enum err verify(struct signer *g, struct ringkeep_use use, struct bytes der)
+{
+    const enum err e = with_cause(g, x509_sign_verify(&g->draft, der));
     if (e != ERR_ALGORITHM || g->public_id == NULL) {
         return e;
     }
@@ -132,6 +137,7 @@ enum err signer_sign(struct signer *g, struct buf *der)
                         use.data_size);
         return ERR_DATA_INVALID;
     }
+    TRY(with_cause(g, x509_sign_check_path(&g->draft)));
     TRY(buf_reserve(&raw, size, size, &at));
     TRY((enum err)ringkeep_operate_with(g->store.client, g->store.keyring_id, &use, at, &size));
     struct bytes signature = bytes_of(at, size);

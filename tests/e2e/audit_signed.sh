@@ -23,6 +23,10 @@ done
 t "each is found, with its keyring and client" field \
     '[(x["verdict"], x["records"][0]["keyring_label"], "client_name" in x["records"][0]) for x in d["documents"]].count(("signed", "demo", True))' 6 --signed pki
 t "a foreign certificate was not signed" says 8 'not signed while marked' --signed foreign.crt
+t "a CA limits itself to other names" user cert issue demo k2048 --self-signed --from pki/k2048.crt \
+    --extension 'nameConstraints=critical,permitted;DNS:team.example' --out pki/limited.crt
+t "it refuses a request before it signs" refused_text 1 'permitted subtree' \
+    user cert issue demo k2048 --issuer pki/limited.crt --request web.csr --profile server
 t "the CA's directory explains all, since the mark" says 0 'marked since 2' --known pki keyring=demo
 
 # -- forms of input --
