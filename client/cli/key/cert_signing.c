@@ -211,7 +211,12 @@ enum err cert_signing_finish(struct cert_signing *x)
         TRY(sign(x, &der));
     }
     TRY(x509_append_pem(d->kind, buf_bytes(&der), &pem));
-    TRY(cert_output(s, fields[d->kind], buf_bytes(&pem)));
+    const enum err e = cert_output(s, fields[d->kind], buf_bytes(&pem));
+    if (e != ERR_OK && !s->options.draft) { /* it explains a recorded signature */
+        (void)fprintf(s->err, "ringkeep: note: the key has signed already; save this result:\n%.*s",
+                      (int)pem.size, (const char *)pem.data);
+    }
+    TRY(e);
     if (s->options.request != NULL && x509_facts_read(buf_bytes(&der), &f) == ERR_OK) {
         (void)fprintf(s->err, "ringkeep: serial number %s, for %s%s%s, until %s\n", f.serial,
                       f.subject, f.names[0] == '\0' ? "" : " and ", f.names, f.ends);
