@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A transaction on a virtual slot. Every reachable member stages all writes before any commits, so
  * one member's refusal changes none. The first commit decides. A member that misses its own gets
- * the change by synchronization. */
+ * the change by synchronization.
+ *
+ * The later commits depend on each member's barrier, a tombstone for the keyring's own id. An
+ * undeletion renews it, so that the destruction which it undoes cannot arrive after it. */
 #include "client/ha/group.h"
 #include "client/transaction_attempt.h"
 
@@ -110,6 +113,9 @@ enum err ha_transact(struct transaction_attempt *x)
         }
     }
     GROUP_TIMEOUT(LIMIT_CALL_MS);
+    HA_EACH_OF (g, present & ~first->bit, m) {
+        TRY(ha_tombstone_guard(m, m->id));
+    }
     TRY(transaction_decide(x, &x->part[ha_index(first)], &handle));
     if (handle != 0) {
         t->record->revision = ha_revision_of(first, handle);

@@ -2,6 +2,8 @@
 /* Each keyring of a group undeletes its own copy, which has that keyring's guards and counts. */
 #include "client/ha/undelete.h"
 
+#include "client/transaction.h"
+
 void ha_undeletion_drop(struct ha_undeletion *x)
 {
     for (unsigned i = 0; i < x->count; i++) {
@@ -58,6 +60,32 @@ enum err ha_undeletion_plan(struct ha_undeletion *x,
         client_text_set("no deleted key has this label or id: see 'ringkeep key deleted'; after "
                         "the grace period (policy key_grace_days), only a backup has the key");
         return ERR_NOTFOUND;
+    }
+    return ERR_OK;
+}
+
+static enum err renew_barrier(void *member)
+{
+    const struct ha_member *m = member;
+    TRY(ha_tombstone_delete(m->group, m, m->id));
+    return ha_tombstone_put(m->group, m, m->id);
+}
+
+/* A member that has not deleted the entire key may be about to commit a destruction or a trim
+ * (transaction.c). Another caller's new barrier serves equally well, and a full keyring must not
+ * keep a key from returning. */
+static enum err stop_late_destructions(const struct ha_undeletion *x)
+{
+    HA_EACH (x->group, m) {
+        const struct undeletion *u = &x->at[ha_index(m)];
+        if (u->head != NULL && u->first_version == 0) {
+            continue;
+        }
+        const enum err e = transaction_run(
+            &(struct transaction){ .store = u->store, .build = renew_barrier, .arg = m });
+        if (e != ERR_CONFLICT && e != ERR_FULL) {
+            TRY(ha_result(x->group, m, e));
+        }
     }
     return ERR_OK;
 }
@@ -125,6 +153,9 @@ enum err ha_undeletion_run(struct ha_undeletion *x)
     bool everywhere = true;
     for (unsigned i = 0; i < x->count; i++) {
         TRY(result_at(x, i, undeletion_approve(&x->at[i])));
+    }
+    if (returns_to_group) {
+        TRY(stop_late_destructions(x));
     }
     /* Tombstones go first, since nothing would find them after an interruption. */
     for (unsigned i = 0; returns_to_group && i < x->count; i++) {

@@ -17,6 +17,7 @@ import functools
 import itertools
 import json
 import os
+import re
 import signal
 import struct
 import subprocess
@@ -419,6 +420,19 @@ def in_turn(start, *commands):
     return trial.outcome(*failures) if None in failures else None, trial.seen, writes
 
 
+def undelete_as_advised(trial, destruction):
+    """A keyring that missed a renewal deletes the old certificate after the key, so their label is ambiguous there."""
+    advice = re.search(r"run: ringkeep (key undelete \S+ (\w+))", destruction.target.log.read_text(encoding="utf-8"))
+    assert advice, "the destruction does not say how to undo it"
+    refusal = Command("undelete", trial.name).finish() or ""
+    assert refusal.startswith("exit 2:") and "give an id" in refusal and advice[2] in refusal, f"undelete: {refusal}"
+    must(advice[1], trial.name)
+    returned = trial.settled()
+    trial.synchronize()
+    assert trial.settled() == returned, "the synchronization changes the undeleted key"
+    return returned
+
+
 def check_pair(start, command, rival):
     """The result must be that of one command after the other, or of one alone if the other reports a failure."""
     allowed, states, writes = set(), set(), 0
@@ -437,7 +451,8 @@ def check_pair(start, command, rival):
         run = Command(command, trial.name, n)
         if n != NEVER:
             run.pauses()
-        second = Command(rival, trial.name, slot=1).finish()
+        overtaker = Command(rival, trial.name, slot=1)
+        second = overtaker.finish()
         trial.look()
         first = run.finish()
         if MODE == "single" and "destroyed meanwhile: undelete that id" in (first or ""):
@@ -447,6 +462,12 @@ def check_pair(start, command, rival):
         if MODE != "whole" and (command, rival) == ("rotate", "destroy") and first is not None:
             must(command, trial.name)  # the undeleted key has the objects of the unfinished rotation, which this completes
             outcome = (*outcome[:2], trial.settled())
+        if MODE == "group" and (command, rival) == ("renew", "destroy") and n in (writes, NEVER) and outcome[1] == outcome[2]:
+            outcome = (*outcome[:2], undelete_as_advised(trial, overtaker))
+            assert outcome == in_turn(start, command, rival)[0], f"write {n}: the advice leads to {outcome}"
+        if MODE == "group" and (command, rival) == ("destroy", "undelete"):
+            assert second is None or n != writes, f"between the commits, the undeletion fails: {second}"
+            assert second is not None or outcome[1] == trial.old, f"write {n}: the undeleted key is gone again: {outcome}"
         if MODE == "whole":
             expected = outcome in allowed
         else:  # one command can complete the other's work, or destroy a key that has both its old and its new certificate
