@@ -180,7 +180,7 @@ static void restriction(struct bytes in)
     BUF_SCOPED attributes = { 0 };
     struct restriction_change change;
     uint8_t again[RESTRICTION_CHANGE_SIZE];
-    const struct restriction own = { RESTRICTION_DECRYPT_ONLY, 1, 1 };
+    const struct restriction own = { RESTRICTION_DECRYPT_ONLY, 1, 1, 1 };
     fuzz_must((restriction_of(in).flags & ~(uint32_t)RESTRICTION_RECORDED) < RESTRICTION_USE,
               "an object has one known state");
     if (restriction_change_decode(in, &change) != ERR_OK) {
