@@ -13,18 +13,27 @@ build_stopper() {
 #include <stdlib.h>
 #include <sys/mman.h>
 #include "proto/frame.h"
+#include "proto/transaction.h"
 static _Atomic long *left;
 __attribute__((constructor)) static void begin(void)
 {
     left = mmap(NULL, sizeof *left, PROT_READ | PROT_WRITE, MAP_SHARED, open(getenv("WRITES_LEFT"), O_RDWR), 0);
 }
+static int transaction_step(const uint8_t *frame) /* the field after the session's varint */
+{
+    const uint8_t *at = frame + FRAME_HEAD + 1;
+    while (*at & 0x80) at++;
+    return at[2];
+}
 int SSL_write_ex(void *ssl, const uint8_t *data, size_t size, size_t *written)
 {
     __typeof__(SSL_write_ex) *real = dlsym(RTLD_NEXT, "SSL_write_ex");
     switch (size >= FRAME_HEAD ? data[4] | data[5] << 8 : 0) {
+        case FRAME_TRANSACTION:
+            if (transaction_step(data) == TRANSACTION_NAMES) break; /* a search */
         case FRAME_GENERATE: case FRAME_IMPORT: case FRAME_CREATE_PUBLIC: case FRAME_UNWRAP: case FRAME_SET_ATTRIBUTES:
         case FRAME_DESTROY: case FRAME_SUPERSEDE: case FRAME_UNDELETE: case FRAME_PURGE: case FRAME_BLOB: case FRAME_CLONE:
-        case FRAME_RESTRICT: case FRAME_TRANSACTION:
+        case FRAME_RESTRICT:
             if (--*left == 0) raise(SIGSTOP);
     }
     return real(ssl, data, size, written);
