@@ -14,6 +14,7 @@
 #include "base/parse.h"
 #include "base/syserr.h"
 #include "proto/audit/audit.h"
+#include "proto/envelope.h"
 #include "proto/state.h"
 #include "sks/blob.h"
 
@@ -304,6 +305,7 @@ static void show_heads(struct admin_request *r)
         if (query_member(view, core.member_id, &m) == ERR_OK) {
             put_member(r, &core, m);
         } else if (memcmp(core.member_id, no_member, sizeof no_member) != 0 &&
+                   !envelope_is_recovery(core.member_id) &&
                    !has_core(kept, kept_count, core.member_id)) {
             begin_row(r, NULL, core.member_id, core.id_pub);
             admin_row_end(r);

@@ -31,6 +31,11 @@ unsaved() { ! issue k2048 missing/web.crt 2>unsaved.txt && openssl x509 -in unsa
 t "a certificate that cannot be written is printed" unsaved
 t "the CA's directory explains all, since the mark" says 0 'marked since 2' --known pki keyring=demo
 
+# -- a recovery key --
+t "a recovery key is created" admin m1 backup key 1 alice --out shares --po-pin-file "$(pin po)"
+t "the heads list only members" is "$(admin m1 --json audit heads | json 'len(d["rows"])')" 3
+t "the recovery key is no gap" search --known pki
+
 # -- forms of input --
 openssl x509 -in pki/k2048.crt -outform DER -out ca.der
 openssl x509 -in pki/k2048.crt -text | sed 's/$/\r/' | iconv -t UTF-16 >ca.txt
@@ -69,10 +74,17 @@ t "a marked key signs the foreign certificate's content" user sign demo kEd25519
 t "that is not the certificate's signature" says 8 'not signed while marked' --signed foreign.crt
 t "the foreign certificate explains no record" says 8 'Unexplained: [1-9]' --known pki --known foreign.crt
 mv foreign.body pki
+request() { user cert request demo kP-521 --subject /CN=sub --hash "$1" --out "$2"; }
+t "one request is signed twice, and with another hash" eval 'request sha256 pki/sub.csr && request sha256 again.csr && request sha384 other.csr'
+t "only the records of its own hash are listed" field '{len(r["digest"]) for r in d["documents"][0]["records"]}' '{64}' --signed pki/sub.csr
+t "only the other hash is unexplained" field '{len(r["digest"]) for r in d["unexplained"]}' '{96}' --known pki
+mv other.csr pki
 
 # -- archives --
 t "the logs are archived" save
 t "an archive needs no member" "$BUILD/ringkeep" --socket /nowhere audit search --known pki "${offline[@]}"
+json 'json.dumps({**d, "rows": d["rows"] + [{"member": "(removed)", "core": "fe" * 8 + k * 8, "identity": "11" * 32} for k in ("00", "ff")]})' <heads.json >old.json
+t "recovery keys in an earlier release's heads are no gap" search --known pki --in archive --heads old.json
 sed "s/$(sha256sum <pki/release.txt | cut -c-64)/$(sha256sum <sig | cut -c-64)/" archive/now.log >edited.log
 t "an edited record is no evidence" says 3 'was edited' --signed sig --in edited.log --heads heads.json
 { echo garbage && cat archive/now.log; } >damaged.log

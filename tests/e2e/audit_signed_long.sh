@@ -91,3 +91,9 @@ for m in m3 m2 m1; do stop_member $m; done
 t "a fourth member is initialized" new_member 4
 t "it restores the backup" admin m4 backup restore backup --share shares/share-1.txt --so-pin-file "$(pin so-m1)"
 AT="m4" t "earlier signatures are not denied" says 3 'the cluster was restored from a backup' --signed pki/ec.crt
+AT="m4"
+t "the earlier members' gaps end at the restore" field 'len({g["until"] for g in d["gaps"] if g["reason"] in ("missing", "restored")})' 1 --known pki
+t "the keys are not called unmarked" says 3 'a mark can be older' --known pki
+clients_at m4
+t "a restored key signs" sign_at m4 pki/block
+t "a later period has no gap, and the marking has no time" says 0 'marked at an unknown time, first recorded 2' --known pki after=2999

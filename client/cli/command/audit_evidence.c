@@ -12,6 +12,7 @@
 #include "client/cli/format.h"
 #include "client/cli/internal.h"
 #include "proto/audit/date.h"
+#include "proto/envelope.h"
 
 #define LOGS_MAX 2048u
 #define GAP_TEXT 512u
@@ -39,6 +40,7 @@ struct reading {
     struct buf batch[LIMIT_AUDIT_BATCH + 1]; /* records that wait for their seal */
     struct log log[LOGS_MAX];
     size_t logs;
+    char restored[AUDIT_EVIDENCE_TIME]; /* when the cluster was last restored, or "" */
 };
 
 enum err audit_evidence_gap(struct audit_evidence *v,
@@ -98,6 +100,7 @@ static enum err follow(struct reading *r, struct log *l, uint64_t n, const json_
     } else if (strcmp(what, "master key taken from another core") == 0 && n > l->joined) {
         l->joined = n;
     } else if (strcmp(what, "cluster restored from a backup") == 0) {
+        keep_later(r->restored, time);
         return audit_evidence_gap(r->v, "restored", NULL, time,
                                   "the cluster was restored from a backup: search its earlier "
                                   "logs with --in and the heads that you saved then");
@@ -179,6 +182,7 @@ static enum err on_failed(void *arg, const char *member, const uint8_t *log, con
 static void end_of(const struct reading *r, const struct log *l, char out[AUDIT_EVIDENCE_TIME])
 {
     uint64_t removed_s = 0;
+    bool earlier = true; /* the core has had no head since the restore */
     out[0] = '\0';
     for (const struct log *other = r->log; other < r->log + r->logs; other++) {
         if (!id_equal(other->core, l->core) || other->head == NULL) {
@@ -189,6 +193,10 @@ static void end_of(const struct reading *r, const struct log *l, char out[AUDIT_
         } else if (other->head->removed && date_parse(other->removed, &removed_s) == ERR_OK) {
             audit_time_text(removed_s + CUT_OFF_S, out);
         }
+        earlier = earlier && other->head->removed && strcmp(other->head->sealed, r->restored) < 0;
+    }
+    if (earlier && out[0] == '\0') {
+        keep_later(out, r->restored); /* a restore removes all members, without a record for each */
     }
 }
 
@@ -199,6 +207,13 @@ static enum err judge_end(const struct reading *r, const struct log *l, const ch
     const bool removed = h != NULL && h->removed;
     char end[AUDIT_EVIDENCE_TIME];
     end_of(r, l, end);
+    if (removed && !h->has_log) {
+        char core[2 * ID_SIZE + 1];
+        return audit_evidence_gap(
+            v, "missing", l->member, end,
+            "these heads name no log of core %.8s: search its files with --in and earlier heads",
+            hex_from(bytes_of(l->core, ID_SIZE), core));
+    }
     if (l->began[0] == '\0') {
         return audit_evidence_gap(v, "missing", l->member, end,
                                   "log %.8s%s is missing: search an archive that has it with --in",
@@ -280,6 +295,9 @@ static enum err read_all(struct reading *r)
     for (size_t i = 0; i < r->heads->count; i++) {
         const struct audit_known_head *h = &r->heads->row[i];
         struct log *l = NULL;
+        if (envelope_is_recovery(h->core)) {
+            continue; /* earlier releases list recovery keys, which have no log */
+        }
         TRY(log_of(r, h->core, h->log, &l));
         if (l->head == NULL || audit_head_is_current(h)) {
             l->head = h;

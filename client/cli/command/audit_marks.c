@@ -21,7 +21,7 @@ static const char *change_id(const json_t *record, char out[CHANGE_ID])
     return out;
 }
 
-/* The record shows that the key was marked at its time. */
+/* The record shows that the key was marked at its time. "started" is the time of a marking. */
 static enum err note_marked(json_t *key, const json_t *record)
 {
     static const char *const copied[][2] = { { "since", "time" },
@@ -34,6 +34,9 @@ static enum err note_marked(json_t *key, const json_t *record)
     for (size_t i = 0; i < sizeof copied / sizeof copied[0]; i++) {
         json_t *value = json_string(format_field(record, copied[i][1]));
         REQUIRE(json_object_set_new(key, copied[i][0], value) == 0, ERR_NOMEM);
+    }
+    if (is(record, "what", AUDIT_SIGNATURE_STARTED)) {
+        REQUIRE(json_object_set(key, "started", json_object_get(key, "since")) == 0, ERR_NOMEM);
     }
     return ERR_OK;
 }
@@ -135,9 +138,11 @@ enum err audit_marks_end(struct audit_marks *m, struct audit_evidence *v, json_t
         }
         TRY(judge_key(m, v, key));
         if (!is(key, "since", "")) {
-            json_t *row = json_pack(
-                "{ss ss ss ss}", "public_key", public_key, "keyring", format_field(key, "keyring"),
-                "object", format_field(key, "object"), "since", format_field(key, "since"));
+            json_t *row =
+                json_pack("{ss ss ss ss sb}", "public_key", public_key, "keyring",
+                          format_field(key, "keyring"), "object", format_field(key, "object"),
+                          "since", format_field(key, "since"), "since_marking",
+                          is(key, "started", format_field(key, "since")));
             REQUIRE(json_array_append_new(out, row) == 0, ERR_NOMEM);
         }
     }
@@ -145,6 +150,6 @@ enum err audit_marks_end(struct audit_marks *m, struct audit_evidence *v, json_t
         return ERR_OK;
     }
     return audit_evidence_gap(v, "unmarked", NULL, "",
-                              "these records show no such marked key: mark one with ringkeep key "
-                              "config KEYRING KEY --record-signatures on");
+                              "these records show no such marked key, but a mark can be older than "
+                              "they are: check with ringkeep key show KEYRING KEY");
 }

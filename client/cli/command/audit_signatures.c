@@ -207,8 +207,21 @@ static bool is_structure(const struct audit_document *d)
     return d->is.body.size > 0;
 }
 
-/* Explains each signature of a file, or of a structure by the key of its `own` signature. A call
- * that was retried leaves several. They are appended to `records`, unless that is NULL. */
+static bool has_digest(const struct signature *g, const struct audit_digest *h)
+{
+    return g->digest.size >= DIGEST_MIN &&
+           memcmp(g->digest.value, h->value, (size_t)minimum(g->digest.size, h->size)) == 0;
+}
+
+/* A call that was retried leaves several signatures of one digest by one key. */
+static bool repeats(const struct signature *g, const struct signature *own)
+{
+    return own != NULL && g->key == own->key &&
+           (strcmp(g->tag, own->tag) == 0 || has_digest(own, &g->digest));
+}
+
+/* Explains each signature of a file, or a structure's `own` signature and its repetitions. They are
+ * appended to `records`, unless that is NULL. */
 static enum err explain(struct matching *m,
                         const struct audit_document *d,
                         const struct signature *own,
@@ -219,8 +232,7 @@ static enum err explain(struct matching *m,
         struct signature *g =
             look_up(m, m->by_digest, hex_from(bytes_of(h->value, DIGEST_MIN), hex));
         for (; g != NULL; g = g->same_digest) {
-            if ((is_structure(d) && (own == NULL || g->key != own->key)) ||
-                memcmp(g->digest.value, h->value, (size_t)minimum(g->digest.size, h->size)) != 0) {
+            if ((is_structure(d) && !repeats(g, own)) || !has_digest(g, h)) {
                 continue;
             }
             g->explained = true;

@@ -85,7 +85,9 @@ static void print_coverage(FILE *out, const json_t *answer)
         const json_t *key = json_array_get(keys, i);
         put(out, "  key=", key, "object", "");
         put(out, " keyring=", key, "keyring_label", "keyring");
-        put(out, ", marked since ", key, "since", "");
+        const bool exact = json_is_true(json_object_get(key, "since_marking"));
+        put(out, exact ? ", marked since " : ", marked at an unknown time, first recorded ", key,
+            "since", "");
         (void)fputc('\n', out);
     }
     for (size_t i = 0; i < json_array_size(gaps); i++) {
