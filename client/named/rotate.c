@@ -6,12 +6,16 @@
 #include <sys/param.h>
 
 #include "client/base/text.h"
+#include "client/ha/group.h"
 #include "client/named/change.h"
+#include "client/named/deleted.h"
 #include "client/named/import.h"
 #include "client/named/restrict.h"
+#include "client/named/revocation.h"
 #include "client/transaction.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
+#include "proto/policy.h"
 
 #define TEXT_SIZE 512u
 
@@ -89,9 +93,73 @@ static enum err commit_version(struct named_change *x, struct named_key *k, name
     return named_change_commit(x, k, &writes);
 }
 
+/* Only the KRCO can list deleted keys, so other roles go by the next version's tombstone. */
+static enum err check_next_not_destroyed(const struct record_store *s, const struct named_key *k)
+{
+    const struct ringkeep_named_version next = named_version(k, k->shown.latest_version + 1);
+    bool destroyed = false;
+    TRY(named_has_tombstone(s, next.key_id, &destroyed));
+    if (destroyed) {
+        client_text_set(
+            "a deleted key may still hold version %u, so only the KRCO can rotate this key now",
+            next.version);
+        return ERR_WRONG_STATE;
+    }
+    return ERR_OK;
+}
+
+static enum err check_next_not_deleted(const struct record_store *s, const struct named_key *k)
+{
+    DELETED_SET_SCOPED d = { 0 };
+    const struct ringkeep_named_version first = named_version(k, 1);
+    if (ringkeep_login_role(s->client, s->keyring_id) != RINGKEEP_ROLE_KRCO) {
+        return check_next_not_destroyed(s, k);
+    }
+    TRY(named_deleted_read(s, &d));
+    DELETED_EACH (&d, item) {
+        struct key_state deleted;
+        uint8_t id[ID_SIZE];
+        char hex[2 * ID_SIZE + 1];
+        if (item->head->kind != STORED_KEY_STATE || item->version != k->shown.latest_version + 1 ||
+            key_state_decode(buf_bytes(&item->head->value), &deleted) != ERR_OK) {
+            continue;
+        }
+        if (item->version <= deleted.latest && key_part_id(&deleted, 1, KEY_PART_KEY, id) &&
+            id_equal(id, first.key_id)) {
+            deleted_shown_id(item->head, id);
+            client_text_set("the deleted key %s still holds version %u, so nothing was rotated: "
+                            "destroy the restored key and undelete that id, or purge that id if no "
+                            "data needs its later versions",
+                            hex_from(bytes_of(id, ID_SIZE), hex), item->version);
+            return ERR_WRONG_STATE;
+        }
+    }
+    return ERR_OK;
+}
+
+/* A key from an older backup must not reuse the number of a version that can be undeleted. */
+static enum err check_next_is_free(const struct record_store *s, const struct named_key *k)
+{
+    struct ringkeep_policies policies;
+    TRY((enum err)ringkeep_policies(s->client, s->keyring_id, &policies));
+    if (policies.effective[POLICY_KEY_GRACE_DAYS] == 0) {
+        return ERR_OK;
+    }
+    if (!client_is_virtual(s->client, s->keyring_id)) {
+        return check_next_not_deleted(s, k);
+    }
+    struct ha_group *g = ha_find(s->client, s->keyring_id);
+    HA_EACH_OF (g, ha_reachable(g), m) { /* the write decides whether enough members answer */
+        const enum err e = check_next_not_deleted(&(struct record_store){ m->client, m->id }, k);
+        REQUIRE(e != ERR_WRONG_STATE, e);
+    }
+    return ERR_OK;
+}
+
 static enum err add_version(struct named_change *x, struct named_key *k, named_step_cb build)
 {
     struct rotation *r = x->arg;
+    TRY(check_next_is_free(&x->store, k));
     TRY(named_change_adopt(x, k));
     TRY(named_add_version(k, named_now_s()));
     TRY(commit_version(x, k, build));

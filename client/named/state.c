@@ -178,7 +178,9 @@ int ringkeep_named_select(const struct ringkeep_named *key,
         return ERR_KEY_VERSION;
     }
     if (version < s->min_available_version) {
-        client_text_set("version %u of the key was trimmed; only a backup can have it", version);
+        client_text_set("version %u of the key was trimmed; undelete it if 'ringkeep key deleted' "
+                        "lists it, or else restore it from a backup",
+                        version);
         return ERR_KEY_VERSION;
     }
     if (version < min_version) {

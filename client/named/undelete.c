@@ -270,16 +270,51 @@ static enum err check_certificate(const struct undeletion *u, const char *name)
     return ERR_EXISTS;
 }
 
+/* Finds a version whose number a rotation has given to another key. *out stays 0 if none. */
+static enum err find_reused(const struct undeletion *u, uint32_t *out)
+{
+    BUF_SCOPED attributes = { 0 };
+    struct ringkeep_object live;
+    uint8_t fingerprint[STORED_FINGERPRINT];
+    for (const struct inventory_item *item = u->head; item != NULL && *out == 0;
+         item = item->next) {
+        if (!inventory_is_key(item) && item->kind != STORED_PUBLIC_KEY) {
+            continue;
+        }
+        const enum err e = record_find(&u->store, item->id, 0, &attributes, &live);
+        if (e == ERR_NOTFOUND) {
+            continue;
+        }
+        TRY(e);
+        stored_fingerprint(buf_bytes(&attributes), fingerprint);
+        if (memcmp(fingerprint, item->fingerprint, sizeof fingerprint) != 0) {
+            *out = item->version;
+        }
+    }
+    return ERR_OK;
+}
+
 /* A restore, an insertion or a clone has brought the deleted key back. */
-static enum err refuse_returned(const char *name,
+static enum err refuse_returned(const struct undeletion *u,
+                                const char *name,
                                 const struct key_state *live,
                                 const struct key_state *deleted)
 {
-    if (live->latest < deleted->latest) {
+    char hex[2 * ID_SIZE + 1];
+    uint32_t reused = 0;
+    TRY(find_reused(u, &reused));
+    if (reused != 0) {
+        /* With the same latest version, both deleted keys would be listed under one id. */
+        client_text_set(
+            "'%s' has a different version %u than the deleted key, so nothing was undeleted; to "
+            "keep both, %sback it up, destroy it, undelete %s, and restore it from that backup",
+            name, reused, live->latest == deleted->latest ? "rotate it once more, " : "",
+            shown_id(u->head, hex));
+    } else if (live->latest < deleted->latest) {
         client_text_set(
             "this key is already back as '%s', so nothing was undeleted; it lacks the versions "
-            "after %u: restore them from a later backup before it rotates",
-            name, live->latest);
+            "after %u, which the deleted key holds: destroy the restored key, then undelete %s",
+            name, live->latest, shown_id(u->head, hex));
     } else {
         client_text_set(
             "this key is already back as '%s', so nothing was undeleted: see 'ringkeep key show'",
@@ -302,7 +337,7 @@ static enum err check_other_name(const void *arg, const char *name, struct bytes
     if (strcmp(name, x->u->name) != 0 && key_state_decode(value, &live) == ERR_OK &&
         key_part_id(x->deleted, 1, KEY_PART_KEY, own) &&
         key_part_id(&live, 1, KEY_PART_KEY, other) && id_equal(own, other)) {
-        return refuse_returned(name, &live, x->deleted);
+        return refuse_returned(x->u, name, &live, x->deleted);
     }
     return ERR_OK;
 }
@@ -333,7 +368,7 @@ static enum err find_marker(struct undeletion *u, struct key_state deleted)
     if (is_finished || (unfinished == KEY_RETURNING && live.latest == deleted.latest)) {
         u->revision = record.revision;
     } else if (unfinished == 0) {
-        return refuse_returned(u->name, &live, &deleted);
+        return refuse_returned(u, u->name, &live, &deleted);
     }
     return ERR_OK;
 }

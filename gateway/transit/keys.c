@@ -421,9 +421,24 @@ enum err transit_key_create(struct call *c)
     return transit_key_read(c);
 }
 
+static bool is_protected(const struct call *c)
+{
+    NAMED_KEY_SCOPED k = { .oldest = 0 };
+    const struct record_store store = { c->mount->client, c->mount->keyring_id };
+    struct restriction state = { 0 };
+    return named_load(&store, c->argument[0], 0, &k) == ERR_OK &&
+           named_restriction(&store, &k.shown, 0, &state) == ERR_OK &&
+           (state.flags & RESTRICTION_PROTECTED) != 0;
+}
+
 enum err transit_key_delete(struct call *c)
 {
     const int e = ringkeep_named_delete(c->mount->client, c->mount->keyring_id, c->argument[0]);
+    if (e == ERR_PROHIBITED && is_protected(c)) {
+        return call_fail(c, 400,
+                         "deletion is not allowed for this key, which is protected: the KRCO can "
+                         "lift that with 'ringkeep key config' and --deletion allow");
+    }
     if (e == ERR_PROHIBITED) {
         return call_fail(
             c, 400, "deletion is not allowed for this key: set deletion_allowed at keys/%s/config",

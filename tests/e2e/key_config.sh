@@ -35,6 +35,7 @@ t "two versions are refused" changes_nothing orders refused_text 2 'give only on
 for name in orders orders@2; do
     t "a preview says that $name is protected" refused_text 1 'is protected.*the KRCO' as_user key destroy demo $name --dry-run
 done
+t "transit says what lifts the protection" refused_text 22 'is protected.*--deletion allow' api transit/keys/orders '' -X DELETE
 t "transit allows deletion, with a warning" refused_text 0 'no effect while the key is protected' api transit/keys/orders/config '{"deletion_allowed": true}'
 t "key show does not offer deletion" refused_text 0 'deletion_allowed +no' as_user key show demo orders
 t "that does not lift the protection" refused_text 1 'is protected' as_user key destroy demo orders
@@ -46,6 +47,7 @@ t "the minimum is lowered again" config orders --min-decryption 1
 
 t "the latest version is disabled" config orders --state disabled --key-version 4
 t "it does not encrypt" disabled seal demo orders refused
+t "the advice is for that version" refused_text 1 'version 4 of the key is disabled for this operation.*--key-version 4' seal demo orders refused
 t "transit warns of that" refused_text 0 'version 4 of the key is disabled' api transit/keys/orders
 t "it offers only decryption" refused_text 0 'encryption":false,"supports_decryption":true' api transit/keys/orders
 t "a rotation gives a usable version" rotate_and_seal demo orders orders.5
@@ -54,6 +56,7 @@ t "key show gives each state" is "$(states demo orders)" "enabled decrypt-only e
 t "the whole key is disabled, with a warning" refused_text 0 'orders --key-version 4 --state disabled' config orders --state disabled
 t "transit offers nothing" refused_text 0 'encryption":false,"supports_decryption":false' api transit/keys/orders
 t "it does not decrypt" disabled opens demo orders orders.1
+t "the advice is for the whole key" refused_text 1 'and --state enabled$' opens demo orders orders.1
 t "the gateway rotates the disabled key" api transit/keys/orders/rotate '{}'
 t "the new version is disabled too" refused_text 22 disabled api transit/encrypt/orders '{"plaintext": "YQ=="}'
 t "the new HMAC secret is disabled" refused_text 22 disabled api transit/hmac/orders '{"input": "YQ=="}'

@@ -42,6 +42,10 @@ must("Login", session, 1, Path(PIN_FILE).read_bytes().strip())
 [handle] = find(False)
 expected = encrypt()
 assert expected
+if "AWAIT_RESTORE" in os.environ:  # the caller erases and restores the key meanwhile
+    input("waiting\n")
+    assert encrypt() == expected
+    sys.exit()
 for case in itertools.product((False, True), repeat=3):
     mirrors, destroys_itself, notices = case
     assert handle in find(mirrors), case

@@ -14,7 +14,7 @@
 #include "client/cli/progress.h"
 #include "client/cli/staged_file.h"
 #include "client/guard.h"
-#include "client/named/key.h"
+#include "client/named/restrict.h"
 #include "proto/encrypted_file.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -231,6 +231,23 @@ static enum err try_other_keys(struct retry r, const struct key_match *m)
         j->input_name, m->named->name, m->version.version);
 }
 
+/* Advises enabling only the version, unless the whole key is restricted. */
+static enum err refuse_disabled(struct cli *s,
+                                const struct record_store *store,
+                                const struct key_match *m)
+{
+    struct restriction state = { 0 };
+    char option[sizeof " --key-version 4294967295"] = "";
+    if (named_restriction(store, m->named, 0, &state) != ERR_OK ||
+        (state.flags & RESTRICTION_USE) == 0) {
+        (void)snprintf(option, sizeof option, " --key-version %u", m->version.version);
+    }
+    return cli_error(s, ERR_KEY_DISABLED,
+                     "%s: version %u of the key is disabled for this operation; the KRCO can "
+                     "change that with 'ringkeep key config' and --state enabled%s",
+                     s->command->name, m->version.version, option);
+}
+
 static enum err begin_stream(struct job *j)
 {
     CLIENT_SCOPED *c = NULL;
@@ -265,6 +282,8 @@ static enum err begin_stream(struct job *j)
     if (!j->encrypts &&
         (e == ERR_DATA_INVALID || e == ERR_DATA_LENGTH || e == ERR_BAD_TAG || e == ERR_KEY_TYPE)) {
         e = try_other_keys((struct retry){ j, { c, id } }, &m);
+    } else if (e == ERR_KEY_DISABLED && m.named != NULL) {
+        e = refuse_disabled(s, &(struct record_store){ c, id }, &m);
     } else if (e != ERR_OK) {
         e = client_use_fail(s, e, s->command->name);
     }

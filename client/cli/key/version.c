@@ -75,7 +75,7 @@ enum err key_version_take(struct cli *s,
     if (e == ERR_NOTFOUND) {
         return cli_error(s, e,
                          "%s: key %s is not in this keyring; if it was trimmed or destroyed, "
-                         "restore it from a backup; if it came in as a conflict copy, name that",
+                         "undelete or restore it; if it came in as a conflict copy, name that",
                          s->command->name, hex_from(bytes_of(object_id, ID_SIZE), hex));
     }
     memcpy(m->found[0], object_id, ID_SIZE);
