@@ -62,7 +62,7 @@ handle_survives_restore() {
     grep -qx waiting <&"${COPROC[0]}" || return
     backup "$DIR/held.rkbackup" && erase held && restore "$DIR/held.rkbackup" --key held || failed=1
     echo >&"${COPROC[1]}"
-    wait $pid && return $failed
+    wait "$pid" && return "$failed"
 }
 t "an idle application's handle works after a restore" handle_survives_restore
 
