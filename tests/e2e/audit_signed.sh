@@ -27,7 +27,10 @@ t "a CA limits itself to other names" user cert issue demo k2048 --self-signed -
     --extension 'nameConstraints=critical,permitted;DNS:team.example' --out pki/limited.crt
 t "it refuses a request before it signs" refused_text 1 'permitted subtree' \
     user cert issue demo k2048 --issuer pki/limited.crt --request web.csr --profile server
-unsaved() { ! issue k2048 missing/web.crt 2>unsaved.txt && openssl x509 -in unsaved.txt -out pki/issued/unsaved.crt; }
+unsaved() {
+    ! issue k2048 missing/web.crt 2>unsaved.txt && grep 'the key has signed already' unsaved.txt &&
+        openssl x509 -in unsaved.txt -out pki/issued/unsaved.crt
+}
 t "a certificate that cannot be written is printed" unsaved
 t "the CA's directory explains all, since the mark" says 0 'marked since 2' --known pki keyring=demo
 
