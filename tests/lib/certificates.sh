@@ -19,7 +19,7 @@ draft_list() { # draft_list LABEL [SERIAL...]: makes crl.draft
 }
 serial_of() { openssl x509 -in "$1" -noout -serial | cut -d= -f2; }
 strict() { openssl verify -x509_strict -check_ss_sig -CAfile "$@"; }
-differences() { "$here/tests/lib/certificate_differences.py" "$@"; }
+differences() { "${here:?}/tests/lib/certificate_differences.py" "$@"; }
 changes() { # changes ALLOWED SOURCE COMMAND...: makes result.crt and `said`, which names each difference from SOURCE
     cert "${@:3}" --out result.crt 2>said || { cat said; return 1; }
     cat said && differences "$1" "$2" result.crt said

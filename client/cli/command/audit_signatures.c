@@ -236,8 +236,8 @@ static enum err explain(struct matching *m,
                 continue;
             }
             g->explained = true;
-            if (records != NULL) {
-                TRY(append_record(records, g));
+            if (records != NULL && append_record(records, g) != ERR_OK) {
+                return ERR_NOMEM;
             }
         }
     }

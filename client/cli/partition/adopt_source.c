@@ -292,15 +292,13 @@ static enum err describe_usages(struct adoption *a, struct adopt_object *o, unsi
     bool usable = (kind & PUBLIC) != 0;
     for (size_t i = 0; i < ADOPT_COUNT(usages); i++) {
         const bool on = adopt_flag(a, o->handle, usages[i].type);
-        if ((usages[i].kinds & kind) == 0) {
-            if (on && (kind & (AES | HMAC | RSA | RSA_PUBLIC)) != 0) {
-                o->narrowed = true;
-                TRY(client_narrowing_add(&o->template, usages[i].type, NARROWING_ADOPTED));
-            }
-            continue;
+        if ((usages[i].kinds & kind) != 0) {
+            TRY(template_put_bool(&o->template, usages[i].type, on));
+            usable = usable || on;
+        } else if (on && (kind & (AES | HMAC | RSA | RSA_PUBLIC)) != 0) {
+            o->narrowed = true;
+            TRY(client_narrowing_add(&o->template, usages[i].type, NARROWING_ADOPTED));
         }
-        TRY(template_put_bool(&o->template, usages[i].type, on));
-        usable = usable || on;
     }
     if ((kind & PRIVATE) != 0 && adopt_flag(a, o->handle, CKA_ALWAYS_AUTHENTICATE)) {
         TRY(template_put_bool(&o->template, CKA_ALWAYS_AUTHENTICATE, true));

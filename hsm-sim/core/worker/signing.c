@@ -119,7 +119,7 @@ enum err signing_run(const struct key_use *u, const struct key_act *act, struct 
     const struct bytes given = callers_digest(act->mechanism, call->data);
     if (act->row->hash != HASH_NONE) {
         s.digest_size = (uint8_t)hash_row(act->row->hash)->size;
-    } else if (given.size > 0 && given.size <= sizeof s.digest) {
+    } else if (given.data != NULL && given.size > 0 && given.size <= sizeof s.digest) {
         s.digest_size = (uint8_t)given.size;
         bytes_copy(s.digest, given);
     } else {
