@@ -66,10 +66,9 @@
 #define LIMIT_COPY_OUTAGES 3u       /* consecutive failures of one side that stop a copy */
 #define LIMIT_COPY_THROTTLED_S 90u  /* wait for Vault's rate limit */
 #define LIMIT_COPY_STANDBY_S 30u    /* wait for a standby to catch up, or for an election */
-#define LIMIT_COPY_SEALED_S 3u  /* wait for a load balancer to choose a server that is not sealed  \
-                                 */
-#define LIMIT_COPY_REDIRECTS 4u /* of one request */
-#define LIMIT_COPY_NAMESPACE 255u /* bytes */
+#define LIMIT_COPY_SEALED_S 3u      /* wait for a load balancer to choose an unsealed server */
+#define LIMIT_COPY_REDIRECTS 4u     /* of one request */
+#define LIMIT_COPY_NAMESPACE 255u   /* bytes */
 
 /* Login methods and their issuers */
 #define LIMIT_LOGIN_METHODS 256u
