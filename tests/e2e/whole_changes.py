@@ -9,6 +9,7 @@ MODE is `whole`, `group`, or `single` where the writes take effect one by one. A
   abandon:START:COMMAND      kills the command, and destroys the unfinished key by its object ids
   missed:START:COMMAND       the second keyring misses the command; kills the synchronization before each write
   bypassed:START:COMMAND     the same, for a request to the gateway that mounts only the first keyring
+  straddle:START:COMMAND     a destruction selects before the command's last write, and writes after it
   pair:START:COMMAND:RIVAL   runs the rival before each write of the command, and then both at once
 """
 import base64
@@ -433,6 +434,28 @@ def undelete_as_advised(trial, destruction):
     return returned
 
 
+KEY_APPEARED = "a private key got this label meanwhile"
+
+
+def undelete_parts(trial):
+    while rows := rows_of("key deleted R"):
+        must(f"key undelete R {rows[0]['object']}", trial.name)
+
+
+def check_straddle(start, command):
+    outcome, _, writes = in_turn(start, command)
+    trial = Trial(start)
+    run = Command(command, trial.name, writes)
+    assert run.pauses()
+    destruction = Command("destroy", trial.name, 1, slot=1)
+    assert destruction.pauses()
+    assert run.finish() is None
+    assert KEY_APPEARED in (destruction.finish() or "exit 0"), "the destruction does not mention the key"
+    undelete_parts(trial)
+    assert trial.settled() == outcome[1], "the advice does not complete the key"
+    return "ends while a destruction runs, which reports the key"
+
+
 def check_pair(start, command, rival):
     """The result must be that of one command after the other, or of one alone if the other reports a failure."""
     allowed, states, writes = set(), set(), 0
@@ -455,9 +478,8 @@ def check_pair(start, command, rival):
         second = overtaker.finish()
         trial.look()
         first = run.finish()
-        if MODE == "single" and "destroyed meanwhile: undelete that id" in (first or ""):
-            while rows := rows_of("key deleted R"):
-                must(f"key undelete R {rows[0]['object']}", trial.name)
+        if MODE == "single" and ("destroyed meanwhile: undelete that id" in (first or "") or KEY_APPEARED in (second or "")):
+            undelete_parts(trial)
         outcome = trial.outcome(first, second)
         if MODE != "whole" and (command, rival) == ("rotate", "destroy") and first is not None:
             must(command, trial.name)  # the undeleted key has the objects of the unfinished rotation, which this completes
@@ -505,7 +527,7 @@ def cases():
 
 def main():
     checks = {"count": check_count, "kill": check_kill, "missed": check_missed, "pair": check_pair, "abandon": check_abandon,
-              "phases": check_phases, "bypassed": check_bypassed}
+              "phases": check_phases, "bypassed": check_bypassed, "straddle": check_straddle}
     failed = False
     write_inputs()
     for kind, start, commands in cases():

@@ -14,7 +14,7 @@ t "the member is upgraded" restart_alone
 t "two KMIP gateways are configured" prepare_gateways
 t "blobs and backups are possible" prepare_restores
 every_change single demo
-changes single demo abandon:deleted:undelete
+changes single demo abandon:deleted:undelete straddle:entry-deleted:undelete
 changes single blobs kill:extracted:insert pair:extracted:insert:insert pair:saved:undelete:restore
 changes single demo pair:kmip-nothing:'*':kmip-create pair:kmip:kmip-{rename,destroy}:kmip-rename pair:kmip:kmip-rename:kmip-destroy
 t "an ordinary key is created" as_user key create demo --type aes:256 --label plain

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The command `key destroy`. */
+#include <string.h>
+
 #include "client/named/destroy.h"
 #include "client/base/limits.h"
 #include "client/cli/key/deleted.h"
@@ -7,6 +9,8 @@
 #include "client/cli/key/version.h"
 #include "client/named/key.h"
 #include "client/named/shared.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
 
 static enum err add_row(const struct record_store *store,
                         const struct inventory_item *item,
@@ -56,6 +60,35 @@ static enum err prepare(const struct record_store *store,
     return named_destroy_prepare(store, v, grant);
 }
 
+static bool note_found(void *found, const struct ringkeep_object *o)
+{
+    (void)o;
+    *(bool *)found = true;
+    return true;
+}
+
+/* With single writes, an undeletion stores a key's other parts first. It notices their destruction
+ * before the key's return (undelete_write.c), and this notices a later one. */
+static bool key_has_appeared(const struct record_store *store,
+                             const struct inventory *v,
+                             const char *label)
+{
+    BUF_SCOPED wanted = { 0 };
+    bool by_label = false, found = false;
+    for (size_t i = 0; i < v->count; i++) {
+        if (inventory_is_key(&v->item[i])) {
+            return false;
+        }
+        by_label = by_label || strcmp(v->item[i].name, label) == 0;
+    }
+    if (by_label && template_put_u64(&wanted, CKA_CLASS, CKO_PRIVATE_KEY) == ERR_OK &&
+        template_put(&wanted, CKA_LABEL, bytes_of_text(label)) == ERR_OK) {
+        (void)!ringkeep_find_matching(store->client, store->keyring_id, wanted.data, wanted.size,
+                                      note_found, &found);
+    }
+    return found;
+}
+
 static enum err destroy_objects(struct cli *s, const struct record_store *store, json_t *rows)
 {
     INVENTORY_SCOPED v = { 0 };
@@ -84,6 +117,12 @@ static enum err destroy_objects(struct cli *s, const struct record_store *store,
         /* The names go to standard error, because scripts expect only "ok" as output. */
         (void)key_match_name(json_array_get(rows, i), names, sizeof names);
         (void)fprintf(s->err, "ringkeep: destroyed %s\n", names);
+    }
+    if (!s->options.all_objects && key_has_appeared(store, &v, s->argument[1])) {
+        return cli_error(s, ERR_CONFLICT,
+                         "key destroy: a private key got this label meanwhile, and was kept: "
+                         "repeat the command, or undelete the parts that 'ringkeep key deleted' "
+                         "lists");
     }
     if (json_object_get(json_array_get(rows, 0), "label") != NULL) { /* or else it was damaged */
         key_deleted_advise(s, store, &v);
