@@ -284,6 +284,7 @@ def points(writes):
 
 
 def applied():
+    subprocess.check_output([*ADMIN, "account", "list"])  # unlike status, it waits for the store's group commit
     return json.loads(subprocess.check_output([*ADMIN, "--json", "status"]))["applied"]
 
 
