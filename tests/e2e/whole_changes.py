@@ -435,7 +435,7 @@ def undelete_as_advised(trial, destruction):
     return returned
 
 
-KEY_APPEARED = "a private key got this label meanwhile"
+KEY_APPEARED = "a key got this label meanwhile"
 
 
 def undelete_parts(trial):

@@ -120,7 +120,7 @@ static enum err destroy_objects(struct cli *s, const struct record_store *store,
     }
     if (!s->options.all_objects && key_has_appeared(store, &v, s->argument[1])) {
         return cli_error(s, ERR_CONFLICT,
-                         "key destroy: a private key got this label meanwhile, and was kept: "
+                         "key destroy: a key got this label meanwhile, and was kept: "
                          "repeat the command, or undelete the parts that 'ringkeep key deleted' "
                          "lists");
     }
