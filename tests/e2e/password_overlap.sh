@@ -23,7 +23,7 @@ t "status warns" is "$(warnings)" 1
 t "the earlier login stays" keeps_signing old
 t "the old password logs in" log_in n1 demo
 t "it changes no password" refused 4 as n1 demo keyring password demo --new-pin-file "$(pin third)"
-t "its client is listed" old_use_is n1 'last login'
+t "its client is listed" wait_ok 10 "the member to notice the closed connection" old_use_is n1 'last login'
 t "a client without a login is listed" old_use_is n2 unknown
 t "the new password logs in" each log_in second "${neighbors[@]}"
 t "that client is no longer listed" old_use_is n1 ''
