@@ -19,7 +19,8 @@
 #define LIMIT_CONTROL_CORE_MS 15000u /* timeout for the key manager's reply to it */
 #define LIMIT_RSA_BLINDINGS 64u      /* public keys whose blinding state a worker keeps */
 #define LIMIT_FAULTY_KEYS 64u        /* keys that a worker has disabled after a fault */
-#define LIMIT_KEY_CACHE 256u         /* keyring contexts per worker */
+#define LIMIT_KEY_CACHE 4096u        /* busy logins whose keys a worker caches */
+#define LIMIT_KEY_CACHE_IDLE 256u    /* idle ones */
 #define LIMIT_CHALLENGES 1024u
 #define LIMIT_CHALLENGE_S 60u
 #define LIMIT_SCRYPT_QUEUE 64u

@@ -21,7 +21,7 @@
 /* One handle's keys as AES schedules. Wiped when it leaves the cache. */
 struct session_keys {
     uint64_t handle; /* 0 if the entry is free */
-    uint64_t checked_ms, used;
+    uint64_t checked_ms;
     uint64_t request_s;              /* worker_now_s at the last worker_keys_get */
     struct keymgr_keys session_info; /* its keys bk, pub and ck are wiped */
     struct seal_ring ring;
@@ -81,11 +81,9 @@ struct worker {
     struct multibuf *multibuf;          /* borrowed */
     struct job *job;                    /* the current request's batch job, or NULL */
     bool unhealthy;                     /* the self-test failed: all operations are refused */
-    struct session_keys *cache;         /* LIMIT_KEY_CACHE entries */
-    unsigned latest;                    /* the most recently used entry */
-    uint64_t uses;
-    struct core_origin origin; /* who sent the current request */
-    uint64_t log_s;            /* the second for which log_lines counts refusals */
+    struct key_cache *cache;            /* owned */
+    struct core_origin origin;          /* who sent the current request */
+    uint64_t log_s;                     /* the second for which log_lines counts refusals */
     unsigned log_lines;
     const struct core_request *request; /* set while the request's handler runs */
     uint64_t approval;                  /* approval draft that the request must spend, or 0 */
@@ -117,7 +115,6 @@ enum err answer_copy(struct answer *a, struct bytes b) MUST_USE;
 
 /* hsm-sim/core/worker/keys.c: returns the handle's keys, and fetches them if missing or stale. */
 enum err worker_keys_get(struct worker *w, uint64_t handle, struct session_keys **out) MUST_USE;
-void worker_keys_drop(struct worker *w);
 /* Opens a continuation under whichever of the session's SMKs it names. */
 enum err worker_keys_resume(const struct session_keys *k,
                             const struct continuation *wanted,

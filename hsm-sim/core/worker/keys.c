@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The worker's LRU cache of keyring keys, by handle. Each entry is fetched again after
+/* Fetches the keyring keys of a handle into the worker's cache. Each entry is fetched again after
  * LIMIT_KEY_CHECK_MS, so that a closed handle also expires here. Only AES key schedules are kept,
  * in contexts that are wiped when freed. */
 #include <string.h>
@@ -7,25 +7,8 @@
 #include "base/codec.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/worker/internal.h"
+#include "hsm-sim/core/worker/key_cache.h"
 #include "sks/smk/smk.h"
-
-static void entry_drop(struct session_keys *k)
-{
-    seal_ring_drop(&k->ring);
-    worker_masking_drop(k);
-    xaes_close(k->ck);
-    for (unsigned i = 0; i < k->past_count; i++) {
-        xaes_close(k->past[i].ck);
-    }
-    bytes_wipe(k, sizeof *k);
-}
-
-void worker_keys_drop(struct worker *w)
-{
-    for (unsigned i = 0; i < LIMIT_KEY_CACHE && w->cache != NULL; i++) {
-        entry_drop(&w->cache[i]);
-    }
-}
 
 void worker_scratch_wipe(struct worker *w)
 {
@@ -167,35 +150,9 @@ static enum err fill_ring(struct session_keys *k,
     return add_past(k, keys, past);
 }
 
-/* Tries the last hit first, because consecutive lookups are usually for the same handle. */
-static struct session_keys *find(struct worker *w, uint64_t handle)
-{
-    for (unsigned i = 0; i < LIMIT_KEY_CACHE && w->cache[w->latest].handle != handle; i++) {
-        w->latest = i;
-    }
-    if (w->cache[w->latest].handle != handle) {
-        return NULL;
-    }
-    return &w->cache[w->latest];
-}
-
 struct session_keys *worker_keys_known(struct worker *w, uint64_t handle)
 {
-    if (handle == 0) {
-        return NULL;
-    }
-    return find(w, handle);
-}
-
-static struct session_keys *find_oldest(struct worker *w)
-{
-    struct session_keys *oldest = &w->cache[0];
-    for (unsigned i = 1; i < LIMIT_KEY_CACHE; i++) {
-        if (w->cache[i].used < oldest->used) {
-            oldest = &w->cache[i];
-        }
-    }
-    return oldest;
+    return key_cache_find(w->cache, handle);
 }
 
 static enum err renew(struct worker *w, uint64_t handle, struct session_keys **entry)
@@ -207,18 +164,19 @@ static enum err renew(struct worker *w, uint64_t handle, struct session_keys **e
     enum err e = ask_keys(w, handle, &keys, &past);
     if (e != ERR_OK) {
         if (k != NULL) {
-            entry_drop(k);
+            key_cache_remove(w->cache, k);
         }
         return e;
     }
     if (k == NULL || !same_keys(&k->session_info, &keys) || !same_past(k, &past)) {
-        if (k == NULL) {
-            k = find_oldest(w);
+        if (k != NULL) {
+            key_cache_remove(w->cache, k);
         }
-        entry_drop(k);
+        k = key_cache_add(w->cache, handle);
+        REQUIRE(k != NULL, ERR_NOMEM);
         e = fill_ring(k, &keys, &past);
         if (e != ERR_OK) {
-            entry_drop(k);
+            key_cache_remove(w->cache, k);
             return e;
         }
     }
@@ -228,7 +186,6 @@ static enum err renew(struct worker *w, uint64_t handle, struct session_keys **e
     k->session_info = keys;
     memcpy(&k->channel.keys, past.channel, sizeof k->channel.keys);
     k->channel.expires = get_u64(past.channel + sizeof k->channel.keys);
-    k->handle = handle;
     worker_masking_drop(k);
     k->checked_ms = clock_mono_ms(w->clock);
     *entry = k;
@@ -253,7 +210,7 @@ enum err worker_keys_get(struct worker *w, uint64_t handle, struct session_keys 
     if (handle == 0) {
         return ERR_LOGIN_REQUIRED;
     }
-    k = find(w, handle);
+    k = key_cache_find(w->cache, handle);
     uint64_t mono_ms = clock_mono_ms(w->clock);
     if (k == NULL || mono_ms - k->checked_ms >= LIMIT_KEY_CHECK_MS) {
         TRY(renew(w, handle, &k));
@@ -261,10 +218,10 @@ enum err worker_keys_get(struct worker *w, uint64_t handle, struct session_keys 
     }
     k->request_s = time_at(w, k, mono_ms);
     if (k->session_info.expires != 0 && k->request_s >= k->session_info.expires) {
-        entry_drop(k);
+        key_cache_remove(w->cache, k);
         return ERR_TICKET_EXPIRED;
     }
-    k->used = ++w->uses;
+    key_cache_touch(w->cache, k);
     *out = k;
     return ERR_OK;
 }

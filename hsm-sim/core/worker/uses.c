@@ -8,6 +8,7 @@
 
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/worker/internal.h"
+#include "hsm-sim/core/worker/key_cache.h"
 #include "hsm-sim/core/worker/session_copy.h"
 
 #define EVERY_NS (UINT64_C(1000000) * LIMIT_AUDIT_MS)
@@ -270,6 +271,7 @@ void worker_tick(struct worker *w, uint64_t now_ns)
         return;
     }
     w->audit.reported_ns = now_ns;
+    key_cache_trim(w->cache, clock_mono_ms(w->clock));
     if (w->audit.uses->count > 0) {
         (void)report(w, AUDIT_REPORT_HOLDS);
     } else if (w->audit.holds) {

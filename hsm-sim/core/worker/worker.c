@@ -12,6 +12,7 @@
 
 #include "base/log.h"
 #include "hsm-sim/core/worker/approval.h"
+#include "hsm-sim/core/worker/key_cache.h"
 #include "hsm-sim/core/worker/narrowed.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/mechanism/selftest.h"
@@ -84,10 +85,7 @@ static enum err open_parts(struct worker *w)
     const char *what = "";
     TRY(crypt_init());
     TRY(mech_open(&w->mech));
-    w->cache = calloc(LIMIT_KEY_CACHE, sizeof *w->cache);
-    if (w->cache == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY(key_cache_open(&w->cache));
     TRY(worker_uses_open(w));
     TRY(stc_tunnel_open(&w->stc));
     TRY(secret_alloc(&w->plain, LIMIT_BLOB));
@@ -131,10 +129,9 @@ void worker_close(struct worker *w)
     if (w == NULL) {
         return;
     }
-    worker_keys_drop(w);
+    key_cache_close(w->cache);
     worker_uses_close(w);
     stc_tunnel_close(&w->stc);
-    free(w->cache);
     mech_close(&w->mech);
     secret_drop(&w->plain);
     secret_drop(&w->container);

@@ -41,7 +41,8 @@ struct audit_signings;
 void worker_collect_signatures(struct worker *w, struct audit_signings *batch);
 struct core_request worker_signings_report(const struct audit_signings *rows);
 
-/* Call every second: reports the counted key uses to the key manager. now_ns: monotonic. */
+/* Call every second: reports the counted key uses to the key manager, and wipes idle logins' keys.
+ * now_ns: monotonic. */
 void worker_tick(struct worker *w, uint64_t now_ns);
 
 /* Generates and validates large keys in the background with `generator`. worker_answer may then
