@@ -12,8 +12,9 @@
 #define LIMIT_SECRETS_FILE 65536u    /* bytes in the file of `ringkeep --secrets` */
 #define LIMIT_MODULE_SESSIONS 65536u /* PKCS#11 sessions per application */
 #define LIMIT_DIGEST_STATE 65536u    /* input bytes up to which a digest's state can be saved */
-#define LIMIT_SPARE_KEYS 32u     /* session keys that a PKCS#11 session generates in one batch */
-#define LIMIT_SPARE_PAUSE_MS 50u /* a longer pause between its calls drops the spare keys */
+#define LIMIT_SPARE_KEYS 32u     /* session keys that the PKCS#11 module generates in one batch */
+#define LIMIT_SPARE_SERIES 64u   /* such batches that a slot keeps, for threads and templates */
+#define LIMIT_SPARE_PAUSE_MS 50u /* a longer pause between the calls drops the spare keys */
 #define LIMIT_SHELL_LINE 4096u
 #define LIMIT_DOCTOR_GROUPS 1024 /* root's groups that `client doctor` can restore */
 

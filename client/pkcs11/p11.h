@@ -98,6 +98,7 @@ struct p11_slot {
     bool some_gone, some_made; /* some objects may have `gone` or `made_here` set */
     struct p11_reuse reuse;
     struct p11_issuers issuers;
+    struct p11_spares *spares; /* session keys that were generated ahead (object/spares.c) */
     unsigned sessions, rw_sessions;
     bool reported; /* in the cluster's latest list */
     bool gone;     /* no longer assigned to this client: no token, no sessions */
@@ -169,8 +170,7 @@ struct p11_session {
     struct p11_work work[P11_OPERATIONS];
     uint64_t begun; /* number of operations started */
     struct p11_digest digest;
-    struct p11_spares *spares; /* NULL until it generates a secret session key */
-    struct p11_session *next;  /* next in the hash bucket */
+    struct p11_session *next; /* next in the hash bucket */
 };
 
 /* The client; NULL before C_Initialize and in a forked child. */
@@ -387,9 +387,10 @@ struct p11_made {
 };
 bool p11_on_made(void *arg, const struct ringkeep_object *object);
 CK_RV p11_made_result(const struct p11_made *m, int error, size_t wanted);
-/* object/spares.c: generates a secret key for p11_made_result, in batches if that pays. */
+/* object/spares.c: generates a secret key for p11_made_result, in batches if that pays. The caller
+ * holds the session, but not the lock, which p11_spares_drop requires. */
 int p11_generate_secret(struct p11_made *m, CK_MECHANISM_TYPE mechanism, struct bytes template);
-void p11_spares_drop(struct p11_session *s);
+void p11_spares_drop(struct p11_slot *slot);
 /* Destroys an object. The caller holds the session, but not the lock. */
 CK_RV p11_destroy(struct p11_session *s, CK_OBJECT_HANDLE handle);
 /* Checks a key generation: the mechanism has no parameter, and the template has the required

@@ -40,7 +40,6 @@ static void drop_session(struct p11_session *s)
         p11_work_reset(&s->work[i]);
     }
     p11_digest_reset(&s->digest);
-    p11_spares_drop(s);
     free(s->found);
     free(s);
 }

@@ -11,8 +11,8 @@ at_m2() { "$BUILD/ringkeep" --config "$(at m2)" "$@"; }
 attempts() { is "$(admin "$1" --json keyring roles demo | json "[r['tries_left'] for r in d['rows'] if r['role'].lower() == 'krco'][0]")" "$2"; }
 
 keys() { application keys >"$DIR/blocks"; }
-t "session keys follow their templates and logins, also after a fork" keys
-t "no key is handed out twice" is "$(sort -u "$DIR/blocks" | wc -l)" 1800
+t "session keys follow their templates, sessions and logins, also after a fork" keys
+t "no key is handed out twice" is "$(sort -u "$DIR/blocks" | wc -l)" 2100
 t "wrong passwords after frequent logins are refused" application guess
 t "another member has counted each of them" wait_ok 10 "the count" attempts m2 7
 

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from p11 import call, must, open_session
 
-USER, KEY_SIZE_RANGE, PIN_INCORRECT, NOT_LOGGED_IN, SERIES = 1, 0x62, 0xA0, 0x101, 300
+USER, KEY_SIZE_RANGE, HANDLE_INVALID, PIN_INCORRECT, NOT_LOGGED_IN, SERIES = 1, 0x62, 0x82, 0xA0, 0x101, 300
 AES_KEY_GEN, AES_ECB, VALUE_LEN, ENCRYPT = 0x1080, 0x1081, 0x161, 0x104
 
 
@@ -41,7 +41,7 @@ def use_new_key(session: c_ulong, size: int = 32) -> bytes:
 
 
 def keys() -> None:
-    """Prints one block for each key: across templates, a refusal, a logout and a fork."""
+    """Prints one block for each key: across templates, a refusal, sessions, a logout and a fork."""
     session = log_in()
 
     def series(size: int = 32) -> None:
@@ -52,6 +52,14 @@ def keys() -> None:
     series(16)
     generate(session, 17, rv=KEY_SIZE_RANGE)
     series()
+    for _ in range(SERIES):
+        own, state = c_ulong(), (c_ulong * 4)()
+        must("GetSessionInfo", session, state)
+        must("OpenSession", c_ulong(state[0]), 6, None, None, byref(own))
+        kept = generate(own)
+        os.write(1, use_new_key(own).hex().encode() + b"\n")
+        must("CloseSession", own)
+        must("DestroyObject", session, kept, rv=HANDLE_INVALID)  # a key ends with the session that asked for it
     must("Logout", session)
     generate(session, rv=NOT_LOGGED_IN)
     must("Login", session, USER, pin)

@@ -5,7 +5,7 @@ import sys
 from ctypes import byref, c_ulong
 
 POSITIONS = {"Initialize": 1, "Finalize": 2, "GetSlotList": 5, "GetTokenInfo": 7, "InitPIN": 11, "SetPIN": 12,
-             "OpenSession": 13, "GetSessionInfo": 16, "Login": 19, "Logout": 20, "DestroyObject": 23, "FindObjectsInit": 27,
+             "OpenSession": 13, "CloseSession": 14, "GetSessionInfo": 16, "Login": 19, "Logout": 20, "DestroyObject": 23, "FindObjectsInit": 27,
              "FindObjects": 28, "FindObjectsFinal": 29, "EncryptInit": 30, "Encrypt": 31, "SignInit": 43, "Sign": 44,
              "GenerateKey": 59, "GetAttributeValue": 25, "LoginUser": 71, "GetMechanismList": 8}
 interface = ctypes.POINTER(ctypes.POINTER(ctypes.CFUNCTYPE(c_ulong)))()

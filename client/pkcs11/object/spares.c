@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Generates secret session keys in batches for a session that keeps asking for the same kind, such
- * as one data key per message. Most of its calls then need no round trip. A spare key is sealed
- * like any session object, is handed out once, and is dropped after a pause or a new login. The
- * caller holds the session, but not the lock. */
+/* Generates secret session keys in batches for an application that keeps asking for the same kind,
+ * such as one data key per message. Most of its calls then need no round trip. A spare key is
+ * sealed like any session object, is handed out once, and is dropped after a pause or a new login.
+ *
+ * A series of such calls belongs to the slot, so it outlasts a session. A call removes its series
+ * from the slot's list while it runs, so concurrent calls have one each. */
 #include <stdlib.h>
 
 #include "base/clock.h"
@@ -14,6 +16,7 @@
 #define CALLS_PER_SPARE 4u /* so at most a fifth of the generated keys stay unused */
 
 struct p11_spares {
+    struct p11_spares *next; /* the slot's next idle series, which was used earlier */
     CK_MECHANISM_TYPE mechanism;
     struct buf template;
     uint64_t login;    /* the slot's login count */
@@ -23,41 +26,79 @@ struct p11_spares {
     struct p11_object key[LIMIT_SPARE_KEYS];
 };
 
-static void end_series(struct p11_spares *p)
+/* Removes the series at *link from its list, and frees it. */
+static void drop_series(struct p11_spares **link)
 {
+    struct p11_spares *p = *link;
+    *link = p->next;
     while (p->count > 0) {
         p11_object_clear(&p->key[--p->count]);
     }
-    p->calls = 0;
+    buf_drop(&p->template);
+    free(p);
 }
 
-void p11_spares_drop(struct p11_session *s)
+void p11_spares_drop(struct p11_slot *slot)
 {
-    if (s->spares != NULL) {
-        end_series(s->spares);
-        buf_drop(&s->spares->template);
-        free(s->spares);
-        s->spares = NULL;
+    while (slot->spares != NULL) {
+        drop_series(&slot->spares);
     }
 }
 
-/* Starts a new series unless this call continues the current one. */
-static enum err follow(struct p11_session *s, CK_MECHANISM_TYPE mechanism, struct bytes template)
+/* With the lock: takes the idle series that this call continues, and drops those that have
+ * ended. */
+static struct p11_spares *take_idle(const struct p11_session *s,
+                                    CK_MECHANISM_TYPE mechanism,
+                                    struct bytes template)
 {
-    struct p11_spares *p = s->spares = s->spares != NULL ? s->spares : calloc(1, sizeof *p);
-    if (p == NULL) {
-        return ERR_NOMEM;
+    const uint64_t now_ms = clock_boot_ms(clock_system());
+    struct p11_spares **link = &s->slot->spares, *found = NULL;
+    unsigned kept = 0;
+    while (*link != NULL) {
+        struct p11_spares *p = *link;
+        if (p->login != s->login || now_ms >= p->until_ms || kept == LIMIT_SPARE_SERIES) {
+            drop_series(link);
+        } else if (found == NULL && p->mechanism == mechanism &&
+                   bytes_equal(buf_bytes(&p->template), template)) {
+            found = p;
+            *link = p->next;
+            p->next = NULL;
+        } else {
+            link = &p->next;
+            kept++;
+        }
     }
-    if (p->mechanism == mechanism && p->login == s->login &&
-        clock_boot_ms(clock_system()) < p->until_ms &&
-        bytes_equal(buf_bytes(&p->template), template)) {
-        return ERR_OK;
+    return found;
+}
+
+/* Returns NULL if there is no memory. */
+static struct p11_spares *take_series(const struct p11_session *s,
+                                      CK_MECHANISM_TYPE mechanism,
+                                      struct bytes template)
+{
+    p11_lock();
+    struct p11_spares *p = take_idle(s, mechanism, template);
+    p11_unlock();
+    if (p != NULL) {
+        return p;
     }
-    end_series(p);
+    p = calloc(1, sizeof *p);
+    if (p == NULL || buf_append(&p->template, template, LIMIT_TEMPLATE) != ERR_OK) {
+        free(p);
+        return NULL;
+    }
     p->mechanism = mechanism;
     p->login = s->login;
-    buf_clear(&p->template);
-    return buf_append(&p->template, template, LIMIT_TEMPLATE);
+    return p;
+}
+
+static void return_series(struct p11_slot *slot, struct p11_spares *p)
+{
+    p->until_ms = clock_boot_ms(clock_system()) + LIMIT_SPARE_PAUSE_MS;
+    p11_lock();
+    p->next = slot->spares;
+    slot->spares = p;
+    p11_unlock();
 }
 
 static bool keep(void *arg, const struct ringkeep_object *object)
@@ -92,11 +133,13 @@ int p11_generate_secret(struct p11_made *m, CK_MECHANISM_TYPE mechanism, struct 
                                                  .template_tlv = template.data,
                                                  .template_size = template.size,
                                                  .token = m->token };
-    if (m->token || client_is_virtual(p11_client(), keyring) ||
-        follow(s, mechanism, template) != ERR_OK) {
+    struct p11_spares *p = NULL;
+    if (!m->token && !client_is_virtual(p11_client(), keyring)) {
+        p = take_series(s, mechanism, template);
+    }
+    if (p == NULL) {
         return ringkeep_generate_with(p11_client(), keyring, &with, p11_on_made, m);
     }
-    struct p11_spares *p = s->spares;
     const unsigned earned = p->calls / CALLS_PER_SPARE;
     const unsigned batch = earned < LIMIT_SPARE_KEYS ? earned : LIMIT_SPARE_KEYS;
     int e = ERR_OK;
@@ -108,7 +151,7 @@ int p11_generate_secret(struct p11_made *m, CK_MECHANISM_TYPE mechanism, struct 
         }
     }
     if (p->count == 0) {
-        end_series(p);
+        drop_series(&p);
         if (e != ERR_OK) {
             return e;
         }
@@ -118,6 +161,6 @@ int p11_generate_secret(struct p11_made *m, CK_MECHANISM_TYPE mechanism, struct 
     if (batch < LIMIT_SPARE_KEYS) {
         p->calls++;
     }
-    p->until_ms = clock_boot_ms(clock_system()) + LIMIT_SPARE_PAUSE_MS;
+    return_series(s->slot, p);
     return ERR_OK;
 }

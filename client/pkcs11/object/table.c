@@ -130,6 +130,7 @@ static bool is_stale(const struct p11_object *o, uint64_t refresh)
 void p11_objects_clear(struct p11_slot *slot, bool private_only)
 {
     drop_where(slot, 0, private_only ? is_private : is_any, 0);
+    p11_spares_drop(slot);
     p11_issuers_drop(slot);
     p11_reuse_drop(slot);
     ringkeep_check_end(slot->snapshot);
@@ -142,6 +143,7 @@ void p11_objects_free(struct p11_slot *slot)
         p11_object_clear(&slot->objects[i]);
     }
     free(slot->objects);
+    p11_spares_drop(slot);
     p11_issuers_drop(slot);
     p11_reuse_drop(slot);
     ringkeep_check_end(slot->snapshot);
