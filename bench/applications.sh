@@ -67,6 +67,7 @@ soft_setup
 port=$(member_field m1 address) && port=${port##*:}
 beside_softhsm login_cycle
 beside_softhsm session_key
+beside_softhsm session_cycle
 beside_softhsm find_sign
 beside_softhsm find_nothing
 beside_softhsm find_nothing 16

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Declarations shared by the files of ringkeep-bench. One thread. Times are microseconds of the
- * monotonic clock unless the name says otherwise. Any failure prints a message and exits, because
- * an incomplete measurement is useless. */
+/* Declarations shared by the files of ringkeep-bench. No function locks. Times are microseconds of
+ * the monotonic clock unless the name says otherwise. Any failure prints a message and exits,
+ * because an incomplete measurement is useless. */
 #ifndef RINGKEEP_BENCH_BENCH_H
 #define RINGKEEP_BENCH_BENCH_H
 
@@ -48,6 +48,8 @@ double bench_now_us(void);
 /* Parses a comma-separated list of process ids. */
 void bench_pids_read(const char *text, int *out, unsigned *count);
 void bench_cpu_read(const struct bench_pids *pids, struct bench_cpu *out);
+/* Returns the anonymous resident memory of all these processes. */
+long bench_memory_kib(const struct bench_pids *pids);
 void bench_figure_begin(struct bench_figure *f, const char *name);
 void bench_figure_note(struct bench_figure *f, double latency_us, bool good);
 /* Prints one "figure" line. The calling script computes the ratio to the baseline. */

@@ -3,6 +3,7 @@
 
 ## Measure
 ##   make bench-quick                throughput as ratios to openssl and the disk
+##   make bench-servers              nginx, 1,000 clients, and 200 processes that log in at once
 ##   make bench-peers | bench-plot   the same beside SoftHSM and etcd; with the chart
 ##   make bench-sks | bench-gateway | bench-ha | bench-stc | bench-module  one feature's figures
 ##   make bench-audit                the cost of the audit log
@@ -24,6 +25,9 @@ bench-build tests-build: $(BUILD)/ringkeep-bench-module
 $(BUILD)/ringkeep-bench-stream: $(BUILD)/bench/stream_main.o $(call A,bench) $(CLIENT_LIBS)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,bench) $(CLIENT_LIBS)) $(LIBS_CLIENT) -lpthread
 bench-build tests-build: $(BUILD)/ringkeep-bench-stream
+$(BUILD)/ringkeep-bench-fleet: $(BUILD)/bench/fleet_main.o $(call A,bench) $(CLIENT_LIBS)
+	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,bench) $(CLIENT_LIBS)) $(LIBS_CLIENT) -lpthread
+bench-build tests-build: $(BUILD)/ringkeep-bench-fleet
 # The benchmark for any PKCS#11 module.
 $(BUILD)/ringkeep-bench-p11: $(BUILD)/bench/p11_loop_main.o $(call A,base)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,base)) -lssl -lcrypto -lpthread -ldl
@@ -36,6 +40,11 @@ bench-quick:
 	@deploy/install.sh build run bench
 	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/ringkeep-bench $(BUILD)/ringkeep-bench-p11 $(BUILD)/ringkeep-bench-stream $(BUILD)/ringkeep-bench-peers
 	@bench/quick.sh
+bench-servers:
+	@deploy/install.sh build run bench
+	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/ringkeep-bench-fleet $(QUICK_CORE)
+	@bench/nginx.sh
+	@bench/fleet.sh
 bench-audit:
 	@deploy/install.sh build run bench
 	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/ringkeep-bench
@@ -79,4 +88,4 @@ bench-plot:
 	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/ringkeep-bench $(BUILD)/ringkeep-bench-peers
 	@bench/plot.sh
 .PHONY: bench-quick bench-audit bench-index bench-build compose-bench join-scale backup-scale bench-peers bench-plot \
-  bench-keyrings $(FEATURE_BENCHES)
+  bench-keyrings bench-servers $(FEATURE_BENCHES)

@@ -89,6 +89,35 @@ void bench_cpu_read(const struct bench_pids *pids, struct bench_cpu *out)
     }
 }
 
+/* -- memory -- */
+
+static long process_kib(int pid)
+{
+    static const char field[] = "RssAnon:";
+    char path[64], line[256] = "";
+    (void)snprintf(path, sizeof(path), "/proc/%d/status", pid);
+    FILE *f = fopen(path, "re");
+    while (strncmp(line, field, strlen(field)) != 0) {
+        if (f == NULL || fgets(line, sizeof(line), f) == NULL) {
+            bench_fail("process %d has ended", pid);
+        }
+    }
+    (void)fclose(f);
+    return strtol(line + strlen(field), NULL, 10);
+}
+
+long bench_memory_kib(const struct bench_pids *pids)
+{
+    long kib = 0;
+    for (unsigned i = 0; i < pids->daemons; i++) {
+        kib += process_kib(pids->daemon[i]);
+    }
+    for (unsigned i = 0; i < pids->cores; i++) {
+        kib += process_kib(pids->core[i]);
+    }
+    return kib;
+}
+
 /* -- results -- */
 
 void bench_figure_begin(struct bench_figure *f, const char *name)

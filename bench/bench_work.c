@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The benchmark workloads. Each keeps `depth` calls in flight through a libringkeep queue for a
- * given time. Consecutive calls use different keys, so that they cannot be combined, unless the
- * options name one key. Every 61st result is kept and verified after the measurement. */
+ * given time. Consecutive calls use different keys, unless the options name one key.
+ * Every 61st result is kept and verified after the measurement. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

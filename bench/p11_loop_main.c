@@ -120,6 +120,12 @@ static bool session_key(CK_SESSION_HANDLE s)
            size == sizeof(encrypted) && f->C_DestroyObject(s, key) == CKR_OK;
 }
 
+/* As a request handler does, which has a session of its own. */
+static bool session_cycle(CK_SESSION_HANDLE s)
+{
+    return open_session(&s) && session_key(s) && f->C_CloseSession(s) == CKR_OK;
+}
+
 static const struct work {
     const char *name;
     bool (*cycle)(CK_SESSION_HANDLE s);
@@ -129,6 +135,7 @@ static const struct work {
     { "find_sign", find_sign, false },
     { "find_nothing", find_nothing, false },
     { "session_key", session_key, false },
+    { "session_cycle", session_cycle, false },
     { "login_cycle", login_cycle, true },
 };
 static const struct work *work;
@@ -284,7 +291,8 @@ int main(int argc, char **argv)
         (void)fprintf(
             stderr,
             "usage: ringkeep-bench-p11 MODULE LABEL PIN_FILE "
-            "(once | THREADS SECONDS [sign|find_sign|find_nothing|session_key|login_cycle])\n");
+            "(once | THREADS SECONDS [sign|find_sign|find_nothing|session_key|session_cycle|"
+            "login_cycle])\n");
         return 2;
     }
     if (!load(argv[1]) || !find_slot(argv[2]) || !read_pin(argv[3]) || !open_session(&s) ||

@@ -13,7 +13,7 @@ busy_figure() {
     stop_started
 }
 
-# Calls for one key travel as combined requests, and calls that are spread over many keys travel singly.
+# A combined request for one key unseals it once, and one for many keys unseals a key for each input.
 keys_figure() {
     local work
     for work in p256_sign p256_verify rsa2048_sign aes_gcm_1k; do KEYS_IN_USE=1 figure "$work" _one_key; done

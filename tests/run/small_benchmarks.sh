@@ -11,6 +11,7 @@ benchmark() { # TARGET VARIABLE=VALUE...
     if make -s "$@"; then echo "ok make $*"; else echo "not ok make $*" && status=1; fi
 }
 benchmark bench-quick
+benchmark bench-servers CLIENTS=20 PROCESSES=4 KEYRINGS=2
 benchmark bench-peers
 benchmark bench-audit
 benchmark bench-index OBJECTS=1000 LISTED=100
