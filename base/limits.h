@@ -34,6 +34,7 @@
 #define LIMIT_INPUTS 64u            /* inputs of a combined request (proto/inputs.h) */
 #define LIMIT_INPUTS_BYTES 49152u   /* all of them, encoded */
 #define LIMIT_INPUT_BYTES 6144u     /* one of them; a larger one travels alone */
+#define LIMIT_INPUTS_KEYS 61440u    /* their sealed keys, if these differ */
 #define LIMIT_MULTIBUF 8u           /* operations in a multi-buffer batch */
 #define LIMIT_DATA_STREAM 67108864u /* one AES-GCM or AES-CCM operation, sent in such chunks */
 #define LIMIT_DATA_XTS 16777216u    /* one AES-XTS data unit: 2^20 blocks (SP 800-38E) */

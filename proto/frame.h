@@ -14,9 +14,9 @@
  *   From a member:  1 Find.changes_after; 2 Encapsulate, Decapsulate; 3 the filters of Find;
  *                   5 Guards, ApprovalGrant, Transfer.choices and previews; 6 Write.claim,
  *                   Deleted, Undelete, Purge, Renew.stuck, Supersede; 7 Operate.inputs;
- *                   8 the flags of a frame
+ *                   8 the flags of a frame; 9 Operate.key_ids
  *   From a client:  2 ERR_ALGORITHM, ERR_ABILITY; 8 ERR_KEY_DISABLED, ERR_KEY_PROTECTED */
-#define PROTOCOL_MINOR 8u
+#define PROTOCOL_MINOR 9u
 #define PROTOCOL_MINOR_OF_FLAGS 8u
 
 /* How current the answer must be (docs/internals/replication.md 29 and 30). Without a flag, any

@@ -11,6 +11,8 @@
 _Static_assert(LARGE_SPACE <= UINT16_MAX && LIMIT_INPUTS <= UINT8_MAX, "sizes fit their fields");
 _Static_assert(LIMIT_BLOB + LIMIT_INPUTS_BYTES + LIMIT_RING_SMALL < LIMIT_FRAME_CLIENT,
                "the inputs fit a frame beside any key");
+_Static_assert(LIMIT_INPUTS_KEYS < INPUT_SAME_KEY && LIMIT_INPUTS_KEYS <= LIMIT_BLOB,
+               "a mixed request is no larger than one with a single key can be");
 
 void input_encode(const struct input *in, uint8_t *out)
 {
@@ -36,6 +38,41 @@ enum err inputs_decode(struct bytes list, uint64_t count, struct input out[LIMIT
     }
     REQUIRE(reader_done(&r), ERR_MALFORMED);
     return ERR_OK;
+}
+
+enum err input_key_append(struct buf *list, const struct bytes *blob)
+{
+    uint8_t head[INPUT_KEY_HEAD];
+    struct bytes key = { 0 };
+    if (blob != NULL &&
+        list->size + blob->size <= LIMIT_INPUTS_KEYS - LIMIT_INPUTS * INPUT_KEY_HEAD) {
+        key = *blob;
+    }
+    put_u16(head, blob == NULL ? INPUT_SAME_KEY : (uint16_t)key.size);
+    TRY(buf_append(list, bytes_of(head, sizeof head), LIMIT_INPUTS_KEYS));
+    return buf_append(list, key, LIMIT_INPUTS_KEYS);
+}
+
+enum err input_keys_decode(struct bytes list, unsigned count, struct bytes out[LIMIT_INPUTS])
+{
+    struct byte_reader r = reader_of(list);
+    REQUIRE(count <= LIMIT_INPUTS, ERR_MALFORMED);
+    for (unsigned i = 0; i < count; i++) {
+        const size_t size = read_u16(&r);
+        REQUIRE(size != INPUT_SAME_KEY || i > 0, ERR_MALFORMED);
+        out[i] = size == INPUT_SAME_KEY ? out[i - 1] : read_span(&r, size);
+    }
+    REQUIRE(reader_done(&r), ERR_MALFORMED);
+    return ERR_OK;
+}
+
+size_t inputs_key_size(const struct core_request *r)
+{
+    if (!inputs_are_mixed(r)) {
+        return r->section[CORE_IN(SIGN, blob)].size;
+    }
+    struct byte_reader list = reader_of(r->section[CORE_IN(SIGN, keys)]);
+    return read_u16(&list);
 }
 
 size_t input_result_encode(const struct input_result *r, uint8_t *out)

@@ -2,6 +2,7 @@
 /* Handles sign, verify, encrypt, decrypt, wrap and reveal. Each reads the key's blob and calls the
  * core once, without writing to the Raft log. Loop thread. */
 #include <assert.h>
+#include <string.h>
 
 #include "appliance/object/transfer.h"
 #include "appliance/object/ref.h"
@@ -26,25 +27,41 @@ static const struct operation operations[] = {
     [FRAME_DECRYPT] = { CORE_DECRYPT, false },
 };
 
+/* The state of a mixed request (proto/inputs.h). */
+struct mixed {
+    struct request_key key[LIMIT_INPUTS];
+};
+
 /* Counts each input by its own result, and returns the first error. A Secure Trusted Channel hides
  * the results, except for their numbers. */
 static enum err note_inputs(struct request *r, const struct core_reply *core)
 {
     const uint8_t failed = (uint8_t)(core->number >> INPUTS_FAILED_SHIFT);
+    const struct mixed *mixed = r->state;
     struct input_results results;
     enum err first = ERR_OK;
-    request_note(r, ERR_OK, (uint8_t)core->number);
-    if (failed == 0) {
-        return ERR_OK;
+    if (mixed == NULL) {
+        request_note(r, ERR_OK, (uint8_t)core->number);
+        if (failed == 0) {
+            return ERR_OK;
+        }
     }
     if (input_results_decode(core->section[CORE_RESULT], r->inputs, &results) != ERR_OK) {
         request_note(r, ERR_STC_PRIVATE, failed);
         return ERR_OK;
     }
-    for (unsigned i = results.count; i > 0; i--) {
-        if (results.of[i - 1].error != ERR_OK) {
-            first = results.of[i - 1].error;
-            request_note(r, first, 1);
+    for (unsigned i = 0; i < results.count; i++) {
+        const enum err e = results.of[i].error;
+        if (mixed == NULL ? e == ERR_OK : input_is_declined(true, e)) {
+            continue;
+        }
+        if (mixed != NULL) {
+            r->key[0] = mixed->key[i];
+            r->key_count = 1;
+        }
+        request_note(r, e, 1);
+        if (first == ERR_OK) {
+            first = e;
         }
     }
     return first;
@@ -69,7 +86,7 @@ static void on_result(struct request *r, enum err e, const struct core_reply *co
     request_reply(r, &reply);
 }
 
-static void ask_core(struct request *r, struct bytes blob)
+static void ask_core(struct request *r, struct bytes blob, struct bytes keys)
 {
     const Ringkeep__Operate *m = r->message;
     struct core_request q = { .command = operations[r->type].command,
@@ -82,7 +99,45 @@ static void ask_core(struct request *r, struct bytes blob)
     q.section[CORE_IN(VERIFY, authorization)] = wire_bytes(m->authorization);
     q.section[CORE_IN(VERIFY, continuation)] = wire_bytes(m->continuation);
     q.section[CORE_IN(VERIFY, inputs)] = wire_bytes(m->inputs);
+    q.section[CORE_IN(VERIFY, keys)] = keys;
     request_core(r, &q, on_result);
+}
+
+/* The client learns why a key cannot be read when it sends that input singly. */
+static enum err append_key(struct request *r, struct bytes id, struct buf *keys)
+{
+    OP_REF_SCOPED key = { 0 };
+    r->key_count = 0;
+    if (op_ref_stored(r, id, &key) != ERR_OK) {
+        key.blob = bytes_of(NULL, 0);
+    }
+    return input_key_append(keys, &key.blob);
+}
+
+static enum err list_keys(struct request *r, struct bytes ids, struct buf *keys)
+{
+    struct mixed *mixed = r->state;
+    REQUIRE(r->inputs > 0 && ids.size == r->inputs * (size_t)ID_SIZE && r->sealed.size == 0,
+            ERR_MALFORMED);
+    for (unsigned i = 0; i < r->inputs; i++) {
+        const uint8_t *id = ids.data + i * (size_t)ID_SIZE;
+        if (i > 0 && id_equal(id, id - ID_SIZE)) {
+            TRY(input_key_append(keys, NULL));
+        } else {
+            TRY(append_key(r, bytes_of(id, ID_SIZE), keys));
+        }
+        mixed->key[i] = r->key[0];
+    }
+    return ERR_OK;
+}
+
+static void operate_mixed(struct request *r, struct bytes ids)
+{
+    BUF_SCOPED keys = { 0 };
+    if (request_state(r, sizeof(struct mixed), NULL) != NULL &&
+        request_require(r, list_keys(r, ids, &keys))) {
+        ask_core(r, bytes_of(NULL, 0), buf_bytes(&keys));
+    }
 }
 
 /* Extends the deadline for SLH-DSA, whose signatures can take over a second each and may queue. */
@@ -108,14 +163,18 @@ void op_operate(struct request *r)
         /* Only encrypt and decrypt skip this check: they reuse `signature` for multi-part data. */
         e = ERR_MALFORMED;
     }
-    if (e == ERR_OK) {
+    if (e == ERR_OK && !m->has_key_ids) {
         e = op_ref_open(r, m->key, &key);
     }
     if (!request_require(r, e)) {
         return;
     }
     extend_deadline(r, m->mechanism);
-    ask_core(r, key.blob);
+    if (m->has_key_ids) {
+        operate_mixed(r, wire_bytes(m->key_ids));
+    } else {
+        ask_core(r, key.blob, bytes_of(NULL, 0));
+    }
 }
 
 /* -- wrap, reveal ----------------------------------------------------------------------- */

@@ -16,6 +16,10 @@
 #include "proto/wire.h"
 
 #define MINOR_OF_INPUTS 7u
+#define MINOR_OF_MIXED 9u
+#define DECLINED_SHARE                                                                             \
+    8u /* keys are mixed while a member declines at most one input in so many                      \
+        */
 #define MIX UINT64_C(0x9e3779b97f4a7c15)
 
 struct client_combined {
@@ -24,6 +28,8 @@ struct client_combined {
     size_t size;           /* of the calls' encoded inputs */
     struct secret inputs;  /* those inputs, once the leader takes no more followers */
     Ringkeep__Operate own; /* the leader's message before that */
+    bool mixed;            /* the inputs have different keys */
+    uint8_t key_ids[LIMIT_INPUTS][ID_SIZE];
 };
 
 /* -- which calls belong together -- */
@@ -47,10 +53,15 @@ static struct bytes key_of(const struct client_request *r)
     return wire_bytes(key->has_blob ? key->blob : key->object_id);
 }
 
-/* An object id ends with random bytes, and a sealed key with its tag. */
-static uint64_t hash_of(const struct client_request *r)
+static bool same_key(const struct client_request *a, const struct client_request *b)
 {
-    const struct bytes key = key_of(r);
+    return a->combinable->key->has_blob == b->combinable->key->has_blob &&
+           bytes_equal(key_of(a), key_of(b));
+}
+
+/* An id ends with random bytes, and a sealed key with its tag. */
+static uint64_t hash_of(const struct client_request *r, struct bytes key)
+{
     uint64_t hash = (r->combinable->mechanism * MIX + r->type) * MIX;
     if (key.size >= ID_SIZE) {
         hash = (hash + get_u64(key.data + key.size - ID_SIZE)) * MIX;
@@ -84,17 +95,27 @@ static unsigned limit_of(const struct client_call *call)
     return LIMIT_MULTIBUF;
 }
 
-static void set_limit(const struct client_call *call, unsigned limit, uint64_t for_ms)
+static void set_limit(const struct client_call *call, unsigned limit)
 {
     struct client_combine_row *row = row_of(call);
-    if (row->hash == call->combining.hash && row->until_ms > call->client->now_ms + for_ms) {
-        return; /* a member recognizes a quarantined input only in a single request */
-    }
     row->hash = call->combining.hash;
-    row->until_ms = call->client->now_ms + for_ms;
+    row->until_ms = call->client->now_ms + LIMIT_INPUTS_ADVICE_MS;
     row->limit = (unsigned)minimum(limit, LIMIT_INPUTS);
     if (row->limit > LIMIT_MULTIBUF) {
         row->limit -= row->limit % LIMIT_MULTIBUF;
+    }
+}
+
+/* A stored key's calls use the row of their keyring, unless its limit is 1. Other calls use that of
+ * their key. A Secure Trusted Channel can authenticate only one key for each request. */
+static void choose_row(struct client_call *call)
+{
+    const struct client_request *r = call->request;
+    struct client_combining *own = &call->combining;
+    own->hash = hash_of(r, bytes_of(r->keyring_id, ID_SIZE));
+    own->mixes = !r->combinable->key->has_blob && !call->client->config.stc && limit_of(call) > 1;
+    if (!own->mixes) {
+        own->hash = hash_of(r, key_of(r));
     }
 }
 
@@ -105,8 +126,8 @@ static bool may_follow(const struct client_call *call, const struct client_call 
     const bool in_queue = call->packed || leader->packed;
     return call->combining.hash == leader->combining.hash && r->type == l->type &&
            r->combinable->mechanism == l->combinable->mechanism &&
-           r->combinable->key->has_blob == l->combinable->key->has_blob &&
-           bytes_equal(key_of(r), key_of(l)) && id_equal(r->keyring_id, l->keyring_id) &&
+           ((call->combining.mixes && leader->combining.mixes) || same_key(r, l)) &&
+           id_equal(r->keyring_id, l->keyring_id) &&
            (!in_queue || call->waiter.sleeper == leader->waiter.sleeper) &&
            r->excluded == l->excluded && call->deadline_ms - leader->deadline_ms <= LIMIT_HEDGE_MS;
 }
@@ -157,7 +178,14 @@ static bool follow(struct client_call *call)
 static void lead(struct client_call *call)
 {
     struct client_conn *conn = call->first.conn;
-    if (call->first.sent && !call->second.begun && conn->minor >= MINOR_OF_INPUTS) {
+    if (!call->first.sent || call->second.begun) {
+        return;
+    }
+    if (call->combining.mixes && conn->minor < MINOR_OF_MIXED) {
+        set_limit(call, 1);
+        choose_row(call);
+    }
+    if (conn->minor >= MINOR_OF_INPUTS && limit_of(call) > 1) {
         row_of(call)->leader = call;
         call->combining.leads = true;
         call->combining.next = NULL;
@@ -189,6 +217,15 @@ static void shorten(struct client_combined *x, unsigned count)
     client_try_set_followers(x->call[0], count - 1);
 }
 
+static void put_key_ids(struct client_combined *x, Ringkeep__Operate *m)
+{
+    for (unsigned i = 0; i < x->count; i++) {
+        bytes_copy(x->key_ids[i], key_of(x->call[i]->request));
+    }
+    m->has_key_ids = 1;
+    m->key_ids = wire_array(x->key_ids[0], x->count * (size_t)ID_SIZE);
+}
+
 static void put_inputs(struct client_combined *x)
 {
     Ringkeep__Operate *m = x->call[0]->request->combinable;
@@ -197,8 +234,12 @@ static void put_inputs(struct client_combined *x)
         const struct input in = input_of(x->call[i]);
         input_encode(&in, at);
         at += input_size(&in);
+        x->mixed = x->mixed || !same_key(x->call[i]->request, x->call[0]->request);
     }
     x->own = *m;
+    if (x->mixed) {
+        put_key_ids(x, m);
+    }
     m->parameter = m->data = m->signature = wire_array(NULL, 0);
     m->has_inputs = m->has_input_count = 1;
     m->inputs = wire_array(x->inputs.data, x->size);
@@ -245,7 +286,8 @@ unsigned client_combine_count(const struct client_call *call)
 
 bool client_combine_suits(const struct client_call *call, const struct client_conn *conn)
 {
-    return call->combining.combined == NULL || conn->minor >= MINOR_OF_INPUTS;
+    const struct client_combined *x = call->combining.combined;
+    return x == NULL || conn->minor >= (x->mixed ? MINOR_OF_MIXED : MINOR_OF_INPUTS);
 }
 
 /* -- handing out the results -- */
@@ -279,12 +321,16 @@ static enum err take_results(const struct client_combined *x)
     const struct client_request *r = x->call[0]->request;
     struct input_results results;
     enum err first = ERR_OK;
+    unsigned declined = 0;
     if (input_results_decode(wire_bytes(r->reply->data), x->count, &results) != ERR_OK) {
         return ERR_TOO_LARGE;
     }
-    set_limit(x->call[0], results.limit, LIMIT_INPUTS_ADVICE_MS);
     for (unsigned i = 0; i < results.count; i++) {
         const struct input_result *result = &results.of[i];
+        if (input_is_declined(x->mixed, result->error)) {
+            declined++;
+            continue;
+        }
         if (first == ERR_OK) {
             first = result->error;
         }
@@ -302,6 +348,7 @@ static enum err take_results(const struct client_combined *x)
     for (unsigned i = results.count; i < x->count; i++) {
         x->call[i]->combining.wanted = true;
     }
+    set_limit(x->call[0], declined * DECLINED_SHARE > results.count ? 1 : results.limit);
     return ERR_OK;
 }
 
@@ -311,8 +358,11 @@ static void hand_out(struct client_call *leader, enum err e)
     if (e == ERR_OK) {
         e = take_results(x);
     }
-    if (inputs_return_singly(e)) {
-        set_limit(leader, 1, e == ERR_TOO_LARGE ? LIMIT_INPUTS_ADVICE_MS : LIMIT_QUARANTINE_MS);
+    if (e == ERR_TOO_LARGE) {
+        set_limit(leader, 1);
+    } else if (inputs_return_singly(e)) {
+        /* A member recognizes a quarantined input only in a single request. */
+        leader->client->mux.singly_until_ms = leader->client->now_ms + LIMIT_QUARANTINE_MS;
     }
     for (unsigned i = 0; i < x->count; i++) {
         if (e != ERR_OK && !inputs_return_singly(e)) {
@@ -344,8 +394,9 @@ static bool takes_part(struct client_call *call)
         return false;
     }
     call->combining.wanted = false;
-    call->combining.hash = hash_of(call->request);
-    return call->request->repeatable && size_of(call) <= LIMIT_INPUT_BYTES && limit_of(call) > 1;
+    choose_row(call);
+    return call->request->repeatable && size_of(call) <= LIMIT_INPUT_BYTES && limit_of(call) > 1 &&
+           call->client->now_ms >= call->client->mux.singly_until_ms;
 }
 
 enum err client_combine_step(struct client_call *call, enum err (*step)(struct client_call *call))

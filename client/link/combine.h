@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sends calls for the same key and mechanism as one combined request (proto/inputs.h).
+/* Sends calls for the same keyring and mechanism as one combined request (proto/inputs.h).
  *
  * A call whose frame is queued but not yet written is a leader, and later calls may follow it. When
  * the connection is written, the leader's frame is replaced by one with all inputs. The leader then
@@ -18,7 +18,8 @@ struct client_combined;
 
 #define CLIENT_COMBINE_ROWS 256u
 
-/* The client's state for one key, mechanism and operation. Its row is chosen by their hash. */
+/* The client's state for a mechanism and operation with one key, or with any stored key of a
+ * keyring. Its row is chosen by their hash. */
 struct client_combine_row {
     struct client_call *leader; /* takes followers, or is NULL */
     uint64_t hash, until_ms;    /* for which calls `limit` holds, and how long */
@@ -28,6 +29,7 @@ struct client_combine_row {
 /* A call's part. */
 struct client_combining {
     bool wanted;   /* its next step may make it a leader or follower */
+    bool mixes;    /* it may travel with calls for other keys */
     bool leads;    /* it is in its connection's list of leaders */
     bool answered; /* its leader has set `error` and the request's result */
     enum err error;

@@ -56,6 +56,7 @@ struct client_mux {
         uint64_t trust; /* client_trust.swaps; resuming would restore replaced certificates */
     } resume[64];
     struct client_combine_row combine[CLIENT_COMBINE_ROWS];
+    uint64_t singly_until_ms; /* no calls are combined until then, after a worker's crash */
 };
 
 enum err client_mux_init(struct ringkeep_client *c) MUST_USE;

@@ -30,7 +30,7 @@ unsigned core_costs_class(const struct core_request *r)
 {
     uint64_t mix = r->command;
     mix = mix * UINT64_C(0x9e3779b97f4a7c15) + r->mechanism;
-    mix = mix * UINT64_C(0x9e3779b97f4a7c15) + r->section[CORE_IN(SIGN, blob)].size / KEY_STEP;
+    mix = mix * UINT64_C(0x9e3779b97f4a7c15) + inputs_key_size(r) / KEY_STEP;
     mix =
         mix * UINT64_C(0x9e3779b97f4a7c15) +
         magnitude(r->section[CORE_IN(SIGN, parameter)].size + r->section[CORE_IN(SIGN, data)].size +

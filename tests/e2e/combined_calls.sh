@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Threads and queues mix valid and invalid inputs for the same keys, while members are killed and paused. Each call
-# must get its own result. SEED selects other inputs, and FULL tries every fault on every path with several seeds.
+# Threads and queues mix valid and invalid inputs for the same and for different keys, while members are killed and
+# paused. Each call must get its own result. SEED selects other inputs, and FULL tries every fault on every path
+# with several seeds.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/ha.sh
@@ -35,6 +36,25 @@ for fault in "${faults[@]}"; do
     next "$path: every call gets its own result despite a $signal, with seed $((SEED + 1))" "$path" survives "$signal" "$member"
 done
 
+mixed() { KEYS=mixed "$@"; }
+signature_records() { cat "$DIR"/m*/core/audit | grep -aF '"class":"signature"' | grep -acF 'signature made'; }
+signs_with_rare_keys() { # hedged requests can add records
+    local before
+    before=$(signature_records)
+    "$@" && [ "$(results marked)" -gt 0 ] && [ "$(results NOTFOUND)" -gt 0 ] && [ "$(results KEY_DISABLED)" -gt 0 ] &&
+        [ $(($(signature_records) - before)) -ge "$(results marked)" ]
+}
+guard_key() {
+    local id
+    ssh-keygen -q -N '' -t ed25519 -f alice && id=$(as_user --json key show demo guarded | json 'd["object"]') &&
+        admin m1 approval rule key 1 "$PWD/alice.pub" demo "$id" --po-pin-file "$(pin po)"
+}
+refuses_guarded_key() { KEYS=guarded signs_with_rare_keys calls queues && [ "$(results APPROVAL)" -gt 0 ]; }
+t "more keys are imported, among them a marked and two disabled ones" plain import_more_keys
+next "calls for different keys are combined" mixed plain signs_with_rare_keys combines m2 75 calls queues
+next "each of them gets its own result despite a KILL, with seed $((SEED + 1))" mixed plain survives KILL m2
+next "under STC, they get their own results too" mixed stc signs_with_rare_keys calls queues
+
 destroyed_key_fails() { # destroyed_key_fails STRICT: m1 destroys the key between two bursts at m2
     krso --policy "strict=$1" && as_user key import demo ec.pem --label "doomed-$1" --id "0$1" &&
         combines m2 75 calls destroy "doomed-$1" "$(at m1)" && is "$(results OK) $(results NOTFOUND)" "1024 1024"
@@ -43,4 +63,6 @@ if [ -n "${FULL:-}" ]; then
     second clients_at m1
     for strict in 1 2; do t "with strict=$strict, no input uses a destroyed key" plain destroyed_key_fails $strict; done
 fi
+t "one key gets an approval rule" plain guard_key
+next "it alone is refused among the others" plain refuses_guarded_key
 e2e_finish

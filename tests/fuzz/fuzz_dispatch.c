@@ -271,6 +271,10 @@ static void value(struct fuzz_input *in,
         put_sized(out, buf_bytes(&last_blob));
         return;
     }
+    if (strcmp(name, "key_ids") == 0 && has(m, "inputs")) {
+        put_sized(out, bytes_of(zeros, (size_t)CHOICE_OTHER * ID_SIZE));
+        return;
+    }
     if (strstr(name, "template") != NULL) {
         fixture_list(4, "a label", &list);
         put_sized(out, buf_bytes(&list));
@@ -289,13 +293,13 @@ static void value(struct fuzz_input *in,
     put_id(m, name, choice, out);
 }
 
-/* A blob replaces an object id, a continuation a key, and inputs the data. A valid request does not
- * have both, so CHOICE_GOOD omits these fields. It also omits a transaction. */
+/* A blob replaces an object id, a continuation or key ids a key, and inputs the data. A valid
+ * request does not have both, so CHOICE_GOOD omits these fields. It also omits a transaction. */
 static bool is_alternative_field(const char *name)
 {
     return strcmp(name, "blob") == 0 || strcmp(name, "continuation") == 0 ||
            strcmp(name, "inputs") == 0 || strcmp(name, "input_count") == 0 ||
-           strcmp(name, "transaction") == 0;
+           strcmp(name, "key_ids") == 0 || strcmp(name, "transaction") == 0;
 }
 
 static void fill(struct fuzz_input *in,
@@ -488,7 +492,7 @@ static void seed_filter(const char *filter)
     fuzz_seed(name, buf_bytes(&out));
 }
 
-static void seed_inputs(unsigned type)
+static void seed_inputs(unsigned type, bool mixed)
 {
     BUF_SCOPED out = { 0 };
     const ProtobufCMessageDescriptor *m = descriptors[type];
@@ -497,10 +501,11 @@ static void seed_inputs(unsigned type)
     step(&out, 0, FRAME_GENERATE, CHOICE_GOOD);
     step(&out, 0, type, CHOICE_GOOD);
     for (unsigned i = m->n_fields; strcmp(m->fields[i - 1].name, "signature") != 0; i--) {
-        const bool wanted = strstr(m->fields[i - 1].name, "input") != NULL;
+        const bool wanted = strstr(m->fields[i - 1].name, "input") != NULL ||
+                            (mixed && strcmp(m->fields[i - 1].name, "key_ids") == 0);
         out.data[out.size - m->n_fields + i - 1] = wanted ? CHOICE_OTHER : CHOICE_ABSENT;
     }
-    (void)snprintf(name, sizeof name, "%s_inputs", frame_name(type));
+    (void)snprintf(name, sizeof name, "%s_%s", frame_name(type), mixed ? "mixed" : "inputs");
     fuzz_seed(name, buf_bytes(&out));
 }
 
@@ -554,7 +559,8 @@ void fuzz_seeds(void)
         step(&all, type % CLIENTS, type, CHOICE_GOOD);
     }
     for (unsigned type = FRAME_SIGN; type <= FRAME_DECRYPT; type++) {
-        seed_inputs(type);
+        seed_inputs(type, false);
+        seed_inputs(type, true);
     }
     seed_transaction();
     seed_filter("template");

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Fuzzes the parsers of a combined request's inputs and results. The first byte is the count.
+/* Fuzzes the parsers of a combined request's inputs, keys and results. The first byte is the count.
  * Whatever a parser accepts must keep its limits and account for every byte. */
 #include "proto/inputs.h"
 #include "tests/fuzz/fuzz.h"
@@ -21,6 +21,27 @@ static void check_inputs(struct bytes list, unsigned count)
                   "an input has one encoding");
     }
     fuzz_must(rest.left == 0, "nothing follows the inputs");
+}
+
+static void check_keys(struct bytes list, unsigned count)
+{
+    struct bytes key[LIMIT_INPUTS];
+    size_t at = 0;
+    if (input_keys_decode(list, count, key) != ERR_OK) {
+        return;
+    }
+    for (unsigned i = 0; i < count; i++) {
+        const bool repeats = get_u16(list.data + at) == INPUT_SAME_KEY;
+        at += INPUT_KEY_HEAD;
+        if (repeats) {
+            fuzz_must(i > 0 && key[i].data == key[i - 1].data && key[i].size == key[i - 1].size,
+                      "a repeated key is the one before it");
+        } else {
+            fuzz_must(key[i].size == 0 || key[i].data == list.data + at, "a key follows its size");
+            at += key[i].size;
+        }
+    }
+    fuzz_must(at == list.size, "the keys fill the list");
 }
 
 static void check_results(struct bytes list, unsigned count)
@@ -52,6 +73,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const unsigned count = fuzz_u8(&in);
     const struct bytes list = fuzz_rest(&in);
     check_inputs(list, count);
+    check_keys(list, count);
     check_results(list, count);
     return 0;
 }
@@ -72,6 +94,8 @@ static void seed_lists(uint8_t count, const char *inputs_name, const char *resul
 
 void fuzz_seeds(void)
 {
+    static const uint8_t keys[] = { 3, 2, 0, 'i', 'd', 0xff, 0xff, 0, 0 };
+    fuzz_seed("three-keys", bytes_of(keys, sizeof keys));
     seed_lists(2, "two-inputs", "two-results");
     seed_lists(LIMIT_INPUTS, "most-inputs", "most-results");
 }

@@ -247,7 +247,11 @@ static void check_results(const struct core_request *q, const struct core_reply 
     struct input_results results;
     DONE(input_results_decode(r->section[CORE_RESULT], inputs_count(q), &results));
     fuzz_must(r->section[CORE_RESULT].size <= space, "the results fit their ring slot");
-    fuzz_must((uint8_t)r->number + (r->number >> INPUTS_FAILED_SHIFT) == results.count,
+    unsigned ran = 0;
+    for (unsigned i = 0; i < results.count; i++) {
+        ran += !input_is_declined(inputs_are_mixed(q), results.of[i].error);
+    }
+    fuzz_must((uint8_t)r->number + (r->number >> INPUTS_FAILED_SHIFT) == ran,
               "the reply counts each result once");
 }
 
@@ -502,6 +506,26 @@ static void stream_seeds(void)
     seed_lines("stream", lines, sizeof lines / sizeof lines[0]);
 }
 
+/* Seeds the same three inputs with a key, the same key again, and a missing one. */
+static void seed_mixed(struct fuzz_line line, struct bytes key)
+{
+    BUF_SCOPED keys = { 0 };
+    BUF_SCOPED out = { 0 };
+    char name[32];
+    DONE(input_key_append(&keys, &key));
+    DONE(input_key_append(&keys, NULL));
+    DONE(input_key_append(&keys, &(struct bytes){ 0 }));
+    line.section[CORE_IN(SIGN, blob)] = line.section[CORE_IN(SIGN, keys)];
+    line.section[CORE_IN(SIGN, keys)].bytes = buf_bytes(&keys);
+    line.count = CORE_IN(SIGN, keys) + 1;
+    fuzz_line_write(&out, &line);
+    fixture.reply.error = ERR_PROTOCOL;
+    (void)LLVMFuzzerTestOneInput(out.data, out.size);
+    DONE(fixture.reply.error);
+    (void)snprintf(name, sizeof name, "mixed-%u-%u", line.command, line.mechanism);
+    fuzz_seed(name, buf_bytes(&out));
+}
+
 /* Seeds a combined request whose inputs differ in length, and checks that the worker runs it. */
 static void seed_inputs(unsigned command, uint64_t mechanism, unsigned key, unsigned parameter)
 {
@@ -528,6 +552,7 @@ static void seed_inputs(unsigned command, uint64_t mechanism, unsigned key, unsi
     DONE(fixture.reply.error);
     (void)snprintf(name, sizeof name, "inputs-%u-%u", command, line.mechanism);
     fuzz_seed(name, buf_bytes(&out));
+    seed_mixed(line, item(NULL, key));
 }
 
 static void plain_seeds(void)

@@ -16,6 +16,15 @@ import_keys() {
     openssl genpkey -algorithm EC -pkeyopt group:P-256 -out ec.pem && openssl genpkey -algorithm ED25519 -out ed.pem &&
         openssl genpkey -quiet -algorithm RSA -out rsa.pem && cp rsa.pem oaep.pem && calls import
 }
+# Stores the keys over which KEYS=mixed spreads the calls.
+import_more_keys() {
+    local name
+    for name in ec2 ec3 marked disabled missing guarded; do openssl genpkey -algorithm EC -pkeyopt group:P-256 -out $name.pem || return; done
+    openssl genpkey -algorithm ED25519 -out ed2.pem &&
+        openssl genpkey -quiet -algorithm RSA -out rsa2.pem && cp rsa2.pem oaep2.pem && KEYS=guarded calls import &&
+        as_user key config demo marked --record-signatures on &&
+        as_user key config demo disabled --state disabled && as_user key config demo gcm-disabled --state disabled
+}
 # secure_copy CLIENT KRSO_PIN: creates CLIENT/stc.conf, with which the same client uses STC.
 secure_copy() {
     client stc register "${KEYRING:-demo}" "$1" "$1/client.spki" --pin-file "$(pin "$2")" &&

@@ -2,7 +2,8 @@
 /* Makes many concurrent calls for the same keys, so that the library combines them, and compares
  * each result with OpenSSL's. It prints how often each result occurred, or exits with 1 at a
  * difference. RINGKEEP_CONF names the client, and SEED determines the inputs. The working directory
- * holds the keys as NAME.pem.
+ * holds the keys as NAME.pem. With KEYS=mixed, `import` stores more keys of the same types instead,
+ * and the other commands spread their calls over them. KEYS=guarded also uses the key "guarded".
  *
  *   combined_client KEYRING PIN_FILE COMMAND
  *     import                             stores the keys
@@ -45,15 +46,19 @@
 #define SECRET 32u
 #define ERRORS 256u
 
-/* The last key is a session key. */
+/* The last of the KEYS is a session key. Each later one stands in for its `base`. Those from
+ * RARE on cannot share a request with other keys, or fail. */
 enum { ECDSA, RSA_SIGN, ED25519, HMAC_SHA, OAEP, CBC, GCM, GCM_SESSION, KEYS };
+enum { RARE = KEYS + 8, MARKED = RARE, GUARDED = RARE + 5, ALL_KEYS };
 static struct key {
     const char *label;
     CK_KEY_TYPE type;
     uint64_t mechanism;
     struct reference reference;
     uint8_t id[2][ID_SIZE], secret[SECRET]; /* id[1] is that of a public key */
-} keys[KEYS] = {
+    unsigned base;
+    int wanted; /* from a private or secret key */
+} keys[ALL_KEYS] = {
     { "ec", CKK_EC, CKM_ECDSA_SHA256, .reference = { .name = "SHA256" } },
     { "rsa", CKK_RSA, CKM_SHA256_RSA_PKCS,
       .reference = { .name = "SHA256", .padding = RSA_PKCS1_PADDING } },
@@ -64,12 +69,27 @@ static struct key {
     { "cbc", CKK_AES, CKM_AES_CBC_PAD, .reference = { .name = "CBC" } },
     { "gcm", CKK_AES, CKM_AES_GCM, .reference = { .name = "GCM", .tag = BLOCK } },
     { "session", CKK_AES, CKM_AES_GCM, .reference = { .name = "GCM", .tag = BLOCK } },
+    { "ec2", .base = ECDSA },
+    { "ec3", .base = ECDSA },
+    { "rsa2", .base = RSA_SIGN },
+    { "ed2", .base = ED25519 },
+    { "hmac2", .base = HMAC_SHA },
+    { "oaep2", .base = OAEP },
+    { "cbc2", .base = CBC },
+    { "gcm2", .base = GCM },
+    [MARKED] = { "marked", .base = ECDSA },
+    { "disabled", .base = ECDSA, .wanted = ERR_KEY_DISABLED },
+    { "gcm-disabled", .base = GCM, .wanted = ERR_KEY_DISABLED },
+    { "hmac-missing", .base = HMAC_SHA, .wanted = ERR_NOTFOUND },
+    { "missing", .base = ECDSA, .wanted = ERR_NOTFOUND },
+    [GUARDED] = { "guarded", .base = ECDSA, .wanted = ERR_APPROVAL },
 };
 
 enum flaw { BAD_PARAMETER, BAD_LENGTH, BAD_CONTENT, FLAWS };
 enum sizes { SHORT, MEDIUM, ANY, SIZES };
 struct call {
-    unsigned key, answers;
+    unsigned key, answers; /* one of the KEYS */
+    const struct key *used;
     struct reference reference;
     struct ringkeep_use use;
     struct ringkeep_data parameter;
@@ -91,7 +111,7 @@ static struct call calls[BURST];
 static uint8_t noise[2 * LIMIT_DATA], blob[LIMIT_BLOB];
 static size_t blob_size;
 static unsigned short generator[3];
-static unsigned tally[ERRORS], padding_errors;
+static unsigned tally[ERRORS], padding_errors, marked, key_count = KEYS;
 static pthread_barrier_t start;
 static struct {
     int signal, pid, launcher;
@@ -113,6 +133,15 @@ static struct bytes some_bytes(size_t size)
 static void load_key(struct key *k)
 {
     char path[32];
+    if (k >= keys + KEYS) {
+        k->type = keys[k->base].type;
+        k->mechanism = keys[k->base].mechanism;
+        k->reference = keys[k->base].reference;
+        k->reference.pair = NULL;
+        memset(k->id, (int)(k - keys), sizeof k->id); /* remains if the key is missing */
+    } else {
+        k->base = (unsigned)(k - keys);
+    }
     k->reference.row = mechanism_find(k->mechanism);
     k->reference.hashes = true;
     if (k->type == CKK_AES || k->type == CKK_GENERIC_SECRET) {
@@ -137,10 +166,10 @@ static void import_object(unsigned key, CK_OBJECT_CLASS class)
         token_describe(&t, class, k->type, k->reference.pair);
     }
     if (class != CKO_PUBLIC_KEY) {
-        token_put_true(&t, key < OAEP ? CKA_SIGN : CKA_DECRYPT);
+        token_put_true(&t, k->base < OAEP ? CKA_SIGN : CKA_DECRYPT);
     }
     if (class != CKO_PRIVATE_KEY) {
-        token_put_true(&t, key < OAEP ? CKA_VERIFY : CKA_ENCRYPT);
+        token_put_true(&t, k->base < OAEP ? CKA_VERIFY : CKA_ENCRYPT);
     }
     token_put_true(&t, CKA_TOKEN);
     token_put(&t, CKA_LABEL, k->label, strlen(k->label));
@@ -150,7 +179,10 @@ static void import_object(unsigned key, CK_OBJECT_CLASS class)
 static void import_keys(const char *pin_file)
 {
     token_login(pin_file);
-    for (unsigned key = 0; key < GCM_SESSION; key++) {
+    for (unsigned key = key_count > KEYS ? KEYS : 0; key < key_count; key++) {
+        if (key == GCM_SESSION || keys[key].wanted == ERR_NOTFOUND) {
+            continue;
+        }
         if (keys[key].reference.pair == NULL) {
             import_object(key, CKO_SECRET_KEY);
         } else {
@@ -166,7 +198,7 @@ static bool keep_id(void *arg, const struct ringkeep_object *o)
     struct bytes label = { 0 };
     (void)arg;
     (void)ringkeep_get(o, CKA_LABEL, &label.data, &label.size);
-    for (struct key *k = keys; k < keys + KEYS; k++) {
+    for (struct key *k = keys; k < keys + key_count; k++) {
         if (bytes_equal(label, bytes_of(k->label, strlen(k->label)))) {
             memcpy(k->id[!o->is_private], o->object_id, ID_SIZE);
         }
@@ -253,13 +285,28 @@ static size_t encrypt_input(struct call *c, const uint8_t *core_iv)
     return size + GCM_IV;
 }
 
+/* Returns the key, or one that stands in for it. The library stops mixing keys if a member declines
+ * many inputs, so the rare keys must stay rare. */
+static const struct key *some_key(unsigned base, bool public)
+{
+    const unsigned end = key_count > KEYS && (public || below(4) > 0) ? RARE : key_count;
+    const struct key *k = &keys[base];
+    while (key_count > KEYS && (k = &keys[below(end)])->base != base) {
+    }
+    return k;
+}
+
 /* An inverse call verifies or decrypts. */
 static void prepare(struct call *c, unsigned key, bool inverse, size_t size)
 {
-    const struct key *k = &keys[key];
-    const bool signs = key < OAEP, public = k->reference.pair != NULL && signs == inverse;
-    *c = (struct call){ .key = key, .reference = k->reference, .out_size = size + RSA_BYTES };
+    const bool signs = key < OAEP, public = keys[key].reference.pair != NULL && signs == inverse;
+    const struct key *k = some_key(key, public);
+    *c = (struct call){ .key = key, .used = k, .reference = k->reference, .wanted = k->wanted };
+    c->out_size = size + RSA_BYTES;
     c->plain = some_bytes(key == OAEP ? size % (OAEP_MAX + 1) : size);
+    if (k == &keys[GUARDED]) { /* other data would need a request for approval of its own */
+        c->plain = bytes_of(noise, SECRET);
+    }
     c->made = malloc(c->out_size);
     c->out = malloc(c->out_size);
     c->use = (struct ringkeep_use){ .operation = signs ? RINGKEEP_SIGN : RINGKEEP_ENCRYPT,
@@ -353,7 +400,7 @@ static void check(unsigned count, bool any_error)
     for (struct call *c = calls; c < calls + count; c++) {
         (void)snprintf(token.doing, sizeof token.doing,
                        "call %td, operation %d of %zu bytes with key %s, gave %s", c - calls,
-                       (int)c->use.operation, c->use.data_size, keys[c->key].label,
+                       (int)c->use.operation, c->use.data_size, c->used->label,
                        err_name((enum err)c->error));
         IS(c->answers, 1);
         if (!any_error && !(c->may_cancel && c->error == ERR_CANCELLED)) {
@@ -361,6 +408,7 @@ static void check(unsigned count, bool any_error)
         }
         OK(c->error == ERR_OK && (!is_right(c) || repeats_iv(c)));
         tally[(unsigned)c->error % ERRORS]++;
+        marked += c->used == &keys[MARKED] && c->error == ERR_OK;
         ringkeep_data_free(&c->parameter);
         free(c->made);
         free(c->out);
@@ -453,7 +501,7 @@ static void run_round(unsigned round, unsigned threads, unsigned queues)
     for (unsigned i = 0; i < count; i++) {
         const unsigned kind = below(16) == 0 ? below(2 * (size_t)KEYS) : round;
         prepare(&calls[i], kind / 2, kind % 2 == 1, some_size(sizes));
-        if (below(4) == 0) {
+        if (below(4) == 0 && calls[i].wanted == ERR_OK) {
             spoil(&calls[i], below(FLAWS));
         }
     }
@@ -612,7 +660,11 @@ int main(int argc, char **argv)
     for (size_t i = 0; i < sizeof noise; i++) {
         noise[i] = (uint8_t)below(UINT8_MAX + 1);
     }
-    for (unsigned key = 0; key < KEYS; key++) {
+    const char *more = getenv("KEYS");
+    if (more != NULL) {
+        key_count = strcmp(more, "guarded") == 0 ? ALL_KEYS : GUARDED;
+    }
+    for (unsigned key = 0; key < key_count; key++) {
         load_key(&keys[key]);
     }
     if (strcmp(argv[3], "import") == 0) {
@@ -626,7 +678,7 @@ int main(int argc, char **argv)
             printf("%s %u\n", err_name((enum err)e), tally[e]);
         }
     }
-    printf("moved %llu\n", (unsigned long long)moved());
+    printf("marked %u\nmoved %llu\n", marked, (unsigned long long)moved());
     ringkeep_close(f.client);
     return 0;
 }

@@ -232,6 +232,9 @@ void worker_answer(struct worker *w,
     }
     fastkey_digest_wipe(w->mech.digest);
     bytes_wipe(&w->mech.cmac_prefix, sizeof w->mech.cmac_prefix);
+    if (inputs_are_mixed(request) && err_is_refusal(e)) {
+        e = ERR_TOO_LARGE; /* the record of a refusal must name each input's own key */
+    }
     const bool returns_singly = inputs_are_in(request) && inputs_return_singly(e);
     if (row != NULL && !returns_singly) {
         worker_note_refusal(w, row, e);
