@@ -30,6 +30,7 @@ make install [PREFIX=/usr/local]  install them
 make client | install-client      build or install only the command line and the libraries
 make dist                         source, client and server archives, in build/dist
 make deb                          Debian packages, in build/deb
+make docs                         the manual as a searchable site, in build/docs
 make check                        the fast unit tests, the smoke test and lint without analyzers
 make test [ONLY=a,b]              the test suite, or only the tests whose names contain a or b
 make lint                         formatting, terms, layering, generated pages, static analysis

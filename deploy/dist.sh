@@ -131,6 +131,7 @@ echo "building"
 link_programs
 stage_binaries "$client_name" install-client
 stage_binaries "$server_name" install
+deploy/site/build.sh "$work/$server_name/share/doc/ringkeep/html"
 for name in "$source_name" "$client_name" "$server_name"; do pack "$name"; done
 cp "$work/$server_name/share/doc/ringkeep/LIBRARIES.txt" "$work/dist"
 if [ "$WITH_WINDOWS" = yes ]; then

@@ -8,6 +8,7 @@
 ##   make dist WITH_WINDOWS=yes      also a zip archive of the Windows client
 ##   make deb [REVISION=1]           Debian packages, in build/deb
 ##   make deb SIGNING_KEY=NAME       also an apt repository in build/deb/apt, signed with this OpenPGP key
+##   make docs                       the manual as a searchable site, in build/docs
 ##   make arm64                      cross-build into build/arm64
 ##   make windows [WINDOWS_OPT=-O0]  cross-build the PKCS#11 DLL and ringkeep.exe into build/windows
 
@@ -100,14 +101,18 @@ install-snmp:
 	install -m 644 deploy/package/ringkeep-snmp.sysusers $(DESTDIR)$(PREFIX)/lib/sysusers.d/ringkeep-snmp.conf
 	sed 's|@SBIN@|$(PREFIX)/sbin|; s|@DOC@|$(DOCS)|' deploy/package/ringkeep-snmp.service.in >$(DESTDIR)$(UNITS)/ringkeep-snmp.service
 deb:
-	@deploy/install.sh build run deb $(if $(SIGNING_KEY),repository)
+	@deploy/install.sh build run deb docs $(if $(SIGNING_KEY),repository)
 	@$(if $(SIGNING_KEY),deploy/package/repository.sh)
 	@echo "building" && $(MAKE) -s -j$$(nproc) programs
 	@deploy/package/build.sh
 	@$(if $(SIGNING_KEY),deploy/package/repository.sh build/deb)
 dist:
-	@deploy/install.sh build dist
+	@deploy/install.sh build dist docs
 	@deploy/dist.sh
+docs:
+	@deploy/install.sh docs
+	@deploy/site/build.sh build/docs
+	@echo "open file://$(CURDIR)/build/docs/index.html"
 # deploy/dist.sh fills the directory `static`, whose archives take precedence over shared libraries, and reads the maps.
 # Dropping unused sections removes the only call of libstdc++ that needs glibc 2.36.
 ifdef PORTABLE
@@ -121,4 +126,4 @@ arm64:
 windows:
 	@deploy/install.sh build windows
 	@$(MAKE) -s -j$$(nproc) MODE=windows windows-programs
-.PHONY: install install-client install-gateway install-snmp deb dist arm64 windows
+.PHONY: install install-client install-gateway install-snmp deb dist docs arm64 windows
