@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Checks that every project file named in a page, comment or script exists, as does every section that a page links
-to."""
+to. Also checks that each promise names a test, and that the manual's short path needs no advanced feature's terms."""
 import fnmatch
 import re
 import subprocess
@@ -14,6 +14,9 @@ from links import dead_links  # noqa: E402
 FILES = subprocess.run(["git", "ls-files"], check=True, capture_output=True, text=True).stdout.split()
 DIRECTORIES = sorted({name.split("/")[0] for name in FILES if "/" in name})
 NAMED = re.compile(r"(?<![\w/.$}{~-])(?:" + "|".join(map(re.escape, DIRECTORIES)) + r")/[\w./*-]*\.(?:c|h|def|md|mk|proto|py|sh|txt)\b(?!\.)")
+PROMISES = "docs/concepts/promises.md"
+ADVANCED = re.compile(r"\b(?:partitions?(?! officer)|HA\sgroups?|key\sholders?|STC|Secure\sTrusted\sChannel|blobs?|functionality\smodules?)\b", re.IGNORECASE)
+ADVANCED_SECTION = re.compile(r"^### If you use advanced features$.*?(?=^#|\Z)", re.MULTILINE | re.DOTALL)
 
 
 def read(name: str) -> str:
@@ -26,11 +29,25 @@ def missing(name: str, text: str) -> list[str]:
     return wrong + (dead_links(Path(name), Path(".")) if name.endswith(".md") else [])
 
 
+def untested_promises() -> list[str]:
+    promises = re.split(r"(?m)^(?=\d+\. )", read(PROMISES))[1:]
+    untested = [promise for promise in promises if not re.search(r"- Tests?: `tests/e2e/\w+\.sh`.*\n +- Exceptions?: ", promise)]
+    return [f"{PROMISES}: promise {promise.split('.')[0]} lacks its test or its exceptions" for promise in untested]
+
+
+def advanced_terms() -> list[str]:
+    short_path = read("docs/index.md").split("\n## ")[1]
+    pages = [f"docs/{page}" for page in re.findall(r"\]\(([^)#]+)", short_path)]
+    return [f"{page} is on the short path: move what it says about '{term}' to that feature's page"
+            for page in pages for term in ADVANCED.findall(ADVANCED_SECTION.sub("", read(page)))]
+
+
 def main() -> int:
     texts = [name for name in FILES if re.search(r"\.(c|h|def|md|mk|proto|py|sh)$|/?Makefile$", name)]
-    found = [(name, path) for name in texts for path in missing(name, read(name))]
-    for name, path in found:
-        print(f"{name} names {path}: there is no such file or part")
+    found = [f"{name} names {path}: there is no such file or part" for name in texts for path in missing(name, read(name))]
+    found += untested_promises() + advanced_terms()
+    for problem in found:
+        print(problem)
     return 1 if found else 0
 
 
