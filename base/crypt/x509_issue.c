@@ -139,7 +139,8 @@ static enum err set_alt_names(struct issue *x, const struct buf *der)
     for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
         REQUIRE(x509_alt_name_is_valid(sk_GENERAL_NAME_value(names, i)),
                 x509_refuse(x->d, "an alternative name is not a valid host name, address, email "
-                                  "address or URI; give the names with --san"));
+                                  "address or URI; give the names with --san, or other "
+                                  "kinds of name with --extension subjectAltName=.."));
     }
     return from_ossl(
         X509_add1_ext_i2d(x->cert, NID_subject_alt_name, names, is_critical, X509V3_ADD_REPLACE));
@@ -285,10 +286,12 @@ static enum err check_issuer(struct issue *x, long path_length)
             x509_refuse(x->d,
                         "the issuer's certificate has expired or is not valid yet; renew it, or "
                         "check this machine's clock"));
-    REQUIRE(!x->is_ca || levels < 0 || (levels > 0 && path_length < levels),
+    /* A certificate for the issuer's next key adds no level (RFC 5280, 4.2.1.9). */
+    const bool is_self_issued = X509_subject_name_cmp(x->cert, x->issuer) == 0;
+    REQUIRE(!x->is_ca || is_self_issued || levels < 0 || (levels > 0 && path_length < levels),
             x509_refuse(x->d, "the issuer's path length does not allow this CA below it"));
     REQUIRE(
-        x->is_ca || X509_subject_name_cmp(x->cert, x->issuer) != 0,
+        x->is_ca || !is_self_issued,
         x509_refuse(x->d, "the request has the issuer's own subject; give another with --subject"));
     return ERR_OK;
 }

@@ -123,6 +123,20 @@ t "the import warns too" shows 'now has another serial number' cert import again
 t "any CA can keep its number" changes validity plain/root2.crt issue plain --self-signed --profile ca --serial keep
 t "a CA with another key cannot keep it" refused_text 1 'serial keep needs' cert issue ec --self-signed --from easy/root.crt --serial keep
 
+links_keys() { # a root that allows no CA below it certifies its next key
+    key create --label z1 --type ec:P-256 && key create --label z2 --type ec:P-256 && request last /CN=last &&
+        cert issue z1 --self-signed --profile ca --path-length 0 --subject /CN=Z --out z1.crt &&
+        cert issue z2 --self-signed --from z1.crt --out z2.crt && cert request z2 --from z2.crt --out z2.csr &&
+        cert issue z1 --issuer z1.crt --request z2.csr --from z2.crt --out link.crt &&
+        cert issue z2 --issuer z2.crt --request last.csr --profile server --out last.crt &&
+        strict z1.crt -untrusted link.crt last.crt && [ "$(serial_of link.crt)" != "$(serial_of z2.crt)" ]
+}
+t "a root's old key certifies its new one, whatever its path length" links_keys
+t "it still certifies no other CA" refused_text 1 'path length' cert issue z1 --issuer z1.crt --request last.csr --profile ca
+from_pss() { merged cert issue pss --request last.csr --profile server --out last.crt "$@"; }
+t "a new certificate notes that its root signs in another way" shows 'another hash or padding' from_pss
+t "a chosen algorithm needs no such note" prints_no 'another hash' from_pss --mechanism SHA384_RSA_PKCS_PSS
+
 # -- unusual certificates --
 unusual() { # makes odd.crt with unique ids, and odd.csr for its key
     openssl req -x509 -config ca.cnf "${EC[@]}" -keyout odd.key -subj /CN=odd -set_serial -5 -sha1 -CA plain/root.crt -CAkey plain/root.key \

@@ -2,6 +2,7 @@
 /* `cert request` asks for a certificate, `cert issue` makes one under a profile, and `cert sign`
  * signs a certificate or revocation list that another program drafted. */
 #include "base/clock.h"
+#include "base/crypt/x509_algorithm.h"
 #include "base/parse.h"
 #include "client/cli/key/cert_renewal.h"
 
@@ -322,6 +323,25 @@ static enum err draft(struct issuing *job)
     return cert_renewal_advise(x, &job->stored, old);
 }
 
+/* A root's own signature shows which algorithm its owner has chosen, but sets no default. */
+static enum err note_root_algorithm(const struct cert_signing *x, struct bytes issuer)
+{
+    X509_FACTS_SCOPED f = { 0 };
+    BUF_SCOPED fresh = { 0 };
+    BUF_SCOPED identifier = { 0 };
+    TRY(x509_facts_read(issuer, &f));
+    TRY(x509_sign_blank(&x->signer.draft, &fresh));
+    const struct x509_algorithm own = x509_algorithm_of(issuer, &identifier),
+                                used = x509_algorithm_of(buf_bytes(&fresh), &identifier);
+    if (strcmp(f.subject, f.issuer) == 0 && own.hash != DIGEST_KINDS && own.hash != DIGEST_SHA1 &&
+        (own.scheme != used.scheme || own.hash != used.hash)) {
+        (void)fputs("ringkeep: note: the CA signed its own certificate with another hash or "
+                    "padding than the default; --hash and --mechanism choose them\n",
+                    x->s->err);
+    }
+    return ERR_OK;
+}
+
 enum err cli_cert_issue(struct cli *s)
 {
     ISSUING_SCOPED job = { .x = { .s = s }, .order = { .names = &job.names } };
@@ -350,5 +370,9 @@ enum err cli_cert_issue(struct cli *s)
     }
     TRY(cert_signing_adapt(&job.x, own, order->renewed));
     TRY(draft(&job));
+    if (!s->options.self_signed && order->renewed.size == 0 && s->options.hash == NULL &&
+        s->options.mechanism == NULL) {
+        TRY(note_root_algorithm(&job.x, own));
+    }
     return cert_signing_finish(&job.x);
 }
