@@ -145,6 +145,19 @@ static enum err summarize(void *arg, struct bytes key, const Ringkeep__Assignmen
     return ERR_OK;
 }
 
+/* Any client may have the name of a console's client, so only the key decides. */
+static bool is_own_console(const struct appliance *a,
+                           const struct store_view *view,
+                           struct bytes key,
+                           const char *name)
+{
+    ROW_SCOPED Ringkeep__ClientRow *row = NULL;
+    uint8_t hash[X509_SPKI_HASH];
+    return strncmp(name, CONSOLE_CLIENT_PREFIX, strlen(CONSOLE_CLIENT_PREFIX)) == 0 &&
+           console_identity_row(a, view, hash, &row) == ERR_OK &&
+           bytes_equal(key, bytes_of(hash, sizeof hash));
+}
+
 static enum err take_application(struct admin_request *r,
                                  const struct store_view *view,
                                  struct bytes key,
@@ -152,7 +165,7 @@ static enum err take_application(struct admin_request *r,
 {
     struct summary keyrings = { .view = view };
     bool stop = false;
-    if (console_identity_is_name(r->a, row->name)) {
+    if (is_own_console(r->a, view, key, row->name)) {
         return ERR_OK;
     }
     TRY(query_each_assignment(view, key, summarize, &keyrings));

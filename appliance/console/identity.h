@@ -16,8 +16,6 @@ bool console_identity_has(const struct appliance *a,
                           const struct store_view *view,
                           const uint8_t keyring_id[ID_SIZE],
                           uint8_t hash[X509_SPKI_HASH]);
-/* Whether this names the console's client of a current member. Loop thread. */
-bool console_identity_is_name(const struct appliance *a, const char *client);
 /* Updates the client's files from the store and from a `challenge` reply, which it modifies. */
 enum err console_identity_refresh(const struct appliance *a, json_t *challenge) MUST_USE;
 

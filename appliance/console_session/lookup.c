@@ -53,20 +53,3 @@ bool console_identity_has(const struct appliance *a,
     return console_identity_row(a, view, hash, &row) == ERR_OK && !row->revoked &&
            query_assigned(view, hash, keyring_id) == ERR_OK;
 }
-
-bool console_identity_is_name(const struct appliance *a, const char *client)
-{
-    static struct cluster_member members[LIMIT_MEMBERS]; /* static is safe: loop thread only */
-    char name[sizeof CONSOLE_CLIENT_PREFIX + LIMIT_NAME];
-    if (strncmp(client, CONSOLE_CLIENT_PREFIX, strlen(CONSOLE_CLIENT_PREFIX)) != 0) {
-        return false;
-    }
-    const unsigned count = cluster_members(a->cluster, members, LIMIT_MEMBERS);
-    for (unsigned i = 0; i < count; i++) {
-        (void)snprintf(name, sizeof name, CONSOLE_CLIENT_NAME, members[i].name);
-        if (strcmp(name, client) == 0) {
-            return true;
-        }
-    }
-    return false;
-}

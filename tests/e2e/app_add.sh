@@ -30,6 +30,12 @@ t "it joins with that role's password" runs 'client register,keyring assign' add
 listed() { is "$(app list --json | jq -r '[.rows[] | .name + ":" + .keyrings] | sort | join(" ")')" "$1"; }
 t "a removal's dry run says what stays" refused_text 0 'keep its keyrings and keys' app remove web --dry-run
 t "the applications are listed" listed 'api:web demo-client:demo web:web'
+lists_namesake() { # the console's client at m1 would have this name
+    admin m1 client register console-m1 --out "$DIR/namesake" --po-pin-file "$(pin po)" &&
+        admin m1 keyring assign demo console-m1 --po-pin-file "$(pin po)" && app list | grep -w console-m1 &&
+        admin m1 keyring unassign demo console-m1 --po-pin-file "$(pin po)"
+}
+t "app list shows an ordinary client that is named like the console's" lists_namesake
 t "app list only warns of --keyring" refused_text 0 'ignores the option --keyring' app list --keyring demo
 t "one is shown with its keyring" is "$(app show web --json | jq -c '[.state, .rows[0].label, .rows[0].objects]')" '["registered","web",2]'
 t "it is removed" app remove web "${po[@]}"
