@@ -11,6 +11,7 @@ for program in "${programs[@]}"; do
     t "${program##*/} --help" answers "$program" --help "^usage: ${program##*/} "
     t "${program##*/} --version" answers "$program" --version "^${program##*/} $(<"$here/VERSION")$"
 done
+t "ringkeep --json --version" is "$("$RINGKEEP" --json --version | jq -r 'select(.ok).version')" "$(<"$here/VERSION")"
 
 suggests_nothing() { refused 2 client "$@" && client "$@" 2>&1 | no_match 'did you mean'; }
 t "a mistyped alias suggests no deletion" suggests_nothing account undelete alice

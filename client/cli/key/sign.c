@@ -151,11 +151,14 @@ static enum err read_data(struct cli *s, struct use *u)
         return ERR_OK;
     }
     if (!hashes) {
+        const char *other =
+            u->mechanism == CKM_EDDSA
+                ? "an EC, RSA or ML-DSA key"
+                : "a mechanism that hashes (ECDSA_SHA256, SHA256_RSA_PKCS, HASH_SLH_DSA_SHA512)";
         return cli_error(s, ERR_TOO_LARGE,
-                         "%s is larger than %u bytes, the limit of a single-part mechanism; use a "
-                         "mechanism that hashes (ECDSA_SHA256, SHA256_RSA_PKCS, "
-                         "HASH_SLH_DSA_SHA512), or sign a digest of the file",
-                         u->name, LIMIT_DATA);
+                         "%s is larger than %u bytes, the limit of a single-part mechanism; use "
+                         "%s, or sign a digest of the file",
+                         u->name, LIMIT_DATA, other);
     }
     return hash_rest(&h, u);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Runs one command line: parses it, calls the command, and maps the result to an exit code. */
 #include <errno.h>
+#include <jansson.h>
 #include <string.h>
 
 #include "base/syserr.h"
@@ -10,6 +11,10 @@
 
 static enum err run_command(struct cli *s)
 {
+    if (s->options.version && s->options.json) {
+        output_json(s, json_pack("{sb ss}", "ok", true, "version", RINGKEEP_VERSION));
+        return ERR_OK;
+    }
     if (s->options.version) {
         (void)fprintf(s->out, "ringkeep %s\n", RINGKEEP_VERSION);
         return ERR_OK;
