@@ -36,7 +36,17 @@ void_checks() { second krso --policy 62=9; }
 t "a keyring that loses the staged writes is synchronized" refused_text 0 'version=4 marks=0 builds=1' on_group interrupted shared void_checks
 t "both keyrings have that version" both versions shared 4
 leave() { second kill_cluster; }
-t "a cluster that dies before its commit is reported" refused_text 1 'hagroup synchronize' on_group interrupted shared leave
+t "a cluster that dies before the first commit stops the change" refused_text 1 'needs every member' on_group interrupted shared leave
+MEMBERS=3 t "that cluster starts again" second start_cluster
+t "neither keyring has that version" both versions shared 4
+t "the library that stops writes is built" build_stopper
+leaves_between_commits() {
+    step_begin 1 "$BUILD/tests/standalone/transaction_client" "$HA_CONF" demo-ha "$(pin demo)" shared rotate
+    while stops && ! versions shared 5 >/dev/null; do set_writes_left 1 && kill -CONT "$stepped"; done
+    leave && set_writes_left 0 && kill -CONT "$stepped"
+    ! wait "$stepped" && grep 'has the change.*hagroup synchronize' "$DIR/stepped.log"
+}
+t "a cluster that dies before its commit is reported" leaves_between_commits
 MEMBERS=3 t "it returns" second start_cluster
 t "the next change succeeds" on_group transact shared rotate
 t "it has brought the missed version too" both versions shared 6
@@ -90,7 +100,6 @@ overtaken() { # the twin shows how many writes lead to the commit
     cat "$DIR/stepped.log"
     is "$code" 0 && [ "$(writes_left)" -le "-$writes" ] # it has made all its writes again
 }
-t "the library that stops writes is built" build_stopper
 for key in twin guarded; do t "the destruction of the key '$key' is approved" approve_destruction "$key"; done
 t "after a conflict at its commit, it succeeds with the same approval" overtaken
 t "the key is gone" lacks guarded

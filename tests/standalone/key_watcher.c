@@ -145,12 +145,21 @@ static bool print_object(void *separator, const struct ringkeep_object *o)
     return true;
 }
 
+/* A command that is still running can change the key during a count, which then starts again. */
 static void report(void)
 {
     const char *separator = "";
+    char counted[sizeof state];
+    size_t made, decrypting;
     observe();
-    printf("\"seen\":[%s\"%s\"],\"made\":%zu,\"decrypt\":%zu,\"objects\":[", seen, state,
-           sample_count, count_decrypting());
+    do {
+        memcpy(counted, state, sizeof state);
+        made = sample_count;
+        decrypting = count_decrypting();
+        observe();
+    } while (strcmp(counted, state) != 0);
+    printf("\"seen\":[%s\"%s\"],\"made\":%zu,\"decrypt\":%zu,\"objects\":[", seen, state, made,
+           decrypting);
     must(ringkeep_list(c, ring, true, print_object, (void *)&separator));
     printf("]");
 }
