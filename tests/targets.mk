@@ -44,11 +44,11 @@ endif
 
 # For a selection of tests, run.sh installs what those use.
 test:
-	@deploy/install.sh build run $(if $(ONLY),,test lint)
+	@deploy/install.sh build run $(if $(ONLY),,test lint/style)
 	@tests/run/run.sh
 check:
 	@deploy/install.sh build run
-	@SUITE=quick ANALYZERS=no tests/run/run.sh
+	@SUITE=quick tests/run/run.sh
 test-long: transit-clients kms-kmip-clients
 	@deploy/install.sh build run test fuzz clients shells $(FEATURES)
 	@SUITE=long FULL=1 tests/run/run.sh

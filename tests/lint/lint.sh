@@ -36,7 +36,7 @@ analyzer_inputs() {
     git ls-files -co --exclude-standard -z '*.h' '*.def' '*.proto' '*.clang-tidy' deploy/borrowed.txt "${included[@]}" | xargs -0 sha256sum
 }
 # NODES limits how far the analyzer explores one function (clang's default is 225,000), because a few files take most
-# of its time; `make test` sets it lower than `make lint`. "Optimistic" makes the analyzer honor FREES_FIRST of
+# of its time; .ci/run sets it lower. "Optimistic" makes the analyzer honor FREES_FIRST of
 # base/err.h.
 nodes=(-Xclang -analyzer-config -Xclang "max-nodes=${NODES:-225000},unix.DynamicMemoryModeling:Optimistic=true")
 # Each process checks many files, because starting clang takes as long as checking one. tests/.clang-tidy lists the

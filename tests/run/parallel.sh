@@ -79,11 +79,13 @@ parallel_run() {
     parallel_name[$!]=$2 parallel_since[$!]=$SECONDS
 }
 
-# Prints one line per failed test, then the totals. Fails if a test failed or none passed.
+# parallel_close [FUNCTION]: names each failed test, with the command that `FUNCTION NAME` prints for repeating it, and
+# then prints the totals. Fails if a test failed or none passed.
 parallel_close() {
     local name
     for name in "${parallel_failures[@]}"; do
         printf 'failed %s: %s\n' "$name" "$(grep -hE '^not ok |^\[FAIL\]' "$out/$name.log" | sed 's/^not ok //' | head -n 12 | cut -c1-120 | paste -sd ';')"
+        [ $# -eq 0 ] || echo "  repeat it with: $("$1" "$name")"
     done
     echo "all done in $SECONDS s; the tests took $parallel_cpu s of a processor; retries: $parallel_retries"
     echo "$parallel_passed passed, $parallel_failed failed, $parallel_skipped skipped"

@@ -15,6 +15,7 @@ out=$BUILD/test-results
 mkdir -p "$out"
 rm -rf "${out:?}"/*
 export RINGKEEP_TEST_BUILD=$PWD/$BUILD
+export ANALYZERS=no # only `make lint` runs them
 export UBSAN_OPTIONS="print_stacktrace=1"
 # Deadlines stop hung tests. They are doubled under sanitizers, which slow programs down.
 deadline_factor=${DEADLINE_FACTOR:-1}
@@ -56,8 +57,7 @@ standalone() { # NAME: runs the program with the timeout and arguments of its .r
 script() { lines "$1" 1800 "${isolated[@]}" "tests/e2e/$1.sh"; }
 host_script() { lines "$1" 1800 "tests/e2e/$1.sh"; }
 tsan() { lines tsan 1800 tests/run/tsan.sh; }
-# Lint shares the processors with all other tests, so it lasts as long as the whole suite.
-lint() { NODES=15000 lines lint 2400 tests/lint/lint.sh; }
+lint() { lines lint 1800 tests/lint/lint.sh; }
 
 # -- selecting and ordering the tests --
 
@@ -119,4 +119,5 @@ parallel_wait
 for name in "${all[@]}"; do
     is_one_of "$name" "${alone[@]}" && parallel_run "$(kind_of "$name")" "$name" && parallel_wait
 done
-parallel_close
+repetition() { echo "make test ONLY='^$1\$'$([ "$MODE" = dev ] || echo " MODE=$MODE")${FULL:+ FULL=$FULL}"; }
+parallel_close repetition
