@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Draws docs/reference/bench.svg from the results of bench/peers.sh. bench/plot.sh runs it:
-#   gnuplot -e "data='FILE'; title='MACHINE, DATE'; picture='docs/reference/bench.svg'" bench/plot.gp
+#   gnuplot -e "data='FILE'; title='MACHINE'; picture='docs/reference/bench.svg'" bench/plot.gp
 # Columns of FILE: workload; operations per second of ringkeep, softhsm, etcd; CPU microseconds per
 # operation of openssl, ringkeep (client, daemons and cores together), softhsm, etcd. "?" marks a
 # missing value.

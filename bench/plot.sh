@@ -27,6 +27,6 @@ for w in names:
     etcd = rows[best] if w == "create_p256" else none
     print('"%s"' % names[w], us[0], soft[0], etcd[0], us[2], us[1], soft[1], etcd[1])
 PY
-title=$(sed -n 's/^machine: //p' bench/results.txt)
+title=$(sed -nE 's/^machine: //; T; s/; [0-9]{4}(-[0-9]{2}){2}//; p' bench/results.txt)
 gnuplot -e "data='$data'; title='$title'; picture='docs/reference/bench.svg'" bench/plot.gp
 echo "docs/reference/bench.svg"

@@ -636,3 +636,95 @@ Test(client_queue, each_failed_input_of_a_combined_request_has_its_own_text, .ti
     cr_expect_eq(fake_cluster_seen_all(&f, FRAME_VERIFY), 1);
     close_all();
 }
+
+/* -- calls for different keys -- */
+
+#define MIXED 8u
+static unsigned declined; /* the member declines the first inputs of a mixed request */
+
+/* Refuses every other input with a denial that is the first byte of its key's id. */
+static void answer_mixed(const struct frame *request, struct buf *out)
+{
+    uint8_t list[1 + MIXED * (INPUT_RESULT_HEAD + INPUT_DENIAL)] = { MIXED };
+    Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
+    MESSAGE_SCOPED *arena = NULL;
+    void *message = NULL;
+    size_t size = 1;
+    if (request->type != FRAME_VERIFY ||
+        message_unpack(&ringkeep__operate__descriptor, request->payload, &arena, &message) !=
+            ERR_OK) {
+        return;
+    }
+    const Ringkeep__Operate *m = message;
+    for (unsigned i = 0; i < m->key_ids.len / ID_SIZE; i++) {
+        const struct input_result result = {
+            .error = i < declined ? ERR_TOO_LARGE : ERR_POLICY,
+            .denial = denial_of(m->key_ids.data[i * (size_t)ID_SIZE]),
+        };
+        size += input_result_encode(&result, list + size);
+    }
+    reply.error = m->has_key_ids ? ERR_OK : ERR_NOTFOUND;
+    reply.has_data = reply.has_recovery_epoch = 1;
+    reply.data = wire_array(list, size);
+    reply.recovery_epoch = wire_array(f.recovery_epoch, ID_SIZE);
+    buf_clear(out);
+    (void)!message_append(out, FRAME_VERIFY | FRAME_REPLY, request->request, &reply,
+                          LIMIT_FRAME_CLIENT);
+}
+
+/* Counts the answers of single requests as `wrong`. */
+static void on_mixed(void *arg, const struct ringkeep_result *r)
+{
+    char wanted[LIMIT_ERROR_TEXT];
+    cr_assert(policy_denial_text(denial_of(*(const uint8_t *)arg), wanted));
+    ended++;
+    good += r->error == ERR_POLICY && strcmp(ringkeep_last_text(), wanted) == 0;
+    wrong += r->error == ERR_NOTFOUND;
+}
+
+/* Makes a call for each of MIXED keys, and expects this many requests and single answers. */
+static void expect_mixed(unsigned requests, unsigned singles)
+{
+    static uint8_t ids[MIXED][ID_SIZE];
+    const unsigned before = fake_cluster_seen_all(&f, FRAME_VERIFY);
+    good = wrong = 0;
+    for (unsigned i = 0; i < MIXED; i++) {
+        const struct ringkeep_use use = { .operation = RINGKEEP_VERIFY,
+                                          .key = { .object_id = ids[i] },
+                                          .mechanism = 1 };
+        ids[i][0] = (uint8_t)(i + 1);
+        cr_assert_eq(ringkeep_queue_operate(q, &use, on_mixed, ids[i]), ERR_OK);
+    }
+    drain();
+    cr_expect_eq(fake_cluster_seen_all(&f, FRAME_VERIFY) - before, requests);
+    cr_expect(wrong == singles && good == MIXED - singles, "%u single, %u mixed", wrong, good);
+}
+
+static void open_mixed(unsigned minor)
+{
+    const char *text = "";
+    fake_cluster_open(&f, 1, 1);
+    f.minor = minor;
+    f.twist = answer_mixed;
+    cr_assert_eq(ringkeep_open(fake_cluster_path(&f, "ringkeep.conf"), &c, &text), ERR_OK);
+    cr_assert_eq(ringkeep_queue_open(c, f.keyring_id, MIXED, 0, &q), ERR_OK);
+}
+
+Test(client_queue, keys_share_a_request_until_a_member_declines_many_inputs, .timeout = 60)
+{
+    open_mixed(PROTOCOL_MINOR);
+    expect_mixed(1, 0);
+    declined = 1;
+    expect_mixed(2, 1);
+    declined = 2;
+    expect_mixed(3, 2);
+    expect_mixed(MIXED, MIXED);
+    close_all();
+}
+
+Test(client_queue, an_older_member_gets_no_request_with_several_keys, .timeout = 60)
+{
+    open_mixed(7);
+    expect_mixed(MIXED, MIXED);
+    close_all();
+}
