@@ -147,6 +147,15 @@ static void on_kick(uv_idle_t *kick)
     }
 }
 
+/* A combined request is judged like each of its calls, whatever slot it needs. */
+static bool is_short(const struct call *c)
+{
+    if (c->inputs > 1) {
+        return c->queued.kind < FAIR_QUEUE_HEAVY && c->queued.cost_ns / c->inputs < MIDDLE_NS;
+    }
+    return c->queued.kind == FAIR_QUEUE_SMALL;
+}
+
 /* Puts a call into a worker's ring. The wakeup is deferred to the end of the loop iteration,
  * because the worker would otherwise fall asleep again between calls. */
 static enum err channel_submit(struct channel *l, struct call *c)
@@ -171,9 +180,8 @@ static enum err channel_submit(struct channel *l, struct call *c)
         l->alike[c->class]++;
     }
     l->owner->working[c->queued.kind]++;
-    c->interactive = fair_queue_shared(l->owner->fair_queue) &&
-                     c->queued.kind == FAIR_QUEUE_SMALL && c->in_worker && !c->own &&
-                     !core_call_is_backlogged(c);
+    c->interactive = fair_queue_shared(l->owner->fair_queue) && is_short(c) && c->in_worker &&
+                     !c->own && !core_call_is_backlogged(c);
     if (c->interactive) {
         core_reserve_begin(&l->owner->reserve, c->share);
     }
