@@ -18,7 +18,7 @@ check() { # check NAME COMMAND...
         status=1
     fi
 }
-make -s build/gen/client.pb-c.h build/gen/command.pb-c.h build/gen/admin.pb-c.h build/gen/peer.pb-c.h build/gen/command_ops.def build/borrowed/raft/usr/include build/borrowed/llhttp/rows || exit 1
+make -s build/gen/{client,command,admin,peer,kms}.pb-c.h build/gen/command_ops.def build/borrowed/raft/usr/include build/borrowed/llhttp/rows || exit 1
 # check_changed TOOL CHECK INPUTS PATTERN...: runs CHECK on `sources`, the files that TOOL has not passed as they are now.
 # The function INPUTS describes what else the tool reads, such as headers. If that changes, all files are checked.
 check_changed() {
