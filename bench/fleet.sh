@@ -9,7 +9,8 @@
 # - PROCESSES processes log in to KEYRINGS keyrings at once, with the real hash, while 16 clients sign. The script fails
 #   if a login fails or costs an attempt.
 #
-# The argument selects another build of the members, such as a release's. ROWS selects `clients` or `restart`.
+# The argument selects another build of the members, such as a release's. ROWS selects `clients` or `restart`, and
+# ROUNDS repeats each measurement.
 generator=$(cd "$(dirname "$0")/.." && realpath "${BUILD:-build/dev}")/ringkeep-bench-fleet
 [ $# -eq 0 ] || BUILD=$(realpath -e "$1") || exit
 # shellcheck source=bench/lib.sh
@@ -39,23 +40,31 @@ generate() { # SIGNERS [PROCESSES]
 printed() { awk -v name="$1" '$1 == name { print $2 } $2 == name { print }' "$DIR/out"; }
 rate() { printed signing | cut -d' ' -f3; }
 
-clients_figure() {
-    local before many kib
+clients_up() {
     BIN=$BUILD/tests/quick new_cluster
     seq "$CLIENTS" | sed 's/.*/host-& tenant-&/' | declare_hosts
-    generate "$few" && before=$(rate)
-    generate "$CLIENTS" && many=$(printed signing) kib=$(($(printed memory) / $(members | wc -l) / CLIENTS))
+}
+# Only the first round shows the memory, because a daemon keeps what it has allocated.
+clients_figure() { # ROUND
+    local before many memory=
     generate "$few"
-    echo "$(line "p256_${CLIENTS}_clients" "$(mean "$before" "$(rate)")" 0 "$many") member_kib_per_client=$kib"
+    before=$(rate)
+    generate "$CLIENTS"
+    many=$(printed signing)
+    [ "$1" -gt 1 ] || memory=" member_kib_per_client=$(($(printed memory) / $(members | wc -l) / CLIENTS))"
+    generate "$few"
+    echo "$(line "p256_${CLIENTS}_clients" "$(mean "$before" "$(rate)")" 0 "$many")$memory"
 }
 
+restart_up() {
+    new_cluster
+    { seq -f 'signer-%g signers' "$few" && seq "$PROCESSES" | awk -v n="$KEYRINGS" '{ print "host-" $1, "app-" 1 + $1 % n }'; } | declare_hosts
+}
 attempts() { seq -f 'keyring roles app-%g' "$KEYRINGS" | admin m1 shell; }
 has_attempts() { [ "$(attempts)" = "$1" ]; }
 restart_figure() {
     local before
-    new_cluster
-    { seq -f 'signer-%g signers' "$few" && seq "$PROCESSES" | awk -v n="$KEYRINGS" '{ print "host-" $1, "app-" 1 + $1 % n }'; } | declare_hosts
-    sleep 11 # the cores skip the hash of a password that they have checked in the last ten seconds
+    sleep 10 # the cores skip the hash of a password that they have checked in the last ten seconds
     before=$(attempts)
     generate "$few" "$PROCESSES"
     wait_for 10 "all login attempts to be returned" has_attempts "$before"
@@ -63,4 +72,7 @@ restart_figure() {
         "keyrings=$KEYRINGS logins_s=$(sed -n 's/^restart //p' "$DIR/out")"
 }
 
-for row in ${ROWS:-clients restart}; do "${row}_figure"; done
+for row in ${ROWS:-clients restart}; do
+    "${row}_up"
+    for round in $(seq "${ROUNDS:-1}"); do "${row}_figure" "$round"; done
+done
