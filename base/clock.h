@@ -6,6 +6,8 @@
 
 #include <stdint.h>
 
+#define DAY_S INT64_C(86400)
+
 struct clock {
     uint64_t (*mono_ns)(void *impl); /* CLOCK_MONOTONIC: timeouts */
     uint64_t (*boot_ns)(void *impl); /* CLOCK_BOOTTIME: leases, ticket ages */

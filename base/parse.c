@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/clock.h"
 #include "base/text.h"
 
 /* Returns the text after the digits, or NULL if there are none or their value exceeds `max`. */
@@ -63,7 +64,7 @@ static unsigned unit_seconds(char unit)
         case 's': return 1;
         case 'm': return 60;
         case 'h': return 3600;
-        case 'd': return 86400;
+        case 'd': return DAY_S;
         default: return 0;
     }
 }

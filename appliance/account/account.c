@@ -10,6 +10,7 @@
 #include "appliance/command/handlers.h"
 #include "appliance/command/preview.h"
 #include "appliance/command/request.h"
+#include "base/clock.h"
 #include "base/crypt/crypt.h"
 #include "base/crypt/digest.h"
 #include "base/parse.h"
@@ -284,7 +285,6 @@ void admin_account_add_key(struct admin_request *r)
 
 #define DEFAULT_DAYS 90u
 #define MAX_DAYS 3650u
-#define DAY_S UINT64_C(86400)
 #define TOKEN_BYTES 32u
 
 /* Generates a token and adds it to the reply, the only time it is shown. Only its hash is

@@ -10,6 +10,7 @@
 #include "appliance/command/handlers.h"
 #include "appliance/console/identity.h"
 #include "appliance/keyring/keyring.h"
+#include "base/clock.h"
 #include "base/crypt/x509.h"
 #include "base/parse.h"
 #include "base/utc.h"
@@ -21,7 +22,6 @@
 #include "proto/wire.h"
 
 #define CHUNK 256u
-#define DAY_S INT64_C(86400)
 
 /* The cursor and filters of a client listing. */
 struct walk {
@@ -252,7 +252,7 @@ void admin_client_list(struct admin_request *r)
         admin_fail(r, ERR_USAGE, "ending must be a number of days, such as 30");
         return;
     }
-    w->within_s = (int64_t)days * DAY_S;
+    w->within_s = days * DAY_S;
     admin_read_barrier(r, begin_walk);
 }
 

@@ -8,6 +8,7 @@
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "appliance/periodic/stored_certs.h"
+#include "base/clock.h"
 #include "base/crypt/x509_chain.h"
 #include "base/crypt/x509_facts.h"
 #include "base/parse.h"
@@ -19,8 +20,8 @@
 
 #define POLL_MS 5u
 #define CLIENT_CHUNK 256u
-#define PAGE_ROWS 100u                      /* so many of the longest rows fit into a frame */
-#define OVERDUE_S ((int64_t)2 * X509_DAY_S) /* a member renews its certificate well before this */
+#define PAGE_ROWS 100u        /* so many of the longest rows fit into a frame */
+#define OVERDUE_S (2 * DAY_S) /* a member renews its certificate well before this */
 
 /* A row's position: its part, then a client's hash, or a keyring id and a big-endian handle. */
 enum part { PART_OWN, PART_CLIENT, PART_STORED };
@@ -267,7 +268,7 @@ void admin_cert_expiry(struct admin_request *r)
     if (x == NULL) {
         return;
     }
-    x->until_s = x->now_s + (int64_t)days * X509_DAY_S;
+    x->until_s = x->now_s + days * DAY_S;
     if (admin_find_after(r, x->after, POSITION).data[0] == PART_STORED) {
         x->ticket = 1; /* the first page has waited for a new pass, so any will do */
     }

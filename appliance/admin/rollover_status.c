@@ -14,11 +14,11 @@
 #include <command.pb-c.h>
 
 #include "appliance/limits.h"
+#include "base/clock.h"
 #include "keyring/store/deleted.h"
 #include "proto/state.h"
 #include "proto/wire.h"
 
-#define DAY_S 86400u
 #define NAMES (LIMIT_ROLLOVER_NAMES * (LIMIT_NAME + 2u) + 8u)
 #define TEXT (NAMES + 320u)
 

@@ -17,6 +17,7 @@
 #include "appliance/state/attempts.h"
 #include "appliance/state/tamper.h"
 #include "appliance/task/core_port.h"
+#include "base/clock.h"
 #include "base/core_damage.h"
 #include "base/disk_space.h"
 #include "base/launcher_report.h"
@@ -247,7 +248,7 @@ static void put_next_expiry(struct admin_request *r)
                    "certificates of %u clients expire within %u days, first that of %s in %lld "
                    "days: use 'ringkeep client renew' on each client; to list them, run: ringkeep "
                    "client list --ending %u",
-                   f->clients, LIMIT_EXPIRING_DAYS, f->first, (long long)(f->first_s / 86400),
+                   f->clients, LIMIT_EXPIRING_DAYS, f->first, (long long)(f->first_s / DAY_S),
                    LIMIT_EXPIRING_DAYS);
     admin_text(r, "next", text);
 }

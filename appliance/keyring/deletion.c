@@ -12,6 +12,7 @@
 #include "appliance/command/preview.h"
 #include "appliance/limits.h"
 #include "appliance/state/catalogue.h"
+#include "base/clock.h"
 #include "keyring/store/command.h"
 #include "sks/blob.h"
 
@@ -21,7 +22,6 @@
 
 #define DELETE_CONFIRM "delete"
 #define DESTROY_CONFIRM "destroy"
-#define DAY_S 86400u
 #define HOUR_S 3600u
 
 struct deletion {

@@ -12,6 +12,7 @@
 #include "appliance/backup/overview.h"
 #include "appliance/state/attempts.h"
 #include "appliance/monitoring/internal.h"
+#include "base/clock.h"
 #include "base/crypt/x509.h"
 #include "base/disk_space.h"
 #include "base/parse.h"
@@ -56,7 +57,7 @@ static void count_if_expiring(struct monitoring_ending *e, struct bytes value, u
     int64_t left_s = 0;
     if (rows_unpack(STORE_CLIENTS, value, &row) != ERR_OK || row->revoked ||
         x509_cert_remaining_s(wire_bytes(row->cert), now_s, &left_s) != ERR_OK ||
-        left_s >= (int64_t)LIMIT_EXPIRING_DAYS * 86400) {
+        left_s >= LIMIT_EXPIRING_DAYS * DAY_S) {
         return;
     }
     if (e->count < MONITORING_ENDING) {

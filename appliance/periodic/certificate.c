@@ -10,6 +10,7 @@
 #include "appliance/periodic/ca_files.h"
 #include "appliance/client_listener/listener.h"
 #include "appliance/state/tls_files.h"
+#include "base/clock.h"
 #include "base/crypt/x509_chain.h"
 #include "base/log.h"
 #include "base/crypt/x509.h"
@@ -104,7 +105,7 @@ static bool is_needed(const struct certificate *c, const struct settings_names *
     char path[TLS_PATH];
     BUF_SCOPED have = { 0 };
     int64_t left = 0;
-    const int64_t half = (int64_t)LIMIT_CERT_SERVER_DAYS * 86400 / 2;
+    const int64_t half = LIMIT_CERT_SERVER_DAYS * DAY_S / 2;
     const uint64_t now_s = clock_wall_s(c->a->clock);
     tls_path(c, "server.crt", path);
     return x509_cert_read(path, &have) != ERR_OK ||

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/crypt/x509.h"
 #include "keyring/store/query.h"
 
@@ -19,7 +20,7 @@ static void note(struct expiry_found *f, const Ringkeep__ClientRow *row, uint64_
 {
     int64_t left_s = 0;
     if (row->revoked || x509_cert_remaining_s(wire_bytes(row->cert), now_s, &left_s) != ERR_OK ||
-        left_s >= (int64_t)LIMIT_EXPIRING_DAYS * 86400) {
+        left_s >= LIMIT_EXPIRING_DAYS * DAY_S) {
         return;
     }
     if (f->clients++ == 0 || left_s < f->first_s) {

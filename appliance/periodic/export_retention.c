@@ -10,13 +10,13 @@
 
 #include "appliance/periodic/export_receipt.h"
 #include "appliance/task/task.h"
+#include "base/clock.h"
 #include "base/file.h"
 #include "base/log.h"
 
 #define PAUSE_MS                                                                                   \
     600000u /* between attempts, unless a file was deleted or the directory changed                \
              */
-#define DAY_S 86400u
 
 struct export_retention {
     struct appliance *a;

@@ -13,6 +13,7 @@
 
 #include "appliance/limits.h"
 #include "base/checksum.h"
+#include "base/clock.h"
 #include "base/codec.h"
 #include "base/file.h"
 #include "base/log.h"
@@ -22,7 +23,6 @@
 
 #define RECORD (ID_SIZE + 16u)
 #define FILE_MAX ((size_t)LIMIT_KEYRINGS * RECORD + CHECKSUM_SIZE)
-#define DAY_MS 86400000u
 
 static enum err read_entries(struct grace *g, struct bytes file)
 {
@@ -122,7 +122,7 @@ static enum err merge_row(void *arg, struct bytes key, const Ringkeep__SoftDelet
     memcpy(e->keyring_id, key.data, ID_SIZE);
     e->until_s = row->until_s;
     e->seen_ms = seen_ms(m, e);
-    if (e->until_s <= m->wall_s && e->seen_ms >= days * DAY_MS) {
+    if (e->until_s <= m->wall_s && e->seen_ms >= days * DAY_S * 1000) {
         m->due(m->arg, e->keyring_id);
     }
     return ERR_OK;

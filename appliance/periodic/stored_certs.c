@@ -7,6 +7,7 @@
 
 #include "appliance/state/sessions.h"
 #include "appliance/task/task.h"
+#include "base/clock.h"
 #include "base/crypt/x509_facts.h"
 #include "keyring/store/changes.h"
 #include "keyring/store/query.h"
@@ -191,8 +192,7 @@ static void queue_changes(struct stored_certs *s, const struct store_view *view)
 
 static void end_pass(struct stored_certs *s)
 {
-    const int64_t until_s =
-        (int64_t)clock_wall_s(s->a->clock) + (int64_t)LIMIT_EXPIRING_DAYS * X509_DAY_S;
+    const int64_t until_s = (int64_t)clock_wall_s(s->a->clock) + LIMIT_EXPIRING_DAYS * DAY_S;
     size_t ending = 0;
     for (const struct stored_keyring *k = s->first; k != NULL; k = k->next) {
         ending += k->error != ERR_OK;

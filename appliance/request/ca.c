@@ -5,6 +5,7 @@
 
 #include "appliance/limits.h"
 #include "appliance/task/membership.h"
+#include "base/clock.h"
 #include "base/crypt/x509_chain.h"
 #include "proto/envelope.h"
 
@@ -256,7 +257,7 @@ void request_ca_installed(struct request *r, struct bytes certificate)
  * been updated, and otherwise reports again. */
 static bool replaces_listed(struct bytes stuck, struct bytes listed, uint64_t now_s)
 {
-    const int64_t near_s = INT64_C(2) * LIMIT_EXPIRING_DAYS * 86400;
+    const int64_t near_s = 2 * DAY_S * LIMIT_EXPIRING_DAYS;
     int64_t stuck_s = 0, listed_s = 0;
     return x509_cert_peek_remaining_s(stuck, now_s, &stuck_s) == ERR_OK &&
            x509_cert_peek_remaining_s(listed, now_s, &listed_s) == ERR_OK &&

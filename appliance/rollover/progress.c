@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Computes the progress of resealing, for the status commands and the metrics. */
 #include "appliance/rollover/internal.h"
+#include "base/clock.h"
 #include "base/crypt/x509.h"
 
 #include <command.pb-c.h>
@@ -88,7 +89,7 @@ uint64_t rollover_smk_age_s(const struct appliance *a, const Ringkeep__ClusterRo
     } else if (switched_s == 0) {
         const enum err e = x509_cert_remaining_s(wire_bytes(c->ca_cert), now, &left_s);
         if (e == ERR_OK) {
-            age_s = INT64_C(86400) * LIMIT_CERT_CA_DAYS - left_s;
+            age_s = DAY_S * LIMIT_CERT_CA_DAYS - left_s;
         } else {
             age_s = 0;
         }

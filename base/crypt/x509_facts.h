@@ -5,7 +5,6 @@
 
 #include "base/bytes.h"
 
-#define X509_DAY_S 86400
 #define X509_DAYS_MAX 36500u
 #define X509_DATE 24u
 

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Clocks and the calendar on Windows. */
+#include "base/clock.h"
 #include "base/os/windows_api.h"
 
 #define NS_PER_SECOND 1000000000u
 #define NS_PER_TICK 100u /* the unit of FILETIME, which starts in 1601 */
 #define TICKS_PER_SECOND (NS_PER_SECOND / NS_PER_TICK)
 #define SECONDS_BEFORE_1970 11644473600
-#define SECONDS_PER_DAY 86400
 
 static uint64_t ticks_of(FILETIME t)
 {
@@ -67,7 +67,7 @@ struct tm *windows_gmtime(const time_t *seconds, struct tm *out)
                         .tm_min = s.wMinute,
                         .tm_sec = s.wSecond,
                         .tm_wday = s.wDayOfWeek,
-                        .tm_yday = (int)((*seconds - new_year) / SECONDS_PER_DAY) };
+                        .tm_yday = (int)((*seconds - new_year) / DAY_S) };
     return out;
 }
 
@@ -78,7 +78,7 @@ time_t timegm(struct tm *parts)
     if (!start_of_month(months / 12, months % 12 + 1, &seconds)) {
         return -1;
     }
-    seconds += ((time_t)parts->tm_mday - 1) * SECONDS_PER_DAY;
+    seconds += ((time_t)parts->tm_mday - 1) * DAY_S;
     seconds += ((time_t)parts->tm_hour * 60 + parts->tm_min) * 60 + parts->tm_sec;
     if (windows_gmtime(&seconds, parts) == NULL) {
         return -1;

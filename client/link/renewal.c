@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 
+#include "base/clock.h"
 #include "base/crypt/x509_chain.h"
 #include "base/file.h"
 #include "base/os/os.h"
@@ -17,7 +18,6 @@
 #include "client/link/virtual.h"
 #include "proto/wire.h"
 
-#define DAY_S INT64_C(86400)
 #define MINOR_OF_STUCK 6u
 
 void client_renewal_tick(struct client_renewal *n, uint64_t now_s)

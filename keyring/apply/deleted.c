@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Keeps destroyed objects for their grace period, and purges them. They go on counting toward the
  * keyring's limits, so a destruction never fails for lack of space and never evicts another. */
+#include "base/clock.h"
 #include "keyring/store/deleted.h"
 
 #include "command.pb-c.h"
 #include "keyring/apply/internal.h"
 #include "proto/stored/destroys.h"
-
-#define DAY_S 86400u
 
 enum err apply_deleted_dispose(struct apply *a,
                                Ringkeep__KeyringRow *k,

@@ -3,12 +3,12 @@
  * Such a keyring has no row in STORE_KEYRINGS, so lookups do not find it, but its objects and
  * assignments stay in place. The grace period ends by the replicated timestamp, and thus on all
  * members at once. */
+#include "base/clock.h"
 #include "keyring/apply/internal.h"
 
 #include "command.pb-c.h"
 #include "proto/role.h"
 
-#define DAY_S 86400u
 #define COUNTERS (ROLE_CU - ROLE_KRSO + 1u)
 
 uint64_t apply_grace_s(const struct Ringkeep__KeyringRow *row)

@@ -26,7 +26,6 @@
 #include "client/route.h"
 #include "proto/role.h"
 
-#define DAY_S INT64_C(86400)
 #define SOON_S (30 * DAY_S)
 
 #define REGISTER_ADVICE                                                                            \

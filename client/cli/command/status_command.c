@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "admin.pb-c.h"
+#include "base/clock.h"
 #include "client/cli/internal.h"
 #include "proto/status.h"
 
@@ -28,7 +29,7 @@ static void format_age(const Ringkeep__AdminRow *row, char out[CELL])
     static const struct {
         uint64_t seconds;
         const char *unit;
-    } units[] = { { 86400, "days" }, { 3600, "h" }, { 60, "min" }, { 1, "s" } };
+    } units[] = { { DAY_S, "days" }, { 3600, "h" }, { 60, "min" }, { 1, "s" } };
     const bool alive = status_row_is(row, "alive", "yes");
     (void)snprintf(out, CELL, "%s", alive ? "now" : "unknown");
     for (size_t i = 0; i < row->n_fields && !alive; i++) {

@@ -18,7 +18,7 @@ static const char *state_of(const struct x509_facts *f, int64_t now_s)
     if (f->starts_s > now_s) {
         return "future";
     }
-    return f->ends_s - now_s < (int64_t)LIMIT_EXPIRING_DAYS * X509_DAY_S ? "expiring" : "valid";
+    return f->ends_s - now_s < LIMIT_EXPIRING_DAYS * DAY_S ? "expiring" : "valid";
 }
 
 enum err cert_describe(struct bytes der, json_t *row)
@@ -36,7 +36,7 @@ enum err cert_describe(struct bytes der, json_t *row)
     }
     TRY(e);
     digest_sha256(&der, 1, hash);
-    const json_int_t days_left = (f.ends_s - now_s) / X509_DAY_S - (f.ends_s < now_s);
+    const json_int_t days_left = (f.ends_s - now_s) / DAY_S - (f.ends_s < now_s);
     json_t *fields =
         json_pack("{ss ss ss ss sb ss ss sI ss ss}", "subject", f.subject, "names", f.names,
                   "issuer", f.issuer, "serial", f.serial, "ca", f.is_ca, "starts", f.starts, "ends",

@@ -227,7 +227,7 @@ static enum err parse_order(struct cli *s, struct x509_order *order)
     order->path_length = o->self_signed && o->path_length == NULL ? -1 : (long)levels;
     order->keeps_path_length = o->path_length == NULL;
     order->now_s = (int64_t)clock_wall_s(clock_system());
-    order->ends_s = order->now_s + (int64_t)days * X509_DAY_S;
+    order->ends_s = order->now_s + days * DAY_S;
     order->extensions = o->extension;
     order->extension_count = o->extension_count;
     return ERR_OK;
@@ -360,7 +360,7 @@ enum err cli_cert_issue(struct cli *s)
     TRY(cert_signing_open(&job.x));
     TRY(find_renewed(&job));
     if (s->options.days == NULL) {
-        order->ends_s = order->now_s + (int64_t)(job.is_ca ? CA_DAYS : LEAF_DAYS) * X509_DAY_S;
+        order->ends_s = order->now_s + (job.is_ca ? CA_DAYS : LEAF_DAYS) * DAY_S;
     }
     if (!s->options.self_signed) {
         TRY(take_issuer(&job.x, order));

@@ -4,6 +4,7 @@
 
 #include <time.h>
 
+#include "base/clock.h"
 #include "base/limits.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "sks/smk/seal.h"
@@ -102,7 +103,7 @@ enum err object_rule_date(struct bytes digits, uint64_t *out)
     if (year < 1970 || month < 1 || month > 12 || day < 1 || day > length[month - 1]) {
         return ERR_ATTRIBUTE;
     }
-    *out = days_to(year, month, day) * 86400u;
+    *out = days_to(year, month, day) * DAY_S;
     return ERR_OK;
 }
 

@@ -12,6 +12,7 @@
 #include <p11-kit/pkcs11.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/crypt/digest.h"
 #include "base/crypt/scoped.h"
 #include "hsm-sim/limits.h"
@@ -19,7 +20,6 @@
 #include "sks/ca_rotation.h"
 
 #define BACKDATE_S 3600
-#define DAY_S 86400
 #define SERIAL_SIZE 16u
 #define CERT_MAX 4096u
 #define P256_SCALAR 32u

@@ -5,6 +5,7 @@
 #include <criterion/criterion.h>
 
 #include "appliance/periodic/expiry.h"
+#include "base/clock.h"
 #include "command.pb-c.h"
 #include "keyring/limits.h"
 #include "keyring/store/rollover.h"
@@ -12,7 +13,6 @@
 #include "tests/lib/command_samples_rollover.h"
 #include "tests/lib/keyring_fixture.h"
 
-#define DAY_S UINT64_C(86400)
 #define GIVES(error, op, ...)                                                                      \
     do {                                                                                           \
         sample_##op(&f.command, &f.sample, __VA_ARGS__);                                           \

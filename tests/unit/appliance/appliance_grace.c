@@ -5,9 +5,8 @@
 #include <unistd.h>
 
 #include "appliance/periodic/grace.h"
+#include "base/clock.h"
 #include "tests/lib/keyring_fixture.h"
-
-#define DAY_S 86400u
 
 static struct grace grace;
 static uint64_t boot_ms, wall_s;

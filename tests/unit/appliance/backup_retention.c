@@ -3,6 +3,7 @@
 #include <criterion/criterion.h>
 
 #include "appliance/backup/order.h"
+#include "base/clock.h"
 #include "tests/lib/fixture/appliance.h"
 
 #include "appliance/backup/internal.h"
@@ -10,7 +11,6 @@
 #include "base/file.h"
 
 #define NOW_S UINT64_C(1800000000)
-#define DAY_S UINT64_C(86400)
 
 struct file {
     char path[BACKUP_PATH];
