@@ -15,6 +15,7 @@
 
 #include <nghttp2/nghttp2.h>
 
+#include "base/checksum.h"
 #include "bench/peers/peers.h"
 
 #define ENDPOINTS 8u
@@ -191,7 +192,7 @@ static void make_body(struct etcd *e, struct put *p)
     *at++ = 0x0a;
     *at++ = KEY_SIZE;
     memset(at, 'k', KEY_SIZE);
-    const uint64_t scattered = e->sequence++ * 0x9e3779b97f4a7c15u; /* mimics random object ids */
+    const uint64_t scattered = e->sequence++ * HASH_FACTOR; /* mimics random object ids */
     memcpy(at, &scattered, sizeof(scattered));
     at += KEY_SIZE;
     *at++ = 0x12;

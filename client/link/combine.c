@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/checksum.h"
 #include "base/minimum.h"
 #include "client.pb-c.h"
 #include "client/base/limits.h"
@@ -17,10 +18,8 @@
 
 #define MINOR_OF_INPUTS 7u
 #define MINOR_OF_MIXED 9u
-#define DECLINED_SHARE                                                                             \
-    8u /* keys are mixed while a member declines at most one input in so many                      \
-        */
-#define MIX UINT64_C(0x9e3779b97f4a7c15)
+/* Keys are mixed while a member declines at most one input in so many. */
+#define DECLINED_SHARE 8u
 
 struct client_combined {
     struct client_call *call[LIMIT_INPUTS]; /* the leader, and then its followers */
@@ -62,10 +61,10 @@ static bool same_key(const struct client_request *a, const struct client_request
 /* An id ends with random bytes, and a sealed key with its tag. */
 static uint64_t hash_of(const struct client_request *r, struct bytes key)
 {
-    uint64_t hash = (r->combinable->mechanism * MIX + r->type) * MIX;
+    uint64_t hash = (r->combinable->mechanism * HASH_FACTOR + r->type) * HASH_FACTOR;
     if (key.size >= ID_SIZE) {
-        hash = (hash + get_u64(key.data + key.size - ID_SIZE)) * MIX;
-        hash = (hash + get_u64(key.data + key.size - sizeof hash)) * MIX;
+        hash = (hash + get_u64(key.data + key.size - ID_SIZE)) * HASH_FACTOR;
+        hash = (hash + get_u64(key.data + key.size - sizeof hash)) * HASH_FACTOR;
     }
     return hash;
 }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/checksum.h"
 #include "client/base/limits.h"
 
 struct stc_known_row {
@@ -25,7 +26,7 @@ static struct stc_known_row *find(const struct stc_known *k, const uint8_t *id, 
     if (handle == 0) {
         key = get_u64(id) ^ get_u64(id + 8);
     }
-    for (size_t at = (size_t)(key * UINT64_C(0x9e3779b97f4a7c15) >> 32);; at++) {
+    for (size_t at = (size_t)(key * HASH_FACTOR >> 32);; at++) {
         struct stc_known_row *row = &k->rows[at & (k->capacity - 1)];
         if (row->generation == 0 ||
             (row->handle == handle && (handle != 0 || memcmp(row->id, id, ID_SIZE) == 0))) {

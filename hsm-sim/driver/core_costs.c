@@ -2,6 +2,7 @@
 /* Classifies core calls and keeps a moving average of each class's cost. */
 #include "hsm-sim/driver/core_costs.h"
 
+#include "base/checksum.h"
 #include "hsm-sim/limits.h"
 #include "proto/inputs.h"
 #include "proto/key/mechanism.h"
@@ -29,16 +30,15 @@ static unsigned magnitude(size_t size)
 unsigned core_costs_class(const struct core_request *r)
 {
     uint64_t mix = r->command;
-    mix = mix * UINT64_C(0x9e3779b97f4a7c15) + r->mechanism;
-    mix = mix * UINT64_C(0x9e3779b97f4a7c15) + inputs_key_size(r) / KEY_STEP;
-    mix =
-        mix * UINT64_C(0x9e3779b97f4a7c15) +
-        magnitude(r->section[CORE_IN(SIGN, parameter)].size + r->section[CORE_IN(SIGN, data)].size +
-                  r->section[CORE_IN(SIGN, inputs)].size + r->sealed.size);
+    mix = mix * HASH_FACTOR + r->mechanism;
+    mix = mix * HASH_FACTOR + inputs_key_size(r) / KEY_STEP;
+    mix = mix * HASH_FACTOR + magnitude(r->section[CORE_IN(SIGN, parameter)].size +
+                                        r->section[CORE_IN(SIGN, data)].size +
+                                        r->section[CORE_IN(SIGN, inputs)].size + r->sealed.size);
     if (inputs_are_in(r)) {
-        mix = mix * UINT64_C(0x9e3779b97f4a7c15) + magnitude(inputs_count(r));
+        mix = mix * HASH_FACTOR + magnitude(inputs_count(r));
     }
-    mix *= UINT64_C(0x9e3779b97f4a7c15);
+    mix *= HASH_FACTOR;
     return (unsigned)(mix >> 32) % CORE_COSTS_CLASSES;
 }
 

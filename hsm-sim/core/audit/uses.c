@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "base/checksum.h"
 #include "base/codec.h"
 
 #define SESSION_NOTE "session key"
@@ -16,7 +17,7 @@ _Static_assert(sizeof(struct audit_signings) + CORE_REQUEST_HEAD + CORE_FRAME_HE
 static uint64_t mix(uint64_t sum, const uint8_t *data, size_t size)
 {
     for (size_t i = 0; i < size; i += 8) {
-        sum = (sum ^ get_u64(data + i)) * UINT64_C(0x9e3779b97f4a7c15);
+        sum = (sum ^ get_u64(data + i)) * HASH_FACTOR;
         sum ^= sum >> 29;
     }
     return sum;

@@ -5,6 +5,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/checksum.h"
+
 _Static_assert(LIMIT_KEYRING_FLOORS > LIMIT_KEYRINGS && LIMIT_FEW_FLOORS > LIMIT_FEW_KEYRINGS,
                "every keyring has a floor");
 _Static_assert(LIMIT_KEYRING_FLOORS % KEYMGR_FLOOR_CHUNK == 0, "the last chunk is complete");
@@ -12,7 +14,7 @@ _Static_assert(LIMIT_KEYRING_FLOORS % KEYMGR_FLOOR_CHUNK == 0, "the last chunk i
 /* Mixes the whole id, because the caller of `keyring create` chooses it. */
 static size_t bucket_of(const uint8_t id[ID_SIZE])
 {
-    const uint64_t mixed = (get_u64(id) ^ get_u64(id + ID_SIZE / 2)) * UINT64_C(0x9e3779b97f4a7c15);
+    const uint64_t mixed = (get_u64(id) ^ get_u64(id + ID_SIZE / 2)) * HASH_FACTOR;
     return (size_t)(mixed >> (64 - KEYMGR_FLOOR_HASH_BITS));
 }
 

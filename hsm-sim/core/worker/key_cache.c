@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <sys/queue.h>
 
+#include "base/checksum.h"
 #include "hsm-sim/core/worker/internal.h"
 
-#define MIX UINT64_C(0x9e3779b97f4a7c15)
 #define IDLE_MS (2 * (uint64_t)LIMIT_KEY_CHECK_MS) /* a busy login is checked more often */
 
 struct entry {
@@ -26,7 +26,7 @@ struct key_cache {
 
 static struct bucket *bucket_of(struct key_cache *c, uint64_t handle)
 {
-    return &c->bucket[(handle * MIX >> 32) % LIMIT_KEY_CACHE];
+    return &c->bucket[(handle * HASH_FACTOR >> 32) % LIMIT_KEY_CACHE];
 }
 
 static void wipe(struct entry *x)
