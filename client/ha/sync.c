@@ -58,11 +58,6 @@ static enum err check_no_version_left(struct ha_sync *s,
     return ERR_OK;
 }
 
-static enum kmip_revocation revocation_of(const struct buf *state)
-{
-    return kmip_revocation_in(kmip_state_attributes(buf_bytes(state)));
-}
-
 /* Replaces or deletes m's outdated record. It compares again first, since a name can be reused. */
 static enum err update_record(struct ha_sync *s, const struct ha_member *m, struct ha_difference r)
 {
@@ -92,7 +87,7 @@ static enum err update_record(struct ha_sync *s, const struct ha_member *m, stru
     s->report->changed++;
     if (r.kind == STORED_KMIP_STATE) { /* its backups may predate the revocation */
         STAGING_SUSPENDED();           /* a staged marker could not be deleted again */
-        return named_mark_revocation(&store, r.id, revocation_of(&value));
+        return named_mark_revocation(&store, r.id, kmip_revocation_of(buf_bytes(&value)));
     }
     return ERR_OK;
 }
@@ -112,7 +107,8 @@ static enum err keep_revocation(struct ha_sync *s, struct ha_difference *r)
     bool revoked = false;
     TRY(ha_copies_read(s->group, s->present, r, &copies));
     HA_EACH_OF (s->group, copies.holders, m) {
-        revoked = revoked || revocation_of(&copies.of[ha_index(m)]) != REVOKED_NEVER;
+        revoked =
+            revoked || kmip_revocation_of(buf_bytes(&copies.of[ha_index(m)])) != REVOKED_NEVER;
     }
     if (!revoked) {
         return ERR_OK;

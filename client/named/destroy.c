@@ -154,8 +154,7 @@ static enum err spare_revocation(const struct record_store *s, struct inventory_
     if (e != ERR_BAD_CONTENT && e != ERR_NOTFOUND) {
         TRY(e);
     }
-    const enum kmip_revocation revocation =
-        kmip_revocation_in(kmip_state_attributes(buf_bytes(&value)));
+    const enum kmip_revocation revocation = kmip_revocation_of(buf_bytes(&value));
     e = named_mark_revocation(s, item->id, revocation);
     REQUIRE(e == ERR_OK || err_class_of(e) == ERR_CLASS_CALLER, e);
     if (e != ERR_OK || named_keeps_revocation(s, revocation)) {

@@ -19,6 +19,11 @@ enum kmip_revocation kmip_revocation_in(struct bytes attributes)
     return REVOKED_NEVER;
 }
 
+enum kmip_revocation kmip_revocation_of(struct bytes record)
+{
+    return kmip_revocation_in(kmip_state_attributes(record));
+}
+
 void kmip_revocation_marker(const uint8_t state_id[ID_SIZE],
                             enum kmip_revocation revocation,
                             char out[KMIP_REVOCATION_MARKER])

@@ -21,6 +21,7 @@
 enum kmip_revocation { REVOKED_NEVER, REVOKED_DEACTIVATED, REVOKED_COMPROMISED };
 
 enum kmip_revocation kmip_revocation_in(struct bytes attributes);
+enum kmip_revocation kmip_revocation_of(struct bytes record); /* of a stored KMIP state */
 void kmip_revocation_marker(const uint8_t state_id[ID_SIZE],
                             enum kmip_revocation revocation,
                             char out[KMIP_REVOCATION_MARKER]);

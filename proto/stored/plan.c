@@ -188,11 +188,6 @@ static bool has_given_up(struct copy_plan *p, const uint8_t subject[ID_SIZE], co
     return !kmip_state_claims(kmip_state_attributes(state), name);
 }
 
-static enum kmip_revocation revocation_of(struct bytes state)
-{
-    return kmip_revocation_in(kmip_state_attributes(state));
-}
-
 /* A KMIP record goes only where its object goes, and a name that was removed stays removed. The
  * revocation of a destroyed object goes alone, because the target may have or get a copy. */
 static bool is_orphan(struct copy_plan *p, const struct inventory_item *item)
@@ -202,7 +197,7 @@ static bool is_orphan(struct copy_plan *p, const struct inventory_item *item)
         return is_kmip_name(item);
     }
     if (item->kind == STORED_KMIP_STATE && inventory_find(p->source, subject) == NULL) {
-        return revocation_of(planner_value(p, item)) == REVOKED_NEVER;
+        return kmip_revocation_of(planner_value(p, item)) == REVOKED_NEVER;
     }
     return !is_copied(p, subject) || (is_kmip_name(item) && has_given_up(p, subject, item->name));
 }
@@ -240,7 +235,7 @@ static bool returns_revoked(struct copy_plan *p,
 {
     uint8_t subject[ID_SIZE];
     return item->kind == STORED_KMIP_STATE &&
-           revocation_of(own) > revocation_of(planner_value(p, item)) &&
+           kmip_revocation_of(own) > kmip_revocation_of(planner_value(p, item)) &&
            inventory_subject(item, subject) && is_copied(p, subject) &&
            planner_own(p, subject) == NULL;
 }
@@ -256,7 +251,7 @@ static void merge_record(struct copy_plan *p, struct inventory_item *item)
         (is_kmip_name(item) && is_free_name(p, item, own))) {
         planner_add_record(p, s, incoming);
     } else if (returns_revoked(p, item, own)) {
-        planner_note(p, COPY_STAYS_REVOKED, item, revocation_of(own));
+        planner_note(p, COPY_STAYS_REVOKED, item, kmip_revocation_of(own));
     } else {
         report_kept(p, item);
     }

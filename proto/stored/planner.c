@@ -399,8 +399,7 @@ bool planner_add_revoked(struct copy_plan *p, struct copy_step step)
 {
     BUF_SCOPED value = { 0 };
     const struct bytes state = buf_bytes(&step.item->value);
-    if (step.own != NULL &&
-        kmip_revocation_in(kmip_state_attributes(buf_bytes(&step.own->value))) >= step.revocation) {
+    if (step.own != NULL && kmip_revocation_of(buf_bytes(&step.own->value)) >= step.revocation) {
         return false;
     }
     if (!kmip_revocation_is_missing(state, step.revocation)) {
