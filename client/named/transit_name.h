@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 
+/* Validates a key or role name: letters, digits and `_`, with `.` and `-` only inside. */
 bool named_is_transit_name(const char *name);
 
 #endif

@@ -5,6 +5,7 @@
 #include <stdarg.h>
 
 #include "base/text.h"
+#include "client/named/transit_name.h"
 #include "gateway/api/json_values.h"
 #include "base/log.h"
 #include "gateway/auth/auth.h"
@@ -196,7 +197,7 @@ bool call_must_wrap(const struct call *c)
 
 bool call_collect_name(void *names, const struct ringkeep_record *record)
 {
-    return !gateway_is_name(record->name) ||
+    return !named_is_transit_name(record->name) ||
            json_array_append_new(names, json_string(record->name)) == 0;
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reading, writing and listing policies, roles and issuer settings. As in Vault, a write changes
  * only the fields that it names, except that an issuer's settings are replaced. */
+#include "client/named/transit_name.h"
 #include "gateway/auth/tables.h"
 #include "gateway/limits.h"
 
@@ -41,7 +42,7 @@ static const char *name_of(const struct call *c)
 enum err document_name(const json_t *owner, const char *name, char out[RECORD_NAME])
 {
     REQUIRE(snprintf(out, RECORD_NAME, "%s%s", text_of(owner, "scope"), name) < (int)RECORD_NAME &&
-                gateway_is_name(name),
+                named_is_transit_name(name),
             ERR_NOTFOUND);
     return ERR_OK;
 }

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "client/named/record.h"
+#include "client/named/transit_name.h"
 #include "gateway/auth/auth.h"
 
 /* The policy `default` until one is stored. */
@@ -102,7 +103,7 @@ enum err policies_resolve(struct call *c, const json_t *names, json_t **out)
 {
     json_auto_t *stored = json_array();
     for (size_t i = 0; i < json_array_size(names); i++) {
-        if (i >= LIMIT_GATEWAY_POLICIES || !gateway_is_name(text_at(names, i))) {
+        if (i >= LIMIT_GATEWAY_POLICIES || !named_is_transit_name(text_at(names, i))) {
             return call_fail(c, 400, "policies must be at most %u valid names",
                              LIMIT_GATEWAY_POLICIES);
         }

@@ -6,6 +6,7 @@
 #include <ctype.h>
 #include <strings.h>
 
+#include "client/named/transit_name.h"
 #include "gateway/auth/auth.h"
 #include "gateway/auth/lifetime.h"
 #include "gateway/auth/networks.h"
@@ -32,7 +33,7 @@ enum err role_load(struct call *c, unsigned kind, const char *name, json_t **out
 {
     json_auto_t *others = json_array();
     const enum err e = read_exact(c, kind, name, out);
-    if (e != ERR_NOTFOUND || !gateway_is_name(name)) {
+    if (e != ERR_NOTFOUND || !named_is_transit_name(name)) {
         return e;
     }
     TRY(other_spellings(c, kind, name, others));

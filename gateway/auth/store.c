@@ -2,6 +2,7 @@
 /* Stores JSON documents, including tokens and secret ids, in libringkeep's records. */
 #include "base/clock.h"
 #include "base/crypt/crypt.h"
+#include "client/named/transit_name.h"
 #include "gateway/auth/auth.h"
 #include "gateway/limits.h"
 
@@ -101,7 +102,7 @@ static bool collect(void *arg, const struct ringkeep_record *record)
     struct listing *l = arg;
     const size_t size = strlen(l->prefix);
     if (strncmp(record->name, l->prefix, size) == 0 &&
-        (size == 0 ? gateway_is_name(record->name) : gateway_is_path(record->name))) {
+        (size == 0 ? named_is_transit_name(record->name) : gateway_is_path(record->name))) {
         l->failed = json_array_append_new(l->names, json_string(record->name + size)) != 0;
     }
     return !l->failed;

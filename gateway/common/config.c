@@ -106,17 +106,12 @@ static enum err read_keys(const char *path, struct gateway_config *c)
     return ERR_OK;
 }
 
-bool gateway_is_name(const char *name)
-{
-    return named_is_transit_name(name);
-}
-
 bool gateway_is_path(const char *path)
 {
     char copy[RINGKEEP_NAME_MAX + 1], *rest = copy;
     bool valid = snprintf(copy, sizeof(copy), "%s", path) < (int)sizeof(copy);
     while (valid && rest != NULL) {
-        valid = gateway_is_name(strsep(&rest, "/"));
+        valid = named_is_transit_name(strsep(&rest, "/"));
     }
     return valid;
 }

@@ -60,9 +60,7 @@ struct gateway_config {
     bool auth_mount_implied;
 };
 
-/* Validates a key or role name: letters, digits and `_`, with `.` and `-` only inside. */
-bool gateway_is_name(const char *name);
-/* Validates names that are joined by single slashes. */
+/* Validates transit names that are joined by single slashes. */
 bool gateway_is_path(const char *path);
 /* Whether `path` is `prefix`, or continues it with a slash. */
 bool gateway_is_within(const char *path, const char *prefix);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Copies documents through the API's own handlers, and chooses the policies to copy. */
+#include "client/named/transit_name.h"
 #include "gateway/copy/internal.h"
 
 #define POLICIES "sys/policies/acl"
@@ -48,7 +49,7 @@ static enum err write_policy(struct copy *x,
     const char *text = text_of(policy, "policy");
     const struct gateway_config *config = x->api.gateway->config;
     json_auto_t *body = json_pack("{ss}", "policy", text);
-    if (!gateway_is_name(name)) {
+    if (!named_is_transit_name(name)) {
         return COPY_REFUSE(x, "a name may have only letters, digits, '_', '.' and '-' here");
     }
     if (is_set(policy, "expiration") && strncmp(text_of(policy, "expiration"), "0001", 4) != 0) {

@@ -6,6 +6,7 @@
 #include "client/certificate/version_chain.h"
 #include "client/cli/key/transit_file.h"
 #include "client/named/data_limits.h"
+#include "client/named/transit_name.h"
 #include "gateway/copy/internal.h"
 #include "proto/key/mechanism.h"
 
@@ -38,7 +39,7 @@ static bool derives_pairs(const struct key_copy *k)
 static enum err read_both(struct copy *x, struct key_copy *k)
 {
     const struct named_import *theirs = &k->theirs.key;
-    if (!gateway_is_name(k->name) || strlen(k->name) > RINGKEEP_NAME_MAX) {
+    if (!named_is_transit_name(k->name)) {
         return COPY_REFUSE(x, "the name is not valid here; use 'ringkeep key import --label'");
     }
     TRY(vault_call(x, k->path, NULL, &k->shown));

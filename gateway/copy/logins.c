@@ -3,6 +3,7 @@
  * written only after everything that restricts it. */
 #include <ctype.h>
 
+#include "client/named/transit_name.h"
 #include "gateway/auth/lifetime.h"
 #include "gateway/copy/internal.h"
 
@@ -214,7 +215,7 @@ static enum err copy_role(struct copy *x, struct method *m, const char *name, co
                    "none of its own policies concerns the mount; --with-role copies it anyway");
         return ERR_OK;
     }
-    if (!gateway_is_name(name)) {
+    if (!named_is_transit_name(name)) {
         return COPY_REFUSE(x, "a name may have only letters, digits, '_', '.' and '-' here");
     }
     if (!m->tried) {

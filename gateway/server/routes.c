@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The routes of the API (docs/reference/transit-routes.md). Each resource has exactly one spelling,
  * so that a policy's `deny` cannot be evaded with extra slashes. */
+#include "client/named/transit_name.h"
 #include "gateway/auth/cert_config.h"
 #include "gateway/auth/tables.h"
 #include "gateway/transit/transit.h"
@@ -144,7 +145,7 @@ static bool take_name(const char **path, char out[RINGKEEP_NAME_MAX + 1])
     memcpy(out, *path, size);
     out[size] = '\0';
     *path += size;
-    return gateway_is_name(out);
+    return named_is_transit_name(out);
 }
 
 /* Takes all of `path` up to the literal `suffix` as a nested name. */

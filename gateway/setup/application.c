@@ -11,6 +11,7 @@
 #include "base/file.h"
 #include "base/syserr.h"
 #include "base/text.h"
+#include "client/named/transit_name.h"
 #include "gateway/auth/auth.h"
 #include "gateway/transit/transit.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -365,7 +366,7 @@ static enum err add(struct application *a)
         return refuse(a, ERR_USAGE, "give --keyring with a keyring that %s mounts",
                       a->g->config_path);
     }
-    if (!gateway_is_name(key)) {
+    if (!named_is_transit_name(key)) {
         return refuse(a, ERR_USAGE,
                       "a key's name has letters, digits and '_', with '.' and '-' between them");
     }
@@ -444,7 +445,7 @@ static enum err run(struct application *a, const char *command)
     if (strcmp(command, "list") == 0) {
         return list(a);
     }
-    if (!gateway_is_name(a->name) || strlen(a->name) >= GATEWAY_NAME) {
+    if (!named_is_transit_name(a->name) || strlen(a->name) >= GATEWAY_NAME) {
         return refuse(a, ERR_USAGE,
                       "an application's name has up to %u letters, digits and '_', with '.' and "
                       "'-' between them",

@@ -9,6 +9,7 @@
 
 #include "base/file.h"
 #include "base/log.h"
+#include "client/named/transit_name.h"
 #include "proto/client_files.h"
 #include "gateway/setup/setup.h"
 #include "proto/role.h"
@@ -91,7 +92,7 @@ enum err setup_kit_check(const struct setup_plan *p)
         return ERR_OK;
     }
     TRY(kit_path(o->kit, KIT_SECRETS, path));
-    if (!exists(path) || !gateway_is_name(p->name)) {
+    if (!exists(path) || !named_is_transit_name(p->name)) {
         log_error("--kit needs a recovery kit, which has the file %s, and a --name of letters and "
                   "digits with '.', '_' or '-' between them",
                   path);
