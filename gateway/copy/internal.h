@@ -32,6 +32,10 @@ struct copy {
     json_t *policies; /* Vault's, by name: `relevant`, and once it was tried, `usable` */
     char wrapping_name[GATEWAY_NAME]; /* of our public wrapping key in Vault */
     bool wrapping_uploaded;
+    /* What the keyring and the members allow, read for the first key that is copied: */
+    bool has_support;
+    struct ringkeep_policies keyring_policies;
+    uint32_t abilities;
 };
 enum copy_side { SIDE_VAULT, SIDE_CLUSTER };
 
