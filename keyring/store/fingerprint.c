@@ -136,7 +136,7 @@ enum err fingerprint_check_gap(const struct store_view *v,
 
 bool fingerprint_may_exist(const struct store_view *v, enum store_table table, struct bytes key)
 {
-    return fingerprint_set_find(v->fingerprints, of_key(hash_key(table, key)), 0) != 0;
+    return fingerprint_set_has(v->fingerprints, of_key(hash_key(table, key)), 0);
 }
 
 /* -- following the writer -- */
@@ -173,7 +173,7 @@ enum err fingerprint_delete(const struct store_view *v, const struct fingerprint
     const uint64_t key = hash_key(r->table, r->key);
     const uint64_t after = hash_key(r->table, r->after);
     const struct fingerprint own = linked(of_row(key, r->value), key, after);
-    REQUIRE(fingerprint_set_find(v->fingerprints, own, UINT64_MAX) != 0, store_suspect(v->store));
+    REQUIRE(fingerprint_set_has(v->fingerprints, own, UINT64_MAX), store_suspect(v->store));
     TRY(change(v, of_gap(before, key), of_gap(before, after), FINGERPRINT_NEXT));
     fingerprint_set_remove(v->fingerprints, own, mdb_txn_id(v->txn));
     return ERR_OK;
@@ -195,8 +195,7 @@ enum err fingerprint_commit(struct store_view *v)
         return ERR_OK;
     }
     const uint64_t txn = mdb_txn_id(v->txn);
-    REQUIRE(fingerprint_set_find(v->fingerprints, v->state, UINT64_MAX) != 0,
-            store_suspect(v->store));
+    REQUIRE(fingerprint_set_has(v->fingerprints, v->state, UINT64_MAX), store_suspect(v->store));
     TRY(fingerprint_set_add(v->fingerprints, of_state(v), txn));
     fingerprint_set_remove(v->fingerprints, v->state, txn);
     return ERR_OK;

@@ -182,13 +182,12 @@ void fingerprint_set_close(struct fingerprint_set *s)
     free(s);
 }
 
-uint64_t fingerprint_set_find(struct fingerprint_set *s, struct fingerprint f, uint64_t fields)
+bool fingerprint_set_has(struct fingerprint_set *s, struct fingerprint f, uint64_t fields)
 {
     (void)pthread_mutex_lock(&s->lock);
-    const uint64_t *found = find(&s->shard[f.shard], f.bits, fields);
-    const uint64_t bits = found != NULL ? *found : 0;
+    const bool found = find(&s->shard[f.shard], f.bits, fields) != NULL;
     (void)pthread_mutex_unlock(&s->lock);
-    return bits;
+    return found;
 }
 
 bool fingerprint_set_allows(struct fingerprint_set *s,

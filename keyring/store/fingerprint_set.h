@@ -23,10 +23,9 @@ struct fingerprint_set;
 struct fingerprint_set *fingerprint_set_open(uint64_t txn);
 void fingerprint_set_close(struct fingerprint_set *s); /* accepts NULL */
 
-/* Finds a current fingerprint that equals `f` in its key and in `fields`, and returns its bits, or
- * 0 if there is none. */
-uint64_t fingerprint_set_find(struct fingerprint_set *s, struct fingerprint f, uint64_t fields);
-/* Like fingerprint_set_find, but also accepts what was removed after `txn`. Accepts anything if the
+/* Whether a current fingerprint equals `f` in its key and in `fields`. */
+bool fingerprint_set_has(struct fingerprint_set *s, struct fingerprint f, uint64_t fields);
+/* Like fingerprint_set_has, but also accepts what was removed after `txn`. Accepts anything if the
  * journal does not reach back that far. */
 bool fingerprint_set_allows(struct fingerprint_set *s,
                             struct fingerprint f,
