@@ -178,7 +178,7 @@ static enum err store(const struct client_config *f, const Ringkeep__CaNews *new
  * slow. During the overlap, tickets are therefore renewed at doubling intervals. */
 uint64_t client_trust_refresh_at(const struct client_trust *t, uint64_t got_ms)
 {
-    if (!t->overlap) {
+    if (t->overlap_ms == 0) {
         return got_ms + CLIENT_REFRESH_MS;
     }
     const uint64_t interval_ms = MAX(got_ms - t->overlap_ms, UINT64_C(1000) * LIMIT_CA_SPREAD_S);
@@ -188,8 +188,7 @@ uint64_t client_trust_refresh_at(const struct client_trust *t, uint64_t got_ms)
 /* Schedules an early refresh of all tickets, for when the cores use the new ticket key. */
 static void begin_overlap(struct ringkeep_client *c)
 {
-    c->trust.overlap = true;
-    c->trust.overlap_ms = clock_boot_ms(clock_system());
+    c->trust.overlap_ms = MAX(clock_boot_ms(clock_system()), 1);
     const uint64_t at_ms = client_trust_refresh_at(&c->trust, c->trust.overlap_ms);
     for (struct client_keyring *k = c->keyrings; k != NULL; k = k->next) {
         if (k->login.refresh_at_ms >= at_ms) {
@@ -227,10 +226,11 @@ enum err client_trust_follow(struct ringkeep_client *c,
 {
     const Ringkeep__CaNews *news = hello->ca;
     BUF_SCOPED own = { 0 };
-    if (news->link.len > 0 && !c->trust.overlap) {
+    if (news->link.len == 0) {
+        c->trust.overlap_ms = 0;
+    } else if (c->trust.overlap_ms == 0) {
         begin_overlap(c);
     }
-    c->trust.overlap = news->link.len > 0;
     c->trust.rotated = true;
     enum err e = store(&c->config, news, &own);
     if (e == ERR_OK) {

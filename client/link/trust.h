@@ -16,10 +16,9 @@ struct client_trust {
     struct buf certificate;      /* the newest one loaded, in DER */
     uint64_t swaps;              /* number of such replacements */
     uint64_t stamp;              /* change stamp of the files when last loaded */
-    uint64_t overlap_ms;         /* clock_boot_ms when the client learned of the overlap */
+    uint64_t overlap_ms;         /* clock_boot_ms when it learned that two CAs are valid, or 0 */
     bool other_ca;               /* a handshake met an unknown CA since the last hello */
     bool rotated;                /* the cluster has rotated its CA and login key */
-    bool overlap;                /* both CAs were valid at the last hello */
 };
 
 /* Call before the files are first loaded. */
