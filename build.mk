@@ -141,7 +141,8 @@ $(LINKED)/ringkeep-run: $(BUILD)/hsm-sim/launcher/run_main.o $(call A,hsm-sim ba
 $(LINKED)/ringkeep: $(BUILD)/client/cli/main/ringkeep_main.o $(call A,client/cli client common)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,client/cli client common)) $(LIBS_CLI)
 LIBS_GATEWAY := $(LIBS_CLIENT) $(LLHTTP) -lnghttp2 -luv -ljansson -lpthread
-$(LINKED)/ringkeep-gateway: $(BUILD)/gateway/gateway_main.o $(BUILD)/client/cli/key/transit_file.o $(call A,gateway http) $(CLIENT_LIBS)
+GATEWAY_CLI_O := $(addprefix $(BUILD)/client/cli/,key/transit_file.o app/transit_row.o)
+$(LINKED)/ringkeep-gateway: $(BUILD)/gateway/gateway_main.o $(GATEWAY_CLI_O) $(call A,gateway http) $(CLIENT_LIBS)
 	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(call A,gateway http) $(CLIENT_LIBS)) $(LIBS_GATEWAY)
 $(LINKED)/ringkeep-people: $(BUILD)/appliance/ssh/ssh_users_main.o $(BUILD)/appliance/ssh/ssh_users.o $(call A,proto base)
 	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(call A,proto base)) -lcrypto -lpthread

@@ -10,7 +10,7 @@ endif
 # The libraries that tests link. MODE=fuzz and MODE=tsan need fewer, and do not build the rest.
 UNUSED_fuzz := client-cli
 UNUSED_tsan := gateway http client-cli client-pkcs11 appliance
-ALSO_fuzz := $(BUILD)/client/cli/key/transit_file.o
+ALSO_fuzz := $(GATEWAY_CLI_O)
 ALSO_tsan := $(BUILD)/appliance/task/core_port.o
 ALL_LIBS := $(call A,$(filter-out $(UNUSED_$(MODE)),gateway appliance http cluster raft-glue keyring hsm-sim client-cli client-pkcs11 client sks proto base)) $(ALSO_$(MODE))
 

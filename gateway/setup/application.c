@@ -11,6 +11,7 @@
 #include "base/file.h"
 #include "base/syserr.h"
 #include "base/text.h"
+#include "client/cli/app/transit_row.h"
 #include "client/named/transit_name.h"
 #include "gateway/auth/auth.h"
 #include "gateway/transit/transit.h"
@@ -392,20 +393,8 @@ static enum err list(struct application *a)
     for (size_t i = 0; i < json_array_size(names); i++) {
         json_auto_t *role = NULL;
         const char *name = text_at(names, i);
-        size_t at = 0;
         TRY(find(a, document_space(DOCUMENT_APPROLE), name, &role));
-        while (at < json_array_size(a->rows) &&
-               strcmp(text_of(json_array_get(a->rows, at), "name"), name) < 0) {
-            at++;
-        }
-        if (is_set(role, "application") &&
-            json_array_insert_new(a->rows, at,
-                                  json_pack("{ss ss ss ss sO*}", "name", name, "mount",
-                                            setting_of(role, "mount"), "key",
-                                            setting_of(role, "key"), "role", name, "policies",
-                                            json_object_get(role, "token_policies"))) != 0) {
-            return ERR_NOMEM;
-        }
+        TRY(transit_row_add(a->rows, name, role));
     }
     return ERR_OK;
 }

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `app list --transit --keyring`: reads the applications' roles (gateway/setup/application.h) from
  * the gateway's keyring. The console uses this, because a member lacks the gateway's files. */
-#include <string.h>
-
 #include "client/cli/app/app.h"
+#include "client/cli/app/transit_row.h"
 #include "client/named/transit_name.h"
 #include "client/ringkeep.h"
 #include "proto/stored/kind.h"
@@ -20,21 +19,7 @@ static enum err add_row(struct listing *l, struct ringkeep_record record)
     __attribute__((cleanup(ringkeep_data_free))) struct ringkeep_data value = { 0 };
     TRY((enum err)ringkeep_record_get(l->client, l->keyring_id, &record, 0, &value));
     json_auto_t *role = json_loadb((const char *)value.data, value.size, 0, NULL);
-    const json_t *application = json_object_get(role, "application");
-    if (!json_is_object(application)) {
-        return ERR_OK; /* the role was not made by `app add` */
-    }
-    size_t at = 0;
-    while (at < json_array_size(l->rows) &&
-           strcmp(format_field(json_array_get(l->rows, at), "name"), record.name) < 0) {
-        at++;
-    }
-    json_t *row =
-        json_pack("{ss ss ss ss sO*}", "name", record.name, "mount",
-                  format_field(application, "mount"), "key", format_field(application, "key"),
-                  "role", record.name, "policies", json_object_get(role, "token_policies"));
-    REQUIRE(json_array_insert_new(l->rows, at, row) == 0, ERR_NOMEM);
-    return ERR_OK;
+    return transit_row_add(l->rows, record.name, role);
 }
 
 static bool take_role(void *arg, const struct ringkeep_record *record)
