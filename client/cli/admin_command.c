@@ -194,7 +194,7 @@ enum err cli_paged_list(struct cli *s)
 enum err cli_app_list(struct cli *s)
 {
     if (s->options.keyring != NULL) {
-        (void)fputs("ringkeep: warning: app list ignores the option --keyring\n", s->err);
+        option_warn_ignored(s, "keyring");
     }
     return cli_paged_list(s);
 }
