@@ -193,30 +193,29 @@ static bool may_be_revoked(const struct restore *x, const struct blob_header *h)
 }
 
 enum restore_omission restore_omission_of(const struct restore *x,
-                                          struct bytes blob,
+                                          const struct blob_header *h,
                                           uint64_t handle)
 {
-    struct blob_header h;
     /* The restored record lists the modules of the backup, which need their code and state. */
-    if (blob_parse(blob, &h) != ERR_OK || module_owns_id(h.object_id)) {
+    if (module_owns_id(h->object_id)) {
         return OMIT_NOTHING;
     }
-    const struct tombstone *revoked = find(x, OF_CREDENTIAL, h.object_id);
+    const struct tombstone *revoked = find(x, OF_CREDENTIAL, h->object_id);
     if (revoked != NULL && handle <= revoked->handle) { /* a higher handle was created later */
         return OMIT_REVOKED;
     }
     /* In a migration, a higher handle means that the other cluster created the object again. */
-    const struct tombstone *own = find(x, OF_OBJECT, h.object_id);
+    const struct tombstone *own = find(x, OF_OBJECT, h->object_id);
     const bool newer = x->kind == RESTORE_MIGRATION && own != NULL && handle > own->handle;
-    if (!x->with_destroyed && !newer && restore_is_destroyed(x, h.object_id)) {
+    if (!x->with_destroyed && !newer && restore_is_destroyed(x, h->object_id)) {
         return OMIT_DESTROYED;
     }
-    if (x->kind != RESTORE_COPY && may_be_revoked(x, &h)) {
+    if (x->kind != RESTORE_COPY && may_be_revoked(x, h)) {
         return OMIT_UNCERTAIN;
     }
     if (x->kind == RESTORE_KEYRING && x->destroyed_count > 0) {
-        const enum restore_omission why = kmip_omission_of(x, h.object_id);
-        const bool is_milder = !restriction_covers(h.use, restore_use_of(x, h.object_id));
+        const enum restore_omission why = kmip_omission_of(x, h->object_id);
+        const bool is_milder = !restriction_covers(h->use, restore_use_of(x, h->object_id));
         return why == OMIT_NOTHING && is_milder ? OMIT_DISABLED : why;
     }
     return OMIT_NOTHING;

@@ -11,6 +11,7 @@
 #include "proto/backup/conflict.h"
 #include "proto/stored/use_tombstone.h"
 #include "proto/stored/writes.h"
+#include "sks/blob.h"
 
 struct Ringkeep__ClusterRow;
 struct Ringkeep__KeyringRow;
@@ -223,7 +224,7 @@ enum err restore_destroyed_load(struct restore *x) MUST_USE;
 void restore_destroyed_cancel(struct restore *x, struct bytes key);
 bool restore_is_destroyed(const struct restore *x, const uint8_t object_id[ID_SIZE]);
 enum restore_omission restore_omission_of(const struct restore *x,
-                                          struct bytes blob,
+                                          const struct blob_header *h,
                                           uint64_t handle);
 bool restore_has_tombstone(const void *restore, const uint8_t object_id[ID_SIZE]);
 /* How the object of this KMIP state was revoked since the backup. */

@@ -55,14 +55,15 @@ static bool keeps_object(struct restore *x, const struct backup_row *row)
         x->error = ERR_RELEASE;
         return false;
     }
-    const enum restore_omission why =
-        restore_omission_of(x, wire_bytes(object->blob), deleted_order_of(object));
+    enum restore_omission why = OMIT_NOTHING;
+    if (blob_parse(wire_bytes(object->blob), &h) == ERR_OK) {
+        why = restore_omission_of(x, &h, deleted_order_of(object));
+    }
     if (x->omitted[why]++ < IDS_SHOWN && (why == OMIT_DESTROYED || why == OMIT_UNCERTAIN ||
                                           why == OMIT_KMIP || why == OMIT_DISABLED)) {
         restore_report_add(&x->omitted_ids, "left out %s", hex_from(bytes_of(id, ID_SIZE), hex));
     }
-    if (why == OMIT_DESTROYED && blob_parse(wire_bytes(object->blob), &h) == ERR_OK &&
-        h.kind == BLOB_PUBLIC) {
+    if (why == OMIT_DESTROYED && h.kind == BLOB_PUBLIC) {
         x->omitted_public = true;
     }
     if (why == OMIT_KMIP) {

@@ -29,7 +29,7 @@ smk=$(field smk_id) keymgr=$(pgrep -o -P "$(member_pid m2)" -f 'ringkeep-hsm kee
 start_with_paused_core() { # refused if the cluster notices the pause before the command arrives
     kill -STOP "$keymgr" && start && return
     kill -CONT "$keymgr"
-    wait_ok 20 "m2" refused_text 0 '^state +authorized' admin m2 status
+    wait_ok 20 "m2" member_is m2 authorized
     return 1
 }
 t "a rollover starts" retry_ok 30 "the start" start_with_paused_core

@@ -363,8 +363,9 @@ Test(appliance_backups, a_restore_withholds_what_may_be_a_revoked_credential)
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         x.last_revocation = rows[i].recent_backup ? UINT64_MAX : 0;
         sample_blob(&blob, BLOB_TOKEN, 1, rows[i].object, 1, rows[i].size);
-        cr_expect_eq(restore_omission_of(&x, buf_bytes(&blob), rows[i].handle), rows[i].expected,
-                     "row %zu", i);
+        struct blob_header h;
+        cr_assert_eq(blob_parse(buf_bytes(&blob), &h), ERR_OK);
+        cr_expect_eq(restore_omission_of(&x, &h, rows[i].handle), rows[i].expected, "row %zu", i);
     }
     free(x.destroyed);
 }
