@@ -252,7 +252,7 @@ void admin_client_list(struct admin_request *r)
         admin_fail(r, ERR_USAGE, "ending must be a number of days, such as 30");
         return;
     }
-    w->within_s = days * DAY_S;
+    w->within_s = (int64_t)days * DAY_S;
     admin_read_barrier(r, begin_walk);
 }
 

@@ -268,7 +268,7 @@ void admin_cert_expiry(struct admin_request *r)
     if (x == NULL) {
         return;
     }
-    x->until_s = x->now_s + days * DAY_S;
+    x->until_s = x->now_s + (int64_t)days * DAY_S;
     if (admin_find_after(r, x->after, POSITION).data[0] == PART_STORED) {
         x->ticket = 1; /* the first page has waited for a new pass, so any will do */
     }

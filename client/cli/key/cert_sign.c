@@ -227,7 +227,7 @@ static enum err parse_order(struct cli *s, struct x509_order *order)
     order->path_length = o->self_signed && o->path_length == NULL ? -1 : (long)levels;
     order->keeps_path_length = o->path_length == NULL;
     order->now_s = (int64_t)clock_wall_s(clock_system());
-    order->ends_s = order->now_s + days * DAY_S;
+    order->ends_s = order->now_s + (int64_t)days * DAY_S;
     order->extensions = o->extension;
     order->extension_count = o->extension_count;
     return ERR_OK;
