@@ -52,8 +52,13 @@ bool bytes_equal(struct bytes a, struct bytes b)
 
 bool bytes_all_zero(struct bytes b)
 {
-    uint8_t all = 0;
-    for (size_t i = 0; i < b.size; i++) {
+    uint64_t all = 0, word;
+    size_t i = 0;
+    for (; b.size - i >= sizeof word; i += sizeof word) {
+        memcpy(&word, b.data + i, sizeof word);
+        all |= word;
+    }
+    for (; i < b.size; i++) {
         all |= b.data[i];
     }
     return all == 0;
