@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# Helpers shared by up.sh, down.sh, status.sh and demo.sh. Reads DIR, BUILD and BIN.
+# Helpers shared by up.sh, down.sh, status.sh and demo.sh. Reads DIR, BUILD and BIN. The tests poll with these functions,
+# so they start few processes.
 set -euo pipefail
 repo=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 DIR=${DIR:-run}
@@ -39,7 +40,12 @@ admin() {
 
 # Prints the names of the members in DIR, in order: m1 m2 ...
 members() {
-    find "$DIR" -maxdepth 1 -type d -name 'm[0-9]*' -printf '%f\n' 2>/dev/null | sort -V
+    local path
+    for path in "$DIR"/m[0-9]{,[0-9]}/; do
+        [ -d "$path" ] || continue
+        path=${path%/}
+        echo "${path##*/}"
+    done
 }
 
 # Prints the pids that hold a lock on this directory's inode number, on any file system.
@@ -50,13 +56,14 @@ lock_holders() {
 
 # Prints the pid of a member's launcher, or fails if it is not running.
 member_pid() {
-    local pid pids
+    local pid pids='' name arguments IFS=$' \n'
+    read -r pids 2>/dev/null <"$DIR/$1/run.pid" || true
     # On a full disk, run.pid is empty or missing, but the launcher still locks its directory.
-    pids=$(grep -s . "$DIR/$1/run.pid" || lock_holders "$DIR/$1" 2>/dev/null) || return 1
+    [ -n "$pids" ] || pids=$(lock_holders "$DIR/$1" 2>/dev/null) || return 1
     for pid in $pids; do
-        [ "$(cat "/proc/$pid/comm" 2>/dev/null)" = ringkeep-run ] || continue
+        { read -r name <"/proc/$pid/comm" && mapfile -d '' arguments <"/proc/$pid/cmdline"; } 2>/dev/null || continue
         # A stale pid file may name another directory's launcher.
-        tr '\0' ' ' <"/proc/$pid/cmdline" | grep -q -- "--dir $DIR/$1 " || continue
+        [[ $name == ringkeep-run && "${arguments[*]} " == *"--dir $DIR/$1 "* ]] || continue
         printf '%s\n' "$pid"
         return 0
     done

@@ -47,7 +47,7 @@ trap 'trap "" TERM; exit 143' TERM
 
 up() { MEMBERS=${MEMBERS:-3} "$here/deploy/up.sh"; }
 hex() { od -An -v -tx1 | tr -d ' \n'; }
-unhex() { python3 -c 'import sys; sys.stdout.buffer.write(bytes.fromhex(sys.stdin.read()))'; }
+unhex() { python3 -Sc 'import sys; sys.stdout.buffer.write(bytes.fromhex(sys.stdin.read()))'; }
 # flip_byte FILE OFFSET: inverts the byte. Writing a fixed value would leave one sealed file in 256 unchanged.
 flip_byte() {
     local old
@@ -71,7 +71,7 @@ pin() { printf '%s/secrets/%s.pin' "$DIR" "$1"; }
 init_core() { wait_ok 20 "the core of $1" member_is "$1" uninitialised && admin "$1" init "$1" --so-pin-file "$(pin "so-$1")"; }
 krso() { client policy set --keyring demo --pin-file "$(pin demo)" "$@"; }
 make_key() { client key generate demo --type ec:P-256 --label "$1" --pin-file "$(pin demo)"; }
-json() { python3 -c 'import json,sys; d=json.load(sys.stdin); print(eval(sys.argv[1]))' "$1"; }
+json() { python3 -Sc 'import json,sys; d=json.load(sys.stdin); print(eval(sys.argv[1]))' "$1"; }
 is() { [ "$1" = "$2" ] || { echo "'$1', not '$2'"; return 1; }; }
 # A client chooses among all members, not only those in its configuration. An affinity group with a single member keeps
 # it at that member while the member responds.

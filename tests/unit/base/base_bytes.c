@@ -18,6 +18,12 @@ Test(bytes, equal_compares_size_and_content, .timeout = 20)
     cr_expect(bytes_all_zero(bytes_of(NULL, 0)));
     cr_expect(bytes_all_zero(bytes_of("\0\0", 2)));
     cr_expect_not(bytes_all_zero(bytes_of("\0\1", 2)));
+    for (size_t at = 0; at < 19; at++) { /* two words and a rest, at an odd address */
+        uint8_t data[20] = { 1 };
+        cr_expect(bytes_all_zero(bytes_of(data + 1, 19)));
+        data[1 + at] = 0x80;
+        cr_expect_not(bytes_all_zero(bytes_of(data + 1, 19)), "byte %zu", at);
+    }
 }
 
 Test(buf, grows_up_to_its_limit_and_no_further, .timeout = 20)
