@@ -4,6 +4,7 @@
 ## Test
 ##   make check                      the fast unit tests, the smoke test and lint without analyzers
 ##   make test [ONLY=a,b]            the test suite, or only the tests whose names contain a or b
+##   SUITE=slow make test            the slow tests, which CI adds; SUITE=ci runs both
 ##   make release-check [STAGE=x]    everything that CI omits, in stages; STAGE=list names them
 ##   make test-long [ONLY=a,b]       the long tests, which make test omits
 ##   make compat-test [ONLY=a,b]     the last release's tutorials and scripts against these programs
@@ -13,8 +14,8 @@
 ##   make sks-test | gateway-test | ha-test | quorum-test | module-test | console-test  one feature in full
 ##   make lint                       formatting, terms, layering, generated pages, static analysis
 ##   make asan | tsan                the tests under ASan and UBSan; the threaded ones under TSan
-##   make test-busy [RUNS=1]         make test beside a busy loop
-##   make test-release [RELEASE=13]  make test in a root of Debian 12 or 13
+##   make test-busy [RUNS=1]         CI's tests beside a busy loop
+##   make test-release [RELEASE=13]  CI's tests in a root of Debian 12 or 13
 ##   make test-arm64                 the known answers on arm64, under qemu
 ##   make windows-test [ONLY=a,b]    the Windows client under Wine, against a native cluster
 ##   make conformance | conformance32  PKCS#11 conformance beside SoftHSM; for 32-bit applications
@@ -174,7 +175,7 @@ oracles:
 attacks-broken:
 	@tests/attacks/broken.sh
 test-asan:
-	@tests/run/run.sh
+	@SUITE=$${SUITE:-ci} tests/run/run.sh
 backup-test:
 	@deploy/install.sh build run test
 	@$(MAKE) -s -j$$(nproc) programs $(QUICK_CORE) $(BUILD)/tests/standalone/store_filler $(BUILD)/tests/standalone/key_generator

@@ -3,7 +3,7 @@
 # `make attacks [ROW=n]`: runs the attack catalog. The rows of rows.def run through PKCS#11 and as raw frames:
 # against only the leader, against only a follower, and again after the leader is killed. A last pass has the policy
 # key_exchange on. Rows that involve no client (elsewhere.txt) run as the tests named there.
-# SHORT=yes, for `make test`, skips those tests (they run anyway), the last pass, and
+# SHORT=yes, for CI, skips those tests (they run anyway), the last pass, and
 # one interface each at the leader and the follower. Last line: N passed, N failed, N skipped.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1

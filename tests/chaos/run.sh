@@ -3,7 +3,7 @@
 # `make chaos SECONDS=n [SEED=x] [MEMBERS=3]`: runs a cluster of real processes under faults generated from SEED,
 # with clients that record every call. As root, each member gets a network namespace on a bridge that is private to
 # this run. Otherwise all members use loopback, without network faults. Exits 1 on a violation and prints the seed;
-# exits 3 if porcupine is unavailable and everything else passed. `make test` runs the short form,
+# exits 3 if porcupine is unavailable and everything else passed. CI runs the short form,
 # tests/e2e/chaos_short.sh, for which CHAOS_SAVE names where the run's record is saved.
 #
 # - nemesis.py kills, pauses and partitions. daemon_faults.c is linked in to break disk and clock, since preloading
@@ -24,7 +24,7 @@ if [ "$(id -u)" -eq 0 ]; then
     fi
     network=yes
 fi
-promise_factor=${WAIT_FACTOR:-1} # the promised times are stretched only on request, as by `make test`
+promise_factor=${WAIT_FACTOR:-1} # the promised times are stretched only on request, as by CI
 . tests/lib/e2e.sh
 # shellcheck source=tests/chaos/members.sh
 . "$here/tests/chaos/members.sh"

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Requires a row in commands.txt for every command of ringkeep and ringkeep-gateway, whose check `make test` runs."""
+"""Requires a row in commands.txt for every command of ringkeep and ringkeep-gateway, whose check CI runs."""
 import re
 import subprocess
 import sys
@@ -22,10 +22,10 @@ def commands() -> set[str]:
     return {renamed.get(name, name) for name in admin + local} | {f"ringkeep-gateway {name}" for name in gateway}
 
 
-def default_code(name: str) -> str:
-    """A script without its comments, or nothing if `make test` does not run it."""
+def ci_code(name: str) -> str:
+    """A script without its comments, or nothing if CI does not run it."""
     script = Path(f"tests/e2e/{name}.sh")
-    asked = subprocess.run(["bash", "-c", '. tests/run/suites.sh && in_default_suite "$0"', name], check=False)
+    asked = subprocess.run(["bash", "-c", '. tests/run/suites.sh && in_ci_suite "$0"', name], check=False)
     if asked.returncode != 0 or not script.exists():
         return ""
     return re.sub(r"(?m)^\s*#.*", "", script.read_text())
@@ -36,14 +36,14 @@ def problems() -> Iterator[str]:
     script = code = ""
     for line in re.findall(r"(?m)^ *[^#\s].*", TABLE.read_text()):
         if not line.startswith(" "):
-            script, code = line, default_code(line)
+            script, code = line, ci_code(line)
             continue
         names, check = line.strip().split(": ", 1)
         listed.update(names.split(", "))
         if check not in code:
-            yield f"{names}: make test runs no check '{check}' in {script}"
+            yield f"{names}: CI runs no check '{check}' in {script}"
     existing = commands()
-    yield from (f"{name}: add a check of its effect to make test, and name it here" for name in sorted(existing - listed))
+    yield from (f"{name}: add a check of its effect to CI's tests, and name it here" for name in sorted(existing - listed))
     yield from (f"{name}: there is no such command" for name in sorted(listed - existing))
 
 

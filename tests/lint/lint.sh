@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Runs the lint checks. Prints one "ok" or "not ok" line per check, preceded by any findings.
-# ANALYZERS=no omits cppcheck and clang-tidy, which take minutes.
+# ANALYZERS=no omits ShellCheck, cppcheck and clang-tidy, which take minutes.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 if ! git rev-parse --is-inside-work-tree >/dev/null 2>&1; then
@@ -76,10 +76,8 @@ shell_inputs() { find build/lint/outlines -type f -exec sha256sum {} + | sort; }
 shell_check() {
     printf '%s\n' "${sources[@]/#/$PWD/}" | (cd build/lint/outlines && xargs -P "$(nproc)" -n 32 shellcheck -x -S warning -e SC1091)
 }
-scripts() { # runs shellcheck, and requires the scripts in tests/e2e to be executable
-    ! git ls-files -s 'tests/e2e/*.sh' | grep -v '^100755' && tests/lint/outlines.py build/lint/outlines &&
-        check_changed shellcheck shell_check shell_inputs '*.sh' .ci/run
-}
+scripts() { tests/lint/outlines.py build/lint/outlines && check_changed shellcheck shell_check shell_inputs '*.sh' .ci/run; }
+runnable() { ! git ls-files -s 'tests/e2e/*.sh' | grep -v '^100755'; }
 check includes tests/lint/includes.py
 if [ -e build/dev/ringkeepd ]; then check calls tests/lint/calls.py; else echo "skip lint calls: it reads the objects of make programs"; fi
 check banned-calls tests/lint/banned_calls.sh
@@ -101,7 +99,8 @@ check monitoring-files deploy/monitoring/make.py --check
 check messages tests/lint/messages.py
 check commands tests/lint/commands.py
 check attacks tests/attacks/catalogue.py
-check shell scripts
+check runnable-scripts runnable
+[ "${ANALYZERS:-yes}" != yes ] || check shell scripts
 if [ -x /usr/bin/eslint ] && [ -x /usr/bin/tsc ]; then check console tests/lint/console.sh; else echo "skip lint console: it needs eslint and node-typescript"; fi
 # Each Debian release's tools format differently and have other false alarms.
 if grep -q '^VERSION_ID="12"' /etc/os-release; then

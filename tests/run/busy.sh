@@ -21,7 +21,7 @@ one_run() { # NUMBER: runs make test once and returns its exit code
     logs=build/busy/$(date +%Y%m%d-%H%M%S)
     ticks=$(loop_ticks)
     mkdir -p "$logs"
-    DEADLINE_FACTOR=2 make --no-print-directory test >"$logs/make-test.txt" 2>&1
+    SUITE=ci DEADLINE_FACTOR=2 make --no-print-directory test >"$logs/make-test.txt" 2>&1
     code=$?
     took=$((SECONDS - began + 1))
     cp build/dev/test-results/*.log "$logs"

@@ -66,7 +66,8 @@ alone=(oracle_compare oracle_decrypt oracle_field oracle_keyrings oracle_nonce o
 # These tests need the host's network, for the container engine, the Debian mirror or the history checker's Go module.
 host=(other_debian hybrid_cluster_long docker_compose two_containers_long chaos_short)
 # The longest tests start first, so that none of them prolongs the end of the run.
-first=(lifecycle_long docker_compose lint tsan key_leaks attack_catalogue client_programs state_transfer role_logins simulator secret_leaks policy_changes p11_roles)
+first=(lifecycle_long docker_compose lint tsan key_leaks attack_catalogue client_programs state_transfer role_logins simulator secret_leaks policy_changes p11_roles
+    pkcs11_conformance strict_keyrings audit_records load_balancing listener_limits provoke_disk)
 
 kind_of() { # NAME: prints the function that runs the test, or nothing if there is no such test
     if compgen -G "tests/unit/*/$1.c" >/dev/null || compgen -G "tests/unit/*/*/$1.c" >/dev/null; then
@@ -91,6 +92,7 @@ names() {
 # shellcheck source=tests/run/suites.sh
 . tests/run/suites.sh
 
+declare -F "in_${SUITE}_suite" >/dev/null || { echo "error: there is no suite '$SUITE'; use SUITE=slow or SUITE=ci"; exit 2; }
 mapfile -t all < <(names)
 if [ "${#all[@]}" -eq 0 ]; then
     echo "error: no test's name contains '$ONLY'"

@@ -6,6 +6,12 @@
 rare=(other_debian benchmarks libraft_workarounds spin_models systemd_service)
 # Tests that build the product a second time, or an image of it. Each has a release stage of its own.
 staged=(tsan docker_compose)
+# Tests that need a quarter of a minute of a processor or more, or the machine to themselves. CI runs them, but plain
+# `make test` does not.
+slow=(alerts_provoked attack_catalogue chaos_short client_programs cluster_members cluster_transfer combined_calls core_damage
+    damage_short disk_rollback key_leaks lifecycle_short log_check log_damage make_install member_disk offline_check
+    oracle_compare oracle_decrypt oracle_field oracle_keyrings oracle_nonce oracle_timing peer_unseal released_data
+    ring_corruption role_logins secret_leaks simulator state_transfer strict_lease tutorials)
 # Unit tests that take more than a few seconds.
 slow_units=(cluster_members cluster_transfer hsm_key_checks hsm_pqc keymgr_clone log_check p11_shared raft_chaos
     raft_membership raft_replica raft_snapshots)
@@ -18,11 +24,14 @@ is_one_of() { # NAME LIST...
 }
 is_long() { [[ $1 == *_long && -e tests/e2e/$1.sh ]] || is_one_of "$1" "${rare[@]}"; }
 
-# The suite of `make test`.
-in_default_suite() { ! is_long "$1" && ! is_one_of "$1" "${staged[@]}"; }
-# The two halves of the default suite, each of which is a release stage under ASan.
-in_scripts_suite() { [ -e "tests/e2e/$1.sh" ] && in_default_suite "$1"; }
-in_programs_suite() { [ ! -e "tests/e2e/$1.sh" ] && in_default_suite "$1"; }
+# The suite of .ci/run.
+in_ci_suite() { ! is_long "$1" && ! is_one_of "$1" "${staged[@]}"; }
+# Its two parts: the suite of `make test`, and the rest.
+in_default_suite() { in_ci_suite "$1" && ! in_slow_suite "$1"; }
+in_slow_suite() { is_one_of "$1" "${slow[@]}"; }
+# Two other halves of it, each of which is a release stage under ASan.
+in_scripts_suite() { [ -e "tests/e2e/$1.sh" ] && in_ci_suite "$1"; }
+in_programs_suite() { [ ! -e "tests/e2e/$1.sh" ] && in_ci_suite "$1"; }
 # `make test-long`: also the scripts that check more when FULL is set. The upgrade has a release stage of its own.
 in_long_suite() { [ "$1" != release_upgrade_long ] && { is_long "$1" || grep -qs '{FULL' "tests/e2e/$1.sh"; }; }
 # The suite of `make check`: lint, the smoke test and the fast unit tests.
