@@ -250,7 +250,9 @@ struct core_role keymgr_count_describe(struct keymgr *k,
                                        const struct record_row *row,
                                        unsigned flags)
 {
-    const bool full = attempts_left(counter) == 0 && counter->full == KEYMGR_FULL_LOCKS;
+    /* As in check_full: a password that is being compared may yet clear the counter. */
+    const bool settled = *counter->in_flight == 0;
+    const bool full = settled && attempts_left(counter) == 0 && counter->full == KEYMGR_FULL_LOCKS;
     flags |= CORE_ROLE_EXISTS;
     if ((row->flags & RECORD_MUST_CHANGE) != 0) {
         flags |= CORE_ROLE_MUST_CHANGE;
@@ -263,7 +265,7 @@ struct core_role keymgr_count_describe(struct keymgr *k,
         .flags = (uint8_t)flags,
         .failures = *counter->failures,
         .max_failures = (uint8_t)counter->max_failures,
-        .wait_s = remaining_wait_s(k, *counter->wait_until),
+        .wait_s = settled ? remaining_wait_s(k, *counter->wait_until) : 0,
     };
 }
 

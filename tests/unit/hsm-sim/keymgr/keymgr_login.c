@@ -287,6 +287,9 @@ Test(keymgr_login, a_login_gets_busy_while_pending_comparisons_use_all_attempts)
     ask_so(&c, "wrong-password", &answer[2]);
     ask_so(&c, FIXTURE_SO, &answer[3]);
     cr_expect_eq(answer[3], ERR_BUSY, "three are under way");
+    struct core_role so;
+    fixture_own_role(&c, 1, &so);
+    cr_expect_eq(so.flags & CORE_ROLE_LOCKED, 0, "one of them may be correct");
     run_job(&queue.job[0]);
     cr_expect_eq(answer[0], ERR_PIN_INCORRECT);
     run_job(&queue.job[1]);
