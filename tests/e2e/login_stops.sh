@@ -6,7 +6,8 @@
 . "$(dirname "$0")/../lib/e2e.sh"
 t "a cluster of three is up" up
 clients_at m1 m2 m3
-t "the first failure locks a role" krso --policy 20=1 --policy 50=0
+t "a dry run warns that a crash can lock the role, also in JSON" refused_text 0 '"warning": *"without delay_lockout.*crash' krso --policy 50=0 --dry-run --json
+t "the first failure locks a role" refused_text 0 'Warning: with max_failed=1.*crash' krso --policy 20=1 --policy 50=0
 
 in_turn() { local m; for m in m1 m2 m3; do stop_member "$m" || return; done; }
 at_once() { kill -TERM "$(member_pid m1)" "$(member_pid m2)" "$(member_pid m3)" && in_turn; }

@@ -459,7 +459,7 @@ static void show_json(struct cli *s, const struct setting *x, const struct evalu
                      j->confirmation_code[0] != '\0', "one_way",
                      policy_warning_applies(x->scope, &j->verdicts), "word", j->confirmation_code,
                      x->scope == POLICY_OF_HSM ? "others_with_smk" : "objects", (json_int_t)j->loss,
-                     "warning", policy_warning_exposure(x->scope, &j->verdicts), "rows", rows));
+                     "warning", policy_warning_risk(x->scope, &j->verdicts), "rows", rows));
 }
 
 static void show(struct cli *s, const struct setting *x, const struct evaluation *j)

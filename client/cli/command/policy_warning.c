@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Warns of one-way policy changes. It uses the CLI's own policy table, so it also works with
- * members of earlier releases. */
+/* Warns of risky and one-way policy changes. It uses the CLI's own policy table, so it also works
+ * with members of earlier releases. */
 #include "client/cli/command/policy_warning.h"
 
 #include <bsd/readpassphrase.h>
@@ -18,31 +18,50 @@ bool policy_warning_applies(enum policy_scope scope, const struct policy_verdict
     return false;
 }
 
-const char *policy_warning_exposure(enum policy_scope scope, const struct policy_verdicts *v)
+static const char *risk_of(enum policy_scope scope, const struct policy_verdict *change)
 {
-    for (unsigned i = 0; i < v->count && scope == POLICY_OF_KEYRING; i++) {
-        if (v->row[i].number == POLICY_KEY_EXCHANGE && v->row[i].to > v->row[i].from) {
-            return "with key_exchange, whoever imported a wrapping key can read every key that it "
-                   "wraps. In a keyring with single identity, the KRCO can turn this policy on and "
-                   "trust such a key";
-        }
+    if (scope != POLICY_OF_KEYRING || change->to == change->from) {
+        return NULL;
+    }
+    if (change->number == POLICY_KEY_EXCHANGE && change->to != 0) {
+        return "with key_exchange, whoever imported a wrapping key can read every key that it "
+               "wraps. In a keyring with single identity, the KRCO can turn this policy on and "
+               "trust such a key";
+    }
+    if (change->number == POLICY_DELAY_LOCKOUT && change->to == 0) {
+        return "without delay_lockout, max_failed failed logins lock a role, and its keys are lost "
+               "unless another role can reset it. A member's crash during a login counts as a "
+               "failed login, even with the correct password";
+    }
+    if (change->number == POLICY_MAX_FAILED && change->to == 1) {
+        return "with max_failed=1, one wrong password or one crash of a member during a login "
+               "delays a role, or locks it if delay_lockout is off";
     }
     return NULL;
+}
+
+const char *policy_warning_risk(enum policy_scope scope, const struct policy_verdicts *v)
+{
+    const char *risk = NULL;
+    for (unsigned i = 0; i < v->count && risk == NULL; i++) {
+        risk = risk_of(scope, &v->row[i]);
+    }
+    return risk;
 }
 
 void policy_warning_print(FILE *out, enum policy_scope scope, const struct policy_verdicts *v)
 {
     const char *loss = "destroying all keys of the keyring";
-    const char *exposure = policy_warning_exposure(scope, v);
-    if (exposure != NULL) {
-        (void)fprintf(out, "Warning: %s.\n", exposure);
-    }
     if (scope == POLICY_OF_HSM) {
         loss = "zeroizing this core, which erases its SMK";
     }
     for (unsigned i = 0; i < v->count; i++) {
         const struct policy_verdict *change = &v->row[i];
+        const char *risk = risk_of(scope, change);
         char name[LIMIT_NAME];
+        if (risk != NULL) {
+            (void)fprintf(out, "Warning: %s.\n", risk);
+        }
         if (policy_change_is_one_way(scope, change)) {
             policy_name(policy_find(scope, change->number), name);
             (void)fprintf(out, "Warning: setting policy %u (%s) to %u can be undone only by %s.\n",
