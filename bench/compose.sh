@@ -140,7 +140,7 @@ write_page() { # writes the table and the chart from DIR.lines
 for size in $SIZES; do
     echo "a cluster of $size"
     cluster_up "$size"
-    where=${where:-$(machine); $(date -u +%F)}
+    where=${where:-$(machine)}
     client_up all
     [ "$size" -ne 4 ] || { client_up north m1 m2 && client_up south m3 m4; }
     limit_members
