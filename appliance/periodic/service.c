@@ -196,7 +196,7 @@ static enum service_fault unsealed_fault(struct service *s, const struct store_v
     if (core_port_hangs(a->port)) {
         return SERVICE_STALLED; /* the core waits for nothing but its state and its audit ring */
     }
-    if (!rollover_serves(a, view)) {
+    if (!rollover_serves(a, view, 0)) {
         return SERVICE_SMK;
     }
     if (a->clients != NULL && !client_listener_listening(a->clients)) {

@@ -123,7 +123,7 @@ static enum err open_session(struct request *r)
     const uint64_t resolved_index = r->index;
     TRY(op_view(r, op->turn.keyring_id, &view));
     r->index = resolved_index;
-    REQUIRE(rollover_serves(r->a, view), ERR_LAGGING);
+    REQUIRE(rollover_serves(r->a, view, 1), ERR_LAGGING);
     memcpy(op->opening.keyring_id, op->turn.keyring_id, ID_SIZE);
     op->opening.ticket = buf_bytes(&op->ticket);
     task_extend(&r->task, LIMIT_REQUEST_MS);

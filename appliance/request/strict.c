@@ -4,6 +4,7 @@
 #include "appliance/request/strict.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "appliance/request/dispatch.h"
 #include "appliance/rollover/rollover.h"
@@ -122,7 +123,7 @@ bool strict_view_passes(struct request *r, const struct query_uses *uses)
 bool strict_passes(struct request *r, const struct store_view *view)
 {
     struct query_uses uses;
-    if (r->row->state == CORE_AUTHORIZED && !rollover_serves(r->a, view)) {
+    if (r->row->state == CORE_AUTHORIZED && !rollover_serves(r->a, view, MAX(r->inputs, 1))) {
         request_fail(r, ERR_LAGGING);
         return false;
     }

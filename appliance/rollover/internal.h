@@ -62,7 +62,7 @@ struct rollover {
     LIST_HEAD(, rollover_pass) bucket[ROLLOVER_BUCKETS]; /* the same passes by keyring id */
     size_t passes;                                       /* at most ROLLOVER_ROWS */
     unsigned window; /* batches that may be under way, beyond the first */
-    unsigned batches, since_mark, requests, opening;
+    unsigned batches, since_mark, calls, opening;
     unsigned burst;               /* batches begun since none was under way */
     uint64_t burst_ms, rested_ms; /* the start of that burst, and the end of the last pause */
     uint64_t busy_until_ms;

@@ -17,7 +17,7 @@
 #define SURVEY_MS 500u
 #define SURVEY_IDLE_MS 5000u
 #define ERROR_MS 10000u  /* how long `status` reports a failure */
-#define BUSY_PER_S 1000u /* client request rate above which resealing is throttled */
+#define BUSY_PER_S 1000u /* rate of clients' calls above which resealing is throttled */
 
 static void note_cluster(struct rollover *s, const Ringkeep__ClusterRow *c)
 {
@@ -44,7 +44,7 @@ static bool core_has_current_smk(struct rollover *s)
     return s->serves_ms == 0;
 }
 
-bool rollover_serves(const struct appliance *a, const struct store_view *view)
+bool rollover_serves(const struct appliance *a, const struct store_view *view, unsigned calls)
 {
     struct rollover *s = a->rollover;
     if (s == NULL) {
@@ -58,7 +58,7 @@ bool rollover_serves(const struct appliance *a, const struct store_view *view)
         s->index = store_view_index(view);
         note_cluster(s, c);
     }
-    s->requests++;
+    s->calls += calls;
     return core_has_current_smk(s);
 }
 
@@ -100,11 +100,11 @@ static void survey(struct rollover *s)
         s->rate = (3 * s->rate + rate) / 4;
     }
     /* Clients avoid a member that is resealing, so a short lull does not count as idle. */
-    if (s->requests > BUSY_PER_S * elapsed_ms / 1000) {
+    if (s->calls > BUSY_PER_S * elapsed_ms / 1000) {
         s->busy_until_ms = now + LIMIT_ROLLOVER_REST_MS;
     }
     s->clients_busy = now < s->busy_until_ms;
-    s->requests = 0;
+    s->calls = 0;
     s->surveyed_ms = now;
     const bool moves =
         s->rate >= 1 || s->progress.records_left > 0 || s->census.count > 0 || s->records.count > 0;

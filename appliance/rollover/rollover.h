@@ -14,8 +14,9 @@ void rollover_close(struct appliance *a);
 void rollover_wake(const struct appliance *a);
 /* Builds the ROLLOVER_SEEN request that tells a core the row's phase. It points into the row. */
 struct core_request rollover_seen_request(const struct Ringkeep__ClusterRow *c);
-/* False while the core lacks the SMK of this view: the client must go to another member. */
-bool rollover_serves(const struct appliance *a, const struct store_view *view);
+/* False while the core lacks the SMK of this view: the client must go to another member. Also
+ * counts the request's `calls`, because resealing yields to busy clients. */
+bool rollover_serves(const struct appliance *a, const struct store_view *view, unsigned calls);
 /* Call when a client opens a session with the request `open`. If the keyring has objects to reseal,
  * the member opens its own session too, since the client's may last only milliseconds. */
 void rollover_login(const struct appliance *a,
