@@ -54,7 +54,7 @@ PY
 
 echo "starting three members"
 cluster_up
-echo "machine: $(machine); $(date -u +%F); $DEPTH calls in flight, SoftHSM two threads, $SECONDS_EACH s each"
+echo "machine: $(machine); $DEPTH calls in flight, SoftHSM two threads, $SECONDS_EACH s each"
 : >"$out"
 for name in $works; do figure "$name" 2> >(tee -a "$DIR/notes" >&2) | tee -a "$out"; done
 "$here/deploy/down.sh" >/dev/null
