@@ -7,6 +7,7 @@
 t "a cluster of three is up" up
 clients_at m1 m2 m3
 t "a dry run warns that a crash can lock the role, also in JSON" refused_text 0 '"warning": *"without delay_lockout.*crash' krso --policy 50=0 --dry-run --json
+t "the JSON warning names every risk" refused_text 0 '"warning": *"with max_failed=1.*; without delay_lockout' krso --policy 20=1 --policy 50=0 --dry-run --json
 t "the first failure locks a role" refused_text 0 'Warning: with max_failed=1.*crash' krso --policy 20=1 --policy 50=0
 
 in_turn() { local m; for m in m1 m2 m3; do stop_member "$m" || return; done; }

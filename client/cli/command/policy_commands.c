@@ -455,11 +455,11 @@ static void show_json(struct cli *s, const struct setting *x, const struct evalu
                                               policy_change_is_one_way(x->scope, v)));
     }
     output_json(
-        s, json_pack("{sb,sb,sb,sb,ss,sI,ss*,so}", "ok", 1, "changed", j->done ? 1 : 0, "destroys",
+        s, json_pack("{sb,sb,sb,sb,ss,sI,so*,so}", "ok", 1, "changed", j->done ? 1 : 0, "destroys",
                      j->confirmation_code[0] != '\0', "one_way",
                      policy_warning_applies(x->scope, &j->verdicts), "word", j->confirmation_code,
                      x->scope == POLICY_OF_HSM ? "others_with_smk" : "objects", (json_int_t)j->loss,
-                     "warning", policy_warning_risk(x->scope, &j->verdicts), "rows", rows));
+                     "warning", policy_warning_risks(x->scope, &j->verdicts), "rows", rows));
 }
 
 static void show(struct cli *s, const struct setting *x, const struct evaluation *j)

@@ -5,6 +5,7 @@
 
 #include <bsd/readpassphrase.h>
 #include <errno.h>
+#include <jansson.h>
 #include <strings.h>
 #include <unistd.h>
 
@@ -40,13 +41,19 @@ static const char *risk_of(enum policy_scope scope, const struct policy_verdict 
     return NULL;
 }
 
-const char *policy_warning_risk(enum policy_scope scope, const struct policy_verdicts *v)
+json_t *policy_warning_risks(enum policy_scope scope, const struct policy_verdicts *v)
 {
-    const char *risk = NULL;
-    for (unsigned i = 0; i < v->count && risk == NULL; i++) {
-        risk = risk_of(scope, &v->row[i]);
+    json_t *all = NULL;
+    for (unsigned i = 0; i < v->count; i++) {
+        const char *risk = risk_of(scope, &v->row[i]);
+        if (risk != NULL) {
+            json_t *earlier = all;
+            all = earlier == NULL ? json_string(risk)
+                                  : json_sprintf("%s; %s", json_string_value(earlier), risk);
+            json_decref(earlier);
+        }
     }
-    return risk;
+    return all;
 }
 
 void policy_warning_print(FILE *out, enum policy_scope scope, const struct policy_verdicts *v)

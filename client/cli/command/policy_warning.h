@@ -7,8 +7,9 @@
 #include "proto/policy.h"
 
 bool policy_warning_applies(enum policy_scope scope, const struct policy_verdicts *v);
-/* Says how the first risky change can expose or lose keys, or returns NULL if there is none. */
-const char *policy_warning_risk(enum policy_scope scope, const struct policy_verdicts *v);
+/* Returns a new string that says how each risky change can expose or lose keys, or NULL if there is
+ * none. */
+struct json_t *policy_warning_risks(enum policy_scope scope, const struct policy_verdicts *v);
 /* Prints a line for each risky change, and for each one-way change. */
 void policy_warning_print(FILE *out, enum policy_scope scope, const struct policy_verdicts *v);
 /* Warns of the one-way values that a new core or keyring is given. */
