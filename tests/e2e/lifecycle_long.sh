@@ -32,6 +32,8 @@ replay 1 keyring_rollover_start,keyring_rollover_end,tamper
 replay 1 app_rotate,smk_rollover,app_end_old,renew_certificate,delete_by_mistake,cold_start,undelete_key,app_replace,administrator_leaves
 # A backup keeps a deleted key and both passwords.
 replay 1 delete_by_mistake,app_rotate,restore_cluster,undelete_key,ca_rotation,app_end_old
+# An application that was added after a move follows a restore to an address in its configuration.
+replay 1 move:m1,renew_certificate,restore_cluster
 # An HA group logs in again at its only up-to-date keyring.
 replay 1 group_login_ends
 # A login in the first seconds of a CA rotation outlasts it.

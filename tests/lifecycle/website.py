@@ -5,7 +5,8 @@ import ssl
 from pathlib import Path
 
 from application import CKO_CERTIFICATE, Missing
-from commands import require
+from commands import BASE, require
+from world import FIRST_HOST
 
 CONFIG, PIN, OFFICER_PIN, KEY = "site/ringkeep.conf", "site/pin", "site.officer.pin", "tls"
 
@@ -24,6 +25,10 @@ class Site:
 
     def restart(self):
         """Starts a new process, and returns the old one."""
+        # A restored cluster begins at this address, which `app add` and `app replace` omit once its member is gone.
+        config, first = Path(CONFIG).read_text(), f"member = {FIRST_HOST}:{BASE + 1792}\n"
+        if first not in config:
+            Path(CONFIG).write_text(config + first)
         old, self.token = self.token, self.w.start_application(self.w.unique("site"))
         self.token.open(CONFIG, "site", PIN)
         return old
