@@ -81,7 +81,8 @@ static void put_next_dates(struct admin_request *r)
 static const char *drill_due(const struct backups_overview *o)
 {
     if (o->drill == DRILL_FAILED) {
-        return "the last restore drill failed; correct the cause, and " RUN_DRILL;
+        return "the last restore drill failed, on the backup or on a secret of the recovery kit; "
+               "correct what its output names, and " RUN_DRILL;
     }
     if (o->drill == DRILL_KIT_FAILED) {
         return "the recovery kit failed its last drill; correct it, and " RUN_DRILL;

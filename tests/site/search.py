@@ -13,6 +13,7 @@ FIRST_RESULTS = {
     "failed logins": "concepts/roles.html#failed-logins",
     "RingkeepDiskFull": "operations/troubleshooting.html#ringkeepdiskfull",
     "schedule backup": "operations/backup-and-restore.html#schedule-backups",
+    "CKR_PIN_LOCKED": "operations/troubleshooting.html#an-application-fails",
     "haproxy": "integrations/tls-servers.html",
 }
 AMONG_RESULTS = {

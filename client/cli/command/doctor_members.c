@@ -178,7 +178,8 @@ static void send_hello(struct visit *v, struct client_conn *conn, const char *ad
     if (e == ERR_IDENTITY) {
         doctor_add_finding(
             v->d, DOCTOR_FAIL, e, address,
-            "register this client, on a member: ringkeep client register NAME --out DIR",
+            "register this client, on a member: ringkeep client register NAME --out DIR; or, if "
+            "'app add' made it: ringkeep app replace NAME",
             "does not know this client's certificate, or it was revoked");
     } else if (e == ERR_UNSUPPORTED) {
         doctor_add_finding(

@@ -43,7 +43,7 @@ function pattern(...words) {
     return new RegExp(`((?<![a-z0-9])(?:${quoted.join("|")}))`, "gi");
 }
 
-// Returns 0 unless the section has every word. Headings count most, and the changelog and internals least.
+// Returns 0 unless the section has every word. Headings count most, and earlier releases and internals least.
 function score(section, words, phrase) {
     const weigh = wanted => {
         const count = text => text.match(wanted)?.length ?? 0;
@@ -54,7 +54,7 @@ function score(section, words, phrase) {
         return 0;
     }
     const total = weights.reduce((sum, weight) => sum + weight) + 2 * weigh(phrase);
-    return /^(CHANGELOG|internals\/)/.test(section.url) ? total / 2 : total;
+    return /^(CHANGELOG|internals\/)|upgrade-from-|upgrade\.html#from-/.test(section.url) ? total / 2 : total;
 }
 
 function element(tag, ...children) {
