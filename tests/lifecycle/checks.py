@@ -5,6 +5,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from application import Missing
 from commands import Failure, RECOVERY_SECONDS, STALE_SECONDS, eventually, note, require
 from model import ENCODED
 from website import KEY as SITE_KEY, PIN as SITE_PIN
@@ -16,11 +17,17 @@ LAPSED_LOGINS = 16  # enough to reach every member, since a client picks one at 
 
 def compare(things, live, works):
     """What exists works at once. What is gone may work for a few more seconds, but no error is forgiven."""
+    def lingers(thing):
+        try:
+            return works(thing)
+        except Missing:  # a lagging member has signed, and a current one lacks the public key
+            return True
+
     deadline = time.monotonic() + STALE_SECONDS
     for thing in things:
         if thing in live:
             require(works(thing), f"{thing} does not work")
-        while thing not in live and works(thing):
+        while thing not in live and lingers(thing):
             require(time.monotonic() < deadline, f"{thing} works, but should be gone")
             time.sleep(0.1)
 

@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from application import Application
-from commands import eventually, fields, new_password, note, require, retrying, run
+from commands import Failure, eventually, fields, new_password, note, require, retrying, run
 from gateway import Gateway
 from member import SO, Member
 from model import AesVersion, State

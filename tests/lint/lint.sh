@@ -78,6 +78,7 @@ shell_check() {
 }
 scripts() { tests/lint/outlines.py build/lint/outlines && check_changed shellcheck shell_check shell_inputs '*.sh' .ci/run; }
 runnable() { ! git ls-files -s 'tests/e2e/*.sh' | grep -v '^100755'; }
+python_check() { git ls-files -z '*.py' | xargs -0 pyflakes3; }
 check includes tests/lint/includes.py
 if [ -e build/dev/ringkeepd ]; then check calls tests/lint/calls.py; else echo "skip lint calls: it reads the objects of make programs"; fi
 check banned-calls tests/lint/banned_calls.sh
@@ -100,6 +101,7 @@ check messages tests/lint/messages.py
 check commands tests/lint/commands.py
 check attacks tests/attacks/catalogue.py
 check runnable-scripts runnable
+if command -v pyflakes3 >/dev/null; then check python python_check; else echo "skip lint python: it needs pyflakes3"; fi
 [ "${ANALYZERS:-yes}" != yes ] || check shell scripts
 if [ -x /usr/bin/eslint ] && [ -x /usr/bin/tsc ]; then check console tests/lint/console.sh; else echo "skip lint console: it needs eslint and node-typescript"; fi
 # Each Debian release's tools format differently and have other false alarms.
