@@ -71,6 +71,7 @@ void client_call_evaluate_member(struct ringkeep_client *c, unsigned member, enu
         client_pool_hold(c, member);
     } else {
         client_pool_worked(c, member);
+        c->served_ms = e == ERR_OK ? c->now_ms : c->served_ms;
     }
 }
 
@@ -162,6 +163,9 @@ static enum err attempt(struct client_call *call)
 
 void client_call_probe_members(struct ringkeep_client *c)
 {
+    if (c->spare_wanted && c->resolves_ahead && c->hurried == 0) { /* a new map has come */
+        client_pool_resolve_all(c);
+    }
     unsigned member = client_pool_due(c);
     if (member == CLIENT_NO_MEMBER) {
         member = client_pool_spare(c);

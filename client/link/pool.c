@@ -424,6 +424,17 @@ void client_pool_failed(struct ringkeep_client *c, unsigned member)
     m->backoff_until_ms = c->now_ms + (backoff < max_ms ? backoff : max_ms);
 }
 
+/* Whether a member that is down has not been tried since the last successful call. */
+static bool one_may_be_back(const struct ringkeep_client *c)
+{
+    for (const struct client_member *m = c->members; m < c->members + c->member_end; m++) {
+        if (is_candidate(m) && m->failures > 0 && m->failed_at_ms < c->served_ms) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum client_lookup client_pool_lookup(struct ringkeep_client *c, unsigned member)
 {
     const struct client_member *m = &c->members[member];
@@ -433,7 +444,8 @@ enum client_lookup client_pool_lookup(struct ringkeep_client *c, unsigned member
     if (c->hurried > 0) {
         return c->now_ms >= c->lookups_at_ms ? LOOKUP_HURRIED : LOOKUP_CACHED;
     }
-    if (!client_pool_has_other(c, 1ull << member)) {
+    /* A silent name server would use up the call's time, so the known addresses are tried first. */
+    if (!client_pool_has_other(c, 1ull << member) && (m->host.count == 0 || !one_may_be_back(c))) {
         return LOOKUP_FULL;
     }
     const bool moved = m->mapped && m->authorized && m->failures >= MOVED_FAILURES;
@@ -453,6 +465,7 @@ void client_pool_looked_up(struct ringkeep_client *c, uint64_t took_ms)
 void client_pool_resolve_all(struct ringkeep_client *c)
 {
     char address[LIMIT_ADDRESS];
+    c->resolves_ahead = true;
     for (unsigned i = 0; i < c->member_end && c->now_ms >= c->lookups_at_ms; i++) {
         struct client_member *m = &c->members[i];
         if (!m->used || m->looked_up || m->host.count > 0) {

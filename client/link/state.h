@@ -123,7 +123,9 @@ struct ringkeep_client {
     struct client_budget budget;
     struct client_current current;
     uint64_t map_ask_at_ms;
+    uint64_t served_ms;     /* the last successful call */
     uint64_t lookups_at_ms; /* no optional name lookup before then */
+    bool resolves_ahead;    /* from the first login on, new names are resolved before their use */
     unsigned hurried;       /* calls that cannot wait for a full name lookup */
     bool have_recovery_epoch, epoch_has_login;
     uint8_t recovery_epoch[ID_SIZE];

@@ -68,5 +68,12 @@ for m in m1 m2; do
     start_member $m 7>&-
     t "$m returns" serving
 done
+# The application makes no call while members return, so it takes the only serving member for down too.
+for others in "m1 m2" "m2 m3" "m3 m1"; do
+    for m in $others; do t "$m stops" stop_member "$m"; done
+    t "no call fails at the member that has returned" app_signs 5
+    for m in $others; do start_member "$m" 7>&-; done
+    t "they return" serving
+done
 check_waits "with a silent name server"
 e2e_finish
