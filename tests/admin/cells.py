@@ -37,13 +37,13 @@ SUCCEEDS = ("status", "whoami", "console", "console sessions", "approval list", 
 LEVELS = {"monitor": {"LOOK"}, "audit": {"LOOK", "AUDIT"}, "operator": {"LOOK", "AUDIT", "OPERATE"},
           "admin": {"LOOK", "AUDIT", "OPERATE", "GOVERN"}}
 # The commands of admin_week.sh's custom role, followed by those that every role may run.
-HELPDESK = {"status", "keyring list", "client list", "client revoke",
+HELPDESK = {"status", "status production", "keyring list", "client list", "client revoke",
             "whoami", "challenge", "console sign-in", "console sign-out", "console passwords"}
 # Commands whose output changes with time or after a failed command.
 VOLATILE = ("status", "challenge", "cluster load", "audit status", "audit heads", "audit read", "backup progress")
 SILENT = ("UNREACHABLE", "TIMEOUT", "IDENTITY", "PROTOCOL", "nothing")  # errors that occur before the role check
 # Refused commands are recorded, and so are the few that need neither a password nor an argument.
-ATTEMPTS = (r'keyring of another cluster asked for|"what":"(command: [^"]*|PED_LOAD)","result":"(?!OK")'
+ATTEMPTS = (r'keyring of another cluster asked for|"what":"((command|dry run): [^"]*|PED_LOAD)","result":"(?!OK")'
             r'|"what":"command: (keyring request|cluster inherit|console|console end)"')
 
 

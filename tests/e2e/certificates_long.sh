@@ -46,13 +46,24 @@ long_list() {
 t "a list of 50,000 entries is signed" long_list kP-384
 t "Ed25519 names its limit" refused_text 1 'signs at most 64 KiB' long_list kEd25519
 
+MOVE='/^## Move an existing CA/,/^## /'
+run_page() { # SED_SCRIPT: runs the commands that remain of the reference page, on the keyring demo
+    ringkeep() { "$1" "$2" "${@:4}"; }
+    eval "$(sed "$1" "$here/docs/reference/certificates.md" | grep -E '^(ringkeep|openssl|printf|touch) ' | sed '/cert expiry/d; s/ *#.*//; s/$/ || exit 1/')"
+}
 documented() (
     mkdir page && cd page && key create --label root && key create --label tls || exit 1
-    ringkeep() { cert "$2" "${@:4}"; }
-    eval "$(grep -E '^(ringkeep|openssl|printf|touch) ' "$here/docs/reference/certificates.md" | sed '/cert expiry/d; s/ *#.*//; s/$/ || exit 1/')"
+    run_page "${MOVE}d"
     refused_text 2 'certificate revoked' strict ca.crt -crl_check -CRLfile ca.crl tls.crt && cert delete tls && cert delete root
 )
 t "the commands of the reference page work" documented
+moved() (
+    mkdir moved && cd moved && install -m 600 "$(pin demo)" ca.password &&
+        openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -keyout ca.key -passout file:ca.password -subj /CN=moved -out ca.crt || exit 1
+    run_page "$MOVE!d; s/ root / moved /"
+    cert issue moved --self-signed --from ca.crt --out next.crt && openssl verify -CAfile ca.crt next.crt && cert delete moved
+)
+t "so do its commands that move a CA" moved
 
 # -- requests --
 CA=kP-256
