@@ -112,7 +112,7 @@ enum err entry_chain_get(const struct entry_store *s,
         REQUIRE(out->count < ENTRY_CHAIN, ERR_TOO_LARGE);
         memcpy(out->link[out->count].object_id, o->stored.object_id, ID_SIZE);
         TRY(buf_append(&out->link[out->count++].der, entry_value(o, CKA_VALUE), LIMIT_BLOB));
-        if (leaf_only || entry_issued(o, o)) {
+        if (leaf_only || entry_is_self_signed(o)) {
             break;
         }
         TRY(entry_search(&v, o, CKA_CLASS));

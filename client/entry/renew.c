@@ -57,14 +57,15 @@ static enum x509_succession succession(const struct entry_object *old,
  * Names serve for keys that OpenSSL cannot read. */
 static bool is_one_a_root(struct entry_object *a, struct entry_object *b)
 {
-    return entry_is_root(a) != entry_is_root(b) || entry_issued(a, a) != entry_issued(b, b);
+    return entry_is_root(a) != entry_is_root(b) ||
+           entry_is_self_signed(a) != entry_is_self_signed(b);
 }
 
 /* Whether two certificates for one key have the same subject and issuer. */
 static bool are_counterparts(struct entry_object *a, struct entry_object *b)
 {
-    return succession(a, b) != X509_OTHER_SUBJECT && !is_one_a_root(a, b) &&
-           (entry_is_root(a) || entry_same(a, b, CKA_ISSUER));
+    return !is_one_a_root(a, b) && (entry_is_root(a) || entry_same(a, b, CKA_ISSUER)) &&
+           succession(a, b) != X509_OTHER_SUBJECT;
 }
 
 /* A CA's root and its cross-certificates serve different chains. Only a CA with a single issuer can
@@ -80,8 +81,8 @@ static bool serves_other_chains(const struct entry_plan *p,
     }
     for (const struct entry_link *at = entry_peers(&p->view.others, o, CKA_ID); at != NULL;
          at = at->next) {
-        if (succession(o, at->object) != X509_NO_CA && entry_same_key(&p->view, o, at->object) &&
-            !are_counterparts(o, at->object)) {
+        if (at->object != o && entry_same_key(&p->view, o, at->object) &&
+            succession(o, at->object) != X509_NO_CA && !are_counterparts(o, at->object)) {
             return true;
         }
     }

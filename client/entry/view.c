@@ -107,6 +107,15 @@ bool entry_issued(struct entry_object *issuer, struct entry_object *o)
            x509_cert_signed_by(entry_value(o, CKA_VALUE), entry_value(issuer, CKA_VALUE));
 }
 
+bool entry_is_self_signed(struct entry_object *o)
+{
+    if (!o->is_verified) {
+        o->is_verified = true;
+        o->is_self_signed = entry_issued(o, o);
+    }
+    return o->is_self_signed;
+}
+
 /* -- reading -- */
 
 static void drop_last(struct entry_view *v)

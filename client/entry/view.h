@@ -19,6 +19,7 @@ struct entry_object {
     bool is_new;     /* this call created it */
     bool superseded; /* this call will destroy it */
     bool is_gone;
+    bool is_verified, is_self_signed;     /* see entry_is_self_signed */
     const struct entry_object *successor; /* the planned object that supersedes it */
     bool is_crowded;                      /* a key that is known to have several certificates */
     /* Only for planned objects: */
@@ -65,6 +66,8 @@ bool entry_same_key(const struct entry_view *v,
                     struct entry_object *other);
 bool entry_is_root(struct entry_object *o);
 bool entry_issued(struct entry_object *issuer, struct entry_object *o);
+/* Verifies the signature only once, which takes a millisecond. */
+bool entry_is_self_signed(struct entry_object *o);
 
 /* Adds the objects that share this attribute with o, once for each value. */
 enum err entry_search(struct entry_view *v, const struct entry_object *o, uint32_t type) MUST_USE;
