@@ -201,8 +201,8 @@ static enum err retire_replaced(const struct publication *p)
     TRY(kmip_load(c, p->replaced->id, RINGKEEP_LINEARIZABLE, &now));
     if (kmip_is_staging(c) && !p->resumed &&
         !(has_names_of(&now, p->replaced) && has_names_of(p->replaced, &now))) {
-        return KMIP_FAIL(c, KMIP_GENERAL_FAILURE,
-                         "another request has just renamed the key: repeat the ReKey");
+        return KMIP_FAIL(c, KMIP_INVALID_FIELD,
+                         "another request has just replaced or renamed the key: locate it again");
     }
     return kmip_update(c, &now, mark_replaced);
 }

@@ -157,7 +157,8 @@ def races():
             answers = pool.map(lambda r, k, name=name: r.ask("add_attribute", k, attribute=name), peers, [r.create() for r in peers])
             won = [a["unique_identifier"][0] for a in answers if a != "INVALID_FIELD"]
             check("one of four keys gets a name", (len(won), peers[0].locate(name)), (1, won))
-            answers = pool.map(lambda r, old=won[0]: r.ask("rekey", old), peers)
+            answers = list(pool.map(lambda r, old=won[0]: r.ask("rekey", old), peers))
+            check("a replacement that loses finds the name taken", {a for a in answers if isinstance(a, str)} - {"INVALID_FIELD"}, set())
             new = [a["unique_identifier"][0] for a in answers if a != "INVALID_FIELD"]
             holder, holders = peers[1].locate(name), [k for k in {*won, *new} if peers[1].get("name_value", "get_attributes", k)]
             check("one of the concurrent replacements takes it over", (holders, holder[0] in new), (holder, True))
