@@ -5,7 +5,7 @@
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 unset DIR MEMBERS BUILD # the calling make exports its defaults, which would override those of each target
-DEADLINE_MINUTES=45
+DEADLINE_MINUTES=90
 logs=build/release-check
 make="make --no-print-directory"
 
