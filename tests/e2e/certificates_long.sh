@@ -63,7 +63,7 @@ moved() (
     run_page "$MOVE!d; s/ root / moved /"
     cert issue moved --self-signed --from ca.crt --out next.crt && openssl verify -CAfile ca.crt next.crt && cert delete moved
 )
-t "so do its commands that move a CA" moved
+t "the reference page moves a CA from a file" moved
 
 # -- requests --
 CA=kP-256
