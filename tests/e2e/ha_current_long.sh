@@ -15,7 +15,10 @@ worker writer "$HA_CONF" demo-ha
 worker reader "$HA_CONF" demo-ha
 by_label() { for i in {1..8}; do ask writer make "key$i" && says reader True find "key$i" || return; done; }
 t "a new key is found" by_label
-skipping() { says reader False find late && away demo && ask writer make late && back demo && says reader True find late; }
+skipping() { # a member that has not yet applied `away` would still accept the write
+    says reader False find late && away demo && digests_agree && ask writer make late && grep -x '[0-9]\+' <<<"$answer" &&
+        back demo && says reader True find late
+}
 t "a key that the first cluster has missed is found" skipping
 t "that cluster still lacks it" lacks late
 t "the key signs" says reader True signs late

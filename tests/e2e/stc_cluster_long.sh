@@ -36,6 +36,7 @@ scan_daemons() {
 }
 scan_during_call() {
     local result="" end=$((SECONDS + 90))
+    scan_daemons # the call's failover may end the login, and with it the cached labels
     echo sign >&8
     scan_daemons
     while [ -z "$result" ] && [ "$SECONDS" -lt "$end" ]; do
