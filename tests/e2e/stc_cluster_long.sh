@@ -36,7 +36,6 @@ scan_daemons() {
 }
 scan_during_call() {
     local result="" end=$((SECONDS + 90))
-    scan_daemons # the call's failover may end the login, and with it the cached labels
     echo sign >&8
     scan_daemons
     while [ -z "$result" ] && [ "$SECONDS" -lt "$end" ]; do
@@ -49,8 +48,9 @@ search() { # search MARKER: prints which of its data and label markers are in th
     local stopped
     mapfile -t stopped < <(workers)
     printf '{"data": "%s", "label": "%s"}' "$(printf %s "$1-data" | hex)" "$(printf %s "$1-label" | hex)" >"$DIR/needles"
+    scan_daemons >"$DIR/before" # the call's failover may end the login, and with it the cached labels
     kill -STOP "${stopped[@]}"
-    scan_during_call | cut -d' ' -f1 | sort -u | xargs
+    scan_during_call | cat - "$DIR/before" | cut -d' ' -f1 | sort -u | xargs
     kill -CONT "${stopped[@]}"
 }
 application client open-marker
