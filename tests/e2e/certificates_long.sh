@@ -61,7 +61,8 @@ moved() (
     mkdir moved && cd moved && install -m 600 "$(pin demo)" ca.password &&
         openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -keyout ca.key -passout file:ca.password -subj /CN=moved -out ca.crt || exit 1
     run_page "$MOVE!d; s/ root / moved /"
-    cert issue moved --self-signed --from ca.crt --out next.crt && openssl verify -CAfile ca.crt next.crt && cert delete moved
+    cert issue moved --request ../page/tls.csr --profile server --days 1 --out leaf.crt && openssl verify -CAfile ca.crt leaf.crt &&
+        cert delete moved
 )
 t "the reference page moves a CA from a file" moved
 
