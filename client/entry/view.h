@@ -66,7 +66,7 @@ bool entry_same_key(const struct entry_view *v,
                     struct entry_object *other);
 bool entry_is_root(struct entry_object *o);
 bool entry_issued(struct entry_object *issuer, struct entry_object *o);
-/* Verifies the signature only once, which takes a millisecond. */
+/* Remembers its answer, because verifying the signature is slow. */
 bool entry_is_self_signed(struct entry_object *o);
 
 /* Adds the objects that share this attribute with o, once for each value. */
