@@ -16,7 +16,19 @@ import time
 pid, path, threshold, filler = int(sys.argv[1]), sys.argv[2], int(sys.argv[3]), sys.argv[4]
 left = sys.argv[5] if len(sys.argv) > 5 else "0"
 end = time.monotonic() + 60
-# Raise the priority, so that on a busy machine this script still runs before the file is complete.
+processors = os.sched_getaffinity(pid)
+
+
+def move_process(to):
+    for thread in os.listdir(f"/proc/{pid}/task"):
+        with contextlib.suppress(ProcessLookupError):
+            os.sched_setaffinity(int(thread), to)
+
+
+# This script must run before the file is complete, which takes milliseconds. It has the higher priority, and it
+# shares one processor with the process, because a virtual machine's host can pause one processor and not the other.
+os.sched_setaffinity(0, {min(processors)})
+move_process({min(processors)})
 try:
     os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))
 except PermissionError:
@@ -32,12 +44,14 @@ while True:
     except FileNotFoundError:
         pass
     if time.monotonic() > end:
+        move_process(processors)
         sys.exit(f"{path} did not come")
     time.sleep(0.0005)
 if left == "kill":
     os.kill(pid, signal.SIGKILL)
     sys.exit()
 os.kill(pid, signal.SIGSTOP)
+move_process(processors)
 os.sched_setscheduler(0, os.SCHED_OTHER, os.sched_param(0))
 held = time.monotonic()
 try:
