@@ -10,6 +10,7 @@
 # shellcheck source=tests/lib/restore.sh
 . "$here/tests/lib/restore.sh"
 export PATH=$BUILD:$here/build/go:$PATH RINGKEEP_CONF=$DIR/client/ringkeep.conf KEYRING=demo
+t "make transit-clients has built the Go clients" test -x "$here/build/go/keysutil"
 cd "$DIR" || exit 1
 t "a cluster with a recovery key is up" backups_up
 t "two gateways are up" both_gateways
