@@ -7,7 +7,8 @@
  * other kinds take effect at once. While writes are staged:
  *
  * - A write fails at once if the core refuses it, or with ERR_EXISTS, ERR_NOTFOUND or ERR_CONFLICT.
- *   It is then left out, and `build` may continue. Claims are checked at the end.
+ *   It is then left out, and `build` may continue. ERR_CONFLICT takes the place of ERR_EXISTS once
+ *   another caller has replaced what earlier writes relied on. Claims are checked at the end.
  * - Conditions and claims refer to the keyring as it was before. ringkeep_record_put therefore
  * leaves the caller's revision as it is, and that remains the right guard for later writes.
  * - A staged object can be changed, but not replaced or destroyed. A destroyed one's id is free.

@@ -254,6 +254,21 @@ static enum err check_object(const struct step *s, const struct staged_object *o
     return ERR_OK;
 }
 
+/* ERR_CONFLICT if a guarded object has since been created, replaced or destroyed. */
+static enum err check_guards(const struct open_transaction *t, const struct store_view *v)
+{
+    const struct staged_object *all = (const void *)t->objects.data;
+    for (size_t i = 0; i < t->objects.size / sizeof *all; i++) {
+        ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
+        const enum err e = query_object(v, t->keyring_id, all[i].id, &row);
+        if (e != ERR_NOTFOUND) {
+            TRY(e);
+        }
+        REQUIRE(all[i].handle == (e == ERR_OK ? row->handle : 0), ERR_CONFLICT);
+    }
+    return ERR_OK;
+}
+
 static bool leaves_alone(const struct step *s, const struct staged_object *o)
 {
     return s->effect == PURGES || (s->effect == INSERTS && o->size > 0);
@@ -291,7 +306,11 @@ static enum err check_step(const struct request *r,
     for (size_t i = 0; i < s->count; i++) {
         struct staged_object *o = NULL;
         TRY(staging_guard(t, view, wire_bytes(s->objects[i]->object_id), &o));
-        TRY(check_object(s, o));
+        const enum err e = check_object(s, o);
+        if (e != ERR_OK) { /* a caller who has lost a race must start again, and not build on it */
+            TRY(check_guards(t, view));
+            return e;
+        }
         *growth += growth_of(s, keyring, o, s->objects[i]->blob.len);
     }
     const int64_t used = (int64_t)keyring->used + t->growth + *growth;

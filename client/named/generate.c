@@ -6,7 +6,6 @@
 #include "client/base/text.h"
 #include "client/entry/entry.h"
 #include "client/named/import.h"
-#include "client/transaction.h"
 #include "proto/key/change_times.h"
 #include "proto/key/curve.h"
 #include "proto/key/key_type.h"
@@ -453,7 +452,7 @@ enum err named_store_key(const struct record_store *s,
     object.list = buf_bytes(&own);
     TRY(record_create(s, &guard, &object, v.key_id));
     *stored = true;
-    enum err e = record_find(s, v.key_id, 0, &own, &o);
+    const enum err e = record_find(s, v.key_id, 0, &own, &o);
     /* another caller is removing the key */
     REQUIRE(e != ERR_NOTFOUND, ERR_CONFLICT);
     TRY(e);
@@ -463,11 +462,7 @@ enum err named_store_key(const struct record_store *s,
     if (!k->pair) {
         return ERR_OK;
     }
-    e = store_public(s, k, &v, buf_bytes(&own), &public_part);
-    /* Another caller has committed this version since the private key was staged. */
-    REQUIRE(e != ERR_BAD_CONTENT || !transaction_is_staging(s) || !record_is_stored(s, v.key_id),
-            ERR_CONFLICT);
-    return e;
+    return store_public(s, k, &v, buf_bytes(&own), &public_part);
 }
 
 /* Whether a stored key has the template's type, size, usages and restrictions. */

@@ -137,14 +137,6 @@ enum err record_find(const struct record_store *s,
     return find(s, &filter, attributes, out);
 }
 
-bool record_is_stored(const struct record_store *s, const uint8_t id[ID_SIZE])
-{
-    BUF_SCOPED attributes = { 0 };
-    struct ringkeep_object o;
-    const struct ringkeep_filter filter = filter_of(id, RINGKEEP_LINEARIZABLE);
-    return find(s, &filter, &attributes, &o) == ERR_OK;
-}
-
 /* A record that cannot be opened is not absent, or the restrictions that it holds would lapse. */
 static enum err find_record(const struct record_store *s,
                             const uint8_t id[ID_SIZE],

@@ -33,8 +33,6 @@ enum err record_find(const struct record_store *s,
                      unsigned flags,
                      struct buf *attributes,
                      struct ringkeep_object *out) MUST_USE;
-/* Whether a majority has the object, whatever this thread has staged. */
-bool record_is_stored(const struct record_store *s, const uint8_t id[ID_SIZE]);
 /* Replaces *out with the value of the stored record, or of its session copy if there is a blob. */
 enum err record_read_value(const struct record_store *s,
                            const uint8_t id[ID_SIZE],

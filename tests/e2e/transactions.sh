@@ -12,8 +12,8 @@ t "staged writes are invisible, and take effect together or not at all" transact
 t "a client with STC is registered" register_secure
 CONF=$DIR/secure/ringkeep.conf t "the same holds with STC" transact secure rules
 records() { admin m1 audit search --all-members class=keymanage | grep -c -- "$1"; }
-retracted() { is "$(records 'key change.*CONFLICT\|CONFLICT.*key change')" 14; }
-t "the audit log retracts the 14 writes that met a conflict" wait_ok 20 "the records" retracted
+retracted() { is "$(records 'key change.*CONFLICT\|CONFLICT.*key change')" 16; }
+t "the audit log retracts the 16 writes that met a conflict" wait_ok 20 "the records" retracted
 
 t "a key is created" transact key rotate
 watch_begin key

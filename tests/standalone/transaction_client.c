@@ -103,21 +103,26 @@ struct rotation {
     unsigned builds, marks;
 };
 
-static enum err build(void *arg)
+static enum err generate(struct rotation *r)
 {
     BUF_SCOPED list = { 0 };
-    struct rotation *r = arg;
-    const struct record_store *s = r->store;
-    r->builds++;
     TRY(template_put_u64(&list, CKA_VALUE_LEN, 32));
     TRY(template_put_bool(&list, CKA_ENCRYPT, true));
     TRY(template_put_bool(&list, CKA_DECRYPT, true));
     const struct ringkeep_keygen_params aes = {
         CKM_AES_KEY_GEN, list.data, list.size, NULL, 0, true
     };
+    return record_generate(r->store, &r->record, &aes, id_of(r->version), id_of(r->version));
+}
+
+static enum err build(void *arg)
+{
+    struct rotation *r = arg;
+    const struct record_store *s = r->store;
+    r->builds++;
     /* The record comes first, so that a reader would notice single writes. */
     TRY((enum err)ringkeep_record_put(s->client, s->keyring_id, &r->record, &r->version, 1));
-    TRY(record_generate(s, &r->record, &aes, id_of(r->version), id_of(r->version)));
+    TRY(generate(r));
     TRY(relabel(s, r->version));
     return r->then != NULL && r->builds == 1 ? r->then(r) : ERR_OK;
 }
@@ -150,6 +155,7 @@ static enum err look(struct rotation *r)
 {
     MUST(find(&own, r->version));
     EXPECT(ringkeep_record_put(own.client, own.keyring_id, &r->record, "", 0), ERR_CONFLICT);
+    EXPECT(generate(r), ERR_EXISTS);
     STAGING_SUSPENDED();
     EXPECT(find(&other, r->version), ERR_NOTFOUND);
     return ERR_OK;
@@ -168,11 +174,23 @@ static enum err give_up(struct rotation *r)
     return ERR_USAGE;
 }
 
+static void rotate_meanwhile(void)
+{
+    STAGING_SUSPENDED();
+    MUST(ROTATE(&other));
+}
+
 static enum err lose_race(struct rotation *r)
 {
     MUST(trim(r));
-    STAGING_SUSPENDED();
-    MUST(ROTATE(&other));
+    rotate_meanwhile();
+    /* The staging member may be a follower, which learns of the other rotation a moment later. */
+    enum err e = generate(r);
+    for (unsigned waits = 0; waits < 200 && e == ERR_EXISTS; waits++) {
+        (void)poll(NULL, 0, 50);
+        e = generate(r);
+    }
+    EXPECT(e, ERR_CONFLICT);
     return ERR_OK;
 }
 
