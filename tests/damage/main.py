@@ -25,6 +25,7 @@ class Trial:
         self.cluster, self.random, self.stopped = cluster, random.Random(f"{seed}/{name}"), moment == "stopped"
         self.file = next((file for file in FILES if file.name == self.subject), None)
         self.role, self.member, self.outcome = role, None, "no repair was needed"
+        self.stops = 0
 
     def prepare(self):
         """Chooses the member. Some files exist only after a restart or a repair, which may change its role."""
@@ -58,14 +59,25 @@ class Trial:
     def stop(self):
         """A leader crashes, because it would hand over before an orderly stop."""
         self.member.stop(crash=self.role == "leader" and self.stopped)
+        self.stops += 1
+
+    def stop_with_file(self, wait_rounds):
+        """A member that stops right after a snapshot has no open segment. It then runs and stops once more."""
+        self.stop()
+        if not self.file.paths(self.member.name):
+            self.member.start()
+            self.cluster.settle()
+            wait_rounds(1)
+            self.stop()
 
     def with_damaged_file(self, wait_rounds):
-        if not self.stopped:
+        if self.stopped:
+            self.stop_with_file(wait_rounds)
+            self.damage()
+        else:
             self.damage()
             wait_rounds(ROUNDS)
-        self.stop()  # many files are read only at the next start
-        if self.stopped:
-            self.damage()
+            self.stop()  # many files are read only at the next start
         self.verdict = run(f"ringkeep check {self.member}", codes=None)
         self.member.start()
         wait_rounds(ROUNDS)
@@ -144,7 +156,7 @@ class Trial:
             self.cluster.observer.wait_for_readers()
             (self.with_damaged_file if self.file else self.with_faulty_disk)(wait_rounds)
             repaired = self.recovers()
-            restarts = self.member.starts() - starts - 2
+            restarts = self.member.starts() - starts - 2 * max(self.stops, 1)  # the daemon and the keeper
             require(restarts <= RESTARTS, f"the member's processes restarted {restarts} times")
             if not repaired:
                 self.follow_remedy()
