@@ -39,10 +39,18 @@ static unsigned damage_and_leave_behind(void)
     rot_row(k.member[BAD].store, STORE_CLIENTS, bytes_of(hash, sizeof hash), 0, 1);
     const unsigned generation = store_generation(k.member[BAD].store);
     cluster_fixture_down(&k, BAD);
-    do {
+    /* A restart loads whole segments. One snapshot closes the segment with the entry that the
+     * member needs next, and only a later one removes it. */
+    cluster_replica_status(k.member[0].cluster, &leader);
+    uint64_t passed = leader.last_index;
+    for (unsigned snapshots = 0; snapshots < 2 || leader.writes_snapshot;) {
         (void)cluster_fixture_must_write(&k, 0, ++written);
         cluster_replica_status(k.member[0].cluster, &leader);
-    } while (leader.log_entries > written / 2);
+        if (leader.snapshot_index > passed) {
+            passed = leader.last_index + TRAILING;
+            snapshots++;
+        }
+    }
     return generation;
 }
 
