@@ -93,6 +93,12 @@ const char *windows_strerror(int number)
     return (strerror)(number); /* its buffer belongs to the thread */
 }
 
+void windows_assert(const char *condition, const char *file, unsigned line)
+{
+    (void)fprintf(stderr, "%s:%u: assertion failed: %s\n", file, line, condition);
+    abort();
+}
+
 int strerror_r(int number, char *out, size_t capacity)
 {
     (void)snprintf(out, capacity, "%s", windows_strerror(number));

@@ -17,6 +17,7 @@
 #undef read
 #undef write
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -63,6 +64,10 @@ char *secure_getenv(const char *name);
 const char *windows_strerror(int number);
 #define strerror(number) windows_strerror(number)
 int strerror_r(int number, char *out, size_t capacity);
+
+/* Microsoft's version may offer the user to ignore the failure, but assertions guard buffers. */
+_Noreturn void windows_assert(const char *condition, const char *file, unsigned line);
+#define _assert windows_assert
 
 void explicit_bzero(void *data, size_t size);
 void *memmem(const void *data, size_t size, const void *wanted, size_t wanted_size);
