@@ -176,8 +176,8 @@ Test(backup_overview, an_operator_deletes_only_what_this_connection_created, .ti
     account.role = wire_text("operator");
     account.create = 1;
     commit(k, RINGKEEP__COMMAND__OP_ACCOUNT_PUT, &account);
-    (void)snprintf(k->settings.backup_directory, sizeof k->settings.backup_directory, "%s", k->tls);
-    (void)snprintf(k->settings.store, sizeof k->settings.store, "%s", k->f.dir);
+    memcpy(k->settings.backup_directory, k->tls, sizeof k->tls);
+    memcpy(k->settings.store, k->f.dir, sizeof k->f.dir);
     cr_assert_eq(backups_open(&k->a, &k->a.backups), ERR_OK);
     connect_operator(k);
     create_backup(k, "old.rkbackup", path);
