@@ -1,10 +1,29 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reports a failed keyring login, and how many attempts remain before the role locks. */
+/* Reports a failed keyring login, and how many attempts remain before a lockout or delays. */
 #include "client/cli/attempts.h"
+
+#include <string.h>
+
+#include "proto/policy.h"
+#include "proto/role.h"
 
 #define ROLE_ROWS 8u
 
-static void print_role_state(struct cli *s, const struct ringkeep_role *r)
+/* Returns false also if the keyring's policies cannot be read. */
+static bool only_delays(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE])
+{
+    struct ringkeep_policies all;
+    struct policy_set set;
+    struct role_lockout lockout;
+    if (ringkeep_policies(c, keyring_id, &all) != ERR_OK) {
+        return false;
+    }
+    memcpy(set.value, all.keyring, sizeof set.value);
+    role_lockout_of(&set, &lockout);
+    return lockout.delays;
+}
+
+static void print_role_state(struct cli *s, const struct ringkeep_role *r, bool delays)
 {
     const char *reset = r->resettable ? "" : "; once locked, it cannot be reset";
     if (r->locked) {
@@ -16,7 +35,8 @@ static void print_role_state(struct cli *s, const struct ringkeep_role *r)
                       (unsigned long long)r->wait_s);
     } else {
         (void)fprintf(s->err, "ringkeep: %u %s left for this role%s\n", r->tries_left,
-                      r->tries_left == 1 ? "attempt" : "attempts", reset);
+                      r->tries_left == 1 ? "attempt" : "attempts",
+                      delays ? "; then its logins are delayed" : reset);
     }
 }
 
@@ -32,7 +52,7 @@ static void print_attempts(struct cli *s,
     }
     for (size_t i = 0; i < count && i < ROLE_ROWS; i++) {
         if (row[i].role == role) {
-            print_role_state(s, &row[i]);
+            print_role_state(s, &row[i], only_delays(c, keyring_id));
         }
     }
 }

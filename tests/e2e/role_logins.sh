@@ -77,7 +77,7 @@ t "the removed CU cannot log in" refused 5 sign cu cu2
 t "a single-identity keyring is created" keyring one single first1
 t "the single-identity keyring's first password is changed" client keyring passwd one --pin-file "$(pin first1)" --new-pin-file "$(pin own1)"
 both_count() {
-    wrong one krso | grep -q 'login: wrong password' && wrong one krco | grep -q 'login: wrong password' &&
+    wrong one krso | grep -q 'login: wrong password' && wrong one krco | grep -qz 'login: wrong password.*once locked, it cannot be reset' &&
         is "$(field one krso tries_left)" 8 && is "$(field one krco tries_left)" 8
 }
 t "KRSO and KRCO share one failure counter" both_count
