@@ -106,6 +106,8 @@ struct cli {
 #define CLI_PROBLEM 8
 /* Parses the command line into *s. Prints the reason and returns ERR_USAGE if it is invalid. */
 enum err options_parse(struct cli *s, int argc, char **argv) MUST_USE;
+/* Whether --json is among the options of a line that cannot be parsed. */
+bool options_name_json(char *const *words, size_t count);
 /* Suggests the commands that these words may mean. Returns ERR_USAGE. */
 enum err options_unknown(struct cli *s, const char *const *words, size_t count) MUST_USE;
 /* Reports that this program lacks a command or a group of commands. Returns ERR_USAGE. */

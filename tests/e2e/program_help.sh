@@ -12,6 +12,7 @@ for program in "${programs[@]}"; do
     t "${program##*/} --version" answers "$program" --version "^${program##*/} $(<"$here/VERSION")$"
 done
 t "ringkeep --json --version" is "$("$RINGKEEP" --json --version | jq -r 'select(.ok).version')" "$(<"$here/VERSION")"
+t "an unknown option before --json gives JSON" is "$("$RINGKEEP" status --bogus --json | jq -r .error)" USAGE
 
 suggests_nothing() { refused 2 client "$@" && client "$@" 2>&1 | no_match 'did you mean'; }
 t "a mistyped alias suggests no deletion" suggests_nothing account undelete alice

@@ -343,6 +343,16 @@ static enum err member_to_via(struct cli *s)
     return ERR_OK;
 }
 
+bool options_name_json(char *const *words, size_t count)
+{
+    for (size_t i = 0; i < count && strcmp(words[i], "--") != 0; i++) {
+        if (strcmp(words[i], "--json") == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum err options_parse(struct cli *s, int argc, char **argv)
 {
     struct table t;

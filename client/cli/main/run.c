@@ -29,7 +29,10 @@ static enum err run_command(struct cli *s)
 int cli_run(struct cli *s, int argc, char **argv)
 {
     cli_forget_error();
+    const bool json = options_name_json(argv, (size_t)argc);
     enum err e = options_parse(s, argc, argv);
+    /* Parsing stops at the first error, which may precede --json. */
+    s->options.json = s->options.json || (e != ERR_OK && json);
     if (e == ERR_OK) {
         e = run_command(s);
     }

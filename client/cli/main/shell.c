@@ -90,11 +90,8 @@ static enum err try_command(struct shell_session *p, const struct line_words *w)
  * and returns the exit code. */
 static int end_line(const struct shell_session *p, const struct line_words *w, enum err e)
 {
-    for (size_t i = 0; i < w->count; i++) {
-        if (strcmp(w->word[i], "--json") == 0) {
-            output_failure(p->s, e);
-            break;
-        }
+    if (options_name_json(w->word, w->count)) {
+        output_failure(p->s, e);
     }
     return cli_exit_code(e);
 }
