@@ -9,7 +9,7 @@ cd "$here" || exit 1
 # -- differences from the last release --
 # shellcheck source=tests/lib/release_build.sh
 . tests/lib/release_build.sh
-tables_fit() { git archive "$LAST_RELEASE" tests | tar -x -C "$DIR" && tests/compat/tables.py select "$DIR" '' && tests/compat/tables.py amend "$DIR"; }
+tables_fit() { git archive "$LAST_RELEASE" tests docs | tar -x -C "$DIR" && tests/compat/tables.py select "$DIR" '' && tests/compat/tables.py amend "$DIR"; }
 if git cat-file -e "$LAST_RELEASE^{commit}" 2>/dev/null; then
     t "the tables of make compat-test fit the last release's scripts" tables_fit
 else
