@@ -23,6 +23,7 @@
 #define CA_FILE_MAX (1u << 20)
 #define FORWARDING "/etc/rsyslog.d/ringkeep-audit.conf"
 #define FORWARDING_CA "/etc/rsyslog.d/ringkeep-audit.crt"
+#define TLS_DRIVER "rsyslog/lmnsd_ossl.so"
 #define CREDENTIAL "/etc/ringkeep/co.cred"
 
 bool setup_host_is_given(const struct cli_options *o)
@@ -32,13 +33,17 @@ bool setup_host_is_given(const struct cli_options *o)
 
 /* -- the options -- */
 
-static bool has_tls_driver(void)
+static bool matches_a_file(const char *pattern)
 {
     glob_t found;
-    const int result =
-        glob("/usr/{lib,lib64,lib/?*}/rsyslog/lmnsd_ossl.so", GLOB_BRACE, NULL, &found);
+    const int result = glob(pattern, 0, NULL, &found);
     globfree(&found);
     return result == 0;
+}
+
+static bool has_tls_driver(void)
+{
+    return matches_a_file("/usr/lib*/" TLS_DRIVER) || matches_a_file("/usr/lib/*/" TLS_DRIVER);
 }
 
 static enum err check_receiver(struct setup *x)
