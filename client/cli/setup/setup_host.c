@@ -43,7 +43,7 @@ static bool matches_a_file(const char *pattern)
 
 static bool has_tls_driver(void)
 {
-    return matches_a_file("/usr/lib*/" TLS_DRIVER) || matches_a_file("/usr/lib/*/" TLS_DRIVER);
+    return matches_a_file("/usr/lib*/" TLS_DRIVER) || matches_a_file("/usr/lib/?*/" TLS_DRIVER);
 }
 
 static enum err check_receiver(struct setup *x)
