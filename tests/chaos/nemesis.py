@@ -12,6 +12,8 @@ import subprocess
 import sys
 import time
 
+from commands import eventually, require
+
 # kind: (weight, minimum seconds, maximum seconds, requires network namespaces)
 KINDS = {
     "kill daemon": (3, 1, 3, False),
@@ -39,6 +41,7 @@ NETWORK = ("cut pair", "cut one way", "isolate from all", "loss")
 PROCESS = ("kill daemon", "kill worker", "pause worker", "slow disk", "wall clock")
 REPLACED_S = 60  # one member is replaced per this many seconds of the run
 LEADER = ("kill leader", "pause leader", "isolate leader")
+SEALING = ("kill member", "kill keeper", "replace member")
 ENOSPC, EIO = 28, 5
 
 
@@ -121,6 +124,12 @@ class Cluster:
                     continue
             time.sleep(0.2)
         return None
+
+    def is_unsealed(self, member):
+        try:
+            return self.status(member)["state"] == "authorized"
+        except (subprocess.SubprocessError, StopIteration, KeyError, ValueError):
+            return False
 
     def start(self, member):
         with open(f"{self.dir}/{member}/start.log", "ab") as log:
@@ -223,9 +232,21 @@ def ring(cluster, rng):
     return cluster.cut(cuts)
 
 
+def await_unsealed(cluster, members):
+    """Only the CO can unseal a cluster whose last unsealed core was killed."""
+    def check():
+        require(any(map(cluster.is_unsealed, members)), "all are sealed")
+
+    if not any(map(cluster.is_unsealed, members)):
+        print(f"  waiting until {' or '.join(members)} is unsealed again")
+        eventually("a peer unseals another member", check)
+
+
 def begin(cluster, kind, member, rng):
     others = [m for m in cluster.members if m != member]
     other = rng.choice(others)
+    if kind in SEALING:
+        await_unsealed(cluster, others)
     subject = {"kill leader": "daemon", "kill daemon": "daemon", "kill worker": "worker", "kill keeper": "keeper", "pause leader": "daemon",
                "pause follower": "daemon", "pause worker": "worker"}.get(kind)
     if kind == "replace member":
