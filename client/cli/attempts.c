@@ -23,7 +23,10 @@ static bool only_delays(struct ringkeep_client *c, const uint8_t keyring_id[ID_S
     return lockout.delays;
 }
 
-static void print_role_state(struct cli *s, const struct ringkeep_role *r, bool delays)
+static void print_role_state(struct cli *s,
+                             struct ringkeep_client *c,
+                             const uint8_t keyring_id[ID_SIZE],
+                             const struct ringkeep_role *r)
 {
     const char *reset = r->resettable ? "" : "; once locked, it cannot be reset";
     if (r->locked) {
@@ -36,7 +39,7 @@ static void print_role_state(struct cli *s, const struct ringkeep_role *r, bool 
     } else {
         (void)fprintf(s->err, "ringkeep: %u %s left for this role%s\n", r->tries_left,
                       r->tries_left == 1 ? "attempt" : "attempts",
-                      delays ? "; then its logins are delayed" : reset);
+                      only_delays(c, keyring_id) ? "; then its logins are delayed" : reset);
     }
 }
 
@@ -52,7 +55,7 @@ static void print_attempts(struct cli *s,
     }
     for (size_t i = 0; i < count && i < ROLE_ROWS; i++) {
         if (row[i].role == role) {
-            print_role_state(s, &row[i], only_delays(c, keyring_id));
+            print_role_state(s, c, keyring_id, &row[i]);
         }
     }
 }
