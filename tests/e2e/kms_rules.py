@@ -4,6 +4,7 @@
 For `calls`, version 1 of the key is $DIR/etcd.hex."""
 import base64
 import http.client
+import os
 import re
 import socket
 import subprocess
@@ -14,13 +15,16 @@ from gateway_fixture import DIR, Gateway, check, failed
 
 G = Gateway(sys.argv[2])
 SOCKET = G.directory / "kms.sock"
+# tests/states preloads ASan's runtime for the PKCS#11 module, and with that runtime curl hangs in setlocale.
+CURL_ENV = {name: value for name, value in os.environ.items() if name != "LD_PRELOAD"}
 
 
 def post(method, body, version="v2"):
     """The gRPC status, followed by the response's fields."""
     done = subprocess.run(["curl", "-s", "-m", "60", "--noproxy", "*", "--http2-prior-knowledge", "--unix-socket", SOCKET,
                            "-H", "content-type: application/grpc", "--data-binary", "@-", "-D", DIR / "head",
-                           f"http://localhost/{version}.KeyManagementService/{method}"], input=body, capture_output=True, check=False)
+                           f"http://localhost/{version}.KeyManagementService/{method}"],
+                          input=body, capture_output=True, check=False, env=CURL_ENV)
     result, rest = [int(re.search(r"grpc-status: (\d+)", (DIR / "head").read_text())[1])], done.stdout[5:]
     while rest:
         assert rest[0] == len(result) << 3 | 2
