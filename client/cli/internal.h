@@ -16,6 +16,12 @@ enum err password_get(struct cli *s,
                       const char *what,
                       bool is_new,
                       struct cli_password *out) MUST_USE;
+/* Like password_get with the purpose "", for a secret whose own `option`, such as "share", was not
+ * given. Without a terminal, the error names that option. */
+enum err password_get_for_option(struct cli *s,
+                                 const char *option,
+                                 const char *what,
+                                 struct cli_password *out) MUST_USE;
 /* Drops a file's encoding and line ending, which other programs would take as part of the PIN. */
 void password_normalize(struct cli_password *p);
 bool password_same(const struct cli_password *a, const struct cli_password *b);

@@ -170,13 +170,10 @@ enum err password_read_file(struct cli *s, const char *path, struct cli_password
 
 /* -- the terminal ---------------------------------------------------------------------- */
 
-static enum err ask(struct cli *s,
-                    const char *purpose,
-                    const char *prompt,
-                    struct cli_password *out)
+/* `option` gives the same secret in a file, for a process that has no terminal. */
+static enum err ask(struct cli *s, const char *option, const char *prompt, struct cli_password *out)
 {
     char line[LIMIT_PASSWORD + 2] = "";
-    const char *dash = purpose[0] == '\0' ? "" : "-";
     const bool read = os_read_password(prompt, line, sizeof(line));
     const size_t size = strlen(line);
     const bool good = read && size > 0 && size <= LIMIT_PASSWORD;
@@ -187,8 +184,7 @@ static enum err ask(struct cli *s,
     bytes_wipe(line, sizeof(line));
     if (!read) {
         return cli_error(s, ERR_USAGE,
-                         "cannot prompt for a password without a terminal; use --%s%spin-file FILE",
-                         purpose, dash);
+                         "cannot prompt for a password without a terminal; use --%s FILE", option);
     }
     REQUIRE(good,
             cli_error(s, ERR_PIN_LENGTH, "the password must have 1 to %u bytes", LIMIT_PASSWORD));
@@ -196,16 +192,16 @@ static enum err ask(struct cli *s,
 }
 
 static enum err ask_new(struct cli *s,
-                        const char *purpose,
+                        const char *option,
                         const char *what,
                         struct cli_password *out)
 {
     PASSWORD_SCOPED again = { .size = 0 };
     char prompt[96];
     (void)snprintf(prompt, sizeof(prompt), "New %s: ", what);
-    TRY(ask(s, purpose, prompt, out));
+    TRY(ask(s, option, prompt, out));
     (void)snprintf(prompt, sizeof(prompt), "New %s again: ", what);
-    TRY(ask(s, purpose, prompt, &again));
+    TRY(ask(s, option, prompt, &again));
     const struct bytes a = bytes_of(out->data, out->size), b = bytes_of(again.data, again.size);
     REQUIRE(secret_equal(a, b),
             cli_error(s, ERR_USAGE, "the two passwords do not match; run the command again"));
@@ -312,11 +308,13 @@ static enum err obtain(
         suspect.from_secrets = true;
         return ERR_OK;
     }
+    char option[64];
+    (void)snprintf(option, sizeof option, "%s%spin-file", purpose, purpose[0] == '\0' ? "" : "-");
     (void)snprintf(text, sizeof(text), "%s: ", what);
     if (is_new) {
-        return ask_new(s, purpose, what, out);
+        return ask_new(s, option, what, out);
     }
-    return ask(s, purpose, text, out);
+    return ask(s, option, text, out);
 }
 
 enum err password_get(
@@ -349,4 +347,19 @@ enum err password_get(
                          LIMIT_PASSWORD_MIN);
     }
     return ERR_OK;
+}
+
+enum err password_get_for_option(struct cli *s,
+                                 const char *option,
+                                 const char *what,
+                                 struct cli_password *out)
+{
+    char prompt[96];
+    bool given = false;
+    TRY(password_is_given(s, "", &given));
+    if (given) {
+        return password_get(s, "", what, false, out);
+    }
+    (void)snprintf(prompt, sizeof prompt, "%s: ", what);
+    return ask(s, option, prompt, out);
 }

@@ -376,7 +376,7 @@ static enum err read_one(struct cli *s, size_t needed, size_t i, struct backup_s
     if (i < s->options.share_count) {
         TRY(cli_file_text(s, s->options.share[i], 4096, &text));
     } else {
-        TRY(password_get(s, "", name, false, &typed));
+        TRY(password_get_for_option(s, "share", name, &typed));
         TRY(buf_append(&text, bytes_of(typed.data, typed.size), 4096));
         TRY(buf_append(&text, bytes_of("", 1), 4096));
     }
@@ -385,8 +385,11 @@ static enum err read_one(struct cli *s, size_t needed, size_t i, struct backup_s
     if (e == ERR_DATA_INVALID) {
         return cli_error(s, e, "%s has a typo: compare the words with the original", which);
     }
-    REQUIRE(e == ERR_OK, cli_error(s, ERR_DATA_INVALID,
-                                   "%s: a share must have 22 words of five letters", which));
+    REQUIRE(e == ERR_OK,
+            cli_error(s, ERR_DATA_INVALID,
+                      "%s: a share must have 22 words of five letters; give each holder's file "
+                      "with --share FILE",
+                      which));
     return e;
 }
 
@@ -401,7 +404,7 @@ static enum err take_pin(struct cli *s, size_t i, struct backup_share *share)
     if (i < s->options.share_pin_count) {
         TRY(password_read_file(s, s->options.share_pin[i], &pin));
     } else {
-        TRY(password_get(s, "", name, false, &pin));
+        TRY(password_get_for_option(s, "share-pin-file", name, &pin));
     }
     password_warn_exact(s, name, &pin);
     return backup_share_toggle_pin(share, bytes_of(pin.data, pin.size));
