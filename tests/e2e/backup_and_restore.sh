@@ -36,6 +36,12 @@ listed() { [ "$(admin m1 --json backup list | json 'len(d["rows"])')" -eq 1 ]; }
 t "backup list shows the stored backup" listed
 to_full() { admin m1 backup create --out - >/dev/full; }
 t "a failure to write the backup is reported" refused_text 1 'cannot write the backup: No space left on device' to_full
+deletes_leftover() {
+    local name
+    name=$(to_full 2>&1 | sed -n 's/.*the member keeps its copy until you run ringkeep backup delete //p')
+    test -f "$DIR/m1/backup/$name" && admin m1 backup delete "$name" && test ! -e "$DIR/m1/backup/$name"
+}
+t "a failed download names the copy that the member keeps" deletes_leftover
 t "the backup verifies" admin m1 backup verify "$file"
 t "an independent implementation reads the backup" python3 "$here/tests/lib/backup.py" "$file" "$shares/share-1.txt" "$shares/share-3.txt"
 
@@ -59,6 +65,7 @@ runs() { [ -n "$(find "$DIR/drills" -name run.pid)" ]; }
 t "a second drill starts its temporary member" wait_ok 20 "its member" runs
 kill -TERM "$half" && kill -CONT "$half"
 t "a terminated drill removes its directory" wait_ok 20 "no folder" gone_again
+t "a drill without a terminal asks for --share" refused_text 2 'without a terminal; use --share FILE' setsid -w "$DIR/bin/ringkeep" --socket "$DIR/m1/ctl/admin.sock" backup drill "$file"
 t "a drill refuses --pin-file without --keyring" refused_text 2 'gives a keyring password' drill --pin-file "$(pin demo)"
 t "a drill reports a directory that it cannot create" refused_text 2 'cannot create a directory for the drill in' drill --dir "$DIR/nowhere" --share "$shares/share-2.txt" --share "$shares/share-3.txt"
 rm "$DIR/bin/ringkeep-run"

@@ -136,13 +136,20 @@ static bool is_member_directory(const struct cli *s, const char *name, char path
 
 enum err backup_move_to_output(struct cli *s, int fd, const char *name, char path[BACKUP_OUT])
 {
+    enum err e = ERR_OK;
     if (cli_file_is_standard(s, s->options.out)) {
         (void)fflush(s->out);
-        TRY(fetch_into(s, fd, name, fileno(s->out)));
+        e = fetch_into(s, fd, name, fileno(s->out));
     } else if (is_member_directory(s, name, path)) {
         return ERR_OK;
     } else {
-        TRY(fetch_to_file(s, fd, name, path));
+        e = fetch_to_file(s, fd, name, path);
+    }
+    if (e != ERR_OK) {
+        (void)fprintf(
+            s->err, "ringkeep: the member keeps its copy until you run ringkeep backup delete %s\n",
+            name);
+        return e;
     }
     return delete_member_copy(s, fd, name);
 }
