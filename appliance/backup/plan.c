@@ -134,8 +134,8 @@ static void report_conflict(struct restore_report *r, const struct copy_alias *a
                            a->head->name, a->renamed->name, a->key.name);
     } else if (a->refusal == ERR_OK) {
         restore_report_add(r,
-                           "conflict: key '%s' differs from the backup's and is unchanged, and "
-                           "the backup's versions are now key '%s'",
+                           "conflict: key '%s' lacks some of the backup's versions or differs from "
+                           "them; it is unchanged, and the backup's versions are now key '%s'",
                            a->head->name, a->key.name);
     } else {
         restore_report_add(r,

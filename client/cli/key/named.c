@@ -397,8 +397,8 @@ enum err key_named_destroy(struct cli *s,
     }
     if (!key->settings.deletion_allowed) {
         return cli_error(s, ERR_PROHIBITED,
-                         "key destroy: '%s' is a named key; to destroy all its versions, first run "
-                         "'ringkeep key config %s %s --deletion allow'",
+                         "key destroy: '%s' is a named key; to destroy all its versions, the KRCO "
+                         "must first run 'ringkeep key config %s %s --deletion allow'",
                          key->name, s->argument[0], key->name);
     }
     key_uses_mention_named(s, &(struct record_store){ c, id }, key);
