@@ -11,8 +11,7 @@
 #include "client/route.h"
 #include "client/link/session.h"
 #include "client/link/internal.h"
-
-#define MINOR_OF_CHANGES 1u /* first protocol version with Find.changes_after */
+#include "proto/version.h"
 
 /* -- find --------------------------------------------------------------------------- */
 

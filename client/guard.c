@@ -17,8 +17,8 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 #include "proto/stored/key_rule.h"
+#include "proto/version.h"
 
-#define MINOR_OF_GUARDS 5u
 #define TEXT_SIZE 512u
 
 /* -- guards -- */

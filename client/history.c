@@ -7,8 +7,8 @@
 #include "client.pb-c.h"
 #include "client/link/session.h"
 #include "client/route.h"
+#include "proto/version.h"
 
-#define MINOR_OF_IDS 5u
 #define RECORD_ATTEMPTS 3u
 
 struct page {

@@ -9,8 +9,7 @@
 #include "client/route.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
-
-#define MINOR_OF_KEM 2u /* first protocol version with encapsulation */
+#include "proto/version.h"
 
 /* Checks the member's protocol version, because an older member would close the connection on these
  * requests. */

@@ -20,8 +20,7 @@
 #include "proto/envelope_purpose.h"
 #include "proto/password.h"
 #include "proto/policy.h"
-
-#define MINOR_OF_STC 4u
+#include "proto/version.h"
 
 /* -- login and change ----------------------------------------------------------------- */
 

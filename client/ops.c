@@ -16,9 +16,9 @@
 #include "proto/key/mechanism.h"
 #include "proto/key/pqc.h"
 #include "proto/slow.h"
+#include "proto/version.h"
 
 #define RANDOM_CHUNK 65536u
-#define MINOR_OF_CLAIMS 6u
 
 /* -- writes ------------------------------------------------------------------------ */
 

@@ -12,6 +12,7 @@
 #include "client/link/internal.h"
 #include "client/link/session.h"
 #include "proto/envelope_purpose.h"
+#include "proto/version.h"
 
 /* A password that accompanies the message, sealed again for each attempt. */
 struct sealed_password {

@@ -15,8 +15,7 @@
 #include "client/route.h"
 #include "proto/key/search.h"
 #include "proto/key/template.h"
-
-#define MINOR_OF_FILTERS 3u /* first protocol version with filters in Find */
+#include "proto/version.h"
 
 /* -- pages ----------------------------------------------------------------------------------- */
 

@@ -12,9 +12,7 @@
 #include "client/base/text.h"
 #include "client/named/restrict.h"
 #include "client/route.h"
-
-#define MINOR_OF_TRANSFERS 4u
-#define MINOR_OF_CHOICES 5u /* first protocol version with choices and previews */
+#include "proto/version.h"
 
 struct transfer_wire {
     Ringkeep__Transfer message;

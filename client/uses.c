@@ -14,9 +14,9 @@
 #include "client/ha/group.h"
 #include "client/link/call.h"
 #include "client/route.h"
+#include "proto/version.h"
 #include "proto/wire.h"
 
-#define MINOR_OF_LAST_USES 8u
 #define IDS_AT_ONCE ((size_t)240 * ID_SIZE) /* with the other fields, below 4,096 bytes */
 #define NOTED_KEYS 1024u
 #define NOTE_EVERY_S 60u

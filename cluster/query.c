@@ -6,9 +6,8 @@
 #include <stdlib.h>
 
 #include "cluster/outside.h"
+#include "proto/version.h"
 #include "peer.pb-c.h"
-
-#define QUERY_SINCE 5u /* first command version whose members accept PeerQuery */
 
 struct query {
     struct message mail;

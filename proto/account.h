@@ -28,9 +28,7 @@ bool account_name_valid(const char *name);
  * 65536 to 99999. */
 #define ACCOUNT_UID_FIRST 80000u
 
-/* Accounts created at this cluster version or later have a random instance id of this size. */
-#define ACCOUNT_INSTANCE_SINCE 5u
-#define ACCOUNT_INSTANCE 16u
+#define ACCOUNT_INSTANCE 16u /* the size of an account's random instance id */
 
 /* The kinds of credential, as stored in AccountKey.kind (proto/table/command.proto). */
 enum account_proof {
@@ -39,7 +37,6 @@ enum account_proof {
     ACCOUNT_TOKEN = 3,       /* id: SHA-256 of the token's text */
     ACCOUNT_OIDC = 4         /* id: SHA-256 of "oidc:ISSUER#SUBJECT" */
 };
-#define ACCOUNT_OIDC_SINCE 6u /* first cluster version with OIDC credentials */
 #define ACCOUNT_OIDC_PREFIX "oidc:"
 #define ACCOUNT_KEY_ID 32u
 

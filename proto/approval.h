@@ -49,8 +49,6 @@
 #include "base/crypt/digest.h"
 #include "base/limits.h"
 
-#define COMMAND_WITH_KEY_GUARDS 7u /* first version with named and inherited rules */
-
 /* The SSH signature namespaces for approving and for rejecting a request. */
 #define APPROVAL_APPROVE "ringkeep-approve"
 #define APPROVAL_REJECT "ringkeep-reject"

@@ -10,14 +10,8 @@
 #define FRAME_HEAD 16u /* header size, including the length field */
 #define FRAME_REPLY 0x8000u
 #define PROTOCOL_MAJOR 1u
-/* The minor version in a hello says what the sender accepts.
- *   From a member:  1 Find.changes_after; 2 Encapsulate, Decapsulate; 3 the filters of Find;
- *                   5 Guards, ApprovalGrant, Transfer.choices and previews; 6 Write.claim,
- *                   Deleted, Undelete, Purge, Renew.stuck, Supersede; 7 Operate.inputs;
- *                   8 the flags of a frame; 9 Operate.key_ids
- *   From a client:  2 ERR_ALGORITHM, ERR_ABILITY; 8 ERR_KEY_DISABLED, ERR_KEY_PROTECTED */
+/* The minor version in a hello says what the sender accepts (proto/table/version.def). */
 #define PROTOCOL_MINOR 9u
-#define PROTOCOL_MINOR_OF_FLAGS 8u
 
 /* How current the answer must be (docs/internals/replication.md 29 and 30). Without a flag, any
  * member answers, and asks a majority only before it reports something as missing. */

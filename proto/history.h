@@ -7,7 +7,6 @@
 
 #include "proto/envelope_purpose.h"
 
-#define COMMAND_WITH_HISTORY 7u
 #define HISTORY_MAX 16384u /* maximum bytes; the oldest lists are dropped to fit */
 #define HISTORY_SIGNERS 8u /* maximum signatures per list */
 

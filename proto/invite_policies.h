@@ -7,7 +7,6 @@
 #include "proto/envelope.h"
 #include "proto/policy.h"
 
-#define INVITE_POLICIES_SINCE 5u /* first cluster version whose members can read such a token */
 #define INVITE_POLICIES_TEXT (POLICY_NUMBERS * sizeof "63=4294967295")
 
 void invite_policies_put(struct envelope_token *t, const struct policy_set *core);

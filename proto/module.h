@@ -93,10 +93,9 @@ void module_code_id(struct bytes name, uint64_t tag, unsigned chunk, uint8_t out
 void module_state_id(struct bytes name, struct bytes key_id, uint8_t out[ID_SIZE]);
 
 /* Bits in the reply number of MODULE_CALL. */
-#define MODULE_READ_STATE 1u        /* the result depends on the state that the daemon supplied */
-#define MODULE_LARGE_STATE 2u       /* the new state requires MODULE_LARGE_STATE_SINCE */
-#define MODULE_CACHED_STATE 4u      /* the section `state` holds only a hash for MODULE_COLLECT */
-#define MODULE_LARGE_STATE_SINCE 8u /* command version; older cores cannot open such a state */
+#define MODULE_READ_STATE 1u   /* the result depends on the state that the daemon supplied */
+#define MODULE_LARGE_STATE 2u  /* the new state requires MODULE_LARGE_STATE_SINCE */
+#define MODULE_CACHED_STATE 4u /* the section `state` holds only a hash for MODULE_COLLECT */
 
 /* Whether a call's reply gets a large ring slot. `state` is the sealed state before the call. */
 static inline bool module_reply_is_large(uint64_t output_max, struct bytes state)

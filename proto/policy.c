@@ -9,8 +9,7 @@
 
 #include "base/codec.h"
 #include "proto/key/narrowing.h"
-
-#define COMMAND_WITH_EXCHANGE 8u
+#include "proto/version.h"
 
 #define ACTS true
 #define NONE false

@@ -5,8 +5,6 @@
 
 #include "base/bytes.h"
 
-#define COMMAND_WITH_ROLLOVER 6u
-
 enum rollover_phase {
     ROLLOVER_IDLE = 0,       /* cores hold one SMK */
     ROLLOVER_DISTRIBUTE = 1, /* cores fetch the next SMK, which seals nothing yet */

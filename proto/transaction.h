@@ -6,8 +6,6 @@
 
 #include <stdint.h>
 
-#define COMMAND_WITH_TRANSACTIONS 9u
-#define MINOR_OF_TRANSACTIONS 8u
 #define LIMIT_TRANSACTION_OBJECTS 1024u /* also of steps and guards; part of the log format */
 #define TRANSACTION_STAGED UINT64_MAX   /* the handle of a staged object in a reply */
 #define TRANSACTION_AUDIT_COMMAND "key change" /* reports a staged write that was not committed */

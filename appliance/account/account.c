@@ -18,6 +18,7 @@
 #include "base/utc.h"
 #include "keyring/store/query.h"
 #include "keyring/store/version_hold.h"
+#include "proto/version.h"
 
 #include <command.pb-c.h>
 

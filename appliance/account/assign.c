@@ -7,6 +7,7 @@
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "keyring/store/passwords.h"
+#include "proto/version.h"
 
 #include <command.pb-c.h>
 

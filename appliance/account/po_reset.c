@@ -5,12 +5,11 @@
 #include "appliance/command/handlers.h"
 #include "appliance/command/record_edit.h"
 #include "keyring/store/rollover.h"
+#include "proto/version.h"
 
 #include <command.pb-c.h>
 
 #include "proto/wire.h"
-
-#define PO_RESET_VERSION 9u /* older cores refuse a cluster record that has the permission */
 
 static bool setting_is(struct admin_request *r, const char *value)
 {

@@ -11,6 +11,7 @@
 #include "appliance/state/attempts.h"
 #include "keyring/store/backups.h"
 #include "keyring/store/query.h"
+#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>

@@ -5,6 +5,8 @@
 
 #include <stdio.h>
 
+#include "proto/version.h"
+
 static void fail(struct admin_request *r, enum err e)
 {
     const struct admin_keyring_login *l = r->state;

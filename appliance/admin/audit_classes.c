@@ -12,6 +12,7 @@
 #include "appliance/task/core_port.h"
 #include "keyring/store/query.h"
 #include "proto/audit/classes.h"
+#include "proto/version.h"
 
 #include <command.pb-c.h>
 

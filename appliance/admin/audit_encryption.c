@@ -12,6 +12,7 @@
 #include "appliance/task/core_port.h"
 #include "base/parse.h"
 #include "proto/audit/cipher.h"
+#include "proto/version.h"
 
 struct encryption {
     bool on;

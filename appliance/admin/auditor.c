@@ -10,6 +10,7 @@
 #include "keyring/store/query.h"
 #include "proto/audit/audit.h"
 #include "proto/role.h"
+#include "proto/version.h"
 
 static bool is_shared(uint32_t classes)
 {

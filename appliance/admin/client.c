@@ -13,6 +13,7 @@
 #include "keyring/store/ca.h"
 #include "keyring/store/command.h"
 #include "keyring/store/passwords.h"
+#include "proto/version.h"
 
 #include <command.pb-c.h>
 

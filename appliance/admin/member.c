@@ -17,6 +17,7 @@
 #include <command.pb-c.h>
 
 #include "proto/state.h"
+#include "proto/version.h"
 #include "proto/wire.h"
 
 #define TOKEN_IDS 80u

@@ -11,6 +11,7 @@
 #include "keyring/store/query.h"
 #include "proto/policy.h"
 #include "proto/role.h"
+#include "proto/version.h"
 
 #include <command.pb-c.h>
 

@@ -12,6 +12,7 @@
 #include "keyring/store/query.h"
 #include "proto/envelope.h"
 #include "proto/state.h"
+#include "proto/version.h"
 #include "sks/blob.h"
 
 #define TEXT 768u

@@ -4,13 +4,13 @@
 
 #include "appliance/command/find.h"
 #include "appliance/periodic/audit_query.h"
+#include "proto/version.h"
 
 #include <admin.pb-c.h>
 #include <peer.pb-c.h>
 
 #include "proto/wire.h"
 
-#define RELAY_SINCE 9u /* first cluster version whose members serve such requests */
 #define POLL_MS 20u
 
 struct relay {

@@ -14,13 +14,12 @@
 #include "keyring/store/query.h"
 #include "cluster/health/tolerance.h"
 #include "proto/history.h"
+#include "proto/version.h"
 
 #include <command.pb-c.h>
 
 #include "proto/wire.h"
 
-/* The first cluster version in which running cores can fetch renewed keys from each other. */
-#define RENEWS_FROM 2u
 #define SETTLE_TIMEOUT_MS 20000u
 #define SIGNATURE_TIMEOUT_MS 4000u
 #define REPORT_TIMEOUT_MS 3000u

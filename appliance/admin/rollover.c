@@ -10,6 +10,7 @@
 #include "appliance/command/preview.h"
 #include "appliance/rollover/rollover.h"
 #include "appliance/state/sessions.h"
+#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>

@@ -17,6 +17,7 @@
 #include "proto/approval.h"
 #include "proto/stored/key_state.h"
 #include "proto/stored/key_rule.h"
+#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>

@@ -10,9 +10,8 @@
 #include "command.pb-c.h"
 #include "keyring/store/backups.h"
 #include "keyring/store/query.h"
+#include "proto/version.h"
 #include "proto/wire.h"
-
-#define BACKUP_MADE_VERSION 5u /* the command version of BackupMade */
 
 static bool seen_here(const struct backups *b)
 {

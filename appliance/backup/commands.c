@@ -25,6 +25,7 @@
 #include <command.pb-c.h>
 
 #include "proto/state.h"
+#include "proto/version.h"
 #include "proto/wire.h"
 
 #define SCHEDULED_POLL_MS 100u

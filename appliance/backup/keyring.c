@@ -15,6 +15,7 @@
 #include "appliance/limits.h"
 #include "proto/wire.h"
 #include "proto/rollover.h"
+#include "proto/version.h"
 
 /* -- choosing the keyring -- */
 

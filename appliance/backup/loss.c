@@ -8,6 +8,7 @@
 #include "command.pb-c.h"
 #include "keyring/store/backups.h"
 #include "keyring/store/query.h"
+#include "proto/version.h"
 
 #define AUDIT_FILES "its audit files, unless they were forwarded or exported"
 

@@ -18,6 +18,7 @@
 #include <command.pb-c.h>
 
 #include "proto/state.h"
+#include "proto/version.h"
 #include "proto/wire.h"
 #include "keyring/store/rollover.h"
 
@@ -351,8 +352,6 @@ static void on_front(void *arg, enum err e, const struct core_reply *reply)
 }
 
 /* Asks the core to seal the file's front to the recovery key. Fails if the cluster has none. */
-#define BACKUP_WITH_POLICIES 9u /* first cluster version whose cores read them in a backup */
-
 static enum err ask_core(struct make *m)
 {
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;

@@ -10,6 +10,7 @@
 #include "command.pb-c.h"
 #include "keyring/store/backups.h"
 #include "keyring/store/query.h"
+#include "proto/version.h"
 
 #define HOUR_S 3600u
 

@@ -15,6 +15,7 @@
 #include "keyring/store/passwords.h"
 #include "keyring/store/query.h"
 #include "proto/epoch.h"
+#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>

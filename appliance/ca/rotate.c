@@ -9,6 +9,7 @@
 #include "appliance/command/preview.h"
 #include "appliance/periodic/certificate.h"
 #include "appliance/rollover/rollover.h"
+#include "proto/version.h"
 
 #include <command.pb-c.h>
 

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "keyring/limits.h"
 #include "proto/role.h"
+#include "proto/version.h"
 
 #include <command.pb-c.h>
 

@@ -9,7 +9,6 @@
 #include "keyring/store/query.h"
 #include "proto/policy.h"
 
-#define CHECKLIST_VERSION 9u     /* the first command version with facts and accepted findings */
 #define CHECKLIST_ROUND_MS 2000u /* between two queries to a member */
 #define CHECKLIST_WAIT_MS 5000u  /* for a member's answer */
 #define CHECKLIST_TEXT 768u

@@ -5,6 +5,7 @@
 #include "appliance/checklist/internal.h"
 #include "base/address.h"
 #include "proto/audit/audit.h"
+#include "proto/version.h"
 
 #define VOTERS_WANTED 3u
 #define CLOCKS_APART_S 5

@@ -6,6 +6,7 @@
 
 #include "appliance/checklist/internal.h"
 #include "appliance/command/request.h"
+#include "proto/version.h"
 
 #include <command.pb-c.h>
 

@@ -7,6 +7,7 @@
 #include "appliance/periodic/audit_query.h"
 #include "base/log.h"
 #include "proto/frame.h"
+#include "proto/version.h"
 
 #include <peer.pb-c.h>
 

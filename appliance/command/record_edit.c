@@ -4,6 +4,7 @@
 
 #include "appliance/state/record_edit.h"
 #include "keyring/store/backups.h"
+#include "proto/version.h"
 
 #include <command.pb-c.h>
 

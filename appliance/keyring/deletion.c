@@ -14,6 +14,7 @@
 #include "appliance/state/catalogue.h"
 #include "base/clock.h"
 #include "keyring/store/command.h"
+#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>

@@ -13,6 +13,7 @@
 #include "appliance/state/sessions.h"
 #include "keyring/store/query.h"
 #include "proto/module.h"
+#include "proto/version.h"
 
 #include <command.pb-c.h>
 

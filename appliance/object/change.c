@@ -15,6 +15,7 @@
 #include "proto/key/template.h"
 #include "proto/module.h"
 #include "proto/transaction.h"
+#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>

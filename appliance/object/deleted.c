@@ -6,6 +6,7 @@
 #include "appliance/request/create.h"
 #include "proto/key/container.h"
 #include "proto/transaction.h"
+#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>

@@ -4,6 +4,7 @@
 
 #include "keyring/store/query.h"
 #include "proto/key/template.h"
+#include "proto/version.h"
 
 #include <client.pb-c.h>
 #include <command.pb-c.h>

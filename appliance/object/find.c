@@ -21,6 +21,7 @@
 #include "keyring/store/tombstones.h"
 #include "proto/key/template.h"
 #include "proto/module.h"
+#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>
@@ -30,7 +31,6 @@
 #include "proto/wire.h"
 
 #define RETRY_MS 20u
-#define MINOR_OF_RETURNED 6u
 
 struct find_row {
     uint8_t object_id[ID_SIZE];

@@ -11,6 +11,7 @@
 #include "keyring/store/tombstones.h"
 #include "proto/key/container.h"
 #include "proto/stored/use_tombstone.h"
+#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>

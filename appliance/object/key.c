@@ -16,6 +16,7 @@
 #include "proto/key/template.h"
 #include "proto/slow.h"
 #include "proto/stored/kind.h"
+#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>

@@ -11,6 +11,7 @@
 #include "appliance/request/ops.h"
 #include "keyring/store/query.h"
 #include "proto/module.h"
+#include "proto/version.h"
 
 #include <client.pb-c.h>
 #include <command.pb-c.h>

@@ -9,6 +9,7 @@
 #include "keyring/store/query.h"
 #include "proto/approval.h"
 #include "proto/key/restriction.h"
+#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>

@@ -11,6 +11,7 @@
 #include "keyring/store/query.h"
 #include "proto/blob_offsets.h"
 #include "proto/key/container.h"
+#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>

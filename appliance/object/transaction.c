@@ -4,6 +4,7 @@
 #include "appliance/request/create.h"
 #include "appliance/request/dispatch.h"
 #include "appliance/request/staging.h"
+#include "proto/version.h"
 
 #include <client.pb-c.h>
 #include <command.pb-c.h>

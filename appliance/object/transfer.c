@@ -9,6 +9,7 @@
 #include "appliance/request/strict.h"
 #include "keyring/store/query.h"
 #include "proto/transfer.h"
+#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>

@@ -15,6 +15,7 @@
 #include <command.pb-c.h>
 
 #include "proto/state.h"
+#include "proto/version.h"
 #include "proto/wire.h"
 
 struct partition {

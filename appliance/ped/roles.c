@@ -8,6 +8,7 @@
 #include "keyring/store/deleted.h"
 #include "keyring/store/command.h"
 #include "proto/ped/quorum.h"
+#include "proto/version.h"
 
 #include <command.pb-c.h>
 

@@ -31,6 +31,7 @@
 #include "keyring/store/query.h"
 #include "proto/audit/classes.h"
 #include "proto/history.h"
+#include "proto/version.h"
 
 #include <command.pb-c.h>
 

@@ -12,6 +12,7 @@
 #include "keyring/store/rollover.h"
 #include "keyring/store/tags.h"
 #include "proto/transaction.h"
+#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>

@@ -13,6 +13,7 @@
 #include "base/syserr.h"
 #include "keyring/limits.h"
 #include "keyring/store/last_use.h"
+#include "proto/version.h"
 
 #include <command.pb-c.h>
 

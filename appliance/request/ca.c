@@ -8,14 +8,12 @@
 #include "base/clock.h"
 #include "base/crypt/x509_chain.h"
 #include "proto/envelope.h"
+#include "proto/version.h"
 
 #include <client.pb-c.h>
 #include <command.pb-c.h>
 
 #include "proto/wire.h"
-
-#define MINOR_OF_CA 4u
-#define MINOR_OF_TRUST 5u
 
 struct rows {
     Ringkeep__ClusterRow *cluster;

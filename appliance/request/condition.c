@@ -7,6 +7,7 @@
 #include "keyring/store/query.h"
 #include "keyring/store/rollover.h"
 #include "proto/stored/destroys.h"
+#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>

@@ -14,8 +14,6 @@
 
 #include "appliance/request/create.h"
 
-#define COMMAND_WITH_CONDITIONS 6u /* first cluster version with conditions and ChaCha20 */
-
 struct Ringkeep__ObjectClaim;
 struct Ringkeep__ObjectCondition;
 struct Ringkeep__ObjectRow;

@@ -16,6 +16,7 @@
 #include "proto/key/pqc.h"
 #include "proto/stored/key_lineage.h"
 #include "proto/transaction.h"
+#include "proto/version.h"
 #include "sks/attributes.h"
 #include "sks/blob.h"
 

@@ -4,6 +4,7 @@
 #include "appliance/request/current.h"
 
 #include "appliance/request/dispatch.h"
+#include "proto/version.h"
 
 bool current_serves(const struct appliance *a)
 {

@@ -5,14 +5,13 @@
 #include "appliance/request/ops.h"
 #include "appliance/rollover/rollover.h"
 #include "keyring/store/query.h"
+#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>
 #include <command.pb-c.h>
 
 #include "proto/wire.h"
-
-#define MINOR_OF_FAILOVER 5u /* from this version on, clients fail over on ERR_PED_INACTIVE */
 
 enum err opening_begin(struct request *r,
                        const struct store_view *view,

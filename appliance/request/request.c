@@ -22,13 +22,12 @@
 #include "proto/key/restriction.h"
 #include "proto/policy.h"
 #include "proto/stc/message.h"
+#include "proto/version.h"
 
 #include <client.pb-c.h>
 #include <command.pb-c.h>
 
 #include "proto/wire.h"
-
-#define MINOR_WITH_APPROVALS 4u
 
 /* -- replies -- */
 
@@ -186,7 +185,7 @@ static enum err compatible_error(const struct client *c, enum err e)
     if (c->minor < MINOR_OF_RESTRICTIONS && e == ERR_KEY_PROTECTED) {
         return ERR_PROHIBITED;
     }
-    if (c->minor < 2 && (e == ERR_ALGORITHM || e == ERR_ABILITY)) {
+    if (c->minor < MINOR_OF_ALGORITHMS && (e == ERR_ALGORITHM || e == ERR_ABILITY)) {
         return ERR_MECHANISM;
     }
     return e;
@@ -210,8 +209,6 @@ static enum err send_failure(struct request *r, enum err e)
     fill(r, &reply);
     return server_send(r->client->conn, r->type | FRAME_REPLY, r->number, &reply);
 }
-
-#define MINOR_OF_PIN_OLD 6u /* older clients take that error for a protocol violation */
 
 void request_fail(struct request *r, enum err e)
 {

@@ -11,6 +11,7 @@
 #include "keyring/store/query.h"
 #include "proto/service.h"
 #include "proto/suite.h"
+#include "proto/version.h"
 
 #include <client.pb-c.h>
 #include <command.pb-c.h>

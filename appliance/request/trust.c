@@ -6,12 +6,11 @@
 
 #include "appliance/request/dispatch.h"
 #include "appliance/state/record_edit.h"
+#include "proto/version.h"
 
 #include <command.pb-c.h>
 
 #include "proto/wire.h"
-
-#define COMMAND_WITH_BOUND_TRUST 8u /* older cores refuse a record with ANNEX_TRUST */
 
 /* Like request_require, but starts over if the record has changed meanwhile. */
 static bool may_continue(struct request *r, enum err e)

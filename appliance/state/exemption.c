@@ -6,6 +6,7 @@
 
 #include <command.pb-c.h>
 
+#include "proto/version.h"
 #include "proto/wire.h"
 
 void exemption_reserve(const struct appliance *a,

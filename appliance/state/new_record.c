@@ -4,6 +4,7 @@
 
 #include "keyring/store/backups.h"
 #include "keyring/store/command.h"
+#include "proto/version.h"
 
 #include <command.pb-c.h>
 

@@ -6,6 +6,7 @@
 
 #include "keyring/store/command.h"
 #include "keyring/store/query.h"
+#include "proto/version.h"
 
 #include <command.pb-c.h>
 

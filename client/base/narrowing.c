@@ -6,8 +6,7 @@
 #include <string.h>
 
 #include "client/base/text.h"
-
-#define MINOR_OF_CHANGE_TIMES 5u
+#include "proto/version.h"
 
 static atomic_bool met_older_member;
 

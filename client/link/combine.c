@@ -14,10 +14,9 @@
 #include "proto/inputs.h"
 #include "proto/key/mechanism.h"
 #include "proto/policy.h"
+#include "proto/version.h"
 #include "proto/wire.h"
 
-#define MINOR_OF_INPUTS 7u
-#define MINOR_OF_MIXED 9u
 /* Keys are mixed while a member declines at most one input in so many. */
 #define DECLINED_SHARE 8u
 

@@ -5,6 +5,7 @@
 #include "client.pb-c.h"
 #include "client/base/limits.h"
 #include "client/link/call.h"
+#include "proto/version.h"
 #include "proto/wire.h"
 
 /* The library has no thread, so only this many calls, this close together, complete a probe. */

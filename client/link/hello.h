@@ -6,9 +6,6 @@
 
 #include "client/link/state.h"
 
-#define CLIENT_MINOR_OF_TRUST 5u     /* first minor version with Hello.trust and Hello.ping */
-#define CLIENT_MINOR_OF_SHORTCUTS 5u /* first minor version with Login.open and KeyringRoles */
-
 struct Ringkeep__Hello;
 
 /* Initializes a hello that the member answers without waiting for an index or a read barrier. */

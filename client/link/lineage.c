@@ -6,6 +6,7 @@
 #include "proto/wire.h"
 #include "client/link/hello.h"
 #include "client/link/pins.h"
+#include "proto/version.h"
 
 enum err client_lineage_fetch(struct client_call *call,
                               struct message_arena **arena,

@@ -16,9 +16,8 @@
 #include "client/base/text.h"
 #include "client/link/call.h"
 #include "client/link/virtual.h"
+#include "proto/version.h"
 #include "proto/wire.h"
-
-#define MINOR_OF_STUCK 6u
 
 void client_renewal_tick(struct client_renewal *n, uint64_t now_s)
 {

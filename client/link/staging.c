@@ -9,6 +9,7 @@
 #include "client/base/text.h"
 #include "client/link/approval.h"
 #include "proto/transfer.h"
+#include "proto/version.h"
 #include "proto/wire.h"
 
 #define WRITTEN_MAX (4 * (size_t)LIMIT_COMMAND)

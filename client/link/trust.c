@@ -20,6 +20,7 @@
 #include "client/base/text.h"
 #include "client/link/hello.h"
 #include "client/link/lineage.h"
+#include "proto/version.h"
 
 static uint64_t stamp(const struct client_config *f)
 {

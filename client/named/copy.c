@@ -13,6 +13,7 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 #include "proto/transaction.h"
+#include "proto/version.h"
 
 #define ATTEMPTS 8u /* plans of one copy, while other writers change the target's records */
 

@@ -8,9 +8,8 @@
 #include "client/route.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
+#include "proto/version.h"
 #include "proto/wire.h"
-
-#define MINOR_OF_UNDELETE 6u
 
 static enum err check_member(struct client_call *call, void *arg)
 {

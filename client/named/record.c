@@ -27,9 +27,8 @@
 #include "proto/key/template.h"
 #include "proto/slow.h"
 #include "proto/stored/kind.h"
+#include "proto/version.h"
 
-#define MINOR_OF_CONDITIONS 4u
-#define MINOR_OF_IMPORTS 5u /* Unwrap and CreatePublic accept a condition too */
 #define STORED_MAX (ID_SIZE + RINGKEEP_RECORD_MAX)
 
 _Static_assert(RINGKEEP_ERR_CONFLICT == ERR_CONFLICT && RINGKEEP_ERR_KEY_VERSION == ERR_KEY_VERSION,

@@ -12,6 +12,7 @@
 #include "client/ops.h"
 #include "client/route.h"
 #include "client/transaction.h"
+#include "proto/version.h"
 #include "proto/wire.h"
 
 _Static_assert(RINGKEEP_ERR_KEY_DISABLED == ERR_KEY_DISABLED &&

@@ -10,9 +10,8 @@
 #include "client/route.h"
 #include "client/transfer.h"
 #include "proto/policy.h"
+#include "proto/version.h"
 #include "proto/wire.h"
-
-#define MINOR_OF_TOMBSTONES 5u /* first protocol version with with_ids */
 
 enum err named_mark_revocation(const struct record_store *s,
                                const uint8_t state_id[ID_SIZE],

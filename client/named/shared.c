@@ -15,6 +15,7 @@
 #include "client/transaction.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/search.h"
+#include "proto/version.h"
 #include "proto/wire.h"
 
 #define IDS_AT_ONCE ((size_t)SEARCH_CLAIM_IDS * ID_SIZE)

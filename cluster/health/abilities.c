@@ -5,10 +5,10 @@
  * allows it and whenever its core changes. Loop thread. */
 #include "base/log.h"
 #include "cluster/health/internal.h"
+#include "proto/version.h"
 #include "command.pb-c.h"
 
 #define POLL_MS 1000u
-#define SINCE_VERSION 3u
 
 static void on_reported(void *arg, enum err e, const struct outcome *outcome)
 {

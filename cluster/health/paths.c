@@ -5,9 +5,9 @@
 #include <sys/param.h>
 
 #include "cluster/health/internal.h"
+#include "proto/version.h"
 #include "peer.pb-c.h"
 
-#define PINGS_SINCE 8u /* members of this command version answer pings */
 /* Release 0.6.0 ignores PeerStatus.paths. For a service fault that it does not know, it fails
  * `status --check` and refers the operator to the sender's status. */
 #define PATHS_SERVICE 940u

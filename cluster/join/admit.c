@@ -7,6 +7,7 @@
 
 #include "cluster/limits.h"
 #include "cluster/link/dns_names.h"
+#include "proto/version.h"
 #include "command.pb-c.h"
 #include "peer.pb-c.h"
 

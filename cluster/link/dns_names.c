@@ -3,6 +3,7 @@
 #include "cluster/link/dns_names.h"
 
 #include "cluster/link/internal.h"
+#include "proto/version.h"
 
 /* A new cluster starts at version 1, so it also suffices that every member reports support. */
 bool dns_names_usable(struct cluster *c)

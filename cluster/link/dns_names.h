@@ -7,8 +7,8 @@
 
 #include "base/address.h"
 #include "keyring/store/command.h"
+#include "proto/version.h"
 
-#define DNS_NAMES_SINCE 5u /* the first command version that resolves DNS names */
 #define DNS_NAMES_UNUSABLE                                                                         \
     "members older than 0.3.0 cannot connect to a DNS name: use IP addresses for [member] peer "   \
     "and admin until the cluster version is 5"

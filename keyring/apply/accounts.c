@@ -10,6 +10,7 @@
 #include "keyring/limits.h"
 #include "keyring/store/query.h"
 #include "proto/account.h"
+#include "proto/version.h"
 
 static bool lookup_succeeded(enum err e)
 {
@@ -115,10 +116,10 @@ static enum err put_keys(struct apply *a,
 {
     Ringkeep__AccountKey *keys[LIMIT_ACCOUNT_KEYS + 1];
     Ringkeep__AccountRow row = *old;
-    /* From cluster version 5 on, expired tokens are dropped only when space is needed, because the
-     * timestamp may come from a clock that is ahead. */
-    const bool prune =
-        a->cluster->cluster_version < 5 || (add != NULL && old->n_keys >= LIMIT_ACCOUNT_KEYS);
+    /* Expired tokens are dropped only when space is needed, because the timestamp may come from a
+     * clock that is ahead. */
+    const bool prune = a->cluster->cluster_version < EXPIRED_TOKENS_KEPT_SINCE ||
+                       (add != NULL && old->n_keys >= LIMIT_ACCOUNT_KEYS);
     row.n_keys = 0;
     for (size_t i = 0; i < old->n_keys && i < LIMIT_ACCOUNT_KEYS; i++) {
         const bool expired = old->keys[i]->has_end_s && old->keys[i]->end_s <= a->stamp;

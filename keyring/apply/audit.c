@@ -7,12 +7,11 @@
 
 #include "keyring/apply/internal.h"
 #include "proto/audit/audit.h"
+#include "proto/version.h"
 #include "sks/blob.h"
 
 #include "command.pb-c.h"
 #include "keyring/limits.h"
-
-#define ARCHIVE_SINCE 5u /* first cluster version with ClusterRow.audit_kept */
 
 /* -- archived heads of removed members and ended logs -- */
 

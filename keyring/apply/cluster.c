@@ -10,6 +10,7 @@
 #include "keyring/store/rollover.h"
 #include "keyring/store/version_hold.h"
 #include "proto/stored/destroys.h"
+#include "proto/version.h"
 #include "sks/blob.h"
 
 #define INITIAL_CLUSTER_VERSION 1u /* the leader raises it later (cluster/health/raise.c) */

@@ -15,6 +15,7 @@
 #include "keyring/store/lifecycle.h"
 #include "keyring/store/query.h"
 #include "proto/role.h"
+#include "proto/version.h"
 #include "keyring/store/tags.h"
 #include "sks/blob.h"
 

@@ -8,6 +8,7 @@
 #include "command.pb-c.h"
 #include "keyring/apply/internal.h"
 #include "keyring/limits.h"
+#include "proto/version.h"
 
 static bool is_recording(const struct apply *a)
 {

@@ -8,6 +8,7 @@
 #include "command.pb-c.h"
 #include "keyring/store/rollover.h"
 #include "proto/history.h"
+#include "proto/version.h"
 #include "keyring/store/command.h"
 #include "sks/blob.h"
 

@@ -18,6 +18,7 @@
 #include "proto/stored/destroys.h"
 #include "proto/stored/key_lineage.h"
 #include "proto/transaction.h"
+#include "proto/version.h"
 #include "sks/blob.h"
 
 /* Loads the keyring's row. Returns ERR_WRONG_STATE unless the keyring is active. */

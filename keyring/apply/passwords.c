@@ -5,6 +5,7 @@
 #include "command.pb-c.h"
 #include "keyring/limits.h"
 #include "keyring/store/passwords.h"
+#include "proto/version.h"
 
 static enum err note_one(struct apply *a,
                          const Ringkeep__KeyringRow *keyring,

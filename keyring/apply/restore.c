@@ -8,6 +8,7 @@
 #include "keyring/store/export.h"
 #include "keyring/store/tombstones.h"
 #include "proto/stored/destroys.h"
+#include "proto/version.h"
 #include "sks/blob.h"
 
 #define STAGING_SIZE 16u /* u64 expiry time, u64 number of staged objects */

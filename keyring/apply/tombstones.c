@@ -11,9 +11,9 @@
 #include "proto/stored/destroys.h"
 #include "proto/stored/key_state.h"
 #include "proto/stored/use_tombstone.h"
+#include "proto/version.h"
 #include "sks/blob.h"
 
-#define ORDERED_TOMBSTONES_SINCE 5u
 /* An inserted, cloned or restored object has the time as its generation. */
 #define RETURNED_GENERATION_MIN 1000000000u
 

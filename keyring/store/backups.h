@@ -8,8 +8,6 @@
 struct Ringkeep__ClusterRow;
 struct Ringkeep__MemberRow;
 
-#define COMMAND_WITH_BACKUP_NOTES 9u /* first command version with BackupNote and new_password */
-
 /* Never NULL: a cluster that has noted nothing has an empty row. */
 const struct Ringkeep__BackupsRow *backups_of(const struct Ringkeep__ClusterRow *cluster);
 

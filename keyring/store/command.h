@@ -8,24 +8,6 @@
 #include "base/bytes.h"
 #include "base/limits.h"
 
-/* The first version with soft-deleted keyrings and the keyring policies for the grace period (62)
- * and for counting key uses (63). */
-#define COMMAND_WITH_SOFT_DELETED 4u
-/* The first version with a grace period for destroyed objects (keyring policy 59). */
-#define COMMAND_WITH_UNDELETE 8u
-/* The first version with tamper marks and HSM policies 40, 46 and 48. */
-#define COMMAND_WITH_TAMPER 6u
-/* From this version on, invites and clients record the account that created them. */
-#define COMMAND_WITH_CREATORS 8u
-/* The first version with ObjectRestore, KeyringRename and remembered assignments. */
-#define COMMAND_WITH_KEY_RESTORE 5u
-/* The version from which a record may have an annex (sks/annex.h). */
-#define COMMAND_WITH_ANNEX 6u
-/* The first version whose members' addresses may exceed LIMIT_SHORT_ADDRESS. */
-#define COMMAND_WITH_LONG_ADDRESSES 7u
-/* The first version with more than LIMIT_FEW_KEYRINGS keyrings. */
-#define COMMAND_WITH_MANY_KEYRINGS 7u
-
 /* Who requested a command. With `present`, it is a client's or administrator's write, which is
  * applied at most once per request id. Otherwise it is the cluster's own command, and only
  * recovery_epoch is included, unless that is zero, as it is before ClusterInit. A NULL origin

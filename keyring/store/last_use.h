@@ -8,7 +8,6 @@
 
 #include "keyring/store/rows.h"
 
-#define COMMAND_WITH_LAST_USE 9u
 #define LAST_USE_STEP_S 3600u  /* a member reports a key once in each hour of the clock */
 #define LAST_USE_OF_KEYRING 0u /* the handle of a keyring's own row */
 /* The keys in STORE_USES_SINCE, for the two times of struct last_use_period. */

@@ -8,9 +8,6 @@
 #include "keyring/store/query.h"
 #include "sks/blob.h"
 
-#define COMMAND_WITH_ROTATION 8u  /* first command version with old passwords and exempt clients */
-#define COMMAND_WITH_APP_ROLES 9u /* first command version with a role in an assignment */
-
 /* A value of STORE_OLD_LOGINS is an ascending array of these. With LIMIT_OLD_LOGINS entries it may
  * lack those that would follow. */
 struct old_login {

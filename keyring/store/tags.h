@@ -16,8 +16,6 @@
 #include "keyring/store/store.h"
 #include "proto/key/search.h"
 
-#define COMMAND_WITH_TAGS 5u /* first command version with the search index */
-#define COMMAND_WITH_CLAIMS 8u
 #define TAGS_ROWS (1u + SEARCH_ATTRIBUTES) /* maximum index rows per object */
 
 /* -- writer: in the command's own transaction ------------------------------------------- */

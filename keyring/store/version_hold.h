@@ -8,7 +8,6 @@
 #include "keyring/store/store.h"
 
 #define VERSION_HOLD_ROLE "cluster-version-hold"
-#define VERSION_HOLD_SINCE 9u /* the first cluster version that a hold keeps back */
 
 enum err version_hold_read(const struct store_view *v, bool *held) MUST_USE;
 /* Reads the newest view. False if that fails. */

@@ -162,7 +162,6 @@ static inline uint32_t audit_key_mark(const uint8_t key_id[AUDIT_KEY_ID])
 /* Set in audit_status.choice, and in the reported classes, if the core has the cluster's Auditor.
  */
 #define AUDIT_CLUSTER_AUDITOR 0x8000u
-#define AUDIT_CLUSTER_AUDITOR_VERSION 9u /* first cluster version that can have one */
 /* What a full log currently refuses. The values are those of HSM policy 59. */
 enum audit_blocks { AUDIT_BLOCKS_NOTHING, AUDIT_BLOCKS_CHANGES, AUDIT_BLOCKS_USE };
 #define AUDIT_STATUS 96u

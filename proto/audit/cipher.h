@@ -8,7 +8,6 @@
 #include "base/crypt/crypt.h"
 #include "proto/audit/audit.h"
 
-#define AUDIT_ENCRYPTION_VERSION 7u /* first cluster version whose cores encrypt */
 #define AUDIT_KEY_TEXT (2 * AUDIT_KEY_ID + 1)
 #define AUDIT_PLAIN 2816u /* the longest record whose encrypted form fits a line */
 

@@ -8,7 +8,6 @@
 #include "proto/audit/audit.h"
 
 #define AUDIT_SETTING 92u
-#define AUDIT_SETTING_VERSION 5u /* first cluster version with this setting */
 enum audit_setting_offset {
     AUDIT_SETTING_GENERATION = 4,
     AUDIT_SETTING_ISSUER = 12,

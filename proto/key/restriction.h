@@ -13,8 +13,6 @@
 
 #define RESTRICTION_ATTRIBUTE 0xd24b0081u /* ignored in templates */
 #define RESTRICTION_SIZE 28u
-#define COMMAND_WITH_RESTRICTIONS 9u /* the first cluster version that stores them */
-#define MINOR_OF_RESTRICTIONS 8u
 
 /* These bits are stored. Within a part, the greater number is the stricter state. */
 enum restriction_flag {

@@ -17,7 +17,6 @@
 #include "base/bytes.h"
 #include "base/limits.h"
 
-#define COMMAND_WITH_SESSION_COPIES 9u /* the first cluster version in which copies follow */
 /* Stands for the stored key when an older client hides a cloned copy from the daemon. */
 #define COPY_STORED_UNKNOWN "?"
 

@@ -6,8 +6,6 @@
 
 #include "proto/stored/kind.h"
 
-#define COMMAND_WITH_REVOKED 7u /* first command version that records revocations */
-
 /* The reply number of DESTROY_CHECK. These numbers are stored. */
 enum destroys {
     DESTROYS_OBJECT = 0,

@@ -92,6 +92,7 @@ check stored-strings tests/lint/stored_strings.py
 check executables tests/lint/executables.py
 check retries tests/lint/retries.py
 check paths tests/lint/paths.py
+check versions tests/lint/versions.py
 check policy-page tests/lint/policy_page.py
 check checklist-page tests/lint/checklist_page.py
 check error-page tests/lint/error_page.py

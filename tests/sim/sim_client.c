@@ -15,6 +15,7 @@
 #include "keyring/apply/revocation.h"
 #include "proto/frame.h"
 #include "proto/transaction.h"
+#include "proto/version.h"
 #include "tests/lib/command_samples.h"
 #include "tests/lib/command_samples_change.h"
 #include "tests/lib/command_samples_rollover.h"

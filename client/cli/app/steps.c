@@ -8,9 +8,9 @@
 #include "client/cli/key/generate.h"
 #include "client/ringkeep.h"
 #include "proto/key/template.h"
+#include "proto/version.h"
 
 #define GRACE_DAYS 7u
-#define GRACE_SINCE 8 /* the first cluster version with key_grace_days */
 
 static enum err survey(struct app *app)
 {

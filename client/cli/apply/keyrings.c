@@ -3,9 +3,9 @@
  * and create its roles. Only a client of the keyring can take the last three. */
 #include "client/cli/apply/step.h"
 #include "client/cli/command/operations.h"
+#include "proto/version.h"
 
 #define REPORT_MS 3000u /* members report their applied index once a second */
-#define ROLES_SINCE 9   /* the first cluster version that records a client's role */
 
 struct keyring_work {
     struct apply *a;

@@ -11,10 +11,10 @@
 #include "client/cli/kit.h"
 #include "client/cli/secrets_file.h"
 #include "client/cli/setup/setup.h"
+#include "proto/version.h"
 
 #define BACKUP_HOURS "24"
 #define BACKUPS_KEPT "14"
-#define SETTINGS_SINCE 9 /* the first cluster version with settings for all members */
 #define AUDIT_CLASSES "access,manage,keymanage,first,external,failure,success"
 
 static const char *const purposes[] = { "so", "po", "co", "domain", "auditor" };

@@ -11,9 +11,7 @@
 #include "hsm-sim/core/state/time.h"
 #include "proto/audit/classes.h"
 #include "proto/history.h"
-
-/* From this cluster version on, no member runs release 1. */
-#define CLUSTER_2 2u
+#include "proto/version.h"
 
 /* The daemon calls this every ten minutes, so it also persists the latest time that the core has
  * seen, unless that was stored recently. */
@@ -49,8 +47,6 @@ enum err keymgr_membership_peer_key(struct keymgr_call *call, struct keymgr_out 
                         history_peer_key_text(s->cluster_id, s->core_id, own->spki_hash, text),
                         keymgr_out_space(out, HISTORY_PEER_KEY_SIGNATURE));
 }
-
-#define CLUSTER_MANY_FLOORS 7u
 
 /* Enables newer state formats once the cluster version rules out a downgrade to a core that cannot
  * read them. */

@@ -54,8 +54,7 @@ enum err ped_may_set_role(const struct keymgr *k,
 void ped_deactivate_all(struct record *r);
 /* Called at startup. A long downtime or a tamper event voids all earlier activations. */
 void ped_started(struct keymgr *k, uint64_t last_alive_s);
-/* From this cluster version on, ped_keep_voided may store the cutoff time for activations. */
-#define PED_CLUSTER_VERSION 6u
+/* Stores the cutoff time for activations. Requires the cluster version PED_CLUSTER_VERSION. */
 enum err ped_keep_voided(struct keymgr *k) MUST_USE;
 
 #endif

@@ -4,6 +4,7 @@
 
 #include "appliance/limits.h"
 #include "appliance/state/transactions.h"
+#include "proto/version.h"
 #include "tests/lib/fixture/appliance.h"
 
 static struct appliance_fixture k;

@@ -8,6 +8,7 @@
 #include "appliance/backup/overview.h"
 #include "base/file.h"
 #include "keyring/store/backups.h"
+#include "proto/version.h"
 #include "proto/wire.h"
 
 #define HOUR_S UINT64_C(3600)

@@ -9,6 +9,7 @@
 #include "keyring/limits.h"
 #include "keyring/store/passwords.h"
 #include "proto/role.h"
+#include "proto/version.h"
 #include "tests/lib/keyring_fixture.h"
 
 #define IS(e, op, ...)                                                                             \

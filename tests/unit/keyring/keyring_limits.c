@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "keyring/store/command.h"
+#include "proto/version.h"
 #include "tests/lib/keyring_fixture.h"
 
 #define APPLY(f, op, ...) (sample_##op(&(f)->command, &(f)->sample, __VA_ARGS__), fixture_apply(f))

@@ -6,6 +6,7 @@
 #include "command.pb-c.h"
 #include "keyring/store/tags.h"
 #include "proto/frame.h"
+#include "proto/version.h"
 #include "tests/lib/keyring_fixture.h"
 
 enum { OBJECTS = 300, VALUES = 4 };

@@ -8,6 +8,7 @@
 #include "keyring/store/command.h"
 #include "keyring/store/version_hold.h"
 #include "proto/frame.h"
+#include "proto/version.h"
 #include "proto/wire.h"
 #include "tests/lib/keyring_fixture.h"
 
