@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # Runs deploy/borrow.sh and install.sh in a scratch directory with a mock mirror that serves a locally built
 # package. Checks what is fetched and when, that only packages matching deploy/borrowed.txt are used, and that each
-# Debian release gets packages that exist in it. Then tests purging the package, with a private root directory and
-# debconf.
+# Debian release gets packages that exist in it. Then tests waiting for apt's locks and purging the package, with
+# private root directories and debconf.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 pool=$DIR/mirror/pool/main/t/thing
@@ -87,6 +87,54 @@ t "a network server is masked only while apt runs" is "$(sed -n '1p;$p' "$DIR/ca
 packages_of() { (cd "$here" && ANALYZERS=no tests/run/needs.py --packages "$@" | awk 'NR == FNR { needed[$1]; next } $1 in needed { print $2 }' - deploy/packages.txt); }
 t "make check installs no server and no analyzer" prints_no 'ssh|syslog|snmp|prometheus|tidy|cppcheck' packages_of lint smoke gateway_acl
 t "a test of SSH accounts gets the SSH server" refused_text 0 openssh-server packages_of ssh_accounts
+
+# -- locks, with the real apt in a private root directory, and a mock of dpkg --------------------
+apt_root=$DIR/apt
+mkdir -p "$apt_root"/{bin,etc/apt/{apt.conf,preferences}.d,var/{lib/{dpkg,apt/lists/partial},cache/apt/archives/partial,log/apt}}
+touch "$apt_root/var/lib/dpkg/status"
+cp "$DIR/bin/sudo" "$apt_root/bin" # the real one would drop APT_CONFIG
+mock dpkg "case \"\$*\" in *--unpack*) echo \"\$*\" >$apt_root/unpacked; [ ! -e $apt_root/says ] || { cat $apt_root/says; exit 2; } ;; esac"
+printf 'Dir "%s/";\nDir::Bin::dpkg "%s";\nAPT::Architecture "amd64";\nAPT::Sandbox::User "%s";\n' "$apt_root" "$DIR/bin/dpkg" "$(id -un)" >"$apt_root/conf"
+{ dpkg-deb -f "$deb" && printf 'Filename: %s\nSize: %s\nSHA256: %s\n' "${deb##*/}" "$(stat -c %s "$deb")" "$(cat "$DIR/sum")"; } >"$pool/Packages"
+echo "deb [trusted=yes] file:$pool ./" >"$apt_root/etc/apt/sources.list"
+echo 'run thing' >"$DIR/deploy/packages.txt"
+in_apt_root() { APT_CONFIG=$apt_root/conf PATH=$apt_root/bin:$PATH "$@"; }
+install_thing() { rm -f "$apt_root/unpacked" && in_apt_root "$DIR/deploy/install.sh" run; }
+hold() { # hold LOCK: sets holder to a process that holds it until the end of the calling subshell
+    read -r holder < <(exec python3 -Sc 'import fcntl, os, signal, sys
+lock = open(sys.argv[1], "w")
+fcntl.lockf(lock, fcntl.LOCK_EX)
+print(os.getpid(), flush=True)
+signal.pause()' "$apt_root/$1" 2>&1)
+    trap 'kill "$holder" 2>/dev/null' EXIT
+}
+waits_for() ( # LOCK
+    hold "$1"
+    rm -f "$DIR/waiting"
+    LANGUAGE=de APT_LOCK_WAIT_S=120 install_thing >"$DIR/waiting" 2>&1 &
+    wait_ok 20 "the message" grep -qsE "^waiting up to 1[0-9]{2} s for $apt_root/$1, held by process $holder \(python3" "$DIR/waiting" &&
+        [ ! -e "$apt_root/unpacked" ]
+    announced=$?
+    kill "$holder"
+    wait $! && cat "$DIR/waiting" && [ "$announced" -eq 0 ] && grep thing_2.0 "$apt_root/unpacked"
+)
+gives_up() (
+    hold var/lib/apt/lists/lock
+    APT_LOCK_WAIT_S=1 install_thing 2>"$DIR/error"
+    is $? 1 && grep "^error: gave up .* for $apt_root/var/lib/apt/lists/lock, held by process $holder " "$DIR/error" && no_match network "$DIR/error"
+)
+t "apt is confined to the private root" is "$(in_apt_root apt-config shell a Dir::State::lists/d b Dir::State::status/f c Dir::Cache::archives/d |
+    grep -c "='$apt_root/")" 3
+[ "$e2e_failed" -eq 0 ] || e2e_finish # otherwise these tests could take this machine's locks
+for lock in var/lib/apt/lists/lock var/lib/dpkg/lock-frontend var/lib/dpkg/lock var/cache/apt/archives/lock; do
+    t "install.sh says who holds /$lock, waits for it, and installs" waits_for "$lock"
+done
+t "after its limit, it names the lock and not the network" gives_up
+echo 'dpkg: error: dpkg database lock was locked by another process with pid 77' >"$apt_root/says"
+APT_LOCK_WAIT_S=0 t "a lock that only dpkg meets is named too" refused_text 1 "gave up .* dpkg database lock, held by another process with pid 77;" install_thing
+APT_LOCK_WAIT_S=10m t "a limit that is no number is refused" refused_text 1 "APT_LOCK_WAIT_S must be a number" install_thing
+echo 'run ringkeep-no-such-package' >"$DIR/deploy/packages.txt"
+t "another failure is reported without a wait" refused_text 1 "error: apt could not install" install_thing
 
 # -- documentation, installed from a tree of links as in `make deb` -----------------------------
 install_docs() {
