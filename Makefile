@@ -33,6 +33,7 @@ make deb                          Debian packages, in build/deb
 make docs                         the manual as a searchable site, in build/docs
 make check                        the fast unit tests, the smoke test and lint without analyzers
 make test [ONLY=a,b]              the test suite, or only the tests whose names contain a or b
+make test-changed [SINCE=COMMIT]  the short and long tests for what differs from that commit
 make lint                         formatting, terms, layering, generated pages, static analysis
 make bench-quick                  throughput as ratios to openssl and the disk
 make help-all                     the full list of targets

@@ -4,6 +4,7 @@
 ## Test
 ##   make check                      the fast unit tests, the smoke test and lint without analyzers
 ##   make test [ONLY=a,b]            the test suite, or only the tests whose names contain a or b
+##   make test-changed [SINCE=COMMIT] [LIST=1]  the short and long tests for what differs from a commit; LIST=1 names them
 ##   SUITE=slow make test            the slow tests, which CI adds; SUITE=ci runs both
 ##   make release-check [STAGE=x]    everything that CI omits, in stages; STAGE=list names them
 ##   make test-long [ONLY=a,b]       the long tests, which make test omits
@@ -50,9 +51,12 @@ test:
 check:
 	@deploy/install.sh build run
 	@SUITE=quick tests/run/run.sh
+LONG_PACKAGES = build run test fuzz clients shells $(FEATURES)
 test-long: transit-clients kms-kmip-clients
-	@deploy/install.sh build run test fuzz clients shells $(FEATURES)
+	@deploy/install.sh $(LONG_PACKAGES)
 	@SUITE=long FULL=1 tests/run/run.sh
+test-changed:
+	@tests/run/changed.sh $(LONG_PACKAGES)
 release-check:
 	@tests/run/release_check.sh $(STAGE)
 compat-test:
@@ -67,18 +71,12 @@ test-full:
 gateway-test: kms-kmip-clients
 kms-kmip-clients:
 	@tests/clients/kms_kmip/build.sh
-# The long forms of one feature's scripts: those of tests/e2e whose names begin with these words.
-SCRIPTS_sks := sks
-SCRIPTS_gateway := gateway http named
-SCRIPTS_ha := ha partition
-SCRIPTS_quorum := ped approval stc hybrid
-SCRIPTS_module := module
-SCRIPTS_console := console
+# The long forms of one feature's tests: the row @FEATURE of tests/run/areas.txt.
 FEATURES := sks gateway ha quorum module console
 FEATURE_TESTS := $(addsuffix -test,$(FEATURES))
 $(FEATURE_TESTS): %-test:
 	@deploy/install.sh build run test $*
-	@FULL=1 ONLY=$$(printf '^%s_\n' $(SCRIPTS_$*) | paste -sd,) tests/run/run.sh
+	@only=$$(tests/run/changed.py feature $*) && FULL=1 ONLY=$$only tests/run/run.sh
 gateway-test: transit-clients
 transit-clients:
 	@deploy/install.sh gateway
@@ -202,7 +200,7 @@ kubernetes-test:
 	@tests/kubernetes/render/build.sh
 	@python3 -B tests/kubernetes/upgrade.py
 	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/kubernetes/run.sh
-.PHONY: compat-test test check test-long release-check quick-start-test test-full gateway-test kms-kmip-clients transit-clients \
+.PHONY: compat-test test test-changed check test-long release-check quick-start-test test-full gateway-test kms-kmip-clients transit-clients \
   dist-test test-release test-arm64 test-busy sim record-log mutants workarounds models chaos soak lifecycle damage asan tsan \
   fuzz attacks clients conformance conformance32 oracles attacks-broken test-asan backup-test lint \
   windows-test service-test admin-test kubernetes-test $(FEATURE_TESTS)

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Tests that the checks which guard the tests can fail: the judge of `make compat-test`, the helpers that repeat an
-# action, and the lint for silent retries and for executables.
+# action, the lint for silent retries and for executables, and the selection of `make test-changed`.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 cd "$here" || exit 1
@@ -60,4 +60,51 @@ done <<'END'
 END
 tar -C /bin -czf "$DIR/inner.tgz" true && tar -C "$DIR" -cJf "$DIR/data" inner.tgz
 t "lint finds an executable inside two archives" refused_text 1 'data:inner.tgz:true is an executable' tests/lint/executables.py "$DIR/data"
+
+# -- make test-changed, in a small checkout whose runner and installer only report their calls --
+e2e=tests/e2e lib=tests/lib unit=tests/unit
+mkdir -p "$DIR"/checkout/{deploy,store/pages,web,tests/{e2e,lib,run,unit/store}} && cd "$DIR/checkout" || exit 1
+cp "$here"/tests/run/{changed.py,changed.sh,needs.py,suites.sh} tests/run && cp "$here/tests/targets.mk" tests
+printf '#!/bin/sh\necho "runs FULL=$FULL $ONLY"\n' | install /dev/stdin tests/run/run.sh
+printf '#!/bin/sh\necho "installs $*"\n' | install /dev/stdin deploy/install.sh
+printf '%s\n' '@sks sks_' 'store/ @sks' '  disk' 'store/pages/ disk' 'web/ web make:windows-test' 'deploy/ lint' \
+    'tests/run/ lint' 'tests/*.mk lint' >tests/run/areas.txt
+echo store >store/a.c
+touch store/pages/b.c web/c.c "$unit"/store/rows.c "$lib"/inner.py "$e2e"/{sks_a,sks_b_long,disk}.sh
+echo '. ../lib/outer.sh' >"$e2e"/web.sh
+echo 'python3 inner.py' >"$lib"/outer.sh
+commit() { git add -A && git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qm test; }
+git init -q -b main && commit
+run_make() { env -u MAKEFLAGS -u ONLY -u SINCE -u LIST make -s -f tests/targets.mk "$@"; }
+after() ( # after CHANGE COMMAND...: runs both in a copy of the checkout
+    copy=$(mktemp -d "$DIR/copy.XXXXXX") && cp -a . "$copy" && cd "$copy" && eval "$1" && "${@:2}"
+)
+selects() { is "$(run_make test-changed LIST=1 "${@:2}" | cut -d' ' -f1 | xargs)" "$1"; }
+t "no change selects no test" prints_no 'runs|installs' run_make test-changed
+t "an uncommitted change selects its rows' short and long tests, and its unit tests" \
+    after 'echo >>store/a.c' selects "disk lint rows sks_a sks_b_long"
+t "an untracked file selects the row of its own directory" after 'touch "store/pages/new file.c"' selects "disk lint rows"
+t "a moved file selects both directories" after 'git mv store/a.c web' selects "disk lint rows sks_a sks_b_long web"
+t "a changed test selects itself" after 'echo >>"$e2e"/sks_b_long.sh' selects "lint sks_b_long"
+t "a deleted test is not selected" after 'rm "$e2e"/sks_a.sh' selects lint
+t "a library selects the tests that use it through another" after 'echo >>"$lib"/inner.py' selects "lint web"
+t "a branch's commits count" after 'git checkout -qb work && echo >>web/c.c && commit' selects "lint web"
+t "SINCE names the commit" after 'echo >>web/c.c && commit' selects "lint web" SINCE=HEAD~1
+t "an unknown commit is refused" refused_text 2 "no commit 'nowhere'" run_make test-changed SINCE=nowhere
+t "ONLY narrows the selection" after 'echo >>store/a.c' selects "disk sks_a" ONLY='_a$,disk,web'
+t "a target outside the runner is recommended" after 'echo >>web/c.c' refused_text 0 'separately: make windows-test' run_make test-changed
+t "the selected tests run in full" after 'echo >>web/c.c' refused_text 0 '^runs FULL=1 \^lint\$,\^web\$,$' run_make test-changed
+t "short tests do not install the long tests' packages" after 'echo >>web/c.c' prints_no 'installs.* clients' run_make test-changed
+t "long tests do" after 'echo >>store/a.c' refused_text 0 'installs.* clients .*sks' run_make test-changed
+t "a feature target takes its prefixes from the table" refused_text 0 '^runs FULL=1 \^sks_$' run_make sks-test
+t "lint accepts the table" tests/run/changed.py check
+while IFS='|' read -r change problem; do
+    t "lint reports: $problem" after "$change" refused_text 1 "$problem" tests/run/changed.py check
+done <<'END'
+mkdir web/new && touch web/new/d.c|the directory web/new/ has no row
+touch "$e2e"/other_long.sh|no source directory selects the long script other_long
+touch "$lib"/unused.sh|no test names .*/unused.sh
+rm "$e2e"/disk.sh|disk in the row store/ is no subject
+rm -r store/pages|store/pages/ matches no file
+END
 e2e_finish

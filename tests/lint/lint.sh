@@ -101,6 +101,7 @@ check monitoring-files deploy/monitoring/make.py --check
 check messages tests/lint/messages.py
 check commands tests/lint/commands.py
 check attacks tests/attacks/catalogue.py
+check test-areas tests/run/changed.py check
 check runnable-scripts runnable
 if command -v pyflakes3 >/dev/null; then check python python_check; else echo "skip lint python: it needs pyflakes3"; fi
 [ "${ANALYZERS:-yes}" != yes ] || check shell scripts

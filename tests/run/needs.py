@@ -70,21 +70,27 @@ def python_files() -> dict[str, list[pathlib.Path]]:
     return by_name
 
 
+@functools.cache
+def read(source: pathlib.Path) -> tuple[str, list[pathlib.Path]]:
+    """What a file mentions, and the files that it uses: headers of tests, scripts, and Python's modules."""
+    text = source.read_text()
+    if source.suffix in (".c", ".h"):
+        included = re.findall(r'#include "(tests/.*)"', text)
+        return " ".join(included) + " ", [pathlib.Path(header) for header in included]
+    text = re.sub(r"(?m)^\s*#.*", "", text)
+    named = [pathlib.Path(name.replace("../lib/", "tests/lib/")) for name in SCRIPT.findall(text)]
+    modules = re.findall(r"(\w+)\.py\b", text) + re.findall(r"\b(?:from|import) (\w+)", text)
+    modules += [f"{subject}_rules" for subject in re.findall(r"\brules (\w+)", text)]  # see tests/lib/kms_kmip.sh
+    return text, named + [path for module in modules for path in python_files().get(module, [])]
+
+
 def all_text_of(source: pathlib.Path, seen: set[pathlib.Path]) -> str:
     """Like text_of, but also follows the headers of tests, Python's imports, and Python files without a path."""
     if source in seen or not source.is_file():
         return ""
     seen.add(source)
-    text = source.read_text()
-    if source.suffix in (".c", ".h"):
-        included = re.findall(r'#include "(tests/.*)"', text)
-        return " ".join(included) + "".join(all_text_of(pathlib.Path(header), seen) for header in included) + " "
-    text = re.sub(r"(?m)^\s*#.*", "", text)
-    named = [pathlib.Path(name.replace("../lib/", "tests/lib/")) for name in SCRIPT.findall(text)]
-    modules = re.findall(r"(\w+)\.py\b", text) + re.findall(r"\b(?:from|import) (\w+)", text)
-    modules += [f"{subject}_rules" for subject in re.findall(r"\brules (\w+)", text)]  # see tests/lib/kms_kmip.sh
-    named += [path for module in modules for path in python_files().get(module, [])]
-    return text + "".join(all_text_of(other, seen) for other in named)
+    text, used = read(source)
+    return text + "".join(all_text_of(other, seen) for other in used)
 
 
 def purposes_of(name: str, patterns: set[str]) -> list[str]:
