@@ -50,6 +50,25 @@ t "encrypt does not read its own output" keeps small onto small user encrypt own
 t "a signature may be appended to its input" onto data user sign own sign --in data --out -
 t "that signature is valid" user verify own sign --in original --signature <(tail -c +100001 data)
 
+issue() { user cert issue own sign "$@"; }
+verifies() { "${@:2}" --out "$1" && openssl verify -check_ss_sig -trusted ca.crt "$1"; }
+openssl req -new -newkey ed25519 -nodes -keyout leaf.key -subj /CN=a.example -out leaf.csr 2>/dev/null
+cp leaf.csr leaf.crt && cat leaf.key leaf.csr >both.pem
+t "a root is drafted" issue --self-signed --profile ca --subject /CN=CA --draft --out ca.crt
+t "cert sign replaces its draft" verifies ca.crt user cert sign own sign --in ca.crt
+t "cert issue replaces its request" verifies leaf.crt issue --issuer ca.crt --profile server --request leaf.crt
+cp leaf.crt old.crt
+t "it replaces the certificate that it renews" verifies leaf.crt issue --issuer ca.crt --request leaf.csr --from leaf.crt
+t "that certificate is new" refused 1 cmp leaf.crt old.crt
+cp leaf.crt old.crt
+t "a renewal fails" refused 1 issue --issuer ca.crt --request leaf.csr --from leaf.crt --serial keep --out leaf.crt
+t "that leaves the old certificate" cmp leaf.crt old.crt
+t "the issuer's certificate is kept" keeps ca.crt issue --issuer ca.crt --profile server --request leaf.csr --out ca.crt
+t "a request's file is kept if it has the key" keeps both.pem issue --issuer ca.crt --profile server --request both.pem --out both.pem
+t "the message says why" refused_text 6 'has a key or other data that would be lost' user cert request own sign --from - --out both.pem <both.pem
+t "cert request replaces the request that it copies" user cert request own sign --from leaf.csr --out leaf.csr
+t "that request is for the keyring's key" cmp <(openssl req -in leaf.csr -noout -pubkey) <(user key export-public own sign)
+
 t "a policy template goes to standard output" into template admin m1 policy export --out - --json
 t "it goes to a file" admin m1 policy export --out template.file
 t "both are equal" cmp template template.file

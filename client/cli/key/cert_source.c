@@ -2,6 +2,9 @@
 /* Reads certificates from files and keyrings. */
 #include "client/cli/key/cert_source.h"
 
+#include <unistd.h>
+
+#include "base/os/command.h"
 #include "base/parse.h"
 #include "base/text.h"
 #include "client/base/limits.h"
@@ -31,12 +34,31 @@ static enum err add(struct cert_set *set, struct bytes der)
     return buf_append(&cert_set_at(set, set->count++)->der, der, X509_SIGN_FILE);
 }
 
-static enum err take_block(void *set, struct bytes der)
+static enum err take_block(void *arg, struct bytes der)
 {
+    struct cert_set *set = arg;
     if (x509_kind_of(der) == X509_KIND_NONE) {
-        return ERR_OK; /* such as the key that `openssl req` writes before the request */
+        set->has_more = true; /* such as the key that `openssl req` writes before the request */
+        return ERR_OK;
     }
     return add(set, der);
+}
+
+static bool identify_input(const char *path, struct os_file_id *out)
+{
+    if (strcmp(path, "-") == 0) {
+        return os_file_id(STDIN_FILENO, out);
+    }
+    return os_path_id(path, out);
+}
+
+static bool is_replaced(const struct cli *s, const char *path)
+{
+    struct os_file_id in, out;
+    const char *output = s->options.out;
+    return !cli_file_is_standard(s, output) && os_output_descriptor(output, s->out) < 0 &&
+           os_path_id(output, &out) && out.stores && identify_input(path, &in) &&
+           in.volume == out.volume && in.number == out.number;
 }
 
 enum err cert_set_read(struct cli *s, const char *path, struct cert_set *out)
@@ -44,9 +66,8 @@ enum err cert_set_read(struct cli *s, const char *path, struct cert_set *out)
     BUF_SCOPED file = { 0 };
     const char *why = "has a damaged or incomplete PEM block; copy it again";
     TRY(cli_file_read(s, path, X509_SIGN_FILE, &file));
-    TRY(take_block(out, buf_bytes(&file)));
-    if (out->count > 0) {
-        return ERR_OK;
+    if (x509_kind_of(buf_bytes(&file)) != X509_KIND_NONE) {
+        return add(out, buf_bytes(&file));
     }
     const char *encoding = why;
     enum err e = text_clean(&file, X509_SIGN_FILE, &encoding);
@@ -56,6 +77,12 @@ enum err cert_set_read(struct cli *s, const char *path, struct cert_set *out)
         why = encoding;
     }
     REQUIRE(e != ERR_DATA_INVALID, cli_error(s, e, "%s: %s %s", s->command->name, path, why));
+    if (out->has_more && is_replaced(s, path)) {
+        return cli_error(s, ERR_EXISTS,
+                         "%s: %s is also the output, and has a key or other data that would be "
+                         "lost; nothing was written: choose another path for --out",
+                         s->command->name, path);
+    }
     return e;
 }
 

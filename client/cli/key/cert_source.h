@@ -17,13 +17,15 @@ struct cert_item {
 struct cert_set {
     struct buf items;
     size_t count;
+    bool has_more; /* the file also has PEM blocks of other kinds */
     enum err error;
 };
 void cert_set_drop(struct cert_set *set);
 #define CERT_SET_SCOPED __attribute__((cleanup(cert_set_drop))) struct cert_set
 struct cert_item *cert_set_at(const struct cert_set *set, size_t index);
 
-/* Reads the certificates, revocation lists and requests of a PEM or DER file, which may be none. */
+/* Reads the certificates, revocation lists and requests of a PEM or DER file, which may be none.
+ * Refuses a file that has anything else if it is also the command's output. */
 enum err cert_set_read(struct cli *s, const char *path, struct cert_set *out) MUST_USE;
 /* Fetches the stored certificates with this CKA_ID, or all if it is empty. */
 enum err cert_set_fetch(struct cli *s,

@@ -16,9 +16,11 @@
 #include "proto/client_files.h"
 
 static const struct output_row rows[] = {
-#define OUTPUT(command, option, kind, no_dash) { command, option, OUTPUT_##kind, no_dash, "" },
+#define OUTPUT(command, option, kind, no_dash)                                                     \
+    { command, option, OUTPUT_##kind, no_dash, "", "in" },
+#define REPLACING(command, inputs) { command, "out", OUTPUT_REPLACING, NULL, "", inputs },
 #define DIRECTORY(command, option, files)                                                          \
-    { command, option, OUTPUT_DIRECTORY, "it names a directory", files },
+    { command, option, OUTPUT_DIRECTORY, "it names a directory", files, "" },
 #include "client/cli/main/outputs.def"
 };
 
@@ -80,7 +82,7 @@ struct output {
     const struct output_row *row;
     const char *name; /* for messages */
     struct location at;
-    bool spares_input; /* it may be the file of --in */
+    bool spares_input; /* it may be a file of the row's inputs */
     bool is_app_pin;   /* it is the password file in an application's directory */
 };
 
@@ -172,10 +174,21 @@ static enum err spare_option(const struct output *o, const struct option_row *op
     return ERR_OK;
 }
 
+static bool is_input(const struct output_row *row, const struct option_row *option)
+{
+    char name[LIMIT_NAME];
+    for (const char *list = row->inputs; list != NULL && help_next_item(&list, name);) {
+        if (equals(name, option->name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool is_compared(const struct output *o, const struct option_row *option)
 {
     if (equals(o->row->option, option->name) || !takes(o->s->command, option) ||
-        (o->spares_input && equals(option->name, "in"))) {
+        (o->spares_input && is_input(o->row, option))) {
         return false;
     }
     /* Updating the directory's configuration is the command's purpose, and `app` keeps its other
@@ -283,7 +296,7 @@ static enum err spare_all(const struct output *o)
     if (o->row->kind == OUTPUT_DIRECTORY) {
         return ERR_OK;
     }
-    if (exists) {
+    if (exists && !(o->spares_input && o->row->inputs == NULL)) {
         TRY(spare_arguments(o));
     }
     return spare_implied(o);
@@ -330,7 +343,8 @@ static enum err check_file(struct cli *s, const struct output_row *row, const ch
     if (fd >= 0) {
         return check_descriptor(s, row, fd, path);
     }
-    o.spares_input = row->kind == OUTPUT_REVERSIBLE && o.at.id.regular;
+    o.spares_input =
+        (row->kind == OUTPUT_REVERSIBLE || row->kind == OUTPUT_REPLACING) && o.at.id.regular;
     return spare_all(&o);
 }
 

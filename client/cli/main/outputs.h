@@ -8,8 +8,8 @@
 /* A row of outputs.def, which explains the fields. */
 struct output_row {
     const char *command, *option;
-    enum { OUTPUT_RESULT, OUTPUT_REVERSIBLE, OUTPUT_ONCE, OUTPUT_DIRECTORY } kind;
-    const char *no_dash, *files;
+    enum { OUTPUT_RESULT, OUTPUT_REPLACING, OUTPUT_REVERSIBLE, OUTPUT_ONCE, OUTPUT_DIRECTORY } kind;
+    const char *no_dash, *files, *inputs;
 };
 /* Iterates over the command's rows. *n starts at 0. Returns NULL at the end. */
 const struct output_row *outputs_next(const struct cli_command *v, size_t *n);

@@ -158,6 +158,9 @@ static void each_output(void (*visit)(const struct cli_command *v,
 
 static void try_named(const struct cli_command *v, const struct output_row *row, const char *start)
 {
+    static const char replaceable[] =
+        "encrypt --in, decrypt --in, cert sign --in, cert issue --from, cert issue --request, cert "
+        "request --from, module sign --in, module call --in, keyring export --to";
     if (row->kind == OUTPUT_DIRECTORY || row->kind == OUTPUT_ONCE) {
         return;
     }
@@ -167,11 +170,12 @@ static void try_named(const struct cli_command *v, const struct output_row *row,
     EXPECT(ERR_EXISTS, "%s own --po-pin-fd %d", start, fd);
     for (size_t i = 0; option_at(i) != NULL; i++) {
         const struct option_row *o = option_at(i);
-        const bool restores = is_listed("encrypt, decrypt", v->name) && strcmp(o->name, "in") == 0;
+        char pair[2 * LIMIT_NAME];
+        (void)snprintf(pair, sizeof pair, "%s --%s", v->name, o->name);
         if ((o->reads || o->writes) && strcmp(o->name, "out") != 0 &&
             (o->common || option_is_own(v, o->name))) {
-            EXPECT(restores ? ERR_OK : ERR_EXISTS, "%s own --%s %sown", start, o->name,
-                   strcmp(o->name, "ped") == 0 ? "domain=" : "");
+            EXPECT(is_listed(replaceable, pair) ? ERR_OK : ERR_EXISTS, "%s own --%s %sown", start,
+                   o->name, strcmp(o->name, "ped") == 0 ? "domain=" : "");
         }
     }
 }
@@ -243,10 +247,11 @@ Test(cli_outputs, two_outputs_cannot_share_a_new_file)
     cr_expect_neq(access("new", F_OK), 0);
 }
 
-Test(cli_outputs, arguments_and_both_halves_of_an_ssh_key_are_kept)
+Test(cli_outputs, other_inputs_and_both_halves_of_an_ssh_key_are_kept)
 {
     write_file("own.pub", "public", 0644);
-    EXPECT(ERR_EXISTS, "key verify-attestation own --out soft");
+    EXPECT(ERR_OK, "key verify-attestation own --out soft");
+    EXPECT(ERR_EXISTS, "key verify-attestation own --out soft --config own");
     EXPECT(ERR_EXISTS, "module sign a 1 --ssh-key own.pub --out own");
     EXPECT(ERR_EXISTS, "module sign a 1 --ssh-key own --out own.pub");
     EXPECT(ERR_EXISTS, "status --pins own --secrets own");
