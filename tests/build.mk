@@ -132,12 +132,13 @@ $(BUILD)/tests/stc/bin/ringkeepd: $(BUILD)/appliance/ringkeepd_main.o $(BUILD)/t
 	$(CC) $(LDFLAGS) -Wl,--wrap=core_rings_core,--wrap=server_send -o $@ $(filter %.o,$^) $(call group,$(DAEMON_LIBS)) $(LIBS_DAEMON)
 	@ln -sf ../../quick/ringkeep-hsm $(@D)/ringkeep-hsm
 
-# Daemons that act as older releases: of the previous command version, of version 6 (0.4.0), and of version 4, which
-# lacks peer queries.
-OLDER := $(BUILD)/tests/older/ringkeepd $(BUILD)/tests/version6/ringkeepd $(BUILD)/tests/version4/ringkeepd
+# Daemons that act as older releases: of the previous command version, of versions 8 (0.6.0) and 6 (0.4.0), and of
+# version 4, which lacks peer queries.
+OLDER := $(patsubst %,$(BUILD)/tests/%/ringkeepd,older version8 version6 version4)
 OLDER_VERSION = $(shell awk '/^.define COMMAND_VERSION/ { print $$3 - 1 }' keyring/store/store.h)
 $(BUILD)/tests/version4/old_store.o: OLDER_VERSION = 4
 $(BUILD)/tests/version6/old_store.o: OLDER_VERSION = 6
+$(BUILD)/tests/version8/old_store.o: OLDER_VERSION = 8
 $(OLDER:ringkeepd=old_store.o): keyring/store/store.c $(BUILD)/compile.flags | $(MADE)
 	@mkdir -p $(@D)
 	$(CC) $(CFLAGS) -DCOMMAND_VERSION=$(OLDER_VERSION)u -c $< -o $@

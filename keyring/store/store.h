@@ -21,7 +21,7 @@ struct store_view; /* a reader's snapshot */
 #define STORE_FORMAT 1u
 /* The highest version of commands that this build knows (proto/table/command.proto). */
 #ifndef COMMAND_VERSION /* tests override it to build a future release */
-#define COMMAND_VERSION 9u
+#define COMMAND_VERSION 10u
 #endif
 
 /* Opens or creates the store in the existing directory `dir`. ERR_VERSION: the format is newer, or

@@ -129,7 +129,7 @@ t "the cluster is restored" restore
 t "acceptances are restored" is "$(check_field hosts accepted_by reason)" "alice one rack"
 t "the lapse is still reported" reports m1 "automatic unsealing is not set up on m1, so this protection has lapsed"
 t "one member is too few" finds members
-older_cluster() { "$here/deploy/down.sh" && find "$DIR" -mindepth 1 -delete && BIN=$BUILD/tests/older up && po m1 cluster hold; }
+older_cluster() { "$here/deploy/down.sh" && find "$DIR" -mindepth 1 -delete && BIN=$BUILD/tests/version8 up && po m1 cluster hold; }
 t "a cluster of the previous version is up and held" older_cluster
 t "m1 is upgraded" restart m1
 t "older members are a finding" refused_text 8 "m2 runs an older release" admin m1 status --production

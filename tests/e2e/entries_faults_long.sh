@@ -12,7 +12,7 @@
 . "$here/tests/lib/approval.sh"
 # shellcheck source=tests/lib/version_hold.sh
 . "$here/tests/lib/version_hold.sh"
-BIN=$BUILD/tests/older MEMBERS=1 t "a member is up" up
+BIN=$BUILD/tests/version8 MEMBERS=1 t "a member is up" up
 t "it has version 8" wait_ok 30 "version 8" version_is "8 no"
 cd "$DIR" || exit 1
 umask 077
@@ -161,7 +161,7 @@ t "the pair is complete" is_pair cut
 
 # -- transactions --
 t "the member is upgraded" restart_alone
-t "it has version 9" wait_ok 30 "version 9" version_is "9 no"
+t "it has this build's version" wait_ok 30 "the version" version_is "$(member_field m1 knows_version) no"
 echo another-first-password >initial
 t "the CU is created again" ring role set cu --new-pin-file initial
 t "it changes its password" client keyring passwd demo --role cu --pin-file initial --new-pin-file "$(pin demo)"

@@ -19,7 +19,7 @@
 . "$here/tests/lib/ha.sh"
 # shellcheck source=tests/lib/release_build.sh
 . "$here/tests/lib/release_build.sh"
-t "the last release's client is built" release_client "$LAST_RELEASE" "$DIR"
+t "the client of 0.6.0 is built" release_client fb4f5ef4 "$DIR"
 cd "$DIR" && umask 077 || exit 1
 t "a cluster is up" up
 old() { ./ringkeep-then --config client/ringkeep.conf "$@" --pin-file "$(pin demo)"; }

@@ -13,7 +13,7 @@ cd "$DIR" && umask 077 || exit
 # shellcheck source=tests/lib/stopper.sh
 . "$here/tests/lib/stopper.sh"
 trap 'ha_end; e2e_end' EXIT
-BIN=$BUILD/tests/older t "a cluster of version 8 is up" returns_up 8
+BIN=$BUILD/tests/version8 t "a cluster of version 8 is up" returns_up 8
 t "the client of 0.6.0 is built" release_client fb4f5ef4 "$DIR"
 t "an application is logged in" application_up
 t "a key has a retired version" retired_key origin orders

@@ -11,9 +11,9 @@
 . "$here/tests/lib/stc.sh"
 cd "$DIR" && umask 077 || exit
 t "a cluster is up" returns_up 9
-t "0.6.0 is built" release_build "$LAST_RELEASE" programs
+t "0.6.0 is built" release_build fb4f5ef4 programs
 t "a client has a Secure Trusted Channel" register_secure
-released=$(release_tree "$LAST_RELEASE")/build/dev
+released=$(release_tree fb4f5ef4)/build/dev
 mkdir archives
 saved() { # KEY: creates it, and copies it in every way
     three_versions demo "$1" && key config "$1" --deletion allow && clone demo origin "$1" && key extract "$1" --out "$1.blob" &&

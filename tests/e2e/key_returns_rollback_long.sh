@@ -12,8 +12,8 @@
 # shellcheck source=tests/lib/stopper.sh
 . "$here/tests/lib/stopper.sh"
 cd "$DIR" && umask 077 || exit
-t "0.6.0 is built" release_build "$LAST_RELEASE" programs
-released=$(release_tree "$LAST_RELEASE")/build/dev
+t "0.6.0 is built" release_build fb4f5ef4 programs
+released=$(release_tree fb4f5ef4)/build/dev
 old() { BUILD=$released BIN=$released "$@"; }
 t "a cluster of 0.6.0 is up" old returns_up 8
 t "it sets the hold" old po m1 account define-role cluster-version-hold status

@@ -13,9 +13,9 @@
 . "$here/deploy/gateway_lib.sh"
 cd "$DIR" && umask 077 || exit
 t "a cluster is up" returns_up 9
-t "0.6.0 is built" release_build "$LAST_RELEASE" programs
+t "0.6.0 is built" release_build fb4f5ef4 programs
 t "a client has a Secure Trusted Channel" register_secure
-released=$(release_tree "$LAST_RELEASE")/build/dev
+released=$(release_tree fb4f5ef4)/build/dev
 rotate() { "$BUILD/tests/standalone/stored_client" client/ringkeep.conf "$(pin demo)" demo rotate "$@"; } # KEY TIMES
 
 t "a gateway is up" "$here/deploy/gateway.sh"

@@ -14,8 +14,8 @@
 # shellcheck source=deploy/gateway_lib.sh
 . "$here/deploy/gateway_lib.sh"
 cd "$DIR" && umask 077 || exit
-t "0.6.0 is built" release_build "$LAST_RELEASE" programs
-released=$(release_tree "$LAST_RELEASE")/build/dev
+t "0.6.0 is built" release_build fb4f5ef4 programs
+released=$(release_tree fb4f5ef4)/build/dev
 BIN=$released t "a cluster of 0.6.0 is up" returns_up 8
 t "a gateway is up" "$here/deploy/gateway.sh"
 transit() ( # METHOD PATH [CURL_OPTION...]

@@ -46,8 +46,8 @@ prepare() {
         admit left && admit right && cp -p "$RINGKEEP_CONF.ha" "$DIR/secure" &&
         sed -i '/^\[client]/a relogin = yes' "$DIR"/{client,secure}/ringkeep.conf
 }
-t "0.6.0's module is built" release_client "$LAST_RELEASE" "$DIR"
-BIN=$BUILD/tests/older t "a cluster of the previous command version is up" up
+t "0.6.0's module is built" release_client fb4f5ef4 "$DIR"
+BIN=$BUILD/tests/version8 t "a cluster of command version 8 is up" up
 t "its members are upgraded under a hold" upgrade_held
 t "keyrings and clients are created" prepare
 across held "the upgrade is finalized" po m1 cluster finalize

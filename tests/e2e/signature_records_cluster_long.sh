@@ -15,8 +15,8 @@ cd "$DIR" && umask 077 || exit
 restart() { stop_member "$1" && start_member "$1" && is_back "$1"; }
 is_back() { wait_ok 60 "$1" member_is "$1" authorized && wait_ok 60 "all members" all_connected; }
 upgrade_held() { po m1 cluster hold && restart m1 && restart m2 && restart m3 && version_is "8 yes"; }
-t "0.6.0's module is built" release_client "$LAST_RELEASE" "$DIR"
-BIN=$BUILD/tests/older t "a cluster of the previous command version is up" up
+t "0.6.0's module is built" release_client fb4f5ef4 "$DIR"
+BIN=$BUILD/tests/version8 t "a cluster of command version 8 is up" up
 t "its members are upgraded under a hold" upgrade_held
 t "a new key is not marked yet" refused_text 1 'the key is stored, but still needs' as_user key create demo --label ca --type ec:P-256 --record-signatures on
 t "the mark waits for the upgrade" refused_text 1 'upgrade' record demo ca on

@@ -69,7 +69,7 @@ t "both keyrings have the same key" is "$(echo data | as_user encrypt demo raced
 
 t "the second cluster stops" second kill_cluster
 rm -rf "$DIR/second"
-BIN=$BUILD/tests/older MEMBERS=1 t "a member of the previous command version is up" second up
+BIN=$BUILD/tests/version8 MEMBERS=1 t "a member of command version 8 is up" second up
 t "there the key is marked, and written singly" refused_text 0 'version=1 marks=1 builds=1' second transact old rotate
 t "that member stops" second kill_cluster
 

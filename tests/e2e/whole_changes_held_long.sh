@@ -7,7 +7,7 @@
 . "$here/tests/lib/whole_changes.sh"
 # shellcheck source=tests/lib/version_hold.sh
 . "$here/tests/lib/version_hold.sh"
-BIN=$BUILD/tests/older MEMBERS=1 t "a member of the previous command version is up" up
+BIN=$BUILD/tests/version8 MEMBERS=1 t "a member of command version 8 is up" up
 t "its keyrings are ready" prepare_changes 8
 t "the PO holds the version" po m1 cluster hold
 t "the member is upgraded" restart_alone
