@@ -110,7 +110,7 @@ static void warn_of_repeated_damage(struct check_report *r)
 {
     uint64_t before_s = 0, last_s = 0;
     for (unsigned i = 0; i < r->history.count; i++) {
-        if (r->history.latest[i].kind == REPAIR_STORE) {
+        if (r->history.latest[i].kind == REPAIR_STORE && repair_was_damage(&r->history.latest[i])) {
             before_s = last_s;
             last_s = r->history.latest[i].time_s;
         }

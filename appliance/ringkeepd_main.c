@@ -53,6 +53,7 @@
 #include "base/stall.h"
 #include "base/syserr.h"
 #include "cluster/store_repair.h"
+#include "keyring/store/replace.h"
 
 #define EXIT_CONFIG 2
 #define EXIT_STALLED 74
@@ -447,6 +448,7 @@ static void on_applied(void *arg, uint64_t index)
 static enum err open_cluster(struct daemon *d)
 {
     const struct settings *s = &d->settings;
+    const unsigned set_aside = d->verdict.misjudged != 0 ? store_generation(d->a.store) : 0;
     const struct cluster_options options = { .loop = &d->consensus,
                                              .callers = d->a.loop,
                                              .clock = d->a.clock,
@@ -468,6 +470,7 @@ static enum err open_cluster(struct daemon *d)
                                              .snapshot_trailing = (unsigned)s->snapshot_trailing,
                                              .transfer_rate = s->transfer_rate,
                                              .disk_floor = s->disk_floor,
+                                             .set_aside_generation = set_aside,
                                              .fatal = fatal,
                                              .stay_down = stay_down,
                                              .on_authorized = on_authorized,

@@ -186,6 +186,35 @@ void repair_note(enum repair_kind kind, const char *format, ...)
     save();
 }
 
+void repair_excuse(enum repair_kind kind)
+{
+    (void)pthread_mutex_lock(&state.lock);
+    for (unsigned i = state.history.count; i-- > 0;) {
+        struct repair *one = &state.history.latest[i];
+        if (one->kind == kind) {
+            (void)snprintf(one->cause, sizeof one->cause, REPAIR_OLDER_RELEASE);
+            break;
+        }
+    }
+    (void)pthread_mutex_unlock(&state.lock);
+    save();
+}
+
+bool repair_was_damage(const struct repair *one)
+{
+    return strncmp(one->cause, REPAIR_OLDER_RELEASE, strlen(REPAIR_OLDER_RELEASE)) != 0;
+}
+
+const struct repair *repair_last_damage(const struct repair_history *history)
+{
+    for (unsigned i = history->count; i-- > 0;) {
+        if (repair_was_damage(&history->latest[i])) {
+            return &history->latest[i];
+        }
+    }
+    return NULL;
+}
+
 void repair_audited(uint64_t number)
 {
     (void)pthread_mutex_lock(&state.lock);
@@ -196,11 +225,9 @@ void repair_audited(uint64_t number)
 
 uint64_t repair_last_s(void)
 {
-    uint64_t time_s = 0;
     (void)pthread_mutex_lock(&state.lock);
-    if (state.history.count > 0) {
-        time_s = state.history.latest[state.history.count - 1].time_s;
-    }
+    const struct repair *last = repair_last_damage(&state.history);
+    const uint64_t time_s = last != NULL ? last->time_s : 0;
     (void)pthread_mutex_unlock(&state.lock);
     return time_s;
 }

@@ -12,6 +12,8 @@
 #define REPAIR_CAUSE 160u /* bytes of a cause, with its terminator */
 #define REPAIR_KEPT 16u   /* the latest repairs that are kept in full; all are counted */
 #define REPAIR_FILE_MAX 4096u
+/* A cause that begins like this says nothing about the member's disk. */
+#define REPAIR_OLDER_RELEASE "an older release took this member's sound store for damaged"
 
 enum repair_kind {
 #define REPAIR(kind, name) REPAIR_##kind,
@@ -42,11 +44,17 @@ void repair_open(const char *directory, const struct clock *clock);
  * file and what was wrong with it. The repair goes ahead even if the history cannot be saved. */
 void repair_note(enum repair_kind kind, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+/* Gives the latest repair of this kind the cause REPAIR_OLDER_RELEASE. */
+void repair_excuse(enum repair_kind kind);
+/* Whether a repair was due to damage, and not to an older release. */
+bool repair_was_damage(const struct repair *one);
+/* Returns the latest repair that was due to damage, or NULL. */
+const struct repair *repair_last_damage(const struct repair_history *history);
 /* Records that the repairs up to this number have audit records. */
 void repair_audited(uint64_t number);
 /* Copies the history. Never waits for the disk. */
 void repair_get(struct repair_history *out);
-/* The time of the latest repair, or 0. Never waits for the disk. */
+/* The time of the latest repair of damage, or 0. Never waits for the disk. */
 uint64_t repair_last_s(void);
 const char *repair_name(enum repair_kind kind);
 

@@ -9,14 +9,17 @@
 #include "base/syserr.h"
 #include "cluster/link/damage.h"
 #include "cluster/link/identity_sync.h"
+#include "keyring/store/format.h"
 #include "keyring/store/replace.h"
 
 /* An older copy is no repair, since a crash between the two writes leaves one. A copy that was lost
  * with the store is part of that repair. If both are lost, the cluster writes them from the store.
- */
+ * The file must announce this release's format before the store can reach it. */
 static void restore_copies(struct identity_dirs dirs, struct store_verdict *v)
 {
-    bool rewrite = v->wrong_file;
+    const uint32_t format = store_format_of(COMMAND_VERSION);
+    bool rewrite = v->wrong_file || v->id.format != format;
+    v->id.format = format;
     for (unsigned i = 0; i < IDENTITY_COPIES; i++) {
         const bool lost = v->known && v->copies[i] == IDENTITY_MISSING && v->action == STORE_USE;
         if (lost || v->copies[i] == IDENTITY_DAMAGED) {
@@ -90,7 +93,7 @@ static bool is_recorded(const char *dir, const struct store_verdict *v)
 {
     struct repair_history history;
     repair_get(&history);
-    return v->placeholder ||
+    return v->placeholder || v->misjudged != 0 ||
            (v->marked && store_directory_marked_s(dir) != 0 && history.of_kind[REPAIR_STORE] > 0);
 }
 
@@ -132,6 +135,21 @@ static enum err carry_out(const char *dir,
     return record(dir, v, now_s, text, text_size);
 }
 
+/* Clears the disk of the older release's blame. The store may be outdated, so only the operator's
+ * request brings it back, and then `v` becomes the verdict on it. */
+static enum err handle_misjudged(struct identity_dirs dirs, struct store_verdict *v)
+{
+    repair_excuse(REPAIR_STORE);
+    store_directory_forget_damage(dirs.store);
+    if (!store_directory_put_back_is_requested(dirs.store)) {
+        log_warn(REPAIR_OLDER_RELEASE ": " STORE_REMEDY_PUT_BACK, dirs.store);
+        return ERR_OK;
+    }
+    TRY(store_directory_put_back(dirs.store, v->misjudged));
+    repair_note(REPAIR_STORE, REPAIR_OLDER_RELEASE ", and the operator has put it back");
+    return store_verdict(dirs, false, v);
+}
+
 enum err store_repair_open(struct identity_dirs dirs,
                            uint64_t now_s,
                            struct store_verdict *verdict,
@@ -145,6 +163,13 @@ enum err store_repair_open(struct identity_dirs dirs,
         log_info("checking the whole store, because the last daemon failed");
     }
     TRY(store_verdict(dirs, full, verdict));
+    if (verdict->misjudged != 0) {
+        TRY(handle_misjudged(dirs, verdict));
+    } else if (store_directory_put_back_is_requested(dirs.store)) {
+        log_warn("ignoring %s/" STORE_PUT_BACK_NAME ": no sound store waits to be put back",
+                 dirs.store);
+    }
+    store_directory_drop_put_back_request(dirs.store);
     restore_copies(dirs, verdict);
     const enum err e = carry_out(dirs.store, verdict, now_s, out, text, text_size);
     if (e != ERR_OK) {

@@ -9,6 +9,8 @@
 #include "cluster/join/internal.h"
 #include "cluster/link/identity_sync.h"
 #include "command.pb-c.h"
+#include "keyring/store/format.h"
+#include "keyring/store/last_use.h"
 #include "keyring/store/replace.h"
 #include "keyring/store/scan.h"
 #include "proto/wire.h"
@@ -22,7 +24,8 @@ struct trial {
     uint64_t snapshot; /* the index that the snapshots require */
     unsigned number;
     bool full;
-    bool flawed; /* rows are damaged */
+    bool flawed;      /* rows are damaged */
+    uint32_t version; /* the store's cluster version */
     struct store *store;
     struct store_pages pages; /* `problem` and `doubtful` serve for the rows, too */
 };
@@ -107,7 +110,7 @@ static bool is_recovered_row(const struct trial *t, const struct local_state *ro
 static enum err compare_identity(struct trial *t, const struct store_view *view)
 {
     struct store_verdict *v = t->v;
-    struct identity stored = { .index = store_view_index(view), .format = STORE_FORMAT };
+    struct identity stored = { .index = store_view_index(view) };
     const enum err loaded = local_state_load(t->store, &stored.self);
     REQUIRE(loaded != ERR_NOMEM, loaded);
     REQUIRE(loaded != ERR_NOTFOUND || stored.index > 0, damaged(t, "it is empty"));
@@ -177,17 +180,17 @@ static enum err check_rows(struct trial *t, const struct store_view *view)
     return ERR_OK;
 }
 
-/* A release that raises the format says so in the identity file. Without that, a higher number is
- * damage. The cluster version is covered by the digest. */
+/* A release announces its highest format in the identity file. A number that neither that release
+ * nor this one writes is damage. The cluster version is covered by the digest. */
 static enum err check_versions(struct trial *t, const struct store_view *view)
 {
     const uint32_t format = store_view_format(view);
-    uint32_t version = 0;
-    REQUIRE(format > 0 && (!t->v->known || format <= t->v->id.format),
+    const bool newer = format > store_format_of(COMMAND_VERSION);
+    REQUIRE(store_format_is_valid(format) && (!newer || !t->v->known || format <= t->v->id.format),
             damaged(t, "its format number is damaged"));
-    REQUIRE(format <= STORE_FORMAT, ERR_VERSION);
-    const enum err e = query_version(view, &version);
-    t->pages.doubtful |= e == ERR_CORRUPT || version > COMMAND_VERSION;
+    REQUIRE(!newer, ERR_VERSION);
+    const enum err e = query_version(view, &t->version);
+    t->pages.doubtful |= e == ERR_CORRUPT || t->version > COMMAND_VERSION;
     return ERR_OK;
 }
 
@@ -307,6 +310,29 @@ static bool is_new(const struct trial *t, enum err current)
     return v->stores.count == 0 || log_find_file(t->dirs.raft, name) == ERR_NOTFOUND;
 }
 
+/* Release 0.6.0 takes the tables that it does not know for damage, unless the format number keeps
+ * it away. The trial runs on a copy of the verdict, since nothing of it may take effect. */
+static bool is_misjudged(const struct trial *from, unsigned number)
+{
+    struct store_verdict v = *from->v;
+    struct trial t = { .v = &v, .dirs = from->dirs, .snapshot = from->snapshot };
+    return try_store(&t, number, false) == ERR_OK && t.version >= COMMAND_WITH_LAST_USE &&
+           t.version < COMMAND_WITH_FORMAT && try_store(&t, number, true) == ERR_OK && !t.flawed;
+}
+
+static unsigned find_misjudged(const struct trial *t)
+{
+    if (!t->v->known || (!t->v->placeholder && t->v->stores.count > 0)) {
+        return 0;
+    }
+    for (unsigned number = STORE_SET_ASIDE_LAST; number >= STORE_SET_ASIDE_FIRST; number--) {
+        if (is_misjudged(t, number)) {
+            return number;
+        }
+    }
+    return 0;
+}
+
 enum err store_verdict(struct identity_dirs dirs, bool full, struct store_verdict *out)
 {
     struct trial t = { .v = out, .dirs = dirs, .snapshot = snapshot_floor(dirs.raft) };
@@ -331,6 +357,7 @@ enum err store_verdict(struct identity_dirs dirs, bool full, struct store_verdic
     REQUIRE(e == ERR_CORRUPT, e);
     if (!is_new(&t, current)) {
         store_verdict_reject(out, "CURRENT and the store that it named are lost");
+        out->misjudged = find_misjudged(&t);
     }
     return ERR_OK;
 }

@@ -33,8 +33,9 @@ struct store_verdict {
     bool wrong_file; /* the file is outdated, as after a run of an older release; `id` is right */
     bool wrong_mark; /* a sole member's store is marked as damaged, but passes the full check */
     /* Otherwise. */
-    bool marked;      /* the damage has been recorded before */
-    bool placeholder; /* a repair is in progress, and `number` holds nothing of value */
+    bool marked;        /* the damage has been recorded before */
+    bool placeholder;   /* a repair is in progress, and `number` holds nothing of value */
+    unsigned misjudged; /* a sound store that an older release has set aside, or 0 */
     char cause[STORE_PROBLEM + 32];
 };
 
@@ -51,6 +52,11 @@ bool store_verdict_has_others(const struct store_verdict *v);
 #define STORE_REMEDY_REJOIN                                                                        \
     "run 'ringkeep member delete' on another member, move store/ and raft/ away, start this "      \
     "member, zeroize and initialize its core, and join with a new invite"
+/* The argument is the member's store directory. */
+#define STORE_REMEDY_PUT_BACK                                                                      \
+    "if another member serves, this one fetches a current copy from it; if none does, create the " \
+    "empty file %s/" STORE_PUT_BACK_NAME " and restart this member, and do the same on each "      \
+    "member that reports this (docs/operations/upgrade.md, 'After a late rollback')"
 #define STORE_REMEDY_KEY "put tls/member.key back from a copy, or " STORE_REMEDY_REJOIN
 #define STORE_REMEDY_RESTORE                                                                       \
     "move store/, raft/ and core/ away, start the member, and run 'ringkeep init' and 'ringkeep "  \

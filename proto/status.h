@@ -23,6 +23,8 @@ bool status_is_self(const struct Ringkeep__AdminReply *reply, const struct Ringk
 bool status_serves(const struct Ringkeep__AdminReply *reply, const struct Ringkeep__AdminRow *row);
 /* Whether the member reports that no majority confirms its data (cluster_currency). */
 bool status_is_unconfirmed(const struct Ringkeep__AdminRow *row);
+/* Whether an older release has set the member's sound store aside. */
+bool status_is_set_aside(const struct Ringkeep__AdminRow *row);
 
 /* Calls `found`, unless it is NULL, for each problem, and returns their number. `detail` may be
  * "". Any problem makes `status --check` fail and the verdict other than HEALTHY. A critical

@@ -236,6 +236,9 @@ static void put_member(struct admin_request *r,
     admin_text(r, "restarting", launcher_restarting_text(m->restarting, restarting));
     admin_text(r, "audit_blocks", state_blocks_text(blocks_state(m)));
     put_service(r, m, all);
+    if (m->set_aside) {
+        admin_text(r, "set_aside", "yes");
+    }
 }
 
 static void note_versions(struct status_tally *t,
@@ -275,7 +278,11 @@ static void note_problem(struct status_tally *t, const struct cluster_member *m)
     if (!m->self && m->audit_blocks != AUDIT_BLOCKS_NOTHING) {
         add_name(t->audit_full, m->name, "");
     }
-    if (m->store != CLUSTER_STORE_SOUND) {
+    if (m->set_aside && m->self) {
+        t->own_set_aside = true;
+    } else if (m->set_aside) {
+        add_name(t->set_aside, m->name, "");
+    } else if (m->store != CLUSTER_STORE_SOUND) {
         add_name(t->damaged, m->name, "");
     } else if (m->differs) {
         add_name(t->differing, m->name, "");

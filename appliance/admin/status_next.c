@@ -201,6 +201,8 @@ static void put_next_members(struct admin_request *r, const struct status_tally 
           "within a few seconds" },
         { t->full, "free disk space on ", ": the disk is full and accepts no log entries" },
         { t->low, "free disk space on ", ": the disk is nearly full" },
+        { t->set_aside, "an older release has set the sound store aside on ",
+          ": run 'ringkeep status' there for the remedy" },
         { t->damaged, "the store is damaged on ", damage_advice(t) },
         { t->differing, "the data on ",
           " has diverged from the majority's: stop the member and examine its data directory "
@@ -460,6 +462,10 @@ void status_put_next(struct admin_request *r, const struct status_tally *t)
     const char *only = step_before_cluster(r->a, launcher.core_fault);
     if (only != NULL) {
         admin_text(r, "next", only);
+        return;
+    }
+    if (t->own_set_aside) {
+        status_put_next_set_aside(r);
         return;
     }
     if (put_next_without_keys(r)) {

@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What `status` says about the damage that members have repaired by themselves. Loop thread. */
+#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "appliance/admin/status.h"
 #include "appliance/limits.h"
 #include "base/repair.h"
 #include "base/utc.h"
+#include "cluster/store_verdict.h"
 
 #define REPAIR_TEXT (REPAIR_CAUSE + 64u)
 
@@ -28,6 +31,16 @@ void status_put_repairs(struct admin_request *r)
     }
 }
 
+void status_put_next_set_aside(struct admin_request *r)
+{
+    char path[PATH_MAX],
+        text[sizeof REPAIR_OLDER_RELEASE + sizeof STORE_REMEDY_PUT_BACK + PATH_MAX];
+    const char *dir = r->a->settings->store;
+    (void)snprintf(text, sizeof text, REPAIR_OLDER_RELEASE ": " STORE_REMEDY_PUT_BACK,
+                   realpath(dir, path) != NULL ? path : dir);
+    admin_text(r, "next", text);
+}
+
 static bool is_recent(const struct admin_request *r, uint64_t time_s)
 {
     return time_s != 0 && time_s + LIMIT_REPAIR_SHOWN_S > clock_wall_s(r->a->clock);
@@ -39,11 +52,12 @@ void status_put_next_repairs(struct admin_request *r)
     struct cluster_member members[LIMIT_MEMBERS];
     char last[REPAIR_TEXT], text[REPAIR_TEXT + LIMIT_NAME + 160];
     repair_get(&h);
-    if (h.count > 0 && is_recent(r, h.latest[h.count - 1].time_s)) {
+    const struct repair *own = repair_last_damage(&h);
+    if (own != NULL && is_recent(r, own->time_s)) {
         (void)snprintf(text, sizeof text,
                        "test this member's disk, and replace it if this recurs: the member has had "
                        "to repair itself (%s)",
-                       describe(&h.latest[h.count - 1], last));
+                       describe(own, last));
         admin_text(r, "next", text);
     }
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);

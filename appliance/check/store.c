@@ -76,9 +76,23 @@ static void show_copies(struct check_report *r, const struct store_verdict *v)
     }
 }
 
+static void show_misjudged(struct check_report *r, const char *dir, unsigned number)
+{
+    static char remedy[sizeof STORE_REMEDY_PUT_BACK + SETTINGS_PATH];
+    char path[STORE_PATH] = "";
+    (void)snprintf(remedy, sizeof remedy, STORE_REMEDY_PUT_BACK, dir);
+    if (store_directory_path(dir, number, NULL, path) == ERR_OK) {
+        check_damage(r, remedy, "store: " REPAIR_OLDER_RELEASE ", and moved it to %s", path);
+    }
+}
+
 static void show_store(struct check_report *r, const char *dir, const struct store_verdict *v)
 {
     static struct store_scan scan;
+    if (v->misjudged != 0) {
+        show_misjudged(r, dir, v->misjudged);
+        return;
+    }
     const bool rows = store_scan(dir, &scan) == ERR_OK && show_rows(r, remedy_of(v), &scan);
     if (v->action == STORE_USE) {
         r->store_logged = v->misnamed ? 0 : scan.logged;

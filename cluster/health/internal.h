@@ -50,6 +50,7 @@ struct turns {
     enum cluster_store announced;
 };
 enum cluster_store turns_own_store(const struct cluster *c);
+bool turns_own_store_is_set_aside(const struct cluster *c);
 /* Whether it is this member's turn, and a sound peer has applied the command at `applied`. Call it
  * before each turns_tick, which otherwise withdraws the request. */
 bool turns_may_replace(struct cluster *c, uint64_t applied);

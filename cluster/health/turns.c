@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "cluster/health/internal.h"
 #include "cluster/limits.h"
+#include "keyring/store/replace.h"
 #include "peer.pb-c.h"
 
 enum cluster_store turns_own_store(const struct cluster *c)
@@ -19,6 +20,11 @@ enum cluster_store turns_own_store(const struct cluster *c)
         return CLUSTER_STORE_UNUSABLE;
     }
     return scrub_found_damage(&s->last) ? CLUSTER_STORE_FLAWED : CLUSTER_STORE_SOUND;
+}
+
+bool turns_own_store_is_set_aside(const struct cluster *c)
+{
+    return store_generation(c->o.store) == c->o.set_aside_generation;
 }
 
 static void announce(struct cluster *c)
@@ -168,6 +174,7 @@ void turns_fill_status(struct cluster *c, void *status)
     m->has_store = m->has_damaged = 1;
     m->store = turns_own_store(c);
     m->damaged = m->store != CLUSTER_STORE_SOUND; /* so that release 0.6.0 does not rely on it */
+    m->has_set_aside = m->set_aside = turns_own_store_is_set_aside(c);
     m->repair_request = c->health->turns.request;
     m->has_repair_request = m->repair_request != 0;
     m->repair_offers = offers;
@@ -187,6 +194,7 @@ void turns_heard(struct peer *p, const void *status)
         p->store = (enum cluster_store)m->store;
     }
     p->damaged = p->store >= CLUSTER_STORE_UNUSABLE;
+    p->set_aside = m->set_aside != 0;
     p->turn.takes_part = m->has_store != 0;
     p->turn.request = m->repair_request;
     p->turn.offer = 0;

@@ -15,7 +15,7 @@
 struct identity {
     uint64_t sequence; /* the copy with the higher one counts */
     uint64_t index;    /* the store had reached it when the rest was true */
-    uint32_t format;   /* of the store */
+    uint32_t format;   /* the highest that the release which wrote the file gives a store */
     struct local_state self;
     uint8_t spki_hash[X509_SPKI_HASH]; /* of tls/member.key */
     struct directory members;          /* the rows and the membership version only */

@@ -9,6 +9,7 @@
 #include "base/syserr.h"
 #include "cluster/link/internal.h"
 #include "command.pb-c.h"
+#include "keyring/store/format.h"
 #include "peer.pb-c.h"
 #include "proto/wire.h"
 
@@ -65,7 +66,8 @@ static enum err stored_index(struct store *store, uint64_t *out)
 static enum err save_if_newer(struct cluster *c, const struct directory *rows)
 {
     const struct identity_dirs dirs = { store_dir(c->o.store), c->raft_dir };
-    struct identity old = { 0 }, id = { .format = STORE_FORMAT, .self = c->self, .members = *rows };
+    struct identity old = { 0 }, id = { .self = c->self, .members = *rows };
+    id.format = store_format_of(store_max_version(c->o.store));
     memcpy(id.spki_hash, c->spki_hash, X509_SPKI_HASH);
     const struct directory_row *own = directory_by_raft_id(rows, c->self.raft_id);
     if (own != NULL) {

@@ -129,6 +129,7 @@ struct peer {
     uint8_t digest[DIGEST_SIZE];
     enum cluster_store store;
     struct peer_turn turn;
+    bool set_aside;
     bool damaged;                             /* its state cannot be used */
     struct store_mark marks[LIMIT_MARKS + 1]; /* digests, including the current one */
     unsigned mark_count;

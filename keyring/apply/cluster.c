@@ -5,6 +5,7 @@
 
 #include "command.pb-c.h"
 #include "keyring/store/command.h"
+#include "keyring/store/format.h"
 #include "keyring/store/internal.h"
 #include "keyring/store/last_use.h"
 #include "keyring/store/rollover.h"
@@ -101,6 +102,7 @@ enum err apply_cluster_init(struct apply *a, const struct Ringkeep__Command *c)
         row.backups = from->backups;
         row.successors = from->successors;
     }
+    TRY(store_txn_follow_version(a->t, (uint32_t)row.cluster_version));
     TRY(rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row));
     return apply_members_write(a, init->member);
 }
@@ -193,6 +195,7 @@ enum err apply_cluster_raise(struct apply *a, const struct Ringkeep__Command *c)
         raise->version >= COMMAND_WITH_LAST_USE) {
         TRY(apply_uses_start(a, a->stamp));
     }
+    TRY(store_txn_follow_version(a->t, (uint32_t)row.cluster_version));
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
 }
 

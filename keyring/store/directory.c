@@ -20,6 +20,7 @@
 
 #define FIRST_NUMBER 1u
 #define COPY_PREFIX "copy."
+#define SET_ASIDE_PREFIX "damaged."
 
 static enum err path_of(char *out, const char *dir, const char *name)
 {
@@ -31,9 +32,25 @@ static enum err path_of(char *out, const char *dir, const char *name)
 enum err store_directory_path(const char *dir, unsigned number, const char *name, char *out)
 {
     char text[64];
-    (void)snprintf(text, sizeof(text), "%u%s%s", number, name != NULL ? "/" : "",
+    const bool set_aside = number >= STORE_SET_ASIDE_FIRST;
+    (void)snprintf(text, sizeof(text), "%s%u%s%s", set_aside ? SET_ASIDE_PREFIX : "",
+                   set_aside ? number - STORE_SET_ASIDE_FIRST + 1 : number, name != NULL ? "/" : "",
                    name != NULL ? name : "");
     return path_of(out, dir, text);
+}
+
+static bool has_file(const char *dir, const char *name)
+{
+    char path[STORE_PATH];
+    return path_of(path, dir, name) == ERR_OK && access(path, F_OK) == 0;
+}
+
+static void remove_file(const char *dir, const char *name)
+{
+    char path[STORE_PATH];
+    if (path_of(path, dir, name) == ERR_OK) {
+        (void)unlink(path);
+    }
 }
 
 /* -- CURRENT ------------------------------------------------------------------------ */
@@ -98,8 +115,6 @@ enum err store_directory_set_current(const char *dir, unsigned number)
 #define MARKED_NAME "LAST_DAMAGE" /* in the parent directory, so it outlives the state */
 #define CHECK_NAME "SUSPECT"
 
-static const char *const set_aside_names[] = { "damaged.1", "damaged.2" };
-
 enum err store_directory_note_damage(const char *dir, uint64_t now_s)
 {
     char path[STORE_PATH], text[32];
@@ -150,6 +165,11 @@ uint64_t store_directory_marked_s(const char *dir)
     return 0;
 }
 
+void store_directory_forget_damage(const char *dir)
+{
+    remove_file(dir, MARKED_NAME);
+}
+
 /* The file is not synced: if a power failure loses it, the damage asks again. */
 void store_directory_request_check(const char *dir)
 {
@@ -160,16 +180,12 @@ void store_directory_request_check(const char *dir)
 
 bool store_directory_check_is_requested(const char *dir)
 {
-    char path[STORE_PATH];
-    return path_of(path, dir, CHECK_NAME) == ERR_OK && access(path, F_OK) == 0;
+    return has_file(dir, CHECK_NAME);
 }
 
 void store_directory_checked(const char *dir)
 {
-    char path[STORE_PATH];
-    if (path_of(path, dir, CHECK_NAME) == ERR_OK) {
-        (void)unlink(path);
-    }
+    remove_file(dir, CHECK_NAME);
 }
 
 /* -- opening and creating -- */
@@ -266,47 +282,61 @@ enum err store_directory_make(const char *dir, unsigned number)
 
 /* -- removal --------------------------------------------------------------------------- */
 
-static void remove_store(const char *directory)
+void store_directory_remove(const char *dir, unsigned number)
 {
     static const char *const names[] = { "data.mdb", "lock.mdb", MARK_NAME };
     char path[STORE_PATH];
+    if (store_directory_path(dir, number, NULL, path) != ERR_OK) {
+        return;
+    }
     for (unsigned i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        if (path_of(path, directory, names[i]) == ERR_OK) {
-            (void)unlink(path);
-        }
+        remove_file(path, names[i]);
     }
-    (void)rmdir(directory);
+    (void)rmdir(path);
 }
 
-void store_directory_remove(const char *dir, unsigned number)
-{
-    char path[STORE_PATH];
-    if (store_directory_path(dir, number, NULL, path) == ERR_OK) {
-        remove_store(path);
-    }
-}
-
-enum err store_directory_set_aside(const char *dir, unsigned number)
+static enum err renumber(const char *dir, unsigned number, unsigned new_number)
 {
     char from[STORE_PATH], to[STORE_PATH];
     TRY(store_directory_path(dir, number, NULL, from));
-    TRY(path_of(to, dir, set_aside_names[0]));
-    if (access(to, F_OK) == 0) {
-        TRY(path_of(to, dir, set_aside_names[1]));
-        remove_store(to);
-    }
+    TRY(store_directory_path(dir, new_number, NULL, to));
     REQUIRE(rename(from, to) == 0, syserr("rename %s to %s", from, to));
     return file_sync_directory(dir);
 }
 
+enum err store_directory_set_aside(const char *dir, unsigned number)
+{
+    char first[STORE_PATH];
+    TRY(store_directory_path(dir, STORE_SET_ASIDE_FIRST, NULL, first));
+    if (access(first, F_OK) != 0) {
+        return renumber(dir, number, STORE_SET_ASIDE_FIRST);
+    }
+    store_directory_remove(dir, STORE_SET_ASIDE_LAST);
+    return renumber(dir, number, STORE_SET_ASIDE_LAST);
+}
+
+/* The others go first, because a start removes every store beside a placeholder. */
+enum err store_directory_put_back(const char *dir, unsigned set_aside)
+{
+    TRY(store_directory_clear(dir));
+    TRY(renumber(dir, set_aside, FIRST_NUMBER));
+    return store_directory_set_current(dir, FIRST_NUMBER);
+}
+
+bool store_directory_put_back_is_requested(const char *dir)
+{
+    return has_file(dir, STORE_PUT_BACK_NAME);
+}
+
+void store_directory_drop_put_back_request(const char *dir)
+{
+    remove_file(dir, STORE_PUT_BACK_NAME);
+}
+
 void store_directory_drop_set_aside(const char *dir)
 {
-    char path[STORE_PATH];
-    for (unsigned i = 0; i < sizeof set_aside_names / sizeof set_aside_names[0]; i++) {
-        if (path_of(path, dir, set_aside_names[i]) == ERR_OK) {
-            remove_store(path);
-        }
-    }
+    store_directory_remove(dir, STORE_SET_ASIDE_FIRST);
+    store_directory_remove(dir, STORE_SET_ASIDE_LAST);
 }
 
 static bool is_copy(const char *name)
@@ -318,12 +348,9 @@ static bool is_copy(const char *name)
 
 static void sweep_one(const char *dir, const char *name, unsigned keep)
 {
-    char path[STORE_PATH];
     unsigned number = 0;
     if (is_copy(name)) {
-        if (path_of(path, dir, name) == ERR_OK) {
-            (void)unlink(path);
-        }
+        remove_file(dir, name);
     } else if (parse_number(name, "", &number) && number != keep) {
         store_directory_remove(dir, number);
     }

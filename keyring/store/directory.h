@@ -7,6 +7,12 @@
 
 #include "keyring/store/store.h"
 
+/* These numbers stand for damaged.1 and damaged.2, the directories that are set aside. */
+#define STORE_SET_ASIDE_FIRST 0x80000001u
+#define STORE_SET_ASIDE_LAST 0x80000002u
+/* The operator creates this file in `dir` to have a store that was set aside put back. */
+#define STORE_PUT_BACK_NAME "PUT_BACK"
+
 /* Writes dir/number, or dir/number/name if name is not NULL, to `out` (STORE_PATH bytes). */
 enum err store_directory_path(const char *dir,
                               unsigned number,
@@ -40,6 +46,8 @@ enum err store_directory_unmark(const char *dir, unsigned number) MUST_USE;
 bool store_directory_is_marked(const char *dir, unsigned number);
 /* Returns the time of the last store_directory_note_damage, or 0 if there was none. */
 uint64_t store_directory_marked_s(const char *dir);
+/* Takes back store_directory_note_damage. */
+void store_directory_forget_damage(const char *dir);
 /* Asks the next start for a full check of the store. Safe in a signal handler. */
 void store_directory_request_check(const char *dir);
 bool store_directory_check_is_requested(const char *dir);
@@ -47,6 +55,11 @@ void store_directory_checked(const char *dir);
 /* Renames a directory to damaged.1 or, if that exists, replaces damaged.2 with it. The first
  * damaged store is thus kept however often a repair fails. */
 enum err store_directory_set_aside(const char *dir, unsigned number) MUST_USE;
+/* Makes one of those two the current directory, and removes all numbered ones. After a crash, it
+ * is either still set aside or the only store. */
+enum err store_directory_put_back(const char *dir, unsigned set_aside) MUST_USE;
+bool store_directory_put_back_is_requested(const char *dir);
+void store_directory_drop_put_back_request(const char *dir);
 /* Removes those two, once a verified store has replaced them. */
 void store_directory_drop_set_aside(const char *dir);
 /* Removes a directory that is no longer in use, including its files. */

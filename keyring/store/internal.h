@@ -60,6 +60,8 @@ enum err store_env_view(struct store_env *v, struct store_view **out) MUST_USE;
 enum err store_check_view(const struct store_view *v, char *text, size_t text_size) MUST_USE;
 extern const char store_copied_key[]; /* STORE_META key that holds store_env.copied */
 enum err store_env_read_copied(struct store_env *v, MDB_txn *txn) MUST_USE;
+/* Gives a new store its format number, or checks that of another. ERR_VERSION, ERR_CORRUPT. */
+enum err store_env_check_format(const struct store_env *v, MDB_txn *txn, bool is_new) MUST_USE;
 
 /* One LMDB transaction and the state row that was read in it. */
 struct store_view {

@@ -67,15 +67,6 @@ enum err store_open_offline(
     return ERR_OK;
 }
 
-uint32_t store_view_format(const struct store_view *v)
-{
-    struct bytes value;
-    if (store_get(v, STORE_META, bytes_of_text("format"), &value) != ERR_OK || value.size != 4) {
-        return 0;
-    }
-    return get_u32(value.data);
-}
-
 static enum err read_all(struct store *s, struct store_scan *out)
 {
     STORE_VIEW_SCOPED *v = NULL;

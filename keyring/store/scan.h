@@ -16,8 +16,6 @@ enum err store_open_offline(const char *dir,
                             bool full,
                             struct store_pages *pages,
                             struct store **out) MUST_USE;
-/* Returns the store's format, or 0 if that is unreadable. */
-uint32_t store_view_format(const struct store_view *v);
 
 struct store_scan {
     bool in_use; /* another process has the store open, so nothing was read */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Opens the store, checks its format, and manages the writer's transaction and the readers'
- * snapshots. directory.c handles the directories, cursor.c the rows, check.c the full check, and
- * copy.c the copies for state transfer.
+/* Opens the store, and manages the writer's transaction and the readers' snapshots. directory.c
+ * handles the directories, format.c the format number, cursor.c the rows, check.c the full check,
+ * and copy.c the copies for state transfer.
  *
  * store_open and store_close run on the main thread; write transactions and store_adopt on the
  * applier's thread; views on any thread. The current LMDB environment is a reference-counted
@@ -38,7 +38,6 @@
 
 _Static_assert(sizeof(size_t) == 8, "the map takes up to 1 TiB of address space");
 
-static const char format_key[] = "format";
 static const char state_key[] = "state";
 static const char changes_key[] =
     "changes"; /* holds the applied index and store_env.changes_since */
@@ -83,32 +82,11 @@ static enum err open_tables(struct store_env *v, MDB_txn *txn)
     return ERR_OK;
 }
 
-/* Writes the format number into a new store, or checks that of an existing one. */
-static enum err check_format(struct store_env *v, MDB_txn *txn)
+static bool has_state(const struct store_env *v, MDB_txn *txn)
 {
-    uint8_t ours[4];
-    put_u32(ours, STORE_FORMAT);
-    MDB_val key = store_key_in(bytes_of_text(format_key));
-    MDB_val state = store_key_in(bytes_of_text(state_key));
+    MDB_val key = store_key_in(bytes_of_text(state_key));
     MDB_val value;
-    const enum err e = store_err(mdb_get(txn, v->tables[STORE_META], &key, &value));
-    if (e == ERR_NOTFOUND) {
-        if (mdb_get(txn, v->tables[STORE_META], &state, &value) != MDB_NOTFOUND) {
-            return ERR_CORRUPT;
-        }
-        value = (MDB_val){ sizeof(ours), ours };
-        return store_err(mdb_put(txn, v->tables[STORE_META], &key, &value, 0));
-    }
-    TRY(e);
-    if (value.mv_size != sizeof(ours)) {
-        return ERR_CORRUPT;
-    }
-    const uint32_t format = get_u32(value.mv_data);
-    if (format > STORE_FORMAT) {
-        return ERR_VERSION;
-    }
-    REQUIRE(format == STORE_FORMAT, ERR_CORRUPT);
-    return ERR_OK;
+    return mdb_get(txn, v->tables[STORE_META], &key, &value) != MDB_NOTFOUND;
 }
 
 static enum err write_changes(const struct store_env *v, MDB_txn *txn, uint64_t index)
@@ -165,7 +143,7 @@ static enum err open_first(struct store_env *v)
     TRY(store_err(mdb_txn_begin(v->env, NULL, 0, &txn)));
     enum err e = open_tables(v, txn);
     if (e == ERR_OK) {
-        e = check_format(v, txn);
+        e = store_env_check_format(v, txn, !has_state(v, txn));
     }
     if (e == ERR_OK) {
         e = store_env_read_copied(v, txn);

@@ -18,7 +18,6 @@ struct store;
 struct store_txn;  /* the writer's open transaction */
 struct store_view; /* a reader's snapshot */
 
-#define STORE_FORMAT 1u
 /* The highest version of commands that this build knows (proto/table/command.proto). */
 #ifndef COMMAND_VERSION /* tests override it to build a future release */
 #define COMMAND_VERSION 10u

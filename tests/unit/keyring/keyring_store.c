@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "command.pb-c.h"
+#include "keyring/store/format.h"
 #include "keyring/store/rows.h"
 #include "keyring/store/internal.h"
 #include "tests/lib/keyring_fixture.h"
@@ -147,8 +148,16 @@ Test(store, a_store_of_a_newer_format_is_refused, .timeout = 60)
 {
     F;
     fixture_open(&f, 0);
-    plant_format(f.store, STORE_FORMAT + 1);
+    plant_format(f.store, store_format_of(COMMAND_VERSION + 1));
     cr_expect_eq(try_open(&f), ERR_VERSION);
+}
+
+Test(store, a_format_that_no_release_writes_is_damage, .timeout = 60)
+{
+    F;
+    fixture_open(&f, 0);
+    plant_format(f.store, 3);
+    cr_expect_eq(try_open(&f), ERR_CORRUPT);
 }
 
 Test(store, a_data_file_that_is_not_lmdb_is_refused, .timeout = 60)

@@ -6,6 +6,7 @@
 
 #include "command.pb-c.h"
 #include "keyring/store/command.h"
+#include "keyring/store/format.h"
 #include "keyring/store/version_hold.h"
 #include "proto/frame.h"
 #include "proto/version.h"
@@ -29,6 +30,12 @@ static uint32_t cluster_version(struct keyring_fixture *f)
     uint32_t version = 0;
     cr_assert_eq(query_version(v, &version), ERR_OK);
     return version;
+}
+
+static uint32_t format(struct keyring_fixture *f)
+{
+    STORE_VIEW_SCOPED *v = fixture_view(f);
+    return store_view_format(v);
 }
 
 static uint32_t stamped(struct buf *command)
@@ -92,6 +99,26 @@ Test(version, the_cluster_version_can_only_increase, .timeout = 60)
     DO(cluster_raise, 2, 1);
     EXPECT_APPLY(ERR_REFUSED);
     cr_expect_eq(cluster_version(&f), 3);
+}
+
+/* Releases 0.6.0 and 0.7.0 open format 1, and refuse every higher one. */
+Test(version, the_format_rises_with_the_cluster_version_from_10_on, .timeout = 60)
+{
+    F;
+    fixture_cluster(&f, 0);
+    DO(cluster_raise, 9, 1);
+    EXPECT_APPLY(ERR_OK);
+    cr_expect_eq(format(&f), 1);
+    DO(cluster_raise, 10, 2);
+    EXPECT_APPLY(ERR_REFUSED);
+    cr_expect_eq(format(&f), 1);
+    DO(cluster_raise, 10, 1);
+    EXPECT_APPLY(ERR_OK);
+    cr_expect_eq(format(&f), 10);
+    know(&f, SAMPLE_NEXT);
+    DO(cluster_raise, SAMPLE_NEXT, 1);
+    EXPECT_APPLY(ERR_OK);
+    cr_expect_eq(format(&f), SAMPLE_NEXT);
 }
 
 Test(version, a_hold_refuses_a_raise_that_was_already_proposed, .timeout = 60)
