@@ -1,11 +1,14 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Applies private.txt and differences.txt for tests/compat/run.sh.
+"""Applies releases.txt, private.txt and differences.txt for tests/compat/run.sh.
 
-tables.py select SOURCES ONLY        prints the release's scripts that use only public interfaces
-tables.py helpers SOURCES NAME...    prints the make targets of the release's helper programs that these use
-tables.py amend COPY                 replaces the listed assertions in a copy of the release's sources
-tables.py judge NAME EXIT_CODE LOG   rewrites a script's log, so that exactly the listed differences pass
+tables.py releases FROM                      prints RELEASE=COMMIT for the releases in FROM, or for all if that is empty
+tables.py select RELEASE SOURCES ONLY        prints the release's scripts that use only public interfaces
+tables.py helpers SOURCES NAME...            prints the make targets of the release's helper programs that these use
+tables.py amend RELEASE COPY                 replaces the listed assertions in a copy of the release's sources
+tables.py judge RELEASE NAME EXIT_CODE LOG   rewrites a script's log, so that exactly the listed differences pass
+
+In private.txt and differences.txt, a line such as [0.6.0 0.7.0] names the releases that the following rows concern.
 """
 import fnmatch
 import os
@@ -22,26 +25,46 @@ DIFFERENCES = pathlib.Path(os.environ.get("DIFFERENCES", HERE / "differences.txt
 REPLACEMENT = re.compile(r"(\S+): (.+) => (.+)")
 
 
-def rows(table: pathlib.Path, columns: int) -> list[list[str]]:
-    lines = [line for line in table.read_text().splitlines() if line and not line.startswith("#")]
-    found = [[cell.strip() for cell in line.split(" | ", columns - 1)] for line in lines]
-    for row in found:
-        if len(row) != columns or not all(row):
-            sys.exit(f"error: {table}: the row for '{row[0]}' needs {columns} columns, of which the last is the reason")
+def cells(table: pathlib.Path, line: str, columns: int) -> list[str]:
+    row = [cell.strip() for cell in line.split(" | ", columns - 1)]
+    if len(row) != columns or not all(row):
+        sys.exit(f"error: {table}: the row for '{row[0]}' needs {columns} columns, of which the last is the reason")
+    return row
+
+
+def lines_of(table: pathlib.Path) -> list[str]:
+    return [line for line in table.read_text().splitlines() if line and not line.startswith("#")]
+
+
+def commits(wanted: list[str]) -> dict[str, str]:
+    """The commit of each wanted release, or of all releases if none is named."""
+    table = HERE / "releases.txt"
+    known = {row[0]: row[1] for row in (cells(table, line, 2) for line in lines_of(table))}
+    if unknown := set(wanted) - set(known):
+        sys.exit(f"error: {table} has no release {' '.join(sorted(unknown))}; it has {' '.join(known)}")
+    return {release: commit for release, commit in known.items() if not wanted or release in wanted}
+
+
+def rows(table: pathlib.Path, columns: int, release: str) -> list[list[str]]:
+    found, concerned = [], commits([])
+    for line in lines_of(table):
+        if line.startswith("["):
+            concerned = commits(line.strip("[]").split())
+        elif release in concerned:
+            found.append(cells(table, line, columns))
     return found
 
 
-def select(sources: str, only: str) -> None:
+def select(release: str, sources: str, only: str) -> None:
     scripts = {path.stem for path in pathlib.Path(sources, "tests/e2e").glob("*.sh")}
-    private = {name for names, _ in rows(HERE / "private.txt", 2) for name in names.split()}
+    private = {name for names, _ in rows(HERE / "private.txt", 2, release) for name in names.split()}
     public = scripts - private
-    if stale := (private - scripts) | ({row[0] for row in rows(DIFFERENCES, 3)} - public):
-        sys.exit(f"error: the tables in tests/compat name scripts that the release lacks or that do not run: {' '.join(sorted(stale))}")
+    if stale := (private - scripts) | ({row[0] for row in rows(DIFFERENCES, 3, release)} - public):
+        sys.exit(f"error: the tables in tests/compat name scripts that {release} lacks or that do not run: {' '.join(sorted(stale))}")
     pattern = "|".join(filter(None, only.split(",")))
-    chosen = [name for name in public if re.search(pattern, name)]
-    if not chosen:
-        sys.exit(f"error: no public script of the last release has '{only}' in its name; see tests/compat/private.txt")
-    print("\n".join(sorted(chosen, key=lambda name: (not name.endswith("_long"), name))))
+    for name in sorted(public, key=lambda name: (not name.endswith("_long"), name)):
+        if re.search(pattern, name):
+            print(name)
 
 
 def helpers(sources: str, names: list[str]) -> None:
@@ -55,22 +78,22 @@ def helpers(sources: str, names: list[str]) -> None:
         print(f"build/dev/{target}")
 
 
-def amend(copy: str) -> None:
-    for _, check, _ in rows(DIFFERENCES, 3):
+def amend(release: str, copy: str) -> None:
+    for _, check, _ in rows(DIFFERENCES, 3, release):
         if found := REPLACEMENT.fullmatch(check):
             name, released, today = (part.replace(r"\n", "\n") for part in found.groups())
             file = pathlib.Path(copy, name)
             text = file.read_text() if file.is_file() else ""
             if text.count(released) != 1:
-                sys.exit(f"error: {DIFFERENCES}: the release's {name} must contain '{released}' exactly once")
+                sys.exit(f"error: {DIFFERENCES}: {name} of {release} must contain '{released}' exactly once")
             file.write_text(text.replace(released, today))
 
 
-def judge(name: str, code: int, log: pathlib.Path) -> None:
-    listed = {check: reason for script, check, reason in rows(DIFFERENCES, 3) if script == name}
+def judge(release: str, name: str, code: int, log: pathlib.Path) -> None:
+    listed = {check: reason for script, check, reason in rows(DIFFERENCES, 3, release) if script == name}
     lines = log.read_text(errors="replace").splitlines()
     for found in filter(None, map(REPLACEMENT.fullmatch, list(listed))):
-        lines.append(f"# difference: {name}: an assertion in {found[1]}: {listed.pop(found[0])}")
+        lines.append(f"# difference: {release} {name}: an assertion in {found[1]}: {listed.pop(found[0])}")
     if code != 0 and (code != 1 or not any(line.startswith("not ok ") for line in lines)):
         lines.append(f"not ok the script exits with {code}")
     seen = set()
@@ -79,20 +102,22 @@ def judge(name: str, code: int, log: pathlib.Path) -> None:
         pattern = next((pattern for pattern in listed if check != line and fnmatch.fnmatchcase(check, pattern)), None)
         if pattern is not None:
             seen.add(pattern)
-            lines[number] = f"ok differs as listed: {check}\n# difference: {name}: {check}: {listed[pattern]}"
+            lines[number] = f"ok differs as listed: {check}\n# difference: {release} {name}: {check}: {listed[pattern]}"
     lines += [f"not ok a listed difference has vanished: {pattern}" for pattern in listed if pattern not in seen]
     log.write_text("".join(f"{line}\n" for line in lines))
 
 
 if __name__ == "__main__":
     match sys.argv[1:]:
-        case ["select", sources, only]:
-            select(sources, only)
+        case ["releases", wanted]:
+            print(*(f"{release}={commit}" for release, commit in commits(wanted.replace(",", " ").split()).items()))
+        case ["select", release, sources, only]:
+            select(release, sources, only)
         case ["helpers", sources, *names]:
             helpers(sources, names)
-        case ["amend", copy]:
-            amend(copy)
-        case ["judge", name, code, log]:
-            judge(name, int(code), pathlib.Path(log))
+        case ["amend", release, copy]:
+            amend(release, copy)
+        case ["judge", release, name, code, log]:
+            judge(release, name, int(code), pathlib.Path(log))
         case _:
             sys.exit(__doc__)

@@ -205,6 +205,8 @@ for release in "$here"/tests/vectors/release-${RELEASES:-*}; do
     t "$name: every object is there" same_objects
     [ -z "${FULL:-}" ] || t "$name: the keys work through the released PKCS#11 module" use "$DIR/module-then.so"
     t "$name: the keys work through the current PKCS#11 module" use "$BUILD/libringkeep-pkcs11.so"
+    [ ! -e "$made/marked.pem" ] || t "$name: its keys keep their states, protection, records and last use" use_key_states
+    [ ! -e "$made/guided" ] || within_days 800 "$name: its recovery kit restores a cluster for its application" with_kit use_kit
     [ ! -e "$made/blob" ] || since_55745ca "$name"
     [ ! -e "$made/audit.key" ] || since_12be8a7 "$name"
     [ ! -e "$made/web" ] || within_days 6 "$name: its deleted key returns, and its password rotation ends" use_application

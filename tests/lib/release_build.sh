@@ -4,7 +4,7 @@
 # release, under RELEASE_ROOTS, where all checkouts share it. A user who cannot write there gets a cache in build/.
 # shellcheck source=deploy/debian.sh
 . "$repo/deploy/debian.sh"
-LAST_RELEASE=fb4f5ef4 # 0.6.0
+LAST_RELEASE=3ff1b526 # 0.7.0
 RELEASE_BUILDS=$(realpath -m "${RELEASE_ROOTS:-/var/cache/ringkeep}")/builds
 
 # release_tree COMMIT [DEBIAN_RELEASE]: prints the directory of the commit's sources, which it unpacks if necessary.

@@ -214,3 +214,47 @@ use_application() {
         refused 5 application_signs web && as_its_officer key undelete web tls && application_signs web-before &&
         application rotate --end-old --force && application_signs web && refused 4 application_signs web-before
 }
+
+# -- from 0.7.0 on: keys with a state, a protection, recorded signatures and a last use ------------
+record_key_states() {
+    key_pair demo stopped
+    as_user key config demo stopped --state disabled
+    key_pair demo marked
+    as_user key config demo marked --deletion protect --record-signatures on
+    as_user sign demo marked --in "$made/data" --out "$made/marked.sig"
+    as_user key create demo retired
+    as_user encrypt demo retired --in "$made/data" --out "$made/retired.sealed"
+    as_user key config demo retired --state decrypt-only
+    admin m1 status --accept mtk --reason 'a recorded cluster' --po-pin-file "$DIR/secrets/po.pin"
+}
+use_key_states() {
+    refused_text 0 '^last_used +20' as_user key show demo marked && refused_text 0 '^record_signatures +yes' as_user key show demo marked &&
+        refused_text 1 protect as_user key destroy demo marked && signs_as demo marked "$made/marked.pem" &&
+        admin m1 audit search --signed "$made/data" --decrypt-key "$made/audit.key" &&
+        refused_text 1 'key is disabled' signs_as demo stopped "$made/stopped.pem" &&
+        as_user key config demo stopped --state enabled && signs_as demo stopped "$made/stopped.pem" &&
+        refused_text 1 'key is disabled' as_user encrypt demo retired --in "$made/data" --out "$DIR/refused" &&
+        cmp "$made/data" <(as_user decrypt demo --in "$made/retired.sealed") &&
+        grep -q 'a recorded cluster' <(admin m1 --json status --production)
+}
+
+# -- a recovery kit, its shares and a backup, of a cluster whose member is then lost ---------------
+with_kit() ( # with_kit FUNCTION: the recorded application names this member's port
+    DIR=$made/guided BASE=4100
+    mkdir -p "$DIR"
+    # shellcheck source=tests/lib/setup.sh
+    . "$here/tests/lib/setup.sh"
+    trap '"$here/deploy/down.sh" && rm -rf m1 m1.out home' EXIT
+    "$1"
+)
+as_kit_application() { "$BUILD/ringkeep" --config web/ringkeep.conf --pin-file web/pin "$1" web tls --in "$made/data" "${@:2}"; }
+record_kit() {
+    set_up m1 --kit kit --holders ann,bo,cy --resets yes
+    rk m1 app add web --key tls --kit kit
+    as_kit_application sign --out signature
+    rk m1 backup create --out latest
+}
+use_kit() {
+    set_up m1 --kit kit --restore latest --share shares/share-1.txt --share shares/share-3.txt &&
+        as_kit_application verify --signature signature && as_kit_application sign --out again && rk m1 app rotate web --kit kit
+}

@@ -84,6 +84,8 @@ record_module
 record_approval
 record_enrollment
 record_application
+record_key_states
+with_kit record_kit
 record_audit_encryption
 record_many_keyrings
 "$BUILD/ringkeep" key list demo --pin-file "$DIR/secrets/demo.pin" | awk '{print $1}' | sort >"$made/objects"
