@@ -10,7 +10,7 @@ all_set_aside() { is "$(admin "$1" --json status | jq -c '[.rows[].set_aside]')"
 status_names_cause() { wait_ok 30 "the other members" all_set_aside "$1" && says_set_aside 0 admin "$1" --json status && blames_no_disk "$1"; }
 put_back() { # MEMBER
     local file
-    file=$(admin "$1" --json status | grep -oE 'create the empty file [^ ]+' | cut -d' ' -f5) && touch "$file" && stop_member "$1" && start_member "$1"
+    file=$(admin "$1" --json status | grep -oE 'create the empty file [^ ]+' | sort -u | cut -d' ' -f5) && touch "$file" && stop_member "$1" && start_member "$1"
 }
 # After all members were down at once, one needs the CO's password, and unseals the others.
 all_serve() {
