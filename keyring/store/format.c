@@ -3,6 +3,7 @@
 #include "keyring/store/format.h"
 
 #include "keyring/store/internal.h"
+#include "proto/version.h"
 
 #define FIRST_FORMAT 1u
 

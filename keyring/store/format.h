@@ -8,8 +8,6 @@
 
 #include "keyring/store/store.h"
 
-#define COMMAND_WITH_FORMAT 10u
-
 /* The format of a store with this cluster version. */
 uint32_t store_format_of(uint32_t cluster_version);
 /* Whether any release writes this number. Another one is damage. */
