@@ -28,6 +28,8 @@ static struct {
     mode_t needed; /* of each file, as the bits for others */
 } walk;
 
+static bool is_copy; /* its owners matter only once somebody starts it */
+
 static const char *path_in(const char *dir, const char *name, char out[PATH_MAX])
 {
     (void)snprintf(out, PATH_MAX, "%.4000s/%.64s", dir, name);
@@ -64,7 +66,9 @@ static const char *name_of(uid_t user, char out[NAME_SIZE])
 static void report(struct check_report *r, const char *path, uid_t user, const char *tree)
 {
     char found[NAME_SIZE], wanted[NAME_SIZE];
-    check_problem(r, CHECK_INVALID, "owner: %s belongs to %s: run chown %s %s '%s'", path,
+    check_problem(r, is_copy ? CHECK_CONSISTENT : CHECK_INVALID,
+                  "%sowner: %s belongs to %s: run chown %s %s '%s'",
+                  is_copy ? "note: before you start this copy, correct an " : "", path,
                   name_of(owner_of(path), found), tree != NULL ? "-R" : "-h", name_of(user, wanted),
                   tree != NULL ? tree : path);
 }
@@ -144,12 +148,16 @@ static void check_launcher(struct check_report *r, const char *dir, uid_t user)
     }
 }
 
+static bool is_service(const char *dir)
+{
+    char real[PATH_MAX];
+    return realpath(dir, real) != NULL && strcmp(real, SERVICE_DIRECTORY) == 0;
+}
+
 /* Only root runs the service, or the daemon and the core as two users. */
 static uid_t infer_launcher(const char *dir, uid_t of_store, uid_t of_core)
 {
-    char real[PATH_MAX];
-    const bool service =
-        geteuid() == 0 && realpath(dir, real) != NULL && strcmp(real, SERVICE_DIRECTORY) == 0;
+    const bool service = geteuid() == 0 && is_service(dir);
     const bool two_users = of_store != of_core && of_store != 0 && of_core != 0;
     if (of_store != UNKNOWN && of_core != UNKNOWN && (service || two_users)) {
         return 0;
@@ -177,6 +185,8 @@ void check_owners(struct check_report *r, const char *dir, const struct settings
     const uid_t of_store = owner_of(s->store), of_core = owner_of(path_in(dir, "core", path));
     const uid_t launcher = infer_launcher(dir, of_store, of_core);
     uid_t daemon = launcher, core = launcher;
+    is_copy = of_store == of_core && of_core == owner_of(dir) && !is_service(dir) &&
+              check_is_copy(dir, s);
     if (launcher == 0) {
         daemon = user_named("ringkeep");
         core = user_named("ringkeep-core");

@@ -58,6 +58,8 @@ void check_log(struct check_report *r, const struct settings *s, const struct st
 void check_audit(struct check_report *r, const struct settings *s);
 void check_core(struct check_report *r, const char *dir);
 void check_owners(struct check_report *r, const char *dir, const struct settings *s);
+/* Whether the directory was copied to its place, and no member has been started there since. */
+bool check_is_copy(const char *dir, const struct settings *s);
 /* Warns about a file that should hold a time, and whose loss is harmless. */
 void check_time_file(struct check_report *r, const char *dir, const char *name);
 

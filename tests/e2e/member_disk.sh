@@ -83,7 +83,10 @@ t "check finds a core that the daemon's user owns" corrected ringkeep core
 t "check finds a store of another user" corrected nobody store
 t "check finds an unknown user" corrected 54321 store raft tls core
 t "check finds logs that the launcher would refuse" corrected ringkeep log
-t "check finds a copy that root has made" corrected root .
+t "check finds a directory that root has taken over" corrected root .
+copy_passes() { rm -rf "$DIR/copy" && "$@" "$disk" "$DIR/copy" && refused_text 0 'note: .* this copy.*: run chown' "$BUILD/ringkeep" check "$DIR/copy"; }
+t "a copy that root has made passes, with a note" copy_passes cp -r
+t "a copy that keeps the times passes too" copy_passes cp -r --preserve=timestamps
 
 # -- a full disk --
 for lock in "$disk"/store/*/lock.mdb; do fallocate -p -l 1M "$lock"; done # sparse, as earlier releases leave it
