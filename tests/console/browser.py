@@ -31,6 +31,12 @@ def wait(what, condition):
 
 class Browser:
     def __init__(self, directory: Path):
+        # Browser.setDownloadBehavior would lift the limit of one download for each click or key, which users have.
+        self.downloads = directory / "downloads"
+        preferences = directory / "profile/Default/Preferences"
+        preferences.parent.mkdir(parents=True, exist_ok=True)
+        earlier = json.loads(preferences.read_text()) if preferences.exists() else {}
+        preferences.write_text(json.dumps({**earlier, "download": {"default_directory": str(self.downloads)}}))
         commands, self.out = os.pipe()
         self.back, replies = os.pipe()
         self.process = subprocess.Popen(
@@ -39,8 +45,6 @@ class Browser:
         os.close(commands)
         os.close(replies)
         self.numbers, self.seen, self.rest, self.session = itertools.count(1), [], b"", None
-        self.downloads = directory / "downloads"
-        self.ask("Browser.setDownloadBehavior", behavior="allow", downloadPath=str(self.downloads))
         tabs = wait("a tab", lambda: [t for t in self.ask("Target.getTargets")["targetInfos"] if t["type"] == "page"])
         self.session = self.ask("Target.attachToTarget", targetId=tabs[0]["targetId"], flatten=True)["sessionId"]
         for domain in ("Page", "Runtime", "Log", "Network"):

@@ -128,7 +128,7 @@ def interrupted_application(page):
         page.fill(CO)
         lose_reply(page, route)
     page.finish()
-    sh('tar xf "$1"', page.downloaded("resumed.tar"))
+    sh('tar xf "$1" && install -m 600 "$2" .', page.downloaded("resumed.tar"), page.downloaded("resumed.officer.pin"))
     run_as = '"$BUILD/ringkeep" --config resumed/ringkeep.conf'
     has("adding an application resumes after each lost reply, and both passwords work",
         sh(f"{run_as} key create resumed made --role krco --pin-file resumed.officer.pin >/dev/null && {run_as} key list resumed --pin-file resumed/pin"), "made")

@@ -30,15 +30,16 @@ def applications(page):
     page.submit(PO)
     page.inspect("form-application-done")
     sh('cp "$1" . && echo hello >FILE && PATH=$BUILD:$PATH && set -e\n' + "\n".join(page.texts("pre")), page.downloaded("web.tar"))
-    same("the browser saves one file", [path.name for path in page.downloads.glob("web*")], ["web.tar"])
-    officer = (DIR / "web.officer.pin").read_text()
-    same("the officer's password unpacks as a private file", (DIR / "web.officer.pin").stat().st_mode & 0o777, 0o600)
+    page.press("Download the password")
+    officer = page.downloaded("web.officer.pin").read_text()
+    page.press("Show the password")
+    check("the page can also show the officer's password", officer in page.texts("pre"))
     page.secrets |= {officer, (DIR / "web/pin").read_text()}
     page.dismiss()
     web = '"$BUILD/ringkeep" --config web/ringkeep.conf --pin-file web/pin'
     same("the form's lines make a signature", sh(f"{web} key export-public web tls | openssl dgst -verify /dev/stdin -signature FILE.sig FILE"), "Verified OK")
     has("the application cannot destroy its key", sh(f"! {web} --json key destroy web tls"), '"ROLE"')
-    check("the application lacks the officer's password", all(officer.encode() not in path.read_bytes() for path in (DIR / "web").iterdir()))
+    check("the application lacks the officer's password", officer.encode() not in (DIR / "web.tar").read_bytes())
     same("only the application keeps the keyring", list(rows("keyring clients web", "name")), ["web"])
     page.form("Add to existing keyring")
     page.submit({"Name": "web2", "Keyring": "demo", **PO})
@@ -63,7 +64,7 @@ def application_changes(page):
         page.secrets |= {(DIR / "web/pin").read_text()}
         page.dismiss()
 
-    officers = {**PO, "Keyring password": (DIR / "web.officer.pin").read_text()}
+    officers = {**PO, "Keyring password": page.downloaded("web.officer.pin").read_text()}
     page.downloaded("web.tar").unlink()
     has("the keyring keeps destroyed keys for a week", sh("admin m1 policy list --keyring web | grep key_grace_days"), " 7")
     page.go("application/web")

@@ -33,13 +33,12 @@ function entry(path, mode, data = new Uint8Array()) {
   return [header, data, new Uint8Array((BLOCK - data.length % BLOCK) % BLOCK)];
 }
 
-/** @param {string} directory @param {string} keyPem @param {Json[]} files from the member @param {Values} beside password files outside the directory */
-export function packBundle(directory, keyPem, files, beside = {}) {
+/** @param {string} directory @param {string} keyPem @param {Json[]} files from the member */
+export function packBundle(directory, keyPem, files) {
   return [
     ...entry(`${directory}/`, 0o700),
     ...entry(`${directory}/client.key`, 0o600, utf8(keyPem)),
     ...files.flatMap((file) => entry(`${directory}/${file.name}`, file.mode, fromHex(file.data))),
-    ...Object.entries(beside).flatMap(([name, password]) => entry(name, 0o600, utf8(password))),
     new Uint8Array(2 * BLOCK),
   ];
 }

@@ -2,9 +2,9 @@
 // The steps of `ringkeep app add`. The browser generates the client's key and all passwords, so the daemon sees none of them.
 import { openAction } from "../action.js";
 import { Failure, asFailure, may, post, read, run } from "../api.js";
-import { generateClientKey, packBundle } from "../bundle.js";
+import { generateClientKey } from "../bundle.js";
 import { randomHex, toHex, utf8 } from "../bytes.js";
-import { download, h } from "../dom.js";
+import { download, fill, h } from "../dom.js";
 import { commandLine } from "../format.js";
 import { admitConsole, logIn } from "../keyring_login.js";
 import { ROLE } from "../seal.js";
@@ -17,6 +17,7 @@ const PO = `po:${ROLE.po}:login`;
 const CO = `co:${ROLE.co}:login`;
 const OFFICER = `password:${ROLE.krco}:login`;
 export const PASSWORD_BYTES = 15; // in hex, this fits the 32 characters that some PKCS#11 programs allow
+const UNATTENDED_MS = 20000; // until the page tries to save the officer's password without being asked
 const KEY_GRACE = { since: 8, policies: { 59: 7 } }; // from this cluster version, a destroyed key can be undeleted for a week
 
 /** @type {Field} */
@@ -105,27 +106,43 @@ async function createFirstKey({ name: keyring, key, type }, password, seal) {
 }
 
 /**
- * Saves one archive, because a browser may block a page's second download.
- * @param {string} name @param {string} keyPem @param {Json[]} files @param {string} officer that role's password
+ * Hands over the officer's password apart from the archive, which goes to the application's host. Chromium allows one download
+ * for each click or key, so this one waits for its button or for the dialog to close.
+ * @param {string} password
  */
-function deliverWithOfficer(name, keyPem, files, officer) {
-  const file = `${name}.officer.pin`;
-  const save = () => download(`${name}.tar`, packBundle(name, keyPem, files, { [file]: officer }));
-  save();
-  return [
-    notice("warning",
-      h("p", {}, `${name}.tar has the only copies of the client's private key and the officer's password. Check that it was saved before you close this.`),
-      h("p", {}, `Give the application only the directory ${name}. Keep the archive and ${file} away from it, because that password destroys keys.`),
-      button("Download again", save)),
-    copyable("On your own machine", `tar xf ${name}.tar`),
-    copyable("On the application's machine, beside that directory", `export RINGKEEP_CONF=$PWD/${name}/ringkeep.conf`),
-  ];
+function officersFile(password) {
+  let file = "", timer = 0;
+  const keepPage = (/** @type {Event} */ event) => event.preventDefault();
+  const save = () => download(file, [password]);
+  function settle() {
+    clearTimeout(timer);
+    timer = 0;
+    removeEventListener("beforeunload", keepPage);
+    save();
+  }
+  /** @param {string} name */
+  function offer(name) {
+    const shown = h("div");
+    file = `${name}.officer.pin`;
+    timer = setTimeout(save, UNATTENDED_MS); // the browser may refuse this one, so it settles nothing
+    addEventListener("beforeunload", keepPage);
+    return [
+      notice("warning",
+        h("p", {}, `Also save ${file}, the only copy of the officer's password, which creates and destroys keys. `,
+          "Make it private with chmod 600, and keep it away from the application."),
+        button("Download the password", settle), " ",
+        button("Show the password", () => fill(shown, copyable("The officer's password", password)))),
+      shown,
+    ];
+  }
+  return { offer, close: () => timer && settle() };
 }
 
 export async function addApplication() {
   const client = await generateClientKey(); // once per form, like the passwords, so that a repeated attempt resumes
   const [initial, officer, userInitial, user] = Array.from({ length: 4 }, () => randomHex(PASSWORD_BYTES));
   const draft = { keyring: randomHex(16), label: "", changes: {}, initial, officer, userInitial, user };
+  const officers = officersFile(officer);
   await openAction({
     title: "Add application",
     label: "Add and download",
@@ -146,9 +163,11 @@ export async function addApplication() {
     },
     result: ({ files, problem }, { name, key }) => [
       problem && notice("critical", `The application exists, but creating its key did not finish: ${problem}. Check the keyring's keys and clients.`),
-      deliverWithOfficer(name, client.pem, [...files, { name: "pin", mode: 0o600, data: toHex(utf8(user)) }], officer),
+      officers.offer(name),
+      deliver(name, client.pem, [...files, { name: "pin", mode: 0o600, data: toHex(utf8(user)) }]),
       key && !problem && copyable("Its first signature", commandLine("sign", [name, key], { in: "FILE", out: "FILE.sig", pin_file: `${name}/pin` })),
     ],
+    after: officers.close,
   });
 }
 
