@@ -78,12 +78,21 @@ enum err x509_extension_set(struct x509_draft *d,
                             X509 *cert,
                             const char *name,
                             const char *value) MUST_USE;
-/* Sets or removes the extensions of a list of NAME=VALUE. */
+/* Sets or removes the extensions of a list of NAME=VALUE. The value `keep` copies one from `old`,
+ * which may be NULL. */
 enum err x509_extension_apply(struct x509_draft *d,
                               X509 *cert,
+                              const X509 *old,
                               const char *const *texts,
                               size_t count) MUST_USE;
 void x509_extension_remove(X509 *cert, const ASN1_OBJECT *type);
+/* What a certificate that the signer did not sign may not pass on (x509_foreign.c). */
+void x509_foreign_forget_issuer(X509 *cert, bool is_ca);
+void x509_foreign_forget_usages(X509 *cert, bool is_ca);
+/* Whether its holder could sign certificates, revocation lists or OCSP responses. */
+bool x509_foreign_has_ca_rights(X509 *old);
+/* Whether it would pass on usages of its own to a leaf's profile with this purpose. */
+bool x509_foreign_exceeds(X509 *old, const char *purpose);
 static inline bool x509_has_extension(const X509 *cert, int nid)
 {
     return X509_get_ext_by_NID(cert, nid, -1) >= 0;

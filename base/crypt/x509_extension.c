@@ -78,9 +78,24 @@ static bool is_encodable(const char *value)
     return true;
 }
 
+static enum err keep(
+    struct x509_draft *d, X509 *cert, const X509 *old, const char *name, const ASN1_OBJECT *type)
+{
+    const int from = old == NULL ? -1 : X509_get_ext_by_OBJ(old, type, -1);
+    const int at = X509_get_ext_by_OBJ(cert, type, -1);
+    REQUIRE(
+        from >= 0,
+        refuse(
+            d, name,
+            "cannot be kept, because no old certificate has it; give its value, or check --from"));
+    x509_extension_remove(cert, type);
+    return from_ossl(X509_add_ext(cert, X509_get_ext(old, from), at));
+}
+
 /* `seen` has the types of the earlier options. */
 static enum err apply(struct x509_draft *d,
                       X509 *cert,
+                      const X509 *old,
                       const char *text,
                       STACK_OF(ASN1_OBJECT) * seen)
 {
@@ -100,9 +115,12 @@ static enum err apply(struct x509_draft *d,
         REQUIRE(OBJ_cmp(type, sk_ASN1_OBJECT_value(seen, i)) != 0,
                 refuse(d, name, "is given twice; separate its values with commas in one option"));
     }
-    if (*value != '\0') {
+    if (strcmp(value, "keep") == 0 && OBJ_obj2nid(type) != NID_netscape_comment) {
+        TRY(keep(d, cert, old, name, type));
+    } else if (*value != '\0') {
         TRY(x509_extension_set(d, cert, name, value));
-    } else if (X509_get_ext_by_OBJ(cert, type, -1) < 0) {
+    } else if (X509_get_ext_by_OBJ(cert, type, -1) < 0 &&
+               (old == NULL || X509_get_ext_by_OBJ(old, type, -1) < 0)) {
         TRY(x509_warn(d, "--extension '%s' has no value, and there is none to remove", name));
     } else {
         x509_extension_remove(cert, type);
@@ -112,15 +130,13 @@ static enum err apply(struct x509_draft *d,
     return ERR_OK;
 }
 
-enum err x509_extension_apply(struct x509_draft *d,
-                              X509 *cert,
-                              const char *const *texts,
-                              size_t count)
+enum err x509_extension_apply(
+    struct x509_draft *d, X509 *cert, const X509 *old, const char *const *texts, size_t count)
 {
     STACK_OF(ASN1_OBJECT) *seen = sk_ASN1_OBJECT_new_null();
     enum err e = from_ossl(seen != NULL);
     for (size_t i = 0; e == ERR_OK && i < count; i++) {
-        e = apply(d, cert, texts[i], seen);
+        e = apply(d, cert, old, texts[i], seen);
     }
     sk_ASN1_OBJECT_pop_free(seen, ASN1_OBJECT_free);
     return e;

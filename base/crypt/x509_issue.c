@@ -35,6 +35,7 @@ struct issue {
     X509 *cert;         /* it changes, so it must not reach a function that caches extensions */
     X509 *old, *issuer; /* either may be NULL */
     bool was_ca, is_ca, keeps_key;
+    bool resets_usages; /* the profile decides them, whatever the old certificate has */
 };
 
 static void issue_drop(struct issue *x)
@@ -95,7 +96,9 @@ static enum err take_request(struct issue *x, struct x509_names *requested)
 /* A CA that keeps its key gets no first identifier, because what it issued may name another. */
 static enum err set_key_id(struct issue *x)
 {
-    if (x->keeps_key && (x->was_ca || !x->is_ca)) {
+    const bool lacks_one =
+        x->resets_usages && !x509_has_extension(x->cert, NID_subject_key_identifier);
+    if (x->keeps_key && (x->is_ca ? x->was_ca : !lacks_one)) {
         return ERR_OK;
     }
     STRING_SCOPED *id = x509_key_identifier(X509_get_X509_PUBKEY(x->cert));
@@ -230,16 +233,22 @@ static void forget_kind(X509 *cert)
     }
 }
 
-/* An old certificate that already serves the profile stays as it is. */
+/* An old certificate of this CA that already serves the profile stays as it is. */
 static enum err apply_profile(struct issue *x)
 {
     const char *purpose = x->o->profile->purpose;
-    if (x->old == NULL || x->was_ca != x->is_ca) {
+    const bool is_new_kind = x->old == NULL || x->was_ca != x->is_ca;
+    if (is_new_kind) {
         forget_kind(x->cert);
+    }
+    if (x->resets_usages) {
+        x509_foreign_forget_usages(x->cert, x->is_ca);
+    }
+    if (is_new_kind || x->resets_usages || (x->is_ca && !x->o->keeps_path_length)) {
         TRY(set_constraints(x));
+    }
+    if (is_new_kind || x->resets_usages) {
         TRY(set_usage(x));
-    } else if (x->is_ca && !x->o->keeps_path_length) {
-        TRY(set_constraints(x));
     }
     if (purpose == NULL || has_purpose(x->cert, purpose)) {
         return ERR_OK;
@@ -267,7 +276,7 @@ static enum err apply_options(struct issue *x)
 {
     EXTENSIONS_SCOPED *before = x509_copy_extensions(x->cert);
     REQUIRE(before != NULL, ERR_NOMEM);
-    TRY(x509_extension_apply(x->d, x->cert, x->o->extensions, x->o->extension_count));
+    TRY(x509_extension_apply(x->d, x->cert, x->old, x->o->extensions, x->o->extension_count));
     if (x->old != NULL && x->o->names->alt_names.size == 0) {
         return ERR_OK; /* the comparison with the old certificate tells */
     }
@@ -334,6 +343,16 @@ static bool has_signed(const struct x509_draft *d, X509 *cert)
     return X509_verify(cert, X509_PUBKEY_get0(signer)) == 1;
 }
 
+enum err x509_issue_signed(const struct x509_draft *d, struct bytes old)
+{
+    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    CERT_SCOPED *cert = X509_DECODE(X509, old);
+    SPKI_SCOPED *signer = X509_DECODE(X509_PUBKEY, buf_bytes(&d->key));
+    REQUIRE(X509_PUBKEY_get0(signer) != NULL, ERR_ALGORITHM);
+    REQUIRE(cert != NULL && has_signed(d, cert), ERR_DATA_INVALID);
+    return ERR_OK;
+}
+
 bool x509_issue_renews(const struct x509_draft *d, const struct x509_order *o, struct bytes old)
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
@@ -362,6 +381,43 @@ static enum err begin_renewal(struct issue *x)
     /* Certificate Transparency binds these to the old serial number and dates. */
     x509_extension_remove(x->cert, OBJ_nid2obj(NID_ct_precert_scts));
     x509_extension_remove(x->cert, OBJ_nid2obj(NID_ct_precert_poison));
+    return ERR_OK;
+}
+
+/* Whether the old certificate has the issuer's name that the new one gets. */
+static bool names_same_issuer(const struct issue *x)
+{
+    NAME_SCOPED *given = X509_DECODE(X509_NAME, buf_bytes(&x->o->names->subject));
+    const X509_NAME *name = given != NULL ? given : X509_get_subject_name(x->old);
+    if (x->issuer != NULL) {
+        name = X509_get_subject_name(x->issuer);
+    }
+    return X509_NAME_cmp(name, X509_get_issuer_name(x->old)) == 0;
+}
+
+/* Decides what a certificate that another key signed passes on. A root that gets a new key stays
+ * the same CA, and so does an issuer whose former key is in the keyring. */
+static enum err limit_foreign(struct issue *x)
+{
+    const struct x509_profile *profile = x->o->profile;
+    const bool is_namesake = names_same_issuer(x);
+    if (x->o->origin == X509_BY_SIBLING &&
+        (profile == NULL || (is_namesake && x->issuer != NULL))) {
+        return ERR_OK;
+    }
+    if (x->issuer == NULL && is_namesake && x->was_ca && x->is_ca) {
+        return ERR_OK;
+    }
+    /* A self-signed certificate passes on no authority. */
+    REQUIRE(profile != NULL || x->issuer == NULL || !x509_foreign_has_ca_rights(x->old),
+            x509_refuse(x->d,
+                        "the old certificate claims a CA's rights, but no CA key of this keyring "
+                        "signed it; add --profile ca only if you mean to certify that CA, and "
+                        "otherwise another --profile"));
+    x509_foreign_forget_issuer(x->cert, x->is_ca);
+    /* A leaf in this CA's name keeps its form if that grants nothing beyond the profile. */
+    x->resets_usages = profile != NULL && (!is_namesake || x->issuer == NULL || x->is_ca ||
+                                           x509_foreign_exceeds(x->old, profile->purpose));
     return ERR_OK;
 }
 
@@ -445,6 +501,11 @@ enum err x509_issue_draft(struct x509_draft *d, const struct x509_order *o)
     }
     if (o->profile != NULL) {
         x.is_ca = o->profile->is_ca;
+    }
+    if (x.old != NULL && o->origin != X509_BY_SIGNER) {
+        TRY(limit_foreign(&x));
+    }
+    if (o->profile != NULL) {
         TRY(apply_profile(&x));
     }
     TRY(set_key_id(&x));

@@ -45,3 +45,67 @@ bool x509_succession_needs_serial(struct bytes ca)
     return cert != NULL &&
            (X509_get0_authority_serial(cert) != NULL || X509_get0_subject_key_id(cert) == NULL);
 }
+
+static struct bytes extension_of(const X509 *cert, int nid)
+{
+    const int at = X509_get_ext_by_NID(cert, nid, -1);
+    if (at < 0) {
+        return bytes_of(NULL, 0);
+    }
+    return x509_string(X509_EXTENSION_get_data(X509_get_ext(cert, at)));
+}
+
+bool x509_succession_keeps_limits(struct bytes old, struct bytes fresh)
+{
+    static const int limits[] = { NID_name_constraints,     NID_ext_key_usage,
+                                  NID_certificate_policies, NID_policy_mappings,
+                                  NID_policy_constraints,   NID_inhibit_any_policy };
+    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    CERT_SCOPED *a = X509_DECODE(X509, old);
+    CERT_SCOPED *b = X509_DECODE(X509, fresh);
+    bool keeps = x509_succession_of(old, fresh) > X509_OTHER_KEY_ID &&
+                 X509_get_pathlen(a) == X509_get_pathlen(b);
+    for (size_t i = 0; keeps && i < sizeof limits / sizeof limits[0]; i++) {
+        keeps = bytes_equal(extension_of(a, limits[i]), extension_of(b, limits[i]));
+    }
+    return keeps;
+}
+
+static bool names_host(const X509 *cert)
+{
+    ALT_NAMES_SCOPED *names = X509_get_ext_d2i(cert, NID_subject_alt_name, NULL, NULL);
+    for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
+        const int type = sk_GENERAL_NAME_value(names, i)->type;
+        if (type == GEN_DNS || type == GEN_IPADD) {
+            return true;
+        }
+    }
+    const X509_NAME *subject = X509_get_subject_name(cert);
+    const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+    if (at < 0) {
+        return false;
+    }
+    const struct bytes name =
+        x509_string(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
+    return name.size > 0 && memchr(name.data, ' ', name.size) == NULL &&
+           (memchr(name.data, '.', name.size) != NULL ||
+            bytes_equal(name, bytes_of_text("localhost")));
+}
+
+enum x509_role x509_succession_role(struct bytes der)
+{
+    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    CERT_SCOPED *cert = X509_DECODE(X509, der);
+    if (cert == NULL || X509_check_ca(cert) == 0) {
+        return X509_ROLE_END_ENTITY;
+    }
+    /* X509_check_ca has refused a key usage without keyCertSign. */
+    if (x509_has_extension(cert, NID_key_usage) || X509_get_pathlen(cert) >= 0 ||
+        x509_has_extension(cert, NID_name_constraints)) {
+        return X509_ROLE_CA;
+    }
+    if (names_host(cert) || x509_has_extension(cert, NID_ext_key_usage)) {
+        return X509_ROLE_END_ENTITY;
+    }
+    return X509_ROLE_UNCLEAR;
+}

@@ -68,6 +68,34 @@ static bool are_counterparts(struct entry_object *a, struct entry_object *b)
            succession(a, b) != X509_OTHER_SUBJECT;
 }
 
+static bool has_issued(const struct entry_plan *p, struct entry_object *ca)
+{
+    const struct entry_link *at =
+        entry_index_find(&p->view.others, CKA_ISSUER, buf_bytes(&entry_item(ca)->subject));
+    for (; at != NULL; at = at->next) {
+        if (!entry_same_key(&p->view, ca, at->object) && entry_issued(ca, at->object)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether `o` only stood in until a CA issued `fresh`, although both may say CA:TRUE. */
+static bool is_placeholder(const struct entry_plan *p,
+                           struct entry_object *o,
+                           struct entry_object *fresh)
+{
+    const enum x509_role was = x509_succession_role(entry_value(o, CKA_VALUE)),
+                         is = x509_succession_role(entry_value(fresh, CKA_VALUE));
+    if (was == X509_ROLE_CA || has_issued(p, o)) {
+        return false;
+    }
+    if (entry_is_root(o) && succession(o, fresh) == X509_OTHER_SUBJECT) {
+        return true;
+    }
+    return is != X509_ROLE_CA && (was == X509_ROLE_END_ENTITY || is == X509_ROLE_END_ENTITY);
+}
+
 /* A CA's root and its cross-certificates serve different chains. Only a CA with a single issuer can
  * move to another issuer or subject. */
 static bool serves_other_chains(const struct entry_plan *p,
@@ -76,7 +104,7 @@ static bool serves_other_chains(const struct entry_plan *p,
 {
     const enum x509_succession change = succession(o, fresh);
     if (change == X509_NO_CA || (p->import->is_sole && fresh == p->leaf) ||
-        are_counterparts(o, fresh)) {
+        are_counterparts(o, fresh) || is_placeholder(p, o, fresh)) {
         return false;
     }
     for (const struct entry_link *at = entry_peers(&p->view.others, o, CKA_ID); at != NULL;
@@ -204,13 +232,12 @@ static enum err visit_list(struct renewal *r, const struct entry_link *at)
         if (is_anothers) {
             continue;
         }
-        if (r->checks && o != r->copy) {
-            TRY(check_dates(r, o));
-            TRY(check_removal(r->plan->view.store, o, r->planned));
-        }
         if (r->marks) {
             o->superseded = true;
             o->successor = r->planned;
+        } else if (r->checks && o != r->copy) {
+            TRY(check_dates(r, o));
+            TRY(check_removal(r->plan->view.store, o, r->planned));
         }
         if (o != r->copy && (r->old == NULL || entry_same(o, r->planned, CKA_LABEL))) {
             r->old = o;

@@ -128,4 +128,56 @@ t "the draft has it" shows 'rsassaPss.*sha384' flat pss.draft
 t "signing the draft keeps its padding" changes '' pss.draft sign pss --in pss.draft
 t "two choices are refused" refused_text 2 'includes the hash, as in' cert sign ca --in team.crt --mechanism ECDSA_SHA256 --hash sha384
 t "a name that linters reject gets a warning" shows 'ends with a dot' issue --san example.com.
+
+# -- files that this CA's key did not sign --
+forge() { # forge NAME SUBJECT EXTENSION...: a certificate for team.key from the throwaway key
+    printf '%s\n' "${@:3}" >"$1.ext" && stand_in "$2" && openssl x509 -req -in team.csr -CA once.crt -CAkey once.key -extfile "$1.ext" -out "$1.crt"
+}
+from() { cert issue ca --request team.csr --from "$1.crt" --out from.crt "${@:2}"; }
+yields() { from "${@:2}" && flat from.crt | grep -E "$1"; }
+drops() { from "${@:2}" && prints_no "$1" flat from.crt; }
+OTHER=(subjectAltName=DNS:team.example 'extendedKeyUsage=serverAuth,clientAuth' 'keyUsage=digitalSignature,nonRepudiation' certificatePolicies=1.2.3
+    'authorityInfoAccess=OCSP;URI:http://ocsp.other.invalid' crlDistributionPoints=URI:http://other.invalid/a.crl 1.2.3.4=DER:0500)
+t "another CA's certificate is made" forge other Other "${OTHER[@]}"
+t "one that names this CA is made" forge named ca "${OTHER[@]}"
+for file in other named; do
+    t "$file: a profile decides the usages, and no address is passed on" drops 'other.invalid|Client Auth|Non Rep|Policy' $file --profile server
+done
+t "names and private extensions are kept" yields 'DNS:team.example.*Server Auth|Server Auth.*DNS:team.example' other --profile server
+t "the result has the private extension" shows '1.2.3.4' flat from.crt
+t "without a profile, the usages are kept" yields 'Client Auth' other
+t "the addresses are not" prints_no other.invalid flat from.crt
+t "an address is kept on request" yields 'other.invalid/a.crl' other --profile server --extension crlDistributionPoints=keep
+t "the other one is not" prints_no ocsp.other flat from.crt
+t "a missing one cannot be kept" refused_text 2 'cannot be kept' from other --extension freshestCRL=keep
+t "the signer is always questioned" shows "the key 'ca' did not sign other.crt$" from other
+t "a CA's certificate is forged" forge forged ca basicConstraints=CA:true "${OTHER[@]:4}"
+t "it gives no CA" refused_text 1 "claims a CA's rights" from forged
+t "a profile makes one, with a warning" shows 'names this CA as its issuer; it may be forged' from forged --profile ca
+t "that CA has the profile's usages" shows 'CA:TRUE.*Certificate Sign' flat from.crt
+t "it has none of the addresses" prints_no other.invalid flat from.crt
+t "the forger's root is stored" cert import once.crt --label forger
+t "that changes nothing without its key" refused_text 1 "claims a CA's rights" from forged
+t "its key is imported" key import once.key --label former
+t "a former key's certificate is renewed" shows 'another CA key of this keyring did' yields 'CA:TRUE.*other.invalid' forged
+t "a responder's certificate is forged" forge responder ca extendedKeyUsage=OCSPSigning
+t "it gives no responder" refused_text 1 "claims a CA's rights" from responder
+
+# -- placeholders --
+serials() { cert list --json | json '" ".join(sorted(r["serial"] for r in d["rows"] if r["label"] == "'"$1"'"))'; }
+holds_place() { # holds_place LABEL FIRST-SUBJECT SUBJECT OPTION...: OpenSSL's defaults give both certificates CA:TRUE
+    request "$1" "$2" && key import "$1.key" --label "$1" && openssl req -x509 -key "$1.key" -subj "$2" -out "$1.self" && cert import "$1.self" --label "$1" &&
+        openssl req -x509 -key "$1.key" -subj "$3" -CA once.crt -CAkey once.key -out "$1.crt" "${@:4}"
+}
+replaces() { cert import "$1.crt" --label "$1" --replace && is "$(serials "$1")" "$(serial_of "$1.crt")"; }
+t "a placeholder is stored" holds_place one /CN=one /CN=one.example
+t "the issued certificate is stored beside it" cert import one.crt --label one
+t "--replace then removes the placeholder" replaces one
+t "a placeholder has the final subject" holds_place two /CN=two /CN=two -addext subjectAltName=DNS:two.example
+t "that placeholder is replaced too" replaces two
+t "a placeholder has a host's name" holds_place host /CN=host.example /CN=host.example
+t "that name suffices to replace it" replaces host
+t "a placeholder gives no CA, although its key is in the keyring" refused_text 1 "claims a CA's rights" cert issue ca --request host.csr --from host.self
+t "a root has no key usage" holds_place bare '/CN=Bare CA' '/CN=Bare CA'
+t "it stays beside its cross-certificate" shows "kept this CA's certificate" cert import bare.crt --replace
 e2e_finish

@@ -110,7 +110,7 @@ adopted() { # a root that another program made, and its leaf
         cat aged.key aged.crt >aged.pem && key import aged.pem && cert issue aged --request nameless.csr --profile server --out child.crt
 }
 renews() {
-    refused_text 0 'changed serial number' cert issue "$@" --profile ca --out renewed.crt &&
+    refused_text 0 'keeps the key identifier' cert issue "$@" --profile ca --out renewed.crt &&
         is "$(limits_of renewed.crt)" "$(limits_of aged.crt)" && strict renewed.crt -partial_chain child.crt
 }
 t "another program's root is imported" adopted
@@ -119,6 +119,8 @@ t "a renewal that repeats the subject keeps the limits" renews aged --self-signe
 t "a renewal under another issuer keeps the limits" renews $CA --issuer $CA.crt --request aged.csr --from aged.crt
 limited() { cert issue "${@:2}" --profile ca --out renewed.crt && limits_of renewed.crt | grep "pathlen:$1"; }
 t "--path-length overrides the old one" limited 1 aged --self-signed --path-length 1
+said() { cert issue "$@" 2>&1; }
+t "a renewal that changes a limit does not claim to keep it" prints_no 'keeps the key' said aged --self-signed --profile ca --extension nameConstraints=
 t "a stored certificate of another signer grants nothing" limited 0 $CA --issuer $CA.crt --request aged.csr
 t "a purpose that the issuer lacks gives a warning" refused_text 0 'excludes this purpose' cert issue aged --request nameless.csr --profile client
 t "that root's certificate is deleted" cert delete aged

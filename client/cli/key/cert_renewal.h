@@ -14,6 +14,10 @@ struct bytes cert_renewal_source(const struct cert_signing *x,
 /* Returns the certificate of the drafted CA that is most like the draft, or nothing. Anybody may
  * have stored it, so it serves only for comparison. */
 struct bytes cert_renewal_predecessor(const struct cert_signing *x, const struct cert_set *stored);
+/* Finds out who signed the certificate of --from, and says so unless it was the signing key. */
+enum err cert_renewal_origin(struct cert_signing *x, struct x509_order *order) MUST_USE;
+/* Whether the draft renews the CA of `old` with the same key identifier and constraints. */
+bool cert_renewal_keeps_limits(const struct cert_signing *x, struct bytes old);
 /* Prints what becomes of the certificates that were issued under `old`, which may be empty. */
 enum err cert_renewal_advise(const struct cert_signing *x,
                              const struct cert_set *stored,

@@ -298,6 +298,7 @@ static enum err find_renewed(struct issuing *job)
 
 static enum err draft(struct issuing *job)
 {
+    X509_FACTS_SCOPED f = { 0 };
     struct cert_signing *x = &job->x;
     const struct x509_order *order = &job->order;
     const enum err drafted = x509_issue_draft(&x->signer.draft, order);
@@ -320,6 +321,13 @@ static enum err draft(struct issuing *job)
                     x->s->err);
     }
     TRY(cert_signing_review(x, drafted, sources, sizeof sources / sizeof sources[0]));
+    if (x509_facts_read(order->renewed, &f) == ERR_OK &&
+        cert_renewal_keeps_limits(x, order->renewed)) {
+        (void)fprintf(x->s->err,
+                      "ringkeep: note: the CA keeps the key identifier and constraints of its "
+                      "certificate %s\n",
+                      f.serial);
+    }
     return cert_renewal_advise(x, &job->stored, old);
 }
 
@@ -367,6 +375,9 @@ enum err cli_cert_issue(struct cli *s)
         own = buf_bytes(&job.x.signer.draft.issuer);
     } else if (x509_facts_has_key(order->renewed, buf_bytes(&job.x.signer.draft.key))) {
         own = order->renewed;
+    }
+    if (s->options.from != NULL && order->renewed.size > 0) {
+        TRY(cert_renewal_origin(&job.x, order));
     }
     TRY(cert_signing_adapt(&job.x, own, order->renewed));
     TRY(draft(&job));
