@@ -101,6 +101,9 @@ enum err key_generate(struct cli *s, struct key_generation *g)
         e = each_with_label(c, id, list_object, &x);
     }
     REQUIRE(e == ERR_OK, client_use_fail(s, e, s->command->name));
+    if (!g->reused) {
+        key_template_warn_unwrappable(s, c, id, public.size > 0 ? CKO_PRIVATE_KEY : CKO_SECRET_KEY);
+    }
     return key_recording_start(s, &recording, 1);
 }
 

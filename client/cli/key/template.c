@@ -14,7 +14,9 @@
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/pqc.h"
+#include "client/ringkeep.h"
 #include "proto/key/template.h"
+#include "proto/policy.h"
 #include "proto/module.h"
 
 enum err key_template_names(struct cli *s, struct buf *list)
@@ -82,6 +84,26 @@ enum err key_template_begin(struct cli *s, struct buf *list, uint64_t class, uin
         return put_wrapping(s, list, class, type);
     }
     return ERR_OK;
+}
+
+void key_template_warn_unwrappable(struct cli *s,
+                                   struct ringkeep_client *c,
+                                   const uint8_t id[ID_SIZE],
+                                   uint64_t class)
+{
+    struct ringkeep_policies p;
+    char name[LIMIT_NAME];
+    const enum policy policy = class == CKO_PRIVATE_KEY ? POLICY_PRIVATE_WRAP : POLICY_SECRET_WRAP;
+    if (!s->options.extractable || ringkeep_policies(c, id, &p) != ERR_OK ||
+        p.keyring[policy] != 0) {
+        return;
+    }
+    policy_name(policy_find(POLICY_OF_KEYRING, policy), name);
+    (void)fprintf(s->err,
+                  "ringkeep: warning: despite --extractable, 'key wrap' can never export this key: "
+                  "the policy %s is off, and turning it on destroys all keys of the keyring. For a "
+                  "key that can leave, use a keyring that was created with --policy %s=1\n",
+                  name, name);
 }
 
 /* -- new keys ----------------------------------------------------------------------------- */

@@ -274,6 +274,10 @@ enum err cli_key_unwrap(struct cli *s)
                                               list.data,      list.size,    true };
     const struct entry_store store = key_entry_store(s, c, id, &l);
     const enum err e = explain(s, entry_unwrap(&store, &with, buf_bytes(&by.attributes)));
+    uint64_t class = 0;
+    if (e == ERR_OK && template_get_u64(buf_bytes(&list), CKA_CLASS, &class) == ERR_OK) {
+        key_template_warn_unwrappable(s, c, id, class);
+    }
     key_listing_end(&l, e == ERR_OK);
     key_owner_release(c, id, &k);
     return e;
