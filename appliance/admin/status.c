@@ -197,6 +197,7 @@ static void put_store(struct admin_request *r)
     }
     if (query_cluster(view, &row) == ERR_OK) {
         admin_text(r, "label", row->label);
+        admin_number(r, "key_grace_days", row->key_grace_days);
     }
     put_scrub(r);
 }

@@ -495,6 +495,8 @@ void restore_cluster_begin(struct restore *x)
     from.ca = old->ca;
     from.has_history = old->has_history;
     from.history = old->history;
+    from.has_key_grace_days = old->has_key_grace_days;
+    from.key_grace_days = old->key_grace_days;
     Ringkeep__BackupsRow backups;
     if (old->backups != NULL) {
         backups = *old->backups;

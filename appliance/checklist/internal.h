@@ -79,6 +79,20 @@ struct client_scan {
 /* Reads the next chunk of assignments. */
 enum err client_scan_step(struct client_scan *s, const struct store_view *v, bool *ended) MUST_USE;
 
+/* -- judge_keyrings.c -- */
+
+#define CHECKLIST_KEYRINGS_NAMED 12u
+
+struct keyring_scan {
+    struct rows_key next;
+    unsigned without_grace; /* keyrings that hold objects, and keep no destroyed key */
+    char label[CHECKLIST_KEYRINGS_NAMED][LIMIT_LABEL + 1]; /* of the first ones */
+};
+/* Reads the next chunk of keyrings. */
+enum err keyring_scan_step(struct keyring_scan *s,
+                           const struct store_view *v,
+                           bool *ended) MUST_USE;
+
 /* -- judge.c -- */
 
 struct evidence {
@@ -88,6 +102,7 @@ struct evidence {
     struct cluster_member member[LIMIT_MEMBERS];
     const struct facts *facts[LIMIT_MEMBERS]; /* NULL for a member without current facts */
     const struct client_scan *clients;        /* only ADVISED checks need it */
+    const struct keyring_scan *keyrings;      /* likewise */
 };
 /* Takes the facts that survey_refresh has got since since_ms or, with 0, the recent ones. */
 void survey_evidence(const struct appliance *a,

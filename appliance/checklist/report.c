@@ -11,6 +11,8 @@
 struct report {
     uint64_t since_ms;
     struct client_scan clients;
+    struct keyring_scan keyrings;
+    bool has_clients; /* their scan has ended, and that of the keyrings follows */
     struct evidence evidence;
 };
 
@@ -73,6 +75,7 @@ static void reply(struct admin_request *r)
     }
     survey_evidence(r->a, view, p->since_ms, &p->evidence);
     p->evidence.clients = &p->clients;
+    p->evidence.keyrings = &p->keyrings;
     for (enum check_id id = 0; id < CHECK_COUNT; id++) {
         const enum state_check result = put_check(r, &p->evidence, id);
         if (result == STATE_CHECK_FINDING) {
@@ -98,22 +101,25 @@ static void await_members(struct admin_request *r)
     }
 }
 
-static enum err scan_chunk(const struct appliance *a, struct client_scan *scan, bool *ended)
+static enum err scan_chunk(const struct appliance *a, struct report *p, bool *ended)
 {
     STORE_VIEW_SCOPED *view = NULL;
     TRY(store_view_open(a->store, &view));
-    return client_scan_step(scan, view, ended);
+    if (!p->has_clients) {
+        return client_scan_step(&p->clients, view, &p->has_clients);
+    }
+    return keyring_scan_step(&p->keyrings, view, ended);
 }
 
-static void scan_clients(struct admin_request *r)
+static void scan_store(struct admin_request *r)
 {
     struct report *p = r->state;
     bool ended = false;
-    if (!admin_require(r, scan_chunk(r->a, &p->clients, &ended))) {
+    if (!admin_require(r, scan_chunk(r->a, p, &ended))) {
         return;
     }
     if (!ended) {
-        admin_later(r, 1, scan_clients);
+        admin_later(r, 1, scan_store);
         return;
     }
     p->since_ms = clock_mono_ms(r->a->clock);
@@ -123,6 +129,6 @@ static void scan_clients(struct admin_request *r)
 void admin_status_production(struct admin_request *r)
 {
     if (admin_state(r, sizeof(struct report), NULL) != NULL) {
-        admin_read_barrier(r, scan_clients);
+        admin_read_barrier(r, scan_store);
     }
 }

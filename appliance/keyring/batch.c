@@ -37,7 +37,8 @@ struct batch {
     unsigned identity; /* enum keymgr_identity */
     uint64_t keyrings; /* number of keyrings when the batch began */
     uint64_t index;    /* highest log index of the creations */
-    enum err error;    /* the first error; it stops further creations */
+    struct first_policies policies;
+    enum err error; /* the first error; it stops further creations */
 };
 
 /* -- completion -- */
@@ -49,6 +50,9 @@ static void reply_summary(struct admin_request *r)
     };
     const struct batch *b = r->state;
     admin_number(r, "made", b->made);
+    if (b->made > 0 && admin_keyring_grace_warning(&b->policies) != NULL) {
+        admin_text(r, "warning", admin_keyring_grace_warning(&b->policies));
+    }
     if (b->error != ERR_OK) {
         const char *advice;
         if (b->error == ERR_FULL) {
@@ -145,7 +149,7 @@ static enum err begin(struct item *i)
     q.section[CORE_IN(KEYRING_CREATE, keyring_id)] = bytes_of(i->id, ID_SIZE);
     q.section[CORE_IN(KEYRING_CREATE, challenge)] = wire_bytes(i->envelope->challenge);
     q.section[CORE_IN(KEYRING_CREATE, envelope)] = wire_bytes(i->envelope->envelope);
-    (void)admin_argument_data(i->r, "policies", &q.section[CORE_IN(KEYRING_CREATE, policies)]);
+    q.section[CORE_IN(KEYRING_CREATE, policies)] = b->policies.changes;
     q.section[CORE_IN(KEYRING_CREATE, keyring_count)] = bytes_of(total, sizeof total);
     return task_ask(&i->r->task, &q, on_record, i);
 }
@@ -179,7 +183,8 @@ static void check_and_begin(struct admin_request *r)
     struct batch *b = r->state;
     STORE_VIEW_SCOPED *view = NULL;
     uint8_t id[ID_SIZE];
-    if (!admin_view(r, &view, NULL)) {
+    if (!admin_keyring_add_grace(r, b->policies.changes, &b->policies) ||
+        !admin_view(r, &view, NULL)) {
         return;
     }
     b->keyrings = store_count(view, STORE_KEYRINGS);
@@ -233,9 +238,8 @@ void admin_keyring_batch(struct admin_request *r)
                    "password; at most 64 per request");
         return;
     }
-    struct bytes policies = { 0 };
-    (void)admin_argument_data(r, "policies", &policies);
-    if (cluster_version(r->a->cluster) < policy_changes_version(policies)) {
+    (void)admin_argument_data(r, "policies", &b->policies.changes);
+    if (cluster_version(r->a->cluster) < policy_changes_version(b->policies.changes)) {
         admin_fail(r, ERR_RELEASE, NULL);
         return;
     }

@@ -64,10 +64,14 @@ static void put_next_steps(struct admin_request *r)
 static void on_policies(struct admin_request *r, const struct core_reply *core)
 {
     const struct admin_creation *c = r->state;
+    const char *grace = admin_keyring_grace_warning(&c->first);
+    char warning[512];
     admin_hex(r, "keyring", bytes_of(c->keyring_id, ID_SIZE));
     admin_text(r, "label", admin_argument(r, "label"));
     admin_text(r, "identity", c->identity == KEYMGR_IDENTITY_SINGLE ? "single" : "dual");
-    admin_text(r, "warning", reset_warning(c, admin_find_resets(core)));
+    (void)snprintf(warning, sizeof warning, "%s%s%s", reset_warning(c, admin_find_resets(core)),
+                   grace != NULL ? ". Also, " : "", grace != NULL ? grace : "");
+    admin_text(r, "warning", warning);
     put_next_steps(r);
     admin_done(r);
 }
@@ -127,7 +131,7 @@ static bool count_keyrings(struct admin_request *r, uint8_t out[8])
 
 static void make_record(struct admin_request *r)
 {
-    const struct admin_creation *c = r->state;
+    struct admin_creation *c = r->state;
     struct core_request q = { .command = CORE_KEYRING_CREATE,
                               .handle = r->handle,
                               .number = c->identity };
@@ -136,12 +140,12 @@ static void make_record(struct admin_request *r)
         admin_fail(r, ERR_RELEASE, NULL);
         return;
     }
-    if (!count_keyrings(r, total)) {
+    if (!count_keyrings(r, total) || !admin_keyring_add_grace(r, c->policies, &c->first)) {
         return;
     }
     q.section[CORE_IN(KEYRING_CREATE, keyring_id)] = bytes_of(c->keyring_id, ID_SIZE);
     q.section[CORE_IN(KEYRING_CREATE, keyring_count)] = bytes_of(total, sizeof total);
-    q.section[CORE_IN(KEYRING_CREATE, policies)] = c->policies;
+    q.section[CORE_IN(KEYRING_CREATE, policies)] = c->first.changes;
     if (admin_envelope(r, "password", &q.section[CORE_IN(KEYRING_CREATE, challenge)],
                        &q.section[CORE_IN(KEYRING_CREATE, envelope)]) != ERR_OK) {
         admin_fail(r, ERR_USAGE, "the keyring's initial password is missing");

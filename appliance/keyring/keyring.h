@@ -5,11 +5,25 @@
 
 #include "appliance/command/request.h"
 
+/* The encoded policies with which the core creates a keyring. */
+struct first_policies {
+    struct bytes changes; /* points into the request or into `storage` */
+    uint8_t storage[LIMIT_POLICY_CHANGES];
+};
+/* Adds the cluster's grace period to the given policies, unless they choose their own. On error,
+ * fails the request and returns false. */
+bool admin_keyring_add_grace(struct admin_request *r,
+                             struct bytes given,
+                             struct first_policies *out) MUST_USE;
+/* Returns NULL if these policies have a grace period for keys. */
+const char *admin_keyring_grace_warning(const struct first_policies *p);
+
 /* Must be the first member of r->state for admin_keyring_make, which sets keyring_id. */
 struct admin_creation {
     uint8_t keyring_id[ID_SIZE];
     unsigned identity; /* enum keymgr_identity */
     struct bytes policies;
+    struct first_policies first;              /* set by admin_keyring_make */
     struct Ringkeep__PartitionLimits *limits; /* NULL unless the keyring is a partition */
 };
 /* A tail call: logs the CO in, creates the keyring and replies. */

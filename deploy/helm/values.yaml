@@ -26,6 +26,7 @@ setup:
   createCluster: true # false: take over an existing or restored cluster; clients without a Secret get new keys
   waitSeconds: 600 # for a member to start; this and `resources` also apply to the rollout Job
   policies: [] # HSM policies, such as [so_reset=1]
+  keyGraceDays: null # days for which new keyrings keep a destroyed key, such as 7; null leaves the cluster's setting
   resources:
     requests: {cpu: 50m, memory: 32Mi}
     limits: {memory: 128Mi}

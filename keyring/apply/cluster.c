@@ -100,6 +100,8 @@ enum err apply_cluster_init(struct apply *a, const struct Ringkeep__Command *c)
         row.has_history = from->has_history;
         row.history = from->history;
         row.backups = from->backups;
+        row.has_key_grace_days = from->has_key_grace_days;
+        row.key_grace_days = from->key_grace_days;
         row.successors = from->successors;
     }
     TRY(store_txn_follow_version(a->t, (uint32_t)row.cluster_version));
@@ -217,6 +219,15 @@ enum err apply_cluster_pair(struct apply *a, const struct Ringkeep__Command *c)
     Ringkeep__ClusterRow row = *a->cluster;
     row.has_pair = c->cluster_pair->pair;
     row.pair = c->cluster_pair->pair;
+    return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
+}
+
+enum err apply_cluster_key_grace(struct apply *a, const struct Ringkeep__Command *c)
+{
+    Ringkeep__ClusterRow row = *a->cluster;
+    REQUIRE(c->cluster_key_grace->days <= LIMIT_GRACE_DAYS_MAX, ERR_MALFORMED);
+    row.key_grace_days = c->cluster_key_grace->days;
+    row.has_key_grace_days = row.key_grace_days != 0;
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
 }
 

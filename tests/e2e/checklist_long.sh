@@ -75,6 +75,8 @@ t "the fix aligns the classes" fixes audit-classes "${as_auditor[@]}"
 t "it has removed no class" refused_text 0 "keymanage.*usage" admin m3 audit status
 FILL=s/NAME/alice/ t "the first fix creates an account" paste_fix accounts "${as_po[@]}"
 t "the second gives it a credential" fixes accounts "${as_po[@]}"
+t "a keyring gets a key" make_key first
+t "the fix gives it a grace period" fixes key-grace --config "$DIR/client/ringkeep.conf" --pin-file "$(pin demo)"
 officer=$(admin m1 --json client list | json 'd["rows"][0]["name"]')
 FILL="s/NAME/web/; s|FILE|$(pin demo)|" t "the fix adds a Crypto User" paste_fix app-roles "${as_po[@]}"
 t "the officer's client is removed" po m1 app remove "$officer"

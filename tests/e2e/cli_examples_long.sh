@@ -227,6 +227,7 @@ run "member address" m3 "127.0.0.1:$((BASE + 1813))"
 run "member demote" m3
 run "member promote" m3
 run "cluster pair"
+run "cluster key-grace"
 each "cluster hold" "cluster finalize"
 AT=m3 run "cluster unseal-from-peer"
 run "member remove"

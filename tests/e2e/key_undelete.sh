@@ -36,4 +36,19 @@ for name in web 77; do t "undeleting $name again is refused" refused_text 6 'onl
 t "the key has only its renewed certificate" contents_are before
 t "the replaced one returns by its id, with a warning" refused_text 0 'may use either' key undelete "$(deleted .object)"
 t "nothing remains deleted" deleted_are
+
+# -- the cluster's setting; key_grace_long.sh has the other ways to set it and to create a keyring --
+set_grace() { admin m1 cluster key-grace "$1" --co-pin-file "$(pin "${2:-co}")"; }
+t "a keyring without a grace period is created with a warning" refused_text 0 'without a grace period' new_keyring bare
+t "the setting needs the CO" refused 4 set_grace 5 po
+t "it takes only days" refused_text 2 'give the grace period as a number of days' set_grace 91
+t "the CO sets it" set_grace 5
+t "the next keyring causes no warning" prints_no grace new_keyring kept
+in_kept() { as_user key create kept --label k && as_user key destroy kept k; }
+t "it keeps a destroyed key that long" refused_text 0 'within 5 days' in_kept
+t "the key is undeleted there" as_user key undelete kept k
+grace_problem() { admin m1 --json status --production | jq -r '.rows[] | select(.check == "key-grace") | .result + " " + .problem'; }
+t "an empty keyring is no finding" refused_text 0 '^passed' grace_problem
+t "the earlier keyring gets a key" as_user key create bare --label k
+t "the checklist names only that keyring" refused_text 0 '^finding .*in the keyring bare:' grace_problem
 e2e_finish

@@ -297,6 +297,13 @@ void sample_backup_made(struct buf *out, struct sample *s)
     PACK(BACKUP_MADE, &m);
 }
 
+void sample_cluster_key_grace(struct buf *out, struct sample *s, uint32_t days)
+{
+    Ringkeep__ClusterKeyGrace m = RINGKEEP__CLUSTER_KEY_GRACE__INIT;
+    m.days = days;
+    PACK(CLUSTER_KEY_GRACE, &m);
+}
+
 void sample_cluster_pair(struct buf *out, struct sample *s, bool pair)
 {
     Ringkeep__ClusterPair m = RINGKEEP__CLUSTER_PAIR__INIT;

@@ -54,6 +54,7 @@ void sample_cluster_raise(struct buf *out,
                           struct sample *s,
                           uint32_t to,
                           uint64_t membership_version);
+void sample_cluster_key_grace(struct buf *out, struct sample *s, uint32_t days);
 void sample_cluster_pair(struct buf *out, struct sample *s, bool pair);
 void sample_backup_made(struct buf *out, struct sample *s);
 void sample_cluster_clock(struct buf *out, struct sample *s, uint64_t to_s);

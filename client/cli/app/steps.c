@@ -171,12 +171,16 @@ static enum err take_steps(struct app *app, bool planning)
     return set_role(app);
 }
 
-/* On a new keyring, a destroyed key can be undeleted, unless the user's policies say otherwise. */
+/* On a new keyring, a destroyed key can be undeleted, unless the user's policies say otherwise. The
+ * member adds the cluster's own grace period, if there is one. */
 static enum err add_grace(struct app *app)
 {
     struct policy_changes *c = &app->keyring.policies.values;
     if (json_integer_value(json_object_get(app->apply.status[0], "cluster_version")) <
         GRACE_SINCE) {
+        return ERR_OK;
+    }
+    if (json_integer_value(json_object_get(app->apply.status[0], "key_grace_days")) != 0) {
         return ERR_OK;
     }
     for (unsigned i = 0; i < c->count; i++) {

@@ -17,6 +17,7 @@ static enum err take_steps(struct apply *a, bool planning)
     a->planning = planning;
     a->planned = 0;
     TRY(apply_members(a));
+    TRY(apply_key_grace(a));
     TRY(apply_clients(a));
     TRY(apply_keyrings(a));
     return apply_client_roles(a);

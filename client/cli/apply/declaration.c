@@ -60,6 +60,7 @@ static const struct setting {
     { CLUSTER, AS_FILE, "domain_pin_file", OF_CLUSTER(domain_pin_file), 0, 0 },
     { CLUSTER, AS_POLICY, "policy", OF_CLUSTER(policies.values), 0, 0 },
     { CLUSTER, AS_FILE, "policy_template", OF_CLUSTER(policies.template_file), 0, 0 },
+    { CLUSTER, AS_NUMBER, "key_grace_days", OF_CLUSTER(key_grace_days), 0, LIMIT_GRACE_DAYS_MAX },
     { BACKUP, AS_NUMBER, "every_hours", OF_CLUSTER(backup_every_hours), 0, BACKUP_HOURS_MAX },
     { BACKUP, AS_NUMBER, "keep", OF_CLUSTER(backup_keep), 1, BACKUP_KEEP_MAX },
     { MEMBER, AS_PATH, "socket", OF(member, socket), 0, 0 },

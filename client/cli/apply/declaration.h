@@ -41,6 +41,7 @@ struct declaration {
     const char *wait_s;
     const char *secrets, *so_pin_file, *po_pin_file, *co_pin_file, *domain_pin_file;
     struct declared_policies policies;
+    const char *key_grace_days;
     const char *backup_every_hours, *backup_keep;
     struct declared_member *members; /* at least one */
     struct declared_keyring *keyrings;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The steps for a keyring: create it, assign it, replace its initial password, set its policies
  * and create its roles. Only a client of the keyring can take the last three. */
+#include "base/parse.h"
 #include "client/cli/apply/step.h"
 #include "client/cli/command/operations.h"
 #include "proto/version.h"
@@ -374,6 +375,41 @@ static enum err set_role(struct keyring_work *w, unsigned role, const char *file
     }
     return apply_role(a, &(struct wanted_role){ label, w->config, role, &officer, &password },
                       roles);
+}
+
+/* -- the cluster's grace period -- */
+
+static bool may_set_grace(const json_t *status)
+{
+    return json_integer_value(json_object_get(status, "cluster_version")) >= COMMAND_WITH_KEY_GRACE;
+}
+
+enum err apply_key_grace(struct apply *a)
+{
+    json_auto_t *status = NULL;
+    struct step x;
+    uint64_t since_ms = 0;
+    const char *days = a->d->key_grace_days;
+    if (days == NULL) {
+        return ERR_OK;
+    }
+    TRY(step_read(a, a->serving, "status", NULL, &status));
+    if ((uint64_t)json_integer_value(json_object_get(status, "key_grace_days")) ==
+        decimal_or(days, LIMIT_GRACE_DAYS_MAX, 0)) {
+        return ERR_OK;
+    }
+    /* Unless it is held, the version of a new or just upgraded cluster rises by itself. */
+    const bool waits = !step_is(status, "version_held", "yes");
+    while (waits && !a->planning && !may_set_grace(status) && step_pause(&since_ms, a->wait_ms)) {
+        TRY(step_read(a, a->serving, "status", NULL, &status));
+    }
+    REQUIRE(may_set_grace(status) || (waits && a->planning),
+            cli_error(a->s, ERR_RELEASE,
+                      "the grace period of new keyrings needs cluster version %u; upgrade every "
+                      "member and end a hold with 'ringkeep cluster finalize', or omit the setting",
+                      (unsigned)COMMAND_WITH_KEY_GRACE));
+    step_begin(&x, a, a->serving, "cluster key-grace", days, NULL);
+    return step_take(&x, "%s", days);
 }
 
 /* -- the sequence -- */

@@ -116,6 +116,8 @@ enum err apply_members(struct apply *a) MUST_USE;
 enum err apply_core(struct apply *a, const struct declared_member *m) MUST_USE;
 enum err apply_create_cluster(struct apply *a) MUST_USE;
 enum err apply_join(struct apply *a, const struct declared_member *m, const char *token) MUST_USE;
+/* Sets the grace period of new keyrings, if one is declared. */
+enum err apply_key_grace(struct apply *a) MUST_USE;
 enum err apply_clients(struct apply *a) MUST_USE;
 enum err apply_keyrings(struct apply *a) MUST_USE; /* with assignments, passwords and policies */
 enum err apply_client_roles(struct apply *a) MUST_USE; /* the role in each ringkeep.conf */

@@ -11,6 +11,7 @@
 #include "admin.pb-c.h"
 #include "base/crypt/digest.h"
 #include "base/file.h"
+#include "base/parse.h"
 #include "base/syserr.h"
 #include "client/cli/backup/backup.h"
 #include "client/cli/command/machine.h"
@@ -299,6 +300,7 @@ static enum err converge(struct apply *a)
         TRY(enter_cluster(x, a));
     }
     TRY(wait_state(a, STATE_MEMBER_AUTHORIZED, false));
+    TRY(apply_key_grace(a));
     if (x->guided) {
         TRY(setup_kit_finish(x, a));
     }
@@ -312,7 +314,10 @@ static enum err take_steps(struct setup *x, enum err (*steps)(struct apply *a))
     struct enrollment e = {
         /* gave_up: the user decides whether to run setup again */
         .apply = { .s = x->s, .d = &e.wanted, .unchecked = true, .gave_up = true },
-        .wanted = { .label = x->cluster, .members = &member, .member_count = 1 },
+        .wanted = { .label = x->cluster,
+                    .key_grace_days = x->s->options.key_grace_days,
+                    .members = &member,
+                    .member_count = 1 },
         .x = x
     };
     return apply_run(&e.apply, steps);
@@ -396,6 +401,23 @@ static enum err check_options(const struct setup *x)
     return ERR_OK;
 }
 
+static enum err check_key_grace(const struct setup *x)
+{
+    const char *text = x->s->options.key_grace_days;
+    uint64_t days = 0;
+    if (text == NULL) {
+        return ERR_OK;
+    }
+    REQUIRE(decimal_parse(text, LIMIT_GRACE_DAYS_MAX, &days),
+            cli_error(x->s, ERR_USAGE, "setup: --key-grace-days takes a number from 0 to %u",
+                      LIMIT_GRACE_DAYS_MAX));
+    REQUIRE(x->token == NULL && x->s->argument_count < 2,
+            cli_error(x->s, ERR_USAGE,
+                      "setup: a member that joins takes the grace period from its cluster; omit "
+                      "--key-grace-days, and change it with 'ringkeep cluster key-grace'"));
+    return ERR_OK;
+}
+
 /* Validates --secrets and --secrets-out before the first question, so that the user does not answer
  * in vain. */
 static enum err check_secrets(struct cli *s)
@@ -424,6 +446,7 @@ static enum err run(struct setup *x)
 {
     struct cli *s = x->s;
     char marker[CLI_PATH];
+    TRY(check_key_grace(x));
     TRY(secrets_file_take_input(s));
     TRY(setup_host_check(x));
     if (names_only_host(x)) {
@@ -440,6 +463,7 @@ static enum err run(struct setup *x)
     TRY(setup_ask(x));
     x->resumes = is_unfinished(x); /* the answers can turn the setup into a join */
     TRY(check_options(x));
+    TRY(check_key_grace(x));
     if (x->token != NULL) {
         TRY(setup_join_policies(x));
     }

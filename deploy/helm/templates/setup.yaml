@@ -38,6 +38,9 @@ data:
     {{- range list "so" "po" "co" "domain" }}
     {{ . }}_pin_file = /passwords/{{ . }}
     {{- end }}
+    {{- if not (kindIs "invalid" .Values.setup.keyGraceDays) }}
+    key_grace_days = {{ int .Values.setup.keyGraceDays }}
+    {{- end }}
     {{- range .Values.setup.policies }}
     policy = {{ . }}
     {{- end }}

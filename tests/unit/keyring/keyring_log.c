@@ -560,6 +560,10 @@ static void disable(struct buf *o, struct sample *s)
     sample_objects_change(o, s, 59, &parts);
 }
 ENTRY(absent_versions_disabled, RECOVERED(disable(o, s)))
+ENTRY(raise_10, RECOVERED(sample_cluster_raise(o, s, 10, 91)))
+ENTRY(key_grace_removed, RECOVERED(sample_cluster_key_grace(o, s, 0)))
+ENTRY(key_grace_set, RECOVERED(sample_cluster_key_grace(o, s, 7)))
+ENTRY(key_grace_too_long, RECOVERED(sample_cluster_key_grace(o, s, LIMIT_GRACE_DAYS_MAX + 1)))
 
 static void (*const more[])(struct buf *, struct sample *) = {
 #include "tests/unit/keyring/keyring_log.def"

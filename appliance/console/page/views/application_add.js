@@ -78,7 +78,8 @@ async function prepareKeyring(label, draft, seal) {
     draft.changes = {};
     const taken = await lookUp("app show", { client: label });
     if (taken && taken.state !== STATE.CLIENT_REVOKED) throw new Failure("EXISTS", "A client of this name exists. Choose another name.");
-    const graceful = may("status") && (await read("status")).cluster_version >= KEY_GRACE.since;
+    const status = may("status") && (await read("status"));
+    const graceful = status && status.cluster_version >= KEY_GRACE.since && !status.key_grace_days; // else the member adds the cluster's
     const logins = await seal({ keyring }, `${CO} password:${ROLE.krco}:set`, { password_new: initial });
     await run("keyring create", { label, keyring_id: keyring, policies: graceful ? KEY_GRACE.policies : undefined, logins }).catch(blame("co"));
   } else if (draft.label !== label) {
