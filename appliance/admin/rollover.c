@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "appliance/command/find.h"
+#include "appliance/backup/backup.h"
 #include "appliance/command/handlers.h"
 #include "appliance/admin/rollover_status.h"
 #include "appliance/command/preview.h"
@@ -332,11 +333,25 @@ static enum err may_finish(const struct store_view *view, Ringkeep__ClusterRow *
     return rollover_each_keyring(view, check_resealed, c);
 }
 
+/* A full backup holds its own SMK, but an SMK backup is useless once the data is resealed. */
+static bool has_only_earlier_backups(const struct appliance *a, const Ringkeep__ClusterRow *c)
+{
+    const uint64_t smk_backup_s = backups_smk_time(c);
+    return (smk_backup_s != 0 || backups_exist(a->backups, c)) && !rollover_of(c)->backed_up &&
+           smk_backup_s < rollover_of(c)->switched_s;
+}
+
 static void preview_finish(struct admin_request *r, bool aborts, const char *effect)
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *c = NULL;
     if (admin_view(r, &view, &c) && admin_require(r, may_finish(view, c, aborts))) {
+        if (!aborts && has_only_earlier_backups(r->a, c)) {
+            admin_preview_warning(r, c->label,
+                                  "no backup holds the new SMK, and an earlier SMK backup does not "
+                                  "open the resealed keys; run 'ringkeep backup create' or "
+                                  "'ringkeep smk backup'");
+        }
         admin_preview(r, "%s", effect);
     }
 }

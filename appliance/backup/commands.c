@@ -257,6 +257,7 @@ struct job {
     uint8_t *chunk;
     struct backups_known known;
     struct backup_owner owner;
+    const char *sign; /* why its deletion may be a mistake, or NULL */
 };
 
 static void drop_job(void *state)
@@ -465,6 +466,40 @@ void admin_backup_delete(struct admin_request *r)
     }
 }
 
+struct rivals {
+    const struct settings *s;
+    struct backup_file own;
+    bool any, as_new; /* the directory has another intact backup of that cluster */
+};
+
+static bool note_rival(void *arg, struct backup_file *f)
+{
+    struct rivals *v = arg;
+    const bool as_new = f->head.time >= v->own.head.time;
+    if (strcmp(f->name, v->own.name) != 0 && (as_new || !v->any) &&
+        memcmp(f->head.cluster_id, v->own.head.cluster_id, ID_SIZE) == 0 &&
+        backup_file_verify(v->s, f)) {
+        v->any = true;
+        v->as_new = as_new;
+    }
+    return !v->as_new;
+}
+
+static const char *find_sign(const struct job *x)
+{
+    struct rivals v = { .s = x->r->a->settings };
+    (void)snprintf(v.own.name, sizeof v.own.name, "%s", strrchr(x->path, '/') + 1);
+    if (!backup_is_name(v.own.name) || !backup_file_verify(v.s, &v.own)) {
+        return NULL;
+    }
+    backup_each(v.s, note_rival, &v);
+    if (v.as_new) {
+        return NULL;
+    }
+    return v.any ? "this is the newest backup of its cluster in this member's directory"
+                 : "this is the last backup of its cluster in this member's directory";
+}
+
 static void run_preview(void *arg)
 {
     struct job *x = arg;
@@ -474,6 +509,7 @@ static void run_preview(void *arg)
         x->error = ERR_REFUSED;
     } else {
         x->error = ERR_OK;
+        x->sign = find_sign(x);
     }
 }
 
@@ -481,6 +517,9 @@ static void on_previewed(void *arg)
 {
     const struct job *x = arg;
     if (x->error == ERR_OK) {
+        if (x->sign != NULL) {
+            admin_preview_warning(x->r, admin_argument(x->r, "backup"), x->sign);
+        }
         admin_preview(x->r, "delete the backup %s", x->path);
     } else {
         admin_fail(x->r, x->error,

@@ -198,6 +198,11 @@ static void on_surveyed(struct admin_request *r)
     } else if (admin_argument(r, "force") == NULL && is_early(r, text)) {
         admin_fail(r, ERR_WRONG_STATE, text);
     } else if (r->dry_run) {
+        if (o->clients > 0 && ca_of(o->cluster)->phase != CA_FOR_CAUSE) {
+            admin_preview_warning(r, o->cluster->label,
+                                  "the clients without the new CA will be locked out; 'ringkeep ca "
+                                  "rotate status' names them");
+        }
         admin_preview(
             r,
             "retire the previous CA and keys; clients without the new CA: %u; exposed secrets: %u",

@@ -15,3 +15,11 @@ void admin_preview(struct admin_request *r, const char *format, ...)
     admin_text(r, "would", text);
     admin_done(r);
 }
+
+void admin_preview_warning(struct admin_request *r, const char *target, const char *signs)
+{
+    admin_text(r, "warning", signs);
+    if (target != NULL) {
+        admin_text(r, "target", target);
+    }
+}

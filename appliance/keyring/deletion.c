@@ -12,8 +12,12 @@
 #include "appliance/command/preview.h"
 #include "appliance/limits.h"
 #include "appliance/state/catalogue.h"
+#include "appliance/state/uses.h"
 #include "base/clock.h"
+#include "base/utc.h"
 #include "keyring/store/command.h"
+#include "keyring/store/last_use.h"
+#include "proto/loss.h"
 #include "proto/version.h"
 #include "sks/blob.h"
 
@@ -24,6 +28,7 @@
 #define DELETE_CONFIRM "delete"
 #define DESTROY_CONFIRM "destroy"
 #define HOUR_S 3600u
+#define USES_PAGE 64u
 
 struct deletion {
     uint8_t keyring_id[ID_SIZE];
@@ -172,6 +177,7 @@ static bool find_target(struct admin_request *r, struct deletion *d)
         return false;
     }
     find_protected(view, d);
+    (void)snprintf(d->label, sizeof d->label, "%s", row->label);
     d->objects = row->object_count;
     d->recoverable = row->deleted_count;
     if (has_confirmation(r, DESTROY_CONFIRM)) {
@@ -287,6 +293,78 @@ void admin_keyring_delete(struct admin_request *r)
     admin_act(r, "co", ROLE_CO, check_approval);
 }
 
+struct last_use {
+    uint64_t at_s;
+    uint8_t client[DIGEST_SIZE];
+    unsigned rows;
+};
+
+static void note_use(struct last_use *last, uint64_t handle, uint64_t at_s, struct bytes client)
+{
+    if (handle != LAST_USE_OF_KEYRING && at_s > last->at_s && client.size == DIGEST_SIZE) {
+        last->at_s = at_s;
+        memcpy(last->client, client.data, DIGEST_SIZE);
+    }
+}
+
+static enum err note_stored_use(void *arg, struct bytes key, const Ringkeep__LastUseRow *row)
+{
+    struct last_use *last = arg;
+    REQUIRE(key.size == ID_SIZE + sizeof(uint64_t), ERR_CORRUPT);
+    note_use(last, rows_get_be64(key.data + ID_SIZE), row->last_s, wire_bytes(row->client));
+    REQUIRE(++last->rows < LIMIT_DELETION_SURVEY, ERR_NOTFOUND);
+    return ERR_OK;
+}
+
+/* Describes a recent use that the cluster has stored, or that this member has yet to report. */
+static void describe_use(const struct appliance *a,
+                         const uint8_t keyring_id[ID_SIZE],
+                         char *out,
+                         size_t size)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClientRow *client = NULL;
+    struct last_use last = { .at_s = 0 };
+    struct use page[USES_PAGE];
+    char date[32];
+    if (store_view_open(a->store, &view) != ERR_OK) {
+        return;
+    }
+    (void)!query_each_last_use(view, bytes_of(keyring_id, ID_SIZE), note_stored_use, &last);
+    for (unsigned from = 0, more = a->uses != NULL; more; more = from != 0) {
+        const unsigned count =
+            uses_copy(a->uses, (struct uses_filter){ keyring_id, false }, page, USES_PAGE, &from);
+        for (const struct use *u = page; u < page + count; u++) {
+            note_use(&last, u->handle, u->last_s, bytes_of(u->client, DIGEST_SIZE));
+        }
+    }
+    if (loss_use_is_recent(last.at_s, clock_wall_s(a->clock))) {
+        const bool known = query_client(view, last.client, &client) == ERR_OK;
+        (void)utc_format(last.at_s, "%Y-%m-%d %H:%M:%S UTC", date, sizeof date);
+        (void)snprintf(out, size, "one of its keys was used recently, at %s by client '%s'", date,
+                       known ? client->name : "?");
+    }
+}
+
+static void put_signs(struct admin_request *r, const struct deletion *d)
+{
+    char use[LIMIT_NAME + 128] = "", signs[sizeof use + 128];
+    const char *protection = "";
+    if (d->objects + d->recoverable > 0) {
+        describe_use(r->a, d->keyring_id, use, sizeof use);
+    }
+    if (d->protection != ERR_OK) {
+        protection = d->protection == ERR_KEY_PROTECTED
+                         ? "the keyring has protected keys"
+                         : "the keyring is too large to rule out protected keys";
+    }
+    (void)snprintf(signs, sizeof signs, "%s%s%s", protection,
+                   protection[0] != '\0' && use[0] != '\0' ? "; " : "", use);
+    if (signs[0] != '\0') {
+        admin_preview_warning(r, d->days == 0 ? d->label : NULL, signs);
+    }
+}
+
 void admin_keyring_delete_preview(struct admin_request *r)
 {
     struct deletion d = { .days = 0 };
@@ -300,6 +378,7 @@ void admin_keyring_delete_preview(struct admin_request *r)
         return;
     }
     put_protected(r, &d);
+    put_signs(r, &d);
     if (d.days == 0) {
         admin_preview(r, "destroy keyring %s and its %llu objects permanently%s", name, objects,
                       protected_clause(&d));

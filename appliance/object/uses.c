@@ -7,8 +7,11 @@
 #include <sys/param.h>
 
 #include "appliance/object/ref.h"
+#include "appliance/limits.h"
+#include "keyring/store/deleted.h"
 #include "keyring/store/last_use.h"
 #include "proto/policy.h"
+#include "sks/blob.h"
 
 #include <client.pb-c.h>
 #include <command.pb-c.h>
@@ -122,24 +125,59 @@ static enum err list_stored(struct uses_op *op, uint64_t after)
     return ERR_OK;
 }
 
+static enum err add_object(struct uses_op *op, const uint8_t object_id[ID_SIZE], uint64_t handle)
+{
+    TRY(add_stored(op, object_id, handle));
+    const struct use *use = uses_find(op->r->a->uses, op->r->session.keyring_id, handle);
+    if (use != NULL) {
+        add_recent(op, use);
+    }
+    return ERR_OK;
+}
+
+struct absent_objects {
+    struct uses_op *op;
+    const uint8_t *id[ROWS / 2];
+    unsigned count, visited;
+};
+
+/* Ends the visit with ERR_FULL. */
+static enum err add_deleted(void *arg, const Ringkeep__DeletedObjectRow *row)
+{
+    struct absent_objects *a = arg;
+    struct blob_header h;
+    REQUIRE(a->visited++ < LIMIT_DELETION_SURVEY && a->op->reply.n_uses + 2 <= ROWS, ERR_FULL);
+    TRY(blob_parse(wire_bytes(row->object->blob), &h));
+    for (unsigned i = 0; i < a->count; i++) {
+        if (memcmp(a->id[i], h.object_id, ID_SIZE) == 0) {
+            return add_object(a->op, h.object_id, row->object->handle);
+        }
+    }
+    return ERR_OK;
+}
+
+/* An id that no live object has may be that of an object in its grace period. */
 static enum err list_chosen(struct uses_op *op, struct bytes ids)
 {
     const uint8_t *keyring_id = op->r->session.keyring_id;
+    struct absent_objects absent = { .op = op };
+    uint64_t cursor = 0;
     REQUIRE(ids.size % ID_SIZE == 0 && ids.size / ID_SIZE <= ROWS / 2, ERR_MALFORMED);
     for (size_t at = 0; at < ids.size; at += ID_SIZE) {
         ROW_SCOPED Ringkeep__ObjectRow *object = NULL;
         const enum err e = query_object(op->r->view, keyring_id, ids.data + at, &object);
         if (e == ERR_NOTFOUND) {
+            absent.id[absent.count++] = ids.data + at;
             continue;
         }
         TRY(e);
-        TRY(add_stored(op, ids.data + at, object->handle));
-        const struct use *use = uses_find(op->r->a->uses, keyring_id, object->handle);
-        if (use != NULL) {
-            add_recent(op, use);
-        }
+        TRY(add_object(op, ids.data + at, object->handle));
     }
-    return ERR_OK;
+    if (absent.count == 0) {
+        return ERR_OK;
+    }
+    const enum err e = deleted_each(op->r->view, keyring_id, &cursor, add_deleted, &absent);
+    return e == ERR_FULL ? ERR_OK : e;
 }
 
 static enum err count_member(void *arg, struct bytes member_id, const Ringkeep__MemberRow *row)

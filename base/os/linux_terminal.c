@@ -14,3 +14,8 @@ bool os_read_password(const char *prompt, char *out, size_t capacity)
 {
     return readpassphrase(prompt, out, capacity, RPP_ECHO_OFF | RPP_REQUIRE_TTY) != NULL;
 }
+
+bool os_read_answer(const char *prompt, char *out, size_t capacity)
+{
+    return readpassphrase(prompt, out, capacity, RPP_ECHO_ON | RPP_REQUIRE_TTY) != NULL;
+}

@@ -147,25 +147,37 @@ static bool read_line(HANDLE input, char *out, size_t capacity)
     return ended;
 }
 
-bool os_read_password(const char *prompt, char *out, size_t capacity)
+static bool read_console(const char *prompt, DWORD echo, char *out, size_t capacity)
 {
     const HANDLE input = open_console(L"CONIN$");
     const HANDLE screen = open_console(L"CONOUT$");
     DWORD written = 0;
     bool good = GetConsoleMode(input, &console.input_mode) != 0;
     if (good) {
-        const DWORD quiet = console.input_mode & ~(DWORD)ENABLE_ECHO_INPUT;
+        const DWORD mode = (console.input_mode & ~(DWORD)ENABLE_ECHO_INPUT) | echo;
         console.input = input;
-        good = SetConsoleMode(input, quiet | ENABLE_LINE_INPUT | ENABLE_PROCESSED_INPUT) &&
+        good = SetConsoleMode(input, mode | ENABLE_LINE_INPUT | ENABLE_PROCESSED_INPUT) &&
                WriteConsoleA(screen, prompt, (DWORD)strlen(prompt), &written, NULL) &&
                read_line(input, out, capacity);
         (void)SetConsoleMode(input, console.input_mode);
         console.input = NULL;
-        (void)WriteConsoleA(screen, "\r\n", 2, &written, NULL);
+        if (echo == 0) {
+            (void)WriteConsoleA(screen, "\r\n", 2, &written, NULL);
+        }
     }
     (void)CloseHandle(input);
     (void)CloseHandle(screen);
     return good;
+}
+
+bool os_read_password(const char *prompt, char *out, size_t capacity)
+{
+    return read_console(prompt, 0, out, capacity);
+}
+
+bool os_read_answer(const char *prompt, char *out, size_t capacity)
+{
+    return read_console(prompt, ENABLE_ECHO_INPUT, out, capacity);
 }
 
 /* -- the C library -- */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/cli/internal.h"
+#include "client/cli/loss.h"
 #include "client/cli/quorum.h"
 
 #include "admin.pb-c.h"
@@ -87,12 +88,61 @@ enum err admin_command_send(struct cli *s, const struct cli_ask *ask, struct cli
     return send_call(s, &call, r);
 }
 
+struct collection {
+    struct cli *s;
+    const struct cli_ask *ask;
+    struct admin_passwords *passwords;
+};
+
+static enum err run_collection(void *arg)
+{
+    const struct collection *c = arg;
+    return collect(c->s, c->ask, c->passwords);
+}
+
+static enum err needs_prompt(struct cli *s, const struct answer_login *login, bool *prompts)
+{
+    bool given = true;
+    for (; given && login->purpose != NULL; login++) {
+        TRY(password_is_given(s, login->purpose, &given));
+    }
+    *prompts = !given;
+    return ERR_OK;
+}
+
+/* Collects the passwords. Before a loss, a dry run first asks the member for signs of a mistake. If
+ * that fails, the command itself reports why. */
+static enum err announce_and_collect(struct collection c)
+{
+    REPLY_SCOPED r = { 0 };
+    struct admin_link link = cli_link(c.s);
+    struct admin_call call = admin_command_call(c.s, c.ask);
+    struct loss loss = { .given = call.argument_count > 1 ? call.argument[0] : NULL, .arg = &c };
+    const char *act = NULL;
+    bool prompts = false;
+    enum err e = ERR_OK;
+    call.dry_run = true;
+    if (loss_is_announced(c.ask->command) && !c.s->seals &&
+        admin_call(&link, &call, &r) == ERR_OK) {
+        act = loss_from_reply(&r, &loss);
+    }
+    if (act == NULL) {
+        return run_collection(&c);
+    }
+    TRY(needs_prompt(c.s, c.ask->command->logins, &prompts));
+    loss.prompt = prompts ? run_collection : NULL;
+    if (!loss_proceeds(c.s, &loss, &e, "%s", act) || prompts) {
+        return e;
+    }
+    return run_collection(&c);
+}
+
 enum err admin_command_ask(struct cli *s, const struct cli_ask *ask, struct cli_reply *r)
 {
     ADMIN_PASSWORDS_SCOPED passwords = { .count = 0 };
     struct admin_call call = admin_command_call(s, ask);
     if (!call.dry_run) { /* a dry run needs no password */
-        TRY(collect(s, ask, &passwords));
+        TRY(announce_and_collect((struct collection){ s, ask, &passwords }));
         call.passwords = &passwords;
     }
     enum err e = send_call(s, &call, r);
@@ -100,33 +150,6 @@ enum err admin_command_ask(struct cli *s, const struct cli_ask *ask, struct cli_
         e = send_call(s, &call, r);
     }
     return e;
-}
-
-/* The password prompt is the last chance to stop a deletion. If the dry run fails, the command
- * itself reports why. */
-static void warn_of_protected_keys(struct cli *s, const struct cli_ask *ask)
-{
-    REPLY_SCOPED r = { 0 };
-    char text[LIMIT_PREVIEW];
-    struct admin_call call = admin_command_call(s, ask);
-    const bool deletes = strcmp(call.command, "keyring delete") == 0 ||
-                         strcmp(call.command, "partition delete") == 0;
-    if (!deletes || call.dry_run || s->seals || s->options.source_count > 0) {
-        return;
-    }
-    struct admin_link link = cli_link(s);
-    call.dry_run = true;
-    if (admin_call(&link, &call, &r) != ERR_OK ||
-        admin_socket_field(&r, "protected_keys") == NULL) {
-        return;
-    }
-    const Ringkeep__AdminField *would = admin_socket_field(&r, "would");
-    if (would != NULL && would->text != NULL) {
-        (void)snprintf(text, sizeof text, "%s", would->text);
-        output_clean(text);
-        (void)fprintf(s->err, "ringkeep: warning: the password confirms that you want to %s\n",
-                      text);
-    }
 }
 
 static void remind_of_secrets_file(const struct cli *s)
@@ -162,7 +185,6 @@ enum err admin_command_run(struct cli *s)
                                  .argument_count = s->argument_count,
                                  .extra = { { .name = "all_members", .text = "yes" } },
                                  .extra_count = s->options.all_members ? 1 : 0 };
-    warn_of_protected_keys(s, &ask);
     TRY(admin_command_ask(s, &ask, &r));
     remind_of_secrets_file(s);
     return output_reply(s, &r);

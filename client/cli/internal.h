@@ -38,6 +38,8 @@ enum err password_is_given(struct cli *s, const char *purpose, bool *given) MUST
 /* Call when a command ends. After a wrong password, it points out a likely mistake in the
  * password's file. */
 void password_hint(struct cli *s, enum err e);
+/* Whether the running command has read a password from the terminal, so that a person is there. */
+bool password_was_typed(void);
 /* Warns about probably unintended bytes, such as a byte-order mark, in a secret that is used
  * without normalization. */
 void password_warn_exact(struct cli *s, const char *path, const struct cli_password *p);
@@ -133,7 +135,8 @@ enum err join_follow_transfer(struct cli *s, struct cli_reply *r) MUST_USE;
 /* -- output (output.c) -------------------------------------------------------------------- */
 enum err output_reply(struct cli *s, const struct cli_reply *r) MUST_USE;
 void output_notices(struct cli *s, const struct cli_reply *r); /* on standard error */
-/* Prints the result of a dry run. The formatted text describes what the command would do. */
+/* Under --dry-run, prints what the command would do. One that looks for signs of a mistake calls
+ * loss_proceeds instead. */
 enum err output_preview(struct cli *s, const char *format, ...) MUST_USE
     __attribute__((format(printf, 2, 3)));
 /* Prints the JSON object of a failed command: {"ok":false,...}. */

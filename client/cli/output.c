@@ -18,6 +18,7 @@
 #include "proto/wire.h"
 #include "client/cli/internal.h"
 #include "client/cli/format.h"
+#include "client/cli/loss.h"
 #include "proto/answer_json.h"
 
 #define CELL 160u
@@ -69,15 +70,9 @@ enum err output_preview(struct cli *s, const char *format, ...)
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof(text), format, arguments);
     va_end(arguments);
-    output_clean(text);
-    if (s->options.json) {
-        json_t *object = json_pack("{sb}", "ok", 1);
-        (void)json_object_set_new(object, "would", json_string(text));
-        output_json(s, object);
-    } else {
-        (void)fprintf(s->out, "would %s\nnothing was changed (dry run)\n", text);
-    }
-    return ERR_OK;
+    enum err e = ERR_OK;
+    (void)!loss_proceeds(s, &(struct loss){ .name = NULL }, &e, "%s", text);
+    return e;
 }
 
 /* -- tables ---------------------------------------------------------------------------- */
@@ -355,9 +350,11 @@ enum err output_reply(struct cli *s, const struct cli_reply *r)
         return ERR_OK;
     }
     output_notices(s, r);
-    const Ringkeep__AdminField *would = admin_socket_field(r, "would");
-    if (would != NULL && would->text != NULL) {
-        return output_preview(s, "%s", would->text);
+    struct loss loss = { .name = NULL };
+    const char *act = loss_from_reply(r, &loss);
+    enum err e = ERR_OK;
+    if (act != NULL && !loss_proceeds(s, &loss, &e, "%s", act)) {
+        return e;
     }
     show_fields(s, reply);
     if (reply->n_rows > 0) {

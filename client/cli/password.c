@@ -43,8 +43,16 @@ static struct {
     bool from_secrets; /* a password came from the secrets file */
 } suspect;
 
+static bool was_typed; /* during this command; a shell runs several */
+
+bool password_was_typed(void)
+{
+    return was_typed;
+}
+
 void password_hint(struct cli *s, enum err e)
 {
+    was_typed = false;
     report_oddity(s, suspect.name, e == ERR_PIN_INCORRECT ? suspect.oddity : NULL);
     if (e == ERR_PIN_INCORRECT && suspect.from_secrets) {
         (void)fprintf(s->err, "ringkeep: note: if a password has changed, update its line in the "
@@ -175,6 +183,7 @@ static enum err ask(struct cli *s, const char *option, const char *prompt, struc
 {
     char line[LIMIT_PASSWORD + 2] = "";
     const bool read = os_read_password(prompt, line, sizeof(line));
+    was_typed = was_typed || read;
     const size_t size = strlen(line);
     const bool good = read && size > 0 && size <= LIMIT_PASSWORD;
     if (good) {

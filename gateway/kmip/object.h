@@ -39,6 +39,7 @@
 
 #include "client/transaction.h"
 #include "gateway/kmip/attribute.h"
+#include "proto/stored/kmip_state.h"
 
 #define KMIP_APPLICATION "kmip" /* CKA_APPLICATION of a stored value */
 
@@ -50,7 +51,6 @@ enum {
     KMIP_SECRET = 7,
     KMIP_OPAQUE
 };
-enum { KMIP_PRE_ACTIVE = 1, KMIP_ACTIVE, KMIP_DEACTIVATED, KMIP_COMPROMISED };
 enum {
     KMIP_AES = 3,
     KMIP_RSA,

@@ -8,18 +8,14 @@ enum { KEY_COMPROMISE = 2, CA_COMPROMISE };
 
 static unsigned state_of(const struct kmip_object *o, uint64_t now_s)
 {
-    if (kmip_value(&o->list, ATTR_COMPROMISE).tag != 0) {
-        return KMIP_COMPROMISED;
-    }
-    if (o->below_encryption || kmip_value(&o->list, ATTR_REVOCATION).tag != 0 ||
-        kmip_passed(&o->list, ATTR_DEACTIVATION, now_s)) {
+    const enum kmip_stage stage = kmip_state_at(buf_bytes(&o->list.buf), now_s);
+    if (stage != KMIP_COMPROMISED && o->below_encryption) {
         return KMIP_DEACTIVATED;
     }
-    /* The gateway that activated the object may have a clock that is ahead of ours. */
-    const uint64_t changed_s = kmip_number(&o->list, ATTR_CHANGED);
-    const bool active = o->revision == 0 || kmip_passed(&o->list, ATTR_ACTIVATION,
-                                                        changed_s > now_s ? changed_s : now_s);
-    return active ? KMIP_ACTIVE : KMIP_PRE_ACTIVE;
+    if (stage == KMIP_PRE_ACTIVE && o->revision == 0) {
+        return KMIP_ACTIVE;
+    }
+    return stage;
 }
 
 void kmip_update_state(struct kmip_object *o, uint64_t now_s)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the names in a KMIP record, and orders two records of one object. */
+/* Reads the names and the state in a KMIP record, and orders two records of one object. */
 #include "proto/stored/kmip_state.h"
 
 #include "proto/stored/kind.h"
@@ -28,6 +28,28 @@ struct ttlv kmip_state_value(struct bytes attributes, const char *name)
         }
     }
     return (struct ttlv){ 0 };
+}
+
+static bool has_passed(struct bytes attributes, const char *name, uint64_t now_s)
+{
+    const struct ttlv date = kmip_state_value(attributes, name);
+    return date.tag != 0 && (int64_t)ttlv_number(date) <= (int64_t)now_s;
+}
+
+enum kmip_stage kmip_state_at(struct bytes attributes, uint64_t now_s)
+{
+    if (kmip_state_value(attributes, "Compromise Date").tag != 0) {
+        return KMIP_COMPROMISED;
+    }
+    if (kmip_state_value(attributes, "Revocation Reason").tag != 0 ||
+        has_passed(attributes, "Deactivation Date", now_s)) {
+        return KMIP_DEACTIVATED;
+    }
+    /* The gateway that activated the object may have a clock that is ahead of ours. */
+    const uint64_t changed_s = ttlv_number(kmip_state_value(attributes, "Last Change Date"));
+    const bool active =
+        has_passed(attributes, "Activation Date", changed_s > now_s ? changed_s : now_s);
+    return active ? KMIP_ACTIVE : KMIP_PRE_ACTIVE;
 }
 
 bool kmip_state_next_claim(struct bytes *attributes, char name[KMIP_STATE_CLAIM])

@@ -18,6 +18,9 @@ void kmip_state_id(const uint8_t subject[ID_SIZE], uint8_t out[ID_SIZE]);
 struct bytes kmip_state_attributes(struct bytes value);
 /* The value of the first attribute with this name, or an absent item. */
 struct ttlv kmip_state_value(struct bytes attributes, const char *name);
+/* The values of KMIP's attribute State, and the one that these attributes give at this time. */
+enum kmip_stage { KMIP_PRE_ACTIVE = 1, KMIP_ACTIVE, KMIP_DEACTIVATED, KMIP_COMPROMISED };
+enum kmip_stage kmip_state_at(struct bytes attributes, uint64_t now_s);
 /* Takes attributes off the list, up to and including the next that may have a claim, and copies
  * that claim's name. False at the end. */
 bool kmip_state_next_claim(struct bytes *attributes, char name[KMIP_STATE_CLAIM]);

@@ -61,7 +61,9 @@ as_service() { # restarts m1 with its MTK on a separate medium and the systemd u
 }
 t "the member restarts with the service's limited capabilities" as_service
 mv "$DIR/medium" "$DIR/unplugged"
-t "decommission fails if it cannot reach the MTK file" refused_text 70 "cannot erase .*medium/mtk" machine m1 hsm decommission decommission
+decommission() { machine m1 hsm decommission decommission 2>&1 | tee "$DIR/said"; return "${PIPESTATUS[0]}"; }
+t "decommission fails if it cannot reach the MTK file" refused_text 70 "cannot erase .*medium/mtk" decommission
+t "it has announced the loss first" grep "warning: .*only copy of the SMK" "$DIR/said"
 mv "$DIR/unplugged" "$DIR/medium"
 t "root decommissions the member" machine m1 hsm decommission decommission
 t "decommissioning empties the MTK file on the medium" is "$(stat -c %s "$DIR/medium/mtk")" 0

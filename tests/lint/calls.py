@@ -84,7 +84,7 @@ LEVEL = {name: level for level, line in enumerate(LAYERS.split("\n")) for name i
 
 # Library functions that some files may not call: a pattern of the files, the functions, and the reason.
 FORBIDDEN = (
-    ("client/cli/admin/", "v?f?printf|f?puts|f?putc|putchar|fwrite|stdout|stderr|readpassphrase|os_read_password",
+    ("client/cli/admin/", "v?f?printf|f?puts|f?putc|putchar|fwrite|stdout|stderr|readpassphrase|os_read_password|os_read_answer",
      "this layer neither prints nor prompts"),
     (r"client/cli/(?!main/|app/lines\.c)", "pipe2?|open_memstream",
      "a command shares functions with another, and does not feed it or read its output"),

@@ -15,7 +15,7 @@ ADMIN_DIRECTORIES = ("account", "admin", "admin_listener", "command", "keyring")
 STRING = r'"(?:[^"\\]|\\.)*"'
 TOKEN = re.compile(rf"{STRING}|'(?:[^'\\]|\\.)+'|[(),]|[^\"'(),]+")
 # The index of each function's message argument. Later arguments may hold further parts of the message.
-PRINTERS = {"cli_error": 2, "failure_set": 2, "notice": 1, "fault": 1, "doctor_add_finding": 5, "fprintf": 1}
+PRINTERS = {"cli_error": 2, "failure_set": 2, "notice": 1, "fault": 1, "doctor_add_finding": 5, "fprintf": 1, "loss_add_sign": 1}
 REFUSES = {"admin_fail": 2, "send_failure": 2, "begin_zeroize": 2}
 MIN_MATCH = 10  # characters that a row must share with a message to cover it
 NO_REFUSAL = r"\b(?:admin_text|admin_core|admin_propose|admin_preview|log_\w+)\("

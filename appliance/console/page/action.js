@@ -71,7 +71,8 @@ class Form {
     fill(dialog.body, form);
     if (action.confirm && session.commands[action.command].destroys) {
       const dryRun = () => run(action.command, { ...this.values(), dry_run: true });
-      fill(this.preview, live(dryRun, ({ would, next_steps: steps }) => [notice("warning", `This would ${would}.`), steps && adviceList(steps)]));
+      fill(this.preview, live(dryRun, ({ would, warning, next_steps: steps }) => [notice("warning", `This would ${would}.`),
+        warning && !would.includes(warning) && notice("warning", sentence(warning)), steps && adviceList(steps)]));
     }
     this.setReview(null);
     if (!focus(form, "input, select")) focus(form, "[type=submit]");

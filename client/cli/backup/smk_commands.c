@@ -3,7 +3,6 @@
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/crypt/crypt.h"
 #include "proto/wire.h"
@@ -152,22 +151,13 @@ enum err cli_smk_delete(struct cli *s)
 
 /* -- hsm zeroize and factory-reset -------------------------------------------------------- */
 
-/* Shows the consequences before prompting for the password. The member describes them when the
- * confirmation is missing. */
+/* Without the confirmation, the member describes the consequences, which needs no password. */
 enum err cli_zeroize(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };
-    struct cli_command read_only = *command_admin(s->command->name);
-    const struct cli_ask ask = { .command = &read_only };
-    read_only.logins = ANSWER_LOGINS(PIN_NONE);
-    if (s->options.dry_run) {
-        return admin_command_run(s);
-    }
-    if (s->argument_count == 0 || (!s->seals && isatty(fileno(s->err)) == 1)) {
-        const enum err e = admin_command_ask(s, &ask, &r);
-        if (s->argument_count == 0 || e != ERR_CONFIRM) {
-            return e;
-        }
+    const struct cli_ask ask = { .command = command_admin(s->command->name) };
+    if (s->argument_count == 0 && !s->options.dry_run) {
+        return admin_command_send(s, &ask, &r);
     }
     return admin_command_run(s);
 }

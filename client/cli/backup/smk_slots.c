@@ -11,6 +11,7 @@
 #include "base/crypt/crypt.h"
 #include "base/file.h"
 #include "client/cli/backup/smk.h"
+#include "client/cli/loss.h"
 #include "client/base/limits.h"
 
 #define LIST_MAX ((size_t)LIMIT_SMK_SLOTS * SMK_SLOT)
@@ -91,6 +92,25 @@ enum err smk_slots_get(struct cli *s, const char *directory, const char *name, s
     return check(s, path, buf_bytes(out));
 }
 
+static bool read_slot(const uint8_t *slot, struct smk_backup *out)
+{
+    return smk_backup_read(bytes_of(slot + LIMIT_SMK_NAME, SMK_BACKUP), out) == ERR_OK;
+}
+
+static void look_for_copies(const struct buf *all, const uint8_t *slot, struct loss *l)
+{
+    struct smk_backup own, other;
+    if (crypt_init() != ERR_OK || !read_slot(slot, &own)) {
+        return;
+    }
+    for (const uint8_t *at = all->data; at < all->data + all->size; at += SMK_SLOT) {
+        if (at != slot && read_slot(at, &other) && memcmp(own.smk_id, other.smk_id, ID_SIZE) == 0) {
+            return;
+        }
+    }
+    loss_add_sign(l, "the directory has no other backup of this SMK of cluster '%s'", own.cluster);
+}
+
 /* Deletes only slot files, nothing else in the directory. */
 enum err smk_slots_delete(struct cli *s, const char *directory, const char *name)
 {
@@ -100,8 +120,11 @@ enum err smk_slots_delete(struct cli *s, const char *directory, const char *name
     TRY(smk_slots_list(s, directory, &all));
     for (size_t at = 0; at < all.size; at += SMK_SLOT) {
         if (strncmp((const char *)all.data + at, name, LIMIT_SMK_NAME) == 0) {
-            if (s->options.dry_run) {
-                return output_preview(s, "delete the SMK backup %s", path);
+            struct loss loss = { .name = name };
+            enum err e = ERR_OK;
+            look_for_copies(&all, all.data + at, &loss);
+            if (!loss_proceeds(s, &loss, &e, "delete the SMK backup %s", path)) {
+                return e;
             }
             if (unlink(path) != 0) {
                 return cli_error(s, ERR_REFUSED, "%s: %s", path, strerror(errno));

@@ -17,6 +17,7 @@
 #include "base/syserr.h"
 #include "client/cli/backup/backup.h"
 #include "client/cli/command/machine.h"
+#include "client/cli/loss.h"
 #include "client/base/limits.h"
 
 const char *machine_path(const struct cli *s, const char *name, char out[CLI_PATH])
@@ -180,22 +181,27 @@ enum err cli_hsm_decommission(struct cli *s)
 {
     FD_SCOPED directory = -1;
     const bool confirmed = s->argument_count > 0 && strcmp(s->argument[0], "decommission") == 0;
-    struct control m = { .op = CONTROL_DECOMMISSION, .dry_run = s->options.dry_run || !confirmed };
+    struct control trial = { .op = CONTROL_DECOMMISSION, .dry_run = true };
+    struct control m = { .op = CONTROL_DECOMMISSION };
+    struct loss loss = { .name = NULL };
+    const char *more = "";
     TRY(machine_open(s, &directory));
-    const enum err e = ask(directory, &m);
-    const char *loss = "";
+    enum err e = ask(directory, &trial);
     if (e == ERR_ONLY_COPY) {
-        loss = ", and with them the only copy of the SMK: every key of the cluster is lost";
+        more = ", and with them the only copy of the SMK: every key of the cluster is lost";
+        loss_add_sign(&loss, "the only copy of the SMK");
+    } else if (!confirmed || s->options.dry_run) { /* otherwise the core records its refusal */
+        TRY(explain(s, e, &trial));
     }
-    const enum err failure = e == ERR_ONLY_COPY ? ERR_OK : e;
-    TRY(explain(s, failure, &m));
-    if (s->options.dry_run) {
-        return output_preview(s, "erase this core's keys, roles and MTK%s", loss);
+    REQUIRE(confirmed || s->options.dry_run,
+            cli_error(s, ERR_CONFIRM,
+                      "this erases the core's keys, roles and MTK%s. To confirm, add "
+                      "the argument: decommission",
+                      more));
+    if (!loss_proceeds(s, &loss, &e, "erase this core's keys, roles and MTK%s", more)) {
+        return e;
     }
-    REQUIRE(confirmed, cli_error(s, ERR_CONFIRM,
-                                 "this erases the core's keys, roles and MTK%s. To confirm, add "
-                                 "the argument: decommission",
-                                 loss));
+    TRY(explain(s, ask(directory, &m), &m));
     return show_decommissioned(s);
 }
 

@@ -8,6 +8,7 @@
 #include "client/cli/attempts.h"
 #include "client/cli/key/deleted.h"
 #include "client/cli/key/selection.h"
+#include "client/cli/loss.h"
 #include "client/named/destroy.h"
 #include "client/named/shared.h"
 #include "client/transfer.h"
@@ -240,6 +241,36 @@ static void show_masking(struct cli *s, const struct ringkeep_masking_status *m)
     }
 }
 
+static bool rollover_proceeds(struct cli *s,
+                              const struct record_store *store,
+                              bool start,
+                              enum err *e)
+{
+    struct ringkeep_masking_status m = { 0 };
+    struct loss loss = { .name = s->argument[1] };
+    const enum err failure =
+        (enum err)ringkeep_masking_status(store->client, store->keyring_id, &m);
+    if (s->options.dry_run && failure != ERR_OK) {
+        *e = result(s, failure);
+        return false;
+    }
+    if (s->options.dry_run && start == (m.keys > 1)) {
+        *e = cli_error(s, ERR_MASKING_STATE, "keyring rollover: %s rollover is in progress",
+                       start ? "another" : "no");
+        return false;
+    }
+    if (start) {
+        return loss_proceeds(s, &loss, e, "create a new masking key; existing blobs still open");
+    }
+    if (m.keys > 1) {
+        loss_add_sign(&loss, "a key that exists only in an earlier blob is lost, unless you have "
+                             "inserted and extracted it again since the rollover started");
+    }
+    return loss_proceeds(s, &loss, e,
+                         "erase the previous masking key; blobs extracted before the "
+                         "start of the rollover no longer open");
+}
+
 enum err cli_keyring_rollover(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
@@ -253,22 +284,16 @@ enum err cli_keyring_rollover(struct cli *s)
     TRY(client_use_open(s, &c));
     TRY(client_use_keyring(s, c, s->argument[1], id));
     TRY(client_use_login(s, c, id));
-    if ((start || end) && !s->options.dry_run) {
+    if (start || end) {
+        enum err e = ERR_OK;
+        if (!rollover_proceeds(s, &(struct record_store){ c, id }, start, &e)) {
+            return e;
+        }
         TRY(result(s, ringkeep_masking_rollover(c, id, start)));
     }
     TRY(result(s, ringkeep_masking_status(c, id, &m)));
-    if (!s->options.dry_run || (!start && !end)) {
-        show_masking(s, &m);
-        return ERR_OK;
-    }
-    if (start == (m.keys > 1)) {
-        return cli_error(s, ERR_MASKING_STATE, "keyring rollover: %s rollover is in progress",
-                         start ? "another" : "no");
-    }
-    return output_preview(s, "%s",
-                          start ? "create a new masking key; existing blobs still open"
-                                : "erase the previous masking key; blobs extracted before the "
-                                  "start of the rollover no longer open");
+    show_masking(s, &m);
+    return ERR_OK;
 }
 
 /* -- clone -- */

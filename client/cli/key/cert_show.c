@@ -7,6 +7,7 @@
 #include "base/crypt/x509_chain.h"
 #include "client/base/key_id.h"
 #include "client/cli/key/show.h"
+#include "client/cli/key/signs.h"
 #include "client/entry/entry.h"
 #include "proto/key/pkcs11_numbers.h"
 
@@ -221,10 +222,16 @@ enum err cli_cert_delete(struct cli *s)
                          t.match.name);
     }
     (void)hex_from(bytes_of(id, ID_SIZE), hex);
-    if (s->options.dry_run) {
-        return output_preview(s, "delete certificate %s", hex);
+    struct loss loss = key_signs_begin(s, 1, NULL);
+    enum err e = ERR_OK;
+    if (class_of(&t.match) != CKO_CERTIFICATE) {
+        key_uses_add_sign(&loss, &t.store, bytes_of(t.match.found[0], ID_SIZE));
+        key_signs_add_grace(&loss, &t.store);
     }
-    const enum err e = (enum err)ringkeep_destroy(t.store.client, t.keyring_id, id);
+    if (!loss_proceeds(s, &loss, &e, "delete certificate %s", hex)) {
+        return e;
+    }
+    e = (enum err)ringkeep_destroy(t.store.client, t.keyring_id, id);
     REQUIRE(e == ERR_OK, client_use_fail(s, e, "cert delete"));
     (void)fprintf(s->err, "ringkeep: deleted certificate %s\n", hex);
     client_use_ok(s);

@@ -8,6 +8,7 @@
 
 #include "base/utc.h"
 #include "client/cli/key/selection.h"
+#include "client/cli/key/signs.h"
 #include "client/cli/key/template.h"
 #include "client/ha/undelete.h"
 #include "proto/policy.h"
@@ -190,6 +191,35 @@ static void print_names(struct cli *s, const char *verb, const json_t *rows)
 
 enum action { ACTION_LIST, ACTION_UNDELETE, ACTION_PURGE };
 
+static void add_uses(struct loss *l, const struct undeletion *u)
+{
+    BUF_SCOPED ids = { 0 };
+    DELETED_EACH (&u->set, item) {
+        if (deleted_of(&u->set, item)->selected &&
+            buf_append(&ids, bytes_of(item->id, ID_SIZE), u->set.v.count * ID_SIZE) != ERR_OK) {
+            return;
+        }
+    }
+    key_uses_add_sign(l, &u->store, buf_bytes(&ids));
+}
+
+static bool proceeds(struct cli *s, const struct ha_undeletion *x, const json_t *rows, enum err *e)
+{
+    const bool purges = x->at[0].purges, all = s->options.all_objects;
+    struct loss loss = { .given = s->argument[0], .keyring = s->argument[0], .target = "keyring" };
+    if (!all) {
+        loss = key_signs_begin(s, 1, cell(rows, 0, "label"));
+    }
+    for (unsigned i = 0; purges && i < x->count && loss.signs[0] == '\0'; i++) {
+        add_uses(&loss, &x->at[i]);
+    }
+    if (s->options.dry_run || loss.signs[0] != '\0') {
+        print_names(s, "selected", rows);
+    }
+    return loss_proceeds(s, &loss, e, "%s %zu of the deleted keys and objects",
+                         purges ? "purge" : "undelete", json_array_size(rows));
+}
+
 static enum err perform(struct key_copy *k, enum action action, struct bytes names, json_t *rows)
 {
     uint8_t id[ID_SIZE];
@@ -207,7 +237,10 @@ static enum err perform(struct key_copy *k, enum action action, struct bytes nam
     for (unsigned i = 0; e == ERR_OK && i < x.count; i++) {
         e = add_rows(&x, i, rows);
     }
-    if (e == ERR_OK && action != ACTION_LIST && !s->options.dry_run) {
+    if (e == ERR_OK && action != ACTION_LIST) {
+        if (!proceeds(s, &x, rows, &e)) {
+            return e;
+        }
         e = ha_undeletion_run(&x);
     }
     if (e != ERR_OK) {
@@ -224,9 +257,7 @@ static enum err run(struct cli *s, enum action action, struct bytes names)
     const bool purges = action == ACTION_PURGE;
     TRY(perform(&k, action, names, rows));
     if (action != ACTION_LIST && s->options.dry_run) {
-        print_names(s, "selected", rows);
-        return output_preview(s, "%s %zu of the deleted keys and objects",
-                              purges ? "purge" : "undelete", json_array_size(rows));
+        return ERR_OK;
     }
     if (s->options.json) {
         output_json(s, json_pack("{sbsOsO}", "ok", 1, "rows", rows, "warnings", k.warnings));

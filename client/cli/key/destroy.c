@@ -4,8 +4,10 @@
 
 #include "client/named/destroy.h"
 #include "client/base/limits.h"
+#include "client/cli/format.h"
 #include "client/cli/key/deleted.h"
 #include "client/cli/key/selection.h"
+#include "client/cli/key/signs.h"
 #include "client/cli/key/version.h"
 #include "client/named/key.h"
 #include "client/named/shared.h"
@@ -43,7 +45,7 @@ static enum err spare_issuers(struct cli *s, const struct record_store *store, s
 static enum err prepare(const struct record_store *store,
                         struct inventory *v,
                         struct key_listing *l,
-                        struct client_grant *grant)
+                        struct buf *ids)
 {
     TRY(named_check_deletions(store, v));
     TRY(named_check_unshared(store, v, l->s->argument[1]));
@@ -52,12 +54,22 @@ static enum err prepare(const struct record_store *store,
     for (size_t i = 0; i < v->count; i++) {
         if ((v->item[i].tag & (NAMED_IGNORED | NAMED_CONTEXT)) == 0) {
             TRY(add_row(store, &v->item[i], l));
+            TRY(buf_append(ids, bytes_of(v->item[i].id, ID_SIZE), v->count * ID_SIZE));
         }
     }
-    if (l->s->options.dry_run) {
-        return ERR_OK;
-    }
-    return named_destroy_prepare(store, v, grant);
+    return ERR_OK;
+}
+
+static bool proceeds(const struct key_listing *l,
+                     const struct record_store *store,
+                     struct bytes ids,
+                     enum err *result)
+{
+    char names[KEY_NAMES];
+    struct loss loss = key_signs_begin(l->s, 1, format_field(json_array_get(l->rows, 0), "label"));
+    key_signs_add(&loss, store, ids);
+    key_signs_add_grace(&loss, store);
+    return loss_proceeds(l->s, &loss, result, "destroy %s", key_match_names(l->rows, names));
 }
 
 static bool note_found(void *found, const struct ringkeep_object *o)
@@ -93,23 +105,26 @@ static enum err destroy_objects(struct cli *s, const struct record_store *store,
 {
     INVENTORY_SCOPED v = { 0 };
     CLIENT_GRANT_SCOPED grant = { 0 };
+    BUF_SCOPED announced = { 0 };
     struct key_listing l = { .s = s, .rows = rows };
     char names[KEY_NAMES];
     enum err e = ERR_CONFLICT;
     for (unsigned i = 1; i <= LIMIT_CLAIM_ATTEMPTS && e == ERR_CONFLICT; i++) {
+        BUF_SCOPED ids = { 0 };
         inventory_drop(&v);
         (void)json_array_clear(rows);
         TRY(key_select(s, store, true, &v));
-        e = prepare(store, &v, &l, &grant);
-        if (e != ERR_OK) {
-            return client_use_fail(s, e, "key destroy");
+        e = prepare(store, &v, &l, &ids);
+        REQUIRE(e == ERR_OK, client_use_fail(s, e, "key destroy"));
+        /* After a conflict, the name may select other objects than those that were announced. */
+        const bool is_new = i == 1 || !bytes_equal(buf_bytes(&ids), buf_bytes(&announced));
+        if (is_new && !proceeds(&l, store, buf_bytes(&ids), &e)) {
+            return e;
         }
-        if (i == 1) {
-            key_uses_mention_rows(s, store, rows);
-        }
-        if (s->options.dry_run) {
-            return output_preview(s, "destroy %s", key_match_names(rows, names));
-        }
+        buf_clear(&announced);
+        TRY(buf_append(&announced, buf_bytes(&ids), ids.size));
+        e = named_destroy_prepare(store, &v, &grant);
+        REQUIRE(e == ERR_OK, client_use_fail(s, e, "key destroy"));
         e = key_destroy_selected(s, store, &v, "key destroy", i < LIMIT_CLAIM_ATTEMPTS);
     }
     TRY(e);

@@ -7,6 +7,7 @@
 #include "client/cli/key/named.h"
 #include "client/cli/key/recording.h"
 #include "client/cli/key/show.h"
+#include "client/cli/key/signs.h"
 #include "client/cli/key/state.h"
 #include "client/cli/key/template.h"
 #include "client/cli/key/version.h"
@@ -338,42 +339,71 @@ enum err cli_key_config(struct cli *s)
     return key_show_configured(s, &store, &m);
 }
 
-static enum err preview_sharing(struct cli *s,
-                                const struct record_store *store,
-                                const char *name,
-                                uint32_t last)
+/* Refuses what the destruction would refuse, so that nobody confirms it in vain. */
+static enum err check_versions(struct cli *s,
+                               const struct record_store *store,
+                               const struct ringkeep_named *key,
+                               uint32_t last)
 {
-    const enum err e = named_check_versions_unshared(store, name, last);
+    TRY(key_restriction_may_destroy(s, store, key));
+    const enum err e = named_check_versions_unshared(store, key->name, last);
     return e == ERR_OK ? e : client_use_fail(s, e, s->command->name);
+}
+
+/* Announces the destruction of a key's versions up to `last`, or of the key if that is UINT32_MAX.
+ */
+static bool destruction_proceeds(struct cli *s,
+                                 const struct record_store *store,
+                                 const struct ringkeep_named *key,
+                                 uint32_t last,
+                                 enum err *result)
+{
+    struct loss loss = key_signs_begin(s, 1, key->name);
+    key_signs_add_versions(&loss, store, key, last);
+    key_signs_add_grace(&loss, store);
+    if (s->options.dry_run || (loss.signs[0] != '\0' && password_was_typed())) {
+        *result = check_versions(s, store, key, last);
+    }
+    if (*result != ERR_OK) {
+        return false;
+    }
+    if (last == UINT32_MAX) {
+        return loss_proceeds(s, &loss, result, "destroy key '%s' with versions %u to %u", key->name,
+                             key_version_oldest(key), key->latest_version);
+    }
+    return loss_proceeds(s, &loss, result, "destroy versions %u to %u of key '%s'",
+                         key_version_oldest(key), last, key->name);
 }
 
 enum err cli_key_trim(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
-    struct ringkeep_named found = { .revision = 0 }, *key = NULL;
+    KEY_MATCH_SCOPED m = { .class = { CKO_PRIVATE_KEY, CKO_SECRET_KEY } };
+    struct ringkeep_named *key = NULL;
     uint8_t id[ID_SIZE];
     uint32_t keep = 0;
+    enum err e = ERR_OK;
     TRY(parse_version(s, s->argument[2], &keep));
-    TRY(find_name(s, &c, id, &found));
-    struct ringkeep_named_settings set = found.settings;
+    TRY(find_key(s, &c, id, &m));
+    REQUIRE(m.named != NULL, refuse_nameless(s));
+    const struct record_store store = { c, id };
+    const bool destroys = keep > key_version_oldest(m.named);
+    struct ringkeep_named_settings set = m.named->settings;
     set.min_available_version = keep;
-    const char *problem = named_settings_problem(&set, found.latest_version);
+    const char *problem = named_settings_problem(&set, m.named->latest_version);
     if (problem != NULL) {
         return cli_error(s, ERR_USAGE, "key trim: %s; see 'ringkeep help key config'", problem);
     }
-    if (s->options.dry_run) {
-        if (keep <= key_version_oldest(&found)) {
-            return output_preview(s, "destroy no version of key '%s'", found.name);
-        }
-        TRY(key_restriction_may_destroy(s, &(struct record_store){ c, id }, &found));
-        TRY(preview_sharing(s, &(struct record_store){ c, id }, found.name, keep - 1));
-        return output_preview(s, "destroy versions %u to %u of key '%s'",
-                              key_version_oldest(&found), keep - 1, found.name);
+    if (!destroys && s->options.dry_run) {
+        return output_preview(s, "destroy no version of key '%s'", m.named->name);
+    }
+    if (destroys && !destruction_proceeds(s, &store, m.named, keep - 1, &e)) {
+        return e;
     }
     const int error =
-        ringkeep_named_configure(c, id, found.name, RINGKEEP_SET_MIN_AVAILABLE, &set, &key);
-    if (error == 0 && keep > key_version_oldest(&found)) {
-        key_deleted_advise_versions(s, &(struct record_store){ c, id });
+        ringkeep_named_configure(c, id, m.named->name, RINGKEEP_SET_MIN_AVAILABLE, &set, &key);
+    if (error == 0 && destroys) {
+        key_deleted_advise_versions(s, &store);
     }
     return finish(s, error, key);
 }
@@ -392,23 +422,19 @@ enum err key_named_destroy(struct cli *s,
                            const uint8_t id[ID_SIZE],
                            const struct ringkeep_named *key)
 {
-    if (s->options.dry_run || !key->settings.deletion_allowed) {
-        TRY(key_restriction_may_destroy(s, &(struct record_store){ c, id }, key));
-    }
+    enum err e = ERR_OK;
     if (!key->settings.deletion_allowed) {
+        TRY(key_restriction_may_destroy(s, &(struct record_store){ c, id }, key));
         return cli_error(s, ERR_PROHIBITED,
                          "key destroy: '%s' is a named key; to destroy all its versions, the KRCO "
                          "must first run 'ringkeep key config %s %s --deletion allow'",
                          key->name, s->argument[0], key->name);
     }
-    key_uses_mention_named(s, &(struct record_store){ c, id }, key);
-    if (s->options.dry_run) {
-        TRY(preview_sharing(s, &(struct record_store){ c, id }, key->name, UINT32_MAX));
-        return output_preview(s, "destroy key '%s' with versions %u to %u", key->name,
-                              key_version_oldest(key), key->latest_version);
+    if (!destruction_proceeds(s, &(struct record_store){ c, id }, key, UINT32_MAX, &e)) {
+        return e;
     }
     const struct entry_store entries = key_entry_store(s, c, id, NULL);
-    enum err e = warn_of_other_labels(&entries, key);
+    e = warn_of_other_labels(&entries, key);
     if (e == ERR_OK) {
         e = (enum err)ringkeep_named_delete(c, id, key->name);
     }

@@ -7,11 +7,12 @@
 
 #include "client/cli/format.h"
 #include "client/cli/key/version.h"
+#include "client/cli/loss.h"
 #include "client/named/key.h"
 #include "proto/key/pkcs11_numbers.h"
+#include "proto/loss.h"
 
 #define HOUR_S 3600u
-#define RECENT_S (UINT64_C(30) * 24 * HOUR_S) /* `key destroy` mentions a use within this time */
 #define IDS_MAX ((size_t)LIMIT_OBJECTS_PER_KEYRING * ID_SIZE)
 
 /* -- what is known -- */
@@ -184,9 +185,9 @@ static enum err add_id(struct buf *ids, const uint8_t id[ID_SIZE])
     return buf_append(ids, bytes_of(id, ID_SIZE), IDS_MAX);
 }
 
-static enum err add_versions(struct buf *ids, const struct ringkeep_named *named)
+enum err key_uses_list_versions(const struct ringkeep_named *named, uint32_t last, struct buf *ids)
 {
-    for (uint32_t n = key_version_oldest(named); n <= named->latest_version; n++) {
+    for (uint32_t n = key_version_oldest(named); n <= MIN(last, named->latest_version); n++) {
         const struct ringkeep_named_version v = named_version((const struct named_key *)named, n);
         TRY(add_id(ids, v.key_id));
         if (v.has_public) {
@@ -200,16 +201,16 @@ static enum err add_versions(struct buf *ids, const struct ringkeep_named *named
 }
 
 static enum err read_usage(const struct record_store *store,
-                           const struct buf *ids,
+                           struct bytes ids,
                            struct client_uses *all,
                            struct key_usage *k)
 {
     k->all = all;
-    if (ids->size > 0) {
-        TRY(client_uses_read(store->client, store->keyring_id, buf_bytes(ids), all));
+    if (ids.size > 0) {
+        TRY(client_uses_read(store->client, store->keyring_id, ids, all));
     }
-    for (size_t at = 0; at < ids->size; at += ID_SIZE) {
-        key_usage_add(k, ids->data + at);
+    for (size_t at = 0; at < ids.size; at += ID_SIZE) {
+        key_usage_add(k, ids.data + at);
     }
     return ERR_OK;
 }
@@ -226,12 +227,12 @@ enum err key_uses_describe(struct cli *s,
     uint64_t created_s = 0;
     TRY(add_id(&ids, m->found[0]));
     if (m->named != NULL) {
-        TRY(add_versions(&ids, m->named));
+        TRY(key_uses_list_versions(m->named, UINT32_MAX, &ids));
         k.trimmed = key_version_oldest(m->named) > 1;
         created_s = named_version((const struct named_key *)m->named, key_version_oldest(m->named))
                         .created_s;
     }
-    TRY(read_usage(store, &ids, &all, &k));
+    TRY(read_usage(store, buf_bytes(&ids), &all, &k));
     put_time(fields, "created", created_s != 0 ? created_s : k.created_s, !s->options.json);
     key_usage_put(&k, fields);
     if (!s->options.json) {
@@ -244,7 +245,7 @@ enum err key_uses_describe(struct cli *s,
     return ERR_OK;
 }
 
-static void mention(struct cli *s, const struct record_store *store, const struct buf *ids)
+void key_uses_add_sign(struct loss *l, const struct record_store *store, struct bytes ids)
 {
     CLIENT_USES_SCOPED all = { 0 };
     struct key_usage k = { 0 };
@@ -252,40 +253,12 @@ static void mention(struct cli *s, const struct record_store *store, const struc
     if (read_usage(store, ids, &all, &k) != ERR_OK) {
         return;
     }
-    if (k.use.last_s == 0 || k.use.last_s + RECENT_S < all.now_s) {
-        if (all.silent > 0) {
-            (void)fprintf(s->err,
-                          "ringkeep: warning: recent uses of this key are unknown, because %u of "
-                          "the members did not answer\n",
-                          all.silent);
-        }
-        return;
+    if (loss_use_is_recent(k.use.last_s, all.now_s)) {
+        format_time(k.use.last_s, date);
+        loss_add_sign(l, "this key was used recently, at %s by client '%s'", date, k.use.client);
+    } else if (all.silent > 0) {
+        loss_add_sign(
+            l, "recent uses of this key are unknown, because %u of the members did not answer",
+            all.silent);
     }
-    format_time(k.use.last_s, date);
-    output_clean(k.use.client);
-    (void)fprintf(s->err, "ringkeep: warning: this key was used recently, at %s by client '%s'\n",
-                  date, k.use.client);
-}
-
-void key_uses_mention_named(struct cli *s,
-                            const struct record_store *store,
-                            const struct ringkeep_named *named)
-{
-    BUF_SCOPED ids = { 0 };
-    if (add_versions(&ids, named) == ERR_OK) {
-        mention(s, store, &ids);
-    }
-}
-
-void key_uses_mention_rows(struct cli *s, const struct record_store *store, const json_t *rows)
-{
-    BUF_SCOPED ids = { 0 };
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        const char *hex = json_string_value(json_object_get(json_array_get(rows, i), "object"));
-        uint8_t id[ID_SIZE];
-        if (hex == NULL || hex_to(hex, id, sizeof id) != ERR_OK || add_id(&ids, id) != ERR_OK) {
-            return;
-        }
-    }
-    mention(s, store, &ids);
 }

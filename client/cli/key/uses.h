@@ -54,11 +54,12 @@ enum err key_uses_describe(struct cli *s,
                            const struct record_store *store,
                            const struct key_match *m,
                            json_t *fields) MUST_USE;
-/* These warn on standard error if a key that is about to be destroyed was used recently. `rows` are
- * those of `key list --json`. */
-void key_uses_mention_named(struct cli *s,
-                            const struct record_store *store,
-                            const struct ringkeep_named *named);
-void key_uses_mention_rows(struct cli *s, const struct record_store *store, const json_t *rows);
+/* Appends the ids of the objects of a named key's versions up to `last`. */
+enum err key_uses_list_versions(const struct ringkeep_named *named,
+                                uint32_t last,
+                                struct buf *ids) MUST_USE;
+/* Adds a sign to the loss if one of these objects was used recently, or may have been. */
+struct loss;
+void key_uses_add_sign(struct loss *l, const struct record_store *store, struct bytes ids);
 
 #endif

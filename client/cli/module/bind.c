@@ -5,6 +5,7 @@
 #include "client/base/limits.h"
 #include "client/cli/key/match.h"
 #include "client/cli/key/owner.h"
+#include "client/cli/key/signs.h"
 #include "client/guard.h"
 #include "client/named/key.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -105,11 +106,21 @@ static enum err bind_listed(const struct binding *b)
                                : "only some versions were bound; run the command again to resume");
 }
 
+static bool proceeds(const struct binding *b, const struct key_match *m, enum err *result)
+{
+    char hex[2 * ID_SIZE + 1];
+    struct loss loss = key_signs_begin(b->s, 2, m->named != NULL ? m->named->name : NULL);
+    key_signs_add(&loss, &b->store, buf_bytes(b->ids));
+    return loss_proceeds(b->s, &loss, result, "bind key %s%s to module %s; this cannot be undone",
+                         hex_from(bytes_of(m->found[0], ID_SIZE), hex),
+                         m->named != NULL && m->any_version ? " and all its other versions" : "",
+                         b->s->argument[1]);
+}
+
 enum err cli_module_bind(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
     uint8_t keyring_id[ID_SIZE];
-    char hex[2 * ID_SIZE + 1];
     if (!module_is_name(bytes_of_text(s->argument[1]))) {
         return cli_error(s, ERR_USAGE, "give a name that ringkeep module list shows");
     }
@@ -127,10 +138,9 @@ enum err cli_module_bind(struct cli *s)
             TRY(add_object(&b, m.found[0]));
         }
         const bool all = m.named != NULL && m.any_version;
-        if (s->options.dry_run) {
-            return output_preview(s, "bind key %s%s to module %s; this cannot be undone",
-                                  hex_from(bytes_of(m.found[0], ID_SIZE), hex),
-                                  all ? " and all its other versions" : "", s->argument[1]);
+        enum err e = ERR_OK;
+        if (i == 0 && !proceeds(&b, &m, &e)) {
+            return e;
         }
         TRY(bind_listed(&b));
         if (!all || ids.size == 0) {

@@ -1,0 +1,70 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# A final loss is announced if something suggests a mistake. Only a command that has prompted for a password asks for the
+# target's name; a script proceeds, even on a terminal. final_losses_long.sh has the commands that need more setup.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/losses.sh
+. "$here/tests/lib/losses.sh"
+# shellcheck source=tests/lib/last_use.sh
+. "$here/tests/lib/last_use.sh"
+cd "$DIR" || exit 1
+demo=(--pin-file "$(pin demo)") po=(--po-pin-file "$(pin po)")
+MEMBERS=1 t "a member is up" up
+used_key() { make_key "$1" && sign_by "$1"; }
+t "keys are created, and some are used" eval 'make_key idle && used_key root && used_key job'
+
+# -- keys --
+t "an unused key goes without a question" unasked demo key destroy demo idle
+t "a wrong name keeps a key that is in use" refused_text 1 'used recently.*cannot be undone.*keyring demo.*not the name' \
+    one_line person demo yes key destroy demo root
+t "an empty answer keeps it too" refused 1 person demo '' key destroy demo root
+t "the key still signs" sign_by root
+t "a dry run warns, and asks nothing" refused_text 0 'used recently.*would destroy' one_line unasked demo key destroy demo root --dry-run
+t "its JSON has the warning" refused_text 0 'used recently' warning_of keys destroy root
+t "the right name destroys it" person demo root key destroy demo root
+t "the key is gone" refused 5 sign_by root
+t "a script on a terminal is only warned" refused_text 0 '^ringkeep: warning: this key was used recently' as_script key destroy demo job "${demo[@]}"
+t "its key is gone" refused 5 sign_by job
+versions() { keys create orders --type ecdsa-p256 && keys rotate orders && keys rotate orders && sign_by orders@2 &&
+    keys config orders --min-decryption 3 --min-encryption 3 --deletion allow; }
+t "one of three versions is used" versions
+t "trimming an unused version asks nothing" unasked demo key trim demo orders 2
+t "trimming the used one asks" refused_text 1 'versions 2 to 2' person demo no key trim demo orders 3
+t "destroying the named key asks" refused_text 1 'versions 2 to 3' person demo no key destroy demo orders
+t "a keyring gets a grace period" krso --policy key_grace_days=7
+t "a destruction that can be undone only warns" refused_text 0 'used recently' unasked demo key destroy demo orders
+t "purging that key asks" refused_text 1 'used recently' person demo no key purge demo orders
+t "purging everything asks for the keyring" refused_text 1 'name of the keyring' person demo orders key purge demo --all-objects
+t "the key can still be undeleted" eval 'keys undelete orders && sign_by orders'
+
+# -- an extractable key that cannot leave --
+extractable() { with_errors keys create --extractable --label "$@"; }
+t "an extractable private key names the policy" refused_text 0 'can never export this key: the policy private_wrap is off' extractable ca
+t "an extractable secret key can leave" prints_no warning extractable data --type aes:256
+openssl genpkey -algorithm ed25519 -out outside.pem
+t "an import names the policy too" refused_text 0 'private_wrap is off' keys import outside.pem --extractable
+
+# -- backups --
+smk_backups() { mkdir safe && admin m1 smk backup safe/one "${po[@]}" && admin m1 smk backup safe/two "${po[@]}"; }
+t "the SMK has two backups" smk_backups
+t "one of them goes in silence" prints_no warning with_errors admin m1 smk delete safe/one
+t "the last one is announced" refused_text 0 'no other backup of this SMK' as_script smk delete safe/two
+t "a backup is taken" eval 'admin m1 backup key 1 alice --out shares "${po[@]}" && admin m1 backup create'
+backup=$(admin m1 --json backup list | json 'd["rows"][0]["backup"]')
+t "the last backup is announced" refused_text 0 'the last backup of its cluster' as_script backup delete "$backup"
+t "it is deleted" prints_nothing find m1/backup -name '*.rkbackup'
+
+# -- the keyring and the core --
+t "destroying a keyring in use asks" refused_text 1 "used recently.*by client 'demo-client'" person co destroy keyring delete demo destroy
+t "the keyring still signs" sign_by orders
+t "a deletion that can be undone only warns" refused_text 0 'used recently' unasked co keyring delete demo delete
+t "its name destroys the deleted keyring" refused_text 0 'name of the keyring \(demo\)' person co demo keyring delete demo destroy
+t "it cannot be undeleted" refused 5 admin m1 keyring undelete demo --co-pin-file "$(pin co)"
+t "erasing the last copy of the SMK asks" refused_text 1 'no other member.*name of the member \(m1\)' \
+    one_line person so-m1 zeroize hsm zeroize zeroize
+t "the core keeps it" member_is m1 authorized
+t "a script erases it after the warning" refused_text 0 'no other member' as_script hsm zeroize zeroize --so-pin-file "$(pin so-m1)"
+is_empty() { is "$(admin m1 --json status | json 'd["state"]')" uninitialised; }
+t "the core is empty" wait_ok 20 m1 is_empty
+e2e_finish
