@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tells a copy of a member's directory from the directory in which the member runs. No file records
  * that path, but the files' times show it: a member writes its store and its Raft log side by side,
- * whereas a copy writes one after the other. */
+ * whereas a copy writes one after the other. And no member writes its store as root. */
 #include <fcntl.h>
 #include <glob.h>
 #include <limits.h>
@@ -18,6 +18,7 @@
 struct span {
     int64_t created_ns, written_ns; /* the first creation and the last write */
     bool is_known;
+    bool is_rewritten_by_root; /* root's last change to one of them was to overwrite it */
 };
 
 static int64_t ns_of(struct statx_timestamp t)
@@ -41,6 +42,8 @@ static struct span span_of(const char *dir, const char *pattern)
         const int64_t written = ns_of(st.stx_mtime),
                       created = has_birth ? ns_of(st.stx_btime) : written;
         span.is_known = exists && (has_birth || ns_of(st.stx_ctime) == written);
+        span.is_rewritten_by_root |= exists && st.stx_uid == 0 && ns_of(st.stx_ctime) == written &&
+                                     written - created > SMALL_COPY_NS;
         span.created_ns = created < span.created_ns ? created : span.created_ns;
         span.written_ns = written > span.written_ns ? written : span.written_ns;
     }
@@ -53,6 +56,9 @@ bool check_is_copy(const char *dir, const struct settings *s)
     const struct span store = span_of(s->store, "[0-9]*/data.mdb"),
                       log = span_of(s->raft, "{metadata[12],open-*,[0-9]*-[0-9]*}"),
                       launcher = span_of(dir, LAUNCHER_REPORT_FILE);
+    if (store.is_rewritten_by_root) {
+        return true; /* a second copy has refreshed the first */
+    }
     if (launcher.is_known && launcher.written_ns - launcher.created_ns > SMALL_COPY_NS) {
         return false; /* somebody has tried to start it here */
     }

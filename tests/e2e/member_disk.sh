@@ -86,6 +86,8 @@ t "check finds logs that the launcher would refuse" corrected ringkeep log
 t "check finds a directory that root has taken over" corrected root .
 copy_passes() { rm -rf "$DIR/copy" && "$@" "$disk" "$DIR/copy" && refused_text 0 'note: .* this copy.*: run chown' "$BUILD/ringkeep" check "$DIR/copy"; }
 t "a copy that root has made passes, with a note" copy_passes cp -r
+refresh() { cp -r "$@" && nap 1.1 && cp -rT "$@"; } # the second copy is later than the check allows for one
+t "a copy that was refreshed passes too" copy_passes refresh
 t "a copy that keeps the times passes too" copy_passes cp -r --preserve=timestamps
 
 # -- a full disk --
