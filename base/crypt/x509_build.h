@@ -89,6 +89,7 @@ void x509_extension_remove(X509 *cert, const ASN1_OBJECT *type);
 /* What a certificate that the signer did not sign may not pass on (x509_foreign.c). */
 void x509_foreign_forget_issuer(X509 *cert, bool is_ca);
 void x509_foreign_forget_usages(X509 *cert, bool is_ca);
+void x509_foreign_forget_unknown_critical(X509 *cert); /* verifiers would refuse the result */
 /* Whether its holder could sign certificates, revocation lists or OCSP responses. */
 bool x509_foreign_has_ca_rights(X509 *old);
 /* Whether it would pass on usages of its own to a leaf's profile with this purpose. */

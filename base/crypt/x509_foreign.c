@@ -3,8 +3,6 @@
  * write such a file, and even a true one describes another issuer's services and decisions. */
 #include "base/crypt/x509_build.h"
 
-#define MICROSOFT_APPLICATION_POLICIES "1.3.6.1.4.1.311.21.10" /* Windows takes them for usages */
-
 static void forget(X509 *cert, const int *nids)
 {
     for (; *nids != NID_undef; nids++) {
@@ -24,10 +22,10 @@ void x509_foreign_forget_issuer(X509 *cert, bool is_ca)
                                      NID_netscape_renewal_url,
                                      NID_netscape_ca_policy_url,
                                      NID_undef };
-    /* A CA's policies are constraints. A leaf's are its issuer's statements, and the TLS feature
-     * demands an answer from that issuer's OCSP server. */
+    /* A CA's policies are constraints, and its repository is its own. A leaf's are its issuer's
+     * statements, and the TLS feature demands an answer from that issuer's OCSP server. */
     static const int statements[] = { NID_certificate_policies, NID_qcStatements, NID_tlsfeature,
-                                      NID_undef };
+                                      NID_sinfo_access, NID_undef };
     forget(cert, addresses);
     if (!is_ca) {
         forget(cert, statements);
@@ -38,15 +36,34 @@ void x509_foreign_forget_usages(X509 *cert, bool is_ca)
 {
     static const int usages[] = { NID_ext_key_usage, NID_netscape_cert_type,
                                   NID_id_pkix_OCSP_noCheck, NID_undef };
+    static const char *const grants[] = {
+        "1.3.6.1.4.1.311.20.2",  /* Microsoft's template name, such as DomainController */
+        "1.3.6.1.4.1.311.21.7",  /* its template */
+        "1.3.6.1.4.1.311.21.10", /* its application policies */
+        "1.3.6.1.4.1.311.25.2",  /* its security identifier of an account */
+        "1.3.6.1.4.1.44363.44",  /* delegated credentials (RFC 9345) */
+    };
     if (is_ca) {
         return; /* they constrain what it issues */
     }
-    ASN1_OBJECT *policies = OBJ_txt2obj(MICROSOFT_APPLICATION_POLICIES, 1);
-    if (policies != NULL) {
-        x509_extension_remove(cert, policies);
+    for (size_t i = 0; i < sizeof grants / sizeof grants[0]; i++) {
+        ASN1_OBJECT *type = OBJ_txt2obj(grants[i], 1);
+        if (type != NULL) {
+            x509_extension_remove(cert, type);
+        }
+        ASN1_OBJECT_free(type);
     }
-    ASN1_OBJECT_free(policies);
     forget(cert, usages);
+}
+
+void x509_foreign_forget_unknown_critical(X509 *cert)
+{
+    for (int at = X509_get_ext_count(cert) - 1; at >= 0; at--) {
+        if (X509_EXTENSION_get_critical(X509_get_ext(cert, at)) != 0 &&
+            X509_supported_extension(X509_get_ext(cert, at)) == 0) {
+            X509_EXTENSION_free(X509_delete_ext(cert, at));
+        }
+    }
 }
 
 bool x509_foreign_has_ca_rights(X509 *old)

@@ -244,6 +244,9 @@ static enum err apply_profile(struct issue *x)
     if (x->resets_usages) {
         x509_foreign_forget_usages(x->cert, x->is_ca);
     }
+    if (x->resets_usages && !x->is_ca) {
+        x509_foreign_forget_unknown_critical(x->cert);
+    }
     if (is_new_kind || x->resets_usages || (x->is_ca && !x->o->keeps_path_length)) {
         TRY(set_constraints(x));
     }

@@ -2,6 +2,9 @@
 /* Compares the fields by which verifiers find an issuer. */
 #include "base/crypt/x509_succession.h"
 
+#include <ctype.h>
+#include <strings.h>
+
 #include "base/crypt/x509_build.h"
 
 static struct bytes encoded_subject(const X509 *cert)
@@ -71,7 +74,7 @@ bool x509_succession_keeps_limits(struct bytes old, struct bytes fresh)
     return keeps;
 }
 
-static bool names_host(const X509 *cert)
+static bool has_host_name(const X509 *cert)
 {
     ALT_NAMES_SCOPED *names = X509_get_ext_d2i(cert, NID_subject_alt_name, NULL, NULL);
     for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
@@ -80,16 +83,45 @@ static bool names_host(const X509 *cert)
             return true;
         }
     }
+    return false;
+}
+
+static bool is_ca_word(const uint8_t *word, size_t size)
+{
+    static const char *const words[] = { "ca",  "root",    "rootca",       "subca",
+                                         "pki", "issuing", "intermediate", "authority" };
+    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
+        if (size == strlen(words[i]) && strncasecmp((const char *)word, words[i], size) == 0) {
+            return true;
+        }
+    }
+    return size > 2 && memcmp(word + size - 2, "CA", 2) == 0; /* as in ExampleCA */
+}
+
+/* Only the first label of a host's name counts, since "ca" is also a country's domain. */
+static enum x509_role role_by_name(const X509 *cert)
+{
     const X509_NAME *subject = X509_get_subject_name(cert);
     const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
     if (at < 0) {
-        return false;
+        return X509_ROLE_NAMED_CA; /* a server or person would have one */
     }
     const struct bytes name =
         x509_string(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
-    return name.size > 0 && memchr(name.data, ' ', name.size) == NULL &&
-           (memchr(name.data, '.', name.size) != NULL ||
-            bytes_equal(name, bytes_of_text("localhost")));
+    const bool is_one_word = name.size > 0 && memchr(name.data, ' ', name.size) == NULL;
+    for (size_t begin = 0, end = 0; end <= name.size; end++) {
+        if (end < name.size && isalpha(name.data[end])) {
+            continue;
+        }
+        if (is_ca_word(name.data + begin, end - begin)) {
+            return X509_ROLE_NAMED_CA;
+        }
+        if (is_one_word && end < name.size && name.data[end] == '.') {
+            return X509_ROLE_END_ENTITY;
+        }
+        begin = end + 1;
+    }
+    return bytes_equal(name, bytes_of_text("localhost")) ? X509_ROLE_END_ENTITY : X509_ROLE_UNCLEAR;
 }
 
 enum x509_role x509_succession_role(struct bytes der)
@@ -104,8 +136,8 @@ enum x509_role x509_succession_role(struct bytes der)
         x509_has_extension(cert, NID_name_constraints)) {
         return X509_ROLE_CA;
     }
-    if (names_host(cert) || x509_has_extension(cert, NID_ext_key_usage)) {
+    if (has_host_name(cert) || x509_has_extension(cert, NID_ext_key_usage)) {
         return X509_ROLE_END_ENTITY;
     }
-    return X509_ROLE_UNCLEAR;
+    return role_by_name(cert);
 }

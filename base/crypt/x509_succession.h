@@ -25,9 +25,10 @@ bool x509_succession_keeps_limits(struct bytes old, struct bytes fresh);
 
 /* `openssl req -x509` sets CA:TRUE in every certificate, so that flag alone does not show a CA. */
 enum x509_role {
-    X509_ROLE_UNCLEAR,
     X509_ROLE_END_ENTITY, /* it has a host's name, or an extended key usage */
-    X509_ROLE_CA          /* it has the usage to sign certificates, or limits for them */
+    X509_ROLE_UNCLEAR,
+    X509_ROLE_NAMED_CA, /* only a word of its common name, such as "CA" or "Root", says so */
+    X509_ROLE_CA        /* it has the usage to sign certificates, or limits for them */
 };
 enum x509_role x509_succession_role(struct bytes der);
 

@@ -93,7 +93,7 @@ static bool is_placeholder(const struct entry_plan *p,
     if (entry_is_root(o) && succession(o, fresh) == X509_OTHER_SUBJECT) {
         return true;
     }
-    return is != X509_ROLE_CA && (was == X509_ROLE_END_ENTITY || is == X509_ROLE_END_ENTITY);
+    return is != X509_ROLE_CA && (was != X509_ROLE_NAMED_CA || is == X509_ROLE_END_ENTITY);
 }
 
 /* A CA's root and its cross-certificates serve different chains. Only a CA with a single issuer can

@@ -143,6 +143,9 @@ t "one that names this CA is made" forge named ca "${OTHER[@]}"
 for file in other named; do
     t "$file: a profile decides the usages, and no address is passed on" drops 'other.invalid|Client Auth|Non Rep|Policy' $file --profile server
 done
+t "one with further rights is made" forge rights Other subjectAltName=DNS:team.example 1.3.6.1.4.1.311.25.2=DER:0500 1.2.3.5=critical,DER:0500 \
+    'subjectInfoAccess=caRepository;URI:http://other.invalid'
+t "a profile drops those too" drops 'other.invalid|311\.25\.2|NTDS|1\.2\.3\.5' rights --profile server
 t "names and private extensions are kept" yields 'DNS:team.example.*Server Auth|Server Auth.*DNS:team.example' other --profile server
 t "the result has the private extension" shows '1.2.3.4' flat from.crt
 t "without a profile, the usages are kept" yields 'Client Auth' other
@@ -178,6 +181,15 @@ t "that placeholder is replaced too" replaces two
 t "a placeholder has a host's name" holds_place host /CN=host.example /CN=host.example
 t "that name suffices to replace it" replaces host
 t "a placeholder gives no CA, although its key is in the keyring" refused_text 1 "claims a CA's rights" cert issue ca --request host.csr --from host.self
+by_placeholder() {
+    printf 'basicConstraints=CA:true\n' >sub.ext && openssl x509 -req -in team.csr -CA host.crt -CAkey host.key -extfile sub.ext -out sub.crt && from sub
+}
+t "nor does a certificate that its key has signed" refused_text 1 "claims a CA's rights" by_placeholder
+t "a placeholder has a name without a domain" holds_place tomcat /CN=tomcat /CN=tomcat
+t "it is replaced" replaces tomcat
+t "it gives no CA" refused_text 1 "claims a CA's rights" cert issue ca --request tomcat.csr --from tomcat.self
+t "a root is named like a host" holds_place dotted /CN=ca.example.com /CN=ca.example.com
+t "it is kept" shows "kept this CA's certificate" cert import dotted.crt --replace
 t "a root has no key usage" holds_place bare '/CN=Bare CA' '/CN=Bare CA'
 t "it stays beside its cross-certificate" shows "kept this CA's certificate" cert import bare.crt --replace
 e2e_finish

@@ -76,13 +76,13 @@ static bool match_key(void *arg, const struct ringkeep_object *o)
     return !search->found;
 }
 
-/* A server's placeholder, which signs only itself, does not make its key a CA's. */
+/* A server's placeholder does not make its key a CA's. A certificate that could be either counts
+ * only if it has signed another key's. */
 static bool is_authority(struct bytes ca, struct bytes issued)
 {
-    if (x509_cert_same_key(ca, issued)) {
-        return x509_succession_role(ca) != X509_ROLE_END_ENTITY;
-    }
-    return x509_succession_of(ca, ca) != X509_NO_CA;
+    const enum x509_role role = x509_succession_role(ca);
+    return role >= X509_ROLE_NAMED_CA ||
+           (role == X509_ROLE_UNCLEAR && !x509_cert_same_key(ca, issued));
 }
 
 /* A Crypto User can store any certificate, so the keyring must also have the CA's key. */

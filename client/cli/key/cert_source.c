@@ -83,6 +83,12 @@ enum err cert_set_read(struct cli *s, const char *path, struct cert_set *out)
                          "lost; nothing was written: choose another path for --out",
                          s->command->name, path);
     }
+    if (e == ERR_OK && out->count > 1 && is_replaced(s, path)) {
+        (void)fprintf(s->err,
+                      "ringkeep: warning: the result replaces all %zu PEM blocks of %s; if that "
+                      "file was a chain, append the issuers' certificates again\n",
+                      out->count, path);
+    }
     return e;
 }
 
