@@ -159,11 +159,37 @@ void password_forms_wipe(struct password_forms *f)
     bytes_wipe(f, sizeof *f);
 }
 
+static bool is_quoted(const uint8_t *text, size_t size)
+{
+    const bool typographic = size > 6 && memcmp(text, "\xe2\x80", 2) == 0 &&
+                             memcmp(text + size - 3, "\xe2\x80", 2) == 0 &&
+                             (text[2] & 0xf8) == 0x98 && (text[size - 1] & 0xf8) == 0x98;
+    return typographic ||
+           (size > 1 && text[0] == text[size - 1] && (text[0] == '"' || text[0] == '\''));
+}
+
+/* Returns the size without what a configuration file would take for a comment. */
+static size_t before_remark(const uint8_t *text, size_t size)
+{
+    for (size_t i = 1; i < size; i++) {
+        if ((text[i] != '#' && text[i] != ';') ||
+            (!text_is_blank((char)text[i - 1]) && !is_quoted(text, i))) {
+            continue;
+        }
+        while (i > 1 && text_is_blank((char)text[i - 1])) {
+            i--;
+        }
+        return i;
+    }
+    return size;
+}
+
 const char *password_oddity(struct bytes given)
 {
     uint8_t text[LIMIT_PASSWORD] = { 0 };
     const size_t size = password_text(given, text);
     const size_t last = size == 0 ? 0 : size - 1;
+    const size_t bare = before_remark(text, size);
     const char *found = NULL;
     if (memchr(text, '\n', size) != NULL) {
         found = "has more than one line";
@@ -172,8 +198,12 @@ const char *password_oddity(struct bytes given)
         found = "ends with a blank";
     } else if (text_is_blank((char)text[0])) {
         found = "begins with a blank";
-    } else if (size > 1 && text[0] == text[last] && (text[0] == '"' || text[0] == '\'')) {
+    } else if (is_quoted(text, size)) {
         found = "is enclosed in quotes";
+    } else if (bare < size && is_quoted(text, bare)) {
+        found = "has quotes and a comment";
+    } else if (bare < size) {
+        found = "ends with a comment";
     }
     bytes_wipe(text, sizeof(text));
     return found;

@@ -18,8 +18,8 @@ size_t password_text(struct bytes given, uint8_t out[LIMIT_PASSWORD]);
 /* Checks a new password: ERR_REFUSED if it has control or invisible characters. */
 enum err password_check(struct bytes text) MUST_USE;
 
-/* Returns a phrase for a likely mistake, such as "ends with a blank", or NULL. Blanks and quotes
- * are valid in a password, so they are reported and never removed. */
+/* Returns a phrase for a likely mistake, such as "ends with a blank", or NULL. Blanks, quotes
+ * and comment signs are valid in a password, so they are reported and never removed. */
 const char *password_oddity(struct bytes given);
 
 /* The forms in which the given password may have been stored, most likely first: the normalized

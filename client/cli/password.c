@@ -36,10 +36,16 @@ static void report_oddity(struct cli *s, const char *name, const char *oddity)
     }
 }
 
-/* The last password file of this command that looked like a mistake, for password_hint. */
+#define SUSPECTS 8u /* more than the passwords of any command */
+#define SOURCE_NAME 320u
+
+/* This command's passwords that looked like a mistake, for password_hint. */
 static struct {
-    char name[256];
-    const char *oddity;
+    struct {
+        char name[SOURCE_NAME];
+        const char *oddity;
+    } source[SUSPECTS];
+    unsigned count;
     bool from_secrets; /* a password came from the secrets file */
 } suspect;
 
@@ -50,15 +56,32 @@ bool password_was_typed(void)
     return was_typed;
 }
 
+static void note_oddity(const char *name, const struct cli_password *p)
+{
+    const char *oddity = find_oddity(bytes_of(p->data, p->size));
+    unsigned at = 0;
+    while (at < suspect.count && strncmp(suspect.source[at].name, name, SOURCE_NAME - 1) != 0) {
+        at++;
+    }
+    if (oddity != NULL && at < SUSPECTS) {
+        (void)snprintf(suspect.source[at].name, SOURCE_NAME, "%s", name);
+        suspect.source[at].oddity = oddity;
+        suspect.count += at == suspect.count;
+    }
+}
+
+/* A job that keeps failing ends up being delayed, and its log should still name the cause. */
 void password_hint(struct cli *s, enum err e)
 {
     was_typed = false;
-    report_oddity(s, suspect.name, e == ERR_PIN_INCORRECT ? suspect.oddity : NULL);
+    for (unsigned i = 0; i < suspect.count && (e == ERR_PIN_INCORRECT || e == ERR_PIN_WAIT); i++) {
+        report_oddity(s, suspect.source[i].name, suspect.source[i].oddity);
+    }
     if (e == ERR_PIN_INCORRECT && suspect.from_secrets) {
         (void)fprintf(s->err, "ringkeep: note: if a password has changed, update its line in the "
                               "secrets file before you try again\n");
     }
-    suspect.oddity = NULL;
+    suspect.count = 0;
     suspect.from_secrets = false;
 }
 
@@ -117,11 +140,7 @@ static enum err read_fd(struct cli *s, int fd, const char *name, struct cli_pass
         return cli_error(s, ERR_PIN_LENGTH, "%s: a password must have 1 to %u bytes", name,
                          LIMIT_PASSWORD);
     }
-    const char *oddity = find_oddity(bytes_of(out->data, out->size));
-    if (oddity != NULL) {
-        (void)snprintf(suspect.name, sizeof(suspect.name), "%s", name);
-        suspect.oddity = oddity;
-    }
+    note_oddity(name, out);
     return ERR_OK;
 }
 
@@ -289,9 +308,13 @@ enum err password_is_given(struct cli *s, const char *purpose, bool *given)
 }
 
 /* Reads a password from its own option if that is given, else from the secrets file, else from the
- * terminal. */
-static enum err obtain(
-    struct cli *s, const char *purpose, const char *what, bool is_new, struct cli_password *out)
+ * terminal. If it comes from a file or a line of one, `origin` names that. */
+static enum err obtain(struct cli *s,
+                       const char *purpose,
+                       const char *what,
+                       bool is_new,
+                       char origin[SOURCE_NAME],
+                       struct cli_password *out)
 {
     const struct cli_source *source = options_source(&s->options, purpose);
     char text[96];
@@ -300,6 +323,7 @@ static enum err obtain(
         return ERR_OK;
     }
     if (source != NULL && source->file != NULL) {
+        (void)snprintf(origin, SOURCE_NAME, "%s", source->file);
         return password_read_file(s, source->file, out);
     }
     if (source != NULL) {
@@ -314,6 +338,11 @@ static enum err obtain(
         TRY(secrets_file_get(s, purpose, out));
     }
     if (out->size > 0) {
+        (void)snprintf(origin, SOURCE_NAME, "the value of '%s' in the secrets file %s", purpose,
+                       s->options.secrets);
+        if (!is_new && strcmp(purpose, "domain") != 0) { /* password_get reports those at once */
+            note_oddity(origin, out);
+        }
         suspect.from_secrets = true;
         return ERR_OK;
     }
@@ -334,7 +363,8 @@ enum err password_get(
     if (!known && ped_replaces(s, purpose)) {
         return ped_replacement(s, purpose, out, NULL);
     }
-    TRY(obtain(s, purpose, what, is_new, out));
+    char origin[SOURCE_NAME] = "";
+    TRY(obtain(s, purpose, what, is_new, origin, out));
     if (memchr(out->data, 0, out->size) != NULL) {
         return cli_error(s, ERR_USAGE,
                          "the %s contains zero bytes; if its file is UTF-16 without a byte-order "
@@ -348,8 +378,8 @@ enum err password_get(
     if (is_new || domain) {
         TRY(normalize_text(s, what, out));
     }
-    if ((is_new || domain) && source != NULL && source->file != NULL) {
-        report_oddity(s, source->file, find_oddity(bytes_of(out->data, out->size)));
+    if ((is_new || domain) && origin[0] != '\0') {
+        report_oddity(s, origin, find_oddity(bytes_of(out->data, out->size)));
     }
     if (is_new && out->size < LIMIT_PASSWORD_MIN) {
         return cli_error(s, ERR_PIN_LENGTH, "the new %s must have at least %u bytes", what,

@@ -14,7 +14,7 @@
 static const struct secret_kind kinds[] = {
     { "so", "HSM SO password",
       "The HSM Security Officer sets a member's HSM policies and can zeroize it.",
-      "Change: 'ringkeep hsm password'. No reset; 3 failures in a row zeroize it." },
+      "Change: 'ringkeep hsm password'. No reset; 3 wrong passwords zeroize it." },
     { "po", "PO password", "The Partition Officer adds and removes members and clients.",
       "Change: 'ringkeep po password'. Reset only after 'po allow-reset on'." },
     { "co", "CO password", "The cluster Crypto Officer unseals members and creates keyrings.",
@@ -162,7 +162,8 @@ enum err secrets_file_create(
     TRY(append_all(&text, (const char *const[]){
                               "# Secrets of the Ringkeep cluster '", cluster,
                               "'. Keep this file offline.\n# Commands read it with --secrets FILE. "
-                              "After a password change, edit its line.\n",
+                              "After a password change, edit its line.\n"
+                              "# Quotes and comments after '=' count as part of the password.\n",
                               NULL }));
     for (size_t i = 0; i < count; i++) {
         const struct secret_kind *kind = secret_kind_of(purposes[i]);
