@@ -109,7 +109,8 @@ static enum err take_page(struct pager *p, const Ringkeep__Reply *reply)
         TRY(client_catalogue_object(reply->objects[i], &o));
         TRY(client_catalogue_add(p->into, &o));
         p->last = o.handle;
-        p->age = (struct client_age){ reply->objects[i]->generation, reply->objects[i]->returned };
+        p->age = (struct client_age){ reply->objects[i]->generation, reply->objects[i]->returned,
+                                      reply->objects[i]->failed };
     }
     p->more = reply->more;
     return ERR_OK;

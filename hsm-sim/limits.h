@@ -38,6 +38,9 @@
 #define LIMIT_CLONE_RUNS 8u
 #define LIMIT_AUDITOR_LOCK_S 600u /* lockout after LIMIT_MAX_FAIL wrong passwords */
 #define LIMIT_MAX_FAIL_SO 3u
+#define LIMIT_REPEATS 30u       /* repeated wrong passwords that one secret is spared in a window */
+#define LIMIT_REPEATS_MS 60000u /* that window */
+#define LIMIT_REPEAT_WINDOWS 256u /* windows that all keys share */
 #define LIMIT_PEER_UNSEAL_WINDOW_S (2u * 3600u)
 #define LIMIT_CERT_CLIENT_DAYS 825u
 

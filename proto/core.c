@@ -299,6 +299,9 @@ void core_status_encode(const struct core_status *s, uint8_t out[CORE_STATUS_SIZ
     write_u64(&w, s->tamper_s);
     write_u8(&w, s->suite);
     write_u8(&w, s->backup_suite);
+    write_u8(&w, s->last_attempt);
+    write_u8(&w, s->erasure);
+    write_u64(&w, s->erased_s);
     write_zeros(&w, w.left);
 }
 
@@ -328,9 +331,12 @@ enum err core_status_decode(struct bytes b, struct core_status *out)
     s.tamper_s = read_u64(&in);
     s.suite = read_u8(&in);
     s.backup_suite = read_u8(&in);
+    s.last_attempt = read_u8(&in);
+    s.erasure = read_u8(&in);
+    s.erased_s = read_u64(&in);
     read_zeros(&in, in.left);
     if (in.bad || s.state > CORE_AUTHORIZED || s.mtk_in_state > 1 || s.isolated > 1 ||
-        s.locked > 1 || s.unhealthy > 1 || s.tampered > 1) {
+        s.locked > 1 || s.unhealthy > 1 || s.tampered > 1 || s.erasure >= CORE_ERASURES) {
         return ERR_PROTOCOL;
     }
     *out = s;

@@ -185,8 +185,33 @@ enum keymgr_grant {
     KEYMGR_GRANT_KEY_ONCE = 2,  /* by the key's authorization data, for one use */
     KEYMGR_GRANT_LOGIN_ONCE = 3 /* by the login password, for one use */
 };
-/* KEY_TRY's number, which starts a per-key authorization attempt or reports its result. */
-enum keymgr_try { KEYMGR_TRY_BEGIN = 0, KEYMGR_TRY_RIGHT = 1, KEYMGR_TRY_WRONG = 2 };
+/* KEY_TRY's number, which starts a per-key authorization attempt or reports its result. REPEAT
+ * starts one with data that the key has refused before. */
+enum keymgr_try {
+    KEYMGR_TRY_BEGIN = 0,
+    KEYMGR_TRY_RIGHT = 1,
+    KEYMGR_TRY_WRONG = 2,
+    KEYMGR_TRY_REPEAT = 3,
+    KEYMGR_TRY_WRONG_AGAIN = 4
+};
+/* Flags in the number of a reply with ERR_PIN_INCORRECT. The other bits are the attempts left or,
+ * for KEY_AUTH, the tag by which a core recognizes the refused data again. */
+#define CORE_WRONG_SPARED (UINT64_C(1) << 63) /* it was refused before, and spent no attempt */
+#define CORE_WRONG_ERASED (UINT64_C(1) << 62) /* it was the last attempt, and erased the keys */
+#define CORE_WRONG_VALUE (CORE_WRONG_ERASED - 1)
+/* The refusals remembered for one secret. It exceeds the number of attempts, so that all wrong
+ * passwords that are in use together fit. */
+#define CORE_REFUSALS 16u
+
+/* Why a core has lost a cluster's keys. These numbers are stored. */
+enum core_erasure {
+    CORE_ERASURE_NONE = 0,
+    CORE_ERASURE_SO_LOGINS = 1,
+    CORE_ERASURE_PO_LOGINS = 2,
+    CORE_ERASURE_COMMAND = 3,
+    CORE_ERASURE_POLICY = 4,
+    CORE_ERASURES
+};
 
 /* CLONE_M1's number: why the SMK is cloned. A daemon cannot start a push. */
 enum clone_purpose { CLONE_JOIN = 1, CLONE_PEER_UNSEAL = 2, CLONE_PUSH = 3 };
@@ -243,6 +268,9 @@ struct core_status {
     uint64_t tamper_s;      /* time of the tamper event, kept until unsealing; or 0 */
     uint8_t suite;          /* enum suite_level */
     uint8_t backup_suite;   /* suite of new backups; 0 under suite 1 or without a recovery key */
+    uint8_t last_attempt;   /* the role whose next wrong password erases the keys, or 0 */
+    uint8_t erasure;        /* enum core_erasure; kept until the core is a member again */
+    uint64_t erased_s;      /* when that happened */
 };
 #define CORE_STATUS_SIZE 256u
 void core_status_encode(const struct core_status *s, uint8_t out[CORE_STATUS_SIZE]);

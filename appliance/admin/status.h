@@ -53,5 +53,8 @@ void status_put_next_set_aside(struct admin_request *r);
 /* Adds a field `next` for each thing to do, the most urgent first. A step that one command
  * resolves ends in "run: ringkeep ...", which the command line shows on a line of its own. */
 void status_put_next(struct admin_request *r, const struct status_tally *t);
+/* The steps after wrong passwords of this core's roles, and after those of keys. */
+void status_put_next_core_attempts(struct admin_request *r);
+void status_put_next_key_attempts(struct admin_request *r);
 
 #endif

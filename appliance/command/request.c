@@ -11,6 +11,7 @@
 
 #include "appliance/command/access.h"
 #include "appliance/command/ped.h"
+#include "appliance/command/wrong_password.h"
 #include "appliance/state/approval_obtain.h"
 #include "appliance/command/console_passwords.h"
 #include "appliance/task/core_port.h"
@@ -421,60 +422,6 @@ enum err admin_envelope(const struct admin_request *r,
 
 /* -- the core ------------------------------------------------------------------------------ */
 
-/* Describes what happens after the role's last failed attempt, to warn the user in time. */
-static const char *lockout_warning(unsigned role)
-{
-    switch (role) {
-        case ROLE_HSM_SO:
-            return "then this core is zeroized, which destroys all its keys and roles";
-        case ROLE_AUDITOR: return "then the role is blocked for ten minutes";
-        case ROLE_PO:
-            return "then further attempts are delayed, or with HSM policy 58 (luna_lockout) this "
-                   "core's cluster partition is zeroized";
-        default:
-            return "then further attempts are delayed, or with HSM policy 58 (luna_lockout) the "
-                   "role is locked on this core";
-    }
-}
-
-/* A sealed core cannot open the cluster's record, so it compares with the password that it last
- * saw. If that record has changed, the given password may be the current one. */
-static const char *mismatch_text(const struct admin_request *r, const char **advice)
-{
-    STORE_VIEW_SCOPED *view = NULL;
-    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
-    const bool sealed = r->role >= ROLE_PO && core_port_status(r->a->port)->state == CORE_MEMBER;
-    if (sealed) {
-        *advice = ". If it was changed while this member was down or sealed, give the "
-                  "previous password once, or let a peer unseal it";
-    } else {
-        *advice = "";
-    }
-    const bool changed = sealed && store_view_open(r->a->store, &view) == ERR_OK &&
-                         query_cluster(view, &row) == ERR_OK && row->cluster_record_version > 1;
-    if (changed) {
-        return "this member had another password when it was last unsealed";
-    }
-    return err_text(ERR_PIN_INCORRECT);
-}
-
-static void fail_password(struct admin_request *r, enum err e, uint64_t number)
-{
-    char text[LIMIT_ERROR_TEXT];
-    const char *advice = NULL, *mismatch = mismatch_text(r, &advice);
-    const unsigned long long n = number;
-    if (e == ERR_PIN_WAIT) {
-        (void)snprintf(text, sizeof text, "%s: %llu seconds", err_text(e), n);
-    } else if (number == 0) {
-        (void)snprintf(text, sizeof text, "%s; that was the last attempt: see ringkeep hsm roles%s",
-                       mismatch, advice);
-    } else {
-        (void)snprintf(text, sizeof text, "%s; %llu %s left, %s%s", mismatch, n,
-                       n == 1 ? "attempt" : "attempts", lockout_warning(r->role), advice);
-    }
-    admin_fail(r, e, text);
-}
-
 static void on_core(void *arg, enum err e, const struct core_reply *reply);
 
 static void on_approval(void *arg, enum err e, const char *text)
@@ -504,7 +451,7 @@ static void on_core(void *arg, enum err e, const struct core_reply *reply)
         e = ERR_APPROVAL_USED;
     }
     if ((e == ERR_PIN_INCORRECT || e == ERR_PIN_WAIT) && reply != NULL && r->role != 0) {
-        fail_password(r, e, reply->number);
+        admin_fail_password(r, e, reply->number);
         return;
     }
     if (e == ERR_REFUSED && r->role >= ROLE_PO && core_port_service(r->a->port) == SERVICE_SMK) {

@@ -1,18 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Verifies a key's own authorization data. As in a login, the attempt is reserved (Raft), compared
  * (core) and resolved (Raft) before the reply, so every wrong attempt is counted. The core receives
- * the earlier failure count and enforces the limit. Attempts on one key run one at a time. Loop
+ * the earlier failure count and enforces the limit. It also receives the tags of the data that it
+ * has refused, and such data is not counted again. Attempts on one key run one at a time. Loop
  * thread. */
+#include <stdio.h>
 #include <string.h>
 
 #include "appliance/object/ref.h"
 #include "appliance/state/reservations.h"
 #include "proto/envelope.h"
+#include "proto/key/locked.h"
 
 #include <client.pb-c.h>
 #include <command.pb-c.h>
 
 #include "appliance/limits.h"
+#include "proto/version.h"
 #include "proto/wire.h"
 
 struct authorize_op {
@@ -21,14 +25,45 @@ struct authorize_op {
     uint64_t deadline_ms; /* the request's, which applies while there is a majority */
     enum err result;      /* the result to report to the client */
     bool correct, not_compared;
+    bool spared; /* the data was refused before, and counts as not compared */
     struct command_origin resolve;
     uint8_t authorization[ID_SIZE];
 };
+
+/* Says what wrong data has cost. Returns NULL for other errors, or if memory has run out. */
+static char *advise(const struct authorize_op *op, enum err e)
+{
+    char text[LIMIT_ERROR_TEXT];
+    const uint64_t failed = op->failed + (e == ERR_PIN_INCORRECT && !op->spared);
+    if (e != ERR_PIN_INCORRECT && e != ERR_PIN_WAIT && e != ERR_PIN_LOCKED) {
+        return NULL;
+    }
+    if (failed >= LIMIT_MAX_FAIL) {
+        return strdup(KEY_LOCKED_TEXT);
+    }
+    if (e == ERR_PIN_LOCKED) {
+        return strdup("this member's core has counted too many failures for the key: use another "
+                      "member, or wait an hour");
+    }
+    const char *repeated = "";
+    if (e == ERR_PIN_WAIT) {
+        repeated = "the same wrong data is sent too often, but the correct data works at once; ";
+    } else if (op->spared) {
+        repeated = "the key has refused this data before, so it was not counted; ";
+    }
+    const unsigned left = LIMIT_MAX_FAIL - (unsigned)failed;
+    (void)snprintf(text, sizeof text, "%s%u %s left, then the key is locked permanently", repeated,
+                   left, left == 1 ? "attempt" : "attempts");
+    return strdup(text);
+}
 
 static void finish(struct request *r, enum err e)
 {
     const struct authorize_op *op = r->state;
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
+    if (r->advice == NULL) {
+        r->advice = advise(op, e);
+    }
     if (!request_require(r, e)) {
         return;
     }
@@ -72,6 +107,8 @@ static void resolve(struct request *r)
     m.ok = op->correct;
     m.has_not_compared = op->not_compared;
     m.not_compared = op->not_compared;
+    m.has_refused = op->reserved.refused != 0;
+    m.refused = op->reserved.refused;
     request_propose(r, &op->resolve, RINGKEEP__COMMAND__OP_KEY_RESOLVE, &m, on_resolved);
 }
 
@@ -86,11 +123,27 @@ static void begin_resolve(struct request *r, enum err result)
 
 /* -- the comparison ------------------------------------------------------------------------ */
 
+static void note_refusal(struct request *r, uint64_t number)
+{
+    struct authorize_op *op = r->state;
+    const uint64_t tag = number & CORE_WRONG_VALUE;
+    op->spared = op->not_compared = (number & CORE_WRONG_SPARED) != 0;
+    if (cluster_version(r->a->cluster) >= COMMAND_WITH_KEY_REFUSALS) {
+        op->reserved.refused = tag;
+    } else if (tag != 0) {
+        key_attempts_remember(&r->a->key_attempts, r->session.keyring_id, op->reserved.object_id,
+                              tag);
+    }
+}
+
 static void on_compared(struct request *r, enum err e, const struct core_reply *core)
 {
     struct authorize_op *op = r->state;
     op->correct = e == ERR_OK;
     op->not_compared = request_not_compared(r, e, core);
+    if (e == ERR_PIN_INCORRECT && core != NULL) {
+        note_refusal(r, core->number);
+    }
     if (e == ERR_OK && core != NULL && core->section[CORE_OUT(KEY_AUTH, result)].size == ID_SIZE) {
         memcpy(op->authorization, core->section[CORE_OUT(KEY_AUTH, result)].data, ID_SIZE);
     } else if (e == ERR_OK) {
@@ -106,12 +159,15 @@ static enum err compare(struct request *r)
     const struct authorize_op *op = r->state;
     OP_REF_SCOPED key = { 0 };
     TRY(op_ref_stored(r, bytes_of(op->reserved.object_id, ID_SIZE), &key));
-    const struct core_request q = { .command = CORE_KEY_AUTH,
-                                    .handle = r->session.handle,
-                                    .number = ENVELOPE_KEY_USE,
-                                    .mechanism = op->failed,
-                                    .section = { key.blob, wire_bytes(m->challenge),
-                                                 wire_bytes(m->envelope) } };
+    uint8_t tags[8 * CORE_REFUSALS];
+    struct core_request q = { .command = CORE_KEY_AUTH,
+                              .handle = r->session.handle,
+                              .number = ENVELOPE_KEY_USE,
+                              .mechanism = op->failed,
+                              .section = { key.blob, wire_bytes(m->challenge),
+                                           wire_bytes(m->envelope) } };
+    q.section[CORE_IN(KEY_AUTH, refused)] = key_attempts_refused(
+        &r->a->key_attempts, r->session.keyring_id, op->reserved.object_id, key.row, tags);
     request_core(r, &q, on_compared);
     return ERR_OK;
 }

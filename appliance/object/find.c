@@ -35,6 +35,7 @@
 struct find_row {
     uint8_t object_id[ID_SIZE];
     uint64_t handle, generation, stamp, returned;
+    uint32_t failed;
     uint64_t changed; /* log index of the change, when listing changes */
     bool is_private, known, gone, unreadable;
     struct buf attributes;
@@ -230,6 +231,8 @@ static void answer(struct request *r)
         info[count].generation = row->generation;
         info[count].has_returned = row->returned != 0;
         info[count].returned = row->returned;
+        info[count].has_failed = row->failed != 0;
+        info[count].failed = row->failed;
         info[count].attributes = wire_data(buf_bytes(&row->attributes));
         info[count].is_private = row->is_private;
         info[count].has_trusted = info[count].trusted =
@@ -558,7 +561,7 @@ static enum err add_tombstone(struct request *r, const struct store_view *view)
     return ERR_OK;
 }
 
-/* A look-up by id also reports when its object was undeleted. */
+/* A look-up by id also reports when its object was undeleted, and its failed authorizations. */
 static enum err add_returned(struct request *r, const struct store_view *view)
 {
     ROW_SCOPED Ringkeep__ObjectRow *object = NULL;
@@ -569,6 +572,7 @@ static enum err add_returned(struct request *r, const struct store_view *view)
     }
     TRY(query_object(view, r->session.keyring_id, op->row[0].object_id, &object));
     op->row[0].returned = object->returned;
+    op->row[0].failed = object->failed;
     return ERR_OK;
 }
 

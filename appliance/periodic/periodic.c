@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Runs the member's periodic tasks. Each task makes one core request and, if the result concerns
- * the whole cluster, proposes one command. A failed task is retried in the next round. Loop
- * thread. */
+ * the whole cluster, proposes one command. The next round retries a failure. Loop thread. */
 #include "appliance/periodic/periodic.h"
 
 #include <assert.h>
@@ -613,6 +612,7 @@ static void as_member(struct periodic *d)
     report_tamper(d);
     old_passwords_report(renewed_task(d), view, on_ignored);
     old_passwords_scan(&d->old_passwords, view);
+    key_attempts_scan(&d->a->key_attempts, view);
     if (d->rounds % EXPIRE_ROUNDS == 0) {
         expire(d);
         end_deleted(d);

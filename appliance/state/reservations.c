@@ -111,6 +111,8 @@ static void propose_for_key(struct kept_reservation *k)
     m.object_id = wire_array(k->v.object_id, ID_SIZE);
     m.attempt_id = wire_array(k->v.attempt_id, ID_SIZE);
     m.has_not_compared = m.not_compared = !k->spent.present;
+    m.has_refused = k->v.refused != 0;
+    m.refused = k->v.refused;
     task_propose(&k->task, &k->spent, RINGKEEP__COMMAND__OP_KEY_RESOLVE, &m, on_resolved);
 }
 

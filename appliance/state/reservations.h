@@ -22,6 +22,7 @@ struct reservation {
     uint64_t index;    /* of its command */
     bool uncertain;    /* a proposal of it had no known outcome, and may yet commit */
     bool wrong;        /* the core refused a password under it */
+    uint64_t refused;  /* the tag of a key's wrong data, if the cluster can store it; or 0 */
     uint8_t wrong_client[DIGEST_SIZE]; /* whose exemption that ends; zero for nobody */
 };
 

@@ -5,6 +5,8 @@
  * exact count. The core enforces the limit, which is sealed in the key. Runs inside apply. */
 #include "keyring/apply/internal.h"
 
+#include "proto/core.h"
+
 #include "command.pb-c.h"
 
 struct attempts {
@@ -60,12 +62,31 @@ static enum err load(struct apply *a,
     return ERR_OK;
 }
 
-static enum err save(struct apply *a, const struct attempts *t)
+/* Puts the tag first in the row's list, for which `tags` is the storage. */
+static void put_refusal(Ringkeep__ObjectRow *row, uint64_t tag, uint64_t tags[CORE_REFUSALS])
 {
+    size_t count = 0;
+    tags[count++] = tag;
+    for (size_t i = 0; i < row->n_refused && count < CORE_REFUSALS; i++) {
+        if (row->refused[i] != tag) {
+            tags[count++] = row->refused[i];
+        }
+    }
+    row->refused = tags;
+    row->n_refused = count;
+}
+
+/* `refused` is the tag of wrong data, or 0. */
+static enum err save(struct apply *a, const struct attempts *t, uint64_t refused)
+{
+    uint64_t tags[CORE_REFUSALS];
     Ringkeep__ObjectRow row = *t->row;
     row.has_failed = t->failed != 0;
     row.failed = t->failed;
     row.pending = t->pending;
+    if (refused != 0) {
+        put_refusal(&row, refused, tags);
+    }
     a->out->number = t->failed;
     return rows_put(a->t, STORE_OBJECTS, rows_key_bytes(&t->key), &row);
 }
@@ -100,7 +121,7 @@ enum err apply_key_reserve(struct apply *a, const struct Ringkeep__Command *c)
     r.member_id = reserve->member_id;
     r.stamp_s = a->stamp;
     t.pending = &r;
-    return save(a, &t);
+    return save(a, &t, 0);
 }
 
 enum err apply_key_resolve(struct apply *a, const struct Ringkeep__Command *c)
@@ -123,5 +144,5 @@ enum err apply_key_resolve(struct apply *a, const struct Ringkeep__Command *c)
     } else if (!not_compared) {
         count_failure(&t);
     }
-    return save(a, &t);
+    return save(a, &t, resolve->ok ? 0 : resolve->refused);
 }

@@ -27,6 +27,7 @@ enum err apply_deleted_dispose(struct apply *a,
         kept.failed++;
     }
     kept.pending = NULL;
+    kept.n_refused = 0;
     row.object = &kept;
     row.deleted_s = a->stamp;
     row.has_together = a->together != 0;

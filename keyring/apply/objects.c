@@ -477,6 +477,9 @@ enum err apply_object_update(struct apply *a, const struct Ringkeep__Command *c)
     TRY(apply_partition_charge(keyring, update->blob.len, old->blob.len));
     Ringkeep__ObjectRow row = *old;
     row.blob = update->blob;
+    if (update->forget_refused) {
+        row.n_refused = 0;
+    }
     apply_rollover_forget(a, keyring, wire_bytes(old->blob));
     a->out->number = fresh.generation;
     TRY(rows_put(a->t, STORE_OBJECTS, rows_key_bytes(&key), &row));

@@ -100,6 +100,7 @@ static enum err emit_object(struct walk *w, struct bytes key, const void *messag
     const Ringkeep__ObjectRow *old = message;
     Ringkeep__ObjectRow row = *old;
     row.pending = NULL;
+    row.n_refused = 0;
     TRY(find_keyring(w, key));
     if (!w->keyring_exists) {
         return ERR_OK;

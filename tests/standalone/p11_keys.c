@@ -269,8 +269,14 @@ static void try_assigned(const char *conf)
     for (unsigned i = 0; i < 6; i++) {
         want(CKR_OK, sign_once(key, NULL), "an assigned key stays authorized for later calls");
     }
-    for (unsigned i = 0; i < 10; i++) {
+    for (unsigned i = 0; i < 12; i++) {
         (void)sign_once(key, "another's code");
+    }
+    want(CKR_OK, sign_once(key, data), "repeating the same wrong data does not lock a key");
+    for (unsigned i = 0; i < 10; i++) {
+        char guess[32];
+        (void)snprintf(guess, sizeof guess, "guess number %u", i);
+        (void)sign_once(key, guess);
     }
     want(CKR_PIN_LOCKED, sign_once(key, data), "ten wrong attempts lock an assigned key");
 }

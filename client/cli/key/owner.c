@@ -9,6 +9,7 @@
 #include "client/link/internal.h"
 #include "client/cli/key/match.h"
 #include "client/cli/internal.h"
+#include "proto/key/locked.h"
 #include "proto/password.h"
 #include "proto/role.h"
 
@@ -24,6 +25,9 @@ enum err key_owner_authorize(struct cli *s,
     TRY(password_read_file(s, s->options.key_secret_file, &data));
     const enum err e = (enum err)ringkeep_key_authorize(c, keyring_id, k->key.object_id, data.data,
                                                         data.size, k->authorization);
+    if (e == ERR_PIN_LOCKED && strcmp(ringkeep_last_text(), KEY_LOCKED_TEXT) == 0) {
+        return cli_error(s, e, "authorization of the key: %s", KEY_LOCKED_TEXT); /* not a role */
+    }
     if (e != ERR_OK) {
         return client_use_fail(s, e, "authorization of the key");
     }

@@ -11,7 +11,10 @@
 #include "client/cli/key/state.h"
 #include "client/cli/key/type.h"
 #include "client/cli/key/version.h"
+#include "client/link/virtual.h"
 #include "client/named/key.h"
+#include "client/search.h"
+#include "proto/key/locked.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
@@ -238,6 +241,35 @@ enum err key_show_configured(struct cli *s,
     return ERR_OK;
 }
 
+/* Shows what wrong authorization data has cost the key. Each keyring of an HA group has a count of
+ * its own, so a group shows none. */
+static enum err describe_attempts(struct cli *s,
+                                  const struct record_store *store,
+                                  const struct key_match *m,
+                                  json_t *fields)
+{
+    struct client_age age = { 0 };
+    bool assigned = false;
+    (void)!template_get_bool(buf_bytes(&m->attributes), CKA_RINGKEEP_ASSIGNED, &assigned);
+    if (!assigned || client_is_virtual(store->client, store->keyring_id)) {
+        return ERR_OK;
+    }
+    const enum err e = client_generation(store->client, store->keyring_id, m->found[0], &age);
+    if (e != ERR_OK) {
+        return client_use_fail(s, e, "find");
+    }
+    if (age.failed == 0) {
+        return ERR_OK; /* a member of an earlier release tells no count */
+    }
+    const bool locked = age.failed >= LIMIT_MAX_FAIL;
+    put_number(fields, "tries_left", locked ? 0 : LIMIT_MAX_FAIL - age.failed);
+    (void)json_object_set_new(fields, "locked", json_boolean(locked));
+    if (locked && !s->options.json) {
+        (void)fprintf(s->err, "ringkeep: note: %s\n", KEY_LOCKED_TEXT);
+    }
+    return ERR_OK;
+}
+
 enum err cli_key_show(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
@@ -251,6 +283,7 @@ enum err cli_key_show(struct cli *s)
     json_auto_t *certificate = json_object();
     TRY(cert_describe_key(s, &(struct record_store){ c, id }, &m, certificate));
     TRY(key_uses_describe(s, &(struct record_store){ c, id }, &m, certificate));
+    TRY(describe_attempts(s, &(struct record_store){ c, id }, &m, certificate));
     json_auto_t *all = fields_of(s, m.named, &m, certificate);
     TRY(key_restriction_describe(s, &(struct record_store){ c, id }, &m, all));
     print_fields(s, json_incref(all));

@@ -36,6 +36,9 @@ enum err keymgr_status(struct keymgr_call *call, struct keymgr_out *out)
         .unhealthy = k->unhealthy,
         .suite = (uint8_t)keymgr_suite(k),
         .clock_ahead_s = keymgr_clock_ahead_s(k),
+        .last_attempt = (uint8_t)keymgr_officer_at_last_attempt(k),
+        .erasure = k->state.erasure,
+        .erased_s = k->state.erasure != CORE_ERASURE_NONE ? k->state.erased_s : 0,
     };
     memcpy(s.core_id, k->state.core_id, ID_SIZE);
     memcpy(s.cluster_id, k->state.cluster_id, ID_SIZE);
@@ -84,7 +87,10 @@ enum err keymgr_zeroize(struct keymgr_call *call, struct keymgr_out *out)
     }
     keymgr_note(k, "zeroize", factory ? "factory reset by the HSM SO" : "zeroized by the HSM SO",
                 ERR_OK);
-    return keymgr_reset(k, !factory);
+    if (factory) {
+        return keymgr_reset(k, false);
+    }
+    return keymgr_erase(k, CORE_ERASURE_COMMAND);
 }
 
 /* -- dispatch -- */

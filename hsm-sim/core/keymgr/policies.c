@@ -132,7 +132,7 @@ static enum err erase_core(struct keymgr *k, const struct policy_set *policy)
 {
     keymgr_note(k, "zeroize", "destructive change of an HSM policy", ERR_POLICY);
     k->state.policy = *policy;
-    return keymgr_reset(k, true);
+    return keymgr_erase(k, CORE_ERASURE_POLICY);
 }
 
 enum err keymgr_policies_set_core(struct keymgr_call *call, struct keymgr_out *out)

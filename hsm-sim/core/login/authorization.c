@@ -69,17 +69,27 @@ enum err keymgr_authorization_try(struct keymgr_call *call, struct keymgr_out *o
     struct keymgr *k = call->k;
     const struct core_request *q = call->request;
     struct keymgr_grant_of of = { 0 };
-    (void)out;
     TRY(keymgr_section(q, CORE_IN(KEY_TRY, object_id), ID_SIZE));
     TRY(grant_of(call, &of));
     switch (q->number) {
         case KEYMGR_TRY_BEGIN:
             return keymgr_grants_try(k->grants, &of, q->mechanism, clock_boot_ms(k->clock));
+        case KEYMGR_TRY_REPEAT:
+            if (k->state.policy.value[POLICY_HSM_LUNA_LOCKOUT] != 0) {
+                return keymgr_grants_try(k->grants, &of, q->mechanism, clock_boot_ms(k->clock));
+            }
+            TRY(keymgr_grants_repeat(k->grants, &of, clock_boot_ms(k->clock), &out->number));
+            out->number = CORE_WRONG_SPARED;
+            return ERR_OK;
         case KEYMGR_TRY_RIGHT:
             keymgr_grants_succeeded(k->grants, &of, clock_boot_ms(k->clock));
             return ERR_OK;
         case KEYMGR_TRY_WRONG:
             keymgr_note(k, "login", "wrong authorization data for a key", ERR_PIN_INCORRECT);
+            return ERR_OK;
+        case KEYMGR_TRY_WRONG_AGAIN:
+            keymgr_note(k, "login", "repeated wrong authorization data for a key, not counted",
+                        ERR_PIN_INCORRECT);
             return ERR_OK;
         default: return ERR_MALFORMED;
     }

@@ -40,10 +40,45 @@ static void drop_job(struct keymgr_job *job)
     secret_drop(&memory);
 }
 
+/* No stored password ends in a zero byte. */
+static bool may_be_stored(struct bytes form)
+{
+    return form.data[form.size - 1] != 0;
+}
+
+static enum err derive_guess(struct keymgr_job *job)
+{
+    PASSWORD_FORMS_SCOPED forms;
+    password_forms(bytes_of(job->pin[0].pin, job->pin[0].pin_size), &forms);
+    for (unsigned i = 0; i < forms.count; i++) {
+        if (may_be_stored(forms.form[i])) {
+            TRY(record_derive(&job->row, job->owner_id, forms.form[i], job->guess));
+            job->has_guess = job->guess_ahead = true;
+            return ERR_OK;
+        }
+    }
+    return ERR_PIN_LENGTH;
+}
+
 static void run_job(void *arg)
 {
     struct keymgr_job *job = arg;
-    job->error = job->work(job);
+    if (job->screen != NULL) {
+        job->error = derive_guess(job);
+    } else {
+        job->error = job->work(job);
+    }
+}
+
+static enum err queue_job(struct keymgr_job *job);
+
+/* On success the job is queued again, and may have ended already. */
+static enum err screen_job(struct keymgr_job *job, struct keymgr_out *out)
+{
+    TRY(job->error);
+    TRY(job->screen(job, out));
+    job->screen = NULL;
+    return queue_job(job);
 }
 
 static void finish_job(void *arg)
@@ -56,8 +91,13 @@ static void finish_job(void *arg)
     k->op = job->op;
     k->noted = false;
     enum err e = ERR_UNINITIALISED;
-    if (job->life == k->wipe_count) {
+    if (job->life == k->wipe_count && job->screen == NULL) {
         e = job->finish(job, &out);
+    } else if (job->life == k->wipe_count) {
+        e = screen_job(job, &out);
+        if (e == ERR_OK) {
+            return;
+        }
     }
     keymgr_out_send(&out, k, &job->act, e, job->cb, job->arg);
     bytes_wipe(out.buffer, out.used);
@@ -73,21 +113,28 @@ static void undo_count(const struct keymgr_counter *c)
     }
 }
 
-/* Consumes the job, also on failure. */
-static enum err post_job(struct keymgr_call *call, struct keymgr_job *job)
+static enum err queue_job(struct keymgr_job *job)
 {
-    struct keymgr *k = call->k;
-    /* Set these first, because an inline executor finishes the job inside executor_post. */
-    call->deferred = true;
-    k->scrypt_waiting++;
+    struct keymgr *k = job->k;
+    k->scrypt_waiting++; /* first, because an inline executor finishes inside executor_post */
     const enum err e = executor_post(k->scrypt, run_job, finish_job, job);
     if (e != ERR_OK) {
-        call->deferred = false;
         k->scrypt_waiting--;
-        if (job->counter.failures != NULL) {
+        if (job->counter.failures != NULL && !job->spared) {
             (*job->counter.in_flight)--;
             undo_count(&job->counter);
         }
+    }
+    return e;
+}
+
+/* Consumes the job, also on failure. */
+static enum err post_job(struct keymgr_call *call, struct keymgr_job *job)
+{
+    call->deferred = true;
+    const enum err e = queue_job(job);
+    if (e != ERR_OK) {
+        call->deferred = false;
         drop_job(job);
     }
     return e;
@@ -217,6 +264,12 @@ enum err keymgr_count_begin(struct keymgr_job *job, struct keymgr_counter counte
 static enum err settle_count(struct keymgr_job *job)
 {
     struct keymgr_counter c = job->counter;
+    if (job->spared && job->matched) {
+        return clear_count(job->k, &c);
+    }
+    if (job->spared) {
+        return ERR_OK;
+    }
     assert(c.failures != NULL && *c.in_flight > 0);
     (*c.in_flight)--;
     if (job->compared) {
@@ -243,6 +296,13 @@ enum err keymgr_count_end(struct keymgr_job *job, const char *what, uint64_t *le
         return ERR_PIN_INCORRECT;
     }
     return ERR_OK;
+}
+
+enum err keymgr_count_return(struct keymgr_job *job)
+{
+    undo_count(&job->counter);
+    job->spared = true;
+    return keymgr_store_counts(job->k, job->counter.floor);
 }
 
 struct core_role keymgr_count_describe(struct keymgr *k,
@@ -280,10 +340,19 @@ static enum err compare_forms(struct keymgr_job *job, uint8_t dk[RECORD_DK])
     password_forms(bytes_of(pin->pin, pin->pin_size), &forms);
     for (unsigned i = 0; i < forms.count && !job->matched; i++) {
         const struct bytes form = forms.form[i];
-        if (form.data[form.size - 1] == 0) {
-            continue; /* no stored password ends in a zero byte */
+        if (!may_be_stored(form)) {
+            continue;
         }
-        TRY(record_derive(&job->row, job->owner_id, form, dk));
+        if (job->guess_ahead) {
+            job->guess_ahead = false;
+            memcpy(dk, job->guess, RECORD_DK);
+        } else {
+            TRY(record_derive(&job->row, job->owner_id, form, dk));
+        }
+        if (!job->has_guess) {
+            memcpy(job->guess, dk, RECORD_DK);
+            job->has_guess = true;
+        }
         job->compared = true;
         e = record_row_compare(&job->row, job->owner_id, dk);
         job->matched = e == ERR_OK;

@@ -38,15 +38,21 @@ struct keymgr_job {
     enum err (*work)(struct keymgr_job *job);
     /* Runs on the key manager thread, with the result of `work` in job->error. */
     enum err (*finish)(struct keymgr_job *job, struct keymgr_out *out);
+    /* If set, this runs first, on the key manager thread, once `guess` is derived and before it is
+     * compared with anything. An error ends the job. */
+    enum err (*screen)(struct keymgr_job *job, struct keymgr_out *out);
     enum err error;
     enum err refusal; /* why `work` made no change although the password matched */
     uint64_t life;
     const struct clock *clock;
-    bool compared, matched; /* `work` reached the comparison; the password matched */
-    bool proven;            /* matched a recent identical login: hsm-sim/core/state/proof.h */
-    bool old;               /* the role's old password matched, and `row` is its row */
-    bool exempt;            /* see exemption.h */
-    bool keeps_failures;    /* a match takes back only its own attempt */
+    bool compared, matched;      /* `work` reached the comparison; the password matched */
+    bool proven;                 /* matched a recent identical login: hsm-sim/core/state/proof.h */
+    bool old;                    /* the role's old password matched, and `row` is its row */
+    bool exempt;                 /* see exemption.h */
+    bool keeps_failures;         /* a match takes back only its own attempt */
+    bool spared;                 /* `counter` is set, but was not incremented (refusals.h) */
+    bool has_guess, guess_ahead; /* `guess` is set; it was derived for the next comparison */
+    uint8_t guess[RECORD_DK];    /* scrypt of the given password's first form, for the first row */
     struct keymgr_counter counter; /* counter.failures is NULL if no attempt was counted */
     /* Inputs and outputs of the handlers. */
     uint64_t number, reserved_ms, now_s;
@@ -101,6 +107,8 @@ enum err keymgr_count_begin(struct keymgr_job *job,
  * comparison took place, undoes the increment and returns the job's error. A mismatch returns
  * ERR_PIN_INCORRECT with the remaining attempts in *left, and writes `what` to the security log. */
 enum err keymgr_count_end(struct keymgr_job *job, const char *what, uint64_t *left) MUST_USE;
+/* Takes back the attempt of a mismatch that keymgr_count_end has reported. */
+enum err keymgr_count_return(struct keymgr_job *job) MUST_USE;
 /* Describes a role for the daemon. flags: additional enum core_role_flag values from the caller. */
 struct core_role keymgr_count_describe(struct keymgr *k,
                                        const struct keymgr_counter *counter,

@@ -7,8 +7,10 @@
 
 #include "hsm-sim/core/login/auditor_key.h"
 #include "hsm-sim/core/login/password.h"
+#include "hsm-sim/core/login/refusals.h"
 #include "hsm-sim/core/state/memory.h"
 #include "hsm-sim/core/state/seen.h"
+#include "hsm-sim/core/state/time.h"
 
 /* -- counters of the core's roles ---------------------------------------------- */
 
@@ -41,15 +43,35 @@ enum err keymgr_officer_settle_full(struct keymgr *k)
     if (s->state >= CORE_INITIALISED && s->in_flight[RECORD_HSM_SO] == 0 &&
         s->failures[RECORD_HSM_SO] >= s->so.max_fail) {
         keymgr_note(k, "zeroize", "too many failed HSM SO logins", ERR_PIN_LOCKED);
-        return keymgr_reset(k, true);
+        return keymgr_erase(k, CORE_ERASURE_SO_LOGINS);
     }
     const struct keymgr_counter po = keymgr_officer_counter(k, RECORD_PO);
     if (s->state >= CORE_MEMBER && po.full == KEYMGR_FULL_LOCKS && *po.in_flight == 0 &&
         *po.failures >= po.max_failures) {
         keymgr_note(k, "zeroize", "too many failed PO logins", ERR_PIN_LOCKED);
+        s->erasure = CORE_ERASURE_PO_LOGINS;
+        s->erased_s = keymgr_now_s(k);
         return keymgr_leave(k);
     }
     return ERR_OK;
+}
+
+/* A comparison in progress is no failure yet. */
+static bool has_last_attempt(struct keymgr *k, unsigned role)
+{
+    const struct keymgr_counter c = keymgr_officer_counter(k, role);
+    return c.full == KEYMGR_FULL_LOCKS && *c.failures + 1u == c.max_failures + *c.in_flight;
+}
+
+unsigned keymgr_officer_at_last_attempt(struct keymgr *k)
+{
+    if (k->state.state >= CORE_INITIALISED && has_last_attempt(k, RECORD_HSM_SO)) {
+        return RECORD_HSM_SO;
+    }
+    if (k->state.state >= CORE_MEMBER && has_last_attempt(k, RECORD_PO)) {
+        return RECORD_PO;
+    }
+    return 0;
 }
 
 /* -- what LOGIN_CORE and ROLE_PASSWORD share ------------------------------------ */
@@ -58,7 +80,11 @@ enum err keymgr_officer_settle(struct keymgr_job *job, struct keymgr_out *out)
 {
     const enum err e = keymgr_count_end(job, "wrong password for a role of the core", &out->number);
     if (e == ERR_PIN_INCORRECT) {
+        TRY(refusals_note(job, &out->number));
         TRY(keymgr_officer_settle_full(job->k));
+        if (job->life != job->k->wipe_count) {
+            out->number |= CORE_WRONG_ERASED;
+        }
     }
     TRY(e);
     TRY(job->error);
@@ -150,7 +176,7 @@ enum err keymgr_officer_prepare(struct keymgr_call *call,
     }
     job->number = q->number;
     auditor_key_prepare(k, job, command == ENVELOPE_CHANGE);
-    return keymgr_count_begin(job, keymgr_officer_counter(k, role), &out->number);
+    return refusals_count_begin(job, keymgr_officer_counter(k, role), &out->number);
 }
 
 /* -- LOGIN_CORE ------------------------------------------------------------------ */

@@ -35,5 +35,7 @@ enum err keymgr_officer_check_po_reset(const struct keymgr *k) MUST_USE;
  * PO if HSM policy `luna_lockout` is on. Also called at startup, because a last attempt that was
  * interrupted between counting and comparison still counts as a failure. */
 enum err keymgr_officer_settle_full(struct keymgr *k) MUST_USE;
+/* Returns the role whose next wrong password would zeroize something, or 0. */
+unsigned keymgr_officer_at_last_attempt(struct keymgr *k);
 
 #endif

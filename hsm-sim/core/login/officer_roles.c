@@ -8,6 +8,7 @@
 #include "hsm-sim/core/login/auditor_key.h"
 #include "hsm-sim/core/login/officer.h"
 #include "hsm-sim/core/login/password.h"
+#include "hsm-sim/core/login/refusals.h"
 #include "hsm-sim/core/login/session.h"
 #include "hsm-sim/core/state/cluster_auditor.h"
 #include "hsm-sim/core/state/memory.h"
@@ -315,6 +316,7 @@ static enum err finish_password(struct keymgr_job *job, struct keymgr_out *out)
     } else {
         TRY(auditor_key_keep(job, true));
         *(job->role == RECORD_HSM_SO ? &k->state.so : &k->state.auditor) = job->row;
+        refusals_forget(k, job->role);
         TRY(keymgr_store(k));
         TRY(cluster_auditor_reconsider(k));
         if ((job->number & KEYMGR_END_SESSIONS) != 0) {

@@ -11,6 +11,7 @@
 #include "hsm-sim/core/login/keyring.h"
 #include "hsm-sim/core/login/officer.h"
 #include "hsm-sim/core/login/password.h"
+#include "hsm-sim/core/login/refusals.h"
 #include "hsm-sim/core/ped/internal.h"
 #include "hsm-sim/core/state/cluster_auditor.h"
 #include "hsm-sim/core/state/policy.h"
@@ -151,6 +152,7 @@ static enum err store_core_role(struct keymgr_job *job, const struct ped_quorum 
         *row = before;
         return e;
     }
+    refusals_forget(k, job->role);
     keymgr_handles_end_admin(k->handles, UINT32_C(1) << job->role);
     TRY(keymgr_store(k));
     return cluster_auditor_reconsider(k);

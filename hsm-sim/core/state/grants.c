@@ -8,6 +8,7 @@
 
 #include "base/crypt/crypt.h"
 #include "hsm-sim/limits.h"
+#include "hsm-sim/core/state/repeats.h"
 #include "hsm-sim/core/state/share.h"
 #include "proto/core.h"
 
@@ -39,6 +40,7 @@ struct keymgr_grants {
     uint64_t made;
     struct grant grant[LIMIT_GRANTS];
     struct attempts attempts[LIMIT_KEY_ATTEMPTS];
+    struct keymgr_repeats repeats[LIMIT_REPEAT_WINDOWS];
 };
 
 enum err keymgr_grants_open(struct keymgr_grants **out)
@@ -268,6 +270,16 @@ enum err keymgr_grants_try(struct keymgr_grants *g,
     t->count++;
     t->last_ms = now_ms;
     return ERR_OK;
+}
+
+/* Keys may share a window, since a full one delays nothing but data that is known to be wrong. */
+enum err keymgr_grants_repeat(struct keymgr_grants *g,
+                              const struct keymgr_grant_of *of,
+                              uint64_t now_ms,
+                              uint64_t *wait_s)
+{
+    const uint64_t key = owner_of(of->keyring_id) ^ get_u64(of->object_id);
+    return keymgr_repeats_admit(&g->repeats[key % LIMIT_REPEAT_WINDOWS], now_ms, wait_s);
 }
 
 void keymgr_grants_succeeded(struct keymgr_grants *g,

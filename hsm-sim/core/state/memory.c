@@ -118,7 +118,7 @@ static enum err derive_own_keys(struct keymgr *k)
     return x25519_public(k->state.ak_private, k->ak_pub);
 }
 
-enum err keymgr_reset(struct keymgr *k, bool keep_policies)
+static enum err reset(struct keymgr *k, bool keep_policies, enum core_erasure cause)
 {
     uint64_t now_s;
     if (keep_policies) {
@@ -135,6 +135,8 @@ enum err keymgr_reset(struct keymgr *k, bool keep_policies)
     keymgr_floors_clear(&k->state.floors);
     bytes_wipe(&k->state, sizeof k->state);
     k->state.form = form;
+    k->state.erasure = (uint8_t)cause;
+    k->state.erased_s = now_s;
     policy_set_initial(POLICY_OF_HSM, &k->state.policy);
     if (keep_policies) {
         k->state.policy = policies;
@@ -150,6 +152,16 @@ enum err keymgr_reset(struct keymgr *k, bool keep_policies)
         return ERR_OK;
     }
     return keymgr_events_begin(k);
+}
+
+enum err keymgr_reset(struct keymgr *k, bool keep_policies)
+{
+    return reset(k, keep_policies, CORE_ERASURE_NONE);
+}
+
+enum err keymgr_erase(struct keymgr *k, enum core_erasure cause)
+{
+    return reset(k, true, cause);
 }
 
 /* The results of comparisons in progress are discarded (login/job.c), so those attempts do not
@@ -275,6 +287,7 @@ enum err keymgr_become_member(struct keymgr *k, const struct keymgr_membership *
     cluster_auditor_inherit(k, &m->cluster_record->annex, m->from_backup);
     audit_encryption_inherit(k, &m->cluster_record->annex);
     s->state = CORE_MEMBER;
+    s->erasure = CORE_ERASURE_NONE;
     memmove(s->cluster_id, m->cluster_id, ID_SIZE);
     memmove(s->domain_id, m->domain_id, ID_SIZE);
     memmove(s->dk, m->dk, sizeof s->dk);

@@ -13,6 +13,7 @@
 #include "hsm-sim/core/state/grants.h"
 #include "hsm-sim/core/state/handles.h"
 #include "hsm-sim/core/state/proof.h"
+#include "hsm-sim/core/state/repeats.h"
 #include "hsm-sim/core/state/runs.h"
 #include "hsm-sim/core/state/state.h"
 #include "proto/envelope_purpose.h"
@@ -61,6 +62,7 @@ struct keymgr {
     struct keymgr_events acts;
     struct keymgr_slots slots;
     struct keymgr_advance advance;
+    struct keymgr_repeats so_repeats;
     uint8_t id_pub[32], ak_pub[32];
     uint8_t kem_seed[HYBRID_SEED]; /* this core's ML-KEM key, which never leaves it */
     /* The following keys are set only while the core is authorized. */
@@ -111,6 +113,8 @@ enum err keymgr_store_counts(struct keymgr *k, const struct keymgr_floor *f) MUS
 void keymgr_advance_expire(struct keymgr *k, uint64_t now_ms);
 /* Erases the core and generates a new id and identity keys. Overwrites both state slots. */
 enum err keymgr_reset(struct keymgr *k, bool keep_policies) MUST_USE;
+/* The same with the policies kept, and with the cause noted for `status`. */
+enum err keymgr_erase(struct keymgr *k, enum core_erasure cause) MUST_USE;
 /* Zeroizes the cluster's keys and data, but keeps the HSM SO and the Auditor. Overwrites both state
  * slots. */
 enum err keymgr_leave(struct keymgr *k) MUST_USE;

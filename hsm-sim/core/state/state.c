@@ -18,6 +18,10 @@
  *   {wait_until u56, failures of exempt clients u8} (4), SHA-256 of the sealed record 32,
  *   salts 8 (4)}
  *   in version 5: u32 sections (at least 1) {number u8, ascending; u32 size, not 0; content}
+ * Notes follow the invites, and count among them. They have the form of an invite that expired in
+ * 1970, so that an earlier release ignores them, whereas a section would prevent a rollback:
+ *   {content 16, u64 1, u8 1, u8 kind}
+ *   kind 255: the tag of a wrong HSM SO password; 254: u64 time of an erasure, u8 cause, 7 zero
  * Cluster record:
  *   version u64, epoch u64, cuk_id 16, state u8, mode u8, policies u8
  *   {number u8, value u32}, rows u8 {112}; with HAS_ANNEX in that count, u32 size and the
@@ -39,6 +43,9 @@
 #define FORM_ENTRY 6u                     /* no keymgr_form may take this number */
 #define FLOOR_SIZE 140u
 #define INVITE_SIZE 26u
+#define NOTE_EXPIRY 1u
+#define NOTE_REFUSAL 255u
+#define NOTE_ERASURE 254u
 #define SECTION_HEAD 5u
 #define CLUSTER_RECORD_MAX                                                                         \
     (36u + 5u * RECORD_POLICIES + RECORD_ROLES * RECORD_ROW + 4u + LIMIT_ANNEX)
@@ -371,21 +378,75 @@ static enum err read_floor(struct byte_reader *r, struct keymgr_state *out)
     return ERR_OK;
 }
 
-static void write_lists(struct byte_writer *w, const struct keymgr_state *s)
+/* Adds an entry to the n that are written, if the list has space. */
+static void write_invite(struct byte_writer *w, const struct keymgr_invite *v, uint32_t *n)
+{
+    if (*n < KEYMGR_INVITES) {
+        write_bytes(w, v->invite_id, ID_SIZE);
+        write_u64(w, v->expiry);
+        write_u8(w, v->spent);
+        write_u8(w, v->failures);
+        ++*n;
+    }
+}
+
+static void write_notes(struct byte_writer *w, const struct keymgr_state *s, uint32_t *n)
+{
+    struct keymgr_invite note = { .expiry = NOTE_EXPIRY, .spent = 1, .failures = NOTE_ERASURE };
+    if (s->erasure != CORE_ERASURE_NONE) {
+        put_u64(note.invite_id, s->erased_s);
+        note.invite_id[8] = s->erasure;
+        write_invite(w, &note, n);
+    }
+    note.failures = NOTE_REFUSAL;
+    for (unsigned i = 0; i < s->so_refusals.count; i++) {
+        memcpy(note.invite_id, s->so_refusals.tag[i], ID_SIZE);
+        write_invite(w, &note, n);
+    }
+}
+
+/* Returns false if the entry is an invite. */
+static bool take_note(const struct keymgr_invite *v, struct keymgr_state *out)
+{
+    struct keymgr_refusals *known = &out->so_refusals;
+    if (v->expiry != NOTE_EXPIRY || v->spent != 1 || v->failures < NOTE_ERASURE) {
+        return false;
+    }
+    if (v->failures == NOTE_REFUSAL && known->count < CORE_REFUSALS) {
+        memcpy(known->tag[known->count++], v->invite_id, ID_SIZE);
+    }
+    /* An earlier release keeps this note when the core joins a cluster. */
+    if (v->failures == NOTE_ERASURE && v->invite_id[8] < CORE_ERASURES &&
+        out->state < CORE_MEMBER) {
+        out->erased_s = get_u64(v->invite_id);
+        out->erasure = v->invite_id[8];
+    }
+    return true;
+}
+
+/* Expired invites give way to the notes, but only in the entries that those can need. */
+static void write_invites(struct byte_writer *w, const struct keymgr_state *s)
 {
     uint8_t *count = write_reserve(w, 4);
-    uint32_t n = 0;
+    uint32_t n = 0, entries = s->so_refusals.count + (s->erasure != CORE_ERASURE_NONE);
+    for (unsigned i = 0; i < KEYMGR_INVITES; i++) {
+        entries += s->invite[i].expiry != 0;
+    }
     for (unsigned i = 0; i < KEYMGR_INVITES; i++) {
         const struct keymgr_invite *v = &s->invite[i];
-        if (v->expiry != 0) {
-            write_bytes(w, v->invite_id, ID_SIZE);
-            write_u64(w, v->expiry);
-            write_u8(w, v->spent);
-            write_u8(w, v->failures);
-            n++;
+        if (v->expiry != 0 && v->expiry <= s->latest_s && entries > KEYMGR_INVITES) {
+            entries--;
+        } else if (v->expiry != 0) {
+            write_invite(w, v, &n);
         }
     }
+    write_notes(w, s, &n);
     put_u32(count, n);
+}
+
+static void write_lists(struct byte_writer *w, const struct keymgr_state *s)
+{
+    write_invites(w, s);
     write_u32(w, s->floors.count);
     for (unsigned i = 0; i < s->floors.count; i++) {
         write_floor(w, s, keymgr_floors_at(&s->floors, i));
@@ -395,6 +456,8 @@ static void write_lists(struct byte_writer *w, const struct keymgr_state *s)
 static enum err read_lists(struct byte_reader *r, struct keymgr_state *out)
 {
     uint32_t n = read_count(r, KEYMGR_INVITES);
+    out->so_refusals.count = 0;
+    out->erasure = CORE_ERASURE_NONE;
     for (uint32_t i = 0; !r->bad && i < n; i++) {
         struct keymgr_invite *v = &out->invite[i];
         read_bytes(r, v->invite_id, ID_SIZE);
@@ -402,6 +465,9 @@ static enum err read_lists(struct byte_reader *r, struct keymgr_state *out)
         v->spent = read_u8(r);
         v->failures = read_u8(r);
         r->bad = r->bad || v->expiry == 0 || v->spent > 1;
+        if (take_note(v, out)) {
+            bytes_wipe(v, sizeof *v);
+        }
     }
     n = read_count(r, LIMIT_KEYRING_FLOORS);
     for (uint32_t i = 0; !r->bad && i < n; i++) {

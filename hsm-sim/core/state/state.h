@@ -31,6 +31,12 @@ struct keymgr_invite {
     uint8_t failures;
 };
 
+/* Tags of the wrong HSM SO passwords, the latest first (hsm-sim/core/login/refusals.h). */
+struct keymgr_refusals {
+    unsigned count;
+    uint8_t tag[CORE_REFUSALS][ID_SIZE];
+};
+
 /* Versions of the body format. Cores of release 1 read only the first. The third is written
  * only while a section has content, so that an older core refuses the state instead of ignoring
  * the section. */
@@ -62,6 +68,9 @@ struct keymgr_state {
     uint8_t failures[5];       /* failed logins, indexed by role 1..4 */
     uint64_t wait_until[5];    /* no attempt before this time; Unix s */
     uint8_t in_flight[5];      /* password checks in progress; not on disk */
+    struct keymgr_refusals so_refusals;
+    uint8_t erasure;   /* enum core_erasure */
+    uint64_t erased_s; /* when that happened */
     /* The following cluster data is set only while the core is a member. */
     uint8_t cluster_id[ID_SIZE], domain_id[ID_SIZE], dk[CRYPT_KEY];
     size_t membership_size;

@@ -97,28 +97,60 @@ static enum err open_data(struct key_use *u,
     return ERR_OK;
 }
 
-static enum err note_try(struct key_use *u, unsigned what)
+static enum err note_try(struct key_use *u, unsigned what, struct core_reply *reply)
 {
-    struct core_reply reply;
     struct core_request q = { .command = CORE_KEY_TRY,
                               .number = what,
                               .mechanism = u->info->pka_fail_limit };
-    return ask(u, &q, &reply);
+    return ask(u, &q, reply);
+}
+
+/* The tag depends on the key's sealed verifier, and a core reveals it only for data that it has
+ * refused. So the daemon can neither guess from a tag, nor pass off a new guess as a repetition. */
+static enum err make_tag(const struct key_use *u, struct bytes data, uint64_t *out)
+{
+    uint8_t tag[8];
+    TRY(crypt_hk(data, bytes_of(u->info->pka, SEAL_PKA), "pka-refused", bytes_of(NULL, 0), tag,
+                 sizeof tag));
+    *out = (get_u64(tag) & CORE_WRONG_VALUE) | 1; /* 0 means no tag */
+    return ERR_OK;
+}
+
+static bool lists_tag(struct bytes refused, uint64_t tag)
+{
+    bool found = false;
+    for (size_t at = 0; at + 8 <= refused.size; at += 8) {
+        found |= get_u64(refused.data + at) == tag;
+    }
+    return found;
 }
 
 /* Checks the data against the key's verifier. The core counts the attempt first, so the limit holds
- * even if the daemon does not log attempts in the cluster. */
-static enum err compare(struct key_use *u, struct bytes data)
+ * even if the daemon does not log attempts in the cluster. Data that is among the `refused` tells
+ * an attacker nothing new, and is not counted. *wrong is the reply's number after a mismatch. */
+static enum err compare(struct key_use *u, struct bytes data, struct bytes refused, uint64_t *wrong)
 {
     PASSWORD_FORMS_SCOPED forms;
+    struct core_reply reply;
     enum err e = ERR_PIN_INCORRECT;
-    TRY(note_try(u, KEYMGR_TRY_BEGIN));
+    uint64_t tag = 0;
     password_forms(data, &forms); /* with and without a trailing newline, as one attempt */
+    if (forms.count > 0) {
+        TRY(make_tag(u, forms.form[0], &tag));
+    }
+    const bool repeated = tag != 0 && lists_tag(refused, tag);
+    const unsigned begin = repeated ? KEYMGR_TRY_REPEAT : KEYMGR_TRY_BEGIN;
+    TRY(note_try(u, begin, &reply));
+    const uint64_t spared = reply.number & CORE_WRONG_SPARED;
     for (unsigned i = 0; i < forms.count && e != ERR_OK; i++) {
         e = seal_pka_check(forms.form[i], u->info->pka);
     }
-    const unsigned verdict = e == ERR_OK ? KEYMGR_TRY_RIGHT : KEYMGR_TRY_WRONG;
-    TRY(note_try(u, verdict));
+    if (e == ERR_OK) {
+        return note_try(u, KEYMGR_TRY_RIGHT, &reply);
+    }
+    const unsigned verdict = spared != 0 ? KEYMGR_TRY_WRONG_AGAIN : KEYMGR_TRY_WRONG;
+    TRY(note_try(u, verdict, &reply));
+    *wrong = tag | spared;
     return e;
 }
 
@@ -136,7 +168,7 @@ static enum err authorize(struct key_use *u, const struct core_request *r, struc
         return ERR_PIN_LOCKED;
     }
     TRY(open_data(u, r, ENVELOPE_KEY_USE, &data));
-    TRY(compare(u, data));
+    TRY(compare(u, data, r->section[CORE_IN(KEY_AUTH, refused)], &a->reply->number));
     e = ask(u, &q, &reply);
     if (e == ERR_OK && reply.section[CORE_OUT(GRANT, authorization)].size != ID_SIZE) {
         e = ERR_PROTOCOL;

@@ -123,6 +123,7 @@ static enum err take_section(const struct session_keys *k,
 static bool is_from_store(unsigned command, unsigned section)
 {
     return (command == CORE_IMPORT && section == CORE_IN(IMPORT, replaced)) ||
+           (command == CORE_KEY_AUTH && section == CORE_IN(KEY_AUTH, refused)) ||
            (command == CORE_COPY && section == CORE_IN(COPY, follow)) ||
            (command == CORE_DOMAIN_RECEIVE && section == CORE_IN(DOMAIN_RECEIVE, stored));
 }

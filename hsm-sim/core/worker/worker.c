@@ -246,9 +246,10 @@ void worker_answer(struct worker *w,
         e = signing_finish(w, e);
     }
     if (e != ERR_OK) {
+        const uint64_t wrong = e == ERR_PIN_INCORRECT ? reply->number : 0;
         memset(reply, 0, sizeof *reply);
         worker_wipe_partial(request->section[CORE_IN(DECRYPT, data)], out, out_size);
-        reply->number = policy_may_cause(e) || e == ERR_APPROVAL ? w->denial : 0;
+        reply->number = policy_may_cause(e) || e == ERR_APPROVAL ? w->denial : wrong;
     }
     reply->error = e;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Runs the attack catalog's rows on templates and key roles directly against a worker, where the
  * core is the only defense. Each refusal is paired with a valid request that succeeds. */
+#include "hsm-sim/limits.h"
 #include "tests/unit/hsm-sim/hsm_attacks_objects.h"
 
 #include <openssl/x509.h>
@@ -554,6 +555,62 @@ ATTACK(the_core_locks_a_key_after_too_many_failed_authorizations)
     fixture.request.mechanism =
         LIMIT_MAX_FAIL; /* this field carries the replicated failure count */
     IS(worker_fixture_answer(&fixture), ERR_PIN_LOCKED);
+}
+
+/* Gives wrong data, and appends the core's tag for it to those that the fixture presents. */
+static void refuse_and_keep(const struct buf *blob, const char *data)
+{
+    static uint8_t tags[8 * CORE_REFUSALS];
+    uint8_t grant[ID_SIZE];
+    IS(authorize(blob, data, grant), ERR_PIN_INCORRECT);
+    cr_assert_lt(fixture.refused.size, sizeof tags);
+    put_u64(tags + fixture.refused.size, fixture.reply.number & CORE_WRONG_VALUE);
+    fixture.refused = bytes_of(tags, fixture.refused.size + 8);
+}
+
+ATTACK(row_174_tags_of_refusals_buy_no_guess_at_a_key)
+{
+    MADE pool = { 0 };
+    MADE key = { 0 };
+    uint8_t grant[ID_SIZE];
+    char guess[] = "wrong horse 0";
+    extractable_key(&pool);
+    assign(&pool, &key);
+    for (unsigned i = 0; i < LIMIT_MAX_FAIL; i++) {
+        guess[sizeof guess - 2] = (char)('0' + i);
+        refuse_and_keep(&key.blob, guess);
+        IS(authorize(&key.blob, "wrong horse 0", grant), ERR_PIN_INCORRECT);
+        IS(authorize(&key.blob, guess, grant), ERR_PIN_INCORRECT);
+    }
+    IS(authorize(&key.blob, secret_text, grant), ERR_PIN_LOCKED);
+}
+
+ATTACK(row_174_a_tag_holds_for_one_verifier_only)
+{
+    MADE pool = { 0 };
+    MADE key = { 0 };
+    MADE twin = { 0 };
+    extractable_key(&pool);
+    assign(&pool, &key);
+    assign(&pool, &twin); /* the same id, value and data */
+    refuse_and_keep(&twin.blob, "wrong horse..");
+    refuse_and_keep(&key.blob, "wrong horse..");
+    cr_expect_neq(get_u64(fixture.refused.data), get_u64(fixture.refused.data + 8));
+}
+
+ATTACK(row_173_repeated_data_is_rate_limited_but_the_right_data_is_not)
+{
+    MADE pool = { 0 };
+    MADE key = { 0 };
+    uint8_t grant[ID_SIZE];
+    extractable_key(&pool);
+    assign(&pool, &key);
+    refuse_and_keep(&key.blob, "wrong horse..");
+    for (unsigned i = 0; i < LIMIT_REPEATS; i++) {
+        IS(authorize(&key.blob, "wrong horse..", grant), ERR_PIN_INCORRECT);
+    }
+    IS(authorize(&key.blob, "wrong horse..", grant), ERR_PIN_WAIT);
+    IS(authorize(&key.blob, secret_text, grant), ERR_OK);
 }
 
 ATTACK(lco_deletes_only_with_the_keys_own_secret)

@@ -4,6 +4,9 @@
 #include <criterion/criterion.h>
 
 #include "command.pb-c.h"
+#include "keyring/store/query.h"
+#include "proto/core.h"
+#include "proto/version.h"
 #include "tests/lib/keyring_fixture.h"
 
 #define F FIXTURE_SCOPED f
@@ -35,6 +38,41 @@ Test(attempts, a_successful_key_authorization_resets_the_failure_count, .timeout
     DO(key_resolve, 1, 1, 9, true);
     EXPECT_APPLY(ERR_OK);
     cr_expect_eq(f.last.number, 0);
+}
+
+static uint64_t next_tag;
+static void add_tag(void *op)
+{
+    Ringkeep__KeyResolve *resolve = op;
+    resolve->has_refused = resolve->has_not_compared = resolve->not_compared = 1;
+    resolve->refused = next_tag;
+}
+
+Test(attempts, a_key_keeps_the_tags_that_were_refused_last, .timeout = 60)
+{
+    F;
+    ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
+    uint8_t keyring[ID_SIZE], object[ID_SIZE];
+    open_with_key(&f);
+    sample_cluster_raise(&f.command, &f.sample, COMMAND_WITH_KEY_REFUSALS, 1);
+    EXPECT_APPLY(ERR_OK);
+    for (unsigned i = 1; i <= 4 * CORE_REFUSALS; i++) {
+        DO(key_reserve, 1, 1, i, 1);
+        EXPECT_APPLY(ERR_OK);
+        next_tag = i % 2 == 1 ? 1000 : i;
+        f.sample.edit = add_tag;
+        DO(key_resolve, 1, 1, i, false);
+        EXPECT_APPLY(ERR_OK);
+    }
+    sample_id(keyring, 'K', 1);
+    sample_id(object, 'O', 1);
+    STORE_VIEW_SCOPED *v = fixture_view(&f);
+    cr_assert_eq(query_object(v, keyring, object, &row), ERR_OK);
+    cr_assert_eq(row->n_refused, CORE_REFUSALS);
+    cr_expect_eq(row->refused[0], 4 * CORE_REFUSALS);
+    cr_expect_eq(row->refused[1], 1000);
+    cr_expect_eq(row->refused[3], 4 * CORE_REFUSALS - 4, "no tag is listed twice");
+    cr_expect_eq(row->failed, 0);
 }
 
 Test(attempts, a_key_has_one_pending_attempt_across_all_members, .timeout = 60)

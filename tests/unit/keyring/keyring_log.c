@@ -565,6 +565,22 @@ ENTRY(key_grace_removed, RECOVERED(sample_cluster_key_grace(o, s, 0)))
 ENTRY(key_grace_set, RECOVERED(sample_cluster_key_grace(o, s, 7)))
 ENTRY(key_grace_too_long, RECOVERED(sample_cluster_key_grace(o, s, LIMIT_GRACE_DAYS_MAX + 1)))
 
+static void edit_refused(void *op)
+{
+    Ringkeep__KeyResolve *resolve = op;
+    resolve->has_refused = 1;
+    resolve->refused = 0x1122334455667789;
+}
+static void edit_forgetting(void *op)
+{
+    Ringkeep__ObjectUpdate *update = op;
+    update->has_forget_refused = update->forget_refused = 1;
+}
+ENTRY(owned_keys, RECOVERED(sample_objects_create(o, s, 59, 30, 2)))
+ENTRY(refusal_kept, RECOVERED(EDIT(edit_refused, sample_key_resolve(o, s, 59, 30, 9, false))))
+ENTRY(refusal, RECOVERED(EDIT(edit_refused, sample_key_resolve(o, s, 59, 31, 9, false))))
+ENTRY(refusal_forgotten, RECOVERED(EDIT(edit_forgetting, sample_object_update(o, s, 59, 31, 2))))
+
 static void (*const more[])(struct buf *, struct sample *) = {
 #include "tests/unit/keyring/keyring_log.def"
 };

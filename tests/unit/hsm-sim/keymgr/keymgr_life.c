@@ -165,7 +165,8 @@ Test(keymgr_life, three_wrong_hsm_so_passwords_zeroize_the_core)
     fixture_must_found(&c);
     memcpy(id, c.status.core_id, 16);
     for (unsigned i = 0; i < 3; i++) {
-        cr_expect_eq(fixture_login_core(&c, 1, "wrong-password", &handle), ERR_PIN_INCORRECT);
+        static const char *const guesses[] = { "first-guess", "second-guess", "third-guess" };
+        cr_expect_eq(fixture_login_core(&c, 1, guesses[i], &handle), ERR_PIN_INCORRECT);
     }
     fixture_status(&c);
     cr_expect_eq(c.status.state, (unsigned)CORE_UNINITIALISED);

@@ -223,7 +223,7 @@ Test(keymgr_login, an_attempt_is_stored_before_the_password_is_compared)
         answered = ERR_COUNT;
     }
     /* Both attempts were stored, so a third failure zeroizes the core. */
-    cr_expect_eq(fixture_login_core(&c, 1, "wrong-password", &handle), ERR_PIN_INCORRECT);
+    cr_expect_eq(fixture_login_core(&c, 1, "another-guess", &handle), ERR_PIN_INCORRECT);
     fixture_status(&c);
     cr_expect_eq(c.status.state, (unsigned)CORE_UNINITIALISED);
     keymgr_close(slow);
@@ -286,6 +286,8 @@ Test(keymgr_login, a_login_gets_busy_while_pending_comparisons_use_all_attempts)
     ask_so(&c, FIXTURE_SO, &answer[1]);
     ask_so(&c, "wrong-password", &answer[2]);
     ask_so(&c, FIXTURE_SO, &answer[3]);
+    run_job(&queue.job[2]); /* the last attempt is derived first, then counted and queued again */
+    run_job(&queue.job[3]);
     cr_expect_eq(answer[3], ERR_BUSY, "three are under way");
     struct core_role so;
     fixture_own_role(&c, 1, &so);
@@ -294,7 +296,7 @@ Test(keymgr_login, a_login_gets_busy_while_pending_comparisons_use_all_attempts)
     cr_expect_eq(answer[0], ERR_PIN_INCORRECT);
     run_job(&queue.job[1]);
     cr_expect_eq(answer[1], ERR_OK, "leaves the count of the one under way");
-    run_job(&queue.job[2]);
+    run_job(&queue.job[4]);
     cr_expect_eq(answer[2], ERR_PIN_INCORRECT);
     fixture_status(&c);
     cr_expect_eq(c.status.state, (unsigned)CORE_INITIALISED);

@@ -512,9 +512,11 @@ Test(keymgr_roles, ten_wrong_po_passwords_delay_or_with_luna_lockout_zeroize_the
     for (unsigned i = 0; i < LIMIT_MAX_FAIL; i++) {
         fixture_status(&c);
         cr_expect_eq(c.status.state, (unsigned)CORE_AUTHORIZED);
+        cr_expect_eq(c.status.last_attempt, i == LIMIT_MAX_FAIL - 1 ? RECORD_PO : 0);
         cr_expect_eq(fixture_login_core(&c, 3, WRONG, &handle), ERR_PIN_INCORRECT);
     }
     cr_assert_eq(fixture_restart(&c), ERR_OK);
+    cr_expect_eq(c.status.erasure, CORE_ERASURE_PO_LOGINS);
     cr_expect_eq(c.status.state, (unsigned)CORE_INITIALISED);
     cr_expect_eq(fixture_login_core(&c, 1, FIXTURE_SO, &handle), ERR_OK, "the HSM SO stays");
     fixture_drop(&c);

@@ -458,3 +458,29 @@ Test(keymgr_state, logins_are_counted_when_the_files_cannot_grow)
     expect_stored(&slots, s);
     drop_state(s);
 }
+
+Test(keymgr_state, refusals_take_the_place_of_expired_invites_only)
+{
+    struct keymgr_state *s = make_state(0, KEYMGR_INVITES), *back = calloc(1, sizeof *back);
+    SECRET_SCOPED body = { 0 };
+    cr_assert_not_null(back);
+    s->latest_s = 1000;
+    for (unsigned i = 0; i < KEYMGR_INVITES; i++) {
+        s->invite[i].expiry = i < 2 ? 999 : 1001;
+    }
+    s->so_refusals.count = 3;
+    for (unsigned i = 0; i < 3; i++) {
+        memset(s->so_refusals.tag[i], 0xa0 + (int)i, ID_SIZE);
+    }
+    cr_assert_eq(keymgr_state_encode(s, &body), ERR_OK);
+    cr_expect_eq(get_u32(body.data), KEYMGR_FORM_2, "earlier releases read this form");
+    cr_assert_eq(keymgr_state_decode(secret_bytes(&body), back), ERR_OK);
+    for (unsigned i = 2; i < KEYMGR_INVITES; i++) {
+        cr_expect_not_null(keymgr_invite_find(back, s->invite[i].invite_id));
+    }
+    cr_expect_eq(back->so_refusals.count, 2);
+    cr_expect_arr_eq(back->so_refusals.tag, s->so_refusals.tag, (size_t)2 * ID_SIZE);
+    cr_expect_null(keymgr_invite_find(back, s->so_refusals.tag[0]));
+    drop_state(s);
+    drop_state(back);
+}
