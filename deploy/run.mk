@@ -33,7 +33,7 @@ compose-status compose-down:
 	@deploy/compose/$(@:compose-%=%).sh
 compose-clean:
 	@deploy/compose/down.sh --volumes
-clean-run: down
-	@case "$(DIR)" in ""|/|.|..) echo "error: DIR=$(DIR) is not a run directory" >&2; exit 2;; esac; \
-	 test ! -e "$(DIR)" || test -e "$(DIR)/secrets" || { echo "error: $(DIR) was not made by make up" >&2; exit 2; }; rm -rf -- "$(DIR)"
+clean-run:
+	@test -n "$(DIR)" || { echo "error: DIR is empty" >&2; exit 2; }
+	@deploy/clean.sh
 .PHONY: up down status demo compose-up compose-demo compose-status compose-down compose-clean clean-run $(COMPOSE)

@@ -85,6 +85,19 @@ export RINGKEEP_PIN_FOR="\$RINGKEEP_PIN_FILE:krco:\$RINGKEEP_KEYRING:\$RINGKEEP_
 EOF
 }
 
+# remove_served [FILE...]: removes these files, those that the functions above write, and DIR if nothing else is in it.
+# Any project may have directories named secrets and client, so only known names are removed from them.
+remove_served() {
+    remove_client "$DIR/client"
+    rm -f -- "$DIR"/secrets/{cores,group.domain,token.m[0-9],{po,co,demo,demo-first,domain,so-m[0-9]}.pin} "$DIR"/{made,cluster.conf,ringkeep.env} "$@"
+    rmdir -- "$DIR/secrets" "$DIR" 2>/dev/null || true
+    [ ! -d "$DIR" ] || echo "other files stay in $DIR: $(find "$DIR/" -mindepth 1 -maxdepth 1 -printf '%f\n' | sort | sed -n 1,20p | paste -sd ' ')"
+}
+remove_client() {
+    rm -f -- "$1"/{ringkeep.conf{,.ha,.members},group.conf{,.ha,.members},client.{key,crt,spki},ca.crt,login.state{,.*}}
+    rmdir -- "$1" 2>/dev/null || true
+}
+
 print_summary() { # the argument is the prefix of the make targets
     cat <<EOF
 

@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # `make compose-down`: removes the containers and network of this DIR, and keeps the volumes. With --volumes (`make
-# compose-clean`), also removes the volumes and DIR.
+# compose-clean`), also removes the volumes and the files that `make compose-up` wrote to DIR.
 # shellcheck source=deploy/compose/lib.sh
 . "$(dirname "$0")/lib.sh"
+# shellcheck source=deploy/steps.sh
+. "$repo/deploy/steps.sh"
 need_compose
 [ -z "${1:-}" ] || [ "$1" = --volumes ] || fail "usage: down.sh [--volumes]"
 [ ! -d "$DIR/second" ] || DIR=$DIR/second "$0" "$@"
@@ -12,6 +14,8 @@ if [ -z "$(containers)" ]; then echo "no container of $DIR is there"; else echo 
 RINGKEEP_NET=${RINGKEEP_NET:-10.89.0} compose down ${1:+"$1"}
 if [ -n "${1:-}" ]; then
     docker rmi --no-prune "$RINGKEEP_IMAGE" >/dev/null 2>&1 || true
-    rm -rf -- "$DIR/secrets" "$DIR/client" "$DIR/made" "$DIR/compose.env" "$DIR"/m[1-9]
-    [ ! -d "$DIR" ] || rmdir -- "$DIR" 2>/dev/null || echo "$DIR has other files; they stay"
+    if [ -e "$DIR/compose.env" ]; then
+        rmdir -- "$DIR"/m[1-9] 2>/dev/null || true
+        remove_served "$DIR/compose.env"
+    fi
 fi
