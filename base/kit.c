@@ -46,13 +46,12 @@ enum err kit_make_parent(const char *path)
     return file_make_directory(copy, 0700, NULL);
 }
 
-static enum err keep_version(const char *path, struct bytes content)
+enum err kit_version_path(const char *path, char out[KIT_VERSION_PATH])
 {
-    char numbered[PATH_MAX + 16];
     for (unsigned n = 1; n <= KIT_VERSIONS; n++) {
-        (void)snprintf(numbered, sizeof numbered, "%s.%u", path, n);
-        if (access(numbered, F_OK) != 0) {
-            return file_save(numbered, content, 0600, FILE_EXCLUSIVE | FILE_UNNAMED);
+        (void)snprintf(out, KIT_VERSION_PATH, "%s.%u", path, n);
+        if (access(out, F_OK) != 0) {
+            return ERR_OK;
         }
     }
     return syserr_code(EEXIST, "keep more than %u earlier versions of %s", KIT_VERSIONS, path);
@@ -61,13 +60,15 @@ static enum err keep_version(const char *path, struct bytes content)
 enum err kit_store(const char *path, struct bytes content)
 {
     BUF_SCOPED present = { 0 };
+    char numbered[KIT_VERSION_PATH];
     TRY(kit_make_parent(path));
     if (access(path, F_OK) == 0) {
         TRY(kit_read(path, &present));
         if (secret_equal(buf_bytes(&present), content)) {
             return ERR_OK;
         }
-        TRY(keep_version(path, buf_bytes(&present)));
+        TRY(kit_version_path(path, numbered));
+        TRY(file_save(numbered, buf_bytes(&present), 0600, FILE_EXCLUSIVE | FILE_UNNAMED));
     }
     return file_save(path, content, 0600, FILE_UNNAMED);
 }

@@ -16,6 +16,7 @@
 #define KIT_GATEWAYS "gateways" /* holds a directory for each gateway */
 #define KIT_FILE_MAX (1u << 20)
 #define KIT_VERSIONS 1000u /* of one file */
+#define KIT_VERSION_PATH (PATH_MAX + 16)
 
 enum err kit_path(const char *directory, const char *name, char out[PATH_MAX]) MUST_USE;
 /* Fails for a label that cannot be part of a file's name. */
@@ -26,6 +27,8 @@ enum err kit_password_path(const char *kit,
 enum err kit_read(const char *path, struct buf *out) MUST_USE;
 /* Creates the private directory that holds `path`, unless it exists. */
 enum err kit_make_parent(const char *path) MUST_USE;
+/* Finds the first of PATH.1, PATH.2 and so on that does not exist. */
+enum err kit_version_path(const char *path, char out[KIT_VERSION_PATH]) MUST_USE;
 /* Writes a private file. Different content that was there is kept as PATH.1, PATH.2 and so on,
  * because an older backup needs it. */
 enum err kit_store(const char *path, struct bytes content) MUST_USE;

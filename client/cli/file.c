@@ -6,7 +6,7 @@
 
 #include "base/file.h"
 #include "base/os/command.h"
-#include "client/cli/internal.h"
+#include "client/cli/earlier_file.h"
 
 enum err cli_file_read(struct cli *s, const char *path, size_t limit, struct buf *out)
 {
@@ -65,6 +65,9 @@ static enum err replace_file(struct cli *s, const char *path, struct bytes conte
     char target[CLI_PATH];
     FD_SCOPED into = -1;
     TRY(cli_file_target(s, path, target, &into));
+    if (into < 0 && (path == s->options.out || path == s->options.kubernetes)) {
+        TRY(earlier_file_keep(s, target, content));
+    }
     enum err e;
     if (into >= 0) {
         e = file_write(into, content);

@@ -19,6 +19,11 @@ const struct secret_kind *secret_kind_of(const char *purpose);
 /* Reads one secret from the file of --secrets. out->size is 0 if that option is not given or the
  * file has no such line. Errors are reported, and never quote the file's content. */
 enum err secrets_file_get(struct cli *s, const char *purpose, struct cli_password *out) MUST_USE;
+/* Whether this text, which is modified, is a secrets file: it has the title of one, or only valid
+ * lines and at least one secret. */
+bool secrets_file_recognize(char *text);
+/* Warns if the file of --secrets was generated for a cluster, which cannot be the new one. */
+enum err secrets_file_warn_of_reuse(struct cli *s) MUST_USE;
 /* With `--secrets -`, reads standard input once, for all calls of secrets_file_get until
  * secrets_file_drop_input. */
 enum err secrets_file_take_input(struct cli *s) MUST_USE;

@@ -12,10 +12,11 @@ struct staged_file {
     bool direct;
     const char *path;
     char target[CLI_PATH];
+    struct buf start; /* of the content, for earlier_file_keep */
 };
 /* Opens the output, which is standard output if path is NULL or "-". A new file has mode 0600. */
 enum err staged_open(struct cli *s, const char *path, struct staged_file *f) MUST_USE;
-enum err staged_write(struct cli *s, const struct staged_file *f, struct bytes data) MUST_USE;
+enum err staged_write(struct cli *s, struct staged_file *f, struct bytes data) MUST_USE;
 enum err staged_commit(struct cli *s, struct staged_file *f) MUST_USE;
 /* Discards a file that was not committed. */
 void staged_drop(struct staged_file *f);

@@ -7,9 +7,10 @@
 
 #include "base/bytes.h"
 
-#define BACKUP_SHARE 44u                           /* encoded size in bytes */
-#define BACKUP_SHARE_TEXT (BACKUP_SHARE / 2u * 6u) /* as words, including the NUL */
-#define BACKUP_SHARE_SENT 33u                      /* size of x and y, as sent to a core */
+#define BACKUP_SHARE 44u                                    /* encoded size in bytes */
+#define BACKUP_SHARE_TEXT (BACKUP_SHARE / 2u * 6u)          /* as words, including the NUL */
+#define BACKUP_SHARE_SENT 33u                               /* size of x and y, as sent to a core */
+#define BACKUP_SHARE_TITLE "# Ringkeep recovery key, share" /* begins a share's file */
 
 struct backup_share {
     uint8_t x, needed;

@@ -95,4 +95,42 @@ t "nothing is named -" test ! -e ./-
 t "a recovery key is created" admin m1 backup key 2 a,b --out shares "${po[@]}"
 t "a backup goes to the member's own directory" into reply admin m1 backup create --out m1/backup --json
 t "it is not deleted as the member's copy" admin m1 backup verify "$(json 'd["backup"]' <reply)"
+
+# -- what may be the only way back --
+sets_aside() { # sets_aside FILE WHAT COMMAND...: the command replaces FILE, and keeps it as FILE.1
+    cp "$1" before && refused_text 0 "$1 was $2; the earlier file is kept as $1.1" "${@:3}" --out "$1" && cmp before "$1.1" &&
+        ! cmp -s before "$1" && is "$(stat -c %a "$1.1")" 600
+}
+only_replaces() { "${@:2}" --out "$1" && prints_nothing find . -name "$1.*"; }
+backup=(admin m1 backup create)
+t "a backup is taken" "${backup[@]}" --out daily
+t "the next one replaces it" only_replaces daily "${backup[@]}"
+t "so does a signature the last" only_replaces request user sign own sign --in data
+for name in foreign signed; do cp daily $name; done
+flip_byte foreign 8
+t "another cluster's backup is kept" sets_aside foreign "another cluster's backup" "${backup[@]}"
+t "a backup is kept from a signature" sets_aside signed "a backup" user sign own sign --in data
+sed 1d shares/share-2.txt | tr '[:lower:]' '[:upper:]' | iconv -t UTF-16 >typed
+t "a share is kept" sets_aside shares/share-1.txt "a recovery share" "${backup[@]}"
+t "so is one that its holder has typed" sets_aside typed "a recovery share" user encrypt own named --in data
+printf '# mine\r\npo = one\r\nco = two\r\n' | tee passwords >plain
+t "a secrets file is kept" sets_aside passwords "a secrets file" "${backup[@]}"
+t "encrypting it in place leaves no plaintext" only_replaces plain user encrypt own named --in plain
+t "it is decrypted" user decrypt own named --in plain --out again
+t "the same content needs no copy" only_replaces again user decrypt own named --in plain
+cp user.pin web.officer.pin && cp client/client.key other.pem
+t "a password file is kept" sets_aside web.officer.pin "a password file" user key export-public own sign
+t "a private key is kept" sets_aside other.pem "a private key" user key export-public own sign
+echo lusab-babad-gutih-tugad-gutuk-bisog-mudof-sakat >words
+t "a cluster secret is kept" sets_aside words "a cluster secret" "${backup[@]}"
+t "a blob is kept" sets_aside blob "a file of sealed keys" "${backup[@]}"
+t "a holder's key is kept" sets_aside alice.ped "a key holder's key" "${backup[@]}"
+t "the recovery key is replaced" admin m1 backup key 1 a --out later "${po[@]}"
+t "a backup that the old shares open is kept" sets_aside daily "a backup that other shares open" "${backup[@]}"
+cp daily.1 daily
+t "an earlier copy is never replaced" refused_text 0 'kept as daily.2' "${backup[@]}" --out daily
+cp -p user.pin shop.officer.pin
+add() { admin m1 app add "$1" "${po[@]}" --co-pin-file "$(pin co)" 2>&1; }
+t "a new keyring inherits no password file in silence" refused_text 0 'shop.officer.pin exists already' add shop
+t "a keyring's own file needs no warning" prints_no 'exists already' add shop
 e2e_finish

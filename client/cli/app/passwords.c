@@ -56,6 +56,21 @@ enum err app_passwords_need_officer(struct app *app)
     return password_get(app->s, "officer", "KRCO password", false, &p->value);
 }
 
+/* Only an interrupted run or the user's choice explains a file that is older than its keyring. */
+static void warn_of_reuse(const struct app *app,
+                          const struct app_password *p,
+                          const json_t *roles,
+                          const char *role)
+{
+    if (roles == NULL && p->saved) {
+        (void)fprintf(app->s->err,
+                      "ringkeep: warning: %s exists already, so the %s of the new keyring %s gets "
+                      "that password. If the file belongs to another cluster or keyring, both then "
+                      "share it; --officer-file names a separate file\n",
+                      p->file, role, app->keyring.label);
+    }
+}
+
 static enum err find_officer(struct app *app, const json_t *roles)
 {
     struct app_password *p = &app->officer;
@@ -63,6 +78,7 @@ static enum err find_officer(struct app *app, const json_t *roles)
     const struct cli_source *initial = options_source(&app->s->options, "password");
     const bool in_use = step_is(step_row(roles, "role", "krco"), "must_change", "no");
     TRY(load(app, p));
+    warn_of_reuse(app, p, roles, "KRCO");
     k->initial_pin_file = initial != NULL ? initial->file : NULL;
     k->pin_file = p->saved || !in_use ? p->file : NULL;
     if (p->saved || in_use) {
@@ -110,6 +126,7 @@ static enum err find_krso(struct app *app, const json_t *roles)
     }
     name_krso_file(app);
     TRY(load(app, p));
+    warn_of_reuse(app, p, roles, "KRSO");
     app->keyring.krso = NULL;
     if (step_is(krco, "must_change", "no")) {
         return ERR_OK;

@@ -15,6 +15,7 @@
 #include <admin.pb-c.h>
 
 #include "client/cli/backup/backup.h"
+#include "client/cli/earlier_file.h"
 #include "client/cli/progress.h"
 
 /* -- create ----------------------------------------------------------------------------------- */
@@ -27,7 +28,7 @@ static enum err check_written(struct cli *s, enum err e)
     return cli_error(s, e, "cannot write the backup: %s", strerror(errno));
 }
 
-enum err backup_fetch(struct cli *s, int fd, const char *name, int file)
+static enum err download(struct cli *s, int fd, const char *name, int file, struct buf *start)
 {
     PROGRESS_SCOPED progress = { .s = s, .what = "Downloading" };
     uint64_t offset = 0;
@@ -45,19 +46,28 @@ enum err backup_fetch(struct cli *s, int fd, const char *name, int file)
             return ERR_OK;
         }
         TRY(check_written(s, file_write(file, wire_bytes(f->data))));
+        TRY(earlier_file_note(start, wire_bytes(f->data)));
         offset += f->data.len;
         (void)progress_show(&progress, offset);
     }
+}
+
+enum err backup_fetch(struct cli *s, int fd, const char *name, int file)
+{
+    BUF_SCOPED start = { 0 };
+    return download(s, fd, name, file, &start);
 }
 
 /* Downloads the backup into a file that appears only once it is complete. */
 static enum err fetch_atomically(struct cli *s, int fd, const char *name, const char *path)
 {
     FILE_WRITER_SCOPED w = { .fd = -1 };
+    BUF_SCOPED start = { 0 };
     if (file_writer_open(&w, path, 0600, FILE_UNNAMED) != ERR_OK) {
         return cli_error(s, ERR_USAGE, "%s: %s", path, strerror(errno));
     }
-    TRY(backup_fetch(s, fd, name, w.fd));
+    TRY(download(s, fd, name, w.fd, &start));
+    TRY(earlier_file_keep(s, path, buf_bytes(&start)));
     return check_written(s, file_writer_commit(&w));
 }
 

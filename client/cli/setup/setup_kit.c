@@ -77,7 +77,8 @@ enum err setup_kit_secrets(struct setup *x, bool new_core)
     if (!x->is_member) {
         TRY(check_unused(x));
     }
-    if (access(path, F_OK) != 0) {
+    const bool existed = access(path, F_OK) == 0;
+    if (!existed) {
         REQUIRE(new_core, cli_error(x->s, ERR_USAGE,
                                     "setup: the core has a password already, but %s is missing; "
                                     "give --kit the directory of the interrupted setup",
@@ -85,6 +86,9 @@ enum err setup_kit_secrets(struct setup *x, bool new_core)
         TRY(secrets_file_create(x->s, path, x->cluster, purposes, PURPOSES));
     }
     TRY(kit_open(x->s));
+    if (existed && !x->resumes) {
+        TRY(secrets_file_warn_of_reuse(x->s));
+    }
     return check_complete(x->s);
 }
 

@@ -54,8 +54,12 @@ static enum err generate(struct setup *x, bool new_core)
 enum err setup_passwords_take(struct setup *x, bool new_core)
 {
     struct cli *s = x->s;
+    const bool creates =
+        !x->resumes && !x->is_member && x->token == NULL && s->options.restore == NULL;
     if (x->guided) {
         TRY(setup_kit_secrets(x, new_core));
+    } else if (creates) {
+        TRY(secrets_file_warn_of_reuse(s));
     }
     if (x->is_member) {
         if (x->invites > 0) {
