@@ -14,9 +14,10 @@
 enum launcher_process { LAUNCHER_DAEMON = 1, LAUNCHER_KEYMGR, LAUNCHER_WORKER, LAUNCHER_ITSELF };
 
 enum launcher_mtk {
-    LAUNCHER_MTK_OTHER, /* on the data's file system, or not known */
-    LAUNCHER_MTK_OWN,   /* in core/mtk */
-    LAUNCHER_MTK_APART  /* in the TPM, or on another file system */
+    LAUNCHER_MTK_OTHER,           /* on the data's file system, or not known */
+    LAUNCHER_MTK_OWN,             /* in core/mtk */
+    LAUNCHER_MTK_APART,           /* in the TPM, or on another file system */
+    LAUNCHER_MTK_VOLATILE = 0x100 /* plus the enum location of base/location.h */
 };
 
 /* The start of the file, in the host's byte order. */

@@ -22,6 +22,7 @@ struct backups_known {
     uint64_t drill_s;     /* when the last restore drill ended, or 0 */
     bool drill_succeeded;
     uint64_t drill_opened, drill_objects; /* objects opened, and objects in the backup */
+    uint32_t location;                    /* of the directory: enum location */
 };
 /* Reads the backup directory. It blocks, so do not call it on a thread that serves clients. */
 void backups_scan(const struct appliance *a, struct backups_known *out);

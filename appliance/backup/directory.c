@@ -14,6 +14,7 @@
 #include "appliance/limits.h"
 #include "base/disk_space.h"
 #include "base/file.h"
+#include "base/location.h"
 #include "base/parse.h"
 #include "base/utc.h"
 #include "keyring/store/query.h"
@@ -294,7 +295,7 @@ void backups_scan(const struct appliance *a, struct backups_known *out)
 {
     char path[BACKUP_PATH];
     struct survey v = { .s = a->settings, .now_s = clock_wall_s(a->clock), .known = out };
-    *out = (struct backups_known){ .last_s = 0 };
+    *out = (struct backups_known){ .location = location_judge(v.s->backup_directory, v.s->store) };
     backup_owner_read(a, &v.owner);
     backup_each(v.s, note_backup, &v);
     drill_path(v.s, &v.owner, path);

@@ -3,10 +3,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "appliance/backup/backup.h"
 #include "appliance/checklist/internal.h"
 #include "appliance/state/host.h"
 #include "appliance/task/core_port.h"
 #include "base/launcher_report.h"
+#include "base/location.h"
 #include "proto/frame.h"
 #include "proto/role.h"
 
@@ -91,6 +93,16 @@ static size_t list_passed(const struct checklist *c, char *names[CHECK_COUNT])
     return count;
 }
 
+static void put_locations(const struct appliance *a, Ringkeep__MemberFacts *m)
+{
+    struct backups_known backups;
+    backups_known(a->backups, &backups);
+    m->mtk_location = launcher_report_read().mtk - LAUNCHER_MTK_VOLATILE;
+    m->has_mtk_location = location_is_volatile(m->mtk_location);
+    m->backup_location = backups.location;
+    m->has_backup_location = location_is_volatile(m->backup_location);
+}
+
 enum err facts_encode(struct checklist *c, bool with_health, struct buf *out)
 {
     struct appliance *a = c->task.a;
@@ -108,6 +120,7 @@ enum err facts_encode(struct checklist *c, bool with_health, struct buf *out)
     m.wall_s = clock_wall_s(a->clock);
     m.n_passed = list_passed(c, passed);
     m.passed = passed;
+    put_locations(a, &m);
     policy_change_encode_set(&c->core.policies, policies);
     m.policies = wire_array(policies, sizeof policies);
     if (with_health) {
@@ -134,6 +147,8 @@ enum err facts_decode(struct bytes answer, struct surveyed *s)
         }
     }
     f->classes = m->audit_classes;
+    f->mtk_location = m->mtk_location;
+    f->backup_location = m->backup_location;
     f->ahead_min_s = (int64_t)m->wall_s - (int64_t)clock_wall_s(s->c->task.a->clock);
     f->ahead_max_s = (int64_t)m->wall_s - (int64_t)s->asked_s;
     s->facts_ms = s->asked_ms - m->age_ms;

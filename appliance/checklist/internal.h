@@ -26,8 +26,9 @@ struct facts {
     bool passes[CHECK_COUNT]; /* of the checks that each member judges itself */
     struct policy_set policies;
     uint32_t classes;
-    int64_t ahead_min_s, ahead_max_s; /* its clock minus ours lies between these */
-    char problem[STATUS_LINE];        /* from the last answer that included its health */
+    uint32_t mtk_location, backup_location; /* enum location; unknown unless it is volatile */
+    int64_t ahead_min_s, ahead_max_s;       /* its clock minus ours lies between these */
+    char problem[STATUS_LINE];              /* from the last answer that included its health */
 };
 
 struct surveyed {
@@ -118,6 +119,7 @@ struct verdict {
     bool found;      /* the requirement is not met */
     bool incomplete; /* something could not be examined */
     bool differs;    /* the members are not all alike */
+    bool imminent;   /* an ordinary event would cause a loss, however the members compare */
     enum fix_where where;
     char members[CHECKLIST_NAMES], problem[CHECKLIST_TEXT], fix[CHECKLIST_TEXT];
 };
@@ -140,6 +142,11 @@ void verdict_member(struct verdict *v, const struct cluster_member *m);
 void verdict_problem(struct verdict *v, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 void verdict_fix(struct verdict *v, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Makes it a finding if the member keeps `what` in a volatile location. */
+void verdict_location(struct verdict *v,
+                      const struct cluster_member *m,
+                      const char *what,
+                      uint32_t location);
 /* Appends `before`, and a word that is quoted for a shell if necessary. */
 void verdict_fix_word(struct verdict *v, const char *before, const char *word);
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "appliance/checklist/internal.h"
+#include "base/location.h"
 
 static const struct check checks[CHECK_COUNT] = {
 #define CHECK(id, name, kind, judge, where, requirement, problem, fix)                             \
@@ -62,6 +63,20 @@ void verdict_problem(struct verdict *v, const char *format, ...)
     (void)vsnprintf(v->problem + used, sizeof v->problem - used, format, arguments);
     va_end(arguments);
     v->found = true;
+}
+
+void verdict_location(struct verdict *v,
+                      const struct cluster_member *m,
+                      const char *what,
+                      uint32_t location)
+{
+    if (location_is_volatile(location)) {
+        verdict_problem(v, "%s%s of %s is %s", v->found ? "; " : "", what, m->name,
+                        location_text(location));
+        verdict_member(v, m);
+        v->imminent = true;
+        v->where = FIX_THERE;
+    }
 }
 
 void verdict_fix(struct verdict *v, const char *format, ...)

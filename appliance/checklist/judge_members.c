@@ -24,6 +24,20 @@ void judge_each(const struct evidence *e, struct verdict *v)
     v->differs = v->found && any_passes;
 }
 
+void judge_mtk(const struct evidence *e, struct verdict *v)
+{
+    for (unsigned i = 0; i < e->count; i++) {
+        if (e->facts[i] != NULL) {
+            verdict_location(v, &e->member[i], "the MTK", e->facts[i]->mtk_location);
+        }
+    }
+    if (v->found) {
+        verdict_fix(v, "systemctl stop ringkeep && mv OLD FILE && ringkeep setup --mtk FILE");
+    } else {
+        judge_each(e, v);
+    }
+}
+
 void judge_core_user(const struct evidence *e, struct verdict *v)
 {
     judge_each(e, v);

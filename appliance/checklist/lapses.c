@@ -80,7 +80,7 @@ static void put_step(struct admin_request *r, const struct verdict *v)
 {
     char text[3 * CHECKLIST_TEXT];
     const char *contrast = "";
-    if (check_at(v->id)->judge == judge_each) {
+    if (check_at(v->id)->judge == judge_each || (v->id == CHECK_MTK && !v->imminent)) {
         contrast = v->differs ? ", unlike on other members" : ", so this protection has lapsed";
     }
     (void)snprintf(text, sizeof text,
@@ -107,7 +107,7 @@ static unsigned find_lapses(const struct appliance *a, struct admin_request *r)
         }
         check_judge(id, &e, &v);
         const struct marks marks = marks_of(view, check_at(id)->name);
-        const bool lapsed = v.differs || (v.found && marks.passed);
+        const bool lapsed = v.differs || v.imminent || (v.found && marks.passed);
         if (lapsed && !marks.accepted) {
             count++;
             if (r != NULL) {

@@ -5,7 +5,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
@@ -17,6 +16,8 @@
 
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/location.h"
+#include "base/mtk_claim.h"
 #include "base/syserr.h"
 #include "base/tpm.h"
 #include "hsm-sim/limits.h"
@@ -117,33 +118,58 @@ static void end_core(struct run_tamper *t)
 
 /* -- decommissioning -------------------------------------------------------------------------- */
 
-/* Erases the state and MTK files. */
-static enum err erase_files(const struct run_setup *s)
+/* The file of --mtk, or NULL. */
+static const char *mtk_option(const struct run_setup *s)
 {
     const char *option = strchr(s->mtk, '=');
-    const char *const paths[] = { "core/state.0", "core/state.1", "core/mtk",
-                                  option != NULL ? option + 1 : NULL, NULL };
+    return option != NULL ? option + 1 : NULL;
+}
+
+/* Spares a file that another member uses too, and then says so in the reply's text. */
+static enum err erase_mtk_file(const char *path, struct control *reply)
+{
+    char who[MTK_CLAIM_TEXT], text[LIMIT_CONTROL_TEXT + 1];
+    mtk_claim_remove(path, ".");
+    if (!mtk_claim_of_other(path, ".", who)) {
+        return file_erase(path);
+    }
+    (void)snprintf(text, sizeof text, "%.160s was not erased, because it is also the MTK of %s",
+                   path, who);
+    control_set_text(reply, text, LIMIT_CONTROL_TEXT);
+    return ERR_OK;
+}
+
+/* Erases the state and MTK files. */
+static enum err erase_files(const struct run_setup *s, struct control *reply)
+{
+    const char *option = mtk_option(s);
+    const char *const paths[] = { "core/state.0", "core/state.1", "core/mtk", option, NULL };
     enum err result = ERR_OK;
     begin_as_core(s);
     for (size_t i = 0; paths[i] != NULL; i++) {
-        const enum err e = file_erase(paths[i]);
+        const enum err e =
+            i <= CORE_FILE_STATE_1 ? file_erase(paths[i]) : erase_mtk_file(paths[i], reply);
         if (e != ERR_OK) {
             result = e;
         }
     }
     struct stat st;
-    if (option != NULL && stat(option + 1, &st) != 0) { /* the MTK's medium was removed */
-        result = syserr("erase %s", option + 1);
+    if (option != NULL && stat(option, &st) != 0) { /* the MTK's medium was removed */
+        result = syserr("erase %s", option);
     }
     end_as_core();
     return result;
 }
 
 /* Erases the MTK from files and the TPM. A decommissioned member repeats this at each start. */
-static enum err erase_mtk(const struct run_setup *s)
+static enum err erase_mtk(const struct run_tamper *t, struct control *reply)
 {
     struct tpm_index index;
-    const enum err files = erase_files(s);
+    reply->text[0] = '\0';
+    const enum err files = erase_files(t->setup, reply);
+    if (reply->text[0] != '\0') {
+        t->hooks.write_log(reply->text, "- warning", 0);
+    }
     const enum err leftovers = tpm_erase_leftovers(".");
     const enum err e = tpm_index_load(TPM_FILE, &index);
     if (e != ERR_NOTFOUND) {
@@ -156,10 +182,10 @@ static enum err erase_mtk(const struct run_setup *s)
 }
 
 /* Completes a decommissioning after the key manager has erased its state. */
-static enum err finish_decommission(struct run_tamper *t, uint64_t time_s)
+static enum err finish_decommission(struct run_tamper *t, struct control *m)
 {
     const struct control hold = { .op = CONTROL_DECOMMISSION,
-                                  .time_s = time_s,
+                                  .time_s = m->time_s,
                                   .text = DECOMMISSIONED };
     t->hold = hold.op;
     report(t, control_save(CONTROL_HOLD, &hold));
@@ -167,7 +193,7 @@ static enum err finish_decommission(struct run_tamper *t, uint64_t time_s)
     remove_durably(CONTROL_PENDING);
     end_core(t);
     t->hooks.write_log("decommissioned the core; erasing", "the MTK", 0);
-    return erase_mtk(t->setup);
+    return erase_mtk(t, m);
 }
 
 /* Starts a key manager for this one request. No worker runs meanwhile. */
@@ -190,7 +216,7 @@ static enum err on_decommission(struct run_tamper *t, struct control *m)
         if (m->dry_run) {
             return ERR_OK;
         }
-        return erase_mtk(t->setup);
+        return erase_mtk(t, m);
     }
     enum err e = call_keymgr(t, m);
     if (e == ERR_UNREACHABLE && t->hold == 0) {
@@ -204,7 +230,7 @@ static enum err on_decommission(struct run_tamper *t, struct control *m)
     if (m->dry_run) {
         return ERR_OK;
     }
-    return finish_decommission(t, m->time_s);
+    return finish_decommission(t, m);
 }
 
 /* -- tamper events ---------------------------------------------------------------------------- */
@@ -216,6 +242,7 @@ static enum err on_tamper(struct run_tamper *t, struct control *m)
     const bool first = t->pending.op == 0;
     if (t->hold == CONTROL_DECOMMISSION) {
         m->op = CONTROL_DECOMMISSION;
+        m->text[0] = '\0';
         return ERR_OK;
     }
     m->dry_run = false;
@@ -230,7 +257,7 @@ static enum err on_tamper(struct run_tamper *t, struct control *m)
     t->hooks.end_workers();
     const enum err e = call_keymgr(t, m);
     if (e == ERR_OK && m->op == CONTROL_DECOMMISSION) {
-        return finish_decommission(t, m->time_s);
+        return finish_decommission(t, m);
     }
     if (first && e == ERR_OK) {
         t->pending.dry_run = true; /* the core has already recorded the event */
@@ -282,7 +309,7 @@ static void deliver_pending(struct run_tamper *t)
     }
     t->greeted = e != ERR_TIMEOUT;
     if (e == ERR_OK && m.op == CONTROL_DECOMMISSION) {
-        report(t, finish_decommission(t, m.time_s));
+        report(t, finish_decommission(t, &m));
     } else if (e == ERR_OK) {
         t->pending.op = 0;
         remove_durably(CONTROL_PENDING);
@@ -414,7 +441,7 @@ static void load_hold(struct run_tamper *t)
     t->hooks.write_log("the core is not started: it is",
                        retired ? "decommissioned" : "in secure transport mode", 0);
     if (retired) {
-        report(t, erase_mtk(t->setup));
+        report(t, erase_mtk(t, &hold));
     }
 }
 
@@ -472,21 +499,29 @@ static enum err fetch_mtk(struct run_tamper *t, bool *transient)
     return ERR_OK;
 }
 
-/* The MTK's file may not exist yet, or be in a directory that only the core can enter. */
-static enum launcher_mtk locate_file(const struct run_setup *s)
+/* Claims the MTK's file, and judges its location. Its directory may admit only the core, and the
+ * directories above the member's only the launcher. */
+static enum launcher_mtk examine_file(const struct run_tamper *t)
 {
-    const char *option = strchr(s->mtk, '=');
-    char path[sizeof s->mtk];
-    struct stat key, state;
-    if (option == NULL) {
+    const char *path = mtk_option(t->setup);
+    char who[MTK_CLAIM_TEXT];
+    if (path == NULL) {
         return LAUNCHER_MTK_OWN;
     }
-    (void)snprintf(path, sizeof path, "%s", option + 1);
-    const bool found = stat(path, &key) == 0 || stat(dirname(path), &key) == 0;
-    if (found && stat("core", &state) == 0 && key.st_dev != state.st_dev) {
-        return LAUNCHER_MTK_APART;
+    begin_as_core(t->setup);
+    mtk_claim_add(path, ".");
+    const bool shared = mtk_claim_of_other(path, ".", who);
+    end_as_core();
+    if (shared) {
+        t->hooks.write_log("warning: this member's MTK file is also that of", who, 0);
     }
-    return LAUNCHER_MTK_OTHER;
+    const enum location location = location_judge(path, "core");
+    if (location_is_volatile(location)) {
+        t->hooks.write_log("warning: the MTK is", location_text(location), 0);
+        return (enum launcher_mtk)(LAUNCHER_MTK_VOLATILE + location);
+    }
+    const bool apart = location == LOCATION_APART || location == LOCATION_SYSTEM;
+    return apart ? LAUNCHER_MTK_APART : LAUNCHER_MTK_OTHER;
 }
 
 enum err run_tamper_before_start(struct run_tamper *t, bool *transient)
@@ -497,7 +532,7 @@ enum err run_tamper_before_start(struct run_tamper *t, bool *transient)
     const enum err e = fetch_mtk(t, transient);
     const bool failed = e != ERR_OK && e != ERR_NOTFOUND;
     run_health_set_fault(failed && !*transient ? CORE_FAULT_TPM : CORE_FAULT_NONE);
-    run_health_set_mtk(e == ERR_NOTFOUND ? locate_file(t->setup) : LAUNCHER_MTK_APART);
+    run_health_set_mtk(e == ERR_NOTFOUND ? examine_file(t) : LAUNCHER_MTK_APART);
     REQUIRE(!failed, e);
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) != 0) {
         run_setup_refuse("cannot create", "a socket pair");

@@ -53,7 +53,10 @@ t "that is still a finding" finds mtk "m1 m2 m3"
 mount -t tmpfs -o mode=755 tmpfs /mnt && mv m3/mtk /mnt/mtk
 new_clock() { head -c 8 /dev/zero >/etc/skew.new && mv /etc/skew.new /etc/skew; } # for new processes
 new_clock
-t "it restarts with its MTK on another file system" restart m3 --mtk /mnt/mtk
+t "it restarts with its MTK in memory" restart m3 --mtk /mnt/mtk
+t "every member reports that" reports m1 "the MTK of m3 is in memory"
+chown root:ringkeep-core /mnt/mtk && chmod 640 /mnt/mtk && mount -o remount,ro /mnt
+t "it restarts with its MTK in a mounted secret" restart m3 --mtk /mnt/mtk
 t "that member passes" finds mtk "m1 m2"
 t "the clocks agree" result_is clocks passed
 clock_shift 10

@@ -11,7 +11,8 @@ MAX_COMMANDS=20 MAX_PROMPTS=8
 outside=$SERVICE_NET.100
 secrets=(--secrets /media/kit/cluster.secrets)
 servers=()
-trap 'kill "${servers[@]}" 2>/dev/null; machines_end' EXIT
+disks=$(mktemp -d /var/tmp/ringkeep-disks.XXXXXX) # /tmp may be in memory, which the checklist reports
+trap 'kill "${servers[@]}" 2>/dev/null; rm -rf "$disks"; machines_end' EXIT
 cd "$DIR" || exit 1
 block() { "$here/tests/lib/docs_block.py" "$@"; }
 stop_if_failed() { [ "$e2e_failed" -eq 0 ] || e2e_finish; }
@@ -36,10 +37,11 @@ servers+=($!)
 
 mount_media() { on "$1" sh -c 'mount --bind /site/kit /media/kit && mount --bind /site/shares /media/shares'; }
 prepare() { # prepare N: a new machine, as "Prepare the machines" leaves it
-    starts "$1" --bind="$DIR/media:/site" && on "m$1" sh -ec "
+    local disk
+    disk=$(mktemp -d "$disks/XXXXXX") && mkdir -m 755 "$disk"/{key,backup} &&
+        starts "$1" --bind="$DIR/media:/site" --bind="$disk/key:/mnt/key" --bind="$disk/backup:/mnt/backup" && on "m$1" sh -ec "
         cd /packages/1 && $(block "apt-get install rsyslog-openssl") && apt-get install openssh-server ca-certificates
-        mkdir -p /mnt/key /mnt/backup /media/kit /media/shares /root/.ssh
-        mount -t tmpfs -o mode=755 key /mnt/key && mount -t tmpfs -o mode=755 backup /mnt/backup
+        mkdir -p /media/kit /media/shares /root/.ssh
         cp /site/id_ed25519 /root/.ssh && cp /site/id_ed25519.pub /root/.ssh/authorized_keys
         cat /site/logs.crt >>/etc/ssl/certs/ca-certificates.crt
         printf '%s\n' '$outside logs.example.com' '$SERVICE_NET.1 gateway.example.com' >>/etc/hosts" && mount_media "m$1"

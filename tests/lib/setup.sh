@@ -8,6 +8,7 @@ cd "$DIR" || exit 1
 under=() # a program that runs setup
 
 rk() { "$BUILD/ringkeep" --socket "$DIR/$1/ctl/admin.sock" "${@:2}"; }
+# MTK names the file that the member is started with.
 set_up() { # set_up MEMBER ARGUMENT..: starts the member when setup asks for that, and keeps the output in MEMBER.out
     local m=$1 running code
     : >"$m.out"
@@ -16,7 +17,7 @@ set_up() { # set_up MEMBER ARGUMENT..: starts the member when setup asks for tha
     running=$!
     while kill -0 "$running" 2>/dev/null; do
         if grep -q 'setup waits for it' "$m.out"; then
-            start_member "$m"
+            start_member "$m" ${MTK:+--mtk "$MTK"}
             break
         fi
         nap 0.05

@@ -14,6 +14,8 @@
 #include "base/control.h"
 #include "base/crypt/crypt.h"
 #include "base/file.h"
+#include "base/location.h"
+#include "base/mtk_claim.h"
 #include "base/syserr.h"
 #include "base/tpm.h"
 #include "client/cli/backup/backup.h"
@@ -204,6 +206,20 @@ static enum err switch_to_index(struct move *x)
     return leave_note(x, &x->fresh);
 }
 
+static enum err give_up_file(const struct move *x)
+{
+    char who[MTK_CLAIM_TEXT];
+    mtk_claim_remove(x->file, x->directory_path);
+    if (!mtk_claim_of_other(x->file, x->directory_path, who)) {
+        return file_erase(x->file);
+    }
+    (void)fprintf(x->s->err,
+                  "ringkeep: warning: %s was not erased, because it is also the MTK of %s. If no "
+                  "member needs the file, shred it\n",
+                  x->file, who);
+    return ERR_OK;
+}
+
 static enum err enroll(struct move *x, const char *pcrs)
 {
     TRY(obtain_key(x));
@@ -222,7 +238,7 @@ static enum err enroll(struct move *x, const char *pcrs)
     }
     TRY(tpm_index_save(x->record, &x->fresh));
     if (file_has_key(x)) {
-        TRY(file_erase(x->file));
+        TRY(give_up_file(x));
     }
     return tpm_erase_leftovers(x->directory_path);
 }
@@ -253,6 +269,11 @@ static enum err withdraw(struct move *x)
     TRY(obtain_key(x));
     if (!file_has_key(x)) {
         TRY(write_file(x));
+    }
+    const enum location location = location_judge(x->file, x->directory_path);
+    if (location_is_volatile(location)) {
+        (void)fprintf(x->s->err, "ringkeep: warning: the MTK's file %s is %s; move it to a disk\n",
+                      x->file, location_text(location));
     }
     TRY(leave_note(x, NULL));
     TRY(remember(x, TPM_FILE_PREVIOUS, &x->old));

@@ -42,6 +42,7 @@ enum err setup_join_policies(struct setup *x) MUST_USE;
 
 /* -- setup_install.c -- */
 bool setup_has_systemd(const struct setup *x);
+bool setup_core_has_state(const struct setup *x);
 bool setup_systemctl(const char *first, const char *second, const char *third);
 /* Writes a file of the service's drop-in directory, unless the member has its own --dir. */
 enum err setup_drop_in(struct setup *x, const char *path, const char *text) MUST_USE;
@@ -61,6 +62,9 @@ enum err setup_install(struct setup *x) MUST_USE;
 /* Reports ERR_EXISTS if the existing configuration has a different member name or address. Values
  * that setup itself would refuse, a malformed address or an overlong name, are not compared. */
 enum err setup_check_config(struct setup *x) MUST_USE;
+
+/* -- setup_locations.c -- */
+void setup_locations_warn(const struct setup *x);
 
 /* -- setup_host.c, in the order of the calls -- */
 bool setup_host_is_given(const struct cli_options *o);

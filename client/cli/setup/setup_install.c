@@ -210,6 +210,11 @@ static bool core_has(const struct setup *x, const char *name)
     return stat(path, &st) == 0 && st.st_size > 0;
 }
 
+bool setup_core_has_state(const struct setup *x)
+{
+    return core_has(x, "state.0") || core_has(x, "state.1");
+}
+
 static enum err install_mtk_file(struct setup *x)
 {
     const bool is_there = access(x->mtk, F_OK) == 0;
@@ -222,7 +227,7 @@ static enum err install_mtk_file(struct setup *x)
                          "%s and run setup again",
                          directory(x), x->mtk);
     }
-    if (!is_there && (core_has(x, "state.0") || core_has(x, "state.1"))) {
+    if (!is_there && setup_core_has_state(x)) {
         return cli_error(x->s, ERR_EXISTS,
                          "setup: the core has data, but its MTK file %s is missing; restore that "
                          "file and run setup again",
@@ -371,6 +376,7 @@ enum err setup_install(struct setup *x)
         TRY(install_mtk_file(x));
     }
     TRY(setup_host_configure(x));
+    setup_locations_warn(x);
     if (setup_find_member(x)) {
         return reconfigure(x);
     }

@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds the file system of a path, and compares it with that of the member's data. */
+#include "base/location.h"
+
+#include <libgen.h>
+#include <limits.h>
+#include <mntent.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statfs.h>
+#include <sys/statvfs.h>
+#include <sys/sysmacros.h>
+
+/* From linux/magic.h, which not every C library provides. */
+#define TYPE_TMPFS 0x01021994u
+#define TYPE_RAMFS 0x858458f6u
+#define TYPE_OVERLAY 0x794c7630u
+
+struct place {
+    char path[PATH_MAX]; /* without symbolic links */
+    struct stat st;
+    struct statfs fs;
+};
+
+static bool find_nearest(const char *path, struct place *out)
+{
+    char copy[PATH_MAX];
+    (void)snprintf(copy, sizeof copy, "%s", path);
+    for (char *part = copy; realpath(part, out->path) == NULL; part = dirname(part)) {
+        if (strcmp(part, ".") == 0 || strcmp(part, "/") == 0) {
+            return false;
+        }
+    }
+    return stat(out->path, &out->st) == 0 && statfs(out->path, &out->fs) == 0;
+}
+
+static bool has_type(const struct place *p, uint32_t type)
+{
+    return (uint32_t)p->fs.f_type == type;
+}
+
+/* The files of one overlay can have different device numbers. */
+static bool share_file_system(const struct place *a, const struct place *b)
+{
+    return a->st.st_dev == b->st.st_dev || (has_type(a, TYPE_OVERLAY) && has_type(b, TYPE_OVERLAY));
+}
+
+static bool is_in_memory(const struct place *p)
+{
+    char link[64], device[PATH_MAX];
+    if (has_type(p, TYPE_TMPFS) || has_type(p, TYPE_RAMFS)) {
+        return true;
+    }
+    (void)snprintf(link, sizeof link, "/sys/dev/block/%u:%u", major(p->st.st_dev),
+                   minor(p->st.st_dev));
+    return realpath(link, device) != NULL &&
+           (strstr(device, "/block/ram") != NULL || strstr(device, "/block/zram") != NULL);
+}
+
+/* Container platforms mount a secret as root's file in a read-only tmpfs, and keep the original. */
+static bool is_mounted_secret(const struct place *p)
+{
+    return S_ISREG(p->st.st_mode) && p->st.st_uid == 0 && (p->fs.f_flags & ST_RDONLY) != 0;
+}
+
+/* The length of the longest mount point in the table that contains the path, or -1 without the
+ * table. */
+static int deepest_mount_point(const char *table, const char *path)
+{
+    char line[3 * PATH_MAX], point[PATH_MAX];
+    struct mntent entry;
+    int deepest = 0;
+    FILE *file = setmntent(table, "re");
+    if (file == NULL) {
+        return -1;
+    }
+    while (getmntent_r(file, &entry, line, sizeof line) != NULL) {
+        int size = snprintf(point, sizeof point, "%s", entry.mnt_dir);
+        while (size > 0 && size < PATH_MAX && point[size - 1] == '/') {
+            size--;
+        }
+        if (size > deepest && size < PATH_MAX && strncmp(path, point, (size_t)size) == 0 &&
+            (path[size] == '/' || path[size] == '\0')) {
+            deepest = size;
+        }
+    }
+    (void)endmntent(file);
+    return deepest;
+}
+
+static bool lacks_its_mount(const struct place *p)
+{
+    const int mounted = deepest_mount_point("/proc/self/mounts", p->path);
+    return mounted >= 0 && deepest_mount_point("/etc/fstab", p->path) > mounted;
+}
+
+enum location location_judge(const char *path, const char *data)
+{
+    struct place here, member, root;
+    if (!find_nearest(path, &here) || !find_nearest(data, &member)) {
+        return LOCATION_UNKNOWN;
+    }
+    if (lacks_its_mount(&here) && !lacks_its_mount(&member)) {
+        return LOCATION_UNMOUNTED;
+    }
+    if (share_file_system(&here, &member)) {
+        return LOCATION_WITH_DATA;
+    }
+    if (is_in_memory(&here) && !is_mounted_secret(&here)) {
+        return LOCATION_MEMORY;
+    }
+    if (!find_nearest("/", &root) || !share_file_system(&here, &root)) {
+        return LOCATION_APART;
+    }
+    return has_type(&here, TYPE_OVERLAY) ? LOCATION_OVERLAY : LOCATION_SYSTEM;
+}
+
+bool location_is_volatile(uint32_t location)
+{
+    return location >= LOCATION_MEMORY && location <= LOCATION_UNMOUNTED;
+}
+
+const char *location_text(uint32_t location)
+{
+    switch (location) {
+        case LOCATION_SYSTEM: return "on this machine's root file system";
+        case LOCATION_WITH_DATA: return "on the same file system as the member's data";
+        case LOCATION_MEMORY: return "in memory, which a reboot or a power failure erases";
+        case LOCATION_OVERLAY: return "in a container's own file system, which is deleted with it";
+        case LOCATION_UNMOUNTED:
+            return "below a mount point of /etc/fstab that is not mounted, so mounting will hide "
+                   "it";
+        default: return NULL;
+    }
+}
