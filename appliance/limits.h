@@ -109,14 +109,15 @@
 /* Backups (docs/internals/formats.md 10) */
 #define LIMIT_RESTORE_ROWS 196608u /* row bytes per command; one row may exceed it */
 #define LIMIT_APP_NAMES 200u       /* bytes of the client names in a message about an application */
-#define LIMIT_RESTORE_HELD 33554432u    /* bytes of keys that a restore reads ahead */
-#define LIMIT_RESTORE_NAMES 64u         /* keys that one restore can name */
-#define LIMIT_BACKUPS 1024u             /* files read from a member's backup directory */
-#define LIMIT_BACKUPS_ROTATED 4096u     /* scheduled backups that one round of retention compares */
-#define LIMIT_BACKUP_JOBS 64u           /* finished jobs whose result a member remembers */
-#define LIMIT_BACKUP_SKEW_S 300u        /* larger differences are clock jumps or future dates */
-#define LIMIT_BACKUP_RETRY_S 600u       /* delay before a scheduled backup is retried */
-#define LIMIT_BACKUP_LATE_S 3600u       /* a scheduled backup that is this late counts as failed */
+#define LIMIT_RESTORE_HELD 33554432u /* bytes of keys that a restore reads ahead */
+#define LIMIT_RESTORE_NAMES 64u      /* keys that one restore can name */
+#define LIMIT_BACKUPS 1024u          /* files read from a member's backup directory */
+#define LIMIT_BACKUPS_ROTATED 4096u  /* scheduled backups that one round of retention compares */
+#define LIMIT_BACKUP_OLD_KEYS 32u    /* replaced recovery keys of which retention keeps a backup */
+#define LIMIT_BACKUP_JOBS 64u        /* finished jobs whose result a member remembers */
+#define LIMIT_BACKUP_SKEW_S 300u     /* larger differences are clock jumps or future dates */
+#define LIMIT_BACKUP_RETRY_S 600u    /* delay before a scheduled backup is retried */
+#define LIMIT_BACKUP_LATE_S 3600u    /* a scheduled backup that is this late counts as failed */
 #define LIMIT_BACKUP_ANNOUNCE_MS 30000u /* between attempts to log the first backup */
 
 /* Monitoring (docs/operations/monitoring.md) */

@@ -638,6 +638,12 @@ static void commit_drill(struct admin_request *r, const struct backups_known *re
     }
     drill.kit = admin_argument(r, "kit") != NULL;
     note.drill = &drill;
+    const uint64_t key = number_of(r, "recovery_version");
+    if (drill.succeeded && key != UINT64_MAX &&
+        cluster_version(r->a->cluster) >= COMMAND_WITH_PROVED_KEY) {
+        note.has_proved_key = 1;
+        note.proved_key = key;
+    }
     admin_propose(r, RINGKEEP__COMMAND__OP_BACKUP_NOTE, &note, "saving the drill's result",
                   admin_done_when_visible);
 }

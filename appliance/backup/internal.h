@@ -182,9 +182,12 @@ enum err backup_drill_write(const struct appliance *a, const struct backups_know
 /* -- deleting: retention.c ------------------------------------------------------------------- */
 
 /* Deletes the owner's old scheduled backups. Keeps the new backup `made` and those with the highest
- * log indexes, [backup] keep in total, and always one that a majority confirmed. */
+ * log indexes, [backup] keep in total, and always one that a majority confirmed. It also keeps the
+ * newest backup of each other recovery key, unless a drill has proved a later key: `proved_key` is
+ * that key's version, or 0. */
 void backup_rotate(const struct settings *s,
                    uint64_t kept,
+                   uint64_t proved_key,
                    const struct backup_owner *owner,
                    const struct backup_head *made);
 /* Deletes abandoned temporary files that are older than older_s seconds. */

@@ -12,6 +12,7 @@
 
 #include "base/file.h"
 #include "base/syserr.h"
+#include "keyring/store/backups.h"
 #include "keyring/store/export.h"
 #include "keyring/store/query.h"
 
@@ -33,6 +34,7 @@ struct make {
     uint8_t keyring_id[ID_SIZE]; /* set only for a keyring export */
     bool scheduled, rotate;
     uint64_t kept; /* scheduled backups that the rotation leaves */
+    uint64_t proved_key;
     struct backup_owner owner;
     char part[BACKUP_PATH]; /* empty once the file has its final name */
     char name[BACKUP_NAME];
@@ -259,7 +261,7 @@ static enum err complete(struct make *m)
         return fail_writing(m);
     }
     if (m->rotate) {
-        backup_rotate(s, m->kept, &m->owner, &m->head);
+        backup_rotate(s, m->kept, m->proved_key, &m->owner, &m->head);
     }
     return ERR_OK;
 }
@@ -372,6 +374,7 @@ static enum err ask_core(struct make *m)
                      wire_bytes(row->recovery), secret_bytes(&m->key), bytes_of_text(row->label),
                      wire_bytes(rollover_of(row)->recovery_smk_id) }
     };
+    m->proved_key = backups_of(row)->proved_key;
     m->first_of_smk = rollover_of(row)->has_previous && !rollover_of(row)->backed_up;
     memcpy(m->smk_id, rollover_smk(row), ID_SIZE);
     task_extend(&b->task, LIMIT_REQUEST_MS);

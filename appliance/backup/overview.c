@@ -105,6 +105,7 @@ void backups_overview(const struct appliance *a, struct backups_overview *out)
     out->newest_s = plausible(&v, backups->newest_s);
     out->known = query_each_member(view, bytes_of(NULL, 0), add_member, &v) == ERR_OK;
     out->stopped = why_stopped(&v, backups);
+    out->key_unproved = backups->replacing_key > backups->proved_key;
     if (backups->drill != NULL) {
         out->drill = drill_state(backups);
         out->drill_s = backups->drill->at_s;

@@ -26,6 +26,7 @@ struct backups_overview {
     uint64_t newest_s;            /* the newest backup, or 0 */
     char holders[BACKUPS_NAMES];  /* the members whose directories have it */
     const char *stopped;          /* why backups have stopped and what to do, or NULL */
+    bool key_unproved; /* the recovery key has replaced another, and no drill has used its shares */
     enum backups_drill drill;
     uint64_t drill_s, drill_opened, drill_objects;
 };

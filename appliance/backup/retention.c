@@ -52,8 +52,28 @@ static int highest_index_first(const void *left, const void *right)
     return strcmp(b->name, a->name);
 }
 
+/* Whether this is the newest backup of a replaced recovery key whose shares may be the only ones
+ * that anybody has. If a job keeps replacing the key, those are the oldest keys. */
+static bool is_last_of_its_key(const struct candidates *c, size_t i, uint64_t proved_key)
+{
+    uint64_t key = c->file[i].head.recovery_version;
+    size_t older_keys = 0;
+    if (key < proved_key || (i > 0 && c->file[i - 1].head.recovery_version == key)) {
+        return false;
+    }
+    for (; i < c->count; i++) {
+        const uint64_t next = c->file[i].head.recovery_version;
+        if (next != key && next >= proved_key) {
+            older_keys++;
+        }
+        key = next;
+    }
+    return older_keys < LIMIT_BACKUP_OLD_KEYS;
+}
+
 void backup_rotate(const struct settings *s,
                    uint64_t kept,
+                   uint64_t proved_key,
                    const struct backup_owner *owner,
                    const struct backup_head *made)
 {
@@ -75,6 +95,12 @@ void backup_rotate(const struct settings *s,
         const bool first_confirmed = !confirmed && !backup_is_unconfirmed(&c.file[i].head);
         confirmed = confirmed || first_confirmed;
         if (i < keep || first_confirmed) {
+            continue;
+        }
+        if (c.file[i].head.recovery_version != made->recovery_version &&
+            is_last_of_its_key(&c, i, proved_key)) {
+            log_info("backup: retention keeps %s until a drill has proved the new recovery key",
+                     c.file[i].name);
             continue;
         }
         backup_path(s, c.file[i].name, path);

@@ -91,6 +91,10 @@ static const char *drill_due(const struct backups_overview *o)
         return "a password, a keyring or the recovery key is new; update the recovery kit, take a "
                "backup, and " RUN_DRILL;
     }
+    if (o->key_unproved) {
+        return "the recovery key was replaced, and no drill has proved its shares; keep the old "
+               "shares, take a backup, and with the new shares run: ringkeep backup drill FILE";
+    }
     return NULL;
 }
 

@@ -50,6 +50,18 @@ void judge_schedule(const struct evidence *e, struct verdict *v)
 void judge_backup(const struct evidence *e, struct verdict *v)
 {
     struct backups_overview o;
+    for (unsigned i = 0; i < e->count; i++) {
+        if (e->facts[i] != NULL) {
+            verdict_location(v, &e->member[i], "the backup directory",
+                             e->facts[i]->backup_location);
+        }
+    }
+    if (v->found) {
+        verdict_problem(v, " (mount a disk there and restart the member, or remove 'folder' from "
+                           "[backup] in ringkeepd.conf)");
+        verdict_fix(v, "ringkeep setup --backup-dir DIRECTORY");
+        return;
+    }
     if (!read_overview(e, v, &o)) {
         return;
     }
@@ -80,6 +92,10 @@ void judge_drill(const struct evidence *e, struct verdict *v)
             verdict_problem(
                 v, "the last drill ran without the recovery kit, or with an incomplete one");
             break;
-        case DRILL_PROVED_KIT: break;
+        case DRILL_PROVED_KIT:
+            if (o.key_unproved) {
+                verdict_problem(v, "no drill has proved the shares of the new recovery key");
+            }
+            break;
     }
 }

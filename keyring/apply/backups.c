@@ -82,6 +82,10 @@ enum err apply_backup_note(struct apply *a, const struct Ringkeep__Command *c)
         drill = merge_drill(&backups, note->drill);
         backups.drill = &drill;
     }
+    if (note->proved_key > backups.proved_key && note->proved_key <= row.membership_version) {
+        backups.has_proved_key = 1;
+        backups.proved_key = note->proved_key;
+    }
     row.backups = &backups;
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
 }

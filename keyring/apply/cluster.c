@@ -104,6 +104,13 @@ enum err apply_cluster_init(struct apply *a, const struct Ringkeep__Command *c)
         row.key_grace_days = from->key_grace_days;
         row.successors = from->successors;
     }
+    Ringkeep__BackupsRow backups;
+    if (row.backups != NULL && row.backups->has_replacing_key) {
+        backups = *row.backups;
+        backups.has_proved_key = 1; /* the restore has used that key's shares */
+        backups.proved_key = backups.replacing_key;
+        row.backups = &backups;
+    }
     TRY(store_txn_follow_version(a->t, (uint32_t)row.cluster_version));
     TRY(rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row));
     return apply_members_write(a, init->member);

@@ -218,8 +218,14 @@ enum err apply_membership_put(struct apply *a, const struct Ringkeep__Command *c
     row.membership_version = put->version;
     Ringkeep__RolloverRow rollover = *rollover_of(a->cluster);
     Ringkeep__BackupsRow backups;
-    if (put->has_recovery && row.backups != NULL) {
+    const bool replaces =
+        put->has_recovery && row.has_recovery && row.cluster_version >= COMMAND_WITH_PROVED_KEY;
+    if (replaces || (put->has_recovery && row.backups != NULL)) {
         apply_secrets_count(&row, &backups);
+    }
+    if (replaces) {
+        backups.has_replacing_key = 1;
+        backups.replacing_key = put->version;
     }
     if (put->has_recovery) {
         rollover.recovery_smk_id.len = 0;

@@ -15,6 +15,7 @@
 struct result {
     const struct backup_input *input;
     const uint8_t *cluster_id;
+    uint64_t recovery_version;
     const struct cli_password *shares, *password;
     uint64_t opened, objects;
     uint64_t secrets_version; /* of the backup */
@@ -150,7 +151,8 @@ static enum err record_drill(struct cli *s, const struct result *x, bool ok)
 {
     REPLY_SCOPED r = { 0 };
     struct cli_request l;
-    char opened[24], objects[24], version[24];
+    char opened[24], objects[24], version[24], key[24];
+    (void)snprintf(key, sizeof(key), "%llu", (unsigned long long)x->recovery_version);
     (void)snprintf(version, sizeof(version), "%llu", (unsigned long long)x->secrets_version);
     (void)snprintf(opened, sizeof(opened), "%llu", (unsigned long long)x->opened);
     (void)snprintf(objects, sizeof(objects), "%llu", (unsigned long long)x->objects);
@@ -165,7 +167,13 @@ static enum err record_drill(struct cli *s, const struct result *x, bool ok)
         cli_request_text(&l, "secrets_version", version);
         cli_request_text(&l, "kit", is_incomplete(&x->kit) ? NULL : "yes");
     }
+    const size_t kit_arguments = l.m.n_arguments;
+    cli_request_text(&l, "recovery_version", key);
     enum err e = admin_link_ask(&link, &l.m, &r);
+    if (e == ERR_USAGE) { /* a member of release 0.7.0 or earlier */
+        l.m.n_arguments = kit_arguments;
+        e = admin_link_ask(&link, &l.m, &r);
+    }
     if (e == ERR_USAGE) { /* a member of release 0.6.0 or earlier */
         l.m.n_arguments = released_arguments;
         e = admin_link_ask(&link, &l.m, &r);
@@ -255,6 +263,7 @@ enum err cli_backup_drill(struct cli *s)
     TRY(backup_input_open(s, s->argument[0], &in));
     TRY(backup_inspect(s, &in, &b));
     x.cluster_id = b.head.cluster_id;
+    x.recovery_version = b.head.recovery_version;
     TRY(drill_begin(s, &d));
     const enum err e = ask_secrets(s, &b, &shares, &password);
     if (e != ERR_OK) {

@@ -18,7 +18,8 @@ struct file {
 };
 
 static struct backup_owner us, them;
-static uint8_t core; /* which core makes the next backup */
+static uint8_t core;                      /* which core makes the next backup */
+static uint64_t recovery_key, proved_key; /* versions: of the next backup, and of the last drill */
 
 #define FIXTURE                                                                                    \
     APPLIANCE_FIXTURE_SCOPED fixture;                                                              \
@@ -55,6 +56,7 @@ static struct file put(const struct appliance_fixture *k,
     char name[BACKUP_NAME];
     f.head.backup_id[0] = ++serial;
     f.head.core_id[0] = core;
+    f.head.recovery_version = recovery_key;
     if (kind == CUT_OFF) {
         backup_mark_unconfirmed(&f.head);
     }
@@ -83,7 +85,7 @@ static bool exists(const char *path)
 
 static void rotate(struct appliance_fixture *k, uint64_t keep, const struct file *made)
 {
-    backup_rotate(&k->settings, keep, &us, &made->head);
+    backup_rotate(&k->settings, keep, proved_key, &us, &made->head);
     cr_expect(exists(made->path), "the new backup always stays");
 }
 
@@ -102,6 +104,42 @@ Test(retention, counts_only_the_scheduled_backups_of_this_cluster, .timeout = 60
     cr_expect_not(exists(oldest.path));
     cr_expect(exists(older.path) && exists(manual.path));
     cr_expect(exists(foreign.path) && exists(earlier.path));
+}
+
+Test(retention, keeps_what_old_shares_open_until_a_later_key_is_proved, .timeout = 60)
+{
+    FIXTURE;
+    recovery_key = proved_key = 2;
+    const struct file older = put(k, &us, SCHEDULED, 1, NOW_S - 9);
+    const struct file first = put(k, &us, SCHEDULED, 2, NOW_S - 8);
+    recovery_key = 3;
+    const struct file second = put(k, &us, SCHEDULED, 3, NOW_S - 7);
+    recovery_key = 4;
+    const struct file third = put(k, &us, SCHEDULED, 4, NOW_S - 6);
+    const struct file made = put(k, &us, SCHEDULED, 5, NOW_S);
+    rotate(k, 1, &made);
+    cr_expect(exists(first.path) && exists(second.path));
+    cr_expect(!exists(older.path) && !exists(third.path));
+    proved_key = 3;
+    rotate(k, 1, &made);
+    cr_expect(!exists(first.path) && exists(second.path));
+    proved_key = 4;
+    rotate(k, 1, &made);
+    cr_expect_not(exists(second.path));
+}
+
+Test(retention, keeps_the_oldest_keys_if_a_job_keeps_replacing_them, .timeout = 60)
+{
+    FIXTURE;
+    struct file file[LIMIT_BACKUP_OLD_KEYS + 2];
+    for (size_t i = 0; i < LIMIT_BACKUP_OLD_KEYS + 2; i++) {
+        recovery_key++;
+        file[i] = put(k, &us, SCHEDULED, i + 1, NOW_S + i);
+    }
+    rotate(k, 1, &file[LIMIT_BACKUP_OLD_KEYS + 1]);
+    for (size_t i = 0; i <= LIMIT_BACKUP_OLD_KEYS; i++) {
+        cr_expect_eq(exists(file[i].path), i < LIMIT_BACKUP_OLD_KEYS, "backup %zu", i);
+    }
 }
 
 Test(retention, orders_by_log_index_whatever_the_dates, .timeout = 60)
