@@ -18,13 +18,13 @@
 #define TYPE_RAMFS 0x858458f6u
 #define TYPE_OVERLAY 0x794c7630u
 
-struct place {
+struct site {
     char path[PATH_MAX]; /* without symbolic links */
     struct stat st;
     struct statfs fs;
 };
 
-static bool find_nearest(const char *path, struct place *out)
+static bool find_nearest(const char *path, struct site *out)
 {
     char copy[PATH_MAX];
     (void)snprintf(copy, sizeof copy, "%s", path);
@@ -36,18 +36,18 @@ static bool find_nearest(const char *path, struct place *out)
     return stat(out->path, &out->st) == 0 && statfs(out->path, &out->fs) == 0;
 }
 
-static bool has_type(const struct place *p, uint32_t type)
+static bool has_type(const struct site *p, uint32_t type)
 {
     return (uint32_t)p->fs.f_type == type;
 }
 
 /* The files of one overlay can have different device numbers. */
-static bool share_file_system(const struct place *a, const struct place *b)
+static bool share_file_system(const struct site *a, const struct site *b)
 {
     return a->st.st_dev == b->st.st_dev || (has_type(a, TYPE_OVERLAY) && has_type(b, TYPE_OVERLAY));
 }
 
-static bool is_in_memory(const struct place *p)
+static bool is_in_memory(const struct site *p)
 {
     char link[64], device[PATH_MAX];
     if (has_type(p, TYPE_TMPFS) || has_type(p, TYPE_RAMFS)) {
@@ -60,7 +60,7 @@ static bool is_in_memory(const struct place *p)
 }
 
 /* Container platforms mount a secret as root's file in a read-only tmpfs, and keep the original. */
-static bool is_mounted_secret(const struct place *p)
+static bool is_mounted_secret(const struct site *p)
 {
     return S_ISREG(p->st.st_mode) && p->st.st_uid == 0 && (p->fs.f_flags & ST_RDONLY) != 0;
 }
@@ -90,7 +90,7 @@ static int deepest_mount_point(const char *table, const char *path)
     return deepest;
 }
 
-static bool lacks_its_mount(const struct place *p)
+static bool lacks_its_mount(const struct site *p)
 {
     const int mounted = deepest_mount_point("/proc/self/mounts", p->path);
     return mounted >= 0 && deepest_mount_point("/etc/fstab", p->path) > mounted;
@@ -98,7 +98,7 @@ static bool lacks_its_mount(const struct place *p)
 
 enum location location_judge(const char *path, const char *data)
 {
-    struct place here, member, root;
+    struct site here, member, root;
     if (!find_nearest(path, &here) || !find_nearest(data, &member)) {
         return LOCATION_UNKNOWN;
     }

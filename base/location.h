@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Members send these numbers to each other, so they must not change. */
+/* Members send these numbers to each other, so they must not change. Later ones are worse. */
 enum location {
     LOCATION_UNKNOWN,
     LOCATION_APART,     /* on a file system of its own */

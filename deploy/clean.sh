@@ -31,4 +31,4 @@ remove_gateway "$DIR/gateway"
 for m in $(members | tac); do
     if is_trial_member "$m"; then rm -rf -- "${DIR:?}/$m"; fi
 done
-remove_served
+remove_served "$DIR"/secrets/token.m[0-9] # left by early releases

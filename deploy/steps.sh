@@ -89,7 +89,7 @@ EOF
 # Any project may have directories named secrets and client, so only known names are removed from them.
 remove_served() {
     remove_client "$DIR/client"
-    rm -f -- "$DIR"/secrets/{cores,group.domain,token.m[0-9],{po,co,demo,demo-first,domain,so-m[0-9]}.pin} "$DIR"/{made,cluster.conf,ringkeep.env} "$@"
+    rm -f -- "$DIR"/secrets/{cores,group.domain,{po,co,demo,demo-first,domain,so-m[0-9]}.pin} "$DIR"/{made,cluster.conf,ringkeep.env} "$@"
     rmdir -- "$DIR/secrets" "$DIR" 2>/dev/null || true
     [ ! -d "$DIR" ] || echo "other files stay in $DIR: $(find "$DIR/" -mindepth 1 -maxdepth 1 -printf '%f\n' | sort | sed -n 1,20p | paste -sd ' ')"
 }

@@ -26,7 +26,7 @@ t "a backup is scheduled" take_scheduled
 first=$newest
 t "status asks for no drill" status_lacks m1 'backup drill'
 t "a repetition says what it has done" refused_text 0 'the recovery key was replaced.*backup drill' issue lost
-t "so does its JSON" refused_text 0 '"replaced": ?true' issue new --json
+t "the JSON result reports a replacement" refused_text 0 '"replaced": ?true' issue new --json
 t "status asks for a drill" status_has m1 'the recovery key was replaced'
 t "a backup with the new key is scheduled" take_scheduled
 t "a drill of the old backup succeeds" drill "$first" old

@@ -105,14 +105,14 @@ only_replaces() { "${@:2}" --out "$1" && prints_nothing find . -name "$1.*"; }
 backup=(admin m1 backup create)
 t "a backup is taken" "${backup[@]}" --out daily
 t "the next one replaces it" only_replaces daily "${backup[@]}"
-t "so does a signature the last" only_replaces request user sign own sign --in data
+t "a signature replaces an ordinary file" only_replaces request user sign own sign --in data
 for name in foreign signed; do cp daily $name; done
 flip_byte foreign 8
 t "another cluster's backup is kept" sets_aside foreign "another cluster's backup" "${backup[@]}"
 t "a backup is kept from a signature" sets_aside signed "a backup" user sign own sign --in data
 sed 1d shares/share-2.txt | tr '[:lower:]' '[:upper:]' | iconv -t UTF-16 >typed
 t "a share is kept" sets_aside shares/share-1.txt "a recovery share" "${backup[@]}"
-t "so is one that its holder has typed" sets_aside typed "a recovery share" user encrypt own named --in data
+t "a share that its holder has typed is kept" sets_aside typed "a recovery share" user encrypt own named --in data
 printf '# mine\r\npo = one\r\nco = two\r\n' | tee passwords >plain
 t "a secrets file is kept" sets_aside passwords "a secrets file" "${backup[@]}"
 t "encrypting it in place leaves no plaintext" only_replaces plain user encrypt own named --in plain
@@ -129,8 +129,11 @@ t "the recovery key is replaced" admin m1 backup key 1 a --out later "${po[@]}"
 t "a backup that the old shares open is kept" sets_aside daily "a backup that other shares open" "${backup[@]}"
 cp daily.1 daily
 t "an earlier copy is never replaced" refused_text 0 'kept as daily.2' "${backup[@]}" --out daily
+cp signed.1 full && touch full.{1..1000}
+t "a file that cannot be kept is not replaced" refused_text 70 'was not replaced, because it cannot be kept as' user sign own sign --in data --out full
+t "it is unchanged" cmp signed.1 full
 cp -p user.pin shop.officer.pin
 add() { admin m1 app add "$1" "${po[@]}" --co-pin-file "$(pin co)" 2>&1; }
-t "a new keyring inherits no password file in silence" refused_text 0 'shop.officer.pin exists already' add shop
+t "a new keyring inherits no password file in silence" refused_text 0 'shop.officer.pin exists already, so the KRCO of the new keyring' add shop
 t "a keyring's own file needs no warning" prints_no 'exists already' add shop
 e2e_finish

@@ -23,7 +23,7 @@ says() { rk "$1" status | tr -s ' \n' ' ' | grep -- "$2"; }
 MTK=/mnt/mtk t "setup proceeds with wrong paths" set_up m1 --kit kti --shares usb/shares --mtk /mnt/mtk --backup-dir /mnt/backups
 t "it warns of the kit" grep "warning: the kit kti is on the same file system as the member's data" m1.out
 t "it warns of the shares" grep "warning: the shares' directory usb/shares is below a mount point .* not mounted" m1.out
-t "it warns of the MTK" grep "warning: the MTK's file /mnt/mtk is in memory" m1.out
+t "it warns of the MTK" grep "warning: the MTK's file /mnt/mtk is in memory.*Check the path, and that its medium is mounted" m1.out
 t "it warns of the backups" grep "warning: the backup directory /mnt/backups is in memory" m1.out
 t "a new kit is no reused one" prints_no 'earlier setup' cat m1.out
 t "the checklist finds the MTK" wait_ok 20 "the finding" finding m1 mtk 'the MTK of m1 is in memory'
@@ -73,7 +73,7 @@ mount -t ramfs none keys && chmod 755 keys
 MTK=$DIR/keys/mtk
 t "a member has its MTK where files have no attributes" set_up m1 "${secrets[@]}" --mtk "$MTK"
 t "another adopts it" set_up m2 "${secrets[@]}" --mtk "$MTK"
-t "that one does not erase it" refused_text 0 "was not erased" retire m2
+t "that one does not erase it" refused_text 0 "was not erased.*If no member needs the file, shred it" retire m2
 t "the first still starts" restarts m1 sealed
 umount -l keys
 e2e_finish

@@ -58,6 +58,14 @@ boot own
 t "tpm remove moves the MTK back to its file" machine m1 hsm tpm remove
 t "the MTK returned by the TPM is unchanged" cmp "$DIR/mtk" "$DIR/m1/core/mtk"
 t "tpm remove leaves no NV index" indexes 0
+claim() { python3 -Sc "import os, sys; os.$1xattr(sys.argv[1], 'user.ringkeep.member.1.1', $2)" "$DIR/m1/core/mtk"; }
+claim set "b'elsewhere:/data'"
+t "tpm enroll spares a file that another member uses" refused_text 0 "was not erased, because it is also the MTK of the member at elsewhere" machine m1 hsm tpm enroll
+t "the shared file keeps its MTK" cmp "$DIR/mtk" "$DIR/m1/core/mtk"
+claim remove ''
+in_memory=$(mktemp /dev/shm/ringkeep-mtk.XXXXXX)
+t "tpm remove warns of a file in memory" refused_text 0 "is in memory.*move it to a disk" machine m1 hsm tpm remove --mtk "$in_memory"
+rm "$in_memory"
 t "a simulated firmware update changes PCR 7" extend 7
 t "the member is enrolled again" machine m1 hsm tpm enroll
 t "the member is re-enrolled with more PCRs" machine m1 hsm tpm enroll 0,7

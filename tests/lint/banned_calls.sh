@@ -33,7 +33,7 @@ renames=(
 ban "write files with file_save or file_writer_open (base/file.h)" '\b(rename(at2?)?|linkat|uv_fs_rename)\(' "${product[@]}" ':!base/os/' "${renames[@]}"
 ban "a new directory's parent needs a sync: file_make_directory" '\b(mkdir(at)?|uv_fs_mkdir)\(' "${product[@]}" ':!base/os/'
 writers=(
-    ':!client/cli/file.c' ':!client/cli/staged_file.c'
+    ':!client/cli/file.c' ':!client/cli/staged_file.c' ':!client/cli/earlier_file.c'
     ':!client/cli/backup/commands.c' ':!client/cli/command/audit_export.c' # stream, after asking cli_file_is_standard
     ':!client/cli/admin/cores.c' ':!client/cli/command/tpm_commands.c'     # --pins and --mtk, which refuse "-"
     ':!client/cli/app/' ':!client/cli/command/client_*.c'                  # fixed names in a client's directory

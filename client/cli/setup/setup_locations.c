@@ -11,7 +11,7 @@
 static void warn(const struct setup *x,
                  const char *what,
                  const char *path,
-                 enum location least, /* the mildest verdict that matters */
+                 enum location mildest, /* of the verdicts that matter */
                  const char *advice)
 {
     char data[CLI_PATH];
@@ -19,7 +19,7 @@ static void warn(const struct setup *x,
         return;
     }
     const enum location found = location_judge(path, machine_path(x->s, ".", data));
-    if (found >= least) {
+    if (found >= mildest) {
         (void)fprintf(x->s->err,
                       "ringkeep: warning: %s %s is %s. Check the path, and that its medium is "
                       "mounted; %s\n",

@@ -111,7 +111,8 @@ static void answer(const Ringkeep__AdminRequest *request, struct reply *r)
         add_challenge(r);
         return;
     }
-    if (strcmp(request->command, "approval rules") == 0) {
+    if (strcmp(request->command, "approval rules") == 0 ||
+        strcmp(request->command, "status") == 0) {
         return;
     }
     made++;
