@@ -65,35 +65,39 @@ static bool is_mounted_secret(const struct site *p)
     return S_ISREG(p->st.st_mode) && p->st.st_uid == 0 && (p->fs.f_flags & ST_RDONLY) != 0;
 }
 
-/* The length of the longest mount point in the table that contains the path, or -1 without the
- * table. */
-static int deepest_mount_point(const char *table, const char *path)
+/* Whether the site is below this mount point, and yet on the file system of the directory above it.
+ * The list of mounts would not tell, because systemd binds each path that a service may write. */
+static bool is_beneath(const struct site *p, const char *point)
 {
-    char line[3 * PATH_MAX], point[PATH_MAX];
-    struct mntent entry;
-    int deepest = 0;
-    FILE *file = setmntent(table, "re");
-    if (file == NULL) {
-        return -1;
+    char above[PATH_MAX];
+    struct stat st;
+    size_t size = strlen(point);
+    while (size > 0 && point[size - 1] == '/') {
+        size--;
     }
-    while (getmntent_r(file, &entry, line, sizeof line) != NULL) {
-        int size = snprintf(point, sizeof point, "%s", entry.mnt_dir);
-        while (size > 0 && size < PATH_MAX && point[size - 1] == '/') {
-            size--;
-        }
-        if (size > deepest && size < PATH_MAX && strncmp(path, point, (size_t)size) == 0 &&
-            (path[size] == '/' || path[size] == '\0')) {
-            deepest = size;
-        }
+    if (size == 0 || strncmp(p->path, point, size) != 0 ||
+        (p->path[size] != '/' && p->path[size] != '\0')) {
+        return false;
     }
-    (void)endmntent(file);
-    return deepest;
+    (void)snprintf(above, sizeof above, "%.*s", (int)size, p->path);
+    return stat(dirname(above), &st) == 0 && st.st_dev == p->st.st_dev;
 }
 
 static bool lacks_its_mount(const struct site *p)
 {
-    const int mounted = deepest_mount_point("/proc/self/mounts", p->path);
-    return mounted >= 0 && deepest_mount_point("/etc/fstab", p->path) > mounted;
+    char line[3 * PATH_MAX];
+    struct mntent entry;
+    bool lacks = false;
+    FILE *file = setmntent("/etc/fstab", "re");
+    if (file == NULL) {
+        return false;
+    }
+    while (!lacks && getmntent_r(file, &entry, line, sizeof line) != NULL) {
+        const bool binds = hasmntopt(&entry, "bind") != NULL || hasmntopt(&entry, "rbind") != NULL;
+        lacks = !binds && is_beneath(p, entry.mnt_dir);
+    }
+    (void)endmntent(file);
+    return lacks;
 }
 
 enum location location_judge(const char *path, const char *data)

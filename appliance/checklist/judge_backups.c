@@ -57,8 +57,8 @@ void judge_backup(const struct evidence *e, struct verdict *v)
         }
     }
     if (v->found) {
-        verdict_problem(v, " (mount a disk there and restart the member, or remove 'folder' from "
-                           "[backup] in ringkeepd.conf)");
+        verdict_problem(v, " (mount a disk there and restart the member, or first remove that path "
+                           "from ringkeepd.conf)");
         verdict_fix(v, "ringkeep setup --backup-dir DIRECTORY");
         return;
     }
