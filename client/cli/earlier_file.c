@@ -17,6 +17,7 @@
 #include "proto/backup/prefix.h"
 #include "proto/backup/share.h"
 #include "proto/envelope.h"
+#include "proto/key/container.h"
 #include "proto/ped/key_file.h"
 
 #define COPY_STEP 16384u
@@ -52,7 +53,8 @@ static const char *judge_binary(struct bytes start)
     if (bytes_start_with(start, "RKARCHV1") || bytes_start_with(start, "RKPART01")) {
         return "an archive of keys";
     }
-    if (start.size <= PREFIX_AT_KIND || !bytes_start_with(start, "RK\1") ||
+    const bool sealed = bytes_start_with(start, "RK\1") || container_is(start);
+    if (start.size <= PREFIX_AT_KIND || !sealed ||
         start.data[PREFIX_AT_KIND] == KIND_MIGRATION_REQUEST) {
         return NULL;
     }

@@ -105,7 +105,8 @@ only_replaces() { "${@:2}" --out "$1" && prints_nothing find . -name "$1.*"; }
 backup=(admin m1 backup create)
 t "a backup is taken" "${backup[@]}" --out daily
 t "the next one replaces it" only_replaces daily "${backup[@]}"
-t "a signature replaces an ordinary file" only_replaces request user sign own sign --in data
+echo notes >notes
+t "a signature replaces an ordinary file" only_replaces notes user sign own sign --in data
 for name in foreign signed; do cp daily $name; done
 flip_byte foreign 8
 t "another cluster's backup is kept" sets_aside foreign "another cluster's backup" "${backup[@]}"

@@ -62,6 +62,7 @@ t "a retired member spares that key when it starts" wait_ok 20 "its log" grep 'n
 t "the new member still starts" restarts m4 sealed
 for m in m1 m2 m3 m4; do lose $m; done
 
+MTK=
 t "a member keeps its MTK in its own directory" set_up m1 "${secrets[@]}"
 MTK=$DIR/keys/link && chmod 711 m1/core && ln m1/core/mtk "$MTK"
 t "a member adopts a key that no one has claimed" set_up m2 "${secrets[@]}" --mtk "$MTK"
