@@ -12,31 +12,32 @@ cd "$DIR" || exit 1
 issue() { admin m1 backup key 1 alice --out "$@" --po-pin-file "$(pin po)" 2>&1; }
 drill() { BUILD=$DIR/bin admin m1 backup drill "$1" --share "$2/share-1.txt"; }
 scheduled() { find m1/backup -name '*-scheduled-*' -printf '%f\n' | sort; }
-days=0 newest=
-has_new() { newest=$(scheduled | tail -n 1) && [ "$newest" != "$1" ] && prints_no running admin m1 backup progress; }
+newest() { scheduled | tail -n 1; }
+has_new() { [ "$(newest)" != "$1" ] && prints_no running admin m1 backup progress; }
 # The member is stopped while the clock is set, because retention pauses after a jump.
-take_scheduled() {
-    days=$((days + 1))
-    stop_member m1 && clock_shift $((days * 90000)) && start_member m1 && wait_ok 20 "the member" member_is m1 sealed &&
-        admin m1 cluster unseal --co-pin-file "$(pin co)" && wait_ok 10 "a scheduled backup" has_new "$newest"
+take_scheduled() { # take_scheduled DAY
+    local last
+    last=$(newest)
+    stop_member m1 && clock_shift $(($1 * 90000)) && start_member m1 && wait_ok 20 "the member" member_is m1 sealed &&
+        admin m1 cluster unseal --co-pin-file "$(pin co)" && wait_ok 10 "a scheduled backup" has_new "$last"
 }
 drill_programs
 t "the cluster has its version" wait_ok 30 "the version" admin m1 backup schedule 24 1 --all-members
 t "the first key replaces nothing" prints_no replace issue old
 t "a backup is scheduled" wait_ok 10 "a scheduled backup" has_new ""
-first=$newest
+first=$(newest)
 t "status asks for no drill" status_lacks m1 'backup drill'
 t "a repetition says what it has done" refused_text 0 'the recovery key was replaced.*backup drill' issue lost
 t "the JSON result reports a replacement" refused_text 0 '"replaced": ?true' issue new --json
 t "status asks for a drill" status_has m1 'the recovery key was replaced'
-t "a backup with the new key is scheduled" take_scheduled
+t "a backup with the new key is scheduled" take_scheduled 1
 t "a drill of the old backup succeeds" drill "$first" old
 t "it proves nothing about the new shares" status_has m1 'the recovery key was replaced'
-t "a drill with the wrong shares fails" refused_text 4 'share' drill "$newest" lost
-t "another backup is scheduled" take_scheduled
-t "retention has kept the old key's backup and the newest" is "$(scheduled | xargs)" "$first $newest"
-t "a drill proves the new shares" drill "$newest" new
+t "a drill with the wrong shares fails" refused_text 4 'share' drill "$(newest)" lost
+t "another backup is scheduled" take_scheduled 2
+t "retention has kept the old key's backup and the newest" is "$(scheduled | xargs)" "$first $(newest)"
+t "a drill proves the new shares" drill "$(newest)" new
 t "status asks for nothing more" status_lacks m1 'backup drill'
-t "one more backup is scheduled" take_scheduled
-t "retention has deleted the old key's backup" is "$(scheduled)" "$newest"
+t "one more backup is scheduled" take_scheduled 3
+t "retention has deleted the old key's backup" is "$(scheduled)" "$(newest)"
 e2e_finish

@@ -66,6 +66,7 @@ claim remove ''
 in_memory=$(mktemp /dev/shm/ringkeep-mtk.XXXXXX)
 t "tpm remove warns of a file in memory" refused_text 0 "is in memory.*move it to a disk" machine m1 hsm tpm remove --mtk "$in_memory"
 rm "$in_memory"
+boot own # frees the sessions, as a resource manager would
 t "a simulated firmware update changes PCR 7" extend 7
 t "the member is enrolled again" machine m1 hsm tpm enroll
 t "the member is re-enrolled with more PCRs" machine m1 hsm tpm enroll 0,7
