@@ -184,7 +184,7 @@ t "a placeholder gives no CA, although its key is in the keyring" refused_text 1
 by_placeholder() {
     printf 'basicConstraints=CA:true\n' >sub.ext && openssl x509 -req -in team.csr -CA host.crt -CAkey host.key -extfile sub.ext -out sub.crt && from sub
 }
-t "nor does a certificate that its key has signed" refused_text 1 "claims a CA's rights" by_placeholder
+t "a certificate that a placeholder's key has signed gives no CA" refused_text 1 "claims a CA's rights" by_placeholder
 t "a placeholder has a name without a domain" holds_place tomcat /CN=tomcat /CN=tomcat
 t "it is replaced" replaces tomcat
 t "it gives no CA" refused_text 1 "claims a CA's rights" cert issue ca --request tomcat.csr --from tomcat.self

@@ -61,7 +61,7 @@ cp leaf.crt old.crt
 t "it replaces the certificate that it renews" verifies leaf.crt issue --issuer ca.crt --request leaf.csr --from leaf.crt
 t "that certificate is new" refused 1 cmp leaf.crt old.crt
 cat leaf.crt ca.crt >chain.pem
-t "replacing a chain gives a warning" refused_text 0 'replaces all 2 PEM blocks' issue --issuer ca.crt --request leaf.csr --from chain.pem --out chain.pem
+t "replacing a chain gives a warning" refused_text 0 'the result replaces all 2 PEM blocks' issue --issuer ca.crt --request leaf.csr --from chain.pem --out chain.pem
 cp leaf.crt old.crt
 t "a renewal fails" refused 1 issue --issuer ca.crt --request leaf.csr --from leaf.crt --serial keep --out leaf.crt
 t "that leaves the old certificate" cmp leaf.crt old.crt
