@@ -106,7 +106,10 @@ static enum err scan_chunk(const struct appliance *a, struct report *p, bool *en
     STORE_VIEW_SCOPED *view = NULL;
     TRY(store_view_open(a->store, &view));
     if (!p->has_clients) {
-        return client_scan_step(&p->clients, view, &p->has_clients);
+        TRY(client_scan_step(&p->clients, view, &p->has_clients));
+    }
+    if (!p->has_clients) {
+        return ERR_OK;
     }
     return keyring_scan_step(&p->keyrings, view, ended);
 }
