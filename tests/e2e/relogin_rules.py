@@ -71,6 +71,10 @@ def under_load():
         check(f"{sys.argv[1]}: no {name} request fails while the login is repeated", client.result(), [])
 
 
+def attempts_left():
+    return {min(row["tries_left"] for row in json.loads(ringkeep("--json", "role", "list", k))["rows"]) for k in KEYRINGS}
+
+
 def new_password(request):
     NEXT.write_text(os.urandom(8).hex())
     for keyring in KEYRINGS:
@@ -78,7 +82,8 @@ def new_password(request):
     wait_for(lambda: request() is not True)
     with ThreadPoolExecutor(8) as pool:
         results = list(pool.map(lambda r: r(), [transit, kmip] * 4))
-    left = {min(row["tries_left"] for row in json.loads(ringkeep("--json", "role", "list", k))["rows"]) for k in KEYRINGS}
+    wait_for(lambda: 10 not in attempts_left())  # the member that lists the roles may apply the count a moment later
+    left = attempts_left()
     check(f"{sys.argv[1]}: an outdated file fails {request.__name__}, and costs one attempt", (True in results, left), (False, {9}))
     NEXT.replace(PIN)
     check(f"{sys.argv[1]}: the first {request.__name__} request after the file's change succeeds", request())
