@@ -59,6 +59,11 @@ static bool is_in_memory(const struct site *p)
            (strstr(device, "/block/ram") != NULL || strstr(device, "/block/zram") != NULL);
 }
 
+static bool is_temporary(const struct site *p)
+{
+    return strcmp(p->path, "/tmp") == 0 || strncmp(p->path, "/tmp/", strlen("/tmp/")) == 0;
+}
+
 /* Container platforms mount a secret as root's file in a read-only tmpfs, and keep the original. */
 static bool is_mounted_secret(const struct site *p)
 {
@@ -115,6 +120,9 @@ enum location location_judge(const char *path, const char *data)
     if (is_in_memory(&here) && !is_mounted_secret(&here)) {
         return LOCATION_MEMORY;
     }
+    if (is_temporary(&here) && !is_temporary(&member)) {
+        return LOCATION_TEMPORARY;
+    }
     if (!find_nearest("/", &root) || !share_file_system(&here, &root)) {
         return LOCATION_APART;
     }
@@ -123,7 +131,7 @@ enum location location_judge(const char *path, const char *data)
 
 bool location_is_volatile(uint32_t location)
 {
-    return location >= LOCATION_MEMORY && location <= LOCATION_UNMOUNTED;
+    return location >= LOCATION_MEMORY && location <= LOCATION_TEMPORARY;
 }
 
 const char *location_text(uint32_t location)
@@ -136,6 +144,7 @@ const char *location_text(uint32_t location)
         case LOCATION_UNMOUNTED:
             return "below a mount point of /etc/fstab that is not mounted, so mounting will hide "
                    "it";
+        case LOCATION_TEMPORARY: return "below /tmp, which the system may empty at a reboot";
         default: return NULL;
     }
 }

@@ -16,6 +16,7 @@ enum location {
     LOCATION_MEMORY,    /* in a tmpfs or on a RAM disk */
     LOCATION_OVERLAY,   /* in a container's own layer, while the data is in a volume */
     LOCATION_UNMOUNTED, /* below a mount point of /etc/fstab at which nothing is mounted */
+    LOCATION_TEMPORARY, /* below /tmp, while the data is on another file system */
 };
 
 /* `data` is the member's directory. A path that is missing, or in a directory that the caller

@@ -29,6 +29,12 @@ t "a new kit is no reused one" prints_no 'earlier setup' cat m1.out
 t "the checklist finds the MTK" wait_ok 20 "the finding" finding m1 mtk 'the MTK of m1 is in memory'
 t "it finds the backups" finding m1 backup 'the backup directory of m1 is in memory'
 t "plain status reports the MTK" wait_ok 20 "the advice" says m1 'the MTK of m1 is in memory'
+kit=(--secrets kti/cluster.secrets)
+t "a backup on an unmounted medium gets a warning" refused_text 0 'not mounted.*check the path, or move the result' rk m1 backup create --out usb/all
+t "shares in memory get one" refused_text 0 '/mnt/shares is in memory' rk m1 backup key 1 a --out /mnt/shares "${kit[@]}"
+t "an SMK backup in memory gets one" refused_text 0 '/mnt.* is in memory' rk m1 smk backup /mnt/smk "${kit[@]}"
+with_errors() { "$@" 2>&1; }
+t "a backup beside the data gets none" prints_no 'check the path' with_errors rk m1 backup create --out beside
 lose m1
 mount -t tmpfs none usb
 t "a second cluster gets the first one's secrets" set_up m1 --secrets kti/cluster.secrets --cluster staging

@@ -195,6 +195,7 @@ static enum err create(struct cli *s, int fd)
 enum err cli_backup_create(struct cli *s)
 {
     struct admin_relay listener;
+    backup_warn_of_location(s, s->options.out);
     TRY(admin_socket_hold(s, &listener));
     const enum err e = create(s, listener.fd);
     admin_relay_close(&listener);

@@ -384,6 +384,7 @@ enum err cli_backup_key(struct cli *s)
             "%s is a recovery kit, which must never hold shares; give --out a directory outside it",
             kit);
     }
+    backup_warn_of_location(s, s->options.out);
     return backup_create_key(s);
 }
 
