@@ -27,7 +27,8 @@ enum err kit_password_path(const char *kit,
 enum err kit_read(const char *path, struct buf *out) MUST_USE;
 /* Creates the private directory that holds `path`, unless it exists. */
 enum err kit_make_parent(const char *path) MUST_USE;
-/* Finds the first of PATH.1, PATH.2 and so on that does not exist. */
+/* Finds the first of PATH.1, PATH.2 and so on that does not exist. If all exist, it fails, and
+ * `out` is the last. */
 enum err kit_version_path(const char *path, char out[KIT_VERSION_PATH]) MUST_USE;
 /* Writes a private file. Different content that was there is kept as PATH.1, PATH.2 and so on,
  * because an older backup needs it. */

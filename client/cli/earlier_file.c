@@ -114,7 +114,13 @@ static const char *judge_name(const char *path)
         { "secrets", "a secrets file" },
         { "mtk", "an MTK" },
     };
-    const char *name = path + os_path_directory_size(path), *dot = strrchr(name, '.');
+    char name[CLI_PATH];
+    (void)snprintf(name, sizeof name, "%s", path + os_path_directory_size(path));
+    char *dot = strrchr(name, '.');
+    if (dot != NULL && dot[1 + strspn(dot + 1, "0123456789")] == '\0') { /* a kept copy */
+        *dot = '\0';
+        dot = strrchr(name, '.');
+    }
     for (size_t i = 0; i < sizeof endings / sizeof endings[0]; i++) {
         if (strcmp(dot != NULL ? dot + 1 : name, endings[i].ending) == 0) {
             return endings[i].what;
@@ -159,12 +165,12 @@ static enum err read_start(int fd, struct buf *start)
     return ERR_OK;
 }
 
-static enum err copy_to(int fd, const char *path)
+static enum err copy_to(int fd, const char *path, unsigned flags)
 {
     CHUNK_SCOPED c = { .size = 0 };
     FILE_WRITER_SCOPED w = { .fd = -1 };
     REQUIRE(os_file_seek(fd, 0, SEEK_SET) == 0, ERR_IO);
-    TRY(file_writer_open(&w, path, 0600, FILE_EXCLUSIVE | FILE_UNNAMED));
+    TRY(file_writer_open(&w, path, 0600, flags | FILE_UNNAMED));
     do {
         TRY(file_read(fd, c.data, sizeof c.data, &c.size));
         TRY(file_write(w.fd, bytes_of(c.data, c.size)));
@@ -185,7 +191,9 @@ enum err earlier_file_keep(struct cli *s, const char *path, struct bytes next)
     if (what == NULL) {
         return ERR_OK;
     }
-    if (kit_version_path(path, copy) != ERR_OK || copy_to(fd, copy) != ERR_OK) {
+    /* A job that has used up all numbers must keep working, so the last copy gives way. */
+    const bool is_free = kit_version_path(path, copy) == ERR_OK;
+    if (copy_to(fd, copy, is_free ? FILE_EXCLUSIVE : 0) != ERR_OK) {
         return cli_error(s, ERR_IO,
                          "%s is %s, and was not replaced, because it cannot be kept as %s: %s; "
                          "choose another path",

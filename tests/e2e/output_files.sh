@@ -130,7 +130,12 @@ t "the recovery key is replaced" admin m1 backup key 1 a --out later "${po[@]}"
 t "a backup that the old shares open is kept" sets_aside daily "a backup that other shares open" "${backup[@]}"
 cp daily.1 daily
 t "an earlier copy is never replaced" refused_text 0 'kept as daily.2' "${backup[@]}" --out daily
-cp signed.1 full && touch full.{1..1000}
+cp signed.1 busy && touch busy.{1..1000}
+t "a job that has used up all numbers keeps working" refused_text 0 'kept as busy.1000' user sign own sign --in data --out busy
+t "the last copy is the file that it replaced" cmp signed.1 busy.1000
+cp user.pin po.pin.1
+t "the copy of a password file is kept too" refused_text 0 'kept as po.pin.1.1' user sign own sign --in data --out po.pin.1
+cp signed.1 full && touch full.{1..999} && mkdir full.1000
 t "a file that cannot be kept is not replaced" refused_text 70 'was not replaced, because it cannot be kept as' user sign own sign --in data --out full
 t "it is unchanged" cmp signed.1 full
 cp -p user.pin shop.officer.pin
