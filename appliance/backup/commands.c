@@ -470,19 +470,24 @@ struct rivals {
     const struct settings *s;
     struct backup_file own;
     bool any, as_new; /* the directory has another intact backup of that cluster */
+    bool same_shares; /* the same shares open one of those */
 };
 
 static bool note_rival(void *arg, struct backup_file *f)
 {
     struct rivals *v = arg;
     const bool as_new = f->head.time >= v->own.head.time;
-    if (strcmp(f->name, v->own.name) != 0 && (as_new || !v->any) &&
+    const bool same_shares =
+        memcmp(f->head.recovery_pub, v->own.head.recovery_pub, sizeof f->head.recovery_pub) == 0;
+    const bool is_news = !v->any || (as_new && !v->as_new) || (same_shares && !v->same_shares);
+    if (strcmp(f->name, v->own.name) != 0 && is_news &&
         memcmp(f->head.cluster_id, v->own.head.cluster_id, ID_SIZE) == 0 &&
         backup_file_verify(v->s, f)) {
         v->any = true;
-        v->as_new = as_new;
+        v->as_new |= as_new;
+        v->same_shares |= same_shares;
     }
-    return !v->as_new;
+    return !v->as_new || !v->same_shares;
 }
 
 static const char *find_sign(const struct job *x)
@@ -493,8 +498,11 @@ static const char *find_sign(const struct job *x)
         return NULL;
     }
     backup_each(v.s, note_rival, &v);
-    if (v.as_new) {
+    if (v.as_new && v.same_shares) {
         return NULL;
+    }
+    if (v.as_new) {
+        return "this is the last backup in this member's directory that the earlier shares open";
     }
     return v.any ? "this is the newest backup of its cluster in this member's directory"
                  : "this is the last backup of its cluster in this member's directory";

@@ -52,6 +52,9 @@ t "one of them goes in silence" prints_no warning with_errors admin m1 smk delet
 t "the last one is announced" refused_text 0 'no other backup of this SMK' as_script smk delete safe/two
 t "a backup is taken" eval 'admin m1 backup key 1 alice --out shares "${po[@]}" && admin m1 backup create'
 backup=$(admin m1 --json backup list | json 'd["rows"][0]["backup"]')
+t "the recovery key is replaced" eval 'admin m1 backup key 1 bob --out later-shares "${po[@]}" && admin m1 backup create'
+t "the last backup for the old shares is announced" refused_text 0 'the earlier shares open' as_script backup delete "$backup"
+backup=$(admin m1 --json backup list | json 'd["rows"][0]["backup"]')
 t "the last backup is announced" refused_text 0 'the last backup of its cluster' as_script backup delete "$backup"
 t "it is deleted" prints_nothing find m1/backup -name '*.rkbackup'
 
