@@ -111,6 +111,8 @@ struct cli_ask {
 struct admin_call admin_command_call(const struct cli *s, const struct cli_ask *ask);
 /* Collects the command's passwords, seals each to the core, and sends the request. */
 enum err admin_command_ask(struct cli *s, const struct cli_ask *ask, struct cli_reply *r) MUST_USE;
+/* Gets the HSM SO's present password. Before a prompt, it warns if only one attempt is left. */
+enum err admin_command_so_password(struct cli *s, struct cli_password *out) MUST_USE;
 /* Sends the request without any password. */
 enum err admin_command_send(struct cli *s, const struct cli_ask *ask, struct cli_reply *r) MUST_USE;
 /* Looks up the id of the keyring in the first argument, by sending the admin command named in

@@ -55,6 +55,9 @@ t "status warns of the last attempt" advises m3 'the HSM SO has one attempt left
 t "the metric warns of it" publishes m3 'core_last_attempt 1'
 t "key show has the attempts left" refused_text 0 '^tries_left +8$' at_member m2 key show demo release
 t "the key signs with its data" sign_with m3 release right.data
+typed_so_login() { "$here/tests/lib/typist.py" "password=$(cat "$(pin "so-$1")")" -- "$BUILD/ringkeep" --socket "$1/ctl/admin.sock" --pins secrets/cores hsm clock; }
+t "a person is warned before the last attempt" refused_text 0 'so a typing mistake zeroizes this core' typed_so_login m2
+t "that warning ends with the login" prints_no 'one attempt left' typed_so_login m2
 t "the correct HSM SO password works" so_login m2 --so-pin-file "$(pin so-m2)"
 t "it ends the warning" wait_ok 20 "no warning" status_lacks m2 'attempt left'
 t "it ends the metric's warning" publishes m2 'core_last_attempt 0'

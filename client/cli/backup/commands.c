@@ -290,7 +290,7 @@ static enum err restore_keyring(struct cli *s, struct backup_opening o, char *me
     const struct cli_options *options = &s->options;
     struct admin_link link = cli_link(s);
     TRY(join_keys(options, &keys));
-    TRY(password_get(s, "so", "HSM SO password", false, &so));
+    TRY(admin_command_so_password(s, &so));
     TRY(password_get(s, "co", "CO password", false, &o.keyring->co));
     o.so = &so;
     o.keyring->keys = (const char *)keys.data;

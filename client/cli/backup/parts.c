@@ -263,7 +263,7 @@ static enum err seal_all(struct cli *s, const struct backup_opening *o, struct c
     PASSWORD_SCOPED so = { .size = 0 };
     const struct backup_keyring *k = o->keyring;
     if (o->so == NULL) {
-        TRY(password_get(s, "so", "HSM SO password", false, &so));
+        TRY(admin_command_so_password(s, &so));
     }
     const struct cli_password *password = o->so != NULL ? o->so : &so;
     TRY(cli_request_seal(s, l, "so", 1, false, password));
