@@ -7,8 +7,6 @@
 #include <limits.h>
 
 #include "client/cli/internal.h"
-
-#include "admin.pb-c.h"
 #include "client/cli/scratch.h"
 #include "proto/backup/backup.h"
 #include "proto/backup/share.h"
@@ -88,8 +86,6 @@ enum err backup_move_to_output(struct cli *s,
                                char path[BACKUP_OUT]) MUST_USE;
 /* Creates the recovery key that the two arguments describe, and issues its shares into --out. */
 enum err backup_create_key(struct cli *s) MUST_USE;
-/* Warns if this output, which may be NULL, is in memory or on a medium that is not mounted. */
-void backup_warn_of_location(struct cli *s, const char *path);
 #define BACKUP_SHARE_PATH "%s/share-%zu.txt"
 /* Collects the required number of shares from --share or the terminal. out receives x and y of
  * each, with the PIN protection removed. b is NULL for a command that opens no backup. */

@@ -15,6 +15,7 @@
 #include <admin.pb-c.h>
 
 #include "client/cli/backup/backup.h"
+#include "client/cli/backup/location_warning.h"
 #include "client/cli/earlier_file.h"
 #include "client/cli/progress.h"
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Warns if a backup or the shares are written where they would not survive. A script may copy them
- * on from there, so the path is not refused. */
+/* A script may copy the output on from where it is written, so no path is refused. */
+#include "client/cli/backup/location_warning.h"
+
 #include "base/location.h"
 #include "base/os/command.h"
-#include "client/cli/backup/backup.h"
 
 void backup_warn_of_location(struct cli *s, const char *path)
 {
@@ -11,7 +11,8 @@ void backup_warn_of_location(struct cli *s, const char *path)
         return;
     }
     const enum location found = location_judge(path, "/");
-    if (location_is_volatile(found) && found != LOCATION_TEMPORARY) { /* a usual stopover */
+    if (location_is_volatile(found) &&
+        found != LOCATION_TEMPORARY) { /* files are often staged there */
         (void)fprintf(s->err,
                       "ringkeep: warning: %s is %s; check the path, or move the result to a safe "
                       "place\n",

@@ -18,6 +18,7 @@
 #include <admin.pb-c.h>
 
 #include "client/cli/backup/backup.h"
+#include "client/cli/backup/location_warning.h"
 #include "client/cli/kit.h"
 
 /* -- issuing shares -- */

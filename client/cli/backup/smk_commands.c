@@ -6,7 +6,7 @@
 
 #include "base/crypt/crypt.h"
 #include "proto/wire.h"
-#include "client/cli/backup/backup.h"
+#include "client/cli/backup/location_warning.h"
 #include "client/cli/backup/smk.h"
 #include "client/cli/format.h"
 #include "client/base/limits.h"

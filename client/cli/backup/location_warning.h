@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Warns if a backup or the shares are written where they would not survive. */
+#ifndef RINGKEEP_CLIENT_CLI_BACKUP_LOCATION_WARNING_H
+#define RINGKEEP_CLIENT_CLI_BACKUP_LOCATION_WARNING_H
+
+#include "client/cli/internal.h"
+
+/* Warns if this output, which may be NULL, is in memory or on a medium that is not mounted. */
+void backup_warn_of_location(struct cli *s, const char *path);
+
+#endif
