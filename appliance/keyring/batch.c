@@ -49,9 +49,10 @@ static void reply_summary(struct admin_request *r)
         [ITEM_PENDING] = "not made", [ITEM_CREATED] = "made", [ITEM_EXISTS] = "there already"
     };
     const struct batch *b = r->state;
+    char warning[KEY_GRACE_WARNING];
     admin_number(r, "made", b->made);
-    if (b->made > 0 && admin_keyring_grace_warning(&b->policies) != NULL) {
-        admin_text(r, "warning", admin_keyring_grace_warning(&b->policies));
+    if (b->made > 0 && admin_keyring_grace_warning(&b->policies, "KEYRING", warning)) {
+        admin_text(r, "warning", warning);
     }
     if (b->error != ERR_OK) {
         const char *advice;

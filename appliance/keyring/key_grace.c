@@ -71,6 +71,7 @@ bool admin_keyring_add_grace(struct admin_request *r,
     if (!admin_view(r, &view, &cluster)) {
         return false;
     }
+    out->cluster_days = cluster->key_grace_days;
     out->changes = given; /* the core refuses them if they are malformed */
     if (cluster->key_grace_days != 0 && policy_change_decode(given, &changes) == ERR_OK &&
         policy_change_add(&changes, POLICY_KEY_GRACE_DAYS, cluster->key_grace_days) == ERR_OK) {
@@ -79,15 +80,11 @@ bool admin_keyring_add_grace(struct admin_request *r,
     return true;
 }
 
-const char *admin_keyring_grace_warning(const struct first_policies *p)
+bool admin_keyring_grace_warning(const struct first_policies *p,
+                                 const char *label,
+                                 char out[KEY_GRACE_WARNING])
 {
     struct policy_changes changes = { .count = 0 };
     (void)!policy_change_decode(p->changes, &changes);
-    for (unsigned i = 0; i < changes.count; i++) {
-        if (changes.row[i].number == POLICY_KEY_GRACE_DAYS && changes.row[i].value != 0) {
-            return NULL;
-        }
-    }
-    return "without a grace period, a destroyed key cannot be undeleted: the KRSO can set the "
-           "policy key_grace_days, and 'ringkeep cluster key-grace 7' sets it for later keyrings";
+    return key_grace_warning(&changes, p->cluster_days, label, out);
 }

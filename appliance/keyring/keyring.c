@@ -64,13 +64,13 @@ static void put_next_steps(struct admin_request *r)
 static void on_policies(struct admin_request *r, const struct core_reply *core)
 {
     const struct admin_creation *c = r->state;
-    const char *grace = admin_keyring_grace_warning(&c->first);
-    char warning[512];
+    char grace[KEY_GRACE_WARNING], warning[256 + KEY_GRACE_WARNING];
+    const bool warns = admin_keyring_grace_warning(&c->first, admin_argument(r, "label"), grace);
     admin_hex(r, "keyring", bytes_of(c->keyring_id, ID_SIZE));
     admin_text(r, "label", admin_argument(r, "label"));
     admin_text(r, "identity", c->identity == KEYMGR_IDENTITY_SINGLE ? "single" : "dual");
     (void)snprintf(warning, sizeof warning, "%s%s%s", reset_warning(c, admin_find_resets(core)),
-                   grace != NULL ? ". Also, " : "", grace != NULL ? grace : "");
+                   warns ? ". Also, " : "", grace);
     admin_text(r, "warning", warning);
     put_next_steps(r);
     admin_done(r);

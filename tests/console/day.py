@@ -57,7 +57,7 @@ def partitions(page):
     same("an invalid size is reported beside its field", list(page.errors()), ["Size"])
     page.fill({"Size": "512K", "Version": "V1"})
     sh('ringkeep() { admin m1 "$@" --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)"; }; ' + page.texts("pre")[0])
-    page.finish({"Label": "shop"})
+    has("the form warns of a partition without a grace period", page.finish({"Label": "shop"}), "without a grace period", "--keyring 'shop'")
     same("form and command line create the same partition",
          [(row["size_bytes"], int(row["partition_version"])) for row in (cli("partition show tenant"), cli("partition show shop"))], [(512 << 10, 1)] * 2)
     page.act("Resize shop", {"Size": "1M", "Rate limit": "200", **CO})

@@ -14,6 +14,7 @@ officer() { rk m1 "$@" "${secrets[@]}"; }
 create() { officer "$@" --password-pin-file first.pin; }
 days_are() { is "$(rk m1 --json policy list "$1" | json "[r['value'] for r in d['rows'] if r['name'] == 'key_grace_days'][0]")" "$2"; }
 gives() { "${@:3}" && days_are "$1" "$2"; } # gives KEYRING DAYS COMMAND..
+quietly() { "$@" 2>warnings && no_match grace warnings; }
 setting_is() { is "$(field "${2:-m1}" key_grace_days status)" "$1"; }
 
 # -- setup --
@@ -29,12 +30,20 @@ t "it has the setting" setting_is 9 m2
 t "keyring create takes it" gives plain 9 create keyring create plain --policy strict=1
 t "keyring create --count takes it" gives many-2 9 create keyring create many --count 2
 t "partition create takes it" gives shop 9 create partition create shop --size 64K
-t "app add takes it" gives web 9 officer app add web
+t "app add takes it" quietly gives web 9 officer app add web
 t "the gateway's setup takes it" gives transit 9 "$BUILD/ringkeep-gateway" setup --config gateway/gateway.conf \
     --address "127.0.0.1:$((8200 + BASE))" --socket m1/ctl/admin.sock "${secrets[@]}"
 t "a keyring's own policy takes precedence" gives own 2 create keyring create own --policy key_grace_days=2
 t "a policy of 0 does too, with a warning" refused_text 0 '^ringkeep: warning: without a grace period' \
     gives none-1 0 create keyring create none --count 1 --policy key_grace_days=0
+overridden() { echo "overrides the cluster's setting.* policy set --keyring '$1' --policy key_grace_days=9; for later keyrings, remove that 0$"; }
+t "a template is exported from that keyring" rk m1 policy export --keyring none-1 --out none.policy
+t "keyring create names the template as the cause" refused_text 0 "$(overridden copy)" \
+    gives copy 0 create keyring create copy --policy-template none.policy
+t "app add does too" refused_text 0 "^ringkeep: warning: keyring old: .*$(overridden old)" \
+    gives old 0 officer app add old --policy-template none.policy
+t "the named command adds the grace period" gives old 9 "$BUILD/ringkeep" policy set --keyring old --policy key_grace_days=9 \
+    --config old/ringkeep.conf --pin-file old.officer.pin
 
 # -- the ways to set it --
 declare_grace() { # declare_grace DAYS KEYRING
@@ -44,12 +53,17 @@ declare_grace() { # declare_grace DAYS KEYRING
 }
 t "a dry run of apply lists the step" refused_text 0 'would run cluster key-grace: 4' declare_grace 4 declared --dry-run
 t "it changes nothing" setting_is 9
-t "apply sets it before it creates a keyring" gives declared 4 declare_grace 4 declared
+t "apply sets it before it creates a keyring" quietly gives declared 4 declare_grace 4 declared
 t "a second run has no step" refused_text 0 '"changed": false' declare_grace 4 declared --json
 t "an earlier keyring keeps its period" days_are plain 9
 in_shell() { rk m1 shell <<<"$1"; }
 t "the shell removes the setting" in_shell "cluster key-grace 0 ${secrets[*]}"
-t "app add then gives seven days" gives later 7 officer app add later
+t "app add then gives seven days" quietly gives later 7 officer app add later
+t "it warns of a template's 0" refused_text 0 'template have key_grace_days=0.*remove that 0, and run: ringkeep cluster key-grace 7$' \
+    gives older 0 officer app add older --policy-template none.policy
+t "apply warns of a keyring without one" refused_text 0 '^ringkeep: warning: keyring bare: .*the cluster sets none.*cluster key-grace 7$' \
+    gives bare 0 declare_grace 0 bare
+t "a second run does not" quietly declare_grace 0 bare
 with_rest() {
     printf '[rest]\nlisten = 127.0.0.1:%s\n' $((8443 + BASE)) >>m1/ringkeepd.conf
     stop_member m1 && start_member m1 && wait_ok 60 m1 eval '[ "$(field m1 state status)" = authorized ]' &&

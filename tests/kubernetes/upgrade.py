@@ -89,6 +89,11 @@ class Upgrade(unittest.TestCase):
         shutil.copy(self.work / "deploy/helm/values.yaml", chart)
         self.assertEqual(render(chart, 2)[SET], self.new[SET])
 
+    def test_the_grace_period_is_declared_only_if_it_is_given(self):
+        for setup, expected in ({}, []), ({"keyGraceDays": 0}, ["0"]), ({"keyGraceDays": 7}, ["7"]):
+            text = "".join(o.get("data", {}).get("cluster.conf", "") for o in render(CHART, 2, setup=setup).values())
+            self.assertEqual(re.findall(r"^key_grace_days = (.*)", text.split("[member ")[0], re.M), expected)
+
     def test_a_held_cluster_gets_the_old_image_with_its_old_settings(self):
         def settings(objects):
             return sorted((name, text) for o in objects.values() for name, text in o.get("data", {}).items() if not name.endswith(".sh"))

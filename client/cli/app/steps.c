@@ -8,9 +8,8 @@
 #include "client/cli/key/generate.h"
 #include "client/ringkeep.h"
 #include "proto/key/template.h"
+#include "proto/key_grace.h"
 #include "proto/version.h"
-
-#define GRACE_DAYS 7u
 
 static enum err survey(struct app *app)
 {
@@ -188,7 +187,7 @@ static enum err add_grace(struct app *app)
             return ERR_OK;
         }
     }
-    return policy_change_add(c, POLICY_KEY_GRACE_DAYS, GRACE_DAYS);
+    return policy_change_add(c, POLICY_KEY_GRACE_DAYS, KEY_GRACE_USUAL_DAYS);
 }
 
 static enum err leave_alone(struct app *app)

@@ -4,6 +4,7 @@
 #include "base/parse.h"
 #include "client/cli/apply/step.h"
 #include "client/cli/command/operations.h"
+#include "proto/key_grace.h"
 #include "proto/version.h"
 
 #define REPORT_MS 3000u /* members report their applied index once a second */
@@ -82,11 +83,20 @@ static enum err give_initial(struct keyring_work *w,
 static enum err send_creation(struct step *x)
 {
     REPLY_SCOPED r = { 0 };
+    json_auto_t *status = NULL;
     uint8_t id[ID_SIZE], encoded[LIMIT_POLICY_CHANGES];
+    char warning[KEY_GRACE_WARNING];
+    const char *label = x->cli.argument[0];
     struct cli_ask ask = x->ask;
+    TRY(step_read(x->a, x->at, "status", NULL, &status));
+    const unsigned days = (unsigned)json_integer_value(json_object_get(status, "key_grace_days"));
     operation_add_keyring_id(id, &ask);
     operation_add_policies(&x->cli, POLICY_OF_KEYRING, &x->changes, encoded, &ask);
-    return admin_command_ask(&x->cli, &ask, &r);
+    TRY(admin_command_ask(&x->cli, &ask, &r));
+    if (key_grace_warning(&x->changes, days, label, warning)) {
+        (void)fprintf(x->cli.err, "ringkeep: warning: keyring %s: %s\n", label, warning);
+    }
+    return ERR_OK;
 }
 
 static enum err create(struct keyring_work *w)
