@@ -108,19 +108,20 @@ static bool lacks_its_mount(const struct site *p)
 enum location location_judge(const char *path, const char *data)
 {
     struct site here, member, root;
-    if (!find_nearest(path, &here) || !find_nearest(data, &member)) {
+    const bool has_data = data != NULL;
+    if (!find_nearest(path, &here) || (has_data && !find_nearest(data, &member))) {
         return LOCATION_UNKNOWN;
     }
-    if (lacks_its_mount(&here) && !lacks_its_mount(&member)) {
+    if (lacks_its_mount(&here) && !(has_data && lacks_its_mount(&member))) {
         return LOCATION_UNMOUNTED;
     }
-    if (share_file_system(&here, &member)) {
+    if (has_data && share_file_system(&here, &member)) {
         return LOCATION_WITH_DATA;
     }
     if (is_in_memory(&here) && !is_mounted_secret(&here)) {
         return LOCATION_MEMORY;
     }
-    if (is_temporary(&here) && !is_temporary(&member)) {
+    if (is_temporary(&here) && !(has_data && is_temporary(&member))) {
         return LOCATION_TEMPORARY;
     }
     if (!find_nearest("/", &root) || !share_file_system(&here, &root)) {

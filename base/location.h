@@ -19,8 +19,8 @@ enum location {
     LOCATION_TEMPORARY, /* below /tmp, while the data is on another file system */
 };
 
-/* `data` is the member's directory. A path that is missing, or in a directory that the caller
- * cannot enter, is judged by the nearest directory above it. */
+/* `data` is the member's directory, or NULL if the path has no member. A path that is missing, or
+ * in a directory that the caller cannot enter, is judged by the nearest directory above it. */
 enum location location_judge(const char *path, const char *data);
 
 /* These accept any number. */

@@ -103,16 +103,15 @@ static const char *judge_text(struct buf *text)
     return secrets_file_recognize(content) ? "a secrets file" : NULL;
 }
 
-/* Nothing in a password or an MTK shows what it is. */
+/* Nothing in a password, an MTK or a wrapped key shows what it is. */
 static const char *judge_name(const char *path)
 {
     static const struct {
         const char *ending, *what;
     } endings[] = {
-        { "pin", "a password file" },
-        { "secret", "a secret" },
-        { "secrets", "a secrets file" },
-        { "mtk", "an MTK" },
+        { "pin", "a password file" },    { "secret", "a secret" },
+        { "secrets", "a secrets file" }, { "mtk", "an MTK" },
+        { "wrapped", "a wrapped key" },
     };
     char name[CLI_PATH];
     (void)snprintf(name, sizeof name, "%s", path + os_path_directory_size(path));
@@ -132,9 +131,6 @@ static const char *judge_name(const char *path)
 static const char *judge(const char *path, struct buf *start, struct bytes next)
 {
     struct backup_head head;
-    if (start->size == 0 || secret_equal(buf_bytes(start), next)) {
-        return NULL;
-    }
     if (backup_head_parse(buf_bytes(start), &head) == ERR_OK) {
         return judge_backup(&head, next);
     }
@@ -178,7 +174,8 @@ static enum err copy_to(int fd, const char *path, unsigned flags)
     return file_writer_commit(&w);
 }
 
-enum err earlier_file_keep(struct cli *s, const char *path, struct bytes next)
+/* `otherwise` describes a file that is not recognized, or is NULL if such a file may go. */
+static enum err keep(struct cli *s, const char *path, struct bytes next, const char *otherwise)
 {
     BUF_SCOPED start = { 0 };
     char copy[KIT_VERSION_PATH];
@@ -187,7 +184,11 @@ enum err earlier_file_keep(struct cli *s, const char *path, struct bytes next)
         return ERR_OK; /* there is none, or none that could be copied */
     }
     next.size = next.size < EARLIER_FILE_START ? next.size : EARLIER_FILE_START;
+    if (start.size == 0 || secret_equal(buf_bytes(&start), next)) {
+        return ERR_OK;
+    }
     const char *what = judge(path, &start, next);
+    what = what != NULL ? what : otherwise;
     if (what == NULL) {
         return ERR_OK;
     }
@@ -202,4 +203,22 @@ enum err earlier_file_keep(struct cli *s, const char *path, struct bytes next)
     (void)fprintf(s->err, "ringkeep: warning: %s was %s; the earlier file is kept as %s\n", path,
                   what, copy);
     return ERR_OK;
+}
+
+enum err earlier_file_keep(struct cli *s, const char *path, struct bytes next)
+{
+    /* An earlier result of this command is raw ciphertext, which nothing tells from other data. */
+    const bool wraps = s->command != NULL && command_is(s->command, "key wrap");
+    return keep(s, path, next, wraps ? "possibly a wrapped key" : NULL);
+}
+
+enum err earlier_file_keep_password(struct cli *s, const char *path, struct bytes next)
+{
+    struct os_file_id id;
+    struct os_output output;
+    if (!os_path_id(path, &id) || !id.regular || !os_output_find(path, s->out, &output)) {
+        return ERR_OK;
+    }
+    FD_SCOPED descriptor = output.fd; /* no copy can be named after it */
+    return descriptor >= 0 ? ERR_OK : keep(s, output.target, next, "a password file");
 }

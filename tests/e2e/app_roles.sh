@@ -15,7 +15,10 @@ t "it records roles" wait_ok 30 "cluster version 9" records_roles
 t "an application runs as the CU" add web --key tls
 t "another runs as the officer" add manager --keyring web --role krco
 t "both roles are recorded" is "$(admin m1 --json keyring clients web | jq -c '[.rows[] | .name + "=" + .role] | sort')" '["manager=krco","web=cu"]'
+t "another keyring shares the officer's file, as one of another cluster may" add other --officer-file web.officer.pin
 t "the officer's rotation names no other application" names / manager --role krco
+t "it rewrites the officer's file" cmp web.officer.pin manager/pin
+t "the earlier file still opens the other keyring" "$BUILD/ringkeep" --config other/ringkeep.conf --pin-file web.officer.pin.1 --role krco key list other
 t "it waits for the manager alone" refused_text 1 'used by manager: restart each with the new one' rotate manager --role krco --end-old
 t "it ends although the officer once used the CU's client" ends_officers
 
@@ -51,12 +54,16 @@ cp -p web/pin legacy/pin
 t "it then runs as the CU" as_app legacy --role cu key list web
 t "it is not advised to take the officer's password" names /legacy manager --role krco
 t "a warning asks for its role" refused_text 0 'the role of these clients is unclear: legacy' rotate manager --role krco --new-pin-file manager/pin
+t "the same password needs no copy" test ! -e web.officer.pin.3
 t "the manager restarts" signs manager web
 t "the old password waits for a decision" refused_text 1 'give the new one to no weaker role' rotate manager --role krco --end-old
 t "keyring assign records its role" assign legacy --role cu
 t "the old password then ends" ends_officers
 t "the PO promotes the client" assign legacy --role krco
 t "it then shares the officer's password" names legacy/ manager --role krco
+cp -p web.officer.pin safe && t "the manager ends that rotation" ends_officers
+t "a file of any name is kept, with a warning" refused_text 0 'safe was a password file; the earlier file is kept as safe.1' \
+    rotate manager --role krco --officer-file safe
 t "a new key is issued" rotate web --new-key
 t "it inherits the role" shown web 'rows[0].role' cu
 e2e_finish

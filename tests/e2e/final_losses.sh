@@ -8,6 +8,8 @@
 . "$here/tests/lib/losses.sh"
 # shellcheck source=tests/lib/last_use.sh
 . "$here/tests/lib/last_use.sh"
+# shellcheck source=tests/lib/blobs.sh
+. "$here/tests/lib/blobs.sh"
 cd "$DIR" || exit 1
 demo=(--pin-file "$(pin demo)") po=(--po-pin-file "$(pin po)")
 MEMBERS=1 t "a member is up" up
@@ -37,6 +39,18 @@ t "a destruction that can be undone only warns" refused_text 0 'used recently' u
 t "purging that key asks" refused_text 1 'used recently' person demo no key purge demo orders
 t "purging everything asks for the keyring" refused_text 1 'name of the keyring' person demo orders key purge demo --all-objects
 t "the key can still be undeleted" eval 'keys undelete orders && sign_by orders'
+
+# -- a key that moves into a blob, here below /tmp --
+moving() { KEYRING=blobs "$@"; }
+t "a key that can be extracted is used" eval 'new_keyring blobs private_masking=1 && moving keys create --label k && moving sign_by k'
+t "a copy in a blob asks nothing" prints_no warning unasked demo key extract blobs k --out copy.blob
+t "its destruction asks" refused_text 1 'only copy, and will be (below /tmp|in memory).*used recently.*name of the key \(k\)' \
+    one_line person demo no key extract blobs k --out k.blob --destroy
+t "that leaves the key, and no blob" eval 'moving sign_by k && test ! -e k.blob'
+t "destroying all objects asks for the keyring" refused_text 1 'name of the keyring \(blobs\)' person demo k key extract blobs --all-objects --out k.blob --destroy
+t "a dry run names a blob in memory" refused_text 0 'will be in memory' warning_of moving keys extract k --out /dev/shm/k.blob --destroy
+t "a script is warned of the blob's location" refused_text 0 'the only copy' as_script key extract blobs k --out k.blob --destroy "${demo[@]}"
+t "its key has moved into the blob" eval 'refused 5 moving sign_by k && moving keys insert k.blob && moving sign_by k'
 
 # -- an extractable key that cannot leave --
 extractable() { with_errors keys create --extractable --label "$@"; }

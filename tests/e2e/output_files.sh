@@ -126,6 +126,15 @@ echo lusab-babad-gutih-tugad-gutuk-bisog-mudof-sakat >words
 t "a cluster secret is kept" sets_aside words "a cluster secret" "${backup[@]}"
 t "a blob is kept" sets_aside blob "a file of sealed keys" "${backup[@]}"
 t "a holder's key is kept" sets_aside alice.ped "a key holder's key" "${backup[@]}"
+wrap() { user key wrap own "$1" --with kek "${@:2}"; }
+t "a wrapping key is created" user key create own --type aes:256 --usage wrap --label kek
+for name in one two; do t "key $name is extractable" user key create own --type aes:256 --extractable --label $name; done
+touch key.bin
+t "a wrapped key replaces an empty file" only_replaces key.bin wrap one
+t "wrapping it again needs no copy" only_replaces key.bin wrap one
+t "another key's result keeps it" sets_aside key.bin "possibly a wrapped key" wrap two
+cp key.bin two.wrapped
+t "other commands know a wrapped key by its name" sets_aside two.wrapped "a wrapped key" user sign own sign --in data
 t "the recovery key is replaced" admin m1 backup key 1 a --out later "${po[@]}"
 t "a backup that the old shares open is kept" sets_aside daily "a backup that other shares open" "${backup[@]}"
 cp daily.1 daily

@@ -8,12 +8,14 @@
 
 #include "base/crypt/x509.h"
 #include "base/file.h"
+#include "base/os/command.h"
 #include "base/parse.h"
 #include "base/syserr.h"
 #include "client/base/limits.h"
 #include "client/base/owned_file.h"
 #include "client/cli/app/change.h"
 #include "client/cli/command/client_setup.h"
+#include "client/cli/earlier_file.h"
 #include "client/config.h"
 
 #define ROTATING "%s.rotating"
@@ -369,15 +371,26 @@ static enum err complete_stage(struct change *c, const struct cli_reply *r)
     return ERR_OK;
 }
 
-/* With the role krco, the application's password is the officer's. */
+static bool is_own_password_file(const struct app *app, const char *path)
+{
+    char own[PATH_MAX], other[PATH_MAX];
+    return os_path_resolve(app->pin_file, own) && os_path_resolve(path, other) &&
+           strcmp(own, other) == 0;
+}
+
+/* With the role krco, the application's password is the officer's. Another cluster's keyring may
+ * have got its password from the same file, which nothing shows, so the earlier file is kept. */
 static enum err update_officer(struct change *c)
 {
     const struct cli_password *next = &c->passwords.next;
     if (c->app.role != ROLE_KRCO || !c->app.officer.saved) {
         return ERR_OK;
     }
-    return cli_file_write(c->app.s, c->app.officer.file, bytes_of(next->data, next->size), 0600,
-                          true);
+    const struct bytes content = bytes_of(next->data, next->size);
+    if (!is_own_password_file(&c->app, c->app.officer.file)) {
+        TRY(earlier_file_keep_password(c->app.s, c->app.officer.file, content));
+    }
+    return cli_file_write(c->app.s, c->app.officer.file, content, 0600, true);
 }
 
 enum err stage_install(struct change *c, const struct cli_reply *r)

@@ -19,3 +19,9 @@ void backup_warn_of_location(struct cli *s, const char *path)
                       path, location_text(found));
     }
 }
+
+const char *backup_location_risk(const char *path)
+{
+    const enum location found = location_judge(path, NULL);
+    return location_is_volatile(found) ? location_text(found) : NULL;
+}

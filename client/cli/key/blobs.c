@@ -6,9 +6,10 @@
 #include "base/parse.h"
 #include "base/syserr.h"
 #include "client/cli/attempts.h"
+#include "client/cli/backup/location_warning.h"
 #include "client/cli/key/deleted.h"
 #include "client/cli/key/selection.h"
-#include "client/cli/loss.h"
+#include "client/cli/key/signs.h"
 #include "client/named/destroy.h"
 #include "client/named/shared.h"
 #include "client/transfer.h"
@@ -98,6 +99,29 @@ static void spare_guarded_keys(struct inventory *v)
     }
 }
 
+static bool extraction_proceeds(const struct key_copy *k, const struct inventory *v, enum err *e)
+{
+    BUF_SCOPED ids = { 0 };
+    struct cli *s = k->s;
+    struct loss loss = { .name = s->argument[0], .target = "keyring" };
+    if (!s->options.all_objects) {
+        loss = key_signs_begin(s, 1, s->argument[1]);
+    }
+    if (s->options.destroy) {
+        const char *risk = backup_location_risk(s->options.out);
+        if (risk != NULL) {
+            loss_add_sign(&loss, "the blob may be the only copy, and will be %s", risk);
+        }
+        if (named_selected_ids(v, &ids) == ERR_OK) {
+            key_signs_add(&loss, &k->x.from, buf_bytes(&ids));
+        }
+        key_signs_add_grace(&loss, &k->x.from);
+    }
+    return loss_proceeds(s, &loss, e, "extract %zu object%s into %s%s", k->x.objects,
+                         k->x.objects == 1 ? "" : "s", s->options.out,
+                         s->options.destroy ? ", then destroy them in the keyring" : "");
+}
+
 static enum err extract_selected(struct key_copy *k,
                                  struct inventory *v,
                                  struct ringkeep_extraction with,
@@ -121,10 +145,9 @@ static enum err extract_selected(struct key_copy *k,
     }
     with.objects = keys;
     k->x.objects = with.count;
-    if (s->options.dry_run) {
-        return output_preview(s, "extract %zu object%s into %s%s", with.count,
-                              with.count == 1 ? "" : "s", s->options.out,
-                              s->options.destroy ? ", then destroy them in the keyring" : "");
+    enum err stopped = ERR_OK;
+    if (!extraction_proceeds(k, v, &stopped)) {
+        return stopped;
     }
     *size = sizeof blob;
     const int e = ringkeep_extract(k->x.from.client, k->x.from.keyring_id, &with, blob, size);

@@ -2,6 +2,7 @@
 /* `ringkeep.exe`, which has only the client commands. This file takes the place of those that
  * client/cli/windows.txt leaves out. */
 #include "base/os/command.h"
+#include "client/cli/backup/location_warning.h"
 #include "client/cli/command/doctor.h"
 #include "client/cli/command/status_production.h"
 #include "client/cli/quorum.h"
@@ -62,6 +63,13 @@ void doctor_as_owner(struct doctor *d,
                      void (*check)(struct doctor *d, const char *path))
 {
     check(d, path);
+}
+
+/* base/location.c knows only the file systems of Linux. */
+const char *backup_location_risk(const char *path)
+{
+    (void)path;
+    return NULL;
 }
 
 int main(int argc, char **argv)
