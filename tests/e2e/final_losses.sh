@@ -49,7 +49,7 @@ t "its destruction asks" refused_text 1 'only copy, and will be (below /tmp|in m
 t "that leaves the key, and no blob" eval 'moving sign_by k && test ! -e k.blob'
 t "destroying all objects asks for the keyring" refused_text 1 'name of the keyring \(blobs\)' person demo k key extract blobs --all-objects --out k.blob --destroy
 t "a dry run names a blob in memory" refused_text 0 'will be in memory' warning_of moving keys extract k --out /dev/shm/k.blob --destroy
-t "a script is warned of the blob's location" refused_text 0 'the only copy' as_script key extract blobs k --out k.blob --destroy "${demo[@]}"
+t "a script is warned of the blob's location" refused_text 0 'the blob may be the only copy' as_script key extract blobs k --out k.blob --destroy "${demo[@]}"
 t "its key has moved into the blob" eval 'refused 5 moving sign_by k && moving keys insert k.blob && moving sign_by k'
 
 # -- an extractable key that cannot leave --

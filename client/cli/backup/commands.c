@@ -15,8 +15,8 @@
 #include <admin.pb-c.h>
 
 #include "client/cli/backup/backup.h"
-#include "client/cli/backup/location_warning.h"
 #include "client/cli/earlier_file.h"
+#include "client/cli/location_warning.h"
 #include "client/cli/progress.h"
 
 /* -- create ----------------------------------------------------------------------------------- */
@@ -196,7 +196,7 @@ static enum err create(struct cli *s, int fd)
 enum err cli_backup_create(struct cli *s)
 {
     struct admin_relay listener;
-    backup_warn_of_location(s, s->options.out);
+    output_warn_of_location(s, s->options.out);
     TRY(admin_socket_hold(s, &listener));
     const enum err e = create(s, listener.fd);
     admin_relay_close(&listener);

@@ -18,8 +18,8 @@
 #include <admin.pb-c.h>
 
 #include "client/cli/backup/backup.h"
-#include "client/cli/backup/location_warning.h"
 #include "client/cli/kit.h"
+#include "client/cli/location_warning.h"
 
 /* -- issuing shares -- */
 
@@ -385,7 +385,7 @@ enum err cli_backup_key(struct cli *s)
             "%s is a recovery kit, which must never hold shares; give --out a directory outside it",
             kit);
     }
-    backup_warn_of_location(s, s->options.out);
+    output_warn_of_location(s, s->options.out);
     return backup_create_key(s);
 }
 

@@ -6,10 +6,10 @@
 
 #include "base/crypt/crypt.h"
 #include "proto/wire.h"
-#include "client/cli/backup/location_warning.h"
 #include "client/cli/backup/smk.h"
 #include "client/cli/format.h"
 #include "client/base/limits.h"
+#include "client/cli/location_warning.h"
 
 #include <admin.pb-c.h>
 
@@ -24,7 +24,7 @@ enum err cli_smk_backup(struct cli *s)
     struct cli_ask ask = { .command = command_admin("smk backup") };
     TRY(smk_location_parse(s, s->argument[0], false, &location));
     TRY(smk_location_check_free(s, &location));
-    backup_warn_of_location(s, location.host[0] == '\0' ? location.directory : NULL);
+    output_warn_of_location(s, location.host[0] == '\0' ? location.directory : NULL);
     if (s->options.label != NULL) {
         ask.extra[ask.extra_count++] =
             (struct cli_extra){ .name = "label", .text = s->options.label };

@@ -6,10 +6,10 @@
 #include "base/parse.h"
 #include "base/syserr.h"
 #include "client/cli/attempts.h"
-#include "client/cli/backup/location_warning.h"
 #include "client/cli/key/deleted.h"
 #include "client/cli/key/selection.h"
 #include "client/cli/key/signs.h"
+#include "client/cli/location_warning.h"
 #include "client/named/destroy.h"
 #include "client/named/shared.h"
 #include "client/transfer.h"
@@ -108,7 +108,7 @@ static bool extraction_proceeds(const struct key_copy *k, const struct inventory
         loss = key_signs_begin(s, 1, s->argument[1]);
     }
     if (s->options.destroy) {
-        const char *risk = backup_location_risk(s->options.out);
+        const char *risk = output_location_risk(s->options.out);
         if (risk != NULL) {
             loss_add_sign(&loss, "the blob may be the only copy, and will be %s", risk);
         }

@@ -2,9 +2,9 @@
 /* `ringkeep.exe`, which has only the client commands. This file takes the place of those that
  * client/cli/windows.txt leaves out. */
 #include "base/os/command.h"
-#include "client/cli/backup/location_warning.h"
 #include "client/cli/command/doctor.h"
 #include "client/cli/command/status_production.h"
+#include "client/cli/location_warning.h"
 #include "client/cli/quorum.h"
 
 const bool cli_administers = false;
@@ -66,7 +66,7 @@ void doctor_as_owner(struct doctor *d,
 }
 
 /* base/location.c knows only the file systems of Linux. */
-const char *backup_location_risk(const char *path)
+const char *output_location_risk(const char *path)
 {
     (void)path;
     return NULL;

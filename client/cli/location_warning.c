@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A script may copy the output on from where it is written, so no path is refused. */
-#include "client/cli/backup/location_warning.h"
+#include "client/cli/location_warning.h"
 
 #include "base/location.h"
 #include "base/os/command.h"
 
-void backup_warn_of_location(struct cli *s, const char *path)
+void output_warn_of_location(struct cli *s, const char *path)
 {
     if (path == NULL || cli_file_is_standard(s, path) || os_output_descriptor(path, s->out) >= 0) {
         return;
@@ -20,7 +20,7 @@ void backup_warn_of_location(struct cli *s, const char *path)
     }
 }
 
-const char *backup_location_risk(const char *path)
+const char *output_location_risk(const char *path)
 {
     const enum location found = location_judge(path, NULL);
     return location_is_volatile(found) ? location_text(found) : NULL;
