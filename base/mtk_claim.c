@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A claim's name identifies a core's directory, and outlasts a new host name or path.
  * Its value is HOST:PATH, which outlasts a new disk. A claim that matches in either is the member's
- * own. On a file system without extended attributes, a member only notes that it has found a key in
- * the file instead of generating one. */
+ * own. On a file system without extended attributes, a member that finds a key in the file notes
+ * this in its directory, and tells the key's generator through the file's modification time. */
 #include "base/mtk_claim.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,7 +21,9 @@
 #define CORE_TAG "user.ringkeep.core" /* random, since machines from one image repeat inodes */
 #define ADOPTED "core/mtk.adopted"
 #define OWN_MTK "/core/mtk"
-#define NAMES_MAX 16384u /* the names of all attributes of a file */
+#define NAMES_MAX 16384u       /* the names of all attributes of a file */
+#define ADOPTED_TIME 981158400 /* 2001-02-03, which FAT can store */
+#define ZONE_SECONDS 86400     /* FAT stores local time */
 
 struct claim {
     char name[sizeof PREFIX + 40], value[PATH_MAX + HOST_NAME_MAX + 2];
@@ -100,6 +103,18 @@ static bool claims_next(struct claims *c)
     return false;
 }
 
+static void mark_as_adopted(const char *file)
+{
+    const struct timespec times[] = { { .tv_nsec = UTIME_OMIT }, { .tv_sec = ADOPTED_TIME } };
+    (void)utimensat(AT_FDCWD, file, times, 0);
+}
+
+static bool is_marked_as_adopted(const char *file)
+{
+    struct stat st;
+    return stat(file, &st) == 0 && llabs((long long)st.st_mtime - ADOPTED_TIME) <= ZONE_SECONDS;
+}
+
 void mtk_claim_add(const char *file, const char *member)
 {
     struct claims c;
@@ -114,6 +129,7 @@ void mtk_claim_add(const char *file, const char *member)
     const bool claimed = setxattr(file, c.own.name, c.own.value, strlen(c.own.value), 0) == 0;
     if (!claimed && errno == ENOTSUP && has_key && !has_state(member)) {
         (void)!file_replace(adopted, bytes_of_text(""), 0600);
+        mark_as_adopted(file);
     } else if (claimed || !has_key) {
         (void)unlink(adopted);
     }
@@ -179,6 +195,10 @@ bool mtk_claim_of_other(const char *file, const char *member, char who[MTK_CLAIM
     if (is_in_other_core(file, member, &other)) {
         return name_member(other.value, who);
     }
-    (void)snprintf(who, MTK_CLAIM_TEXT, "whoever wrote it before this member existed");
-    return path_in(member, ADOPTED, adopted) && access(adopted, F_OK) == 0;
+    if (path_in(member, ADOPTED, adopted) && access(adopted, F_OK) == 0) {
+        (void)snprintf(who, MTK_CLAIM_TEXT, "whoever wrote it before this member existed");
+        return true;
+    }
+    (void)snprintf(who, MTK_CLAIM_TEXT, "a member that has adopted it");
+    return is_marked_as_adopted(file);
 }

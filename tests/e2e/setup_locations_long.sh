@@ -82,5 +82,14 @@ t "a member has its MTK where files have no attributes" set_up m1 "${secrets[@]}
 t "another adopts it" set_up m2 "${secrets[@]}" --mtk "$MTK"
 t "that one does not erase it" refused_text 0 "was not erased.*If no member needs the file, shred it" retire m2
 t "the first still starts" restarts m1 sealed
+lose m2
+t "a third adopts it" set_up m3 "${secrets[@]}" --mtk "$MTK"
+t "the generator does not erase it either" refused_text 0 "was not erased.*a member that has adopted it" retire m1
+t "the third still starts" restarts m3 sealed
+for m in m1 m3; do lose $m; done
+MTK=$DIR/keys/own
+t "a member has such a file to itself" set_up m1 "${secrets[@]}" --mtk "$MTK"
+t "that member erases it" retire m1
+t "its file is empty" is "$(stat -c %s "$MTK")" 0
 umount -l keys
 e2e_finish
