@@ -59,6 +59,9 @@ bool check_is_copy(const char *dir, const struct settings *s)
     if (store.is_rewritten_by_root) {
         return true; /* a second copy has refreshed the first */
     }
+    if (launcher.is_known && launcher.written_ns < launcher.created_ns) {
+        return true; /* the copy has kept the times */
+    }
     if (launcher.is_known && launcher.written_ns - launcher.created_ns > SMALL_COPY_NS) {
         return false; /* somebody has tried to start it here */
     }

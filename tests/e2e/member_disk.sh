@@ -89,6 +89,8 @@ t "a copy that root has made passes, with a note" copy_passes cp -r
 refresh() { cp -r "$@" && nap 1.1 && cp -rT "$@"; } # the second copy is later than the check allows for one
 t "a copy that was refreshed passes too" copy_passes refresh
 t "a copy that keeps the times passes too" copy_passes cp -r --preserve=timestamps
+refresh_with_times() { cp -r --preserve=timestamps "$@" && touch "$1"/{store/*/data.mdb,raft/metadata1} && cp -rT --preserve=timestamps "$@"; }
+t "a refreshed copy that keeps the times passes too" copy_passes refresh_with_times
 
 # -- a full disk --
 for lock in "$disk"/store/*/lock.mdb; do fallocate -p -l 1M "$lock"; done # sparse, as earlier releases leave it
