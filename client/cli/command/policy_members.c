@@ -112,7 +112,7 @@ static enum err set_differing(struct cli *s, const struct plan *p)
     TRY(cli_report(s,
                    admin_passwords_begin(&link.failure, command_admin("policy set")->logins, &so),
                    &link.failure));
-    TRY(password_get(s, so.login[0].purpose, password_name(&so.login[0]), false, &so.password[0]));
+    TRY(admin_command_so_password(s, &so.password[0]));
     for (const struct target *t = p->target; t < p->target + p->count; t++) {
         if (!t->differs) {
             continue;
