@@ -422,6 +422,7 @@ Test(client_queue, the_queue_descriptor_signals_a_reply_that_another_call_read, 
     cr_assert_eq(submit(0), ERR_OK);
     cr_assert_eq(ringkeep_queue_poll(q, 0), 0);
     cr_expect_eq(sign(), ERR_OK); /* also reads the queued call's reply */
+    cr_expect_eq(sign(), ERR_OK); /* reads the reply to the ping that the delay has caused */
     cr_expect_eq(poll(&fd, 1, 0), 1);
     cr_expect_eq(ringkeep_queue_poll(q, 0), 1);
     cr_expect_eq(good, 1);
