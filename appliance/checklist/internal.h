@@ -104,6 +104,7 @@ struct evidence {
     const struct facts *facts[LIMIT_MEMBERS]; /* NULL for a member without current facts */
     const struct client_scan *clients;        /* only ADVISED checks need it */
     const struct keyring_scan *keyrings;      /* likewise */
+    uint32_t key_grace_days;                  /* the cluster's setting; likewise */
 };
 /* Takes the facts that survey_refresh has got since since_ms or, with 0, the recent ones. */
 void survey_evidence(const struct appliance *a,
@@ -120,6 +121,8 @@ struct verdict {
     bool incomplete; /* something could not be examined */
     bool differs;    /* the members are not all alike */
     bool imminent;   /* an ordinary event would cause a loss, however the members compare */
+    /* If set, the finding is accepted for this reason, without anybody's command. */
+    const char *default_reason;
     enum fix_where where;
     char members[CHECKLIST_NAMES], problem[CHECKLIST_TEXT], fix[CHECKLIST_TEXT];
 };

@@ -58,4 +58,8 @@ void judge_key_grace(const struct evidence *e, struct verdict *v)
                        "key-grace' covers only new keyrings");
     verdict_fix_word(v, "ringkeep policy set --keyring ", s->label[0]);
     verdict_fix(v, " --policy key_grace_days=7");
+    if (e->key_grace_days == 0) { /* the checklist of 0.7.0 passed such a cluster */
+        v->default_reason = "this cluster asks for no grace period; 'ringkeep cluster key-grace 7' "
+                            "makes this a finding";
+    }
 }

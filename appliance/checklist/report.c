@@ -21,7 +21,7 @@ static enum state_check result_of(const struct verdict *v, bool accepted)
     if (!v->found && !v->incomplete) {
         return STATE_CHECK_PASSED;
     }
-    if (accepted) {
+    if (accepted || v->default_reason != NULL) {
         return STATE_CHECK_ACCEPTED;
     }
     return v->found ? STATE_CHECK_FINDING : STATE_CHECK_UNCHECKED;
@@ -58,6 +58,9 @@ static enum state_check put_check(struct admin_request *r,
         admin_text(r, "accepted_by", row->account);
         admin_number(r, "accepted_at", row->accepted_s);
         admin_text(r, "reason", row->reason != NULL ? row->reason : "");
+    } else if (v.default_reason != NULL) {
+        admin_text(r, "accepted_by", "default");
+        admin_text(r, "reason", v.default_reason);
     }
     admin_row_end(r);
     return result;
@@ -76,6 +79,7 @@ static void reply(struct admin_request *r)
     survey_evidence(r->a, view, p->since_ms, &p->evidence);
     p->evidence.clients = &p->clients;
     p->evidence.keyrings = &p->keyrings;
+    p->evidence.key_grace_days = cluster->key_grace_days;
     for (enum check_id id = 0; id < CHECK_COUNT; id++) {
         const enum state_check result = put_check(r, &p->evidence, id);
         if (result == STATE_CHECK_FINDING) {

@@ -79,6 +79,8 @@ t "it has removed no class" refused_text 0 "keymanage.*usage" admin m3 audit sta
 FILL=s/NAME/alice/ t "the first fix creates an account" paste_fix accounts "${as_po[@]}"
 t "the second gives it a credential" fixes accounts "${as_po[@]}"
 t "a keyring gets a key" make_key first
+t "its lack of a grace period is accepted by default" result_is key-grace accepted
+t "the cluster asks for one" admin m1 cluster key-grace 7 --co-pin-file "$(pin co)"
 t "the fix gives it a grace period" fixes key-grace --config "$DIR/client/ringkeep.conf" --pin-file "$(pin demo)"
 officer=$(admin m1 --json client list | json 'd["rows"][0]["name"]')
 FILL="s/NAME/web/; s|FILE|$(pin demo)|" t "the fix adds a Crypto User" paste_fix app-roles "${as_po[@]}"

@@ -51,4 +51,6 @@ grace_problem() { admin m1 --json status --production | jq -r '.rows[] | select(
 t "an empty keyring is no finding" refused_text 0 '^passed' grace_problem
 t "the earlier keyring gets a key" as_user key create bare --label k
 t "the checklist names only that keyring" refused_text 0 '^finding .*in the keyring bare:' grace_problem
+t "the CO removes the setting" set_grace 0
+t "the keyring is still listed, but does not change the exit code" refused_text 0 '^accepted .*in the keyring bare:' grace_problem
 e2e_finish
