@@ -163,8 +163,9 @@ static const struct advice advices[] = {
       "an approval rule guards this operation, which needs a client of release 0.4.0 or later" },
     { ERR_APPROVAL_EXPIRED, "repeat the operation to open a new request" },
     { ERR_APPROVAL_USED, "repeat the operation to open a new request" },
-    { ERR_KEY_DISABLED, "'ringkeep key show' gives its state, and the KRCO can change "
-                        "that with 'ringkeep key config --state enabled'" },
+    { ERR_KEY_DISABLED,
+      "'ringkeep key show' tells whether the key is disabled or decrypt-only, and "
+      "the KRCO can change that with 'ringkeep key config --state enabled'" },
     { ERR_KEY_PROTECTED,
       "the KRCO must first lift the key's protection with 'ringkeep key config --deletion allow'" },
     { ERR_KEY_GUARDED, "a guarded key cannot be copied, wrapped, exported or used in several "
