@@ -2,8 +2,10 @@
 /* The client's side of one transaction at one member. */
 #include "client/link/staging.h"
 
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/parse.h"
 #include "base/random.h"
 #include "client.pb-c.h"
 #include "client/base/text.h"
@@ -132,6 +134,22 @@ static enum err note_written(struct client_staging *s, const struct client_reque
     return ERR_OK;
 }
 
+/* Tests lower the limit, so that small keys take the single writes of large ones. */
+static enum err check_test_limit(const struct client_staging *s)
+{
+    const char *given = secure_getenv("RINGKEEP_TEST_TRANSACTION_WRITES");
+    struct written w;
+    uint64_t count = 0;
+    if (given == NULL) {
+        return ERR_OK;
+    }
+    for (size_t at = 0; next_written(s, &at, &w);) {
+        count++;
+    }
+    REQUIRE(count <= decimal_or(given, UINT32_MAX, UINT64_MAX), ERR_TOO_LARGE);
+    return ERR_OK;
+}
+
 /* A secure channel refuses older generations than it knows, so it learns only of committed ones. */
 static void publish_generations(const struct client_staging *s)
 {
@@ -204,6 +222,9 @@ enum err client_staging_note(const struct client_request *r, enum err e)
     }
     if (e == ERR_OK && r->write != NULL && r->type != FRAME_TRANSACTION) {
         s->failed = note_written(s, r);
+        if (s->failed == ERR_OK) {
+            s->failed = check_test_limit(s);
+        }
         return s->failed;
     }
     if (e == ERR_TOO_LARGE || e == ERR_PROTOCOL || client_call_is_retryable(e)) {
