@@ -12,12 +12,13 @@
 #include "base/syserr.h"
 #include "client/base/text.h"
 #include "client/batch.h"
-#include "client/ha/group.h"
+#include "client/ha/open.h"
 #include "client/base/limits.h"
 #include "client/link/pins.h"
 #include "client/link/pool.h"
 #include "client/link/recovered.h"
 #include "client/open.h"
+#include "client/ringkeep_ha.h"
 #include "client/route.h"
 #include "client/link/internal.h"
 
@@ -236,16 +237,20 @@ enum err client_open_inherited(struct ringkeep_client *parent, struct ringkeep_c
 
 #define PARTS (LIMIT_CLUSTERS + LIMIT_HA_GROUPS * RINGKEEP_HA_MEMBERS)
 
+static void add_part(struct ringkeep_client *c, void *arg)
+{
+    struct ringkeep_client ***end = arg;
+    *(*end)++ = c;
+}
+
 /* Lists the clients of all clusters and group members, and returns their number. */
 static size_t list_parts(struct ringkeep_client *c, struct ringkeep_client *out[PARTS])
 {
-    size_t count = 0;
-    for (size_t i = 0; c->groups != NULL && i < c->groups->count; i++) {
-        struct ha_group *g = ha_find(c, c->groups->slot[i].keyring_id);
-        HA_EACH (g, m) {
-            out[count++] = m->client;
-        }
+    struct ringkeep_client **end = out;
+    if (c->groups != NULL) {
+        c->groups->each(c, add_part, (void *)&end);
     }
+    size_t count = (size_t)(end - out);
     for (; c != NULL; c = c->more) {
         out[count++] = c;
     }

@@ -5,56 +5,27 @@
 
 #include "base/crypt/x509_chain.h"
 #include "client.pb-c.h"
-#include "client/ha/group.h"
+#include "client/link/virtual.h"
 #include "client/login.h"
 #include "client/route.h"
 
-static enum err probe_login(struct ringkeep_client *c,
-                            const uint8_t keyring_id[16],
-                            uint64_t timeout_ms)
+static enum err probe_login(void *arg, const struct keyring_visit *k)
 {
+    const uint64_t *timeout_ms = arg;
     Ringkeep__Refresh m = RINGKEEP__REFRESH__INIT;
-    struct client_request r = { CLIENT_REQUEST(keyring_id, REFRESH, m),
-                                .request_ms = LIMIT_REQUEST_MS, .timeout_ms = timeout_ms };
-    if (timeout_ms == 0 || !client_login_status(c, keyring_id).has_ticket) {
+    struct client_request r = { CLIENT_REQUEST(k->id, REFRESH, m), .request_ms = LIMIT_REQUEST_MS,
+                                .timeout_ms = *timeout_ms };
+    if (*timeout_ms == 0 || !client_login_status(k->client, k->id).has_ticket) {
         return ERR_OK;
     }
-    return client_call_run_discard(client_route(c, keyring_id), &r);
+    return client_call_run_discard(k->client, &r);
 }
 
 enum err client_probe_login(struct ringkeep_client *c,
                             const uint8_t keyring_id[16],
                             uint64_t timeout_ms)
 {
-    struct ha_group *g = ha_find(c, keyring_id);
-    enum err failure = ERR_OK;
-    if (g == NULL) {
-        return probe_login(c, keyring_id, timeout_ms);
-    }
-    HA_EACH_OF (g, ha_reachable(g), m) {
-        const enum err e = probe_login(m->client, m->id, timeout_ms);
-        if (e != ERR_OK) {
-            failure = e;
-        }
-    }
-    return failure;
-}
-
-static enum err check_group(struct ha_group *g, struct client_health *out)
-{
-    TRY(ha_login_complete(g));
-    ha_supervise(g);
-    out->member_count = g->count;
-    HA_EACH (g, m) {
-        const int error = m->error;
-        out->member[ha_index(m)].name = m->name;
-        if (error != 0) {
-            out->member[ha_index(m)].problem = ringkeep_error_text(error);
-        } else if (g->lasting > 0 && (ha_behind(g) & m->bit) != 0) {
-            out->member[ha_index(m)].problem = "behind";
-        }
-    }
-    return ERR_OK;
+    return client_each_keyring(c, keyring_id, KEYRINGS_REACHABLE, probe_login, &timeout_ms);
 }
 
 enum err client_check_keyring(struct ringkeep_client *c,
@@ -62,11 +33,10 @@ enum err client_check_keyring(struct ringkeep_client *c,
                               uint64_t probe_ms,
                               struct client_health *out)
 {
-    struct ha_group *g = ha_find(c, keyring_id);
     *out = (struct client_health){ .member_count = 0 };
     (void)!client_probe_login(c, keyring_id, probe_ms);
-    if (g != NULL) {
-        TRY(check_group(g, out));
+    if (client_is_virtual(c, keyring_id)) {
+        TRY(c->groups->supervise(c, keyring_id, out));
     } else {
         TRY(client_login_complete(c, keyring_id));
     }
@@ -74,35 +44,38 @@ enum err client_check_keyring(struct ringkeep_client *c,
     return (enum err)ringkeep_policies(c, keyring_id, &out->policies);
 }
 
-static int64_t certificate_end(const struct ringkeep_client *c)
+static enum err lower_to_certificate(void *arg, const struct keyring_visit *k)
 {
-    int64_t own_s = INT64_MAX, earliest_s = INT64_MAX;
-    x509_chain_expiry(c->config.certificate, &own_s, &earliest_s);
-    return own_s;
+    int64_t *end_s = arg, own_s = INT64_MAX, earliest_s = INT64_MAX;
+    x509_chain_expiry(k->client->config.certificate, &own_s, &earliest_s);
+    if (own_s < *end_s) {
+        *end_s = own_s;
+    }
+    return ERR_OK;
 }
 
 int64_t client_probe_certificate(struct ringkeep_client *c, const uint8_t keyring_id[16])
 {
-    struct ha_group *g = ha_find(c, keyring_id);
     int64_t end_s = INT64_MAX;
-    if (g == NULL) {
-        return certificate_end(client_route(c, keyring_id));
-    }
-    HA_EACH (g, m) {
-        const int64_t member_s = certificate_end(m->client);
-        if (member_s < end_s) {
-            end_s = member_s;
-        }
-    }
+    (void)!client_each_keyring(c, keyring_id, KEYRINGS_ALL, lower_to_certificate, &end_s);
     return end_s;
+}
+
+static enum err take_first(void *arg, const struct keyring_visit *k)
+{
+    struct ringkeep_keyring *first = arg;
+    if (first->id == NULL) {
+        *first = (struct ringkeep_keyring){ k->client, k->id };
+    }
+    return ERR_OK;
 }
 
 struct ringkeep_keyring client_first_keyring(struct ringkeep_client *c,
                                              const uint8_t keyring_id[16])
 {
-    const struct ha_group *g = ha_find(c, keyring_id);
-    if (g != NULL) {
-        return (struct ringkeep_keyring){ g->member[0].client, g->member[0].id };
+    struct ringkeep_keyring first = { c, NULL };
+    if (client_each_keyring(c, keyring_id, KEYRINGS_ALL, take_first, &first) != ERR_OK) {
+        first.id = keyring_id;
     }
-    return (struct ringkeep_keyring){ client_route(c, keyring_id), keyring_id };
+    return first;
 }

@@ -11,8 +11,9 @@
 #include "base/checksum.h"
 #include "base/clock.h"
 #include "client.pb-c.h"
-#include "client/ha/group.h"
+#include "client/base/text.h"
 #include "client/link/call.h"
+#include "client/link/virtual.h"
 #include "client/route.h"
 #include "proto/version.h"
 #include "proto/wire.h"
@@ -240,17 +241,16 @@ static enum err read_keyring(struct survey *s, struct bytes ids)
 
 /* -- keyrings and HA groups -- */
 
-static const char *group_of(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE])
+struct question {
+    struct bytes object_ids;
+    struct client_uses *out;
+};
+
+static enum err read_in(void *arg, const struct keyring_visit *k)
 {
-    for (size_t i = 0; c->groups != NULL && i < c->groups->count; i++) {
-        struct ha_group *g = ha_find(c, c->groups->slot[i].keyring_id);
-        HA_EACH (g, m) {
-            if (g->count > 1 && memcmp(m->id, keyring_id, ID_SIZE) == 0) {
-                return g->definition->label;
-            }
-        }
-    }
-    return NULL;
+    const struct question *q = arg;
+    struct survey s = { .c = k->client, .keyring_id = k->id, .out = q->out };
+    return read_keyring(&s, q->object_ids);
 }
 
 enum err client_uses_read(struct ringkeep_client *c,
@@ -258,19 +258,9 @@ enum err client_uses_read(struct ringkeep_client *c,
                           struct bytes object_ids,
                           struct client_uses *out)
 {
-    struct ha_group *g = ha_find(c, keyring_id);
-    if (g == NULL) {
-        struct survey s = { .c = client_route(c, keyring_id),
-                            .keyring_id = keyring_id,
-                            .out = out };
-        out->group = group_of(c, keyring_id);
-        TRY(read_keyring(&s, object_ids));
-    } else {
-        HA_EACH (g, m) {
-            struct survey s = { .c = m->client, .keyring_id = m->id, .out = out };
-            TRY(read_keyring(&s, object_ids));
-        }
-    }
+    struct question q = { object_ids, out };
+    out->group = c->groups != NULL ? c->groups->group_of(c, keyring_id) : NULL;
+    TRY(client_each_keyring(c, keyring_id, KEYRINGS_ALL, read_in, &q));
     if (out->now_s == 0) {
         out->now_s = clock_wall_s(clock_system());
     }
@@ -278,53 +268,44 @@ enum err client_uses_read(struct ringkeep_client *c,
     return ERR_OK;
 }
 
-static uint64_t created_in(struct ringkeep_client *c,
-                           const uint8_t keyring_id[ID_SIZE],
-                           const uint8_t object_id[ID_SIZE])
+static enum err created_in(void *arg, const struct keyring_visit *k)
 {
+    struct client_use *use = arg;
     Ringkeep__Uses m = RINGKEEP__USES__INIT;
-    struct client_request r = { CLIENT_REQUEST(keyring_id, USES, m), .prepare = adapt, .arg = &m,
+    struct client_request r = { CLIENT_REQUEST(k->id, USES, m), .prepare = adapt, .arg = &m,
                                 .timeout_ms = LIMIT_READ_BARRIER_MS };
-    uint64_t created_s = 0;
     m.has_object_ids = 1;
-    m.object_ids = wire_array(object_id, ID_SIZE);
-    const enum err e = client_call_run(c, &r);
+    m.object_ids = wire_array(use->object_id, ID_SIZE);
+    const enum err e = client_call_run(k->client, &r);
     for (size_t i = 0; e == ERR_OK && i < r.reply->n_uses; i++) {
         if (r.reply->uses[i]->created) {
-            created_s = r.reply->uses[i]->since_s;
+            use->created_s = r.reply->uses[i]->since_s;
         }
     }
     message_drop(&r.arena);
-    return created_s;
+    return use->created_s != 0 ? ERR_OK : ERR_NOTFOUND;
 }
 
 uint64_t client_uses_created(struct ringkeep_client *c,
                              const uint8_t keyring_id[ID_SIZE],
                              const uint8_t object_id[ID_SIZE])
 {
-    uint64_t created_s = 0;
-    struct ha_group *g = ha_find(c, keyring_id);
-    if (g == NULL) {
-        return created_in(client_route(c, keyring_id), keyring_id, object_id);
-    }
-    HA_EACH (g, m) {
-        if (m->error == 0 && created_s == 0) {
-            created_s = created_in(m->client, m->id, object_id);
-        }
-    }
-    return created_s;
+    struct client_use use = { .created_s = 0 };
+    const struct client_text text = client_text_save();
+    memcpy(use.object_id, object_id, ID_SIZE);
+    (void)!client_each_keyring(c, keyring_id, KEYRINGS_FIRST, created_in, &use);
+    client_text_restore(&text);
+    return use.created_s;
 }
 
-static enum err note_in(struct ringkeep_client *c,
-                        const uint8_t keyring_id[ID_SIZE],
-                        const uint8_t object_id[ID_SIZE])
+static enum err note_in(void *object_id, const struct keyring_visit *k)
 {
     Ringkeep__Uses m = RINGKEEP__USES__INIT;
-    struct client_request r = { CLIENT_REQUEST(keyring_id, USES, m), .prepare = adapt, .arg = &m,
+    struct client_request r = { CLIENT_REQUEST(k->id, USES, m), .prepare = adapt, .arg = &m,
                                 .timeout_ms = LIMIT_READ_BARRIER_MS };
     m.has_used = 1;
     m.used = wire_array(object_id, ID_SIZE);
-    return client_call_run_discard(c, &r);
+    return client_call_run_discard(k->client, &r);
 }
 
 void client_uses_note(struct ringkeep_client *c,
@@ -337,14 +318,7 @@ void client_uses_note(struct ringkeep_client *c,
     if (atomic_exchange(&noted[key % NOTED_KEYS], mark) == mark) {
         return;
     }
-    struct ha_group *g = ha_find(c, keyring_id);
-    if (g == NULL) {
-        (void)note_in(client_route(c, keyring_id), keyring_id, object_id);
-        return;
-    }
-    HA_EACH (g, m) {
-        if (m->error == 0 && note_in(m->client, m->id, object_id) == ERR_OK) {
-            return;
-        }
-    }
+    uint8_t id[ID_SIZE];
+    memcpy(id, object_id, ID_SIZE);
+    (void)!client_each_keyring(c, keyring_id, KEYRINGS_FIRST, note_in, id);
 }

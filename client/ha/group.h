@@ -37,6 +37,7 @@
 #include "client/guard.h"
 #include "client/ha/difference.h"
 #include "client/ha/file.h"
+#include "client/ha/open.h"
 #include "client/link/staging.h"
 #include "client/link/virtual.h"
 #include "client/named/record.h"
@@ -123,12 +124,6 @@ static inline bool ha_is_user(const struct ha_group *g)
 /* -- open.c -- */
 /* Returns the group with this virtual keyring id, or NULL. */
 struct ha_group *ha_find(struct ringkeep_client *c, const uint8_t *id);
-typedef enum err (*ha_open_cb)(const struct ringkeep_client *like, struct ringkeep_client **out);
-/* Opens the groups of `parent` or, if that is NULL, of the group file. Sets c->groups if there are
- * any. */
-enum err ha_open(struct ringkeep_client *c,
-                 const struct ringkeep_client *parent,
-                 ha_open_cb open_cluster) MUST_USE;
 /* Opens a client for each member. The caller must call ha_group_close even after an error. */
 enum err ha_group_open(struct ringkeep_client *c,
                        const struct ha_definition *d,
@@ -168,6 +163,12 @@ enum ha_choice {
 };
 /* The best member outside `skip`, or NULL. */
 struct ha_member *ha_choose(struct ha_group *g, unsigned skip, enum ha_choice choice);
+
+/* -- visit.c -- */
+enum err ha_visit(struct ha_group *g,
+                  enum keyrings_rule rule,
+                  keyring_visit_cb cb,
+                  void *arg) MUST_USE;
 
 /* -- journal.c -- */
 #define HA_TOMBSTONES (stored_row(STORED_HA_TOMBSTONE)->space)
@@ -334,8 +335,9 @@ void ha_maintain(struct ha_group *g);
 /* Before something is reported as missing: asks whether a write has skipped a member since the last
  * check. Returns true if one has, and the members were compared again. */
 bool ha_catch_up(struct ha_group *g);
-/* Runs the check and recovery now. Regular calls keep that work out of application calls. */
-void ha_supervise(struct ha_group *g);
+/* Completes the login, runs the check and recovery now, and reports each member's problem. Regular
+ * calls keep that work out of application calls. */
+enum err ha_supervise(struct ha_group *g, struct client_health *out) MUST_USE;
 
 /* -- objects.c -- */
 /* Copies of the objects that one call returned. */

@@ -106,6 +106,45 @@ static int on_call(struct ringkeep_client *c, const uint8_t *id, const struct vi
     return (int)(g == NULL ? ERR_NOTFOUND : ha_call(g, call));
 }
 
+static enum err on_visit(struct ringkeep_client *c,
+                         const uint8_t *id,
+                         enum keyrings_rule rule,
+                         keyring_visit_cb cb,
+                         void *arg)
+{
+    struct ha_group *g = ha_find(c, id);
+    REQUIRE(g != NULL, ERR_NOTFOUND);
+    return ha_visit(g, rule, cb, arg);
+}
+
+static enum err on_supervise(struct ringkeep_client *c,
+                             const uint8_t *id,
+                             struct client_health *out)
+{
+    struct ha_group *g = ha_find(c, id);
+    REQUIRE(g != NULL, ERR_NOTFOUND);
+    return ha_supervise(g, out);
+}
+
+static struct ha_member *member_of(struct ringkeep_client *c, const uint8_t *keyring_id)
+{
+    struct groups *x = (struct groups *)c->groups;
+    for (struct ha_group *g = x->group; g < x->group + x->base.count; g++) {
+        HA_EACH (g, m) {
+            if (id_equal(m->id, keyring_id)) {
+                return m;
+            }
+        }
+    }
+    return NULL;
+}
+
+static const char *group_of(struct ringkeep_client *c, const uint8_t *id)
+{
+    const struct ha_member *m = member_of(c, id);
+    return m != NULL && m->group->count > 1 ? m->group->definition->label : NULL;
+}
+
 static enum err on_queue(struct ringkeep_client *c,
                          const uint8_t *id,
                          unsigned depth,
@@ -138,13 +177,9 @@ static enum err on_destroy(struct ringkeep_client *c,
                            struct client_request *r,
                            const uint8_t *object_id)
 {
-    struct groups *x = (struct groups *)c->groups;
-    for (struct ha_group *g = x->group; g < x->group + x->base.count; g++) {
-        HA_EACH (g, m) {
-            if (memcmp(m->id, r->keyring_id, ID_SIZE) == 0) {
-                return destroy_in_member(g, m, r, object_id);
-            }
-        }
+    const struct ha_member *m = member_of(c, r->keyring_id);
+    if (m != NULL) {
+        return destroy_in_member(m->group, m, r, object_id);
     }
     return client_call_run_discard(client_route(c, r->keyring_id), r);
 }
@@ -186,6 +221,9 @@ enum err ha_open(struct ringkeep_client *c,
                                       .call = on_call,
                                       .destroy = on_destroy,
                                       .transact = ha_transact,
+                                      .visit = on_visit,
+                                      .group_of = group_of,
+                                      .supervise = on_supervise,
                                       .each = each_client,
                                       .close = close_all,
                                       .queue_open = on_queue,

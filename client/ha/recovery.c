@@ -3,6 +3,7 @@
 #include <stdatomic.h>
 
 #include "client/ha/group.h"
+#include "client/probe.h"
 
 /* Returns the members to check: all reachable ones, plus one unreachable member in rotation, so
  * that a call waits for at most one unresponsive cluster. */
@@ -52,10 +53,22 @@ void ha_maintain(struct ha_group *g)
     }
 }
 
-void ha_supervise(struct ha_group *g)
+enum err ha_supervise(struct ha_group *g, struct client_health *out)
 {
+    TRY(ha_login_complete(g));
     if (atomic_exchange(&g->check_at_ms, UINT64_MAX) != UINT64_MAX) {
         check_and_repair(g);
         g->check_at_ms = client_now_ms() + LIMIT_HA_SUPERVISED_MS;
     }
+    out->member_count = g->count;
+    HA_EACH (g, m) {
+        const int error = m->error;
+        out->member[ha_index(m)].name = m->name;
+        if (error != 0) {
+            out->member[ha_index(m)].problem = ringkeep_error_text(error);
+        } else if (g->lasting > 0 && (ha_behind(g) & m->bit) != 0) {
+            out->member[ha_index(m)].problem = "behind";
+        }
+    }
+    return ERR_OK;
 }

@@ -25,6 +25,7 @@ struct virtual_call {
     struct ringkeep_record *record;         /* the record to access, or a write's condition */
     bool token;                             /* it writes a stored object */
     bool optional; /* the caller has a fallback, so each member is asked only once */
+    bool partial;  /* a record's write goes ahead although a member is down */
     struct Ringkeep__WriteClaim *claim;
     ringkeep_object_cb cb; /* receives the objects of a write */
     void *arg;
@@ -117,6 +118,22 @@ struct virtual_call {
     };
 };
 
+/* Which keyrings of a group are visited, and what a failure at one of them means. */
+enum keyrings_rule {
+    KEYRINGS_ALL,       /* even those that are down; a failure ends the visit */
+    KEYRINGS_REACHABLE, /* a failure stops none of the others, and the first is returned */
+    KEYRINGS_FIRST      /* the reachable ones until one succeeds, or else the first failure */
+};
+struct keyring_visit {
+    struct ringkeep_client *client; /* that of the keyring's cluster */
+    const uint8_t *id;
+    const char *name; /* LABEL@CLUSTER in a group, and otherwise NULL */
+    enum err outage;  /* why the group holds it to be down */
+    bool behind;      /* it is known to lack a change */
+};
+typedef enum err (*keyring_visit_cb)(void *arg, const struct keyring_visit *k);
+
+struct client_health;
 struct client_request;
 struct transaction_attempt;
 struct ha_queue;
@@ -131,6 +148,16 @@ struct virtual_slots {
                         const uint8_t *object_id);
     /* Makes one attempt at a transaction on a virtual slot. */
     enum err (*transact)(struct transaction_attempt *x);
+    /* client_each_keyring on a virtual slot. */
+    enum err (*visit)(struct ringkeep_client *c,
+                      const uint8_t *id,
+                      enum keyrings_rule rule,
+                      keyring_visit_cb cb,
+                      void *arg);
+    /* Returns the label of the group that a real keyring shares with others, or NULL. */
+    const char *(*group_of)(struct ringkeep_client *c, const uint8_t *id);
+    /* The group's part of client_check_keyring. */
+    enum err (*supervise)(struct ringkeep_client *c, const uint8_t *id, struct client_health *out);
     /* Calls `visit` with the client of each group's every keyring. */
     void (*each)(struct ringkeep_client *c,
                  void (*visit)(struct ringkeep_client *c, void *arg),
@@ -180,6 +207,13 @@ static inline uint64_t client_group_timeout(void)
     GROUP_TIMEOUT(0);
     return outer_timeout_ms;
 }
+/* Calls `cb` for the keyrings of a group in their order, or once for a real keyring. A failure's
+ * text names the member.  (client/keyrings.c) */
+enum err client_each_keyring(struct ringkeep_client *c,
+                             const uint8_t *id,
+                             enum keyrings_rule rule,
+                             keyring_visit_cb cb,
+                             void *arg) MUST_USE;
 /* Returns ERR_UNSUPPORTED and sets the error text if `id` is a virtual slot. */
 enum err client_call_real_only(const struct ringkeep_client *c, const uint8_t *id) MUST_USE;
 /* ringkeep_check with a choice of consistency, as in ringkeep_filter. (client/find.c) */

@@ -2,7 +2,7 @@
 /* Purges the deleted objects of a refused creation. */
 #include "client/named/discard.h"
 
-#include "client/ha/group.h"
+#include "client/link/virtual.h"
 #include "client/named/deleted.h"
 #include "proto/policy.h"
 
@@ -27,8 +27,10 @@ static bool is_discarded(struct bytes ids, const struct inventory_item *item)
     return contains(ids, stored_is_record(item->kind) ? item->head->id : item->id);
 }
 
-static enum err discard_in(const struct record_store *s, struct bytes ids)
+static enum err discard_in(void *arg, const struct keyring_visit *k)
 {
+    const struct bytes ids = *(const struct bytes *)arg;
+    const struct record_store *s = &(struct record_store){ k->client, k->id };
     DELETED_SET_SCOPED d = { 0 };
     struct ringkeep_policies policies;
     TRY((enum err)ringkeep_policies(s->client, s->keyring_id, &policies));
@@ -46,12 +48,5 @@ static enum err discard_in(const struct record_store *s, struct bytes ids)
 
 enum err named_discard(const struct record_store *s, struct bytes ids)
 {
-    if (!client_is_virtual(s->client, s->keyring_id)) {
-        return discard_in(s, ids);
-    }
-    struct ha_group *g = ha_find(s->client, s->keyring_id);
-    HA_EACH_OF (g, ha_reachable(g), m) {
-        TRY(discard_in(&(struct record_store){ m->client, m->id }, ids));
-    }
-    return ERR_OK;
+    return client_each_keyring(s->client, s->keyring_id, KEYRINGS_REACHABLE, discard_in, &ids);
 }

@@ -6,7 +6,7 @@
 #include <sys/param.h>
 
 #include "client/base/text.h"
-#include "client/ha/group.h"
+#include "client/link/virtual.h"
 #include "client/named/change.h"
 #include "client/named/deleted.h"
 #include "client/named/import.h"
@@ -138,28 +138,22 @@ static enum err check_next_not_deleted(const struct record_store *s, const struc
 }
 
 /* A key from an older backup must not reuse the number of a version that can be undeleted. */
-static enum err check_next_is_free(const struct record_store *s, const struct named_key *k)
+static enum err check_next_is_free(void *key, const struct keyring_visit *k)
 {
+    const struct record_store *s = &(struct record_store){ k->client, k->id };
     struct ringkeep_policies policies;
     TRY((enum err)ringkeep_policies(s->client, s->keyring_id, &policies));
     if (policies.effective[POLICY_KEY_GRACE_DAYS] == 0) {
         return ERR_OK;
     }
-    if (!client_is_virtual(s->client, s->keyring_id)) {
-        return check_next_not_deleted(s, k);
-    }
-    struct ha_group *g = ha_find(s->client, s->keyring_id);
-    HA_EACH_OF (g, ha_reachable(g), m) { /* the write decides whether enough members answer */
-        const enum err e = check_next_not_deleted(&(struct record_store){ m->client, m->id }, k);
-        REQUIRE(e != ERR_WRONG_STATE, e);
-    }
-    return ERR_OK;
+    return check_next_not_deleted(s, key);
 }
 
 static enum err add_version(struct named_change *x, struct named_key *k, named_step_cb build)
 {
     struct rotation *r = x->arg;
-    TRY(check_next_is_free(&x->store, k));
+    TRY(client_each_keyring(x->store.client, x->store.keyring_id, KEYRINGS_REACHABLE,
+                            check_next_is_free, k));
     TRY(named_change_adopt(x, k));
     TRY(named_add_version(k, named_now_s()));
     TRY(commit_version(x, k, build));

@@ -7,8 +7,8 @@
 
 #include "client.pb-c.h"
 #include "client/base/text.h"
-#include "client/ha/group.h"
 #include "client/link/staging.h"
+#include "client/link/virtual.h"
 #include "client/named/revocation.h"
 #include "client/route.h"
 #include "client/search.h"
@@ -149,8 +149,10 @@ static bool may_be_later_version(const struct record_store *s,
 }
 
 /* Another name has the same version 1, even if that is trimmed, or has adopted one of the keys. */
-static enum err check_keyring(const struct record_store *s, struct selection *x)
+static enum err check_keyring(void *selection, const struct keyring_visit *keyring)
 {
+    struct selection *x = selection;
+    const struct record_store *s = &(struct record_store){ keyring->client, keyring->id };
     BUF_SCOPED ids = { 0 };
     BUF_SCOPED records = { 0 };
     struct key_state k;
@@ -176,14 +178,7 @@ static enum err check_keyring(const struct record_store *s, struct selection *x)
 
 static enum err check_index(const struct record_store *s, struct selection *x)
 {
-    struct ha_group *g = ha_find(s->client, s->keyring_id);
-    if (g == NULL) {
-        return check_keyring(s, x);
-    }
-    HA_EACH_OF (g, ha_reachable(g), m) {
-        TRY(check_keyring(&(struct record_store){ m->client, m->id }, x));
-    }
-    return ERR_OK;
+    return client_each_keyring(s->client, s->keyring_id, KEYRINGS_REACHABLE, check_keyring, x);
 }
 
 /* -- the checks -- */

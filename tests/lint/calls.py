@@ -62,7 +62,8 @@ appliance/check appliance/web
 appliance appliance/snmp
 client/base
 client/link client/stc
-client client/entry client/ha client/named
+client client/entry client/named
+client/ha
 client/certificate
 client/pkcs11 client/pkcs11/object client/pkcs11/operation
 client/cli/admin
@@ -81,6 +82,8 @@ gateway/copy
 gateway
 """
 LEVEL = {name: level for level, line in enumerate(LAYERS.split("\n")) for name in line.split()}
+# The only call up the layers. It hands over the functions of struct virtual_slots (client/link/virtual.h).
+UPWARD = {("client/open.c", "ha_open")}
 
 # Library functions that some files may not call: a pattern of the files, the functions, and the reason.
 FORBIDDEN = (
@@ -117,7 +120,7 @@ def layer_problems(defined: dict[str, str], wanted: list[tuple[str, str]]) -> li
     found = []
     for source, name in wanted:
         target = defined.get(name, source)
-        if directory(source) == directory(target):
+        if directory(source) == directory(target) or (source, name) in UPWARD:
             continue
         descent = LEVEL[directory(source)] - LEVEL[directory(target)]
         if not may_include(source, target.removesuffix(".c") + ".h"):
