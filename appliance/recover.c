@@ -127,7 +127,7 @@ static bool is_running(const struct settings *s, const struct cluster_survivor *
 /* Refuses recovery while any member is running, since it would continue the old cluster. */
 static void require_all_stopped(const struct settings *s, const struct cluster_survivor *r)
 {
-    char text[256];
+    char text[512];
     if (is_running(s, r)) {
         give_up(REFUSED, "this member is running: stop it first");
     }

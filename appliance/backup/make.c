@@ -182,7 +182,7 @@ static enum err append(struct make *m, struct bytes data)
 static enum err take_row(void *arg, unsigned table, struct bytes key, struct bytes value)
 {
     struct make *m = arg;
-    uint8_t head[BACKUP_ROW_HEAD];
+    uint8_t head[BACKUP_ROW_HEAD] = { 0 };
     const struct bytes row[] = { bytes_of(head, sizeof head), key, value };
     backup_row_head(table, key, value, head);
     for (unsigned i = 0; i < 3; i++) {

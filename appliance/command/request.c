@@ -581,7 +581,7 @@ static bool find_delegation(const struct admin_request *r, const char *purpose, 
 
 static void login_by_delegation(struct admin_request *r, unsigned role, struct bytes delegation)
 {
-    uint8_t holder[LIMIT_ACCOUNT];
+    uint8_t holder[LIMIT_ACCOUNT] = { 0 };
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     char what[LIMIT_AUDIT_TEXT];
     struct core_request q = { .command = CORE_DELEGATION_LOGIN,

@@ -181,7 +181,7 @@ static bool choose_address(const struct cluster *c,
         if (directory_by_raft_id(&c->directory, p->server[i].raft_id) == NULL) {
             return false;
         }
-        (void)snprintf(out, LIMIT_ADDRESS, "%llx@%s", (unsigned long long)row->raft_id,
+        (void)snprintf(out, LIMIT_ADDRESS, "%llx@%.242s", (unsigned long long)row->raft_id,
                        row->peer_address);
     }
     return true;

@@ -82,7 +82,7 @@ static bool should_try_next_address(enum err e)
 static void next_address(struct join *j, enum err e, const char *text)
 {
     j->error = e;
-    (void)snprintf(j->text, sizeof j->text, "%s: %s", j->addresses[j->at], text);
+    (void)snprintf(j->text, sizeof j->text, "%.200s: %s", j->addresses[j->at], text);
     log_info("join: %s", j->text);
     joiner_close(j->joiner);
     j->joiner = NULL;

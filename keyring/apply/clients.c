@@ -155,7 +155,7 @@ static enum err succeed(struct apply *a, const Ringkeep__ClientPut *put)
 {
     ROW_SCOPED Ringkeep__ClientRow *old = NULL;
     Ringkeep__ClientRow row = RINGKEEP__CLIENT_ROW__INIT;
-    uint8_t hash[APPLY_SPKI];
+    uint8_t hash[APPLY_SPKI] = { 0 };
     const struct bytes spki = bytes_of(hash, sizeof hash);
     TRY(query_client_by_name(a->v, put->name, hash));
     TRY(rows_get_client(a->v, spki, &old));

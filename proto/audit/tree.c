@@ -111,7 +111,7 @@ enum err audit_tree_of_peaks(uint64_t count, struct bytes peaks, struct audit_tr
 
 void audit_head_hash(uint64_t count, const uint8_t root[AUDIT_HASH], uint8_t out[AUDIT_HASH])
 {
-    uint8_t number[8];
+    uint8_t number[8] = { 0 };
     const struct bytes chunks[2] = { bytes_of(number, sizeof number), bytes_of(root, AUDIT_HASH) };
     put_u64(number, count);
     digest_sha256(chunks, 2, out);

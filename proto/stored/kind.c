@@ -168,7 +168,7 @@ void stored_fingerprint(struct bytes attributes, uint8_t out[STORED_FINGERPRINT]
                                       CKA_EC_PARAMS,   CKA_EC_POINT, CKA_PARAMETER_SET,
                                       CKA_VALUE };
     enum { COUNT = sizeof types / sizeof types[0] };
-    uint8_t sizes[COUNT][4], hash[DIGEST_SIZE];
+    uint8_t sizes[COUNT][4] = { 0 }, hash[DIGEST_SIZE];
     struct bytes parts[1 + COUNT] = { bytes_of(sizes, sizeof sizes) };
     for (size_t i = 0; i < COUNT; i++) {
         parts[1 + i] = value_of(attributes, types[i]);
