@@ -30,6 +30,16 @@ RINGKEEP_API int ringkeep_ha_state(struct ringkeep_client *c,
                                    const uint8_t group_id[16],
                                    struct ringkeep_ha_state *out);
 
+/* A change succeeds once the reachable members have it. This lists the members that the calling
+ * thread's changes have missed since its last call, and returns their number, which is 0 for a real
+ * keyring. It contacts none. Call it before the thread changes another group. */
+RINGKEEP_API unsigned ringkeep_ha_missed(struct ringkeep_client *c,
+                                         const uint8_t group_id[16],
+                                         struct ringkeep_ha_state *out);
+/* Among the fields of ringkeep_named_configure: the settings change although a member is down,
+ * unless that trims the key or gives an ordinary key its first settings. */
+#define RINGKEEP_SET_WHERE_REACHABLE 0x10000u
+
 struct ringkeep_ha_sync {
     bool prune; /* remove the tombstones if every member is reachable and has applied them */
     /* Optional. Receives each object that a member would not store, change or destroy. For a

@@ -11,6 +11,14 @@
  *       Value: An optional fingerprint, then the client's time (u64 Unix seconds); empty in 0.4.0
  *       Meaning: A tombstone. With a fingerprint, it destroys only that key. With a wrong tag, the
  *         object is reported, and neither copied nor destroyed.
+ *   `ha-destroyed`
+ *       Name, with ids in hex: `state-` and an object id
+ *       Value: An attribute list with the sealed state
+ *       Meaning: The last state of a destroyed key (protection.c).
+ *   `ha-behind`
+ *       Name, with ids in hex: `settings-` and the id of a named key's record
+ *       Value: The key's name
+ *       Meaning: Its settings were changed while a member was down (split.c).
  *   `ha-behind`
  *       Name, with ids in hex: Keyring id
  *       Meaning: A marker: that member missed a write. It is excluded unless a comparison finds
@@ -163,6 +171,28 @@ enum ha_choice {
 };
 /* The best member outside `skip`, or NULL. */
 struct ha_member *ha_choose(struct ha_group *g, unsigned skip, enum ha_choice choice);
+
+/* The members that this thread's writes have missed, in the group that it changed last. */
+void ha_missed_add(const struct ha_group *g, unsigned members);
+unsigned ha_missed_take(const struct ha_group *g);
+
+/* -- protection.c -- */
+/* Keeps the state of a key that is about to be destroyed, if another copy may lack it. */
+enum err ha_last_state_put(const struct ha_member *at,
+                           const uint8_t id[ID_SIZE],
+                           struct restriction state) MUST_USE;
+/* Deletes the last states that have no tombstone. */
+enum err ha_last_states_prune(struct ha_member *at) MUST_USE;
+/* Whether the group uses a protected copy of an object that another member has destroyed. */
+enum err ha_protection_wins(struct ha_group *g,
+                            unsigned present,
+                            const struct ha_difference *r,
+                            bool *out) MUST_USE;
+
+/* split.c: precedes a change of a named key's settings that will miss a member. */
+enum err ha_split_mark(struct ha_group *g,
+                       const uint8_t record_id[ID_SIZE],
+                       const char *key) MUST_USE;
 
 /* -- visit.c -- */
 enum err ha_visit(struct ha_group *g,
@@ -330,6 +360,8 @@ enum err ha_lacks_masking_key(struct ha_group *g,
                               bool *out) MUST_USE;
 
 /* -- recovery.c -- */
+/* Whether a client that is logged in with this role synchronizes the group by itself. */
+bool ha_recovers(const struct ha_definition *d, unsigned role);
 /* Runs the health check and automatic recovery when they are due. */
 void ha_maintain(struct ha_group *g);
 /* Before something is reported as missing: asks whether a write has skipped a member since the last

@@ -266,10 +266,9 @@ enum err ha_destruction_begin(struct ha_destruction *d)
                                                    ? sizeof fingerprint
                                                    : 0));
     d->created = e == ERR_OK;
-    if (e == ERR_CONFLICT) {
-        return ERR_OK;
-    }
-    return e;
+    REQUIRE(e == ERR_OK || e == ERR_CONFLICT, e);
+    e = ha_last_state_put(d->at, d->object_id, restriction_of(buf_bytes(&attributes)));
+    return e == ERR_FULL ? ERR_OK : e; /* a full keyring must still allow destruction */
 }
 
 enum err ha_destruction_end(struct ha_destruction *d, enum err outcome)

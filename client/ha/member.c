@@ -121,6 +121,26 @@ unsigned ha_behind(struct ha_group *g)
     return (ha_marked(g) & ~g->verified) | g->stale;
 }
 
+static _Thread_local struct {
+    const struct ha_group *group;
+    unsigned members;
+} thread_missed;
+
+unsigned ha_missed_take(const struct ha_group *g)
+{
+    if (thread_missed.group != g) {
+        return 0;
+    }
+    thread_missed.group = NULL;
+    return thread_missed.members;
+}
+
+void ha_missed_add(const struct ha_group *g, unsigned members)
+{
+    thread_missed.members = ha_missed_take(g) | members;
+    thread_missed.group = g;
+}
+
 static unsigned cost_of(const struct ha_group *g, const struct ha_member *m, enum ha_choice choice)
 {
     enum { STALE = 1 << 20, STANDBY = 1 << 21, PERMISSIVE = 1 << 22, DOWN = 1 << 30 };

@@ -60,6 +60,7 @@ void ha_group_close(struct ha_group *g, void (*end)(struct ringkeep_client *c))
         end(m->client);
         client_guards_drop(&m->guards);
     }
+    (void)ha_missed_take(g);
     ha_baseline_drop(&g->baseline);
     client_catalogue_drop(g->real);
     client_catalogue_drop(g->translated);
@@ -249,6 +250,20 @@ enum err ha_open(struct ringkeep_client *c,
     return ERR_OK;
 }
 
+static void describe_members(struct ha_group *g, unsigned members, struct ringkeep_ha_state *out)
+{
+    HA_EACH_OF (g, members, m) {
+        struct ringkeep_ha_member *row = &out->member[out->count++];
+        memcpy(row->keyring_id, m->id, ID_SIZE);
+        memcpy(row->label, g->definition->member[ha_index(m)].label, sizeof row->label);
+        row->cluster = m->client->index_of_cluster;
+        row->standby = m->standby;
+        row->behind = (ha_behind(g) & m->bit) != 0;
+        row->error = m->error;
+        row->uses = m->uses;
+    }
+}
+
 int ringkeep_ha_state(struct ringkeep_client *c,
                       const uint8_t group_id[16],
                       struct ringkeep_ha_state *out)
@@ -259,17 +274,20 @@ int ringkeep_ha_state(struct ringkeep_client *c,
         return ERR_NOTFOUND;
     }
     (void)ha_check(g, g->all, LIMIT_CONNECT_MS, HA_EXACT);
-    HA_EACH (g, m) {
-        struct ringkeep_ha_member *row = &out->member[out->count];
-        memcpy(row->keyring_id, m->id, ID_SIZE);
-        memcpy(row->label, g->definition->member[out->count++].label, sizeof row->label);
-        row->cluster = m->client->index_of_cluster;
-        row->standby = m->standby;
-        row->behind = (ha_behind(g) & m->bit) != 0;
-        row->error = m->error;
-        row->uses = m->uses;
-    }
+    describe_members(g, g->all, out);
     return ERR_OK;
+}
+
+unsigned ringkeep_ha_missed(struct ringkeep_client *c,
+                            const uint8_t group_id[16],
+                            struct ringkeep_ha_state *out)
+{
+    struct ha_group *g = ha_find(c, group_id);
+    *out = (struct ringkeep_ha_state){ 0 };
+    if (g != NULL) {
+        describe_members(g, ha_missed_take(g), out);
+    }
+    return out->count;
 }
 
 int ringkeep_ha_synchronize(struct ringkeep_client *c,

@@ -84,13 +84,15 @@ static bool is_primary_current(const struct access *a)
 }
 
 /* Picks the first reachable member. All must be reachable, except for a KMIP state: that can be
- * merged later, and a revocation must not wait for an absent cluster. */
+ * merged later, and a revocation must not wait for an absent cluster. Neither need settings, if the
+ * caller reports whom they missed. */
 static enum err choose_primary(struct access *a)
 {
     struct ha_group *g = a->group;
     TRY(ha_check(g, g->all, LIMIT_CONNECT_MS, HA_ROUTINE));
     const unsigned reachable = ha_reachable(g);
-    HA_EACH_OF (g, a->kind != STORED_KMIP_STATE || reachable == 0 ? ~reachable : 0, m) {
+    const bool merges = a->kind == STORED_KMIP_STATE || a->call.partial;
+    HA_EACH_OF (g, !merges || reachable == 0 ? ~reachable : 0, m) {
         client_text_set("changing a named key or record needs every member of the group, and %s is "
                         "unavailable (%s); "
                         "bring it back, or run 'ringkeep hagroup remove'",
@@ -266,6 +268,9 @@ static enum err put(struct access *a)
     struct ha_group *g = a->group;
     unsigned done = a->primary->bit;
     struct client_text text = { 0 };
+    if (a->call.partial && ha_reachable(g) != g->all) {
+        TRY(ha_split_mark(g, a->id, a->record.name));
+    }
     TRY(ha_attempt(a->primary, &a->call, LIMIT_CONNECT_MS));
     if (ha_is_staging(g)) {
         return stage_copies(a);
@@ -284,6 +289,10 @@ static enum err put(struct access *a)
     }
     a->record.revision = ha_revision_of(a->primary, a->record.revision);
     const enum err e = ha_markers_put(g, a->primary, g->all & ~done);
+    HA_EACH_OF (g, done & ~a->primary->bit, m) { /* they may outlive the primary */
+        (void)!ha_markers_put(g, m, g->all & ~done);
+    }
+    ha_missed_add(g, g->all & ~done);
     ha_difference_refresh(g, a->id);
     client_text_restore(&text);
     REQUIRE(e == ERR_OK && text.text[0] == '\0', ERR_UNKNOWN_OUTCOME);

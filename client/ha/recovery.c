@@ -30,11 +30,16 @@ static bool needs_repair(struct ha_group *g)
            (g->lasting != g->unrepaired || client_now_ms() >= g->sync_at_ms + LIMIT_HA_REFUSED_MS);
 }
 
+bool ha_recovers(const struct ha_definition *d, unsigned role)
+{
+    return role == RINGKEEP_ROLE_KRCO && !d->manual;
+}
+
 static void check_and_repair(struct ha_group *g)
 {
     struct ringkeep_ha_sync report = { 0 };
     (void)ha_check(g, due_members(g), LIMIT_HA_SILENCE_MS, HA_ROUTINE);
-    if (g->role != RINGKEEP_ROLE_KRCO || g->definition->manual || client_now_ms() < g->sync_at_ms ||
+    if (!ha_recovers(g->definition, g->role) || client_now_ms() < g->sync_at_ms ||
         !needs_repair(g)) {
         return;
     }

@@ -29,6 +29,13 @@ static enum err report_refusal(struct ha_sync *s,
     return ERR_OK;
 }
 
+void ha_sync_warn(const struct ha_sync *s, const struct ha_member *m, const char *text)
+{
+    if (s->group->on_warning != NULL) {
+        s->group->on_warning(s->report->arg, m->name, text);
+    }
+}
+
 enum err ha_refuse_object(struct ha_sync *s,
                           struct ha_member *m,
                           const struct ha_member *holder,

@@ -566,6 +566,9 @@ static enum err finish_member(struct ha_sync *s, struct ha_member *m)
     for (size_t i = 0; prune && i < ha_row_count(&s->prunable); i++) {
         TRY(ha_tombstone_delete(s->group, m, ha_rows(&s->prunable)[i].id));
     }
+    if (prune) {
+        TRY(ha_last_states_prune(m));
+    }
     TRY(ha_markers_put(s->group, m, ha_marked(s->group) & ~s->present & ~m->ahead_of));
     return ha_markers_clear(m, &s->markers[ha_index(m)], s->present & ~(s->unsafe | s->full));
 }
@@ -625,6 +628,8 @@ static enum err run(struct ha_sync *s)
     }
     TRY(ha_compare(s->group, s->present, HA_LINEARIZABLE, &s->found));
     if (ha_row_count(&s->found) > 0) {
+        TRY(ha_sync_splits(s));
+        TRY(each_present(s, ha_sync_protected));
         TRY(change_keys(s));
         TRY(each_present(s, update_copies));
         TRY(each_present(s, ha_sync_fill));

@@ -5,6 +5,7 @@
 
 #include "client/ha/group.h"
 #include "proto/stored/inventory.h"
+#include "proto/stored/key_state.h"
 
 struct ha_sync {
     struct ha_group *group;
@@ -54,6 +55,33 @@ enum err ha_refuse_key(struct ha_sync *s,
                        struct ha_member *m,
                        const char *name,
                        enum err e) MUST_USE;
+
+/* Passes a remark on one of m's keys to the group's on_warning. */
+void ha_sync_warn(const struct ha_sync *s, const struct ha_member *m, const char *text);
+
+/* protection.c: withdraws the tombstones of the keys that are protected at m. */
+enum err ha_sync_protected(struct ha_sync *s, struct ha_member *m) MUST_USE;
+
+/* -- split.c -- */
+enum err ha_sync_splits(struct ha_sync *s) MUST_USE;
+/* One member's record of a named key. */
+struct ha_key_settings {
+    const struct ha_member *at;
+    const char *name;
+    struct ringkeep_record record;
+    struct buf value;
+    struct key_state k;
+    bool usable;
+};
+void ha_key_settings_drop(struct ha_key_settings *x);
+#define HA_SETTINGS_SCOPED __attribute__((cleanup(ha_key_settings_drop))) struct ha_key_settings
+enum err ha_key_settings_read(struct ha_key_settings *x) MUST_USE;
+/* Changes the time that decides which settings a merge takes. */
+enum err ha_key_settings_date(struct ha_key_settings *x, uint64_t configured) MUST_USE;
+static inline bool ha_is_same_key(const struct ha_key_settings *a, const struct ha_key_settings *b)
+{
+    return a->usable && b->usable && id_equal(a->k.instance, b->k.instance);
+}
 
 /* sync_shared.c: reports and spares those of m's destroyed parts that have two names there. */
 enum err ha_sync_spare_shared(struct ha_sync *s,

@@ -90,9 +90,8 @@ static void on_problem(void *arg, const char *text)
 static void on_warning(void *arg, const char *text)
 {
     struct key_copy *x = arg;
-    const struct ha_group *g = x->sync->group;
-    if (g->on_warning != NULL && (x->warned & x->target->bit) == 0) {
-        g->on_warning(x->sync->report->arg, x->target->name, text);
+    if ((x->warned & x->target->bit) == 0) {
+        ha_sync_warn(x->sync, x->target, text);
     }
     x->warned |= x->target->bit;
 }

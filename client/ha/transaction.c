@@ -85,7 +85,11 @@ static enum err commit_others(struct ha_group *g,
     HA_EACH_OF (g, x->part[ha_index(first)].rank == HA_RANK_NONE ? 0 : ~behind, m) {
         marked = ha_markers_put(g, m, behind) == ERR_OK || marked;
     }
-    HA_EACH_OF (g, marked ? repair(g, missed) : behind, m) {
+    const unsigned lacking = marked ? repair(g, missed) : behind;
+    if (x->part[ha_index(first)].rank != HA_RANK_NONE) {
+        ha_missed_add(g, lacking | (g->all & ~present));
+    }
+    HA_EACH_OF (g, lacking, m) {
         client_text_set("%s has the change, but %s does not; run ringkeep hagroup synchronize",
                         first->name, m->name);
         return ERR_UNKNOWN_OUTCOME;

@@ -96,6 +96,20 @@ static bool is_destroyed(const struct ha_difference *r)
            !(stored_is_record(r->kind) && (r->at[HA_TOMBSTONE] & r->at[HA_OBJECT]) != 0);
 }
 
+/* Like is_destroyed, but a protected copy overrules the tombstone. */
+static enum err stays_destroyed(struct ha_group *g,
+                                unsigned present,
+                                const struct ha_difference *r,
+                                bool *out)
+{
+    bool overruled = false;
+    if (is_destroyed(r)) {
+        TRY(ha_protection_wins(g, present, r, &overruled));
+    }
+    *out = is_destroyed(r) && !overruled;
+    return ERR_OK;
+}
+
 static void set_outdated(struct ha_difference *r, unsigned members, enum ha_flag flag)
 {
     r->behind |= (uint16_t)members;
@@ -222,7 +236,7 @@ static enum err is_deleted_key(struct ha_group *g,
         struct ha_difference part = { .kind = STORED_KEY };
         (void)key_part_id(k, version, KEY_PART_KEY, part.id);
         TRY(ha_verdict_look_up(g, present, &part));
-        *out = is_destroyed(&part);
+        TRY(stays_destroyed(g, present, &part, out));
     }
     return ERR_OK;
 }
@@ -315,9 +329,11 @@ static enum err judge(struct ha_group *g, unsigned present, struct ha_difference
     HA_COPIES_SCOPED x = { 0 };
     const unsigned holders = r->at[HA_OBJECT] & present;
     const bool differs = (r->flags & HA_DIFFERS) != 0 || stored_is_record(r->kind);
+    bool destroyed = false;
+    TRY(stays_destroyed(g, present, r, &destroyed));
     r->flags = 0;
     r->behind = r->avoid = 0;
-    if (is_destroyed(r)) {
+    if (destroyed) {
         r->behind = r->avoid = (uint16_t)holders;
         if (holders != 0 || (present & ~(unsigned)r->at[HA_TOMBSTONE]) != 0) {
             r->flags = HA_DESTROYED;
@@ -327,6 +343,9 @@ static enum err judge(struct ha_group *g, unsigned present, struct ha_difference
         return ERR_OK;
     }
     r->behind = (uint16_t)(holders != 0 ? present & ~holders : 0);
+    if (is_destroyed(r)) { /* a member with its tombstone would deny it for the whole group */
+        r->avoid = r->behind;
+    }
     if (!differs || (holders == ha_first_of(holders) && r->kind != STORED_KEY_STATE)) {
         return ERR_OK;
     }

@@ -141,6 +141,7 @@ static bool undo_creation(struct write *w)
 static bool mark_missed(struct write *w)
 {
     bool marked = false;
+    ha_missed_add(w->group, w->group->all & ~w->done);
     HA_EACH (w->group, m) {
         if ((w->done & m->bit) != 0 &&
             ha_markers_put(w->group, m, w->group->all & ~w->done) == ERR_OK) {

@@ -5,8 +5,10 @@
 #include <sys/param.h>
 
 #include "client/base/text.h"
+#include "client/link/virtual.h"
 #include "client/named/change.h"
 #include "client/named/shared.h"
+#include "client/ringkeep_ha.h"
 #include "client/transaction.h"
 
 struct configuration {
@@ -14,6 +16,7 @@ struct configuration {
     const struct ringkeep_named_settings *settings;
     struct ringkeep_named_settings wanted; /* merged with the key's */
     bool destroyed;                        /* a single write has destroyed an object */
+    bool partial;                          /* members of an HA group may miss the change */
 };
 
 enum err named_check_settings(const struct named_key *k, const struct ringkeep_named_settings *s)
@@ -58,15 +61,33 @@ static enum err merge(const struct configuration *c, struct ringkeep_named_setti
     return ERR_OK;
 }
 
-static enum err save_settings(struct named_change *x, struct named_key *k)
+static void take_wanted(const struct configuration *c, struct named_key *k)
 {
-    const struct configuration *c = x->arg;
-    TRY(named_complete_adoption(x, k));
     if (c->fields != 0) {
         k->shown.settings = c->wanted;
         k->configured = MAX(named_now_s(), k->configured + 1);
     }
+}
+
+static enum err save_settings(struct named_change *x, struct named_key *k)
+{
+    TRY(named_complete_adoption(x, k));
+    take_wanted(x->arg, k);
     return named_change_save(x, k);
+}
+
+/* Settings alone can be merged later, unlike a new record or a new object. */
+static enum err save_where_reachable(struct named_change *x, struct named_key *k)
+{
+    BUF_SCOPED value = { 0 };
+    take_wanted(x->arg, k);
+    x->record.revision = k->shown.revision;
+    TRY(named_encode(k, &value));
+    TRY((enum err)VIRTUAL_CALL(x->store.client, x->store.keyring_id, VIRTUAL_RECORD_PUT,
+                               .record = &x->record, .token = true, .partial = true,
+                               .value = buf_bytes(&value)));
+    k->shown.revision = x->record.revision;
+    return ERR_OK;
 }
 
 /* This is unconditional, because frequent rotations would starve a long series of single writes. */
@@ -140,6 +161,9 @@ static enum err try_configuration(struct named_change *x, struct named_key *k)
     if (c->fields == 0 && x->adopted_revision == 0) { /* a new record has yet to inherit */
         return ERR_OK;
     }
+    if (c->partial && x->adopted_revision == 0) {
+        return save_where_reachable(x, k);
+    }
     return save_settings(x, k);
 }
 
@@ -150,8 +174,11 @@ int ringkeep_named_configure(struct ringkeep_client *c,
                              const struct ringkeep_named_settings *settings,
                              struct ringkeep_named **out)
 {
-    struct configuration configuration = { .fields = fields, .settings = settings };
+    const bool partial = (fields & RINGKEEP_SET_WHERE_REACHABLE) != 0;
+    struct configuration configuration = { .fields = fields & ~RINGKEEP_SET_WHERE_REACHABLE,
+                                           .settings = settings,
+                                           .partial = partial && client_is_virtual(c, keyring_id) };
     struct named_change x = { .store = { c, keyring_id }, .name = name, .arg = &configuration };
-    REQUIRE(fields == 0 || settings != NULL, ERR_USAGE);
+    REQUIRE(configuration.fields == 0 || settings != NULL, ERR_USAGE);
     return (int)named_change_run(&x, try_configuration, out);
 }

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "client/link/internal.h"
 #include "client/named/key.h"
+#include "client/ringkeep_ha.h"
 #include "gateway/kmip/index.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -74,6 +75,23 @@ static bool is_compromised(const struct kmip_object *o)
     return kmip_number(&o->list, ATTR_STATE) == KMIP_COMPROMISED;
 }
 
+/* The revocation succeeds, because it must not wait for an absent cluster. */
+static void warn_of_missed_keyrings(const struct kmip_call *c, const uint8_t id[ID_SIZE])
+{
+    char hex[2 * ID_SIZE + 1];
+    struct ringkeep_ha_state missed;
+    (void)ringkeep_ha_missed(c->client, c->keyring, &missed);
+    for (const struct ringkeep_ha_member *m = missed.member; m < missed.member + missed.count;
+         m++) {
+        if (m->behind) {
+            log_warn(
+                "kmip: keyring %s@%u of the HA group can still use the compromised key %s: run "
+                "'ringkeep hagroup synchronize' when it returns",
+                m->label, m->cluster, hex_from(bytes_of(id, ID_SIZE), hex));
+        }
+    }
+}
+
 static enum err enforce(struct kmip_call *c, const uint8_t id[ID_SIZE])
 {
     KMIP_OBJECT_SCOPED o = { 0 };
@@ -86,7 +104,9 @@ static enum err enforce(struct kmip_call *c, const uint8_t id[ID_SIZE])
     }
     const enum err e = limit_hmac_secret(c, &o);
     REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
-    return limit_key(c, &o);
+    TRY(limit_key(c, &o));
+    warn_of_missed_keyrings(c, id);
+    return ERR_OK;
 }
 
 enum err kmip_compromise_enforce(struct kmip_call *c, const uint8_t id[ID_SIZE])

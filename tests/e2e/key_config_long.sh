@@ -100,7 +100,7 @@ t "the group disables its version, and rotates it" eval 'as_user key config both
 for k in one two; do t "keyring $k has a usable second version" is "$(states $k leaked)" "disabled enabled"; done
 t "the members agree" as_user hagroup list both --check
 t "a member is unavailable" away one
-t "the group still disables the key" as_user key config both shared --state disabled
+t "the group still disables the key, and names that member" refused_text 8 'not reached one@0' as_user key config both shared --state disabled
 t "the member returns" back one
 t "the group does not use its stale copy" disabled opens both shared shared.1
 t "the group enables the key" as_user key config both shared --state enabled

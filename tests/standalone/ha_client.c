@@ -7,6 +7,7 @@
  *   each ROUNDS      signs with every private key
  *   threads ROUNDS   four threads create, use, change and destroy keys
  *   forbid KEY       clears CKA_SIGN
+ *   missed KEY       changes a named key, and prints the keyrings that have missed that
  *   brim MAX         fills a partition with at most MAX tiny objects, and destroys one */
 #include <pthread.h>
 #include <stdio.h>
@@ -294,6 +295,23 @@ static void sign_with_each(unsigned long rounds)
     }
 }
 
+static void print_missed(const char *name)
+{
+    const struct ringkeep_named_settings settings = { .deletion_allowed = false };
+    struct ringkeep_ha_state missed;
+    if (ringkeep_named_configure(client, slot, name, RINGKEEP_SET_DELETION_ALLOWED, &settings,
+                                 NULL) == ERR_UNREACHABLE &&
+        ringkeep_ha_missed(client, slot, &missed) == 0) {
+        (void)printf("refused, ");
+    }
+    MUST(ringkeep_named_restrict(client, slot, name, 0, RINGKEEP_STATE_ENABLED,
+                                 RINGKEEP_PROTECTION_UNCHANGED));
+    for (unsigned i = ringkeep_ha_missed(client, slot, &missed); i > 0; i--) {
+        (void)printf("missed %s\n", missed.member[i - 1].label);
+    }
+    MUST((int)ringkeep_ha_missed(client, slot, &missed)); /* each is reported once */
+}
+
 int main(int argc, char **argv)
 {
     if (argc != 6) {
@@ -309,6 +327,8 @@ int main(int argc, char **argv)
         run_threads(argv[5]);
     } else if (strcmp(argv[4], "forbid") == 0) {
         forbid_signing(argv[5]);
+    } else if (strcmp(argv[4], "missed") == 0) {
+        print_missed(argv[5]);
     } else if (strcmp(argv[4], "brim") == 0) {
         fill_partition(strtoul(argv[5], NULL, 10));
     } else {

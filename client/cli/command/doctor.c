@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `client doctor` diagnoses a client and prints one finding per line, with remedies. The exit code
- * is that of the first failure. It needs no password and changes nothing. */
+ * is that of the first failure. It changes nothing, and needs a password only to compare the
+ * keyrings of an HA group. */
 #include "client/cli/command/doctor.h"
 
 #include <errno.h>
@@ -392,6 +393,10 @@ static void check_keyrings(struct doctor *d, const char *path)
     }
     ringkeep_set_call_ms(c, LIMIT_REQUEST_MS);
     check_slots(d, c);
+    d->cluster = 0;
+    if (d->s->argument_count == 0) {
+        doctor_groups(d, c);
+    }
 }
 
 /* -- the report -- */
@@ -470,6 +475,9 @@ enum err cli_client_doctor(struct cli *s)
 {
     struct doctor d = { .s = s };
     check_all(&d);
+    if (s->argument_count > 0 && evaluate(&d) == ERR_OK) {
+        TRY(doctor_compare_group(&d, s->argument[0]));
+    }
     const enum err verdict = evaluate(&d);
     if (s->options.json) {
         show_json(&d, verdict);

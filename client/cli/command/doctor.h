@@ -43,6 +43,10 @@ void doctor_add_finding(struct doctor *d,
 bool doctor_members(struct doctor *d);
 /* Warns of the files that the client cannot save (doctor_storage.c). */
 void doctor_storage(struct doctor *d);
+/* Warns of the HA groups that this client's applications do not synchronize (doctor_groups.c). */
+void doctor_groups(struct doctor *d, struct ringkeep_client *c);
+/* Logs in to a group, and reports the keyrings that are behind. */
+enum err doctor_compare_group(struct doctor *d, const char *group) MUST_USE;
 /* Runs `check` on a configuration; for root, with the rights of its directory's owner. */
 void doctor_as_owner(struct doctor *d,
                      const char *path,

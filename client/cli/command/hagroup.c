@@ -19,9 +19,11 @@
 #include "client/base/limits.h"
 #include "client/named/record.h"
 #include "client/ringkeep_blobs.h"
+#include "client/route.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 #include "proto/policy.h"
+#include "proto/role.h"
 
 struct edit {
     struct cli *s;
@@ -31,7 +33,7 @@ struct edit {
     struct ha_file file;
     struct ha_definition *d; /* the group that the first argument names */
     struct ha_group group;
-    json_t *rows, *differences;
+    json_t *rows, *differences, *outdated;
 };
 
 static void edit_drop(struct edit *x)
@@ -42,6 +44,7 @@ static void edit_drop(struct edit *x)
     file_close(&x->lock);
     json_decref(x->rows);
     json_decref(x->differences);
+    json_decref(x->outdated);
 }
 #define EDIT_SCOPED __attribute__((cleanup(edit_drop))) struct edit
 
@@ -69,6 +72,7 @@ static enum err begin(struct cli *s, struct edit *x, bool named)
     x->lock = -1;
     x->rows = json_array();
     x->differences = json_array();
+    x->outdated = json_array();
     TRY(client_use_open(s, &x->client));
     x->lock = open(x->client->config.path, O_RDONLY | O_CLOEXEC);
     if (s->command->effect != ANSWER_READS && !os_file_try_lock(x->lock) && errno == EAGAIN) {
@@ -430,6 +434,11 @@ enum err cli_hagroup_create(struct cli *s)
                   "cluster that returns; "
                   "'ringkeep hagroup recover %s automatic' turns that off\n",
                   x.d->label);
+    (void)fprintf(s->err,
+                  "ringkeep: note: only the KRCO synchronizes a keyring that returns, and "
+                  "applications from 'app add' log in as the CU; for those, run 'ringkeep hagroup "
+                  "synchronize %s' from a timer\n",
+                  x.d->label);
     return ERR_OK;
 }
 
@@ -582,6 +591,30 @@ static enum err list_differences(struct edit *x, struct ha_group *g)
     return ha_settings_differences(g, on_difference, x);
 }
 
+static void advise_synchronization(struct edit *x,
+                                   const struct ha_definition *d,
+                                   const struct ringkeep_ha_state *state)
+{
+    const unsigned role = client_user_role(x->client);
+    bool behind = false;
+    for (unsigned i = 0; i < state->count; i++) {
+        behind = behind || state->member[i].behind;
+    }
+    if (behind) {
+        (void)json_array_append_new(x->outdated, json_string(d->label));
+        (void)fprintf(x->s->err,
+                      "ringkeep: note: %s needs a synchronization, which only the KRCO can do: "
+                      "ringkeep hagroup synchronize %s\n",
+                      d->label, d->label);
+    }
+    if (!d->manual && !ha_recovers(d, role) && !x->s->options.json) {
+        (void)fprintf(x->s->err,
+                      "ringkeep: note: this client logs in as the %s, so it never synchronizes %s; "
+                      "run 'ringkeep hagroup synchronize %s' from a timer\n",
+                      role_name(role), d->label, d->label);
+    }
+}
+
 static enum err list_group(struct edit *x, const struct ringkeep_slot *slot, bool login)
 {
     struct cli *s = x->s;
@@ -618,6 +651,7 @@ static enum err list_group(struct edit *x, const struct ringkeep_slot *slot, boo
                           m->label, m->cluster, state_of(m, login));
         }
     }
+    advise_synchronization(x, d, &state);
     if (login || s->options.check) {
         return result(x, list_differences(x, ha_find(x->client, slot->keyring_id)));
     }
@@ -636,8 +670,9 @@ enum err cli_hagroup_list(struct cli *s)
         }
     }
     if (s->options.json) {
-        output_json(s, json_pack("{sbsbsOsO}", "ok", 1, "only", x.file.only, "rows", x.rows,
-                                 "differences", x.differences));
+        output_json(s,
+                    json_pack("{sbsbsOsOsO}", "ok", 1, "only", x.file.only, "rows", x.rows,
+                              "differences", x.differences, "needs_synchronization", x.outdated));
     } else if (all == NULL) {
         (void)fprintf(s->out, "no HA groups; create one with 'ringkeep hagroup create'\n");
     }

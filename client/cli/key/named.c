@@ -14,6 +14,7 @@
 #include "client/link/internal.h"
 #include "client/named/configure.h"
 #include "client/named/shared.h"
+#include "client/ringkeep_ha.h"
 #include "proto/key/key_type.h"
 #include "proto/key/pkcs11_numbers.h"
 
@@ -239,8 +240,8 @@ static enum err configure(struct cli *s,
     if (fields == 0 && names_sealed_state(&s->options)) {
         error = ringkeep_named_get(store->client, store->keyring_id, m->named->name, 0, &key);
     } else {
-        error = ringkeep_named_configure(store->client, store->keyring_id, m->named->name, fields,
-                                         set, &key);
+        error = ringkeep_named_configure(store->client, store->keyring_id, m->named->name,
+                                         fields | RINGKEEP_SET_WHERE_REACHABLE, set, &key);
     }
     if (error != 0) {
         return client_use_fail(
@@ -261,8 +262,9 @@ static void restore_settings(struct cli *s,
                              const struct ringkeep_named *before)
 {
     if (err_class_of(failure) != ERR_CLASS_CALLER ||
-        ringkeep_named_configure(store->client, store->keyring_id, before->name, fields,
-                                 &before->settings, NULL) != 0) {
+        ringkeep_named_configure(store->client, store->keyring_id, before->name,
+                                 fields | RINGKEEP_SET_WHERE_REACHABLE, &before->settings,
+                                 NULL) != 0) {
         (void)fprintf(
             s->err,
             "ringkeep: warning: the other settings were changed; see 'ringkeep key show'\n");

@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "client/cli/format.h"
 #include "client/cli/key/cert_show.h"
+#include "client/cli/key/reach.h"
 #include "client/cli/key/secrecy_show.h"
 #include "client/cli/key/state.h"
 #include "client/cli/key/type.h"
@@ -233,6 +234,7 @@ enum err key_show_configured(struct cli *s,
     if (m->named != NULL) {
         put_versions(s, all, m->named);
     }
+    key_reach_of_change(s, store, all);
     TRY(key_restriction_describe(s, store, m, all));
     if (json_object_get(all, "versions_differ") == NULL) {
         (void)json_object_del(all, "versions");
@@ -285,6 +287,7 @@ enum err cli_key_show(struct cli *s)
     TRY(key_uses_describe(s, &(struct record_store){ c, id }, &m, certificate));
     TRY(describe_attempts(s, &(struct record_store){ c, id }, &m, certificate));
     json_auto_t *all = fields_of(s, m.named, &m, certificate);
+    key_reach_of_reading(s, &(struct record_store){ c, id }, all);
     TRY(key_restriction_describe(s, &(struct record_store){ c, id }, &m, all));
     print_fields(s, json_incref(all));
     return ERR_OK;

@@ -13,9 +13,9 @@ t "that key may be destroyed" grouped key config demo-ha orders --deletion allow
 t "the group has an ordinary key" grouped key generate demo-ha --label spare
 t "the second cluster is frozen" second signal_cluster STOP
 t "a rotation names the frozen keyring" refused_text 3 'needs every member.*demo@1' grouped key rotate demo-ha orders
-t "so does the destruction of a named key" refused_text 3 'needs every member.*demo@1' grouped key destroy demo-ha orders
+t "the destruction of a named key names the frozen keyring" refused_text 3 'needs every member.*demo@1' grouped key destroy demo-ha orders
 t "an ordinary key is destroyed" grouped key destroy demo-ha spare
-t "the unused keys are not presented as certain" refused_text 8 'did not answer' grouped key list demo-ha --unused 1h
+t "the list of unused keys warns of the silent member" refused_text 0 '1 of the members did not answer' grouped key list demo-ha --unused 1h
 t "the cluster thaws" second signal_cluster CONT
 t "the group is synchronized" grouped hagroup synchronize demo-ha
 t "the ordinary key is gone everywhere" both lacks spare
