@@ -14,7 +14,7 @@ struct round {
     struct ringkeep_keyring from, to;
     const struct ringkeep_key *objects; /* NULL when cloning the masking key */
     size_t count;
-    const struct key_rename *renames; /* NULL, or one for each object */
+    const struct key_choice *chosen; /* NULL, or one for each object */
     struct buf choices;
     struct client_transfer source, target;
     size_t sent;
@@ -64,7 +64,7 @@ static enum err ask_source(struct round *x)
 static enum err attempt(struct client_call *call, void *arg)
 {
     struct round *x = arg;
-    TRY(client_transfer_check_member(call, x->renames != NULL));
+    TRY(client_transfer_check_member(call, x->chosen != NULL));
     TRY(client_transfer_begin(&x->target, x->to.client, x->to.id, CONTAINER_OFFER,
                               bytes_of(NULL, 0)));
     client_transfer_since(&x->target, x->target_index);
@@ -80,10 +80,11 @@ static enum err attempt(struct client_call *call, void *arg)
     client_transfer_since(&x->target, x->target_index);
     client_transfer_writes(&x->target);
     buf_clear(&x->choices);
-    for (size_t i = 0; x->renames != NULL && i < x->sent; i++) {
-        TRY(key_choices_add(&x->choices, x->objects[i].object_id, &x->renames[i]));
+    for (size_t i = 0; x->chosen != NULL && i < x->sent; i++) {
+        TRY(key_choices_add(&x->choices, x->chosen[i]));
     }
     client_transfer_choose(&x->target, buf_bytes(&x->choices));
+    TRY(client_transfer_adapt(&x->target, call));
     return client_call_ask(call, &x->target.request);
 }
 
@@ -171,17 +172,17 @@ int ringkeep_clone(const struct ringkeep_keyring *from,
 enum err client_clone_planned(const struct ringkeep_keyring *from,
                               const struct ringkeep_keyring *to,
                               const struct ringkeep_key *objects,
-                              const struct key_rename *renames,
+                              const struct key_choice *choices,
                               size_t count)
 {
-    ROUND_SCOPED x = { .from = *from, .to = *to, .objects = objects, .renames = renames };
+    ROUND_SCOPED x = { .from = *from, .to = *to, .objects = objects };
     ringkeep_object_cb none = NULL;
     x.target.planned = true;
     for (; count > 0; x.objects += x.sent, count -= x.sent) {
         x.count = count;
-        if (renames != NULL) {
-            x.renames = renames + (x.objects - objects);
-            x.count = count < CONTAINER_RENAMES ? count : CONTAINER_RENAMES;
+        if (choices != NULL) {
+            x.chosen = choices + (x.objects - objects);
+            x.count = key_choices_batch(x.chosen, count);
         }
         TRY(run(&x));
         TRY(client_transfer_deliver(&x.target, x.sent, &none, NULL));

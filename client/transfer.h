@@ -40,6 +40,9 @@ void client_transfer_choose(struct client_transfer *t, struct bytes choices);
 /* Returns ERR_RELEASE if the attempt's member is too old for transfers or, with `chooses`, for
  * selecting objects. */
 enum err client_transfer_check_member(const struct client_call *call, bool chooses) MUST_USE;
+/* Puts the choices into the request, without the minimum states if the attempt's member is too old
+ * for them. client_transfer_run does this itself. */
+enum err client_transfer_adapt(struct client_transfer *t, const struct client_call *call) MUST_USE;
 enum err client_transfer_run(struct client_transfer *t) MUST_USE;
 struct bytes client_transfer_result(const struct client_transfer *t);
 /* Passes the reply's objects to *cb, and clears *cb once it returns false. `count` is the number of
@@ -62,12 +65,12 @@ enum err client_insert(struct ringkeep_client *c,
                        const uint8_t keyring_id[ID_SIZE],
                        const struct ringkeep_insertion *with,
                        const struct client_unpacking *how) MUST_USE;
-/* Like ringkeep_clone for stored objects, but merges no sealed states. If there are `renames`, it
- * renames each copy as they specify. */
+/* Like ringkeep_clone for stored objects, but merges no sealed states. If there are `choices`, one
+ * for each object, they give each copy its new name and its minimum state. */
 enum err client_clone_planned(const struct ringkeep_keyring *from,
                               const struct ringkeep_keyring *to,
                               const struct ringkeep_key *objects,
-                              const struct key_rename *renames,
+                              const struct key_choice *choices,
                               size_t count) MUST_USE;
 
 #endif

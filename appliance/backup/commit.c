@@ -27,6 +27,7 @@ struct restore_commit {
     struct pending pending[LIMIT_TRANSACTION_OBJECTS];
     Ringkeep__ObjectStep *steps[LIMIT_TRANSACTION_OBJECTS];
     Ringkeep__ObjectGuard guard[LIMIT_TRANSACTION_OBJECTS], *guards[LIMIT_TRANSACTION_OBJECTS];
+    uint8_t guarded[LIMIT_TRANSACTION_OBJECTS][ID_SIZE];
     size_t count, guard_count, used;
     restore_committed_cb *cb;
     uint8_t blobs[LIMIT_COMMAND];
@@ -109,22 +110,37 @@ enum err restore_commit_add(struct restore *x, struct bytes blob)
     return ERR_OK;
 }
 
+static enum err add_guard(struct restore_commit *c,
+                          const uint8_t id[ID_SIZE],
+                          uint64_t handle,
+                          uint64_t generation)
+{
+    REQUIRE(c->guard_count < LIMIT_TRANSACTION_OBJECTS, ERR_TOO_LARGE);
+    Ringkeep__ObjectGuard *g = &c->guard[c->guard_count];
+    ringkeep__object_guard__init(g);
+    memcpy(c->guarded[c->guard_count], id, ID_SIZE);
+    g->object_id = wire_array(c->guarded[c->guard_count], ID_SIZE);
+    g->handle = handle;
+    g->generation = generation;
+    c->guards[c->guard_count++] = g;
+    return ERR_OK;
+}
+
 enum err restore_commit_require(struct restore *x, const uint8_t id[ID_SIZE])
 {
     ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
-    struct restore_commit *c = x->reseal.commit;
     struct blob_header h;
-    REQUIRE(c->guard_count < LIMIT_TRANSACTION_OBJECTS, ERR_TOO_LARGE);
     TRY(restore_find_live(x, id, &row));
     REQUIRE(row != NULL, ERR_CONFLICT);
     TRY(blob_parse(wire_bytes(row->blob), &h));
-    Ringkeep__ObjectGuard *g = &c->guard[c->guard_count];
-    ringkeep__object_guard__init(g);
-    g->object_id = wire_array(id, ID_SIZE);
-    g->handle = row->handle;
-    g->generation = h.generation;
-    c->guards[c->guard_count++] = g;
-    return ERR_OK;
+    return add_guard(x->reseal.commit, id, row->handle, h.generation);
+}
+
+enum err restore_commit_require_record(struct restore *x,
+                                       const uint8_t id[ID_SIZE],
+                                       uint64_t revision)
+{
+    return add_guard(x->reseal.commit, id, revision, 1);
 }
 
 /* -- writing -- */

@@ -6,6 +6,10 @@
 #include "proto/backup/backup.h"
 
 #define REPORT_TEXT (BACKUP_TEXT / 2u - 256u) /* two reports and a summary fit a result */
+#define REPORT_GUARDS_OF_FILE                                                                      \
+    "keys have the state, protection and signature records that they had when the file was made: " \
+    "repeat any later ringkeep key config"
+#define REPORT_PROTECTION_OF_FILE "keys have the protection that they had when the file was made"
 #define REPORT_LATER_VERSIONS                                                                      \
     "if a key was rotated after the file was made, restore its later versions before the next "    \
     "rotation reuses their numbers"

@@ -421,6 +421,7 @@ static enum err begin_keys(struct restore *x)
 {
     struct restore_reseal *r = &x->reseal;
     r->singly = false;
+    r->marked = NULL;
     for (size_t size = 0; r->end < r->writes.count;) {
         const size_t end = copy_writes_key_end(&r->writes, r->end);
         for (size_t i = r->end; i < end; i++) {
@@ -453,6 +454,7 @@ static void on_committed(struct restore *x, enum err e, uint64_t handle)
 {
     if (x->reseal.unmarked != NULL) {
         x->reseal.unmarked->marker = handle;
+        x->reseal.marked = x->reseal.unmarked;
         x->reseal.unmarked = NULL;
     }
     advance(x, e);
@@ -468,6 +470,19 @@ static enum err begin_marker(struct restore *x)
     return reseal_settings(x, r->step, buf_bytes(&r->state));
 }
 
+/* If someone tightens the state of a key that is being restored, no further version may arrive with
+ * the state that was planned. */
+static enum err require_marker(struct restore *x)
+{
+    uint8_t id[ID_SIZE];
+    const struct copy_step *s = x->reseal.marked;
+    if (s == NULL || s->marker == 0 || x->plan.copy.target_is_old) {
+        return ERR_OK;
+    }
+    copy_step_id(s, id);
+    return restore_commit_require_record(x, id, s->marker);
+}
+
 static enum err begin_step(struct restore *x, const struct copy_step *s)
 {
     x->reseal.step = s;
@@ -480,6 +495,7 @@ static enum err begin_step(struct restore *x, const struct copy_step *s)
     }
     struct plan_object *o = plan_object_of(&x->plan.backup, s->item);
     REQUIRE(!o->awaited, ERR_DATA_INVALID);
+    TRY(require_marker(x));
     x->reseal.failed = o->failed;
     TRY(restore_take_blob(x, buf_bytes(&o->blob)));
     if (stored_row(s->item->kind)->action[STORED_RESTORE] != STORED_DO_MERGE) {

@@ -59,8 +59,9 @@ struct restore_reseal {
     size_t next, end,
         loaded;  /* in `writes`: the next; the end of its command; of the loaded blobs */
     bool singly; /* each write up to `end` takes a command */
-    struct copy_step *unmarked;    /* the record whose marker must precede them, or NULL */
-    struct restore_commit *commit; /* owned */
+    struct copy_step *unmarked;     /* the record whose marker must precede them, or NULL */
+    const struct copy_step *marked; /* that record, once its marker is written */
+    struct restore_commit *commit;  /* owned */
     /* The current object. */
     const struct copy_step *step;
     struct restriction restriction; /* what its copy adopts */
@@ -205,6 +206,10 @@ bool restore_commit_is_empty(const struct restore *x);
 enum err restore_commit_add(struct restore *x, struct bytes blob) MUST_USE;
 /* Lets that command take effect only if this live object stays as it is. The id is borrowed. */
 enum err restore_commit_require(struct restore *x, const uint8_t id[ID_SIZE]) MUST_USE;
+/* The command then takes effect only if this record still has that revision. */
+enum err restore_commit_require_record(struct restore *x,
+                                       const uint8_t id[ID_SIZE],
+                                       uint64_t revision) MUST_USE;
 /* Writes the command. If it had just one new object, cb receives its handle. */
 typedef void restore_committed_cb(struct restore *x, enum err e, uint64_t handle);
 void restore_commit(struct restore *x, restore_committed_cb *cb);

@@ -355,7 +355,8 @@ static void on_certificate(void *arg, enum err e)
     (void)e; /* periodic.c tries again */
     restore_end(arg, ERR_OK,
                 "restored: this member is now the cluster's only member; add the others with "
-                "ringkeep member invite; " REPORT_LATER_VERSIONS "; " BACKUP_REVOCATIONS_UNKNOWN);
+                "ringkeep member invite; " REPORT_GUARDS_OF_FILE "; " REPORT_LATER_VERSIONS
+                "; " BACKUP_REVOCATIONS_UNKNOWN);
 }
 
 static void on_core_refreshed(void *arg)
@@ -579,6 +580,15 @@ static void report_omissions(const struct restore *x, struct restore_report *r)
     }
 }
 
+/* What the cluster cannot know to have changed since the file was made. */
+static const char *unreached(const struct restore *x)
+{
+    if (x->kind == RESTORE_MIGRATION) {
+        return "; " REPORT_GUARDS_OF_FILE "; " BACKUP_REVOCATIONS_UNKNOWN;
+    }
+    return x->kind == RESTORE_KEYRING ? "; " REPORT_PROTECTION_OF_FILE : "";
+}
+
 static void report_restored(struct restore *x, enum err e)
 {
     struct restore_report omissions = { .size = 0 };
@@ -598,7 +608,7 @@ static void report_restored(struct restore *x, enum err e)
                    : x->kind == RESTORE_COPY    ? "a new copy"
                                                 : "back",
                    (unsigned long long)x->staged, omissions.text, x->omitted_ids.text, clients,
-                   x->kind == RESTORE_MIGRATION ? "; " BACKUP_REVOCATIONS_UNKNOWN : "");
+                   unreached(x));
     const size_t size = strlen(text);
     (void)snprintf(text + size, sizeof text - size, "; " REPORT_LATER_VERSIONS);
     if (e == ERR_EXISTS) {

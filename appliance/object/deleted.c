@@ -3,6 +3,7 @@
 #include "keyring/store/deleted.h"
 
 #include "appliance/limits.h"
+#include "appliance/object/arrival.h"
 #include "appliance/request/create.h"
 #include "proto/key/container.h"
 #include "proto/transaction.h"
@@ -128,6 +129,11 @@ static void on_resealed(struct request *r, enum err e, const struct core_reply *
         !request_require(r, op_create_check_abilities(r, op->needs))) {
         return;
     }
+    if (blob_mark(buf_bytes(&op->object[0].blob)) != BLOB_UNMARKED &&
+        cluster_version(r->a->cluster) < COMMAND_WITH_RESTRICTIONS) {
+        request_fail(r, ERR_RELEASE);
+        return;
+    }
     object.object_id = wire_array(op->object[0].object_id, ID_SIZE);
     object.blob = wire_data(buf_bytes(&op->object[0].blob));
     object.has_tags = op_create_tagged(r, &op->object[0]);
@@ -146,7 +152,15 @@ void op_undelete(struct request *r)
     if (op == NULL || !request_require(r, wire_copy(m->new_id, op->object[0].object_id, ID_SIZE))) {
         return;
     }
+    uint8_t encoded[RESTRICTION_CHANGE_SIZE];
+    struct bytes min_state = wire_bytes(m->min_state);
+    const struct restriction remembered = arrival_min_for_older(r, op->object[0].object_id);
+    if (remembered.flags != 0) {
+        restriction_min_encode(remembered, encoded);
+        min_state = bytes_of(encoded, sizeof encoded);
+    }
     op->count = 1;
+    q.section[CORE_IN(UNDELETE, min_state)] = min_state;
     q.section[CORE_IN(UNDELETE, template)] = wire_bytes(m->template_);
     ask_core(r, (struct target){ m->number, wire_bytes(m->object_id), m->write }, q, on_resealed);
 }

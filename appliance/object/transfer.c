@@ -2,6 +2,7 @@
 /* Handles BLOB and CLONE. Each step is one call of the core, which enforces roles and policies. */
 #include "appliance/object/transfer.h"
 
+#include "appliance/object/arrival.h"
 #include "appliance/object/ref.h"
 #include "appliance/object/session_copy.h"
 #include "appliance/request/dispatch.h"
@@ -107,6 +108,10 @@ static void call_core(struct request *r, const struct transfer_step *step)
     if (m->has_envelope) {
         q.section[CORE_IN(BLOB_INSERT, challenge)] = wire_bytes(m->challenge);
         q.section[CORE_IN(BLOB_INSERT, envelope)] = wire_bytes(m->envelope);
+    }
+    if (m->step == CONTAINER_RECEIVE && container_is_archive(data) &&
+        arrival_unpack_for_older(r, &q)) {
+        return;
     }
     if (step->effect == TRANSFER_EDITS) {
         request_record_edit(r, m->write, &q, request_reply_empty);

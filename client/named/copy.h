@@ -18,11 +18,8 @@ struct named_copy {
     ringkeep_object_cb stored;
     void (*progress)(void *arg, size_t objects);
     void *arg;
-    /* If set, stores items in place of cloning. renames may be NULL. */
-    enum err (*carry)(struct named_copy *x,
-                      struct inventory_item *const *items,
-                      const struct key_rename *renames,
-                      size_t count);
+    /* If set, stores items in place of cloning. */
+    enum err (*carry)(struct named_copy *x, const struct key_choice *choices, size_t count);
     /* Set together with `carry`: gives an incoming key as a session object of the target. */
     enum err (*unlock)(struct named_copy *x, const struct inventory_item *key, struct buf *blob);
     void *source;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "client/base/limits.h"
+#include "client/named/arrival.h"
 #include "client/named/restrict.h"
 #include "client/named/target.h"
 #include "client/transaction.h"
@@ -17,6 +18,7 @@ struct group {
     struct copy_plan *p;
     bool again; /* the objects that the target has are not sent a second time */
     const struct copy_write *first, *end;
+    bool is_piecemeal;  /* the key exceeds one transaction */
     bool refused_alias; /* the staged writes were given up for that reason */
 };
 #define GROUP_EACH(g, w) for (const struct copy_write *w = (g)->first; w < (g)->end; w++)
@@ -26,18 +28,44 @@ static bool is_wanted(const struct copy_step *s)
     return !copy_step_is_refused(s) && (s->action != COPY_STORE || named_is_selected(s->item));
 }
 
+static enum err require_revision(const struct group *g, const struct copy_step *s)
+{
+    uint8_t id[ID_SIZE];
+    copy_step_id(s, id);
+    return arrival_require_record(&g->x->to, id, s->own != NULL ? s->own->revision : s->marker);
+}
+
+/* The versions of a key that is destroyed or restricted meanwhile must not arrive as planned. */
+static enum err require_records(const struct group *g)
+{
+    const struct inventory_item *head = NULL;
+    GROUP_EACH (g, w) {
+        const struct copy_step *s = w->step;
+        if (s->action == COPY_MERGE && s->item->kind == STORED_KEY_STATE && is_wanted(s)) {
+            TRY(require_revision(g, s));
+        }
+        if (w->head == head || w->head->kind != STORED_KEY_STATE || s->action != COPY_STORE) {
+            continue;
+        }
+        head = w->head;
+        const struct inventory_item *own = inventory_find(g->p->target, head->id);
+        if (own != NULL) {
+            TRY(arrival_require_record(&g->x->to, head->id, own->revision));
+        }
+    }
+    return ERR_OK;
+}
+
 /* -- objects -- */
 
 /* Objects that are sent together. */
 struct load {
-    struct buf writes, items, ids, renames;
+    const struct group *group;
+    struct buf writes;
 };
 static void load_drop(struct load *l)
 {
     buf_drop(&l->writes);
-    buf_drop(&l->items);
-    buf_drop(&l->ids);
-    buf_drop(&l->renames);
 }
 #define LOAD_SCOPED __attribute__((cleanup(load_drop))) struct load
 
@@ -74,45 +102,91 @@ static enum err clone_some(void *arg,
     return client_clone_planned(&from, &to, objects, NULL, count);
 }
 
-static enum err clone_load(const struct group *g, const struct load *l)
+static enum err clone_chosen(const struct group *g, const struct key_choice *choices, size_t count)
 {
     BUF_SCOPED keys = { 0 };
+    BUF_SCOPED ids = { 0 };
     struct named_copy *x = g->x;
     const struct ringkeep_keyring from = { x->from.client, x->from.keyring_id },
                                   to = { x->to.client, x->to.keyring_id };
-    if (l->renames.size == 0 && (x->lists_target || x->operation == STORED_SYNCHRONIZE)) {
-        return named_send_unguarded(x, g->p->source, buf_bytes(&l->ids), clone_some, x);
-    }
-    for (size_t at = 0; at < l->ids.size; at += ID_SIZE) {
-        const struct ringkeep_key key = { .object_id = l->ids.data + at };
+    bool changes = false;
+    for (const struct key_choice *c = choices; c < choices + count; c++) {
+        const struct ringkeep_key key = { .object_id = c->id };
         TRY(append(&keys, &key, sizeof key));
+        TRY(append(&ids, c->id, ID_SIZE));
+        changes = changes || c->rename != NULL || c->min_state.flags != 0;
     }
-    return client_clone_planned(&from, &to, (const void *)keys.data, (const void *)l->renames.data,
-                                l->ids.size / ID_SIZE);
+    if (!changes && (x->lists_target || x->operation == STORED_SYNCHRONIZE)) {
+        return named_send_unguarded(x, g->p->source, buf_bytes(&ids), clone_some, x);
+    }
+    return client_clone_planned(&from, &to, (const void *)keys.data, changes ? choices : NULL,
+                                count);
+}
+
+static enum err send_writes(const struct group *g, const struct copy_write *writes, size_t count)
+{
+    BUF_SCOPED choices = { 0 };
+    BUF_SCOPED renames = { 0 };
+    uint8_t *renamed = NULL;
+    size_t chosen = 0;
+    if (writes->step->action == COPY_RENAME) {
+        const size_t size = count * sizeof(struct key_rename);
+        TRY(buf_reserve(&renames, size, size, &renamed));
+    }
+    for (size_t i = 0; i < count; i++) {
+        const struct copy_step *s = writes[i].step;
+        struct key_choice choice = { .id = s->item->id };
+        if (renamed != NULL) {
+            struct key_rename *rename = (struct key_rename *)renamed + i;
+            copy_step_rename(s, rename);
+            choice.rename = rename;
+        }
+        if (s->restricts) {
+            choice.min_state = s->restriction;
+        }
+        if (is_wanted(s)) {
+            TRY(append(&choices, &choice, sizeof choice));
+            chosen++;
+        }
+    }
+    if (g->x->carry != NULL) {
+        return g->x->carry(g->x, (const void *)choices.data, chosen);
+    }
+    return clone_chosen(g, (const void *)choices.data, chosen);
+}
+
+static enum err store_part(const struct arrival_parts *part)
+{
+    const struct load *l = part->arg;
+    const struct copy_write *writes = (const void *)l->writes.data;
+    if (l->group->is_piecemeal) {
+        TRY(require_records(l->group));
+    }
+    TRY(send_writes(l->group, writes + part->first, part->end - part->first));
+    for (size_t i = part->first; i < part->end; i++) {
+        const struct copy_step *s = writes[i].step;
+        uint8_t id[ID_SIZE];
+        if (s->restricts && is_wanted(s)) {
+            copy_step_id(s, id);
+            TRY(arrival_ensure_state(&part->to, id, s->restriction));
+        }
+    }
+    return ERR_OK;
 }
 
 static enum err load_send(const struct group *g, struct load *l)
 {
-    struct copy_write *writes = (void *)l->writes.data;
-    const size_t count = l->writes.size / sizeof *writes;
-    if (count == 0) {
+    struct arrival_parts parts = { .to = g->x->to,
+                                   .store = store_part,
+                                   .arg = l,
+                                   .count = l->writes.size / sizeof(struct copy_write) };
+    if (parts.count == 0) {
         return ERR_OK;
     }
-    qsort(writes, count, sizeof *writes, transaction_is_staging(&g->x->to) ? by_item : by_stage);
-    for (size_t i = 0; i < count; i++) {
-        const struct copy_step *s = writes[i].step;
-        struct key_rename rename;
-        TRY(append(&l->items, (const void *)&s->item, sizeof(void *)));
-        TRY(append(&l->ids, s->item->id, ID_SIZE));
-        if (s->action == COPY_RENAME) {
-            copy_step_rename(s, &rename);
-            TRY(append(&l->renames, &rename, sizeof rename));
-        }
-    }
-    if (g->x->carry != NULL) {
-        return g->x->carry(g->x, (const void *)l->items.data, (const void *)l->renames.data, count);
-    }
-    return clone_load(g, l);
+    l->group = g;
+    qsort(l->writes.data, parts.count, sizeof(struct copy_write),
+          g->is_piecemeal ? by_stage : by_item);
+    return arrival_store_parts(&parts);
 }
 
 static enum err store_objects(const struct group *g)
@@ -141,7 +215,7 @@ static enum err rename_objects(struct group *g, struct copy_alias *alias)
         return e;
     }
     alias->refusal = e;
-    g->refused_alias = transaction_is_staging(&g->x->to);
+    g->refused_alias = !g->is_piecemeal;
     REQUIRE(!g->refused_alias, ERR_REFUSED);
     return ERR_OK;
 }
@@ -159,13 +233,15 @@ static enum err relabel(const struct named_copy *x, const struct copy_step *s)
     return ERR_OK;
 }
 
-static enum err adopt_restriction(const struct named_copy *x, const struct copy_step *s)
+/* A key's record must be unchanged, or a version that was added meanwhile would escape. */
+static enum err restrict_own(const struct named_copy *x, const struct copy_step *s)
 {
     uint8_t id[ID_SIZE];
-    if (!s->restricts) {
-        return ERR_OK;
-    }
+    uint64_t revision = s->own->revision;
     copy_step_id(s, id);
+    if (s->own->kind == STORED_KEY_STATE && revision != 0) {
+        return client_restrict_record(&x->to, id, &revision, s->restriction);
+    }
     return client_restrict(x->to.client, x->to.keyring_id, id,
                            &(struct restriction_change){ .state = s->restriction });
 }
@@ -184,10 +260,13 @@ static enum err write_record(const struct named_copy *x, struct copy_step *s)
 {
     char name[STORED_NAME_MAX + 1];
     struct ringkeep_record record = record_of(s, name);
-    TRY((enum err)ringkeep_record_put(x->to.client, x->to.keyring_id, &record, s->value.data,
-                                      s->value.size));
-    s->marker = 0;
-    return adopt_restriction(x, s);
+    const struct restriction none = { 0 };
+    const enum err e = arrival_put_record(&x->to, &record, buf_bytes(&s->value),
+                                          s->restricts ? s->restriction : none);
+    if (e == ERR_OK) {
+        s->marker = 0;
+    }
+    return e;
 }
 
 static enum err write_records(const struct group *g, enum copy_stage stage)
@@ -253,27 +332,11 @@ static enum err unmark(void *arg)
 
 /* -- one transaction -- */
 
-/* The versions of a key that is destroyed meanwhile must not return without its record. */
-static enum err require_records(const struct group *g)
-{
-    const struct inventory_item *head = NULL;
-    GROUP_EACH (g, w) {
-        if (w->head == head || w->head->kind != STORED_KEY_STATE || w->step->action != COPY_STORE) {
-            continue;
-        }
-        head = w->head;
-        const struct inventory_item *own = inventory_find(g->p->target, head->id);
-        if (own != NULL && own->revision != 0) {
-            TRY(transaction_require(&g->x->to, head->id, true));
-        }
-    }
-    return ERR_OK;
-}
-
 static enum err build(void *arg)
 {
     struct group *g = arg;
     const struct copy_alias *renamed = NULL;
+    g->is_piecemeal = !transaction_is_staging(&g->x->to);
     TRY(require_records(g));
     TRY(write_records(g, COPY_STAGE_KMIP_STATES));
     TRY(store_objects(g));
@@ -282,8 +345,8 @@ static enum err build(void *arg)
             renamed = w->step->alias;
             TRY(rename_objects(g, w->step->alias));
         }
-        if (w->step->action != COPY_MERGE && is_wanted(w->step)) {
-            TRY(adopt_restriction(g->x, w->step));
+        if (w->step->action == COPY_RESTRICT && is_wanted(w->step)) {
+            TRY(restrict_own(g->x, w->step));
         }
     }
     TRY(write_records(g, COPY_STAGE_RECORDS));
@@ -321,7 +384,7 @@ enum err named_write_plan(struct named_copy *x, struct copy_plan *p, bool again)
     TRY(copy_writes_make(p, &all));
     for (size_t first = 0; first < all.count;) {
         const size_t end = group_end(&all, first, limit);
-        struct group g = { x, p, again, all.at + first, all.at + end, false };
+        struct group g = { x, p, again, all.at + first, all.at + end, false, false };
         const struct transaction t = { .store = x->to,
                                        .build = build,
                                        .mark = mark,

@@ -346,7 +346,7 @@ static enum err seal_value(struct client_call *call, void *arg)
     return ERR_OK;
 }
 
-static bool take_revision(void *arg, const struct ringkeep_object *o)
+bool record_take_revision(void *arg, const struct ringkeep_object *o)
 {
     if (o->handle != TRANSACTION_STAGED) {
         *(uint64_t *)arg = o->handle;
@@ -380,12 +380,13 @@ int ringkeep_record_put(struct ringkeep_client *c,
     p.message.write = &g.write;
     struct client_request again = r;
     const enum err e =
-        client_ops_make(g.client, &r, 1, g.record_id, take_revision, &record->revision);
+        client_ops_make(g.client, &r, 1, g.record_id, record_take_revision, &record->revision);
     if (e != ERR_CONFLICT || record->revision != 0 || record_evict(&s, g.record_id) != ERR_OK) {
         return (int)e;
     }
     TRY(begin(&s, record, &g));
-    return (int)client_ops_make(g.client, &again, 1, g.record_id, take_revision, &record->revision);
+    return (int)client_ops_make(g.client, &again, 1, g.record_id, record_take_revision,
+                                &record->revision);
 }
 
 int ringkeep_record_delete(struct ringkeep_client *c,

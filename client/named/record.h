@@ -83,5 +83,7 @@ enum err record_names_read(const struct record_store *s,
                            unsigned flags,
                            struct record_names *n) MUST_USE;
 enum err record_names_each(struct record_names *n, ringkeep_record_cb cb, void *arg) MUST_USE;
+/* A ringkeep_object_cb that puts a written record's revision into the uint64_t, unless staged. */
+bool record_take_revision(void *arg, const struct ringkeep_object *o);
 
 #endif

@@ -78,11 +78,11 @@ static enum err check_member(struct client_call *call, void *arg)
     return ERR_OK;
 }
 
-/* `revision` is that of a record, and 0 for a key. */
-static enum err send_change(const struct record_store *s,
-                            const uint8_t id[ID_SIZE],
-                            uint64_t revision,
-                            const struct restriction_change *change)
+/* *revision is that of a record, and 0 for a key. */
+static enum err send_at(const struct record_store *s,
+                        const uint8_t id[ID_SIZE],
+                        uint64_t *revision,
+                        const struct restriction_change *change)
 {
     struct ringkeep_client *c = client_route(s->client, s->keyring_id);
     Ringkeep__SetAttributes m = RINGKEEP__SET_ATTRIBUTES__INIT;
@@ -98,11 +98,28 @@ static enum err send_change(const struct record_store *s,
     m.object_id = condition.object_id = wire_array(id, ID_SIZE);
     m.template_ = wire_array(encoded, sizeof encoded);
     m.write = &write;
-    if (revision != 0) {
-        condition.handle = revision;
-        write.condition = &condition;
+    if (*revision == 0) {
+        return client_call_run_discard(c, &r);
     }
-    return client_call_run_discard(c, &r);
+    condition.handle = *revision;
+    write.condition = &condition;
+    return client_ops_make(c, &r, 1, id, record_take_revision, revision);
+}
+
+static enum err send_change(const struct record_store *s,
+                            const uint8_t id[ID_SIZE],
+                            uint64_t revision,
+                            const struct restriction_change *change)
+{
+    return send_at(s, id, &revision, change);
+}
+
+enum err client_restrict_record(const struct record_store *s,
+                                const uint8_t id[ID_SIZE],
+                                uint64_t *revision,
+                                struct restriction state)
+{
+    return send_at(s, id, revision, &(struct restriction_change){ .state = state });
 }
 
 enum err client_restrict(struct ringkeep_client *c,

@@ -14,6 +14,11 @@ enum err client_restrict(struct ringkeep_client *c,
                          const uint8_t keyring_id[ID_SIZE],
                          const uint8_t id[ID_SIZE],
                          const struct restriction_change *change) MUST_USE;
+/* Merges a state into a named key's record if that has *revision, which a single write updates. */
+enum err client_restrict_record(const struct record_store *s,
+                                const uint8_t id[ID_SIZE],
+                                uint64_t *revision,
+                                struct restriction state) MUST_USE;
 
 struct restrict_request {
     const char *name; /* NULL changes only the object */

@@ -94,30 +94,25 @@ static bool on_previewed(void *arg, const struct ringkeep_object *o)
     return s->error == ERR_OK;
 }
 
-static enum err carry(struct named_copy *x,
-                      struct inventory_item *const *items,
-                      const struct key_rename *renames,
-                      size_t count)
+static uint64_t offset_of(const struct sealed *s, const struct key_choice *choice)
 {
-    BUF_SCOPED choices = { 0 };
+    return inventory_find(&s->v, choice->id)->tag >> OFFSET_SHIFT;
+}
+
+static enum err carry(struct named_copy *x, const struct key_choice *all, size_t count)
+{
     struct sealed *s = x->source;
-    size_t batch = LIMIT_CONTAINER_OBJECTS;
-    if (renames != NULL) {
-        batch = CONTAINER_RENAMES;
-    }
-    for (size_t i = 0, chosen = 0; i < count; i++) {
-        s->offset = items[i]->tag >> OFFSET_SHIFT;
-        const struct key_rename *new_name = renames != NULL ? &renames[i] : NULL;
-        TRY(key_choices_add(&choices, items[i]->id, new_name));
-        if (++chosen < batch && i + 1 < count && items[i + 1]->tag >> OFFSET_SHIFT == s->offset) {
-            continue;
+    for (size_t i = 0; i < count;) {
+        BUF_SCOPED choices = { 0 };
+        const size_t end = i + key_choices_batch(all + i, count - i);
+        for (s->offset = offset_of(s, &all[i]); i < end && offset_of(s, &all[i]) == s->offset;
+             i++) {
+            TRY(key_choices_add(&choices, all[i]));
         }
         TRY(unpack(s, &(struct client_unpacking){ .planned = true,
                                                   .choices = buf_bytes(&choices),
                                                   .cb = x->stored,
                                                   .arg = x->arg }));
-        buf_clear(&choices);
-        chosen = 0;
     }
     return ERR_OK;
 }
@@ -127,7 +122,7 @@ static enum err unlock(struct named_copy *x, const struct inventory_item *key, s
     BUF_SCOPED choices = { 0 };
     struct sealed *s = x->source;
     s->offset = key->tag >> OFFSET_SHIFT;
-    TRY(key_choices_add(&choices, key->id, NULL));
+    TRY(key_choices_add(&choices, (struct key_choice){ .id = key->id }));
     TRY(unpack(s, &(struct client_unpacking){ .preview = true,
                                               .choices = buf_bytes(&choices),
                                               .cb = named_take_blob,

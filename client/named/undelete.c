@@ -18,6 +18,7 @@ void undeletion_drop(struct undeletion *u)
     state_merges_drop(&u->merges);
     deleted_set_drop(&u->set);
     buf_drop(&u->state);
+    buf_drop(&u->order);
     buf_drop(&u->absent);
 }
 
@@ -373,20 +374,14 @@ static enum err find_marker(struct undeletion *u, struct key_state deleted)
     return ERR_OK;
 }
 
-/* Versions that return to a live key are bound by its minimum version and its sealed state. */
-static enum err check_versions(struct undeletion *u)
+/* Versions that return to a live key are bound by its minimum version. */
+static enum err check_versions(const struct undeletion *u)
 {
-    BUF_SCOPED attributes = { 0 };
-    struct ringkeep_object record;
     struct key_state k;
-    uint8_t id[ID_SIZE];
     TRY(key_state_decode(buf_bytes(&u->state), &k));
     if (u->first_version < k.min_decryption) {
         u->warn(u->arg, "to use these versions, lower --min-decryption with 'ringkeep key config'");
     }
-    record_id_of_key(u->name, id);
-    TRY(record_find(&u->store, id, 0, &attributes, &record));
-    u->restriction = restriction_of(buf_bytes(&attributes));
     return ERR_OK;
 }
 
@@ -519,18 +514,15 @@ enum err undeletion_plan(struct undeletion *u, const char *name)
             TRY(check_id(u, item));
         }
     }
-    return ERR_OK;
+    return undeletion_plan_states(u);
 }
 
 static enum err list_merges(struct undeletion *u)
 {
     DELETED_EACH (&u->set, item) {
         const struct deleted_object *o = deleted_of(&u->set, item);
-        const struct restriction state =
-            o->selected ? restriction_tighten(item->restriction, u->restriction)
-                        : item->restriction;
-        if (inventory_is_key(item) &&
-            (o->has_newer_state || state.flags != item->restriction.flags)) {
+        const struct restriction state = o->selected ? o->min_state : item->restriction;
+        if (inventory_is_key(item) && (o->has_newer_state || o->min_state.flags != 0)) {
             TRY(state_merges_add(&u->merges, item->id, buf_bytes(&o->attributes), state));
         }
     }

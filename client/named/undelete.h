@@ -23,8 +23,8 @@ struct undeletion {
     char name[STORED_NAME_MAX + 1]; /* of the live key whose versions are selected, or a marker */
     uint64_t revision;
     struct buf state;
-    uint32_t first_version;         /* 0 unless such versions are selected */
-    struct restriction restriction; /* of their live key */
+    struct buf order;           /* pointers to the items that return */
+    uint32_t first_version;     /* 0 unless such versions are selected */
     bool is_piecemeal, has_key; /* it takes single writes; these have brought a key object back */
     struct client_grant grant;
     struct state_merges merges;
@@ -39,6 +39,10 @@ enum err undeletion_approve(struct undeletion *u) MUST_USE;
 enum err undeletion_changes(const struct undeletion *u,
                             const struct inventory_item *item,
                             struct buf *out) MUST_USE;
+
+/* -- undelete_state.c -- */
+/* Sets the minimum state of each selected key. */
+enum err undeletion_plan_states(struct undeletion *u) MUST_USE;
 
 /* -- undelete_write.c -- */
 enum err undeletion_run(struct undeletion *u) MUST_USE;

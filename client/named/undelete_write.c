@@ -3,9 +3,9 @@
 #include <sys/param.h>
 
 #include "client/base/text.h"
+#include "client/named/arrival.h"
 #include "client/named/target.h"
 #include "client/named/undelete.h"
-#include "client/named/restrict.h"
 #include "client/transaction.h"
 
 static bool is_selected(const struct undeletion *u, const struct inventory_item *item)
@@ -58,17 +58,20 @@ static enum err purge_item(struct undeletion *u, const struct inventory_item *it
 
 /* -- the record of a named key -- */
 
-static enum err put_record(const struct undeletion *u, const struct key_state *k)
+static enum err put_record(struct undeletion *u,
+                           const struct key_state *k,
+                           struct restriction state)
 {
     BUF_SCOPED value = { 0 };
     struct ringkeep_record record = { RECORD_SPACE_KEYS, u->name, u->revision };
     TRY(key_state_encode(k, &value));
-    return (enum err)ringkeep_record_put(u->store.client, u->store.keyring_id, &record, value.data,
-                                         value.size);
+    TRY(arrival_put_record(&u->store, &record, buf_bytes(&value), state));
+    u->revision = record.revision;
+    return ERR_OK;
 }
 
 /* Withdraws the live key's trim or deletion. Its minimum decryption version stays. */
-static enum err readmit_versions(const struct undeletion *u)
+static enum err readmit_versions(struct undeletion *u)
 {
     static const uint8_t unknown[sizeof(uint64_t)];
     BUF_SCOPED created = { 0 };
@@ -83,28 +86,16 @@ static enum err readmit_versions(const struct undeletion *u)
     k.min_available = MIN(k.min_available, u->first_version);
     k.flags &= ~(unsigned)KEY_DELETING;
     k.configured++;
-    return put_record(u, &k);
-}
-
-static enum err adopt(const struct undeletion *u, const uint8_t *id, struct restriction state)
-{
-    return client_restrict(u->store.client, u->store.keyring_id, id,
-                           &(struct restriction_change){ .state = state });
+    return put_record(u, &k, (struct restriction){ 0 });
 }
 
 /* The deleted record cannot return while the marker has its id, so the marker takes its value. */
-static enum err finish_marker(const struct undeletion *u)
+static enum err finish_marker(struct undeletion *u)
 {
     struct key_state k;
-    uint8_t id[ID_SIZE];
     TRY(key_state_decode(buf_bytes(&u->head->value), &k));
     k.flags &= ~(unsigned)KEY_DELETING;
-    TRY(put_record(u, &k));
-    if (!restriction_is_set(u->head->restriction)) {
-        return ERR_OK;
-    }
-    record_id_of_key(u->name, id);
-    return adopt(u, id, u->head->restriction);
+    return put_record(u, &k, u->head->restriction);
 }
 
 static bool has_marker(const struct undeletion *u)
@@ -127,13 +118,58 @@ static enum err return_item(struct undeletion *u, const struct inventory_item *i
         return ERR_OK;
     }
     TRY(e);
-    u->has_key = u->has_key || inventory_is_key(item);
-    const struct restriction state = restriction_tighten(item->restriction, u->restriction);
-    if ((inventory_is_key(item) || item->kind == STORED_PUBLIC_KEY) &&
-        state.flags != item->restriction.flags) {
-        return adopt(u, item->id, state);
+    if (!transaction_is_staging(&u->store)) {
+        u->has_key = u->has_key || inventory_is_key(item);
+    }
+    return arrival_ensure_state(&u->store, item->id, deleted_of(&u->set, item)->min_state);
+}
+
+/* The selected objects in the order of their writes, apart from a named key's record. */
+struct returning {
+    struct undeletion *u;
+    const struct inventory_item *const *items;
+};
+
+static enum err return_part(const struct arrival_parts *part)
+{
+    const struct returning *x = part->arg;
+    uint8_t id[ID_SIZE];
+    if (x->u->first_version != 0 || has_marker(x->u)) {
+        record_id_of_key(x->u->name, id);
+        TRY(arrival_require_record(&part->to, id, x->u->revision));
+    }
+    for (size_t i = part->first; i < part->end; i++) {
+        TRY(return_item(x->u, x->items[i]));
     }
     return ERR_OK;
+}
+
+static enum err list_item(struct undeletion *u, const struct inventory_item *item)
+{
+    if (item == u->head && item->kind == STORED_KEY_STATE) {
+        return ERR_OK;
+    }
+    return buf_append(&u->order, bytes_of((const void *)&item, sizeof(void *)),
+                      u->set.v.count * sizeof(void *));
+}
+
+static enum err return_selected(struct undeletion *u)
+{
+    buf_clear(&u->order);
+    TRY(each_selected(u, list_item));
+    struct returning x = { u, (const void *)u->order.data };
+    struct arrival_parts parts = {
+        .to = u->store, .store = return_part, .arg = &x, .count = u->order.size / sizeof(void *)
+    };
+    const enum err e = arrival_store_parts(&parts);
+    for (size_t i = 0; i < parts.first; i++) {
+        u->has_key = u->has_key || inventory_is_key(x.items[i]);
+    }
+    TRY(e);
+    if (u->head->kind != STORED_KEY_STATE || !is_selected(u, u->head)) {
+        return ERR_OK;
+    }
+    return return_item(u, u->head);
 }
 
 static enum err build(void *arg)
@@ -151,10 +187,10 @@ static enum err build(void *arg)
             TRY(transaction_require(&u->store, item->id, true));
         }
         if (o->has_newer_state) {
-            TRY(adopt(u, item->id, item->restriction));
+            TRY(arrival_ensure_state(&u->store, item->id, item->restriction));
         }
     }
-    return each_selected(u, return_item);
+    return return_selected(u);
 }
 
 static enum err mark(void *arg)
@@ -216,7 +252,12 @@ enum err undeletion_run(struct undeletion *u)
     DELETED_EACH (&u->set, item) {
         t.objects += is_selected(u, item) ? 1 : 0;
     }
-    TRY(transaction_run(&t));
+    client_text_clear();
+    const enum err e = transaction_run(&t);
+    if (e == ERR_CONFLICT && u->is_piecemeal && client_text_get()[0] == '\0') {
+        client_text_set("the key was changed while it was being undeleted: repeat the command");
+    }
+    TRY(e);
     if (has_marker(u)) {
         TRY(purge_item(u, u->head));
     }

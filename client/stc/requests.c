@@ -175,6 +175,7 @@ static void plan_undelete(struct stc_plan *p, void *message)
     Ringkeep__Undelete *m = message;
     stc_stored(p, CORE_IN(UNDELETE, blob), m->object_id);
     stc_hide(p, CORE_IN(UNDELETE, template), &m->template_);
+    stc_hide(p, CORE_IN(UNDELETE, min_state), &m->min_state);
     stc_object(p, m->new_id);
 }
 

@@ -106,6 +106,8 @@ static inline bool container_is_preview(uint64_t step)
 /* Maximum number of renames (struct key_rename) in the list of object ids that a request chooses to
  * unpack. The limit exists because longer labels enlarge the reply. */
 #define CONTAINER_RENAMES 16u
+/* Likewise, if any of the chosen objects has a minimum state. */
+#define CONTAINER_STATES 32u
 /* Size of the header before the container in a transfer between keyrings (sks/domain.h). */
 #define CONTAINER_TRANSFER_HEAD 112u
 /* Sent instead of an offer to request an archive. The resulting transfer also starts with it. */

@@ -169,6 +169,22 @@ enum err restriction_change_decode(struct bytes in, struct restriction_change *o
     return ERR_OK;
 }
 
+void restriction_min_encode(struct restriction min_state, uint8_t out[RESTRICTION_CHANGE_SIZE])
+{
+    restriction_change_encode(&(struct restriction_change){ .state = min_state }, out);
+}
+
+enum err restriction_min_decode(struct bytes in, struct restriction *out)
+{
+    struct restriction_change change = { 0 };
+    if (in.size > 0) {
+        TRY(restriction_change_decode(in, &change));
+    }
+    REQUIRE(change.parts == 0, ERR_MALFORMED);
+    *out = change.state;
+    return ERR_OK;
+}
+
 const char *restriction_use_name(uint32_t flags)
 {
     if ((flags & RESTRICTION_DISABLED) != 0) {

@@ -72,6 +72,10 @@ enum err restriction_change_decode(struct bytes in, struct restriction_change *o
 struct restriction restriction_apply(struct restriction own,
                                      const struct restriction_change *change,
                                      uint64_t now_us);
+/* The minimum state that an arriving object must have. It is encoded as a change that merges, and
+ * applied with restriction_tighten. Empty input decodes as no state. */
+void restriction_min_encode(struct restriction min_state, uint8_t out[RESTRICTION_CHANGE_SIZE]);
+enum err restriction_min_decode(struct bytes in, struct restriction *out) MUST_USE;
 /* Describes these parts of a state for approvers and auditors, such as "disabled, protected". */
 #define RESTRICTION_TEXT 64u
 const char *restriction_text(uint32_t parts, uint32_t flags, char out[RESTRICTION_TEXT]);

@@ -21,6 +21,8 @@ struct deleted_object {
     bool earlier;          /* of a version that was destroyed before its key */
     unsigned companions;   /* a bit for each kind that was destroyed after this key */
     bool selected;
+    struct restriction
+        min_state; /* the state with which it returns, if that is stricter than its own */
     bool is_back, has_newer_state; /* the keyring has it again; with an older sealed state */
 };
 struct deleted_set {

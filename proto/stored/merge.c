@@ -189,42 +189,58 @@ enum err key_rename_apply(const struct key_rename *r, struct buf *attributes)
                         bytes_of_text(hex_from(bytes_of(r->object_id, ID_SIZE), hex)));
 }
 
-enum err key_choices_add(struct buf *choices,
-                         const uint8_t id[ID_SIZE],
-                         const struct key_rename *rename)
+enum err key_choices_add(struct buf *choices, struct key_choice choice)
 {
-    uint8_t choice[ID_SIZE + sizeof *rename];
-    memcpy(choice, id, ID_SIZE);
-    if (rename != NULL) {
-        memcpy(choice + ID_SIZE, rename, sizeof *rename);
+    uint8_t item[ID_SIZE + sizeof *choice.rename + RESTRICTION_CHANGE_SIZE];
+    size_t size = ID_SIZE;
+    memcpy(item, choice.id, ID_SIZE);
+    if (choice.rename != NULL) {
+        memcpy(item + size, choice.rename, sizeof *choice.rename);
+        size += sizeof *choice.rename;
     }
-    return container_list_add(choices, bytes_of(choice, rename != NULL ? sizeof choice : ID_SIZE));
+    if (choice.min_state.flags != 0) {
+        restriction_min_encode(choice.min_state, item + size);
+        size += RESTRICTION_CHANGE_SIZE;
+    }
+    return container_list_add(choices, bytes_of(item, size));
 }
 
-enum err key_choices_find(struct bytes choices,
-                          const uint8_t id[ID_SIZE],
-                          const struct key_rename **rename)
+enum err key_choices_next(struct bytes *choices, struct key_choice *out)
 {
-    struct bytes choice;
-    *rename = NULL;
-    if (choices.size == 0) {
-        return ERR_OK;
+    _Static_assert(sizeof *out->rename > RESTRICTION_CHANGE_SIZE, "the size tells them apart");
+    struct bytes item;
+    size_t at = ID_SIZE;
+    REQUIRE(choices->size > 0, ERR_NOTFOUND);
+    REQUIRE(container_list_next(choices, &item) && item.size >= ID_SIZE, ERR_MALFORMED);
+    *out = (struct key_choice){ .id = item.data };
+    if (item.size - at >= sizeof *out->rename) {
+        out->rename = (const void *)(item.data + at);
+        at += sizeof *out->rename;
     }
-    while (container_list_next(&choices, &choice)) {
-        if (choice.size != ID_SIZE && choice.size != ID_SIZE + sizeof **rename) {
-            return ERR_MALFORMED;
+    return restriction_min_decode(bytes_of(item.data + at, item.size - at), &out->min_state);
+}
+
+enum err key_choices_find(struct bytes choices, const uint8_t id[ID_SIZE], struct key_choice *out)
+{
+    *out = (struct key_choice){ .id = id };
+    for (bool found = choices.size == 0; !found; found = id_equal(out->id, id)) {
+        TRY(key_choices_next(&choices, out));
+    }
+    return ERR_OK;
+}
+
+size_t key_choices_batch(const struct key_choice *choices, size_t count)
+{
+    size_t limit = LIMIT_CONTAINER_OBJECTS, n = 0;
+    for (; n < count; n++) {
+        if (choices[n].rename != NULL) {
+            limit = CONTAINER_RENAMES;
+        } else if (choices[n].min_state.flags != 0 && limit > CONTAINER_STATES) {
+            limit = CONTAINER_STATES;
         }
-        if (memcmp(choice.data, id, ID_SIZE) == 0) {
-            if (choice.size > ID_SIZE) {
-                *rename = (const void *)(choice.data + ID_SIZE);
-            } else {
-                *rename = NULL;
-            }
-            return ERR_OK;
+        if (n >= limit) {
+            break;
         }
     }
-    if (choices.size == 0) {
-        return ERR_NOTFOUND;
-    }
-    return ERR_MALFORMED;
+    return n;
 }

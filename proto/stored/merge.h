@@ -11,6 +11,7 @@
 #ifndef RINGKEEP_PROTO_STORED_MERGE_H
 #define RINGKEEP_PROTO_STORED_MERGE_H
 
+#include "proto/key/restriction.h"
 #include "proto/stored/key_state.h"
 
 /* Restricts a key's state to the versions first..last, which it must contain. */
@@ -58,14 +59,21 @@ void key_conflict_rename(const struct key_conflict *c,
 /* Rewrites an object's attributes. ERR_PROHIBITED if it is not copyable, or the id is reserved. */
 enum err key_rename_apply(const struct key_rename *r, struct buf *attributes) MUST_USE;
 
-/* Chooses an object to unpack from a container (proto/key/container.h). rename may be NULL. */
-enum err key_choices_add(struct buf *choices,
-                         const uint8_t id[ID_SIZE],
-                         const struct key_rename *rename) MUST_USE;
-/* Looks up an object's rename, if any. Returns ERR_NOTFOUND if the object is not chosen, or
- * ERR_MALFORMED. An empty list chooses every object. */
+/* An object to unpack from a container (proto/key/container.h). A list holds its id, then its
+ * rename if it has one, and then its minimum state if that has a flag. */
+struct key_choice {
+    const uint8_t *id;
+    const struct key_rename *rename; /* or NULL */
+    struct restriction min_state;
+};
+enum err key_choices_add(struct buf *choices, struct key_choice choice) MUST_USE;
+/* Takes the first choice off a list. It points into the list. ERR_NOTFOUND at the end. */
+enum err key_choices_next(struct bytes *choices, struct key_choice *out) MUST_USE;
+/* Returns ERR_NOTFOUND if the object is not chosen. An empty list chooses every object. */
 enum err key_choices_find(struct bytes choices,
                           const uint8_t id[ID_SIZE],
-                          const struct key_rename **rename) MUST_USE;
+                          struct key_choice *out) MUST_USE;
+/* How many of these choices one request may carry, from the first on. */
+size_t key_choices_batch(const struct key_choice *choices, size_t count);
 
 #endif

@@ -82,7 +82,7 @@ static void merge(struct bytes first, struct bytes second)
 static void stored(struct bytes data)
 {
     INVENTORY_SCOPED v = { 0 };
-    const struct key_rename *rename = NULL;
+    struct key_choice choice;
     struct fuzz_input in = fuzz_open(data.data, data.size);
     const struct bytes first = fuzz_bytes(&in, data.size / 2), second = fuzz_bytes(&in, data.size);
     struct bytes attributes = kmip_state_attributes(data);
@@ -97,8 +97,8 @@ static void stored(struct bytes data)
     fuzz_must(inventory_add(&v, secret, data) == ERR_OK && inventory_group(&v) == ERR_OK &&
                   !stored_is_record(v.item->kind),
               "only its id makes an object a record");
-    if (key_choices_find(data, secret, &rename) == ERR_OK && rename != NULL) {
-        fuzz_must((const uint8_t *)(rename + 1) <= data.data + data.size,
+    if (key_choices_find(data, secret, &choice) == ERR_OK && choice.rename != NULL) {
+        fuzz_must((const uint8_t *)(choice.rename + 1) <= data.data + data.size,
                   "a choice is part of its list");
     }
 }
@@ -234,8 +234,10 @@ void fuzz_seeds(void)
     fuzz_must(named_encode(&k, &value) == ERR_OK, "a second record");
     fuzz_seed("records", buf_bytes(&value));
     buf_clear(&value);
-    fuzz_must(key_choices_add(&value, secret, &(struct key_rename){ .label = "a" }) == ERR_OK,
-              "a choice");
+    const struct key_choice choice = { secret,
+                                       &(struct key_rename){ .label = "a" },
+                                       { .flags = RESTRICTION_DISABLED } };
+    fuzz_must(key_choices_add(&value, choice) == ERR_OK, "a choice");
     fuzz_seed("choices", buf_bytes(&value));
     fuzz_seed("export", bytes_of_text("{\"data\":{\"name\":\"a\",\"type\":\"aes128-gcm96\","
                                       "\"keys\":{\"2\":\"AAAAAAAAAAAAAAAAAAAAAA==\"}}}"));

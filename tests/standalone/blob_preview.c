@@ -55,7 +55,7 @@ static void log_in(const char *conf, const char *keyring, const char *pin_file)
 static void preview(struct buf *key)
 {
     BUF_SCOPED choices = { 0 };
-    EXPECT(key_choices_add(&choices, stored.key_id, NULL), ERR_OK);
+    EXPECT(key_choices_add(&choices, (struct key_choice){ .id = stored.key_id }), ERR_OK);
     const struct client_unpacking how = {
         .preview = true, .choices = buf_bytes(&choices), .cb = named_take_blob, .arg = key
     };

@@ -8,6 +8,7 @@
 #include "client/cli/key/recording.h"
 #include "client/cli/key/show.h"
 #include "client/cli/key/signs.h"
+#include "client/cli/key/returning.h"
 #include "client/cli/key/state.h"
 #include "client/cli/key/template.h"
 #include "client/cli/key/version.h"
@@ -59,18 +60,26 @@ static enum err finish(struct cli *s, int error, struct ringkeep_named *key)
 }
 
 /* Logs in, and finds the key by its name or by any of its versions. */
+static enum err match_key(struct cli *s,
+                          struct ringkeep_client *c,
+                          const uint8_t id[ID_SIZE],
+                          struct key_match *m)
+{
+    TRY(key_named_find(s, c, id, s->argument[1], &m->named));
+    m->any_version = m->named != NULL;
+    if (m->named == NULL) {
+        TRY(key_match_one(s, c, id, m));
+    }
+    return key_version_attach(s, c, id, m);
+}
+
 static enum err find_key(struct cli *s,
                          struct ringkeep_client **c,
                          uint8_t id[ID_SIZE],
                          struct key_match *m)
 {
     TRY(key_use_keyring(s, c, id));
-    TRY(key_named_find(s, *c, id, s->argument[1], &m->named));
-    m->any_version = m->named != NULL;
-    if (m->named == NULL) {
-        TRY(key_match_one(s, *c, id, m));
-    }
-    return key_version_attach(s, *c, id, m);
+    return match_key(s, *c, id, m);
 }
 
 static enum err refuse_nameless(struct cli *s)
@@ -316,8 +325,14 @@ enum err cli_key_config(struct cli *s)
     uint8_t id[ID_SIZE];
     TRY(key_named_settings(s, &set));
     TRY(key_restriction_parse(s, &wanted));
-    TRY(find_key(s, &c, id, &m));
+    TRY(key_use_keyring(s, &c, id));
     const struct record_store store = { c, id };
+    bool is_returning = false;
+    TRY(key_returning_config(s, &store, &wanted, fields != 0, &is_returning));
+    if (is_returning) {
+        return ERR_OK;
+    }
+    TRY(match_key(s, c, id, &m));
     const bool denies = wanted.protection == RINGKEEP_PROTECTION_OFF && !set.deletion_allowed;
     const bool restricts = names_sealed_state(o);
     if (m.named == NULL &&

@@ -8,6 +8,7 @@
 #include "hsm-sim/core/worker/approval.h"
 #include "hsm-sim/core/worker/events.h"
 #include "hsm-sim/core/worker/policy.h"
+#include "hsm-sim/core/worker/restrict.h"
 #include "hsm-sim/core/worker/session_copy.h"
 #include "proto/blob_offsets.h"
 #include "proto/key/pqc.h"
@@ -189,6 +190,7 @@ struct unpacked {
     struct buf attributes;
     uint8_t tags[LIMIT_CONTAINER_OBJECTS * (SEARCH_TAGS + ID_SIZE)];
     uint8_t former_ids[LIMIT_CONTAINER_OBJECTS][ID_SIZE];
+    uint32_t tightened[LIMIT_CONTAINER_OBJECTS]; /* see restrict_arrival */
     bool renames;
 };
 static void unpacked_drop(struct unpacked *u)
@@ -282,9 +284,10 @@ static enum err seal_here(struct container_job *job,
 
 static enum err seal_one(struct container_job *job,
                          struct unpacked *u,
-                         const struct key_rename *rename)
+                         const struct key_choice *choice)
 {
     BUF_SCOPED attributes = { 0 };
+    BUF_SCOPED restricted = { 0 };
     struct seal_opened *o = &job->object;
     const bool preview = container_is_preview(job->request->number);
     size_t size = 0;
@@ -312,10 +315,11 @@ static enum err seal_one(struct container_job *job,
     memcpy(u->former_ids[job->count], o->header.object_id, ID_SIZE);
     if (preview) {
         TRY(make_session_object(o, &attributes));
-    } else if (rename != NULL) {
+    } else if (choice->rename != NULL) {
         u->renames = true;
-        TRY(rename_object(job, u, rename, &attributes));
+        TRY(rename_object(job, u, choice->rename, &attributes));
     }
+    TRY(restrict_arrival(job->w, o, choice->min_state, &restricted, &u->tightened[job->count]));
     uint8_t *at = u->a->at + u->size;
     TRY(seal_here(job, u, at + 4, u->a->left - u->size - 4, &size));
     put_u32(at, (uint32_t)size);
@@ -335,21 +339,21 @@ static enum err seal_key_only(struct container_job *job, struct bytes body, stru
     TRY(object_restrict(restriction_merge(restriction_of(job->object.a), job->stored_state),
                         &attributes, &job->object.info));
     job->object.a = buf_bytes(&attributes);
-    return seal_one(job, u, NULL);
+    return seal_one(job, u, &(struct key_choice){ .rename = NULL });
 }
 
 static enum err seal_if_chosen(struct container_job *job, struct unpacked *u)
 {
-    const struct key_rename *rename = NULL;
+    struct key_choice choice;
     const enum err e = key_choices_find(job->request->section[CORE_IN(BLOB_INSERT, choices)],
-                                        job->object.header.object_id, &rename);
+                                        job->object.header.object_id, &choice);
     if (e != ERR_OK) {
         if (e == ERR_NOTFOUND) {
             return ERR_OK;
         }
         return e;
     }
-    return seal_one(job, u, rename);
+    return seal_one(job, u, &choice);
 }
 
 enum err worker_container_unpack(struct container_job *job,
@@ -384,5 +388,9 @@ enum err worker_container_unpack(struct container_job *job,
         job->w->audit.noted = true; /* no object has entered the keyring */
         return ERR_OK;
     }
-    return audit(job);
+    TRY(audit(job));
+    for (size_t i = 0; i < job->count; i++) {
+        TRY(restrict_audit_arrival(job->w, job->ids + i * ID_SIZE, u.tightened[i]));
+    }
+    return ERR_OK;
 }

@@ -4,6 +4,7 @@
 
 #include "hsm-sim/core/worker/policy.h"
 #include "hsm-sim/core/worker/reseal.h"
+#include "hsm-sim/core/worker/restrict.h"
 #include "proto/key/container.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -102,8 +103,12 @@ enum err worker_undelete(struct worker *w, const struct core_request *r, struct 
     KEY_USE_SCOPED use = { 0 };
     BUF_SCOPED attributes = { 0 };
     BUF_SCOPED stored = { 0 };
+    BUF_SCOPED restricted = { 0 };
     const struct bytes template = r->section[CORE_IN(UNDELETE, template)];
+    struct restriction min_state;
+    uint32_t tightened = 0;
     TRY(template_check(template));
+    TRY(restriction_min_decode(r->section[CORE_IN(UNDELETE, min_state)], &min_state));
     TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(UNDELETE, blob)], SEAL_A | SEAL_K));
     TRY(worker_may_make(use.keys));
     TRY(check_policies(w, &use));
@@ -115,8 +120,10 @@ enum err worker_undelete(struct worker *w, const struct core_request *r, struct 
     } else if (template.size > 0) {
         TRY(key_use_change(&use, template, bytes_of(NULL, 0), &attributes));
     }
+    TRY(restrict_arrival(w, &use.opened, min_state, &restricted, &tightened));
     TRY(key_use_reseal(&use, use.keys, a));
-    return answer_copy(a, use.opened.a);
+    TRY(answer_copy(a, use.opened.a));
+    return restrict_audit_arrival(w, use.opened.header.object_id, tightened);
 }
 
 enum err worker_purge_check(struct worker *w, const struct core_request *r, struct answer *a)

@@ -4,6 +4,8 @@
 
 #include <stdio.h>
 
+#include "hsm-sim/core/worker/approval.h"
+#include "hsm-sim/core/worker/events.h"
 #include "hsm-sim/core/worker/signing.h"
 #include "proto/stored/key_state.h"
 
@@ -86,6 +88,28 @@ bool restrict_is_restoring(const struct key_use *use, const struct core_request 
                restriction_tighten(own, change.state).flags;
 }
 
+/* The opened object then borrows from *changed. */
+static enum err set_state(struct key_use *use, struct restriction state, struct buf *changed)
+{
+    const bool was_recorded = signing_is_recorded(use->info);
+    TRY(buf_append(changed, use->opened.a, LIMIT_BLOB));
+    TRY(object_restrict(state, changed, &use->opened.info));
+    use->opened.a = buf_bytes(changed);
+    if (signing_is_recorded(use->info) == was_recorded) {
+        return ERR_OK;
+    }
+    const enum signing_event event = was_recorded ? SIGNING_STOPPED : SIGNING_STARTED;
+    return signing_note(use, event);
+}
+
+static void note_state(struct worker *w, uint32_t flags)
+{
+    (void)snprintf(w->audit.event.note, sizeof w->audit.event.note,
+                   "state=%s protected=%s record_signatures=%s", restriction_use_name(flags),
+                   (flags & RESTRICTION_PROTECTED) != 0 ? "yes" : "no",
+                   (flags & RESTRICTION_RECORDED) != 0 ? "yes" : "no");
+}
+
 /* A record starts again at generation 1, and the daemon stores it as a new revision. */
 enum err worker_restrict(struct worker *w, const struct core_request *r, struct answer *a)
 {
@@ -105,19 +129,78 @@ enum err worker_restrict(struct worker *w, const struct core_request *r, struct 
     }
     const struct restriction state =
         restriction_apply(restriction_of(o->a), &change, worker_later_generation(w, use.keys));
-    TRY(buf_append(&changed, o->a, LIMIT_BLOB));
-    const bool was_recorded = signing_is_recorded(use.info);
-    TRY(object_restrict(state, &changed, &o->info));
-    if (signing_is_recorded(use.info) != was_recorded) {
-        const enum signing_event event = was_recorded ? SIGNING_STOPPED : SIGNING_STARTED;
-        TRY(signing_note(&use, event));
-    }
-    o->a = buf_bytes(&changed);
+    TRY(set_state(&use, state, &changed));
     TRY(seal_again(&use.keys->ring, o, a->at, a->left, &size));
     answer_add(a, size);
-    (void)snprintf(w->audit.event.note, sizeof w->audit.event.note,
-                   "state=%s protected=%s record_signatures=%s", restriction_use_name(state.flags),
-                   (state.flags & RESTRICTION_PROTECTED) != 0 ? "yes" : "no",
-                   (state.flags & RESTRICTION_RECORDED) != 0 ? "yes" : "no");
+    note_state(w, state.flags);
     return answer_copy(a, buf_bytes(&changed));
+}
+
+/* -- an object that is unpacked or undeleted -- */
+
+/* Approvers and auditors see the state of an arrival as this request. */
+static struct core_request as_restrict(const struct core_request *r)
+{
+    return (
+        struct core_request){ .command = CORE_RESTRICT, .handle = r->handle, .origin = r->origin };
+}
+
+static enum err set_approved_state(struct key_use *use,
+                                   struct restriction state,
+                                   struct buf *changed)
+{
+    REQUIRE(use->keys->session_info.role == ROLE_KRCO, ERR_ROLE);
+    if (worker_approval_applies(use->keys)) {
+        TRY(worker_approval_key(use, bytes_of(NULL, 0)));
+    }
+    return set_state(use, state, changed);
+}
+
+enum err restrict_arrival(struct worker *w,
+                          struct seal_opened *o,
+                          struct restriction min_state,
+                          struct buf *changed,
+                          uint32_t *flags)
+{
+    const struct core_request *r = w->request;
+    const struct restriction own = restriction_of(o->a),
+                             state = restriction_tighten(own, min_state);
+    struct core_request q = as_restrict(r);
+    struct key_use use = { .worker = w, .info = &use.opened.info };
+    uint8_t change[RESTRICTION_CHANGE_SIZE];
+    *flags = 0;
+    if (state.flags == own.flags) {
+        return ERR_OK;
+    }
+    REQUIRE(o->header.kind == BLOB_TOKEN || o->header.kind == BLOB_PUBLIC, ERR_USAGE);
+    if (!o->has_info) {
+        TRY(object_info_from_public(o->a, &o->info));
+    }
+    REQUIRE(o->info.class >= SEAL_CLASS_PUBLIC, ERR_KEY_TYPE);
+    TRY(worker_keys_get(w, r->handle, &use.keys));
+    restriction_min_encode(state, change);
+    q.section[CORE_IN(RESTRICT, change)] = bytes_of(change, sizeof change);
+    use.opened = *o;
+    w->request = &q;
+    const enum err e = set_approved_state(&use, state, changed);
+    w->request = r;
+    *o = use.opened;
+    bytes_wipe(&use.opened, sizeof use.opened);
+    *flags = state.flags;
+    return e;
+}
+
+enum err restrict_audit_arrival(struct worker *w, const uint8_t id[ID_SIZE], uint32_t flags)
+{
+    const struct core_request q = as_restrict(w->request);
+    const bool noted = w->audit.noted;
+    if (flags == 0) {
+        return ERR_OK;
+    }
+    const struct audit_event event = w->audit.event;
+    note_state(w, flags);
+    const enum err e = worker_uses_note_each(w, &q, bytes_of(id, ID_SIZE));
+    w->audit.event = event;
+    w->audit.noted = noted;
+    return e;
 }

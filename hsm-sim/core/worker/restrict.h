@@ -15,4 +15,19 @@ bool restrict_is_restoring(const struct key_use *use, const struct core_request 
  * the new value would give up a version of a protected key. */
 enum err restrict_pass_to_record(struct worker *w, struct object *o, struct bytes value) MUST_USE;
 
+/* -- an object that is unpacked or undeleted -- */
+/* Tightens its state to at least `min_state`, under the rules of RESTRICT: that needs the KRCO, and
+ * for a guarded key an approval. If the state changes, *o borrows from *changed, which must be
+ * empty, and *flags is the new state for restrict_audit_arrival. Otherwise *flags is 0. */
+enum err restrict_arrival(struct worker *w,
+                          struct seal_opened *o,
+                          struct restriction min_state,
+                          struct buf *changed,
+                          uint32_t *flags) MUST_USE;
+/* Leaves the audit record of a RESTRICT, unless `flags` is 0. Call it once all objects are sealed.
+ */
+enum err restrict_audit_arrival(struct worker *w,
+                                const uint8_t id[ID_SIZE],
+                                uint32_t flags) MUST_USE;
+
 #endif

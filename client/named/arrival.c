@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Orders and groups the writes that give an arriving key its state. */
+#include "client/named/arrival.h"
+
+#include <sys/param.h>
+
+#include "base/limits.h"
+#include "client/named/restrict.h"
+#include "client/transaction.h"
+#include "proto/stored/kind.h"
+#include "proto/transaction.h"
+
+enum err arrival_ensure_state(const struct record_store *s,
+                              const uint8_t id[ID_SIZE],
+                              struct restriction state)
+{
+    BUF_SCOPED attributes = { 0 };
+    struct ringkeep_object o;
+    if (!restriction_is_set(state)) {
+        return ERR_OK;
+    }
+    TRY(record_find(s, id, 0, &attributes, &o));
+    if (!restriction_is_behind(restriction_of(buf_bytes(&attributes)), state)) {
+        return ERR_OK;
+    }
+    return client_restrict(s->client, s->keyring_id, id,
+                           &(struct restriction_change){ .state = state });
+}
+
+/* A record passes its state to the one that replaces it, so in single writes the state comes first,
+ * and no rotation finds the key without it. Protection waits, because a protected marker could not
+ * be given up. */
+static enum err tighten_first(const struct record_store *s,
+                              const uint8_t id[ID_SIZE],
+                              uint64_t *revision,
+                              struct restriction state)
+{
+    BUF_SCOPED attributes = { 0 };
+    struct ringkeep_object o;
+    state.flags &= RESTRICTION_LASTING;
+    if (*revision == 0 || state.flags == 0 || transaction_is_staging(s)) {
+        return ERR_OK;
+    }
+    const enum err e = record_find(s, id, 0, &attributes, &o);
+    REQUIRE(e != ERR_NOTFOUND, ERR_CONFLICT);
+    TRY(e);
+    const struct restriction own = restriction_of(buf_bytes(&attributes));
+    state = restriction_tighten(own, state);
+    if (state.flags == own.flags) {
+        return ERR_OK;
+    }
+    return client_restrict_record(s, id, revision, state);
+}
+
+enum err arrival_put_record(const struct record_store *s,
+                            struct ringkeep_record *record,
+                            struct bytes value,
+                            struct restriction state)
+{
+    uint8_t id[ID_SIZE];
+    stored_record_id(bytes_of_text(record->space), bytes_of_text(record->name), id);
+    TRY(tighten_first(s, id, &record->revision, state));
+    TRY((enum err)ringkeep_record_put(s->client, s->keyring_id, record, value.data, value.size));
+    return arrival_ensure_state(s, id, state);
+}
+
+enum err arrival_require_record(const struct record_store *s,
+                                const uint8_t id[ID_SIZE],
+                                uint64_t revision)
+{
+    BUF_SCOPED attributes = { 0 };
+    struct ringkeep_object o;
+    if (revision == 0) {
+        return ERR_OK;
+    }
+    TRY(transaction_claim(s, id, NULL));
+    const enum err e = record_find(s, id, RINGKEEP_LINEARIZABLE, &attributes, &o);
+    REQUIRE(e != ERR_NOTFOUND, ERR_CONFLICT);
+    TRY(e);
+    REQUIRE(o.handle == revision || o.handle == TRANSACTION_STAGED, ERR_CONFLICT);
+    return ERR_OK;
+}
+
+static enum err build_part(void *arg)
+{
+    const struct arrival_parts *p = arg;
+    return p->store(p);
+}
+
+enum err arrival_store_parts(struct arrival_parts *p)
+{
+    const bool is_staged = transaction_is_staging(&p->to);
+    size_t limit = is_staged ? p->count : LIMIT_CONTAINER_OBJECTS;
+    for (p->first = 0; p->first < p->count;) {
+        p->end = MIN(p->count, p->first + limit);
+        const struct transaction t = { .store = p->to,
+                                       .build = build_part,
+                                       .arg = p,
+                                       .divisible = !is_staged && p->end - p->first > 1 };
+        const enum err e = transaction_run(&t);
+        if (e == ERR_TOO_LARGE && t.divisible) {
+            limit = (p->end - p->first) / 2;
+        } else {
+            TRY(e);
+            p->first = p->end;
+        }
+    }
+    return ERR_OK;
+}
