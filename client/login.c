@@ -17,6 +17,7 @@
 #include "client/link/session.h"
 #include "client/route.h"
 #include "client/link/internal.h"
+#include "client/use_notes.h"
 #include "proto/envelope_purpose.h"
 #include "proto/password.h"
 #include "proto/policy.h"
@@ -606,6 +607,7 @@ static enum err log_out(struct ringkeep_client *c, const uint8_t keyring_id[ID_S
 
 int ringkeep_logout(struct ringkeep_client *c, const uint8_t keyring_id[16])
 {
+    use_notes_flush(c);
     RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_LOGOUT);
     return (int)log_out(c, keyring_id, true);
 }

@@ -21,6 +21,7 @@
 #include "client/ringkeep_ha.h"
 #include "client/route.h"
 #include "client/link/internal.h"
+#include "client/use_notes.h"
 
 /* ringkeep.h exposes these numbers to applications. */
 #define SAME(name)                                                                                 \
@@ -312,6 +313,9 @@ void client_supervise(struct ringkeep_client *c)
 
 void ringkeep_close(struct ringkeep_client *c)
 {
+    if (c != NULL) {
+        use_notes_flush(c);
+    }
     if (c != NULL && c->groups != NULL) {
         c->groups->close(c, ringkeep_close);
     }

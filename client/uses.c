@@ -3,12 +3,10 @@
  * merges them with the replicated ones. */
 #include "client/uses.h"
 
-#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/checksum.h"
 #include "base/clock.h"
 #include "client.pb-c.h"
 #include "client/base/text.h"
@@ -19,8 +17,6 @@
 #include "proto/wire.h"
 
 #define IDS_AT_ONCE ((size_t)240 * ID_SIZE) /* with the other fields, below 4,096 bytes */
-#define NOTED_KEYS 1024u
-#define NOTE_EVERY_S 60u
 
 /* -- rows -- */
 
@@ -42,7 +38,12 @@ void client_use_merge(struct client_use *into, const struct client_use *other)
         into->last_s = other->last_s;
         memcpy(into->client, other->client, sizeof into->client);
     }
+    if (other->refused_s > into->refused_s) {
+        into->refused_s = other->refused_s;
+        memcpy(into->refused_client, other->refused_client, sizeof into->refused_client);
+    }
     into->count += other->count;
+    raise_to(&into->fetched_s, other->fetched_s);
     raise_to(&into->created_s, other->created_s);
     raise_to(&into->arrived_s, other->arrived_s);
 }
@@ -83,7 +84,10 @@ struct client_use client_uses_of(const struct client_uses *u, const uint8_t obje
 
 static enum err add_row(struct client_uses *u, const Ringkeep__UsesRow *row)
 {
-    struct client_use use = { .count = row->count, .last_s = row->last_s };
+    struct client_use use = { .count = row->count,
+                              .last_s = row->last_s,
+                              .refused_s = row->refused_s,
+                              .fetched_s = row->fetched_s };
     REQUIRE(row->object_id.len == ID_SIZE, ERR_PROTOCOL);
     memcpy(use.object_id, row->object_id.data, ID_SIZE);
     if (row->created) {
@@ -93,6 +97,9 @@ static enum err add_row(struct client_uses *u, const Ringkeep__UsesRow *row)
     }
     if (row->client != NULL) {
         (void)snprintf(use.client, sizeof use.client, "%s", row->client);
+    }
+    if (row->refused_client != NULL) {
+        (void)snprintf(use.refused_client, sizeof use.refused_client, "%s", row->refused_client);
     }
     if (u->count == u->capacity) {
         const size_t capacity = 2 * u->capacity + 16;
@@ -121,8 +128,19 @@ static enum err adapt(struct client_call *call, void *arg)
 {
     Ringkeep__Uses *m = arg;
     m->has_last_uses = m->last_uses = call->first.conn->minor >= MINOR_OF_LAST_USES;
-    REQUIRE(m->last_uses || !(m->has_object_ids || m->has_stored_after || m->has_used),
-            ERR_UNSUPPORTED);
+    REQUIRE(m->last_uses || !(m->has_object_ids || m->has_stored_after), ERR_UNSUPPORTED);
+    return ERR_OK;
+}
+
+/* Before cluster version 10, a member knows no refusals, and no bounds of a loss. */
+static enum err take_gaps(struct client_uses *u, const Ringkeep__UsesKnown *known)
+{
+    raise_to(&u->refusals_s, known->has_refusals_s ? known->refusals_s : CLIENT_USES_NOT_KEPT);
+    if (known->has_gaps) {
+        REQUIRE(use_gaps_decode(wire_bytes(known->gaps), &u->gaps), ERR_PROTOCOL);
+    } else if (known->has_begun_s) {
+        use_gaps_add(&u->gaps, known->begun_s, known->since_s);
+    }
     return ERR_OK;
 }
 
@@ -137,6 +155,7 @@ static enum err take_reply(struct survey *s, unsigned member, const Ringkeep__Re
         s->out->since_s = CLIENT_USES_NOT_KEPT;
         return ERR_OK;
     }
+    TRY(take_gaps(s->out, known));
     s->out->counted = s->out->counted || known->counted;
     raise_to(&s->out->since_s, known->since_s);
     raise_to(&s->out->begun_s, known->has_begun_s ? known->begun_s : known->since_s);
@@ -296,29 +315,4 @@ uint64_t client_uses_created(struct ringkeep_client *c,
     (void)!client_each_keyring(c, keyring_id, KEYRINGS_FIRST, created_in, &use);
     client_text_restore(&text);
     return use.created_s;
-}
-
-static enum err note_in(void *object_id, const struct keyring_visit *k)
-{
-    Ringkeep__Uses m = RINGKEEP__USES__INIT;
-    struct client_request r = { CLIENT_REQUEST(k->id, USES, m), .prepare = adapt, .arg = &m,
-                                .timeout_ms = LIMIT_READ_BARRIER_MS };
-    m.has_used = 1;
-    m.used = wire_array(object_id, ID_SIZE);
-    return client_call_run_discard(k->client, &r);
-}
-
-void client_uses_note(struct ringkeep_client *c,
-                      const uint8_t keyring_id[ID_SIZE],
-                      const uint8_t object_id[ID_SIZE])
-{
-    static _Atomic uint64_t noted[NOTED_KEYS];
-    const uint64_t key = checksum_of(get_u64(keyring_id), bytes_of(object_id, ID_SIZE));
-    const uint64_t mark = key + clock_wall_s(clock_system()) / NOTE_EVERY_S;
-    if (atomic_exchange(&noted[key % NOTED_KEYS], mark) == mark) {
-        return;
-    }
-    uint8_t id[ID_SIZE];
-    memcpy(id, object_id, ID_SIZE);
-    (void)!client_each_keyring(c, keyring_id, KEYRINGS_FIRST, note_in, id);
 }

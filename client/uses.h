@@ -7,6 +7,7 @@
 #include "base/bytes.h"
 #include "base/limits.h"
 #include "client/ringkeep.h"
+#include "proto/use_gaps.h"
 
 #define CLIENT_USES_NOT_KEPT UINT64_MAX
 
@@ -16,16 +17,20 @@ struct client_use {
     uint64_t last_s;    /* a later use in the same hour may be missing */
     uint64_t created_s; /* when it was generated or imported */
     uint64_t arrived_s; /* when it was cloned or restored, without its earlier uses */
-    char client[LIMIT_NAME + 1];
+    uint64_t refused_s; /* the last attempt that its state refused, as exact as last_s */
+    uint64_t fetched_s; /* when a KMIP client last got or gave its value, if that was noted */
+    char client[LIMIT_NAME + 1], refused_client[LIMIT_NAME + 1];
 };
 struct client_uses {
     struct client_use *row; /* sorted by object id */
     size_t count, capacity;
-    uint64_t since_s;  /* no later use was lost; CLIENT_USES_NOT_KEPT before cluster version 9 */
-    uint64_t begun_s;  /* from then until since_s, members have lost only unreported uses */
-    uint64_t now_s;    /* by the members' clocks, if one has told it */
-    unsigned silent;   /* members that did not answer, and may hold unreported uses */
-    bool counted;      /* the keyring counts uses (policy 63) */
+    uint64_t since_s;     /* no later use was lost; CLIENT_USES_NOT_KEPT before cluster version 9 */
+    uint64_t begun_s;     /* from then until since_s, members have lost only unreported uses */
+    struct use_gaps gaps; /* when those can have been */
+    uint64_t refusals_s;  /* since when refused attempts are kept, or CLIENT_USES_NOT_KEPT */
+    uint64_t now_s;       /* by the members' clocks, if one has told it */
+    unsigned silent;      /* members that did not answer, and may hold unreported uses */
+    bool counted;         /* the keyring counts uses (policy 63) */
     const char *group; /* the label of an HA group whose other keyrings were not asked, or NULL */
 };
 #define CLIENT_USES_SCOPED __attribute__((cleanup(client_uses_drop))) struct client_uses
@@ -45,10 +50,5 @@ void client_use_merge(struct client_use *into, const struct client_use *other);
 uint64_t client_uses_created(struct ringkeep_client *c,
                              const uint8_t keyring_id[ID_SIZE],
                              const uint8_t object_id[ID_SIZE]);
-/* Tells a member that this process has used a key's public part without a core. It sends one
- * request in each minute for a key, and ignores failures. */
-void client_uses_note(struct ringkeep_client *c,
-                      const uint8_t keyring_id[ID_SIZE],
-                      const uint8_t object_id[ID_SIZE]);
 
 #endif

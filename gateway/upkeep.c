@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Periodic tasks: checking each mount's login, scheduled rotation, removing expired
- * credentials, updating KMIP's index, and warning of unreadable KMIP keys. Every gateway runs them;
- * the cluster's conditional writes make that safe. */
+/* Periodic tasks: checking each mount's login, reporting refused attempts, scheduled rotation,
+ * removing expired credentials, updating KMIP's index, and warning of unreadable KMIP keys. Every
+ * gateway runs them; the cluster's conditional writes make that safe. */
 #include <stdlib.h>
 
 #include "base/log.h"
+#include "client/use_notes.h"
 #include "gateway/auth/auth.h"
 #include "gateway/kmip/admin.h"
 #include "gateway/kmip/unreadable.h"
@@ -31,7 +32,9 @@ struct upkeep {
 static void check_login(void *arg)
 {
     const struct task *t = arg;
-    (void)gateway_mount_check(t->mount);
+    if (gateway_mount_check(t->mount) == ERR_OK) {
+        use_notes_flush(t->mount->client);
+    }
 }
 
 static void maintain(void *arg)

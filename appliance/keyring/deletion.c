@@ -297,12 +297,14 @@ struct last_use {
     uint64_t at_s;
     uint8_t client[DIGEST_SIZE];
     unsigned rows;
+    bool refused;
 };
 
 static void note_use(struct last_use *last, uint64_t handle, uint64_t at_s, struct bytes client)
 {
     if (handle != LAST_USE_OF_KEYRING && at_s > last->at_s && client.size == DIGEST_SIZE) {
         last->at_s = at_s;
+        last->refused = use_kind_of(handle) == LAST_USE_REFUSED;
         memcpy(last->client, client.data, DIGEST_SIZE);
     }
 }
@@ -311,7 +313,10 @@ static enum err note_stored_use(void *arg, struct bytes key, const Ringkeep__Las
 {
     struct last_use *last = arg;
     REQUIRE(key.size == ID_SIZE + sizeof(uint64_t), ERR_CORRUPT);
-    note_use(last, rows_get_be64(key.data + ID_SIZE), row->last_s, wire_bytes(row->client));
+    const uint64_t handle = rows_get_be64(key.data + ID_SIZE);
+    note_use(last, handle, row->last_s, wire_bytes(row->client));
+    note_use(last, use_handle(handle, LAST_USE_REFUSED), row->refused_s,
+             wire_bytes(row->refused_client));
     REQUIRE(++last->rows < LIMIT_DELETION_SURVEY, ERR_NOTFOUND);
     return ERR_OK;
 }
@@ -335,14 +340,16 @@ static void describe_use(const struct appliance *a,
         const unsigned count =
             uses_copy(a->uses, (struct uses_filter){ keyring_id, false }, page, USES_PAGE, &from);
         for (const struct use *u = page; u < page + count; u++) {
-            note_use(&last, u->handle, u->last_s, bytes_of(u->client, DIGEST_SIZE));
+            if (use_kind_of(u->handle) != LAST_USE_FETCHED) {
+                note_use(&last, u->handle, u->last_s, bytes_of(u->client, DIGEST_SIZE));
+            }
         }
     }
     if (loss_use_is_recent(last.at_s, clock_wall_s(a->clock))) {
         const bool known = query_client(view, last.client, &client) == ERR_OK;
         (void)utc_format(last.at_s, "%Y-%m-%d %H:%M:%S UTC", date, sizeof date);
-        (void)snprintf(out, size, "one of its keys was used recently, at %s by client '%s'", date,
-                       known ? client->name : "?");
+        (void)snprintf(out, size, "one of its keys was %s recently, at %s by client '%s'",
+                       last.refused ? "asked for" : "used", date, known ? client->name : "?");
     }
 }
 

@@ -79,7 +79,7 @@ enum err op_ref_stored(struct request *r, struct bytes id, struct op_ref *out)
     }
     REQUIRE(h.kind == BLOB_PUBLIC || session_sees_private(&r->session), ERR_NOTFOUND);
     if (out->row != NULL) {
-        request_uses_key(r, id.data, out->row->handle);
+        request_uses_key(r, id.data, out->row->handle, h.mark != BLOB_UNMARKED);
     }
     return ERR_OK;
 }

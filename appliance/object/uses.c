@@ -24,50 +24,66 @@ struct uses_op {
     const struct request *r;
     Ringkeep__Reply reply;
     Ringkeep__UsesKnown known;
+    uint8_t gaps[USE_GAPS * USE_GAP_SIZE];
     struct use use[ROWS];
     struct listed {
         Ringkeep__UsesRow row;
         uint8_t object_id[ID_SIZE];
-        char client[LIMIT_NAME + 1];
+        char client[LIMIT_NAME + 1], refused_client[LIMIT_NAME + 1];
     } listed[ROWS];
     Ringkeep__UsesRow *pointer[ROWS];
     uint8_t named[DIGEST_SIZE]; /* the client that was looked up last, and its name */
     char *name;
 };
 
-static struct listed *add_row(struct uses_op *op, const uint8_t object_id[ID_SIZE], uint64_t last_s)
+static struct listed *add_row(struct uses_op *op, const uint8_t object_id[ID_SIZE])
 {
     struct listed *l = &op->listed[op->reply.n_uses];
     op->pointer[op->reply.n_uses++] = &l->row;
     ringkeep__uses_row__init(&l->row);
     memcpy(l->object_id, object_id, ID_SIZE);
     l->row.object_id = wire_array(l->object_id, ID_SIZE);
-    l->row.last_s = last_s;
     return l;
 }
 
-static void name_client(struct uses_op *op, struct bytes hash, struct listed *l)
+/* Returns the name, which may be in `space`, or NULL. */
+static char *name_client(struct uses_op *op, struct bytes hash, char space[LIMIT_NAME + 1])
 {
     ROW_SCOPED Ringkeep__ClientRow *client = NULL;
     if (hash.size != DIGEST_SIZE || op->reply.uses_known == NULL) {
-        return;
+        return NULL;
     }
     if (op->name == NULL || memcmp(hash.data, op->named, DIGEST_SIZE) != 0) {
-        (void)hex_from(hash, l->client);
+        (void)hex_from(hash, space);
         if (rows_get_client(op->r->view, hash, &client) == ERR_OK) {
-            (void)snprintf(l->client, sizeof l->client, "%s", client->name);
+            (void)snprintf(space, LIMIT_NAME + 1, "%s", client->name);
         }
         memcpy(op->named, hash.data, DIGEST_SIZE);
-        op->name = l->client;
+        op->name = space;
     }
-    l->row.client = op->name;
+    return op->name;
 }
 
-static void add_recent(struct uses_op *op, const struct use *use)
+static void put_event(
+    struct uses_op *op, struct listed *l, unsigned kind, uint64_t at_s, struct bytes client)
 {
-    struct listed *l = add_row(op, use->object_id, use->last_s);
-    l->row.count = use->count;
-    name_client(op, bytes_of(use->client, DIGEST_SIZE), l);
+    if (kind == LAST_USE_SERVED) {
+        l->row.last_s = at_s;
+        l->row.client = name_client(op, client, l->client);
+    } else if (kind == LAST_USE_REFUSED) {
+        l->row.has_refused_s = at_s != 0;
+        l->row.refused_s = at_s;
+        l->row.refused_client = name_client(op, client, l->refused_client);
+    } else {
+        l->row.has_fetched_s = at_s != 0;
+        l->row.fetched_s = at_s;
+    }
+}
+
+static void put_recent(struct uses_op *op, struct listed *l, const struct use *use)
+{
+    l->row.count += use->count;
+    put_event(op, l, use_kind_of(use->handle), use->last_s, bytes_of(use->client, DIGEST_SIZE));
 }
 
 static enum err add_stored(struct uses_op *op, const uint8_t object_id[ID_SIZE], uint64_t handle)
@@ -75,11 +91,13 @@ static enum err add_stored(struct uses_op *op, const uint8_t object_id[ID_SIZE],
     ROW_SCOPED Ringkeep__LastUseRow *stored = NULL;
     TRY(last_use_get(op->r->view, op->r->session.keyring_id, handle, &stored));
     if (stored != NULL) {
-        struct listed *l = add_row(op, object_id, stored->last_s);
+        struct listed *l = add_row(op, object_id);
         l->row.has_since_s = l->row.has_created = 1;
         l->row.since_s = stored->since_s;
         l->row.created = stored->created;
-        name_client(op, wire_bytes(stored->client), l);
+        put_event(op, l, LAST_USE_SERVED, stored->last_s, wire_bytes(stored->client));
+        put_event(op, l, LAST_USE_REFUSED, stored->refused_s, wire_bytes(stored->refused_client));
+        put_event(op, l, LAST_USE_FETCHED, stored->fetched_s, bytes_of(NULL, 0));
     }
     return ERR_OK;
 }
@@ -92,11 +110,11 @@ static enum err list_recent(struct uses_op *op, const Ringkeep__Uses *m)
     const unsigned count = uses_copy(op->r->a->uses, filter, op->use, ROWS, &from);
     for (unsigned i = 0; i < count; i++) {
         const struct rows_key key =
-            rows_key_number(bytes_of(filter.keyring_id, ID_SIZE), op->use[i].handle);
+            rows_key_number(bytes_of(filter.keyring_id, ID_SIZE), use_object_of(op->use[i].handle));
         const enum err e = rows_exist(op->r->view, STORE_HANDLES, rows_key_bytes(&key));
         REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
         if (e == ERR_OK) {
-            add_recent(op, &op->use[i]);
+            put_recent(op, add_row(op, op->use[i].object_id), &op->use[i]);
         }
     }
     op->reply.has_after = from != 0;
@@ -127,10 +145,18 @@ static enum err list_stored(struct uses_op *op, uint64_t after)
 
 static enum err add_object(struct uses_op *op, const uint8_t object_id[ID_SIZE], uint64_t handle)
 {
+    struct listed *l = NULL;
     TRY(add_stored(op, object_id, handle));
-    const struct use *use = uses_find(op->r->a->uses, op->r->session.keyring_id, handle);
-    if (use != NULL) {
-        add_recent(op, use);
+    for (unsigned kind = 0; kind < LAST_USE_KINDS; kind++) {
+        const struct use *use =
+            uses_find(op->r->a->uses, op->r->session.keyring_id, use_handle(handle, kind));
+        if (use == NULL) {
+            continue;
+        }
+        if (l == NULL) {
+            l = add_row(op, use->object_id);
+        }
+        put_recent(op, l, use);
     }
     return ERR_OK;
 }
@@ -193,6 +219,32 @@ static enum err count_member(void *arg, struct bytes member_id, const Ringkeep__
     return ERR_OK;
 }
 
+/* own_s ends a loss of this member that the store does not show yet. */
+static enum err describe_gaps(struct uses_op *op, uint64_t own_s)
+{
+    const struct request *r = op->r;
+    struct use_gaps gaps = { 0 };
+    uint8_t own[ID_SIZE];
+    uint64_t from_s = 0;
+    const enum err e = last_use_refusals_since(r->view, &op->known.refusals_s);
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    TRY(e);
+    TRY(last_use_gaps(r->view, &gaps));
+    if (own_s != 0) {
+        cluster_member_id(r->a->cluster, own);
+        /* A keyring that overflowed the queue has no bounded gap. */
+        if (own_s == uses_since(r->a->uses, NULL)) {
+            TRY(last_use_reported(r->view, bytes_of(own, ID_SIZE), &from_s));
+        }
+        use_gaps_add(&gaps, MIN(from_s, own_s - 1), own_s);
+    }
+    op->known.has_refusals_s = op->known.has_gaps = 1;
+    op->known.gaps = wire_data(use_gaps_encode(&gaps, op->gaps));
+    return ERR_OK;
+}
+
 /* Until the cluster stores uses, nothing shows when a key arrived or a member left. */
 static enum err describe_known(struct uses_op *op)
 {
@@ -208,6 +260,9 @@ static enum err describe_known(struct uses_op *op)
     op->known.now_s = clock_wall_s(r->a->clock);
     op->known.counted = r->counts_uses;
     op->reply.uses_known = &op->known;
+    /* The member's row of a keyring's loss stays after the store has it. */
+    const uint64_t unstored_s = own_s > stored.begun_s ? own_s : 0;
+    TRY(describe_gaps(op, unstored_s));
     return query_each_member(r->view, bytes_of(NULL, 0), count_member, op);
 }
 
@@ -227,12 +282,27 @@ static enum err list(struct uses_op *op, const Ringkeep__Uses *m)
     return list_recent(op, m);
 }
 
+/* Records what a client has done with a key without a core. */
+static void take_note(struct request *r, unsigned kind, struct bytes object_id)
+{
+    OP_REF_SCOPED key = { 0 };
+    r->use_kind = kind;
+    request_reply_empty(r, op_ref_stored(r, object_id, &key), NULL);
+}
+
 void op_uses(struct request *r)
 {
     const Ringkeep__Uses *m = r->message;
     if (m->has_used) {
-        OP_REF_SCOPED key = { 0 };
-        request_reply_empty(r, op_ref_stored(r, wire_bytes(m->used), &key), NULL);
+        take_note(r, LAST_USE_SERVED, wire_bytes(m->used));
+        return;
+    }
+    if (m->has_refused) {
+        take_note(r, LAST_USE_REFUSED, wire_bytes(m->refused));
+        return;
+    }
+    if (m->has_fetched) {
+        take_note(r, LAST_USE_FETCHED, wire_bytes(m->fetched));
         return;
     }
     if ((!r->counts_uses && !m->last_uses) || r->a->uses == NULL) {

@@ -15,6 +15,7 @@
 #include "appliance/periodic/resealer.h"
 #include "appliance/periodic/service.h"
 #include "appliance/periodic/stored_certs.h"
+#include "appliance/periodic/use_reports.h"
 #include "appliance/rollover/rollover.h"
 #include "appliance/state/catalogue.h"
 #include "appliance/ssh/user_list.h"
@@ -145,11 +146,8 @@ static void on_published(void *arg, enum err e, const struct outcome *outcome)
     }
     const bool failed = e != ERR_OK || outcome->error != ERR_OK;
     if (failed) {
-        if (q->unpublished) {
-            q->due_ms = now_ms(d) + (uint64_t)RETRY_S * 1000;
-        } else {
-            q->due_ms = 0;
-        }
+        const uint64_t later_ms = now_ms(d) + (uint64_t)RETRY_S * 1000;
+        q->due_ms = q->unpublished ? later_ms : 0;
     }
     q->unpublished = failed;
 }
@@ -175,6 +173,8 @@ static enum err put_signed_heartbeat(struct periodic *d, const struct core_reply
     cluster_member_id(d->a->cluster, member);
     m.member_id = wire_array(member, sizeof member);
     m.signed_heartbeat = wire_data(core->section[CORE_RESULT]);
+    m.reported_s = use_reports_reported(d->a->use_reports);
+    m.has_reported_s = m.reported_s != 0;
     return publish(d, ASK_SIGNED_HEARTBEAT, RINGKEEP__COMMAND__OP_SIGNED_HEARTBEAT_PUT, &m);
 }
 

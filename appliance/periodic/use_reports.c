@@ -29,6 +29,9 @@ struct use_reports {
     bool sending, failed, rolled_back;
     unsigned count;      /* of the uses in the current report */
     uint64_t since_s;    /* the loss that it reports, or 0 */
+    uint64_t reported_s; /* see use_reports_reported */
+    uint64_t covered_s;  /* what that becomes with the current report */
+    uint8_t member_id[ID_SIZE];
     uint64_t charged_ms; /* when the reports so far would have been sent without a burst */
     Ringkeep__ReportedUse use[LIMIT_USES_REPORTED], *pointer[LIMIT_USES_REPORTED];
 };
@@ -41,7 +44,18 @@ static bool start_queue(struct use_reports *p)
         return false;
     }
     uses_start_queue(p->a->uses);
+    if (cluster_version(p->a->cluster) >= COMMAND_WITH_REFUSED_USES) {
+        uses_queue_all_kinds(p->a->uses);
+    }
     return true;
+}
+
+uint64_t use_reports_reported(const struct use_reports *p)
+{
+    if (p == NULL || cluster_version(p->a->cluster) < COMMAND_WITH_USE_GAPS) {
+        return 0;
+    }
+    return p->reported_s;
 }
 
 static void on_visible(void *arg, enum err e, uint64_t index)
@@ -56,6 +70,7 @@ static void on_visible(void *arg, enum err e, uint64_t index)
     }
     uses_dequeue(p->a->uses, p->count);
     uses_loss_stored(p->a->uses, p->since_s);
+    p->reported_s = p->covered_s;
 }
 
 /* The uses stay queued until this member's store shows them, so that a listing misses none. */
@@ -76,7 +91,9 @@ static void add_use(void *arg, const struct use *use)
     p->pointer[p->count++] = out;
     ringkeep__reported_use__init(out);
     out->keyring_id = wire_array(use->keyring_id, ID_SIZE);
-    out->handle = use->handle;
+    out->handle = use_object_of(use->handle);
+    out->kind = use_kind_of(use->handle);
+    out->has_kind = out->kind != LAST_USE_SERVED;
     out->last_s = use->last_s;
     out->client = wire_array(use->client, DIGEST_SIZE);
 }
@@ -90,6 +107,13 @@ static void send_report(struct use_reports *p)
     m.n_uses = uses_peek(p->a->uses, LIMIT_USES_REPORTED, add_use, p);
     m.uses = p->pointer;
     m.lost = p->since_s != 0;
+    p->covered_s = m.n_uses == uses_queued(p->a->uses) ? clock_wall_s(p->a->clock) : p->reported_s;
+    if (cluster_version(p->a->cluster) >= COMMAND_WITH_USE_GAPS) {
+        cluster_member_id(p->a->cluster, p->member_id);
+        m.has_member_id = m.has_reported_s = 1;
+        m.member_id = wire_array(p->member_id, ID_SIZE);
+        m.reported_s = p->covered_s;
+    }
     task_begin(&p->task, p->a, LIMIT_REQUEST_MS, p);
     task_propose(&p->task, NULL, RINGKEEP__COMMAND__OP_USES_REPORT, &m, on_outcome);
 }
@@ -128,6 +152,7 @@ static void on_round(uv_timer_t *timer)
     }
     const unsigned queued = uses_queued(a->uses);
     if (queued == 0 && uses_since(a->uses, NULL) == 0) {
+        p->reported_s = clock_wall_s(a->clock);
         return;
     }
     if (queued < LIMIT_USES_REPORTED || p->failed) {

@@ -9,6 +9,9 @@
 /* Takes over the uses that the last daemon has saved, or notes that it has lost some. Call it after
  * cluster_start. The result lives as long as the process. */
 enum err use_reports_open(struct appliance *a, struct use_reports **out) MUST_USE;
+/* The time before which the store has all that this member has served, or 0 if that is unknown or
+ * the cluster cannot record it. p may be NULL. */
+uint64_t use_reports_reported(const struct use_reports *p);
 /* Call it repeatedly during an orderly stop. It returns true once all uses are reported, or after
  * LIMIT_USES_STOP_MS. */
 bool use_reports_flush(struct use_reports *p);

@@ -18,6 +18,7 @@
 #include "appliance/state/record_edit.h"
 #include "appliance/state/uses.h"
 #include "base/crypt/digest.h"
+#include "keyring/store/last_use.h"
 #include "proto/inputs.h"
 #include "proto/key/restriction.h"
 #include "proto/policy.h"
@@ -54,16 +55,22 @@ static const uint64_t counted_types =
 static const uint64_t uncounted_types = UINT64_C(1) << FRAME_PART | UINT64_C(1) << FRAME_DIGEST |
                                         UINT64_C(1) << FRAME_COPY | UINT64_C(1) << FRAME_USES;
 
-void request_uses_key(struct request *r, const uint8_t object_id[ID_SIZE], uint64_t handle)
+void request_uses_key(struct request *r,
+                      const uint8_t object_id[ID_SIZE],
+                      uint64_t handle,
+                      bool has_state)
 {
+    _Static_assert(LIMIT_MODULE_KEYS <= 32, "`stateless` has a bit for each key");
     if (r->key_count < LIMIT_MODULE_KEYS) {
+        r->stateless |= (unsigned)!has_state << r->key_count;
         memcpy(r->key[r->key_count].object_id, object_id, ID_SIZE);
         r->key[r->key_count++].handle = handle;
     }
 }
 
-/* Only the first key counts, such as the wrapping key and not the wrapped one. */
-static void record_uses(const struct request *r, unsigned calls)
+/* Only the first key counts, such as the wrapping key and not the wrapped one. The core does
+ * not say which of several keys has refused, but it was none without a state. */
+static void record_uses(const struct request *r, unsigned kind, unsigned calls)
 {
     if (((counted_types | uncounted_types) >> r->type & 1) == 0 || r->a->uses == NULL) {
         return;
@@ -75,8 +82,11 @@ static void record_uses(const struct request *r, unsigned calls)
     memcpy(use.keyring_id, r->session.keyring_id, ID_SIZE);
     memcpy(use.client, r->client->spki_hash, sizeof use.client);
     for (unsigned i = 0; i < r->key_count; i++) {
+        if (kind == LAST_USE_REFUSED && r->key_count > 1 && (r->stateless >> i & 1) != 0) {
+            continue;
+        }
         memcpy(use.object_id, r->key[i].object_id, ID_SIZE);
-        use.handle = r->key[i].handle;
+        use.handle = use_handle(r->key[i].handle, kind);
         uses_add(r->a->uses, &use);
         use.count = 0;
     }
@@ -96,7 +106,9 @@ void request_note(struct request *r, enum err e, unsigned calls)
     const bool rejected =
         r->type == FRAME_VERIFY && (e == ERR_SIGNATURE_INVALID || e == ERR_STC_PRIVATE);
     if ((e == ERR_OK || rejected) && calls > 0 && r->key_count > 0) {
-        record_uses(r, rejected ? 0 : calls);
+        record_uses(r, r->use_kind, rejected ? 0 : calls);
+    } else if (e == ERR_KEY_DISABLED) {
+        record_uses(r, LAST_USE_REFUSED, 0);
     }
 }
 

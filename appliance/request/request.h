@@ -68,6 +68,8 @@ struct request {
         uint64_t handle;
     } key[LIMIT_MODULE_KEYS];
     unsigned key_count;
+    unsigned stateless; /* a bit for each of them whose blob shows that it has no state */
+    unsigned use_kind;  /* the enum last_use_kind that a success records */
 };
 
 /* `reply` is an unpacked Ringkeep__Reply *. This fills in its error, index, recovery epoch and
@@ -78,8 +80,11 @@ void request_fail(struct request *r, enum err e) FREES_FIRST;
  * functions above do this, except for a combined request that succeeds. */
 void request_note(struct request *r, enum err e, unsigned calls);
 /* Notes a stored object, whose use is recorded if the request is of a type that uses keys and
- * succeeds. */
-void request_uses_key(struct request *r, const uint8_t object_id[ID_SIZE], uint64_t handle);
+ * succeeds. If a key's state refuses it, that is recorded instead. */
+void request_uses_key(struct request *r,
+                      const uint8_t object_id[ID_SIZE],
+                      uint64_t handle,
+                      bool has_state);
 /* Returns whether e is ERR_OK. If it is not, the request has failed and is freed. */
 MUST_USE static inline bool request_require(struct request *r, enum err e)
 {

@@ -33,7 +33,7 @@ struct uses {
     pthread_mutex_t lock; /* for `taken` and each row's `use` */
     uint64_t factor;      /* random odd multiplier of the hash */
     uint64_t since_s;
-    bool queues;
+    bool queues, all_kinds;
     unsigned taken, length[LISTS];
     struct rows list[LISTS];
     unsigned share[1u << SHARE_BITS]; /* queued rows, by the hash of their keyring */
@@ -87,10 +87,15 @@ static struct row *find(struct uses *u, const uint8_t keyring_id[ID_SIZE], uint6
     return row;
 }
 
+static bool is_kept(const struct uses *u, const struct use *use)
+{
+    return u->all_kinds || use_kind_of(use->handle) == LAST_USE_SERVED;
+}
+
 static void append(struct uses *u, struct row *row)
 {
     row->list = row->use.count > 0 ? COUNTED : PLAIN;
-    if (row->changed && u->queues) {
+    if (row->changed && u->queues && is_kept(u, &row->use)) {
         row->list = QUEUED;
         (*share_of(u, &row->use))++;
     }
@@ -118,7 +123,7 @@ static struct row *evict(struct uses *u)
     const bool counted = u->length[PLAIN] == 0 || u->length[COUNTED] > LIMIT_USES_COUNTED;
     struct row *oldest = TAILQ_FIRST(&u->list[counted ? COUNTED : PLAIN]);
     struct bucket *bucket = bucket_of(u, oldest->use.keyring_id, oldest->use.handle);
-    if (oldest->changed) {
+    if (oldest->changed && is_kept(u, &oldest->use)) {
         uses_lose(u, oldest->use.last_s);
     }
     detach(u, oldest);
@@ -261,6 +266,19 @@ void uses_start_queue(struct uses *u)
     u->queues = true;
     for (unsigned i = 0; i < u->taken; i++) {
         move_to_end(u, &u->row[i]);
+    }
+}
+
+void uses_queue_all_kinds(struct uses *u)
+{
+    if (u->all_kinds) {
+        return;
+    }
+    u->all_kinds = true;
+    for (unsigned i = 0; i < u->taken; i++) {
+        if (use_kind_of(u->row[i].use.handle) != LAST_USE_SERVED) {
+            move_to_end(u, &u->row[i]);
+        }
     }
 }
 

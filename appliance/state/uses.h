@@ -11,6 +11,21 @@
 #include "base/limits.h"
 #include "base/random.h"
 
+/* A key has a row for each enum last_use_kind, which is in the top bits of the row's handle. */
+#define USE_KIND_SHIFT 62u
+static inline uint64_t use_handle(uint64_t handle, unsigned kind)
+{
+    return handle | (uint64_t)kind << USE_KIND_SHIFT;
+}
+static inline unsigned use_kind_of(uint64_t handle)
+{
+    return (unsigned)(handle >> USE_KIND_SHIFT);
+}
+static inline uint64_t use_object_of(uint64_t handle)
+{
+    return handle & ((UINT64_C(1) << USE_KIND_SHIFT) - 1);
+}
+
 struct uses;
 /* With the handle LAST_USE_OF_KEYRING, it says that a use in this keyring was lost at last_s. */
 struct use {
@@ -43,6 +58,9 @@ void uses_loss_stored(struct uses *u, uint64_t since_s);
 /* Starts the queue with all rows. Before that, the cluster cannot store uses, and every eviction
  * is a loss. */
 void uses_start_queue(struct uses *u);
+/* Also queues the rows of the other kinds. Until then, evicting one is no loss, because the cluster
+ * does not claim to know them. */
+void uses_queue_all_kinds(struct uses *u);
 unsigned uses_queued(const struct uses *u);
 /* Visits up to `limit` rows at the queue's head, and returns their number. They stay queued. */
 unsigned uses_peek(struct uses *u,

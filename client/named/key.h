@@ -51,6 +51,12 @@ enum err named_decode(struct bytes value, struct named_key *k) MUST_USE;
 const char *named_settings_problem(const struct ringkeep_named_settings *s, uint32_t latest);
 /* Computes the object ids of any version, even one that does not exist yet. */
 struct ringkeep_named_version named_version(const struct named_key *k, uint32_t version);
+/* ringkeep_named_select for a caller that does not attempt the operation, so that a refusal is not
+ * recorded. */
+enum err named_select(const struct ringkeep_named *key,
+                      uint32_t version,
+                      enum ringkeep_operation operation,
+                      struct ringkeep_named_version *out) MUST_USE;
 /* Like ringkeep_named_get, but asks a majority before it returns a key that lacks this version. */
 enum err named_get_with_version(const struct record_store *s,
                                 const char *name,

@@ -9,6 +9,7 @@
 #include "client/named/key.h"
 #include "client/link/internal.h"
 #include "client/route.h"
+#include "client/use_notes.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 #include "proto/stored/merge.h"
@@ -250,6 +251,23 @@ void ringkeep_named_free(struct ringkeep_named *key)
     }
 }
 
+/* No member sees an attempt with a retired version. That with a trimmed one counts for the oldest
+ * version, since the key is still asked for. */
+int ringkeep_named_select(const struct ringkeep_named *key,
+                          uint32_t version,
+                          enum ringkeep_operation operation,
+                          struct ringkeep_named_version *out)
+{
+    const struct named_key *k = (const struct named_key *)key;
+    const enum err e = named_select(key, version, operation, out);
+    if (e != ERR_OK && version != 0 && version <= key->latest_version) {
+        const uint32_t oldest = key->settings.min_available_version;
+        use_notes_defer(k->keyring_id,
+                        named_version(k, version < oldest ? oldest : version).key_id);
+    }
+    return (int)e;
+}
+
 int ringkeep_named_get(struct ringkeep_client *c,
                        const uint8_t keyring_id[16],
                        const char *name,
@@ -258,6 +276,7 @@ int ringkeep_named_get(struct ringkeep_client *c,
 {
     NAMED_KEY_SCOPED k = { .oldest = 0 };
     const struct record_store s = { c, keyring_id };
+    use_notes_flush(c);
     enum err e = named_load(&s, name, flags == 0 ? RECORD_LOCAL : flags, &k);
     const bool missing = e == ERR_NOTFOUND || (e == ERR_OK && !named_is_usable(&k));
     if (missing && (flags & RINGKEEP_LINEARIZABLE) == 0) {
@@ -323,7 +342,7 @@ static bool try_copy(void *arg, const struct ringkeep_record *record)
     struct ringkeep_named_version v;
     a->succeeded = key_conflict_is_copy(a->name, record->name) &&
                    named_load(a->store, record->name, 0, &k) == ERR_OK && named_is_usable(&k) &&
-                   ringkeep_named_select(&k.shown, a->version, RINGKEEP_DECRYPT, &v) == ERR_OK &&
+                   named_select(&k.shown, a->version, RINGKEEP_DECRYPT, &v) == ERR_OK &&
                    a->attempt(a->arg, &v);
     return !a->succeeded;
 }

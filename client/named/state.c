@@ -155,10 +155,10 @@ size_t named_label_stem(const char *label)
     return 0;
 }
 
-int ringkeep_named_select(const struct ringkeep_named *key,
-                          uint32_t version,
-                          enum ringkeep_operation operation,
-                          struct ringkeep_named_version *out)
+enum err named_select(const struct ringkeep_named *key,
+                      uint32_t version,
+                      enum ringkeep_operation operation,
+                      struct ringkeep_named_version *out)
 {
     const bool produces = operation == RINGKEEP_ENCRYPT || operation == RINGKEEP_SIGN;
     const struct ringkeep_named_settings *s = &key->settings;

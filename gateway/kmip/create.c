@@ -6,6 +6,7 @@
 #include "client/base/narrowing.h"
 #include "client/guard.h"
 #include "client/link/virtual.h"
+#include "client/use_notes.h"
 #include "gateway/kmip/material.h"
 #include "gateway/kmip/unreadable.h"
 #include "gateway/limits.h"
@@ -495,5 +496,9 @@ enum err kmip_register(struct kmip_call *c)
     TRY(take_template(c, TAG_TEMPLATE, &d.object));
     TRY(kmip_draft_prepare(c, object, &d));
     TRY(kmip_only(c, c->in, (const uint32_t[]){ TAG_OBJECT_TYPE, TAG_TEMPLATE, object.tag, 0 }));
-    return finish(c, &d);
+    TRY(finish(c, &d));
+    if (d.made.class == CKO_SECRET_KEY || d.made.class == CKO_PRIVATE_KEY) {
+        use_notes_send(c->client, c->keyring, d.made.id, USE_NOTE_FETCHED);
+    }
+    return ERR_OK;
 }

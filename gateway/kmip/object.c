@@ -209,10 +209,8 @@ static enum err find_version(struct kmip_call *c,
                                &key));
     const bool exists = number <= key->latest_version && !key->derived;
     v->versioned = key->revision != 0;
-    v->below_encryption =
-        ringkeep_named_select(key, (uint32_t)number, RINGKEEP_ENCRYPT, &v->ids) != 0;
-    v->below_decryption =
-        ringkeep_named_select(key, (uint32_t)number, RINGKEEP_DECRYPT, &v->ids) != 0;
+    v->below_encryption = named_select(key, (uint32_t)number, RINGKEEP_ENCRYPT, &v->ids) != 0;
+    v->below_decryption = named_select(key, (uint32_t)number, RINGKEEP_DECRYPT, &v->ids) != 0;
     ringkeep_named_free(key);
     REQUIRE(exists, ERR_NOTFOUND);
     return ERR_OK;
@@ -530,8 +528,7 @@ static enum err load_labeled(struct kmip_call *c,
     struct ringkeep_named *key = NULL;
     struct ringkeep_named_version v;
     TRY((enum err)ringkeep_named_get(c->client, c->keyring, name, 0, &key));
-    const bool ordinary =
-        key->revision == 0 && ringkeep_named_select(key, 1, RINGKEEP_DECRYPT, &v) == 0;
+    const bool ordinary = key->revision == 0 && named_select(key, 1, RINGKEEP_DECRYPT, &v) == 0;
     ringkeep_named_free(key);
     REQUIRE(ordinary, ERR_USAGE);
     TRY(kmip_load(c, v.key_id, 0, o));

@@ -3,7 +3,9 @@
 #include "base/crypt/digest.h"
 #include "client/link/internal.h"
 #include "client/link/virtual.h"
+#include "client/use_notes.h"
 #include "gateway/kmip/material.h"
+#include "proto/key/restriction.h"
 
 static enum err mark_served(struct kmip_call *c, struct kmip_object *o)
 {
@@ -26,11 +28,22 @@ static void clear_fresh(struct kmip_call *c, struct kmip_object *o)
     }
 }
 
+/* No member sees a Get that fails here. */
+static enum err check_get(struct kmip_call *c, const struct kmip_object *o)
+{
+    const enum err e = kmip_check_readable(c, o);
+    const uint32_t state = restriction_of(buf_bytes(&o->native)).flags;
+    if (e != ERR_OK && (o->below_decryption || (state & RESTRICTION_DISABLED) != 0)) {
+        use_notes_send(c->client, c->keyring, o->id, USE_NOTE_REFUSED);
+    }
+    return e;
+}
+
 enum err kmip_get(struct kmip_call *c)
 {
     KMIP_OBJECT_SCOPED o = { 0 };
     TRY(kmip_target(c, 0, &o));
-    TRY(kmip_check_readable(c, &o));
+    TRY(check_get(c, &o));
     const uint64_t type = kmip_number(&o.list, ATTR_TYPE);
     ttlv_put_number(&c->out, TAG_OBJECT_TYPE, type);
     ttlv_put_text(&c->out, TAG_ID, o.uid);
@@ -38,6 +51,9 @@ enum err kmip_get(struct kmip_call *c)
     TRY(kmip_fields(c, &o, ttlv_number_in(c->in, TAG_KEY_FORMAT), &c->out));
     ttlv_end(&c->out, begin);
     clear_fresh(c, &o);
+    if (o.revision == 0 && type == KMIP_SYMMETRIC) { /* it has no record that could show this */
+        use_notes_send(c->client, c->keyring, o.id, USE_NOTE_FETCHED);
+    }
     return ERR_OK;
 }
 

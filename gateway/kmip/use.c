@@ -2,6 +2,7 @@
 /* Checks a key's state, dates, mask and limits, and runs one operation in a core. */
 #include "gateway/kmip/use.h"
 
+#include "client/use_notes.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/restriction.h"
 #include "proto/key/template.h"
@@ -66,10 +67,15 @@ static bool suits(const struct kmip_object *o, unsigned usage)
     }
 }
 
+static bool mask_allows(const struct kmip_object *o, unsigned usage)
+{
+    const struct ttlv mask = kmip_value(&o->list, ATTR_USAGE);
+    return (mask.tag == 0 && o->class == CKO_DATA) || (ttlv_number(mask) & usage) != 0;
+}
+
 enum err kmip_may_use(struct kmip_call *c, const struct kmip_object *o, unsigned usage)
 {
     const uint64_t state = kmip_number(&o->list, ATTR_STATE);
-    const struct ttlv mask = kmip_value(&o->list, ATTR_USAGE);
     const bool protects = (usage & PROTECTS) != 0;
     const char *use = usage_of(usage)->name;
     if (!suits(o, usage)) {
@@ -94,7 +100,7 @@ enum err kmip_may_use(struct kmip_call *c, const struct kmip_object *o, unsigned
                  : (int64_t)kmip_number(&o->list, ATTR_PROCESS_START) > (int64_t)c->now_s) {
         return KMIP_FAIL(c, KMIP_DENIED, "the key's state or dates do not allow %s", use);
     }
-    if ((mask.tag != 0 || o->class != CKO_DATA) && (ttlv_number(mask) & usage) == 0) {
+    if (!mask_allows(o, usage)) {
         return KMIP_FAIL(c, KMIP_DENIED, "the key's usage mask does not allow %s", use);
     }
     return ERR_OK;
@@ -120,7 +126,11 @@ enum err kmip_use_begin(struct kmip_call *c, unsigned usage, struct kmip_use *u)
     if (kmip_number(&u->key.list, ATTR_STATE) == KMIP_PRE_ACTIVE) { /* the read may be stale */
         TRY(kmip_target(c, RINGKEEP_LINEARIZABLE, &u->key));
     }
-    TRY(kmip_may_use(c, &u->key, usage));
+    const enum err e = kmip_may_use(c, &u->key, usage);
+    if (e != ERR_OK && suits(&u->key, usage) && mask_allows(&u->key, usage)) { /* so its state */
+        use_notes_send(c->client, c->keyring, u->key.id, USE_NOTE_REFUSED);
+    }
+    TRY(e);
     u->usage = usage;
     u->algorithm = kmip_number(&u->key.list, ATTR_ALGORITHM);
     if (u->algorithm == KMIP_EC) {

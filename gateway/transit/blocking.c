@@ -3,7 +3,7 @@
  * bytes, has more data than one frame, or verifies locally. */
 #include "base/crypt/public_key.h"
 #include "client/link/internal.h"
-#include "client/uses.h"
+#include "client/use_notes.h"
 #include "gateway/transit/batch.h"
 #include "proto/key/key_type.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -96,12 +96,16 @@ static enum err verify_locally(struct item *item, struct reused *r)
     if (r->version != item->version.version) {
         PUBLIC_PARTS_SCOPED parts = { 0 };
         struct public_key *key = NULL;
-        TRY(transit_verifying_key(item->batch->call->mount, &item->version, &parts));
+        struct gateway_mount *m = item->batch->call->mount;
+        const enum err e = transit_verifying_key(m, &item->version, &parts);
+        if (e == ERR_KEY_DISABLED) {
+            use_notes_send(m->client, m->keyring_id, item->version.key_id, USE_NOTE_REFUSED);
+        }
+        TRY(e);
         TRY(public_key_from_parts(&parts, &key));
         public_key_close(r->public_key);
         r->public_key = key;
-        client_uses_note(item->batch->call->mount->client, item->batch->call->mount->keyring_id,
-                         item->version.key_id);
+        use_notes_send(m->client, m->keyring_id, item->version.key_id, USE_NOTE_USED);
         r->version = item->version.version;
     }
     REQUIRE(public_key_verify(r->public_key, PUBLIC_PSS, item->batch->hash->name,

@@ -86,11 +86,13 @@ static enum err rewind_last_use(struct apply *a, struct bytes key, struct bytes 
 {
     ROW_SCOPED Ringkeep__LastUseRow *row = NULL;
     TRY(rows_unpack(STORE_LAST_USES, value, &row));
-    if (MAX(row->since_s, row->last_s) <= a->stamp) {
+    if (MAX(MAX(row->since_s, row->last_s), MAX(row->refused_s, row->fetched_s)) <= a->stamp) {
         return ERR_OK;
     }
     row->since_s = MIN(row->since_s, a->stamp);
     row->last_s = MIN(row->last_s, a->stamp);
+    row->refused_s = MIN(row->refused_s, a->stamp);
+    row->fetched_s = MIN(row->fetched_s, a->stamp);
     return rows_put(a->t, STORE_LAST_USES, key, row);
 }
 

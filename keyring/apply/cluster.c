@@ -200,10 +200,7 @@ enum err apply_cluster_raise(struct apply *a, const struct Ringkeep__Command *c)
         raise->version >= COMMAND_WITH_REVOKED) {
         TRY(apply_tombstone_index(a));
     }
-    if (a->cluster->cluster_version < COMMAND_WITH_LAST_USE &&
-        raise->version >= COMMAND_WITH_LAST_USE) {
-        TRY(apply_uses_start(a, a->stamp));
-    }
+    TRY(apply_uses_raise(a, raise->version));
     TRY(store_txn_follow_version(a->t, (uint32_t)row.cluster_version));
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
 }

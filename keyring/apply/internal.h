@@ -78,10 +78,13 @@ enum err apply_uses_begin(struct apply *a,
                           bool created) MUST_USE;
 enum err apply_uses_forget(struct apply *a, struct bytes keyring_id, uint64_t handle) MUST_USE;
 /* These record that earlier uses are unknown: in the whole cluster, or in a restored keyring. */
-enum err apply_uses_start(struct apply *a, uint64_t since_s) MUST_USE;
 enum err apply_uses_lost(struct apply *a) MUST_USE;
-/* Only the uses that one member had yet to report are lost. */
-enum err apply_uses_interrupted(struct apply *a) MUST_USE;
+/* Only the uses that this member had yet to report are lost. */
+enum err apply_uses_removed(struct apply *a, struct bytes member_id) MUST_USE;
+/* The store has all that this member has served before that time. */
+enum err apply_uses_reported(struct apply *a, struct bytes member_id, uint64_t before_s) MUST_USE;
+/* Begins the records that the cluster gains by rising to this version. */
+enum err apply_uses_raise(struct apply *a, uint64_t version) MUST_USE;
 enum err apply_uses_restored(struct apply *a, struct bytes keyring_id) MUST_USE;
 /* Deletes a member's list of logins with an old password, if it has one. */
 enum err apply_old_logins_forget(struct apply *a, struct bytes member_id) MUST_USE;

@@ -138,8 +138,9 @@ enum err apply_members_write(struct apply *a, const struct Ringkeep__MemberRow *
     const enum err e = rows_get_member(a->v, wire_bytes(m->member_id), &old);
     if (e == ERR_OK) {
         keep_optional(&row, old);
-    } else if (e != ERR_NOTFOUND) {
-        return e;
+    } else {
+        REQUIRE(e == ERR_NOTFOUND, e);
+        TRY(apply_uses_reported(a, wire_bytes(m->member_id), a->stamp));
     }
     return rows_put(a->t, STORE_MEMBERS, wire_bytes(m->member_id), &row);
 }
@@ -179,7 +180,7 @@ static enum err sync_member(struct apply *a, const Ringkeep__MemberRow *m, struc
     if (!find_active(membership, wire_bytes(m->member_id), &row)) {
         TRY(apply_affinity_forget(a, wire_bytes(m->member_id)));
         TRY(apply_old_logins_forget(a, wire_bytes(m->member_id)));
-        TRY(apply_uses_interrupted(a)); /* it may have served uses that it has not reported */
+        TRY(apply_uses_removed(a, wire_bytes(m->member_id)));
         TRY(apply_audit_keep_removed(a, m));
         return store_txn_delete(a->t, STORE_MEMBERS, wire_bytes(m->member_id));
     }
@@ -335,6 +336,7 @@ enum err apply_signed_heartbeat_put(struct apply *a, const struct Ringkeep__Comm
     Ringkeep__MemberRow row = *m;
     row.has_signed_heartbeat = 1;
     row.signed_heartbeat = put->signed_heartbeat;
+    TRY(apply_uses_reported(a, wire_bytes(put->member_id), put->reported_s));
     return rows_put(a->t, STORE_MEMBERS, wire_bytes(put->member_id), &row);
 }
 

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Fuzzes the reader of a member's saved key uses, also behind a correct checksum. */
+/* Fuzzes the reader of a member's saved key uses, also behind a correct checksum, and that of
+ * the gaps in them. */
 #include <stdlib.h>
 
 #include "appliance/state/uses_file.h"
 #include "base/checksum.h"
+#include "proto/use_gaps.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -22,6 +24,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         fuzz_must(uses_queued(u) == 0, "a damaged file adds nothing");
     }
     free(u);
+    struct use_gaps gaps = { 0 };
+    for (size_t skip = 0; skip < 2 && skip <= size; skip++) {
+        const size_t whole = (size - skip) / USE_GAP_SIZE * USE_GAP_SIZE;
+        (void)!use_gaps_decode(bytes_of(data + skip, whole), &gaps);
+    }
+    for (unsigned i = 1; i < gaps.count; i++) {
+        fuzz_must(i < USE_GAPS && gaps.gap[i - 1].to_s < gaps.gap[i].from_s, "gaps are in order");
+    }
     return 0;
 }
 

@@ -108,5 +108,9 @@ void sample_uses_report(
     m.n_uses = 1;
     m.uses = &uses;
     m.lost = lost;
+    if (s->edit != NULL) {
+        s->edit(&m);
+        s->edit = NULL;
+    }
     sample_command(out, s, RINGKEEP__COMMAND__OP_USES_REPORT, &m);
 }

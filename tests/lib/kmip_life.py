@@ -3,12 +3,14 @@
 
 A step in capitals is the state that the key must have. NAME.kmip keeps its identifier and a ciphertext."""
 import json
+import os
 import sys
 from pathlib import Path
 
 from kmip import enums
 from kmip.pie.client import ProxyKmipClient
 from kmip.pie.exceptions import KmipOperationFailure
+from kmip.pie.objects import SymmetricKey
 
 CBC = {"block_cipher_mode": enums.BlockCipherMode.CBC, "padding_method": enums.PaddingMethod.PKCS5}
 REASONS = {"compromise": enums.RevocationReasonCode.KEY_COMPROMISE, "retire": enums.RevocationReasonCode.SUPERSEDED}
@@ -19,6 +21,15 @@ def encrypts(kmip, uid):
         return bool(kmip.encrypt(b"new", uid, CBC))
     except KmipOperationFailure:
         return False
+
+
+def obtain(kmip, name, step):
+    """Returns the identifier of a key, without using or activating it."""
+    if step == "register":
+        return kmip.register(SymmetricKey(enums.CryptographicAlgorithm.AES, 256, os.urandom(32), name=name))
+    if step == "generate":
+        return kmip.create(enums.CryptographicAlgorithm.AES, 256, name=name)
+    return kmip.locate(attributes=[kmip.attribute_factory.create_attribute(enums.AttributeType.NAME, name)])[0]
 
 
 def run(kmip, name, step):
@@ -34,12 +45,21 @@ def run(kmip, name, step):
                                       public_usage_mask=[usage.ENCRYPT], private_usage_mask=[usage.DECRYPT])
         saved.write_text(json.dumps([uid, "", ""]))
         return
+    if step in ("register", "generate", "find"):
+        saved.write_text(json.dumps([obtain(kmip, name, step), "", ""]))
+        return
     uid, ciphertext, iv = json.loads(saved.read_text())
     attribute = kmip.attribute_factory.create_attribute(enums.AttributeType.NAME, name)
     if step in REASONS:
         kmip.revoke(REASONS[step], uid)
     elif step == "destroy":
         kmip.destroy(uid)
+    elif step == "activate":
+        kmip.activate(uid)
+    elif step == "get":
+        kmip.get(uid)
+    elif step == "encrypt":
+        kmip.encrypt(b"new", uid, CBC)
     elif step == "edit":
         kmip.modify_attribute(uid, attribute=attribute)
     elif step == "locate":

@@ -9,7 +9,7 @@
 #define CELL 256u
 #define WIDTH_MAX 48 /* a longer cell shifts only its own row */
 
-enum format { PLAIN, LABEL, VERSIONS, DATE, USE, GUARDS };
+enum format { PLAIN, LABEL, VERSIONS, DATE, MINUTE, USE, GUARDS };
 static const struct column {
     const char *title, *field;
     enum format format;
@@ -29,6 +29,9 @@ static const struct column {
     { "LAST USE", "last_used", USE, false },
     { "UNKNOWN", "unknown_reason", PLAIN, true },
     { "CLIENT", "last_client", PLAIN, true },
+    { "LAST REFUSED", "last_refused", MINUTE, true },
+    { "REFUSED CLIENT", "last_refused_client", PLAIN, true },
+    { "HELD BY", "held_by", PLAIN, true },
     { "PROBLEM", "problem", PLAIN, true },
     { "GUARDS", "guards", GUARDS, false },
 };
@@ -65,6 +68,10 @@ static void format_cell(const struct column *column, const json_t *row, char out
     } else if (column->format == DATE && number != 0) {
         format_time((uint64_t)number, out);
         out[strcspn(out, " ")] = '\0';
+    } else if (column->format == MINUTE && number != 0) {
+        char date[FORMAT_TIME_SIZE];
+        format_time((uint64_t)number, date);
+        (void)snprintf(out, CELL, "%.*s UTC", (int)strlen("2030-12-31 23:59"), date);
     } else if (number != 0) {
         (void)snprintf(out, CELL, "%lld", number);
     }
@@ -177,18 +184,22 @@ static enum err read_uses(struct key_listing *l, struct ringkeep_client *c, cons
 /* A script must not take a list that lacks some keys for the answer, so that is a problem. */
 static void report_unknown(struct key_listing *l,
                            const size_t count[KEY_IDLE_KINDS],
-                           size_t unknown)
+                           size_t unknown,
+                           size_t left_out)
 {
     struct cli *s = l->s;
     json_t *reasons = json_object();
-    s->problem = unknown > 0 && !s->options.with_unknown;
+    s->problem = left_out > 0;
+    const char *fate = "they may have been used";
+    if (left_out > 0) {
+        fate = left_out == unknown ? "they are left out unless you add --with-unknown"
+                                   : "some are left out unless you add --with-unknown";
+    }
     if (unknown > 0) {
         (void)fprintf(s->err,
                       "ringkeep: warning: for %zu of the keys, the records do not cover the whole "
                       "period; %s\n",
-                      unknown,
-                      s->problem ? "they are left out unless you add --with-unknown"
-                                 : "they may have been used");
+                      unknown, fate);
     }
     for (enum key_idle idle = 0; idle < KEY_IDLE_KINDS; idle++) {
         const char *reason = key_idle_reason(idle);
@@ -202,18 +213,53 @@ static void report_unknown(struct key_listing *l,
     (void)json_object_set_new(l->fields, "unknown_reasons", reasons);
 }
 
+/* Says how many keys are left out only because a client holds them or is refused. */
+static void report_wanted(struct key_listing *l, const struct table *t)
+{
+    size_t held = 0, refused = 0;
+    for (size_t i = 0; i < t->keys->count; i++) {
+        const struct key_usage k = key_summaries_usage(t->keys, i, t->uses);
+        struct key_usage unwanted = k;
+        unwanted.held = false;
+        unwanted.use.refused_s = 0;
+        if (key_usage_idle(&k, t->period_s) == KEY_IDLE_NO &&
+            key_usage_idle(&unwanted, t->period_s) != KEY_IDLE_NO) {
+            held += k.held;
+            refused += !k.held;
+        }
+    }
+    if (held > 0) {
+        (void)fprintf(l->s->err,
+                      "ringkeep: note: left out %zu of the keys, which a KMIP client has had and "
+                      "has not revoked, so it may hold them in memory\n",
+                      held);
+    }
+    if (refused > 0) {
+        (void)fprintf(l->s->err,
+                      "ringkeep: note: left out %zu of the keys, whose state refused an attempt in "
+                      "the period\n",
+                      refused);
+    }
+    (void)json_object_set_new(l->fields, "held", json_integer((json_int_t)held));
+    (void)json_object_set_new(l->fields, "refused", json_integer((json_int_t)refused));
+}
+
 static void keep_unused(struct key_listing *l, const struct table *t)
 {
     struct key_summaries *k = t->keys;
     size_t kept = 0, count[KEY_IDLE_KINDS] = { 0 };
+    report_wanted(l, t);
     for (size_t i = 0; i < k->count; i++) {
         const enum key_idle idle = idle_of(t, i);
         count[idle]++;
-        if (idle == KEY_IDLE_YES || (idle != KEY_IDLE_NO && l->s->options.with_unknown)) {
+        if (key_idle_selects(idle) || (idle != KEY_IDLE_NO && l->s->options.with_unknown)) {
             k->order[kept++] = k->order[i];
         }
     }
-    report_unknown(l, count, k->count - count[KEY_IDLE_NO] - count[KEY_IDLE_YES]);
+    const size_t idle = k->count - count[KEY_IDLE_NO], unknown = idle - count[KEY_IDLE_YES];
+    report_unknown(l, count, unknown, idle - kept);
+    (void)json_object_set_new(l->fields, "gaps",
+                              key_uses_gaps(unknown > 0 ? l->s : NULL, l->uses, t->period_s));
     k->count = kept;
 }
 

@@ -86,6 +86,9 @@ static void print_uses(const struct key_listing *l, const struct ringkeep_object
     if (k.use.client[0] != '\0') {
         (void)fprintf(l->s->out, " client=%s", k.use.client);
     }
+    if (k.use.refused_s != 0) {
+        (void)fprintf(l->s->out, " refused=%s", time_or(k.use.refused_s, "-", last));
+    }
 }
 
 static void put_uses(const struct key_listing *l, const struct ringkeep_object *o, json_t *row)

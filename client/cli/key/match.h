@@ -31,6 +31,7 @@ struct key_match {
     bool or_certificate;   /* likewise for a certificate */
     /* For named keys (version.h): */
     bool produces;    /* the command signs or encrypts, so min_encryption_version applies */
+    bool attempts;    /* the command uses the key, so a retired version records the refusal */
     bool any_version; /* the name did not select a version */
     struct ringkeep_named *named;
     struct ringkeep_named_version version; /* preset its number to override the latest */

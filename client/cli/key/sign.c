@@ -227,6 +227,7 @@ static enum err find_hmac_key(struct cli *s, struct ringkeep_client *c, struct u
 
 static enum err find_key(struct cli *s, struct ringkeep_client **c, struct use *u)
 {
+    u->match.attempts = true;
     TRY(key_use_keyring(s, c, u->keyring_id));
     if (u->hmac) {
         return find_hmac_key(s, *c, u);

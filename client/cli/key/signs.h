@@ -10,7 +10,7 @@
 
 /* The loss of the key that argument `at` names, in the keyring of the first argument. */
 struct loss key_signs_begin(const struct cli *s, size_t at, const char *label);
-/* Adds a recent use of these objects, and whether one is Active in KMIP. */
+/* Adds a recent use of these objects or a refused attempt, and whether KMIP needs one. */
 void key_signs_add(struct loss *l, const struct record_store *store, struct bytes ids);
 /* The same for a named key's versions up to `last`. */
 void key_signs_add_versions(struct loss *l,

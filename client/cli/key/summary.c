@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/os/command.h"
+#include "client/cli/key/held.h"
 #include "client/guard.h"
 #include "client/named/record.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -19,6 +20,7 @@ struct detail {
     struct client_guard guard;
     bool assigned, destroyable;
     uint32_t restriction;
+    struct key_custody custody;
     char end_date[sizeof "2030-12-31"];
 };
 
@@ -47,6 +49,7 @@ static bool take_object(void *arg, const struct ringkeep_object *o)
     (void)!template_get_bool(list, CKA_RINGKEEP_ASSIGNED, &d.assigned);
     (void)!template_get_bool(list, CKA_DESTROYABLE, &d.destroyable);
     d.restriction = restriction_of(list).flags;
+    d.custody = key_custody_of(list);
     (void)client_guard_of(r->guards, o->object_id, list, &d.guard);
     if (template_get(list, CKA_END_DATE, &date) == ERR_OK && date.size == 8 && date.data[0] > '0') {
         const char *digits = (const char *)date.data;
@@ -81,6 +84,24 @@ static enum err read_state(struct ringkeep_client *c,
         return e;
     }
     return buf_append(&item->value, value, STORED_VALUE_MAX);
+}
+
+/* Reads the KMIP records of the keys whose value a client can have. */
+static void read_custodies(const struct record_store *store, struct key_summaries *k)
+{
+    const struct inventory *v = &k->inventory;
+    struct detail *details = (struct detail *)(void *)k->details.data;
+    for (size_t i = 0; i < v->count; i++) {
+        uint8_t id[ID_SIZE];
+        if (v->item[i].kind != STORED_KMIP_STATE || !inventory_subject(&v->item[i], id)) {
+            continue;
+        }
+        const struct inventory_item *key = inventory_find(v, id);
+        struct key_custody *custody = key == NULL ? NULL : &details[key - v->item].custody;
+        if (custody != NULL && (custody->imported || custody->readable)) {
+            key_custody_read(store, id, custody);
+        }
+    }
 }
 
 static bool has_row(const struct inventory_item *item)
@@ -119,6 +140,7 @@ enum err key_summaries_read(struct ringkeep_client *c,
         }
     }
     TRY(inventory_group(v));
+    read_custodies(&(struct record_store){ c, keyring_id }, out);
     out->order = calloc(v->count + 1, sizeof *out->order);
     if (out->order == NULL) {
         return ERR_NOMEM;
@@ -278,12 +300,15 @@ struct key_usage key_summaries_usage(const struct key_summaries *k,
     const struct inventory_item *head = &k->inventory.item[k->order[index]];
     struct key_usage usage = { .all = uses, .trimmed = head->kind == STORED_KEY_STATE };
     for (const struct inventory_item *item = head; item != NULL; item = item->next) {
-        const uint64_t class = detail_of(k, item)->class;
+        const struct detail *d = detail_of(k, item);
+        const uint64_t class = d->class;
         if (stored_is_record(item->kind) || (item != head && class == CKO_CERTIFICATE)) {
             continue;
         }
         key_usage_add(&usage, item->id);
         usage.is_secret = usage.is_secret || class == CKO_PRIVATE_KEY || class == CKO_SECRET_KEY;
+        usage.held = usage.held || key_is_held(&d->custody, uses, item->id);
+        usage.restricted = usage.restricted || (d->restriction & RESTRICTION_USE) != 0;
         usage.trimmed = usage.trimmed && item->version > 1;
     }
     return usage;
@@ -298,6 +323,7 @@ static void put_usage(json_t *row, struct key_usage usage)
         (void)json_object_set_new(row, "uses", json_integer((json_int_t)usage.use.count));
     }
     key_usage_put(&usage, row);
+    key_usage_put_holder(&usage, row);
 }
 
 json_t *key_summaries_row(const struct key_summaries *k,

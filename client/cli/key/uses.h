@@ -15,12 +15,16 @@ struct key_usage {
     struct client_use use;
     uint64_t created_s; /* of its oldest object, or 0 if that is unknown */
     unsigned objects;
-    bool trimmed;   /* earlier versions are gone, with their uses */
-    bool is_secret; /* it has a private or secret key; other objects are used without a core */
+    bool held;       /* a KMIP client may hold it in memory (held.h) */
+    bool restricted; /* its state refuses some uses */
+    bool trimmed;    /* earlier versions are gone, with their uses */
+    bool is_secret;  /* it has a private or secret key; other objects are used without a core */
 };
 void key_usage_add(struct key_usage *k, const uint8_t object_id[ID_SIZE]);
 /* The time since which all its uses are known, or 0 if there is none. */
 uint64_t key_usage_since(const struct key_usage *k);
+/* Whether it is known that nobody has ever used or held the key. */
+bool key_usage_is_never(const struct key_usage *k);
 /* Returns "used", "never" or "unknown". */
 const char *key_usage_state(const struct key_usage *k);
 enum key_idle {
@@ -32,17 +36,30 @@ enum key_idle {
     KEY_IDLE_GROUP,
     KEY_IDLE_LATE,
     KEY_IDLE_INTERRUPTED,
+    /* With these, the key is selected, and marked. */
+    KEY_IDLE_SHORT_GAP,
+    KEY_IDLE_NO_REFUSALS,
     KEY_IDLE_KINDS
 };
-/* Whether the key has existed without a use for this long. */
+static inline bool key_idle_selects(enum key_idle idle)
+{
+    return idle == KEY_IDLE_YES || idle >= KEY_IDLE_SHORT_GAP;
+}
+/* Whether the key has existed without a use, a refused attempt or a holder for this long. */
 enum key_idle key_usage_idle(const struct key_usage *k, uint64_t period_s);
 /* The reason's name for scripts, or NULL if the answer is known. */
 const char *key_idle_reason(enum key_idle idle);
 /* Says on standard error that this reason applies to `count` keys. */
 void key_idle_explain(struct cli *s, const struct client_uses *u, enum key_idle idle, size_t count);
-/* Adds the fields use_state, last_used, last_client and uses_known_since. */
+/* Returns the gaps that reach into the period as a new array. With `s`, it also prints them on
+ * standard error. */
+json_t *key_uses_gaps(struct cli *s, const struct client_uses *u, uint64_t period_s);
+/* Adds the fields use_state, last_used, last_client, uses_known_since, last_refused,
+ * last_refused_client and refusals_known_since. */
 void key_usage_put(const struct key_usage *k, json_t *row);
-/* Formats those fields as a time, "never", "none since" a time, or "unknown". */
+/* Adds the field held_by. */
+void key_usage_put_holder(const struct key_usage *k, json_t *row);
+/* Formats the last use as a time, "never", "none since" a time, "unknown" or "held by a client". */
 #define KEY_USAGE_TEXT 64u
 void key_usage_text(const json_t *row, char out[KEY_USAGE_TEXT]);
 
@@ -58,8 +75,11 @@ enum err key_uses_describe(struct cli *s,
 enum err key_uses_list_versions(const struct ringkeep_named *named,
                                 uint32_t last,
                                 struct buf *ids) MUST_USE;
-/* Adds a sign to the loss if one of these objects was used recently, or may have been. */
+/* Adds a sign to the loss if one of these objects was used or asked for recently, or may have been.
+ */
 struct loss;
 void key_uses_add_sign(struct loss *l, const struct record_store *store, struct bytes ids);
+/* The same, and another if a KMIP client may hold one of them. */
+void key_uses_add_all_signs(struct loss *l, const struct record_store *store, struct bytes ids);
 
 #endif

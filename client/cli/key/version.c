@@ -53,8 +53,13 @@ static uint32_t cut_version(char *label)
 
 static enum err select_version(struct cli *s, struct key_match *m, uint32_t number)
 {
-    const enum err e = (enum err)ringkeep_named_select(
-        m->named, number, m->produces ? RINGKEEP_ENCRYPT : RINGKEEP_DECRYPT, &m->version);
+    const enum ringkeep_operation operation = m->produces ? RINGKEEP_ENCRYPT : RINGKEEP_DECRYPT;
+    enum err e;
+    if (m->attempts) {
+        e = (enum err)ringkeep_named_select(m->named, number, operation, &m->version);
+    } else {
+        e = named_select(m->named, number, operation, &m->version);
+    }
     if (e == ERR_OK) {
         return e;
     }
@@ -200,6 +205,7 @@ enum err key_version_match(struct cli *s,
                            const uint8_t id[ID_SIZE],
                            struct key_match *m)
 {
+    m->attempts = true;
     if (m->count == 0) {
         TRY(key_match_one(s, c, id, m));
     }

@@ -171,6 +171,7 @@ enum err cli_key_wrap(struct cli *s)
         return cli_error(s, ERR_USAGE, "key wrap requires --with KEY and --out FILE");
     }
     TRY(key_use_keyring(s, &c, id));
+    key.attempts = by.attempts = true;
     TRY(key_match_one(s, c, id, &key));
     TRY(key_match_one(s, c, id, &by));
     TRY(choose_mechanism(s, &by.attributes, &key.attributes, &mechanism, &parameter));
@@ -264,6 +265,7 @@ enum err cli_key_unwrap(struct cli *s)
     TRY(cli_file_read(s, s->options.in, LIMIT_WRAPPED, &wrapped));
     TRY(key_use_keyring(s, &c, id));
     TRY(put_extractable(s, c, id, &list));
+    by.attempts = true;
     TRY(key_match_one(s, c, id, &by));
     TRY(choose_mechanism(s, &by.attributes, &list, &mechanism, &parameter));
     struct key_owned k = { .key = { .object_id = by.found[0] } };

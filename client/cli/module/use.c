@@ -46,6 +46,7 @@ static enum err target_open(struct cli *s, struct target *t)
         KEY_MATCH_SCOPED m = { .name = s->argument[FIRST_KEY + i],
                                .class = { CKO_PRIVATE_KEY, CKO_SECRET_KEY },
                                .or_public = true };
+        m.attempts = true;
         TRY(key_match_one(s, t->client, t->keyring_id, &m));
         memcpy(t->key_ids + i * ID_SIZE, m.found[0], ID_SIZE);
     }

@@ -7,6 +7,7 @@
 
 #include "appliance/limits.h"
 #include "appliance/state/uses_file.h"
+#include "keyring/store/last_use.h"
 #include "tests/lib/fixture/appliance.h"
 
 TestSuite(uses, .timeout = 60);
@@ -198,4 +199,22 @@ Test(use_table, the_file_is_read_once_and_only_if_it_is_intact)
     cr_expect(uses_find(table, one, 4)->last_s == 50 && uses_find(table, one, 4)->client[0] == 7);
     cr_expect_eq(uses_since(table, NULL), 21);
     cr_expect_eq(uses_file_take(table, path), ERR_NOTFOUND);
+}
+
+Test(use_table, refusals_wait_until_the_cluster_keeps_them_and_are_then_queued_like_uses)
+{
+    const uint64_t refused = use_handle(1, LAST_USE_REFUSED);
+    uses_start_queue(table);
+    for (unsigned i = 2 * LIMIT_USES; i > 0; i--) {
+        add(one, use_handle(i, LAST_USE_REFUSED), 0, 3600);
+    }
+    cr_expect(uses_queued(table) == 0 && uses_since(table, one) == 0, "no use was lost");
+    cr_expect_null(uses_find(table, one, 1));
+    uses_queue_all_kinds(table);
+    cr_expect_eq(uses_queued(table), LIMIT_USES);
+    report_all();
+    add(one, refused, 0, 7199);
+    cr_expect_eq(uses_queued(table), 0);
+    add(one, refused, 0, 7200);
+    cr_expect_eq(uses_queued(table), 1);
 }

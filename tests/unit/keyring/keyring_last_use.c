@@ -120,3 +120,115 @@ Test(keyring_last_use, a_wrong_clock_leaves_no_use_in_the_future)
     DO(cluster_clock, f.sample.stamp_s - 50);
     cr_expect_eq(last_use(1), f.sample.stamp_s - 50);
 }
+
+/* -- cluster version 10 -- */
+
+static uint32_t kind;
+static uint64_t reported_s;
+
+static void as_kind(void *op)
+{
+    Ringkeep__ReportedUse *use = ((Ringkeep__UsesReport *)op)->uses[0];
+    use->has_kind = 1;
+    use->kind = kind;
+}
+
+static void from_member(void *op)
+{
+    static uint8_t id[ID_SIZE];
+    Ringkeep__UsesReport *m = op;
+    sample_id(id, 'M', 1);
+    m->has_member_id = m->has_reported_s = 1;
+    m->member_id = (ProtobufCBinaryData){ ID_SIZE, id };
+    m->reported_s = reported_s;
+}
+
+static void with_reported(void *op)
+{
+    Ringkeep__SignedHeartbeatPut *m = op;
+    m->has_reported_s = 1;
+    m->reported_s = reported_s;
+}
+
+static struct use_gaps gaps(void)
+{
+    STORE_VIEW_SCOPED *view = fixture_view(&f);
+    struct use_gaps g = { 0 };
+    cr_assert_eq(last_use_gaps(view, &g), ERR_OK);
+    return g;
+}
+
+static void crash(void)
+{
+    reported_s = 0;
+    f.sample.edit = from_member;
+    DO(uses_report, 1, 1, 0, true);
+}
+
+Test(keyring_last_use, a_refusal_is_kept_beside_the_use)
+{
+    ROW_SCOPED Ringkeep__LastUseRow *row = NULL;
+    uint64_t since_s = 0;
+    DO(cluster_raise, 10, 1);
+    DO(uses_report, 1, 1, 50, false);
+    for (kind = LAST_USE_REFUSED; kind < LAST_USE_KINDS; kind++) {
+        f.sample.edit = as_kind;
+        DO(uses_report, 1, 1, 10 * (int)kind, false);
+        f.sample.edit = as_kind;
+        DO(uses_report, 1, 1, 500, false);
+    }
+    f.sample.edit = as_kind;
+    sample_uses_report(&f.command, &f.sample, 1, 1, 0, false);
+    cr_expect_eq(fixture_apply(&f), ERR_MALFORMED);
+    STORE_VIEW_SCOPED *view = fixture_view(&f);
+    cr_assert_eq(last_use_get(view, keyring, 1, &row), ERR_OK);
+    const uint64_t now_s = f.sample.stamp_s;
+    cr_expect(row->last_s == now_s - 50 && row->refused_s == now_s - 10 &&
+              row->fetched_s == now_s - 20);
+    cr_expect(last_use_refusals_since(view, &since_s) == ERR_OK && since_s == now_s);
+}
+
+Test(keyring_last_use, version_9_has_the_rows_of_its_release_and_its_losses_stay_unbounded)
+{
+    const uint64_t begun_s = f.sample.stamp_s;
+    f.sample.stamp_s += 1000;
+    DO(signed_heartbeat_put, 1);
+    DO(uses_report, 1, 1, 0, true);
+    DO(member_put, 1);
+    {
+        STORE_VIEW_SCOPED *view = fixture_view(&f);
+        cr_expect_eq(store_count(view, STORE_USES_SINCE), 2);
+    }
+    DO(cluster_raise, 10, 1);
+    const struct use_gaps g = gaps();
+    cr_expect(g.count == 1 && g.gap[0].from_s == begun_s && g.gap[0].to_s == begun_s + 1001);
+}
+
+Test(keyring_last_use, a_gap_begins_where_the_member_had_last_reported_everything)
+{
+    DO(cluster_raise, 10, 1);
+    const uint64_t start_s = f.sample.stamp_s;
+    f.sample.stamp_s += 1000;
+    reported_s = start_s + 990;
+    f.sample.edit = with_reported;
+    DO(signed_heartbeat_put, 1);
+    f.sample.stamp_s += 100;
+    DO(signed_heartbeat_put, 1); /* of a member that has restarted, and has yet to report that */
+    crash();
+    f.sample.stamp_s += 1000;
+    reported_s = f.sample.stamp_s + 5000; /* a wrong clock */
+    f.sample.edit = from_member;
+    DO(uses_report, 1, 1, 0, false);
+    f.sample.stamp_s += 100;
+    crash();
+    const struct use_gaps g = gaps();
+    cr_assert_eq(g.count, 2);
+    cr_expect(g.gap[0].from_s == start_s + 990 && g.gap[0].to_s == start_s + 1101);
+    cr_expect(g.gap[1].from_s == start_s + 2100 && g.gap[1].to_s == start_s + 2201);
+
+    DO(cluster_clock, start_s + 50);
+    cr_expect_eq(gaps().count, 0);
+    f.sample.stamp_s = start_s + 3000;
+    crash();
+    cr_expect_eq(gaps().gap[0].from_s, 0, "times of the wrong clock bound nothing");
+}

@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Sends notes about keys. The tables belong to the process, and take no lock, so that a fork cannot
+ * leave one locked. */
+#include "client/use_notes.h"
+
+#include <stdatomic.h>
+#include <string.h>
+
+#include "base/checksum.h"
+#include "base/clock.h"
+#include "client.pb-c.h"
+#include "client/base/text.h"
+#include "client/link/call.h"
+#include "client/link/virtual.h"
+#include "proto/version.h"
+#include "proto/wire.h"
+
+#define NOTED_KEYS 1024u
+#define NOTE_EVERY_S 60u
+#define DEFERRED_KEYS 256u
+
+struct note {
+    uint8_t keyring_id[ID_SIZE], object_id[ID_SIZE];
+    enum use_note kind;
+};
+
+static _Atomic uint64_t noted[NOTED_KEYS];
+
+static uint64_t hash_of(const struct note *n)
+{
+    return checksum_of(get_u64(n->keyring_id) + n->kind, bytes_of(n->object_id, ID_SIZE));
+}
+
+/* Returns false if the note was already taken in this minute. */
+static bool take(struct note *n, const uint8_t *keyring_id, const uint8_t *object_id)
+{
+    memcpy(n->keyring_id, keyring_id, ID_SIZE);
+    memcpy(n->object_id, object_id, ID_SIZE);
+    const uint64_t hash = hash_of(n), mark = hash + clock_wall_s(clock_system()) / NOTE_EVERY_S;
+    return atomic_exchange(&noted[hash % NOTED_KEYS], mark) != mark;
+}
+
+static enum err check_member(struct client_call *call, void *arg)
+{
+    const struct note *n = arg;
+    const unsigned needed = n->kind == USE_NOTE_USED ? MINOR_OF_LAST_USES : MINOR_OF_REFUSED_USES;
+    REQUIRE(call->first.conn->minor >= needed, ERR_UNSUPPORTED);
+    return ERR_OK;
+}
+
+static enum err send_to(void *arg, const struct keyring_visit *k)
+{
+    struct note *n = arg;
+    Ringkeep__Uses m = RINGKEEP__USES__INIT;
+    struct client_request r = { CLIENT_REQUEST(k->id, USES, m), .prepare = check_member, .arg = n,
+                                .timeout_ms = LIMIT_READ_BARRIER_MS };
+    m.has_used = n->kind == USE_NOTE_USED;
+    m.has_refused = n->kind == USE_NOTE_REFUSED;
+    m.has_fetched = n->kind == USE_NOTE_FETCHED;
+    m.used = m.refused = m.fetched = wire_array(n->object_id, ID_SIZE);
+    return client_call_run_discard(k->client, &r);
+}
+
+/* The caller may be about to report an error of its own, so the text stays. */
+static enum err deliver(struct ringkeep_client *c, struct note *n)
+{
+    const struct client_text text = client_text_save();
+    const enum err e = client_each_keyring(c, n->keyring_id, KEYRINGS_FIRST, send_to, n);
+    client_text_restore(&text);
+    return e;
+}
+
+void use_notes_send(struct ringkeep_client *c,
+                    const uint8_t keyring_id[ID_SIZE],
+                    const uint8_t object_id[ID_SIZE],
+                    enum use_note note)
+{
+    struct note n = { .kind = note };
+    if (take(&n, keyring_id, object_id)) {
+        (void)deliver(c, &n);
+    }
+}
+
+/* -- deferred refusals -- */
+
+enum { FREE, BUSY, WAITING };
+static struct deferred {
+    _Atomic unsigned state;
+    struct note note;
+} deferred[DEFERRED_KEYS];
+static _Atomic unsigned waiting;
+
+static bool claim(struct deferred *d, unsigned state)
+{
+    return atomic_compare_exchange_strong(&d->state, &state, BUSY);
+}
+
+void use_notes_defer(const uint8_t keyring_id[ID_SIZE], const uint8_t object_id[ID_SIZE])
+{
+    struct note n = { .kind = USE_NOTE_REFUSED };
+    if (!take(&n, keyring_id, object_id)) {
+        return;
+    }
+    for (struct deferred *d = deferred; d < deferred + DEFERRED_KEYS; d++) {
+        if (claim(d, FREE)) {
+            d->note = n;
+            waiting++;
+            d->state = WAITING;
+            return;
+        }
+    }
+    noted[hash_of(&n) % NOTED_KEYS] =
+        0; /* so that the next attempt is not taken for a repetition */
+}
+
+/* It stops at a failure that may repeat, so that an outage delays the caller only once. */
+void use_notes_flush(struct ringkeep_client *c)
+{
+    for (struct deferred *d = deferred; waiting > 0 && d < deferred + DEFERRED_KEYS; d++) {
+        if (!claim(d, WAITING)) {
+            continue;
+        }
+        if (!ringkeep_logged_in(c, d->note.keyring_id)) {
+            d->state = WAITING;
+            continue;
+        }
+        const enum err e = deliver(c, &d->note);
+        waiting--;
+        d->state = FREE;
+        if (e != ERR_OK && err_class_of(e) != ERR_CLASS_CALLER) {
+            return;
+        }
+    }
+}

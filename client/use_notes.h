@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tells a member what this process has done with a key without a core. It sends one request in each
+ * minute for a key and a kind of note, and ignores failures. Thread-safe. */
+#ifndef RINGKEEP_CLIENT_USE_NOTES_H
+#define RINGKEEP_CLIENT_USE_NOTES_H
+
+#include "base/bytes.h"
+#include "client/ringkeep.h"
+
+enum use_note {
+    USE_NOTE_USED,    /* it has used the key's public part */
+    USE_NOTE_REFUSED, /* it has refused an attempt because of the key's state */
+    USE_NOTE_FETCHED  /* a KMIP client has the key's value */
+};
+void use_notes_send(struct ringkeep_client *c,
+                    const uint8_t keyring_id[ID_SIZE],
+                    const uint8_t object_id[ID_SIZE],
+                    enum use_note note);
+/* Keeps a refusal for use_notes_flush. It never blocks, and needs no client. */
+void use_notes_defer(const uint8_t keyring_id[ID_SIZE], const uint8_t object_id[ID_SIZE]);
+/* Sends the deferred refusals of the keyrings to which this client is logged in. */
+void use_notes_flush(struct ringkeep_client *c);
+
+#endif
