@@ -7,6 +7,7 @@
 
 #include <jansson.h>
 
+#include "client/cli/key/reach.h"
 #include "client/named/restrict.h"
 
 static enum err find_disabled(const struct record_store *store,
@@ -24,11 +25,13 @@ static enum err find_disabled(const struct record_store *store,
     return ERR_OK;
 }
 
-static void print_result(struct cli *s, const char *name)
+static void print_result(struct cli *s, const struct record_store *store, const char *name)
 {
+    json_auto_t *fields = json_pack("{s:b, s:s, s:s, s:b}", "ok", 1, "name", name, "state",
+                                    s->options.state, "being_restored", 1);
+    key_reach_of_change(s, store, fields);
     if (s->options.json) {
-        output_json(s, json_pack("{s:b, s:s, s:s, s:b}", "ok", 1, "name", name, "state",
-                                 s->options.state, "being_restored", 1));
+        output_json(s, json_incref(fields));
         return;
     }
     (void)fprintf(s->out,
@@ -66,7 +69,7 @@ static enum err tighten(struct cli *s,
     if (e != ERR_OK) {
         return client_use_fail(s, e, s->command->name);
     }
-    print_result(s, name);
+    print_result(s, store, name);
     return ERR_OK;
 }
 
