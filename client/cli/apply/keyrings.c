@@ -93,7 +93,7 @@ static enum err send_creation(struct step *x)
     operation_add_keyring_id(id, &ask);
     operation_add_policies(&x->cli, POLICY_OF_KEYRING, &x->changes, encoded, &ask);
     TRY(admin_command_ask(&x->cli, &ask, &r));
-    if (key_grace_warning(&x->changes, days, label, warning)) {
+    if (!x->a->d->for_development && key_grace_warning(&x->changes, days, label, warning)) {
         (void)fprintf(x->cli.err, "ringkeep: warning: keyring %s: %s\n", label, warning);
     }
     return ERR_OK;
