@@ -31,7 +31,7 @@ struct authorize_op {
 };
 
 /* Says what wrong data has cost. Returns NULL for other errors, or if memory has run out. */
-static char *advise(const struct authorize_op *op, enum err e)
+static char *advise(const struct authorize_op *op, unsigned role, enum err e)
 {
     char text[LIMIT_ERROR_TEXT];
     const uint64_t failed = op->failed + (e == ERR_PIN_INCORRECT && !op->spared);
@@ -40,6 +40,10 @@ static char *advise(const struct authorize_op *op, enum err e)
     }
     if (failed >= LIMIT_MAX_FAIL) {
         return strdup(KEY_LOCKED_TEXT);
+    }
+    const unsigned allowed = (unsigned)key_locked_after(role, LIMIT_MAX_FAIL);
+    if (failed >= allowed) {
+        return strdup(KEY_LOCKED_FOR_CU_TEXT);
     }
     if (e == ERR_PIN_LOCKED) {
         return strdup("this member's core has counted too many failures for the key: use another "
@@ -51,9 +55,10 @@ static char *advise(const struct authorize_op *op, enum err e)
     } else if (op->spared) {
         repeated = "the key has refused this data before, so it was not counted; ";
     }
-    const unsigned left = LIMIT_MAX_FAIL - (unsigned)failed;
-    (void)snprintf(text, sizeof text, "%s%u %s left, then the key is locked permanently", repeated,
-                   left, left == 1 ? "attempt" : "attempts");
+    const unsigned left = allowed - (unsigned)failed;
+    (void)snprintf(text, sizeof text, "%s%u %s left, then the key is locked %s", repeated, left,
+                   left == 1 ? "attempt" : "attempts",
+                   allowed == LIMIT_MAX_FAIL ? "permanently" : "for the CU");
     return strdup(text);
 }
 
@@ -62,7 +67,7 @@ static void finish(struct request *r, enum err e)
     const struct authorize_op *op = r->state;
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
     if (r->advice == NULL) {
-        r->advice = advise(op, e);
+        r->advice = advise(op, r->session.role, e);
     }
     if (!request_require(r, e)) {
         return;
@@ -244,6 +249,13 @@ static void wipe(void *state)
     bytes_wipe(state, sizeof(struct authorize_op));
 }
 
+/* The core would refuse too, but a reservation that a crash leaves open counts as a failure. */
+static bool is_left_to_officers(const struct request *r, const struct op_ref *key)
+{
+    const uint64_t allowed = key_locked_after(r->session.role, LIMIT_MAX_FAIL);
+    return allowed < LIMIT_MAX_FAIL && key->row != NULL && key->row->failed >= allowed;
+}
+
 void op_key_authorize(struct request *r)
 {
     const Ringkeep__KeyAuthorize *m = r->message;
@@ -261,6 +273,11 @@ void op_key_authorize(struct request *r)
         e = op_ref_stored(r, wire_bytes(m->object_id), &key);
     }
     if (!request_require(r, e)) {
+        return;
+    }
+    if (is_left_to_officers(r, &key)) {
+        op->failed = key.row->failed;
+        finish(r, ERR_PIN_LOCKED);
         return;
     }
     random_fill(r->a->random, op->reserved.attempt_id, ID_SIZE);

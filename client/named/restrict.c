@@ -236,13 +236,30 @@ enum err restrict_run(const struct record_store *s, const struct restrict_reques
 
 /* -- the public calls -- */
 
+struct restriction_change named_restriction_change(struct restriction_change change,
+                                                   enum ringkeep_key_state state,
+                                                   enum ringkeep_protection protection)
+{
+    static const uint32_t flags[] = { [RINGKEEP_STATE_DECRYPT_ONLY] = RESTRICTION_DECRYPT_ONLY,
+                                      [RINGKEEP_STATE_DISABLED] = RESTRICTION_DISABLED };
+    if (state != RINGKEEP_STATE_UNCHANGED) {
+        change.parts |= RESTRICTION_USE;
+        change.state.flags |= flags[state];
+    }
+    if (protection != RINGKEEP_PROTECTION_UNCHANGED) {
+        change.parts |= RESTRICTION_PROTECTED;
+    }
+    if (protection == RINGKEEP_PROTECTION_ON) {
+        change.state.flags |= RESTRICTION_PROTECTED;
+    }
+    return change;
+}
+
 static enum err prepare_change(const struct record_store *s,
                                enum ringkeep_key_state state,
                                enum ringkeep_protection protection,
                                struct restriction_change *out)
 {
-    static const uint32_t flags[] = { [RINGKEEP_STATE_DECRYPT_ONLY] = RESTRICTION_DECRYPT_ONLY,
-                                      [RINGKEEP_STATE_DISABLED] = RESTRICTION_DISABLED };
     const unsigned role = ringkeep_login_role(s->client, s->keyring_id);
     client_text_clear();
     REQUIRE((unsigned)state <= RINGKEEP_STATE_DISABLED &&
@@ -252,16 +269,7 @@ static enum err prepare_change(const struct record_store *s,
         client_text_set("only the KRCO can change a key's state or protection: log in as the KRCO");
         return ERR_ROLE;
     }
-    if (state != RINGKEEP_STATE_UNCHANGED) {
-        out->parts |= RESTRICTION_USE;
-        out->state.flags |= flags[state];
-    }
-    if (protection != RINGKEEP_PROTECTION_UNCHANGED) {
-        out->parts |= RESTRICTION_PROTECTED;
-    }
-    if (protection == RINGKEEP_PROTECTION_ON) {
-        out->state.flags |= RESTRICTION_PROTECTED;
-    }
+    *out = named_restriction_change(*out, state, protection);
     if (client_is_virtual(s->client, s->keyring_id)) {
         struct timespec now = { 0 };
         (void)clock_gettime(CLOCK_REALTIME, &now);

@@ -20,6 +20,11 @@ enum err client_restrict_record(const struct record_store *s,
                                 uint64_t *revision,
                                 struct restriction state) MUST_USE;
 
+/* Adds a valid state and protection to a change. */
+struct restriction_change named_restriction_change(struct restriction_change change,
+                                                   enum ringkeep_key_state state,
+                                                   enum ringkeep_protection protection);
+
 struct restrict_request {
     const char *name; /* NULL changes only the object */
     uint32_t version; /* 0: the whole key */

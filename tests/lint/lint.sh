@@ -96,6 +96,7 @@ check versions tests/lint/versions.py
 check policy-page tests/lint/policy_page.py
 check checklist-page tests/lint/checklist_page.py
 check loss-page tests/lint/loss_page.py
+check way-page tests/lint/way_page.py
 check error-page tests/lint/error_page.py
 check route-page tests/lint/route_page.py
 check monitoring-files deploy/monitoring/make.py --check

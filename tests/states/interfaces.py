@@ -19,6 +19,14 @@ class Pkcs11(Token):
     def __init__(self, name, module):
         super().__init__(str(module), RING, PIN)
         self.name = name
+        self.not_copied = PROHIBITED if module == BUILD / "libringkeep-pkcs11.so" else NOT_PERMITTED
+
+    def copy(self, key: int, attributes=None) -> int:
+        """C_CopyObject has a code of its own for a disabled key, which counts as `stopped`."""
+        try:
+            return super().copy(key, attributes)
+        except Refused as refusal:
+            raise Refused(NOT_PERMITTED if refusal.args[0] == self.not_copied else f"C_CopyObject: {refusal}") from refusal
 
     def handle(self, object_id: bytes) -> int:
         return self.find({UNIQUE_ID: object_id.hex().encode()})

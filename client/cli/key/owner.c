@@ -25,8 +25,10 @@ enum err key_owner_authorize(struct cli *s,
     TRY(password_read_file(s, s->options.key_secret_file, &data));
     const enum err e = (enum err)ringkeep_key_authorize(c, keyring_id, k->key.object_id, data.data,
                                                         data.size, k->authorization);
-    if (e == ERR_PIN_LOCKED && strcmp(ringkeep_last_text(), KEY_LOCKED_TEXT) == 0) {
-        return cli_error(s, e, "authorization of the key: %s", KEY_LOCKED_TEXT); /* not a role */
+    const char *text = ringkeep_last_text();
+    if (e == ERR_PIN_LOCKED &&
+        (strcmp(text, KEY_LOCKED_TEXT) == 0 || strcmp(text, KEY_LOCKED_FOR_CU_TEXT) == 0)) {
+        return cli_error(s, e, "authorization of the key: %s", text); /* not a role */
     }
     if (e != ERR_OK) {
         return client_use_fail(s, e, "authorization of the key");

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Turns the recording of signatures on for new keys, and tells the officer what it cannot cover. */
+/* Checks the option --record-signatures, and turns the recording on for new keys. */
 #include "client/cli/key/recording.h"
 
 #include <string.h>
 
+#include "client/cli/key/unreached.h"
 #include "client/cli/key/version.h"
 #include "client/link/internal.h"
 #include "proto/key/key_type.h"
@@ -63,80 +64,6 @@ enum err key_recording_check(struct cli *s,
     return ERR_OK;
 }
 
-/* -- warnings -- */
-
-struct exposure {
-    const struct cli *s;
-    bool extractable, was_outside;
-};
-
-static bool warn_of_copy(void *arg, const struct ringkeep_object *o)
-{
-    const struct exposure *x = arg;
-    const struct bytes attributes = bytes_of(o->attributes, o->attributes_size);
-    char hex[2 * ID_SIZE + 1];
-    if ((restriction_of(attributes).flags & RESTRICTION_RECORDED) == 0) {
-        (void)fprintf(x->s->err,
-                      "ringkeep: warning: the keyring has another copy of this key, whose "
-                      "signatures are not recorded. To record them:\n"
-                      "  ringkeep key config %s %s --record-signatures on\n",
-                      x->s->argument[0], hex_from(bytes_of(o->object_id, ID_SIZE), hex));
-    }
-    return true;
-}
-
-static enum err examine(struct exposure *x, const struct record_store *store, const uint8_t *id)
-{
-    BUF_SCOPED attributes = { 0 };
-    BUF_SCOPED twin = { 0 };
-    struct ringkeep_object o;
-    struct bytes public;
-    bool extractable = false, stayed = false;
-    TRY(record_find(store, id, 0, &attributes, &o));
-    const struct bytes a = buf_bytes(&attributes);
-    (void)!template_get_bool(a, CKA_EXTRACTABLE, &extractable);
-    (void)!template_get_bool(a, CKA_NEVER_EXTRACTABLE, &stayed);
-    x->extractable = x->extractable || extractable;
-    x->was_outside = x->was_outside || !stayed;
-    const uint32_t type =
-        template_u64_or_zero(a, CKA_KEY_TYPE) == CKK_RSA ? CKA_MODULUS : CKA_EC_POINT;
-    TRY(template_get(a, type, &public)); /* a post-quantum private key has neither */
-    TRY(template_put_u64(&twin, CKA_CLASS, CKO_PRIVATE_KEY));
-    TRY(template_put(&twin, type, public));
-    return (enum err)ringkeep_find_matching(store->client, store->keyring_id, twin.data, twin.size,
-                                            warn_of_copy, x);
-}
-
-enum err key_recording_warn(struct cli *s,
-                            const struct record_store *store,
-                            const struct key_match *m)
-{
-    struct exposure x = { .s = s };
-    enum err e = ERR_OK;
-    if (m->named == NULL) {
-        e = examine(&x, store, m->found[0]);
-    } else {
-        for (uint32_t n = key_version_oldest(m->named);
-             n <= m->named->latest_version && (e == ERR_OK || e == ERR_NOTFOUND); n++) {
-            const struct ringkeep_named_version v =
-                named_version((const struct named_key *)m->named, n);
-            e = examine(&x, store, v.key_id);
-        }
-    }
-    if (x.extractable) {
-        (void)fprintf(s->err,
-                      "ringkeep: warning: the key is extractable, and a copy that is wrapped signs "
-                      "without a record; to prevent that, set its CKA_EXTRACTABLE to false\n");
-    } else if (x.was_outside) {
-        (void)fprintf(s->err, "ringkeep: warning: the key was imported or once extractable, and a "
-                              "copy outside the cluster signs without a record\n");
-    }
-    REQUIRE(e == ERR_OK || e == ERR_NOTFOUND,
-            client_use_fail(
-                s, e, "signatures are recorded, but the search for copies of the key failed"));
-    return ERR_OK;
-}
-
 /* -- new keys -- */
 
 static enum err fail_start(struct cli *s, enum err e)
@@ -158,7 +85,8 @@ static enum err start(struct cli *s, const struct record_store *store, const uin
     const enum err e =
         named_restrict(store, q, RINGKEEP_STATE_UNCHANGED, RINGKEEP_PROTECTION_UNCHANGED);
     REQUIRE(e == ERR_OK, fail_start(s, e));
-    return key_recording_warn(s, store, &m);
+    return key_unreached_report(
+        s, store, &m, (struct key_changed){ q.change.parts, q.change.state.flags, .is_new = true });
 }
 
 enum err key_recording_start_named(struct cli *s,

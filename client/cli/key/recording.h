@@ -15,10 +15,6 @@ enum err key_recording_check(struct cli *s,
                              struct ringkeep_client *c,
                              const uint8_t keyring_id[ID_SIZE],
                              bool is_private) MUST_USE;
-/* Says how the key's value could sign without a record. */
-enum err key_recording_warn(struct cli *s,
-                            const struct record_store *store,
-                            const struct key_match *m) MUST_USE;
 
 /* Applies the option to a named key that the command has stored. */
 enum err key_recording_start_named(struct cli *s,

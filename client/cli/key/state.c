@@ -6,6 +6,7 @@
 
 #include "base/parse.h"
 #include "client/cli/key/recording.h"
+#include "client/cli/key/unreached.h"
 #include "client/named/restrict.h"
 
 void key_restriction_drop(struct key_restriction *x)
@@ -310,6 +311,13 @@ static void warn_of_own_states(struct cli *s,
     }
 }
 
+static struct key_changed changed_by(const struct key_restriction *x)
+{
+    const struct restriction_change made =
+        named_restriction_change(x->recording, x->state, x->protection);
+    return (struct key_changed){ made.parts, made.state.flags, .version = x->version };
+}
+
 enum err key_restriction_apply(struct cli *s,
                                const struct record_store *store,
                                const struct key_match *m,
@@ -322,8 +330,8 @@ enum err key_restriction_apply(struct cli *s,
     if (e != ERR_OK) {
         return client_use_fail(s, e, s->command->name);
     }
-    if (x->recording.state.flags != 0) {
-        TRY(key_recording_warn(s, store, m));
+    if (key_restriction_changes(x)) {
+        TRY(key_unreached_report(s, store, m, changed_by(x)));
     }
     if (m->named != NULL) {
         warn_of_own_states(s, m->named, buf_bytes(&x->own), x->state);

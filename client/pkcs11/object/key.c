@@ -88,6 +88,41 @@ static CK_RV copy_object(struct p11_session *s,
     return rv;
 }
 
+/* Replaces the codes that PKCS#11 does not list for C_CopyObject. */
+static CK_RV copy_rv(CK_RV rv)
+{
+    switch (rv) {
+        case CKR_OK:
+        case CKR_ACTION_PROHIBITED:
+        case CKR_ARGUMENTS_BAD:
+        case CKR_ATTRIBUTE_READ_ONLY:
+        case CKR_ATTRIBUTE_TYPE_INVALID:
+        case CKR_ATTRIBUTE_VALUE_INVALID:
+        case CKR_CRYPTOKI_NOT_INITIALIZED:
+        case CKR_DEVICE_ERROR:
+        case CKR_DEVICE_MEMORY:
+        case CKR_DEVICE_REMOVED:
+        case CKR_GENERAL_ERROR:
+        case CKR_HOST_MEMORY:
+        case CKR_OBJECT_HANDLE_INVALID:
+        case CKR_PIN_EXPIRED:
+        case CKR_SESSION_CLOSED:
+        case CKR_SESSION_HANDLE_INVALID:
+        case CKR_SESSION_READ_ONLY:
+        case CKR_TEMPLATE_INCONSISTENT:
+        case CKR_TOKEN_WRITE_PROTECTED:
+        case CKR_USER_NOT_LOGGED_IN: return rv;
+        case CKR_KEY_FUNCTION_NOT_PERMITTED:
+        case CKR_FUNCTION_REJECTED: return CKR_ACTION_PROHIBITED;
+        case CKR_KEY_HANDLE_INVALID: return CKR_OBJECT_HANDLE_INVALID;
+        case CKR_TEMPLATE_INCOMPLETE:
+        case CKR_KEY_TYPE_INCONSISTENT: return CKR_TEMPLATE_INCONSISTENT;
+        case CKR_KEY_SIZE_RANGE:
+        case CKR_CURVE_NOT_SUPPORTED: return CKR_ATTRIBUTE_VALUE_INVALID;
+        default: return CKR_FUNCTION_FAILED;
+    }
+}
+
 static CK_RV copy(struct p11_session *s,
                   CK_OBJECT_HANDLE object,
                   const CK_ATTRIBUTE *attributes,
@@ -117,7 +152,7 @@ CK_RV p11_CopyObject(CK_SESSION_HANDLE session,
     if (out == NULL || (attributes == NULL && count > 0)) {
         return CKR_ARGUMENTS_BAD;
     }
-    return copy(s, object, attributes, count, out);
+    return copy_rv(copy(s, object, attributes, count, out));
 }
 
 /* -- wrap ------------------------------------------------------------------------------- */

@@ -10,6 +10,7 @@
 #include "hsm-sim/core/object/bounds.h"
 #include "hsm-sim/core/object/rules.h"
 #include "proto/key/change_times.h"
+#include "proto/key/derived_from.h"
 #include "proto/key/curve.h"
 #include "proto/key/narrowing.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -170,7 +171,8 @@ enum err object_next(struct bytes template,
     enum err e = template_next(template, at, entry);
     /* Skips what only the core sets, and older clients copy into a new key version's template. */
     while (e == ERR_OK &&
-           (entry->type == CHANGE_TIMES_ATTRIBUTE || entry->type == RESTRICTION_ATTRIBUTE)) {
+           (entry->type == CHANGE_TIMES_ATTRIBUTE || entry->type == RESTRICTION_ATTRIBUTE ||
+            entry->type == DERIVED_FROM_ATTRIBUTE)) {
         e = template_next(template, at, entry);
     }
     if (e != ERR_OK) {

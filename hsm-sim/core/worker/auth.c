@@ -7,10 +7,12 @@
 #include <string.h>
 
 #include "base/crypt/digest.h"
+#include "hsm-sim/core/worker/crypto_user.h"
 #include "hsm-sim/core/worker/policy.h"
 #include "hsm-sim/core/worker/internal.h"
 #include "proto/envelope.h"
 #include "proto/password.h"
+#include "proto/key/locked.h"
 #include "proto/key/template.h"
 #include "sks/attributes.h"
 
@@ -97,11 +99,16 @@ static enum err open_data(struct key_use *u,
     return ERR_OK;
 }
 
+static uint64_t attempts_allowed(const struct key_use *u)
+{
+    return key_locked_after(u->keys->session_info.role, u->info->pka_fail_limit);
+}
+
 static enum err note_try(struct key_use *u, unsigned what, struct core_reply *reply)
 {
     struct core_request q = { .command = CORE_KEY_TRY,
                               .number = what,
-                              .mechanism = u->info->pka_fail_limit };
+                              .mechanism = attempts_allowed(u) };
     return ask(u, &q, reply);
 }
 
@@ -164,7 +171,7 @@ static enum err authorize(struct key_use *u, const struct core_request *r, struc
         return ERR_REFUSED; /* the key has no authorization data */
     }
     const uint64_t failed_attempts = r->mechanism; /* this operation has no mechanism */
-    if (failed_attempts >= u->info->pka_fail_limit) {
+    if (failed_attempts >= attempts_allowed(u)) {
         return ERR_PIN_LOCKED;
     }
     TRY(open_data(u, r, ENVELOPE_KEY_USE, &data));
@@ -224,6 +231,7 @@ static enum err assign(struct key_use *u, const struct core_request *r, struct a
     struct bytes data;
     size_t size = 0;
     enum err e;
+    TRY(crypto_user_may_write(u->keys, BLOB_TOKEN));
     TRY(worker_may_make(u->keys));
     TRY(may_assign(u));
     TRY(worker_auth_owner(u, r->section[CORE_IN(KEY_AUTH, authorization)]));

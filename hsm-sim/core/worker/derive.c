@@ -15,6 +15,7 @@
 #include "proto/stored/destroys.h"
 #include "proto/stored/kind.h"
 #include "proto/envelope.h"
+#include "proto/key/derived_from.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 #include "sks/attributes.h"
@@ -98,6 +99,20 @@ static enum err run_derive(struct key_use *use,
     return ERR_OK;
 }
 
+static enum err inherit_guards(const struct key_use *base,
+                               const struct core_request *r,
+                               struct object *o)
+{
+    const struct restriction own = { .flags = restrict_guards(base->info) };
+    const struct restriction state = way_inherit(restrict_way_of_derived(o->class), own);
+    uint8_t id[ID_SIZE];
+    if ((state.flags & RESTRICTION_RECORDED) != 0) {
+        audit_object_of(r->section[CORE_IN(DERIVE, blob)], id);
+        TRY(template_put(&o->a, DERIVED_FROM_ATTRIBUTE, bytes_of(id, ID_SIZE)));
+    }
+    return restriction_put(&o->a, state);
+}
+
 static enum err begin_derived(struct key_use *use,
                               const struct core_request *r,
                               enum mech_op op,
@@ -123,10 +138,10 @@ static enum err begin_derived(struct key_use *use,
     o->readable = o->kind == BLOB_SESSION &&
                   policy_on(use->keys->session_info.policies, POLICY_READABLE_DERIVED);
     TRY(object_begin(o, r->section[CORE_IN(DERIVE, object_id)]));
-    if (op != MECH_DERIVE || (use->info->flags & SEAL_DECRYPT_ONLY) == 0) {
+    if (op != MECH_DERIVE) {
         return ERR_OK;
     }
-    return restriction_put(&o->a, (struct restriction){ .flags = RESTRICTION_DECRYPT_ONLY });
+    return inherit_guards(use, r, o);
 }
 
 static enum err derive(struct worker *w,
@@ -224,6 +239,20 @@ static enum err seal_copy(struct key_use *use,
     return ERR_OK;
 }
 
+/* A stored copy of a protected key is protected, so it cannot obey a template that asks for a
+ * destroyable object. */
+static enum err check_copy_guards(const struct key_use *use, unsigned kind, struct bytes template)
+{
+    const enum way way = kind == BLOB_TOKEN ? WAY_STORED_COPY : WAY_SESSION_COPY;
+    const struct restriction state = way_inherit(way, restriction_of(use->opened.a));
+    bool destroyable = false;
+    TRY(restrict_check_way(use->info, way));
+    (void)!template_get_bool(template, CKA_DESTROYABLE, &destroyable);
+    REQUIRE(!destroyable || kind != BLOB_TOKEN || (state.flags & RESTRICTION_PROTECTED) == 0,
+            ERR_KEY_PROTECTED);
+    return ERR_OK;
+}
+
 static enum err may_copy(struct key_use *use)
 {
     const struct worker_policy_query asked = {
@@ -231,7 +260,6 @@ static enum err may_copy(struct key_use *use)
         .mechanism = WORKER_NO_MECHANISM,
         .other = use->info,
     };
-    REQUIRE((use->info->flags & SEAL_DISABLED) == 0, ERR_KEY_DISABLED);
     if ((use->info->flags & SEAL_PKA_ASSIGNED) != 0) {
         return ERR_PROHIBITED; /* the owner's authorization covers only the original */
     }
@@ -253,6 +281,7 @@ enum err worker_copy(struct worker *w, const struct core_request *r, struct answ
     }
     TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(COPY, blob)], SEAL_A | SEAL_K));
     TRY(worker_may_make(use.keys));
+    TRY(check_copy_guards(&use, kind, r->section[CORE_IN(COPY, template)]));
     TRY(may_copy(&use));
     TRY(buf_append(&changed, use.opened.a, LIMIT_BLOB));
     const uint32_t usage = use.info->usage;
@@ -287,8 +316,7 @@ static enum err may_reveal(struct key_use *use)
                             worker_now_s(use->worker, use->keys), &use->worker->denial) != ERR_OK) {
         return ERR_SENSITIVE;
     }
-    REQUIRE((k->flags & SEAL_DISABLED) == 0, ERR_KEY_DISABLED);
-    return ERR_OK;
+    return restrict_check_way(k, WAY_READ);
 }
 
 /* Returns the object's value. A public object stores it as its CKA_VALUE attribute. */

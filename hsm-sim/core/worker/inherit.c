@@ -9,6 +9,7 @@
 #include "proto/approval.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
+#include "proto/key/way.h"
 #include "proto/stored/key_state.h"
 #include "proto/stored/key_rule.h"
 
@@ -184,7 +185,7 @@ static enum err reseal(const struct inheritance *x, struct answer *a)
     if (x->source_version != x->version || x->source.size == 0) {
         state = restriction_of_key(x->restriction, state);
     }
-    state = restriction_merge(restriction_of(use.opened.a), state);
+    state = restriction_merge(restriction_of(use.opened.a), way_inherit(WAY_ROTATION, state));
     TRY(object_restrict(state, &attributes, &use.opened.info));
     if (!is_public && !x->is_record) {
         TRY(inherit_guards(x, &use, &attributes));
@@ -192,7 +193,7 @@ static enum err reseal(const struct inheritance *x, struct answer *a)
     if (bytes_equal(buf_bytes(&attributes), use.opened.a)) {
         return ERR_OK;
     }
-    if (signing_is_recorded(use.info)) {
+    if (signing_is_marked(use.info)) {
         TRY(signing_note(&use, SIGNING_INHERITED));
     }
     use.opened.a = buf_bytes(&attributes);

@@ -15,14 +15,31 @@ static bool is_key_record(const struct key_use *use)
            stored_kind_of(use->opened.header.object_id, use->opened.a, NULL) == STORED_KEY_STATE;
 }
 
+uint32_t restrict_guards(const struct key_info *key)
+{
+    return (key->flags & SEAL_STATE) / (SEAL_PROTECTED / RESTRICTION_PROTECTED);
+}
+
+enum err restrict_check_way(const struct key_info *key, enum way way)
+{
+    REQUIRE(!way_refuses(way, restrict_guards(key)), ERR_KEY_DISABLED);
+    return ERR_OK;
+}
+
+/* A named key that derives with plain HKDF looks like any base key. The two ways differ only in the
+ * recording, which concerns the private keys that transit's derivation alone can make. */
+enum way restrict_way_of_derived(unsigned class)
+{
+    return class == SEAL_CLASS_PRIVATE ? WAY_DERIVATION : WAY_PKCS11_DERIVATION;
+}
+
 enum err restrict_check_use(const struct key_info *key, const struct key_act *act)
 {
-    REQUIRE((key->flags & SEAL_DISABLED) == 0, ERR_KEY_DISABLED);
-    if (act->op ==
-        MECH_DERIVE) { /* the derived key is decrypt-only too, and must stay in the core */
+    if (act->op == MECH_DERIVE) { /* the derived key has the state too, and must stay in the core */
         REQUIRE((act->other->flags & SEAL_EXTRACTABLE) == 0, ERR_KEY_DISABLED);
-        return ERR_OK;
+        return restrict_check_way(key, restrict_way_of_derived(act->other->class));
     }
+    REQUIRE((key->flags & SEAL_DISABLED) == 0, ERR_KEY_DISABLED);
     REQUIRE(act->op == MECH_DECRYPT || act->op == MECH_VERIFY || act->op == MECH_UNWRAP ||
                 act->op == MECH_DECAPSULATE,
             ERR_KEY_DISABLED);
@@ -91,11 +108,11 @@ bool restrict_is_restoring(const struct key_use *use, const struct core_request 
 /* The opened object then borrows from *changed. */
 static enum err set_state(struct key_use *use, struct restriction state, struct buf *changed)
 {
-    const bool was_recorded = signing_is_recorded(use->info);
+    const bool was_recorded = signing_is_marked(use->info);
     TRY(buf_append(changed, use->opened.a, LIMIT_BLOB));
     TRY(object_restrict(state, changed, &use->opened.info));
     use->opened.a = buf_bytes(changed);
-    if (signing_is_recorded(use->info) == was_recorded) {
+    if (signing_is_marked(use->info) == was_recorded) {
         return ERR_OK;
     }
     const enum signing_event event = was_recorded ? SIGNING_STOPPED : SIGNING_STARTED;

@@ -4,7 +4,14 @@
 #define RINGKEEP_HSM_SIM_CORE_WORKER_RESTRICT_H
 
 #include "hsm-sim/core/worker/internal.h"
+#include "proto/key/way.h"
 
+/* The key's flags of enum restriction_flag. */
+uint32_t restrict_guards(const struct key_info *key);
+/* ERR_KEY_DISABLED if the key's state closes the way. */
+enum err restrict_check_way(const struct key_info *key, enum way way) MUST_USE;
+/* The way that derives a key of this enum seal_class. */
+enum way restrict_way_of_derived(unsigned class);
 /* For a key with a SEAL_RESTRICTED flag. ERR_KEY_DISABLED unless its state allows the act. */
 enum err restrict_check_use(const struct key_info *key, const struct key_act *act) MUST_USE;
 /* ERR_KEY_PROTECTED unless the request may destroy or replace the opened object. */

@@ -5,7 +5,9 @@
 #include <string.h>
 
 #include "base/crypt/digest.h"
+#include "proto/key/derived_from.h"
 #include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
 
 _Static_assert(MECH_DIGEST_MAX == AUDIT_SIGNATURE_DIGEST, "a record holds any digest");
 _Static_assert(LIMIT_INPUTS <= LIMIT_AUDIT_BATCH, "a combined request fits one report");
@@ -43,6 +45,19 @@ static enum err hash_public_key(const struct key_use *u, uint8_t out[AUDIT_HASH]
     return ERR_OK;
 }
 
+/* Returns the id of the base key if this is one or was derived from one, and otherwise nothing. */
+static struct bytes base_of(const struct key_use *u)
+{
+    struct bytes id = { 0 };
+    if (u->info->class == SEAL_CLASS_SECRET) {
+        return bytes_of(u->opened.header.object_id, ID_SIZE);
+    }
+    if (signing_may_be_derived(u)) {
+        (void)!template_get(u->opened.a, DERIVED_FROM_ATTRIBUTE, &id);
+    }
+    return id;
+}
+
 static enum err add_row(const struct key_use *u, const struct audit_signing *signing)
 {
     struct audit_signings *rows = &u->worker->audit.signings;
@@ -50,8 +65,14 @@ static enum err add_row(const struct key_use *u, const struct audit_signing *sig
     REQUIRE(rows->count < LIMIT_AUDIT_BATCH, ERR_TOO_LARGE);
     struct audit_signing_row *row = &rows->row[rows->count];
     row->signing = *signing;
-    TRY(hash_public_key(u, row->signing.public_key));
     worker_uses_describe(u->worker->request, &u->keys->session_info, ERR_OK, &use);
+    const struct bytes base = base_of(u);
+    if (base.size == ID_SIZE) { /* a base key and all that it derives count as one key */
+        digest_sha256(&base, 1, row->signing.public_key);
+        bytes_copy(use.object, base);
+    } else {
+        TRY(hash_public_key(u, row->signing.public_key));
+    }
     if (bytes_all_zero(bytes_of(use.object, ID_SIZE))) {
         memcpy(use.object, u->opened.header.object_id, ID_SIZE);
     }

@@ -203,6 +203,10 @@ enum err key_use_open(
         e = seal_open(blob, &u->keys->ring, &source, sections, w->plain.data, w->plain.size,
                       &u->opened);
         u->size = blob.size - BLOB_OVERHEAD;
+        if (header.kind == BLOB_SESSION && e == ERR_OK && signing_may_be_derived(u)) {
+            e = seal_open(blob, &u->keys->ring, &source, sections | SEAL_A, w->plain.data,
+                          w->plain.size, &u->opened);
+        }
     }
     TRY(worker_blob_error(e));
     u->info = &u->opened.info;

@@ -12,6 +12,7 @@
 #include "hsm-sim/core/object/rules.h"
 #include "hsm-sim/core/worker/policy.h"
 #include "hsm-sim/core/worker/internal.h"
+#include "hsm-sim/core/worker/restrict.h"
 #include "hsm-sim/core/worker/signing.h"
 #include "hsm-sim/core/worker/trust.h"
 #include "hsm-sim/core/object/wrapping.h"
@@ -107,7 +108,7 @@ static enum err take_leaving(struct worker *w, const struct core_request *r, str
     const bool native = r->mechanism == CKM_RINGKEEP_KEY_WRAP;
     TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(WRAP, key)], SEAL_A | SEAL_K));
     TRY(may_leave(use.info, native));
-    REQUIRE((use.info->flags & SEAL_RESTRICTED) == 0, ERR_KEY_DISABLED);
+    TRY(restrict_check_way(use.info, WAY_WRAP));
     if (signing_is_recorded(use.info)) {
         TRY(signing_note(&use, SIGNING_EXPORTED));
     }

@@ -557,6 +557,30 @@ ATTACK(the_core_locks_a_key_after_too_many_failed_authorizations)
     IS(worker_fixture_answer(&fixture), ERR_PIN_LOCKED);
 }
 
+ATTACK(the_crypto_user_can_neither_change_authorization_data_nor_spend_the_last_attempt)
+{
+    MADE pool = { 0 };
+    MADE key = { 0 };
+    MADE changed = { 0 };
+    uint8_t grant[ID_SIZE], unused[ID_SIZE];
+    extractable_key(&pool);
+    assign(&pool, &key);
+    fixture.as = FIXTURE_CRYPTO_USER;
+    IS(authorize(&key.blob, secret_text, grant), ERR_OK);
+    fixture.request.mechanism = LIMIT_MAX_FAIL - 1; /* the replicated failure count */
+    IS(worker_fixture_answer(&fixture), ERR_PIN_LOCKED);
+    IS(worker_fixture_key_auth(&fixture, ENVELOPE_KEY_ASSIGN, &key.blob, none,
+                               bytes_of(grant, ID_SIZE), unused, &changed),
+       ERR_ROLE);
+    for (unsigned i = 0; i < LIMIT_MAX_FAIL - 1; i++) {
+        IS(authorize(&key.blob, "wrong horse..", grant), ERR_PIN_INCORRECT);
+    }
+    IS(authorize(&key.blob, "wrong horse..", grant), ERR_PIN_LOCKED);
+    IS(authorize(&key.blob, secret_text, grant), ERR_PIN_LOCKED);
+    fixture.as = FIXTURE_USER;
+    IS(authorize(&key.blob, secret_text, grant), ERR_OK);
+}
+
 /* Gives wrong data, and appends the core's tag for it to those that the fixture presents. */
 static void refuse_and_keep(const struct buf *blob, const char *data)
 {
