@@ -34,6 +34,7 @@
 #define LIMIT_GATEWAY_MISS_MS 5u         /* interval of confirmations that tokens are unknown */
 #define LIMIT_GATEWAY_CHECK_MS 1000u     /* interval of a mount's login check */
 #define LIMIT_GATEWAY_UPKEEP_MS 300000u  /* interval of scheduled rotation and tidying */
+#define LIMIT_GATEWAY_CONTEXT_MS 60000u  /* between log entries about an ignored context */
 #define LIMIT_GATEWAY_STOP_MS 10000u     /* time for requests to finish after SIGTERM */
 #define LIMIT_GATEWAY_PROBE_MS 2000u     /* wait for a core to confirm a login */
 #define LIMIT_GATEWAY_RELOAD_MS 1000u    /* between attempts to load unusable TLS files */

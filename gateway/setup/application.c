@@ -178,6 +178,12 @@ static enum err check_key(struct application *a, const struct ringkeep_named *ke
                       "the key %s has the type %s; omit --type, or give another --key", key->name,
                       key->type);
     }
+    if (flag_of(a->request, "derived") && !key->derived) {
+        return refuse(a, ERR_EXISTS,
+                      "the key %s is not derived, and cannot become so; omit --derived, or give "
+                      "another --key",
+                      key->name);
+    }
     return ERR_OK;
 }
 
@@ -225,7 +231,8 @@ static enum err create_key(struct application *a,
     const char *name = setting_of(a->role, "key");
     const struct ringkeep_named_params params = {
         .type = json_string_value(json_object_get(a->request, "type")),
-        .key_size = (unsigned)number_of(a->request, "key_size")
+        .key_size = (unsigned)number_of(a->request, "key_size"),
+        .derived = flag_of(a->request, "derived")
     };
     enum err e = ERR_OK;
     if (step(a, "key create", name)) {
@@ -347,6 +354,7 @@ static enum err complete(struct application *a, struct gateway_mount *m, const c
     }
     if (key != NULL) {
         TRY(set_value(a->reply, "operation", json_string(use_of(key))));
+        TRY(set_value(a->reply, "derived", json_boolean(key->derived)));
     }
     return issue_credentials(a);
 }

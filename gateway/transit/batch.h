@@ -41,8 +41,9 @@ struct batch {
     const struct transit_key *key; /* cached or fresh; NULL if it does not exist */
     struct cached *cached;
     struct transit_key fresh;
-    bool listed;   /* the request has batch_input */
-    bool returned; /* it has returned items, and blocking.c runs only those */
+    bool listed;      /* the request has batch_input */
+    bool returned;    /* it has returned items, and blocking.c runs only those */
+    bool has_context; /* an item gives one */
     bool prehashed, pss, jws;
     bool unhashed;               /* the hash algorithm is `none` */
     const struct hash_row *hash; /* NULL if the hash name is unknown */

@@ -155,6 +155,7 @@ static enum err put_options(struct cli *s, json_t *request)
     TRY(put_text(s, request, "type", params.type));
     REQUIRE(json_object_set_new(request, "key_size", json_integer(params.key_size)) == 0,
             ERR_NOMEM);
+    REQUIRE(json_object_set_new(request, "derived", json_boolean(o->derived)) == 0, ERR_NOMEM);
     TRY(put_text(s, request, "keyring", o->keyring));
     const char *key = o->key_count > 0 ? o->key[0] : NULL;
     TRY(put_text(s, request, "key", key));
@@ -189,6 +190,11 @@ static enum err add(struct cli *s, json_t *request, json_t **reply)
         (void)rmdir(directory);
     }
     TRY(e);
+    if (writes && o->derived && !json_is_true(json_object_get(*reply, "derived"))) {
+        return cli_error(s, ERR_RELEASE,
+                         "ringkeep-gateway is older than 1.0.0 and has ignored --derived; upgrade "
+                         "it, remove the application, and add it with another --key");
+    }
     if (handed_over && (json_array_size(json_object_get(*reply, "rows")) > 0 ||
                         (o->kubernetes != NULL && access(o->kubernetes, F_OK) != 0))) {
         return cli_error(s, ERR_EXISTS,
@@ -224,8 +230,9 @@ static void print_first_use(const struct cli *s, const json_t *reply)
     if (has_ca) {
         put_word(s, " --cacert ", ca, "");
     }
-    (void)fprintf(s->out, " -d '{\"%s\": \"aGVsbG8=\"}' \\\n",
-                  step_is(reply, "operation", "encrypt") ? "plaintext" : "input");
+    (void)fprintf(s->out, " -d '{\"%s\": \"aGVsbG8=\"%s}' \\\n",
+                  step_is(reply, "operation", "encrypt") ? "plaintext" : "input",
+                  json_is_true(json_object_get(reply, "derived")) ? ", \"context\": \"b25l\"" : "");
     put_word(s, "  ", url != NULL ? json_string_value(url) : "", "\n");
     put_word(s, "# For Vault's clients:\nexport VAULT_ADDR=", format_field(reply, "address"), "");
     if (has_ca) {
