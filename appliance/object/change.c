@@ -6,6 +6,7 @@
 #include "appliance/object/session_copy.h"
 #include "appliance/request/condition.h"
 #include "appliance/request/create.h"
+#include "appliance/request/destroy_check.h"
 #include "appliance/object/ref.h"
 #include "appliance/request/dispatch.h"
 #include "keyring/store/query.h"
@@ -164,6 +165,9 @@ void op_restrict(struct request *r)
         return;
     }
     q.section[CORE_IN(RESTRICT, change)] = wire_bytes(m->template_);
+    if (cluster_version(r->a->cluster) < COMMAND_WITH_VALUE_STATES) {
+        q.section[CORE_IN(RESTRICT, keys_only)] = bytes_of("", 1);
+    }
     if (!op_create_remembered(r)) {
         reseal(r, &q);
     }
@@ -297,7 +301,7 @@ void op_destroy(struct request *r)
                               .handle = r->session.handle,
                               .section = { wire_bytes(row->blob) } };
     q.section[CORE_IN(DESTROY_CHECK, authorization)] = wire_bytes(m->authorization);
-    request_core(r, &q, on_checked);
+    request_destroy_check(r, &q, bytes_of(NULL, 0), on_checked);
 }
 
 static enum err check_superseded(struct request *r, struct destroy_op *op)

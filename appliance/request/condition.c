@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "appliance/request/destroy_check.h"
 #include "keyring/store/query.h"
 #include "keyring/store/rollover.h"
 #include "proto/stored/destroys.h"
@@ -144,7 +145,7 @@ static enum err check_replaced(struct request *r)
                                     .handle = r->session.handle,
                                     .number = CORE_DESTROY_REPLACES,
                                     .section = { wire_bytes(row->blob) } };
-    request_core(r, &q, on_checked);
+    request_destroy_check(r, &q, buf_bytes(&op->object[0].blob), on_checked);
     return ERR_OK;
 }
 

@@ -141,6 +141,7 @@ static void end(struct request *r)
     request_drop_state(r);
     buf_drop(&r->sealed_reply);
     free(r->advice);
+    free(r->destroy_check);
     if (r->edit != NULL) {
         record_edit_free(&r->edit);
     }

@@ -47,11 +47,12 @@ struct request {
     request_outcome_cb outcome_cb;
     request_index_cb index_cb;
     request_cb later_cb;
-    char *advice;             /* replaces the usual text of a failure; owned */
-    struct record_edit *edit; /* the record edit in progress; owned */
-    uint64_t trust_version;   /* the record version that trust.c has asked about */
-    uint64_t denial;          /* policy_denial() behind the error, or 0 */
-    struct bytes sealed;      /* the core call that the client sealed for its secure channel */
+    char *advice;                        /* replaces the usual text of a failure; owned */
+    struct record_edit *edit;            /* the record edit in progress; owned */
+    struct destroy_check *destroy_check; /* owned */
+    uint64_t trust_version;              /* the record version that trust.c has asked about */
+    uint64_t denial;                     /* policy_denial() behind the error, or 0 */
+    struct bytes sealed; /* the core call that the client sealed for its secure channel */
     struct buf sealed_reply;
     uint64_t awaited;     /* log index that strict_everywhere waits for */
     bool is_attempt;      /* included in appliance.attempts */

@@ -51,7 +51,7 @@
     X(LEASE, "Lease Time", INTERVAL, KMIP_RECENT)                                                  \
     X(DIGEST, "Digest", STRUCTURE, KMIP_BY_NAME)                                                   \
     X(LIMITS, "Usage Limits", STRUCTURE, KMIP_AT_CREATION | KMIP_BY_NAME)                          \
-    X(OWNER, "y-ringkeep-owner", TEXT, KMIP_INTERNAL | KMIP_MULTIPLE)                              \
+    X(OWNER, KMIP_STATE_OWNER, TEXT, KMIP_INTERNAL | KMIP_MULTIPLE)                                \
     X(IMPORTED_ID, KMIP_STATE_IMPORTED_ID, TEXT, KMIP_INTERNAL)                                    \
     X(NEXT_NAME, KMIP_STATE_NEXT_NAME, STRUCTURE, KMIP_INTERNAL)                                   \
     X(PENDING, "y-ringkeep-pending", BOOLEAN, KMIP_INTERNAL)                                       \

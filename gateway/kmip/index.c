@@ -141,6 +141,10 @@ static void post_attributes(struct entry *e)
         const struct kmip_attribute state =
             kmip_attribute_make(ATTR_STATE, kmip_value(list, ATTR_STATE).value);
         each_term(&state, post, e);
+        if (kmip_is_suspended(&e->object)) {
+            const struct kmip_attribute reported = kmip_suspended_state();
+            each_term(&reported, post, e);
+        }
     }
 }
 

@@ -4,6 +4,7 @@
 
 #include "client/link/virtual.h"
 #include "gateway/kmip/index.h"
+#include "gateway/kmip/state.h"
 
 #define ONLINE 1u
 
@@ -72,7 +73,9 @@ static enum err keep_if_matching(void *arg, const struct kmip_object *o, uint64_
     bool matches = !o->below_decryption;
     for (struct kmip_attribute wanted; matches && kmip_attribute_next(&filters, &wanted);) {
         struct bytes rest = buf_bytes(&o->list.buf);
-        matches = false;
+        /* It still matches Active too, since a client that finds no key creates a new one. */
+        matches = wanted.kind == ATTR_STATE && kmip_is_suspended(o) &&
+                  bytes_equal(wanted.value.value, kmip_suspended_state().value.value);
         for (struct kmip_attribute has; !matches && kmip_attribute_next(&rest, &has);) {
             matches = bytes_equal(has.name, wanted.name) &&
                       value_matches(buf_bytes(&s->filters.buf), wanted.value, &has);

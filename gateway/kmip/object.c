@@ -15,6 +15,7 @@
 #include "gateway/kmip/state.h"
 #include "proto/key/curve.h"
 #include "proto/key/pkcs11_numbers.h"
+#include "proto/key/restriction.h"
 #include "proto/key/template.h"
 #include "proto/policy.h"
 
@@ -78,6 +79,7 @@ bool kmip_take(void *arg, const struct ringkeep_object *found)
         o->list.error = ERR_NOMEM;
     }
     o->class = native_number(o, CKA_CLASS);
+    o->guards = restriction_of(buf_bytes(&o->native)).flags;
     o->protects = false;
     for (const uint32_t *usage = kmip_protecting_usages; *usage != 0 && !o->protects; usage++) {
         o->protects =

@@ -16,6 +16,9 @@
  *   Data object with the application `kmip`
  *       Value: The TTLV fields of an object that is not a key of the core
  *
+ * The records of a protected object cannot be deleted, and are replaced only as KMIP would
+ * (hsm-sim/core/worker/kmip_record.c). A name must leave the attributes before its claim goes.
+ *
  * A creation, rename, ReKey or Destroy is one transaction (client/transaction.h). If that falls
  * back to single writes, a gateway may die after any step of a creation:
  *
@@ -40,8 +43,6 @@
 #include "client/transaction.h"
 #include "gateway/kmip/attribute.h"
 #include "proto/stored/kmip_state.h"
-
-#define KMIP_APPLICATION "kmip" /* CKA_APPLICATION of a stored value */
 
 enum {
     KMIP_CERTIFICATE = 1,
@@ -85,11 +86,12 @@ struct kmip_object {
     uint8_t id[ID_SIZE];
     char uid[KMIP_UID]; /* empty until the object is in the keyring */
     uint64_t class;
-    struct buf native;                       /* its PKCS#11 attributes */
-    struct ttlv_writer list;                 /* its KMIP attributes */
-    uint64_t revision;                       /* record revision; 0 if not created by KMIP */
-    bool protects;                           /* the core lets it encrypt, sign, wrap or derive */
-    bool versioned;                          /* a named key's record refers to it */
+    struct buf native;       /* its PKCS#11 attributes */
+    struct ttlv_writer list; /* its KMIP attributes */
+    uint64_t revision;       /* record revision; 0 if not created by KMIP */
+    uint32_t guards;         /* the flags of its sealed state (proto/key/restriction.h) */
+    bool protects;           /* the core lets it encrypt, sign, wrap or derive */
+    bool versioned;          /* a named key's record refers to it */
     bool below_encryption, below_decryption; /* older than that key's minimum versions */
 };
 void kmip_object_drop(struct kmip_object *o);

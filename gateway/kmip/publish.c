@@ -7,7 +7,9 @@
 #include "base/log.h"
 #include "client/base/text.h"
 #include "client/named/discard.h"
+#include "gateway/kmip/guards.h"
 #include "proto/key/pkcs11_numbers.h"
+#include "proto/key/restriction.h"
 #include "proto/key/template.h"
 
 struct publication {
@@ -16,10 +18,11 @@ struct publication {
     struct kmip_object *made[2];
     size_t count;
     const struct kmip_object *replaced;
-    bool in_turn; /* the objects get a transaction of their own, ahead of their names */
-    bool resumed; /* an interrupted call has stored them, and moved a name */
-    bool stored;  /* ahead of their names, by this call or by an interrupted one */
-    bool visible; /* single writes have given it a name, so a client may already use it */
+    bool protected_ahead; /* the transaction ahead of the names has protected the key */
+    bool in_turn;         /* the objects get a transaction of their own, ahead of their names */
+    bool resumed;         /* an interrupted call has stored them, and moved a name */
+    bool stored;          /* ahead of their names, by this call or by an interrupted one */
+    bool visible;         /* single writes have given it a name, so a client may already use it */
 };
 
 void kmip_draft_drop(struct kmip_draft *d)
@@ -207,22 +210,37 @@ static enum err retire_replaced(const struct publication *p)
     return kmip_update(c, &now, mark_replaced);
 }
 
-static enum err build(void *arg)
+/* Stores or loads the objects. A replacement gets the guards that the old key has by now. */
+static enum err obtain_objects(struct publication *p, uint32_t *guards)
 {
-    struct publication *p = arg;
     struct kmip_call *c = p->call;
+    if (p->replaced != NULL) {
+        TRY(kmip_guards_read(c, p->replaced, guards));
+    }
     if (p->stored) {
         TRY(load_objects(p));
     } else {
         TRY(store_objects(p));
         p->stored = !kmip_is_staging(c);
     }
+    return kmip_guards_give(c, p->made[0], *guards);
+}
+
+static enum err build(void *arg)
+{
+    struct publication *p = arg;
+    struct kmip_call *c = p->call;
+    uint32_t guards = 0;
+    TRY(obtain_objects(p, &guards));
     memcpy(c->placeholder, p->made[0]->uid, KMIP_UID);
     for (size_t i = 0; i < p->count; i++) {
         TRY(kmip_claim_all(c, p->made[i], p->replaced));
     }
     if (p->replaced != NULL) {
-        TRY(move_names(p));
+        const enum err e = move_names(p);
+        /* the old key has just been protected */
+        REQUIRE(e != ERR_KEY_PROTECTED || (guards & RESTRICTION_PROTECTED) != 0, ERR_CONFLICT);
+        TRY(e);
     }
     p->visible = !kmip_is_staging(c);
     for (size_t i = 0; i < p->count; i++) {
@@ -243,7 +261,8 @@ static enum err undo(void *arg)
         return ERR_OK;
     }
     for (size_t i = 0; i < p->count && p->made[i]->uid[0] != '\0'; i++) {
-        if (kmip_erase(p->call, p->made[i]) != ERR_OK ||
+        if ((p->protected_ahead && kmip_guards_withdraw(p->call, p->made[i]) != ERR_OK) ||
+            kmip_erase(p->call, p->made[i]) != ERR_OK ||
             named_discard(&store, bytes_of(p->made[i]->id, ID_SIZE)) != ERR_OK) {
             log_warn("kmip: a failed creation may have left object %s behind", p->made[i]->uid);
         }
@@ -253,7 +272,12 @@ static enum err undo(void *arg)
 
 static enum err store_pending(void *arg)
 {
-    return store_objects(arg);
+    struct publication *p = arg;
+    uint32_t guards = 0;
+    p->stored = false;
+    TRY(obtain_objects(p, &guards));
+    p->protected_ahead = (guards & RESTRICTION_PROTECTED) != 0;
+    return ERR_OK;
 }
 
 static enum err publish(struct publication *p)

@@ -5,6 +5,8 @@
 #include "client/link/virtual.h"
 #include "client/use_notes.h"
 #include "gateway/kmip/material.h"
+#include "gateway/kmip/state.h"
+#include "proto/key/pkcs11_numbers.h"
 #include "proto/key/restriction.h"
 
 static enum err mark_served(struct kmip_call *c, struct kmip_object *o)
@@ -91,6 +93,9 @@ static enum err add_digest(struct kmip_call *c, struct kmip_object *o, bool with
     TTLV_SCOPED fields = { 0 };
     TTLV_SCOPED digest = { 0 };
     uint8_t hash[DIGEST_SIZE];
+    if ((o->guards & RESTRICTION_DISABLED) != 0 && o->class != CKO_PUBLIC_KEY) {
+        return ERR_OK;
+    }
     const enum err e = kmip_check_readable(c, o);
     if (e != ERR_OK) {
         if (e == ERR_REFUSED) {
@@ -144,6 +149,10 @@ enum err kmip_get_attributes(struct kmip_call *c)
     TRY(kmip_target(c, 0, &o));
     if (all ? complete : has_name(c->in.value, bytes_of_text("Digest"))) {
         TRY(add_digest(c, &o, true));
+    }
+    if (kmip_is_suspended(&o)) {
+        kmip_set(&o.list, ATTR_STATE, kmip_suspended_state().value.value);
+        TRY(o.list.error);
     }
     ttlv_put_text(&c->out, TAG_ID, o.uid);
     struct bytes rest = buf_bytes(&o.list.buf);

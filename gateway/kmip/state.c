@@ -2,6 +2,8 @@
 /* Decides the states of KMIP objects, and the transitions between them. */
 #include "gateway/kmip/state.h"
 
+#include "proto/key/restriction.h"
+
 #define REASON_MAX 4096u /* bytes; fits in a record with the largest attribute list */
 
 enum { KEY_COMPROMISE = 2, CA_COMPROMISE };
@@ -23,9 +25,26 @@ void kmip_update_state(struct kmip_object *o, uint64_t now_s)
     kmip_set_number(&o->list, ATTR_STATE, state_of(o, now_s));
 }
 
+bool kmip_is_suspended(const struct kmip_object *o)
+{
+    return (o->guards & RESTRICTION_USE) != 0 && kmip_number(&o->list, ATTR_STATE) == KMIP_ACTIVE;
+}
+
+struct kmip_attribute kmip_suspended_state(void)
+{
+    static const uint8_t value[] = { 0, 0, 0, KMIP_DEACTIVATED };
+    return kmip_attribute_make(ATTR_STATE, bytes_of(value, sizeof value));
+}
+
 enum err kmip_make_active(struct kmip_call *c, struct kmip_object *o)
 {
     struct ttlv_writer *list = &o->list;
+    if (kmip_is_suspended(o)) {
+        return KMIP_FAIL(c, KMIP_DENIED,
+                         "the object is %s, and becomes Active again when the KRCO runs 'ringkeep "
+                         "key config' with --state enabled",
+                         restriction_use_name(o->guards));
+    }
     if (kmip_number(list, ATTR_STATE) != KMIP_PRE_ACTIVE) {
         return KMIP_FAIL(c, KMIP_DENIED, "only a Pre-Active object can be activated");
     }
@@ -79,6 +98,10 @@ enum err kmip_may_destroy(struct kmip_call *c, const struct kmip_object *o)
     if (o->versioned) {
         return KMIP_FAIL(c, KMIP_DENIED,
                          "the key is now a version of a named key: trim or delete that key");
+    }
+    if (kmip_is_suspended(o)) {
+        return KMIP_FAIL(c, KMIP_DENIED, "the object is %s, but was never revoked: revoke it first",
+                         restriction_use_name(o->guards));
     }
     if (kmip_number(&o->list, ATTR_STATE) == KMIP_ACTIVE) {
         return KMIP_FAIL(c, KMIP_DENIED, "the object is Active: revoke it first");

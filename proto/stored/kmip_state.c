@@ -2,7 +2,23 @@
 /* Reads the names and the state in a KMIP record, and orders two records of one object. */
 #include "proto/stored/kmip_state.h"
 
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
 #include "proto/stored/kind.h"
+
+/* A record may have the name `kmip` too, but its label tells it apart. */
+bool kmip_is_value(struct bytes attributes)
+{
+    struct bytes application = { 0 }, label = { 0 };
+    uint64_t class = CKO_SECRET_KEY;
+    bool modifiable = true;
+    (void)!template_get_u64(attributes, CKA_CLASS, &class);
+    (void)!template_get(attributes, CKA_APPLICATION, &application);
+    (void)!template_get(attributes, CKA_LABEL, &label);
+    (void)!template_get_bool(attributes, CKA_MODIFIABLE, &modifiable);
+    return class == CKO_DATA && bytes_equal(application, bytes_of_text(KMIP_APPLICATION)) &&
+           !modifiable && !bytes_start_with(label, STORED_LABEL_PREFIX);
+}
 
 void kmip_state_id(const uint8_t subject[ID_SIZE], uint8_t out[ID_SIZE])
 {
@@ -113,4 +129,26 @@ int kmip_state_compare(struct bytes a, struct bytes b)
     const uint64_t a_s = ttlv_number(value_of(a, "Last Change Date"));
     const uint64_t b_s = ttlv_number(value_of(b, "Last Change Date"));
     return (a_s > b_s) - (a_s < b_s);
+}
+
+bool kmip_state_may_follow(struct bytes before, struct bytes after)
+{
+    static const char *const fixed[] = { "Object Type", "Cryptographic Algorithm",
+                                         "Cryptographic Length", "Cryptographic Usage Mask",
+                                         KMIP_STATE_IMPORTED_ID };
+    for (size_t i = 0; i < sizeof fixed / sizeof fixed[0]; i++) {
+        const struct ttlv was = value_of(before, fixed[i]);
+        if (was.tag != 0 && !bytes_equal(was.value, value_of(after, fixed[i]).value)) {
+            return false;
+        }
+    }
+    if (value_of(before, KMIP_STATE_OWNER).tag != 0 && value_of(after, KMIP_STATE_OWNER).tag == 0) {
+        return false;
+    }
+    const bool compromised = value_of(after, "Compromise Date").tag != 0;
+    if (value_of(before, "Compromise Date").tag != 0) {
+        return compromised;
+    }
+    return compromised || value_of(before, "Revocation Reason").tag == 0 ||
+           value_of(after, "Revocation Reason").tag != 0;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads KMIP records when a key is copied (gateway/kmip/object.h). Thread-safe. */
+/* Reads KMIP records when a key is copied or protected (gateway/kmip/object.h). Thread-safe. */
 #ifndef RINGKEEP_PROTO_STORED_KMIP_STATE_H
 #define RINGKEEP_PROTO_STORED_KMIP_STATE_H
 
@@ -11,6 +11,12 @@
 #define KMIP_STATE_ID_SUFFIX "/id@1"
 #define KMIP_STATE_NEXT_NAME "y-ringkeep-next-name" /* reserves a name during a rename */
 #define KMIP_STATE_CLAIM 256u
+#define KMIP_STATE_OWNER "y-ringkeep-owner"
+#define KMIP_APPLICATION "kmip" /* CKA_APPLICATION of a stored value */
+
+/* Whether these are the attributes of a value that KMIP stores as a data object, such as Secret
+ * Data or a readable private key. Like a key, it can have a sealed state. */
+bool kmip_is_value(struct bytes attributes);
 
 /* The object id of the record that holds this object's state. */
 void kmip_state_id(const uint8_t subject[ID_SIZE], uint8_t out[ID_SIZE]);
@@ -30,5 +36,8 @@ bool kmip_state_claims(struct bytes attributes, const char *name);
  * outranks the last change time, so choosing the newer record never undoes a revocation. */
 int kmip_state_compare(struct bytes a, struct bytes b);
 int kmip_state_compare_stages(struct bytes a, struct bytes b); /* ignores the change times */
+/* Whether one record may replace the other while their object is protected: it describes the same
+ * object, leaves it an owner, and undoes no revocation. Every KMIP operation meets this. */
+bool kmip_state_may_follow(struct bytes before, struct bytes after);
 
 #endif

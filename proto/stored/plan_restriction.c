@@ -12,6 +12,12 @@ static bool is_key_object(const struct inventory_item *item)
     return inventory_is_key(item) || item->kind == STORED_PUBLIC_KEY;
 }
 
+/* Among data objects, only the values that KMIP stores ever get a state or a tombstone of one. */
+static bool may_have_state(const struct inventory_item *item)
+{
+    return is_key_object(item) || item->kind == STORED_DATA;
+}
+
 static bool is_selected(const struct inventory_item *item)
 {
     return item != NULL && (item->marks & INVENTORY_UNSELECTED) == 0;
@@ -161,7 +167,7 @@ static uint32_t last_use(const struct copy_plan *p, const struct copy_step *s)
         const uint32_t of_copy = use_tombstone_find(id, p->was_destroyed, p->arg);
         use = parts & restriction_stricter(use, of_copy);
     }
-    if ((item->marks & INVENTORY_COMPROMISED) != 0) {
+    if ((item->marks & INVENTORY_COMPROMISED) != 0 && is_key_object(item)) {
         return restriction_stricter(use, RESTRICTION_DECRYPT_ONLY);
     }
     return use;
@@ -192,7 +198,7 @@ static void plan_arrival(struct copy_plan *p, struct copy_step *s)
         if (s->own != NULL) {
             written = s->own->restriction;
         }
-    } else if (copy_step_adds_object(s) && is_key_object(s->item)) {
+    } else if (copy_step_adds_object(s) && may_have_state(s->item)) {
         written = s->item->restriction;
     } else {
         return;
@@ -259,7 +265,7 @@ void planner_restrictions(struct copy_plan *p)
     }
     for (size_t i = 0; i < p->source->count; i++) {
         struct inventory_item *item = &p->source->item[i];
-        if (is_selected(item) && is_key_object(item)) {
+        if (is_selected(item) && may_have_state(item)) {
             plan_shared(p, item);
         } else if (copy_includes(item) && item->kind == STORED_KEY_STATE) {
             plan_own_versions(p, item, own_record(p, item));

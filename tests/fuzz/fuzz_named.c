@@ -90,6 +90,8 @@ static void stored(struct bytes data)
     revoke_record(data);
     fuzz_must(kmip_state_compare(first, second) == -kmip_state_compare(second, first),
               "KMIP records have an order");
+    fuzz_must(kmip_state_may_follow(data, data), "a protected KMIP record cannot be saved again");
+    (void)kmip_state_may_follow(first, second);
     for (char name[KMIP_STATE_CLAIM]; kmip_state_next_claim(&attributes, name);) {
         fuzz_must(strlen(name) < data.size, "a name is part of its record");
     }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Library calls that the command line lacks: stored_client CONFIG PIN_FILE KEYRING ACTION, with
  *   put SPACE NAME, get SPACE NAME  a record whose value is its name
+ *   replace SPACE NAME=HEX          gives a record a value of 16 bytes
  *   rotate NAME COUNT
  *   wrapper LABEL OBJECT_ID         generates an AES wrapping key with this id
  *   kinds                           prints each object's kind and id
@@ -82,6 +83,14 @@ static enum err act(const struct record_store *s, char **word)
     if (strcmp(word[0], "put") == 0) {
         return (enum err)ringkeep_record_put(s->client, s->keyring_id, &record, record.name,
                                              strlen(record.name));
+    }
+    if (strcmp(word[0], "replace") == 0) {
+        uint8_t id[ID_SIZE];
+        char *hex = strchr(word[2], '=');
+        REQUIRE(hex != NULL && hex_to(hex + 1, id, ID_SIZE) == ERR_OK, ERR_USAGE);
+        *hex = '\0';
+        TRY((enum err)ringkeep_record_get(s->client, s->keyring_id, &record, 0, NULL));
+        return (enum err)ringkeep_record_put(s->client, s->keyring_id, &record, id, ID_SIZE);
     }
     if (strcmp(word[0], "get") == 0) {
         TRY((enum err)ringkeep_record_get(s->client, s->keyring_id, &record, 0,

@@ -9,8 +9,10 @@
 
 #include "base/utc.h"
 #include "client/cli/format.h"
+#include "client/cli/key/kmip_name.h"
 #include "client/cli/key/type.h"
 #include "client/cli/key/version.h"
+#include "client/base/key_id.h"
 #include "client/base/limits.h"
 #include "proto/key/template.h"
 #include "proto/short_id.h"
@@ -356,6 +358,27 @@ static enum err look_up(const struct lookup *l)
     return ERR_OK;
 }
 
+static enum err by_kmip_name(const struct lookup *l)
+{
+    struct kmip_holders h;
+    TRY(key_kmip_holders(&(struct record_store){ l->c, l->keyring_id }, l->m->name, 0, &h));
+    if (h.count == 0) {
+        return ERR_OK;
+    }
+    return (enum err)ringkeep_find_object(l->c, l->keyring_id, h.id[0], take_object, l->m);
+}
+
+/* KMIP gives the keys that it labels their object id as CKA_ID, which spares others a request. */
+static void warn_of_kmip_name(struct cli *s, const struct lookup *l)
+{
+    const struct key_match *m = l->m;
+    const struct bytes found = bytes_of(m->found, m->count * ID_SIZE);
+    const struct bytes id = client_key_id(buf_bytes(&m->attributes));
+    if (!m->follows_kmip && id.size == ID_SIZE && key_kmip_lists(found, id.data)) {
+        key_kmip_warn_of_holder(s, &(struct record_store){ l->c, l->keyring_id }, m->name, found);
+    }
+}
+
 void key_match_drop(struct key_match *m)
 {
     buf_drop(&m->attributes);
@@ -405,12 +428,16 @@ static enum err key_match_find(struct cli *s,
                              m->name);
         }
     }
+    if (e == ERR_OK && m->count == 0 && m->or_kmip_name) {
+        e = by_kmip_name(&l);
+    }
     if (e == ERR_OK) {
         e = m->error;
     }
     if (e != ERR_OK) {
         return client_use_fail(s, e, "find");
     }
+    warn_of_kmip_name(s, &l);
     if (m->count > 0 || take_unlisted(m)) {
         return ERR_OK;
     }

@@ -29,6 +29,8 @@ struct key_match {
     json_t *rows;          /* optional array that receives each match as a `key list --json` row */
     bool or_public;        /* accept a public key if nothing else matches */
     bool or_certificate;   /* likewise for a certificate */
+    bool or_kmip_name;     /* likewise for the object that has this name in KMIP */
+    bool follows_kmip;     /* the command itself attends to another key with this name in KMIP */
     /* For named keys (version.h): */
     bool produces;    /* the command signs or encrypts, so min_encryption_version applies */
     bool attempts;    /* the command uses the key, so a retired version records the refusal */

@@ -4,6 +4,7 @@
 
 #include "base/parse.h"
 #include "client/cli/key/deleted.h"
+#include "client/cli/key/kmip_config.h"
 #include "client/cli/key/named.h"
 #include "client/cli/key/recording.h"
 #include "client/cli/key/show.h"
@@ -315,7 +316,10 @@ enum err cli_key_config(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
     const struct cli_options *o = &s->options;
-    KEY_MATCH_SCOPED m = { .class = { CKO_PRIVATE_KEY, CKO_SECRET_KEY }, .or_public = true };
+    KEY_MATCH_SCOPED m = { .class = { CKO_PRIVATE_KEY, CKO_SECRET_KEY },
+                           .or_public = true,
+                           .or_kmip_name = true,
+                           .follows_kmip = true };
     struct ringkeep_named_settings set = { 0 };
     KEY_RESTRICTION_SCOPED wanted = { .version = 0 };
     const unsigned fields = (o->min_decryption != NULL ? RINGKEEP_SET_MIN_DECRYPTION : 0) |
@@ -353,6 +357,7 @@ enum err cli_key_config(struct cli *s)
         const unsigned settings = only_protection ? 0 : fields;
         TRY(configure_all(s, &store, settings, &set, &wanted, &m));
     }
+    TRY(key_kmip_configure(s, &store, &m));
     return key_show_configured(s, &store, &m);
 }
 

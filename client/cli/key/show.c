@@ -275,7 +275,9 @@ static enum err describe_attempts(struct cli *s,
 enum err cli_key_show(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
-    KEY_MATCH_SCOPED m = { .class = { CKO_PRIVATE_KEY, CKO_SECRET_KEY }, .or_public = true };
+    KEY_MATCH_SCOPED m = { .class = { CKO_PRIVATE_KEY, CKO_SECRET_KEY },
+                           .or_public = true,
+                           .or_kmip_name = true };
     uint8_t id[ID_SIZE];
     TRY(key_use_keyring(s, &c, id));
     TRY(key_match_one(s, c, id, &m));

@@ -18,6 +18,7 @@
 #include "proto/key/derived_from.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
+#include "proto/stored/kmip_state.h"
 #include "sks/attributes.h"
 
 /* -- derive --------------------------------------------------------------------------- */
@@ -296,7 +297,7 @@ enum err worker_copy(struct worker *w, const struct core_request *r, struct answ
 /* -- reveal ------------------------------------------------------------------------------- */
 
 /* A key's value is revealed only if it was created to be readable and a policy allows it. Private
- * objects other than keys are readable by any login. */
+ * objects other than keys are readable by any login, unless they are disabled. */
 static enum err may_reveal(struct key_use *use)
 {
     const struct key_info *k = use->info;
@@ -308,7 +309,8 @@ static enum err may_reveal(struct key_use *use)
     if (k->class == SEAL_CLASS_PRIVATE || k->class == SEAL_CLASS_PUBLIC) {
         return ERR_SENSITIVE;
     }
-    if (k->class != SEAL_CLASS_SECRET) {
+    if (k->class != SEAL_CLASS_SECRET) { /* the record of a disabled key stays readable */
+        REQUIRE((k->flags & SEAL_DISABLED) == 0 || !kmip_is_value(use->opened.a), ERR_KEY_DISABLED);
         return ERR_OK;
     }
     if ((k->flags & SEAL_SENSITIVE) != 0 || (k->flags & SEAL_EXTRACTABLE) == 0 ||

@@ -17,7 +17,7 @@ enum err module_binding_gate(const struct key_use *u)
     if (command == CORE_OPEN_CHECK || command == CORE_RESTORE_OBJECT ||
         command == CORE_RESTORE_INSPECT || command == CORE_OBJECT_TAGS ||
         command == CORE_ATTRIBUTES || command == CORE_DELETED_LIST ||
-        command == CORE_PUBLIC_CHECK) {
+        command == CORE_PUBLIC_CHECK || command == CORE_KMIP_RECORD_CHECK) {
         return ERR_OK;
     }
     if (reserved || r == NULL) {

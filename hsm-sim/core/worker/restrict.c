@@ -8,6 +8,7 @@
 #include "hsm-sim/core/worker/events.h"
 #include "hsm-sim/core/worker/signing.h"
 #include "proto/stored/key_state.h"
+#include "proto/stored/kmip_state.h"
 
 static bool is_key_record(const struct key_use *use)
 {
@@ -141,6 +142,10 @@ enum err worker_restrict(struct worker *w, const struct core_request *r, struct 
     REQUIRE(o->header.kind == BLOB_TOKEN || o->header.kind == BLOB_PUBLIC, ERR_USAGE);
     if (is_key_record(&use)) {
         o->header.generation = 0;
+    } else if (o->header.kind == BLOB_TOKEN && kmip_is_value(o->a)) {
+        REQUIRE(r->section[CORE_IN(RESTRICT, keys_only)].size == 0, ERR_RELEASE);
+        /* Whoever has read a private key signs without the core. */
+        REQUIRE((change.state.flags & RESTRICTION_RECORDED) == 0, ERR_KEY_TYPE);
     } else {
         REQUIRE(use.info->class >= SEAL_CLASS_PUBLIC, ERR_KEY_TYPE);
     }
@@ -193,7 +198,7 @@ enum err restrict_arrival(struct worker *w,
     if (!o->has_info) {
         TRY(object_info_from_public(o->a, &o->info));
     }
-    REQUIRE(o->info.class >= SEAL_CLASS_PUBLIC, ERR_KEY_TYPE);
+    REQUIRE(o->info.class >= SEAL_CLASS_PUBLIC || kmip_is_value(o->a), ERR_KEY_TYPE);
     TRY(worker_keys_get(w, r->handle, &use.keys));
     restriction_min_encode(state, change);
     q.section[CORE_IN(RESTRICT, change)] = bytes_of(change, sizeof change);

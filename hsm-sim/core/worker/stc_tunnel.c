@@ -125,6 +125,7 @@ static bool is_from_store(unsigned command, unsigned section)
     return (command == CORE_IMPORT && section == CORE_IN(IMPORT, replaced)) ||
            (command == CORE_KEY_AUTH && section == CORE_IN(KEY_AUTH, refused)) ||
            (command == CORE_COPY && section == CORE_IN(COPY, follow)) ||
+           (command == CORE_RESTRICT && section == CORE_IN(RESTRICT, keys_only)) ||
            (command == CORE_DOMAIN_RECEIVE && section == CORE_IN(DOMAIN_RECEIVE, stored));
 }
 

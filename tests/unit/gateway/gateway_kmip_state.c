@@ -5,6 +5,7 @@
 #include "gateway/kmip/state.h"
 #include "gateway/kmip/use.h"
 #include "proto/key/pkcs11_numbers.h"
+#include "proto/key/restriction.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define CREATED 1700000000u
@@ -217,4 +218,55 @@ Test(gateway_kmip_state, an_active_key_is_limited_by_its_mask_and_its_type)
     cr_expect_not(allows(KMIP_SIGNS));
     kmip_unset(&key.list, ATTR_USAGE);
     cr_expect_not(allows(KMIP_DECRYPTS));
+}
+
+Test(gateway_kmip_state, only_an_active_key_is_suspended_by_its_sealed_state)
+{
+    key.guards = RESTRICTION_DISABLED;
+    cr_assert_eq(state(), KMIP_PRE_ACTIVE);
+    cr_assert(!kmip_is_suspended(&key));
+    cr_assert_eq(activate(), KMIP_SUCCESS);
+    cr_assert_eq(state(), KMIP_ACTIVE);
+    cr_assert(kmip_is_suspended(&key));
+    cr_assert_eq(ttlv_number(kmip_suspended_state().value), KMIP_DEACTIVATED);
+    cr_assert_neq(kmip_may_destroy(&call, &key), ERR_OK);
+    key.guards = RESTRICTION_PROTECTED;
+    cr_assert(!kmip_is_suspended(&key));
+    key.guards = RESTRICTION_DECRYPT_ONLY;
+    cr_assert(kmip_is_suspended(&key));
+    cr_assert_eq(revoke_for(KEY_COMPROMISE, 0), KMIP_SUCCESS);
+    cr_assert_eq(state(), KMIP_COMPROMISED);
+    cr_assert(!kmip_is_suspended(&key));
+}
+
+/* Whether the key's attributes may replace the record `before`, which then holds them. */
+static bool follows(struct ttlv_writer *before)
+{
+    TTLV_SCOPED after = { 0 };
+    ttlv_put(&after, 0x540001, TTLV_STRUCTURE, buf_bytes(&key.list.buf));
+    const bool allowed = kmip_state_may_follow(buf_bytes(&before->buf), buf_bytes(&after.buf));
+    buf_clear(&before->buf);
+    ttlv_put(before, 0x540001, TTLV_STRUCTURE, buf_bytes(&key.list.buf));
+    return allowed;
+}
+
+Test(gateway_kmip_state, a_protected_record_changes_only_as_kmip_would_change_it)
+{
+    static const enum kmip_kind kept[] = { ATTR_COMPROMISE, ATTR_REVOCATION, ATTR_OWNER, ATTR_USAGE,
+                                           ATTR_TYPE };
+    TTLV_SCOPED record = { 0 };
+    kmip_set(&key.list, ATTR_OWNER, bytes_of_text("CN=one"));
+    cr_assert(follows(&record));
+    cr_assert(!kmip_state_may_follow(buf_bytes(&record.buf), bytes_of_text("garbage")));
+    cr_assert_eq(activate(), KMIP_SUCCESS);
+    kmip_set(&key.list, ATTR_OWNER, bytes_of_text("CN=two"));
+    cr_assert(follows(&record));
+    cr_assert_eq(revoke_for(SUPERSEDED, 0), KMIP_SUCCESS);
+    cr_assert(follows(&record));
+    cr_assert_eq(revoke_for(KEY_COMPROMISE, 0), KMIP_SUCCESS);
+    cr_assert(follows(&record));
+    for (size_t i = 0; i < COUNT(kept); i++) {
+        kmip_unset(&key.list, kept[i]);
+        cr_assert(!follows(&record), "attribute %zu", i);
+    }
 }
