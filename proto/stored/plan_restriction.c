@@ -71,6 +71,23 @@ static bool is_same_key(const struct inventory_item *head, const struct key_stat
            id_equal(incoming.instance, own->instance);
 }
 
+/* If the target has the ordinary key from which an incoming named key grew, that is its entire key.
+ */
+static struct restriction within_ordinary_key(struct copy_plan *p,
+                                              const struct inventory_item *head,
+                                              struct restriction state)
+{
+    struct key_state k;
+    if (!read_state(head, &k) || bytes_all_zero(bytes_of(k.adopted, ID_SIZE))) {
+        return state;
+    }
+    const struct inventory_item *own = planner_own(p, k.adopted);
+    if (own == NULL || !inventory_is_key(own)) {
+        return state;
+    }
+    return restriction_tighten(state, own->restriction);
+}
+
 /* Tightens the state of an incoming object by that of the target's key, which may hold the same
  * value under another id. */
 static struct restriction within_key(struct copy_plan *p,
@@ -85,7 +102,7 @@ static struct restriction within_key(struct copy_plan *p,
         record = s->alias->renamed;
     }
     if (!read_state(record, &k)) {
-        return state;
+        return within_ordinary_key(p, item->head, state);
     }
     bool related =
         is_same_key(item->head, &k) || (s->alias != NULL && s->alias->kind != COPY_AS_CONFLICT);
@@ -189,6 +206,25 @@ struct restriction planner_record_restriction(struct copy_plan *p, const struct 
     return with_last_use(p, s->item->restriction, use);
 }
 
+/* A record without a state stands for that of its latest version. If the target has restricted only
+ * that version, the record gets the key's present state, so that rotations do not pass the other
+ * on. */
+static void detach_from_latest(const struct copy_plan *p, struct copy_step *s)
+{
+    struct key_state k;
+    uint8_t id[ID_SIZE];
+    if (s->restriction.use_counter != 0 || !read_state(s->item, &k) ||
+        !key_part_id(&k, k.latest, KEY_PART_KEY, id) || id_equal(id, k.adopted)) {
+        return;
+    }
+    const struct inventory_item *latest = inventory_find(p->source, id);
+    if (latest != NULL && (remembered_parts(p, latest) & RESTRICTION_USE) != 0 &&
+        (use_tombstone_find(id, p->was_destroyed, p->arg) & RESTRICTION_USE) != 0) {
+        s->restriction.flags |= latest->restriction.flags & RESTRICTION_USE;
+        s->restriction.use_counter = 1;
+    }
+}
+
 /* An object brings its state along. A record that is written keeps that of the one it replaces. */
 static void plan_arrival(struct copy_plan *p, struct copy_step *s)
 {
@@ -204,6 +240,7 @@ static void plan_arrival(struct copy_plan *p, struct copy_step *s)
         return;
     }
     s->restriction = with_last_use(p, within_key(p, s, incoming), last_use(p, s));
+    detach_from_latest(p, s);
     s->restricts = restriction_is_behind(written, s->restriction);
 }
 
