@@ -9,7 +9,7 @@ staged=(tsan docker_compose)
 # Tests that need a quarter of a minute of a processor or more, or the machine to themselves. CI runs them, but plain
 # `make test` does not.
 slow=(alerts_provoked attack_catalogue chaos_short client_programs cluster_members cluster_transfer combined_calls core_damage
-    damage_short disk_rollback key_leaks lifecycle_short log_check log_damage make_install member_disk offline_check
+    damage_short disk_rollback key_leaks key_sequences lifecycle_short log_check log_damage make_install member_disk offline_check
     oracle_compare oracle_decrypt oracle_field oracle_keyrings oracle_nonce oracle_timing peer_unseal released_data
     ring_corruption role_logins secret_leaks simulator state_transfer strict_lease tutorials)
 # Unit tests that take more than a few seconds.

@@ -1,0 +1,15 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Random sequences of changes and copies of a key, judged by a model of its guards. tests/sequences/main.py lists the settings.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/sequences.sh
+. "$here/tests/lib/sequences.sh"
+sequences_up
+sequences 40
+if [ -z "${STEPS:-}${SEED:-}" ]; then # these have found faults
+    STEPS='create value=aes; rotate; archive; state value=disabled version=2; destroy; unarchive; rotate' sequences 1
+    STEPS='create value=plain-ec; clone value=other; rotate ring=other; record value=on; protect value=on; state value=disabled;
+        clone ring=other value=home single=1 watch=1; rotate' sequences 1
+fi
+e2e_finish

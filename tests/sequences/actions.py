@@ -1,0 +1,305 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Takes one step in the model and in the product, and judges the command's exit code and what it said."""
+import json
+import os
+from typing import Any, Callable
+
+from kmip_rules import E, USE, Date, attribute, named
+from model import DECRYPT_ONLY, DISABLED, GROUP, MEMBERS, STATES, Held, Key, Model, Setting, later, rings_of, stricter, values
+from probes import Fault, World, encoded, found, probe, show, subject
+from product import ADMIN, DESTROYERS, KMIP, LIBRARY, OFFICERS, SHELL, TRANSIT, USERS, Result, ringkeep, stepping
+from steps import SIGNING, Step, is_kmip, reached
+from token_session import LABEL, TOKEN, UNIQUE_ID, YES, Refused
+
+LARGE, LARGE_STRIDE, PARTLY, ID = 300, 97, 8, 0x102
+TRANSIT_TYPES = {"aes": {}, "ec": {"type": "ecdsa-p256"}, "derived-aes": {"derived": True}, "derived-ed25519": {"type": "ed25519", "derived": True}}
+GUARDS = {"state": "state", "protect": "protected", "record": "recorded"}
+
+
+def expect(result: Result, s: Step, *codes: int) -> Result:
+    if result.code not in (codes or (0,)):
+        raise Fault(f"{s.action} exits with {result.code}", result.said or result.out)
+    return result
+
+
+def run(w: World, s: Step, before: Model, *arguments: str) -> Result:
+    """Runs a command whose effect the model already has."""
+    def goes_on() -> bool:
+        probe(w, before)
+        return not s.kill
+
+    if s.watch or s.kill:
+        result = stepping(arguments, s.single, s.kill or (LARGE_STRIDE if w.model.kind == "large" else 1), goes_on)
+        if result is not None:
+            return result
+        probe(w, before)
+    return ringkeep(*arguments, down=s.down, single=s.single)
+
+
+def create_in_kmip(w: World, s: Step) -> str:
+    ask, name = KMIP[s.ring][s.single], named(w.name)
+    if s.value == "kmip-aes":
+        uid = ask.create(name, attribute("Cryptographic Usage Mask", USE.ENCRYPT.value | USE.DECRYPT.value))
+    elif s.value == "kmip-secret":
+        block = {"key_format_type": E.KeyFormatType.OPAQUE, "key_value": {"key_material": os.urandom(32)}}
+        uid = ask("register", object_type=E.ObjectType.SECRET_DATA, template_attribute={"attribute": [name]},
+                  secret_data={"secret_data_type": E.SecretDataType.PASSWORD, "key_block": block})["unique_identifier"][0]
+    else:
+        shape = [attribute("Cryptographic Algorithm", E.CryptographicAlgorithm.ECDSA), attribute("Cryptographic Length", 256)]
+        uid = ask("create_key_pair", common_template_attribute={"attribute": shape},
+                  private_key_template_attribute={"attribute": [name]})["private_key_unique_identifier"][0]
+    ask("activate", uid)
+    w.answers["name is certain", s.ring] = True
+    return uid
+
+
+def create(w: World, s: Step, before: Model) -> None:
+    m, kind = w.model, s.value
+    m.kind = kind
+    m.add(s.ring, "first", Key())
+    w.rings |= {s.ring, *rings_of(s.ring)}
+    if kind.startswith("kmip"):
+        w.ids["first"] = create_in_kmip(w, s)
+    elif kind == "large":
+        with open("large.json", "w", encoding="ascii") as file:
+            json.dump({"name": w.name, "type": "aes256-gcm96", "keys": {n + 1: encoded(os.urandom(32)) for n in range(LARGE)}}, file)
+        expect(run(w, s, before, "key", "import", s.ring, "large.json", "--label", w.name, "--deletion", "allow"), s)
+        for _ in range(LARGE - 1):
+            m.rotate(s.ring, "first")
+    elif s.via == "transit" or kind.startswith("derived"):
+        TRANSIT[s.single](f"{s.ring}/keys/{w.name}", **TRANSIT_TYPES[kind])
+        TRANSIT[s.single](f"{s.ring}/keys/{w.name}/config", deletion_allowed=True)
+    else:
+        label = ["--label"] if kind.startswith("plain") else []
+        expect(run(w, s, before, "key", "create", s.ring, *label, w.name, "--type", "ec:P-256" if kind in SIGNING else "aes:256"), s)
+
+
+def check_naming(w: World, s: Step, result: Result, value: int) -> None:
+    """A command that sets a guard must name what it has not reached."""
+    m, guard = w.model, GUARDS[s.action]
+
+    def lacks(ring: str, key: str) -> bool:
+        return any(max(values(getattr(k, guard))) < value for k in m.at(ring, key))
+
+    missed = {}
+    if s.key == "first" and s.version in (0, m.copied) and any(lacks(ring, "copy") for ring in reached(s)):
+        missed["a stored copy"] = w.ids["copy"]
+    if any(lacks(ring, s.key) for ring in w.rings - {s.ring, *rings_of(s.ring)}):
+        missed["a clone"] = "clone"
+    if s.action == "state" and is_kmip(m, s.key) and (s.key, 1, "value") in w.answers:
+        missed["a value that a client has fetched"] = "a client has read"
+    w.silences += [Fault(f"{s.action} does not name {what}", str(result)) for what, words in missed.items() if words not in result.said]
+
+
+def configure(w: World, s: Step, before: Model) -> None:
+    m, guard = w.model, GUARDS[s.action]
+    value = STATES.index(s.value) if s.action == "state" else int(s.value == "on")
+    options = {"state": ["--state", s.value, *(["--key-version", str(s.version)] if s.version else [])],
+               "protect": ["--deletion", "protect" if value else "allow"], "record": ["--record-signatures", s.value]}[s.action]
+    targets = [key for key in m.latest if key != "copy"] if s.via == "name" else [s.key]  # after a ReKey, two keys have the name
+
+    def change(rings: list[str]) -> None:
+        for ring in rings:
+            for name in targets:
+                m.stored[ring, name].set(guard, value, m.time, s.version)
+
+    change(reached(s))
+    result = run(w, s, before, "key", "config", s.ring, w.name if s.via == "name" else w.argument(s.key), *options)
+    if not s.down:
+        expect(result, s)
+    elif s.down in expect(result, s, 0, PARTLY).said:
+        expect(result, s, PARTLY)
+        m.apart = True
+    else:  # it has claimed to have reached the whole group, so the failover must show that
+        change([s.down] if all(m.has(s.down, key) for key in targets) else [])
+        w.silences.append(Fault(f"{s.action} does not name the keyring that it missed", str(result)))
+        probe(w)
+        raise w.silences[-1]
+    if value:
+        check_naming(w, s, result, value)
+
+
+def compromise(w: World, s: Step, _: Model) -> None:
+    m = w.model
+    m.revoked.add(s.key)
+    m.compromised.add(s.key)
+    for key in m.at(s.ring, s.key):
+        key.state = key.versions[1] = stricter(key.state, frozenset({Setting(m.time, DECRYPT_ONLY)}))
+    KMIP[s.ring][s.single]("revoke", w.ids[s.key], revocation_reason={"revocation_reason_code": E.RevocationReasonCode.KEY_COMPROMISE},
+                           compromise_occurrence_date=Date(1))
+
+
+def rotate(w: World, s: Step, before: Model) -> None:
+    w.model.rotate(s.ring, s.key)
+    if s.via == "transit":
+        TRANSIT[s.single](f"{s.ring}/keys/{w.name}/rotate")
+    else:
+        expect(run(w, s, before, "key", "rotate", s.ring, w.name), s)
+
+
+def inherited(m: Model, source: Key, version: int) -> Key:
+    """A key that is made from another one may have its guards with their times, or as new changes."""
+    def guard(own: frozenset[Setting]) -> frozenset[Setting]:
+        return own | {Setting(m.time if setting.value else 0, setting.value) for setting in own}
+    state = guard(source.versions[version])
+    return Key(state, {1: state}, guard(source.protected), guard(source.recorded))
+
+
+def rekey(w: World, s: Step, _: Model) -> None:
+    m, source = w.model, w.model.at(s.ring, s.key)[0]
+    w.ids["second"] = KMIP[s.ring][s.single]("rekey", w.ids[s.key])["unique_identifier"][0]
+    m.add(s.ring, "second", inherited(m, source, 1))
+    w.answers["name is certain", s.ring] = not m.files and "other" not in w.rings
+
+
+def take(w: World, s: Step, _: Model) -> None:
+    """Makes a stored copy, a session copy, or a blob that the application keeps."""
+    m, login = w.model, USERS[s.ring]
+    source, handle = m.at(s.ring, s.key)[0], found(w, s.ring, w.objects(s.key, s.version)["key"])
+    if s.action == "hold":
+        m.held.append(Held(s.ring, s.key, s.version, source.twin()))
+        w.held.append(LIBRARY.extract(bytes.fromhex(login.attribute(handle, UNIQUE_ID).decode())))
+        return
+    stored = {TOKEN: YES, LABEL: w.label("copy").encode(), ID: os.urandom(16)} if s.action == "store" else {}
+    copy = subject(w, [m], s.ring, s.key, s.version, "").use("C_CopyObject", DISABLED - 1, lambda: login.copy(handle, stored))
+    if copy is not None and stored:
+        m.add(s.ring, "copy", inherited(m, source, s.version))
+        m.copied = s.version
+    elif copy is not None:
+        m.held.append(Held(s.ring, s.key, s.version))
+        w.held.append(copy)
+
+
+def save(w: World, s: Step, before: Model) -> None:
+    m, path = w.model, f"files/{w.name}-{w.model.time}"
+    kind, places, arguments = {
+        "extract": ("blob", [(s.ring, s.key)], ("key", "extract", s.ring, w.argument(s.key), "--out", path)),
+        "archive": ("archive", [place for place in m.stored if place[0] == s.ring], ("partition", "archive", "backup", s.ring, path)),
+        "backup": ("backup", list(m.stored), (*ADMIN, "backup", "create", "--out", path))}[s.action]
+    m.files[kind], w.files[kind] = {place: m.stored[place].twin() for place in places}, path
+    expect(run(w, s, before, *arguments), s)
+
+
+def bring(w: World, s: Step, before: Model) -> None:
+    m, ring = w.model, s.ring
+    if s.action == "clone":
+        ring, keys = s.value, {s.key: m.stored[s.ring, s.key]}
+        arguments = ("key", "clone", s.ring, w.argument(s.key), "--to", ring, "--target-pin-file", "secrets/demo.pin")
+    elif s.action == "insert":
+        (ring, name), key = next(iter(m.files["blob"].items()))
+        keys, arguments = {name: key}, ("key", "insert", ring, w.files["blob"])
+    elif s.action == "unarchive":
+        keys = {name: key for (_, name), key in m.files["archive"].items()}
+        arguments = ("partition", "archive", "restore", ring, w.files["archive"], "--objects-only")
+    else:
+        keys = {s.key: m.files["backup"][ring, s.key]}
+        arguments = (*ADMIN, "backup", "restore", w.files["backup"], "--keyring", ring, "--key", w.argument(s.key), *OFFICERS)
+    w.rings.add(ring)
+    m.apart |= ring in MEMBERS
+    for name, key in keys.items():
+        m.arrive(ring, name, key, s.action == "clone")
+    result = run(w, s, before, *arguments)
+    if "second" in m.latest:  # two keys may now claim one KMIP name, and the command then says so
+        w.answers["name is certain", GROUP if ring in MEMBERS else ring] = False
+    expect(result, s, *((0, 1, PARTLY) if "second" in m.latest and "name" in result.said else ()))
+
+
+def destruction(w: World, s: Step, is_protected: bool) -> None:
+    """Raises Refused if the protocol refuses."""
+    name = w.argument(s.key)
+    if s.via == "kmip":
+        w.model.revoked.add(s.key)
+        if s.key not in w.model.compromised:
+            KMIP[s.ring][s.single].ask("revoke", name, revocation_reason={"revocation_reason_code": E.RevocationReasonCode.SUPERSEDED})
+        KMIP[s.ring][s.single]("destroy", name)
+    elif s.via == "pkcs11":
+        login = DESTROYERS[reached(s)[0] if s.down else s.ring]
+        for handle in [handle for template in w.objects(s.key, 1).values() for handle in login.find_all({**template, TOKEN: YES})]:
+            login.call("DestroyObject", handle)
+    elif s.via == "transit":
+        TRANSIT[s.single](f"{s.ring}/keys/{name}/config", deletion_allowed=True)
+        TRANSIT[s.single](f"{s.ring}/keys/{name}", "DELETE")
+    else:
+        if not is_protected and any(SHELL("key", "show", ring, name).get("deletion_allowed") is False for ring in reached(s)):
+            expect(ringkeep("key", "config", s.ring, name, "--deletion", "allow"), s)
+        result = ringkeep("key", "destroy", s.ring, name, down=s.down, single=s.single)
+        if result.code not in (0, PARTLY if s.down else 0):
+            raise Refused(str(result))
+
+
+def destroy(w: World, s: Step, _: Model) -> None:
+    m = w.model
+    protection = {ring: m.flags(ring, s.key, "protected") for ring in reached(s)}
+    is_protected = any(1 in flags for flags in protection.values())
+    try:
+        destruction(w, s, is_protected)
+    except Refused:
+        if not is_protected:
+            raise
+    else:
+        if is_protected:
+            raise Fault("a protection does not hold", f"{s.via} reports that it destroyed {s.key} in {s.ring}")
+    for ring, flags in protection.items():
+        if not is_protected:
+            m.destroy(ring, s.key)
+        elif 0 in flags:
+            m.doubtful.add((ring, s.key))
+    m.apart |= bool(s.down)
+
+
+def undelete(w: World, s: Step, before: Model) -> None:
+    for ring in rings_of(s.ring):
+        w.model.undelete(ring, s.key)
+    if s.ring == GROUP:
+        w.model.may_synchronize()
+        w.model.apart = True
+    expect(run(w, s, before, "key", "undelete", s.ring, w.argument(s.key)), s)
+
+
+def synchronize(w: World, s: Step, before: Model) -> None:
+    w.model.synchronize()
+    expect(run(w, s, before, "hagroup", "synchronize", GROUP), s, PARTLY if w.model.apart else 0)
+
+
+def use(w: World, s: Step, before: Model) -> None:
+    """A new process compares the keyrings that it reaches, and so must obey the latest change."""
+    keys = [before.stored[ring, s.key] for ring in reached(s)]
+    version = max(keys[0].versions)
+    target = subject(w, [before], reached(s)[0], s.key, version, "")
+    target.states = values(later(keys[0].versions[version], keys[-1].versions[version]))
+    target.recorded = values(later(keys[0].recorded, keys[-1].recorded)) == {1}
+
+    def attempt(message: bytes) -> Any:
+        with open("message", "wb") as file:
+            file.write(message)
+        result = ringkeep("sign" if w.model.kind in SIGNING else "encrypt", s.ring, w.label(s.key), "--in", "message", "--out",
+                          f"files/{w.name}-{w.model.time}", down=s.down)
+        if result.code != 0:
+            raise Refused(str(result))
+        return result
+
+    target.sign("the command line", attempt)
+
+
+ACTIONS: dict[str, Callable[[World, Step, Model], None]] = {
+    "create": create, "state": configure, "protect": configure, "record": configure, "compromise": compromise, "rotate": rotate,
+    "rekey": rekey, "store": take, "session": take, "hold": take, "extract": save, "archive": save, "backup": save, "clone": bring,
+    "insert": bring, "unarchive": bring, "restore": bring, "destroy": destroy, "undelete": undelete, "synchronize": synchronize, "use": use}
+
+
+def perform(w: World, s: Step) -> None:
+    m = w.model
+    m.time += 1
+    before = m.snapshot()
+    if s.ring == GROUP and m.apart and not s.down and s.via != "pkcs11" and s.action not in ("synchronize", "session", "store"):
+        m.may_synchronize()
+    try:
+        ACTIONS[s.action](w, s, before)
+    except Refused as refusal:
+        if not (s.via == "transit" and before.apart and "hagroup synchronize" in str(refusal)):  # which this gateway never does
+            raise Fault(f"{s.action} is refused", str(refusal)) from None
+        m = w.model = before
+    for place, key in list(m.stored.items()):
+        if key != before.stored.get(place) or place in m.doubtful:
+            show(w, *place)
+    probe(w)

@@ -1,0 +1,279 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Compares the product with the model: reads `key show`, uses every key, and tries what a protection forbids."""
+import base64
+import dataclasses
+import hashlib
+import os
+from typing import Any, Callable, Optional
+
+import library
+from kmip_rules import E, named
+from model import ABSENT, CONSUME, DISABLED, GROUP, MEMBERS, PRODUCE, STATES, Guard, Model, rings_of, values
+from product import AUDIT, DESTROYERS, KMIP, LIBRARY, SHELL, TRANSIT, USERS, Login
+from steps import SIGNING, is_kmip
+from token_session import CLASS, DATA, ECB, ECDSA_SHA256, LABEL, TOKEN, UNIQUE_ID, YES, Refused, mechanism
+
+PUBLIC, PRIVATE, SECRET, VALUE, HMAC_SHA256, SIGNATURE_INVALID = 2, 3, 4, 0x11, 0x251, 0xC0
+BLOCKS = {"block_cipher_mode": E.BlockCipherMode.ECB, "padding_method": E.PaddingMethod.NONE}
+
+
+class Fault(Exception):
+    """The arguments are the broken rule, which a shrunk sequence must still break, and the details."""
+
+
+def encoded(data: bytes) -> str:
+    return base64.b64encode(data).decode()
+
+
+@dataclasses.dataclass
+class World:
+    """The model of one sequence, and what its applications have obtained."""
+    name: str = dataclasses.field(default_factory=lambda: "k" + os.urandom(6).hex())
+    model: Model = dataclasses.field(default_factory=Model)
+    rings: set[str] = dataclasses.field(default_factory=set)  # in use
+    ids: dict[str, str] = dataclasses.field(default_factory=dict)  # each key's first object
+    held: list[Any] = dataclasses.field(default_factory=list)  # the handle or blob of each of the model's `held`
+    handles: dict[tuple[str, str], int] = dataclasses.field(default_factory=dict)  # by keyring and object
+    answers: dict[tuple[Any, ...], Any] = dataclasses.field(default_factory=dict)
+    files: dict[str, str] = dataclasses.field(default_factory=dict)
+    silences: list[Fault] = dataclasses.field(default_factory=list)  # reported last, so that they hide no worse fault
+
+    def label(self, key: str, version: int = 1) -> str:
+        return self.name + ("-copy" if key == "copy" else "") + (f"@{version}" if version > 1 else "")
+
+    def argument(self, key: str) -> str:
+        return self.ids[key] if is_kmip(self.model, key) else self.label(key)
+
+    def objects(self, key: str, version: int) -> dict[str, dict[int, Any]]:
+        """The templates that find a version's objects."""
+        if is_kmip(self.model, key):
+            return {"key": {UNIQUE_ID: self.ids[key].encode()}}
+        label, is_pair = self.label(key, version).encode(), self.model.kind in ("ec", "plain-ec")
+        return {"key": {LABEL: label, CLASS: PRIVATE if is_pair else SECRET}, **({"public key": {LABEL: label, CLASS: PUBLIC}} if is_pair else {}),
+                "HMAC secret": {LABEL: f"{self.label(key)}@{version}/hmac".encode()}}
+
+
+def claimed(guard: Guard, value: int, what: str, where: str) -> Guard:
+    if value not in values(guard):
+        name = STATES.__getitem__ if "state" in what else ("no", "yes").__getitem__
+        raise Fault(f"key show reports the wrong {what}", f"{where}: {name(value)}, not {' or '.join(map(name, sorted(values(guard))))}")
+    return frozenset(setting for setting in guard if setting.value == value)
+
+
+def show(w: World, ring: str, name: str) -> None:
+    """Checks what `key show` claims, and binds the model to it."""
+    m, where = w.model, f"{name} in {ring}"
+    shown, may_lack = SHELL("key", "show", ring, w.argument(name)), (ring, name) in m.doubtful
+    m.doubtful.discard((ring, name))
+    if shown.get("error") == "NOTFOUND" and may_lack:
+        m.destroy(ring, name)
+        return
+    if not shown["ok"]:
+        raise Fault("key show fails", f"{where}: {shown['text']}")
+    key = m.stored[ring, name]
+    w.ids.setdefault(name, shown["object"])
+    state = shown.get("state", "enabled")
+    rows = {row["version"]: row["state"] for row in shown.get("versions") or [{"version": 1, "state": state}] if row["state"] != "destroyed"}
+    if rows.keys() != key.versions.keys():
+        raise Fault("key show reports the wrong versions", f"{where}: {sorted(rows)[-5:]}, not {sorted(key.versions)[-5:]}")
+    key.state = claimed(key.state, STATES.index(state), "state", where)
+    key.versions = {n: claimed(key.versions[n], STATES.index(rows[n]), "state of a version", f"{where}, version {n}") for n in rows}
+    key.protected = claimed(key.protected, shown.get("protected", False), "protection", where)
+    key.recorded = claimed(key.recorded, shown.get("record_signatures", False), "recording", where)
+
+
+@dataclasses.dataclass
+class Subject:
+    """One version of a key, with everything that the model allows for it."""
+    w: World
+    where: str
+    material: tuple[str, int]
+    states: set[int]
+    recorded: bool
+    when: str
+
+    def use(self, what: str, needs: int, attempt: Callable[[], Any], must_work: bool = True) -> Any:
+        """Returns the result, or None if the use was rightly refused."""
+        try:
+            result = attempt()
+        except Refused as refusal:
+            if must_work and max(self.states) <= needs:
+                raise Fault(f"a key that should work is refused{self.when}", f"{what} with {self.where}: {refusal}") from None
+            return None
+        if min(self.states) > needs:
+            raise Fault(f"a key works although it is {STATES[min(self.states)]}{self.when}", f"{what} with {self.where}")
+        return result
+
+    def same(self, what: str, needs: int, answer: str, attempt: Callable[[], Any], must_work: bool = True) -> None:
+        """Every protocol and every copy must give the same answer."""
+        result = self.use(what, needs, attempt, must_work)
+        if result is not None and self.w.answers.setdefault((*self.material, answer), result) != result:
+            raise Fault("a key gives another result than before", f"{what} with {self.where}")
+
+    def sign(self, what: str, attempt: Callable[[bytes], Any]) -> Any:
+        message = os.urandom(32)
+        signature = self.use(what, PRODUCE, lambda: attempt(message))
+        if signature is not None and self.recorded and not AUDIT.has(hashlib.sha256(message).digest()):
+            raise Fault(f"a signature has no record{self.when}", f"{what} with {self.where}")
+        return signature and (message, signature)
+
+
+def material(m: Model, key: str, version: int) -> tuple[str, int]:
+    return ("first", m.copied) if key == "copy" else (key, version)
+
+
+def verifies(login: Login, handle: int) -> bool:
+    login.call("VerifyInit", mechanism(ECDSA_SHA256), handle)
+    try:
+        login.call("Verify", DATA, b"\1" * 64)
+    except Refused as refusal:
+        if refusal.args[0] != SIGNATURE_INVALID:
+            raise
+    return True
+
+
+def use_handle(s: Subject, login: Login, handle: int) -> None:
+    kind = s.w.model.kind
+    if kind in ("ec", "plain-ec"):
+        s.sign("C_Sign", lambda message: login.use("Sign", ECDSA_SHA256, handle, message))
+    elif kind in ("aes", "plain-aes", "kmip-aes", "large"):
+        s.same("C_Encrypt", PRODUCE, "encrypted", lambda: login.use("Encrypt", ECB, handle))
+        s.same("C_Decrypt", CONSUME, "decrypted", lambda: login.use("Decrypt", ECB, handle))
+    if kind == "kmip-aes":
+        s.same("C_GetAttributeValue", CONSUME, "value", lambda: login.attribute(handle, VALUE))
+
+
+def found(w: World, ring: str, template: dict[int, Any]) -> Optional[int]:
+    """Returns the object's handle, or else the one that it had before."""
+    handles, name = USERS[ring].find_all({**template, TOKEN: YES}), (ring, str(template))
+    if handles:
+        w.handles[name] = handles[0]
+    return w.handles.get(name)
+
+
+def use_pkcs11(s: Subject, ring: str, key: str, version: int) -> None:
+    login = USERS[ring]
+    handles = {part: found(s.w, ring, template) for part, template in s.w.objects(key, version).items()}
+    if handles["key"] is not None:
+        use_handle(s, login, handles["key"])
+    elif ABSENT not in s.states and not (s.w.model.kind in ("kmip-secret", "kmip-private") and DISABLED in s.states):
+        raise Fault(f"a key is missing{s.when}", f"C_FindObjects for {s.where}")
+    if (public := handles.get("public key")) is not None:
+        s.use("C_Verify", CONSUME, lambda: verifies(login, public))
+    if (secret := handles.get("HMAC secret")) is not None:
+        s.use("C_Sign by the HMAC secret", PRODUCE, lambda: login.use("Sign", HMAC_SHA256, secret), s.w.model.kind[:5] != "plain")
+
+
+def use_transit(s: Subject, ring: str, key: str, version: int) -> None:
+    kind, name, call = s.w.model.kind, s.w.label(key), TRANSIT[0]
+    context = {"context": encoded(b"tenant")} if kind.startswith("derived") else {}
+    sample = s.w.answers.get((key, version, "sample"))
+    if kind in SIGNING:
+        made = s.sign("transit's sign", lambda message: call(f"{ring}/sign/{name}", input=encoded(message), key_version=version, **context)["signature"])
+        if sample:
+            s.same("transit's verify", CONSUME, "valid",
+                   lambda: call(f"{ring}/verify/{name}", input=encoded(sample[0]), signature=sample[1], **context)["valid"] or refuse("not valid"))
+    else:  # unlike `encrypt`, this route never creates a key
+        made = s.use("transit's datakey", PRODUCE, lambda: call(f"{ring}/datakey/plaintext/{name}", key_version=version, **context))
+        if sample:
+            s.use("transit's decrypt", CONSUME, lambda: call(f"{ring}/decrypt/{name}", ciphertext=sample["ciphertext"], **context)["plaintext"]
+                  == sample["plaintext"] or refuse("another plaintext"))
+    if made:
+        s.w.answers.setdefault((key, version, "sample"), made)
+
+
+def refuse(reason: str) -> None:
+    raise Refused(reason)
+
+
+def use_kmip(s: Subject, ring: str, key: str) -> None:
+    m, ask, uid = s.w.model, KMIP[ring][0], s.w.ids[key]
+    s.same("KMIP's Get", CONSUME, "value", lambda: ask("get", uid)["key_material"][0])
+    if m.kind == "kmip-aes":
+        s.same("KMIP's Encrypt", PRODUCE, "encrypted", lambda: ask("encrypt", uid, cryptographic_parameters=BLOCKS, data=DATA)["data"][0],
+               key not in m.revoked)
+        s.same("KMIP's Decrypt", CONSUME, "decrypted", lambda: ask("decrypt", uid, cryptographic_parameters=BLOCKS, data=DATA)["data"][0])
+    elif m.kind == "kmip-private":
+        s.use("KMIP's Sign", PRODUCE, lambda: ask("sign", uid, cryptographic_parameters={"hashing_algorithm": E.HashingAlgorithm.SHA_256}, data=DATA),
+              key not in m.revoked)
+    has_name = key == ("second" if "second" in m.latest else "first") and s.w.answers.get(("name is certain", ring))
+    if has_name and ABSENT not in s.states and uid not in ask("locate", attribute=[named(s.w.name)]).get("unique_identifier", []):
+        raise Fault("a key has lost its KMIP name", s.where)
+
+
+def resists(what: str, attempt: Callable[[], Any], when: str) -> None:
+    try:
+        attempt()
+    except Refused:
+        return
+    raise Fault(f"a protection does not hold{when}", what)
+
+
+def try_destruction(s: Subject, ring: str, key: str, version: int) -> None:
+    login = DESTROYERS[ring]
+    for part, template in s.w.objects(key, version).items():
+        for handle in login.find_all({**template, TOKEN: YES}):
+            resists(f"C_DestroyObject for the {part} of {s.where}", lambda: login.call("DestroyObject", handle), s.when)
+    if not s.when and version == 1 and ring not in MEMBERS and not is_kmip(s.w.model, key):
+        resists(f"transit's DELETE for {s.where}", lambda: TRANSIT[0](f"{ring}/keys/{s.w.label(key)}", "DELETE"), s.when)
+
+
+def try_cleanup(w: World, ring: str) -> None:
+    """If all of a keyring's keys are protected, then so are their settings, names and KMIP states. The public half of a
+    KMIP pair is a key of its own."""
+    m, login = w.model, DESTROYERS[ring]
+    keys = [key for key in m.latest if any((r, key) in m.stored or (r, key) in m.destroyed for r in rings_of(ring))]
+    if keys and m.kind != "kmip-private" and all(m.has(ring, key) and m.flags(ring, key, "protected") == {1} for key in keys):
+        for label in "ringkeep/key", "ringkeep/kmip", "ringkeep/kmip-name":
+            for handle in login.find_all({LABEL: label.encode()}):
+                resists(f"C_DestroyObject for {label} in {ring}", lambda: login.call("DestroyObject", handle), " for a key's records")
+
+
+def sample_of(latest: int) -> list[int]:
+    return list(range(1, latest + 1)) if latest < 10 else [1, 2, latest // 2, latest]
+
+
+def use_held(w: World, models: list[Model], when: str) -> None:
+    for held, it in zip(w.model.held, w.held):
+        where = f"version {held.version} of {held.key} in {held.ring}"
+        if held.own is None:
+            use_handle(subject(w, models, held.ring, held.key, held.version, when, "a session copy of " + where), USERS[held.ring], it)
+        elif not when:
+            states, recorded = w.model.of_blob(held)
+            s = Subject(w, "a blob of " + where, (held.key, held.version), states, recorded == {1}, when)
+            if w.model.kind in SIGNING:
+                s.sign("ringkeep_operate", lambda message: LIBRARY.operate(library.SIGN, it, ECDSA_SHA256, message))
+            else:
+                s.same("ringkeep_operate", PRODUCE, "encrypted", lambda: LIBRARY.operate(library.ENCRYPT, it, ECB))
+
+
+def always(models: list[Model], ring: str, key: str, flag: str) -> bool:
+    return set().union(*(m.flags(ring, key, flag) for m in models)) == {1}
+
+
+def subject(w: World, models: list[Model], ring: str, key: str, version: int, when: str, where: str = "") -> Subject:
+    states = set().union(*(m.states(ring, key, version) for m in models))
+    return Subject(w, where or f"version {version} of {key} in {ring}", material(w.model, key, version), states,
+                   always(models, ring, key, "recorded"), when)
+
+
+def probe(w: World, before: Optional[Model] = None) -> None:
+    """With `before`, a command is under way, and each key may be as it was or as it will be."""
+    m = w.model
+    models, when = ([m, before], " during a command") if before else ([m], "")
+    for ring in sorted(w.rings):
+        if not before:
+            try_cleanup(w, ring)
+        for key, latest in m.latest.items():
+            for version in sample_of(latest):
+                s = subject(w, models, ring, key, version, when)
+                if always(models, ring, key, "protected") and (ring != GROUP or m.has(ring, key)):
+                    try_destruction(s, ring, key, version)
+                use_pkcs11(s, ring, key, version)
+                if before or ring in MEMBERS:
+                    continue
+                if not is_kmip(m, key):
+                    use_transit(s, ring, key, version)
+                elif ring in KMIP:
+                    use_kmip(s, ring, key)
+    use_held(w, models, when)
