@@ -282,11 +282,11 @@ enum err fake_transaction_run(const struct transaction *t)
 enum err fake_clone(const struct ringkeep_keyring *from,
                     const struct ringkeep_keyring *to,
                     const struct ringkeep_key *objects,
-                    const struct key_rename *renames,
+                    const struct key_choice *choices,
                     size_t count)
 {
     struct fake_keyring *target = &keyrings[*to->id];
-    assert(renames == NULL && count <= LIMIT_COPY_WRITES);
+    assert(choices == NULL && count <= LIMIT_COPY_WRITES);
     for (size_t i = 0; i < count; i++) {
         struct fake_object *o = NULL;
         TRY(fake_open(from->client, from->id, objects[i].object_id, &o));
