@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/os/libc.h"
+#include "client/base/outdated.h"
 
 #define TEXT_SIZE 512u
 
@@ -42,6 +43,9 @@ bool client_text_states_cause(enum err e)
     static const char denied[] = "denied by ";
     if (from_member) {
         return strncmp(last_text, denied, sizeof denied - 1) == 0;
+    }
+    if (e == ERR_UNREACHABLE) {
+        return strcmp(last_text, CLIENT_TEXT_ALL_OUTDATED) == 0;
     }
     return last_text[0] != '\0' && err_class_of(e) != ERR_CLASS_RETRY;
 }

@@ -2,6 +2,7 @@
 /* Chooses the member that serves a call on a virtual slot, and fails over to the others. */
 #include <unistd.h>
 
+#include "client/base/outdated.h"
 #include "client/ha/copy.h"
 #include "client/ha/group.h"
 #include "client/link/call.h"
@@ -167,6 +168,8 @@ static enum err one_round(struct ha_group *g,
     }
     if (skip == 0) {
         client_text_set("every member of the group is strict or behind; see ringkeep hagroup list");
+    } else if ((g->all & ~excluded) == 0 && g->unguarded == 0 && answer == ERR_OK) {
+        client_text_set(CLIENT_TEXT_ALL_OUTDATED);
     } else if (excluded != 0 && answer == ERR_OK) {
         client_text_set("the available members have an outdated or less guarded copy of this key; "
                         "see ringkeep hagroup list");

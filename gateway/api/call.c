@@ -5,6 +5,7 @@
 #include <stdarg.h>
 
 #include "base/text.h"
+#include "client/base/text.h"
 #include "client/named/transit_name.h"
 #include "gateway/api/json_values.h"
 #include "base/log.h"
@@ -104,6 +105,8 @@ void call_conclude(struct call *c, enum err e, const char *detail)
     if (e == ERR_ROLE) {
         (void)call_fail(c, 403,
                         "permission denied: the gateway's role in the keyring may not do this");
+    } else if (e == ERR_UNREACHABLE && detail[0] != '\0' && client_text_states_cause(e)) {
+        (void)call_fail(c, call_status_of(e), "%s", detail);
     } else {
         (void)call_fail(c, call_status_of(e), "%s%s%s", err_text(e), detail[0] == '\0' ? "" : ": ",
                         detail);

@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "client/base/text.h"
 #include "gateway/kmip/object.h"
 #include "gateway/limits.h"
 
@@ -211,6 +212,10 @@ void kmip_explain_error(struct kmip_call *c, enum err e)
 {
     if (e != ERR_OK && c->current->reason == KMIP_SUCCESS) {
         const char *detail = ringkeep_last_text();
+        if (e == ERR_UNREACHABLE && client_text_states_cause(e)) {
+            kmip_explain(c, reason_of(e), "%s", detail);
+            return;
+        }
         kmip_explain(c, reason_of(e), "%s%s%s", err_text(e), detail[0] == '\0' ? "" : ": ", detail);
     }
 }

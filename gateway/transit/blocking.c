@@ -213,6 +213,9 @@ static enum err run(struct batch *b)
         while (more) {
             const enum err e = operate(item, &reused, &result);
             more = item_complete(item, e, buf_bytes(&result)) && item_prepare(item);
+            if (e != ERR_OK && e == b->unavailable) { /* only this thread has the details */
+                call_conclude(b->call, e, ringkeep_last_text());
+            }
         }
     }
     buf_drop(&reused.derived);
