@@ -18,6 +18,7 @@ t "the key is enabled and destroyed" eval 'state demo orders enabled && erase or
 t "its clone is interrupted" limited 0 interrupt clone 6
 t "it cannot be enabled" refused_text 1 'only a stricter --state' state demo orders enabled
 t "it can be disabled" refused_text 0 'still being restored' state demo orders disabled
+t "that names what it does not reach" refused_text 0 'does not reach clones in other keyrings' state demo orders disabled
 t "the versions that have arrived stop working" usable_are 0
 t "the clone is completed" run_arrival clone
 t "the key is whole and disabled" eval 'has_objects 9 && shows_disabled && usable_are 0'

@@ -8,6 +8,7 @@
 #include <jansson.h>
 
 #include "client/cli/key/reach.h"
+#include "client/cli/key/unreached.h"
 #include "client/named/restrict.h"
 
 static enum err find_disabled(const struct record_store *store,
@@ -42,7 +43,7 @@ static void print_result(struct cli *s, const struct record_store *store, const 
 
 static enum err tighten(struct cli *s,
                         const struct record_store *store,
-                        const struct named_key *k,
+                        struct named_key *k,
                         const struct key_restriction *wanted,
                         bool has_settings)
 {
@@ -69,6 +70,11 @@ static enum err tighten(struct cli *s,
     if (e != ERR_OK) {
         return client_use_fail(s, e, s->command->name);
     }
+    const struct restriction_change made = named_restriction_change(
+        (struct restriction_change){ 0 }, wanted->state, RINGKEEP_PROTECTION_UNCHANGED);
+    TRY(key_unreached_report(
+        s, store, &(struct key_match){ .named = &k->shown },
+        (struct key_changed){ .parts = made.parts, .flags = made.state.flags }));
     print_result(s, store, name);
     return ERR_OK;
 }
