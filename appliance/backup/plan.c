@@ -209,6 +209,9 @@ static void report_step(struct restore_report *r, const struct copy_step *s)
         report_problem(r, s);
     } else if (s->report == COPY_STAYS_REVOKED) {
         report_revoked(r, s, (enum kmip_revocation)s->number);
+    } else if (s->report == COPY_FIRST_VERSION_ONLY) {
+        char text[COPY_FIRST_VERSION_TEXT];
+        restore_report_add(r, "%s", copy_first_version_text(s, text));
     } else if (s->report == COPY_EQUAL) {
         restore_report_add(r, "key '%s' equals the backup's, and keeps its own object ids", name);
     } else if (s->report == COPY_READS_DIFFERENTLY) {

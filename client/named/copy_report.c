@@ -142,6 +142,9 @@ void named_report_step(struct named_copy *x, const struct copy_step *s)
                      s->item->name, s->number == 1 ? "ignores" : "honors");
     } else if (s->report == COPY_STAYS_REVOKED) {
         report_revoked(x, s, (enum kmip_revocation)s->number);
+    } else if (s->report == COPY_FIRST_VERSION_ONLY) {
+        char text[COPY_FIRST_VERSION_TEXT];
+        named_report(x, s->problem, "%s", copy_first_version_text(s, text));
     } else if (s->report == COPY_SEEDED) {
         named_report(x, s->problem,
                      "the empty target received %u of the gateway's access records; it does not "

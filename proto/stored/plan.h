@@ -68,7 +68,8 @@ enum copy_report {
     COPY_MINIMUM_KEPT,   /* the minimum decryption version is `number`, above `wanted` */
     COPY_LATEST_MISSING, /* version `number` */
     COPY_LATER_DESTROYED,
-    COPY_LATER_UNKNOWN
+    COPY_LATER_UNKNOWN,
+    COPY_FIRST_VERSION_ONLY /* version 1 gets the flags `wanted`, and its key keeps `number` */
 };
 struct copy_step {
     enum copy_action action;
@@ -154,6 +155,9 @@ static inline bool copy_step_adds_object(const struct copy_step *s)
 void copy_step_rename(const struct copy_step *s, struct key_rename *out);
 void copy_step_id(const struct copy_step *s, uint8_t out[ID_SIZE]); /* of the resulting object */
 void copy_step_name(const struct copy_step *s, char out[STORED_NAME_MAX + 1]);
+/* Words a COPY_FIRST_VERSION_ONLY report. */
+#define COPY_FIRST_VERSION_TEXT 768u
+const char *copy_first_version_text(const struct copy_step *s, char out[COPY_FIRST_VERSION_TEXT]);
 
 /* How a record's incoming value relates to the target's. HA groups compare their members by it. */
 enum copy_order {

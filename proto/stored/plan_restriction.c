@@ -2,8 +2,10 @@
 /* Plans the sealed state (proto/key/restriction.h) of the keys in a copy. Two copies of one object
  * merge their states. The record of a named key holds the state of the entire key, which also
  * restricts the versions that only one side has. */
+#include <stdio.h>
 #include <sys/param.h>
 
+#include "proto/key/restriction_options.h"
 #include "proto/stored/planner.h"
 #include "proto/stored/use_tombstone.h"
 
@@ -167,16 +169,28 @@ static uint32_t last_use_of_key(const struct copy_plan *p, const struct inventor
     return use;
 }
 
-/* How the target had restricted the use of a key that it has lost. */
+static bool grew_from_ordinary_key(const struct inventory_item *record, struct key_state *out)
+{
+    return read_state(record, out) && !bytes_all_zero(bytes_of(out->adopted, ID_SIZE));
+}
+
+/* How the target had restricted the use of a key that it has lost. An ordinary key had no HMAC
+ * secret, so that of version 1 follows the key. */
 static uint32_t last_use(const struct copy_plan *p, const struct copy_step *s)
 {
     const struct inventory_item *item = s->item;
     const uint32_t parts = remembered_parts(p, item);
+    struct key_state k;
     uint32_t use = 0;
     if (parts != 0) {
         const uint32_t of_key = last_use_of_key(p, item->head);
         use = use_tombstone_find(item->id, p->was_destroyed, p->arg);
         use = parts & restriction_stricter(use, of_key);
+    }
+    if (parts != 0 && item->version == 1 && item->part == KEY_PART_HMAC &&
+        grew_from_ordinary_key(item->head, &k)) {
+        const uint32_t of_first = use_tombstone_find(k.adopted, p->was_destroyed, p->arg);
+        use = parts & restriction_stricter(use, of_first);
     }
     if (parts != 0 && s->action == COPY_RENAME) {
         uint8_t id[ID_SIZE];
@@ -289,6 +303,117 @@ void planner_restrict_renamed(struct copy_plan *p,
     plan_own_versions(p, head, record);
 }
 
+/* -- an ordinary key on one side that is version 1 on the other. Neither a copy nor a tombstone
+ * shows whether its state was meant for the whole key, so the rest keeps its own, with a note. --
+ */
+
+static uint32_t differing_parts(uint32_t a, uint32_t b)
+{
+    return ((a ^ b) & RESTRICTION_USE) != 0 ? (a ^ b) | RESTRICTION_USE : a ^ b;
+}
+
+static void note_first_version(struct copy_plan *p, struct copy_step s, uint32_t parts)
+{
+    s.action = COPY_REPORT;
+    s.report = COPY_FIRST_VERSION_ONLY;
+    s.number &= parts;
+    s.wanted &= parts;
+    if (s.number != s.wanted) {
+        planner_add(p, s);
+    }
+}
+
+/* The incoming key is ordinary, and the target's named key may have grown from it. Reading
+ * that key's record also lets within_key restrict a version 1 that was trimmed. */
+static void plan_ordinary_arrival(struct copy_plan *p, struct inventory_item *key)
+{
+    struct key_state k;
+    uint8_t id[ID_SIZE];
+    const struct inventory_item *own = planner_own(p, key->id);
+    planner_record_id(STORED_KEY_STATE, own != NULL ? own->name : key->name, id);
+    const struct inventory_item *record = planner_own_record(p, id);
+    if (!read_state(record, &k) || !id_equal(k.adopted, key->id)) {
+        return;
+    }
+    const struct restriction first = restriction_tighten(
+        own != NULL ? restriction_merge(own->restriction, key->restriction) : key->restriction,
+        record->restriction);
+    (void)key_part_id(&k, 1, KEY_PART_HMAC, id);
+    const struct copy_step secret = { .item = key, .own = planner_own(p, id) };
+    if (secret.own != NULL && inventory_is_key(secret.own) &&
+        !is_selected(inventory_find(p->source, id))) {
+        planner_restrict(p, secret, first);
+    }
+    struct restriction latest = first;
+    if (k.latest > 1 && key_part_id(&k, k.latest, KEY_PART_KEY, id)) {
+        own = planner_own(p, id);
+        latest = own != NULL ? own->restriction : (struct restriction){ 0 };
+    }
+    const struct restriction of_key = restriction_of_key(record->restriction, latest);
+    const struct copy_step note = {
+        .item = key, .own = record, .number = of_key.flags, .wanted = first.flags
+    };
+    note_first_version(
+        p, note, differing_parts(of_key.flags, restriction_merge(of_key, key->restriction).flags));
+}
+
+/* A named key arrives, and the target may have destroyed the ordinary key from which it grew. */
+static void plan_ordinary_tombstone(struct copy_plan *p, struct inventory_item *head)
+{
+    struct key_state k, own;
+    uint8_t id[ID_SIZE];
+    if (!p->has_use_tombstones || !grew_from_ordinary_key(head, &k)) {
+        return;
+    }
+    const bool has_record = read_state(own_record(p, head), &own);
+    if (has_record ? key_state_is_usable(&own) : planner_own(p, k.adopted) != NULL) {
+        return; /* the target has the key; otherwise the record marks an interrupted copy */
+    }
+    const struct inventory_item *first = inventory_find(p->source, k.adopted);
+    const uint32_t use = remembered_parts(p, first != NULL ? first : head) &
+                         use_tombstone_find(k.adopted, p->was_destroyed, p->arg);
+    (void)key_part_id(&k, k.latest, KEY_PART_KEY, id);
+    const struct inventory_item *latest = inventory_find(p->source, id);
+    struct restriction state = latest != NULL ? latest->restriction : (struct restriction){ 0 };
+    if (k.latest == 1) {
+        state = with_last_use(p, state, use);
+    }
+    state = restriction_of_key(planner_record_restriction(p, &(struct copy_step){ .item = head }),
+                               state);
+    const struct copy_step note = { .item = head,
+                                    .number = state.flags,
+                                    .wanted = restriction_stricter(state.flags, use) };
+    note_first_version(p, note, differing_parts(note.number, note.wanted));
+}
+
+/* The members of a group get each other's records, and so have no such pair for long. */
+static void plan_first_version(struct copy_plan *p, struct inventory_item *item)
+{
+    if (!copy_includes(item) || p->operation == STORED_SYNCHRONIZE) {
+        return;
+    }
+    if (item->kind == STORED_KEY_STATE) {
+        plan_ordinary_tombstone(p, item);
+    } else if (inventory_is_key(item) && item->version == 0 &&
+               (restriction_is_set(item->restriction) || planner_own(p, item->id) == NULL)) {
+        plan_ordinary_arrival(p, item);
+    }
+}
+
+const char *copy_first_version_text(const struct copy_step *s, char out[COPY_FIRST_VERSION_TEXT])
+{
+    char first[RESTRICTION_TEXT], of_key[RESTRICTION_TEXT], options[RESTRICTION_OPTIONS];
+    const uint32_t parts = differing_parts(s->number, s->wanted);
+    (void)snprintf(
+        out, COPY_FIRST_VERSION_TEXT,
+        "the guards of '%.255s@1' (%s) do not reach the key's other versions, and the "
+        "key keeps its own (%s); to change the whole key, run 'ringkeep key config' "
+        "with%s",
+        s->own != NULL ? s->own->name : s->item->name, restriction_text(parts, s->wanted, first),
+        restriction_text(parts, s->number, of_key), restriction_options(parts, s->wanted, options));
+    return out;
+}
+
 void planner_restrictions(struct copy_plan *p)
 {
     if (p->target_is_old) {
@@ -307,5 +432,6 @@ void planner_restrictions(struct copy_plan *p)
         } else if (copy_includes(item) && item->kind == STORED_KEY_STATE) {
             plan_own_versions(p, item, own_record(p, item));
         }
+        plan_first_version(p, item);
     }
 }

@@ -11,5 +11,12 @@ if [ -z "${STEPS:-}${SEED:-}" ]; then # these have found faults
     STEPS='create value=aes; rotate; archive; state value=disabled version=2; destroy; unarchive; rotate' sequences 1
     STEPS='create value=plain-ec; clone value=other; rotate ring=other; record value=on; protect value=on; state value=disabled;
         clone ring=other value=home single=1 watch=1; rotate' sequences 1
+    rotated='clone value=other; rotate ring=other'
+    STEPS="create value=plain-aes; $rotated; state value=disabled; clone value=other" sequences 1
+    STEPS="create value=plain-aes; $rotated; protect value=on; clone value=other" sequences 1
+    STEPS="create value=plain-aes; $rotated; state value=disabled; destroy; archive ring=other; unarchive" sequences 1
+    STEPS="create value=plain-ec; $rotated; record value=on; state value=decrypt-only; destroy; clone ring=other value=home" sequences 1
+    STEPS='create value=plain-ec; clone value=other; rotate; state ring=other value=disabled; record ring=other value=on;
+        archive ring=other; unarchive single=1 watch=1' sequences 1
 fi
 e2e_finish

@@ -2,6 +2,7 @@
 """Takes one step in the model and in the product, and judges the command's exit code and what it said."""
 import json
 import os
+import re
 from typing import Any, Callable
 
 from kmip_rules import E, USE, Date, attribute, named
@@ -14,6 +15,7 @@ from token_session import LABEL, TOKEN, UNIQUE_ID, YES, Refused
 LARGE, LARGE_STRIDE, PARTLY, ID = 300, 97, 8, 0x102
 TRANSIT_TYPES = {"aes": {}, "ec": {"type": "ecdsa-p256"}, "derived-aes": {"derived": True}, "derived-ed25519": {"type": "ed25519", "derived": True}}
 GUARDS = {"state": "state", "protect": "protected", "record": "recorded"}
+OPTIONS = {"state": ("--state", STATES), "protected": ("--deletion", ("allow", "protect")), "recorded": ("--record-signatures", ("off", "on"))}
 
 
 def expect(result: Result, s: Step, *codes: int) -> Result:
@@ -180,6 +182,25 @@ def save(w: World, s: Step, before: Model) -> None:
     expect(run(w, s, before, *arguments), s)
 
 
+def follow_advice(w: World, s: Step, ring: str, whole: Key, result: Result) -> None:
+    """A guard has reached only version 1. The rest must be unchanged, and the advised options must give it that guard too."""
+    advice = re.search(r"to change the whole key, run 'ringkeep key config' with((?: --[a-z-]+ [a-z-]+)+)", result.said + result.out)
+    words = advice[1].split() if advice else []
+    advised = dict(zip(words[::2], words[1::2]))
+    show(w, ring, "first")
+    probe(w)
+    key = w.model.stored[ring, "first"]
+    for guard, (option, names) in OPTIONS.items():
+        possible = values(getattr(whole, guard))
+        if option in advised and names.index(advised[option]) in possible:
+            key.set(guard, names.index(advised[option]), w.model.time)
+        elif option in advised or not possible & values(getattr(key, guard)):
+            raise Fault(f"{s.action} does not name what only version 1 gets", f"{guard}: {result}")
+    if words:
+        expect(ringkeep("key", "config", ring, w.argument("first"), *words), s)
+        show(w, ring, "first")
+
+
 def bring(w: World, s: Step, before: Model) -> None:
     m, ring = w.model, s.ring
     if s.action == "clone":
@@ -196,12 +217,13 @@ def bring(w: World, s: Step, before: Model) -> None:
         arguments = (*ADMIN, "backup", "restore", w.files["backup"], "--keyring", ring, "--key", w.argument(s.key), *OFFICERS)
     w.rings.add(ring)
     m.apart |= ring in MEMBERS
-    for name, key in keys.items():
-        m.arrive(ring, name, key, s.action == "clone")
+    wholes = {name: m.arrive(ring, name, key, s.action == "clone") for name, key in keys.items()}
     result = run(w, s, before, *arguments)
     if "second" in m.latest:  # two keys may now claim one KMIP name, and the command then says so
         w.answers["name is certain", GROUP if ring in MEMBERS else ring] = False
     expect(result, s, *((0, 1, PARTLY) if "second" in m.latest and "name" in result.said else ()))
+    if (whole := wholes.get("first")) is not None:
+        follow_advice(w, s, ring, whole, result)
 
 
 def destruction(w: World, s: Step, is_protected: bool) -> None:

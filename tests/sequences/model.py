@@ -91,6 +91,11 @@ def returned(destroyed: Key, arriving: Key, is_clone: bool, time: int) -> Key:
                guard(destroyed.recorded, arriving.recorded))
 
 
+def first_version_only(rest: Key, whole: Key) -> Key:
+    """The model has one protection and one recording for all versions, so these may read either way."""
+    return Key(rest.state, {**rest.versions, 1: whole.versions[1]}, rest.protected | whole.protected, rest.recorded | whole.recorded)
+
+
 class Held(NamedTuple):
     """A session copy or a blob that an application holds. `own` is the key at the time of a blob's extraction."""
     ring: str
@@ -166,21 +171,28 @@ class Model:
         self.stored[ring, name] = self.destroyed[ring, name].twin()
         self.deletions[ring, name] -= 1
 
-    def arrive(self, ring: str, name: str, arriving: Key, is_clone: bool = False) -> None:
-        place = ring, name
+    def arrive(self, ring: str, name: str, arriving: Key, is_clone: bool = False) -> Optional[Key]:
+        """An ordinary key that arrives, or was destroyed, binds only version 1 of its rotated copy. The result is then the key as
+        it would be if all versions were bound, and the command must name the difference."""
+        place, whole = (ring, name), None
         if place in self.stored:
             key = merged(self.stored[place], arriving)
             gone = self.destroyed.get(place)
             for n in key.versions.keys() - self.stored[place].versions.keys() if gone else ():
                 key.versions[n] |= stricter(key.versions[n], gone.versions.get(n, UNSET))
+            if len(arriving.versions) == 1 < len(key.versions) and self.kind.startswith("plain"):
+                whole, key = key, first_version_only(self.stored[place], key)
         elif place in self.destroyed:
             key = returned(self.destroyed[place], arriving, is_clone, self.time)
+            if len(self.destroyed[place].versions) == 1 < len(key.versions) and self.kind.startswith("plain"):
+                whole, key = key, first_version_only(arriving, key)
         else:
             key = arriving.twin()
         if name in self.compromised:  # a gateway may restrict it at any time
             key.state |= stricter(key.state, frozenset({Setting(self.time, DECRYPT_ONLY)}))
             key.versions = {1: key.state}
         self.stored[place] = key
+        return whole
 
     def may_synchronize(self) -> None:
         """A command that reaches both keyrings may first bring them up to date."""

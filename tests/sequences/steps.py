@@ -4,7 +4,7 @@ import dataclasses
 import random
 from typing import Callable
 
-from model import GROUP, MEMBERS, Key, Model, merged, rings_of
+from model import GROUP, MEMBERS, Key, Model, rings_of
 
 # The kinds of keys, and how often a sequence has each. "large" has more versions than one transaction can store.
 KINDS = {"aes": 14, "ec": 14, "derived-aes": 5, "derived-ed25519": 7, "plain-aes": 12, "plain-ec": 12, "kmip-aes": 18, "kmip-secret": 6,
@@ -95,13 +95,7 @@ def can_destroy(m: Model, s: Step) -> bool:
 
 
 def can_arrive(m: Model, ring: str, name: str, key: Key) -> bool:
-    """A copy into one keyring of the group brings only guards. An ordinary key that arrives, or was destroyed, cannot be told from
-    a named key's version 1, and the manual does not say whether its guards then bind the other versions."""
-    own, gone = m.stored.get((ring, name)), m.destroyed.get((ring, name))
-    if m.kind.startswith("plain") and own and len(key.versions) == 1 < len(own.versions) and merged(own, key) != own:
-        return False
-    if m.kind.startswith("plain") and gone and not own and len(gone.versions) == 1 < len(key.versions) and gone != Key():
-        return False
+    """A copy into one keyring of the group brings only guards."""
     return ring not in MEMBERS or m.has(GROUP, name) and key.versions.keys() <= m.stored[ring, name].versions.keys()
 
 

@@ -10,6 +10,7 @@
 #include "client/cli/key/version.h"
 #include "client/named/key.h"
 #include "proto/key/pkcs11_numbers.h"
+#include "proto/key/restriction_options.h"
 #include "proto/key/template.h"
 #include "proto/key/way.h"
 #include "proto/policy.h"
@@ -70,9 +71,8 @@ static uint32_t missed_parts(struct key_changed change, uint32_t own)
 static void warn_of_copy(const struct report *r, const struct ringkeep_object *o, uint32_t missed)
 {
     const struct bytes attributes = bytes_of(o->attributes, o->attributes_size);
-    const uint32_t wanted = r->change.flags;
     FILE *err = r->s->err;
-    char hex[2 * ID_SIZE + 1], text[RESTRICTION_TEXT];
+    char hex[2 * ID_SIZE + 1], text[RESTRICTION_TEXT], options[RESTRICTION_OPTIONS];
     const bool is_secret = template_u64_or_zero(attributes, CKA_CLASS) == CKO_SECRET_KEY;
     (void)fprintf(err,
                   "ringkeep: warning: the keyring has another copy of this key%s, which the change "
@@ -80,18 +80,7 @@ static void warn_of_copy(const struct report *r, const struct ringkeep_object *o
                   is_secret ? ", judging by its check value" : "",
                   restriction_text(missed, restriction_of(attributes).flags, text),
                   r->s->argument[0], hex_from(bytes_of(o->object_id, ID_SIZE), hex));
-    if ((missed & RESTRICTION_USE) != 0) {
-        (void)fprintf(err, " --state %s", restriction_use_name(wanted));
-    }
-    if ((missed & RESTRICTION_PROTECTED) != 0) {
-        (void)fprintf(err, " --deletion %s",
-                      (wanted & RESTRICTION_PROTECTED) != 0 ? "protect" : "allow");
-    }
-    if ((missed & RESTRICTION_RECORDED) != 0) {
-        (void)fprintf(err, " --record-signatures %s",
-                      (wanted & RESTRICTION_RECORDED) != 0 ? "on" : "off");
-    }
-    (void)fputc('\n', err);
+    (void)fprintf(err, "%s\n", restriction_options(missed, r->change.flags, options));
 }
 
 static int by_mark(const void *a, const void *b)
