@@ -23,12 +23,14 @@ static bool is_target(const struct inventory_item *item)
 
 static enum err check_unprotected(const struct inventory_item *item)
 {
+    char hex[2 * ID_SIZE + 1];
     if ((item->tag & NAMED_PROTECTED) == 0 || !is_target(item)) {
         return ERR_OK;
     }
     client_text_set("key '%s' is protected, so nothing was destroyed; the KRCO can lift that with "
                     "'ringkeep key config' and --deletion allow",
-                    item->head->name);
+                    item->head->name[0] != '\0' ? item->head->name
+                                                : hex_from(bytes_of(item->head->id, ID_SIZE), hex));
     return ERR_KEY_PROTECTED;
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "client/base/text.h"
+#include "client/link/virtual.h"
 #include "client/named/discard.h"
 #include "gateway/kmip/guards.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -22,6 +23,7 @@ struct publication {
     bool in_turn;         /* the objects get a transaction of their own, ahead of their names */
     bool resumed;         /* an interrupted call has stored them, and moved a name */
     bool stored;          /* ahead of their names, by this call or by an interrupted one */
+    bool staged;          /* the last attempt at its names was all or nothing */
     bool visible;         /* single writes have given it a name, so a client may already use it */
 };
 
@@ -158,12 +160,15 @@ static enum err store_objects(struct publication *p)
     return ERR_OK;
 }
 
+/* A failure leaves the objects as they were, so that they can still be removed. */
 static enum err load_objects(const struct publication *p)
 {
-    uint8_t id[ID_SIZE];
     for (size_t i = 0; i < p->count; i++) {
-        memcpy(id, p->made[i]->id, ID_SIZE);
-        TRY(kmip_load(p->call, id, RINGKEEP_LINEARIZABLE, p->made[i]));
+        KMIP_OBJECT_SCOPED now = { 0 };
+        TRY(kmip_load(p->call, p->made[i]->id, RINGKEEP_LINEARIZABLE, &now));
+        kmip_object_drop(p->made[i]);
+        *p->made[i] = now;
+        now = (struct kmip_object){ 0 };
     }
     return ERR_OK;
 }
@@ -231,6 +236,7 @@ static enum err build(void *arg)
     struct publication *p = arg;
     struct kmip_call *c = p->call;
     uint32_t guards = 0;
+    p->staged = kmip_is_staging(c);
     TRY(obtain_objects(p, &guards));
     memcpy(c->placeholder, p->made[0]->uid, KMIP_UID);
     for (size_t i = 0; i < p->count; i++) {
@@ -270,14 +276,64 @@ static enum err undo(void *arg)
     return ERR_OK;
 }
 
+static enum err note_absent(void *arg, const struct keyring_visit *k)
+{
+    struct keyring_visit *absent = arg;
+    if (absent->outage == ERR_OK) {
+        *absent = *k;
+    }
+    return ERR_OK;
+}
+
+/* A group refuses names while a keyring is down, so an object that needs one is not even stored. */
+static enum err check_nameable(const struct publication *p)
+{
+    struct keyring_visit absent = { .outage = ERR_OK };
+    char name[KMIP_STATE_CLAIM];
+    bool claims = false;
+    for (size_t i = 0; i < p->count; i++) {
+        const struct ttlv_writer *list = &p->draft[i]->object.list;
+        struct bytes rest = buf_bytes(&list->buf);
+        claims =
+            claims || kmip_next_name(&rest, name) || kmip_value(list, ATTR_IMPORTED_ID).tag != 0;
+    }
+    if (claims) {
+        TRY(client_each_keyring(p->call->client, p->call->keyring, KEYRINGS_ALL, note_absent,
+                                &absent));
+    }
+    if (absent.outage == ERR_OK) {
+        return ERR_OK;
+    }
+    client_text_set("giving an object a name needs every member of the group, and %s is "
+                    "unavailable (%s); bring it back, or run 'ringkeep hagroup remove'",
+                    absent.name, err_text(absent.outage));
+    return ERR_UNREACHABLE;
+}
+
 static enum err store_pending(void *arg)
 {
     struct publication *p = arg;
     uint32_t guards = 0;
     p->stored = false;
+    TRY(check_nameable(p));
     TRY(obtain_objects(p, &guards));
     p->protected_ahead = (guards & RESTRICTION_PROTECTED) != 0;
     return ERR_OK;
+}
+
+static enum err abandon(struct publication *p, enum err failure)
+{
+    const struct client_text text = client_text_save();
+    (void)undo(p);
+    client_text_restore(&text);
+    return failure;
+}
+
+/* Whether the step that shows the objects to clients is known to have had no effect. */
+static bool is_refusal(const struct publication *p, enum err e)
+{
+    return e != ERR_OK && e != ERR_UNKNOWN_OUTCOME &&
+           (p->staged || e == ERR_UNREACHABLE || err_class_of(e) == ERR_CLASS_CALLER);
 }
 
 static enum err publish(struct publication *p)
@@ -288,15 +344,14 @@ static enum err publish(struct publication *p)
     if (!p->in_turn) {
         return kmip_transact(c, (struct transaction){ .build = build, .undo = undo, .arg = p });
     }
-    TRY(kmip_transact(c, (struct transaction){ .build = store_pending, .undo = undo, .arg = p }));
-    p->stored = true;
-    const enum err e = kmip_transact(c, (struct transaction){ .build = build, .arg = p });
-    if (e != ERR_OK && err_class_of(e) == ERR_CLASS_CALLER) {
-        const struct client_text text = client_text_save();
-        (void)undo(p);
-        client_text_restore(&text);
+    enum err e =
+        kmip_transact(c, (struct transaction){ .build = store_pending, .undo = undo, .arg = p });
+    if (e != ERR_OK) { /* whatever it has stored is pending, so no client has it */
+        return e == ERR_UNKNOWN_OUTCOME ? abandon(p, e) : e;
     }
-    return e;
+    p->stored = true;
+    e = kmip_transact(c, (struct transaction){ .build = build, .arg = p });
+    return is_refusal(p, e) ? abandon(p, e) : e;
 }
 
 enum err kmip_publish(struct kmip_call *c, struct kmip_draft *d, struct kmip_draft *public_key)

@@ -241,7 +241,9 @@ static enum err create_key(struct application *a,
     if (e == ERR_OK) {
         return ERR_OK;
     }
-    return refuse(a, e, "cannot create the key %s: %s %s", name, err_text(e), ringkeep_last_text());
+    const char *more = ringkeep_last_text();
+    return refuse(a, e, "cannot create the key %s: %s%s%s", name, err_text(e),
+                  more[0] != '\0' ? ": " : "", more);
 }
 
 static const char *use_of(const struct ringkeep_named *key)

@@ -14,7 +14,7 @@ t "a gateway starts" both_up gateway $((8200 + BASE)) {export_keys,export_privat
 serve() { sed -i "s/^keyring *=.*/keyring = $1/" gateway/gateway.conf && gateway_stop gateway && gateway_start gateway; }
 t "it serves the first keyring" serve one
 export STORED=$BUILD/tests/standalone/stored_client
-for part in states rekey records values copies; do KEYRING=one rules kmip_guard $part gateway gateway; done
+for part in states rekey replaced records values secrets copies; do KEYRING=one rules kmip_guard $part gateway gateway; done
 
 add() { "$BUILD/ringkeep" app add "$1" --transit --gateway gateway/gateway.conf "${@:2}"; }
 api() { curl -sS -m 30 --fail-with-body --cacert gateway/ca.crt -H "@$1/header" -d "$3" "https://127.0.0.1:$((8200 + BASE))/v1/transit/$2/$1"; }
@@ -32,9 +32,12 @@ t "its own context decrypts, without a warning" refused_text 0 'YQ==.*"warnings"
 t "another context does not" refused_text 22 'context' open_as tenants dHdv
 t "the command can be repeated" refused_text 0 'nothing to change' add tenants --derived
 t "an existing key does not pass for a derived one" refused_text 6 'is not derived' add late --key plain --derived
+t "a type that cannot be derived is refused with the reason" refused_text 2 'arguments: only AES' add curve --derived --type ec:P-256
 t "the option needs --transit" refused_text 2 'transit' "$BUILD/ringkeep" app add other --derived
 
 t "two keyrings form a group" as_user hagroup create both two three
 t "the gateway serves the group" serve both
 KEYRING=both rules kmip_guard group gateway gateway
+t "one keyring becomes unavailable" admin m1 keyring unassign three demo-client --po-pin-file "$(pin po)"
+KEYRING=both rules kmip_guard outage gateway gateway
 e2e_finish

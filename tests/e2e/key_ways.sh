@@ -83,6 +83,7 @@ t "the CU's failures count" guesses {1..8}
 t "the ninth locks the key for the CU" refused_text 4 'locked the key for the CU' cu_signs wrong-9
 t "the CU gets no tenth" refused_text 4 'locked the key for the CU' cu_signs wrong-10
 t "the right data is refused to the CU too" refused_text 4 'locked the key for the CU' cu_signs right
+t "key show says that the CU is locked out" refused_text 0 'note: wrong authorization data has locked the key for the CU' as_user key show demo owned
 t "the officer has the last attempt" refused_text 0 '^tries_left +1' as_user key show demo owned
 t "the officer unlocks the key with that attempt" as_user key authorize demo owned --key-secret-file right.data
 t "the CU signs again" cu_signs right

@@ -2,6 +2,7 @@
 """Tests disabled and protected KMIP objects: kmip_guard_rules.py FUNCTION GATEWAY GATEWAY, in the cluster's directory. The gateway
 exports keys from the keyring $KEYRING, and returns all attributes."""
 import concurrent.futures
+import contextlib
 import json
 import os
 import pathlib
@@ -116,6 +117,78 @@ def rekey_and_configure():
         check("a protection that races with ReKey reaches the name's holder", guards(*r.locate(named(f"raced{i}"))), ("enabled", True))
 
 
+def replaced():
+    old = r.create(named("leaked"), ACTIVE)
+    key("config", "leaked", "--state", "disabled", "--deletion", "protect")
+    new = rekey(old)
+    said = key("config", "leaked", "--state", "enabled", "--deletion", "allow")[1]
+    check("a name loosens only its holder", (guards(new), guards(old), r.ask("get", old)), (("enabled", False), ("disabled", True), DENIED))
+    check("the command says what it has left", said.count("was not applied to it"), 2)
+    check("the command says how to loosen the other", [f"key config {KEYRING} {old} {o}" in said for o in ("--state enabled", "--deletion allow")], [True] * 2)
+    key("config", "leaked", "--state", "decrypt-only")
+    check("one state tightens the holder and leaves the other", [guards(u)[0] for u in (new, old)], ["decrypt-only", "disabled"])
+    code = cli("key", "config", KEYRING, "leaked", "--key-version", "1", "--state", "enabled")[0]
+    check("a loosening that reaches no key is no success", (code, guards(old)[0]), (8, "disabled"))
+    key("config", "leaked", "--rotate-every", "90d")
+    key("config", old, "--deletion", "allow")
+    key("config", old, "--state", "enabled")
+    check("its id loosens it, even once it has settings", guards(old), ("enabled", False))
+    old = r.create(named("stolen"), ACTIVE)
+    revoke(old, 2)
+    rekey(old)
+    key("config", "stolen", "--state", "disabled")
+    key("config", "stolen", "--state", "enabled")
+    check("a name does not enable a compromised key that was replaced", guards(old)[0], "disabled")
+    old = r.register(named("db"), ACTIVE)["unique_identifier"][0]
+    new = rekey(old)
+    r.get("key_material", "get", new)
+    revoke(old)
+    check("retiring by id leaves the live key", ("holds" in key("config", old, "--state", "disabled")[1], guards(new)[0]), (False, "enabled"))
+    said = key("config", "db", "--state", "disabled")[1]
+    check("a name warns of the key that a client holds", [f"a KMIP client holds key {u}" in said for u in (new, old)], [True, False])
+    check("it says once what it does not reach", said.count("does not reach"), 1)
+
+
+def secrets():
+    def shown(name):
+        fields = json.loads(key("show", name, "--json")[0])
+        return fields["held_by"], fields["use_state"], fields["uses_known_since"] is not None
+
+    with pykmip(FIRST) as p:
+        uid = p.register(objects.SecretData(b"held", E.SecretDataType.PASSWORD, name="held"))
+        public, private = p.create_key_pair(RSA, 2048, public_name="tape", private_name="tape",
+                                            public_usage_mask=[USE.VERIFY], private_usage_mask=[USE.SIGN])
+    check("Secret Data is held, by name as by id", [shown("held"), shown(uid)], [("kmip", "unknown", True)] * 2)
+    check("a readable key that nobody has fetched is not", shown("tape"), (None, "never", True))
+    for half in public, private:
+        r.get("unique_identifier", "get", half)
+    check("it is once it was fetched, unlike its public key", [shown(u)[0] for u in (private, public)], ["kmip", None])
+    for command, *more in ("destroy",), ("clone", "--to", "two", "--target-pin-file", "secrets/demo.pin"):
+        code, _, err = cli("key", command, KEYRING, "held", *more)
+        check(f"key {command} gives the id for a KMIP name", (code, f"under that name, give its id {uid}" in err), (5, True))
+    key("config", "held", "--deletion", "protect")
+    check("a refusal names an object without a label", f"key '{uid}' is protected" in cli("key", "destroy", KEYRING, uid)[2], True)
+    r.get("unique_identifier", "activate", uid)
+    revoke(uid)
+    check("revoked Secret Data is not held", shown("held")[0], None)
+
+
+def outage():
+    def stored():
+        return sorted(row["object"] for row in json.loads(key("list", "--objects", "--json", keyring="two")[0])["rows"]
+                      if row["class"] == "secret key" or row["label"].startswith("ringkeep/kmip"))
+
+    before, (uid,) = stored(), r.locate(named("moved"))
+    for _ in range(2):
+        check("ReKey needs every keyring", (isinstance(r.ask("rekey", uid), str), "needs every member" in str(r.last.get("result_message"))), (True, True))
+    for make in r.create, r.register:
+        with contextlib.suppress(AssertionError):
+            make(named("orphan"))
+        check("so does a new name", "needs every member" in str(r.last.get("result_message")), True)
+    check("the refused requests have left nothing", (stored(), r.locate(named("moved"))), (before, [uid]))
+    check("a key without a name can still be created", r.create() in stored(), True)
+
+
 def record_ids():
     rows = json.loads(key("list", "--objects", "--json")[0])["rows"]
     return [row["object"] for row in rows if row["label"].startswith("ringkeep/kmip")]
@@ -194,5 +267,6 @@ def group():
     check("the group is in step", cli("hagroup", "synchronize", KEYRING)[0], 0)
 
 
-{"states": states, "rekey": rekey_and_configure, "records": records, "values": values, "copies": copies, "group": group}[sys.argv[1]]()
+{"states": states, "rekey": rekey_and_configure, "records": records, "values": values, "copies": copies, "group": group,
+ "replaced": replaced, "secrets": secrets, "outage": outage}[sys.argv[1]]()
 sys.exit(1 if failed else 0)

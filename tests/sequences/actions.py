@@ -100,10 +100,16 @@ def configure(w: World, s: Step, before: Model) -> None:
                "protect": ["--deletion", "protect" if value else "allow"], "record": ["--record-signatures", s.value]}[s.action]
     targets = [key for key in m.latest if key != "copy"] if s.via == "name" else [s.key]  # after a ReKey, two keys have the name
 
+    replaced = [k for ring in reached(s) for k in m.at(ring, "first")] if s.via == "name" and "second" in targets else []
+    loosens = {old > value for k in replaced for old in values(getattr(k, guard))}  # a name does not loosen the key that has lost it
+
     def change(rings: list[str]) -> None:
         for ring in rings:
             for name in targets:
+                was = m.stored[ring, name].twin()
                 m.stored[ring, name].set(guard, value, m.time, s.version)
+                if name == "first" and True in loosens:
+                    m.stored[ring, name] = was.either(m.stored[ring, name]) if False in loosens else was
 
     change(reached(s))
     result = run(w, s, before, "key", "config", s.ring, w.name if s.via == "name" else w.argument(s.key), *options)

@@ -11,6 +11,9 @@
 /* The objects whose KMIP records are looked up, at a request each. */
 #define OLDEST_OBJECTS 4u
 #define NEWEST_OBJECTS 48u
+/* KMIP's object types that are no secrets. */
+#define TYPE_CERTIFICATE 1u
+#define TYPE_PUBLIC_KEY 3u
 
 struct key_custody key_custody_of(struct bytes attributes)
 {
@@ -18,9 +21,12 @@ struct key_custody key_custody_of(struct bytes attributes)
     bool local = false, sensitive = false;
     (void)!template_get_bool(attributes, CKA_LOCAL, &local);
     (void)!template_get_bool(attributes, CKA_SENSITIVE, &sensitive);
+    if (kmip_is_value(attributes)) {
+        return (struct key_custody){ .readable = true, .is_value = true };
+    }
     return (struct key_custody){
         .imported = (class == CKO_SECRET_KEY || class == CKO_PRIVATE_KEY) && !local,
-        .readable = class == CKO_SECRET_KEY && !sensitive
+        .readable = class == CKO_SECRET_KEY && !sensitive,
     };
 }
 
@@ -36,6 +42,12 @@ void key_custody_read(const struct record_store *store,
         const struct bytes attributes = kmip_state_attributes(buf_bytes(&value));
         k->stage = kmip_state_at(attributes, clock_wall_s(clock_system()));
         k->fresh = ttlv_number(kmip_state_value(attributes, "Fresh")) != 0;
+        if (k->is_value) {
+            const uint64_t type = ttlv_number(kmip_state_value(attributes, "Object Type"));
+            k->readable = type != TYPE_CERTIFICATE && type != TYPE_PUBLIC_KEY;
+            k->imported =
+                k->readable && kmip_state_value(attributes, "Random Number Generator").tag == 0;
+        }
     }
 }
 

@@ -11,9 +11,10 @@
 struct key_custody {
     bool imported, readable; /* its value came from outside the core; it can be read */
     unsigned stage;          /* the enum kmip_stage of its KMIP record, or 0 if it has none */
+    bool is_value;           /* KMIP stores it as a data object */
     bool fresh;              /* by that record, no Get has returned it */
 };
-/* For a private or secret key. The result is all zero for any other object. */
+/* For a private or secret key, or one of KMIP's values. It is all zero for any other object. */
 struct key_custody key_custody_of(struct bytes attributes);
 /* Adds what the object's KMIP record says. One that cannot be read counts as Pre-Active. */
 void key_custody_read(const struct record_store *store,

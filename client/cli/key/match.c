@@ -405,6 +405,22 @@ enum err key_match_none(struct cli *s, const char *name)
                      name);
 }
 
+/* Secret Data has a name in KMIP, but no label. */
+static enum err fail_unmatched(struct cli *s, const struct lookup *l)
+{
+    const struct record_store store = { l->c, l->keyring_id };
+    struct kmip_holders h;
+    char hex[2 * ID_SIZE + 1];
+    if (l->m->class[0] != UINT64_MAX ||
+        key_kmip_holders(&store, l->m->name, RECORD_LOCAL, &h) != ERR_OK || h.count == 0) {
+        return key_match_none(s, l->m->name);
+    }
+    return cli_error(s, ERR_NOTFOUND,
+                     "no object '%s' in this keyring; to reach the one that KMIP clients find "
+                     "under that name, give its id %s",
+                     l->m->name, hex_from(bytes_of(h.id[0], ID_SIZE), hex));
+}
+
 /* Resolves the key in m->name, or else in the command's second argument. An object id matches only
  * that object; any other name matches by CKA_ID or label. Reports ERR_NOTFOUND. */
 static enum err key_match_find(struct cli *s,
@@ -416,6 +432,7 @@ static enum err key_match_find(struct cli *s,
     if (m->name == NULL) {
         m->name = s->argument[1];
     }
+    const uint64_t wanted = m->class[0];
     enum err e = look_up(&l);
     if (e == ERR_OK && m->count == 0 && (m->or_public || m->or_certificate)) {
         m->class[0] = m->or_public ? CKO_PUBLIC_KEY : CKO_CERTIFICATE;
@@ -431,6 +448,10 @@ static enum err key_match_find(struct cli *s,
     if (e == ERR_OK && m->count == 0 && m->or_kmip_name) {
         e = by_kmip_name(&l);
     }
+    if (m->or_kmip_name &&
+        template_u64_or_zero(buf_bytes(&m->attributes), CKA_CLASS) != CKO_PUBLIC_KEY) {
+        m->class[0] = wanted; /* the search for a public key is not what found it */
+    }
     if (e == ERR_OK) {
         e = m->error;
     }
@@ -441,7 +462,7 @@ static enum err key_match_find(struct cli *s,
     if (m->count > 0 || take_unlisted(m)) {
         return ERR_OK;
     }
-    return key_match_none(s, m->name);
+    return fail_unmatched(s, &l);
 }
 
 int key_match_name(const json_t *row, char *out, size_t size)

@@ -322,10 +322,11 @@ enum err cli_key_config(struct cli *s)
                            .follows_kmip = true };
     struct ringkeep_named_settings set = { 0 };
     KEY_RESTRICTION_SCOPED wanted = { .version = 0 };
-    const unsigned fields = (o->min_decryption != NULL ? RINGKEEP_SET_MIN_DECRYPTION : 0) |
-                            (o->min_encryption != NULL ? RINGKEEP_SET_MIN_ENCRYPTION : 0) |
-                            (o->rotate_every != NULL ? RINGKEEP_SET_ROTATE_PERIOD : 0) |
-                            (o->deletion != NULL ? RINGKEEP_SET_DELETION_ALLOWED : 0);
+    unsigned noted = 0;
+    unsigned fields = (o->min_decryption != NULL ? RINGKEEP_SET_MIN_DECRYPTION : 0) |
+                      (o->min_encryption != NULL ? RINGKEEP_SET_MIN_ENCRYPTION : 0) |
+                      (o->rotate_every != NULL ? RINGKEEP_SET_ROTATE_PERIOD : 0) |
+                      (o->deletion != NULL ? RINGKEEP_SET_DELETION_ALLOWED : 0);
     uint8_t id[ID_SIZE];
     TRY(key_named_settings(s, &set));
     TRY(key_restriction_parse(s, &wanted));
@@ -343,7 +344,8 @@ enum err cli_key_config(struct cli *s)
         (denies || !restricts || (fields & ~RINGKEEP_SET_DELETION_ALLOWED) != 0)) {
         return refuse_nameless(s);
     }
-    TRY(key_restriction_prepare(s, &store, &m, &wanted));
+    wanted.noted = &noted;
+    TRY(key_kmip_prepare(s, &store, &m, &wanted, &fields));
     if (m.named == NULL) {
         TRY(key_restriction_apply(s, &store, &m, &wanted));
         uint8_t object_id[ID_SIZE];
@@ -357,7 +359,7 @@ enum err cli_key_config(struct cli *s)
         const unsigned settings = only_protection ? 0 : fields;
         TRY(configure_all(s, &store, settings, &set, &wanted, &m));
     }
-    TRY(key_kmip_configure(s, &store, &m));
+    TRY(key_kmip_configure(s, &store, &m, &wanted));
     return key_show_configured(s, &store, &m);
 }
 

@@ -269,6 +269,12 @@ static enum err describe_attempts(struct cli *s,
     if (locked && !s->options.json) {
         (void)fprintf(s->err, "ringkeep: note: %s\n", KEY_LOCKED_TEXT);
     }
+    if (!locked && age.failed >= key_locked_after(ROLE_CU, LIMIT_MAX_FAIL)) {
+        (void)json_object_set_new(fields, "locked_for_cu", json_true());
+        if (!s->options.json) {
+            (void)fprintf(s->err, "ringkeep: note: %s\n", KEY_LOCKED_FOR_CU_TEXT);
+        }
+    }
     return ERR_OK;
 }
 

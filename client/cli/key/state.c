@@ -315,7 +315,8 @@ static struct key_changed changed_by(const struct key_restriction *x)
 {
     const struct restriction_change made =
         named_restriction_change(x->recording, x->state, x->protection);
-    return (struct key_changed){ made.parts, made.state.flags, .version = x->version };
+    return (struct key_changed){ made.parts, made.state.flags, .version = x->version,
+                                 .noted = x->noted };
 }
 
 enum err key_restriction_apply(struct cli *s,

@@ -12,9 +12,10 @@ struct key_restriction {
     enum ringkeep_protection protection;
     struct restriction_change recording; /* no parts without --record-signatures */
     uint32_t version;                    /* 0: the whole key */
-    bool loosens;   /* it lifts the protection or the recording, or lets some version do more */
-    bool adopts;    /* see struct restrict_request */
-    struct buf own; /* the use flags of each version, oldest first, or 0 if they are the key's */
+    bool loosens;    /* it lifts the protection or the recording, or lets some version do more */
+    bool adopts;     /* see struct restrict_request */
+    struct buf own;  /* the use flags of each version, oldest first, or 0 if they are the key's */
+    unsigned *noted; /* see struct key_changed */
 };
 void key_restriction_drop(struct key_restriction *x);
 #define KEY_RESTRICTION_SCOPED __attribute__((cleanup(key_restriction_drop))) struct key_restriction

@@ -289,10 +289,13 @@ static void warn_of_raw_rsa(const struct report *r)
 
 static void note_ways(const struct report *r)
 {
+    _Static_assert(WAYS <= 32, "a way is a bit of `noted`");
+    unsigned none = 0, *noted = r->change.noted != NULL ? r->change.noted : &none;
     bool first = true;
     for (unsigned way = 0; way < WAYS; way++) {
         const char *text = way_unreached((enum way)way, r->change.flags, r->keys);
-        if (text != NULL) {
+        if (text != NULL && (*noted & 1u << way) == 0) {
+            *noted |= 1u << way;
             (void)fprintf(r->s->err, "%s%s",
                           first ? "ringkeep: note: the change does not reach " : "; nor ", text);
             first = false;

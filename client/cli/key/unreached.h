@@ -11,6 +11,7 @@ struct key_changed {
     uint32_t parts, flags; /* as in struct restriction_change */
     uint32_t version;      /* 0: the whole key */
     bool is_new;           /* the command has just stored the key, so it has yielded nothing */
+    unsigned *noted; /* optional: a bit for each way that the command has named for another key */
 };
 /* Writes warnings and notes to standard error, after the change was made. Reports its error. */
 enum err key_unreached_report(struct cli *s,
