@@ -18,5 +18,7 @@ if [ -z "${STEPS:-}${SEED:-}" ]; then # these have found faults
     STEPS="create value=plain-ec; $rotated; record value=on; state value=decrypt-only; destroy; clone ring=other value=home" sequences 1
     STEPS='create value=plain-ec; clone value=other; rotate; state ring=other value=disabled; record ring=other value=on;
         archive ring=other; unarchive single=1 watch=1' sequences 1
+    STEPS='create value=kmip-aes; state value=disabled; protect value=on; rekey; state value=decrypt-only via=name;
+        state value=enabled via=name; protect value=off via=name' sequences 1
 fi
 e2e_finish
