@@ -210,6 +210,20 @@ static enum err configure(struct cli *s,
     return ERR_OK;
 }
 
+static enum err configure_unreached(struct cli *s,
+                                    const struct record_store *store,
+                                    const struct kmip_holders *h,
+                                    unsigned *noted,
+                                    struct buf *reached)
+{
+    for (size_t i = 0; i < h->count; i++) {
+        if (!key_kmip_lists(buf_bytes(reached), h->id[i])) {
+            TRY(configure(s, store, h->id[i], noted, reached));
+        }
+    }
+    return ERR_OK;
+}
+
 static enum err fail_search(struct cli *s, enum err e)
 {
     return client_use_fail(
@@ -231,11 +245,7 @@ enum err key_kmip_configure(struct cli *s,
         if (round == 0 && h.count > 0) {
             warn_if_held(s, store, m, made);
         }
-        for (size_t i = 0; i < h.count; i++) {
-            if (!key_kmip_lists(buf_bytes(&reached), h.id[i])) {
-                TRY(configure(s, store, h.id[i], made->noted, &reached));
-            }
-        }
+        TRY(configure_unreached(s, store, &h, made->noted, &reached));
         if (reached.size == before) {
             if (h.count > 0) {
                 e = key_kmip_warn_of_replaced(s, store, h.id[0], buf_bytes(&reached));
