@@ -182,9 +182,20 @@ static enum err one_round(struct ha_group *g,
     return e;
 }
 
+/* Another process may have synchronized the members since the last check, so a call that no member
+ * may serve gets a check of its own. If that fails, the members stay excluded. */
+static void check_before_refusing(struct ha_group *g, const struct virtual_call *call)
+{
+    const unsigned excluded = excluded_members(g, call);
+    if (excluded != 0 && ha_choose(g, excluded, HA_IN_ORDER) == NULL) {
+        (void)ha_check(g, ha_reachable(g), LIMIT_HA_SILENCE_MS, HA_ROUTINE);
+    }
+}
+
 enum err ha_serve(struct ha_group *g, const struct virtual_call *call, struct ha_member **by)
 {
     bool again = false;
+    check_before_refusing(g, call);
     enum err e = one_round(g, call, LIMIT_HA_SILENCE_MS, by, &again);
     uint64_t until_ms = 0;
     if (again && !call->optional) {

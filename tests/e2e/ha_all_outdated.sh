@@ -19,5 +19,5 @@ t "the other records its signatures" as_user key config right orders --record-si
 t "the gateway names the cause" wait_ok 20 "the refusal" refused_text 0 "\\[\"$cause\"\\].* 503$" transit
 t "the command line names the cause" refused_text 3 "sign: $cause" signs
 t "the group is synchronized" as_user hagroup synchronize pair
-t "the gateway uses the key again" wait_ok 20 "a signature" refused_text 0 ' 200$' transit
+t "the gateway uses the key again at once" refused_text 0 ' 200$' transit
 e2e_finish

@@ -20,5 +20,9 @@ if [ -z "${STEPS:-}${SEED:-}" ]; then # these have found faults
         archive ring=other; unarchive single=1 watch=1' sequences 1
     STEPS='create value=kmip-aes; state value=disabled; protect value=on; rekey; state value=decrypt-only via=name;
         state value=enabled via=name; protect value=off via=name' sequences 1
+    STEPS='create ring=pair value=ec via=transit; session ring=pair version=1; rotate ring=pair single=1;
+        record ring=pair value=on down=left; state ring=pair value=decrypt-only down=right; synchronize ring=pair single=1' sequences 1
+    STEPS='create ring=pair value=plain-ec; session ring=pair version=1; record ring=pair value=on down=left single=1;
+        protect ring=pair value=on down=right; synchronize ring=pair single=1' sequences 1
 fi
 e2e_finish
