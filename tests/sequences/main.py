@@ -26,6 +26,7 @@ from token_session import CLASS, PROHIBITED, TOKEN, UNIQUE_ID, YES, Refused
 
 DATA_OBJECT = 0
 PURGE_EVERY = 10  # sequences in a keyring
+PROGRESS_EVERY = 25  # seeds
 taken: collections.Counter[str] = collections.Counter()
 emptied: collections.Counter[str] = collections.Counter()
 
@@ -131,6 +132,8 @@ def search(first: int, count: int) -> bool:
             if is_new:
                 seen.add((failure.rule, failure.sequence[0].ring))
             report(f"seed {seed}{', shrunk' if is_new else ''}", shrunk(failure) if is_new else failure)
+        if seed % PROGRESS_EVERY == 0:
+            print(f"# seeds {first} to {seed} are done after {time.monotonic() - began:.0f} s", flush=True)
     print(f"# {time.monotonic() - began:.0f} s; steps: {', '.join(f'{n} {action}' for action, n in taken.most_common())}")
     if failures == 0:
         print(f"ok the model agrees with the sequences of the seeds {first} to {first + count - 1}")
