@@ -3,6 +3,7 @@
 #include "proto/key_grace.h"
 
 #include <stdio.h>
+#include <string.h>
 
 bool key_grace_warning(const struct policy_changes *given,
                        unsigned cluster_days,
@@ -29,10 +30,12 @@ bool key_grace_warning(const struct policy_changes *given,
         cause = "the given policies or template have key_grace_days=0";
         later = "remove that 0, and run: ringkeep cluster key-grace 7";
     }
+    /* An apostrophe would end the quotes of the command that the user pastes. */
+    const char *word = strchr(label, '\'') == NULL ? label : "KEYRING";
     (void)snprintf(out, KEY_GRACE_WARNING,
                    "without a grace period, a destroyed key cannot be undeleted: %s. To add one, "
                    "the KRSO runs: ringkeep policy set --keyring '%s' --policy key_grace_days=%u; "
                    "for later keyrings, %s",
-                   cause, label, cluster_days != 0 ? cluster_days : KEY_GRACE_USUAL_DAYS, later);
+                   cause, word, cluster_days != 0 ? cluster_days : KEY_GRACE_USUAL_DAYS, later);
     return true;
 }

@@ -40,6 +40,7 @@ t "nothing remains deleted" deleted_are
 # -- the cluster's setting; key_grace_long.sh has the other ways to set it and to create a keyring --
 set_grace() { admin m1 cluster key-grace "$1" --co-pin-file "$(pin "${2:-co}")"; }
 t "a keyring without a grace period is created with a warning" refused_text 0 'without a grace period' new_keyring bare
+t "a label with an apostrophe stays out of the advised command" refused_text 0 "policy set --keyring 'KEYRING' " new_keyring "o'brien"
 t "the setting needs the CO" refused 4 set_grace 5 po
 t "it takes only days" refused_text 2 'give the grace period as a number of days' set_grace 91
 t "the CO sets it" set_grace 5
