@@ -34,8 +34,7 @@ static void clear_fresh(struct kmip_call *c, struct kmip_object *o)
 static enum err check_get(struct kmip_call *c, const struct kmip_object *o)
 {
     const enum err e = kmip_check_readable(c, o);
-    const uint32_t state = restriction_of(buf_bytes(&o->native)).flags;
-    if (e != ERR_OK && (o->below_decryption || (state & RESTRICTION_DISABLED) != 0)) {
+    if (e != ERR_OK && (o->below_decryption || (o->guards & RESTRICTION_DISABLED) != 0)) {
         use_notes_send(c->client, c->keyring, o->id, USE_NOTE_REFUSED);
     }
     return e;
