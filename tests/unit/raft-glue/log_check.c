@@ -18,22 +18,26 @@ TestSuite(log_check, .timeout = 300); /* ASan needs 30 s of a core that four tes
 
 enum { OBJECTS = 60, THRESHOLD = 25, TRAILING = 10 };
 
-/* The check needs two snapshots, because it compares the cluster ids of their manifests. */
-static bool has_two_snapshots(struct raft_net *n, void *arg)
+static bool has_newer_snapshot(struct raft_net *n, void *index)
 {
-    (void)arg;
-    return raft_net_status(n, 0).snapshot_index >= 2 * THRESHOLD;
+    return raft_net_status(n, 0).snapshot_index > *(const uint64_t *)index;
 }
 
-/* Writes a Raft log at `path` and kills its member. `n` stays open to keep the directory. */
+/* Writes a Raft log at `path` and kills its member. `n` stays open to keep the directory. The check
+ * needs two snapshots, because it compares the cluster ids of their manifests. The threshold counts
+ * from the last snapshot, which a slow disk delays, so each half of the objects waits for one. */
 static void make_log(struct raft_net *n, char path[160])
 {
+    _Static_assert(OBJECTS / 2 >= THRESHOLD, "each half makes a snapshot due");
     struct raft_net_answer a;
     raft_net_open_small(n, 1, THRESHOLD, TRAILING);
-    for (uint32_t k = 1; k <= OBJECTS; k++) {
-        raft_net_create(n, k, 100, &a);
+    for (uint32_t half = 0; half < 2; half++) {
+        uint64_t before = raft_net_status(n, 0).snapshot_index;
+        for (uint32_t k = 1; k <= OBJECTS / 2; k++) {
+            raft_net_create(n, half * OBJECTS / 2 + k, 100, &a);
+        }
+        cr_assert(raft_net_until(n, 20000, has_newer_snapshot, &before));
     }
-    cr_assert(raft_net_until(n, 20000, has_two_snapshots, NULL));
     raft_net_run(n, 200);
     raft_net_kill(n, 0);
     (void)snprintf(path, 160, "%s/raft", n->nodes[0].dir);
