@@ -106,8 +106,11 @@ oldest=$(find m1/audit -name '*.log' | sort | head -n 1)
 mv "$oldest" oldest.log
 t "a deleted file is a gap" says 3 'm1: records 1 to .* were deleted' --signed foreign.crt
 mv oldest.log "$oldest"
+# If m3 was slow, the client also asked another member, whose record of the file remains.
+release_code=$(search --json --signed pki/release.txt | json '3 if {r["member"] for r in d["documents"][0]["records"]} == {"m3"} else 0')
 t "m3 is removed" retry_ok 60 "the cluster is settled" admin m1 member remove m3 --po-pin-file "$(pin po)"
-t "its log is missed" says 3 'm3: log .* of this removed member is missing' --signed pki/release.txt
+t "its log is missed" says "$release_code" 'm3: log .* of this removed member is missing' --signed pki/release.txt
+t "without that log, nothing is called unsigned" says 3 'm3: log .* of this removed member is missing' --signed foreign.crt
 t "its files record that it left" wait_ok 20 "the record" grep -rq 'core left the cluster' m3/audit
 cp m3/audit/*.log archive
 t "the logs are archived again" save
