@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "appliance/backup/restore.h"
+#include "proto/key/way.h"
 #include "proto/stored/destroys.h"
 #include "proto/frame.h"
 #include "proto/module.h"
@@ -233,6 +234,7 @@ static void on_live_attributes(void *arg, enum err e, const struct core_reply *r
     bool is_record = false;
     if (e == ERR_OK) {
         const struct bytes attributes = reply->section[CORE_OUT(ATTRIBUTES, attributes)];
+        WAY_ASSERT(RESTORE, LATER, INHERITED);
         x->reseal.restriction = restriction_of(attributes);
         is_record = stored_kind_of(x->reseal.id, attributes, NULL) == STORED_KEY_STATE;
     }

@@ -6,6 +6,7 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/restriction.h"
 #include "proto/key/template.h"
+#include "proto/key/way.h"
 
 /* Attributes that can change, and which value wins a conflict. */
 enum winner { FALSE_WINS, TRUE_WINS, LATER_WINS };
@@ -95,6 +96,8 @@ static struct bytes winner_of(const struct ha_copies *x, size_t rule, struct byt
 
 struct restriction ha_merged_restriction(const struct ha_copies *x)
 {
+    WAY_ASSERT_INHERITS_ALL(HA_GROUP);
+    WAY_ASSERT(HA_GROUP, LATER, INHERITED);
     struct restriction merged = { 0 };
     for (unsigned i = 0; i < RINGKEEP_HA_MEMBERS; i++) {
         merged = restriction_merge(merged, restriction_of(buf_bytes(&x->of[i])));

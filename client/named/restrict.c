@@ -12,6 +12,7 @@
 #include "client/ops.h"
 #include "client/route.h"
 #include "client/transaction.h"
+#include "proto/key/way.h"
 #include "proto/version.h"
 #include "proto/wire.h"
 
@@ -156,6 +157,7 @@ static enum err list_parts(struct plan *p)
     REQUIRE(named_is_usable(p->key) || p->key->shown.revision != 0, ERR_NOTFOUND);
     const struct key_state k = named_state(p->key);
     uint32_t first = version, last = version;
+    WAY_ASSERT(ROTATION, LATER, INHERITED);
     if (version == 0) {
         first = k.oldest;
         last = p->key->shown.revision != 0 ? k.latest + 1 : k.latest;

@@ -7,6 +7,7 @@
 #include "keyring/store/changes.h"
 #include "keyring/store/export.h"
 #include "keyring/store/tombstones.h"
+#include "proto/key/way.h"
 #include "proto/stored/destroys.h"
 #include "proto/version.h"
 #include "sks/blob.h"
@@ -43,6 +44,7 @@ static enum err restore_object(struct apply *a, struct bytes key, struct bytes v
         !bytes_equal(bytes_of(h.object_id, ID_SIZE), object)) {
         return ERR_REFUSED;
     }
+    WAY_ASSERT_INHERITS_ALL(ELSEWHERE); /* the sealed object is stored unchanged */
     const struct rows_key handle = rows_key_number(keyring, row->handle);
     if (write) {
         TRY(store_txn_put(a->t, STORE_HANDLES, rows_key_bytes(&handle), object));

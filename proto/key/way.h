@@ -20,6 +20,24 @@ enum way_keys {
     WAY_FOR_READABLE = 1 << 4
 };
 
+/* The cells as constants, such as WAY_CLONE_DISABLED. */
+enum {
+#define WAY(name, protected, decrypt_only, disabled, recorded, later, ...)                         \
+    WAY_##name##_PROTECTED = WAY_IS_##protected,                                                   \
+    WAY_##name##_DECRYPT_ONLY = WAY_IS_##decrypt_only, WAY_##name##_DISABLED = WAY_IS_##disabled,  \
+    WAY_##name##_RECORDED = WAY_IS_##recorded, WAY_##name##_LATER = WAY_IS_##later,
+#include "proto/table/way.def"
+};
+/* For code that can follow only one rule: the build fails there if the cell has another. */
+#define WAY_ASSERT(way, column, rule)                                                              \
+    _Static_assert((int)WAY_##way##_##column == (int)WAY_IS_##rule,                                \
+                   "way.def: this code needs " #rule " in row " #way ", column " #column)
+#define WAY_ASSERT_INHERITS_ALL(way)                                                               \
+    WAY_ASSERT(way, PROTECTED, INHERITED);                                                         \
+    WAY_ASSERT(way, DECRYPT_ONLY, INHERITED);                                                      \
+    WAY_ASSERT(way, DISABLED, INHERITED);                                                          \
+    WAY_ASSERT(way, RECORDED, INHERITED)
+
 /* The guards for which the way has this rule. */
 uint32_t way_guards(enum way way, enum way_rule rule);
 /* Whether the way is closed to a key with these guards. */

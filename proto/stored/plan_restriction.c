@@ -6,6 +6,7 @@
 #include <sys/param.h>
 
 #include "proto/key/restriction_options.h"
+#include "proto/key/way.h"
 #include "proto/stored/planner.h"
 #include "proto/stored/use_tombstone.h"
 
@@ -253,6 +254,9 @@ static void plan_arrival(struct copy_plan *p, struct copy_step *s)
     } else {
         return;
     }
+    WAY_ASSERT(BLOB, LATER, INHERITED);
+    WAY_ASSERT(ARCHIVE, LATER, INHERITED);
+    WAY_ASSERT(RESTORE, LATER, INHERITED);
     s->restriction = with_last_use(p, within_key(p, s, incoming), last_use(p, s));
     detach_from_latest(p, s);
     s->restricts = restriction_is_behind(written, s->restriction);

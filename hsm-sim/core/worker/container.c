@@ -319,6 +319,12 @@ static enum err seal_one(struct container_job *job,
         u->renames = true;
         TRY(rename_object(job, u, choice->rename, &attributes));
     }
+    /* The object keeps the state that it was packed with, and the target can only tighten it. */
+    WAY_ASSERT_INHERITS_ALL(CLONE);
+    WAY_ASSERT_INHERITS_ALL(BLOB);
+    WAY_ASSERT_INHERITS_ALL(ARCHIVE);
+    WAY_ASSERT_INHERITS_ALL(ELSEWHERE);
+    WAY_ASSERT_INHERITS_ALL(HA_GROUP);
     TRY(restrict_arrival(job->w, o, choice->min_state, &restricted, &u->tightened[job->count]));
     uint8_t *at = u->a->at + u->size;
     TRY(seal_here(job, u, at + 4, u->a->left - u->size - 4, &size));

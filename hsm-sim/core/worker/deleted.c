@@ -120,6 +120,10 @@ enum err worker_undelete(struct worker *w, const struct core_request *r, struct 
     } else if (template.size > 0) {
         TRY(key_use_change(&use, template, bytes_of(NULL, 0), &attributes));
     }
+    WAY_ASSERT(UNDELETION, PROTECTED, EXEMPT); /* see restrict_check_destroy */
+    WAY_ASSERT(UNDELETION, DECRYPT_ONLY, INHERITED);
+    WAY_ASSERT(UNDELETION, DISABLED, INHERITED);
+    WAY_ASSERT(UNDELETION, RECORDED, INHERITED);
     TRY(restrict_arrival(w, &use.opened, min_state, &restricted, &tightened));
     TRY(key_use_reseal(&use, use.keys, a));
     TRY(answer_copy(a, use.opened.a));

@@ -284,6 +284,13 @@ enum err worker_copy(struct worker *w, const struct core_request *r, struct answ
     TRY(worker_may_make(use.keys));
     TRY(check_copy_guards(&use, kind, r->section[CORE_IN(COPY, template)]));
     TRY(may_copy(&use));
+    /* The state is among the attributes that the copy takes over. */
+    WAY_ASSERT(STORED_COPY, PROTECTED, INHERITED);
+    WAY_ASSERT(STORED_COPY, DECRYPT_ONLY, INHERITED);
+    WAY_ASSERT(STORED_COPY, RECORDED, INHERITED);
+    WAY_ASSERT(SESSION_COPY, PROTECTED, INHERITED);
+    WAY_ASSERT(SESSION_COPY, DECRYPT_ONLY, INHERITED);
+    WAY_ASSERT(SESSION_COPY, RECORDED, INHERITED);
     TRY(buf_append(&changed, use.opened.a, LIMIT_BLOB));
     const uint32_t usage = use.info->usage;
     struct key_info *info = use.opened.has_info ? &use.opened.info : NULL;
@@ -310,7 +317,8 @@ static enum err may_reveal(struct key_use *use)
         return ERR_SENSITIVE;
     }
     if (k->class != SEAL_CLASS_SECRET) { /* the record of a disabled key stays readable */
-        REQUIRE((k->flags & SEAL_DISABLED) == 0 || !kmip_is_value(use->opened.a), ERR_KEY_DISABLED);
+        REQUIRE(!way_refuses(WAY_READ, restrict_guards(k)) || !kmip_is_value(use->opened.a),
+                ERR_KEY_DISABLED);
         return ERR_OK;
     }
     if ((k->flags & SEAL_SENSITIVE) != 0 || (k->flags & SEAL_EXTRACTABLE) == 0 ||

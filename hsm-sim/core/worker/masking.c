@@ -7,6 +7,7 @@
 #include "hsm-sim/core/worker/container.h"
 #include "proto/blob_offsets.h"
 #include "proto/envelope.h"
+#include "proto/key/way.h"
 
 static const struct container_gate masking = { POLICY_PRIVATE_MASKING, POLICY_SECRET_MASKING };
 static const struct container_gate unmasking = { POLICY_PRIVATE_UNMASKING,
@@ -104,6 +105,8 @@ enum err key_use_open_masked(struct key_use *u,
     TRY(container_open(key, NULL, &h, container, w->plain.data));
     TRY(worker_container_key(bytes_of(w->plain.data, u->size), &u->opened));
     u->opened.header.kind = BLOB_OFFBOARD;
+    WAY_ASSERT_INHERITS_ALL(BLOB);
+    WAY_ASSERT(BLOB, LATER, INHERITED);
     if (container.size < blob.size) {
         BUF_SCOPED unused = { 0 }; /* a use reads the state from the key section */
         TRY(object_restrict(restriction_merge(restriction_of(u->opened.a), stored), &unused,

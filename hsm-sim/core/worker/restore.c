@@ -10,6 +10,7 @@
 #include "proto/backup/conflict.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
+#include "proto/key/way.h"
 #include "proto/stored/inventory.h"
 
 /* Uses the time in microseconds, because an object can leave and return within a second. */
@@ -85,6 +86,7 @@ enum err worker_restore_object(struct worker *w, const struct core_request *r, s
     if (r->number != 0) {
         TRY(find_copy(&use, r->number, &target));
     }
+    WAY_ASSERT_INHERITS_ALL(RESTORE);
     return key_use_reseal(&use, target, a);
 }
 

@@ -7,6 +7,7 @@
 
 #include "base/crypt/digest.h"
 #include "proto/blob_offsets.h"
+#include "proto/key/way.h"
 
 #define LINK_AAD (BLOB_HEADER + COPY_LINK_NONCE)
 
@@ -248,6 +249,7 @@ enum err worker_copy_open(struct key_use *u,
         u->origin = *copy.origin;
         return unseal(u, copy.own, source, sections);
     }
+    WAY_ASSERT(SESSION_COPY, LATER, INHERITED);
     TRY(open_stored(u, copy.stored));
     if (!u->follows || !id_equal(u->origin.fingerprint, copy.origin->fingerprint)) {
         return open_destroyed(u, &copy, source);
