@@ -3,7 +3,9 @@
 #include "proto/key_grace.h"
 
 #include <stdio.h>
-#include <string.h>
+
+#include "base/limits.h"
+#include "base/shell_word.h"
 
 bool key_grace_warning(const struct policy_changes *given,
                        unsigned cluster_days,
@@ -30,12 +32,13 @@ bool key_grace_warning(const struct policy_changes *given,
         cause = "the given policies or template have key_grace_days=0";
         later = "remove that 0, and run: ringkeep cluster key-grace 7";
     }
-    /* An apostrophe would end the quotes of the command that the user pastes. */
-    const char *word = strchr(label, '\'') == NULL ? label : "KEYRING";
+    char word[SHELL_WORD_SIZE(LIMIT_LABEL)];
+    const bool fits = shell_word_format(label, SHELL_QUOTES_ALWAYS, word, sizeof word);
     (void)snprintf(out, KEY_GRACE_WARNING,
                    "without a grace period, a destroyed key cannot be undeleted: %s. To add one, "
-                   "the KRSO runs: ringkeep policy set --keyring '%s' --policy key_grace_days=%u; "
+                   "the KRSO runs: ringkeep policy set --keyring %s --policy key_grace_days=%u; "
                    "for later keyrings, %s",
-                   cause, word, cluster_days != 0 ? cluster_days : KEY_GRACE_USUAL_DAYS, later);
+                   cause, fits ? word : "KEYRING",
+                   cluster_days != 0 ? cluster_days : KEY_GRACE_USUAL_DAYS, later);
     return true;
 }

@@ -6,6 +6,7 @@
 
 #include "appliance/checklist/internal.h"
 #include "base/location.h"
+#include "base/shell_word.h"
 
 static const struct check checks[CHECK_COUNT] = {
 #define CHECK(id, name, kind, judge, where, requirement, problem, fix)                             \
@@ -90,15 +91,7 @@ void verdict_fix(struct verdict *v, const char *format, ...)
 
 void verdict_fix_word(struct verdict *v, const char *before, const char *word)
 {
-    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
-    const char *quote = word[strspn(word, plain)] == '\0' ? "" : "'";
-    verdict_fix(v, "%s%s", before, quote);
-    for (; *word != '\0'; word++) {
-        if (*word == '\'') {
-            verdict_fix(v, "'\\''");
-        } else {
-            verdict_fix(v, "%c", *word);
-        }
-    }
-    verdict_fix(v, "%s", quote);
+    verdict_fix(v, "%s", before);
+    const size_t used = strlen(v->fix);
+    (void)shell_word_format(word, SHELL_QUOTES_IF_NEEDED, v->fix + used, sizeof v->fix - used);
 }

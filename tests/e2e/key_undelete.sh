@@ -40,7 +40,18 @@ t "nothing remains deleted" deleted_are
 # -- the cluster's setting; key_grace_long.sh has the other ways to set it and to create a keyring --
 set_grace() { admin m1 cluster key-grace "$1" --co-pin-file "$(pin "${2:-co}")"; }
 t "a keyring without a grace period is created with a warning" refused_text 0 'without a grace period' new_keyring bare
-t "a label with an apostrophe stays out of the advised command" refused_text 0 "policy set --keyring 'KEYRING' " new_keyring "o'brien"
+odd="it's \$(touch x)"
+pasted() { (ringkeep() { as_user "$@"; } && eval "$1") && [ ! -e x ]; } # LINE
+create_odd() { new_keyring "$odd" >said 2>&1 && cat said; }
+t "a keyring with shell syntax in its label is created" create_odd
+t "the advised command works when pasted, and runs nothing else" pasted "$(sed -n 's/.*the KRSO runs: \(.*\); for later.*/\1/p' said)"
+t "that keyring gets a key with such a name" as_user key create "$odd" --label "$odd"
+rotate_disabled() { as_user key config "$odd" "$odd" --state disabled && as_user key rotate "$odd" "$odd" 2>said; }
+t "the key is disabled and rotated" rotate_disabled
+t "the advice to enable it can be pasted too" pasted "$(grep '^  ringkeep key config .* --state enabled$' said)"
+t "the key is enabled" prints_no disabled as_user key show "$odd" "$odd"
+destroy_in_odd() { as_user key create "$odd" --label k && as_user key destroy "$odd" k; }
+t "the keyring has its grace period" refused_text 0 'within 7 days' destroy_in_odd
 t "the setting needs the CO" refused 4 set_grace 5 po
 t "it takes only days" refused_text 2 'give the grace period as a number of days' set_grace 91
 t "the CO sets it" set_grace 5

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What `app rotate` and `app replace` print. The tests run the commands in it as printed. */
+#include "base/shell_word.h"
 #include "client/cli/app/change.h"
-#include "client/cli/shell_word.h"
 
 static void put_option(FILE *out, const char *name, const char *value)
 {

@@ -6,9 +6,9 @@
 #include <strings.h>
 
 #include "base/crypt/pkcs11_provider.h"
+#include "base/shell_word.h"
 #include "client/cli/app/app.h"
 #include "client/cli/apply/dev.h"
-#include "client/cli/shell_word.h"
 
 #define ELSEWHERE "/etc/ringkeep/%.32s" /* an application's directory on another machine */
 #define IMAGE_MODULE "/usr/lib/pkcs11/libringkeep-pkcs11.so"

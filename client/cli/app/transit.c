@@ -8,12 +8,12 @@
 
 #include "base/child.h"
 #include "base/file.h"
+#include "base/shell_word.h"
 #include "base/syserr.h"
 #include "base/text.h"
 #include "client/cli/app/app.h"
 #include "client/cli/key/named.h"
 #include "client/cli/key/transit_file.h"
-#include "client/cli/shell_word.h"
 
 #define MESSAGE_MAX 16777216u
 #define CREDENTIAL_MAX 1024u

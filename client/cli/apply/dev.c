@@ -13,6 +13,7 @@
 
 #include "base/child.h"
 #include "base/file.h"
+#include "base/shell_word.h"
 #include "base/syserr.h"
 
 #define TOKEN_MAX 4096u
@@ -63,15 +64,9 @@ static void print_exports(const struct dev *d, json_t *variables)
     FILE *out = d->s->out;
     for (void *i = json_object_iter(variables); i != NULL;
          i = json_object_iter_next(variables, i)) {
-        (void)fprintf(out, "export %s='", json_object_iter_key(i));
-        for (const char *c = json_string_value(json_object_iter_value(i)); *c != '\0'; c++) {
-            if (*c == '\'') {
-                (void)fputs("'\\''", out);
-            } else {
-                (void)fputc(*c, out);
-            }
-        }
-        (void)fputs("'\n", out);
+        (void)fprintf(out, "export %s=", json_object_iter_key(i));
+        shell_word_put_quoted(out, json_string_value(json_object_iter_value(i)));
+        (void)fputc('\n', out);
     }
     if (d->gateway[0] != '\0') {
         (void)fputs("export VAULT_TOKEN=\"$(cat \"$VAULT_TOKEN_FILE\")\"\n", out);

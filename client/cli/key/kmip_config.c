@@ -4,11 +4,13 @@
 
 #include <string.h>
 
+#include "client/cli/key/config_advice.h"
 #include "client/cli/key/held.h"
 #include "client/cli/key/kmip_name.h"
 #include "client/cli/key/recording.h"
 #include "client/cli/key/version.h"
 #include "client/named/key.h"
+#include "proto/key/way.h"
 #include "proto/stored/kmip_state.h"
 
 #define ROUNDS 8u /* a ReKey may move the name on before the change arrives */
@@ -89,9 +91,9 @@ static void warn_of_spared(struct cli *s,
     (void)hex_from(bytes_of(id, ID_SIZE), hex);
     (void)fprintf(s->err,
                   "ringkeep: warning: key %s, shown below, has this label, but another key has "
-                  "replaced it in KMIP, so %s %s was not applied to it. To loosen it too:\n"
-                  "  ringkeep key config %s %s %s %s\n",
-                  hex, option, value, s->argument[0], hex, option, value);
+                  "replaced it in KMIP, so %s %s was not applied to it. To loosen it too:\n",
+                  hex, option, value);
+    key_config_advise(s, hex, " %s %s", option, value);
 }
 
 /* The key may have been replaced because it has leaked. */
@@ -175,9 +177,9 @@ static void warn_if_held(struct cli *s,
     (void)hex_from(ids, hex);
     (void)fprintf(s->err,
                   "ringkeep: warning: a KMIP client holds key %s, which is now %s, so that client "
-                  "may stop or fail at its next start. If you meant another key, run:\n"
-                  "  ringkeep key config %s %s --state enabled\n",
-                  hex, s->options.state, s->argument[0], hex);
+                  "may stop or fail at its next start. If you meant another key, run:\n",
+                  hex, s->options.state);
+    key_config_advise(s, hex, " --state enabled");
 }
 
 static enum err configure(struct cli *s,
@@ -248,6 +250,7 @@ enum err key_kmip_configure(struct cli *s,
         TRY(configure_unreached(s, store, &h, made->noted, &reached));
         if (reached.size == before) {
             if (h.count > 0) {
+                WAY_ASSERT(REKEY, LATER, LISTED);
                 e = key_kmip_warn_of_replaced(s, store, h.id[0], buf_bytes(&reached));
             }
             return e == ERR_OK ? e : fail_search(s, e);

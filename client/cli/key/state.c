@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/parse.h"
+#include "client/cli/key/config_advice.h"
 #include "client/cli/key/recording.h"
 #include "client/cli/key/unreached.h"
 #include "client/named/restrict.h"
@@ -113,17 +114,16 @@ static void print_notes(struct cli *s, const struct ringkeep_named *key, const s
     if (!key->settings.deletion_allowed && (v->every & RESTRICTION_PROTECTED) == 0) {
         (void)fprintf(s->err,
                       "ringkeep: note: PKCS#11 programs can destroy this key, because '--deletion "
-                      "deny' does not bind them. To prevent its deletion:\n"
-                      "  ringkeep key config %s %s --deletion protect\n",
-                      s->argument[0], name);
+                      "deny' does not bind them. To prevent its deletion:\n");
+        key_config_advise(s, name, " --deletion protect");
     }
     if (v->unbound != 0) {
         const bool decrypts = v->unbound >= key->settings.min_decryption_version;
         (void)fprintf(s->err,
                       "ringkeep: note: PKCS#11 programs are not bound by minimum versions. To bind "
-                      "them, for each version:\n"
-                      "  ringkeep key config %s %s --key-version %u --state %s\n",
-                      s->argument[0], name, v->unbound, decrypts ? "decrypt-only" : "disabled");
+                      "them, for each version:\n");
+        key_config_advise(s, name, " --key-version %u --state %s", v->unbound,
+                          decrypts ? "decrypt-only" : "disabled");
     }
 }
 
@@ -176,11 +176,11 @@ void key_restriction_note_latest(struct cli *s,
     }
     memcpy(name, key->name, sizeof name);
     output_clean(name);
-    (void)fprintf(
-        s->err,
-        "ringkeep: note: the key is %s, and so is its new version %u. To enable all its versions:\n"
-        "  ringkeep key config %s %s --state enabled\n",
-        restriction_use_name(state.flags), key->latest_version, s->argument[0], name);
+    (void)fprintf(s->err,
+                  "ringkeep: note: the key is %s, and so is its new version %u. To enable all its "
+                  "versions:\n",
+                  restriction_use_name(state.flags), key->latest_version);
+    key_config_advise(s, name, " --state enabled");
 }
 
 enum err key_restriction_may_destroy(struct cli *s,
@@ -304,9 +304,9 @@ static void warn_of_own_states(struct cli *s,
         if (uses.data[i] != 0) {
             (void)fprintf(s->err,
                           "ringkeep: warning: version %u was %s, and now follows the whole key. To "
-                          "restore its state%s:\n"
-                          "  ringkeep key config %s %s --key-version %u --state %s\n",
-                          version, was, is_looser ? "" : when, s->argument[0], name, version, was);
+                          "restore its state%s:\n",
+                          version, was, is_looser ? "" : when);
+            key_config_advise(s, name, " --key-version %u --state %s", version, was);
         }
     }
 }

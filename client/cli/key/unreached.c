@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/crypt/digest.h"
+#include "client/cli/key/config_advice.h"
 #include "client/cli/key/version.h"
 #include "client/named/key.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -71,16 +72,15 @@ static uint32_t missed_parts(struct key_changed change, uint32_t own)
 static void warn_of_copy(const struct report *r, const struct ringkeep_object *o, uint32_t missed)
 {
     const struct bytes attributes = bytes_of(o->attributes, o->attributes_size);
-    FILE *err = r->s->err;
     char hex[2 * ID_SIZE + 1], text[RESTRICTION_TEXT], options[RESTRICTION_OPTIONS];
     const bool is_secret = template_u64_or_zero(attributes, CKA_CLASS) == CKO_SECRET_KEY;
-    (void)fprintf(err,
+    (void)fprintf(r->s->err,
                   "ringkeep: warning: the keyring has another copy of this key%s, which the change "
-                  "did not reach (%s). To change it too:\n  ringkeep key config %s %s",
+                  "did not reach (%s). To change it too:\n",
                   is_secret ? ", judging by its check value" : "",
-                  restriction_text(missed, restriction_of(attributes).flags, text),
-                  r->s->argument[0], hex_from(bytes_of(o->object_id, ID_SIZE), hex));
-    (void)fprintf(err, "%s\n", restriction_options(missed, r->change.flags, options));
+                  restriction_text(missed, restriction_of(attributes).flags, text));
+    key_config_advise(r->s, hex_from(bytes_of(o->object_id, ID_SIZE), hex), "%s",
+                      restriction_options(missed, r->change.flags, options));
 }
 
 static int by_mark(const void *a, const void *b)

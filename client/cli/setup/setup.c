@@ -12,6 +12,7 @@
 #include "base/crypt/digest.h"
 #include "base/file.h"
 #include "base/parse.h"
+#include "base/shell_word.h"
 #include "base/syserr.h"
 #include "client/cli/backup/backup.h"
 #include "client/cli/command/machine.h"
@@ -21,7 +22,6 @@
 #include "client/cli/format.h"
 #include "client/cli/quorum.h"
 #include "client/cli/secrets_file.h"
-#include "client/cli/shell_word.h"
 
 /* Waits until the member enters the state `wanted` or, with `leaves`, until it leaves that
  * state. */

@@ -12,10 +12,10 @@
 #include "base/address.h"
 #include "base/child.h"
 #include "base/file.h"
+#include "base/shell_word.h"
 #include "base/syserr.h"
 #include "client/cli/command/machine.h"
 #include "client/cli/setup/setup.h"
-#include "client/cli/shell_word.h"
 
 #define SYSLOG_TLS_PORT 6514u
 #define SYSTEM_CAS "/etc/ssl/certs/ca-certificates.crt"

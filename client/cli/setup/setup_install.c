@@ -16,6 +16,7 @@
 #include "base/clock.h"
 #include "base/config.h"
 #include "base/file.h"
+#include "base/shell_word.h"
 #include "client/cli/command/machine.h"
 #include "client/cli/setup/setup.h"
 
@@ -288,21 +289,10 @@ static void choose_socket(struct setup *x)
     x->s->options.socket = path;
 }
 
-/* Prints one word of a shell command, quoted if necessary. */
 static void put_word(FILE *out, const char *before, const char *word)
 {
-    static const char plain[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-+:@,";
-    const char *quote = word[strspn(word, plain)] == '\0' ? "" : "'";
-    (void)fprintf(out, "%s%s", before, quote);
-    for (; *word != '\0'; word++) {
-        if (*word == '\'') {
-            (void)fputs("'\\''", out);
-        } else {
-            (void)fputc(*word, out);
-        }
-    }
-    (void)fputs(quote, out);
+    (void)fputs(before, out);
+    shell_word_put(out, word);
 }
 
 /* Prints the command that starts the member, with absolute paths so that it works in any directory
