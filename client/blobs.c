@@ -129,6 +129,37 @@ static enum err run_with_passwords(struct client_transfer *t,
 
 /* -- extract and insert -- */
 
+static enum err take_new_passwords(const struct ringkeep_extraction *with,
+                                   struct container_passwords *p)
+{
+    *p = (struct container_passwords){ .needed = with->needed };
+    TRY(take_passwords(with->passwords, with->password_count, p));
+    if (container_passwords_check(p) != ERR_OK) {
+        client_text_set("a blob's passwords must all differ, and the number needed must be from 1 "
+                        "to their count");
+        return ERR_USAGE;
+    }
+    return ERR_OK;
+}
+
+/* `fitting` of the objects fit into one request. */
+static enum err check_count(const struct ringkeep_extraction *with, size_t fitting)
+{
+    if (with->count > 0 && with->count <= fitting) {
+        return ERR_OK;
+    }
+    client_text_set("a blob holds 1 to %u objects in at most 64 KiB; select %s",
+                    LIMIT_CONTAINER_OBJECTS, with->count == 0 ? "at least one" : "fewer");
+    return with->count == 0 ? ERR_USAGE : ERR_BLOB_SIZE;
+}
+
+enum err client_extraction_check(const struct ringkeep_extraction *with)
+{
+    struct container_passwords p;
+    TRY(take_new_passwords(with, &p));
+    return check_count(with, LIMIT_CONTAINER_OBJECTS);
+}
+
 static enum err extract(struct ringkeep_client *c,
                         const uint8_t *keyring_id,
                         const struct ringkeep_extraction *with,
@@ -137,24 +168,12 @@ static enum err extract(struct ringkeep_client *c,
 {
     static const uint8_t no_id[ID_SIZE];
     CLIENT_TRANSFER_SCOPED t = { 0 };
-    struct container_passwords p = { .needed = with->needed };
+    struct container_passwords p;
     struct container_header h;
-    TRY(take_passwords(with->passwords, with->password_count, &p));
-    if (container_passwords_check(&p) != ERR_OK) {
-        client_text_set("a blob's passwords must all differ, and the number needed must be from 1 "
-                        "to their count");
-        return ERR_USAGE;
-    }
+    TRY(take_new_passwords(with, &p));
     TRY(client_transfer_begin(&t, c, keyring_id, CONTAINER_EXTRACT, bytes_of(NULL, 0)));
     TRY(client_transfer_objects(&t, with->objects, with->count));
-    if (with->count == 0 || t.objects < with->count) {
-        client_text_set("a blob holds 1 to %u objects in at most 64 KiB; select %s",
-                        LIMIT_CONTAINER_OBJECTS, with->count == 0 ? "at least one" : "fewer");
-        if (with->count == 0) {
-            return ERR_USAGE;
-        }
-        return ERR_BLOB_SIZE;
-    }
+    TRY(check_count(with, t.objects));
     TRY(run_with_passwords(&t, &p, CONTAINER_PASSWORDS_SET, no_id));
     if (container_parse(client_transfer_result(&t), &h) != ERR_OK || h.count != with->count ||
         h.needed != p.needed || h.shares != p.count) {

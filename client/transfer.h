@@ -53,6 +53,9 @@ enum err client_transfer_deliver(const struct client_transfer *t,
                                  ringkeep_object_cb *cb,
                                  void *arg) MUST_USE;
 
+/* The checks of ringkeep_extract that need no member (blobs.c). */
+enum err client_extraction_check(const struct ringkeep_extraction *with) MUST_USE;
+
 /* Options of client_insert (blobs.c), which extends ringkeep_insert with previews and a selection
  * of objects. */
 struct client_unpacking {

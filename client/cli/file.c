@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <limits.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/file.h"
 #include "base/os/command.h"
@@ -78,19 +79,37 @@ static enum err replace_file(struct cli *s, const char *path, struct bytes conte
     return e;
 }
 
+static enum err fail_to_create(struct cli *s, const char *path, int error)
+{
+    if (strlen(path) >= PATH_MAX) {
+        return cli_error(s, ERR_USAGE, "the path is too long: %.200s", path);
+    }
+    return cli_error(s, error == EEXIST ? ERR_EXISTS : ERR_IO, "%s: %s", path, strerror(error));
+}
+
+enum err cli_file_check_new(struct cli *s, const char *path)
+{
+    FILE_WRITER_SCOPED trial = { .fd = -1 };
+    if (cli_file_is_standard(s, path)) {
+        return ERR_OK;
+    }
+    REQUIRE(access(path, F_OK) != 0, fail_to_create(s, path, EEXIST));
+    REQUIRE(errno == ENOENT &&
+                file_writer_open(&trial, path, 0600, FILE_EXCLUSIVE | FILE_UNNAMED) == ERR_OK,
+            fail_to_create(s, path, errno));
+    return ERR_OK;
+}
+
 enum err cli_file_write(
     struct cli *s, const char *path, struct bytes content, unsigned mode, bool replace)
 {
     if (replace || cli_file_is_standard(s, path)) {
         return replace_file(s, path, content, mode);
     }
-    if (strlen(path) >= PATH_MAX) {
-        return cli_error(s, ERR_USAGE, "the path is too long: %.200s", path);
-    }
     if (file_save(path, content, (mode_t)mode, FILE_EXCLUSIVE | FILE_UNNAMED) == ERR_OK) {
         return ERR_OK;
     }
-    return cli_error(s, errno == EEXIST ? ERR_EXISTS : ERR_IO, "%s: %s", path, strerror(errno));
+    return fail_to_create(s, path, errno);
 }
 
 enum err cli_file_directory(struct cli *s, const char *path)

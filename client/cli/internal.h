@@ -211,6 +211,8 @@ bool cli_file_is_standard(const struct cli *s, const char *path);
  * and its directory are synced. After data on standard output, messages go to standard error. */
 enum err cli_file_write(
     struct cli *s, const char *path, struct bytes content, unsigned mode, bool replace) MUST_USE;
+/* Reports what would keep cli_file_write from creating this file. It leaves no file behind. */
+enum err cli_file_check_new(struct cli *s, const char *path) MUST_USE;
 #define CLI_PATH 4096u /* equals PATH_MAX */
 /* Finds the file to replace, following a symbolic link. For a device, a pipe, standard output or
  * /dev/fd/N, *into is a descriptor to write to, which the caller closes; otherwise it is -1. */

@@ -71,11 +71,19 @@ const char *loss_from_reply(const struct cli_reply *r, struct loss *l)
 
 /* -- showing -- */
 
+static void warn(struct cli *s, const struct loss *l, const char *text)
+{
+    (void)fprintf(s->err, "ringkeep: warning: %s\n", text);
+    if (l->warnings != NULL) {
+        (void)json_array_append_new(l->warnings, json_string(text));
+    }
+}
+
 /* The description of some acts includes their signs. */
 static void show_signs(struct cli *s, const struct loss *l, const char *act)
 {
     if (strstr(act, l->signs) == NULL) {
-        (void)fprintf(s->err, "ringkeep: warning: %s\n", l->signs);
+        warn(s, l, l->signs);
     }
 }
 
@@ -96,7 +104,7 @@ static void show_preview(struct cli *s, const struct loss *l, const char *act)
 
 static void show_warning(struct cli *s, const struct loss *l, const char *act)
 {
-    char holder[NAME_SIZE] = "";
+    char holder[NAME_SIZE] = "", text[LIMIT_PREVIEW + 2 * NAME_SIZE];
     const char *lead = l->recoverable ? "about to" : "this cannot be undone: about to";
     if (l->prompt != NULL) {
         lead = l->recoverable ? "the password confirms that you want to"
@@ -107,7 +115,8 @@ static void show_warning(struct cli *s, const struct loss *l, const char *act)
         output_clean(holder);
     }
     show_signs(s, l, act);
-    (void)fprintf(s->err, "ringkeep: warning: %s %s%s\n", lead, act, holder);
+    (void)snprintf(text, sizeof text, "%s %s%s", lead, act, holder);
+    warn(s, l, text);
 }
 
 /* -- asking -- */

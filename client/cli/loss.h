@@ -14,6 +14,7 @@ struct loss {
     const char *given;         /* how the command line names the target, which confirms too */
     const char *target;        /* its kind, if that is not the one in loss.def */
     const char *keyring;       /* the keyring that holds the target, or NULL */
+    struct json_t *warnings;   /* if set, this array also gets the warnings that are printed */
     /* If set, it is called after the warning and before the question, and prompts for passwords. */
     enum err (*prompt)(void *arg);
     void *arg;

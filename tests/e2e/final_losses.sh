@@ -49,8 +49,39 @@ t "its destruction asks" refused_text 1 'only copy, and will be (below /tmp|in m
 t "that leaves the key, and no blob" eval 'moving sign_by k && test ! -e k.blob'
 t "destroying all objects asks for the keyring" refused_text 1 'name of the keyring \(blobs\)' person demo k key extract blobs --all-objects --out k.blob --destroy
 t "a dry run names a blob in memory" refused_text 0 'will be in memory' warning_of moving keys extract k --out /dev/shm/k.blob --destroy
+# foreseen CODE TEXT COMMAND..: the dry run fails like the real run, which announces nothing.
+foreseen() { refused_text "$1" "$2" "${@:3}" --dry-run && refused_text "$@" && { "${@:3}" 2>errors; no_match warning errors; }; }
+t "an existing file is refused first" foreseen 6 'File exists' moving keys extract k --out copy.blob --destroy
+t "a missing directory is refused first" foreseen 70 'No such file' moving keys extract k --out missing/k.blob --destroy
+t "equal blob passwords are refused first" foreseen 2 'must all differ' moving keys extract k --out k.blob --destroy \
+    --blob-pin-file "$(pin po)" --blob-pin-file "$(pin po)"
+t "a secret key is created" moving keys create --label s --type aes:256
+t "its policy is checked first" foreseen 1 'policy 7 .secret_masking' moving keys extract s --out s.blob --destroy
+t "a private key's policy is checked first" foreseen 1 'policy 3 .private_masking' keys extract orders --out s.blob --destroy
+t "a rollover needs one of those policies" foreseen 1 'policy 3 .private_masking' owner keyring rollover start demo
+t "a keyring has not extracted yet" eval 'new_keyring fresh secret_masking=1 && owner key create fresh --label s --type aes:256'
+t "a dry run of its first extraction succeeds" owner key extract fresh s --out s.blob --dry-run
+t "it creates no masking key" refused_text 0 'masking key: none' owner keyring rollover status fresh
+t "it leaves no file" test ! -e s.blob
+json_warnings() { "$@" --json 2>errors | jq -r '.warnings[]' >listed && test -s listed && sed -n 's/^ringkeep: warning: //p' errors | cmp - listed; }
+t "the JSON of an extraction has the printed warnings" json_warnings owner key extract fresh s --out s.blob --destroy
 t "a script is warned of the blob's location" refused_text 0 'the blob may be the only copy' as_script key extract blobs k --out k.blob --destroy "${demo[@]}"
 t "its key has moved into the blob" eval 'refused 5 moving sign_by k && moving keys insert k.blob && moving sign_by k'
+
+t "the JSON of a purge has the printed warnings" eval 'used_key spent && keys destroy spent && json_warnings keys purge spent'
+
+# -- a role that may not do it --
+add_user() { owner role set demo cu --new-pin-file "$(pin first)" &&
+    client keyring passwd demo --role cu --pin-file "$(pin first)" --new-pin-file "$(pin po)"; }
+as_cu() { client "$@" --role cu --pin-file "$(pin po)"; }
+t "the keyring gets a Crypto User" add_user
+t "a key in use gets a certificate" eval 'used_key site && owner cert issue demo site --self-signed --profile client --subject /CN=site --out site.crt &&
+    owner cert import demo site.crt'
+for command in 'key destroy demo orders' 'key trim demo orders 3' 'cert delete demo site' 'key extract demo site --out site.blob' \
+    'keyring rollover start demo' 'module bind demo signer site'; do
+    # shellcheck disable=SC2086 # the words of the command
+    t "its role is refused first: $command" foreseen 1 'role is not permitted' as_cu $command
+done
 
 # -- an extractable key that cannot leave --
 extractable() { with_errors keys create --extractable --label "$@"; }
@@ -62,6 +93,10 @@ t "an import names the policy too" refused_text 0 'private_wrap is off' keys imp
 # -- backups --
 smk_backups() { mkdir safe && admin m1 smk backup safe/one "${po[@]}" && admin m1 smk backup safe/two "${po[@]}"; }
 t "the SMK has two backups" smk_backups
+unprivileged() { if [ "$(id -u)" -eq 0 ]; then setpriv --bounding-set=-dac_override "$@"; else "$@"; fi; }
+chmod u-w safe
+t "a dry run fails in a read-only directory" refused_text 1 'Permission denied' unprivileged "$BUILD/ringkeep" smk delete safe/one --dry-run
+chmod u+w safe
 t "one of them goes in silence" prints_no warning with_errors admin m1 smk delete safe/one
 t "the last one is announced" refused_text 0 'no other backup of this SMK' as_script smk delete safe/two
 t "a backup is taken" eval 'admin m1 backup key 1 alice --out shares "${po[@]}" && admin m1 backup create'

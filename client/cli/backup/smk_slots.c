@@ -122,6 +122,8 @@ enum err smk_slots_delete(struct cli *s, const char *directory, const char *name
         if (strncmp((const char *)all.data + at, name, LIMIT_SMK_NAME) == 0) {
             struct loss loss = { .name = name };
             enum err e = ERR_OK;
+            REQUIRE(!s->options.dry_run || access(directory, W_OK) == 0,
+                    cli_error(s, ERR_REFUSED, "%s: %s", path, strerror(errno)));
             look_for_copies(&all, all.data + at, &loss);
             if (!loss_proceeds(s, &loss, &e, "delete the SMK backup %s", path)) {
                 return e;

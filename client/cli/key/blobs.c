@@ -7,6 +7,7 @@
 #include "base/syserr.h"
 #include "client/cli/attempts.h"
 #include "client/cli/key/deleted.h"
+#include "client/cli/key/refusal.h"
 #include "client/cli/key/selection.h"
 #include "client/cli/key/signs.h"
 #include "client/cli/location_warning.h"
@@ -107,6 +108,7 @@ static bool extraction_proceeds(const struct key_copy *k, const struct inventory
     if (!s->options.all_objects) {
         loss = key_signs_begin(s, 1, s->argument[1]);
     }
+    loss.warnings = k->warnings;
     if (s->options.destroy) {
         const char *risk = output_location_risk(s->options.out);
         if (risk != NULL) {
@@ -120,6 +122,36 @@ static bool extraction_proceeds(const struct key_copy *k, const struct inventory
     return loss_proceeds(s, &loss, e, "extract %zu object%s into %s%s", k->x.objects,
                          k->x.objects == 1 ? "" : "s", s->options.out,
                          s->options.destroy ? ", then destroy them in the keyring" : "");
+}
+
+static enum err fail_to_extract(struct cli *s, const struct inventory *v, int e)
+{
+    if (e == ERR_BLOB_SIZE && !s->options.all_objects && v->item->kind == STORED_KEY_STATE) {
+        return cli_error(
+            s, ERR_BLOB_SIZE,
+            "key extract: '%s' is too large for one blob, so nothing was changed; extract each "
+            "version as NAME@N, or use 'ringkeep partition archive backup'",
+            s->argument[1]);
+    }
+    return result(s, e);
+}
+
+/* Fails before the announcement if the extraction would fail after it. */
+static enum err check_extraction(const struct key_copy *k,
+                                 const struct inventory *v,
+                                 const struct ringkeep_extraction *with)
+{
+    const struct record_store *from = &k->x.from;
+    enum err e = client_extraction_check(with);
+    REQUIRE(e == ERR_OK, fail_to_extract(k->s, v, e));
+    e = key_refusal_of_extraction(from, v);
+    if (e != ERR_OK && !k->s->options.dry_run) { /* the audit log must get the core's own refusal */
+        uint8_t unused[LIMIT_BLOB];
+        size_t size = sizeof unused;
+        e = (enum err)ringkeep_extract(from->client, from->keyring_id, with, unused, &size);
+    }
+    REQUIRE(e == ERR_OK, fail_to_extract(k->s, v, e));
+    return cli_file_check_new(k->s, k->s->options.out);
 }
 
 static enum err extract_selected(struct key_copy *k,
@@ -145,20 +177,14 @@ static enum err extract_selected(struct key_copy *k,
     }
     with.objects = keys;
     k->x.objects = with.count;
+    TRY(check_extraction(k, v, &with));
     enum err stopped = ERR_OK;
     if (!extraction_proceeds(k, v, &stopped)) {
         return stopped;
     }
     *size = sizeof blob;
     const int e = ringkeep_extract(k->x.from.client, k->x.from.keyring_id, &with, blob, size);
-    if (e == ERR_BLOB_SIZE && !s->options.all_objects && v->item->kind == STORED_KEY_STATE) {
-        return cli_error(
-            s, ERR_BLOB_SIZE,
-            "key extract: '%s' is too large for one blob, so nothing was changed; extract each "
-            "version as NAME@N, or use 'ringkeep partition archive backup'",
-            s->argument[1]);
-    }
-    TRY(result(s, e));
+    REQUIRE(e == ERR_OK, fail_to_extract(s, v, e));
     /* Never overwrite: an existing file may be the only copy of another key. */
     return cli_file_write(s, s->options.out, bytes_of(blob, *size), 0600, false);
 }
@@ -280,6 +306,11 @@ static bool rollover_proceeds(struct cli *s,
     if (s->options.dry_run && start == (m.keys > 1)) {
         *e = cli_error(s, ERR_MASKING_STATE, "keyring rollover: %s rollover is in progress",
                        start ? "another" : "no");
+        return false;
+    }
+    const enum err refusal = key_refusal_of_rollover(store, start);
+    if (refusal != ERR_OK && (s->options.dry_run || (!start && m.keys > 1))) {
+        *e = result(s, refusal);
         return false;
     }
     if (start) {

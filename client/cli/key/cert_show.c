@@ -6,6 +6,7 @@
 #include "base/crypt/digest.h"
 #include "base/crypt/x509_chain.h"
 #include "client/base/key_id.h"
+#include "client/cli/key/refusal.h"
 #include "client/cli/key/show.h"
 #include "client/cli/key/signs.h"
 #include "client/entry/entry.h"
@@ -227,6 +228,10 @@ enum err cli_cert_delete(struct cli *s)
     if (class_of(&t.match) != CKO_CERTIFICATE) {
         key_uses_add_sign(&loss, &t.store, bytes_of(t.match.found[0], ID_SIZE));
         key_signs_add_grace(&loss, &t.store);
+    }
+    if (s->options.dry_run || loss.signs[0] != '\0') {
+        e = key_refusal_of_destruction(&t.store, id);
+        REQUIRE(e == ERR_OK, client_use_fail(s, e, "cert delete"));
     }
     if (!loss_proceeds(s, &loss, &e, "delete certificate %s", hex)) {
         return e;

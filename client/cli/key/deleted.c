@@ -203,13 +203,18 @@ static void add_uses(struct loss *l, const struct undeletion *u)
     key_uses_add_sign(l, &u->store, buf_bytes(&ids));
 }
 
-static bool proceeds(struct cli *s, const struct ha_undeletion *x, const json_t *rows, enum err *e)
+static bool proceeds(const struct key_copy *k,
+                     const struct ha_undeletion *x,
+                     const json_t *rows,
+                     enum err *e)
 {
+    struct cli *s = k->s;
     const bool purges = x->at[0].purges, all = s->options.all_objects;
     struct loss loss = { .given = s->argument[0], .keyring = s->argument[0], .target = "keyring" };
     if (!all) {
         loss = key_signs_begin(s, 1, cell(rows, 0, "label"));
     }
+    loss.warnings = k->warnings;
     for (unsigned i = 0; purges && i < x->count && loss.signs[0] == '\0'; i++) {
         add_uses(&loss, &x->at[i]);
     }
@@ -238,7 +243,7 @@ static enum err perform(struct key_copy *k, enum action action, struct bytes nam
         e = add_rows(&x, i, rows);
     }
     if (e == ERR_OK && action != ACTION_LIST) {
-        if (!proceeds(s, &x, rows, &e)) {
+        if (!proceeds(k, &x, rows, &e)) {
             return e;
         }
         e = ha_undeletion_run(&x);

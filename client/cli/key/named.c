@@ -7,6 +7,7 @@
 #include "client/cli/key/kmip_config.h"
 #include "client/cli/key/named.h"
 #include "client/cli/key/recording.h"
+#include "client/cli/key/refusal.h"
 #include "client/cli/key/show.h"
 #include "client/cli/key/signs.h"
 #include "client/cli/key/returning.h"
@@ -387,6 +388,10 @@ static bool destruction_proceeds(struct cli *s,
     key_signs_add_grace(&loss, store);
     if (s->options.dry_run || (loss.signs[0] != '\0' && password_was_typed())) {
         *result = check_versions(s, store, key, last);
+    }
+    if (*result == ERR_OK && (s->options.dry_run || loss.signs[0] != '\0')) {
+        const enum err e = key_refusal_of_write(store);
+        *result = e == ERR_OK ? e : client_use_fail(s, e, s->command->name);
     }
     if (*result != ERR_OK) {
         return false;

@@ -5,6 +5,7 @@
 #include "client/base/limits.h"
 #include "client/cli/key/match.h"
 #include "client/cli/key/owner.h"
+#include "client/cli/key/refusal.h"
 #include "client/cli/key/signs.h"
 #include "client/guard.h"
 #include "client/named/key.h"
@@ -111,6 +112,11 @@ static bool proceeds(const struct binding *b, const struct key_match *m, enum er
     char hex[2 * ID_SIZE + 1];
     struct loss loss = key_signs_begin(b->s, 2, m->named != NULL ? m->named->name : NULL);
     key_signs_add(&loss, &b->store, buf_bytes(b->ids));
+    const enum err refusal = key_refusal_of_write(&b->store);
+    if (refusal != ERR_OK && b->ids->size > 0 && (b->s->options.dry_run || loss.signs[0] != '\0')) {
+        *result = client_use_fail(b->s, refusal, b->s->command->name);
+        return false;
+    }
     return loss_proceeds(b->s, &loss, result, "bind key %s%s to module %s; this cannot be undone",
                          hex_from(bytes_of(m->found[0], ID_SIZE), hex),
                          m->named != NULL && m->any_version ? " and all its other versions" : "",
