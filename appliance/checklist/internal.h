@@ -113,7 +113,7 @@ void survey_evidence(const struct appliance *a,
                      struct evidence *out);
 
 enum check_kind { KIND_ESSENTIAL, KIND_ADVISED, KIND_COMPARED, KIND_REMEMBERED };
-enum fix_where { FIX_ANYWHERE, FIX_THERE, FIX_CLIENT };
+enum fix_where { FIX_ANYWHERE, FIX_THERE, FIX_CLIENT, FIX_KEYRING };
 
 struct verdict {
     enum check_id id;

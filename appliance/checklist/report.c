@@ -32,6 +32,9 @@ static const char *where_to_fix(const struct verdict *v)
     if (v->where == FIX_CLIENT && v->found) {
         return "each such client";
     }
+    if (v->where == FIX_KEYRING && v->found) {
+        return "a client of that keyring";
+    }
     return v->where == FIX_THERE ? v->members : "";
 }
 
