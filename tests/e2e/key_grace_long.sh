@@ -40,7 +40,10 @@ overridden() { echo "overrides the cluster's setting.* policy set --keyring '$1'
 t "a template is exported from that keyring" rk m1 policy export --keyring none-1 --out none.policy
 t "keyring create names the template as the cause" refused_text 0 "$(overridden copy)" \
     gives copy 0 create keyring create copy --policy-template none.policy
-t "app add does too" refused_text 0 "^ringkeep: warning: keyring old: .*$(overridden old)" \
+warns_once() { "${@:2}" 2>warnings && is "$(grep -c "^ringkeep: warning: keyring $1: without a grace period" warnings)" 1; }
+t "a dry run of app add warns" warns_once old officer app add old --policy-template none.policy --dry-run
+t "a real run warns once" warns_once once officer app add once --policy-template none.policy
+t "app add names the cause too" refused_text 0 "^ringkeep: warning: keyring old: .*$(overridden old)" \
     gives old 0 officer app add old --policy-template none.policy
 t "the named command adds the grace period" gives old 9 "$BUILD/ringkeep" policy set --keyring old --policy key_grace_days=9 \
     --config old/ringkeep.conf --pin-file old.officer.pin
@@ -52,12 +55,14 @@ declare_grace() { # declare_grace DAYS KEYRING
     "$BUILD/ringkeep" apply wanted.conf "${@:3}"
 }
 t "a dry run of apply lists the step" refused_text 0 'would run cluster key-grace: 4' declare_grace 4 declared --dry-run
-t "it changes nothing" setting_is 9
+t "a dry run warns if the declaration removes the setting" warns_once declared declare_grace 0 declared --dry-run
+t "they change nothing" setting_is 9
 t "apply sets it before it creates a keyring" quietly gives declared 4 declare_grace 4 declared
 t "a second run has no step" refused_text 0 '"changed": false' declare_grace 4 declared --json
 t "an earlier keyring keeps its period" days_are plain 9
 in_shell() { rk m1 shell <<<"$1"; }
 t "the shell removes the setting" in_shell "cluster key-grace 0 ${secrets[*]}"
+t "a dry run does not warn if the declaration sets it" quietly declare_grace 4 bare --dry-run
 t "app add then gives seven days" quietly gives later 7 officer app add later
 t "it warns of a template's 0" refused_text 0 'template have key_grace_days=0.*remove that 0, and run: ringkeep cluster key-grace 7$' \
     gives older 0 officer app add older --policy-template none.policy

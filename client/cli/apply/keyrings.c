@@ -83,20 +83,37 @@ static enum err give_initial(struct keyring_work *w,
 static enum err send_creation(struct step *x)
 {
     REPLY_SCOPED r = { 0 };
-    json_auto_t *status = NULL;
     uint8_t id[ID_SIZE], encoded[LIMIT_POLICY_CHANGES];
-    char warning[KEY_GRACE_WARNING];
-    const char *label = x->cli.argument[0];
     struct cli_ask ask = x->ask;
-    TRY(step_read(x->a, x->at, "status", NULL, &status));
-    const unsigned days = (unsigned)json_integer_value(json_object_get(status, "key_grace_days"));
     operation_add_keyring_id(id, &ask);
     operation_add_policies(&x->cli, POLICY_OF_KEYRING, &x->changes, encoded, &ask);
-    TRY(admin_command_ask(&x->cli, &ask, &r));
-    if (!x->a->d->for_development && key_grace_warning(&x->changes, days, label, warning)) {
+    return admin_command_ask(&x->cli, &ask, &r);
+}
+
+/* The cluster's grace period for new keyrings, once apply_key_grace has taken its step. */
+static unsigned cluster_grace_days(const struct apply *a)
+{
+    if (a->d->key_grace_days != NULL) {
+        return (unsigned)decimal_or(a->d->key_grace_days, LIMIT_GRACE_DAYS_MAX, 0);
+    }
+    if (a->serving == NULL) {
+        return 0;
+    }
+    const json_t *status = a->status[a->serving - a->d->members];
+    return (unsigned)json_integer_value(json_object_get(status, "key_grace_days"));
+}
+
+/* A real run plans first, and warns only when it has created the keyring. */
+static void warn_of_no_grace(const struct step *x, const char *label)
+{
+    const struct apply *a = x->a;
+    char warning[KEY_GRACE_WARNING];
+    if ((a->planning && !a->s->options.dry_run) || a->d->for_development) {
+        return;
+    }
+    if (key_grace_warning(&x->changes, cluster_grace_days(a), label, warning)) {
         (void)fprintf(x->cli.err, "ringkeep: warning: keyring %s: %s\n", label, warning);
     }
-    return ERR_OK;
 }
 
 static enum err create(struct keyring_work *w)
@@ -118,7 +135,10 @@ static enum err create(struct keyring_work *w)
         x.ask.set_role = ROLE_KRSO;
     }
     x.run = send_creation;
-    return step_take(&x, "%s%s%s", k->label, x.policies[0] != '\0' ? " with " : "", x.policies);
+    const char *with = x.policies[0] != '\0' ? " with " : "";
+    TRY(step_take(&x, "%s%s%s", k->label, with, x.policies));
+    warn_of_no_grace(&x, k->label);
+    return ERR_OK;
 }
 
 static enum err add_role(struct step *x, const char *role)
