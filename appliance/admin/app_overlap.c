@@ -26,6 +26,9 @@ static void fail(struct admin_request *r, enum err e)
     } else if (e == ERR_REFUSED && l->step != CORE_ROTATION_END) {
         text = "another role of the keyring has the new password, or the sealed request has "
                "expired; each role needs a password of its own";
+    } else if (e == ERR_PIN_OLD) {
+        text = "a rotation has made this the role's old password, so nothing was changed; give the "
+               "new one, or repeat that rotation if it was interrupted";
     } else if (e == ERR_NOTFOUND) {
         text = "the keyring does not have this role; see ringkeep keyring roles";
     } else if (e == ERR_PIN_INCORRECT || e == ERR_PIN_WAIT || e == ERR_PIN_LOCKED) {

@@ -671,8 +671,8 @@ void admin_propose(struct admin_request *r,
 static void on_visible(void *arg, enum err e, uint64_t index)
 {
     struct admin_request *r = arg;
-    if (index != 0) {
-        r->doing = "waiting for this member's store";
+    if (index != 0) { /* after a success, no later failure may be blamed on the wait */
+        r->doing = e != ERR_OK ? "waiting for this member's store" : NULL;
     }
     if (!admin_require(r, e)) {
         return;

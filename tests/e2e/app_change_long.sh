@@ -92,6 +92,16 @@ t "the other is mentioned" refused_text 0 'its other keyrings keep their passwor
 t "the new client has the same slots" is "$(app show web --json | jq -c .rows)" "$slots"
 t "the officer's password is rotated" refused_text 0 'which nobody can reset; replace your safe copy' rotate manager --role krco
 t "the officer's file follows" cmp manager/pin web.officer.pin
+t "its old password ends" rotate manager --role krco --end-old --force
+# A name of this length leaves no room for that of the earlier file.
+officer=$(printf 'o%.0s' {1..255}) && cp -p web.officer.pin "$officer"
+as_officer() { rotate manager --role krco --officer-file "$@"; }
+t "a rotation cannot write the officer's file" refused_text 70 'manager.rotating has the new password' as_officer "$officer"
+t "a forced end names the new password's place" refused_text 4 'which cannot end itself.*/manager.rotating; keep that, repeat the rotation' \
+    as_officer "$officer" --end-old --force
+t "a replacement names the cause too" refused_text 4 "has made this the role's old password" replace web --keyring web
+t "the rotation is repeated" as_officer web.officer.pin
+t "the old password then ends" as_officer web.officer.pin --end-old --force
 
 # -- a Secret --
 in_secret() { sed -n "s/^  $1: \"\(.*\)\"/\1/p" pod.yaml | base64 -d | cmp - "pod/$1"; }

@@ -243,10 +243,28 @@ static enum err resume_as_officer(struct change *c, struct cli_reply *r)
     return cli_report(app->s, e, &f);
 }
 
+/* --force ends the old password despite an interrupted rotation, but not with that password. */
+static enum err end_interrupted(struct change *c, struct cli_reply *r)
+{
+    struct failure f;
+    struct sending x = { c, &c->passwords.present, r };
+    const enum err e = cli_attempt(c->app.s, send_request, &x, &f);
+    REQUIRE(e != ERR_PIN_OLD,
+            cli_error(c->app.s, e,
+                      "after an interrupted rotation, the given password is the old one, which "
+                      "cannot end itself. The new one is in %s; keep that, repeat the rotation "
+                      "without --end-old, and then end the old password",
+                      c->stage));
+    return cli_report(c->app.s, e, &f);
+}
+
 static enum err send_change(struct change *c, struct cli_reply *r)
 {
     if (c->resumes && c->kind == CHANGE_REPLACE && c->app.role == ROLE_KRCO) {
         return resume_as_officer(c, r);
+    }
+    if (c->resumes && c->kind == CHANGE_END_OLD) {
+        return end_interrupted(c, r);
     }
     return send_request(&(struct sending){ c, &c->passwords.present, r });
 }
