@@ -32,9 +32,11 @@ static void finish(struct create *k, enum err e, const char *text)
 
 static void on_raised_visible(void *arg, enum err e, uint64_t index)
 {
+    struct create *k = arg;
     (void)e;
     (void)index;
-    finish(arg, ERR_OK, "cluster created");
+    cluster_refresh(k->c); /* the caller's next command may need the new version */
+    finish(k, ERR_OK, "cluster created");
 }
 
 /* A failed raise does not fail the creation, because health/raise.c retries it soon. */

@@ -48,6 +48,9 @@ static void on_visible(void *arg, enum err e, uint64_t index)
     l->error = e;
     l->index = index;
     if (!l->inside) {
+        /* The replica reports the index to on_applied only after its waiters, whose
+         * cluster_refresh must already see it. */
+        l->c->stale = true;
         LIST_REMOVE(l, listed);
         end(l);
         return;

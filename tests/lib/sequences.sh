@@ -9,10 +9,8 @@
 . "$here/tests/lib/stopper.sh"
 cd "$DIR" && umask 077 || exit 1
 
-has_left_version_1() { [ "$(member_field m1 cluster_version)" -gt 1 ]; } # a new cluster rises in one step
 make_keyrings() {
     local label
-    wait_ok 30 "the cluster version" has_left_version_1 || return
     "$BUILD/ringkeep" domain new domain || return
     for label in home other left right; do
         new_keyring "$label" key_grace_days=1 readable_derived=1 {private,secret}_{cloning,masking}=1 && add_domain "$label" "$DIR/domain" || return

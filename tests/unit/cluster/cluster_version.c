@@ -69,6 +69,18 @@ static void three(struct cluster_fixture *k)
     cluster_fixture_must_be_three(k);
 }
 
+Test(cluster_version, a_new_cluster_has_its_version_when_the_creation_ends)
+{
+    static struct cluster_fixture k;
+    cluster_fixture_open(&k);
+    k.member[0].knows = NEXT;
+    cluster_fixture_up(&k, 0);
+    cluster_fixture_must_create(&k, 0);
+    cr_expect_eq(cluster_version(k.member[0].cluster), NEXT);
+    cr_expect_eq(try_next(&k, 0), ERR_OK);
+    cluster_fixture_close(&k);
+}
+
 Test(cluster_version, the_cluster_version_rises_only_after_the_last_member_upgrades)
 {
     static struct cluster_fixture k;
