@@ -17,6 +17,7 @@ for m in m1 m2 m3; do t "the store of $m is set aside" set_aside "$m"; done
 t "check names the cause and the steps" check_names_cause m1
 for m in m1 m2 m3; do start_member "$m"; done
 t "status names them too, and blames no disk" status_names_cause m1
+t "status claims no recovery key, since none was made" prints_no 'Recovery key: +created' admin m1 status
 t "status --check fails" refused_text 8 "an older release has set this member's store aside" admin m1 status --check
 
 t "m3 stops" stop_member m3

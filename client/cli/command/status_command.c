@@ -208,10 +208,12 @@ static void show_backups(struct cli *s, const Ringkeep__AdminReply *reply)
     print_wrapped(s, "Last backup:", 15, text);
     format_drill(status_text(reply, "last_drill"), text);
     print_wrapped(s, "Last drill:", 15, text);
-    (void)snprintf(text, sizeof(text), "%s; separate SMK backup: %s",
-                   key == STATE_RECOVERY_KEY_NONE ? "none" : "created",
-                   or_none(status_text(reply, "smk_backup")));
-    print_wrapped(s, "Recovery key:", 15, text);
+    if (*status_text(reply, "recovery_key") != '\0') { /* a member without a store cannot tell */
+        (void)snprintf(text, sizeof(text), "%s; separate SMK backup: %s",
+                       key == STATE_RECOVERY_KEY_NONE ? "none" : "created",
+                       or_none(status_text(reply, "smk_backup")));
+        print_wrapped(s, "Recovery key:", 15, text);
+    }
     if (*status_text(reply, "smk") != '\0') {
         (void)snprintf(text, sizeof(text), "%s", status_text(reply, "smk"));
         print_wrapped(s, "Master key:", 15, text);
