@@ -52,6 +52,21 @@ t "the advice to enable it can be pasted too" pasted "$(grep '^  ringkeep key co
 t "the key is enabled" prints_no disabled as_user key show "$odd" "$odd"
 destroy_in_odd() { as_user key create "$odd" --label k && as_user key destroy "$odd" k; }
 t "the keyring has its grace period" refused_text 0 'within 7 days' destroy_in_odd
+in_odd() { as_user key "$1" "$odd" "${@:2}"; }
+follow() { # COMMAND...: pastes the first command that it advises, which may stand in quotes
+    local line
+    line=$("$@" 2>&1 | sed -n "s/.*run: \(ringkeep .*\)/\1/p; s/.* '\(ringkeep .*\)'\(, or .*\)\?\$/\1/p" | sed -n 1p)
+    echo "$line" && [ -n "$line" ] && pasted "$line"
+}
+t "the advice to list that keyring can be pasted" follow in_odd create --label "$odd" --type aes:128 --if-absent
+t "another key there has such a name" in_odd create --label "$odd 2" --type aes:256
+t "the advice to add its HMAC secret can be pasted" follow as_user hmac "$odd" "$odd 2" --in said
+retire_first() { in_odd rotate "$odd 2" && in_odd config "$odd 2" --min-encryption 2 --min-decryption 2; }
+t "its first version is retired" retire_first
+t "the advice to show it can be pasted" follow as_user encrypt "$odd" "$odd 2@1" --in said --out sealed
+t "the advice to undo a trim can be pasted, even if a version was named" follow in_odd trim "$odd 2@2" 2
+t "the advice to allow its deletion can be pasted" follow in_odd destroy "$odd 2"
+t "the advice to undelete it can be pasted" follow in_odd destroy "$odd 2"
 t "the setting needs the CO" refused 4 set_grace 5 po
 t "it takes only days" refused_text 2 'give the grace period as a number of days' set_grace 91
 t "the CO sets it" set_grace 5

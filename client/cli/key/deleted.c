@@ -2,35 +2,21 @@
 /* The commands `key deleted`, `key undelete` and `key purge`. */
 #include "client/cli/key/deleted.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
 #include "base/utc.h"
+#include "client/cli/key/advised_word.h"
 #include "client/cli/key/selection.h"
 #include "client/cli/key/signs.h"
 #include "client/cli/key/template.h"
 #include "client/ha/undelete.h"
 #include "proto/policy.h"
 
-/* Returns an argument if it is safe to paste into a shell, and otherwise the placeholder. */
-static const char *word_or(const struct cli *s, unsigned i, const char *placeholder)
-{
-    if (i >= s->argument_count || s->argument[i][0] == '-') {
-        return placeholder;
-    }
-    for (const char *at = s->argument[i]; *at != '\0'; at++) {
-        if (!isalnum((unsigned char)*at) && strchr("@._-/:", *at) == NULL) {
-            return placeholder;
-        }
-    }
-    return s->argument[i];
-}
-
 static void advise(struct cli *s, const struct record_store *store, const char *key)
 {
     struct ringkeep_policies p;
-    const char *keyring = word_or(s, 0, "KEYRING");
+    const struct advised_word keyring = advised_keyring(s->argument[0]);
     const char *role = "";
     if (ringkeep_policies(store->client, store->keyring_id, &p) != ERR_OK ||
         p.keyring[POLICY_KEY_GRACE_DAYS] == 0) {
@@ -44,7 +30,7 @@ static void advise(struct cli *s, const struct record_store *store, const char *
     (void)fprintf(s->err,
                   "ringkeep: to undo this within %u day%s, run: ringkeep key undelete %s %s%s\n"
                   "ringkeep: to erase it now, run: ringkeep key purge %s %s%s\n",
-                  days, days == 1 ? "" : "s", keyring, key, role, keyring, key, role);
+                  days, days == 1 ? "" : "s", keyring.text, key, role, keyring.text, key, role);
 }
 
 void key_deleted_advise_id(struct cli *s,
@@ -55,11 +41,12 @@ void key_deleted_advise_id(struct cli *s,
     advise(s, store, hex_from(bytes_of(id, ID_SIZE), hex));
 }
 
-void key_deleted_advise_versions(struct cli *s, const struct record_store *store)
+void key_deleted_advise_versions(struct cli *s, const struct record_store *store, const char *name)
 {
-    char name[STORED_NAME_MAX + sizeof "@"];
-    (void)snprintf(name, sizeof name, "%s@", word_or(s, 1, "LABEL"));
-    advise(s, store, name);
+    const struct advised_word key = advised_key(name);
+    char versions[sizeof key.text + sizeof "@"];
+    (void)snprintf(versions, sizeof versions, "%s@", key.text);
+    advise(s, store, versions);
 }
 
 /* The destroyed objects of the highest rank bring the others back with them. */

@@ -11,6 +11,6 @@ void key_deleted_advise(struct cli *s, const struct record_store *store, const s
 void key_deleted_advise_id(struct cli *s,
                            const struct record_store *store,
                            const uint8_t id[ID_SIZE]);
-void key_deleted_advise_versions(struct cli *s, const struct record_store *store);
+void key_deleted_advise_versions(struct cli *s, const struct record_store *store, const char *name);
 
 #endif

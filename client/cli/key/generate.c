@@ -5,6 +5,7 @@
 #include <p11-kit/pkcs11.h>
 
 #include "client/base/key_id.h"
+#include "client/cli/key/advised_word.h"
 #include "client/cli/key/generate.h"
 #include "client/cli/key/match.h"
 #include "client/cli/key/recording.h"
@@ -94,7 +95,8 @@ enum err key_generate(struct cli *s, struct key_generation *g)
                 cli_error(s, ERR_EXISTS,
                           "%s: key '%s' exists with a different type, size or CKA_ID; see "
                           "'ringkeep key list %s', or choose another label",
-                          s->command->name, s->options.label, s->argument[0]));
+                          s->command->name, s->options.label,
+                          advised_keyring(s->argument[0]).text));
     }
     g->reused = e == ERR_OK && x.usable;
     if (g->reused) {

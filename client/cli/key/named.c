@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/parse.h"
+#include "client/cli/key/advised_word.h"
 #include "client/cli/key/deleted.h"
 #include "client/cli/key/kmip_config.h"
 #include "client/cli/key/named.h"
@@ -432,7 +433,7 @@ enum err cli_key_trim(struct cli *s)
     const int error =
         ringkeep_named_configure(c, id, m.named->name, RINGKEEP_SET_MIN_AVAILABLE, &set, &key);
     if (error == 0 && destroys) {
-        key_deleted_advise_versions(s, &store);
+        key_deleted_advise_versions(s, &store, m.named->name);
     }
     return finish(s, error, key);
 }
@@ -457,7 +458,8 @@ enum err key_named_destroy(struct cli *s,
         return cli_error(s, ERR_PROHIBITED,
                          "key destroy: '%s' is a named key; to destroy all its versions, the KRCO "
                          "must first run 'ringkeep key config %s %s --deletion allow'",
-                         key->name, s->argument[0], key->name);
+                         key->name, advised_keyring(s->argument[0]).text,
+                         advised_key(key->name).text);
     }
     if (!destruction_proceeds(s, &(struct record_store){ c, id }, key, UINT32_MAX, &e)) {
         return e;

@@ -15,6 +15,7 @@
 #include "client/base/narrowing.h"
 #include "client/external_mu.h"
 #include "client/link/internal.h"
+#include "client/cli/key/advised_word.h"
 #include "client/cli/key/hash.h"
 #include "client/cli/key/match.h"
 #include "client/cli/key/owner.h"
@@ -221,7 +222,7 @@ static enum err find_hmac_key(struct cli *s, struct ringkeep_client *c, struct u
     REQUIRE(row != NULL && row->key_type[0] == CKK_GENERIC_SECRET,
             cli_error(s, ERR_KEY_TYPE,
                       "hmac: '%s' has no HMAC secret; add one with 'ringkeep key config %s %s'",
-                      m->name, s->argument[0], m->name));
+                      m->name, advised_keyring(s->argument[0]).text, advised_key(m->name).text));
     return ERR_OK;
 }
 
