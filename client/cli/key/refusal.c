@@ -2,12 +2,14 @@
 /* Foresees refusals from the login's role, the keyring's policies and the objects' attributes. */
 #include "client/cli/key/refusal.h"
 
+#include <string.h>
+
 #include "client/base/text.h"
 #include "client/link/internal.h"
 #include "proto/core.h"
+#include "proto/key/gate.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
-#include "proto/policy.h"
 #include "proto/role.h"
 
 static enum err refuse(enum err e)
@@ -65,13 +67,22 @@ static enum err check_policy(const struct ringkeep_policies *p, enum policy poli
     return ERR_POLICY;
 }
 
-/* Whatever is no private or secret key needs either policy, as in worker_container_gate. */
-static enum err check_masking(const struct ringkeep_policies *p, uint64_t class)
+static enum gate_class gate_class_of(struct bytes attributes)
 {
+    const uint64_t class = template_u64_or_zero(attributes, CKA_CLASS);
+    if (class == CKO_PRIVATE_KEY) {
+        return GATE_PRIVATE_KEY;
+    }
+    return class == CKO_SECRET_KEY ? GATE_SECRET_KEY : GATE_OTHER;
+}
+
+static enum err check_masking(const struct ringkeep_policies *p, enum gate_class class)
+{
+    struct policy_set set;
+    _Static_assert(sizeof set.value == sizeof p->effective, "RINGKEEP_POLICIES");
+    memcpy(set.value, p->effective, sizeof set.value);
     TRY(check_policy(p, POLICY_PARTITION_VERSION));
-    const bool secret = class == CKO_SECRET_KEY ||
-                        (class != CKO_PRIVATE_KEY && p->effective[POLICY_SECRET_MASKING] != 0);
-    return check_policy(p, secret ? POLICY_SECRET_MASKING : POLICY_PRIVATE_MASKING);
+    return check_policy(p, gate_policy(GATE_MASKING, class, policy_bits(&set)));
 }
 
 enum err key_refusal_of_extraction(const struct record_store *store, const struct inventory *v)
@@ -81,8 +92,8 @@ enum err key_refusal_of_extraction(const struct record_store *store, const struc
     if (ringkeep_policies(store->client, store->keyring_id, &p) != ERR_OK) {
         return ERR_OK;
     }
-    const bool class_matters =
-        check_masking(&p, CKO_PRIVATE_KEY) != ERR_OK || check_masking(&p, CKO_SECRET_KEY) != ERR_OK;
+    const bool class_matters = check_masking(&p, GATE_PRIVATE_KEY) != ERR_OK ||
+                               check_masking(&p, GATE_SECRET_KEY) != ERR_OK;
     for (size_t i = 0; class_matters && i < v->count; i++) {
         BUF_SCOPED attributes = { 0 };
         if (!named_is_selected(&v->item[i])) {
@@ -91,7 +102,7 @@ enum err key_refusal_of_extraction(const struct record_store *store, const struc
         if (inventory_is_key(&v->item[i])) {
             read_attributes(store, v->item[i].id, &attributes);
         }
-        TRY(check_masking(&p, template_u64_or_zero(buf_bytes(&attributes), CKA_CLASS)));
+        TRY(check_masking(&p, gate_class_of(buf_bytes(&attributes))));
     }
     client_text_clear();
     return ERR_OK;
@@ -105,5 +116,5 @@ enum err key_refusal_of_rollover(const struct record_store *store, bool start)
     if (!start || ringkeep_policies(store->client, store->keyring_id, &p) != ERR_OK) {
         return ERR_OK;
     }
-    return check_masking(&p, CKO_DATA);
+    return check_masking(&p, GATE_OTHER);
 }

@@ -9,6 +9,7 @@
 #include "hsm-sim/core/state/annexes.h"
 #include "hsm-sim/core/state/memory.h"
 #include "hsm-sim/core/state/seen.h"
+#include "proto/key/gate.h"
 #include "sks/ca_rotation.h"
 #include "sks/container.h"
 #include "sks/masking.h"
@@ -79,10 +80,7 @@ static enum err edit(struct keymgr_call *call, change_cb change, struct keymgr_o
 static enum err generate(struct keymgr *k, const struct keymgr_handle *h, struct masking_keys *keys)
 {
     TRY(keymgr_cloning_require(k, h, POLICY_PARTITION_VERSION));
-    const enum policy masking = policy_on(h->policies, POLICY_SECRET_MASKING)
-                                    ? POLICY_SECRET_MASKING
-                                    : POLICY_PRIVATE_MASKING;
-    TRY(keymgr_cloning_require(k, h, masking));
+    TRY(keymgr_cloning_require(k, h, gate_policy(GATE_MASKING, GATE_OTHER, h->policies)));
     keys->key[1] = keys->key[0];
     keys->count++;
     return crypt_random(&keys->key[0], sizeof keys->key[0]);

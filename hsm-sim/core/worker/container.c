@@ -23,15 +23,21 @@ void worker_container_end(struct container_job *job)
     seal_opened_wipe(&job->object, job->w->container.data, job->size);
 }
 
+static enum gate_class gate_class_of(unsigned class)
+{
+    if (class == SEAL_CLASS_PRIVATE) {
+        return GATE_PRIVATE_KEY;
+    }
+    return class == SEAL_CLASS_SECRET ? GATE_SECRET_KEY : GATE_OTHER;
+}
+
 enum err worker_container_gate(struct worker *w,
                                const struct session_keys *keys,
                                struct container_gate gate,
                                unsigned class)
 {
     const uint64_t policies = keys->session_info.policies;
-    const bool secret = class == SEAL_CLASS_SECRET ||
-                        (class != SEAL_CLASS_PRIVATE && policy_on(policies, gate.secret_keys));
-    const enum policy policy = secret ? gate.secret_keys : gate.private_keys;
+    const enum policy policy = gate_policy(gate, gate_class_of(class), policies);
     if (policy_on(policies, policy)) {
         return ERR_OK;
     }

@@ -5,12 +5,9 @@
 #define RINGKEEP_HSM_SIM_CORE_WORKER_CONTAINER_H
 
 #include "hsm-sim/core/worker/internal.h"
-#include "proto/policy.h"
+#include "proto/key/gate.h"
 
-/* The policies that let private and secret keys pass. Other objects need either one. */
-struct container_gate {
-    enum policy private_keys, secret_keys;
-};
+/* ERR_POLICY unless the gate lets an object of this SEAL_CLASS pass. */
 enum err worker_container_gate(struct worker *w,
                                const struct session_keys *keys,
                                struct container_gate gate,

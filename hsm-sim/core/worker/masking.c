@@ -9,7 +9,6 @@
 #include "proto/envelope.h"
 #include "proto/key/way.h"
 
-static const struct container_gate masking = { POLICY_PRIVATE_MASKING, POLICY_SECRET_MASKING };
 static const struct container_gate unmasking = { POLICY_PRIVATE_UNMASKING,
                                                  POLICY_SECRET_UNMASKING };
 
@@ -141,7 +140,7 @@ enum err worker_blob_extract(struct worker *w, const struct core_request *r, str
 {
     MATERIAL_SCOPED *wiped = w;
     CONTAINER_JOB_SCOPED job = {
-        .w = w, .request = r, .gate = masking, .header.purpose = CONTAINER_MASKED
+        .w = w, .request = r, .gate = GATE_MASKING, .header.purpose = CONTAINER_MASKED
     };
     struct container_passwords passwords = { 0 };
     struct session_keys *keys = NULL;
