@@ -93,6 +93,7 @@ enum err cli_file_check_new(struct cli *s, const char *path)
     if (cli_file_is_standard(s, path)) {
         return ERR_OK;
     }
+    REQUIRE(path[0] != '\0', fail_to_create(s, path, ENOENT));
     REQUIRE(access(path, F_OK) != 0, fail_to_create(s, path, EEXIST));
     REQUIRE(errno == ENOENT &&
                 file_writer_open(&trial, path, 0600, FILE_EXCLUSIVE | FILE_UNNAMED) == ERR_OK,

@@ -53,6 +53,7 @@ t "a dry run names a blob in memory" refused_text 0 'will be in memory' warning_
 foreseen() { refused_text "$1" "$2" "${@:3}" --dry-run && refused_text "$@" && { "${@:3}" 2>errors; no_match warning errors; }; }
 t "an existing file is refused first" foreseen 6 'File exists' moving keys extract k --out copy.blob --destroy
 t "a missing directory is refused first" foreseen 70 'No such file' moving keys extract k --out missing/k.blob --destroy
+t "an empty path is refused first" foreseen 70 'No such file' moving keys extract k --out '' --destroy
 t "equal blob passwords are refused first" foreseen 2 'must all differ' moving keys extract k --out k.blob --destroy \
     --blob-pin-file "$(pin po)" --blob-pin-file "$(pin po)"
 t "a secret key is created" moving keys create --label s --type aes:256
@@ -82,6 +83,27 @@ for command in 'key destroy demo orders' 'key trim demo orders 3' 'cert delete d
     # shellcheck disable=SC2086 # the words of the command
     t "its role is refused first: $command" foreseen 1 'role is not permitted' as_cu $command
 done
+t "a rollover starts" eval 'owner role set blobs cu --new-pin-file "$(pin first)" && owner keyring rollover start blobs &&
+    client keyring passwd blobs --role cu --pin-file "$(pin first)" --new-pin-file "$(pin po)"'
+t "the Crypto User cannot end it" foreseen 1 'role is not permitted' as_cu keyring rollover end blobs
+t "the audit log has that attempt" wait_ok 10 "the record" grep -rq '"masking key rollover ended","result":"ROLE"' m1/audit
+
+# -- a certificate that may not be destroyed --
+fix_certificate() {
+    local id
+    id=$(keys list | awk '$2 == "private" && $4 == "site" { print $5 }')
+    RINGKEEP_CONF=$DIR/client/ringkeep.conf PYTHONPATH=$here/tests/lib foreign python3 -B - \
+        "$BUILD/libringkeep-pkcs11.so" demo "$(pin demo)" "$id" <<'END'
+import ssl, sys
+from p11_keys import CLASS, LABEL, NO, TOKEN, VALUE, YES, make
+PRIVATE, CERTIFICATE_TYPE, SUBJECT, ID, DESTROYABLE = 2, 0x80, 0x101, 0x102, 0x172
+make("CreateObject", {CLASS: 1, CERTIFICATE_TYPE: 0, TOKEN: YES, PRIVATE: NO, LABEL: b"fixed", SUBJECT: b"0\0", DESTROYABLE: NO,
+                      ID: bytes.fromhex(sys.argv[4]), VALUE: ssl.PEM_cert_to_DER_cert(open("site.crt").read())})
+END
+}
+t "an application stores the certificate with CKA_DESTROYABLE false" eval 'owner cert delete demo site && fix_certificate'
+t "its deletion is refused first" foreseen 1 'does not allow this action' owner cert delete demo fixed
+t "a deletion by the key's name is refused first" foreseen 1 'does not allow this action' owner cert delete demo site
 
 # -- an extractable key that cannot leave --
 extractable() { with_errors keys create --extractable --label "$@"; }

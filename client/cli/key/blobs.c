@@ -309,9 +309,12 @@ static bool rollover_proceeds(struct cli *s,
         return false;
     }
     const enum err refusal = key_refusal_of_rollover(store, start);
-    if (refusal != ERR_OK && (s->options.dry_run || (!start && m.keys > 1))) {
+    if (refusal != ERR_OK && s->options.dry_run) {
         *e = result(s, refusal);
         return false;
+    }
+    if (refusal != ERR_OK) {
+        return true; /* no loss to announce, but the audit log must get the core's own refusal */
     }
     if (start) {
         return loss_proceeds(s, &loss, e, "create a new masking key; existing blobs still open");
