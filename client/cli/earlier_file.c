@@ -212,7 +212,7 @@ enum err earlier_file_keep(struct cli *s, const char *path, struct bytes next)
     return keep(s, path, next, wraps ? "possibly a wrapped key" : NULL);
 }
 
-enum err earlier_file_keep_password(struct cli *s, const char *path, struct bytes next)
+enum err earlier_file_keep_as(struct cli *s, const char *path, struct bytes next, const char *what)
 {
     struct os_file_id id;
     struct os_output output;
@@ -220,5 +220,5 @@ enum err earlier_file_keep_password(struct cli *s, const char *path, struct byte
         return ERR_OK;
     }
     FD_SCOPED descriptor = output.fd; /* no copy can be named after it */
-    return descriptor >= 0 ? ERR_OK : keep(s, output.target, next, "a password file");
+    return descriptor >= 0 ? ERR_OK : keep(s, output.target, next, what);
 }

@@ -13,7 +13,10 @@ enum err earlier_file_note(struct buf *start, struct bytes data) MUST_USE;
 /* Call just before `path` is replaced. `next` is the new content, or its noted start. The copy is
  * PATH.1, PATH.2 and so on. After an error, which is reported, the file must stay. */
 enum err earlier_file_keep(struct cli *s, const char *path, struct bytes next) MUST_USE;
-/* The same for a password file of any name. `path` may be a symbolic link to it. */
-enum err earlier_file_keep_password(struct cli *s, const char *path, struct bytes next) MUST_USE;
+/* The same for a file that the caller knows to be `what`. `path` may be a symbolic link to it. */
+enum err earlier_file_keep_as(struct cli *s,
+                              const char *path,
+                              struct bytes next,
+                              const char *what) MUST_USE;
 
 #endif

@@ -65,6 +65,9 @@ t "replacing a chain gives a warning" refused_text 0 'the result replaces all 2 
 cp leaf.crt old.crt
 t "a renewal fails" refused 1 issue --issuer ca.crt --request leaf.csr --from leaf.crt --serial keep --out leaf.crt
 t "that leaves the old certificate" cmp leaf.crt old.crt
+t "a draft replaces the certificate that it renews" refused_text 0 'kept as .*leaf.crt.1' \
+    issue --issuer ca.crt --request leaf.csr --from leaf.crt --draft --out leaf.crt
+t "the signed certificate is kept" cmp leaf.crt.1 old.crt
 t "the issuer's certificate is kept" keeps ca.crt issue --issuer ca.crt --profile server --request leaf.csr --out ca.crt
 t "a request's file is kept if it has the key" keeps both.pem issue --issuer ca.crt --profile server --request both.pem --out both.pem
 t "the message says why" refused_text 6 'has a key or other data that would be lost' user cert request own sign --from - --out both.pem <both.pem

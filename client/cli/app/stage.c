@@ -388,7 +388,7 @@ static enum err update_officer(struct change *c)
     }
     const struct bytes content = bytes_of(next->data, next->size);
     if (!is_own_password_file(&c->app, c->app.officer.file)) {
-        TRY(earlier_file_keep_password(c->app.s, c->app.officer.file, content));
+        TRY(earlier_file_keep_as(c->app.s, c->app.officer.file, content, "a password file"));
     }
     return cli_file_write(c->app.s, c->app.officer.file, content, 0600, true);
 }

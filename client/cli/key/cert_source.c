@@ -8,6 +8,7 @@
 #include "base/parse.h"
 #include "base/text.h"
 #include "client/base/limits.h"
+#include "client/cli/earlier_file.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
@@ -162,6 +163,10 @@ enum err cert_set_fetch(struct cli *s,
 enum err cert_output(struct cli *s, const char *field, struct bytes pem)
 {
     if (s->options.out != NULL) {
+        if (s->options.draft && s->options.from != NULL && is_replaced(s, s->options.from)) {
+            TRY(earlier_file_keep_as(s, s->options.out, pem,
+                                     "the certificate that this unsigned draft renews"));
+        }
         TRY(cli_file_write(s, s->options.out, pem, 0644, true));
         client_use_ok(s);
     } else if (s->options.json) {
