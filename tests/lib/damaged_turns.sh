@@ -14,7 +14,11 @@ turns_setup() { # do not call inside t
     done
     t "all members have the keys" digests_agree
 }
-damage() { local m; for m; do flip "$m" "${row_of[$m]}" value || return; done; }
+damage() {
+    local m rows=()
+    for m; do rows+=("$m" "${row_of[$m]}" value); done
+    flip "${rows[@]}"
+}
 decrypts() { via "$1" decrypt demo "of-$2" --in "$DIR/of-$2" | cmp - "$DIR/plain"; } # decrypts AT WHOSE
 all_decrypt() { local m key; for m; do for key in m1 m2 m3; do decrypts "$m" "$key" || return; done; done; }
 a_day_passes() { rm -f "$DIR"/m?/store/LAST_DAMAGE && truncate -s 0 "$DIR"/m?/log/ringkeepd.log; }
