@@ -28,8 +28,6 @@
 #include "proto/version.h"
 #include "proto/wire.h"
 
-#define SCHEDULED_POLL_MS 100u
-
 static bool require_backups(struct admin_request *r)
 {
     if (r->a->backups == NULL) {
@@ -188,14 +186,10 @@ static void on_begun(void *arg, enum err e, const char *text)
 
 void admin_backup_create(struct admin_request *r)
 {
-    if (!require_backups(r)) {
+    if (!require_backups(r) || backup_schedule_defers(r, admin_backup_create)) {
         return;
     }
     struct backups *b = r->a->backups;
-    if (b->schedule.running && task_remaining_ms(&r->task) > LIMIT_ADMIN_MS / 2) {
-        admin_later(r, SCHEDULED_POLL_MS, admin_backup_create);
-        return;
-    }
     const bool busy = b->busy;
     const enum err e = backup_make(b, on_begun, r);
     if (e != ERR_OK) {
@@ -592,6 +586,9 @@ static void on_put(void *arg)
 
 void admin_backup_put(struct admin_request *r)
 {
+    if (backup_schedule_defers(r, admin_backup_put)) {
+        return;
+    }
     struct job *x = begin_job(r);
     if (x == NULL) {
         return;

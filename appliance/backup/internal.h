@@ -126,6 +126,9 @@ void backup_schedule_load(struct backups *b); /* schedule_setting.c */
 void backup_schedule_tick(struct backups *b); /* every second */
 bool backup_schedule_is_due(const struct backups *b);
 void backup_schedule_run(struct backups *b);
+/* Nobody can foresee when a scheduled backup starts, so a request waits for it, for up to half of
+ * its time. Returns true if `again` will be called. */
+bool backup_schedule_defers(struct admin_request *r, void (*again)(struct admin_request *r));
 void backup_schedule_ended(struct backups *b, enum err e, const char *text);
 /* False for an hour after the wall clock was set. */
 bool backup_clock_is_steady(struct backups *b);

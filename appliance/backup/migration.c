@@ -263,6 +263,9 @@ static void on_ends(struct restore *x)
 
 void admin_keyring_import(struct admin_request *r)
 {
+    if (backup_schedule_defers(r, admin_keyring_import)) {
+        return;
+    }
     struct restore *x = restore_begin(r, "import");
     if (x != NULL) {
         x->kind = RESTORE_MIGRATION;

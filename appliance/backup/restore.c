@@ -466,7 +466,7 @@ struct restore *restore_begin(struct admin_request *r, const char *what)
 
 void admin_backup_open(struct admin_request *r)
 {
-    if (restore_begin(r, "restore") != NULL) {
+    if (!backup_schedule_defers(r, admin_backup_open) && restore_begin(r, "restore") != NULL) {
         admin_refresh(r, refreshed);
     }
 }

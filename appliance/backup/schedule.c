@@ -6,10 +6,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "appliance/command/request.h"
 #include "appliance/limits.h"
 #include "appliance/task/core_port.h"
 
 #define HOUR_S 3600u
+#define DEFERRED_POLL_MS 100u
 
 /* -- the wall clock -------------------------------------------------------------------------- */
 
@@ -77,6 +79,16 @@ void backup_schedule_run(struct backups *b)
     if (e != ERR_OK) {
         backup_schedule_ended(b, e, NULL);
     }
+}
+
+bool backup_schedule_defers(struct admin_request *r, void (*again)(struct admin_request *r))
+{
+    const struct backups *b = r->a->backups;
+    if (b == NULL || !b->schedule.running || task_remaining_ms(&r->task) <= LIMIT_ADMIN_MS / 2) {
+        return false;
+    }
+    admin_later(r, DEFERRED_POLL_MS, again);
+    return true;
 }
 
 void backup_schedule_ended(struct backups *b, enum err e, const char *text)

@@ -40,4 +40,20 @@ t "a drill proves the new shares" drill "$(newest)" new
 t "status asks for nothing more" status_lacks m1 'backup drill'
 t "one more backup is scheduled" take_scheduled 3
 t "retention has deleted the old key's backup" is "$(scheduled)" "$(newest)"
+
+# -- a check of the shares that meets a scheduled backup --
+is_slowed() { prints_no '^TracerPid:\s*0$' cat "/proc/$(daemon_pid m1)/status"; }
+is_written() { [ "$(newest)" != "$last" ]; }
+last=$(newest)
+cp "m1/backup/$last" last.rkbackup
+stop_member m1 && clock_shift $((4 * 90000)) && start_member m1 && wait_ok 20 "the member" member_is m1 sealed
+strace -qq -o /dev/null -f -p "$(daemon_pid m1)" -P "$DIR/m1/backup" -e trace=fsync -e inject=fsync:delay_enter=5s &
+tracer=$!
+t "the backup directory is slow" wait_ok 10 "strace" is_slowed
+t "the member is unsealed" admin m1 cluster unseal --co-pin-file "$(pin co)"
+t "a scheduled backup waits for the directory" wait_ok 10 "the backup" is_written
+t "a verification waits for it" admin m1 backup verify last.rkbackup --share new/share-1.txt \
+    --so-pin-file "$(pin so-m1)" --co-pin-file "$(pin co)"
+kill "$tracer"
+wait "$tracer"
 e2e_finish
