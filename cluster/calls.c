@@ -337,6 +337,16 @@ static void run_on_cluster(struct cluster *c, void (*fn)(void *arg), void *arg)
     }
 }
 
+static void reload_members(void *arg)
+{
+    cluster_refresh(arg);
+}
+
+void cluster_reload_members(struct cluster *c)
+{
+    run_on_cluster(c, reload_members, c);
+}
+
 void cluster_peer_unseal(struct cluster *c)
 {
     run_on_cluster(c, peer_unseal_now, c);

@@ -66,6 +66,8 @@ enum err cluster_override_address(struct cluster *c,
                                   const char *peer_address) MUST_USE;
 /* True if no join or removal is in progress, so that Raft's servers match the members. */
 bool cluster_members_settled(const struct cluster *c);
+/* Rereads the members from the store. Otherwise cluster_members follows it within a tick. */
+void cluster_reload_members(struct cluster *c);
 /* Asks peers for the SMK now. A sealed member also does so every few seconds. */
 void cluster_peer_unseal(struct cluster *c);
 /* Makes the unsealed core fetch member raft_id's SMKs once, by the peer unseal handshake. */

@@ -96,6 +96,7 @@ static void reply_removed(struct admin_request *r)
 {
     const struct removal *m = r->state;
     char hex[2 * ID_SIZE + 1];
+    cluster_reload_members(r->a->cluster); /* the caller's next command must not see the member */
     log_security("member", hex_from(bytes_of(m->member.member_id, ID_SIZE), hex), done_text(m),
                  "OK");
     admin_text(r, "removed", m->member.name);

@@ -21,6 +21,7 @@ static void reply_voting(struct admin_request *r)
 {
     const struct voting *v = r->state;
     char hex[2 * ID_SIZE + 1];
+    cluster_reload_members(r->a->cluster); /* the caller's next command must see the setting */
     log_security("member", hex_from(bytes_of(v->member.member_id, ID_SIZE), hex),
                  v->non_voting ? "demoted to a non-voting member" : "promoted to a voting member",
                  "OK");

@@ -32,7 +32,8 @@ t "three members still vote after the refusals" voters "$first" 3
 maker_begin
 t "the running leader is removed" po "$second" member remove "$first"
 gone() { [ "$(field_of "$1" "$2" name)" = none ]; }
-t "the removed member promptly disappears from status" wait_ok 2 "gone" gone "$second" "$first"
+t "the next command does not find the removed member" refused_text 5 'member list' admin "$second" member show "$first"
+t "status does not list the removed member" gone "$second" "$first"
 erased() { admin "$1" status --verbose | tee /dev/stderr | grep -q 'removed from the cluster'; }
 t "the removed member reports its removal" wait_ok 10 "erased" erased "$first"
 maker_more 50
@@ -82,6 +83,7 @@ silent() { [ "$(field_of "$rest" "$dead" alive)" = no ]; }
 t "a peer reports the stopped leader as not alive" wait_ok 20 "silent" silent
 t "member remove of a dead member suggests member delete" refused_text 1 'member delete' po "$rest" member remove "$dead"
 t "the dead member is deleted" po "$rest" member delete "$dead"
+t "the next command does not find the deleted member" refused_text 5 'member list' admin "$rest" member show "$dead"
 t "one of two members votes after the deletion" wait_ok 20 "one voter" voters "$rest" 1
 start_member "$dead"
 t "a peer refuses the deleted member's key when it restarts" wait_ok 20 "refused" log_has "$rest" 'the key belongs to no member'

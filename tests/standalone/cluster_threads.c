@@ -53,6 +53,7 @@ static void query_status(const struct cluster_fixture_member *m)
            cluster_members_settled(m->cluster) || cluster_has_state(m->cluster) ||
            cluster_needs_renewal(m->cluster) || cluster_is_confirmed(m->cluster));
     cluster_peer_unseal(m->cluster);
+    cluster_reload_members(m->cluster);
 }
 
 static void must(bool good, const char *what)
