@@ -166,8 +166,8 @@ static void warn_if_held(struct cli *s,
     CLIENT_USES_SCOPED uses = { 0 };
     uint8_t id[ID_SIZE];
     char hex[2 * ID_SIZE + 1];
-    const struct bytes ids = bytes_of(id, ID_SIZE);
     first_id(m, id);
+    const struct bytes ids = bytes_of(id, ID_SIZE);
     if (made->state == RINGKEEP_STATE_UNCHANGED || made->state == RINGKEEP_STATE_ENABLED ||
         made->version > 1 ||
         client_uses_read(store->client, store->keyring_id, ids, &uses) != ERR_OK ||
