@@ -6,7 +6,7 @@
 # shellcheck source=tests/lib/ha.sh
 . "$here/tests/lib/ha.sh"
 trap 'second signal_cluster CONT; ha_end; e2e_end' EXIT
-t "two clusters start" two_clusters
+MEMBERS=1 t "two clusters start" two_clusters
 t "the HA group is created" make_group
 t "the group has a named key" grouped key create demo-ha orders
 t "that key may be destroyed" grouped key config demo-ha orders --deletion allow
