@@ -49,6 +49,10 @@ t "a stricter copy is not named" copies 0 orders --state decrypt-only
 t "enabling names the copy that stays disabled" copies 1 orders --state enabled
 t "protecting names the unprotected copy" copies 1 orders --deletion protect
 t "the advice has only the option that the copy needs" grep -E '^  ringkeep key config demo [0-9a-f]{32} --deletion protect$' said
+t "the copy becomes a version of a named key" as_user key rotate demo orders-copy-0
+t "it is still named" copies 1 orders --deletion protect --state enabled
+t "the printed commands work for that key" follow_advice
+t "they have protected and enabled the copy" copies 0 orders --deletion protect --state enabled
 t "a private key gets many copies" eval 'as_user key create demo --label tls --type ec:P-256 && step demo store tls private 22'
 t "twenty are listed" copies 20 tls --state disabled
 t "the rest is counted" grep '2 more copies were not reached' said

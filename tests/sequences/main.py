@@ -51,7 +51,8 @@ def empty(w: World, ring: str) -> None:
 
     objects = [handle for of_class in (PRIVATE, PUBLIC, SECRET, DATA_OBJECT) for handle in login.find_all({CLASS: of_class, TOKEN: YES})]
     objects = [handle for handle in objects if stays(handle)]
-    names = iter([*map(w.argument, w.ids), *(login.attribute(handle, UNIQUE_ID).decode() for handle in objects)])
+    # The id of a conflict copy's version lifts its protection only once the key's record is gone, so each id gets two turns.
+    names = iter([*map(w.argument, w.ids), *2 * [login.attribute(handle, UNIQUE_ID).decode() for handle in objects]])
     while objects:
         ringkeep("key", "config", ring, next(names), "--deletion", "allow")
         objects = [handle for handle in objects if stays(handle)]

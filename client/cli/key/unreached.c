@@ -69,18 +69,28 @@ static uint32_t missed_parts(struct key_changed change, uint32_t own)
     return (missed & RESTRICTION_USE) != 0 ? missed | RESTRICTION_USE : missed;
 }
 
-static void warn_of_copy(const struct report *r, const struct ringkeep_object *o, uint32_t missed)
+/* A version of a named key has a state of its own, but shares the other guards with that key. */
+static void warn_of_copy(const struct report *r, const uint8_t id[ID_SIZE], struct bytes attributes)
 {
-    const struct bytes attributes = bytes_of(o->attributes, o->attributes_size);
     char hex[2 * ID_SIZE + 1], text[RESTRICTION_TEXT], options[RESTRICTION_OPTIONS];
+    char name[KEY_VERSION_LABEL];
     const bool is_secret = template_u64_or_zero(attributes, CKA_CLASS) == CKO_SECRET_KEY;
+    const uint32_t own = restriction_of(attributes).flags;
+    uint32_t missed = missed_parts(r->change, own);
+    const uint32_t shared = missed & ~(uint32_t)RESTRICTION_USE;
     (void)fprintf(r->s->err,
                   "ringkeep: warning: the keyring has another copy of this key%s, which the change "
                   "did not reach (%s). To change it too:\n",
                   is_secret ? ", judging by its check value" : "",
-                  restriction_text(missed, restriction_of(attributes).flags, text));
-    key_config_advise(r->s, hex_from(bytes_of(o->object_id, ID_SIZE), hex), "%s",
-                      restriction_options(missed, r->change.flags, options));
+                  restriction_text(missed, own, text));
+    if (shared != 0 && key_version_owner(r->store, id, attributes, name)) {
+        key_config_advise(r->s, name, "%s", restriction_options(shared, r->change.flags, options));
+        missed &= ~shared;
+    }
+    if (missed != 0) {
+        key_config_advise(r->s, hex_from(bytes_of(id, ID_SIZE), hex), "%s",
+                          restriction_options(missed, r->change.flags, options));
+    }
 }
 
 static int by_mark(const void *a, const void *b)
@@ -106,7 +116,7 @@ static bool on_candidate(void *arg, const struct ringkeep_object *o)
         bsearch(&own, r->originals.data, count, sizeof own, by_mark) != NULL &&
         bsearch(&own, r->originals.data, count, sizeof own, by_mark_and_id) == NULL &&
         r->copies++ < COPIES_LISTED) {
-        warn_of_copy(r, o, missed);
+        warn_of_copy(r, o->object_id, attributes);
     }
     return true;
 }

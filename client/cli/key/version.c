@@ -134,7 +134,7 @@ enum err key_version_find(struct cli *s,
                           const uint8_t id[ID_SIZE],
                           struct key_match *m)
 {
-    char name[2 * RINGKEEP_NAME_MAX];
+    char name[KEY_VERSION_LABEL];
     if (m->class[0] < CKO_PUBLIC_KEY || strlen(m->name) >= sizeof name) {
         return ERR_OK;
     }
@@ -154,6 +154,44 @@ enum err key_version_find(struct cli *s,
     return key_version_take(s, c, id, is_public ? m->version.public_id : m->version.key_id, m);
 }
 
+/* Sets the name and the version that an object's label suggests. False if it suggests none. */
+static bool split_label(struct bytes attributes, char name[KEY_VERSION_LABEL], uint32_t *version)
+{
+    struct bytes label = { 0 };
+    if (template_get(attributes, CKA_LABEL, &label) != ERR_OK || label.size == 0 ||
+        label.size >= KEY_VERSION_LABEL) {
+        return false;
+    }
+    memcpy(name, label.data, label.size);
+    name[label.size] = '\0';
+    const uint32_t number = cut_version(name);
+    *version = number == 0 ? 1 : number;
+    return true;
+}
+
+/* A trimmed version that was restored from a backup is an ordinary key. */
+static bool is_version(const struct named_key *k,
+                       const struct ringkeep_named_version *v,
+                       const uint8_t object_id[ID_SIZE])
+{
+    return named_is_usable(k) && id_equal(v->key_id, object_id) &&
+           v->version >= k->shown.settings.min_available_version;
+}
+
+bool key_version_owner(const struct record_store *store,
+                       const uint8_t object_id[ID_SIZE],
+                       struct bytes attributes,
+                       char name[KEY_VERSION_LABEL])
+{
+    NAMED_KEY_SCOPED k = { .oldest = 0 };
+    uint32_t version = 0;
+    if (!split_label(attributes, name, &version) || named_load(store, name, 0, &k) != ERR_OK) {
+        return false;
+    }
+    const struct ringkeep_named_version v = named_version(&k, version);
+    return k.shown.revision != 0 && is_version(&k, &v, object_id);
+}
+
 enum err key_version_attach(struct cli *s,
                             struct ringkeep_client *c,
                             const uint8_t id[ID_SIZE],
@@ -161,14 +199,11 @@ enum err key_version_attach(struct cli *s,
 {
     NAMED_KEY_SCOPED k = { .oldest = 0 };
     const struct record_store store = { c, id };
-    char name[2 * RINGKEEP_NAME_MAX] = "";
-    struct bytes label = { 0 };
-    if (m->named != NULL || template_get(buf_bytes(&m->attributes), CKA_LABEL, &label) != ERR_OK ||
-        label.size == 0 || label.size >= sizeof name) {
+    char name[KEY_VERSION_LABEL];
+    uint32_t version = 0;
+    if (m->named != NULL || !split_label(buf_bytes(&m->attributes), name, &version)) {
         return ERR_OK;
     }
-    memcpy(name, label.data, label.size);
-    const uint32_t number = cut_version(name);
     const enum err e = named_load(&store, name, 0, &k);
     if (e != ERR_OK) {
         /* A version whose settings are missing is an ordinary key, but not by the key's name. */
@@ -180,7 +215,7 @@ enum err key_version_attach(struct cli *s,
         }
         return client_use_fail(s, e, "find");
     }
-    const struct ringkeep_named_version v = named_version(&k, number == 0 ? 1 : number);
+    const struct ringkeep_named_version v = named_version(&k, version);
     if (id_equal(v.key_id, m->found[0]) && named_has(&k.shown, KEY_IMPORTING)) {
         if (named_check_not_returning(&k) == ERR_OK) {
             client_text_set(
@@ -193,9 +228,7 @@ enum err key_version_attach(struct cli *s,
             "the key is being created; if that was interrupted, repeat 'ringkeep key create'");
         return client_use_fail(s, ERR_WRONG_STATE, s->command->name);
     }
-    /* A trimmed version that was restored from a backup is an ordinary key. */
-    if (!named_is_usable(&k) || memcmp(v.key_id, m->found[0], ID_SIZE) != 0 ||
-        v.version < k.shown.settings.min_available_version) {
+    if (!is_version(&k, &v, m->found[0])) {
         return ERR_OK;
     }
     m->version = v;

@@ -6,6 +6,10 @@
 
 #include "client/cli/key/match.h"
 
+#define KEY_VERSION_LABEL (2 * RINGKEEP_NAME_MAX)
+
+struct record_store;
+
 /* The oldest version that is not trimmed. */
 uint32_t key_version_oldest(const struct ringkeep_named *key);
 /* Sets *out if a named key has this name. */
@@ -25,6 +29,11 @@ enum err key_version_attach(struct cli *s,
                             struct ringkeep_client *c,
                             const uint8_t id[ID_SIZE],
                             struct key_match *m) MUST_USE;
+/* Whether this object is a version of a named key, whose name it then writes. Reports nothing. */
+bool key_version_owner(const struct record_store *store,
+                       const uint8_t object_id[ID_SIZE],
+                       struct bytes attributes,
+                       char name[KEY_VERSION_LABEL]);
 /* Resolves one key and its version. Enforces the minimum versions even for an object id. */
 enum err key_version_match(struct cli *s,
                            struct ringkeep_client *c,
