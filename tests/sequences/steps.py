@@ -87,9 +87,11 @@ def can_rotate(m: Model, s: Step) -> bool:
 
 
 def can_destroy(m: Model, s: Step) -> bool:
+    """Transit's `config` would turn an ordinary key into a named one, which conflicts with the one in another keyring."""
     is_named = s.key == "first" and (m.kind in NAMED or m.latest["first"] > 1)
-    protocols = {"cli": not (is_named and s.down), "pkcs11": not is_named and not is_kmip(m, s.key), "transit": is_named and not s.down,
-                 "kmip": is_kmip(m, s.key) and not s.down and s.ring != "other"}
+    is_named_here = is_named and (m.kind in NAMED or all(max(key.versions) > 1 for key in m.at(s.ring, s.key)))
+    protocols = {"cli": not (is_named and s.down), "pkcs11": not is_named and not is_kmip(m, s.key),
+                 "transit": is_named_here and not s.down, "kmip": is_kmip(m, s.key) and not s.down and s.ring != "other"}
     protection = {value for ring in reached(s) for value in m.flags(ring, s.key, "protected")}
     return can_change(m, s) and protocols[s.via] and (len(protection) == 1 or s.via == "pkcs11")
 
