@@ -218,13 +218,24 @@ def try_destruction(s: Subject, ring: str, key: str, version: int) -> None:
         resists(f"transit's DELETE for {s.where}", lambda: TRANSIT[0](f"{ring}/keys/{s.w.label(key)}", "DELETE"), s.when)
 
 
+def has_given_up_name(w: World, ring: str) -> bool:
+    """A replaced key that arrives without its successor brings a state that lacks the name. The name's record is then free."""
+    login = DESTROYERS[ring]
+    if "second" not in w.model.latest or w.model.at(ring, "second"):
+        return False
+    return not any(w.name.encode() in login.attribute(handle, VALUE) for handle in login.find_all({LABEL: b"ringkeep/kmip"}))
+
+
 def try_cleanup(w: World, ring: str) -> None:
     """If all of a keyring's keys are protected, then so are their settings, names and KMIP states. The public half of a
     KMIP pair is a key of its own."""
     m, login = w.model, DESTROYERS[ring]
     keys = [key for key in m.latest if any((r, key) in m.stored or (r, key) in m.destroyed for r in rings_of(ring))]
     if keys and m.kind != "kmip-private" and all(m.has(ring, key) and m.flags(ring, key, "protected") == {1} for key in keys):
-        for label in "ringkeep/key", "ringkeep/kmip", "ringkeep/kmip-name":
+        labels = ["ringkeep/key", "ringkeep/kmip"]
+        if not has_given_up_name(w, ring):
+            labels.append("ringkeep/kmip-name")
+        for label in labels:
             for handle in login.find_all({LABEL: label.encode()}):
                 resists(f"C_DestroyObject for {label} in {ring}", lambda: login.call("DestroyObject", handle), " for a key's records")
 
