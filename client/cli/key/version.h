@@ -6,7 +6,7 @@
 
 #include "client/cli/key/match.h"
 
-#define KEY_VERSION_LABEL (2 * RINGKEEP_NAME_MAX)
+#define KEY_VERSION_LABEL ((size_t)2 * RINGKEEP_NAME_MAX)
 
 struct record_store;
 
