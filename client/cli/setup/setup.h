@@ -73,6 +73,9 @@ enum err setup_host_configure(struct setup *x) MUST_USE; /* before the member st
 enum err setup_host_finish(struct setup *x, struct apply *a) MUST_USE; /* once it serves */
 void setup_host_print(const struct cli *s); /* the options, as arguments of ssh */
 
+/* -- setup_unseal.c -- */
+enum err setup_unseal_store(struct cli *s, struct apply *a) MUST_USE;
+
 /* -- setup_kit.c, in the order of the calls -- */
 enum err setup_kit_prepare(struct setup *x) MUST_USE;
 /* Generates the kit's secrets unless it has them, and makes them those of the command. */

@@ -24,7 +24,6 @@
 #define FORWARDING "/etc/rsyslog.d/ringkeep-audit.conf"
 #define FORWARDING_CA "/etc/rsyslog.d/ringkeep-audit.crt"
 #define TLS_DRIVER "rsyslog/lmnsd_ossl.so"
-#define CREDENTIAL "/etc/ringkeep/co.cred"
 
 bool setup_host_is_given(const struct cli_options *o)
 {
@@ -220,38 +219,6 @@ static enum err forward_audit_log(struct setup *x)
     return ERR_OK;
 }
 
-/* -- automatic unsealing -- */
-
-static enum err store_credential(struct cli *s, const struct cli_password *p)
-{
-    static const char *const encrypt[] = { "systemd-creds", "encrypt", "--name=co", "-",
-                                           CREDENTIAL,      NULL };
-    const mode_t mask = umask(0077);
-    const bool stored = child_run(encrypt, p->data, p->size);
-    (void)umask(mask);
-    REQUIRE(stored && setup_systemctl("enable", "--quiet", "ringkeep-authorize.service"),
-            cli_error(s, ERR_IO,
-                      "setup: systemd cannot set up automatic unsealing; correct the problem "
-                      "above, and repeat the command"));
-    return ERR_OK;
-}
-
-/* The login proves the password, so that a wrong one does not first show after a power failure. */
-static enum err unseal_automatically(struct cli *s, struct apply *a)
-{
-    PASSWORD_SCOPED co = { .size = 0 };
-    struct step step;
-    TRY(password_get(s, "co", "CO password", false, &co));
-    step_begin(&step, a, NULL, "cluster unseal", NULL, NULL);
-    step_secret(&step, "co", &co);
-    TRY(step_take(&step, "this member"));
-    TRY(store_credential(s, &co));
-    (void)fputs("ringkeep: note: this member unseals itself, so whoever steals the machine gets "
-                "the CO password\n",
-                s->err);
-    return ERR_OK;
-}
-
 enum err setup_host_configure(struct setup *x)
 {
     const struct cli_options *o = &x->s->options;
@@ -270,7 +237,7 @@ enum err setup_host_finish(struct setup *x, struct apply *a)
         TRY(forward_audit_log(x));
     }
     if (x->s->options.auto_unseal) {
-        TRY(unseal_automatically(x->s, a));
+        TRY(setup_unseal_store(x->s, a));
     }
     return ERR_OK;
 }
