@@ -76,6 +76,12 @@ void setup_host_print(const struct cli *s); /* the options, as arguments of ssh 
 /* -- setup_unseal.c -- */
 enum err setup_unseal_store(struct cli *s, struct apply *a) MUST_USE;
 
+/* -- setup_services.c, the parts of those steps for --audit-to and --monitoring -- */
+enum err setup_services_check(struct setup *x) MUST_USE;
+enum err setup_services_check_packages(struct setup *x) MUST_USE;
+enum err setup_services_configure(struct setup *x) MUST_USE;
+enum err setup_services_finish(struct setup *x) MUST_USE;
+
 /* -- setup_kit.c, in the order of the calls -- */
 enum err setup_kit_prepare(struct setup *x) MUST_USE;
 /* Generates the kit's secrets unless it has them, and makes them those of the command. */
