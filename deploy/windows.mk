@@ -14,7 +14,7 @@ LDFLAGS := -static -fstack-protector-strong $(BUNDLED:%=-L$(SYSROOT)/%/lib) -Wl,
 LIBS_WINDOWS := $(LIBS_CLIENT) -lpthread -lws2_32 -lbcrypt -lsynchronization -ladvapi32 -lcrypt32 -lshell32
 
 LINUX_ONLY := base/os/linux% proto/audit/order.c proto/backup/reader.c $(patsubst %,base/%.c,child control core_damage disk_space executor \
-  launcher_report location log mailbox mtk_claim reject repair stall time_file tpm)
+  launcher_report listen_check location log mailbox mtk_claim reject repair stall time_file tpm)
 windows_objects = $(patsubst %.c,$(OBJ)/%.o,$(sort $(filter-out $(LINUX_ONLY),$(1))))
 WINDOWS_LIBRARY := $(foreach f,base proto client,$(call sources,$(f))) $(wildcard base/os/windows*.c)
 WINDOWS_MODULE := $(call sources,client/pkcs11)
