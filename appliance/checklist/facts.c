@@ -9,6 +9,7 @@
 #include "appliance/task/core_port.h"
 #include "base/launcher_report.h"
 #include "base/location.h"
+#include "base/text.h"
 #include "proto/frame.h"
 #include "proto/role.h"
 
@@ -69,28 +70,111 @@ static void on_roles(void *arg, enum err e, const struct core_reply *reply)
     ask_core(c, CORE_POLICIES, on_policies);
 }
 
+/* -- the checks that each member judges itself -- */
+
+static void examine_core_user(struct checklist *c, struct remark *r)
+{
+    r->passes = core_port_status(c->task.a->port)->isolated != 0;
+}
+
+static void examine_mtk(struct checklist *c, struct remark *r)
+{
+    (void)c;
+    r->passes = launcher_report_read().mtk == LAUNCHER_MTK_APART;
+}
+
+static void examine_auditor(struct checklist *c, struct remark *r)
+{
+    r->passes = c->core.has_auditor;
+}
+
+static void examine_cluster_auditor(struct checklist *c, struct remark *r)
+{
+    r->passes = !c->core.has_auditor || c->core.has_cluster_auditor;
+}
+
+/* -- those of the services beside the member -- */
+
+static void examine_auto_unseal(struct checklist *c, struct remark *r)
+{
+    (void)c;
+    r->passes = host_unseals("/etc", "ringkeepd.conf");
+}
+
+static void examine_monitoring(struct checklist *c, struct remark *r)
+{
+    r->passes = c->task.a->settings->monitoring_listen[0] != '\0';
+}
+
+static void examine_audit_forwarding(struct checklist *c, struct remark *r)
+{
+    r->passes = host_forwards("/etc", c->task.a->settings->audit);
+}
+
 /* -- the message -- */
 
-static size_t list_passed(const struct checklist *c, char *names[CHECK_COUNT])
+/* These run for every answer, so they must not wait. The remark is zeroed. */
+static void (*const examine[CHECK_COUNT])(struct checklist *c, struct remark *r) = {
+    [CHECK_CORE_USER] = examine_core_user,
+    [CHECK_MTK] = examine_mtk,
+    [CHECK_AUTO_UNSEAL] = examine_auto_unseal,
+    [CHECK_MONITORING] = examine_monitoring,
+    [CHECK_AUDITOR] = examine_auditor,
+    [CHECK_CLUSTER_AUDITOR] = examine_cluster_auditor,
+    [CHECK_AUDIT_FORWARDING] = examine_audit_forwarding,
+};
+
+struct remarks {
+    struct remark own[CHECK_COUNT];
+    Ringkeep__CheckRemark row[CHECK_COUNT], *rows[CHECK_COUNT];
+    char *passed[CHECK_COUNT];
+};
+
+static void put_remarks(struct checklist *c, struct remarks *all, Ringkeep__MemberFacts *m)
 {
-    const struct settings *settings = c->task.a->settings;
-    const struct core_status *core = core_port_status(c->task.a->port);
-    const bool passes[CHECK_COUNT] = {
-        [CHECK_CORE_USER] = core->isolated != 0,
-        [CHECK_MTK] = launcher_report_read().mtk == LAUNCHER_MTK_APART,
-        [CHECK_AUTO_UNSEAL] = host_unseals("/etc", "ringkeepd.conf"),
-        [CHECK_MONITORING] = settings->monitoring_listen[0] != '\0',
-        [CHECK_AUDITOR] = c->core.has_auditor,
-        [CHECK_CLUSTER_AUDITOR] = !c->core.has_auditor || c->core.has_cluster_auditor,
-        [CHECK_AUDIT_FORWARDING] = host_forwards("/etc", settings->audit),
-    };
-    size_t count = 0;
+    m->passed = all->passed;
+    m->remarks = all->rows;
     for (enum check_id id = 0; id < CHECK_COUNT; id++) {
-        if (passes[id]) {
-            names[count++] = wire_text(check_at(id)->name);
+        struct remark *r = &all->own[id];
+        Ringkeep__CheckRemark *row = &all->row[id];
+        if (examine[id] == NULL) {
+            continue;
+        }
+        examine[id](c, r);
+        *row = (Ringkeep__CheckRemark)RINGKEEP__CHECK_REMARK__INIT;
+        row->check = wire_text(check_at(id)->name);
+        row->unknown = r->unknown;
+        row->problem = r->problem;
+        row->fix = r->fix;
+        row->examined = r->examined;
+        all->rows[m->n_remarks++] = row;
+        if (r->passes && !r->unknown) {
+            all->passed[m->n_passed++] = row->check;
         }
     }
-    return count;
+}
+
+static void take_remarks(const Ringkeep__MemberFacts *m, struct facts *f)
+{
+    memset(f->own, 0, sizeof f->own);
+    f->has_remarks = m->n_remarks > 0;
+    for (size_t i = 0; i < m->n_passed; i++) {
+        const enum check_id id = check_named(bytes_of_text(m->passed[i]));
+        if (id != CHECK_COUNT) {
+            f->own[id].passes = true;
+        }
+    }
+    for (size_t i = 0; i < m->n_remarks; i++) {
+        const Ringkeep__CheckRemark *row = m->remarks[i];
+        const enum check_id id = check_named(bytes_of_text(row->check));
+        if (id != CHECK_COUNT) {
+            struct remark *r = &f->own[id];
+            r->unknown = row->unknown != 0;
+            (void)text_printable(bytes_of_text(row->problem), r->problem, sizeof r->problem);
+            (void)text_printable(bytes_of_text(row->fix), r->fix, sizeof r->fix);
+            (void)text_printable(bytes_of_text(row->examined), r->examined, sizeof r->examined);
+        }
+    }
 }
 
 static void put_locations(const struct appliance *a, Ringkeep__MemberFacts *m)
@@ -109,7 +193,8 @@ enum err facts_encode(struct checklist *c, bool with_health, struct buf *out)
     const struct cluster_core *core = core_port_cluster(a->port);
     Ringkeep__MemberFacts m = RINGKEEP__MEMBER_FACTS__INIT;
     uint8_t policies[POLICY_VALUES];
-    char *passed[CHECK_COUNT], problem[STATUS_LINE];
+    struct remarks remarks = { 0 };
+    char problem[STATUS_LINE];
     if (c->reading.read_ms == 0) {
         c->reading.read_ms = clock_mono_ms(a->clock);
         ask_core(c, CORE_ROLE_STATUS, on_roles);
@@ -118,8 +203,7 @@ enum err facts_encode(struct checklist *c, bool with_health, struct buf *out)
     REQUIRE(c->core.read_ms != 0 && m.audit_classes != 0, ERR_BUSY);
     m.age_ms = clock_mono_ms(a->clock) - c->core.read_ms;
     m.wall_s = clock_wall_s(a->clock);
-    m.n_passed = list_passed(c, passed);
-    m.passed = passed;
+    put_remarks(c, &remarks, &m);
     put_locations(a, &m);
     policy_change_encode_set(&c->core.policies, policies);
     m.policies = wire_array(policies, sizeof policies);
@@ -139,13 +223,7 @@ enum err facts_decode(struct bytes answer, struct surveyed *s)
     const Ringkeep__MemberFacts *m = message;
     REQUIRE(m->age_ms < s->asked_ms && m->wall_s < INT64_MAX / 2, ERR_MALFORMED);
     TRY(policy_change_decode_set(wire_bytes(m->policies), &f->policies));
-    memset(f->passes, 0, sizeof f->passes);
-    for (size_t i = 0; i < m->n_passed; i++) {
-        const enum check_id id = check_named(bytes_of_text(m->passed[i]));
-        if (id != CHECK_COUNT) {
-            f->passes[id] = true;
-        }
-    }
+    take_remarks(m, f);
     f->classes = m->audit_classes;
     f->mtk_location = m->mtk_location;
     f->backup_location = m->backup_location;

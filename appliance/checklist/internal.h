@@ -12,6 +12,7 @@
 #define CHECKLIST_ROUND_MS 2000u /* between two queries to a member */
 #define CHECKLIST_WAIT_MS 5000u  /* for a member's answer */
 #define CHECKLIST_TEXT 768u
+#define CHECKLIST_REMARK 256u
 #define CHECKLIST_NAMES (LIMIT_MEMBERS * (LIMIT_NAME + 2u))
 
 enum check_id {
@@ -20,10 +21,24 @@ enum check_id {
     CHECK_COUNT
 };
 
+/* Appends to a text, and cuts off what does not fit. The macro takes an array. */
+void check_append(char *text, size_t capacity, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+#define CHECK_APPEND(array, ...) check_append(array, sizeof(array), __VA_ARGS__)
+
 /* -- facts.c, survey.c -- */
 
+/* A member's own result of one check. An empty text stands for the one in checks.def. */
+struct remark {
+    bool passes;
+    bool unknown;                   /* it could not find out, which is neither pass nor finding */
+    char problem[CHECKLIST_REMARK]; /* the judge continues it with " on MEMBERS" */
+    char fix[CHECKLIST_REMARK], examined[CHECKLIST_REMARK];
+};
+
 struct facts {
-    bool passes[CHECK_COUNT]; /* of the checks that each member judges itself */
+    struct remark own[CHECK_COUNT]; /* of the checks that each member judges itself */
+    bool has_remarks;               /* a member of 0.7.0 sends only whether it passes */
     struct policy_set policies;
     uint32_t classes;
     uint32_t mtk_location, backup_location; /* enum location; unknown unless it is volatile */
@@ -125,6 +140,8 @@ struct verdict {
     const char *default_reason;
     enum fix_where where;
     char members[CHECKLIST_NAMES], problem[CHECKLIST_TEXT], fix[CHECKLIST_TEXT];
+    char examined[CHECKLIST_TEXT];
+    char fix_on[CHECKLIST_NAMES]; /* if the fix is for only some of `members` */
 };
 
 struct check {
@@ -132,7 +149,7 @@ struct check {
     enum check_kind kind;
     enum fix_where where;
     void (*judge)(const struct evidence *e, struct verdict *v);
-    const char *requirement, *problem, *fix;
+    const char *requirement, *problem, *fix, *examined;
 };
 const struct check *check_at(enum check_id id);
 enum check_id check_named(struct bytes name); /* or CHECK_COUNT */
@@ -142,9 +159,9 @@ void check_judge(enum check_id id, const struct evidence *e, struct verdict *out
 const struct facts *verdict_facts(struct verdict *v, const struct evidence *e, unsigned i);
 /* These append to the verdict's texts. The first two also make it a finding. */
 void verdict_member(struct verdict *v, const struct cluster_member *m);
-void verdict_problem(struct verdict *v, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
-void verdict_fix(struct verdict *v, const char *format, ...) __attribute__((format(printf, 2, 3)));
+#define verdict_problem(v, ...) (CHECK_APPEND((v)->problem, __VA_ARGS__), (void)((v)->found = true))
+#define verdict_fix(v, ...) CHECK_APPEND((v)->fix, __VA_ARGS__)
+#define verdict_examined(v, ...) CHECK_APPEND((v)->examined, __VA_ARGS__)
 /* Makes it a finding if the member keeps `what` in a volatile location. */
 void verdict_location(struct verdict *v,
                       const struct cluster_member *m,

@@ -9,8 +9,8 @@
 #include "base/shell_word.h"
 
 static const struct check checks[CHECK_COUNT] = {
-#define CHECK(id, name, kind, judge, where, requirement, problem, fix)                             \
-    { name, KIND_##kind, FIX_##where, judge_##judge, requirement, problem, fix },
+#define CHECK(id, name, kind, judge, where, requirement, problem, fix, examined)                   \
+    { name, KIND_##kind, FIX_##where, judge_##judge, requirement, problem, fix, examined },
 #include "appliance/checklist/checks.def"
 };
 
@@ -40,6 +40,18 @@ void check_judge(enum check_id id, const struct evidence *e, struct verdict *out
     if (out->found && out->fix[0] == '\0') {
         verdict_fix(out, "%s", check->fix);
     }
+    if (out->examined[0] == '\0') {
+        verdict_examined(out, "%s", check->examined);
+    }
+}
+
+void check_append(char *text, size_t capacity, const char *format, ...)
+{
+    const size_t used = strlen(text);
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(text + used, capacity - used, format, arguments);
+    va_end(arguments);
 }
 
 const struct facts *verdict_facts(struct verdict *v, const struct evidence *e, unsigned i)
@@ -50,19 +62,7 @@ const struct facts *verdict_facts(struct verdict *v, const struct evidence *e, u
 
 void verdict_member(struct verdict *v, const struct cluster_member *m)
 {
-    const size_t used = strlen(v->members);
-    (void)snprintf(v->members + used, sizeof v->members - used, "%s%s", used == 0 ? "" : ", ",
-                   m->name);
-    v->found = true;
-}
-
-void verdict_problem(struct verdict *v, const char *format, ...)
-{
-    const size_t used = strlen(v->problem);
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(v->problem + used, sizeof v->problem - used, format, arguments);
-    va_end(arguments);
+    CHECK_APPEND(v->members, "%s%s", v->members[0] == '\0' ? "" : ", ", m->name);
     v->found = true;
 }
 
@@ -78,15 +78,6 @@ void verdict_location(struct verdict *v,
         v->imminent = true;
         v->where = FIX_THERE;
     }
-}
-
-void verdict_fix(struct verdict *v, const char *format, ...)
-{
-    const size_t used = strlen(v->fix);
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(v->fix + used, sizeof v->fix - used, format, arguments);
-    va_end(arguments);
 }
 
 void verdict_fix_word(struct verdict *v, const char *before, const char *word)

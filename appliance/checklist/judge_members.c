@@ -10,20 +10,6 @@
 #define VOTERS_WANTED 3u
 #define CLOCKS_APART_S 5
 
-void judge_each(const struct evidence *e, struct verdict *v)
-{
-    bool any_passes = false;
-    for (unsigned i = 0; i < e->count; i++) {
-        const struct facts *f = verdict_facts(v, e, i);
-        if (f != NULL && f->passes[v->id]) {
-            any_passes = true;
-        } else if (f != NULL) {
-            verdict_member(v, &e->member[i]);
-        }
-    }
-    v->differs = v->found && any_passes;
-}
-
 void judge_mtk(const struct evidence *e, struct verdict *v)
 {
     for (unsigned i = 0; i < e->count; i++) {
@@ -42,6 +28,7 @@ void judge_core_user(const struct evidence *e, struct verdict *v)
 {
     judge_each(e, v);
     if (v->found) {
+        v->problem[0] = '\0';
         verdict_problem(v,
                         "the core shares the daemon's user on %s: replace each such member "
                         "with one that root sets up",
@@ -55,9 +42,11 @@ void judge_cluster_auditor(const struct evidence *e, struct verdict *v)
     v->differs = false;
     for (unsigned i = 0; i < e->count && v->found; i++) {
         const struct facts *f = e->facts[i];
-        v->differs |= f != NULL && f->passes[CHECK_AUDITOR] && f->passes[CHECK_CLUSTER_AUDITOR];
+        v->differs |=
+            f != NULL && f->own[CHECK_AUDITOR].passes && f->own[CHECK_CLUSTER_AUDITOR].passes;
     }
     if (v->differs) {
+        v->problem[0] = v->fix[0] = '\0';
         verdict_problem(v,
                         "%s %s not have the cluster's Auditor: the Auditor there must change to "
                         "that one's password",

@@ -55,7 +55,7 @@ void lapses_remember(struct checklist *c, const struct facts *own)
         return;
     }
     for (enum check_id id = 0; id < CHECK_COUNT; id++) {
-        if (check_at(id)->kind == KIND_REMEMBERED && own->passes[id] &&
+        if (check_at(id)->kind == KIND_REMEMBERED && own->own[id].passes &&
             !marks_of(view, check_at(id)->name).passed) {
             names[m.n_checks++] = wire_text(check_at(id)->name);
         }

@@ -35,7 +35,10 @@ static const char *where_to_fix(const struct verdict *v)
     if (v->where == FIX_KEYRING && v->found) {
         return "a client of that keyring";
     }
-    return v->where == FIX_THERE ? v->members : "";
+    if (v->where != FIX_THERE) {
+        return "";
+    }
+    return v->fix_on[0] != '\0' ? v->fix_on : v->members;
 }
 
 static enum state_check put_check(struct admin_request *r,
@@ -53,6 +56,7 @@ static enum state_check put_check(struct admin_request *r,
     admin_text(r, "check", check->name);
     admin_text(r, "result", state_check_text(result));
     admin_text(r, "requirement", check->requirement);
+    admin_text(r, "examined", v.examined);
     admin_text(r, "members", v.members);
     admin_text(r, "problem", v.problem);
     admin_text(r, "fix", v.fix);

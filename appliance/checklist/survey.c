@@ -88,7 +88,7 @@ static unsigned list_members(struct checklist *c, struct cluster_member out[LIMI
         for (unsigned i = 0; i < count; i++) {
             needed = needed || out[i].raft_id == s->raft_id;
         }
-        if (!needed) {
+        if (!needed && (s->c == NULL || s->raft_id != 0)) {
             *s = (struct surveyed){ .c = c };
         }
     }

@@ -18,6 +18,19 @@ paste_fix() {
     for place in ${places:-m1}; do eval "$fix" || return; done
 }
 fixes() { result_is "$1" finding && paste_fix "$@" && wait_ok 10 "the check $1" result_is "$1" passed; }
+says() { check_field "$1" problem | grep -E -- "$2" || { check_field "$1" result problem; return 1; }; } # CHECK PATTERN
+# breaks CHECK PATTERN COMMAND... [-- OPTION...]: the check passes, COMMAND breaks the protection but leaves its
+# configuration in place, the check finds a problem that matches PATTERN, and it passes again after its printed fix.
+# OPTION and FILL are those of paste_fix. Define a function for each other program in the fix, such as systemctl. THEN names
+# a function for what the finding's text asks for beside the command. Each wait takes at most WITHIN seconds.
+breaks() {
+    local check=$1 pattern=$2 damage=() within=${WITHIN:-20}
+    shift 2
+    while [ $# -gt 0 ] && [ "$1" != -- ]; do damage+=("$1") && shift; done
+    wait_ok "$within" "a pass of $check before the damage" result_is "$check" passed && "${damage[@]}" &&
+        wait_ok "$within" "the finding of $check" says "$check" "$pattern" && result_is "$check" finding &&
+        paste_fix "$check" "${@:2}" && "${THEN:-true}" && wait_ok "$within" "a pass of $check after its fix" result_is "$check" passed
+}
 open_findings() { admin m1 --json status --production | json '",".join(r["check"] for r in d["rows"] if r["result"] == "finding")'; }
 reports() { wait_ok 20 "the status of $1: $2" status_has "$@"; }
 checklist_up() {
