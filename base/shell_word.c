@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#define PLAIN "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-/"
+#define PLAIN "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-/:"
 
 struct style {
     const char *open, *apostrophe, *close;
@@ -59,7 +59,7 @@ void shell_word_put_quoted(FILE *out, const char *text)
 void shell_word_put_remote(FILE *out, const char *text)
 {
     emit_word(&(struct sink){ .file = out }, text,
-              consists_of(text, PLAIN ":") ? &bare : &quoted_twice);
+              consists_of(text, PLAIN) ? &bare : &quoted_twice);
 }
 
 bool shell_word_format(const char *text, enum shell_quotes quotes, char *out, size_t capacity)
@@ -71,4 +71,20 @@ bool shell_word_format(const char *text, enum shell_quotes quotes, char *out, si
         out[0] = '\0';
     }
     return to.size < capacity;
+}
+
+bool shell_word_is_plain(const char *text)
+{
+    return text[0] != '-' && consists_of(text, PLAIN);
+}
+
+const char *shell_word_or(
+    const char *text, const char *placeholder, enum shell_quotes quotes, char *out, size_t capacity)
+{
+    for (const char *at = text; *at != '\0'; at++) {
+        if ((unsigned char)*at < ' ' || *at == 0x7f) {
+            return placeholder;
+        }
+    }
+    return text[0] != '-' && shell_word_format(text, quotes, out, capacity) ? out : placeholder;
 }

@@ -10,4 +10,4 @@ gateway_up gateway $((${BASE:-0} == 0 ? 8200 : BASE + 1797))
 echo ""
 echo "A gateway serves the keyring as the mount 'transit' of Vault's API."
 sed -n '/ VAULT_TOKEN=/d; s/^export/ /p' "$DIR/gateway/env"
-echo "  to set these and VAULT_TOKEN:  . $DIR/gateway/env"
+echo "  to set these and VAULT_TOKEN:  . $(quoted "$DIR/gateway/env")"

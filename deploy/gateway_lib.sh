@@ -3,6 +3,9 @@
 # Gateways for the keyring `demo` of a cluster from up.sh. Each has the directory $DIR/NAME, and NAME begins with
 # "gateway". Source it after lib.sh.
 
+# shellcheck source=deploy/quoted.sh
+. "$(dirname "${BASH_SOURCE[0]}")/quoted.sh"
+
 gateway() { "$BUILD/ringkeep-gateway" --config "$DIR/$1/gateway.conf" "${@:2}"; }
 
 gateway_pid() {
@@ -50,8 +53,9 @@ gateway_write_env() (
     umask 077
     [ -s "$DIR/$1/token" ] || (wait_for 10 "a token, which needs cluster version 6" gateway_write_token "$1") ||
         fail "cannot issue a token: $(tail -n 1 "$DIR/$1/gateway.log")"
-    printf 'export %s=%q\n' VAULT_ADDR "https://$(sed -n '/^\[transit/,/^\[/s/^listen *= *//p' "$DIR/$1/gateway.conf")" \
-        VAULT_CACERT "$DIR/$1/ca.crt" VAULT_TOKEN_FILE "$DIR/$1/token" VAULT_TOKEN "$(<"$DIR/$1/token")" >"$DIR/$1/env"
+    printf 'export %s=%s\n' VAULT_ADDR "$(quoted "https://$(sed -n '/^\[transit/,/^\[/s/^listen *= *//p' "$DIR/$1/gateway.conf")")" \
+        VAULT_CACERT "$(quoted "$DIR/$1/ca.crt")" VAULT_TOKEN_FILE "$(quoted "$DIR/$1/token")" \
+        VAULT_TOKEN "$(quoted "$(<"$DIR/$1/token")")" >"$DIR/$1/env"
 )
 
 gateway_up() { gateway_configure "$1" "$2" && gateway_start "$1" && gateway_write_env "$1"; }

@@ -3,6 +3,9 @@
 # Turns running members into a serving cluster with `ringkeep apply`, for up.sh and compose/up.sh. Source it after
 # lib.sh.
 
+# shellcheck source=deploy/quoted.sh
+. "$(dirname "${BASH_SOURCE[0]}")/quoted.sh"
+
 new_pin() { # writes a random password file with mode 0600, for development only
     [ -s "$DIR/secrets/$1" ] || (umask 077 && head -c 15 /dev/urandom | base64 | tr -d '\n' | tr '+/' 'ab' >"$DIR/secrets/$1")
 }
@@ -72,8 +75,6 @@ serve() {
     fi
 }
 
-quoted() { printf "'%s'" "${1//\'/\'\\\'\'}"; } # for any POSIX shell, unlike printf %q
-
 # Writes the variables that let key commands omit the keyring and its password.
 write_env() {
     cat >"$DIR/ringkeep.env" <<EOF
@@ -103,10 +104,10 @@ print_summary() { # the argument is the prefix of the make targets
 
 A cluster of $(members | wc -l) members is up with the keyring 'demo'.
   module         $BUILD/libringkeep-pkcs11.so
-  configuration  export RINGKEEP_CONF=$DIR/client/ringkeep.conf
+  configuration  export RINGKEEP_CONF=$(quoted "$DIR/client/ringkeep.conf")
   PIN file       $DIR/secrets/demo.pin
   key commands   . $(quoted "$DIR/ringkeep.env") && ringkeep key list
-  try            pkcs11-tool --module $BUILD/libringkeep-pkcs11.so --list-slots
+  try            pkcs11-tool --module $(quoted "$BUILD/libringkeep-pkcs11.so") --list-slots
   next           make ${1}demo · make ${1}status · make ${1}down
 The PIN files under $DIR/secrets are a convenience for development; a real cluster has none.
 EOF

@@ -58,5 +58,5 @@ serve
 print_summary ""
 if [ "${CONSOLE:-0}" != 0 ] && link=$(admin m1 console | grep -o 'http[^ ]*#link=[0-9a-f]*'); then
     printf '\nThe web console is at %s\n  sign in        %s\n' "${link%#*}" "$link"
-    echo "  another link   $BUILD/ringkeep --socket $DIR/m1/ctl/admin.sock console"
+    echo "  another link   $(quoted "$BUILD/ringkeep") --socket $(quoted "$DIR/m1/ctl/admin.sock") console"
 fi

@@ -33,12 +33,11 @@ bool key_grace_warning(const struct policy_changes *given,
         later = "remove that 0, and run: ringkeep cluster key-grace 7";
     }
     char word[SHELL_WORD_SIZE(LIMIT_LABEL)];
-    const bool fits = shell_word_format(label, SHELL_QUOTES_ALWAYS, word, sizeof word);
     (void)snprintf(out, KEY_GRACE_WARNING,
                    "without a grace period, a destroyed key cannot be undeleted: %s. To add one, "
                    "the KRSO runs: ringkeep policy set --keyring %s --policy key_grace_days=%u; "
                    "for later keyrings, %s",
-                   cause, fits ? word : "KEYRING",
+                   cause, shell_word_or(label, "KEYRING", SHELL_QUOTES_ALWAYS, word, sizeof word),
                    cluster_days != 0 ? cluster_days : KEY_GRACE_USUAL_DAYS, later);
     return true;
 }

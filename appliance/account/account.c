@@ -15,6 +15,7 @@
 #include "base/crypt/digest.h"
 #include "base/parse.h"
 #include "base/random.h"
+#include "base/shell_word.h"
 #include "base/utc.h"
 #include "keyring/store/query.h"
 #include "keyring/store/version_hold.h"
@@ -120,11 +121,11 @@ static void put_account(struct admin_request *r, bool create)
 
 static void create(struct admin_request *r)
 {
-    char text[160];
+    char text[SHELL_WORD_MAX + 96];
     (void)snprintf(
         text, sizeof text,
         "run: ringkeep account add-key %s KEY, where KEY is the line in the user's .pub file",
-        admin_argument(r, "account"));
+        SHELL_WORD(admin_argument(r, "account"), "ACCOUNT"));
     admin_text(r, "next", text);
     put_account(r, true);
 }

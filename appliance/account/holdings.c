@@ -10,6 +10,7 @@
 #include "appliance/approval/rules.h"
 #include "appliance/command/invites.h"
 #include "appliance/limits.h"
+#include "base/shell_word.h"
 #include "keyring/store/query.h"
 #include "proto/approval.h"
 #include "proto/backup/backup.h"
@@ -163,7 +164,8 @@ static void finish(struct admin_request *r, enum err e)
             (void)snprintf(text, sizeof text,
                            "%u more of the kind '%s' are not shown; withdraw these, then run: "
                            "ringkeep account holdings %s",
-                           h->found[kind] - LIMIT_HOLDINGS, kinds[kind].name, h->account);
+                           h->found[kind] - LIMIT_HOLDINGS, kinds[kind].name,
+                           SHELL_WORD(h->account, "ACCOUNT"));
             admin_notice(r, text);
         }
     }
@@ -171,26 +173,15 @@ static void finish(struct admin_request *r, enum err e)
         (void)snprintf(text, sizeof text,
                        "the search for what %s still holds is incomplete (%s); on an unsealed "
                        "member, run: ringkeep account holdings %s",
-                       h->account, err_text(e), h->account);
+                       h->account, err_text(e), SHELL_WORD(h->account, "ACCOUNT"));
         admin_notice(r, text);
     }
     h->next(r);
 }
 
-/* Whether the name is safe to paste into a shell. */
-static bool is_plain(const char *name)
-{
-    for (const char *at = name; *at != '\0'; at++) {
-        if (!isalnum((unsigned char)*at) && (at == name || strchr("-_.@", *at) == NULL)) {
-            return false;
-        }
-    }
-    return true;
-}
-
 static const char *argument_for(const char *name, const uint8_t *id, char out[SHORT_ID_DIGITS + 1])
 {
-    if (is_plain(name)) {
+    if (shell_word_is_plain(name)) {
         return name;
     }
     return hex_from(bytes_of(id, SHORT_ID_DIGITS / 2), out);
@@ -291,7 +282,7 @@ static void describe_target(const struct admin_request *r,
     }
     if (key[0] == '\0' && approval_id_is_set(t->object_id)) {
         key = hex_from(bytes_of(t->object_id, ID_SIZE), object_id);
-    } else if (!is_plain(key) || strlen(key) > LIMIT_NAME) {
+    } else if (!shell_word_is_plain(key) || strlen(key) > LIMIT_NAME) {
         key = "NAME";
     }
     (void)snprintf(out, size, " --keyring %.32s%s%.64s", keyring, key[0] != '\0' ? " --key " : "",

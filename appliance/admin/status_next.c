@@ -21,6 +21,7 @@
 #include "base/core_damage.h"
 #include "base/disk_space.h"
 #include "base/launcher_report.h"
+#include "base/shell_word.h"
 #include "base/tpm.h"
 #include "cluster/log_damage.h"
 #include "keyring/store/passwords.h"
@@ -394,14 +395,14 @@ static void put_next_disks(struct admin_request *r)
  * transient. */
 static void put_next_service(struct admin_request *r, uint32_t fault)
 {
-    char text[2 * LIMIT_LABEL + 256];
+    char text[LIMIT_LABEL + SHELL_WORD_SIZE(LIMIT_LABEL) + 256];
     unsigned role = 0;
     if (fault == SERVICE_ACTIVATION) {
         const char *label = service_lapsed(r->a, &role);
         (void)snprintf(text, sizeof text,
                        "an activation in keyring %s has ended on this member: use 'ringkeep role "
                        "deactivate' or, with the key holders, run: ringkeep role activate %s %s",
-                       label, label,
+                       label, SHELL_WORD(label, "KEYRING"),
                        role == ROLE_KRCO ? "krco"
                        : role == ROLE_CU ? "cu"
                                          : "lco");

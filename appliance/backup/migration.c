@@ -7,6 +7,7 @@
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "appliance/backup/restore.h"
+#include "base/shell_word.h"
 #include "keyring/store/query.h"
 #include "proto/backup/migration.h"
 
@@ -288,7 +289,7 @@ static enum err check_free(struct restore *x, const char *label)
             x->text, sizeof x->text,
             "this cluster already has the keyring; if it is soft-deleted, recover it with ringkeep "
             "keyring undelete, or destroy it with ringkeep keyring delete %s destroy",
-            x->keyring->label);
+            SHELL_WORD(x->keyring->label, "KEYRING"));
         return ERR_EXISTS;
     }
     if (e == ERR_NOTFOUND && admin_find_is_keyring(view, label, id)) {

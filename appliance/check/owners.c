@@ -14,6 +14,7 @@
 
 #include "appliance/check/report.h"
 #include "base/launcher_report.h"
+#include "base/shell_word.h"
 
 #define UNKNOWN ((uid_t)-1)
 #define OPEN_DIRECTORIES 8
@@ -67,10 +68,11 @@ static void report(struct check_report *r, const char *path, uid_t user, const c
 {
     char found[NAME_SIZE], wanted[NAME_SIZE];
     check_problem(r, is_copy ? CHECK_CONSISTENT : CHECK_INVALID,
-                  "%sowner: %s belongs to %s: run chown %s %s '%s'",
+                  "%sowner: %.512s belongs to %s: run chown %s %s %s",
                   is_copy ? "note: before you start this copy, correct an " : "", path,
-                  name_of(owner_of(path), found), tree != NULL ? "-R" : "-h", name_of(user, wanted),
-                  tree != NULL ? tree : path);
+                  name_of(owner_of(path), found), tree != NULL ? "-R" : "-h",
+                  SHELL_WORD(name_of(user, wanted), "USER"),
+                  SHELL_WORD_QUOTED(tree != NULL ? tree : path, "PATH"));
 }
 
 static bool is_usable(const struct stat *st)

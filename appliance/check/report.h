@@ -20,7 +20,7 @@ enum check_result {
 };
 
 #define CHECK_PROBLEMS 64u /* listed; all are counted */
-#define CHECK_TEXT 640u
+#define CHECK_TEXT 2048u   /* holds a path, and a command with a quoted one */
 
 /* The remedy for damage that needs no operator. */
 #define CHECK_START "start the member: it repairs this itself"

@@ -82,7 +82,7 @@ void verdict_location(struct verdict *v,
 
 void verdict_fix_word(struct verdict *v, const char *before, const char *word)
 {
-    verdict_fix(v, "%s", before);
-    const size_t used = strlen(v->fix);
-    (void)shell_word_format(word, SHELL_QUOTES_IF_NEEDED, v->fix + used, sizeof v->fix - used);
+    char quoted[SHELL_WORD_SIZE(LIMIT_NAME)];
+    verdict_fix(v, "%s%s", before,
+                shell_word_or(word, "NAME", SHELL_QUOTES_IF_NEEDED, quoted, sizeof quoted));
 }

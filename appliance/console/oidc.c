@@ -12,6 +12,7 @@
 #include "base/crypt/base64.h"
 #include "base/crypt/crypt.h"
 #include "base/file.h"
+#include "base/shell_word.h"
 #include "base/syserr.h"
 #include "base/text.h"
 #include "http/fetch.h"
@@ -250,7 +251,7 @@ static void sign_in_as(struct console_task *t, const json_t *claims)
     const char *subject = console_text(claims, s->claim);
     const struct bytes identity[] = { bytes_of_text(ACCOUNT_OIDC_PREFIX), bytes_of_text(s->issuer),
                                       bytes_of_text("#"), bytes_of_text(subject) };
-    char text[CONSOLE_PATH + 512];
+    char key[SHELL_WORD_MAX], text[SHELL_WORD_MAX + 128];
     uint8_t id[ACCOUNT_KEY_ID];
     if (subject[0] == '\0') {
         console_refuse_sign_in(t, "the OpenID provider did not send the claim that [console] "
@@ -264,10 +265,14 @@ static void sign_in_as(struct console_task *t, const json_t *claims)
         return;
     }
     digest_sha256(identity, COUNT(identity), id);
+    if (snprintf(key, sizeof key, ACCOUNT_OIDC_PREFIX "%s#%s", s->issuer, subject) >=
+        (int)sizeof key) {
+        (void)snprintf(key, sizeof key, ACCOUNT_OIDC_PREFIX "ISSUER#SUBJECT");
+    }
     (void)snprintf(text, sizeof text,
                    "this identity belongs to no account; an admin can run: ringkeep account "
-                   "add-key ACCOUNT '" ACCOUNT_OIDC_PREFIX "%s#%.255s'",
-                   s->issuer, strchr(subject, '\'') == NULL ? subject : "SUBJECT");
+                   "add-key ACCOUNT %s",
+                   SHELL_WORD_QUOTED(key, "KEY"));
     console_sign_in_by_key(t, CONSOLE_OIDC, id, text);
 }
 

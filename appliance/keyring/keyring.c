@@ -10,6 +10,7 @@
 #include "appliance/state/new_record.h"
 #include "appliance/state/attempts.h"
 #include "base/parse.h"
+#include "base/shell_word.h"
 #include "base/text.h"
 #include "keyring/store/query.h"
 #include "keyring/store/tags.h"
@@ -48,16 +49,15 @@ static const char *reset_warning(const struct admin_creation *c, bool resets)
 /* Adds the next steps. In a dual-identity keyring the KRSO logs in first and creates the KRCO. */
 static void put_next_steps(struct admin_request *r)
 {
-    char text[3 * LIMIT_LABEL + 256];
+    char text[3 * SHELL_WORD_SIZE(LIMIT_LABEL) + 256];
     const struct admin_creation *c = r->state;
-    const char *label = admin_argument(r, "label");
+    const char *word = SHELL_WORD_QUOTED(admin_argument(r, "label"), "KEYRING");
     const bool dual = c->identity != KEYMGR_IDENTITY_SINGLE;
     (void)snprintf(text, sizeof text,
-                   "run: ringkeep keyring assign '%s' CLIENT; then, as that client, change the "
-                   "initial password: ringkeep keyring password '%s'%s%s%s",
-                   label, label,
-                   dual ? " --role krso; and create the KRCO: ringkeep role set '" : "",
-                   dual ? label : "", dual ? "' krco" : "");
+                   "run: ringkeep keyring assign %s CLIENT; then, as that client, change the "
+                   "initial password: ringkeep keyring password %s%s%s%s",
+                   word, word, dual ? " --role krso; and create the KRCO: ringkeep role set " : "",
+                   dual ? word : "", dual ? " krco" : "");
     admin_text(r, "next", text);
 }
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Copies documents through the API's own handlers, and chooses the policies to copy. */
+#include "base/shell_word.h"
 #include "client/named/transit_name.h"
 #include "gateway/copy/internal.h"
 
@@ -129,7 +130,7 @@ enum err copy_require_policy(struct copy *x, const char *name)
         return COPY_REFUSE(x,
                            "its policy %s was not copied; to use one that you write here, add "
                            "--skip " POLICIES "/%s",
-                           name, name);
+                           name, SHELL_WORD(name, "NAME"));
     }
     return ERR_OK;
 }

@@ -3,6 +3,7 @@
  * written only after everything that restricts it. */
 #include <ctype.h>
 
+#include "base/shell_word.h"
 #include "client/named/transit_name.h"
 #include "gateway/auth/lifetime.h"
 #include "gateway/copy/internal.h"
@@ -49,7 +50,7 @@ static bool is_unused(struct copy *x, const char *path, const char *feature)
     enum err e = vault_list(x, path, &names);
     if (json_array_size(names) > 0) {
         e = COPY_REFUSE(x, "the gateway has no %s, such as '%s'; to do without, add --skip %s",
-                        feature, text_at(names, 0), path);
+                        feature, text_at(names, 0), SHELL_WORD(path, "PATH"));
     }
     return copy_check(x, path, e);
 }
@@ -134,7 +135,7 @@ static enum err configure(struct copy *x, const struct method *m, const char *pa
         return COPY_REFUSE(x,
                            "Vault does not reveal token_reviewer_jwt; write this configuration "
                            "here yourself, and add --skip %s",
-                           path);
+                           SHELL_WORD(path, "PATH"));
     }
     copy_count(x, COPY_SAME, path, "");
     return ERR_OK;
@@ -248,7 +249,7 @@ static enum err copy_method(struct copy *x, struct method *m)
     }
     if (!method_is_type(m->type)) {
         return COPY_REFUSE(x, "the gateway has no %s logins; to do without, add --skip auth/%s",
-                           m->type, m->path);
+                           m->type, SHELL_WORD(m->path, "PATH"));
     }
     if (has_type(m, "token")) {
         (void)is_unused(x, "auth/token/roles", "token roles");

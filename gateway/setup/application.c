@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/shell_word.h"
 #include "base/syserr.h"
 #include "base/text.h"
 #include "client/cli/app/transit_row.h"
@@ -171,7 +172,7 @@ static enum err check_key(struct application *a, const struct ringkeep_named *ke
     if (a->role == NULL && !is_set(a->request, "key")) {
         return refuse(a, ERR_EXISTS,
                       "the key %s exists; to let the application use it, add --key %s", key->name,
-                      key->name);
+                      SHELL_WORD(key->name, "KEY"));
     }
     if (is_set(a->request, "type") && strcasecmp(key->type, text_of(a->request, "type")) != 0) {
         return refuse(a, ERR_EXISTS,

@@ -101,6 +101,7 @@ check error-page tests/lint/error_page.py
 check route-page tests/lint/route_page.py
 check monitoring-files deploy/monitoring/make.py --check
 check messages tests/lint/messages.py
+check quoting tests/lint/quoting.py
 check commands tests/lint/commands.py
 check attacks tests/attacks/catalogue.py
 check test-areas tests/run/changed.py check

@@ -5,8 +5,8 @@ import { h } from "./dom.js";
 import { sentence } from "./format.js";
 import { address } from "./widgets.js";
 
-/** A command is in single quotes, or ends a clause after a colon. */
-const COMMAND = /'(ringkeep [^']+)'|(: )(ringkeep [^;]+)/;
+/** A command is in single quotes, or ends a clause after a colon. A quoted label can contain a semicolon. */
+const COMMAND = /'(ringkeep [^']+)'|(: )(ringkeep (?:(?: |\\')'[^']*'|[^;])+)/;
 
 /**
  * A link to `view` appears if the advice names `command`, or matches `pattern` where there is one. It also opens the view's form

@@ -141,7 +141,7 @@ enum err change_report(const struct change *c, const json_t *reply)
             s->err,
             "ringkeep: warning: its other keyrings keep their passwords; for each that had the "
             "same one, repeat this with --keyring, --officer-file and --new-pin-file %s\n",
-            app->pin_file);
+            SHELL_WORD(app->pin_file, "FILE"));
     }
     warn_of_secret(app);
     warn_of_unclear(app, reply);

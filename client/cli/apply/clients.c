@@ -7,6 +7,7 @@
 #include "base/crypt/crypt.h"
 #include "base/crypt/x509.h"
 #include "base/crypt/x509_keyfile.h"
+#include "base/shell_word.h"
 #include "client/cli/apply/step.h"
 #include "client/cli/command/client_setup.h"
 #include "client/cli/command/operations.h"
@@ -218,7 +219,7 @@ static enum err check_no_rotation(struct apply *a, const char *client, const cha
             a->s, ERR_REFUSED,
             "replacing the key of client %s would end the KRCO's old password; first run "
             "'ringkeep app rotate %s --keyring %s --role krco --end-old --officer-file FILE'",
-            client, client, keyring);
+            client, SHELL_WORD(client, "NAME"), SHELL_WORD(keyring, "KEYRING"));
     }
     return ERR_OK;
 }

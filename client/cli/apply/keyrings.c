@@ -2,6 +2,7 @@
 /* The steps for a keyring: create it, assign it, replace its initial password, set its policies
  * and create its roles. Only a client of the keyring can take the last three. */
 #include "base/parse.h"
+#include "base/shell_word.h"
 #include "client/cli/apply/step.h"
 #include "client/cli/command/operations.h"
 #include "proto/key_grace.h"
@@ -258,7 +259,7 @@ enum err apply_await_slot(struct apply *a, const char *config, const char *label
             return cli_error(a->s, ERR_UNREACHABLE,
                              "cannot reach keyring %s as a client from this machine; see 'ringkeep "
                              "client doctor --config %s', and repeat the command",
-                             label, config);
+                             label, SHELL_WORD(config, "FILE"));
         }
     }
     return ERR_OK;

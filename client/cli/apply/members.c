@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The steps for members: survey them, create or unseal the cluster, and join the new ones. */
 #include "base/parse.h"
+#include "base/shell_word.h"
 #include "client/cli/apply/step.h"
 #include "client/cli/command/operations.h"
 #include "proto/status.h"
@@ -115,7 +116,7 @@ static enum err check_unlisted(struct apply *a, const struct declared_member *m)
                      "member %s is empty, but the cluster still lists it; mount its data again "
                      "or, if that is lost, run 'ringkeep member delete %s' on %s, and then "
                      "apply again",
-                     m->name, m->name, a->serving->name);
+                     m->name, SHELL_WORD(m->name, "NAME"), a->serving->name);
 }
 
 static enum err check_membership(struct apply *a, const struct declared_member *m)
@@ -386,7 +387,9 @@ static enum err set_schedule(struct apply *a, const struct declared_member *m)
         return cli_error(a->s, ERR_REFUSED,
                          "%s keeps %llu backups, and keeping fewer deletes some, which apply never "
                          "does; run 'ringkeep backup schedule %s %s' on it",
-                         m->name, (unsigned long long)kept, d->backup_every_hours, d->backup_keep);
+                         m->name, (unsigned long long)kept,
+                         SHELL_WORD(d->backup_every_hours, "HOURS"),
+                         SHELL_WORD(d->backup_keep, "KEEP"));
     }
     if (!a->planning && m == a->serving && wanted != 0 &&
         state_recovery_key_of(format_field(status, "recovery_key")) == STATE_RECOVERY_KEY_NONE) {

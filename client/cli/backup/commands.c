@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/shell_word.h"
 #include "proto/state.h"
 #include "proto/wire.h"
 
@@ -134,7 +135,7 @@ static enum err delete_member_copy(struct cli *s, int fd, const char *name)
     return cli_error(s, e,
                      "the file is written, but the member did not respond, so %s may remain "
                      "in its backup directory: ringkeep backup delete %s",
-                     name, name);
+                     name, SHELL_WORD(name, "BACKUP"));
 }
 
 /* Whether --out is the member's own backup directory, where deleting the member's copy would delete
@@ -159,7 +160,7 @@ enum err backup_move_to_output(struct cli *s, int fd, const char *name, char pat
     if (e != ERR_OK) {
         (void)fprintf(
             s->err, "ringkeep: the member keeps its copy until you run ringkeep backup delete %s\n",
-            name);
+            SHELL_WORD(name, "BACKUP"));
         return e;
     }
     return delete_member_copy(s, fd, name);

@@ -7,6 +7,7 @@
 #include <admin.pb-c.h>
 
 #include "client/cli/backup/drill.h"
+#include "base/shell_word.h"
 #include "client/cli/ped/ped.h"
 #include "client/cli/secrets_file.h"
 #include "proto/role.h"
@@ -78,7 +79,8 @@ static enum err ask_holders(struct cli *s, struct result *x)
     (void)fprintf(
         s->err,
         "The key holders answer as root on this machine, and add:\n  --socket %s --core %s\n",
-        s->options.socket, backup_field(&status, "fingerprint"));
+        SHELL_WORD(s->options.socket, "SOCKET"),
+        SHELL_WORD(backup_field(&status, "fingerprint"), "FINGERPRINT"));
     s->options.ped_credential = NULL; /* always wait: the member ends with this command */
     return ped_drill_login(s, x->password);
 }

@@ -10,6 +10,7 @@
 
 #include "base/crypt/crypt.h"
 #include "base/file.h"
+#include "base/shell_word.h"
 #include "client/cli/backup/smk.h"
 #include "client/cli/loss.h"
 #include "client/base/limits.h"
@@ -138,7 +139,7 @@ enum err smk_slots_delete(struct cli *s, const char *directory, const char *name
         }
     }
     return cli_error(s, ERR_NOTFOUND, "%s is not an SMK backup: see ringkeep smk list %s", path,
-                     directory);
+                     SHELL_WORD(directory, "DIRECTORY"));
 }
 
 /* -- listing -- */

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/parse.h"
+#include "base/shell_word.h"
 #include "client/cli/internal.h"
 #include "client/cli/command/audit_heads.h"
 #include "client/cli/command/audit_source.h"
@@ -228,7 +229,7 @@ static enum err prove(struct cli *s, struct proving *p)
         return cli_error(s, ERR_USAGE,
                          "the input has the logs of several members: name one, as in "
                          "'audit prove %s m1'",
-                         s->argument[0]);
+                         SHELL_WORD(s->argument[0], "NUMBER"));
     }
     if (p->out.size > 0) {
         return ERR_OK;

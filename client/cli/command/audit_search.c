@@ -6,6 +6,7 @@
 #include <strings.h>
 #include <sys/stat.h>
 
+#include "base/shell_word.h"
 #include "client/cli/internal.h"
 #include "client/cli/command/audit_heads.h"
 #include "client/cli/command/audit_names.h"
@@ -512,7 +513,7 @@ static enum err report_missing_uses(const struct searching *x)
             (void)fprintf(
                 x->s->err,
                 "ringkeep: if '%s' is the name of a key, search with keyring=NAME key=%s\n",
-                t->value, t->value);
+                t->value, SHELL_WORD(t->value, "LABEL"));
         }
     }
     return ERR_OK;

@@ -8,6 +8,7 @@
 
 #include "base/crypt/crypt.h"
 #include "base/crypt/x509_chain.h"
+#include "base/shell_word.h"
 #include "base/syserr.h"
 #include "base/text.h"
 #include "client/base/owned_file.h"
@@ -118,11 +119,13 @@ enum err cli_client_init(struct cli *s)
                       hex);
         return ERR_OK;
     }
-    (void)fprintf(
-        s->out,
-        "key hash  %s\n"
-        "next      on a member: ringkeep client register NAME '%s/client.spki' --out '%s'\n"
-        "next      or remotely, by adding --via 'ssh HOST ringkeep relay'\n",
-        hex, s->argument[0], s->argument[0]);
+    char key[CLI_PATH];
+    (void)snprintf(key, sizeof key, "%s/client.spki", s->argument[0]);
+    (void)fprintf(s->out,
+                  "key hash  %s\n"
+                  "next      on a member: ringkeep client register NAME %s --out %s\n"
+                  "next      or remotely, by adding --via 'ssh HOST ringkeep relay'\n",
+                  hex, SHELL_WORD_QUOTED(key, "DIRECTORY/client.spki"),
+                  SHELL_WORD_QUOTED(s->argument[0], "DIRECTORY"));
     return ERR_OK;
 }

@@ -12,6 +12,7 @@
 
 #include "admin.pb-c.h"
 #include "base/crypt/x509_chain.h"
+#include "base/shell_word.h"
 #include "base/syserr.h"
 #include "client/base/owned_file.h"
 #include "client/cli/command/operations.h"
@@ -328,8 +329,8 @@ enum err cli_client_register(struct cli *s)
         (void)fprintf(s->err,
                       "ringkeep: %s/ringkeep.conf is ready (--config, or RINGKEEP_CONF); give the "
                       "client a keyring: "
-                      "ringkeep keyring assign KEYRING '%s'\n",
-                      directory, s->argument[0]);
+                      "ringkeep keyring assign KEYRING %s\n",
+                      directory, SHELL_WORD_QUOTED(s->argument[0], "CLIENT"));
     }
     return output_reply(s, &r);
 }

@@ -17,7 +17,7 @@ struct doctor_finding {
     enum doctor_grade grade;
     unsigned cluster; /* the cluster's number in the configuration */
     enum err error;   /* the first failure's error determines the exit code */
-    char subject[LIMIT_ADDRESS], text[512], advice[256];
+    char subject[LIMIT_ADDRESS], text[512], advice[512];
 };
 
 struct doctor {

@@ -2,6 +2,7 @@
 /* client doctor: whether an HA group needs the KRCO to synchronize it. */
 #include <stdio.h>
 
+#include "base/shell_word.h"
 #include "client/cli/command/doctor.h"
 #include "client/ha/group.h"
 #include "client/route.h"
@@ -19,7 +20,7 @@ void doctor_groups(struct doctor *d, struct ringkeep_client *c)
         (void)snprintf(advice, sizeof advice,
                        "have a timer run 'ringkeep hagroup synchronize %s' as the KRCO; 'ringkeep "
                        "client doctor %s' checks that it does",
-                       group->label, group->label);
+                       SHELL_WORD(group->label, "GROUP"), SHELL_WORD(group->label, "GROUP"));
         if (group->manual) {
             doctor_add_finding(
                 d, DOCTOR_WARN, ERR_OK, group->label, advice,
@@ -37,7 +38,7 @@ static void check_member(struct doctor *d, const char *group, const struct ringk
 {
     char advice[sizeof d->finding[0].advice];
     (void)snprintf(advice, sizeof advice, "%sthe KRCO must run: ringkeep hagroup synchronize %s",
-                   m->error != 0 ? "when it returns, " : "", group);
+                   m->error != 0 ? "when it returns, " : "", SHELL_WORD(group, "GROUP"));
     d->cluster = m->cluster;
     if (m->error != 0) {
         doctor_add_finding(d, DOCTOR_WARN, ERR_OK, group, advice, "%s@%u is unavailable%s: %s",

@@ -12,6 +12,7 @@
 #include "base/os/command.h"
 #include "base/os/os.h"
 #include "base/random.h"
+#include "base/shell_word.h"
 #include "client/cli/command/client_setup.h"
 #include "client/cli/internal.h"
 #include "client/ha/group.h"
@@ -433,12 +434,12 @@ enum err cli_hagroup_create(struct cli *s)
                   "ringkeep: note: applications keep the password in locked memory to log in to a "
                   "cluster that returns; "
                   "'ringkeep hagroup recover %s automatic' turns that off\n",
-                  x.d->label);
+                  SHELL_WORD(x.d->label, "GROUP"));
     (void)fprintf(s->err,
                   "ringkeep: note: only the KRCO synchronizes a keyring that returns, and "
                   "applications from 'app add' log in as the CU; for those, run 'ringkeep hagroup "
                   "synchronize %s' from a timer\n",
-                  x.d->label);
+                  SHELL_WORD(x.d->label, "GROUP"));
     return ERR_OK;
 }
 
@@ -605,13 +606,13 @@ static void advise_synchronization(struct edit *x,
         (void)fprintf(x->s->err,
                       "ringkeep: note: %s needs a synchronization, which only the KRCO can do: "
                       "ringkeep hagroup synchronize %s\n",
-                      d->label, d->label);
+                      d->label, SHELL_WORD(d->label, "GROUP"));
     }
     if (!d->manual && !ha_recovers(d, role) && !x->s->options.json) {
         (void)fprintf(x->s->err,
                       "ringkeep: note: this client logs in as the %s, so it never synchronizes %s; "
                       "run 'ringkeep hagroup synchronize %s' from a timer\n",
-                      role_name(role), d->label, d->label);
+                      role_name(role), d->label, SHELL_WORD(d->label, "GROUP"));
     }
 }
 

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "base/parse.h"
+#include "base/shell_word.h"
 #include "base/text.h"
 
 #define TEMPLATE_MAX 65536u
@@ -125,7 +126,8 @@ static enum err add_chunk(struct cli *s,
         *equals = '\0';
         given = equals + 1;
     } else if (!next_chunk(values, value)) {
-        return cli_error(s, ERR_USAGE, "policy %s: no value; write --policy %s=1", chunk, chunk);
+        return cli_error(s, ERR_USAGE, "policy %s: no value; write --policy %s=1", chunk,
+                         SHELL_WORD(chunk, "NAME"));
     }
     if (!parse_policy(scope, chunk, &number)) {
         return cli_error(s, ERR_USAGE, "'%s' is not a policy: see 'ringkeep policy list'", chunk);

@@ -2,6 +2,7 @@
 /* The part of `client register` that --stc adds. */
 #include <string.h>
 
+#include "base/shell_word.h"
 #include "client/cli/command/stc_commands.h"
 #include "client/config.h"
 
@@ -52,8 +53,10 @@ enum err cli_stc_set_up(struct cli *s, const char *directory)
     } else {
         (void)fprintf(s->err,
                       "ringkeep: the client is registered; once a keyring is assigned to it, its "
-                      "KRSO runs: ringkeep --config '%s' stc register %s '%s'\n",
-                      path, keyring != NULL ? keyring : "KEYRING", s->argument[0]);
+                      "KRSO runs: ringkeep --config %s stc register %s %s\n",
+                      SHELL_WORD_QUOTED(path, "FILE"),
+                      keyring != NULL ? SHELL_WORD(keyring, "KEYRING") : "KEYRING",
+                      SHELL_WORD_QUOTED(s->argument[0], "CLIENT"));
     }
     return e;
 }

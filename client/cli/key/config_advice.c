@@ -9,10 +9,8 @@
 void key_config_advise(const struct cli *s, const char *key, const char *options, ...)
 {
     va_list arguments;
-    (void)fputs("  ringkeep key config ", s->err);
-    shell_word_put(s->err, s->argument[0]);
-    (void)fputc(' ', s->err);
-    shell_word_put(s->err, key);
+    (void)fprintf(s->err, "  ringkeep key config %s %s", SHELL_WORD(s->argument[0], "KEYRING"),
+                  SHELL_WORD(key, "LABEL"));
     va_start(arguments, options);
     (void)vfprintf(s->err, options, arguments);
     va_end(arguments);

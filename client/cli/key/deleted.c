@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "base/shell_word.h"
 #include "base/utc.h"
-#include "client/cli/key/advised_word.h"
 #include "client/cli/key/selection.h"
 #include "client/cli/key/signs.h"
 #include "client/cli/key/template.h"
@@ -16,7 +16,7 @@
 static void advise(struct cli *s, const struct record_store *store, const char *key)
 {
     struct ringkeep_policies p;
-    const struct advised_word keyring = advised_keyring(s->argument[0]);
+    const char *keyring = SHELL_WORD(s->argument[0], "KEYRING");
     const char *role = "";
     if (ringkeep_policies(store->client, store->keyring_id, &p) != ERR_OK ||
         p.keyring[POLICY_KEY_GRACE_DAYS] == 0) {
@@ -30,7 +30,7 @@ static void advise(struct cli *s, const struct record_store *store, const char *
     (void)fprintf(s->err,
                   "ringkeep: to undo this within %u day%s, run: ringkeep key undelete %s %s%s\n"
                   "ringkeep: to erase it now, run: ringkeep key purge %s %s%s\n",
-                  days, days == 1 ? "" : "s", keyring.text, key, role, keyring.text, key, role);
+                  days, days == 1 ? "" : "s", keyring, key, role, keyring, key, role);
 }
 
 void key_deleted_advise_id(struct cli *s,
@@ -43,9 +43,9 @@ void key_deleted_advise_id(struct cli *s,
 
 void key_deleted_advise_versions(struct cli *s, const struct record_store *store, const char *name)
 {
-    const struct advised_word key = advised_key(name);
-    char versions[sizeof key.text + sizeof "@"];
-    (void)snprintf(versions, sizeof versions, "%s@", key.text);
+    const char *key = SHELL_WORD(name, "LABEL");
+    char versions[SHELL_WORD_MAX + sizeof "@"];
+    (void)snprintf(versions, sizeof versions, "%s@", key);
     advise(s, store, versions);
 }
 

@@ -4,8 +4,8 @@
 
 #include <p11-kit/pkcs11.h>
 
+#include "base/shell_word.h"
 #include "client/base/key_id.h"
-#include "client/cli/key/advised_word.h"
 #include "client/cli/key/generate.h"
 #include "client/cli/key/match.h"
 #include "client/cli/key/recording.h"
@@ -96,7 +96,7 @@ enum err key_generate(struct cli *s, struct key_generation *g)
                           "%s: key '%s' exists with a different type, size or CKA_ID; see "
                           "'ringkeep key list %s', or choose another label",
                           s->command->name, s->options.label,
-                          advised_keyring(s->argument[0]).text));
+                          SHELL_WORD(s->argument[0], "KEYRING")));
     }
     g->reused = e == ERR_OK && x.usable;
     if (g->reused) {

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/parse.h"
-#include "client/cli/key/advised_word.h"
+#include "base/shell_word.h"
 #include "client/cli/key/deleted.h"
 #include "client/cli/key/kmip_config.h"
 #include "client/cli/key/named.h"
@@ -458,8 +458,8 @@ enum err key_named_destroy(struct cli *s,
         return cli_error(s, ERR_PROHIBITED,
                          "key destroy: '%s' is a named key; to destroy all its versions, the KRCO "
                          "must first run 'ringkeep key config %s %s --deletion allow'",
-                         key->name, advised_keyring(s->argument[0]).text,
-                         advised_key(key->name).text);
+                         key->name, SHELL_WORD(s->argument[0], "KEYRING"),
+                         SHELL_WORD(key->name, "LABEL"));
     }
     if (!destruction_proceeds(s, &(struct record_store){ c, id }, key, UINT32_MAX, &e)) {
         return e;

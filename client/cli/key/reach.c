@@ -2,6 +2,7 @@
 /* Names the keyrings of an HA group for which a command's result does not hold. */
 #include "client/cli/key/reach.h"
 
+#include "base/shell_word.h"
 #include "client/link/virtual.h"
 #include "client/ringkeep_ha.h"
 
@@ -37,7 +38,7 @@ static enum err name_keyring(void *arg, const struct keyring_visit *k)
             "only that keyring uses the key as before. When it returns, run:\n"
             "  ringkeep hagroup synchronize %s\n",
             k->name, err_text(k->outage != ERR_OK ? k->outage : ERR_UNREACHABLE),
-            x->s->argument[0]);
+            SHELL_WORD(x->s->argument[0], "GROUP"));
     } else {
         (void)fprintf(x->s->err,
                       "ringkeep: warning: %s is unavailable, and the key may have another state "

@@ -12,10 +12,10 @@
 #include "base/crypt/signature.h"
 #include "base/file.h"
 #include "base/os/command.h"
+#include "base/shell_word.h"
 #include "client/base/narrowing.h"
 #include "client/external_mu.h"
 #include "client/link/internal.h"
-#include "client/cli/key/advised_word.h"
 #include "client/cli/key/hash.h"
 #include "client/cli/key/match.h"
 #include "client/cli/key/owner.h"
@@ -222,7 +222,8 @@ static enum err find_hmac_key(struct cli *s, struct ringkeep_client *c, struct u
     REQUIRE(row != NULL && row->key_type[0] == CKK_GENERIC_SECRET,
             cli_error(s, ERR_KEY_TYPE,
                       "hmac: '%s' has no HMAC secret; add one with 'ringkeep key config %s %s'",
-                      m->name, advised_keyring(s->argument[0]).text, advised_key(m->name).text));
+                      m->name, SHELL_WORD(s->argument[0], "KEYRING"),
+                      SHELL_WORD(m->name, "LABEL")));
     return ERR_OK;
 }
 

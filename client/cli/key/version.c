@@ -6,8 +6,8 @@
 #include <sys/param.h>
 
 #include "base/parse.h"
+#include "base/shell_word.h"
 #include "client/base/text.h"
-#include "client/cli/key/advised_word.h"
 #include "client/named/key.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -65,8 +65,8 @@ static enum err select_version(struct cli *s, struct key_match *m, uint32_t numb
         return e;
     }
     return cli_error(s, e, "%s: %s; see 'ringkeep key show %s %s'", s->command->name,
-                     ringkeep_last_text(), advised_keyring(s->argument[0]).text,
-                     advised_key(m->named->name).text);
+                     ringkeep_last_text(), SHELL_WORD(s->argument[0], "KEYRING"),
+                     SHELL_WORD(m->named->name, "LABEL"));
 }
 
 enum err key_version_take(struct cli *s,

@@ -6,6 +6,7 @@
 
 #include "admin.pb-c.h"
 #include "base/file.h"
+#include "base/shell_word.h"
 #include "client/cli/backup/backup.h"
 #include "client/cli/command/operations.h"
 #include "client/cli/kit.h"
@@ -182,8 +183,9 @@ static enum err first_backup(struct setup *x)
 
 static enum err write_instructions(struct setup *x, const json_t *status)
 {
-    char path[PATH_MAX], text[4 * PATH_MAX];
+    char path[PATH_MAX], text[4 * PATH_MAX], address[LIMIT_ADDRESS + 16];
     TRY(kit_path(x->s->options.kit, KIT_README, path));
+    (void)snprintf(address, sizeof address, "%s:%u", x->host, x->port);
     (void)snprintf(
         text, sizeof text,
         KIT_TITLE
@@ -205,7 +207,7 @@ static enum err write_instructions(struct setup *x, const json_t *status)
         "addresses, and never start the old members again. Add each machine's options,\n"
         "such as --mtk, --backup-dir, --audit-to, --monitoring and --auto-unseal.\n"
         "1. On the first member:\n"
-        "  ringkeep setup '%s' --address %s:%u --kit KIT \\\n"
+        "  ringkeep setup %s --address %s --kit KIT \\\n"
         "    --restore BACKUP --share FILE .. --invites 2\n"
         "2. For each other member, with one of the printed invites:\n"
         "  ssh HOST ringkeep setup NAME TOKEN --address HOST --secrets - <KIT/" KIT_SECRETS "\n"
@@ -219,7 +221,8 @@ static enum err write_instructions(struct setup *x, const json_t *status)
         "Resets of forgotten passwords were %s at setup.\n"
         "The manual's page is operations/disaster-recovery.md.\n",
         format_field(status, "label"), format_field(status, "cluster_id"), x->need, x->holders,
-        x->name, x->host, x->port, x->resets ? "allowed" : "not allowed");
+        SHELL_WORD_QUOTED(x->name, "NAME"), SHELL_WORD(address, "HOST"),
+        x->resets ? "allowed" : "not allowed");
     return kit_store(path, bytes_of_text(text));
 }
 

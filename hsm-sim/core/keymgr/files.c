@@ -110,7 +110,7 @@ static int read_key(struct keymgr_files *f, int fd, const char *path)
         return stop_for(f, CORE_FAULT_MTK_INVALID, path);
     }
     if (fstat(fd, &st) == 0 && !file_is_private(&st)) {
-        log_warn("the master tamper key can be read by others: chmod 600 %s", path);
+        log_warn("the master tamper key can be read by others: change the mode of %s to 600", path);
     }
     return HSM_STOP;
 }

@@ -71,3 +71,18 @@ Test(shell_word, a_buffer_gets_the_entire_word_or_nothing)
         }
     }
 }
+
+Test(shell_word, a_placeholder_replaces_what_cannot_be_pasted)
+{
+    char apostrophes[SHELL_WORD_MAX / 4 + 2] = "";
+    memset(apostrophes, '\'', sizeof apostrophes - 1);
+    cr_expect_str_eq(SHELL_WORD("web", "NAME"), "web");
+    cr_expect_str_eq(SHELL_WORD_QUOTED("web", "NAME"), "'web'");
+    cr_expect_str_eq(SHELL_WORD("it's; id", "NAME"), "'it'\\''s; id'");
+    cr_expect_str_eq(SHELL_WORD("--force", "NAME"), "NAME");
+    cr_expect_str_eq(SHELL_WORD("a\025id\n", "NAME"), "NAME");
+    cr_expect_str_eq(SHELL_WORD(apostrophes, "NAME"), "NAME");
+    cr_expect_eq(strlen(SHELL_WORD(apostrophes + 1, "NAME")), SHELL_WORD_MAX - 1);
+    cr_expect(shell_word_is_plain("web-1") && !shell_word_is_plain("-web") &&
+              !shell_word_is_plain("a b") && !shell_word_is_plain(""));
+}
