@@ -184,7 +184,7 @@ static enum err check(struct process *p)
         return ERR_CONFIG;
     }
     for (size_t i = 0; i < g->mount_count; i++) {
-        TRY(gateway_mount_check(&g->mounts[i]));
+        TRY(gateway_mount_try(&g->mounts[i]));
     }
     const struct gateway_mount *m = gateway_mount_find(g, g->config->kmip.mount);
     if (m == NULL) {

@@ -13,6 +13,7 @@
 #include "client/login.h"
 #include "client/open.h"
 #include "client/probe.h"
+#include "client/trial.h"
 #include "gateway/gateway.h"
 #include "gateway/limits.h"
 #include "proto/password.h"
@@ -197,4 +198,22 @@ enum err gateway_mount_check(struct gateway_mount *m)
     }
     m->last_error = e;
     return e;
+}
+
+enum err gateway_mount_try(struct gateway_mount *m)
+{
+    struct client_trial trial;
+    uint8_t id[ID_SIZE] = { 0 };
+    if (find_keyring(m, id) != ERR_OK) {
+        return gateway_mount_check(m); /* reports the cause */
+    }
+    const enum err e =
+        client_trial_begin(m->client, id, m->config->role, m->config->pin_file, &trial);
+    if (e != ERR_OK) {
+        log_error("mount %s: keyring %s: %s, as the last check found; correct %s, which is not "
+                  "tried again until it or the keyring changes",
+                  m->config->name, m->config->keyring, err_text(e), m->config->pin_file);
+        return e;
+    }
+    return client_trial_end(&trial, gateway_mount_check(m));
 }

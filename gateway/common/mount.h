@@ -36,5 +36,7 @@ enum err gateway_mount_open(struct gateway_mount *m,
                             const struct gateway_mount_config *config) MUST_USE;
 /* Logs in if necessary and updates `healthy`. Blocks; one thread at a time. Logs changes. */
 enum err gateway_mount_check(struct gateway_mount *m);
+/* Does the same for the command `check`, which tries a refused password file only once. */
+enum err gateway_mount_try(struct gateway_mount *m);
 
 #endif

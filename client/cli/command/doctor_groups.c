@@ -4,8 +4,10 @@
 
 #include "base/shell_word.h"
 #include "client/cli/command/doctor.h"
+#include "client/cli/environment.h"
 #include "client/ha/group.h"
 #include "client/route.h"
+#include "client/trial.h"
 #include "proto/role.h"
 
 void doctor_groups(struct doctor *d, struct ringkeep_client *c)
@@ -54,6 +56,25 @@ static void check_member(struct doctor *d, const char *group, const struct ringk
     }
 }
 
+/* A timer repeats this command, also with an outdated password file. */
+static enum err try_login(struct cli *s, struct ringkeep_client *c, const uint8_t id[ID_SIZE])
+{
+    struct client_trial trial;
+    unsigned role = 0;
+    TRY(client_use_role(s, client_user_role(c), &role));
+    const struct cli_source *given = options_source(&s->options, "");
+    const char *file =
+        given != NULL ? given->file : environment_pin_file(s, role, client_user_role(c));
+    const enum err e = client_trial_begin(c, id, role, file, &trial);
+    if (e != ERR_OK) {
+        return cli_error(s, e,
+                         "login: %s, as the last check found; correct %s, which is not tried again "
+                         "until it or a keyring changes",
+                         err_text(e), file);
+    }
+    return client_trial_end(&trial, client_use_login(s, c, id));
+}
+
 enum err doctor_compare_group(struct doctor *d, const char *group)
 {
     CLIENT_SCOPED *c = NULL;
@@ -65,7 +86,7 @@ enum err doctor_compare_group(struct doctor *d, const char *group)
         return cli_error(d->s, ERR_NOTFOUND, "no HA group '%s'; see 'ringkeep hagroup list'",
                          group);
     }
-    TRY(client_use_login(d->s, c, id));
+    TRY(try_login(d->s, c, id));
     TRY((enum err)ringkeep_ha_state(c, id, &state));
     for (unsigned i = 0; i < state.count; i++) {
         check_member(d, group, &state.member[i]);
