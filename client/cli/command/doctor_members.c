@@ -18,18 +18,22 @@
 struct visit {
     struct doctor *d;
     char addresses[2 * LIMIT_MEMBERS][LIMIT_ADDRESS];
+    bool listed[2 * LIMIT_MEMBERS];           /* in the map of a member that serves */
+    unsigned findings[2 * LIMIT_MEMBERS + 1]; /* where each address's findings begin */
     size_t count;
     unsigned reached, served;
 };
 
-static void add_address(struct visit *v, const char *address)
+static void add_address(struct visit *v, const char *address, bool listed)
 {
     for (size_t i = 0; i < v->count; i++) {
         if (strcmp(v->addresses[i], address) == 0) {
+            v->listed[i] = v->listed[i] || listed;
             return;
         }
     }
     if (v->count < 2 * (size_t)LIMIT_MEMBERS && strlen(address) < LIMIT_ADDRESS) {
+        v->listed[v->count] = listed;
         (void)snprintf(v->addresses[v->count++], LIMIT_ADDRESS, "%s", address);
     }
 }
@@ -116,10 +120,10 @@ static const Ringkeep__MapMember *own_row(const Ringkeep__Reply *reply)
     return NULL;
 }
 
-static void take_map(struct visit *v, const Ringkeep__Reply *reply)
+static void take_map(struct visit *v, const Ringkeep__Reply *reply, bool serves)
 {
     for (size_t i = 0; reply->map != NULL && i < reply->map->n_members && i < LIMIT_MEMBERS; i++) {
-        add_address(v, reply->map->members[i]->address);
+        add_address(v, reply->map->members[i]->address, serves);
     }
 }
 
@@ -138,7 +142,7 @@ static void take_hello(struct visit *v,
                            "is a member of another cluster");
         return;
     }
-    take_map(v, reply);
+    take_map(v, reply, !sealed);
     check_clock(d, address, reply);
     check_version(d, address, reply);
     if (sealed) {
@@ -207,6 +211,26 @@ static void visit_one(struct visit *v, const char *address)
     client_conn_close(conn, true);
 }
 
+/* An address that fails and that the cluster does not list is usually a deleted member's, which
+ * must be neither started nor unsealed. It can also be a proxy, or another name of a member. */
+static void advise_on_unlisted(const struct visit *v)
+{
+    bool has_map = false;
+    for (size_t i = 0; i < v->count; i++) {
+        has_map = has_map || v->listed[i];
+    }
+    for (size_t i = 0; has_map && i < v->count; i++) {
+        for (unsigned n = v->findings[i]; !v->listed[i] && n < v->findings[i + 1]; n++) {
+            struct doctor_finding *f = &v->d->finding[n];
+            if (f->error != ERR_OK && f->error != ERR_REFUSED) { /* the latter is for the clock */
+                (void)snprintf(f->advice, sizeof f->advice,
+                               "the cluster has no member with this address: remove it from the "
+                               "configuration, unless it is another name of a member or a proxy");
+            }
+        }
+    }
+}
+
 bool doctor_members(struct doctor *d)
 {
     struct visit *v = calloc(1, sizeof(*v));
@@ -215,11 +239,14 @@ bool doctor_members(struct doctor *d)
     }
     v->d = d;
     for (size_t i = 0; i < d->config.member_count; i++) {
-        add_address(v, d->config.members[i]);
+        add_address(v, d->config.members[i], false);
     }
     for (size_t i = 0; i < v->count; i++) { /* each member's map may add addresses */
+        v->findings[i] = d->count;
         visit_one(v, v->addresses[i]);
     }
+    v->findings[v->count] = d->count;
+    advise_on_unlisted(v);
     const bool served = v->served > 0;
     if (v->reached == 0) {
         doctor_add_finding(d, DOCTOR_FAIL, ERR_UNREACHABLE, "members",
