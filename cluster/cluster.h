@@ -40,6 +40,10 @@ enum err cluster_create(struct cluster *c,
                         const void *cluster_init,
                         cluster_done_cb cb,
                         void *arg) MUST_USE;
+/* Until this monotonic time, tells joiners to try again. Any thread. */
+void cluster_pause_joins(struct cluster *c, uint64_t until_ms);
+/* Whether this member is the donor of a join in progress. Any thread. */
+bool cluster_admits_member(const struct cluster *c);
 /* Fills the caller's unpacked MemberRow for this member. The strings are borrowed. */
 void cluster_self_row(struct cluster *c, const uint8_t member_id[ID_SIZE], void *member_row);
 /* Joins with a join token that the caller has decoded. `request` is the joiner's cleartext request

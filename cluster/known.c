@@ -147,6 +147,16 @@ void cluster_member_id(const struct cluster *c, uint8_t out[ID_SIZE])
     memcpy(out, known_now(c)->member_id, ID_SIZE);
 }
 
+void cluster_pause_joins(struct cluster *c, uint64_t until_ms)
+{
+    c->join->paused_until_ms = until_ms;
+}
+
+bool cluster_admits_member(const struct cluster *c)
+{
+    return c->join->donating;
+}
+
 static struct identity_dirs dirs_of(const struct cluster *c)
 {
     return (struct identity_dirs){ store_dir(c->o.store), c->raft_dir };

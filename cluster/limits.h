@@ -65,6 +65,7 @@
 /* Times, milliseconds */
 #define LIMIT_LOOKUP_MS 15000u /* enough for the resolver to skip two dead name servers */
 #define LIMIT_JOIN_SKEW_S 5u
-#define LIMIT_CORE_AWAY_MS 5000u /* a leader hands over after this long without its core */
+#define LIMIT_SWITCH_PAUSE_MS 15000u /* commands and joins wait for a switch of the SMK */
+#define LIMIT_CORE_AWAY_MS 5000u     /* a leader hands over after this long without its core */
 
 #endif

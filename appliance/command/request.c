@@ -14,6 +14,7 @@
 #include "appliance/command/wrong_password.h"
 #include "appliance/state/approval_obtain.h"
 #include "appliance/command/console_passwords.h"
+#include "appliance/rollover/rollover.h"
 #include "appliance/task/core_port.h"
 #include "appliance/state/sessions.h"
 #include "appliance/state/counts.h"
@@ -33,6 +34,8 @@
 #include <command.pb-c.h>
 
 #include "proto/wire.h"
+
+#define SWITCH_POLL_MS 50u
 
 /* -- completion -- */
 
@@ -82,6 +85,9 @@ static void end(struct admin_request *r)
 {
     if (r->handle != 0) {
         sessions_close_handle(r->a->sessions, r->handle);
+    }
+    if (r->delays_switch) {
+        rollover_command_ends(r->a);
     }
     free(r->advice);
     secret_drop(&r->saved_request);
@@ -326,9 +332,26 @@ static void on_admitted(void *arg, enum err e)
     }
 }
 
+/* Commands with a login wait for an SMK switch, except those that steer the rollover. A relayed one
+ * has waited at its origin, which delays the switch meanwhile. */
+static bool avoids_switch(const struct admin_request *r)
+{
+    static const char steering[] = "smk rollover ";
+    return !needs_no_login(r->row) && !r->who->relayed &&
+           strncmp(r->row->command, steering, sizeof steering - 1) != 0;
+}
+
 static void admit(struct admin_request *r)
 {
     char text[256] = "";
+    if (avoids_switch(r)) {
+        if (rollover_pauses_commands(r->a)) {
+            admin_later(r, SWITCH_POLL_MS, admit);
+            return;
+        }
+        r->delays_switch = true;
+        rollover_command_begins(r->a);
+    }
     const enum err e = check_allowed(r, text, sizeof text);
     if (e != ERR_OK) {
         admin_fail(r, e, text[0] != '\0' ? text : NULL);

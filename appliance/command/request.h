@@ -37,6 +37,7 @@ struct admin_request {
     bool dry_run;        /* only report what the command would do */
     bool half_done;      /* a change is committed, so a failure becomes ERR_UNKNOWN_OUTCOME */
     bool outdated;       /* there is a majority, but it has not confirmed this member's state */
+    bool delays_switch;  /* an SMK rollover waits for this request */
     bool failed_memory;  /* a field could not be allocated, so the request will fail */
     void *state;
     void (*state_drop)(void *state);

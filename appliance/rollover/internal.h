@@ -57,6 +57,8 @@ struct rollover {
     uint8_t current[ID_SIZE], usable[ID_SIZE];
     bool rolled; /* the cluster has replaced an SMK */
     struct rollover_phases phases;
+    uint64_t pause_until_ms; /* 0 unless the switch is near */
+    unsigned commands;       /* administrative commands in progress that the switch would disturb */
     struct rollover_queue census, records;
     TAILQ_HEAD(, rollover_pass) order;                   /* owns the passes; the first runs next */
     LIST_HEAD(, rollover_pass) bucket[ROLLOVER_BUCKETS]; /* the same passes by keyring id */
@@ -102,6 +104,11 @@ void rollover_pass_prefer(struct rollover_pass *p);
 /* Once a pass is done and has no call pending, ends it, or restarts it if a batch failed. */
 void rollover_pass_update(struct rollover_pass *p);
 void rollover_passes_free(struct rollover *s);
+
+/* pause.c */
+void rollover_pause_round(struct rollover *s);
+/* Whether this member may confirm the next SMK without disturbing a command or a join. */
+bool rollover_pause_is_quiet(const struct rollover *s);
 
 void rollover_phases_round(struct rollover *s);
 void rollover_records_consider(struct rollover *s, const struct Ringkeep__KeyringRow *k);

@@ -5,6 +5,9 @@
 
 #include "appliance/rollover/internal.h"
 #include "appliance/task/core_port.h"
+#include "keyring/limits.h"
+#include "keyring/store/query.h"
+#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>
@@ -155,14 +158,41 @@ static void on_switch(void *arg, enum err e, const struct core_reply *reply)
         m.membership = wire_data(reply->section[CORE_OUT(ROLLOVER_SWITCH, membership)]);
         m.ca_blob = wire_data(reply->section[CORE_OUT(ROLLOVER_SWITCH, ca_blob)]);
         m.audit_classes = wire_data(reply->section[CORE_OUT(ROLLOVER_SWITCH, audit_classes)]);
+        m.invites = wire_data(reply->section[CORE_OUT(ROLLOVER_SWITCH, invites)]);
+        m.has_invites = m.invites.len > 0;
         propose(arg, RINGKEEP__COMMAND__OP_SMK_SWITCH, &m);
     }
+}
+
+static enum err take_invite(void *arg, struct bytes key, const Ringkeep__InviteRow *row)
+{
+    (void)key;
+    if (row->spent) {
+        return ERR_OK;
+    }
+    return buf_append(arg, wire_bytes(row->sealed), (size_t)LIMIT_INVITES * BLOB_INVITE_SIZE);
+}
+
+static enum err ask_for_switch(struct rollover *s, const Ringkeep__RolloverRow *r)
+{
+    const Ringkeep__ClusterRow *c = s->cluster;
+    BUF_SCOPED invites = { 0 };
+    if ((r->flags & ROLLOVER_FOR_CAUSE) == 0 &&
+        c->cluster_version >= COMMAND_WITH_LASTING_INVITES) {
+        TRY(query_each_invite(s->view, bytes_of(NULL, 0), take_invite, &invites));
+    }
+    const struct core_request q = {
+        .command = CORE_ROLLOVER_SWITCH,
+        .section = { wire_bytes(r->confirmations), wire_bytes(c->membership),
+                     wire_bytes(r->begin->cluster_record), wire_bytes(c->ca_blob),
+                     wire_bytes(c->audit_classes), buf_bytes(&invites) }
+    };
+    return rollover_ask(s, &q, on_switch, s);
 }
 
 static void distribute(struct rollover *s, const Ringkeep__RolloverRow *r)
 {
     const struct rollover_phases *p = &s->phases;
-    const Ringkeep__ClusterRow *c = s->cluster;
     uint8_t self[ID_SIZE];
     cluster_member_id(s->a->cluster, self);
     if (p->lacks_key && is_origin(r, self) && r->confirmations.len == 0) {
@@ -172,16 +202,11 @@ static void distribute(struct rollover *s, const Ringkeep__RolloverRow *r)
         return;
     }
     memcpy(s->usable, p->next, ID_SIZE);
-    if (!rollover_has_confirmed(r, self)) {
+    if (!rollover_has_confirmed(r, self) && rollover_pause_is_quiet(s)) {
         confirm(s);
-    } else if (s->leads && rollover_may_switch(s->view, r) == ERR_OK) {
-        const struct core_request q = {
-            .command = CORE_ROLLOVER_SWITCH,
-            .section = { wire_bytes(r->confirmations), wire_bytes(c->membership),
-                         wire_bytes(r->begin->cluster_record), wire_bytes(c->ca_blob),
-                         wire_bytes(c->audit_classes) }
-        };
-        step_began(s, rollover_ask(s, &q, on_switch, s));
+    } else if (rollover_has_confirmed(r, self) && s->leads &&
+               rollover_may_switch(s->view, r) == ERR_OK) {
+        step_began(s, ask_for_switch(s, r));
     }
 }
 

@@ -121,6 +121,7 @@ static void run_round(struct rollover *s)
         s->error = ERR_OK;
     }
     note_cluster(s, s->cluster);
+    rollover_pause_round(s);
     if (s->rolled && core_has_current_smk(s)) {
         if (rollover_now(s) >= s->survey_ms) {
             survey(s);

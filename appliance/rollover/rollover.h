@@ -23,6 +23,11 @@ void rollover_login(const struct appliance *a,
                     const struct store_view *view,
                     const struct Ringkeep__KeyringRow *k,
                     const struct core_request *open);
+/* True while the switch to the next SMK is near, for at most LIMIT_SWITCH_PAUSE_MS. An
+ * administrative command then waits. The switch in turn waits for the commands that have begun. */
+bool rollover_pauses_commands(const struct appliance *a);
+void rollover_command_begins(const struct appliance *a);
+void rollover_command_ends(const struct appliance *a);
 /* Saves which SMKs the unsealed core holds, if that has changed. */
 void rollover_save_held(const struct appliance *a);
 /* Returns ERR_WRONG_KEY if a stopped member's core lacks the row's SMK, ERR_NOTFOUND if unknown. */

@@ -110,6 +110,10 @@ static enum err check_join(struct cluster *c,
     if (c->join->donating) {
         return ERR_BUSY;
     }
+    *text = "the cluster is switching to a new SMK: try again shortly";
+    if (cluster_now_ms(c) < c->join->paused_until_ms) {
+        return ERR_LAGGING;
+    }
     cluster_refresh(c);
     a->max_version = b->member->has_knows ? b->member->knows : 1;
     if (a->max_version < c->directory.version) {

@@ -221,7 +221,8 @@ static void ask_with_rows(struct donor *d,
     }
     known_drop(&k);
     await(d, e,
-          e == ERR_TOKEN ? "the invite is unknown, expired or already used, or it was cancelled"
+          e == ERR_TOKEN ? "the invite is unknown, expired or already used, or it was cancelled, "
+                           "as all are by an SMK rollover for cause"
                          : NULL);
 }
 
@@ -339,7 +340,9 @@ static void on_spent(void *arg, enum err e, const struct outcome *outcome)
         e = outcome->error;
     }
     if (e != ERR_OK) {
-        refuse(d, e, "the invite could not be marked as used: create a new one");
+        refuse(d, e,
+               e == ERR_TOKEN ? "the invite was used or cancelled during the join: create a new one"
+                              : "the invite could not be marked as used: create a new one");
         return;
     }
     request_m3(d);

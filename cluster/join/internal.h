@@ -136,8 +136,9 @@ bool renew_names_other_epoch(struct identity_dirs dirs, const uint8_t recovery_e
 enum err renew_done(struct identity_dirs dirs) MUST_USE;
 
 struct join_state {
-    struct join *join; /* our own join in progress, or NULL */
-    bool donating;     /* we are the donor of a join in progress */
+    struct join *join;     /* our own join in progress, or NULL */
+    _Atomic bool donating; /* we are the donor of a join in progress */
+    _Atomic uint64_t paused_until_ms;
     struct peer_unseal peer_unseal;
     struct recovery recovery;
     struct introductions introductions;

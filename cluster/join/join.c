@@ -18,6 +18,7 @@
 #include "peer.pb-c.h"
 
 #define JOIN_ADDRESSES 16u
+#define JOIN_AGAIN_MS 500u /* between two rounds of the addresses, while a donor pauses joins */
 
 enum join_step { JOIN_DIAL, JOIN_HANDSHAKE, JOIN_WELCOME, JOIN_CATCH_UP };
 
@@ -27,13 +28,14 @@ struct join {
     void *arg;
     enum join_step step;
     bool ended, non_voting;
+    bool paused; /* a donor of this round has asked us to try again */
     uint8_t request[CLONE_REQUEST];
     uint8_t member_id[ID_SIZE];
     char addresses[JOIN_ADDRESSES][LIMIT_ADDRESS];
     unsigned count, at, timeout_ms;
     struct link *link;
     struct joiner *joiner;
-    uint64_t deadline_ms, next_frame;
+    uint64_t begun_ms, dial_ms, deadline_ms, next_frame;
     enum err error; /* why the last address failed */
     char text[CLUSTER_TEXT];
 };
@@ -82,6 +84,7 @@ static bool should_try_next_address(enum err e)
 static void next_address(struct join *j, enum err e, const char *text)
 {
     j->error = e;
+    j->paused = j->paused || e == ERR_LAGGING;
     (void)snprintf(j->text, sizeof j->text, "%.200s: %s", j->addresses[j->at], text);
     log_info("join: %s", j->text);
     joiner_close(j->joiner);
@@ -296,10 +299,14 @@ void join_tick(struct cluster *c, uint64_t now_ms)
         return;
     }
     if (j->step == JOIN_DIAL && j->link == NULL) {
-        if (j->at < j->count) {
-            dial(j);
-        } else {
+        if (j->at == j->count && j->paused && now_ms < j->begun_ms + LIMIT_SWITCH_PAUSE_MS) {
+            j->at = 0;
+            j->paused = false;
+            j->dial_ms = now_ms + JOIN_AGAIN_MS;
+        } else if (j->at == j->count) {
             finish(j, j->error, j->text);
+        } else if (now_ms >= j->dial_ms) {
+            dial(j);
         }
         return;
     }
@@ -334,6 +341,7 @@ enum err join_begin(struct cluster *c,
     j->cb = cb;
     j->arg = arg;
     j->timeout_ms = joining->timeout_ms;
+    j->begun_ms = cluster_now_ms(c);
     j->count = count;
     j->non_voting = joining->non_voting;
     memcpy(j->request, joining->request.data, joining->request.size);

@@ -4,6 +4,7 @@
 
 #include "command.pb-c.h"
 #include "keyring/apply/internal.h"
+#include "keyring/limits.h"
 #include "keyring/store/rollover.h"
 #include "proto/audit/classes.h"
 #include "sks/blob.h"
@@ -123,14 +124,49 @@ static enum err check_switch(const Ringkeep__ClusterRow *old,
     return ERR_OK;
 }
 
-/* Deletes all invites, because the previous SMK seals them and must no longer admit anyone. */
-static enum err delete_invites(struct apply *a)
+static enum err check_invites(struct bytes resealed, const uint8_t next[ID_SIZE])
 {
-    const struct bytes any = bytes_of(NULL, 0);
+    struct blob_invite_header h;
+    REQUIRE(resealed.size % BLOB_INVITE_SIZE == 0 &&
+                resealed.size / BLOB_INVITE_SIZE <= LIMIT_INVITES,
+            ERR_MALFORMED);
+    for (size_t at = 0; at < resealed.size; at += BLOB_INVITE_SIZE) {
+        TRY(blob_invite_parse(bytes_of(resealed.data + at, BLOB_INVITE_SIZE), &h));
+        REQUIRE(id_order(h.smk_id, next) == 0, ERR_REFUSED);
+    }
+    return ERR_OK;
+}
+
+/* Stores the invite's resealed form. If there is none, deletes the invite, because the previous SMK
+ * must not admit anyone. */
+static enum err switch_invite(struct apply *a,
+                              struct bytes id,
+                              struct bytes value,
+                              struct bytes resealed)
+{
+    struct blob_invite_header h;
+    for (size_t at = 0; at < resealed.size; at += BLOB_INVITE_SIZE) {
+        const struct bytes one = bytes_of(resealed.data + at, BLOB_INVITE_SIZE);
+        TRY(blob_invite_parse(one, &h));
+        if (bytes_equal(id, bytes_of(h.invite_id, ID_SIZE))) {
+            ROW_SCOPED Ringkeep__InviteRow *old = NULL;
+            TRY(rows_unpack(STORE_INVITES, value, &old));
+            Ringkeep__InviteRow row = *old;
+            row.sealed = wire_data(one);
+            return rows_put(a->t, STORE_INVITES, bytes_of(h.invite_id, ID_SIZE), &row);
+        }
+    }
+    return store_txn_delete(a->t, STORE_INVITES, id);
+}
+
+static enum err switch_invites(struct apply *a, struct bytes resealed)
+{
+    STORE_CURSOR_SCOPED *cursor = NULL;
     struct bytes key, value;
     enum err e = ERR_OK;
-    while ((e = store_seek(a->v, STORE_INVITES, any, any, &key, &value)) == ERR_OK) {
-        TRY(store_txn_delete(a->t, STORE_INVITES, key));
+    TRY(store_cursor_open(a->v, STORE_INVITES, bytes_of(NULL, 0), bytes_of(NULL, 0), &cursor));
+    while ((e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
+        TRY(switch_invite(a, key, value, resealed));
     }
     if (e == ERR_NOTFOUND) {
         return ERR_OK;
@@ -146,7 +182,9 @@ enum err apply_smk_switch(struct apply *a, const struct Ringkeep__Command *c)
     if (r.begin == NULL) {
         return ERR_NO_ROLLOVER;
     }
-    TRY(check_switch(a->cluster, m, blob_smk_id(wire_bytes(r.begin->cluster_record))));
+    const uint8_t *next = blob_smk_id(wire_bytes(r.begin->cluster_record));
+    TRY(check_switch(a->cluster, m, next));
+    TRY(check_invites(wire_bytes(m->invites), next));
     TRY(rollover_may_switch(a->v, &r));
     row.membership = m->membership;
     row.ca_blob = m->ca_blob;
@@ -164,7 +202,7 @@ enum err apply_smk_switch(struct apply *a, const struct Ringkeep__Command *c)
     r.backed_up = 0;
     r.begin = NULL;
     r.confirmations.len = 0;
-    TRY(delete_invites(a));
+    TRY(switch_invites(a, wire_bytes(m->invites)));
     return put(a, &row, &r);
 }
 

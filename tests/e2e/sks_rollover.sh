@@ -18,6 +18,8 @@ t "smk rollover end is refused without a rollover" refused_text 1 'no SMK rollov
 t "the CO password alone cannot start a rollover" refused 4 rollover start "${co[@]}" --po-pin-file "$(pin co)"
 t "--without refuses an unknown member" refused_text 2 'names of other members' start --without m9
 
+invite=$(admin m1 --json member invite "${po[@]}" | json 'd["invite"]')
+
 application_begin "$BUILD/libringkeep-pkcs11.so"
 maker_begin
 AT=m2 t "a rollover starts" refused_text 0 'distributing' start
@@ -27,6 +29,7 @@ t "a rollover cannot be aborted once the new SMK is in use" refused_text 1 'alre
 AT=m3 t "the SMK rollover ends" end
 maker_end
 t "no creation failed" maker_succeeded
+t "an invite from before the SMK rollover is still open" refused_text 0 "^${invite:?} " admin m3 invite list
 t "only the idle keyring's private key is not yet resealed" reaches objects_left 1
 t "status names the keyring that is not yet resealed" wait_ok 10 "m2's own count" status_has m2 'older SMK (1): idle'
 for m in m1 m2 m3; do t "the core of $m has erased the old SMK" wait_ok 20 "its log line" grep -r 'previous SMK erased' "$DIR/$m/log"; done

@@ -11,7 +11,10 @@
 #include "hsm-sim/core/state/seen.h"
 #include "hsm-sim/core/state/shares.h"
 #include "hsm-sim/core/state/time.h"
+#include "sks/membership/invite.h"
 #include "sks/smk/seal.h"
+
+#define INVITES_SIZE (64u * BLOB_INVITE_SIZE) /* as in the row of ROLLOVER_SWITCH */
 
 /* The keys, cluster record and membership list that the core will hold after a step. */
 struct step {
@@ -114,6 +117,28 @@ static enum err reply_system_object(const struct keymgr *k,
     return e;
 }
 
+static enum err reply_invites(struct keymgr *k,
+                              const struct smk_set *set,
+                              struct bytes sealed,
+                              struct keymgr_out *out)
+{
+    SMK_OPENER_SCOPED opener = { 0 };
+    uint8_t resealed[INVITES_SIZE];
+    size_t size = 0;
+    REQUIRE(sealed.size % BLOB_INVITE_SIZE == 0 && sealed.size <= sizeof resealed, ERR_MALFORMED);
+    TRY(smk_opener_make(set, SMK_INVITE, k->state.cluster_id, &opener));
+    for (size_t at = 0; at < sealed.size; at += BLOB_INVITE_SIZE) {
+        __attribute__((cleanup(invite_wipe))) struct invite invite = { 0 };
+        if (invite_open(bytes_of(sealed.data + at, BLOB_INVITE_SIZE), k->state.cluster_id,
+                        &k->opener[SMK_INVITE], keymgr_now_s(k), &invite) == ERR_OK) {
+            TRY(invite_seal(&invite, k->state.cluster_id, &opener, resealed + size));
+            size += BLOB_INVITE_SIZE;
+        }
+    }
+    keymgr_out_put(out, resealed, size);
+    return ERR_OK;
+}
+
 enum err keymgr_rollover_switch(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
@@ -126,10 +151,11 @@ enum err keymgr_rollover_switch(struct keymgr_call *call, struct keymgr_out *out
     TRY(step_switch(k, in[CORE_IN(ROLLOVER_SWITCH, cluster_record)], &s));
     TRY(reply_membership(&s.set, &list, out));
     TRY(reply_system_object(k, in[CORE_IN(ROLLOVER_SWITCH, ca_blob)], out));
-    if (classes.size == 0) {
-        return ERR_OK;
+    uint8_t *renewed = keymgr_out_space(out, classes.size);
+    if (classes.size > 0) {
+        TRY(class_tags_renew(k, classes, s.cuk, renewed));
     }
-    return class_tags_renew(k, classes, s.cuk, keymgr_out_space(out, classes.size));
+    return reply_invites(k, &s.set, in[CORE_IN(ROLLOVER_SWITCH, invites)], out);
 }
 
 /* -- ROLLOVER_SEEN: following the committed phase -- */
