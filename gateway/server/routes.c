@@ -298,6 +298,18 @@ static enum err find_below_auth(struct call *c, const char *path)
     return ERR_OK;
 }
 
+/* Replaces the message of a 404 whose cause is a doubled slash. */
+static enum err explain_slashes(struct call *c, enum err e)
+{
+    if (e != ERR_OK && c->status == 404 && strstr(c->request->path, "//") != NULL) {
+        return call_fail(c, 404,
+                         "unsupported path: it has a doubled slash, which Vault redirects and the "
+                         "gateway does not; remove the slash at the end of the client's address, "
+                         "or at either end of its mount path");
+    }
+    return e;
+}
+
 enum err route_resolve(struct call *c)
 {
     if (c->login_path[0] == '\0') {
@@ -305,15 +317,15 @@ enum err route_resolve(struct call *c)
     }
     const enum err e = method_get(c->api->store, c->login_path, RINGKEEP_LINEARIZABLE, &c->method);
     if (e == ERR_NOTFOUND) {
-        TRY(call_fail(c, 404, "no handler for route: no login method is enabled at auth/%s",
-                      c->login_path));
-    } else {
-        TRY(e);
+        return explain_slashes(
+            c, call_fail(c, 404, "no handler for route: no login method is enabled at auth/%s",
+                         c->login_path));
     }
+    TRY(e);
     return select_login_route(c, text_of(c->method, "type"));
 }
 
-enum err route_find(struct call *c)
+static enum err find_by_path(struct call *c)
 {
     char first[RINGKEEP_NAME_MAX + 1];
     struct gateway *g = c->api->gateway;
@@ -337,4 +349,9 @@ enum err route_find(struct call *c)
         }
     }
     return call_fail(c, 404, "no handler for route: the gateway has no mount '%s'", first);
+}
+
+enum err route_find(struct call *c)
+{
+    return explain_slashes(c, find_by_path(c));
 }

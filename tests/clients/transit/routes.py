@@ -240,6 +240,8 @@ def check_bad_input(api):
         api.refuses(400, "", "transit/decrypt/batch", ciphertext=text)
     for path in ("other/keys/a", "transit/what", "transit//keys/a", "transit/keys/a/", "transit/keys/a@2", "transit/keys/%ff"):
         api.refuses(404, " ", path)
+    for path in ("/transit/keys/a", "transit//keys/a", "transit/keys//a", "sys//health", "auth//approle/login", "auth/approle//login"):
+        api.refuses(404, "doubled slash", path)
     assert api.send("GET", "transit/encrypt/batch")[0] == 405 and api.response.getheader("Allow") == "POST, PUT"
     for length, wanted in ((str(2**25 + 1), 413), ("16abc", 400)):
         status, answer = Api().send("PUT", "transit/encrypt/batch", headers={"Content-Length": length})
