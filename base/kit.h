@@ -13,7 +13,9 @@
 #define KIT_README "README.txt"
 #define KIT_KEYRINGS "keyrings" /* holds KEYRING.ROLE.pin */
 #define KIT_PIN_ENDING ".pin"
-#define KIT_GATEWAYS "gateways" /* holds a directory for each gateway */
+#define KIT_GATEWAYS "gateways"             /* holds a directory for each gateway */
+#define KIT_GATEWAY_CA_KEY "gateway-ca.key" /* issues the gateways' TLS certificates */
+#define KIT_GATEWAY_CA "gateway-ca.crt"
 #define KIT_FILE_MAX (1u << 20)
 #define KIT_VERSIONS 1000u /* of one file */
 #define KIT_VERSION_PATH (PATH_MAX + 16)

@@ -21,6 +21,7 @@
 #include "gateway/services.h"
 #include "gateway/setup/application.h"
 #include "gateway/setup/setup.h"
+#include "gateway/setup/trust.h"
 
 #define EXIT_USAGE 2
 #define STOP_POLL_MS 50u
@@ -44,7 +45,7 @@ struct process {
 static const char usage[] =
     "usage: ringkeep-gateway [--config FILE]\n"
     "       ringkeep-gateway [--config FILE] setup [OPTION ..]\n"
-    "       ringkeep-gateway [--config FILE] check [--quiet]\n"
+    "       ringkeep-gateway [--config FILE] check [--quiet] [--startup]\n"
     "       ringkeep-gateway [--config FILE] root-token [--ttl DURATION]\n"
     "       ringkeep-gateway [--config FILE] revoke-tokens\n"
     "       ringkeep-gateway [--config FILE] vault-copy URL --token-file FILE [OPTION ..]\n"
@@ -52,9 +53,10 @@ static const char usage[] =
     "       ringkeep-gateway [--config FILE] kmip-assign ID|SUBJECT|unowned --owner CERTIFICATE\n\n"
     "Serves Ringkeep's keyrings over the network. FILE defaults to " SERVICE_CONFIG ".\n"
     "  setup          Create a keyring, a client, a certificate and FILE, and start the\n"
-    "                 gateway. It keeps what exists, so repeat it to resume\n"
+    "                 gateway. Repeat it to resume, or to correct an address\n"
     "  check          Check all that a start needs, log in to every mount, and list the\n"
-    "                 registered KMIP keys that Get cannot return\n"
+    "                 registered KMIP keys that Get cannot return. Unless --startup is given,\n"
+    "                 also verify the certificates of the gateways as applications do\n"
     "  root-token     Print a new transit token that may do everything. It expires after\n"
     "                 DURATION (default 1h), or never if that is 0\n"
     "  revoke-tokens  Revoke every token and secret id, for example after a restore\n"
@@ -71,7 +73,10 @@ static const char usage[] =
     "  --name NAME            The name of the new client (default: gateway-HOSTNAME)\n"
     "  --client FILE          Use the registered client with this ringkeep.conf instead\n"
     "  --kit DIRECTORY        Read the officers' passwords from this recovery kit, and store\n"
-    "                         the gateway's identity and passwords in it\n"
+    "                         the gateway's identity and passwords in it. All gateways of a\n"
+    "                         kit get their certificates from one CA\n"
+    "  --ssh HOST             With --kit: set up the gateway on HOST, where the kit is not\n"
+    "                         mounted. All other paths are those of HOST\n"
     "  --restore              Bring back the gateway NAME from the kit; it needs --tokens\n"
     "  --tokens keep|revoke   With keep, tokens that were revoked after the backup work again\n"
     "  --no-start             Only write the files\n"
@@ -183,6 +188,7 @@ static enum err check(struct process *p)
     if (g->transit_endpoint.expired || g->kmip_endpoint.expired) {
         return ERR_CONFIG;
     }
+    log_info("tried the steps of a start: the settings, addresses and TLS files can be used");
     for (size_t i = 0; i < g->mount_count; i++) {
         TRY(gateway_mount_try(&g->mounts[i]));
     }
@@ -263,7 +269,7 @@ static enum err open_mounts(struct process *p, const char *path)
 struct arguments {
     const char *path, *command, *operand, *ttl, *owner;
     uint64_t ttl_s;
-    bool quiet, has_setup_option, has_copy_option;
+    bool quiet, startup, has_setup_option, has_copy_option;
     struct copy_options copy;
     struct setup_options setup;
 };
@@ -286,6 +292,8 @@ static bool take_setup_option(struct setup_options *o, int option, const char *n
         case 's': o->no_start = true; return true;
         case 'i': o->kit = optarg; return true;
         case 'e': o->restore = true; return true;
+        case 'H': o->ssh = optarg; return true;
+        case 'I': o->kit_on_stdin = true; return true;
         case 'x': o->tokens = optarg; return true;
         case 'r': break;
         default: return false;
@@ -339,6 +347,9 @@ static const struct option options[] = { VALUED("config", 'c'),
                                          VALUED("client", 'l'),
                                          VALUED("kit", 'i'),
                                          VALUED("tokens", 'x'),
+                                         VALUED("ssh", 'H'),
+                                         { "kit-on-stdin", no_argument, NULL, 'I' },
+                                         { "startup", no_argument, NULL, 'U' },
                                          { "restore", no_argument, NULL, 'e' },
                                          VALUED("member", 'r'),
                                          VALUED("via", 'r'),
@@ -377,6 +388,7 @@ static bool parse(int count, char **words, struct arguments *a)
             case 'c': a->path = optarg; break;
             case 't': a->ttl = optarg; break;
             case 'o': a->owner = optarg; break;
+            case 'U': a->startup = true; break;
             case 'q': a->quiet = true; break;
             case 'h': exit(fputs(usage, stdout) < 0);
             case 'v': exit(puts("ringkeep-gateway " RINGKEEP_VERSION) < 0);
@@ -389,6 +401,7 @@ static bool parse(int count, char **words, struct arguments *a)
                     take_setup_option(&a->setup, option, options[row].name);
         }
     }
+    a->setup.words = words + 1;
     a->command = optind < count ? words[optind] : "";
     const bool kmip = is(a, "kmip-import") || is(a, "kmip-assign");
     const bool plain = is(a, "setup") || is(a, "check") || is(a, "root-token") ||
@@ -400,8 +413,24 @@ static bool parse(int count, char **words, struct arguments *a)
                               : plain        ? 1
                                              : 0) &&
            (a->owner == NULL || kmip) && (!a->has_copy_option || copies) &&
-           (!a->has_setup_option || is(a, "setup")) &&
+           (!a->has_setup_option || is(a, "setup")) && (!a->startup || is(a, "check")) &&
            (a->ttl == NULL || (is(a, "root-token") && duration_parse(a->ttl, &a->ttl_s)));
+}
+
+static enum err set_up(struct process *p, const struct arguments *a)
+{
+    (void)setvbuf(stdout, NULL, _IOLBF, 0);
+    if (a->setup.kit_on_stdin) {
+        TRY(setup_files_from_stdin(a->path, &a->setup, &p->config));
+    } else if (a->setup.ssh != NULL) {
+        return setup_over_ssh(&a->setup);
+    } else {
+        TRY(setup_files(a->path, &a->setup, &p->config));
+    }
+    if (a->setup.no_start) {
+        return ERR_OK;
+    }
+    return setup_start(a->path, &p->config);
 }
 
 static enum err run(struct process *p, struct arguments *a)
@@ -416,12 +445,7 @@ static enum err run(struct process *p, struct arguments *a)
     }
     TRY(prepare_process());
     if (is(a, "setup")) {
-        (void)setvbuf(stdout, NULL, _IOLBF, 0);
-        TRY(setup_files(a->path, &a->setup, &p->config));
-        if (a->setup.no_start) {
-            return ERR_OK;
-        }
-        return setup_start(a->path, &p->config);
+        return set_up(p, a);
     }
     TRY(open_mounts(p, a->path));
     if (is(a, "root-token")) {
@@ -443,7 +467,11 @@ static enum err run(struct process *p, struct arguments *a)
         return application_command(&p->gateway);
     }
     if (is(a, "check")) {
-        return check(p);
+        TRY(check(p));
+        if (a->startup) {
+            return ERR_OK;
+        }
+        return setup_trust_check(a->path, &p->config, gateway_is_running(&p->gateway));
     }
     return serve(p);
 }

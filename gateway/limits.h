@@ -59,6 +59,8 @@
 #define LIMIT_SETUP_ARGUMENTS 32u /* passed on to `ringkeep` */
 #define LIMIT_SETUP_FILE 1048576u /* bytes of a CA file, or of a request from `ringkeep app` */
 #define LIMIT_SETUP_START_MS 60000u
+#define LIMIT_SETUP_TWINS 16u     /* other gateways that one knows, and addresses of its name */
+#define LIMIT_SETUP_KIT 16777216u /* bytes of the kit's files on their way through ssh */
 
 /* `vault-copy` */
 #define LIMIT_COPY_SKIPPED 256u     /* --skip options */

@@ -17,7 +17,6 @@
 #define MAX_ARGUMENTS 16u
 #define STATUS_DIGITS 3u
 #define CA_PATH "/proc/self/fd/3" /* CHILD_EXTRA_FD */
-#define SYSTEM_CAS "/etc/ssl/certs/ca-certificates.crt"
 
 json_t *fetch_arguments(const char *ca_path, unsigned timeout_s)
 {
@@ -83,6 +82,9 @@ static enum err write_options(const struct fetch *f, struct buf *out)
     if (f->with_system_cas && f->ca_pem[0] != '\0') { /* curl keeps its directory of CAs */
         TRY(add_option(out, "cacert \"", bytes_of_text(CA_PATH)));
     }
+    if (f->connect_to != NULL) {
+        TRY(add_option(out, "connect-to \"::", bytes_of_text(f->connect_to)));
+    }
     if (f->method != NULL) {
         TRY(add_option(out, "request \"", bytes_of_text(f->method)));
     }
@@ -139,7 +141,7 @@ static bool open_cas(const struct fetch *f, int *fd)
 {
     FD_SCOPED bundle = -1;
     if (f->with_system_cas && f->ca_pem[0] != '\0') {
-        bundle = open(SYSTEM_CAS, O_RDONLY | O_CLOEXEC);
+        bundle = open(FETCH_SYSTEM_CAS, O_RDONLY | O_CLOEXEC);
     }
     if (bundle < 0) {
         return open_anonymous(bytes_of_text(f->ca_pem), fd);
@@ -227,6 +229,11 @@ json_t *fetch_parse(struct fetch *f, struct bytes output, bool succeeded)
         return NULL;
     }
     return fail(f, "the response is not a JSON object", "");
+}
+
+bool fetch_distrusted(const struct fetch *f)
+{
+    return f->status == 0 && bytes_start_with(bytes_of_text(f->problem), "curl: (60)");
 }
 
 json_t *fetch_json(struct fetch *f)

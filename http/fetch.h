@@ -11,6 +11,7 @@
 
 #define FETCH_PROGRAM "/usr/bin/curl"
 #define FETCH_PROBLEM 256u
+#define FETCH_SYSTEM_CAS "/etc/ssl/certs/ca-certificates.crt"
 
 /* Returns curl's arguments, except the URL. It reads further options from standard input, where
  * secrets belong. If `ca_path` is not empty, only that file's CAs are trusted. */
@@ -21,6 +22,7 @@ struct fetch {
     const char *ca_pem, *bearer; /* may be empty */
     const json_t *body;          /* NULL for a GET */
     const char *method;          /* NULL for a GET or POST */
+    const char *connect_to;      /* IP:PORT in place of the URL's, or NULL */
     size_t limit;                /* bytes of the response; 0 means LIMIT_FETCH_BODY */
     bool any_status;             /* also return the JSON object of a response that is not 2xx */
     bool with_system_cas;        /* ca_pem adds to the system's CAs instead of replacing them */
@@ -35,6 +37,8 @@ json_t *fetch_json(struct fetch *f);
 /* The part of fetch_json that reads curl's output: the body, and then a line with any redirect's
  * URL and the three-digit status. */
 json_t *fetch_parse(struct fetch *f, struct bytes output, bool succeeded);
+/* Whether the request failed because the server's certificate was not accepted. */
+bool fetch_distrusted(const struct fetch *f);
 /* Accepts HTTPS, and HTTP to a port on loopback, without a user name. */
 bool fetch_accepts_url(const char *url);
 

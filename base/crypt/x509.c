@@ -18,12 +18,14 @@
 #include <openssl/x509.h>
 #include <openssl/x509v3.h>
 
+#include "base/address.h"
 #include "base/crypt/digest.h"
 #include "base/crypt/fresh.h"
 #include "base/crypt/ossl.h"
 #include "base/crypt/scoped.h"
 #include "base/crypt/x509_build.h"
 #include "base/crypt/x509_chain.h"
+#include "base/crypt/x509_server.h"
 #include "base/crypt/x509_spki.h"
 #include "base/file.h"
 #include "base/limits.h"
@@ -117,9 +119,12 @@ static enum err parse_cert(struct bytes der, X509 **out)
     return ERR_OK;
 }
 
-static enum err add_extension(X509 *cert, int nid, const char *value)
+/* `issuer` is needed only for key identifiers. */
+static enum err add_extension(X509 *cert, X509 *issuer, int nid, const char *value)
 {
-    X509_EXTENSION *extension = X509V3_EXT_conf_nid(NULL, NULL, nid, value);
+    X509V3_CTX context;
+    X509V3_set_ctx(&context, issuer, cert, NULL, NULL, 0);
+    X509_EXTENSION *extension = X509V3_EXT_conf_nid(NULL, &context, nid, value);
     int rc = 0;
     if (extension != NULL) {
         rc = X509_add_ext(cert, extension, -1);
@@ -140,7 +145,7 @@ static enum err set_serial(X509 *cert)
     return ERR_OK;
 }
 
-static enum err fill_cert(X509 *cert, EVP_PKEY *key, const char *name, const char *hosts)
+static enum err fill_cert(X509 *cert, EVP_PKEY *key, const char *name)
 {
     NAME_SCOPED *subject = X509_NAME_new();
     const unsigned char *text = (const unsigned char *)name;
@@ -153,25 +158,35 @@ static enum err fill_cert(X509 *cert, EVP_PKEY *key, const char *name, const cha
     TRY(from_ossl(X509_set_issuer_name(cert, subject)));
     TRY(from_ossl(ASN1_TIME_set_string(X509_getm_notBefore(cert), NOT_BEFORE)));
     TRY(from_ossl(ASN1_TIME_set_string(X509_getm_notAfter(cert), NOT_AFTER)));
-    TRY(from_ossl(X509_set_pubkey(cert, key)));
-    TRY(add_extension(cert, NID_basic_constraints, "critical,CA:FALSE"));
-    TRY(add_extension(cert, NID_key_usage, "critical,digitalSignature"));
-    if (hosts != NULL) {
-        TRY(add_extension(cert, NID_subject_alt_name, hosts));
-    }
-    REQUIRE(X509_sign(cert, key, crypt_ossl_sha256()) > 0, ERR_CRYPTO);
-    return ERR_OK;
+    return from_ossl(X509_set_pubkey(cert, key));
 }
 
+static enum err mark_as_leaf(X509 *cert)
+{
+    TRY(add_extension(cert, NULL, NID_basic_constraints, "critical,CA:FALSE"));
+    return add_extension(cert, NULL, NID_key_usage, "critical,digitalSignature");
+}
+
+static enum err mark_as_ca(X509 *cert)
+{
+    TRY(add_extension(cert, NULL, NID_basic_constraints, "critical,CA:TRUE,pathlen:0"));
+    TRY(add_extension(cert, NULL, NID_key_usage, "critical,keyCertSign"));
+    return add_extension(cert, cert, NID_subject_key_identifier, "hash");
+}
+
+typedef enum err (*mark_cb)(X509 *cert);
+
 static enum err make_cert(
-    x509_save_cb save, const char *path, EVP_PKEY *key, const char *name, const char *hosts)
+    x509_save_cb save, const char *path, EVP_PKEY *key, const char *name, mark_cb mark_as)
 {
     CERT_SCOPED *cert = X509_new_ex(crypt_ossl_library(), NULL);
     BIO_SCOPED *bio = BIO_new(BIO_s_mem());
     if (cert == NULL || bio == NULL) {
         return ERR_NOMEM;
     }
-    TRY(fill_cert(cert, key, name, hosts));
+    TRY(fill_cert(cert, key, name));
+    TRY(mark_as(cert));
+    REQUIRE(X509_sign(cert, key, crypt_ossl_sha256()) > 0, ERR_CRYPTO);
     TRY(from_ossl(PEM_write_bio_X509(bio, cert)));
     return write_bio(save, path, bio, 0644);
 }
@@ -194,7 +209,7 @@ static enum err make_identity(x509_save_cb save,
                               const char *key_path,
                               const char *cert_path,
                               const char *name,
-                              const char *hosts)
+                              mark_cb mark_as)
 {
     TRY(crypt_init());
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
@@ -204,12 +219,12 @@ static enum err make_identity(x509_save_cb save,
     if (e == ERR_NOTFOUND) {
         TRY(make_key(save, key_path, &key));
         return make_cert(save, cert_path, key, name,
-                         hosts); /* a certificate for an older key is useless */
+                         mark_as); /* a certificate for an older key is useless */
     }
     TRY(e);
     e = x509_cert_read(cert_path, &der);
     if (e == ERR_NOTFOUND) {
-        return make_cert(save, cert_path, key, name, hosts);
+        return make_cert(save, cert_path, key, name, mark_as);
     }
     TRY(e);
     return check_pair(buf_bytes(&der), key);
@@ -217,7 +232,7 @@ static enum err make_identity(x509_save_cb save,
 
 enum err x509_make_identity(const char *key_path, const char *cert_path, const char *name)
 {
-    return make_identity(file_replace, key_path, cert_path, name, NULL);
+    return make_identity(file_replace, key_path, cert_path, name, mark_as_leaf);
 }
 
 enum err x509_make_identity_with(x509_save_cb save,
@@ -225,19 +240,7 @@ enum err x509_make_identity_with(x509_save_cb save,
                                  const char *cert_path,
                                  const char *name)
 {
-    return make_identity(save, key_path, cert_path, name, NULL);
-}
-
-enum err x509_make_server_identity(const char *key_path, const char *cert_path, const char *host)
-{
-    char hosts[LIMIT_ADDRESS + 64] = "DNS:localhost,IP:127.0.0.1";
-    const size_t used = strlen(hosts);
-    if (strcmp(host, "localhost") != 0 && strcmp(host, "127.0.0.1") != 0) {
-        const bool is_ip = strchr(host, ':') != NULL || host[strspn(host, "0123456789.")] == '\0';
-        (void)snprintf(hosts + used, sizeof hosts - used, ",%s:%s", is_ip ? "IP" : "DNS", host);
-    }
-    return make_identity(file_replace, key_path, cert_path,
-                         strlen(host) <= ub_common_name ? host : "localhost", hosts);
+    return make_identity(save, key_path, cert_path, name, mark_as_leaf);
 }
 
 enum err x509_key_spki(const char *key_path, struct buf *spki_der, uint8_t hash[X509_SPKI_HASH])
@@ -536,4 +539,163 @@ void x509_chain_expiry(const char *path, int64_t *first_s, int64_t *earliest_s)
             *earliest_s = end_s;
         }
     }
+}
+
+/* -- a CA for servers -- */
+
+static void drop_certs(STACK_OF(X509) * *certs)
+{
+    sk_X509_pop_free(*certs, X509_free);
+}
+#define CERTS_SCOPED __attribute__((cleanup(drop_certs))) STACK_OF(X509)
+SCOPED_RELEASE(drop_hosts, GENERAL_NAMES, GENERAL_NAMES_free)
+
+enum err x509_server_make_ca(struct x509_files ca)
+{
+    uint8_t id[8]; /* clients find a CA by its name, and may trust several */
+    char hex[2 * sizeof id + 1], name[ub_common_name];
+    TRY(crypt_random(id, sizeof id));
+    (void)snprintf(name, sizeof name, "Ringkeep gateway CA %s",
+                   hex_from(bytes_of(id, sizeof id), hex));
+    return make_identity(file_replace, ca.key, ca.certificate, name, mark_as_ca);
+}
+
+static enum err read_cert(const char *path, X509 **out)
+{
+    BUF_SCOPED der = { 0 };
+    TRY(x509_cert_read(path, &der));
+    return parse_cert(buf_bytes(&der), out);
+}
+
+/* Moves the host to the end of the list, which drops its oldest names. */
+static enum err add_host(GENERAL_NAMES *hosts, const char *host)
+{
+    GENERAL_NAME *name =
+        a2i_GENERAL_NAME(NULL, NULL, NULL, address_is_ip(host) ? GEN_IPADD : GEN_DNS, host, 0);
+    REQUIRE(name != NULL, ERR_CRYPTO);
+    for (int i = sk_GENERAL_NAME_num(hosts) - 1; i >= 0; i--) {
+        if (GENERAL_NAME_cmp(sk_GENERAL_NAME_value(hosts, i), name) == 0) {
+            GENERAL_NAME_free(sk_GENERAL_NAME_delete(hosts, i));
+        }
+    }
+    while (sk_GENERAL_NAME_num(hosts) >= X509_SERVER_NAMES) {
+        GENERAL_NAME_free(sk_GENERAL_NAME_shift(hosts));
+    }
+    if (sk_GENERAL_NAME_push(hosts, name) <= 0) {
+        GENERAL_NAME_free(name);
+        return ERR_NOMEM;
+    }
+    return ERR_OK;
+}
+
+static enum err add_hosts(X509 *cert, const char *replaced_path, const char *host)
+{
+    CERT_SCOPED *replaced = NULL;
+    __attribute__((cleanup(drop_hosts))) GENERAL_NAMES *hosts = NULL;
+    if (read_cert(replaced_path, &replaced) == ERR_OK) {
+        hosts = X509_get_ext_d2i(replaced, NID_subject_alt_name, NULL, NULL);
+    }
+    if (hosts == NULL) {
+        hosts = GENERAL_NAMES_new();
+    }
+    REQUIRE(hosts != NULL, ERR_NOMEM);
+    TRY(add_host(hosts, "localhost"));
+    TRY(add_host(hosts, "127.0.0.1"));
+    TRY(add_host(hosts, host));
+    return from_ossl(X509_add1_ext_i2d(cert, NID_subject_alt_name, hosts, 0, X509V3_ADD_DEFAULT));
+}
+
+enum err x509_server_issue(struct x509_files ca, struct x509_files server, const char *host)
+{
+    TRY(crypt_init());
+    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    PKEY_SCOPED *ca_key = NULL;
+    PKEY_SCOPED *key = NULL;
+    CERT_SCOPED *issuer = NULL;
+    CERT_SCOPED *cert = X509_new_ex(crypt_ossl_library(), NULL);
+    BIO_SCOPED *bio = BIO_new(BIO_s_mem());
+    REQUIRE(cert != NULL && bio != NULL, ERR_NOMEM);
+    TRY(read_key(ca.key, &ca_key));
+    TRY(read_cert(ca.certificate, &issuer));
+    REQUIRE(X509_check_private_key(issuer, ca_key) == 1, ERR_CONFIG);
+    enum err e = read_key(server.key, &key);
+    if (e == ERR_NOTFOUND) {
+        e = make_key(file_replace, server.key, &key);
+    }
+    TRY(e);
+    const char *name = strlen(host) <= ub_common_name ? host : "localhost";
+    TRY(fill_cert(cert, key, name));
+    TRY(from_ossl(X509_set_issuer_name(cert, X509_get_subject_name(issuer))));
+    TRY(mark_as_leaf(cert));
+    TRY(add_extension(cert, NULL, NID_ext_key_usage, "serverAuth"));
+    TRY(add_extension(cert, issuer, NID_subject_key_identifier, "hash"));
+    TRY(add_extension(cert, issuer, NID_authority_key_identifier, "keyid,issuer"));
+    TRY(add_hosts(cert, server.certificate, host));
+    REQUIRE(X509_sign(cert, ca_key, crypt_ossl_sha256()) > 0, ERR_CRYPTO);
+    TRY(from_ossl(PEM_write_bio_X509(bio, cert)));
+    TRY(from_ossl(PEM_write_bio_X509(bio, issuer)));
+    return write_bio(file_replace, server.certificate, bio, 0644);
+}
+
+/* Returns the certificates before the first damaged one, or NULL if out of memory. */
+static STACK_OF(X509) * read_certs(struct bytes pem)
+{
+    STACK_OF(X509) *certs = sk_X509_new_null();
+    BIO_SCOPED *bio = BIO_new_mem_buf(pem.data, (int)pem.size);
+    while (certs != NULL && bio != NULL) {
+        CERT_SCOPED *cert = X509_new_ex(crypt_ossl_library(), NULL);
+        if (cert == NULL ||
+            PEM_read_bio_X509_AUX(bio, &cert, crypt_ossl_no_password, NULL) == NULL ||
+            X509_add_cert(certs, cert, X509_ADD_FLAG_UP_REF) != 1) {
+            break;
+        }
+    }
+    return certs;
+}
+
+/* Any trusted certificate may end the chain, as it may for curl, Go and Java. */
+const char *x509_server_flaw(const char *chain_path, struct bytes trusted)
+{
+    SECRET_SCOPED text = { 0 }; /* the file may also have the key */
+    if (crypt_init() != ERR_OK || read_file(chain_path, &text) != ERR_OK) {
+        return "the certificate cannot be read";
+    }
+    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    CERTS_SCOPED *chain = read_certs(bytes_of(text.data, text.size));
+    CERTS_SCOPED *anchors = read_certs(trusted);
+    if (sk_X509_num(chain) <= 0 || sk_X509_num(anchors) <= 0) {
+        return "one of the files has no PEM certificate";
+    }
+    X509_STORE_CTX *path = X509_STORE_CTX_new_ex(crypt_ossl_library(), NULL);
+    const char *flaw = "out of memory";
+    if (path != NULL && X509_STORE_CTX_init(path, NULL, sk_X509_value(chain, 0), chain) == 1 &&
+        X509_STORE_CTX_set_purpose(path, X509_PURPOSE_SSL_SERVER) == 1) {
+        X509_STORE_CTX_set0_trusted_stack(path, anchors);
+        X509_STORE_CTX_set_flags(path, X509_V_FLAG_PARTIAL_CHAIN);
+        flaw = NULL;
+        if (X509_verify_cert(path) != 1) {
+            flaw = X509_verify_cert_error_string(X509_STORE_CTX_get_error(path));
+        }
+    }
+    X509_STORE_CTX_free(path);
+    return flaw;
+}
+
+bool x509_server_is_listed(struct bytes der, struct bytes trusted)
+{
+    if (crypt_init() != ERR_OK) {
+        return false;
+    }
+    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    CERTS_SCOPED *anchors = read_certs(trusted);
+    CERT_SCOPED *cert = NULL;
+    if (parse_cert(der, &cert) != ERR_OK) {
+        return false;
+    }
+    for (int i = 0; i < sk_X509_num(anchors); i++) {
+        if (X509_cmp(sk_X509_value(anchors, i), cert) == 0) {
+            return true;
+        }
+    }
+    return false;
 }

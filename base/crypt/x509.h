@@ -14,10 +14,6 @@ void x509_spki_hash(struct bytes spki_der, uint8_t out[X509_SPKI_HASH]);
 /* Creates a P-256 key at key_path (mode 0600) and a self-signed certificate with the CN `name` at
  * cert_path, unless they exist. Peers pin the key hash, so the validity period is long. */
 enum err x509_make_identity(const char *key_path, const char *cert_path, const char *name) MUST_USE;
-/* The same for a server at localhost, 127.0.0.1 and `host`, a valid DNS name or IP address. */
-enum err x509_make_server_identity(const char *key_path,
-                                   const char *cert_path,
-                                   const char *host) MUST_USE;
 /* Returns the DER SPKI and its hash for the key in a PEM private key file. */
 enum err x509_key_spki(const char *key_path,
                        struct buf *spki_der,

@@ -161,6 +161,28 @@ const char *gateway_url(const struct gateway_config *c, char out[GATEWAY_URL])
     return out;
 }
 
+bool gateway_url_split(const char *url, char host[LIMIT_ADDRESS], unsigned *port)
+{
+    char text[GATEWAY_URL];
+    const char *start = url + strlen("https://");
+    const int size = (int)strcspn(start, "/");
+    (void)snprintf(text, sizeof text, "%.*s", size, start);
+    if (!address_is_valid(text)) {
+        (void)snprintf(text, sizeof text, "%.*s:443", size, start);
+    }
+    return address_is_valid(text) && address_split(text, host, LIMIT_ADDRESS, port) == ERR_OK;
+}
+
+bool gateway_config_mounts(const struct gateway_config *c, const char *keyring)
+{
+    for (size_t i = 0; i < c->mount_count; i++) {
+        if (strcmp(c->mounts[i].keyring, keyring) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool has_mount(const struct gateway_config *c, const char *name)
 {
     for (size_t i = 0; i < c->mount_count; i++) {

@@ -73,6 +73,9 @@ const char *gateway_numeric(const char *address, char out[LIMIT_ADDRESS]);
 bool gateway_is_wildcard(const char *host);
 /* Returns the URL at which applications reach the transit API. */
 const char *gateway_url(const struct gateway_config *c, char out[GATEWAY_URL]);
+bool gateway_config_mounts(const struct gateway_config *c, const char *keyring);
+/* Finds the host and port of an HTTPS URL. Returns false if it has no valid ones. */
+bool gateway_url_split(const char *url, char host[LIMIT_ADDRESS], unsigned *port);
 
 /* Reads the file into `out`, which must be zeroed. Logs the cause of a failure. */
 enum err gateway_config_read(const char *path, struct gateway_config *out) MUST_USE;

@@ -219,7 +219,7 @@ static bool covers(const char *host, const char *other)
            (strcmp(host, "0.0.0.0") == 0 && strchr(other, ':') == NULL);
 }
 
-static bool overlap(const char *one, const char *other)
+bool gateway_overlap(const char *one, const char *other)
 {
     char text[LIMIT_ADDRESS], host[2][LIMIT_ADDRESS];
     unsigned port[2];
@@ -233,8 +233,8 @@ static enum err try_address(const struct gateway *g, const char *address)
 {
     const struct gateway_config *c = g->config;
     FD_SCOPED fd = -1;
-    if (overlap(address, c->transit.listen) + overlap(address, c->kmip.listen) +
-            overlap(address, c->monitoring) >
+    if (gateway_overlap(address, c->transit.listen) + gateway_overlap(address, c->kmip.listen) +
+            gateway_overlap(address, c->monitoring) >
         1) {
         return syserr_code(0, "listen at %s: another section uses the same port", address);
     }

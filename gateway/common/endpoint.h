@@ -42,6 +42,8 @@ enum err gateway_listen_local(const struct gateway *g,
                               const char *path,
                               const char *group,
                               int *fd) MUST_USE;
+/* Whether two listeners at these addresses would need the same port. */
+bool gateway_overlap(const char *one, const char *other);
 /* Whether a gateway with this configuration file listens. Requires g->checking. */
 bool gateway_is_running(const struct gateway *g);
 /* Tests whether the access log could be opened, without creating it. */

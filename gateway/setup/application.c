@@ -2,8 +2,6 @@
 /* The role is written first and deleted last, so that an interrupted command can be repeated. */
 #include "gateway/setup/application.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <stdarg.h>
 #include <unistd.h>
 
@@ -11,10 +9,10 @@
 #include "base/file.h"
 #include "base/shell_word.h"
 #include "base/syserr.h"
-#include "base/text.h"
 #include "client/cli/app/transit_row.h"
 #include "client/named/transit_name.h"
 #include "gateway/auth/auth.h"
+#include "gateway/setup/trust.h"
 #include "gateway/transit/transit.h"
 #include "proto/key/pkcs11_numbers.h"
 
@@ -192,17 +190,13 @@ static enum err read_ca(struct application *a)
 {
     BUF_SCOPED text = { 0 };
     char path[PATH_MAX];
-    const char *why = "";
-    FD_SCOPED fd =
-        open(gateway_beside(a->g->config_path, GATEWAY_CA_FILE, path), O_RDONLY | O_CLOEXEC);
-    if (fd < 0) {
-        REQUIRE(errno == ENOENT, syserr("open %s", path));
+    const enum err e =
+        setup_read_trusted(gateway_beside(a->g->config_path, GATEWAY_CA_FILE, path), &text);
+    if (e == ERR_NOTFOUND) {
         return ERR_OK;
     }
-    if (buf_read(&text, fd, LIMIT_SETUP_FILE) != ERR_OK ||
-        text_clean(&text, LIMIT_SETUP_FILE, &why) != ERR_OK ||
-        strstr((const char *)text.data, "BEGIN CERTIFICATE") == NULL ||
-        strstr((const char *)text.data, "PRIVATE KEY") != NULL ||
+    REQUIRE(e != ERR_IO, e);
+    if (e != ERR_OK ||
         set_value(a->files, GATEWAY_CA_FILE, json_string((const char *)text.data)) != ERR_OK) {
         return refuse(a, ERR_CONFIG,
                       "applications get a copy of %s, so it must hold only PEM certificates", path);
@@ -390,6 +384,7 @@ static enum err add(struct application *a)
     }
     TRY(check_files(a));
     TRY(read_ca(a));
+    setup_trust_warn(a->g->config_path, a->g->config);
     TRY(gateway_mount_check(m));
     TRY(complete(a, m, key));
     return describe(a);

@@ -11,22 +11,23 @@
 
 #include "base/address.h"
 #include "base/child.h"
-#include "base/crypt/x509.h"
-#include "base/crypt/x509_chain.h"
 #include "base/file.h"
 #include "base/kit.h"
+#include "base/listen_check.h"
 #include "base/log.h"
+#include "base/parse.h"
 #include "base/syserr.h"
 #include "base/text.h"
-#include "gateway/common/writer.h"
+#include "gateway/common/endpoint.h"
 #include "gateway/setup/setup.h"
-#include "http/stream.h"
+#include "gateway/setup/trust.h"
 #include "proto/role.h"
 
 #define DEFAULT_PORT 8200u
+#define FREE_PORTS "/proc/sys/net/ipv4/ip_unprivileged_port_start"
 #define PIN_FILE "transit.pin"
 
-static bool exists(const char *path)
+bool setup_exists(const char *path)
 {
     return access(path, F_OK) == 0;
 }
@@ -47,6 +48,7 @@ static enum err choose_addresses(struct setup_plan *p)
                   given);
         return ERR_CONFIG;
     }
+    p->port = port;
     (void)snprintf(p->url, sizeof p->url, "https://%.*s", (int)LIMIT_ADDRESS, full);
     if (address_is_ip(p->host) || strcasecmp(p->host, "localhost") == 0) {
         (void)snprintf(p->listen, sizeof p->listen, "%s", full);
@@ -63,21 +65,70 @@ static enum err choose_addresses(struct setup_plan *p)
     return ERR_OK;
 }
 
-static enum err check_ports(const struct setup_plan *p)
+static bool service_may_bind(unsigned port)
 {
-    char text[LIMIT_ADDRESS];
-    FD_SCOPED transit = -1;
-    FD_SCOPED monitoring = -1;
-    enum err e = net_listen(gateway_numeric(p->listen, text), &transit);
-    const char *option = e == ERR_OK ? "--monitoring" : "--address";
-    if (e == ERR_OK) {
-        e = net_listen(gateway_numeric(p->monitoring, text), &monitoring);
+    BUF_SCOPED text = { 0 };
+    if (kit_read(FREE_PORTS, &text) != ERR_OK ||
+        buf_append(&text, bytes_of("", 1), KIT_FILE_MAX) != ERR_OK) {
+        return port >= SETUP_FIRST_FREE_PORT;
     }
-    if (e != ERR_OK) {
-        log_error("%s; give another %s", e == ERR_CONFIG ? "expected IP:PORT" : syserr_text(e),
-                  option);
+    return port >= decimal_prefix((const char *)text.data, NULL);
+}
+
+/* With --no-start, the gateway may be meant for a container with other addresses. */
+static enum err check_port(const struct setup_plan *p,
+                           const struct gateway_config *old,
+                           const char *address,
+                           const char *option)
+{
+    char text[LIMIT_ADDRESS], host[LIMIT_ADDRESS], why[LISTEN_TEXT];
+    unsigned port = 0;
+    if (address_split(gateway_numeric(address, text), host, sizeof host, &port) != ERR_OK ||
+        !address_is_ip(host)) {
+        log_error("%s: expected IP:PORT; give another %s", address, option);
+        return ERR_CONFIG;
     }
-    REQUIRE(e == ERR_OK, ERR_CONFIG);
+    enum listen_verdict verdict = listen_check(host, port, why);
+    if (verdict == LISTEN_TAKEN &&
+        (p->o->no_start || (old != NULL && (gateway_overlap(address, old->transit.listen) ||
+                                            gateway_overlap(address, old->monitoring))))) {
+        return ERR_OK;
+    }
+    if (verdict == LISTEN_POSSIBLE && p->service && !service_may_bind(port)) {
+        (void)snprintf(why, sizeof why, "the service has no privileges for port %u", port);
+        verdict = LISTEN_DENIED;
+    }
+    if (listen_fails(verdict)) {
+        log_line(p->o->no_start ? LOG_LEVEL_WARN : LOG_LEVEL_ERROR, 0, "%s; give another %s", why,
+                 option);
+        REQUIRE(p->o->no_start, ERR_CONFIG);
+    }
+    return ERR_OK;
+}
+
+enum err setup_check_ports(const struct setup_plan *p, const struct gateway_config *old)
+{
+    char why[LISTEN_TEXT];
+    if (old == NULL || strcmp(p->listen, old->transit.listen) != 0) {
+        TRY(check_port(p, old, p->listen, "--address"));
+    }
+    if (old == NULL || strcmp(p->monitoring, old->monitoring) != 0) {
+        TRY(check_port(p, old, p->monitoring, "--monitoring"));
+    }
+    if (gateway_overlap(p->listen, p->monitoring)) {
+        log_error("the port of %s is in use for applications; give another --monitoring",
+                  p->monitoring);
+        return ERR_CONFIG;
+    }
+    if (p->o->address == NULL || address_is_ip(p->host)) {
+        return ERR_OK;
+    }
+    const enum listen_verdict verdict = listen_check(p->host, 0, why);
+    if (verdict == LISTEN_UNRESOLVED) {
+        log_warn("%s; if it is mistyped, repeat setup with the right --address", why);
+    } else if (verdict == LISTEN_ELSEWHERE) {
+        (void)printf("Note: %s, which is right for a balancer's name.\n", why);
+    }
     return ERR_OK;
 }
 
@@ -93,7 +144,7 @@ static enum err check_value(const char *value, size_t capacity)
 }
 
 /* A relative path stays so if it means the same in the configuration. */
-static enum err refer_to(const struct setup_plan *p, const char *given, char out[PATH_MAX])
+enum err setup_refer_to(const struct setup_plan *p, const char *given, char out[PATH_MAX])
 {
     if (realpath(given, out) == NULL) {
         return syserr("read %s", given);
@@ -112,10 +163,10 @@ static enum err choose_paths(struct setup_plan *p)
         return ERR_CONFIG;
     }
     if (o->pin_file != NULL) {
-        TRY(refer_to(p, o->pin_file, p->pin_file));
+        TRY(setup_refer_to(p, o->pin_file, p->pin_file));
     }
     if (o->client != NULL) {
-        return refer_to(p, o->client, p->client);
+        return setup_refer_to(p, o->client, p->client);
     }
     (void)snprintf(p->client, PATH_MAX, "%sclient/ringkeep.conf",
                    p->service ? SERVICE_STATE "/" : "");
@@ -123,21 +174,24 @@ static enum err choose_paths(struct setup_plan *p)
     return ERR_OK;
 }
 
-/* Refuses options that contradict the configuration, since they would have no effect. */
-static enum err compare(const struct setup_plan *p, const struct gateway_config *c)
+/* Another keyring would cut all applications off from their keys and tokens. */
+static enum err check_keyring(const struct setup_plan *p, const struct gateway_config *c)
 {
-    char url[GATEWAY_URL];
-    bool mounted = p->o->keyring == NULL;
-    for (size_t i = 0; i < c->mount_count; i++) {
-        mounted = mounted || strcmp(c->mounts[i].keyring, p->keyring) == 0;
-    }
-    if (!mounted || (p->o->address != NULL && strcmp(gateway_url(c, url), p->url) != 0) ||
-        (p->o->monitoring != NULL && strcmp(c->monitoring, p->monitoring) != 0)) {
-        log_error("%s names another %s; omit the option, or edit the file and restart the gateway",
-                  p->config_path, mounted ? "address" : "keyring");
+    if (p->o->keyring != NULL && !gateway_config_mounts(c, p->keyring)) {
+        log_error("%s names another keyring; omit the option, or edit the file and restart the "
+                  "gateway. To start over, stop the gateway, move away that file, " PIN_FILE
+                  " and the kit's " KIT_GATEWAYS "/%s, and run setup again",
+                  p->config_path, p->name);
         return ERR_CONFIG;
     }
     return ERR_OK;
+}
+
+static bool has_other_address(const struct setup_plan *p, const struct gateway_config *c)
+{
+    char url[GATEWAY_URL];
+    return (p->o->address != NULL && strcmp(gateway_url(c, url), p->url) != 0) ||
+           (p->o->monitoring != NULL && strcmp(c->monitoring, p->monitoring) != 0);
 }
 
 /* -- the service's user -- */
@@ -215,7 +269,7 @@ enum err setup_copy(const char *from, const char *to, const char *what)
 {
     BUF_SCOPED given = { 0 }, present = { 0 };
     TRY(kit_read(from, &given));
-    if (!exists(to)) {
+    if (!setup_exists(to)) {
         return file_replace(to, buf_bytes(&given), 0600);
     }
     TRY(kit_read(to, &present));
@@ -226,37 +280,30 @@ enum err setup_copy(const char *from, const char *to, const char *what)
     return ERR_OK;
 }
 
-static enum err make_certificate(const struct setup_plan *p)
+/* Records the URLs that `check` tries. `is_stated`: setup has just chosen this gateway's. */
+static enum err remember(const struct setup_plan *p, const struct gateway_config *c, bool is_stated)
 {
-    BUF_SCOPED der = { 0 };
-    char key[PATH_MAX], certificate[PATH_MAX], ca[PATH_MAX];
-    const bool has_key = exists(gateway_beside(p->config_path, "tls.key", key));
-    const bool has_ca = exists(gateway_beside(p->config_path, GATEWAY_CA_FILE, ca));
-    if (exists(gateway_beside(p->config_path, "tls.crt", certificate)) ? !has_key : has_ca) {
-        log_error("a certificate of your own needs both %s and tls.key; add the missing file, or "
-                  "remove tls.crt and " GATEWAY_CA_FILE " to get a self-signed one",
-                  certificate);
-        return ERR_CONFIG;
+    struct setup_known before, known;
+    char url[GATEWAY_URL];
+    setup_known_read(p->config_path, &before);
+    known = before;
+    (void)gateway_url(c, url);
+    if (is_stated) {
+        memcpy(known.own, url, strlen(url) + 1);
     }
-    const enum err e = x509_make_server_identity(key, certificate, p->host);
-    if (e == ERR_IO) {
-        TRY(e);
+    if (p->o->kit != NULL) {
+        known.twin_count = 0;
     }
-    if (e != ERR_OK || x509_cert_read(certificate, &der) != ERR_OK) {
-        log_error("%s and %s must be a PEM certificate and its unencrypted key, in UTF-8",
-                  certificate, key);
-        return ERR_CONFIG;
+    for (size_t i = 0; i < p->twin_count; i++) {
+        const char *other = p->twins[i].url;
+        if (strcmp(other, url) != 0 && strlen(other) < LIMIT_ADDRESS) {
+            memcpy(known.twins[known.twin_count++], other, strlen(other) + 1);
+        }
     }
-    if (!x509_cert_names(buf_bytes(&der), p->host)) {
-        log_error("%s is not valid for %s; give its name with --address, or remove it "
-                  "and " GATEWAY_CA_FILE " to get a self-signed one",
-                  certificate, p->host);
-        return ERR_CONFIG;
+    if (bytes_equal(bytes_of(&known, sizeof known), bytes_of(&before, sizeof before))) {
+        return ERR_OK;
     }
-    if (!has_ca && x509_cert_signed_by(buf_bytes(&der), buf_bytes(&der))) {
-        return x509_cert_write(ca, buf_bytes(&der));
-    }
-    return ERR_OK;
+    return setup_known_write(p->config_path, &known);
 }
 
 /* -- the client -- */
@@ -302,7 +349,7 @@ static enum err run_app_add(const struct setup_plan *p,
         NULL,
     };
     /* clang-format on */
-    const bool had_copy = exists(gateway_beside(p->state, "client/pin", copy));
+    const bool had_copy = setup_exists(gateway_beside(p->state, "client/pin", copy));
     const bool added = run_ringkeep(p, words);
     if (!had_copy) {
         (void)unlink(copy); /* it repeats the officer's file, and would go stale */
@@ -337,7 +384,7 @@ static enum err add_client(const struct setup_plan *p)
     (void)gateway_beside(p->config_path, PIN_FILE, pin);
     if (given == NULL && o->kit != NULL) {
         TRY(kit_password_path(o->kit, p->keyring, role_name(ROLE_KRCO), kept));
-        if (exists(kept)) {
+        if (setup_exists(kept)) {
             given = kept;
         }
     }
@@ -359,7 +406,7 @@ static enum err add_client(const struct setup_plan *p)
 
 /* -- the configuration -- */
 
-static void write_setting(struct writer *w, const char *key, const char *value)
+void setup_write_setting(struct writer *w, const char *key, const char *value)
 {
     const char *quote = strpbrk(value, " #;") != NULL ? "\"" : "";
     writer_format(w, "%s = %s", key, quote);
@@ -371,18 +418,18 @@ static enum err write_config(const struct setup_plan *p)
 {
     struct writer w = { 0 };
     writer_text(&w, "[gateway]\n");
-    write_setting(&w, "client", p->client);
-    write_setting(&w, "access_log", p->service ? SERVICE_LOGS "/access.log" : "access.log");
+    setup_write_setting(&w, "client", p->client);
+    setup_write_setting(&w, "access_log", p->service ? SERVICE_LOGS "/access.log" : "access.log");
     writer_text(&w, "\n[transit]\n");
-    write_setting(&w, "listen", p->listen);
+    setup_write_setting(&w, "listen", p->listen);
     if (strcmp(p->url + strlen("https://"), p->listen) != 0) {
-        write_setting(&w, "url", p->url);
+        setup_write_setting(&w, "url", p->url);
     }
     writer_text(&w, "certificate = tls.crt\nkey = tls.key\n\n[monitoring]\n");
-    write_setting(&w, "listen", p->monitoring);
+    setup_write_setting(&w, "listen", p->monitoring);
     writer_text(&w, "\n[mount]\nname = " GATEWAY_USUAL_MOUNT "\n");
-    write_setting(&w, "keyring", p->keyring);
-    write_setting(&w, "pin_file", p->pin_file);
+    setup_write_setting(&w, "keyring", p->keyring);
+    setup_write_setting(&w, "pin_file", p->pin_file);
     enum err e = ERR_NOMEM;
     if (!w.failed) {
         e = file_replace(p->config_path, buf_bytes(&w.text), 0644);
@@ -403,22 +450,30 @@ static enum err lock_directory(const struct setup_plan *p, int *lock)
     return ERR_OK;
 }
 
+/* The certificate follows the client, which proves that the kit is this cluster's. */
 static enum err create(struct setup_plan *p)
 {
     FD_SCOPED lock = -1;
+    char key[PATH_MAX], certificate[PATH_MAX], client[PATH_MAX];
+    const struct x509_files own = { gateway_beside(p->config_path, SETUP_KEY, key),
+                                    gateway_beside(p->config_path, SETUP_CERTIFICATE,
+                                                   certificate) };
     TRY(check_value(p->keyring, GATEWAY_NAME));
     TRY(choose_paths(p));
-    if (!p->o->no_start) {
-        TRY(check_ports(p));
-    }
+    TRY(setup_check_ports(p, NULL));
+    TRY(setup_certificate_check(p, own));
+    TRY(setup_kit_find_twins(p, p->keyring));
     TRY(lock_directory(p, &lock));
-    TRY(make_certificate(p));
     if (p->o->client == NULL) {
         TRY(add_client(p));
     }
-    TRY(share(p, "tls.key", 0640));
+    (void)gateway_beside(p->state, "client/ringkeep.conf", client);
+    const char *used = p->o->client != NULL ? p->o->client : client;
+    TRY(setup_kit_check_cluster(p, used));
+    TRY(setup_certificate_make(p, own));
+    TRY(share(p, SETUP_KEY, 0640));
     TRY(share(p, PIN_FILE, 0640));
-    TRY(share(p, "tls.crt", 0644));
+    TRY(share(p, SETUP_CERTIFICATE, 0644));
     TRY(share(p, GATEWAY_CA_FILE, 0644));
     TRY(share(p, ".", 0755));
     TRY(write_config(p));
@@ -447,13 +502,13 @@ static enum err restore(const struct setup_plan *p, struct gateway_config *out)
     char staged[PATH_MAX];
     const char *config = p->config_path;
     TRY(lock_directory(p, &lock));
-    if (!exists(config)) {
+    if (!setup_exists(config)) {
         config = gateway_beside(p->config_path, "gateway.restoring", staged);
         (void)unlink(config);
     }
     TRY(setup_kit_config(p, config));
     TRY(gateway_config_read(config, out));
-    TRY(compare(p, out));
+    TRY(check_keyring(p, out));
     TRY(setup_kit_restore(p, out));
     TRY(share(p, ".", 0755));
     TRY(give_directories(p));
@@ -461,6 +516,14 @@ static enum err restore(const struct setup_plan *p, struct gateway_config *out)
     REQUIRE(rename(config, p->config_path) == 0, syserr("write %s", p->config_path));
     (void)printf("Restored %s from the kit.\n", p->config_path);
     return file_sync_name(p->config_path);
+}
+
+static enum err update(struct setup_plan *p, struct gateway_config *c)
+{
+    TRY(check_keyring(p, c));
+    TRY(setup_kit_check_cluster(p, c->mounts[0].client));
+    TRY(setup_kit_find_twins(p, c->mounts[0].keyring));
+    return setup_correct(p, c);
 }
 
 static enum err prepare(struct setup_plan *p, struct gateway_config *out)
@@ -471,16 +534,28 @@ static enum err prepare(struct setup_plan *p, struct gateway_config *out)
         TRY(find_user(p));
     }
     TRY(setup_kit_check(p));
+    const bool is_new = !p->o->restore && !setup_exists(p->config_path);
     if (p->o->restore) {
-        return restore(p, out);
-    }
-    if (exists(p->config_path)) {
-        (void)printf("Keeping %s with its client and password.\n", p->config_path);
+        TRY(restore(p, out));
     } else {
-        TRY(create(p));
+        if (is_new) {
+            TRY(create(p));
+        } else {
+            (void)printf("Keeping %s with its client and password.\n", p->config_path);
+        }
+        TRY(gateway_config_read(p->config_path, out));
     }
-    TRY(gateway_config_read(p->config_path, out));
-    TRY(compare(p, out));
+    const bool moves = has_other_address(p, out);
+    if (p->o->restore && !moves) {
+        return ERR_OK;
+    }
+    if (!is_new) {
+        TRY(update(p, out));
+    }
+    const enum err e = remember(p, out, is_new || (moves && p->o->address != NULL));
+    if (e != ERR_OK) {
+        log_warn("%s; 'check' does not know the other gateways", syserr_text(e));
+    }
     if (p->o->kit != NULL) {
         TRY(setup_kit_save(p, out));
     }
@@ -502,6 +577,10 @@ enum err setup_files(const char *config_path,
                             .service = strcmp(config_path, SERVICE_CONFIG) == 0 };
     p.state = p.service ? SERVICE_STATE "/" : config_path;
     const enum err e = prepare(&p, out);
+    if (e == ERR_OK) {
+        setup_trust_warn(config_path, out);
+        setup_certificate_warn_twins(&p, out->transit.certificate);
+    }
     if (e != ERR_OK && e != ERR_CONFIG && e != ERR_REFUSED) {
         log_error("%s", syserr_text(e));
     }

@@ -6,7 +6,9 @@
 
 #include <sys/types.h>
 
+#include "base/crypt/x509_server.h"
 #include "gateway/common/config.h"
+#include "gateway/common/writer.h"
 
 /* The gateway with this configuration is the system's service. Any other keeps all its files beside
  * its configuration, and runs as the user who starts it. */
@@ -16,9 +18,17 @@
 #define SERVICE_LOGS "/var/log/ringkeep-gateway"
 #define SERVICE_RUN "/run/ringkeep-gateway"
 
+/* Beside the configuration */
+#define SETUP_KEY "tls.key"
+#define SETUP_CERTIFICATE "tls.crt"
+#define SETUP_FIRST_FREE_PORT 1024u /* lower ones need privileges by default */
+
 struct setup_options {
     const char *address, *monitoring, *keyring, *name, *client, *pin_file; /* NULL if not given */
     const char *kit, *tokens;
+    const char *ssh;    /* the machine that gets the gateway, or NULL for this one */
+    char *const *words; /* all arguments, which that machine gets as well */
+    bool kit_on_stdin;  /* this is that machine */
     bool no_start, restore;
     const char *passed[LIMIT_SETUP_ARGUMENTS]; /* further arguments of `ringkeep app add` */
     size_t passed_count;
@@ -29,6 +39,11 @@ struct setup_options {
 enum err setup_files(const char *config_path,
                      const struct setup_options *o,
                      struct gateway_config *out) MUST_USE;
+/* The two ends of --ssh (remote.c). The second is setup_files with the kit that the first sends. */
+enum err setup_over_ssh(const struct setup_options *o) MUST_USE;
+enum err setup_files_from_stdin(const char *config_path,
+                                const struct setup_options *o,
+                                struct gateway_config *out) MUST_USE;
 /* Starts the gateway, unless it runs, and waits until it serves. May give up root. */
 enum err setup_start(const char *config_path, const struct gateway_config *config) MUST_USE;
 
@@ -38,7 +53,7 @@ enum err setup_become_service(const char *config_path) MUST_USE;
 /* Runs a program to its end, and returns whether it succeeded. Its standard output is discarded. */
 bool setup_run(const char *const *argv);
 
-/* -- what files.c and kit.c share. Only ERR_CONFIG and ERR_REFUSED are logged already. -- */
+/* -- what the steps share. Only ERR_CONFIG and ERR_REFUSED are logged already. -- */
 struct setup_plan {
     const struct setup_options *o;
     const char *config_path, *keyring;
@@ -49,7 +64,32 @@ struct setup_plan {
     gid_t group;
     char host[LIMIT_ADDRESS], url[GATEWAY_URL], listen[GATEWAY_URL], monitoring[GATEWAY_URL];
     char client[PATH_MAX], pin_file[PATH_MAX]; /* as the configuration names them */
+    unsigned port;
+    struct {
+        char name[GATEWAY_NAME], url[GATEWAY_URL];
+    } twins[LIMIT_SETUP_TWINS]; /* the kit's other gateways for the same keyring */
+    size_t twin_count;
 };
+
+bool setup_exists(const char *path);
+/* Finds the path by which the configuration names a file. */
+enum err setup_refer_to(const struct setup_plan *p, const char *given, char out[PATH_MAX]) MUST_USE;
+void setup_write_setting(struct writer *w, const char *key, const char *value);
+/* Tries the plan's addresses. `old` is the configuration that they replace, or NULL. */
+enum err setup_check_ports(const struct setup_plan *p, const struct gateway_config *old) MUST_USE;
+/* Applies the options to an existing configuration, and reads it into `c` again. */
+enum err setup_correct(struct setup_plan *p, struct gateway_config *c) MUST_USE;
+/* Has setup_start restart a running gateway, even in a later run. Call it before the change. */
+enum err setup_request_restart(const struct setup_plan *p) MUST_USE;
+
+/* Refuses files from which no certificate for p->host can come. Writes nothing. */
+enum err setup_certificate_check(const struct setup_plan *p, struct x509_files own) MUST_USE;
+/* Provides a certificate if there is none, or if the CA's lacks p->host, and completes ca.crt. */
+enum err setup_certificate_make(const struct setup_plan *p, struct x509_files own) MUST_USE;
+bool setup_certificate_names(const char *certificate, const char *host);
+void setup_certificate_warn_twins(const struct setup_plan *p, const char *certificate);
+/* Moves the CA into the kit, unless that has another. */
+enum err setup_authority_keep(const struct setup_plan *p) MUST_USE;
 
 /* Copies a file, but never replaces one with other content, which may be the only copy. */
 enum err setup_copy(const char *from, const char *to, const char *what) MUST_USE;
@@ -61,6 +101,17 @@ enum err setup_register_again(const struct setup_plan *p,
                               const struct gateway_mount_config *m) MUST_USE;
 
 enum err setup_kit_check(const struct setup_plan *p) MUST_USE;
+/* Refuses a kit whose instructions name another cluster than the client's. */
+enum err setup_kit_check_cluster(const struct setup_plan *p, const char *client) MUST_USE;
+enum err setup_kit_find_twins(struct setup_plan *p, const char *keyring) MUST_USE;
+/* Visits the kit's gateways in the order of their names. */
+typedef enum err (*setup_kept_cb)(void *arg, const char *name, const struct gateway_config *c);
+enum err setup_kit_each(const char *kit, setup_kept_cb visit, void *arg) MUST_USE;
+enum err setup_kept_path(const struct setup_plan *p,
+                         const char *gateway,
+                         const char *file,
+                         char out[PATH_MAX]) MUST_USE;
+enum err setup_store(const char *live, const char *kept) MUST_USE; /* copies a file into the kit */
 enum err setup_kit_save(const struct setup_plan *p, const struct gateway_config *c) MUST_USE;
 /* Copies the kit's configuration to `path`. */
 enum err setup_kit_config(const struct setup_plan *p, const char *path) MUST_USE;

@@ -6,6 +6,7 @@
 #include <grp.h>
 #include <poll.h>
 #include <pwd.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/wait.h>
@@ -15,6 +16,7 @@
 #include "base/child.h"
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/kit.h"
 #include "base/log.h"
 #include "base/parse.h"
 #include "base/syserr.h"
@@ -23,12 +25,14 @@
 #include "http/fetch.h"
 
 #define POLL_MS 100
+#define RESTART_MARK "gateway.restart" /* exists while a gateway may run with earlier settings */
 
 struct start {
     struct gateway gateway; /* only its configuration */
     bool service;
-    char program[PATH_MAX], log[PATH_MAX];
-    pid_t pid; /* of the gateway, if this process has started it */
+    char program[PATH_MAX], log[PATH_MAX], pid_file[PATH_MAX];
+    char config[2 * PATH_MAX]; /* absolute */
+    pid_t pid;                 /* of the gateway, if this process has started it */
 };
 
 bool setup_run(const char *const *argv)
@@ -81,20 +85,29 @@ static enum err withhold_descriptors(void)
     return ERR_OK;
 }
 
-static enum err spawn(struct start *x)
+static enum err find_paths(struct start *x)
 {
     const char *config = x->gateway.config_path;
-    char directory[PATH_MAX], full[2 * PATH_MAX], pid_file[PATH_MAX], text[24];
-    char *const no_variables[] = { NULL }; /* root's are not for the service */
-    if (realpath(gateway_beside(config, ".", full), directory) == NULL) {
-        return syserr("find %s", config);
+    char relative[PATH_MAX], directory[PATH_MAX];
+    (void)program_find_sibling(SERVICE_NAME, ".", x->program, sizeof x->program);
+    (void)gateway_beside(x->service ? SERVICE_LOGS "/" : config, "gateway.log", x->log);
+    (void)gateway_beside(x->service ? SERVICE_RUN "/" : config, "gateway.pid", x->pid_file);
+    if (realpath(gateway_beside(config, ".", relative), directory) == NULL) {
+        log_error("cannot find %s: %s", config, strerror(errno));
+        return ERR_IO;
     }
-    (void)snprintf(full, sizeof full, "%s/%s", directory, basename(config));
-    (void)gateway_beside(x->service ? SERVICE_RUN "/" : config, "gateway.pid", pid_file);
+    (void)snprintf(x->config, sizeof x->config, "%s/%s", directory, basename(config));
+    return ERR_OK;
+}
+
+static enum err spawn(struct start *x)
+{
+    char text[24];
+    char *const no_variables[] = { NULL }; /* root's are not for the service */
     FD_SCOPED nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
     FD_SCOPED log = open(x->log, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
     REQUIRE(log >= 0, syserr("open %s", x->log));
-    const char *const argv[] = { "setsid", x->program, "--config", full, NULL };
+    const char *const argv[] = { "setsid", x->program, "--config", x->config, NULL };
     const struct child_options child = { .argv = argv,
                                          .environment = x->service ? no_variables : NULL,
                                          .directory = "/",
@@ -103,10 +116,10 @@ static enum err spawn(struct start *x)
     const int error = child_start(&child, &x->pid);
     REQUIRE(error == 0, syserr_code(error, "run setsid"));
     (void)snprintf(text, sizeof text, "%d\n", (int)x->pid);
-    TRY(file_replace(pid_file, bytes_of_text(text), 0644));
+    TRY(file_replace(x->pid_file, bytes_of_text(text), 0644));
     (void)printf("Started the gateway in the background; after a reboot, run setup again.\n"
                  "Its process id is in %s, and its log is %s.\n",
-                 pid_file, x->log);
+                 x->pid_file, x->log);
     return ERR_OK;
 }
 
@@ -143,6 +156,73 @@ static bool await_ready(const struct start *x)
     return true;
 }
 
+/* -- restarting -- */
+
+enum err setup_request_restart(const struct setup_plan *p)
+{
+    char mark[PATH_MAX];
+    if (p->o->no_start) {
+        (void)puts("If the gateway runs, restart it afterward.");
+        return ERR_OK;
+    }
+    return file_replace(gateway_beside(p->config_path, RESTART_MARK, mark), bytes_of_text("\n"),
+                        0644);
+}
+
+/* Returns the process that `spawn` has started, or 0. A stale file may name any other. */
+static pid_t find_spawned(const struct start *x)
+{
+    BUF_SCOPED text = { 0 }, words = { 0 };
+    char path[48];
+    if (kit_read(x->pid_file, &text) != ERR_OK ||
+        buf_append(&text, bytes_of("", 1), KIT_FILE_MAX) != ERR_OK) {
+        return 0;
+    }
+    const pid_t pid = (pid_t)decimal_prefix((const char *)text.data, NULL);
+    const struct bytes last = bytes_of(x->config, strlen(x->config) + 1);
+    (void)snprintf(path, sizeof path, "/proc/%d/cmdline", (int)pid);
+    if (pid <= 0 || kit_read(path, &words) != ERR_OK || words.size < last.size ||
+        memmem(words.data, words.size - last.size, SERVICE_NAME "\0--config",
+               sizeof SERVICE_NAME "\0--config") == NULL ||
+        !bytes_equal(bytes_of(words.data + words.size - last.size, last.size), last)) {
+        return 0;
+    }
+    return pid;
+}
+
+static bool stop_spawned(const struct start *x)
+{
+    const uint64_t end_ms = clock_mono_ms(clock_system()) + LIMIT_SETUP_START_MS;
+    const pid_t pid = find_spawned(x);
+    if (pid == 0 || kill(pid, SIGTERM) != 0) {
+        return !gateway_is_running(&x->gateway);
+    }
+    while (find_spawned(x) != 0 || gateway_is_running(&x->gateway)) {
+        if (clock_mono_ms(clock_system()) >= end_ms) {
+            return false;
+        }
+        (void)poll(NULL, 0, POLL_MS);
+    }
+    return true;
+}
+
+static enum err stop_if_requested(const struct start *x, bool systemd)
+{
+    static const char *const stop[] = { "systemctl", "stop", SERVICE_NAME, NULL };
+    char mark[PATH_MAX];
+    if (!setup_exists(gateway_beside(x->gateway.config_path, RESTART_MARK, mark))) {
+        return ERR_OK;
+    }
+    const bool stopped = systemd ? setup_run(stop) : stop_spawned(x);
+    (void)unlink(mark);
+    if (!stopped) {
+        log_error(
+            "the gateway runs with its earlier settings, and setup cannot stop it; restart it");
+        return ERR_REFUSED;
+    }
+    return ERR_OK;
+}
+
 enum err setup_start(const char *config_path, const struct gateway_config *config)
 {
     static const char *const reload[] = { "systemctl", "daemon-reload", NULL };
@@ -154,13 +234,13 @@ enum err setup_start(const char *config_path, const struct gateway_config *confi
     };
     const bool systemd = x.service && access("/run/systemd/system", F_OK) == 0;
     char url[GATEWAY_URL];
-    (void)program_find_sibling(SERVICE_NAME, ".", x.program, sizeof x.program);
-    (void)gateway_beside(x.service ? SERVICE_LOGS "/" : config_path, "gateway.log", x.log);
-    if (!setup_run((const char *const[]){ x.program, "--config", config_path, "check", "--quiet",
-                                          NULL })) {
+    TRY(find_paths(&x));
+    if (!setup_run((const char *const[]){ x.program, "--config", config_path, "check", "--startup",
+                                          "--quiet", NULL })) {
         log_error("the gateway cannot serve; correct the problem above, and run setup again");
         return ERR_REFUSED;
     }
+    TRY(stop_if_requested(&x, systemd));
     if (!systemd && !gateway_is_running(&x.gateway)) {
         TRY(setup_become_service(config_path));
         const enum err e = spawn(&x);

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Follows docs/operations/install.md verbatim on three systemd machines, and counts its commands and prompts. Then
-# replaces each member, and restores the cluster from the recovery kit. The applications and the log server run outside
-# the machines, and nothing changes on their side.
+# replaces each member with its gateway, and restores the cluster from the recovery kit. The applications and the log
+# server run outside the machines, and nothing changes on their side.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/service_e2e.sh
@@ -44,7 +44,8 @@ prepare() { # prepare N: a new machine, as "Prepare the machines" leaves it
         mkdir -p /media/kit /media/shares /root/.ssh
         cp /site/id_ed25519 /root/.ssh && cp /site/id_ed25519.pub /root/.ssh/authorized_keys
         cat /site/logs.crt >>/etc/ssl/certs/ca-certificates.crt
-        printf '%s\n' '$outside logs.example.com' '$SERVICE_NET.1 gateway.example.com' >>/etc/hosts" && mount_media "m$1"
+        printf '%s\n' '$outside logs.example.com' '$SERVICE_NET.1 gateway.example.com' '$SERVICE_NET.2 gateway.example.com' >>/etc/hosts
+        echo 'multi on' >/etc/host.conf" && mount_media "m$1"
 }
 
 # type_on MACHINE: types the lines of its input. Each TOKEN stands for the next invite that was printed.
@@ -67,11 +68,13 @@ type_on() {
 }
 
 # -- what must hold after each step --
-transit() { # transit OPERATION FIELD VALUE RESULT_FIELD
-    curl -sS --fail-with-body --noproxy '*' -H @shop/header --cacert shop/ca.crt --resolve "gateway.example.com:8200:$SERVICE_NET.1" \
+transit() { # transit OPERATION FIELD VALUE RESULT_FIELD: the name has both gateways' addresses, unless AT has one
+    curl -sS --fail-with-body --noproxy '*' --connect-timeout 10 --max-time 90 -H @shop/header --cacert shop/ca.crt \
+        --resolve "gateway.example.com:8200:${AT:-$SERVICE_NET.1,$SERVICE_NET.2}" \
         -d "{\"$2\": \"$3\"}" "https://gateway.example.com:8200/v1/transit/$1/shop" | tee /dev/stderr | json "d['data']['$4']"
 }
 decrypts() { is "$(transit decrypt ciphertext "$ciphertext" plaintext)" aGVsbG8=; }
+tries_gateway() { on "m$1" ringkeep-gateway check >checked 2>&1; local code=$?; cat checked; [ $code -eq 0 ] && grep -q "at $SERVICE_NET.$2:8200: it is ready" checked; }
 signed_since() { tail -n "+$(($1 + 1))" signatures | grep -qx 0x0; }
 keeps_signing() { wait_ok 30 "a signature" signed_since "$(wc -l <signatures)" || { uniq -c signatures; return 1; }; }
 has_backup() { on "$1" sh -ec 'for file in /mnt/backup/*.rkbackup; do ringkeep backup verify "$file"; done'; }
@@ -92,10 +95,15 @@ is_safe() { # is_safe STEP NEW_MEMBER_NUMBER...
     for n in 1 2 3; do t "$1: the checklist has no finding at m$n" on "m$n" ringkeep status --production; done
     t "$1: the running PKCS#11 application signs" keeps_signing
     t "$1: the transit application decrypts its first ciphertext" decrypts
+    for n in 1 2; do
+        AT=$SERVICE_NET.$n t "$1: it also decrypts at the gateway of m$n alone" decrypts
+        t "$1: the gateway's check passes at m$n, and tries the other gateway" tries_gateway "$n" $((3 - n))
+    done
 }
 
 # -- the install page --
 for n in 1 2 3; do t "m$n has the packages" prepare "$n"; done
+for n in 2 3; do t "m$n has no kit" on "m$n" umount /media/kit /media/shares; done
 stop_if_failed
 type_on m1 < <(sed -n '/^## Create the cluster/,/^## Set up without/p' "$here/docs/operations/install.md" |
     awk '/^```/ { inside = /sh$/; next } inside')
@@ -106,10 +114,12 @@ done
 t "the page takes $(wc -l <commands) commands and edits" test "$(wc -l <commands)" -le "$MAX_COMMANDS"
 t "the page takes $(wc -l <prompts) prompts" test "$(wc -l <prompts)" -le "$MAX_PROMPTS"
 no_secret_on() { # the officers' passwords and the cluster secret
-    sed -n 's/^[a-z]* = //p' media/kit/cluster.secrets | on "$1" grep -rlF -D skip -f - /etc /root /tmp /mnt /var/lib/ringkeep /var/log
+    sed -n 's/^[a-z]* = //p' media/kit/cluster.secrets | on "$1" grep -rlF -D skip -f - /etc /root /tmp /dev/shm /mnt /var/lib/ringkeep /var/log
     [ $? -eq 1 ]
 }
 for n in 1 2 3; do t "no file of m$n holds a secret of the kit" no_secret_on "m$n"; done
+for n in 1 2; do t "m$n does not keep the key of the gateways' CA" on "m$n" test ! -e /etc/ringkeep-gateway/gateway-ca.key; done
+t "the page's request encrypts" grep vault:v1: typed
 
 RINGKEEP_CONF=$DIR/web/ringkeep.conf python3 -B "$here/tests/lib/steady_signer.py" "$BUILD/libringkeep-pkcs11.so" web web/pin >signatures 2>&1 &
 servers+=($!)
@@ -119,10 +129,11 @@ is_safe installed 1 2 3
 
 # -- each machine is lost and replaced at its address --
 lose() { machine_down "m$1" && : >received/audit; }
-mount_media m1
+for n in 1 2 3; do mount_media "m$n"; done
 for n in 1 2 3; do
     survivor=m$((n % 3 + 1))
     lose "$n"
+    t "the transit application survives the loss of m$n" decrypts
     t "a new m$n has the packages" prepare "$n"
     type_on "$survivor" <<END
 ringkeep cluster pair ${secrets[*]}
@@ -131,6 +142,7 @@ ringkeep member invite ${secrets[*]}
 $(block host= | grep 'setup m2' | sed "s/m2/m$n/; s/$SERVICE_NET.2/$SERVICE_NET.$n/g")
 END
     [ "$n" != 1 ] || type_on m1 <<<"ringkeep-gateway setup --kit /media/kit --restore --tokens keep"
+    [ "$n" != 2 ] || type_on "$survivor" <<<"ringkeep-gateway setup --kit /media/kit --restore --tokens keep --ssh $SERVICE_NET.2"
     is_safe "m$n replaced" "$n"
 done
 t "no signature failed during the replacements" no_match -vx 0x0 signatures

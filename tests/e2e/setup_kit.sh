@@ -84,4 +84,9 @@ t "the gateway's restore can be repeated" gateway_setup --restore --tokens keep
 lose_gateway
 t "the gateway returns without its tokens" gateway_setup --restore --tokens revoke
 t "the old token is refused" refused_text 22 'permission denied' api decrypt "$sealed"
+t "a second gateway is set up with the kit" gateway gateway2 setup --socket "$DIR/m1/ctl/admin.sock" --kit kit --name second --no-start
+t "the first gateway's application trusts it" openssl verify -x509_strict -CAfile shop/ca.crt gateway2/tls.crt
+t "check connects to the running gateway" refused_text 0 'it is ready, and its certificate verifies with ca.crt' gateway gateway check
+cp m1/tls/ca.crt gateway/ca.crt
+t "check fails if ca.crt does not verify the certificate" refused_text 2 'does not verify with' gateway gateway check
 e2e_finish
