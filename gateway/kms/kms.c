@@ -231,6 +231,32 @@ static const struct method {
     { NULL, "unknown", NULL },
 };
 
+static bool read_state(void *state, const struct ringkeep_object *o)
+{
+    *(enum ringkeep_key_state *)state = ringkeep_state_of(o);
+    return false;
+}
+
+/* The API server shows only this text, and an operator expects a decrypt-only key to keep its
+ * Secrets readable. Returns NULL if the state is unknown. */
+static const char *explain_state(const struct job *j)
+{
+    const struct gateway_mount *m = j->kms->mount;
+    enum ringkeep_key_state state = RINGKEEP_STATE_UNCHANGED;
+    if (ringkeep_find_object(m->client, m->keyring_id, j->version.key_id, read_state, &state) !=
+        0) {
+        return NULL;
+    }
+    if (state == RINGKEEP_STATE_DECRYPT_ONLY) {
+        return "its state is decrypt-only, and an API server that starts must encrypt before it "
+               "reads any Secret; enable it with 'ringkeep key config'";
+    }
+    if (state == RINGKEEP_STATE_DISABLED) {
+        return "its state is disabled; enable it with 'ringkeep key config'";
+    }
+    return NULL;
+}
+
 static void work(void *arg)
 {
     struct job *j = arg;
@@ -241,6 +267,9 @@ static void work(void *arg)
     }
     if (j->error == ERR_OK) {
         j->error = j->method->run(j);
+    }
+    if (j->error == ERR_KEY_DISABLED) {
+        j->why = explain_state(j);
     }
     if (j->error != ERR_OK) {
         const char *why;

@@ -13,6 +13,10 @@ rules kms missing gateway
 (umask 077 && openssl rand -hex 32 >"$DIR/etcd.hex")
 t "a known AES key is imported for KMS" client key import demo "$DIR/etcd.hex" --type aes:256 --label etcd --pin-file "$(pin demo)"
 rules kms calls gateway
+for state in decrypt-only disabled enabled; do
+    t "the KMS key becomes $state" client key config demo etcd --state $state --pin-file "$(pin demo)"
+    [ $state = enabled ] || rules kms stopped gateway $state
+done
 rules kmip guarded gateway gateway2
 
 broken() { # broken SED_SCRIPT: starts a gateway without transit and monitoring beside the first

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Tests the KMS v2 socket with curl as the HTTP/2 client: kms_rules.py missing|calls|slow|crowded GATEWAY.
+"""Tests the KMS v2 socket with curl as the HTTP/2 client: kms_rules.py missing|calls|stopped|slow|crowded GATEWAY.
 For `calls`, version 1 of the key is $DIR/etcd.hex."""
 import base64
 import http.client
@@ -9,6 +9,7 @@ import re
 import socket
 import subprocess
 import sys
+from urllib.parse import unquote
 
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from gateway_fixture import DIR, Gateway, check, failed
@@ -83,6 +84,11 @@ def calls():
     check("KMS: the access log has the request id", G.logged("kms", "encrypt", "request-1"))
 
 
+def stopped():
+    """The key has the state in the third argument."""
+    check(f"KMS: Status names the state {sys.argv[3]}", (call("Status"), f"its state is {sys.argv[3]}" in unquote((DIR / "head").read_text())), ([9], True))
+
+
 def slow():
     frames = raw(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0\0\0\30\1\4\0\0\0\1\203\206\204\1\1h\137\20application/grpc")
     while (head := frames.read(9))[3] != 1:
@@ -105,5 +111,5 @@ def crowded():
 
 
 if __name__ == "__main__":
-    {"missing": missing, "crowded": crowded, "calls": calls, "slow": slow}[sys.argv[1]]()
+    {"missing": missing, "crowded": crowded, "calls": calls, "stopped": stopped, "slow": slow}[sys.argv[1]]()
     sys.exit(1 if failed else 0)
