@@ -124,6 +124,7 @@
 #define LIMIT_WEB_CONNECTIONS 64u
 #define LIMIT_WEB_MEMORY 67108864u /* bytes of large bodies and unsent responses */
 #define LIMIT_METRICS 33554432u    /* bytes of a response, with six series per keyring */
+#define LIMIT_SCRAPED_MS 300000u   /* without a scrape, after which a member is unmonitored */
 #define LIMIT_METRICS_MS 250u      /* how long a response is cached */
 #define LIMIT_LIVE_MS 10000u       /* a loop stalled this long fails the liveness check */
 #define LIMIT_EXPIRING_ROWS 256u   /* expiring certificates examined per response */

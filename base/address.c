@@ -81,3 +81,11 @@ bool address_is_valid(const char *text)
            address_split(text, host, sizeof host, &port) == ERR_OK &&
            (address_is_ip(host) || (text[0] != '[' && address_is_name(host)));
 }
+
+bool address_is_loopback(const char *text)
+{
+    char host[LIMIT_ADDRESS];
+    unsigned port = 0;
+    return address_split(text, host, sizeof host, &port) == ERR_OK &&
+           (strcmp(host, "::1") == 0 || (strncmp(host, "127.", 4) == 0 && os_ip_is_valid(host, 4)));
+}

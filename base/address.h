@@ -17,5 +17,7 @@ bool address_is_ip(const char *host);
 bool address_is_name(const char *host);
 /* Whether the text is "host:port" with an IP address or DNS name, and fits LIMIT_ADDRESS. */
 bool address_is_valid(const char *text);
+/* Whether the text is "host:port" with a loopback IP address. */
+bool address_is_loopback(const char *text);
 
 #endif

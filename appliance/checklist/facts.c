@@ -101,16 +101,6 @@ static void examine_auto_unseal(struct checklist *c, struct remark *r)
     r->passes = host_unseals("/etc", "ringkeepd.conf");
 }
 
-static void examine_monitoring(struct checklist *c, struct remark *r)
-{
-    r->passes = c->task.a->settings->monitoring_listen[0] != '\0';
-}
-
-static void examine_audit_forwarding(struct checklist *c, struct remark *r)
-{
-    r->passes = host_forwards("/etc", c->task.a->settings->audit);
-}
-
 /* -- the message -- */
 
 /* These run for every answer, so they must not wait. The remark is zeroed. */
@@ -144,6 +134,7 @@ static void put_remarks(struct checklist *c, struct remarks *all, Ringkeep__Memb
         *row = (Ringkeep__CheckRemark)RINGKEEP__CHECK_REMARK__INIT;
         row->check = wire_text(check_at(id)->name);
         row->unknown = r->unknown;
+        row->has_early = row->early = r->early;
         row->problem = r->problem;
         row->fix = r->fix;
         row->examined = r->examined;
@@ -170,6 +161,7 @@ static void take_remarks(const Ringkeep__MemberFacts *m, struct facts *f)
         if (id != CHECK_COUNT) {
             struct remark *r = &f->own[id];
             r->unknown = row->unknown != 0;
+            r->early = row->early != 0;
             (void)text_printable(bytes_of_text(row->problem), r->problem, sizeof r->problem);
             (void)text_printable(bytes_of_text(row->fix), r->fix, sizeof r->fix);
             (void)text_printable(bytes_of_text(row->examined), r->examined, sizeof r->examined);
@@ -194,16 +186,22 @@ enum err facts_encode(struct checklist *c, bool with_health, struct buf *out)
     Ringkeep__MemberFacts m = RINGKEEP__MEMBER_FACTS__INIT;
     uint8_t policies[POLICY_VALUES];
     struct remarks remarks = { 0 };
-    char problem[STATUS_LINE];
+    char problem[STATUS_LINE], target[LIMIT_ADDRESS];
     if (c->reading.read_ms == 0) {
         c->reading.read_ms = clock_mono_ms(a->clock);
         ask_core(c, CORE_ROLE_STATUS, on_roles);
     }
     m.audit_classes = core->audit_classes(core->impl);
     REQUIRE(c->core.read_ms != 0 && m.audit_classes != 0, ERR_BUSY);
-    m.age_ms = clock_mono_ms(a->clock) - c->core.read_ms;
+    const uint64_t now_ms = clock_mono_ms(a->clock);
+    if (with_health) {
+        forwarding_demand(c->forwarding, now_ms);
+    }
     m.wall_s = clock_wall_s(a->clock);
     put_remarks(c, &remarks, &m);
+    m.age_ms = now_ms - c->core.read_ms + forwarding_age_ms(c->forwarding, now_ms);
+    scrape_target(a->settings, target);
+    m.scrape_target = target;
     put_locations(a, &m);
     policy_change_encode_set(&c->core.policies, policies);
     m.policies = wire_array(policies, sizeof policies);
@@ -224,6 +222,8 @@ enum err facts_decode(struct bytes answer, struct surveyed *s)
     REQUIRE(m->age_ms < s->asked_ms && m->wall_s < INT64_MAX / 2, ERR_MALFORMED);
     TRY(policy_change_decode_set(wire_bytes(m->policies), &f->policies));
     take_remarks(m, f);
+    (void)snprintf(f->scrape_target, sizeof f->scrape_target, "%s",
+                   m->scrape_target == NULL ? "" : m->scrape_target);
     f->classes = m->audit_classes;
     f->mtk_location = m->mtk_location;
     f->backup_location = m->backup_location;

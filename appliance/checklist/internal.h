@@ -32,6 +32,7 @@ void check_append(char *text, size_t capacity, const char *format, ...)
 struct remark {
     bool passes;
     bool unknown;                   /* it could not find out, which is neither pass nor finding */
+    bool early;                     /* it fails, but too soon after the start to be a lapse */
     char problem[CHECKLIST_REMARK]; /* the judge continues it with " on MEMBERS" */
     char fix[CHECKLIST_REMARK], examined[CHECKLIST_REMARK];
 };
@@ -43,7 +44,8 @@ struct facts {
     uint32_t classes;
     uint32_t mtk_location, backup_location; /* enum location; unknown unless it is volatile */
     int64_t ahead_min_s, ahead_max_s;       /* its clock minus ours lies between these */
-    char problem[STATUS_LINE];              /* from the last answer that included its health */
+    char scrape_target[LIMIT_ADDRESS];
+    char problem[STATUS_LINE]; /* from the last answer that included its health */
 };
 
 struct surveyed {
@@ -67,6 +69,8 @@ struct checklist {
         struct policy_set policies;
     } core, reading;
     struct surveyed member[LIMIT_MEMBERS];
+    uint64_t opened_ms;
+    struct forwarding *forwarding;
 };
 
 /* Drops a reference. Returns false if the checklist is closing, and may have been freed. */
@@ -76,6 +80,16 @@ enum err facts_encode(struct checklist *c, bool with_health, struct buf *out) MU
 enum err facts_decode(struct bytes answer, struct surveyed *s) MUST_USE;
 /* Asks the members whose facts and health predate since_ms. Returns true once there are none. */
 bool survey_refresh(struct checklist *c, uint64_t since_ms);
+
+/* -- forwarding.c -- */
+
+struct forwarding *forwarding_open(void); /* NULL if out of memory */
+void forwarding_close(struct forwarding *f);
+void examine_audit_forwarding(struct checklist *c, struct remark *r);
+/* Has the next examination try the log server again. */
+void forwarding_demand(struct forwarding *f, uint64_t now_ms);
+/* While that is under way, an age for the facts that makes the asking member wait. Otherwise 0. */
+uint64_t forwarding_age_ms(const struct forwarding *f, uint64_t now_ms);
 
 /* -- judge_clients.c -- */
 
@@ -176,6 +190,16 @@ void verdict_fix_word(struct verdict *v, const char *before, const char *word);
     void judge_##judge(const struct evidence *e, struct verdict *v);
 #include "appliance/checklist/checks.def"
 #pragma GCC diagnostic pop
+
+/* -- monitored.c -- */
+
+void examine_monitoring(struct checklist *c, struct remark *r);
+/* The HOST:PORT at which an account's token fetches this member's metrics, or "". */
+void scrape_target(const struct settings *s, char out[LIMIT_ADDRESS]);
+/* Replies with the cluster's CA, and with that address of each member. */
+enum err scrape_put_targets(struct admin_request *r,
+                            const struct evidence *e,
+                            const struct Ringkeep__ClusterRow *cluster) MUST_USE;
 
 /* -- lapses.c -- */
 

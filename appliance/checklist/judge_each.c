@@ -71,7 +71,7 @@ static bool next_group(const struct evidence *e,
 void judge_each(const struct evidence *e, struct verdict *v)
 {
     struct group problem = { 0 }, fix = { 0 }, examined = { 0 };
-    bool any_passes = false;
+    bool any_passes = false, any_lapses = false;
     for (unsigned i = 0; i < e->count; i++) {
         const struct facts *f = verdict_facts(v, e, i);
         if (f == NULL) {
@@ -81,9 +81,10 @@ void judge_each(const struct evidence *e, struct verdict *v)
         v->incomplete = v->incomplete || f->own[v->id].unknown;
         if (fails(&f->own[v->id])) {
             verdict_member(v, &e->member[i]);
+            any_lapses = any_lapses || !f->own[v->id].early;
         }
     }
-    v->differs = v->found && any_passes;
+    v->differs = any_lapses && any_passes;
     while (next_group(e, v->id, problem_of, &problem)) {
         verdict_problem(v, "%s%s on %s", v->problem[0] == '\0' ? "" : "; ", problem.text,
                         problem.members);

@@ -84,6 +84,10 @@ static void reply(struct admin_request *r)
         return;
     }
     survey_evidence(r->a, view, p->since_ms, &p->evidence);
+    if (admin_argument(r, "scrape") != NULL) {
+        admin_finish(r, scrape_put_targets(r, &p->evidence, cluster));
+        return;
+    }
     p->evidence.clients = &p->clients;
     p->evidence.keyrings = &p->keyrings;
     p->evidence.key_grace_days = cluster->key_grace_days;

@@ -192,6 +192,12 @@ enum err checklist_open(struct appliance *a, checklist_health health)
 {
     struct checklist *c = calloc(1, sizeof *c);
     REQUIRE(c != NULL, ERR_NOMEM);
+    c->forwarding = forwarding_open();
+    if (c->forwarding == NULL) {
+        free(c);
+        return ERR_NOMEM;
+    }
+    c->opened_ms = clock_mono_ms(a->clock);
     task_begin(&c->task, a, CHECKLIST_WAIT_MS, c);
     c->health = health;
     c->held = 1;
@@ -209,6 +215,7 @@ bool checklist_release(struct checklist *c)
         return true;
     }
     if (c->held == 0) {
+        forwarding_close(c->forwarding);
         free(c);
     }
     return false;

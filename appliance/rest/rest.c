@@ -43,7 +43,7 @@ void rest_close(struct rest *r)
 
 /* -- authentication -- */
 
-static void address_text(const uint8_t address[16], char out[INET6_ADDRSTRLEN])
+void rest_address_text(const uint8_t address[16], char out[INET6_ADDRSTRLEN])
 {
     struct in6_addr aligned;
     memcpy(&aligned, address, sizeof aligned);
@@ -56,16 +56,18 @@ void rest_anonymous(const uint8_t address[16], struct admin_who *who)
 {
     char from[INET6_ADDRSTRLEN] = "";
     *who = (struct admin_who){ .kind = ADMIN_HTTPS };
-    address_text(address, from);
+    rest_address_text(address, from);
     (void)snprintf(who->origin, sizeof who->origin, "https %s", from);
     memcpy(who->address, address, sizeof who->address);
 }
 
 /* Identifies the account by console session, bearer token or client certificate, in that order. */
-static enum err find_account(struct rest *r, const struct rest_head *h, struct admin_who *who)
+static enum err find_account(const struct appliance *a,
+                             const struct rest_head *h,
+                             struct admin_who *who)
 {
     STORE_VIEW_SCOPED *view = NULL;
-    const uint64_t now_s = clock_wall_s(r->a->clock);
+    const uint64_t now_s = clock_wall_s(a->clock);
     const bool token = strncasecmp(h->authorization, BEARER, sizeof BEARER - 1) == 0;
     if (h->session != NULL) {
         *who = *h->session;
@@ -74,7 +76,7 @@ static enum err find_account(struct rest *r, const struct rest_head *h, struct a
     if (!token && h->spki == NULL) {
         return ERR_LOGIN_REQUIRED;
     }
-    TRY(store_view_open(r->a->store, &view));
+    TRY(store_view_open(a->store, &view));
     who->has_key = true;
     if (!token) {
         memcpy(who->key, h->spki, sizeof who->key);
@@ -85,10 +87,16 @@ static enum err find_account(struct rest *r, const struct rest_head *h, struct a
     return accounts_by_key(view, ACCOUNT_TOKEN, who->key, now_s, who->account);
 }
 
+bool rest_is_account_token(const struct appliance *a, const char *authorization)
+{
+    struct admin_who who = { 0 };
+    return find_account(a, &(struct rest_head){ .authorization = authorization }, &who) == ERR_OK;
+}
+
 bool rest_is_stranger(struct rest *r, const struct rest_head *h)
 {
     struct admin_who who = { 0 };
-    return find_account(r, h, &who) == ERR_NOTFOUND;
+    return find_account(r->a, h, &who) == ERR_NOTFOUND;
 }
 
 void rest_log_refusal(struct rest *r, const char *from, enum err e)
@@ -109,7 +117,7 @@ bool rest_authenticate(struct rest *r,
                        struct rest_answer *out)
 {
     rest_anonymous(h->address, who);
-    enum err e = find_account(r, h, who);
+    enum err e = find_account(r->a, h, who);
     if (e == ERR_LOGIN_REQUIRED) {
         rest_refuse(e,
                     "authentication required: send the header 'Authorization: Bearer TOKEN' with "

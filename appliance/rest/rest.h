@@ -10,6 +10,8 @@
 
 #include <jansson.h>
 
+#include <netinet/in.h>
+
 #include "appliance/command/who.h"
 #include "appliance/task/appliance.h"
 #include "proto/answer.h"
@@ -87,5 +89,9 @@ void reply_json(unsigned status, json_t *object, struct rest_answer *out);
 unsigned reply_status(enum err e); /* the HTTP status for an error */
 /* Builds the error response for `e`, with its HTTP status and a JSON body. */
 void rest_refuse(enum err e, const char *text, struct rest_answer *out);
+
+/* Whether the value of an Authorization header has an account's valid token. Any thread. */
+bool rest_is_account_token(const struct appliance *a, const char *authorization);
+void rest_address_text(const uint8_t address[16], char out[INET6_ADDRSTRLEN]);
 
 #endif

@@ -33,6 +33,7 @@ static int on_value(netsnmp_mib_handler *handler,
 {
     const struct snmp_value *v = handler->myvoid;
     (void)registration, (void)info;
+    snmp_numbers()->read = true;
     if (!v->known) {
         return snmp_set_var_typed_value(request->requestvb, SNMP_NOSUCHINSTANCE, NULL, 0);
     }
@@ -68,6 +69,15 @@ static bool register_value(struct snmp_value *v)
 
 /* -- tables ---------------------------------------------------------------------------------- */
 
+static int on_table(netsnmp_mib_handler *handler,
+                    netsnmp_handler_registration *registration,
+                    netsnmp_agent_request_info *info,
+                    netsnmp_request_info *request)
+{
+    snmp_numbers()->read = true;
+    return netsnmp_call_next_handler(handler, registration, info, request);
+}
+
 static netsnmp_table_data_set *register_table(const char *table_name, oid number, unsigned columns)
 {
     const oid name[] = { ROOT, 1, number };
@@ -78,7 +88,8 @@ static netsnmp_table_data_set *register_table(const char *table_name, oid number
     }
     netsnmp_handler_registration *r = netsnmp_create_handler_registration(
         table_name, NULL, name, OID_LENGTH(name), HANDLER_CAN_RONLY);
-    if (r != NULL && netsnmp_register_table_data_set(r, t, NULL) == SNMPERR_SUCCESS) {
+    if (r != NULL && netsnmp_register_table_data_set(r, t, NULL) == SNMPERR_SUCCESS &&
+        netsnmp_inject_handler(r, netsnmp_create_handler("read", on_table)) == SNMPERR_SUCCESS) {
         return t;
     }
     return NULL;

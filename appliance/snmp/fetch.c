@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "appliance/limits.h"
+#include "appliance/monitoring/agent.h"
 #include "appliance/snmp/snmp.h"
 #include "base/syserr.h"
 
@@ -48,6 +49,8 @@ static struct curl_slist *token_header(const char *path)
 static void set_options(CURL *curl, const struct snmp_source *s, struct buf *out)
 {
     (void)curl_easy_setopt(curl, CURLOPT_URL, s->url);
+    (void)curl_easy_setopt(curl, CURLOPT_USERAGENT,
+                           snmp_numbers()->read ? "ringkeep-snmp" : MONITORING_IDLE_AGENT);
     (void)curl_easy_setopt(curl, CURLOPT_PROXY, "");
     (void)curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
     (void)curl_easy_setopt(curl, CURLOPT_FAILONERROR, 1L);

@@ -26,6 +26,7 @@ struct snmp_member {
 };
 struct snmp_numbers {
     double blocked, duplicates; /* sums over the members, for the alerts */
+    bool read;                  /* an SNMP manager has asked for a value since the last scrape */
     bool up;                    /* the last scrape succeeded */
     struct snmp_value *values;
     unsigned count;

@@ -81,6 +81,7 @@ static void scrape(const struct snmp_source *source, struct buf *page, bool firs
     } else {
         snmp_numbers_forget(n);
     }
+    n->read = false;
     if (first || was_up != n->up) {
         log_info("the member %s%s", n->up ? "answers" : "is not responding: ", text);
     }

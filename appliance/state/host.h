@@ -6,7 +6,6 @@
 
 #include <stdbool.h>
 
-bool host_forwards(const char *etc, const char *audit_directory);
 /* The service unseals only the member that runs with the machine's configuration file. */
 bool host_unseals(const char *etc, const char *configuration);
 

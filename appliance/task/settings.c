@@ -116,16 +116,7 @@ static enum err check(struct settings *s, char *error, size_t size)
 
 bool settings_is_local(const char *address)
 {
-    char host[LIMIT_ADDRESS];
-    unsigned char binary[16];
-    unsigned port = 0;
-    if (address_split(address, host, sizeof host, &port) != ERR_OK) {
-        return false;
-    }
-    if (inet_pton(AF_INET, host, binary) == 1) {
-        return binary[0] == 127;
-    }
-    return strcmp(host, "::1") == 0;
+    return address_is_loopback(address);
 }
 
 /* Whether a listen address is valid: an IP address with a port, or empty for no listener. */

@@ -5,10 +5,15 @@
 #include <strings.h>
 
 #include "appliance/limits.h"
+#include "appliance/monitoring/agent.h"
 #include "appliance/rest/rest.h"
+#include "appliance/state/scrapes.h"
 #include "appliance/web/internal.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "keyring/store/query.h"
+
+#include <command.pb-c.h>
 
 #define JSON "application/json"
 #define CHALLENGE "www-authenticate: Bearer\r\n"
@@ -139,6 +144,18 @@ static void merge_slashes(const char *path, char out[PATH])
     out[used] = '\0';
 }
 
+/* Tells the checklist about a request for the metrics, unless it shows nothing about monitoring. */
+static void note_scrape(const struct web *w, const struct http_request *r, unsigned status)
+{
+    char from[INET6_ADDRSTRLEN] = "";
+    const bool refused = status == 403 || (status == 401 && header(r, "authorization")[0] != '\0');
+    if (r->method == HTTP_METHOD_GET && (status == 200 || refused) &&
+        strcmp(header(r, "user-agent"), MONITORING_IDLE_AGENT) != 0) {
+        rest_address_text(r->address, from);
+        scrapes_note(from, !refused, clock_mono_ms(w->a->clock));
+    }
+}
+
 static void send_page(struct web *w, struct http_request *r, const char *path, bool authenticated)
 {
     /* HAProxy checks health with OPTIONS unless told otherwise. */
@@ -156,6 +173,9 @@ static void send_page(struct web *w, struct http_request *r, const char *path, b
         http_reply(r, &(struct http_response){ .status = 500 });
         return;
     }
+    if (!web_is_open(path)) {
+        note_scrape(w, r, a.status);
+    }
     const char *headers = a.status == 401 ? CHALLENGE : NULL;
     if (options || a.status == 405) {
         headers = allow;
@@ -171,16 +191,42 @@ static bool has_certificate(const struct web *w, const struct http_request *r)
     return http_tls(r) != NULL && tls_peer_is_current(http_tls(r), clock_wall_s(w->a->clock));
 }
 
+/* A certificate of the cluster's CA outlives its client. */
+static bool is_revoked(const struct web *w, const struct http_request *r)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClientRow *client = NULL;
+    uint8_t spki[X509_SPKI_HASH];
+    if (http_tls(r) == NULL || tls_peer_spki_hash(http_tls(r), spki) != ERR_OK) {
+        return false;
+    }
+    return store_view_open(w->a->store, &view) != ERR_OK ||
+           (query_client(view, spki, &client) == ERR_OK && client->revoked);
+}
+
+static void forbid(const struct web *w, struct http_request *r, const char *path, const char *why)
+{
+    if (web_has(path) && !web_is_open(path)) {
+        note_scrape(w, r, 403);
+    }
+    http_reply(r, &(struct http_response){ 403, "text/plain", NULL, bytes_of_text(why) });
+}
+
 void web_on_monitoring(void *arg, struct http_request *r)
 {
     struct web *w = ((struct web_endpoint *)arg)->w;
     char path[PATH];
     merge_slashes(r->path, path);
     if (w->a->settings->monitoring_clients[0] != '\0' && !has_certificate(w, r)) {
-        http_reply(r, &(struct http_response){ 403, "text/plain", NULL,
-                                               bytes_of_text("the certificate has expired\n") });
-    } else if (web_is_open(path) || web_probe_passes(w, r)) {
+        forbid(w, r, path, "the certificate has expired\n");
+    } else if (web_is_open(path)) {
         send_page(w, r, path, false);
+    } else if (!web_probe_passes(w, r)) {
+        return;
+    } else if (is_revoked(w, r)) {
+        forbid(w, r, path, "the client of this certificate is revoked\n");
+    } else {
+        send_page(w, r, path, rest_is_account_token(w->a, header(r, "authorization")));
     }
 }
 
@@ -213,6 +259,9 @@ static bool admit(struct web *w, struct http_request *r, const struct rest_head 
         (web_is_open(h->path) || rest_authenticate(w->rest, h, &visit->who, &a))) {
         send_page(w, r, h->path, true);
         return false;
+    }
+    if (web_has(h->path)) {
+        note_scrape(w, r, a.status);
     }
     if (web_has(h->path) || !rest_route_head(w->rest, h, visit, &a)) {
         send_rest(r, &a);

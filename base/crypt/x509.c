@@ -353,6 +353,17 @@ bool x509_cert_names(struct bytes der, const char *host)
            (X509_check_ip_asc(cert, host, 0) == 1 || X509_check_host(cert, host, 0, 0, NULL) == 1);
 }
 
+bool x509_cert_subject_names(struct bytes der, const char *host)
+{
+    if (crypt_init() != ERR_OK) {
+        return false;
+    }
+    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    CERT_SCOPED *cert = NULL;
+    return parse_cert(der, &cert) == ERR_OK &&
+           X509_check_host(cert, host, 0, X509_CHECK_FLAG_ALWAYS_CHECK_SUBJECT, NULL) == 1;
+}
+
 unsigned x509_cert_name_count(struct bytes der)
 {
     if (crypt_init() != ERR_OK) {

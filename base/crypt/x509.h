@@ -34,6 +34,8 @@ bool x509_cert_is_current(struct bytes der, uint64_t now_s);
 unsigned x509_cert_name_count(struct bytes der);
 /* Whether the certificate names this host (a DNS name or an IP address). */
 bool x509_cert_names(struct bytes der, const char *host);
+/* The same for a DNS name, but the subject's common name counts even beside alternative names. */
+bool x509_cert_subject_names(struct bytes der, const char *host);
 /* SPKI hash of the public key in a certificate. */
 enum err x509_cert_spki_hash(struct bytes der, uint8_t hash[X509_SPKI_HASH]) MUST_USE;
 

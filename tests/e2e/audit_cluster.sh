@@ -120,7 +120,7 @@ t "a modified encrypted export is refused" refused_text 1 "$unreadable" offline 
 # The shipped files, with this test's paths and a receiver on its own loopback.
 shipped() {
     echo "global(workDirectory=\"$DIR\")"
-    sed "s|/etc/rsyslog.d/ca.crt|$DIR/ca.crt|; s|/var/lib/ringkeep|$DIR/m1|; s|target=\"[a-z.]*\" port=\"6514\"|target=\"127.0.0.1\" port=\"$((BASE + 99))\"|" \
+    sed "s|/etc/rsyslog.d/ca.crt|$DIR/ca.crt|; s|/var/lib/ringkeep|$DIR/m1|; s|/var/log|$DIR|g; s|target=\"[a-z.]*\" port=\"6514\"|target=\"127.0.0.1\" port=\"$((BASE + 99))\"|" \
         "$here"/deploy/package/rsyslog/{audit,tls}.conf
 }
 relay() {

@@ -8,36 +8,40 @@
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/checklist.sh
 . "$here/tests/lib/checklist.sh"
-clock_shift_begin || { skip "the checklist" "it needs root and an overlay file system"; e2e_finish; }
+# shellcheck source=tests/lib/rsyslog.sh
+. "$here/tests/lib/rsyslog.sh"
+{ command -v rsyslogd >/dev/null && clock_shift_begin; } || { skip "the checklist" "it needs rsyslogd, root and an overlay file system"; e2e_finish; }
+trap 'rsyslog_end; e2e_end' EXIT
 cd "$DIR" || exit
 as_po=(--po-pin-file "$(pin po)") as_auditor=(--auditor-pin-file "$(pin auditor)")
 restart() { stop_member "$1" && start_member "$@" && wait_ok 60 "$1" all_connected; }
 configure() { printf '%b\n' "$2" >>"$1/ringkeepd.conf" && kill -HUP "$(member_pid "$1")"; }
-lapses_are() { curl -fsS --noproxy '*' "http://127.0.0.1:$((BASE + 1801))/metrics" | grep -x "ringkeep_protections_lapsed $1"; }
+scrape() { curl -fsS --noproxy '*' "http://127.0.0.1:$((BASE + 1791 + 10 * $1))/metrics"; }
+lapses_are() { scrape 2 >/dev/null && scrape 3 >/dev/null && scrape 1 | grep -x "ringkeep_protections_lapsed $1"; }
 t "three members are up" checklist_up
 t "their cores have their own user" result_is core-user passed
 
 # -- hosts --
 t "no member serves metrics" finds monitoring "m1 m2 m3"
 for n in 1 2 3; do configure "m$n" "[monitoring]\nlisten = 127.0.0.1:$((BASE + 1791 + 10 * n))"; done
-t "all members do" wait_ok 20 "the reloads" result_is monitoring passed
 t "what was never set up has not lapsed" wait_ok 20 "the metric" lapses_are 0
+t "all members have been scraped" result_is monitoring passed
 configure m2 "nonsense"
 t "a problem that only m2 sees is found from m1" wait_ok 20 "the reload" finds health m2
 sed -i '$d' m2/ringkeepd.conf && configure m2 ""
 
 enable() { mkdir -p "/etc/systemd/system/$1.wants" && ln -sf /etc/passwd "/etc/systemd/system/$1.wants/$2.service"; }
-forward() { sed "s|/var/lib/ringkeep|$DIR/$1|" "$here/deploy/package/rsyslog/audit.conf" >"/etc/rsyslog.d/$1.conf"; }
 umask 022 && chmod a+x "$DIR" && mkdir -p /etc/rsyslog.d /etc/ringkeep
 rm -f /etc/systemd/system/multi-user.target.wants/rsyslog.service
-forward m1 && forward m2 && forward m3
-t "a configuration without rsyslog forwards nothing" finds audit-forwarding "m1 m2 m3"
+forward_all() { log_server_certificate localhost && log_server && forward_member m1 && forward_member m2 && forward_member m3; }
+t "each member has an rsyslog" forward_all
+t "an rsyslog that does not start at boot is a finding" finds audit-forwarding "m1 m2 m3"
 enable multi-user.target rsyslog
-t "with rsyslog the check passes" result_is audit-forwarding passed
+t "with rsyslog the check passes" wait_ok 60 "its statistics" result_is audit-forwarding passed
 sed -i 's/^input/#&/' /etc/rsyslog.d/m3.conf
 t "status names the member that stopped forwarding" reports m2 "forward the audit log on m3, unlike on other members"
 t "the alert's metric counts it" wait_ok 20 "the metric" lapses_are 1
-forward m3
+forward_member m3
 
 applied=$(member_field m1 applied)
 has_advanced() { [ "$(member_field m1 applied)" -gt "$applied" ]; }
@@ -133,7 +137,7 @@ t "the first fix sets the cluster's schedule" paste_fix backup-schedule
 t "the second ends the member's" fixes backup-schedule
 
 # -- an older member, and a restore --
-empty_members() { "$here/deploy/down.sh" && rm -rf m2 m3 m1/{store,raft,core,tls,backup,audit,ctl} secrets/cores; }
+empty_members() { rsyslog_end; "$here/deploy/down.sh" && rm -rf m2 m3 m1/{store,raft,core,tls,backup,audit,ctl} secrets/cores; }
 restore() {
     empty_members && start_member m1 && init_core m1 &&
         admin m1 backup restore last.rkbackup --share shares/share-1.txt --share shares/share-2.txt --so-pin-file "$(pin so-m1)"

@@ -58,9 +58,14 @@ snmpd -m '' -f -Lf "$DIR/snmp/snmpd.log" -C -c "$DIR/snmp/snmpd.conf" &
 pids+=($!)
 start_agent agent "${as[@]}" "$BUILD/ringkeep-snmp" --url "$HTTP" --agentx "unix:$DIR/snmp/agentx" --every 1
 
+monitored() { is "$(admin m1 --json status --production | json '[r["members"] for r in d["rows"] if r["check"] == "monitoring"][0]')" "$1"; }
+t "the agent reads the metrics" wait_ok 60 "its first scrape" grep 'the member answers' "$DIR/snmp/agent.log"
+t "without a manager, that does not count as monitoring" monitored "m1, m2, m3"
+
 walk() { snmpwalk "${user[@]}" -t 5 "127.0.0.1:$SNMP" "RINGKEEP-MIB::${1:-ringkeepMIB}"; }
 has() { walk "$1" | tee "$DIR/walk" | grep -qE -- "$2"; }
 t "SNMP reports the member as ready" wait_ok 60 "the agent" has ringkeepReady '^RINGKEEP-MIB::ringkeepReady.0 = Counter64: 1$'
+t "with a manager it counts" wait_ok 20 "the next scrape" monitored "m2, m3"
 has_all_objects() { # backup objects are absent until a backup has run
     local object
     walk >"$DIR/walk"

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Fuzzes the reader of rsyslog's configuration, in a temporary directory. */
+/* Fuzzes the readers of rsyslog's configuration and statistics, in a temporary directory. */
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "appliance/state/host.h"
 #include "base/file.h"
+#include "base/rsyslog/rsyslog.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/lib/keyring_fixture.h"
 
@@ -37,14 +38,25 @@ static void put(const char *name, struct bytes text)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+    struct rsyslog_config config;
+    struct rsyslog_queue queue;
+    char path[PATH_MAX];
     put(WANTS "/rsyslog.service", bytes_of_text("[Unit]"));
     put("rsyslog.d/audit.conf", bytes_of(data, size));
-    fuzz_must(!host_forwards(root, ".") || memchr(data, '/', size) != NULL,
+    rsyslog_read_config(root, ".", &config);
+    fuzz_must(!config.forwards || memchr(data, '/', size) != NULL,
               "only a file that names a directory forwards it");
+    fuzz_must(config.server.trial != RSYSLOG_TRY_TLS || config.server.ca[0] != '\0',
+              "TLS has a CA");
+    (void)snprintf(path, sizeof path, "%s/rsyslog.d/audit.conf", root);
+    rsyslog_read_queue(path, &queue);
+    fuzz_must(queue.samples > 0 || !queue.stuck, "only a sample shows a queue");
     return 0;
 }
 
 void fuzz_seeds(void)
 {
     fuzz_seed("forwards", bytes_of_text("input(file=\"./*.log\") # all\naction(target=\"a\")\n"));
+    fuzz_seed("statistics", bytes_of_text("17 ringkeep-audit queue[DA]: size=0 enqueued=0\n"
+                                          "17 ringkeep-audit queue: size=1 enqueued=3\n"));
 }

@@ -18,7 +18,7 @@ PEERS_MAY_CALL = re.compile("proto/|sks/|client/(?!cli/)")
 LAYERS = """
 base
 base/crypt
-http
+base/rsyslog http
 proto/key proto/kmip
 proto
 proto/audit proto/backup proto/ped proto/stc proto/stored
