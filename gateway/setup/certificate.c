@@ -245,6 +245,13 @@ enum err setup_certificate_make(const struct setup_plan *p, struct x509_files ow
     if (is_new && !setup_exists(own.certificate)) {
         TRY(copy_from_twin(p, own));
     }
+    if (is_new && p->o->pin_file != NULL && needs_issue(p, own) && !find_authority(p, &a)) {
+        (void)puts(
+            "Note: this gateway gets a new CA, so the applications of another gateway do not "
+            "trust it.\nTo share a CA, repeat that gateway's setup with --kit. Then remove "
+            "this one's " SETUP_CERTIFICATE ", " GATEWAY_CA_FILE "\nand gateway-ca.*, and "
+            "repeat this command with the same --kit.");
+    }
     if (needs_issue(p, own)) {
         TRY(open_authority(p, &a));
         TRY(explain(&a, x509_server_issue(files_of(&a), own, p->host)));

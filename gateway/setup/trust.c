@@ -264,9 +264,9 @@ static bool look_at_chain(struct review *r)
     const char *flaw = x509_server_flaw(certificate, buf_bytes(&r->trusted));
     if (flaw != NULL) {
         log_line(problem(r, !has_other_use(r)), 0,
-                 "looked at %s: it does not verify with %s, which applications get (%s); add its "
-                 "CA to that file and give it to the applications, or remove the certificate and "
-                 "repeat setup",
+                 "looked at %s: it does not verify with %s, which applications get (%s); if setup "
+                 "issued it, repeat setup with the --kit that has its CA, and otherwise add its CA "
+                 "to that file and to the applications' copies",
                  certificate, r->ca, flaw);
     } else if (r->is_check) {
         log_info("looked at %s: it verifies with %s, which applications get", certificate, r->ca);

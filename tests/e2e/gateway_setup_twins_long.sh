@@ -138,7 +138,16 @@ lose_gateway gateway4
 t "a gateway is restored to another address" setup gateway4 --kit later --restore --tokens keep --address "127.0.0.4:$((port + 9))"
 t "the application trusts it there" encrypts late "127.0.0.4:$((port + 9))"
 t "that restore can be repeated" setup gateway4 --kit later --restore --tokens keep --address "127.0.0.4:$((port + 9))"
-for name in gateway3 gateway4; do gateway_stop $name; done
+t "a second gateway without the kit is told that it is not trusted" refused_text 0 'gets a new CA' \
+    setup gateway9 --secrets later/cluster.secrets --keyring late --pin-file gateway3/transit.pin --address "127.0.0.5:$((port + 2))"
+rm gateway9/{tls.crt,ca.crt,gateway-ca.*}
+t "it follows that advice" quietly setup gateway9 --kit later
+t "the application then trusts it" encrypts late "127.0.0.5:$((port + 2))"
+cp m1/tls/ca.crt gateway9/ca.crt
+t "check fails for a wrong ca.crt" refused_text 2 'repeat setup with the --kit' gateway gateway9 check
+t "a repeated setup completes that file" setup gateway9 --kit later
+t "check passes with it" gateway gateway9 check
+for name in gateway3 gateway4 gateway9; do gateway_stop $name; done
 
 # -- a gateway and a kit as 0.7.0 made them: a self-signed certificate that cannot issue others --
 new_kit early && mkdir gateway5
