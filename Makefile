@@ -28,7 +28,8 @@ make clean-run                    stop the cluster and remove its data
 make programs                     build the programs and libraries
 make install [PREFIX=/usr/local]  install them
 make client | install-client      build or install only the command line and the libraries
-make dist                         source, client and server archives, in build/dist
+make install-export               install the offline program that takes keys out of a backup
+make dist                         source, client, server and export archives, in build/dist
 make deb                          Debian packages, in build/deb
 make docs                         the manual as a searchable site, in build/docs
 make check                        the fast unit tests, the smoke test and lint without analyzers

@@ -10,6 +10,7 @@
 ##   make bench-index [OBJECTS=1000000]  finding a key and listing keys in a large keyring
 ##   make bench-keyrings [KEYRINGS=35000]  what ten times the keyrings cost
 ##   make join-scale | backup-scale [OBJECTS=896000]  a join or a backup of a large cluster
+##   make bench-export [KEYS="10000 100000"]  the time and memory of ringkeep-export
 ##   make bench-containers           a member in two containers beside a member in one
 ##   make compose-bench              one to four members with CPU limits, two affinity groups and a failover
 
@@ -57,6 +58,10 @@ bench-keyrings:
 	@deploy/install.sh build run bench
 	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/ringkeep-bench $(BUILD)/ringkeep-bench-p11 $(QUICK_CORE)
 	@bench/keyrings.sh
+bench-export:
+	@deploy/install.sh build run bench
+	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/tests/standalone/key_generator
+	@KEYS="$(KEYS)" bench/export.sh
 FEATURE_BENCHES := $(addprefix bench-,sks gateway ha stc module containers)
 $(FEATURE_BENCHES): bench-%:
 	@deploy/install.sh build run bench $*
@@ -88,4 +93,4 @@ bench-plot:
 	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/ringkeep-bench $(BUILD)/ringkeep-bench-peers
 	@bench/plot.sh
 .PHONY: bench-quick bench-audit bench-index bench-build compose-bench join-scale backup-scale bench-peers bench-plot \
-  bench-keyrings bench-servers $(FEATURE_BENCHES)
+  bench-export bench-keyrings bench-servers $(FEATURE_BENCHES)

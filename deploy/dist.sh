@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make dist`: writes the source, client and server archives, LIBRARIES.txt and SHA256SUMS to build/dist. With
-# SIGNING_KEY, a key file for ssh-keygen, it also signs SHA256SUMS. WITH_WINDOWS=yes adds the Windows client.
+# `make dist`: writes the source, client, server and export archives, LIBRARIES.txt and SHA256SUMS to build/dist.
+# With SIGNING_KEY, a key file for ssh-keygen, it also signs SHA256SUMS. WITH_WINDOWS=yes adds the Windows client.
 # A failure leaves build/dist unchanged.
 # shellcheck source=deploy/lib.sh
 . "$(dirname "$0")/lib.sh"
@@ -18,6 +18,7 @@ version=$(cat VERSION) linked=$BUILD/portable
 source_name=ringkeep-$version
 client_name=ringkeep-client-$version-linux-$(uname -m)
 server_name=ringkeep-server-$version-linux-$(uname -m)
+export_name=ringkeep-export-$version
 
 check_setup() {
     local untracked
@@ -25,7 +26,7 @@ check_setup() {
     [ "$BUILD" = "$repo/build/dev" ] || fail "make dist packs only the native build; omit MODE"
     [[ ${WITH_WINDOWS:=no} =~ ^(yes|no)$ ]] || fail "WITH_WINDOWS must be yes or no, not '$WITH_WINDOWS'"
     [ -e .git ] || fail "make dist needs a Git checkout, which tells the sources from other files"
-    untracked=$(git ls-files -o --exclude-standard '*.[ch]' '*.def' '*.proto' docs examples)
+    untracked=$(git ls-files -o --exclude-standard '*.[ch]' '*.def' '*.proto' docs examples export)
     [ -z "$untracked" ] || fail "the source archive would lack these files; add them to Git or remove them: $untracked"
     [ -z "${SIGNING_KEY:-}" ] || ssh-keygen -l -f "$SIGNING_KEY" >/dev/null || fail "SIGNING_KEY must name an SSH key file"
     [ -z "${SIGNING_KEY:-}" ] || git diff --quiet HEAD || fail "signed archives must match a commit; commit or stash your changes"
@@ -114,6 +115,11 @@ stage_binaries() { # stage_binaries NAME TARGET
     done < <(awk '$2 == "static" { print $4 }' "$work/rows" | sort -u)
 }
 
+stage_export() {
+    make -s install-export DESTDIR="$work" PREFIX="/$export_name"
+    cp LICENSE NOTICE "$work/$export_name/share/doc/ringkeep-export"
+}
+
 pack() { # NAME
     tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mode=go=rX --mtime="@$(git log -1 --format=%ct)" -cf - "$1" |
         gzip -n >"$work/dist/$1.tar.gz"
@@ -132,7 +138,8 @@ link_programs
 stage_binaries "$client_name" install-client
 stage_binaries "$server_name" install
 deploy/site/build.sh "$work/$server_name/share/doc/ringkeep/html"
-for name in "$source_name" "$client_name" "$server_name"; do pack "$name"; done
+stage_export
+for name in "$source_name" "$client_name" "$server_name" "$export_name"; do pack "$name"; done
 cp "$work/$server_name/share/doc/ringkeep/LIBRARIES.txt" "$work/dist"
 if [ "$WITH_WINDOWS" = yes ]; then
     make -s windows

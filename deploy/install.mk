@@ -4,7 +4,8 @@
 ## Install
 ##   make install [PREFIX=/usr/local] [DESTDIR=]
 ##   make install-client             the same for only the command line and the libraries
-##   make dist [SIGNING_KEY=FILE]    source, client and server archives with checksums, in build/dist
+##   make install-export             install ringkeep-export, which `make install` leaves out
+##   make dist [SIGNING_KEY=FILE]    source, client, server and export archives with checksums, in build/dist
 ##   make dist WITH_WINDOWS=yes      also a zip archive of the Windows client
 ##   make deb [REVISION=1]           Debian packages, in build/deb
 ##   make deb SIGNING_KEY=NAME       also an apt repository in build/deb/apt, signed with this OpenPGP key
@@ -100,6 +101,15 @@ install-snmp:
 	install -m 644 deploy/package/snmpd.conf $(DESTDIR)$(DOCS)/examples
 	install -m 644 deploy/package/ringkeep-snmp.sysusers $(DESTDIR)$(PREFIX)/lib/sysusers.d/ringkeep-snmp.conf
 	sed 's|@SBIN@|$(PREFIX)/sbin|; s|@DOC@|$(DOCS)|' deploy/package/ringkeep-snmp.service.in >$(DESTDIR)$(UNITS)/ringkeep-snmp.service
+# It needs no build, and belongs on no member.
+install-export:
+	install -D -m 755 -t $(DESTDIR)$(PREFIX)/bin export/ringkeep-export
+	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/ringkeep-export/ringkeep_export export/ringkeep_export/*.py
+	install -m 644 VERSION $(DESTDIR)$(PREFIX)/share/ringkeep-export
+	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/man/man1 deploy/package/ringkeep-export.1
+	install -m 755 examples/pkcs11_import.py $(DESTDIR)$(PREFIX)/share/ringkeep-export
+	install -d $(DESTDIR)$(DOCS)-export
+	sed -E 's/\[([^]]*)\]\([^)#][^)]*\)/\1/g' docs/operations/leaving.md >$(DESTDIR)$(DOCS)-export/leaving.md
 deb:
 	@deploy/install.sh build run deb docs $(if $(SIGNING_KEY),repository)
 	@$(if $(SIGNING_KEY),deploy/package/repository.sh)
@@ -126,4 +136,4 @@ arm64:
 windows:
 	@deploy/install.sh build windows
 	@$(MAKE) -s -j$$(nproc) MODE=windows windows-programs
-.PHONY: install install-client install-gateway install-snmp deb dist docs arm64 windows
+.PHONY: install install-client install-gateway install-snmp install-export deb dist docs arm64 windows

@@ -16,7 +16,7 @@ ssh-keygen -q -N '' -t ed25519 -f key && echo "release $(<key.pub)" >signers
 t "a missing signing key is refused" refused_text 2 "SIGNING_KEY must name" make_dist SIGNING_KEY="$DIR/none"
 t "make dist succeeds" make_dist SIGNING_KEY="$DIR/key"
 [ "$e2e_failed" -eq 0 ] || root_finish
-t "the checksums cover three archives and the library list" is "$(cd "$dist" && sha256sum -c SHA256SUMS | grep -c ': OK$')" 4
+t "the checksums cover four archives and the library list" is "$(cd "$dist" && sha256sum -c SHA256SUMS | grep -c ': OK$')" 5
 t "the signature of the checksums is valid" verify "$dist/SHA256SUMS"
 rm "$dist/SHA256SUMS.sig" # nobody should publish a signature by the test's key
 for row in 'ringkeepd static libraft.a raft' 'ringkeep-gateway static libllhttp.a libllhttp-dev' \

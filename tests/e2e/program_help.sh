@@ -5,7 +5,7 @@
 . "$(dirname "$0")/../lib/e2e.sh"
 export RINGKEEP=$BUILD/ringkeep
 answers() { "$1" "$2" >"$DIR/answer" && grep -i "$3" "$DIR/answer"; }
-programs=("$BUILD"/ringkeep{,d,-run,-people,-gateway} "$here/deploy/package/ringkeep-tamper")
+programs=("$BUILD"/ringkeep{,d,-run,-people,-gateway} "$here/deploy/package/ringkeep-tamper" "$here/export/ringkeep-export")
 [ ! -e "$BUILD/ringkeep-snmp" ] || programs+=("$BUILD/ringkeep-snmp")
 for program in "${programs[@]}"; do
     t "${program##*/} --help" answers "$program" --help "^usage: ${program##*/} "

@@ -103,7 +103,7 @@ import json, sys
 sys.path.insert(0, sys.argv[1])
 import backup
 found = json.load(open(sys.argv[2]))
-found["share"] = backup.read_share(sys.argv[3])[1].hex()
+found["share"] = backup.read_share(sys.argv[3]).value.hex()
 json.dump(found, open(sys.argv[2], "w"))
 END
 }

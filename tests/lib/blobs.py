@@ -6,7 +6,7 @@
 import struct
 import sys
 
-from backup import multiply
+from backup import shares as recovery_shares
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec, utils
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey
@@ -38,7 +38,7 @@ def container(key_id: bytes, key: bytes, purpose: int, body: bytes, passwords: t
     if passwords:
         secret, slope = bytes(range(100, 132)), bytes(range(200, 232))
         for x, password in enumerate(passwords, 1):
-            share = bytes(s ^ multiply(c, x) for s, c in zip(secret, slope))
+            share = bytes(s ^ recovery_shares.multiply(c, x) for s, c in zip(secret, slope))
             front += AESGCM(hk(password, lock, "container-share", NONCE)).encrypt(bytes(12), share, bytes([x]))
         front += hk(front, lock, "container-front", b"", 16)
         key = hk(secret, lock, "container-body", b"")

@@ -11,9 +11,9 @@ import struct
 import sys
 from pathlib import Path
 
-from cryptography.exceptions import InvalidTag
-from migration import xaes_open
-from smk_backup import hk
+from backup import hk
+from ringkeep_export.crypto import xaes_open
+from ringkeep_export.errors import Unreadable
 
 
 def bodies(core: str, key: bytes) -> list[bytes]:
@@ -21,7 +21,7 @@ def bodies(core: str, key: bytes) -> list[bytes]:
     for slot in (Path(core, name).read_bytes() for name in ("state.0", "state.1")):
         try:
             out.append(xaes_open(hk(key, b"", "state", slot[8:24]), slot[40:64], slot[:64], slot[64:]))
-        except InvalidTag:
+        except Unreadable:
             pass
     return out
 

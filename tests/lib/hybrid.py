@@ -6,7 +6,6 @@
 import hmac
 import sys
 from hashlib import sha3_256, sha3_512, sha256, shake_128, shake_256
-from pathlib import Path
 
 from cryptography.exceptions import InvalidTag
 from cryptography.hazmat.primitives import hashes, serialization
@@ -150,15 +149,15 @@ def vectors() -> None:
 
 
 def opens(path: str, shares: list[str]) -> None:
-    b = backup.parse(Path(path).read_bytes(), suite=2)
-    secret = backup.join(dict(map(backup.read_share, shares)))
-    kem, s = generate(hk(secret, b"", "recovery-kem", b.cluster + b.smk_id, 64))
+    b = backup.read(path, suite=2)
+    secret = backup.secret_of(b, shares)
+    kem, s = generate(hk(secret, b"", "recovery-kem", b.cluster_id + b.smk_id, 64))
     share, sealed = b.box[:CIPHERTEXT + 32], b.box[CIPHERTEXT + 32:]
-    shared = exchange(hk(secret, b"", "recovery", b.cluster + b.smk_id), share[-32:])
-    salt = salt_of(share, kem, b.recovery)
+    shared = exchange(hk(secret, b"", "recovery", b.cluster_id + b.smk_id), share[-32:])
+    salt = salt_of(share, kem, b.recovery_key)
     key = hk(decapsulate(kem, s, share[:-32]) + shared, salt, "backup")
-    backup.check_end(b, backup.rows(b, AESGCM(key).decrypt(bytes(12), sealed, b.clear)[80:112]))
-    for guess in (hk(shared, share[-32:] + b.recovery, "backup"), hk(bytes(32) + shared, salt, "backup")):
+    assert list(b.rows(AESGCM(key).decrypt(bytes(12), sealed, b.clear)[80:112]))
+    for guess in (hk(shared, share[-32:] + b.recovery_key, "backup"), hk(bytes(32) + shared, salt, "backup")):
         try:
             AESGCM(guess).decrypt(bytes(12), sealed, b.clear)
         except InvalidTag:

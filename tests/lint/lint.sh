@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Runs the lint checks. Prints one "ok" or "not ok" line per check, preceded by any findings.
-# ANALYZERS=no omits ShellCheck, cppcheck and clang-tidy, which take minutes.
+# ANALYZERS=no omits ShellCheck, mypy, cppcheck and clang-tidy, which take minutes.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 if ! git rev-parse --is-inside-work-tree >/dev/null 2>&1; then
@@ -78,7 +78,8 @@ shell_check() {
 }
 scripts() { tests/lint/outlines.py build/lint/outlines && check_changed shellcheck shell_check shell_inputs '*.sh' .ci/run; }
 runnable() { ! git ls-files -s 'tests/e2e/*.sh' | grep -v '^100755'; }
-python_check() { git ls-files -z '*.py' | xargs -0 pyflakes3; }
+python_check() { git ls-files -z '*.py' export/ringkeep-export | xargs -0 pyflakes3; }
+python_types() { /usr/bin/mypy --strict --cache-dir build/lint/mypy export/ringkeep_export export/ringkeep-export; }
 check includes tests/lint/includes.py
 if [ -e build/dev/ringkeepd ]; then check calls tests/lint/calls.py; else echo "skip lint calls: it reads the objects of make programs"; fi
 check banned-calls tests/lint/banned_calls.sh
@@ -108,6 +109,7 @@ check test-areas tests/run/changed.py check
 check runnable-scripts runnable
 if command -v pyflakes3 >/dev/null; then check python python_check; else echo "skip lint python: it needs pyflakes3"; fi
 [ "${ANALYZERS:-yes}" != yes ] || check shell scripts
+[ "${ANALYZERS:-yes}" != yes ] || check python-types python_types
 if [ -x /usr/bin/eslint ] && [ -x /usr/bin/tsc ]; then check console tests/lint/console.sh; else echo "skip lint console: it needs eslint and node-typescript"; fi
 # Each Debian release's tools format differently and have other false alarms.
 if grep -q '^VERSION_ID="12"' /etc/os-release; then

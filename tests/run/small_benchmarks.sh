@@ -22,6 +22,7 @@ benchmark bench-stc
 benchmark bench-module
 benchmark bench-containers
 benchmark bench-keyrings KEYRINGS=20
+benchmark bench-export KEYS=100
 benchmark join-scale OBJECTS=1000
 benchmark backup-scale OBJECTS=1000
 benchmark compose-bench SIZES=4 SECONDS_EACH=4 PAGE=

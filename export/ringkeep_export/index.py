@@ -1,0 +1,164 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Joins a keyring's objects with their records, selects them, and sorts them, in memory that does not grow with their number.
+
+The objects wait in a temporary SQLite file, which has no name. They stay sealed there; only ids, labels and the names in
+certificates are in the clear."""
+import functools
+import sqlite3
+from collections.abc import Callable, Iterable, Iterator
+from typing import NamedTuple
+
+from . import kmip, limits, named
+from .backup import Row, Table
+from .blob import Attribute, Class, Object, Opener, object_id
+from .codec import Message, text
+from .errors import Exit, Failure, Unreadable
+
+MODULE_PREFIX = b"\xffRKFM\xff"
+SCHEMA = f"""
+    PRAGMA cache_size = -{limits.INDEX_CACHE_KIB};
+    PRAGMA journal_mode = OFF;
+    PRAGMA temp_store = FILE;
+    CREATE TABLE objects (number INTEGER PRIMARY KEY, id, deleted, internal, class, label, key_id, subject, issuer, blob);
+    CREATE INDEX objects_by_id ON objects (id);
+    CREATE INDEX objects_by_subject ON objects (subject) WHERE subject IS NOT NULL;
+    CREATE TABLE parts (id, record, version, part, PRIMARY KEY (id, record)) WITHOUT ROWID;
+    CREATE TABLE chosen (number INTEGER PRIMARY KEY);
+"""
+# Adds the public keys and certificates that share a chosen object's CKA_ID, and then the certificates' issuers.
+COMPANIONS = f"""
+    INSERT OR IGNORE INTO chosen SELECT number FROM objects
+        WHERE class IN ({Class.PUBLIC_KEY:d}, {Class.CERTIFICATE:d}) AND key_id != x''
+        AND (key_id, deleted > 0) IN (SELECT key_id, deleted > 0 FROM chosen JOIN objects USING (number));
+    WITH RECURSIVE chain (number, issuer) AS (
+        SELECT number, issuer FROM chosen JOIN objects USING (number) WHERE issuer IS NOT NULL
+        UNION SELECT objects.number, objects.issuer FROM chain JOIN objects ON objects.subject = chain.issuer WHERE NOT deleted)
+    INSERT OR IGNORE INTO chosen SELECT number FROM chain;
+"""
+
+
+class Stored(NamedTuple):
+    """An object with what the keyring's records say about it."""
+    id: bytes
+    deletion: int  # 0, or a number that tells the deleted objects with one id apart
+    opened: Object | Unreadable
+    versions: list[named.Version]  # a key can have two names
+    kmip: kmip.Attributes | None
+
+    @property
+    def is_deleted(self) -> bool:
+        return self.deletion > 0 or (bool(self.versions) and all(v.key.flags & named.BEING_DELETED for v in self.versions))
+
+    def matches(self, selector: str) -> bool:
+        names = [name for version in self.versions for name in (version.key.name, version.name)]
+        ids = [self.id.hex()]
+        if isinstance(self.opened, Object):
+            ids.append(self.opened.get(Attribute.ID).hex())
+            names.append(text(self.opened.get(Attribute.LABEL)))
+        if self.kmip:
+            names += [*self.kmip.names, self.kmip.imported_id]
+        return selector in names or selector.lower() in ids
+
+
+class Index:
+    def __init__(self, opener: Opener, with_deleted: bool) -> None:
+        self._opener, self._with_deleted = opener, with_deleted
+        self._selectors: list[str] = []
+        self._db = sqlite3.connect("")
+        self._db.executescript(SCHEMA)
+        self._named_key = functools.lru_cache(maxsize=4)(self._read_named_key)
+        self.gateway_records = 0
+
+    def close(self) -> None:
+        self._db.close()
+
+    def load(self, rows: Iterable[Row], keyring_id: bytes) -> None:
+        for row in rows:
+            if row.table == Table.OBJECT and row.key[:16] == keyring_id:
+                self._add(row.key[16:], Message(row.value).string(1), 0)
+            elif row.table == Table.DELETED_OBJECT and row.key[:16] == keyring_id:
+                blob = Message(Message(row.value).string(1)).string(1)
+                self._add(object_id(blob), blob, int.from_bytes(row.key[16:24], "big") % (1 << 62) + 1)
+
+    def _add(self, id: bytes, blob: bytes, deletion: int) -> None:
+        """A record that cannot be read does not count as internal, so that the export names it."""
+        key = None
+        try:
+            stored = self._opener.open(blob)
+            space = named.space_of(stored)
+            if space == named.KEY_SPACE:
+                key = named.NamedKey(stored.get(Attribute.APPLICATION), named.record_value(stored))
+            elif space == named.KMIP_SPACE:
+                kmip.Attributes(named.record_value(stored)).fields(id, 0)
+            elif space and space.startswith(b"gateway/"):
+                self.gateway_records += 1
+            internal = named.is_internal(space) if space else id.startswith(MODULE_PREFIX) and not stored.is_private
+            chain = [stored.get(a) or None if stored.class_ == Class.CERTIFICATE else None for a in (Attribute.SUBJECT, Attribute.ISSUER)]
+            columns = (internal, int(stored.class_), stored.get(Attribute.LABEL), stored.get(Attribute.ID), *chain)
+        except Unreadable:
+            columns = (False, None, b"", b"", None, None)
+        number = self._db.execute("INSERT INTO objects VALUES (NULL, ?, ?, ?, ?, ?, ?, ?, ?, ?)", (id, deletion, *columns, blob)).lastrowid
+        if key:
+            self._db.executemany("INSERT OR IGNORE INTO parts VALUES (?, ?, ?, ?)",
+                                 ((part_id, number, version, part) for part_id, version, part in key.parts(self._with_deleted)))
+
+    def _read_named_key(self, number: int) -> named.NamedKey:
+        stored = self._opener.open(self._db.execute("SELECT blob FROM objects WHERE number = ?", (number,)).fetchone()[0])
+        return named.NamedKey(stored.get(Attribute.APPLICATION), named.record_value(stored))
+
+    def _versions(self, id: bytes, deletion: int) -> list[named.Version]:
+        """A deleted record describes only deleted objects. The name that the user has selected comes first."""
+        rows = self._db.execute("SELECT record, version, part FROM parts JOIN objects ON number = record "
+                                "WHERE parts.id = ? AND (? OR NOT deleted) ORDER BY deleted > 0, deleted DESC, number", (id, deletion > 0))
+        versions: dict[str, named.Version] = {}
+        for record, number, part in rows:
+            key = self._named_key(record)
+            versions.setdefault(key.name, named.Version(key, number, part))
+        return sorted(versions.values(), key=lambda v: v.key.name not in self._selectors and v.name not in self._selectors)
+
+    def _kmip(self, id: bytes, deletion: int) -> kmip.Attributes | None:
+        row = self._db.execute("SELECT blob FROM objects WHERE id = ? AND internal AND (? OR NOT deleted) ORDER BY deleted > 0, deleted DESC",
+                               (named.record_id(named.KMIP_SPACE, id.hex().encode()), deletion > 0)).fetchone()
+        return kmip.Attributes(named.record_value(self._opener.open(row[0]))) if row else None
+
+    def _stored(self, number: int) -> Stored:
+        id, deletion, blob = self._db.execute("SELECT id, deleted, blob FROM objects WHERE number = ?", (number,)).fetchone()
+        opened: Object | Unreadable
+        try:
+            opened = self._opener.open(blob)
+            if opened.id != id:
+                opened = Unreadable("it is stored under another object's id")
+        except Unreadable as problem:
+            opened = problem
+        return Stored(id, deletion, opened, self._versions(id, deletion), self._kmip(id, deletion))
+
+    def select(self, selectors: list[str], progress: Callable[[int, int], None]) -> None:
+        """Chooses everything if there are no selectors, and fails if one of them matches nothing."""
+        self._selectors = selectors
+        self._db.execute("INSERT INTO chosen SELECT number FROM objects WHERE NOT internal")
+        if not selectors:
+            return
+        total = self.count()
+        self._db.execute("DELETE FROM chosen")
+        found: set[str] = set()
+        only_deleted: set[str] = set()
+        for done, (number,) in enumerate(self._db.execute("SELECT number FROM objects WHERE NOT internal"), 1):
+            stored = self._stored(number)
+            matching = {selector for selector in selectors if stored.matches(selector)}
+            if matching:
+                (only_deleted if stored.is_deleted and not self._with_deleted else found).update(matching)
+                self._db.execute("INSERT INTO chosen VALUES (?)", (number,))
+            progress(done, total)
+        for selector in selectors:
+            if selector in only_deleted - found:
+                raise Failure(Exit.NOT_FOUND, f"the key '{selector}' had been deleted when the backup was made; to export it, add --with-deleted")
+            if selector not in found:
+                raise Failure(Exit.NOT_FOUND, f"the keyring has no key '{selector}' in this backup; 'list' without --key shows its keys")
+        self._db.executescript(COMPANIONS)
+
+    def count(self) -> int:
+        return int(self._db.execute("SELECT count(*) FROM chosen").fetchone()[0])
+
+    def chosen(self) -> Iterator[Stored]:
+        for (number,) in self._db.execute("SELECT number FROM chosen JOIN objects USING (number) ORDER BY label, deleted, class DESC, id"):
+            yield self._stored(number)

@@ -1,0 +1,75 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# Transit keys that move by the recipe in docs/operations/leaving.md. Source it after export.sh, in a test whose gateway
+# `gateway` serves the keyring demo. The caller defines `bao`, which speaks to the destination as OpenBao's command does.
+transit() { # PATH [FIELD=VALUE...]: writes to the gateway, and prints the response's data
+    local body
+    body=$(jq -n '[$ARGS.positional[] | capture("(?<key>[^=]*)=(?<value>.*)")] | from_entries' --args "${@:2}") &&
+        curl -sS --fail-with-body --noproxy '*' --max-time 120 --cacert gateway/ca.crt -H "X-Vault-Token: $(<gateway/token)" \
+            -X "${METHOD:-POST}" -d "$body" "https://127.0.0.1:$((BASE + 1797))/v1/transit/$1" >response || { cat response >&2; return 1; }
+    jq .data response
+}
+page() { "${here:?}/tests/lib/docs_block.py" "$@"; }
+TEXT=$(printf 'from before' | base64) CONTEXT=$(printf tenant-1 | base64)
+# Both files have a line for each version: a ciphertext or signature, and an HMAC.
+use_version() { # NAME encrypt|sign [FIELD=VALUE...]
+    local field=input
+    [ "$2" = sign ] || field=plaintext
+    transit "$2/$1" "$field=$TEXT" "${@:3}" | jq -er '.ciphertext // .signature' >>"$1.results" &&
+        transit "hmac/$1" "input=$TEXT" | jq -er .hmac >>"$1.hmacs"
+}
+three_versions() { # NAME encrypt|sign [FIELD=VALUE...], for a key that exists
+    use_version "$@" && transit "keys/$1/rotate" && use_version "$@" && transit "keys/$1/rotate" && use_version "$@"
+}
+make_transit_keys() {
+    local name
+    transit keys/orders && three_versions orders encrypt &&
+        transit keys/stream type=chacha20-poly1305 && three_versions stream encrypt &&
+        transit keys/trimmed && three_versions trimmed encrypt && sed -i 1d trimmed.results &&
+        transit keys/trimmed/config min_decryption_version=2 min_encryption_version=2 && transit keys/trimmed/trim min_available_version=2 &&
+        transit keys/tenants derived=true && three_versions tenants encrypt "context=$CONTEXT" &&
+        transit keys/equal derived=true convergent_encryption=true && three_versions equal encrypt "context=$CONTEXT" &&
+        transit keys/signers type=ed25519 derived=true && three_versions signers sign "context=$CONTEXT" || return
+    for name in ecdsa-p256 ed25519 rsa-2048; do transit "keys/$name" "type=$name" && three_versions "$name" sign || return; done
+    jq -n --arg key "$(openssl rand -base64 32)" '{name: "counter", type: "aes256-gcm96", keys: {"1": $key}}' >counter.json &&
+        client key import demo counter.json --derived --counter-kdf --pin-file "$(pin demo)" && three_versions counter encrypt "context=$CONTEXT"
+}
+
+decrypts() { # NEW_NAME NAME [FIELD=VALUE...]
+    local line
+    [ "$(wc -l <"$2.results")" -ge 2 ] || return
+    while read -r line; do is "$(bao write -field=plaintext "transit/decrypt/$1" "ciphertext=$line" "${@:3}")" "$TEXT" || return; done <"$2.results"
+}
+verifies() { # NEW_NAME FILE signature|hmac
+    local line
+    is "$(wc -l <"$2")" 3 || return
+    while read -r line; do is "$(bao write -field=valid "transit/verify/$1" "input=$TEXT" "$3=$line")" true || return; done <"$2"
+}
+follows() { local block; block=$(page "$1") && (set -e && eval "$block"; exit); }
+moved() { to_openbao for-openbao "$1" "$1" && "${@:2}"; }
+moved_context() {
+    ringkeep-export wrap latest.rkbackup --share alice.txt --share bob.txt --keyring web --pin-file web.pin --to recipient.pub \
+        --out "contexts-$1" --key "$1" --context "$CONTEXT" && to_openbao "contexts-$1" "$1" "$1" derived "$CONTEXT" && "${@:2}"
+}
+# Needs the files that the page names. Do not call it inside t.
+check_transit_recipe() {
+    local name
+    eval "$(page 'to_openbao() {')"
+    t "the page's commands wrap the keys for a transit engine" follows 'bao read -field=public_key'
+    t "the page's function imports a rotated key" follows 'to_openbao for-openbao orders orders'
+    t "the imported key decrypts a ciphertext of every version" decrypts orders orders
+    t "the function refuses to import a key twice" refused_text 0 refused eval 'to_openbao for-openbao orders orders || echo refused'
+    t "a ChaCha20 key decrypts a ciphertext of every version" moved stream decrypts stream stream
+    t "a trimmed key keeps its version numbers" moved trimmed decrypts trimmed trimmed
+    t "the place of a trimmed version is not usable" is "$(bao read -field=min_decryption_version transit/keys/trimmed)" 2
+    for name in ecdsa-p256 ed25519 rsa-2048; do
+        t "$name verifies a signature of every version" moved "$name" verifies "$name" "$name.results" signature
+    done
+    t "the page's command imports the HMAC secrets" follows 'to_openbao for-openbao orders-hmac'
+    t "the HMAC secrets verify an HMAC of every version" verifies orders-hmac orders.hmacs hmac
+    t "the function refuses a key that derives with HKDF" refused_text 5 'cannot import this key' moved tenants true
+    t "the page's commands import the key of a context" follows 'context=$(printf'
+    t "the context's key decrypts a ciphertext of every version" decrypts tenant-1 tenants
+    t "a convergent key's context decrypts too" moved_context equal decrypts equal equal
+    t "a derived Ed25519 key's context verifies its signatures" moved_context signers verifies signers signers.results signature
+}
