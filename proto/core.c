@@ -302,6 +302,7 @@ void core_status_encode(const struct core_status *s, uint8_t out[CORE_STATUS_SIZ
     write_u8(&w, s->last_attempt);
     write_u8(&w, s->erasure);
     write_u64(&w, s->erased_s);
+    write_bytes(&w, s->co_stamp, sizeof s->co_stamp);
     write_zeros(&w, w.left);
 }
 
@@ -334,6 +335,7 @@ enum err core_status_decode(struct bytes b, struct core_status *out)
     s.last_attempt = read_u8(&in);
     s.erasure = read_u8(&in);
     s.erased_s = read_u64(&in);
+    read_bytes(&in, s.co_stamp, sizeof s.co_stamp);
     read_zeros(&in, in.left);
     if (in.bad || s.state > CORE_AUTHORIZED || s.mtk_in_state > 1 || s.isolated > 1 ||
         s.locked > 1 || s.unhealthy > 1 || s.tampered > 1 || s.erasure >= CORE_ERASURES) {
@@ -341,6 +343,13 @@ enum err core_status_decode(struct bytes b, struct core_status *out)
     }
     *out = s;
     return ERR_OK;
+}
+
+bool core_status_co_stamp(const struct core_status *s, char out[CORE_STAMP_TEXT])
+{
+    const struct bytes stamp = bytes_of(s->co_stamp, sizeof s->co_stamp);
+    (void)hex_from(stamp, out);
+    return !bytes_all_zero(stamp);
 }
 
 /* Field offsets in an encoded struct keymgr_keys. The bytes from KEYS_END on must be zero. */

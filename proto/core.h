@@ -271,7 +271,11 @@ struct core_status {
     uint8_t last_attempt;   /* the role whose next wrong password erases the keys, or 0 */
     uint8_t erasure;        /* enum core_erasure; kept until the core is a member again */
     uint64_t erased_s;      /* when that happened */
+    uint8_t co_stamp[8];    /* changes with the CO password; zero if the CO has none */
 };
+#define CORE_STAMP_TEXT 17u
+/* Writes co_stamp in hex, or returns false if it is zero. */
+bool core_status_co_stamp(const struct core_status *s, char out[CORE_STAMP_TEXT]);
 #define CORE_STATUS_SIZE 256u
 void core_status_encode(const struct core_status *s, uint8_t out[CORE_STATUS_SIZE]);
 enum err core_status_decode(struct bytes b, struct core_status *out) MUST_USE;

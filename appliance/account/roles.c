@@ -8,6 +8,7 @@
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "appliance/backup/backup.h"
+#include "appliance/checklist/checklist.h"
 #include "appliance/state/attempts.h"
 #include "keyring/store/backups.h"
 #include "keyring/store/query.h"
@@ -173,8 +174,14 @@ static void changed(struct admin_request *r)
 
 static void on_changed(struct admin_request *r, const struct core_reply *core)
 {
+    const bool is_reset = r->handler->run == admin_co_reset;
     (void)core;
-    changed(r);
+    if (is_reset || r->role == ROLE_CO) {
+        checklist_put_new_co_password(r, is_reset);
+        admin_refresh(r, changed); /* the checklist reads the new stamp from the core's status */
+    } else {
+        changed(r);
+    }
 }
 
 /* Loads the committed cluster record into this core now. Other cores load it as it reaches them. */

@@ -85,6 +85,10 @@ static void put_core(struct admin_request *r)
     if (s->state != CORE_UNINITIALISED) {
         admin_put_fingerprint(r);
     }
+    char stamp[CORE_STAMP_TEXT];
+    if (core_status_co_stamp(s, stamp)) {
+        admin_text(r, "co_password_stamp", stamp);
+    }
     admin_number(r, "roster_version", s->membership_version);
     admin_number(r, "login_key_version", s->lk_version);
     admin_number(r, "handles", s->handles);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "appliance/admin/status.h"
+#include "appliance/state/host.h"
 #include "cluster/health/tolerance.h"
 #include "cluster/link/wire.h"
 
@@ -77,6 +78,11 @@ static void put_next_duplicate(struct admin_request *r, const struct cluster_mem
                    "down; to move the member, stop the original instead",
                    m->name, m->network.duplicate, m->network.is_copy ? " (this machine)" : "");
     admin_text(r, "next", text);
+    if (m->network.is_copy && host_unseals("/etc", "ringkeepd.conf")) {
+        admin_text(r, "next",
+                   "automatic unsealing leaves this copy sealed while the original runs; to stop "
+                   "the copy, run: systemctl stop ringkeep");
+    }
 }
 
 void status_put_network(struct admin_request *r, const struct cluster_member *all, unsigned count)
@@ -89,6 +95,9 @@ void status_put_network(struct admin_request *r, const struct cluster_member *al
         admin_number(r, "tolerance", (uint64_t)spare);
     }
     for (unsigned i = 0; i < count; i++) {
+        if (all[i].network.is_copy || all[i].network.may_be_copy) {
+            admin_text(r, "duplicate", all[i].network.is_copy ? "yes" : "unknown");
+        }
         if (all[i].network.duplicate[0] != '\0') {
             put_next_duplicate(r, &all[i]);
         }

@@ -22,5 +22,7 @@ unsigned checklist_lapses(const struct appliance *a);
 /* Adds a field `next` for each of them. */
 struct admin_request;
 void checklist_put_next(struct admin_request *r);
+/* Adds a notice that names the members whose automatic unsealing needs the new password. */
+void checklist_put_new_co_password(struct admin_request *r, bool is_reset);
 
 #endif

@@ -5,7 +5,6 @@
 
 #include "appliance/backup/backup.h"
 #include "appliance/checklist/internal.h"
-#include "appliance/state/host.h"
 #include "appliance/task/core_port.h"
 #include "base/launcher_report.h"
 #include "base/location.h"
@@ -43,13 +42,13 @@ static void on_policies(void *arg, enum err e, const struct core_reply *reply)
     c->reading.read_ms = 0;
 }
 
-static bool lists_auditor(struct bytes rows)
+static bool has_flag(struct bytes rows, unsigned wanted, enum core_role_flag flag)
 {
     for (size_t at = 0; at + CORE_ROLE_SIZE <= rows.size; at += CORE_ROLE_SIZE) {
         struct core_role role;
         if (core_role_decode(bytes_of(rows.data + at, CORE_ROLE_SIZE), &role) == ERR_OK &&
-            role.role == ROLE_AUDITOR) {
-            return (role.flags & CORE_ROLE_EXISTS) != 0;
+            role.role == wanted) {
+            return (role.flags & flag) != 0;
         }
     }
     return false;
@@ -65,7 +64,9 @@ static void on_roles(void *arg, enum err e, const struct core_reply *reply)
         c->reading.read_ms = 0;
         return;
     }
-    c->reading.has_auditor = lists_auditor(reply->section[CORE_OUT(ROLE_STATUS, roles)]);
+    const struct bytes roles = reply->section[CORE_OUT(ROLE_STATUS, roles)];
+    c->reading.has_auditor = has_flag(roles, ROLE_AUDITOR, CORE_ROLE_EXISTS);
+    c->reading.co_is_locked = has_flag(roles, ROLE_CO, CORE_ROLE_LOCKED);
     c->reading.has_cluster_auditor = (reply->number & KEYMGR_ALL_MEMBERS) != 0;
     ask_core(c, CORE_POLICIES, on_policies);
 }
@@ -91,14 +92,6 @@ static void examine_auditor(struct checklist *c, struct remark *r)
 static void examine_cluster_auditor(struct checklist *c, struct remark *r)
 {
     r->passes = !c->core.has_auditor || c->core.has_cluster_auditor;
-}
-
-/* -- those of the services beside the member -- */
-
-static void examine_auto_unseal(struct checklist *c, struct remark *r)
-{
-    (void)c;
-    r->passes = host_unseals("/etc", "ringkeepd.conf");
 }
 
 /* -- the message -- */

@@ -65,7 +65,7 @@ struct checklist {
     bool closing, remembering;
     struct core_facts {
         uint64_t read_ms; /* when the reading began, or 0 */
-        bool has_auditor, has_cluster_auditor;
+        bool has_auditor, has_cluster_auditor, co_is_locked;
         struct policy_set policies;
     } core, reading;
     struct surveyed member[LIMIT_MEMBERS];
@@ -200,6 +200,12 @@ void scrape_target(const struct settings *s, char out[LIMIT_ADDRESS]);
 enum err scrape_put_targets(struct admin_request *r,
                             const struct evidence *e,
                             const struct Ringkeep__ClusterRow *cluster) MUST_USE;
+
+/* -- judge_members.c, judge_unsealing.c -- */
+
+/* Whether the member runs a release that reports no facts. */
+bool member_is_older(const struct cluster_member *m);
+void examine_auto_unseal(struct checklist *c, struct remark *r);
 
 /* -- lapses.c -- */
 

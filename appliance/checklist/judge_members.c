@@ -56,7 +56,7 @@ void judge_cluster_auditor(const struct evidence *e, struct verdict *v)
     }
 }
 
-static bool is_older(const struct cluster_member *m)
+bool member_is_older(const struct cluster_member *m)
 {
     return m->alive && m->max_version != 0 && m->max_version < CHECKLIST_VERSION;
 }
@@ -68,9 +68,9 @@ void judge_answers(const struct evidence *e, struct verdict *v)
         const struct cluster_member *m = &e->member[i];
         if (e->facts[i] == NULL) {
             verdict_problem(v, "%s%s %s", v->found ? "; " : "", m->name,
-                            is_older(m) ? "runs an older release" : "does not answer");
+                            member_is_older(m) ? "runs an older release" : "does not answer");
             verdict_member(v, m);
-            all_older = all_older && is_older(m);
+            all_older = all_older && member_is_older(m);
         }
     }
     if (v->found && all_older) {

@@ -80,7 +80,8 @@ static void put_step(struct admin_request *r, const struct verdict *v)
 {
     char text[3 * CHECKLIST_TEXT];
     const char *contrast = "";
-    if (check_at(v->id)->judge == judge_each || (v->id == CHECK_MTK && !v->imminent)) {
+    const bool builds_on_each = v->id == CHECK_MTK || v->id == CHECK_AUTO_UNSEAL;
+    if (check_at(v->id)->judge == judge_each || (builds_on_each && !v->imminent)) {
         contrast = v->differs ? ", unlike on other members" : ", so this protection has lapsed";
     }
     (void)snprintf(text, sizeof text,

@@ -23,7 +23,10 @@ static bool is_same_file(const struct stat *one, const char *path)
 bool host_unseals(const char *etc, const char *configuration)
 {
     struct stat st;
-    return has_file(etc, "ringkeep/co.cred", &st) &&
+    char unit[PATH_MAX];
+    (void)snprintf(unit, sizeof unit, "%s/systemd/system/ringkeep-authorize.service", etc);
+    const bool is_masked = stat(unit, &st) == 0 && st.st_size == 0;
+    return !is_masked && has_file(etc, "ringkeep/co.cred", &st) &&
            has_file(etc, "systemd/system/ringkeep.service.wants/ringkeep-authorize.service", &st) &&
            has_file(etc, "ringkeep/ringkeepd.conf", &st) && is_same_file(&st, configuration);
 }

@@ -195,6 +195,7 @@ void duplicates_fill_member(struct cluster *c, struct cluster_member *m)
         address = all->reported.address;
     }
     m->network.is_copy = m->self && cluster_is_recent(c, c->refused_ms, LIMIT_DUPLICATE_MS);
+    m->network.may_be_copy = m->self && c->may_be_copy;
     if (m->network.is_copy) {
         address = c->peer_address;
     }

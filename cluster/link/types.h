@@ -113,6 +113,7 @@ struct cluster_network {
     uint32_t blocked[CLUSTER_BLOCKS]; /* bit i: the ith listed member cannot reach this one */
     bool stuck;                       /* it lacks committed entries, and its log does not grow */
     bool is_copy;                     /* this process has found that it is the duplicate */
+    bool may_be_copy;                 /* it is still looking for an original */
     char duplicate[LIMIT_ADDRESS];    /* where a second process with its identity runs, or empty */
 };
 _Static_assert(LIMIT_MEMBERS <= 32, "a set of members fits into uint32_t");

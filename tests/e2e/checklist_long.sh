@@ -8,6 +8,8 @@
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/checklist.sh
 . "$here/tests/lib/checklist.sh"
+# shellcheck source=tests/lib/auto_unseal.sh
+. "$here/tests/lib/auto_unseal.sh"
 # shellcheck source=tests/lib/rsyslog.sh
 . "$here/tests/lib/rsyslog.sh"
 { command -v rsyslogd >/dev/null && clock_shift_begin; } || { skip "the checklist" "it needs rsyslogd, root and an overlay file system"; e2e_finish; }
@@ -45,9 +47,10 @@ forward_member m3
 
 applied=$(member_field m1 applied)
 has_advanced() { [ "$(member_field m1 applied)" -gt "$applied" ]; }
-echo sealed >/etc/ringkeep/co.cred && ln -sf "$DIR/m2/ringkeepd.conf" /etc/ringkeep/ringkeepd.conf
+own_machine && machine_member m2 && store_by_hand co
 t "a password without its service unseals nothing" finds auto-unseal "m1 m2 m3"
 enable ringkeep.service ringkeep-authorize
+t "the service logs in" run_service
 t "the service unseals only the machine's member" finds auto-unseal "m1 m3"
 t "the cluster notes that" wait_ok 20 "a command" has_advanced
 

@@ -17,6 +17,7 @@ id=$(request half ped enroll co --need 2 {alice,bob,carol}.ped.pub --co-pin-file
 t "only one of two required holders answers an enrollment" present "$id" alice
 t "an incomplete enrollment leaves the password working" admin m1 cluster authorize --co-pin-file "$(pin co)"
 t "the CO is enrolled" enroll co --co-pin-file "$(pin co)" --out co.quorum
+t "its stamp ends, so no stored password passes for current" prints_no co_password_stamp admin m1 --json status
 t_output 4 "needs a quorum" admin m1 cluster authorize --co-pin-file "$(pin co)"
 
 t "the member restarts sealed" restart m1 sealed

@@ -153,6 +153,19 @@ sealed() { # runs the documented command, selecting the TPM that systemd-creds w
 }
 opens() { on m1 env "$(tpm_at "$1")" systemd-creds decrypt --name=co /etc/ringkeep/co.cred -; }
 bound() { opens 2321 && ! opens 2331; }
+test_uses_tpm() { # test_uses_tpm PORT: a software TPM is on the network, which the unit's sandbox hides
+    on m1 sh -c 'cd /etc/systemd/system && mkdir -p ringkeep-authorize-check.service.d &&
+        cat >ringkeep-authorize-check.service.d/tpm.conf && systemctl daemon-reload' <<END
+[Service]
+Environment=$(tpm_at "$1")
+PrivateNetwork=no
+RestrictAddressFamilies=AF_INET AF_INET6
+END
+    on m1 systemctl restart ringkeep-authorize-check.service
+}
+unsealing() { on "$1" ringkeep --json status --production | json '[r["result"] + " " + r["problem"] for r in d["rows"] if r["check"] == "auto-unseal"][0]'; }
+unsealing_is() { unsealing "$1" | tee /dev/stderr | grep -E "$2"; } # unsealing_is MEMBER PATTERN
+unsealing_becomes() { wait_ok 30 "the check auto-unseal" unsealing_is "$@" || unsealing_is "$@"; }
 roll() {
     local m
     for m in m1 m2 m3; do install_on "$m" 2 >/dev/null && wait_ok 60 "$m authorized" all_well "$m" && signs || return 1; done
@@ -205,10 +218,16 @@ if [ -n "${WHOLE:-}" ]; then
     t "sshd refuses the deleted account" refused 255 on m2 ssh alice@m1 member list
     types m1 "systemd-ask-password"
     t "a CO password stored with systemd-creds unseals the cluster unattended" alone 1
+    t "the service's login proves that password" unsealing_becomes m1 "^finding automatic unsealing is not set up on m2, m3$"
+    t "the service has started its timer" on m1 systemctl is-active ringkeep-authorize-check.timer
     t "two software TPMs start" tpms
     t "the CO password is sealed to the first TPM" sealed
     t "the TPM-sealed password unseals the cluster unattended" alone 2
     t "the second TPM cannot decrypt the password" bound
+    t "the timer's test fails with that TPM" refused 1 test_uses_tpm 2331
+    t "the checklist reports that" unsealing_becomes m1 "cannot decrypt the credential of automatic unsealing on m1"
+    t "the test succeeds with the first TPM" test_uses_tpm 2321
+    t "the finding ends" unsealing_becomes m1 "^finding automatic unsealing is not set up on m2, m3$"
     t "an rsyslog receiver starts" receiver
     for way in "udp 514-udp" "tcp 514" "tls 6514" "relp 2514"; do
         # shellcheck disable=SC2086
@@ -245,6 +264,17 @@ t "the CO unseals it" on m3 ringkeep cluster unseal --co-pin-file co
 t "a failure to store the password is reported" refused_text 70 "systemd cannot set up automatic unsealing" \
     on m3 sh -c 'mkdir /etc/ringkeep/co.cred && ringkeep setup --auto-unseal --co-pin-file co'
 t "host options are added later" on m3 sh -c 'rmdir /etc/ringkeep/co.cred && ringkeep setup --auto-unseal --monitoring 127.0.0.1:9410 --co-pin-file co'
+t "the checklist passes automatic unsealing" unsealing_becomes m3 ^passed
+t "a timer tests the credential" on m3 systemctl is-active ringkeep-authorize-check.timer
+t "a change of the CO password names the member" refused_text 0 "previous CO password on m3" on m3 sh -c '
+    umask 077 && mv co co.old && echo "a new password of the co" >co && ringkeep co password --co-pin-file co.old --new-pin-file co'
+t "the checklist reports the outdated password" unsealing_becomes m3 "outdated CO password on m3"
+t "its fix stores the new one" on m3 ringkeep setup --auto-unseal --co-pin-file co
+t "the timer's test fails without systemd's key" refused 1 on m3 sh -c '
+    rm /var/lib/systemd/credential.secret && systemctl restart ringkeep-authorize-check.service'
+t "the checklist reports the lost key" unsealing_becomes m3 "cannot decrypt the credential"
+t "its fix writes a new credential" on m3 ringkeep setup --auto-unseal --co-pin-file co
+t "the check passes again" unsealing_becomes m3 ^passed
 t "the MTK is moved" on m3 sh -c 'systemctl stop ringkeep && mv /mnt/mtk /srv/mtk && ringkeep setup --mtk /srv/mtk --backup-dir /srv/backup'
 t "the member then unseals itself" wait_ok 30 m3 on m3 sh -c 'ringkeep status --verbose | grep -E "^state +authorized"'
 t "its backups go to the new directory" on m3 sh -c 'ringkeep backup key 1 a --out shares --po-pin-file po && ringkeep backup create && ls /srv/backup/*.rkbackup'

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Fuzzes the launcher's control messages and the file that names the MTK's TPM index. */
+/* Fuzzes the launcher's control messages, the file that names the MTK's TPM index, and the header
+ * of a systemd credential. */
 #include <string.h>
 
+#include "base/auto_unseal.h"
 #include "base/control.h"
 #include "base/tpm.h"
 #include "tests/fuzz/fuzz.h"
@@ -22,6 +24,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         fuzz_must(t.index[0] == '0' && strspn(t.pcrs, "0123456789,") == strlen(t.pcrs),
                   "no field can become an option of tpm2-tools");
     }
+    fuzz_must(unseal_credential_pcrs(bytes_of(data, size)) == 0 || size >= 76,
+              "only a complete header names PCRs");
     return 0;
 }
 
@@ -30,5 +34,7 @@ void fuzz_seeds(void)
     const struct control m = { .op = CONTROL_TAMPER, .time_s = 7, .text = "lid" };
     uint8_t frame[CONTROL_MAX];
     fuzz_seed("event", bytes_of(frame, control_encode(&m, frame)));
+    fuzz_seed("credential", bytes_of_text("k6iUCUh0RJCQyvL8k8q1UyAAAAABAAAADAAAABAAAADINUssuz3EerAy"
+                                          "fwUAAAAAgAAAAAAAAAALACM\n"));
     fuzz_seed("index", bytes_of_text("0x01000001 0,7 none\n"));
 }

@@ -52,7 +52,8 @@ appliance/client_listener
 appliance/command appliance/periodic
 appliance/approval appliance/console_session appliance/keyring appliance/module appliance/ped
 appliance/backup appliance/partition
-appliance/account appliance/checklist
+appliance/checklist
+appliance/account
 appliance/admin
 appliance/ca
 appliance/admin_listener

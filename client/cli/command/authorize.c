@@ -1,20 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Runs `cluster unseal`. With --watch it keeps running, and unseals the member whenever no peer
- * does. It is more careful than a person has to be: the CO's login lifts the cluster's tamper mark,
- * and each wrong password uses one of the CO's attempts. */
+ * does; --unattended does so once, for ringkeep-authorize.service. Both are more careful than a
+ * person has to be: the member may be a copy, and each wrong password uses one of the CO's
+ * attempts. --watch also minds that the CO's login lifts the cluster's tamper mark. */
+#include <poll.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "admin.pb-c.h"
 #include "base/clock.h"
-#include "client/cli/internal.h"
+#include "client/cli/command/unseal_service.h"
 #include "client/cli/quorum.h"
 #include "proto/role.h"
 #include "proto/state.h"
 #include "proto/status.h"
 
 #define POLL_S 2u
+#define VERDICT_POLL_MS 200
 #define PEER_WAIT_MS 6000u   /* peers get this long to unseal the member without the password */
 #define RESERVED_ATTEMPTS 5u /* left for people, however often this process is restarted */
 #define REPORT_SIZE 2048u
@@ -80,8 +84,8 @@ static enum err check_attempts(struct cli *s)
         return ERR_OK;
     }
     return cli_error(s, ERR_REFUSED,
-                     "the CO has %u attempts left, which --watch does not use; correct the stored "
-                     "password, and run: ringkeep cluster unseal",
+                     "the CO has %u attempts left, which automatic unsealing does not use; "
+                     "correct the stored password, and run: ringkeep cluster unseal",
                      (unsigned)left);
 }
 
@@ -102,6 +106,26 @@ static enum err check_tamper(struct cli *s)
     }
     return ERR_OK;
 }
+
+static bool is_duplicate(const struct cli_reply *status, const char *answer)
+{
+    return strcmp(status_text(status->reply, "duplicate"), answer) == 0;
+}
+
+static enum err check_original(struct cli *s, const struct cli_reply *status)
+{
+    REQUIRE(!is_duplicate(status, "yes"),
+            cli_error(s, ERR_SEALED,
+                      "not unsealing, because this machine is a copy of a running member: stop "
+                      "one of the two. To unseal the copy anyway, run: ringkeep cluster unseal"));
+    REQUIRE(!is_duplicate(status, "unknown"),
+            cli_error(s, ERR_BUSY,
+                      "not unsealing yet, because this member has a new address, and is still "
+                      "checking whether it is a copy"));
+    return ERR_OK;
+}
+
+/* -- --watch -- */
 
 static enum err unseal(struct cli *s, struct unsealer *u)
 {
@@ -146,6 +170,7 @@ static enum err poll_member(struct cli *s, struct unsealer *u)
     if (state_member_of(state) != STATE_MEMBER_SEALED) {
         return ERR_OK;
     }
+    TRY(check_original(s, &r));
     TRY(check_tamper(s));
     u->sealed_ms = since_ms != 0 ? since_ms : now_ms;
     if (now_ms - u->sealed_ms < PEER_WAIT_MS) {
@@ -186,8 +211,111 @@ static enum err keep_unsealed(struct cli *s)
     }
 }
 
+/* -- --unattended -- */
+
+/* Whether a peer has unsealed the member or a majority has admitted it, which no copy achieves. */
+static enum err is_admitted(struct cli *s, bool *admitted)
+{
+    REPLY_SCOPED status = { 0 };
+    REPLY_SCOPED tamper = { 0 };
+    TRY(query(s, "status", &status));
+    const enum state_member state = state_member_of(status_text(status.reply, "state"));
+    *admitted = state != STATE_MEMBER_SEALED && state != STATE_MEMBER_SILENT;
+    if (state == STATE_MEMBER_SEALED) {
+        TRY(query(s, "tamper show", &tamper));
+        *admitted = strcmp(status_text(tamper.reply, "current"), "yes") == 0;
+    }
+    return ERR_OK;
+}
+
+/* A copy that has just started does not know it yet. The wait is limited, because after a power
+ * failure the other members may stay down. */
+static enum err await_peers(struct cli *s)
+{
+    const uint64_t end_ms = clock_mono_ms(clock_system()) + PEER_WAIT_MS;
+    for (;;) {
+        bool admitted = false;
+        TRY(is_admitted(s, &admitted));
+        if (admitted || clock_mono_ms(clock_system()) >= end_ms) {
+            return ERR_OK;
+        }
+        (void)poll(NULL, 0, VERDICT_POLL_MS);
+    }
+}
+
+/* Only a password that systemd has decrypted says anything about the credential. */
+static bool uses_credential(struct cli *s)
+{
+    const struct cli_source *source = options_source(&s->options, "co");
+    const char *directory = getenv("CREDENTIALS_DIRECTORY");
+    char path[CLI_PATH];
+    (void)snprintf(path, sizeof path, "%s/co", directory != NULL ? directory : "");
+    return directory != NULL && source != NULL && source->file != NULL &&
+           strcmp(source->file, path) == 0;
+}
+
+/* A sealed member tries an outdated password once, because the CO may have returned to it. */
+static enum err check_password(struct cli *s, enum unseal_password known, bool sealed)
+{
+    const char *first = sealed ? "ringkeep cluster unseal && " : "";
+    REQUIRE(known != UNSEAL_REFUSED && (sealed || known != UNSEAL_OUTDATED),
+            cli_error(s, ERR_PIN_INCORRECT,
+                      "the stored CO password is wrong or outdated, and is not tried again; run: "
+                      "%s%s",
+                      first, UNSEAL_FIX));
+    if (known == UNSEAL_ACCEPTED) {
+        return ERR_OK;
+    }
+    return check_attempts(s);
+}
+
+static void note_login(struct cli *s, struct unseal_login *login, enum err result)
+{
+    login->accepted = result == ERR_OK;
+    if ((login->accepted || result == ERR_PIN_INCORRECT) && unseal_login_note(login) != ERR_OK) {
+        (void)fprintf(s->err, "ringkeep: warning: cannot record this login in %s\n",
+                      UNSEAL_STATE_DIRECTORY);
+    }
+}
+
+static enum err unseal_unattended(struct cli *s)
+{
+    REPLY_SCOPED status = { 0 };
+    CHALLENGE_SCOPED own = { 0 };
+    struct unseal_login login;
+    TRY(await_peers(s));
+    TRY(query(s, "status", &status));
+    const bool sealed =
+        state_member_of(status_text(status.reply, "state")) != STATE_MEMBER_AUTHORIZED;
+    if (sealed) {
+        TRY(check_original(s, &status));
+    }
+    TRY(challenge_get(s, &own));
+    unseal_login_begin(&login, own.core.id_pub, status_text(status.reply, "co_password_stamp"));
+    const bool is_noted = uses_credential(s) && login.stamp[0] != '\0';
+    const enum unseal_password known = is_noted ? unseal_login_predict(&login) : UNSEAL_UNTRIED;
+    TRY(check_password(s, known, sealed));
+    const enum err e = admin_command_run(s);
+    if (is_noted) {
+        note_login(s, &login, e);
+    }
+    return e == ERR_PIN_WAIT ? ERR_BUSY : e; /* with that exit code, systemd tries again */
+}
+
 enum err cli_cluster_authorize(struct cli *s)
 {
+    const struct cli_options *o = &s->options;
+    REQUIRE(
+        o->keep_unsealed + o->unattended + o->test_credential <= 1,
+        cli_error(s, ERR_USAGE, "give only one of --watch, --unattended and --test-credential"));
+    REQUIRE(!s->seals || !(o->unattended || o->test_credential),
+            cli_error(s, ERR_USAGE, "'seal' takes neither --unattended nor --test-credential"));
+    if (o->test_credential) {
+        return unseal_service_test(s);
+    }
+    if (o->unattended) {
+        return unseal_unattended(s);
+    }
     if (!s->options.keep_unsealed) {
         return admin_command_run(s);
     }

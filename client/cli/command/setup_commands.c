@@ -10,6 +10,7 @@
 #include "client/cli/command/operations.h"
 #include "client/cli/internal.h"
 #include "client/cli/command/policy_text.h"
+#include "client/cli/command/unseal_service.h"
 #include "client/cli/command/policy_warning.h"
 #include "proto/role.h"
 
@@ -52,27 +53,6 @@ static enum err add_template(struct cli *s,
 
 /* -- init ------------------------------------------------------------------------------- */
 
-/* Pins the new core for ringkeep-authorize.service, which has its own pin file and would refuse the
- * changed core. This happens only when root initializes the local system member. */
-static void pin_for_authorize_service(const struct cli *s, const struct known_core *core)
-{
-    static char file[] = "/var/lib/ringkeep-authorize/cores";
-    struct cli service = *s;
-    const bool from_remote = s->options.via != NULL || s->options.challenges != NULL || s->confined;
-    service.options.socket = NULL;
-    service.options.pins = file;
-    if (geteuid() != 0 || from_remote || access(file, F_OK) != 0 ||
-        strcmp(admin_socket_path(s), admin_socket_path(&service)) != 0) {
-        return;
-    }
-    if (known_cores_replace(&service, core) != ERR_OK) {
-        (void)fprintf(
-            s->err,
-            "ringkeep: warning: ringkeep-authorize still trusts the previous core; remove %s\n",
-            file);
-    }
-}
-
 enum err operation_init(struct cli *s, struct cli_ask ask, struct cli_reply *r)
 {
     CHALLENGE_SCOPED before = { 0 };
@@ -87,7 +67,7 @@ enum err operation_init(struct cli *s, struct cli_ask ask, struct cli_reply *r)
             "init: the core's key changed during initialization; do not trust this member");
     }
     TRY(known_cores_replace(s, &after.core));
-    pin_for_authorize_service(s, &after.core);
+    unseal_service_pin(s, &after.core);
     return ERR_OK;
 }
 

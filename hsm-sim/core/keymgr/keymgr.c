@@ -7,6 +7,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/crypt/digest.h"
+#include "hsm-sim/core/ped/ped.h"
 #include "hsm-sim/core/quorum/quorum.h"
 #include "hsm-sim/core/login/officer.h"
 #include "hsm-sim/core/login/session.h"
@@ -18,6 +20,21 @@
 #include "hsm-sim/core/login/stc_channels.h"
 
 /* -- simple operations -- */
+
+/* Every new password gets a random salt, so the stamp reveals nothing about the password. */
+static void put_co_stamp(const struct keymgr *k, struct core_status *s)
+{
+    const struct record *r = &k->state.cluster_record;
+    const struct record_row *row = record_row_of(r, RECORD_CO);
+    uint8_t digest[DIGEST_SIZE];
+    if (k->state.state < CORE_MEMBER || row == NULL || ped_is_enrolled(k, r, RECORD_CO)) {
+        return;
+    }
+    const struct bytes parts[] = { bytes_of_text("ringkeep/1/password-stamp"),
+                                   bytes_of(row->salt, sizeof row->salt) };
+    digest_sha256(parts, 2, digest);
+    memcpy(s->co_stamp, digest, sizeof s->co_stamp);
+}
 
 enum err keymgr_status(struct keymgr_call *call, struct keymgr_out *out)
 {
@@ -54,6 +71,7 @@ enum err keymgr_status(struct keymgr_call *call, struct keymgr_out *out)
         }
     }
     tamper_put_status(k, &s);
+    put_co_stamp(k, &s);
     core_status_encode(&s, keymgr_out_space(out, CORE_STATUS_SIZE));
     put_u32(keymgr_out_space(out, 4), k->abilities);
     out->number = s.state;

@@ -494,6 +494,23 @@ Test(replies, a_missing_user_directory_and_a_full_stdout_are_reported)
 
 /* -- the ringkeep-authorize service -- */
 
+static void answer_undecided(const Ringkeep__AdminRequest *request, struct reply *r)
+{
+    cr_expect(strcmp(request->command, "status") == 0 ||
+              strcmp(request->command, "tamper show") == 0);
+    add_field(r, "state", "sealed", 0);
+    add_field(r, "duplicate", "unknown", 0);
+    add_field(r, "current", "yes", 0); /* ends the wait for peers */
+}
+
+Test(replies, a_member_that_may_be_a_copy_gets_no_password_unattended)
+{
+    open_member(answer_undecided);
+    cr_expect_eq(run("cluster unseal --unattended"), 3, "systemd repeats the command");
+    cr_expect_not_null(strstr(captured_err, "still checking whether"), "%s", captured_err);
+    close_member();
+}
+
 #define SERVICE_PINS "/var/lib/ringkeep-authorize/cores"
 
 /* Creates the service's directories in a private mount namespace, leaving the host's untouched. */
