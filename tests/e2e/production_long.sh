@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Follows docs/operations/install.md verbatim on three systemd machines, and counts its commands and prompts. Then
-# replaces each member with its gateway, and restores the cluster from the recovery kit. The applications and the log
-# server run outside the machines, and nothing changes on their side.
+# replaces each member with its gateway, and restores the cluster from the recovery kit. The applications, the log
+# server and Prometheus run outside the machines, and nothing changes on their side.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/service_e2e.sh
@@ -48,6 +48,18 @@ prepare() { # prepare N: a new machine, as "Prepare the machines" leaves it
         echo 'multi on' >/etc/host.conf" && mount_media "m$1"
 }
 
+is_scraped() {
+    is "$(on m1 ringkeep --json status --production </dev/null | json '[r["result"] for r in d["rows"] if r["check"] == "monitoring"]')" "['passed']"
+}
+start_prometheus() {
+    echo "copy prometheus to its machine" >>commands
+    on m1 tar -c prometheus </dev/null | tar -x
+    prometheus --config.file prometheus/ringkeep.yml --storage.tsdb.path prometheus/data \
+        --web.listen-address "127.0.0.1:$((BASE + 99))" </dev/null >prometheus.log 2>&1 &
+    servers+=($!)
+    t "Prometheus scrapes every member from another host" wait_ok 60 "the scrapes" is_scraped
+}
+
 # type_on MACHINE: types the lines of its input. Each TOKEN stands for the next invite that was printed.
 host="" invites_used=0
 type_on() {
@@ -63,6 +75,7 @@ type_on() {
         else
             TYPIST_PROMPTS=$DIR/prompts t "$1: ${line:0:48}" at_terminal "$1" "$host; $line" '\]: $=' "yes/no=yes" </dev/null
         fi
+        [[ $line != *--prometheus* ]] || start_prometheus
         stop_if_failed
     done
 }
@@ -92,6 +105,7 @@ is_safe() { # is_safe STEP NEW_MEMBER_NUMBER...
         t "$1: m$n takes backups" wait_ok 30 "a backup" has_backup "m$n"
         t "$1: m$n audits key use, and forwards the record" audits_use "$n"
     done
+    t "$1: the running Prometheus scrapes every member" wait_ok 60 "the scrapes" is_scraped
     for n in 1 2 3; do t "$1: the checklist has no finding at m$n" on "m$n" ringkeep status --production; done
     t "$1: the running PKCS#11 application signs" keeps_signing
     t "$1: the transit application decrypts its first ciphertext" decrypts
