@@ -248,7 +248,8 @@ static enum err require_token(struct setup *x)
     if (present[0] == '\0') {
         TRY(setup_config_get(x, "monitoring", "clients", present));
     }
-    if (present[0] != '\0') {
+    /* The configuration in /etc can outlive the data directory, and our file with it. */
+    if (present[0] != '\0' && strcmp(present, TOKEN_FILE) != 0) {
         return ERR_OK;
     }
     if (access(machine_path(x->s, TOKEN_FILE, path), F_OK) != 0) {
