@@ -48,7 +48,7 @@ t "a HEAD request is answered" answers 200 m1 metrics -I -H "$(bearer partial/ri
 t "probes, HEAD and refused requests do not count as scrapes" says monitoring "^nothing has fetched the metrics since the daemon started on m1, m2, m3"
 t "one member is scraped" answers 200 m1 metrics -H "$(bearer partial/ringkeep.token)"
 t "members that were not scraped remain a finding" finds monitoring "m2 m3"
-t "so soon after their start, plain status does not report them" prints_no "fetched the metrics" admin m1 status
+t "plain status does not report members that have just started" prints_no "fetched the metrics" admin m1 status
 
 t "the printed fix writes Prometheus's files" paste_fix monitoring "${as_po[@]}"
 t "only their owner reads the token" is "$(stat -c %a prometheus/ringkeep.token)" 600
