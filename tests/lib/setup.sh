@@ -8,11 +8,11 @@ cd "$DIR" || exit 1
 under=() # a program that runs setup
 
 rk() { "$BUILD/ringkeep" --socket "$DIR/$1/ctl/admin.sock" "${@:2}"; }
-# MTK names the file that the member is started with.
+# MTK names the file that the member is started with. AS and AT replace its name and address.
 set_up() { # set_up MEMBER ARGUMENT..: starts the member when setup asks for that, and keeps the output in MEMBER.out
     local m=$1 running code
     : >"$m.out"
-    setsid -w "${under[@]}" "$BUILD/ringkeep" setup "$@" --dir "$DIR/$m" --address "127.0.0.1:$((BASE + ${m#m} * 10))" \
+    setsid -w "${under[@]}" "$BUILD/ringkeep" setup "${AS:-$m}" "${@:2}" --dir "$DIR/$m" --address "${AT:-127.0.0.1}:$((BASE + ${m#m} * 10))" \
         <"${INPUT:-/dev/null}" >"$m.out" 2>&1 &
     running=$!
     while kill -0 "$running" 2>/dev/null; do

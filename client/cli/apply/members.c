@@ -194,7 +194,7 @@ static enum err await_unsealed(struct apply *a, const struct declared_member *m)
     a->gave_up = true;
     return cli_error(a->s, ERR_TIMEOUT,
                      "member %s is still in state '%s'; see 'ringkeep status' on it and its log, "
-                     "and run apply again",
+                     "and repeat the command",
                      m->name, format_field(status_of(a, m), "state"));
 }
 

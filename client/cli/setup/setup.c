@@ -25,10 +25,15 @@
 
 /* Waits until the member enters the state `wanted` or, with `leaves`, until it leaves that
  * state. */
-static enum err wait_state(struct apply *a, enum state_member wanted, bool leaves)
+static enum err wait_state(const struct setup *x,
+                           struct apply *a,
+                           enum state_member wanted,
+                           bool leaves)
 {
+    struct setup_wait w = { .what = leaves ? "the core to answer" : "the member to serve" };
     uint64_t since_ms = 0;
     do {
+        setup_wait_note(x, &w);
         TRY(step_read(a, NULL, "status", NULL, &a->status[0]));
         if ((step_state(a, a->d->members) == wanted) != leaves) {
             return ERR_OK;
@@ -94,8 +99,8 @@ static enum err invite(struct cli *s, json_t *tokens)
         shell_word_put(s->out, s->options.secrets);
         (void)fputc('\n', s->out);
     } else if (!s->options.json) {
-        (void)fprintf(s->out, "next  on another machine: ringkeep setup NAME %s%s\n", f->text,
-                      s->options.secrets != NULL ? " --secrets FILE" : "");
+        (void)fprintf(s->out, "next  on another machine: ringkeep setup NAME %s --address HOST%s\n",
+                      f->text, s->options.secrets != NULL ? " --secrets FILE" : "");
     }
     REQUIRE(json_array_append_new(tokens, json_string(f->text)) == 0, ERR_NOMEM);
     return ERR_OK;
@@ -265,14 +270,27 @@ static bool is_outside_cluster(enum state_member state)
     return state == STATE_MEMBER_UNINITIALISED || state == STATE_MEMBER_INITIALISED;
 }
 
+static enum err fit_core(struct setup *x, struct apply *a)
+{
+    bool renewed = false;
+    TRY(setup_draft_renew_core(x, a, &renewed));
+    if (!renewed) {
+        return ERR_OK;
+    }
+    return wait_state(x, a, STATE_MEMBER_SILENT, true);
+}
+
 static enum err converge(struct apply *a)
 {
     struct enrollment *e = (struct enrollment *)a;
     struct setup *x = e->x;
     const struct declared_member *m = a->d->members;
-    TRY(wait_state(a, STATE_MEMBER_SILENT, true));
+    TRY(wait_state(x, a, STATE_MEMBER_SILENT, true));
     if (x->resumes) {
-        TRY(wait_state(a, STATE_MEMBER_RESTORING, true));
+        TRY(wait_state(x, a, STATE_MEMBER_RESTORING, true));
+    }
+    if (step_state(a, m) == STATE_MEMBER_INITIALISED) {
+        TRY(fit_core(x, a));
     }
     const bool new_core = step_state(a, m) == STATE_MEMBER_UNINITIALISED;
     x->is_member = !is_outside_cluster(step_state(a, m));
@@ -299,7 +317,8 @@ static enum err converge(struct apply *a)
     } else {
         TRY(enter_cluster(x, a));
     }
-    TRY(wait_state(a, STATE_MEMBER_AUTHORIZED, false));
+    setup_draft_end(x);
+    TRY(wait_state(x, a, STATE_MEMBER_AUTHORIZED, false));
     TRY(apply_key_grace(a));
     if (x->guided) {
         TRY(setup_kit_finish(x, a));
@@ -352,7 +371,7 @@ static bool names_only_host(struct setup *x)
 static enum err finish_host(struct apply *a)
 {
     struct setup *x = ((struct enrollment *)a)->x;
-    TRY(wait_state(a, STATE_MEMBER_SILENT, true));
+    TRY(wait_state(x, a, STATE_MEMBER_SILENT, true));
     const enum state_member state = step_state(a, a->d->members);
     x->is_member = !is_outside_cluster(state) || !step_is(a->status[0], "cluster_id", "");
     if (!x->is_member) {
@@ -425,6 +444,8 @@ static enum err check_secrets(struct cli *s)
     PASSWORD_SCOPED p = { .size = 0 };
     const struct cli_options *o = &s->options;
     struct stat st;
+    TRY(setup_check_parent(s, "--secrets-out", o->secrets_out));
+    TRY(setup_check_parent(s, "--domain-out", o->domain_out));
     if (o->secrets_out == NULL) {
         return secrets_file_get(s, "so", &p);
     }

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/address.h"
 #include "base/child.h"
 #include "base/file.h"
 #include "base/shell_word.h"
@@ -44,6 +45,20 @@ static void print_remote(FILE *out, const char *option, const char *value)
     }
 }
 
+/* Another machine cannot listen at an address of this one. */
+static void print_monitoring(FILE *out, const char *address)
+{
+    char host[LIMIT_ADDRESS];
+    unsigned port = 0;
+    if (address != NULL && address_split(address, host, sizeof host, &port) == ERR_OK &&
+        !bytes_start_with(bytes_of_text(host), "127.") && strcmp(host, "0.0.0.0") != 0 &&
+        strcmp(host, "::1") != 0 && strcmp(host, "::") != 0) {
+        (void)fprintf(out, " --monitoring IP:%u", port);
+    } else {
+        print_remote(out, "--monitoring", address);
+    }
+}
+
 void setup_host_print(const struct cli *s)
 {
     const struct cli_options *o = &s->options;
@@ -51,7 +66,7 @@ void setup_host_print(const struct cli *s)
     print_remote(s->out, "--backup-dir", o->backup_dir);
     print_remote(s->out, "--audit-to", o->audit_to);
     print_remote(s->out, "--audit-ca", o->audit_ca);
-    print_remote(s->out, "--monitoring", o->monitoring);
+    print_monitoring(s->out, o->monitoring);
     if (o->auto_unseal) {
         (void)fputs(" --auto-unseal", s->out);
     }
@@ -97,17 +112,31 @@ static enum err give_to_daemon(struct cli *s, const char *path)
     return ERR_OK;
 }
 
+enum err setup_host_prepare(struct setup *x)
+{
+    const char *path = x->s->options.backup_dir;
+    if (path == NULL) {
+        return ERR_OK;
+    }
+    const bool existed = access(path, F_OK) == 0;
+    TRY(setup_check_parent(x->s, "--backup-dir", path));
+    TRY(cli_file_directory(x->s, path));
+    const enum err e = give_to_daemon(x->s, path);
+    if (e != ERR_OK && !existed) {
+        (void)rmdir(path);
+    }
+    return e;
+}
+
 /* The service does not require the volume: without it backups fail, but keys are still served. */
 static enum err install_backup_directory(struct setup *x)
 {
     const char *path = x->s->options.backup_dir;
     char text[PATH_MAX + 128];
-    TRY(cli_file_directory(x->s, path));
-    TRY(give_to_daemon(x->s, path));
-    TRY(setup_config_add(x, "backup", "folder", path, &x->needs_restart));
+    TRY(setup_config_set(x, "backup", "folder", path, &x->needs_restart));
     (void)snprintf(text, sizeof text,
                    "[Unit]\nAfter=remote-fs.target\n[Service]\nReadWritePaths=-%s\n", path);
-    return setup_drop_in(x, MACHINE_DROP_IN "/backup.conf", text);
+    return setup_drop_in(x, SETUP_BACKUP_DROP_IN, text);
 }
 
 enum err setup_host_configure(struct setup *x)

@@ -67,7 +67,15 @@ enum err setup_kit_prepare(struct setup *x)
     if (!x->resumes) {
         TRY(check_unused(x));
     }
-    TRY(cli_file_directory(x->s, o->kit));
+    return setup_check_parent(x->s, "--kit", o->kit);
+}
+
+enum err setup_kit_create(struct setup *x)
+{
+    if (!x->guided) {
+        return ERR_OK;
+    }
+    TRY(cli_file_directory(x->s, x->s->options.kit));
     return setup_shares_prepare(x);
 }
 
@@ -133,12 +141,14 @@ static bool schedule_fails(const struct apply *a)
 
 /* The member runs one job at a time, and a new schedule starts one. If that fails, the next backup
  * reports the cause. The failure of the job `earlier` does not count. */
-static enum err await_jobs(struct apply *a, const char *earlier)
+static enum err await_jobs(const struct setup *x, struct apply *a, const char *earlier)
 {
+    struct setup_wait w = { .what = "the first backup" };
     json_auto_t *job = NULL;
     uint64_t since_ms = 0;
     bool done = false;
     do {
+        setup_wait_note(x, &w);
         TRY(step_read(a, NULL, "status", NULL, &a->status[0]));
         TRY(step_read(a, NULL, "backup progress", NULL, &job));
         const bool failed = schedule_fails(a) && !step_is(job, "job_id", earlier);
@@ -149,7 +159,7 @@ static enum err await_jobs(struct apply *a, const char *earlier)
 }
 
 /* After a failure, the member tries again at once only if its schedule changes. */
-static enum err start_schedule(struct apply *a)
+static enum err start_schedule(const struct setup *x, struct apply *a)
 {
     json_auto_t *failed = NULL;
     if (schedule_fails(a)) {
@@ -157,7 +167,7 @@ static enum err start_schedule(struct apply *a)
         TRY(send_for_cluster(a, "backup schedule", "0", NULL));
     }
     TRY(send_for_cluster(a, "backup schedule", BACKUP_HOURS, BACKUPS_KEPT));
-    return await_jobs(a, failed != NULL ? format_field(failed, "job_id") : "");
+    return await_jobs(x, a, failed != NULL ? format_field(failed, "job_id") : "");
 }
 
 static enum err take_backup(struct setup *x, int fd)
@@ -237,7 +247,7 @@ enum err setup_kit_finish(struct setup *x, struct apply *a)
     if (x->resets) {
         TRY(send_setting(a, "po allow-reset", "on"));
     }
-    TRY(start_schedule(a));
+    TRY(start_schedule(x, a));
     TRY(first_backup(x));
     return write_instructions(x, a->status[0]);
 }

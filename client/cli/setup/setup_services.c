@@ -270,7 +270,7 @@ enum err setup_services_configure(struct setup *x)
     if (!address_is_loopback(listen)) {
         TRY(require_token(x));
     }
-    return setup_config_add(x, "monitoring", "listen", listen, &x->needs_reload);
+    return setup_config_set(x, "monitoring", "listen", listen, &x->needs_reload);
 }
 
 enum err setup_services_finish(struct setup *x)
