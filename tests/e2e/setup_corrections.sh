@@ -51,7 +51,7 @@ kit=(--secrets kit/cluster.secrets)
 rk m1 --json member invite "${kit[@]}" >invited
 token=$(json 'd["token"]' <invited)
 install -m 600 <(printf 'so = the password of another cluster\ndomain = the secret of another cluster\n') other.secrets
-t "the secrets of another cluster are refused" refused 4 set_up m2 "$token" --secrets other.secrets
+t "the secrets of another cluster are refused" refused_text 1 'the cluster secret .* is wrong' set_up m2 "$token" --secrets other.secrets
 read -ra advice < <(json 'd["next"].split("run: ringkeep setup ")[1].split(";")[0]' <invited | sed "s/NAME/m2/; s/TOKEN/$token/; s/HOST/127.0.0.1/")
 t "the advised command joins with the right secrets" set_up "${advice[@]}" "${kit[@]}"
 t "the core with the wrong password is replaced" grep 'another password, so a new core takes its place' m2.out
@@ -71,9 +71,9 @@ t "so does the advice to change its password" is "$(words "${second%%; and creat
 t "so does the advice to create its KRCO" is "$(words "$third")" "[role][set][$label][krco]"
 next=$(create -- --force)
 t "a label does not become an option" is "${next%%;*}" "run: ringkeep keyring assign KEYRING CLIENT"
-t "a client's name stays one word" is "$(words "$(rk m1 client register "$label" --out client "${kit[@]}" 2>&1 | sed -n 's/.*give the client a keyring: //p')")" \
+t "a client's name stays one word" is "$(words "$(rk m1 client register "$label" --out client "${kit[@]}" 2>&1 | tee /dev/stderr | sed -n 's/.*give the client a keyring: //p')")" \
     "[keyring][assign][KEYRING][$label]"
-t "so does a directory" is "$(words "$("$BUILD/ringkeep" client key "$label" | sed -n 's/.*on a member: //p')")" \
+t "so does a directory" is "$(words "$("$BUILD/ringkeep" client init "$label" | sed -n 's/.*on a member: //p')")" \
     "[client][register][NAME][$label/client.spki][--out][$label]"
 t "no pasted line has run a command" test ! -e ran
 cat >sample.c <<'END'

@@ -50,7 +50,7 @@ start_member m2
 t "the other cluster is back" wait_ok 20 m2 member_is m2 sealed
 t "it is unsealed" rk m2 cluster unseal --secrets other/cluster.secrets
 rm -rf home/.config
-SLOW_START=4 t "a name that does not resolve only gets a warning" refused_text 4 'warning: the name m1.invalid does not resolve' \
+SLOW_START=4 t "a name that does not resolve only gets a warning" refused_text 1 'warning: the name m1.invalid does not resolve' \
     setup m1 "$token" --address m1.invalid --kit typo --mtk $mtk
 t "a slow start is not silent" grep 'still waiting for the member to start' out
 t "the failed join has left an initialized core" state_is initialised
@@ -73,7 +73,7 @@ t "the listener closes without its setting" wait_ok 20 "the reload" closed
 cp $config working.conf
 t "a port that the daemon may not open is reported" refused_text 1 'the member does not open the monitoring port' setup --monitoring 127.0.0.1:80
 t "that change is undone" cmp working.conf $config
-t "a setting that the daemon rejects is reported" refused_text 2 'the member would reject these options' setup --monitoring '[::1%lo]:9410'
+t "a setting that the daemon rejects is reported" refused_text 2 'the member would reject these options' setup --monitoring '[::1%1]:9410'
 t "that one is undone too" cmp working.conf $config
 t "the corrected command works" setup --monitoring 127.0.0.1:9410
 systemctl stop
