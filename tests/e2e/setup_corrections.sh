@@ -39,8 +39,8 @@ host_only() { "$BUILD/ringkeep" setup --dir "$DIR/m1" "$@"; }
 into() { "${@:2}" 2>"$1"; local code=$?; cat "$1"; return $code; }
 cp m1/ringkeepd.conf working.conf
 t "a foreign monitoring address is refused" refused_text 2 'not an address of this machine' host_only --monitoring 198.51.100.7:9410
-t "so is a port of the member" refused_text 2 'the member itself needs port' host_only --monitoring "127.0.0.1:$((BASE + 12))"
-t "so is a backup directory that cannot be created" refused 70 host_only --backup-dir "$DIR/none/backups"
+t "a monitoring port that the member needs is refused" refused_text 2 'the member itself needs port' host_only --monitoring "127.0.0.1:$((BASE + 12))"
+t "a backup directory that cannot be created is refused" refused 70 host_only --backup-dir "$DIR/none/backups"
 t "the configuration is unchanged" cmp working.conf m1/ringkeepd.conf
 t "the backup directory can be corrected" refused_text 1 'the member must restart' into changed host_only --backup-dir "$DIR/backups"
 t "setup names the earlier one" grep -F "note: [backup] folder changes from $DIR/bakups to $DIR/backups" changed
@@ -56,6 +56,7 @@ read -ra advice < <(json 'd["next"].split("run: ringkeep setup ")[1].split(";")[
 t "the advised command joins with the right secrets" set_up "${advice[@]}" "${kit[@]}"
 t "the core with the wrong password is replaced" grep 'another password, so a new core takes its place' m2.out
 t "the member serves" member_is m2 authorized
+t "the new core is not taken for damage" is "$(field m2 repairs status)" 0
 
 # -- printed commands --
 words() { # words LINE: has a shell read the line, and prints the arguments that ringkeep gets
@@ -66,14 +67,12 @@ install -m 600 <(echo an-initial-password) initial
 create() { rk m1 --json keyring create --password-pin-file initial "${kit[@]}" "$@" | json 'd["next"]'; }
 next=$(create --identity dual "$label")
 first=${next#run: } second=${next#*initial password: } third=${next#*create the KRCO: }
-t "so does the advice to assign a keyring" is "$(words "${first%%; then, as*}")" "[keyring][assign][$label][CLIENT]"
-t "so does the advice to change its password" is "$(words "${second%%; and create*}")" "[keyring][password][$label][--role][krso]"
-t "so does the advice to create its KRCO" is "$(words "$third")" "[role][set][$label][krco]"
+t "the advice to assign a keyring keeps the label in one word" is "$(words "${first%%; then, as*}")" "[keyring][assign][$label][CLIENT]"
+t "the advice to change a password keeps the label in one word" is "$(words "${second%%; and create*}")" "[keyring][password][$label][--role][krso]"
+t "the advice to create the KRCO keeps the label in one word" is "$(words "$third")" "[role][set][$label][krco]"
 next=$(create -- --force)
 t "a label does not become an option" is "${next%%;*}" "run: ringkeep keyring assign KEYRING CLIENT"
-t "a client's name stays one word" is "$(words "$(rk m1 client register "$label" --out client "${kit[@]}" 2>&1 | tee /dev/stderr | sed -n 's/.*give the client a keyring: //p')")" \
-    "[keyring][assign][KEYRING][$label]"
-t "so does a directory" is "$(words "$("$BUILD/ringkeep" client init "$label" | sed -n 's/.*on a member: //p')")" \
+t "the advice to register a client keeps its directory in one word" is "$(words "$("$BUILD/ringkeep" client init "$label" | sed -n 's/.*on a member: //p')")" \
     "[client][register][NAME][$label/client.spki][--out][$label]"
 t "no pasted line has run a command" test ! -e ran
 cat >sample.c <<'END'

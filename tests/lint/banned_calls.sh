@@ -28,6 +28,7 @@ renames=(
     ':!raft-glue/log_repair.c'             # moves a damaged Raft log aside
     ':!client/cli/app/stage.c'             # replaces a file by a link
     ':!client/cli/command/client_setup.c'  # moves an old configuration aside
+    ':!client/cli/setup/setup_draft.c'     # moves an unused core aside
     ':!gateway/setup/files.c'              # another program uses a restored configuration before it gets its name
 )
 ban "write files with file_save or file_writer_open (base/file.h)" '\b(rename(at2?)?|linkat|uv_fs_rename)\(' "${product[@]}" ':!base/os/' "${renames[@]}"

@@ -34,7 +34,7 @@ ONLY = {
 PROCESSES = ("hsm-sim/core/", "hsm-sim/driver/", "hsm-sim/launcher/", "hsm-sim/module/")
 # The client library also builds for Windows, so it may include only the system headers that MinGW-w64 has.
 LIBRARY = re.compile("base/(?!os/)|proto/|client/(?!cli/)")
-LINUX_ONLY = re.compile(r"base/(auto_unseal|child|control|disk_space|executor\w*|launcher_report|location|mailbox|mtk_claim|reject|tpm)\.|base/rsyslog/|proto/audit/order\.")
+LINUX_ONLY = re.compile(r"base/(auto_unseal|child|control|disk_space|executor\w*|launcher_report|listen_check|location|mailbox|mtk_claim|reject|tpm)\.|base/rsyslog/|proto/audit/order\.")
 PORTABLE = re.compile(r"(assert|ctype|errno|fcntl|inttypes|limits|pthread|sched|search|std\w+|strings?|time|unistd"
                       r"|sys/(param|stat|types)|jansson|\w+\.pb-c|(openssl|p11-kit|protobuf-c)/.*)\.h")
 INCLUDE = re.compile(r'^\s*#\s*include\s+([<"])([^>"]+)[>"]')

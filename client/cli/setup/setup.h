@@ -146,7 +146,7 @@ pid_t setup_find_launcher(const struct setup *x); /* 0 if there is none that set
 enum err setup_stop_begin(struct setup *x) MUST_USE;
 enum err setup_stop(struct setup *x) MUST_USE;
 enum err setup_stop_failed(struct setup *x) MUST_USE; /* reports it */
-enum err setup_start(struct setup *x) MUST_USE;
+enum err setup_start_member(struct setup *x) MUST_USE;
 
 /* -- setup_locations.c -- */
 void setup_locations_warn(const struct setup *x);

@@ -127,10 +127,9 @@ enum err setup_check_config(struct setup *x)
     }
     return cli_error(x->s, ERR_EXISTS,
                      "setup: %s says that this member is '%s' at %s, not '%s' at %s. Use the "
-                     "configured values, or correct the [member] section, restart the member%s "
-                     "and run setup again",
-                     machine_path(x->s, "ringkeepd.conf", path), name, client, x->name, wanted,
-                     setup_has_systemd(x) ? " (systemctl restart ringkeep)" : "");
+                     "configured values, or correct the [member] section, restart the member and "
+                     "run setup again",
+                     machine_path(x->s, "ringkeepd.conf", path), name, client, x->name, wanted);
 }
 
 /* -- editing -- */

@@ -71,7 +71,7 @@ void setup_draft_end(const struct setup *x)
 
 enum err setup_draft_discard_core(struct setup *x, const char *difference)
 {
-    char core[CLI_PATH], aside[CLI_PATH], name[32];
+    char core[CLI_PATH], aside[CLI_PATH], exported[CLI_PATH], name[48];
     unsigned n = 0;
     TRY(setup_stop(x));
     FD_SCOPED lock = open(machine_path(x->s, ".", core), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -80,6 +80,9 @@ enum err setup_draft_discard_core(struct setup *x, const char *difference)
         (void)snprintf(name, sizeof name, "core.unused-%u", ++n);
     } while (access(machine_path(x->s, name, aside), F_OK) == 0 && n < UNUSED_CORES);
     REQUIRE(rename(machine_path(x->s, "core", core), aside) == 0, syserr("rename %s", core));
+    /* The daemon would take the old core's exported audit log for damage. */
+    (void)snprintf(name, sizeof name, "core.unused-%u/exported", n);
+    (void)rename(machine_path(x->s, "audit", core), machine_path(x->s, name, exported));
     (void)fprintf(x->s->err,
                   "ringkeep: note: the unfinished setup gave its core %s, so a new core takes its "
                   "place; the unused one is kept in %s\n",
@@ -161,6 +164,7 @@ enum err setup_draft_renew_core(struct setup *x, struct apply *a, bool *renewed)
     if (!*renewed) {
         return ERR_OK;
     }
-    TRY(setup_draft_discard_core(x, policies ? "other policies" : "another password"));
-    return setup_start(x);
+    const char *difference = policies ? "other policies" : "another password";
+    TRY(setup_draft_discard_core(x, difference));
+    return setup_start_member(x);
 }

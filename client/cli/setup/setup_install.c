@@ -53,12 +53,13 @@ static void saved_drop(struct saved *v)
 
 static enum err save(struct setup *x, struct saved *v)
 {
-    const char *const paths[SAVED_FILES] = { setup_config_path(x, v->config), SETUP_MTK_DROP_IN,
-                                             SETUP_BACKUP_DROP_IN };
-    v->count = x->s->options.dir == NULL ? SAVED_FILES : 1;
+    v->file[0].path = setup_config_path(x, v->config);
+    v->file[1].path = SETUP_MTK_DROP_IN;
+    v->file[2].path = SETUP_BACKUP_DROP_IN;
+    /* A new member keeps its drop-ins, which must match its draft. */
+    v->count = x->s->options.dir == NULL && !x->correctable ? SAVED_FILES : 1;
     for (size_t i = 0; i < v->count; i++) {
         struct saved_file *f = &v->file[i];
-        f->path = paths[i];
         f->existed = access(f->path, F_OK) == 0;
         if (f->existed) {
             TRY(cli_file_read(x->s, f->path, SETUP_FILE_MAX, &f->text));
@@ -157,7 +158,7 @@ static enum err change(struct setup *x, struct saved *v)
     if (!x->stopped && setup_find_member(x)) {
         return reconfigure(x);
     }
-    TRY(setup_start(x));
+    TRY(setup_start_member(x));
     x->needs_reload = x->needs_restart = false;
     return ERR_OK;
 }
@@ -183,16 +184,13 @@ static enum err check(struct setup *x)
 enum err setup_install(struct setup *x)
 {
     __attribute__((cleanup(saved_drop))) struct saved v = { .count = 0 };
-    const char *dir = x->s->options.dir;
+    const char *dir = x->s->options.dir != NULL ? x->s->options.dir : MACHINE_DIRECTORY;
     TRY(check(x));
     TRY(setup_kit_create(x));
     TRY(setup_host_prepare(x));
-    TRY(setup_make_directory(x->s, dir != NULL ? dir : MACHINE_DIRECTORY, 0711));
+    TRY(setup_make_directory(x->s, dir, 0711));
     TRY(setup_config_install(x));
     TRY(save(x, &v));
-    if (x->correctable) {
-        v.count = 1; /* the drop-ins of a draft must match its record */
-    }
     const enum err e = change(x, &v);
     if (x->failed) {
         TRY(roll_back(x, &v));

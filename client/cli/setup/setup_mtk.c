@@ -81,7 +81,7 @@ enum err setup_mtk_check(struct setup *x)
 {
     char own[CLI_PATH];
     if (x->has_draft && x->mtk[0] == '\0' && !x->tpm && x->draft_mtk[0] != '\0') {
-        (void)snprintf(x->mtk, sizeof x->mtk, "%s", x->draft_mtk);
+        memcpy(x->mtk, x->draft_mtk, sizeof x->mtk);
         (void)fprintf(x->s->err, "ringkeep: note: the MTK stays in %s, as chosen earlier\n",
                       x->mtk);
     }

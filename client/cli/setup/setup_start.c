@@ -277,8 +277,9 @@ static enum err print_start_command(struct setup *x)
     char launcher[PATH_MAX], given[CLI_PATH], dir[PATH_MAX];
     FILE *out = x->s->err;
     TRY(cli_find_program(x->s, "ringkeep-run", launcher));
-    (void)fprintf(out, "ringkeep: no service manager starts this member. Run the following command "
-                       "in another terminal or from your init system; setup waits for it.\n");
+    (void)fprintf(x->s->err,
+                  "ringkeep: no service manager starts this member. Run the following command "
+                  "in another terminal or from your init system; setup waits for it.\n");
     put_word(out, "  ", launcher);
     put_word(out, " --dir ", realpath(machine_path(x->s, ".", given), dir) != NULL ? dir : given);
     put_word(out, " --bin ", dirname(launcher));
@@ -360,7 +361,7 @@ static enum err await_start(struct setup *x, struct start *w)
     }
 }
 
-enum err setup_start(struct setup *x)
+enum err setup_start_member(struct setup *x)
 {
     struct start w = { .systemctl = 0 };
     TRY(await_stop(x));
