@@ -84,6 +84,34 @@ static int check_purpose(int good, X509_STORE_CTX *store)
     return 1;
 }
 
+/* Accepts a chain that reaches a CA of the file whose own issuer is missing there. That is only the
+ * second attempt: OpenSSL ends a partial chain at its first trusted certificate, and would ignore
+ * the constraints and dates of a root that the file does have. */
+static int verify_site(X509_STORE_CTX *full, void *arg)
+{
+    (void)arg;
+    if (X509_verify_cert(full) == 1) {
+        return 1;
+    }
+    if (X509_STORE_CTX_get_error(full) != X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT) {
+        return 0;
+    }
+    X509_STORE_CTX *partial = X509_STORE_CTX_new_ex(crypt_ossl_library(), NULL);
+    bool good = partial != NULL &&
+                X509_STORE_CTX_init(partial, X509_STORE_CTX_get0_store(full),
+                                    X509_STORE_CTX_get0_cert(full),
+                                    X509_STORE_CTX_get0_untrusted(full)) == 1 &&
+                X509_VERIFY_PARAM_set1(X509_STORE_CTX_get0_param(partial),
+                                       X509_STORE_CTX_get0_param(full)) == 1;
+    if (good) {
+        X509_STORE_CTX_set_flags(partial, X509_V_FLAG_PARTIAL_CHAIN);
+        good = X509_verify_cert(partial) == 1;
+        X509_STORE_CTX_set_error(full, X509_STORE_CTX_get_error(partial));
+    }
+    X509_STORE_CTX_free(partial);
+    return good;
+}
+
 static bool set_groups(SSL_CTX *ctx, bool classical)
 {
     return (!classical && SSL_CTX_set1_groups_list(ctx, GROUPS_HYBRID) == 1) ||
@@ -145,6 +173,9 @@ static enum err set_trust(SSL_CTX *ctx, const struct tls_options *o)
         case TLS_TRUST_CA:
             assert(o->ca_path != NULL);
             SSL_CTX_set_verify(ctx, require_certificate, o->any_purpose ? NULL : check_purpose);
+            if (o->any_purpose) {
+                SSL_CTX_set_cert_verify_callback(ctx, verify_site, NULL);
+            }
             REQUIRE(SSL_CTX_load_verify_file(ctx, o->ca_path) == 1, ERR_CONFIG);
             return ERR_OK;
         case TLS_TRUST_NONE:

@@ -38,9 +38,11 @@ struct tls_options {
     const char *cert_path, *key_path; /* NULL for a client without identity */
     const char *ca_path;              /* TLS_TRUST_CA only */
     bool resumption;
-    bool classical;   /* behave like a library without ML-KEM */
-    bool any_purpose; /* TLS_TRUST_CA with a site's CA: certificates need not name a purpose */
-    bool tls12;       /* also TLS 1.2 with ECDHE and AEAD, for other vendors' clients */
+    bool classical; /* behave like a library without ML-KEM */
+    /* TLS_TRUST_CA with a site's CA: certificates need not name a purpose, and the CA need not be
+     * a root. */
+    bool any_purpose;
+    bool tls12; /* also TLS 1.2 with ECDHE and AEAD, for other vendors' clients */
 };
 
 enum err tls_context_open(const struct tls_options *options, struct tls_context **out) MUST_USE;
