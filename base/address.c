@@ -89,3 +89,14 @@ bool address_is_loopback(const char *text)
     return address_split(text, host, sizeof host, &port) == ERR_OK &&
            (strcmp(host, "::1") == 0 || (strncmp(host, "127.", 4) == 0 && os_ip_is_valid(host, 4)));
 }
+
+bool address_with_port(const char *text, unsigned port, char *out, size_t size)
+{
+    int length;
+    if (address_is_valid(text)) {
+        length = snprintf(out, size, "%s", text);
+    } else {
+        length = snprintf(out, size, "%s:%u", text, port);
+    }
+    return length > 0 && (size_t)length < size && address_is_valid(out);
+}

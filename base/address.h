@@ -19,5 +19,7 @@ bool address_is_name(const char *host);
 bool address_is_valid(const char *text);
 /* Whether the text is "host:port" with a loopback IP address. */
 bool address_is_loopback(const char *text);
+/* Copies "host:port", or adds `port` to a lone host. Returns whether the result is valid. */
+bool address_with_port(const char *text, unsigned port, char *out, size_t size);
 
 #endif

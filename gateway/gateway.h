@@ -35,10 +35,11 @@ struct gateway {
     struct gateway_pool *kms, *kmip; /* NULL unless the protocol is configured */
     struct access_log *log;
     struct gateway_endpoint transit_endpoint, kmip_endpoint;
-    bool checking;              /* services only validate: `open` must not listen or create files */
-    bool kms_failing;           /* the last KMS Status call failed */
-    struct http_server *server; /* the transit API's, or NULL */
-    unsigned active;            /* transit requests in progress */
+    bool checking;    /* services only validate: `open` must not listen or create files */
+    bool kms_failing; /* the last KMS Status call failed */
+    _Atomic uint64_t kmip_ready_until_ms; /* with KMIP applications; on the boot clock */
+    struct http_server *server;           /* the transit API's, or NULL */
+    unsigned active;                      /* transit requests in progress */
 };
 
 /* Returns the mount of this name, or NULL. Any thread. */

@@ -14,7 +14,9 @@
 #include "gateway/auth/auth.h"
 #include "gateway/copy/copy.h"
 #include "gateway/kmip/admin.h"
+#include "gateway/kmip/application.h"
 #include "gateway/kmip/kmip.h"
+#include "gateway/kmip/registry.h"
 #include "gateway/kmip/unreadable.h"
 #include "gateway/kms/kms.h"
 #include "gateway/limits.h"
@@ -50,7 +52,8 @@ static const char usage[] =
     "       ringkeep-gateway [--config FILE] revoke-tokens\n"
     "       ringkeep-gateway [--config FILE] vault-copy URL --token-file FILE [OPTION ..]\n"
     "       ringkeep-gateway [--config FILE] kmip-import KEYS.json [--owner CERTIFICATE]\n"
-    "       ringkeep-gateway [--config FILE] kmip-assign ID|SUBJECT|unowned --owner CERTIFICATE\n\n"
+    "       ringkeep-gateway [--config FILE] kmip-assign ID|SUBJECT|unowned --owner CERTIFICATE\n"
+    "       ringkeep-gateway [--config FILE] kmip-retire ADDRESS\n\n"
     "Serves Ringkeep's keyrings over the network. FILE defaults to " SERVICE_CONFIG ".\n"
     "  setup          Create a keyring, a client, a certificate and FILE, and start the\n"
     "                 gateway. Repeat it to resume, or to correct an address\n"
@@ -64,7 +67,8 @@ static const char usage[] =
     "                 OpenBao at URL. Repeat it to resume, or to bring what has changed\n"
     "  kmip-import    Import another KMIP server's objects with their identifiers and names\n"
     "  kmip-assign    Give the client with CERTIFICATE one KMIP object, all those of an earlier\n"
-    "                 SUBJECT, or all without an owner\n\n"
+    "                 SUBJECT, or all without an owner\n"
+    "  kmip-retire    Omit a gateway that is gone from the settings of KMIP applications\n\n"
     "Options of setup:\n"
     "  --address HOST[:PORT]  Where applications reach the gateway (default: 127.0.0.1:8200)\n"
     "  --monitoring IP:PORT   For health checks (default: the next port, on 127.0.0.1)\n"
@@ -79,6 +83,11 @@ static const char usage[] =
     "                         mounted. All other paths are those of HOST\n"
     "  --restore              Bring back the gateway NAME from the kit; it needs --tokens\n"
     "  --tokens keep|revoke   With keep, tokens that were revoked after the backup work again\n"
+    "  --kmip                 Also serve KMIP, for 'ringkeep app add NAME --kmip'\n"
+    "  --kmip-address HOST[:PORT]  Where its clients reach this gateway (default: the host of\n"
+    "                         --address, and the port 5696)\n"
+    "  --kmip-keyring LABEL   Its keyring, to create or use (default: kmip)\n"
+    "  --kmip-pin-file FILE   That keyring's password, if it exists and no kit has it\n"
     "  --no-start             Only write the files\n"
     "As for 'ringkeep app add': --member, --via, --socket, --pins, --secrets, --po-pin-file,\n"
     "--co-pin-file and --policy.\n\n"
@@ -180,7 +189,8 @@ static enum err check(struct process *p)
     for (size_t i = 0; i < SERVICES; i++) {
         TRY(services[i]->open(g, &p->running[i]));
     }
-    if (g->transit_endpoint.section != NULL && g->mount_count > 1 && p->config.auth_mount_implied) {
+    if (g->transit_endpoint.section != NULL && p->config.transit_mounts > 1 &&
+        p->config.auth_mount_implied) {
         log_warn("[transit] auth_mount is not set, so every mount depends on the keyring of '%s' "
                  "for tokens, policies and roles; set it, preferably to a mount used only for them",
                  p->config.transit.auth_mount);
@@ -295,6 +305,10 @@ static bool take_setup_option(struct setup_options *o, int option, const char *n
         case 'H': o->ssh = optarg; return true;
         case 'I': o->kit_on_stdin = true; return true;
         case 'x': o->tokens = optarg; return true;
+        case 'K': o->kmip = true; return true;
+        case 'A': o->kmip_address = optarg; return true;
+        case 'G': o->kmip_keyring = optarg; return true;
+        case 'J': o->kmip_pin_file = optarg; return true;
         case 'r': break;
         default: return false;
     }
@@ -351,6 +365,10 @@ static const struct option options[] = { VALUED("config", 'c'),
                                          { "kit-on-stdin", no_argument, NULL, 'I' },
                                          { "startup", no_argument, NULL, 'U' },
                                          { "restore", no_argument, NULL, 'e' },
+                                         { "kmip", no_argument, NULL, 'K' },
+                                         VALUED("kmip-address", 'A'),
+                                         VALUED("kmip-keyring", 'G'),
+                                         VALUED("kmip-pin-file", 'J'),
                                          VALUED("member", 'r'),
                                          VALUED("via", 'r'),
                                          VALUED("socket", 'r'),
@@ -405,13 +423,13 @@ static bool parse(int count, char **words, struct arguments *a)
     a->command = optind < count ? words[optind] : "";
     const bool kmip = is(a, "kmip-import") || is(a, "kmip-assign");
     const bool plain = is(a, "setup") || is(a, "check") || is(a, "root-token") ||
-                       is(a, "revoke-tokens") || is(a, "app");
-    const bool copies = is(a, "vault-copy");
-    a->copy.url = a->operand = kmip || copies ? words[optind + 1] : NULL;
+                       is(a, "revoke-tokens") || is(a, "app") || is(a, "kmip-app");
+    const bool copies = is(a, "vault-copy"), has_operand = kmip || copies || is(a, "kmip-retire");
+    a->copy.url = a->operand = has_operand ? words[optind + 1] : NULL;
     return valid &&
-           count - optind == (kmip || copies ? 2
-                              : plain        ? 1
-                                             : 0) &&
+           count - optind == (has_operand ? 2
+                              : plain     ? 1
+                                          : 0) &&
            (a->owner == NULL || kmip) && (!a->has_copy_option || copies) &&
            (!a->has_setup_option || is(a, "setup")) && (!a->startup || is(a, "check")) &&
            (a->ttl == NULL || (is(a, "root-token") && duration_parse(a->ttl, &a->ttl_s)));
@@ -440,7 +458,7 @@ static enum err run(struct process *p, struct arguments *a)
         TRY(copy_prepare(&a->copy));
     }
     if (is(a, "vault-copy") || is(a, "check") || is(a, "root-token") || is(a, "revoke-tokens") ||
-        is(a, "app")) {
+        is(a, "app") || is(a, "kmip-app") || is(a, "kmip-retire")) {
         TRY(setup_become_service(a->path));
     }
     TRY(prepare_process());
@@ -459,6 +477,12 @@ static enum err run(struct process *p, struct arguments *a)
     }
     if (is(a, "kmip-assign")) {
         return kmip_admin_assign(&p->gateway, a->operand, a->owner);
+    }
+    if (is(a, "kmip-retire")) {
+        return kmip_addresses_retire(&p->gateway, a->operand);
+    }
+    if (is(a, "kmip-app")) {
+        return kmip_application_command(&p->gateway);
     }
     if (is(a, "revoke-tokens")) {
         return revoke_tokens(&p->gateway);

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Periodic tasks: checking each mount's login, reporting refused attempts, scheduled rotation,
- * removing expired credentials, updating KMIP's index, and warning of unreadable KMIP keys. Every
- * gateway runs them; the cluster's conditional writes make that safe. */
+ * removing expired credentials, updating KMIP's index and applications, and warning of unreadable
+ * KMIP keys. Every gateway runs them; the cluster's conditional writes make that safe. */
 #include <stdlib.h>
 
 #include "base/log.h"
 #include "client/use_notes.h"
 #include "gateway/auth/auth.h"
 #include "gateway/kmip/admin.h"
+#include "gateway/kmip/registry.h"
 #include "gateway/kmip/unreadable.h"
 #include "gateway/limits.h"
 #include "gateway/services.h"
@@ -25,7 +26,7 @@ struct task {
 };
 
 struct upkeep {
-    struct task tasks[2 * LIMIT_GATEWAY_MOUNTS + 2];
+    struct task tasks[2 * LIMIT_GATEWAY_MOUNTS + 3];
     size_t count;
 };
 
@@ -84,6 +85,15 @@ static void refresh_index(void *arg)
         t->pause_ms = kmip_admin_refresh(t->gateway, t->mount);
     } else {
         t->pause_ms = LIMIT_GATEWAY_CHECK_MS;
+    }
+}
+
+static void confirm_applications(void *arg)
+{
+    struct task *t = arg;
+    t->pause_ms = t->mount->checked ? LIMIT_GATEWAY_CHECK_MS : LIMIT_GATEWAY_CHECK_MS / 10;
+    if (t->mount->opened) {
+        kmip_registry_upkeep(t->gateway, t->mount);
     }
 }
 
@@ -155,6 +165,11 @@ static enum err open_upkeep(struct gateway *g, void **out)
             start(
                 &u->tasks[u->count++],
                 (struct task){ .gateway = g, .mount = m, .pool = g->work, .work = refresh_index });
+        }
+        if (g->config->kmip.applications && strcmp(m->config->name, g->config->kmip.mount) == 0) {
+            start(&u->tasks[u->count++],
+                  (struct task){
+                      .gateway = g, .mount = m, .pool = g->lookups, .work = confirm_applications });
         }
         if (m->config->role != RINGKEEP_ROLE_CU) {
             start(&u->tasks[u->count++],

@@ -12,6 +12,7 @@
 #include "appliance/backup/backup.h"
 #include "appliance/checklist/checklist.h"
 #include "appliance/periodic/periodic.h"
+#include "appliance/periodic/stored_certs.h"
 #include "appliance/periodic/service.h"
 #include "appliance/client_listener/listener.h"
 #include "appliance/state/attempts.h"
@@ -253,6 +254,22 @@ static void put_next_expiry(struct admin_request *r)
                    "client list --ending %u",
                    f->clients, LIMIT_EXPIRING_DAYS, f->first, (long long)(f->first_s / DAY_S),
                    LIMIT_EXPIRING_DAYS);
+    admin_text(r, "next", text);
+}
+
+static void put_next_kmip_expiry(struct admin_request *r)
+{
+    char text[LIMIT_NAME + SHELL_WORD_MAX + 256];
+    const struct kmip_expiry k = stored_certs_kmip(r->a->stored_certs);
+    if (k.count == 0) {
+        return;
+    }
+    (void)snprintf(text, sizeof text,
+                   "certificates of KMIP applications expire within %u days (%u in all), first "
+                   "that of %s in %lld days: run on a gateway's machine: ringkeep app rotate %s "
+                   "--kmip",
+                   LIMIT_EXPIRING_DAYS, k.count, k.first, (long long)(k.first_s / DAY_S),
+                   SHELL_WORD(k.first, "NAME"));
     admin_text(r, "next", text);
 }
 
@@ -501,6 +518,7 @@ void status_put_next(struct admin_request *r, const struct status_tally *t)
     put_next_pair(r, t);
     put_next_version(r, t);
     put_next_expiry(r);
+    put_next_kmip_expiry(r);
     put_next_old_passwords(r);
     custom_role_put_next(r);
     backups_put_next(r);

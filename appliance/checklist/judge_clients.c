@@ -6,6 +6,8 @@
 
 #include "appliance/checklist/internal.h"
 #include "appliance/periodic/periodic.h"
+#include "appliance/periodic/stored_certs.h"
+#include "base/shell_word.h"
 #include "keyring/store/passwords.h"
 #include "proto/account.h"
 #include "proto/role.h"
@@ -59,6 +61,19 @@ void judge_certificates(const struct evidence *e, struct verdict *v)
         verdict_problem(v,
                         "client certificates expire within %u days (%u in all), first that of %s",
                         LIMIT_EXPIRING_DAYS, f->clients, f->first);
+    }
+    const struct kmip_expiry k = stored_certs_kmip(e->a->stored_certs);
+    if (k.count > 0 && !v->found) {
+        v->where = FIX_THERE;
+        CHECK_APPEND(v->fix_on, "a gateway's machine");
+        verdict_fix(v, "ringkeep app rotate %s --kmip", SHELL_WORD(k.first, "NAME"));
+    }
+    if (k.count > 0) {
+        const char *separator = v->found ? "; " : "";
+        verdict_problem(v,
+                        "%scertificates of KMIP applications expire within %u days (%u in all), "
+                        "first that of %s",
+                        separator, LIMIT_EXPIRING_DAYS, k.count, k.first);
     }
 }
 

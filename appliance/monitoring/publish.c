@@ -175,6 +175,7 @@ void monitoring_report(const struct appliance *a, struct monitoring_reported *ou
     out->keys_locked = a->key_attempts.last.locked.count;
     out->catalogue = catalogue_size(a->catalogue);
     out->stored_ending = stored_certs_ending(a->stored_certs);
+    out->kmip_ending = stored_certs_kmip(a->stored_certs).count;
     if (cluster_is_member(a->cluster)) {
         report_cluster(a, out);
         out->lapses = checklist_lapses(a);

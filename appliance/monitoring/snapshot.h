@@ -33,6 +33,7 @@ struct monitoring_reported {
     double backup_missing, backup_failing; /* NAN without a recovery key / a schedule */
     double backup_stopped;
     size_t stored_ending; /* see stored_certs_ending */
+    size_t kmip_ending;   /* see stored_certs_kmip */
     unsigned lapses;      /* see checklist_lapses */
 };
 

@@ -2,6 +2,7 @@
 /* A pass visits each keyring in turn, with at most one core call or timer pending. */
 #include "appliance/periodic/stored_certs.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -14,6 +15,7 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 #include "proto/module.h"
+#include "proto/stored/kmip_state.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>
@@ -35,6 +37,8 @@ struct stored_certs {
     uint64_t due_ms;
     unsigned steps; /* in this second */
     size_t ending;
+    struct kmip_expiry kmip;
+    bool wanted; /* passes run although the member is not monitored */
     /* The current pass. */
     struct stored_keyring *at; /* NULL before the first keyring */
     bool reads;                /* `at` is not finished */
@@ -190,17 +194,36 @@ static void queue_changes(struct stored_certs *s, const struct store_view *view)
 
 /* -- from keyring to keyring -- */
 
-static void end_pass(struct stored_certs *s)
+static void note_ending(struct stored_certs *s, const struct stored_cert *c, int64_t left_s)
 {
-    const int64_t until_s = (int64_t)clock_wall_s(s->a->clock) + LIMIT_EXPIRING_DAYS * DAY_S;
-    size_t ending = 0;
-    for (const struct stored_keyring *k = s->first; k != NULL; k = k->next) {
-        ending += k->error != ERR_OK;
-        for (size_t i = 0; i < stored_count(k); i++) {
-            ending += stored_list(k)[i]->ends_s < until_s;
+    if (!bytes_start_with(bytes_of_text(c->label), KMIP_CLIENT_LABEL)) {
+        s->ending++;
+    } else if (s->kmip.count++ == 0 || left_s < s->kmip.first_s) {
+        s->kmip.first_s = left_s;
+        (void)snprintf(s->kmip.first, sizeof s->kmip.first, "%.*s", (int)LIMIT_NAME,
+                       c->label + strlen(KMIP_CLIENT_LABEL));
+        for (char *at = s->kmip.first; *at != '\0'; at++) { /* any user can choose a label */
+            if (!isalnum((unsigned char)*at) && strchr("._-", *at) == NULL) {
+                *at = '?';
+            }
         }
     }
-    s->ending = ending;
+}
+
+static void end_pass(struct stored_certs *s)
+{
+    const int64_t now_s = (int64_t)clock_wall_s(s->a->clock);
+    s->ending = 0;
+    s->kmip = (struct kmip_expiry){ .count = 0 };
+    for (const struct stored_keyring *k = s->first; k != NULL; k = k->next) {
+        s->ending += k->error != ERR_OK;
+        for (size_t i = 0; i < stored_count(k); i++) {
+            const struct stored_cert *c = stored_list(k)[i];
+            if (c->ends_s - now_s < LIMIT_EXPIRING_DAYS * DAY_S) {
+                note_ending(s, c, c->ends_s - now_s);
+            }
+        }
+    }
     s->at = NULL;
     s->ended = s->begun;
     s->due_ms = clock_mono_ms(s->a->clock) + LIMIT_STORED_CERTS_PASS_MS;
@@ -403,7 +426,7 @@ void stored_certs_round(struct stored_certs *s)
 {
     const bool is_monitored = s->a->counts != NULL;
     s->steps = 0;
-    if (is_monitored && clock_mono_ms(s->a->clock) >= s->due_ms) {
+    if ((is_monitored || s->wanted) && clock_mono_ms(s->a->clock) >= s->due_ms) {
         s->begun = s->ended + 1;
     }
     run(s);
@@ -429,6 +452,18 @@ const struct stored_keyring *stored_certs_first(const struct stored_certs *s)
 size_t stored_certs_ending(const struct stored_certs *s)
 {
     return s == NULL ? 0 : s->ending;
+}
+
+void stored_certs_want(struct stored_certs *s)
+{
+    if (s != NULL) {
+        s->wanted = true;
+    }
+}
+
+struct kmip_expiry stored_certs_kmip(const struct stored_certs *s)
+{
+    return s == NULL ? (struct kmip_expiry){ .count = 0 } : s->kmip;
 }
 
 enum err stored_certs_open(struct appliance *a)

@@ -50,7 +50,16 @@ bool stored_certs_refresh(struct stored_certs *s, uint64_t *ticket);
 /* The result is valid until the loop's next iteration. */
 const struct stored_keyring *stored_certs_first(const struct stored_certs *s);
 /* As of the last pass, the certificates that expire within LIMIT_EXPIRING_DAYS plus the keyrings
- * that could not be read. Accepts NULL. */
+ * that could not be read. It omits those of stored_certs_kmip. Accepts NULL, as do the next two. */
 size_t stored_certs_ending(const struct stored_certs *s);
+/* Starts the periodic passes, which otherwise run only for a monitoring endpoint. */
+void stored_certs_want(struct stored_certs *s);
+/* As of the last pass, the certificates of KMIP applications that expire within that time. */
+struct kmip_expiry {
+    unsigned count;
+    int64_t first_s; /* seconds until the earliest expiry */
+    char first[LIMIT_NAME + 1];
+};
+struct kmip_expiry stored_certs_kmip(const struct stored_certs *s);
 
 #endif

@@ -237,3 +237,11 @@ bool x509_facts_names_serial(struct bytes der, struct bytes ca)
     return id != NULL && id->serial != NULL &&
            ASN1_INTEGER_cmp(id->serial, issuer->body->serial) == 0;
 }
+
+bool x509_facts_names_server_purpose(struct bytes der)
+{
+    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    CERT_SCOPED *cert = X509_DECODE(X509, der);
+    return cert != NULL && x509_has_extension(cert, NID_ext_key_usage) &&
+           (X509_get_extended_key_usage(cert) & XKU_SSL_SERVER) != 0;
+}

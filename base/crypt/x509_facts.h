@@ -24,6 +24,8 @@ void x509_facts_drop(struct x509_facts *f);
 enum err x509_facts_read(struct bytes der, struct x509_facts *out) MUST_USE;
 /* Whether the certificate is for the key in this SubjectPublicKeyInfo. */
 bool x509_facts_has_key(struct bytes der, struct bytes key);
+/* Whether it has an extended key usage, and that includes TLS servers. */
+bool x509_facts_names_server_purpose(struct bytes der);
 /* Whether its key has a compressed point or an unnamed curve, which Java cannot read. */
 bool x509_facts_has_rare_ec_form(struct bytes der);
 /* Whether the certificate's subject equals this encoded name, by the rules of path building. */

@@ -191,6 +191,7 @@ int cli_exit_code(enum err e);
 #undef WRAP
 #pragma GCC diagnostic pop
 enum err cli_app_transit(struct cli *s);  /* any `app` command with --transit */
+enum err cli_app_kmip(struct cli *s);     /* any `app` command with --kmip */
 enum err cli_keyring_many(struct cli *s); /* `keyring create --count` */
 
 #endif

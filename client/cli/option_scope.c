@@ -112,10 +112,13 @@ static enum err check_one(struct cli *s, const char *name)
     const struct cli_command *v = s->command;
     const char *rest = find_declared(v, name);
     if (rest != NULL && rest[0] == '>') {
-        const size_t size = strcspn(rest + 1, " ");
-        REQUIRE(is_given(&s->options, rest + 1, size),
-                cli_error(s, ERR_USAGE, "%s: --%s requires --%.*s; nothing was changed", v->name,
-                          name, (int)size, rest + 1));
+        const size_t size = strcspn(rest + 1, " |");
+        const char *other = rest[size + 1] == '|' ? rest + size + 2 : ""; /* it does as well */
+        const size_t other_size = strcspn(other, " ");
+        REQUIRE(is_given(&s->options, rest + 1, size) || is_given(&s->options, other, other_size),
+                cli_error(s, ERR_USAGE, "%s: --%s requires --%.*s%s%.*s; nothing was changed",
+                          v->name, name, (int)size, rest + 1, other_size > 0 ? " or --" : "",
+                          (int)other_size, other));
         return ERR_OK;
     }
     if (option_is_own(v, name) || (s->seals && strcmp(name, "challenges") == 0)) {

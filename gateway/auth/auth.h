@@ -27,6 +27,8 @@
  *       Name: The method's type
  *       Contents: `keys`, `issuer`, `fetched`, `source` (a hash of path, URL and CAs)
  *
+ * Names that begin with `kmip/` belong to gateway/kmip/registry.h.
+ *
  * A login method outside its default path has a random `scope`, which precedes the names of its
  * records. Its credentials store `method` and `scope`, and are valid only while the two belong
  * together.

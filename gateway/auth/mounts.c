@@ -150,7 +150,7 @@ static enum err list_transit(struct call *c, unsigned flags)
 {
     const struct gateway_config *config = c->api->gateway->config;
     json_auto_t *all = json_object();
-    for (size_t i = 0; i < config->mount_count; i++) {
+    for (size_t i = 0; i < config->transit_mounts; i++) {
         TRY(add_to_list(c, config->mounts[i].name, flags, all));
     }
     return call_flat_data(c, json_incref(all));

@@ -183,7 +183,7 @@ static enum err list_mounts(const struct api *api, json_t *mounts)
         REQUIRE(json_array_append_new(mounts, json_sprintf("auth/%s", text_at(methods, i))) == 0,
                 ERR_NOMEM);
     }
-    for (size_t i = 0; i < api->gateway->mount_count; i++) {
+    for (size_t i = 0; i < api->gateway->config->transit_mounts; i++) {
         const char *name = api->gateway->mounts[i].config->name;
         REQUIRE(json_array_append_new(mounts, json_string(name)) == 0, ERR_NOMEM);
     }

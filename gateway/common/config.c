@@ -44,6 +44,19 @@ static enum err resolve_path(const char *file, const struct config_key *key)
     return ERR_OK;
 }
 
+static enum err read_file(const char *path, const struct config_key *keys, size_t count)
+{
+    char error[2 * GATEWAY_PATH];
+    if (config_read(path, keys, count, error, sizeof(error)) != ERR_OK) {
+        log_error("%s", error);
+        return ERR_CONFIG;
+    }
+    for (size_t i = 0; i < count; i++) {
+        TRY(resolve_path(path, &keys[i]));
+    }
+    return ERR_OK;
+}
+
 static enum err read_keys(const char *path, struct gateway_config *c)
 {
     const struct config_key fixed[] = {
@@ -82,7 +95,7 @@ static enum err read_keys(const char *path, struct gateway_config *c)
     };
     struct config_key
         keys[sizeof(fixed) / sizeof(fixed[0]) + (size_t)MOUNT_KEYS * LIMIT_GATEWAY_MOUNTS];
-    char sections[LIMIT_GATEWAY_MOUNTS][16], error[2 * GATEWAY_PATH];
+    char sections[LIMIT_GATEWAY_MOUNTS][16];
     size_t count = sizeof(fixed) / sizeof(fixed[0]);
     memcpy(keys, fixed, sizeof(fixed));
     for (unsigned i = 0; i < LIMIT_GATEWAY_MOUNTS; i++, count += MOUNT_KEYS) {
@@ -96,14 +109,7 @@ static enum err read_keys(const char *path, struct gateway_config *c)
         };
         memcpy(keys + count, rows, sizeof(rows));
     }
-    if (config_read(path, keys, count, error, sizeof(error)) != ERR_OK) {
-        log_error("%s", error);
-        return ERR_CONFIG;
-    }
-    for (size_t i = 0; i < count; i++) {
-        TRY(resolve_path(path, &keys[i]));
-    }
-    return ERR_OK;
+    return read_file(path, keys, count);
 }
 
 bool gateway_is_path(const char *path)
@@ -251,6 +257,67 @@ static const char *problem_of(const struct gateway_config *c)
     return "auth_mount is not the name of a mount";
 }
 
+static const char *add_kmip(struct gateway_config *c, struct gateway_mount_config *m)
+{
+    struct gateway_kmip_config *k = &c->kmip;
+    if (!named_is_transit_name(k->name) || !address_is_valid(k->address) || k->listen[0] == '\0' ||
+        k->certificate[0] == '\0' || k->key[0] == '\0') {
+        return "needs name, listen, certificate, key, and address as HOST:PORT";
+    }
+    k->applications = k->isolate_clients = true;
+    if (k->mount[0] != '\0') {
+        const bool fits = has_mount(c, k->mount) && bytes_all_zero(bytes_of(m, sizeof *m));
+        return fits ? NULL : "needs either the name of a [mount] section, or keyring and pin_file";
+    }
+    if (c->mount_count == LIMIT_GATEWAY_MOUNTS || has_mount(c, GATEWAY_KMIP_MOUNT)) {
+        return "cannot add its own mount, whose name is taken, or there are too many; name one "
+               "with 'mount'";
+    }
+    memcpy(m->name, GATEWAY_KMIP_MOUNT, sizeof GATEWAY_KMIP_MOUNT);
+    memcpy(k->mount, m->name, sizeof k->mount);
+    return add_mount(c, m);
+}
+
+enum err gateway_config_read_kmip(const char *config_path, struct gateway_config *c)
+{
+    struct gateway_kmip_config *k = &c->kmip;
+    struct gateway_mount_config m;
+    char path[PATH_MAX];
+    const struct config_key keys[] = {
+        TEXT("kmip", "name", k->name),
+        TEXT("kmip", "listen", k->listen),
+        TEXT("kmip", "address", k->address),
+        TEXT("kmip", "certificate", k->certificate),
+        TEXT("kmip", "key", k->key),
+        TEXT("kmip", "ca", k->ca),
+        TEXT("kmip", "mount", k->mount),
+        TEXT("kmip", "keyring", m.keyring),
+        TEXT("kmip", "pin_file", m.pin_file),
+        TEXT("kmip", "client", m.client),
+        PROXIES("kmip", "proxy_protocol_from", k->proxies),
+        { "kmip", "all_attributes", CONFIG_BOOL, &k->all_attributes, 0, 0, 0, NULL },
+        { "kmip", "accept_unreadable", CONFIG_BOOL, &k->accept_unreadable, 0, 0, 0, NULL },
+    };
+    (void)snprintf(path, sizeof path, "%s" GATEWAY_KMIP_SUFFIX, config_path);
+    if (k->applications || access(path, F_OK) != 0) {
+        return ERR_OK;
+    }
+    if (k->listen[0] != '\0' || k->mount[0] != '\0') {
+        log_error("%s has a [kmip] section, and %s exists too; remove one of them", config_path,
+                  path);
+        return ERR_CONFIG;
+    }
+    memset(&m, 0, sizeof m);
+    *k = (struct gateway_kmip_config){ .ca = GATEWAY_CA_FILE };
+    TRY(read_file(path, keys, sizeof keys / sizeof keys[0]));
+    const char *problem = add_kmip(c, &m);
+    if (problem != NULL) {
+        log_error("%s: [kmip] %s", path, problem);
+        return ERR_CONFIG;
+    }
+    return ERR_OK;
+}
+
 enum err gateway_config_read(const char *path, struct gateway_config *out)
 {
     out->transit.memory_mib = LIMIT_GATEWAY_MEMORY_MIB;
@@ -276,5 +343,6 @@ enum err gateway_config_read(const char *path, struct gateway_config *out)
         log_error("%s: %s", path, problem);
         return ERR_CONFIG;
     }
-    return ERR_OK;
+    out->transit_mounts = out->mount_count;
+    return gateway_config_read_kmip(path, out);
 }

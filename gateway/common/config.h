@@ -17,6 +17,10 @@
 #define GATEWAY_URL (LIMIT_ADDRESS + 24u)
 #define GATEWAY_USUAL_MOUNT "transit" /* which Vault's clients assume */
 #define GATEWAY_CA_FILE "ca.crt"      /* beside the configuration: what applications must trust */
+/* Follows the configuration's path in that of the settings for KMIP applications. Release 0.7.0
+ * does not read that file, so it starts without KMIP instead of admitting the wrong clients. */
+#define GATEWAY_KMIP_SUFFIX ".kmip"
+#define GATEWAY_KMIP_MOUNT "kmip" /* the name of that file's own mount, and its usual keyring */
 
 struct gateway_mount_config {
     char name[GATEWAY_NAME], keyring[GATEWAY_NAME], role_name[8];
@@ -40,6 +44,9 @@ struct gateway_kmip_config {
     char allow[LIMIT_KMIP_CLIENTS][LIMIT_ADDRESS];
     size_t allow_count;
     bool export_keys, export_private_keys, accept_unreadable, isolate_clients, all_attributes;
+    /* The clients are those of `ringkeep app add --kmip`, and only then are the texts set. */
+    bool applications;
+    char name[GATEWAY_NAME], address[LIMIT_ADDRESS], ca[GATEWAY_PATH];
 };
 
 struct gateway_config {
@@ -57,6 +64,7 @@ struct gateway_config {
     struct gateway_kmip_config kmip;
     struct gateway_mount_config mounts[LIMIT_GATEWAY_MOUNTS];
     size_t mount_count;
+    size_t transit_mounts; /* the first ones; the transit API does not serve KMIP's own mount */
     bool auth_mount_implied;
 };
 
@@ -79,5 +87,7 @@ bool gateway_url_split(const char *url, char host[LIMIT_ADDRESS], unsigned *port
 
 /* Reads the file into `out`, which must be zeroed. Logs the cause of a failure. */
 enum err gateway_config_read(const char *path, struct gateway_config *out) MUST_USE;
+/* Adds the settings for KMIP applications, if that file exists. gateway_config_read does so too. */
+enum err gateway_config_read_kmip(const char *config_path, struct gateway_config *c) MUST_USE;
 
 #endif

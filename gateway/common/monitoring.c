@@ -41,6 +41,11 @@ static bool serves(struct gateway *g, const char *mount)
     return m != NULL && m->healthy && access_log_works(g->log);
 }
 
+static bool refuses_applications(const struct gateway *g)
+{
+    return g->config->kmip.applications && clock_boot_ms(clock_system()) >= g->kmip_ready_until_ms;
+}
+
 /* A starting gateway gets no traffic until every mount has tried to log in. */
 static bool has_started(const struct gateway *g)
 {
@@ -70,8 +75,8 @@ static bool is_ready_for(struct gateway *g, const struct http_request *r)
     (void)http_query(r, "protocol", protocol, sizeof protocol);
     (void)http_query(r, "mount", mount, sizeof mount);
     const bool transit = gateway_is_ready(g) && (mount[0] == '\0' || serves(g, mount));
-    const bool kmip =
-        is_current(&g->kmip_endpoint) && selects(mount, c->kmip.mount) && serves(g, c->kmip.mount);
+    const bool kmip = is_current(&g->kmip_endpoint) && selects(mount, c->kmip.mount) &&
+                      serves(g, c->kmip.mount) && !refuses_applications(g);
     const bool kms = selects(mount, c->kms.mount) && serves(g, c->kms.mount);
     return has_started(g) &&
            ((transit && selects(protocol, "transit")) || (kmip && selects(protocol, "kmip")) ||
@@ -104,6 +109,8 @@ bool gateway_is_healthy(struct gateway *g, struct writer *problems)
     }
     count += report(problems, g->transit_endpoint.reload_failed, "transit", "", unusable);
     count += report(problems, g->kmip_endpoint.reload_failed, "kmip", "", unusable);
+    count += report(problems, refuses_applications(g), "kmip", "",
+                    "no majority of the members confirms the applications");
     count += report(problems, g->kms_failing, "kms", "", "the last Status call failed");
     return count == 0;
 }

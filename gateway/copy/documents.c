@@ -56,7 +56,7 @@ static enum err write_policy(struct copy *x,
     if (is_set(policy, "expiration") && strncmp(text_of(policy, "expiration"), "0001", 4) != 0) {
         return COPY_REFUSE(x, "it expires in Vault, and policies do not expire here");
     }
-    for (size_t i = 0; i < config->mount_count; i++) {
+    for (size_t i = 0; i < config->transit_mounts; i++) {
         const char *other = config->mounts[i].name;
         if (strcmp(other, x->options->mount) != 0 && copy_policy_concerns(text, other)) {
             copy_print("note", path, "its rules may also apply to the gateway's mount %s", other);

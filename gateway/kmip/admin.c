@@ -18,6 +18,7 @@
 #include "gateway/kmip/import_file.h"
 #include "gateway/kmip/index.h"
 #include "gateway/kmip/material.h"
+#include "gateway/kmip/registry.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/stored/kind.h"
 
@@ -41,7 +42,28 @@ static enum err no_password(void *arg, uint8_t *out, size_t capacity, size_t *si
     return ERR_PIN_INCORRECT;
 }
 
-static enum err read_owner(struct kmip_call *c, const char *path)
+static enum err identify(struct kmip_call *c, struct gateway_mount *m, struct bytes certificate)
+{
+    struct kmip_application found;
+    uint8_t key[X509_SPKI_HASH];
+    if (!c->config->applications) {
+        return key_der_subject(certificate, c->owner, sizeof c->owner);
+    }
+    TRY(x509_cert_spki_hash(certificate, key));
+    TRY(gateway_mount_check(m));
+    const enum err e = kmip_registry_find(m, key, &found);
+    if (e == ERR_NOTFOUND) {
+        return KMIP_FAIL(c, KMIP_NOT_FOUND,
+                         "--owner: no application has this certificate; first run 'ringkeep app "
+                         "add NAME --kmip'");
+    }
+    TRY(e);
+    c->fetches = found.fetches;
+    (void)snprintf(c->owner, sizeof c->owner, KMIP_OWNER_PREFIX "%s", found.name);
+    return ERR_OK;
+}
+
+static enum err read_owner(struct kmip_call *c, struct gateway_mount *m, const char *path)
 {
     BUF_SCOPED content = { 0 };
     KEYFILE_SCOPED file = { .count = 0 };
@@ -49,7 +71,7 @@ static enum err read_owner(struct kmip_call *c, const char *path)
     const enum err e = x509_keyfile_read(buf_bytes(&content), no_password, NULL, &file);
     for (size_t i = 0; e == ERR_OK && i < file.count; i++) {
         if (file.item[i].kind == KEYFILE_CERTIFICATE) {
-            return key_der_subject(buf_bytes(&file.item[i].der), c->owner, sizeof c->owner);
+            return identify(c, m, buf_bytes(&file.item[i].der));
         }
     }
     return KMIP_FAIL(c, KMIP_INVALID_FIELD, "--owner: %s is not a certificate in PEM or DER", path);
@@ -77,11 +99,11 @@ static enum err begin(struct gateway *g,
         return KMIP_FAIL(c, KMIP_INVALID_FIELD,
                          "add --owner with the certificate of the client that uses the objects");
     }
+    set_up(g, m, c);
     if (certificate != NULL) {
-        TRY(read_owner(c, certificate));
+        TRY(read_owner(c, m, certificate));
     }
     TRY(gateway_mount_check(m));
-    set_up(g, m, c);
     return kmip_catch_up(c, true);
 }
 
@@ -396,6 +418,16 @@ static enum err set_owner(struct kmip_call *c, struct kmip_object *o)
     return o->list.error;
 }
 
+static enum err assign_each(struct kmip_call *c, struct bytes ids)
+{
+    KMIP_OBJECT_SCOPED o = { 0 };
+    for (size_t at = 0; at < ids.size; at += ID_SIZE) {
+        TRY(kmip_load(c, ids.data + at, 0, &o));
+        TRY(kmip_update(c, &o, set_owner));
+    }
+    return ERR_OK;
+}
+
 static enum err assign(struct assignment *a, const char *which)
 {
     struct kmip_call *c = &a->call;
@@ -418,10 +450,7 @@ static enum err assign(struct assignment *a, const char *which)
     if (ids.size == 0 && !unowned) {
         return KMIP_FAIL(c, KMIP_NOT_FOUND, "no object has the identifier or owner '%s'", which);
     }
-    for (size_t at = 0; at < ids.size; at += ID_SIZE) {
-        TRY(kmip_load(c, ids.data + at, 0, &o));
-        TRY(kmip_update(c, &o, set_owner));
-    }
+    TRY(assign_each(c, buf_bytes(&ids)));
     log_info("assigned %zu objects to %s", ids.size / ID_SIZE, c->owner);
     return ERR_OK;
 }
@@ -438,6 +467,33 @@ enum err kmip_admin_assign(struct gateway *g, const char *which, const char *cer
         log_error("%s", a.call.text);
     }
     return e;
+}
+
+enum err kmip_admin_count(const struct gateway *g,
+                          const struct gateway_mount *m,
+                          const char *owner,
+                          size_t *count)
+{
+    BUF_SCOPED ids = { 0 };
+    struct kmip_call c = { .current = c.outcomes };
+    set_up(g, m, &c);
+    TRY(kmip_catch_up(&c, true));
+    TRY(find_owned(&c, owner, &ids));
+    *count = ids.size / ID_SIZE;
+    return ERR_OK;
+}
+
+enum err kmip_admin_move(const struct gateway *g,
+                         const struct gateway_mount *m,
+                         const char *from,
+                         const char *to)
+{
+    BUF_SCOPED ids = { 0 };
+    struct assignment a = { .call.current = a.call.outcomes, .from = from };
+    set_up(g, m, &a.call);
+    (void)snprintf(a.call.owner, sizeof a.call.owner, "%s", to);
+    TRY(find_owned(&a.call, from, &ids));
+    return assign_each(&a.call, buf_bytes(&ids));
 }
 
 void kmip_admin_survey(const struct gateway *g, const struct gateway_mount *m)

@@ -10,6 +10,15 @@
 enum err kmip_admin_import(struct gateway *g, const char *path, const char *certificate) MUST_USE;
 /* `which` is a Unique Identifier, the subject of an earlier owner, or "unowned". */
 enum err kmip_admin_assign(struct gateway *g, const char *which, const char *certificate) MUST_USE;
+/* Count one owner's objects, and give them to another. These two do not log. */
+enum err kmip_admin_count(const struct gateway *g,
+                          const struct gateway_mount *m,
+                          const char *owner,
+                          size_t *count) MUST_USE;
+enum err kmip_admin_move(const struct gateway *g,
+                         const struct gateway_mount *m,
+                         const char *from,
+                         const char *to) MUST_USE;
 /* Builds the index, and warns of objects that isolation hides from every client. */
 void kmip_admin_survey(const struct gateway *g, const struct gateway_mount *m);
 /* Updates the index so that Locate has little to load. Returns the milliseconds until the next

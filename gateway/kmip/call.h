@@ -37,7 +37,8 @@ struct kmip_call {
     struct ringkeep_client *client;
     const uint8_t *keyring;
     const struct gateway_kmip_config *config;
-    char owner[LIMIT_KMIP_OWNER]; /* the subject of the client's certificate */
+    char owner[LIMIT_KMIP_OWNER]; /* the subject of the client's certificate, or an application */
+    bool fetches;                 /* the application has --fetch-keys */
     uint64_t now_s;
     /* If set, every operation fails with this reason and text, and nothing blocks. */
     enum kmip_reason refusal;
@@ -61,6 +62,8 @@ void kmip_explain(struct kmip_call *c, enum kmip_reason reason, const char *form
     __attribute__((format(printf, 3, 4)));
 /* Describes a library error, unless the failure has a description. */
 void kmip_explain_error(struct kmip_call *c, enum err e);
+/* Says why the client is confined to its own objects (object.c). */
+const char *kmip_isolation(const struct kmip_call *c);
 /* Fails if the structure has a field that is not in `tags`, which ends with 0. */
 enum err kmip_only(struct kmip_call *c, struct ttlv parent, const uint32_t *tags) MUST_USE;
 

@@ -106,7 +106,7 @@ static uint64_t symmetric_type(const struct kmip_object *o)
 
 static bool is_readable(const struct kmip_call *c, const struct kmip_object *o)
 {
-    return c->config->export_keys && !kmip_is_guarded(o);
+    return (c->config->export_keys || c->fetches) && !kmip_is_guarded(o);
 }
 
 static enum err symmetric_template(struct kmip_call *c,
@@ -381,7 +381,7 @@ enum err kmip_create_pair(struct kmip_call *c)
     if (!bytes_equal(buf_bytes(&own.list), buf_bytes(&other.list))) {
         return KMIP_FAIL(c, KMIP_INVALID_FIELD, "the two keys differ in algorithm or length");
     }
-    if (c->config->export_private_keys && !kmip_is_guarded(halves[0])) {
+    if ((c->config->export_private_keys || c->fetches) && !kmip_is_guarded(halves[0])) {
         TRY(generate_readable(c, &own, &other));
     } else {
         TRY(prepare_in_core(c, &own, &other));

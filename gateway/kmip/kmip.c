@@ -2,6 +2,7 @@
 /* The KMIP listener: authenticates clients, collects messages and hands them to the pool. */
 #include "gateway/kmip/kmip.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,6 +11,7 @@
 #include "base/crypt/key_der.h"
 #include "base/log.h"
 #include "gateway/kmip/call.h"
+#include "gateway/kmip/registry.h"
 #include "gateway/limits.h"
 #include "gateway/services.h"
 #include "http/stream.h"
@@ -28,12 +30,15 @@ struct job {
     struct buf request;
     struct ttlv_writer response;
     struct kmip_call call;
+    uint8_t key[X509_SPKI_HASH];
+    struct kmip_application application; /* its name is empty unless it was found */
     char accessor[BASE64_SIZE(X509_SPKI_HASH)], peer[NET_ADDRESS_TEXT];
 };
 
 struct connection {
     struct job *job; /* NULL between requests */
     char owner[LIMIT_KMIP_OWNER];
+    bool on_probation; /* it has the short timeout of a stranger */
 };
 
 static void free_job(struct job *j)
@@ -43,9 +48,52 @@ static void free_job(struct job *j)
     free(j);
 }
 
+/* The handshake has only proved that the client has its key. */
+static void admit_application(struct job *j)
+{
+    struct kmip_call *c = &j->call;
+    const enum err e = kmip_registry_find(j->kmip->mount, j->key, &j->application);
+    if (e != ERR_OK) {
+        j->application.name[0] = '\0';
+    }
+    if (e == ERR_NOTFOUND) {
+        c->refusal = KMIP_NOT_AUTHENTICATED;
+        c->why = "no application has this certificate: see 'ringkeep app list --kmip'";
+    } else if (e != ERR_OK) {
+        c->refusal = KMIP_GENERAL_FAILURE;
+        c->why = "no majority of the members confirms that the application is still registered: "
+                 "retry, or use another gateway";
+    } else if (j->application.expires_s < clock_wall_s(clock_system())) {
+        c->refusal = KMIP_NOT_AUTHENTICATED;
+        c->why = "the registered certificate has expired: run 'ringkeep app rotate --kmip'";
+    } else {
+        c->fetches = j->application.fetches;
+        (void)snprintf(c->owner, sizeof c->owner, KMIP_OWNER_PREFIX "%s", j->application.name);
+    }
+}
+
+/* Whether the peer may be anybody, because no CA has vouched for it. */
+static bool is_stranger(struct net_stream *stream)
+{
+    const struct kmip *k = net_arg(stream);
+    uint8_t key[X509_SPKI_HASH];
+    return k->g->config->kmip.applications &&
+           (tls_peer_spki_hash(net_tls(stream), key) != ERR_OK || !kmip_registry_knows(key));
+}
+
+static void begin_idling(struct net_stream *stream)
+{
+    struct connection *c = net_state(stream);
+    c->on_probation = is_stranger(stream);
+    net_deadline(stream, c->on_probation ? LIMIT_HTTP_MS : LIMIT_KMIP_IDLE_MS);
+}
+
 static void work(void *arg)
 {
     struct job *j = arg;
+    if (j->call.refusal == KMIP_SUCCESS && j->call.config->applications) {
+        admit_application(j);
+    }
     j->call.now_s = clock_wall_s(clock_system());
     j->valid = kmip_respond(&j->call, buf_bytes(&j->request), &j->response);
 }
@@ -60,6 +108,9 @@ static void done(void *arg)
                                             .operation = o->operation,
                                             .peer = j->peer,
                                             .accessor = j->accessor,
+                                            .name = j->application.name[0] != '\0'
+                                                        ? j->application.name
+                                                        : NULL,
                                             .mount = g->config->kmip.mount,
                                             .key = o->uid,
                                             .status = o->reason,
@@ -73,7 +124,7 @@ static void done(void *arg)
             net_close(j->stream);
         }
         net_send(j->stream, buf_bytes(&j->response.buf), bytes_of(NULL, 0));
-        net_deadline(j->stream, LIMIT_KMIP_IDLE_MS);
+        begin_idling(j->stream);
         net_resume(j->stream);
         if (!j->valid || j->call.refusal == KMIP_NOT_AUTHENTICATED) {
             net_finish(j->stream);
@@ -123,18 +174,20 @@ static void refuse(struct job *j, enum kmip_reason reason, const char *why)
 static void submit(struct job *j, const char *defect)
 {
     const struct kmip *k = j->kmip;
-    uint8_t hash[X509_SPKI_HASH];
     j->call.client = k->mount->client;
     j->call.keyring = k->mount->keyring_id;
     j->call.config = &k->g->config->kmip;
-    if (!authenticate(j, hash)) {
+    if (!authenticate(j, j->key)) {
         refuse(j, KMIP_NOT_AUTHENTICATED,
-               "the certificate has expired, or [kmip] allow does not list its key");
+               j->call.config->applications
+                   ? "the certificate has expired: run 'ringkeep app rotate --kmip'"
+                   : "the certificate has expired, or [kmip] allow does not list its key");
     } else if (defect != NULL) {
         refuse(j, KMIP_INVALID_MESSAGE, defect);
     } else if (k->stopping || !k->mount->opened || !access_log_works(k->g->log)) {
         refuse(j, KMIP_GENERAL_FAILURE, "the gateway is not ready: see its log");
-    } else if (gateway_pool_post(k->g->kmip, get_u64(hash), work, done, j) != ERR_OK) {
+    } else if (gateway_pool_post(k->g->kmip, is_stranger(j->stream) ? 0 : get_u64(j->key), work,
+                                 done, j) != ERR_OK) {
         refuse(j, KMIP_GENERAL_FAILURE, "too many requests are waiting: retry shortly");
     } else {
         j->posted = true;
@@ -177,6 +230,8 @@ static size_t on_data(struct net_stream *stream, struct bytes data)
         submit(c->job, "the message is not a KMIP request in TTLV");
     } else if (head.value.size > LIMIT_KMIP_REQUEST - TTLV_HEAD) {
         submit(c->job, "the request exceeds the size limit");
+    } else if (head.value.size > LIMIT_KMIP_STRANGER && is_stranger(stream)) {
+        submit(c->job, "the request is too large for an application that is not yet known: retry");
     } else if (fill(c->job, &data, TTLV_HEAD + head.value.size)) {
         submit(c->job, NULL);
     }
@@ -185,8 +240,11 @@ static size_t on_data(struct net_stream *stream, struct bytes data)
 
 static void on_late(struct net_stream *stream)
 {
-    struct job *j = ((struct connection *)net_state(stream))->job;
-    if (j == NULL) {
+    const struct connection *c = net_state(stream);
+    struct job *j = c->job;
+    if (j == NULL && c->on_probation && !is_stranger(stream)) {
+        begin_idling(stream); /* it was registered just before it connected */
+    } else if (j == NULL) {
         net_finish(stream);
     } else if (!j->posted) {
         submit(j, "the request arrived too slowly");
@@ -197,7 +255,7 @@ static void on_late(struct net_stream *stream)
  * request. */
 static void on_secured(struct net_stream *stream)
 {
-    net_deadline(stream, LIMIT_KMIP_IDLE_MS);
+    begin_idling(stream);
 }
 
 static void on_closed(struct net_stream *stream)
@@ -230,7 +288,7 @@ static enum err start(struct kmip *k, const struct gateway_kmip_config *c)
                              .timed_out = on_late,
                              .closed = on_closed };
     if (k->mount == NULL || c->certificate[0] == '\0' || c->key[0] == '\0' ||
-        c->clients[0] == '\0') {
+        (c->clients[0] == '\0' && !c->applications)) {
         log_error("[kmip] requires certificate, key, clients, and mount with the name of a [mount] "
                   "section");
         return ERR_CONFIG;
@@ -242,13 +300,14 @@ static enum err start(struct kmip *k, const struct gateway_kmip_config *c)
         }
     }
     endpoint->section = "kmip";
-    endpoint->options = (struct tls_options){ .server = true,
-                                              .trust = TLS_TRUST_CA,
-                                              .cert_path = c->certificate,
-                                              .key_path = c->key,
-                                              .ca_path = c->clients,
-                                              .any_purpose = true,
-                                              .tls12 = true };
+    endpoint->options =
+        (struct tls_options){ .server = true,
+                              .trust = c->applications ? TLS_TRUST_PINNED : TLS_TRUST_CA,
+                              .cert_path = c->certificate,
+                              .key_path = c->key,
+                              .ca_path = c->applications ? NULL : c->clients,
+                              .any_purpose = true,
+                              .tls12 = true };
     TRY(gateway_endpoint_open(endpoint, &c->proxies, NULL));
     TRY(gateway_listen(k->g, "kmip", c->listen, &o.fd));
     if (k->g->checking) {

@@ -160,8 +160,8 @@ static enum err search(struct kmip_call *c, struct search *s)
         return ERR_OK;
     }
     return KMIP_FAIL(c, KMIP_DENIED,
-                     "[kmip] isolate_clients is set, and a matching object "
-                     "has no owner: run ringkeep-gateway kmip-assign");
+                     "%s, and a matching object has no owner: run ringkeep-gateway kmip-assign",
+                     kmip_isolation(c));
 }
 
 /* Some clients put the attributes in a template, which the standard does not provide for. */

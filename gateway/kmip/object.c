@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/parse.h"
+#include "base/shell_word.h"
 #include "client/named/key.h"
 #include "client/named/revocation.h"
 #include "client/search.h"
@@ -171,7 +172,13 @@ enum err kmip_may_export(struct kmip_call *c, const struct kmip_object *o)
     } else {
         enabled = c->config->export_keys;
     }
-    if (enabled) {
+    if (c->config->applications && !c->fetches) {
+        return KMIP_FAIL(c, KMIP_DENIED,
+                         "this application may not fetch keys: run 'ringkeep app add %s --kmip "
+                         "--fetch-keys', which applies to the keys that it stores from then on",
+                         SHELL_WORD(c->owner + strcspn(c->owner, ":") + 1, "NAME"));
+    }
+    if (enabled || c->fetches) {
         TRY((enum err)ringkeep_policies(c->client, c->keyring, &policies));
     }
     if (policies.effective[POLICY_READABLE_DERIVED] == 0) {
@@ -345,13 +352,19 @@ bool kmip_is_user(const struct kmip_object *o, const char *subject)
     return kmip_contains(&o->list, &a);
 }
 
+const char *kmip_isolation(const struct kmip_call *c)
+{
+    return c->config->applications ? "an application can use only its own objects"
+                                   : "[kmip] isolate_clients is set";
+}
+
 enum err kmip_check_owner(struct kmip_call *c, const struct kmip_object *o)
 {
     const struct bytes owner = kmip_value(&o->list, ATTR_OWNER).value;
     if (!c->config->isolate_clients || bytes_equal(owner, bytes_of_text(c->owner))) {
         return ERR_OK;
     }
-    return KMIP_FAIL(c, KMIP_DENIED, "[kmip] isolate_clients is set, and the object %s",
+    return KMIP_FAIL(c, KMIP_DENIED, "%s, and the object %s", kmip_isolation(c),
                      o->revision == 0  ? "was not created through KMIP"
                      : owner.size == 0 ? "has no owner: run ringkeep-gateway kmip-assign"
                                        : "belongs to another client");

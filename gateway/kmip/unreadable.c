@@ -31,8 +31,11 @@ static bool asks_for_export(const struct kmip_object *o)
                                     (kmip_number(&o->list, ATTR_USAGE) & USAGE_EXPORT) != 0));
 }
 
-static enum err refuse(struct kmip_call *c)
+static enum err refuse(struct kmip_call *c, const struct kmip_object *o)
 {
+    if (c->config->applications) {
+        TRY(kmip_may_export(c, o));
+    }
     return KMIP_FAIL(
         c, KMIP_DENIED,
         "Get could never return this key. It returns keys that are not "
@@ -46,7 +49,7 @@ enum err kmip_unreadable_may_create(struct kmip_call *c, const struct kmip_objec
     if (c->config->accept_unreadable || has_consent(o) || !asks_for_export(o)) {
         return ERR_OK;
     }
-    return refuse(c);
+    return refuse(c, o);
 }
 
 enum err kmip_unreadable_may_register(struct kmip_call *c, struct kmip_object *o)
@@ -61,7 +64,7 @@ enum err kmip_unreadable_may_register(struct kmip_call *c, struct kmip_object *o
         return ERR_OK;
     }
     if (!c->config->accept_unreadable && (!kmip_is_guarded(o) || asks_for_export(o))) {
-        const enum err e = refuse(c);
+        const enum err e = refuse(c, o);
         log_warn("kmip: Register refused: %s", c->text); /* few databases show the message */
         return e;
     }

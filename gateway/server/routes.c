@@ -340,7 +340,7 @@ static enum err find_by_path(struct call *c)
     if (strcmp(first, "auth") == 0) {
         return find_below_auth(c, rest + 1);
     }
-    for (size_t i = 0; i < g->mount_count; i++) {
+    for (size_t i = 0; i < g->config->transit_mounts; i++) {
         const char *name = g->mounts[i].config->name;
         if (gateway_is_within(path, name) && path[strlen(name)] == '/') {
             c->mount = &g->mounts[i];

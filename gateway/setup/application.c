@@ -2,7 +2,6 @@
 /* The role is written first and deleted last, so that an interrupted command can be repeated. */
 #include "gateway/setup/application.h"
 
-#include <stdarg.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -11,12 +10,14 @@
 #include "base/syserr.h"
 #include "client/cli/app/transit_row.h"
 #include "client/named/transit_name.h"
+#include "gateway/api/app_request.h"
 #include "gateway/auth/auth.h"
 #include "gateway/setup/trust.h"
 #include "gateway/transit/transit.h"
 #include "proto/key/pkcs11_numbers.h"
 
 struct application {
+    const struct app_request *q;
     struct gateway *g;
     struct gateway_mount *store;
     const json_t *request;
@@ -24,27 +25,13 @@ struct application {
     json_t *role; /* NULL if there is none */
     const char *name;
     char policy[RECORD_NAME], owner[RECORD_NAME]; /* the owner is that of the role's tokens */
-    bool dry_run;
 };
 
-__attribute__((format(printf, 3, 4))) static enum err refuse(struct application *a,
-                                                             enum err e,
-                                                             const char *format,
-                                                             ...)
-{
-    va_list arguments;
-    va_start(arguments, format);
-    (void)json_object_set_new(a->reply, "message", json_vsprintf(format, arguments));
-    va_end(arguments);
-    return e;
-}
+#define refuse(a, ...) app_request_refuse((a)->q, __VA_ARGS__)
 
-/* Lists a change in the reply, and returns whether to make it. */
 static bool step(struct application *a, const char *command, const char *subject)
 {
-    (void)json_array_append_new(a->rows,
-                                json_pack("{ss ss}", "command", command, "subject", subject));
-    return !a->dry_run;
+    return app_request_step(a->q, command, subject);
 }
 
 /* Leaves *out NULL if there is no such record. */
@@ -118,9 +105,9 @@ static struct gateway_mount *choose_mount(const struct application *a)
     if (m != NULL && (keyring[0] == '\0' || strcmp(m->config->keyring, keyring) == 0)) {
         return m;
     }
-    for (size_t i = 0; i < a->g->mount_count; i++) {
+    for (size_t i = 0; i < a->g->config->transit_mounts; i++) {
         m = &a->g->mounts[i];
-        if (keyring[0] == '\0' ? a->g->mount_count == 1
+        if (keyring[0] == '\0' ? a->g->config->transit_mounts == 1
                                : strcmp(m->config->keyring, keyring) == 0) {
             return m;
         }
@@ -440,12 +427,7 @@ static enum err run(struct application *a, const char *command)
     if (strcmp(command, "list") == 0) {
         return list(a);
     }
-    if (!named_is_transit_name(a->name) || strlen(a->name) >= GATEWAY_NAME) {
-        return refuse(a, ERR_USAGE,
-                      "an application's name has up to %u letters, digits and '_', with '.' and "
-                      "'-' between them",
-                      GATEWAY_NAME - 1);
-    }
+    TRY(app_request_check_name(a->q));
     (void)snprintf(a->policy, sizeof a->policy, "app-%s", a->name);
     (void)snprintf(a->owner, sizeof a->owner, "approle/%s", a->name);
     TRY(find(a, document_space(DOCUMENT_APPROLE), a->name, &a->role));
@@ -470,37 +452,22 @@ static enum err run(struct application *a, const char *command)
     return remove_all(a);
 }
 
+static enum err answer(struct app_request *q)
+{
+    struct application a = { .q = q,
+                             .g = q->g,
+                             .store = gateway_mount_find(q->g, q->g->config->transit.auth_mount),
+                             .request = q->request,
+                             .reply = q->reply,
+                             .rows = q->rows,
+                             .files = json_object_get(q->request, "files"),
+                             .name = q->name };
+    const enum err e = run(&a, q->command);
+    json_decref(a.role);
+    return e;
+}
+
 enum err application_command(struct gateway *g)
 {
-    BUF_SCOPED input = { 0 };
-    struct writer w = { 0 };
-    TRY(buf_read(&input, STDIN_FILENO, LIMIT_SETUP_FILE));
-    json_auto_t *request = json_loadb((const char *)input.data, input.size, 0, NULL);
-    json_auto_t *reply = json_pack("{sb s[]}", "ok", 1, "rows");
-    struct application a = { .g = g,
-                             .store = gateway_mount_find(g, g->config->transit.auth_mount),
-                             .request = request,
-                             .reply = reply,
-                             .rows = json_object_get(reply, "rows"),
-                             .files = json_object_get(request, "files"),
-                             .name = text_of(request, "name"),
-                             .dry_run = flag_of(request, "dry_run") };
-    enum err e = run(&a, text_of(request, "command"));
-    json_decref(a.role);
-    if (e != ERR_OK && !is_set(reply, "message")) {
-        (void)refuse(
-            &a, e,
-            "the gateway's keyring: %s; see 'ringkeep-gateway check', and repeat the command",
-            syserr_text(e));
-    }
-    writer_json(&w, e == ERR_OK ? json_incref(reply)
-                                : json_pack("{si ss}", "error", (int)e, "message",
-                                            text_of(reply, "message")));
-    if (w.failed) {
-        e = ERR_NOMEM;
-    } else {
-        e = file_write(STDOUT_FILENO, buf_bytes(&w.text));
-    }
-    buf_drop(&w.text);
-    return e;
+    return app_request_serve(g, answer);
 }

@@ -95,6 +95,13 @@ static enum err rewrite(const char *config_path, struct correction *x)
     return ERR_OK;
 }
 
+enum err setup_edit(const char *path, const char *section, const char *key, const char *value)
+{
+    return rewrite(
+        path, &(struct correction){ .edits = { { .section = section, .key = key, .value = value } },
+                                    .count = 1 });
+}
+
 /* -- the changes -- */
 
 static void set(struct correction *x, const char *section, const char *key, const char *value)

@@ -76,10 +76,10 @@ static bool service_may_bind(unsigned port)
 }
 
 /* With --no-start, the gateway may be meant for a container with other addresses. */
-static enum err check_port(const struct setup_plan *p,
-                           const struct gateway_config *old,
-                           const char *address,
-                           const char *option)
+enum err setup_check_port(const struct setup_plan *p,
+                          const struct gateway_config *old,
+                          const char *address,
+                          const char *option)
 {
     char text[LIMIT_ADDRESS], host[LIMIT_ADDRESS], why[LISTEN_TEXT];
     unsigned port = 0;
@@ -110,10 +110,10 @@ enum err setup_check_ports(const struct setup_plan *p, const struct gateway_conf
 {
     char why[LISTEN_TEXT];
     if (old == NULL || strcmp(p->listen, old->transit.listen) != 0) {
-        TRY(check_port(p, old, p->listen, "--address"));
+        TRY(setup_check_port(p, old, p->listen, "--address"));
     }
     if (old == NULL || strcmp(p->monitoring, old->monitoring) != 0) {
-        TRY(check_port(p, old, p->monitoring, "--monitoring"));
+        TRY(setup_check_port(p, old, p->monitoring, "--monitoring"));
     }
     if (gateway_overlap(p->listen, p->monitoring)) {
         log_error("the port of %s is in use for applications; give another --monitoring",
@@ -132,7 +132,7 @@ enum err setup_check_ports(const struct setup_plan *p, const struct gateway_conf
     return ERR_OK;
 }
 
-static enum err check_value(const char *value, size_t capacity)
+enum err setup_check_value(const char *value, size_t capacity)
 {
     if (value[0] == '\0' || strlen(value) >= capacity || strchr(value, '"') != NULL ||
         text_has_control(bytes_of_text(value))) {
@@ -152,7 +152,7 @@ enum err setup_refer_to(const struct setup_plan *p, const char *given, char out[
     if (given[0] == '/' || strchr(p->config_path, '/') == NULL) {
         (void)snprintf(out, PATH_MAX, "%s", given);
     }
-    return check_value(out, GATEWAY_PATH);
+    return setup_check_value(out, GATEWAY_PATH);
 }
 
 static enum err choose_paths(struct setup_plan *p)
@@ -251,7 +251,7 @@ enum err setup_make_state(const struct setup_plan *p)
     return ERR_OK;
 }
 
-static enum err give_directories(const struct setup_plan *p)
+enum err setup_give_directories(const struct setup_plan *p)
 {
     static const char *const paths[] = { SERVICE_STATE, SERVICE_LOGS, SERVICE_RUN };
     for (size_t i = 0; p->service && i < sizeof paths / sizeof paths[0]; i++) {
@@ -376,12 +376,12 @@ enum err setup_register_again(const struct setup_plan *p, const struct gateway_m
     return run_app_add(p, m->keyring, m->role, m->pin_file);
 }
 
-static enum err add_client(const struct setup_plan *p)
+enum err setup_add_client(const struct setup_plan *p, const char *pin_name)
 {
     const struct setup_options *o = p->o;
     const char *given = o->pin_file;
     char pin[PATH_MAX], kept[PATH_MAX];
-    (void)gateway_beside(p->config_path, PIN_FILE, pin);
+    (void)gateway_beside(p->config_path, pin_name, pin);
     if (given == NULL && o->kit != NULL) {
         TRY(kit_password_path(o->kit, p->keyring, role_name(ROLE_KRCO), kept));
         if (setup_exists(kept)) {
@@ -458,14 +458,14 @@ static enum err create(struct setup_plan *p)
     const struct x509_files own = { gateway_beside(p->config_path, SETUP_KEY, key),
                                     gateway_beside(p->config_path, SETUP_CERTIFICATE,
                                                    certificate) };
-    TRY(check_value(p->keyring, GATEWAY_NAME));
+    TRY(setup_check_value(p->keyring, GATEWAY_NAME));
     TRY(choose_paths(p));
     TRY(setup_check_ports(p, NULL));
     TRY(setup_certificate_check(p, own));
     TRY(setup_kit_find_twins(p, p->keyring));
     TRY(lock_directory(p, &lock));
     if (p->o->client == NULL) {
-        TRY(add_client(p));
+        TRY(setup_add_client(p, PIN_FILE));
     }
     (void)gateway_beside(p->state, "client/ringkeep.conf", client);
     const char *used = p->o->client != NULL ? p->o->client : client;
@@ -511,7 +511,7 @@ static enum err restore(const struct setup_plan *p, struct gateway_config *out)
     TRY(check_keyring(p, out));
     TRY(setup_kit_restore(p, out));
     TRY(share(p, ".", 0755));
-    TRY(give_directories(p));
+    TRY(setup_give_directories(p));
     TRY(settle_tokens(p, config));
     REQUIRE(rename(config, p->config_path) == 0, syserr("write %s", p->config_path));
     (void)printf("Restored %s from the kit.\n", p->config_path);
@@ -528,12 +528,13 @@ static enum err update(struct setup_plan *p, struct gateway_config *c)
 
 static enum err prepare(struct setup_plan *p, struct gateway_config *out)
 {
-    TRY(check_value(p->config_path, GATEWAY_PATH));
+    TRY(setup_check_value(p->config_path, GATEWAY_PATH));
     TRY(choose_addresses(p));
     if (p->service) {
         TRY(find_user(p));
     }
     TRY(setup_kit_check(p));
+    TRY(setup_kmip_check(p));
     const bool is_new = !p->o->restore && !setup_exists(p->config_path);
     if (p->o->restore) {
         TRY(restore(p, out));
@@ -546,12 +547,15 @@ static enum err prepare(struct setup_plan *p, struct gateway_config *out)
         TRY(gateway_config_read(p->config_path, out));
     }
     const bool moves = has_other_address(p, out);
-    if (p->o->restore && !moves) {
+    char old_url[GATEWAY_URL];
+    (void)gateway_url(out, old_url);
+    if (p->o->restore && !moves && !p->o->kmip && p->o->kmip_address == NULL) {
         return ERR_OK;
     }
     if (!is_new) {
         TRY(update(p, out));
     }
+    TRY(setup_kmip(p, out, old_url));
     const enum err e = remember(p, out, is_new || (moves && p->o->address != NULL));
     if (e != ERR_OK) {
         log_warn("%s; 'check' does not know the other gateways", syserr_text(e));
@@ -559,7 +563,7 @@ static enum err prepare(struct setup_plan *p, struct gateway_config *out)
     if (p->o->kit != NULL) {
         TRY(setup_kit_save(p, out));
     }
-    return give_directories(p);
+    return setup_give_directories(p);
 }
 
 enum err setup_files(const char *config_path,

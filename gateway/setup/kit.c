@@ -44,6 +44,14 @@ static enum err kept_path(const struct setup_plan *p, const char *file, char out
     return setup_kept_path(p, p->name, file, out);
 }
 
+static enum err visit_kmip_settings(const struct setup_plan *p, file_cb visit)
+{
+    char kept[PATH_MAX], live[PATH_MAX];
+    (void)snprintf(live, sizeof live, "%s" GATEWAY_KMIP_SUFFIX, p->config_path);
+    TRY(kept_path(p, KEPT_CONFIG GATEWAY_KMIP_SUFFIX, kept));
+    return visit(p, &(struct identity_file){ kept, live, 0644, true });
+}
+
 static enum err each_file(const struct setup_plan *p, const struct gateway_config *c, file_cb visit)
 {
     char ca[PATH_MAX], ca_key[PATH_MAX], issuer[PATH_MAX], known[PATH_MAX], kept[PATH_MAX];
@@ -284,9 +292,13 @@ enum err setup_kit_save(const struct setup_plan *p, const struct gateway_config 
     TRY(file_make_directory(kept, 0700, NULL));
     TRY(setup_authority_keep(p));
     TRY(each_file(p, c, save_file));
+    struct setup_kmip_client kmip;
+    setup_kmip_client(p, c->kmip.name, &kmip);
     for (size_t i = 0; i < c->mount_count; i++) {
-        TRY(save_client(p, &c->mounts[i]));
+        const struct setup_plan *plan = i < c->transit_mounts ? p : &kmip.plan;
+        TRY(save_client(plan, &c->mounts[i]));
     }
+    TRY(visit_kmip_settings(p, save_file));
     TRY(kept_path(p, KEPT_CONFIG, kept));
     TRY(save_file(p, &(struct identity_file){ .kept = kept, .live = p->config_path }));
     if (!p->o->kit_on_stdin) {
@@ -328,8 +340,21 @@ enum err setup_kit_config(const struct setup_plan *p, const char *path)
     return restore_file(p, &(struct identity_file){ kept, path, 0644, false });
 }
 
-enum err setup_kit_restore(const struct setup_plan *p, const struct gateway_config *c)
+enum err setup_kit_restore(const struct setup_plan *p, struct gateway_config *c)
 {
+    struct setup_kmip_client kmip;
+    TRY(visit_kmip_settings(p, restore_file));
+    TRY(gateway_config_read_kmip(p->config_path, c));
     TRY(each_file(p, c, restore_file));
-    return restore_client(p, c);
+    TRY(restore_client(p, c));
+    if (c->kmip.applications) {
+        log_warn("if the cluster was restored, the KMIP applications that were removed or replaced "
+                 "after its backup work again; check 'ringkeep app list --kmip'");
+    }
+    if (c->mount_count == c->transit_mounts) {
+        return ERR_OK;
+    }
+    setup_kmip_client(p, c->kmip.name, &kmip);
+    TRY(setup_kmip_make_state(&kmip.plan));
+    return restore_client(&kmip.plan, c);
 }

@@ -109,6 +109,12 @@ static enum err pack_gateway(void *arg, const char *name, const struct gateway_c
     char directory[NAME_MAX + sizeof KIT_GATEWAYS "//"];
     (void)snprintf(directory, sizeof directory, KIT_GATEWAYS "/%s/", name);
     TRY(pack_directory(x->kit, directory, x->files));
+    if (c->kmip.applications) {
+        char client[LIMIT_LABEL + 1];
+        setup_kmip_client_name(c->kmip.name, client);
+        (void)snprintf(directory, sizeof directory, KIT_GATEWAYS "/%s/", client);
+        TRY(pack_directory(x->kit, directory, x->files));
+    }
     for (size_t i = 0; i < c->mount_count; i++) {
         TRY(pack_password(x, c->mounts[i].keyring, c->mounts[i].role));
     }
@@ -188,6 +194,9 @@ static enum err write_input(const struct setup_options *o, int fd)
     TRY(pack(o->kit, KIT_README, files));
     const char *keyring = o->keyring != NULL ? o->keyring : GATEWAY_USUAL_MOUNT;
     TRY(pack_password(&(struct packing){ o->kit, files }, keyring, ROLE_KRCO));
+    if (setup_kmip_keyring(o) != NULL) {
+        TRY(pack_password(&(struct packing){ o->kit, files }, setup_kmip_keyring(o), ROLE_KRCO));
+    }
     TRY(pack_gateways(o->kit, files));
     TRY(send_files(fd, files));
     REQUIRE(lseek(fd, 0, SEEK_SET) == 0, syserr("rewind the input of ssh"));

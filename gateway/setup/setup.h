@@ -30,6 +30,8 @@ struct setup_options {
     char *const *words; /* all arguments, which that machine gets as well */
     bool kit_on_stdin;  /* this is that machine */
     bool no_start, restore;
+    bool kmip;
+    const char *kmip_address, *kmip_keyring, *kmip_pin_file;
     const char *passed[LIMIT_SETUP_ARGUMENTS]; /* further arguments of `ringkeep app add` */
     size_t passed_count;
 };
@@ -100,6 +102,36 @@ enum err setup_make_state(const struct setup_plan *p) MUST_USE; /* the service's
 enum err setup_register_again(const struct setup_plan *p,
                               const struct gateway_mount_config *m) MUST_USE;
 
+/* Creates p's keyring and client, and keeps the password in this file beside the configuration. */
+enum err setup_add_client(const struct setup_plan *p, const char *pin_name) MUST_USE;
+enum err setup_give_directories(const struct setup_plan *p) MUST_USE;    /* to the service */
+enum err setup_check_value(const char *value, size_t capacity) MUST_USE; /* of a setting */
+enum err setup_check_port(const struct setup_plan *p,
+                          const struct gateway_config *old,
+                          const char *address,
+                          const char *option) MUST_USE;
+/* Changes one setting of a file, and keeps all other lines. */
+enum err setup_edit(const char *path,
+                    const char *section,
+                    const char *key,
+                    const char *value) MUST_USE;
+
+/* -- kmip.c -- */
+const char *setup_kmip_keyring(const struct setup_options *o);  /* NULL unless they ask for KMIP */
+enum err setup_kmip_check(const struct setup_plan *p) MUST_USE; /* only the options */
+/* Turns on or moves KMIP, and then reads `c` again. `old_url` is the gateway's before this run. */
+enum err setup_kmip(struct setup_plan *p, struct gateway_config *c, const char *old_url) MUST_USE;
+/* The plan for the client of KMIP's own mount, which is set up and kept like the first client. */
+struct setup_kmip_client {
+    struct setup_plan plan;
+    char name[LIMIT_LABEL + 1], state[PATH_MAX];
+};
+void setup_kmip_client_name(const char *gateway, char out[LIMIT_LABEL + 1]);
+void setup_kmip_client(const struct setup_plan *p, const char *name, struct setup_kmip_client *out);
+/* Keeps the service from exchanging that client's directory, until setup_give_directories. */
+enum err setup_kmip_make_state(const struct setup_plan *client) MUST_USE;
+
+/* -- kit.c -- */
 enum err setup_kit_check(const struct setup_plan *p) MUST_USE;
 /* Refuses a kit whose instructions name another cluster than the client's. */
 enum err setup_kit_check_cluster(const struct setup_plan *p, const char *client) MUST_USE;
@@ -115,7 +147,7 @@ enum err setup_store(const char *live, const char *kept) MUST_USE; /* copies a f
 enum err setup_kit_save(const struct setup_plan *p, const struct gateway_config *c) MUST_USE;
 /* Copies the kit's configuration to `path`. */
 enum err setup_kit_config(const struct setup_plan *p, const char *path) MUST_USE;
-/* Puts back the files that the configuration names. */
-enum err setup_kit_restore(const struct setup_plan *p, const struct gateway_config *c) MUST_USE;
+/* Puts back the settings for KMIP applications, adds them to `c`, and puts back what `c` names. */
+enum err setup_kit_restore(const struct setup_plan *p, struct gateway_config *c) MUST_USE;
 
 #endif

@@ -127,13 +127,14 @@ static enum err spawn(struct start *x)
  * suffice. */
 static bool is_ready(const struct start *x)
 {
-    char address[LIMIT_ADDRESS], host[LIMIT_ADDRESS], url[LIMIT_ADDRESS + 16];
+    char address[LIMIT_ADDRESS], host[LIMIT_ADDRESS], url[LIMIT_ADDRESS + 32];
+    const char *query = x->gateway.config->kmip.applications ? "?protocol=kmip" : "";
     unsigned port = 0;
     const char *at = gateway_numeric(x->gateway.config->monitoring, address);
     if (address_split(at, host, sizeof host, &port) == ERR_OK && gateway_is_wildcard(host)) {
-        (void)snprintf(url, sizeof url, "http://localhost:%u/ready", port);
+        (void)snprintf(url, sizeof url, "http://localhost:%u/ready%s", port, query);
     } else {
-        (void)snprintf(url, sizeof url, "http://%s/ready", at);
+        (void)snprintf(url, sizeof url, "http://%s/ready%s", at, query);
     }
     struct fetch f = { .url = url, .ca_pem = "", .bearer = "" };
     if (!fetch_accepts_url(url) || access(FETCH_PROGRAM, X_OK) != 0) {
@@ -260,6 +261,11 @@ enum err setup_start(const char *config_path, const struct gateway_config *confi
         (void)printf("The gateway serves at %s.\nAdd an application with: ringkeep app add NAME "
                      "--transit%s\n",
                      gateway_url(config, url), x.service ? "" : " --gateway CONFIGURATION");
+    }
+    if (config->kmip.applications) {
+        (void)printf(
+            "It serves KMIP at %s.\nAdd a KMIP client with: ringkeep app add NAME --kmip%s\n",
+            config->kmip.address, x.service ? "" : " --gateway CONFIGURATION");
     }
     return ERR_OK;
 }

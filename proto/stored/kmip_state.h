@@ -13,6 +13,9 @@
 #define KMIP_STATE_CLAIM 256u
 #define KMIP_STATE_OWNER "y-ringkeep-owner"
 #define KMIP_APPLICATION "kmip" /* CKA_APPLICATION of a stored value */
+/* Precedes a KMIP application's name in the label of its certificate, which members watch. */
+#define KMIP_CLIENT_LABEL "kmip-client/"
+#define KMIP_PORT 5696u
 
 /* Whether these are the attributes of a value that KMIP stores as a data object, such as Secret
  * Data or a readable private key. Like a key, it can have a sealed state. */

@@ -151,6 +151,19 @@ enum err app_windows_check(const struct app *app) MUST_USE;
 void app_windows_directory(const struct app *app, char out[APP_PATH]);
 void app_windows_put_word(FILE *out, const char *text); /* quoted for PowerShell */
 
+/* -- gateway.c -- */
+/* Whether an option selects a cluster, which the gateway's configuration does in its place. */
+bool app_names_cluster(const struct cli *s);
+/* Runs this command of ringkeep-gateway. The caller frees *reply, even on error. */
+enum err app_ask_gateway(struct cli *s,
+                         const char *command,
+                         const json_t *request,
+                         json_t **reply) MUST_USE;
+/* Does nothing if `text` is NULL. */
+enum err app_put_text(struct cli *s, json_t *object, const char *name, const char *text) MUST_USE;
+void app_print_field(const struct cli *s, const json_t *reply, const char *name);
+bool app_print_steps(const struct cli *s, const json_t *reply); /* false after a dry run */
+
 /* -- transit_list.c: the applications in --keyring. The caller frees *reply, even on error. -- */
 enum err app_transit_list(struct cli *s, json_t **reply) MUST_USE;
 

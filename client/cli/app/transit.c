@@ -3,83 +3,22 @@
  * (gateway/setup/application.h); this file writes the application's directory and the answer. */
 #include <errno.h>
 #include <fcntl.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/child.h"
 #include "base/file.h"
 #include "base/shell_word.h"
-#include "base/syserr.h"
 #include "base/text.h"
 #include "client/cli/app/app.h"
 #include "client/cli/key/named.h"
 #include "client/cli/key/transit_file.h"
 
-#define MESSAGE_MAX 16777216u
 #define CREDENTIAL_MAX 1024u
-#define EXIT_MS 60000u /* for the program to exit after its reply */
 #define CREDENTIALS 3u
 
 /* The first tells whose directory it is, and the first CREDENTIALS are kept by a repeated command.
  */
 static const char *const files[] = { "role-id", "secret-id", "token", "header",
                                      "address", "ca.crt",    NULL };
-
-/* -- asking the gateway's program -- */
-
-static int send_part(const char *text, size_t size, void *fd)
-{
-    if (send(*(const int *)fd, text, size, MSG_NOSIGNAL) == (ssize_t)size) {
-        return 0;
-    }
-    return -1;
-}
-
-static enum err ask(struct cli *s, const json_t *request, json_t **reply)
-{
-    BUF_SCOPED text = { 0 };
-    char program[CLI_PATH];
-    const char *config = s->options.gateway;
-    const char *const argv[] = { program, "--quiet", config != NULL ? "--config" : "app",
-                                 config,  "app",     NULL };
-    int ends[2];
-    pid_t pid = 0;
-    TRY(cli_find_program(s, "ringkeep-gateway", program));
-    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0) {
-        return syserr("create a socket pair");
-    }
-    FD_SCOPED fd = ends[0];
-    const struct child_options child = { .argv = argv, .stdio = { ends[1], ends[1], -1 } };
-    const int error = child_start(&child, &pid);
-    (void)close(ends[1]);
-    REQUIRE(error == 0, syserr_code(error, "run %s", program));
-    (void)json_dump_callback(request, send_part, &fd, JSON_COMPACT);
-    (void)shutdown(fd, SHUT_WR);
-    const enum err e = buf_read(&text, fd, MESSAGE_MAX);
-    (void)child_wait(pid, EXIT_MS, NULL);
-    if (e == ERR_OK) {
-        *reply = json_loadb((const char *)text.data, text.size, 0, NULL);
-    } else {
-        *reply = NULL;
-    }
-    if (*reply == NULL) {
-        return cli_error(s, ERR_CONFIG,
-                         "cannot use the gateway's files; run this as root where 'ringkeep-gateway "
-                         "setup' has run, or name the configuration with --gateway");
-    }
-    const enum err refusal = (enum err)json_integer_value(json_object_get(*reply, "error"));
-    if (refusal == ERR_OK) {
-        return ERR_OK;
-    }
-    return cli_error(s, refusal, "%s", format_field(*reply, "message"));
-}
-
-static enum err put_text(struct cli *s, json_t *object, const char *name, const char *text)
-{
-    REQUIRE(text == NULL || json_object_set_new(object, name, json_string(text)) == 0,
-            cli_error(s, ERR_USAGE, "the %s is not UTF-8 text", name));
-    return ERR_OK;
-}
 
 /* -- the directory -- */
 
@@ -119,7 +58,7 @@ static enum err read_directory(struct cli *s, json_t *held, bool *handed_over)
         }
         TRY(cli_file_text(s, path, CREDENTIAL_MAX, &text));
         char *rest = (char *)text.data;
-        TRY(put_text(s, held, files[i], text_trim(strsep(&rest, "\n"))));
+        TRY(app_put_text(s, held, files[i], text_trim(strsep(&rest, "\n"))));
     }
     return ERR_OK;
 }
@@ -152,14 +91,14 @@ static enum err put_options(struct cli *s, json_t *request)
     const struct cli_options *o = &s->options;
     struct ringkeep_named_params params = { 0 };
     TRY(key_named_type(s, &params));
-    TRY(put_text(s, request, "type", params.type));
+    TRY(app_put_text(s, request, "type", params.type));
     REQUIRE(json_object_set_new(request, "key_size", json_integer(params.key_size)) == 0,
             ERR_NOMEM);
     REQUIRE(json_object_set_new(request, "derived", json_boolean(o->derived)) == 0, ERR_NOMEM);
-    TRY(put_text(s, request, "keyring", o->keyring));
+    TRY(app_put_text(s, request, "keyring", o->keyring));
     const char *key = o->key_count > 0 ? o->key[0] : NULL;
-    TRY(put_text(s, request, "key", key));
-    return put_text(s, request, "directory", directory_of(s));
+    TRY(app_put_text(s, request, "key", key));
+    return app_put_text(s, request, "directory", directory_of(s));
 }
 
 static enum err add(struct cli *s, json_t *request, json_t **reply)
@@ -185,7 +124,7 @@ static enum err add(struct cli *s, json_t *request, json_t **reply)
         return cli_error(s, ERR_USAGE, "cannot write in %s: %s; give another --out", directory,
                          strerror(errno));
     }
-    const enum err e = ask(s, request, reply);
+    const enum err e = app_ask_gateway(s, "app", request, reply);
     if (e != ERR_OK && created) {
         (void)rmdir(directory);
     }
@@ -206,8 +145,8 @@ static enum err add(struct cli *s, json_t *request, json_t **reply)
     if (writes && o->owner != NULL) {
         TRY(app_hand_over(s, directory, &owner));
     }
-    TRY(put_text(s, *reply, "secret", o->kubernetes));
-    return put_text(s, *reply, "directory", directory);
+    TRY(app_put_text(s, *reply, "secret", o->kubernetes));
+    return app_put_text(s, *reply, "directory", directory);
 }
 
 /* -- the answer -- */
@@ -241,25 +180,13 @@ static void print_first_use(const struct cli *s, const json_t *reply)
     put_word(s, " VAULT_TOKEN=\"$(cat ", directory_of(s), "/token)\"\n");
 }
 
-/* Prints stored text, of which the API's administrators control every byte. */
-static void print_field(const struct cli *s, const json_t *reply, const char *name)
-{
-    char *text = strdup(format_field(reply, name));
-    for (char *rest = text; rest != NULL && rest[0] != '\0'; name = "") {
-        char *line = strsep(&rest, "\n");
-        output_clean(line);
-        (void)fprintf(s->out, "%-10s %s\n", name, line);
-    }
-    free(text);
-}
-
 static void print_application(const struct cli *s, const json_t *reply)
 {
     static const char *const fields[] = { "name",   "address", "mount",     "key",   "role",
                                           "policy", "rules",   "directory", "secret" };
     const json_t *tokens = json_object_get(reply, "tokens");
     for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
-        print_field(s, reply, fields[i]);
+        app_print_field(s, reply, fields[i]);
     }
     if (tokens != NULL) {
         (void)fprintf(s->out, "%-10s %lld\n", "tokens", json_integer_value(tokens));
@@ -292,14 +219,10 @@ static enum err print_list(struct cli *s, const json_t *rows)
 static void print_changes(const struct cli *s, const json_t *reply, bool adds)
 {
     const json_t *rows = json_object_get(reply, "rows");
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        const json_t *row = json_array_get(rows, i);
-        (void)fprintf(s->out, "%s%s: %s\n", s->options.dry_run ? "would run " : "",
-                      format_field(row, "command"), format_field(row, "subject"));
+    if (!app_print_steps(s, reply)) {
+        return;
     }
-    if (s->options.dry_run) {
-        (void)fputs("nothing was changed (dry run)\n", s->out);
-    } else if (adds) {
+    if (adds) {
         (void)fputs(json_array_size(rows) == 0 ? "nothing to change\n\n" : "\n", s->out);
         print_application(s, reply);
         print_first_use(s, reply);
@@ -318,7 +241,7 @@ static enum err check_options(struct cli *s)
     REQUIRE(o->kit == NULL, cli_error(s, ERR_USAGE,
                                       "a transit application is in the next backup, and adds "
                                       "nothing to the kit; omit --kit"));
-    if (s->seals || o->socket != NULL || o->via != NULL || o->member != NULL || o->config != NULL) {
+    if (app_names_cluster(s)) {
         return cli_error(s, ERR_USAGE,
                          "--transit works through the gateway on this machine; omit 'seal', "
                          "--socket, --via, --member and --config");
@@ -358,13 +281,13 @@ enum err cli_app_transit(struct cli *s)
     json_auto_t *request =
         json_pack("{ss sb s{}}", "command", command, "dry_run", s->options.dry_run, "files");
     const char *name = s->argument_count > 0 ? s->argument[0] : NULL;
-    TRY(put_text(s, request, "name", name));
+    TRY(app_put_text(s, request, "name", name));
     if (adds) {
         TRY(add(s, request, &reply));
     } else if (as_client) {
         TRY(app_transit_list(s, &reply));
     } else {
-        TRY(ask(s, request, &reply));
+        TRY(app_ask_gateway(s, "app", request, &reply));
     }
     (void)json_object_del(reply, "files");
     const json_t *rows = json_object_get(reply, "rows");

@@ -31,6 +31,9 @@ enum err cli_dispatch(struct cli *s)
 
 enum err cli_execute(struct cli *s)
 {
+    if (s->options.kmip && option_is_own(s->command, "kmip")) {
+        return cli_app_kmip(s);
+    }
     if (s->options.transit && option_is_own(s->command, "transit")) {
         return cli_app_transit(s); /* it needs neither a member nor an account */
     }

@@ -62,7 +62,7 @@ Test(options, commands_declare_only_options_that_exist)
     for (const struct cli_command *v; (v = next(&n)) != NULL;) {
         char list[512], *rest = NULL;
         (void)snprintf(list, sizeof list, "%s", v->options);
-        for (char *name = strtok_r(list, " >", &rest); name; name = strtok_r(NULL, " >", &rest)) {
+        for (char *name = strtok_r(list, " >|", &rest); name; name = strtok_r(NULL, " >|", &rest)) {
             size_t i = 0;
             while (option_at(i) != NULL && strcmp(option_at(i)->name, name) != 0) {
                 i++;

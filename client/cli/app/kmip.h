@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the parts of the `app` commands with --kmip share. `reply` is the gateway's
+ * (gateway/kmip/application.h). */
+#ifndef RINGKEEP_CLIENT_CLI_APP_KMIP_H
+#define RINGKEEP_CLIENT_CLI_APP_KMIP_H
+
+#include "client/cli/app/app.h"
+
+/* -- kmip_files.c: add, replace and rotate. The caller frees *reply, even on error. -- */
+enum err app_kmip_register(struct cli *s, json_t *request, json_t **reply) MUST_USE;
+
+/* -- kmip_lines.c -- */
+/* Refuses an unknown program, and one that could not work with these files or rights. */
+enum err app_kmip_lines_check(struct cli *s, const json_t *reply, const char *directory) MUST_USE;
+/* The settings for the application's program, as an array of strings, or NULL without memory. */
+json_t *app_kmip_lines(const json_t *reply, const char *directory);
+
+#endif

@@ -1,0 +1,199 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The settings that connect a program to the KMIP gateways. */
+#include <stdlib.h>
+
+#include "base/address.h"
+#include "client/cli/app/kmip.h"
+
+#define SYSTEM_CAS "/etc/ssl/certs/ca-certificates.crt"
+/* One of the formats below would interpret each. */
+#define SPECIAL "\"'\\$#;%"
+
+/* In a text, @N is the application's name, @C its certificate, @K its key, @B the file with both,
+ * and @T the CAs to trust. @A is the first gateway's address, @H its host and @P its port. @L lists
+ * the hosts of all gateways with that port. */
+static const struct program {
+    const char *name;
+    bool fetches;
+    const char *text;
+} programs[] = {
+    { "pykmip", false,
+      "# For PyKMIP; --program gives the lines for mysql, mongodb, pg_tde, ceph, barbican or "
+      "openbao:\n"
+      "from kmip.pie.client import ProxyKmipClient\n"
+      "kmip = ProxyKmipClient(\"@L\", @P, cert=\"@C\", key=\"@K\", ca=\"@T\")" },
+    { "mysql", true,
+      "# For Percona Server for MySQL, as component_keyring_kmip.cnf:\n"
+      "{\n"
+      "  \"server_addr\": \"@H\",\n"
+      "  \"server_port\": \"@P\",\n"
+      "  \"client_ca\": \"@C\",\n"
+      "  \"client_key\": \"@K\",\n"
+      "  \"server_ca\": \"@T\"\n"
+      "}" },
+    { "mongodb", true,
+      "# For mongod.conf:\n"
+      "security:\n"
+      "  enableEncryption: true\n"
+      "  kmip:\n"
+      "    serverName: \"@L\"\n"
+      "    port: @P\n"
+      "    clientCertificateFile: \"@B\"\n"
+      "    serverCAFile: \"@T\"" },
+    { "pg_tde", true,
+      "# For PostgreSQL with pg_tde:\n"
+      "SELECT pg_tde_add_global_key_provider_kmip(provider_name => '@N',\n"
+      "    kmip_host => '@H', kmip_port => @P,\n"
+      "    kmip_cert_path => '@C',\n"
+      "    kmip_key_path => '@K',\n"
+      "    kmip_ca_path => '@T');" },
+    { "ceph", true,
+      "# For the RGW's section of ceph.conf:\n"
+      "rgw_crypt_s3_kms_backend = kmip\n"
+      "rgw_crypt_kmip_addr = @A\n"
+      "rgw_crypt_kmip_ca_path = @T\n"
+      "rgw_crypt_kmip_client_cert = @C\n"
+      "rgw_crypt_kmip_client_key = @K" },
+    { "barbican", true,
+      "# For barbican.conf; Barbican requires the mode 0400 for its keyfile:\n"
+      "[secretstore]\n"
+      "enabled_secretstore_plugins = kmip_plugin\n"
+      "[kmip_plugin]\n"
+      "host = @L\n"
+      "port = @P\n"
+      "ca_certs = @T\n"
+      "certfile = @C\n"
+      "keyfile = @K" },
+    { "openbao", false,
+      "# For OpenBao, with the identifier of an active AES key that this application has created:\n"
+      "seal \"kmip\" {\n"
+      "  endpoint    = \"@A\"\n"
+      "  kms_key_id  = \"IDENTIFIER\"\n"
+      "  encrypt_alg = \"AES_GCM\"\n"
+      "  ca_cert     = \"@T\"\n"
+      "  client_cert = \"@C\"\n"
+      "  client_key  = \"@K\"\n"
+      "}" },
+};
+
+static const struct program *program_of(const json_t *reply)
+{
+    const char *name = format_field(reply, "program");
+    for (size_t i = 0; i < sizeof programs / sizeof programs[0]; i++) {
+        if (name[0] == '\0' || strcmp(name, programs[i].name) == 0) {
+            return &programs[i];
+        }
+    }
+    return NULL;
+}
+
+enum err app_kmip_lines_check(struct cli *s, const json_t *reply, const char *directory)
+{
+    const struct program *p = program_of(reply);
+    REQUIRE(p != NULL, cli_error(s, ERR_USAGE,
+                                 "with --kmip, --program takes pykmip, mysql, mongodb, pg_tde, "
+                                 "ceph, barbican or openbao"));
+    REQUIRE(
+        !p->fetches || json_is_true(json_object_get(reply, "fetch_keys")),
+        cli_error(s, ERR_USAGE,
+                  "%s cannot work unless its keys leave the HSM; add --fetch-keys to allow that",
+                  p->name));
+    REQUIRE(strpbrk(directory, SPECIAL) == NULL,
+            cli_error(s, ERR_USAGE,
+                      "programs' settings cannot name %s; give --out a path without any of %s",
+                      directory, SPECIAL));
+    return ERR_OK;
+}
+
+struct server {
+    const char *address;
+    char host[LIMIT_ADDRESS];
+    unsigned port;
+};
+
+/* A balancer's address takes the place of the gateways'. */
+static bool server_at(const json_t *reply, size_t i, struct server *out)
+{
+    out->address = format_field(reply, "address");
+    if (out->address[0] == '\0') {
+        out->address = json_string_value(json_array_get(json_object_get(reply, "gateways"), i));
+    } else if (i > 0) {
+        return false;
+    }
+    return out->address != NULL &&
+           address_split(out->address, out->host, sizeof out->host, &out->port) == ERR_OK;
+}
+
+static void put_hosts(FILE *out, const json_t *reply, const struct server *first)
+{
+    struct server other;
+    (void)fputs(first->host, out);
+    for (size_t i = 1; server_at(reply, i, &other); i++) {
+        if (other.port == first->port) {
+            (void)fprintf(out, ",%s", other.host);
+        }
+    }
+}
+
+static void put_field(FILE *out, const json_t *reply, const char *directory, char letter)
+{
+    struct server first = { .address = "" };
+    char ca[CLI_PATH];
+    (void)server_at(reply, 0, &first);
+    switch (letter) {
+        case 'N': (void)fputs(format_field(reply, "name"), out); break;
+        case 'C': (void)fprintf(out, "%s/client.crt", directory); break;
+        case 'K': (void)fprintf(out, "%s/client.key", directory); break;
+        case 'B': (void)fprintf(out, "%s/client.pem", directory); break;
+        case 'T': (void)fputs(app_has_file(directory, "ca.crt", ca) ? ca : SYSTEM_CAS, out); break;
+        case 'A': (void)fputs(first.address, out); break;
+        case 'H': (void)fputs(first.host, out); break;
+        case 'P': (void)fprintf(out, "%u", first.port); break;
+        default: put_hosts(out, reply, &first);
+    }
+}
+
+static void put_omitted(FILE *out, const json_t *reply, const struct program *p)
+{
+    struct server first = { .address = "" }, other;
+    (void)server_at(reply, 0, &first);
+    for (size_t i = 1; server_at(reply, i, &other); i++) {
+        if (strstr(p->text, "@L") == NULL || other.port != first.port) {
+            (void)fprintf(out,
+                          "# These lines cannot also name the gateway %s; to use both, give a "
+                          "balancer's --address.\n",
+                          other.address);
+        }
+    }
+}
+
+json_t *app_kmip_lines(const json_t *reply, const char *directory)
+{
+    const struct program *p = program_of(reply);
+    json_auto_t *lines = json_array();
+    char *text = NULL;
+    size_t size = 0;
+    FILE *out = open_memstream(&text, &size);
+    if (out == NULL) {
+        return NULL;
+    }
+    if (p != NULL) {
+        put_omitted(out, reply, p);
+    }
+    for (const char *c = p != NULL ? p->text : ""; *c != '\0'; c++) {
+        if (*c == '@') {
+            put_field(out, reply, directory, *++c);
+        } else {
+            (void)fputc(*c, out);
+        }
+    }
+    bool good = fclose(out) == 0;
+    for (char *rest = text; good && rest != NULL;) {
+        good = json_array_append_new(lines, json_string(strsep(&rest, "\n"))) == 0;
+    }
+    free(text);
+    if (!good) {
+        return NULL;
+    }
+    return json_incref(lines);
+}

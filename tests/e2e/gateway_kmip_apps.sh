@@ -1,0 +1,21 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# `ringkeep-gateway setup --kmip` and the `app` commands with --kmip. gateway_kmip_apps_long.sh has two gateways and bad input.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/kmip_apps.sh
+. "$here/tests/lib/kmip_apps.sh"
+MEMBERS=1 t "a member is up" up
+cd "$DIR" || exit 1
+t "setup turns on KMIP" refused_text 0 "serves KMIP at 127.0.0.1:$KMIP_PORT" kmip_setup gateway 1
+t "an application is added" lines db.py add db --fetch-keys
+t "PyKMIP creates and fetches a key with the printed lines" pykmip db.py 'assert len(kmip.get(create(kmip, "master")).value) == 32'
+t "a second application is added" lines web.py add web
+t "the second application finds no key of the first" pykmip web.py 'assert kmip.locate() == []'
+t "a refused Get names the option" refused_text 1 'app add web --kmip --fetch-keys' pykmip web.py 'kmip.get(create(kmip))'
+t "a removal ends an open connection" pykmip db.py "refused_after('$BUILD/ringkeep app remove db --kmip --gateway gateway/gateway.conf', kmip)"
+t "a new application does not silently get a removed one's keys" refused_text 6 'add --adopt-keys' app add db --out db2
+gateway_stop gateway
+retired() { gateway gateway kmip-retire "127.0.0.1:$KMIP_PORT" && refused_text 1 'no gateway has the address' gateway gateway kmip-retire 127.0.0.1; }
+t "a retired gateway is omitted" retired
+e2e_finish
