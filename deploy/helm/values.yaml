@@ -77,6 +77,11 @@ gateway:
   client: gateway # its name as a client; after `client revoke`, choose a new one
   tlsSecret: "" # a Secret with tls.crt and tls.key; by default, a self-signed certificate in RELEASE-gateway-tls
   tokenReview: false # let the gateway check Kubernetes logins with its own service account; adds a ClusterRoleBinding
+  # KMIP on port 5696, for `ringkeep app add NAME --kmip`. Add the password keyring-kmip first.
+  kmip:
+    enabled: false
+    keyring: kmip # created with a grace period and the policy readable_derived, unless `keyrings` lists it
+    address: "" # HOST:PORT for the applications' settings; by default, the Service's
   # Further sections of gateway.conf. For a [mount2], add `clients: {gateway: [NAME]}` and use /password/keyring-NAME.
   config: ""
   # The memory limit must cover memoryMiB, 128 KiB for each connection, and another 128 MiB.

@@ -20,8 +20,10 @@ MODULE = "/usr/lib/pkcs11/libringkeep-pkcs11.so"
 MEMBERS = ["hsm-0", "hsm-1", "hsm-2"]
 FIRST_ID = 1000680000
 IMPATIENT = {"enabled": False, "waitSeconds": 1}  # the rollout Job then waits for little more than members.settleSeconds
-PASSWORDS = {key: os.urandom(15).hex() for key in ("so", "po", "co", "domain", "keyring-transit", "keyring-example", "keyring-payments")}
+PASSWORDS = {key: os.urandom(15).hex() for key in ("so", "po", "co", "domain", "keyring-transit", "keyring-example", "keyring-payments",
+                                                   "keyring-kmip")}
 values = {"image": {"repository": "localhost/ringkeep"}, "ipv6": IPV6, "example": {"enabled": True}, "clients": {"gateway": ["example"]},
+          "gateway": {"kmip": {"enabled": True}},
           "monitoring": {"podMonitors": True, "labels": {"team": "a"}, "rules": (REPO / "deploy/monitoring/alerts.yml").read_text()}}
 node = Node("localhost/ringkeep:" + (REPO / "VERSION").read_text().strip())
 controller = Controller(node, "hsm")
@@ -149,6 +151,7 @@ def variants():
                  {"setup": off, "ipv6": True, "gateway": {"tlsSecret": "own", "tokenReview": True}, "podAnnotations": {"a": "b"},
                   "tolerations": [{"operator": "Exists"}], "networkPolicy": {"scrapers": [], "memberEgress": [{"ports": [{"port": 443}]}]}}):
         node.objects = json.loads(render({"image": values["image"], **more}, release="r" * 32).stdout)
+        assert ("5696" in json.dumps(node.objects)) == (more is values)
         assert all(len(o["metadata"]["name"]) <= 63 for o in node.objects if "namespace" in o["metadata"])
         for deployment in node.all("Deployment").values():
             assert ("login.state.slots" in json.dumps(deployment)) == ("setup" not in more)
@@ -173,6 +176,8 @@ def mistakes():
     """wrong values, an unknown field and a privileged pod are each refused"""
     for more, message in (({"image": {}}, "set image.repository"), ({"members": {"cuont": 3}}, "cuont"),
                           ({"clients": {"Web 1": []}}, "Web 1"), ({"keyrings": {"lone": {}}}, "no client uses"),
+                          ({"gateway": {"kmip": {"address": "a b"}}}, "address"),
+                          ({"gateway": {**values["gateway"], "config": "[kmip]"}}, "remove one of them"),
                           ({"tolerations": [{"kye": "a"}]}, "unknown field")):
         contains(render({**values, **more}, check=False).stderr, message)
     helpers = shutil.copytree(CHART, WORK / "chart") / "templates/_helpers.tpl"
@@ -226,6 +231,29 @@ def gateway():
     gateway_decrypts()
 
 
+def kmip_answer():
+    """The gateway's answer to an empty KMIP request. It calls that invalid only once it has admitted the client."""
+    request = r"printf '\102\000\170\001\000\000\000\000'"
+    files = "shut-none,cert=/tmp/db/client.crt,key=/tmp/db/client.key,cafile=/tmp/db/ca.crt"
+    return pods["example"].exec("example", "bash", "-c", f"{request} | socat -t 60 - OPENSSL:{pods['gateway'].dns_names[0]}:5696,"
+                                f"pf=ip{6 if IPV6 else 4},{files} | tr -cd '[:print:]'").stdout
+
+
+@step
+def kmip():
+    """a KMIP application is added in the gateway's pod, admitted at the Service's name, and refused after its removal"""
+    pod = pods["gateway"]
+    assert {"name": "kmip", "port": 5696, "targetPort": "kmip"} in node.all("Service")["hsm-gateway"]["spec"]["ports"]
+    added = pod.exec("gateway", "ringkeep", "app", "add", "db", "--kmip", "--fetch-keys", "--out", "/tmp/db")
+    contains(added.stdout, rf'"hsm-gateway\.{node.store.namespace}\.svc", 5696')
+    assert "warning" not in added.stderr, added.stderr
+    archive = pod.exec("gateway", "bash", "-c", "tar -C /tmp -c db | base64").stdout
+    pods["example"].exec("example", "bash", "-c", "base64 -d | tar -C /tmp -x", text=archive)
+    contains(kmip_answer(), "not a KMIP request")
+    pod.exec("gateway", "ringkeep", "app", "remove", "db", "--kmip")
+    wait("the refusal", lambda: "no application has this certificate" in kmip_answer())
+
+
 @step
 def backups():
     """scheduled backups reach the backup volume once a recovery key exists"""
@@ -254,11 +282,11 @@ def monitoring():
 def network_policy():
     """only labeled pods connect, and only to the ports for clients"""
     def reachable(pod):
-        return [port for target, port in (("hsm-0", 1792), ("hsm-0", 1793), ("hsm-0", 1796), ("gateway", 8200))
+        return [port for target, port in (("hsm-0", 1792), ("hsm-0", 1793), ("hsm-0", 1796), ("gateway", 8200), ("gateway", 5696))
                 if pod.exec("example", "socat", "/dev/null", f"TCP:{pods[target].host}:{port},connect-timeout=2", check=False).returncode == 0]
     unlabeled = copy.deepcopy(node.all("Deployment")["hsm-example"])
     del unlabeled["spec"]["template"]["metadata"]["labels"]["hsm-client"]
-    assert reachable(pods["example"]) == [1792, 8200]
+    assert reachable(pods["example"]) == [1792, 8200, 5696]
     assert not reachable(node.create("unlabeled", unlabeled))
     node.delete("unlabeled", kill=True)
 

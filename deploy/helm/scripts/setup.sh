@@ -40,11 +40,11 @@ save() {
     mv response "$1.json"
 }
 
-certify() { # certify SECRET ALTERNATIVE-NAMES
+certify() { # certify SECRET ALTERNATIVE-NAMES [OPTION ..]
     load "$1"
     [ -s "$1/tls.key" ] || openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out "$1/tls.key"
     [ -s "$1/tls.crt" ] || openssl req -x509 -key "$1/tls.key" -days "$CERTIFICATE_DAYS" -subj "/CN=$RELEASE-$1" \
-        -addext "subjectAltName=$2" -addext basicConstraints=critical,CA:FALSE -out "$1/tls.crt"
+        -addext "subjectAltName=$2" -addext basicConstraints=critical,CA:FALSE "${@:3}" -out "$1/tls.crt"
 }
 
 for key in ${PASSWORDS:?}; do
@@ -60,7 +60,7 @@ certify monitoring "DNS:$RELEASE-members"
 [ -s monitoring/token ] || printf %s "$(openssl rand -hex 32)" >monitoring/token
 save monitoring
 if [ -n "${GATEWAY_NAMES:-}" ]; then
-    certify gateway-tls "$GATEWAY_NAMES"
+    certify gateway-tls "$GATEWAY_NAMES" -addext extendedKeyUsage=serverAuth
     save gateway-tls
 fi
 for name in ${CLIENTS?}; do

@@ -177,3 +177,30 @@ keyring = {{ .Values.gateway.keyring }}
 pin_file = /password/pin
 {{ .Values.gateway.config }}
 {{- end }}
+
+{{/* The KMIP settings as JSON, which is empty if KMIP is off. `helm upgrade --reuse-values` omits a new chart's defaults. */}}
+{{- define "ringkeep.kmip" -}}
+{{- $given := .Values.gateway.kmip | default dict }}
+{{- $address := printf "%s-gateway.%s.svc:5696" .Release.Name .Release.Namespace }}
+{{- if and .Values.gateway.enabled $given.enabled }}
+{{- dict "keyring" ($given.keyring | default "kmip") "address" ($given.address | default $address) | toJson }}
+{{- else }}{}
+{{- end }}
+{{- end }}
+
+{{- define "ringkeep.kmipConfig" -}}
+{{- $kmip := include "ringkeep.kmip" . | fromJson -}}
+[kmip]
+name = {{ .Release.Name }}-gateway
+listen = {{ include "ringkeep.any" . }}:5696
+address = {{ $kmip.address }}
+certificate = /tls/tls.crt
+key = /tls/tls.key
+ca = /tls/ca.crt
+{{- if eq $kmip.keyring .Values.gateway.keyring }}
+mount = transit
+{{- else }}
+keyring = {{ $kmip.keyring }}
+pin_file = /kmip-password/pin
+{{- end }}
+{{- end }}

@@ -2,11 +2,22 @@
 {{- if .Values.gateway.enabled }}
 {{- $self := list . "gateway" }}
 {{- $config := include "ringkeep.gatewayConfig" . }}
+{{- $kmip := include "ringkeep.kmip" . | fromJson }}
+{{- $kmipConfig := "" }}
+{{- if $kmip }}
+  {{- $kmipConfig = include "ringkeep.kmipConfig" . }}
+  {{- if regexMatch "(?im)^\\s*\\[kmip\\]" $config }}
+    {{- fail "gateway.kmip.enabled excludes a [kmip] section in gateway.config: remove one of them" }}
+  {{- end }}
+{{- end }}
 apiVersion: v1
 kind: ConfigMap
 metadata: {{- include "ringkeep.metadata" $self | nindent 2 }}
 data:
   gateway.conf: | {{- nindent 4 $config }}
+  {{- if $kmip }}
+  gateway.conf.kmip: | {{- nindent 4 $kmipConfig }}
+  {{- end }}
 ---
 apiVersion: v1
 kind: Service
@@ -15,6 +26,9 @@ spec:
   selector: {{- include "ringkeep.selector" $self | nindent 4 }}
   ports:
     - {name: https, port: 8200, targetPort: transit}
+    {{- if $kmip }}
+    - {name: kmip, port: 5696, targetPort: kmip}
+    {{- end }}
 ---
 {{ include "ringkeep.budget" $self }}
 ---
@@ -43,7 +57,7 @@ spec:
     metadata:
       labels: {{- include "ringkeep.selector" $self | nindent 8 }}
         {{ .Release.Name }}-client: "true"
-      annotations: {{ merge (dict "checksum/config" (sha256sum $config)) .Values.podAnnotations | toJson }}
+      annotations: {{ merge (dict "checksum/config" (sha256sum (print $config $kmipConfig))) .Values.podAnnotations | toJson }}
     spec:
       {{- include "ringkeep.pod" . | nindent 6 }}
       serviceAccountName: {{ .Release.Name }}-gateway
@@ -57,6 +71,9 @@ spec:
           ports:
             - {name: transit, containerPort: 8200}
             - {name: monitoring, containerPort: 8201}
+            {{- if $kmip }}
+            - {name: kmip, containerPort: 5696}
+            {{- end }}
           livenessProbe:
             httpGet: {path: /live, port: monitoring}
             timeoutSeconds: 5
@@ -74,6 +91,10 @@ spec:
             - {name: client, mountPath: /client, readOnly: true}
             - {name: password, mountPath: /password, readOnly: true}
             - {name: tls, mountPath: /tls, readOnly: true}
+            {{- if $kmip }}
+            - {name: kmip-password, mountPath: /kmip-password, readOnly: true}
+            - {name: tmp, mountPath: /tmp}
+            {{- end }}
             {{- if not .Values.gateway.tokenReview }}
             - {name: cluster-ca, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
             {{- end }}
@@ -84,6 +105,15 @@ spec:
         {{- if not .Values.gateway.tokenReview }}
         - name: cluster-ca # Kubernetes logins need the API server's CA, even without a token
           configMap: {name: kube-root-ca.crt, optional: true}
+        {{- end }}
+        {{- if $kmip }}
+        - name: kmip-password
+          secret:
+            secretName: {{ include "ringkeep.passwords" . }}
+            defaultMode: 288
+            items: [{key: keyring-{{ $kmip.keyring }}, path: pin}]
+        - name: tmp # `ringkeep app add --kmip` writes an application's files here
+          emptyDir: {medium: Memory, sizeLimit: 4Mi}
         {{- end }}
         - name: tls
           secret:

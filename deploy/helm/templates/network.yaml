@@ -48,7 +48,7 @@ spec:
     matchLabels: {{- include "ringkeep.selector" (list . "gateway") | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    - ports: [{port: 8200}]
+    - ports: [{port: 8200}{{ if include "ringkeep.kmip" . | fromJson }}, {port: 5696}{{ end }}]
       from: {{ prepend $policy.gatewayClients $labeled | toJson }}
     {{- with $policy.scrapers }}
     - ports: [{port: 8201}]

@@ -9,6 +9,17 @@
     {{- $_ := set $keyrings .keyring (get $keyrings .keyring | default dict) }}
   {{- end }}
 {{- end }}
+{{- with include "ringkeep.kmip" . | fromJson }}
+  {{- $client := $.Values.gateway.client }}
+  {{- $_ := set $clients $client (append (get $clients $client) .keyring | uniq) }}
+  {{- $policies := list "readable_derived=1" }}
+  {{- if not $.Values.setup.keyGraceDays }}
+    {{- $policies = append $policies "key_grace_days=7" }}
+  {{- end }}
+  {{- if not (hasKey $keyrings .keyring) }}
+    {{- $_ := set $keyrings .keyring (dict "policies" $policies) }}
+  {{- end }}
+{{- end }}
 {{- $secrets := list "setup" "admin" "monitoring" "gateway-tls" }}
 {{- $assigned := list }}
 {{- range $name, $list := $clients }}
