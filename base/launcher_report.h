@@ -14,10 +14,11 @@
 enum launcher_process { LAUNCHER_DAEMON = 1, LAUNCHER_KEYMGR, LAUNCHER_WORKER, LAUNCHER_ITSELF };
 
 enum launcher_mtk {
-    LAUNCHER_MTK_OTHER,           /* on the data's file system, or not known */
-    LAUNCHER_MTK_OWN,             /* in core/mtk */
-    LAUNCHER_MTK_APART,           /* in the TPM, or on another file system */
-    LAUNCHER_MTK_VOLATILE = 0x100 /* plus the enum location of base/location.h */
+    LAUNCHER_MTK_OTHER,            /* on the data's file system, or not known */
+    LAUNCHER_MTK_OWN,              /* in core/mtk */
+    LAUNCHER_MTK_APART,            /* in the TPM, or on another file system */
+    LAUNCHER_MTK_VOLATILE = 0x100, /* plus the enum location of base/location.h */
+    LAUNCHER_MTK_LOST = 0x200 /* it was apart; plus the enum core_fault that a start would have */
 };
 
 /* The start of the file, in the host's byte order. */
@@ -25,7 +26,7 @@ struct launcher_report {
     uint32_t restarting;  /* from launcher_restarting; 0: no process keeps restarting */
     uint32_t tpm_binding; /* enum tpm_binding */
     uint32_t core_fault;  /* enum core_fault: the damage that has stopped the core */
-    uint32_t mtk;         /* enum launcher_mtk, as of the core's last start */
+    uint32_t mtk;         /* enum launcher_mtk */
 };
 
 /* Reads the file in the working directory. Without one, all fields are zero. */

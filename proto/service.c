@@ -24,6 +24,8 @@ const char *service_fault_text(uint32_t fault)
         [SERVICE_STARTING] = (SERVICE_LIMITED "it is still checking its keyrings"),
         [SERVICE_STALLED] = (SERVICE_LIMITED "its disk is not responding"),
         [SERVICE_STOPPING] = (SERVICE_LIMITED "it is stopping, so it refuses logins"),
+        [SERVICE_SIGNATURES] =
+            (SERVICE_LIMITED "its audit log is too full for marked keys to sign"),
     };
     if (fault < sizeof texts / sizeof texts[0]) {
         return texts[fault];

@@ -23,6 +23,7 @@ enum service_fault {
     SERVICE_STARTING,
     SERVICE_STALLED,
     SERVICE_STOPPING,
+    SERVICE_SIGNATURES,
 };
 
 /* Returns "ok", or a phrase to print after the member's name. Accepts unknown numbers. */

@@ -184,6 +184,7 @@ static void lower_priority(void *arg)
 
 static enum err open_threads(struct backups *b)
 {
+    TRY(backup_probe_open(b));
     TRY(executor_thread_open(b->a->loop, JOBS, &b->thread));
     TRY(executor_thread_open(b->a->loop, FILE_JOBS, &b->directory));
     TRY(backup_job_post(b, lower_priority, NULL, NULL));
@@ -225,6 +226,7 @@ static void on_closed(uv_handle_t *handle)
 {
     struct backups *b = handle->data;
     if (!b->busy) {
+        backup_probe_close(b);
         free(b);
     }
 }

@@ -73,6 +73,7 @@ struct backups {
     bool scanning, stale;      /* a scan is running; the directory changed during it */
     bool sweeps;               /* the scan also deletes abandoned files */
     struct backups_known seen; /* owned by the directory thread during a scan */
+    struct backup_probe *probe;
 
     bool restart_pending; /* a restore failed, so the daemon is about to restart */
     bool drill;           /* this member was restored for a drill: drill.c */
@@ -181,6 +182,11 @@ enum err backup_free_space(
     const char *path, uint64_t size, uint64_t floor, char *text, size_t text_size) MUST_USE;
 /* Saves a drill's result in the backup directory. */
 enum err backup_drill_write(const struct appliance *a, const struct backups_known *drill) MUST_USE;
+
+/* -- trying the directory: probe.c ----------------------------------------------------------- */
+
+enum err backup_probe_open(struct backups *b) MUST_USE;
+void backup_probe_close(struct backups *b); /* after the directory thread has ended */
 
 /* -- deleting: retention.c ------------------------------------------------------------------- */
 

@@ -2,6 +2,7 @@
 /* The facts that a member reports about its core and its host (MemberFacts in peer.proto). */
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "appliance/backup/backup.h"
 #include "appliance/checklist/internal.h"
@@ -42,16 +43,16 @@ static void on_policies(void *arg, enum err e, const struct core_reply *reply)
     c->reading.read_ms = 0;
 }
 
-static bool has_flag(struct bytes rows, unsigned wanted, enum core_role_flag flag)
+static struct core_role role_of(struct bytes rows, unsigned wanted)
 {
     for (size_t at = 0; at + CORE_ROLE_SIZE <= rows.size; at += CORE_ROLE_SIZE) {
         struct core_role role;
         if (core_role_decode(bytes_of(rows.data + at, CORE_ROLE_SIZE), &role) == ERR_OK &&
             role.role == wanted) {
-            return (role.flags & flag) != 0;
+            return role;
         }
     }
-    return false;
+    return (struct core_role){ .flags = 0 };
 }
 
 static void on_roles(void *arg, enum err e, const struct core_reply *reply)
@@ -65,39 +66,22 @@ static void on_roles(void *arg, enum err e, const struct core_reply *reply)
         return;
     }
     const struct bytes roles = reply->section[CORE_OUT(ROLE_STATUS, roles)];
-    c->reading.has_auditor = has_flag(roles, ROLE_AUDITOR, CORE_ROLE_EXISTS);
-    c->reading.co_is_locked = has_flag(roles, ROLE_CO, CORE_ROLE_LOCKED);
+    c->reading.has_auditor = (role_of(roles, ROLE_AUDITOR).flags & CORE_ROLE_EXISTS) != 0;
+    c->reading.auditor_is_locked = role_of(roles, ROLE_AUDITOR).wait_s != 0;
+    c->reading.co_is_locked = (role_of(roles, ROLE_CO).flags & CORE_ROLE_LOCKED) != 0;
     c->reading.has_cluster_auditor = (reply->number & KEYMGR_ALL_MEMBERS) != 0;
     ask_core(c, CORE_POLICIES, on_policies);
-}
-
-/* -- the checks that each member judges itself -- */
-
-static void examine_core_user(struct checklist *c, struct remark *r)
-{
-    r->passes = core_port_status(c->task.a->port)->isolated != 0;
-}
-
-static void examine_mtk(struct checklist *c, struct remark *r)
-{
-    (void)c;
-    r->passes = launcher_report_read().mtk == LAUNCHER_MTK_APART;
-}
-
-static void examine_auditor(struct checklist *c, struct remark *r)
-{
-    r->passes = c->core.has_auditor;
-}
-
-static void examine_cluster_auditor(struct checklist *c, struct remark *r)
-{
-    r->passes = !c->core.has_auditor || c->core.has_cluster_auditor;
 }
 
 /* -- the message -- */
 
 /* These run for every answer, so they must not wait. The remark is zeroed. */
 static void (*const examine[CHECK_COUNT])(struct checklist *c, struct remark *r) = {
+    [CHECK_HOSTS] = examine_hosts,
+    [CHECK_AUDIT_CLASSES] = examine_audit_classes,
+    [CHECK_RECOVERY_KEY] = examine_recovery_key,
+    [CHECK_BACKUP_SCHEDULE] = examine_backup_schedule,
+    [CHECK_BACKUP] = examine_backup,
     [CHECK_CORE_USER] = examine_core_user,
     [CHECK_MTK] = examine_mtk,
     [CHECK_AUTO_UNSEAL] = examine_auto_unseal,
@@ -172,13 +156,14 @@ static void put_locations(const struct appliance *a, Ringkeep__MemberFacts *m)
     m->has_backup_location = location_is_volatile(m->backup_location);
 }
 
-enum err facts_encode(struct checklist *c, bool with_health, struct buf *out)
+enum err facts_encode(struct checklist *c, enum facts_query query, struct buf *out)
 {
     struct appliance *a = c->task.a;
     const struct cluster_core *core = core_port_cluster(a->port);
     Ringkeep__MemberFacts m = RINGKEEP__MEMBER_FACTS__INIT;
     uint8_t policies[POLICY_VALUES];
     struct remarks remarks = { 0 };
+    struct connected_gateways gateways;
     char problem[STATUS_LINE], target[LIMIT_ADDRESS];
     if (c->reading.read_ms == 0) {
         c->reading.read_ms = clock_mono_ms(a->clock);
@@ -187,7 +172,7 @@ enum err facts_encode(struct checklist *c, bool with_health, struct buf *out)
     m.audit_classes = core->audit_classes(core->impl);
     REQUIRE(c->core.read_ms != 0 && m.audit_classes != 0, ERR_BUSY);
     const uint64_t now_ms = clock_mono_ms(a->clock);
-    if (with_health) {
+    if (query == QUERY_HEALTH) {
         forwarding_demand(c->forwarding, now_ms);
     }
     m.wall_s = clock_wall_s(a->clock);
@@ -198,11 +183,25 @@ enum err facts_encode(struct checklist *c, bool with_health, struct buf *out)
     put_locations(a, &m);
     policy_change_encode_set(&c->core.policies, policies);
     m.policies = wire_array(policies, sizeof policies);
-    if (with_health) {
+    if (query != QUERY_FACTS) {
         TRY(c->health(a, problem));
         m.problem = problem;
+        const uint64_t probe_age_ms = examine_backups_again(a);
+        m.age_ms = MAX(m.age_ms, probe_age_ms);
+        gateways_list_connected(a, &gateways);
+        m.has_gateways = gateways.complete;
+        m.gateways = wire_array(gateways.id[0], gateways.count * sizeof gateways.id[0]);
     }
     return message_pack(out, &m, LIMIT_FRAME_ADMIN);
+}
+
+static void take_gateways(const Ringkeep__MemberFacts *m, struct connected_gateways *out)
+{
+    out->complete = m->has_gateways && m->gateways.len <= sizeof out->id;
+    out->count = out->complete ? (unsigned)(m->gateways.len / DIGEST_SIZE) : 0;
+    if (out->count > 0) {
+        memcpy(out->id, m->gateways.data, m->gateways.len);
+    }
 }
 
 enum err facts_decode(struct bytes answer, struct surveyed *s)
@@ -225,7 +224,9 @@ enum err facts_decode(struct bytes answer, struct surveyed *s)
     s->facts_ms = s->asked_ms - m->age_ms;
     if (m->problem != NULL) {
         (void)snprintf(f->problem, sizeof f->problem, "%s", m->problem);
-        s->health_ms = s->asked_ms;
+        take_gateways(m, &f->gateways);
+        s->health_ms = f->has_remarks ? s->facts_ms : s->asked_ms;
+        s->tried_ms = f->has_remarks ? s->asked_ms : 0;
     }
     return ERR_OK;
 }

@@ -11,6 +11,8 @@
 
 #define CHECKLIST_ROUND_MS 2000u /* between two queries to a member */
 #define CHECKLIST_WAIT_MS 5000u  /* for a member's answer */
+#define CHECKLIST_PROBE_MS 3000u /* for the backup directory; shorter than CHECKLIST_WAIT_MS */
+#define CHECKLIST_GATEWAYS 64u   /* whose connections are examined */
 #define CHECKLIST_TEXT 768u
 #define CHECKLIST_REMARK 256u
 #define CHECKLIST_NAMES (LIMIT_MEMBERS * (LIMIT_NAME + 2u))
@@ -37,6 +39,12 @@ struct remark {
     char fix[CHECKLIST_REMARK], examined[CHECKLIST_REMARK];
 };
 
+struct connected_gateways {
+    bool complete; /* not from a member of 0.7.0, or one with more gateways */
+    unsigned count;
+    uint8_t id[CHECKLIST_GATEWAYS][DIGEST_SIZE];
+};
+
 struct facts {
     struct remark own[CHECK_COUNT]; /* of the checks that each member judges itself */
     bool has_remarks;               /* a member of 0.7.0 sends only whether it passes */
@@ -45,14 +53,19 @@ struct facts {
     uint32_t mtk_location, backup_location; /* enum location; unknown unless it is volatile */
     int64_t ahead_min_s, ahead_max_s;       /* its clock minus ours lies between these */
     char scrape_target[LIMIT_ADDRESS];
-    char problem[STATUS_LINE]; /* from the last answer that included its health */
+    char problem[STATUS_LINE];          /* from the last answer that included its health */
+    struct connected_gateways gateways; /* likewise */
 };
+
+/* A query for health also has the member try its log server and its backup directory. */
+enum facts_query { QUERY_FACTS, QUERY_HEALTH, QUERY_HEALTH_AGAIN };
 
 struct surveyed {
     struct checklist *c;
     uint64_t raft_id; /* 0 marks a free slot */
     bool asking;
     uint64_t asked_ms, asked_s;
+    uint64_t tried_ms;            /* of the last query for health that it answered with remarks */
     uint64_t facts_ms, health_ms; /* these are no older than this time; 0 if there are none */
     struct facts facts;
 };
@@ -63,9 +76,13 @@ struct checklist {
     uv_timer_t timer;
     unsigned held; /* references: the timer, and each pending call */
     bool closing, remembering;
+    struct host_mark {
+        int fd; /* see examine_hosts; -1 if there is none */
+        uint8_t member_id[ID_SIZE];
+    } mark;
     struct core_facts {
         uint64_t read_ms; /* when the reading began, or 0 */
-        bool has_auditor, has_cluster_auditor, co_is_locked;
+        bool has_auditor, has_cluster_auditor, auditor_is_locked, co_is_locked;
         struct policy_set policies;
     } core, reading;
     struct surveyed member[LIMIT_MEMBERS];
@@ -76,7 +93,7 @@ struct checklist {
 /* Drops a reference. Returns false if the checklist is closing, and may have been freed. */
 bool checklist_release(struct checklist *c);
 /* Appends this member's packed MemberFacts, and starts to read the core for the next answer. */
-enum err facts_encode(struct checklist *c, bool with_health, struct buf *out) MUST_USE;
+enum err facts_encode(struct checklist *c, enum facts_query query, struct buf *out) MUST_USE;
 enum err facts_decode(struct bytes answer, struct surveyed *s) MUST_USE;
 /* Asks the members whose facts and health predate since_ms. Returns true once there are none. */
 bool survey_refresh(struct checklist *c, uint64_t since_ms);
@@ -91,20 +108,58 @@ void forwarding_demand(struct forwarding *f, uint64_t now_ms);
 /* While that is under way, an age for the facts that makes the asking member wait. Otherwise 0. */
 uint64_t forwarding_age_ms(const struct forwarding *f, uint64_t now_ms);
 
-/* -- judge_clients.c -- */
+/* -- examine_member.c, examine_backups.c: a member's own results -- */
+
+void examine_hosts(struct checklist *c, struct remark *r);
+void examine_core_user(struct checklist *c, struct remark *r);
+void examine_mtk(struct checklist *c, struct remark *r);
+void examine_auditor(struct checklist *c, struct remark *r);
+void examine_cluster_auditor(struct checklist *c, struct remark *r);
+void examine_audit_classes(struct checklist *c, struct remark *r);
+void examine_recovery_key(struct checklist *c, struct remark *r);
+void examine_backup_schedule(struct checklist *c, struct remark *r);
+void examine_backup(struct checklist *c, struct remark *r);
+/* Starts a probe of the backup directory, and returns the age of the last one's result. */
+uint64_t examine_backups_again(const struct appliance *a);
+
+/* -- judge_gateways.c -- */
 
 #define CHECKLIST_GATEWAY_KEYRINGS 256u
 
-struct client_scan {
-    struct rows_key next;
-    unsigned officers; /* assignments in which an application may be the officer */
-    bool first_is_unclear;
-    char first_client[LIMIT_NAME + 1], first_keyring[LIMIT_LABEL + 1];
+struct gateway_scan {
+    unsigned count;
+    struct gateway {
+        uint8_t id[DIGEST_SIZE], previous[DIGEST_SIZE]; /* it may still run with its previous key */
+        char name[LIMIT_NAME + 1];
+        bool expired;
+    } gateway[CHECKLIST_GATEWAYS];
     struct served_keyring {
         uint8_t id[ID_SIZE];
         unsigned gateways;
+        uint64_t listed; /* those of them that are in `gateway`, by their index */
     } served[CHECKLIST_GATEWAY_KEYRINGS];
     bool overflowed;
+};
+bool gateway_is_name(const char *client);
+void gateways_list_connected(const struct appliance *a, struct connected_gateways *out);
+/* Notes a gateway, or one of its assignments. */
+void gateway_scan_client(struct gateway_scan *s,
+                         const uint8_t id[DIGEST_SIZE],
+                         const struct Ringkeep__ClientRow *row,
+                         uint64_t now_s);
+void gateway_scan_keyring(struct gateway_scan *s,
+                          const uint8_t client[DIGEST_SIZE],
+                          const uint8_t keyring_id[ID_SIZE]);
+
+/* -- judge_clients.c -- */
+
+struct client_scan {
+    struct rows_key next;
+    uint64_t now_s;
+    unsigned officers; /* assignments in which an application may be the officer */
+    bool first_is_unclear;
+    char first_client[LIMIT_NAME + 1], first_keyring[LIMIT_LABEL + 1];
+    struct gateway_scan gateways;
 };
 /* Reads the next chunk of assignments. */
 enum err client_scan_step(struct client_scan *s, const struct store_view *v, bool *ended) MUST_USE;
@@ -183,6 +238,13 @@ void verdict_location(struct verdict *v,
                       uint32_t location);
 /* Appends `before`, and a word that is quoted for a shell if necessary. */
 void verdict_fix_word(struct verdict *v, const char *before, const char *word);
+
+/* Parts of judge_each, for checks to which the members' remarks only add. judge_remarks takes the
+ * problems that members state, unless there is a finding already. judge_examined takes what they
+ * have examined, and whether one could not find out. */
+void judge_remarks(const struct evidence *e, struct verdict *v);
+void judge_examined(const struct evidence *e, struct verdict *v);
+bool judge_any_passes(const struct evidence *e, enum check_id id);
 
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wredundant-decls" /* checks may share a judge */

@@ -21,6 +21,10 @@ void judge_recovery_key(const struct evidence *e, struct verdict *v)
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     v->incomplete = query_cluster(e->view, &row) != ERR_OK;
     v->found = !v->incomplete && !row->has_recovery;
+    judge_examined(e, v);
+    if (!judge_any_passes(e, v->id)) {
+        judge_remarks(e, v);
+    }
 }
 
 void judge_schedule(const struct evidence *e, struct verdict *v)
@@ -30,7 +34,9 @@ void judge_schedule(const struct evidence *e, struct verdict *v)
         return;
     }
     v->found = o.every_h == 0;
+    judge_examined(e, v);
     if (o.with_own[0] == '\0') {
+        judge_remarks(e, v);
         return;
     }
     (void)snprintf(v->members, sizeof v->members, "%s", o.with_own);
@@ -57,6 +63,7 @@ void judge_backup(const struct evidence *e, struct verdict *v)
         }
     }
     if (v->found) {
+        verdict_examined(v, "looked at where each backup directory is");
         verdict_problem(v, " (mount a disk there and restart the member, or first remove that path "
                            "from ringkeepd.conf)");
         verdict_fix(v, "ringkeep setup --backup-dir DIRECTORY");
@@ -72,6 +79,8 @@ void judge_backup(const struct evidence *e, struct verdict *v)
     if (o.stopped != NULL && o.scheduled == 0) {
         verdict_fix(v, "%s", check_at(CHECK_BACKUP_SCHEDULE)->fix);
     }
+    judge_examined(e, v);
+    judge_remarks(e, v);
 }
 
 void judge_drill(const struct evidence *e, struct verdict *v)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The checks of those who use the cluster: accounts, applications and gateways. */
+/* The checks of those who use the cluster: accounts and applications. */
 #include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
@@ -100,7 +100,7 @@ static enum client_kind kind_of(const Ringkeep__ClientRow *client)
             return CLIENT_IGNORED;
         }
     }
-    if (fnmatch("gateway-*", client->name, 0) == 0) {
+    if (gateway_is_name(client->name)) {
         return CLIENT_GATEWAY;
     }
     return CLIENT_APPLICATION;
@@ -115,20 +115,10 @@ static enum err read_client(struct chunk *c, const uint8_t id[DIGEST_SIZE])
     memcpy(c->client, id, sizeof c->client);
     (void)snprintf(c->name, sizeof c->name, "%s", client->name);
     c->kind = kind_of(client);
-    return ERR_OK;
-}
-
-static void note_gateway(struct client_scan *s, const uint8_t keyring_id[ID_SIZE])
-{
-    for (unsigned i = 0; i < CHECKLIST_GATEWAY_KEYRINGS; i++) {
-        struct served_keyring *k = &s->served[i];
-        if (k->gateways == 0 || memcmp(k->id, keyring_id, ID_SIZE) == 0) {
-            memcpy(k->id, keyring_id, ID_SIZE);
-            k->gateways++;
-            return;
-        }
+    if (c->kind == CLIENT_GATEWAY) {
+        gateway_scan_client(&c->scan->gateways, id, client, c->scan->now_s);
     }
-    s->overflowed = true;
+    return ERR_OK;
 }
 
 static enum err note_application(const struct chunk *c, const uint8_t *keyring_id, unsigned role)
@@ -162,7 +152,7 @@ static enum err note_assignment(void *arg, struct bytes key, const Ringkeep__Ass
         return ERR_OK;
     }
     if (c->kind == CLIENT_GATEWAY) {
-        note_gateway(c->scan, keyring_id);
+        gateway_scan_keyring(&c->scan->gateways, c->client, keyring_id);
         return ERR_OK;
     }
     if (row->role != 0) {
@@ -196,19 +186,4 @@ void judge_app_roles(const struct evidence *e, struct verdict *v)
                        "app remove', and change the officer's password");
     verdict_fix_word(v, "ringkeep app add NAME --keyring ", s->first_keyring);
     verdict_fix(v, " --officer-file FILE");
-}
-
-void judge_gateways(const struct evidence *e, struct verdict *v)
-{
-    v->incomplete = e->clients->overflowed;
-    for (unsigned i = 0; i < CHECKLIST_GATEWAY_KEYRINGS && !v->found; i++) {
-        const struct served_keyring *k = &e->clients->served[i];
-        ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
-        if (k->gateways == 1 && query_keyring(e->view, k->id, &keyring) == ERR_OK) {
-            verdict_problem(v, "keyring %s has only one gateway: add one on another member",
-                            keyring->label);
-            verdict_fix_word(v, "ringkeep-gateway setup --address HOST --keyring ", keyring->label);
-            verdict_fix(v, " --pin-file FILE");
-        }
-    }
 }

@@ -22,9 +22,9 @@ static const char *problem_of(const struct facts *f, enum check_id id)
     return fails(&f->own[id]) ? or_usual(f->own[id].problem, check_at(id)->problem) : NULL;
 }
 
-static const char *fix_of(const struct facts *f, enum check_id id)
+static const char *stated_problem_of(const struct facts *f, enum check_id id)
 {
-    return fails(&f->own[id]) ? or_usual(f->own[id].fix, check_at(id)->fix) : NULL;
+    return f->own[id].problem[0] != '\0' ? problem_of(f, id) : NULL;
 }
 
 static const char *examined_of(const struct facts *f, enum check_id id)
@@ -68,35 +68,73 @@ static bool next_group(const struct evidence *e,
     return g->text != NULL;
 }
 
-void judge_each(const struct evidence *e, struct verdict *v)
+/* The fix is that of the first member with a problem. The next report has the next one's. */
+static void add_fix(const struct evidence *e, struct verdict *v, remark_part problem)
 {
-    struct group problem = { 0 }, fix = { 0 }, examined = { 0 };
-    bool any_passes = false, any_lapses = false;
     for (unsigned i = 0; i < e->count; i++) {
-        const struct facts *f = verdict_facts(v, e, i);
-        if (f == NULL) {
+        if (e->facts[i] == NULL || problem(e->facts[i], v->id) == NULL) {
             continue;
         }
-        any_passes = any_passes || f->own[v->id].passes;
-        v->incomplete = v->incomplete || f->own[v->id].unknown;
-        if (fails(&f->own[v->id])) {
-            verdict_member(v, &e->member[i]);
-            any_lapses = any_lapses || !f->own[v->id].early;
+        const char *fix = or_usual(e->facts[i]->own[v->id].fix, check_at(v->id)->fix);
+        verdict_member(v, &e->member[i]);
+        if (v->fix[0] == '\0') {
+            verdict_fix(v, "%s", fix);
+        }
+        if (strcmp(v->fix, fix) == 0) {
+            CHECK_APPEND(v->fix_on, "%s%s", v->fix_on[0] == '\0' ? "" : ", ", e->member[i].name);
         }
     }
-    v->differs = any_lapses && any_passes;
-    while (next_group(e, v->id, problem_of, &problem)) {
-        verdict_problem(v, "%s%s on %s", v->problem[0] == '\0' ? "" : "; ", problem.text,
-                        problem.members);
+}
+
+static void add_problems(const struct evidence *e, struct verdict *v, remark_part problem)
+{
+    struct group g = { 0 };
+    while (next_group(e, v->id, problem, &g)) {
+        verdict_problem(v, "%s%s on %s", v->problem[0] == '\0' ? "" : "; ", g.text, g.members);
     }
-    if (next_group(e, v->id, fix_of, &fix)) { /* the next report has the next group's */
-        verdict_fix(v, "%s", fix.text);
-        CHECK_APPEND(v->fix_on, "%s", fix.members);
+    add_fix(e, v, problem);
+}
+
+void judge_examined(const struct evidence *e, struct verdict *v)
+{
+    struct group g = { 0 };
+    for (unsigned i = 0; i < e->count; i++) {
+        v->incomplete = v->incomplete || (e->facts[i] != NULL && e->facts[i]->own[v->id].unknown);
     }
-    while (next_group(e, v->id, examined_of, &examined)) {
-        verdict_examined(v, "%s%s", v->examined[0] == '\0' ? "" : "; ", examined.text);
-        if (!examined.is_only) {
-            verdict_examined(v, " (%s)", examined.members);
+    while (next_group(e, v->id, examined_of, &g)) {
+        verdict_examined(v, "%s%s", v->examined[0] == '\0' ? "" : "; ", g.text);
+        if (!g.is_only) {
+            verdict_examined(v, " (%s)", g.members);
         }
     }
+}
+
+bool judge_any_passes(const struct evidence *e, enum check_id id)
+{
+    for (unsigned i = 0; i < e->count; i++) {
+        if (e->facts[i] != NULL && e->facts[i]->own[id].passes) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void judge_remarks(const struct evidence *e, struct verdict *v)
+{
+    if (!v->found) {
+        add_problems(e, v, stated_problem_of);
+        v->where = v->found ? FIX_THERE : v->where;
+    }
+}
+
+void judge_each(const struct evidence *e, struct verdict *v)
+{
+    bool any_lapses = false;
+    for (unsigned i = 0; i < e->count; i++) {
+        const struct facts *f = verdict_facts(v, e, i);
+        any_lapses = any_lapses || (f != NULL && fails(&f->own[v->id]) && !f->own[v->id].early);
+    }
+    add_problems(e, v, problem_of);
+    judge_examined(e, v);
+    v->differs = any_lapses && judge_any_passes(e, v->id);
 }

@@ -4,6 +4,7 @@
 
 #include "appliance/checklist/internal.h"
 #include "base/address.h"
+#include "cluster/health/tolerance.h"
 #include "proto/audit/audit.h"
 #include "proto/version.h"
 
@@ -19,8 +20,25 @@ void judge_mtk(const struct evidence *e, struct verdict *v)
     }
     if (v->found) {
         verdict_fix(v, "systemctl stop ringkeep && mv OLD FILE && ringkeep setup --mtk FILE");
+        verdict_examined(v, "looked at where each MTK was at its core's start");
+        return;
+    }
+    judge_remarks(e, v);
+    if (v->found) {
+        verdict_problem(v, ": attach its medium or put a copy back, or else replace the member "
+                           "before it stops");
+        judge_examined(e, v);
+        v->imminent = true;
     } else {
         judge_each(e, v);
+    }
+}
+
+void judge_auditor(const struct evidence *e, struct verdict *v)
+{
+    judge_each(e, v);
+    if (v->found && strcmp(v->fix, check_at(v->id)->fix) != 0) {
+        v->where = FIX_THERE;
     }
 }
 
@@ -36,14 +54,19 @@ void judge_core_user(const struct evidence *e, struct verdict *v)
     }
 }
 
+/* A member states a problem only for an Auditor that exists. */
+static bool has_auditor(const struct facts *f)
+{
+    return f->own[CHECK_AUDITOR].passes || f->own[CHECK_AUDITOR].problem[0] != '\0';
+}
+
 void judge_cluster_auditor(const struct evidence *e, struct verdict *v)
 {
     judge_each(e, v);
     v->differs = false;
     for (unsigned i = 0; i < e->count && v->found; i++) {
         const struct facts *f = e->facts[i];
-        v->differs |=
-            f != NULL && f->own[CHECK_AUDITOR].passes && f->own[CHECK_CLUSTER_AUDITOR].passes;
+        v->differs |= f != NULL && has_auditor(f) && f->own[CHECK_CLUSTER_AUDITOR].passes;
     }
     if (v->differs) {
         v->problem[0] = v->fix[0] = '\0';
@@ -97,6 +120,29 @@ void judge_health(const struct evidence *e, struct verdict *v)
     }
 }
 
+/* Stopped members are the usual cause. For any other, `status` has the remedy. */
+static void judge_tolerance(const struct evidence *e, struct verdict *v)
+{
+    if (tolerance_of(e->member, e->count) > 0) {
+        return;
+    }
+    for (unsigned i = 0; i < e->count; i++) {
+        const struct cluster_member *m = &e->member[i];
+        if (m->vote == REPLICA_VOTER && !m->self && !m->alive) {
+            verdict_member(v, m);
+        }
+    }
+    if (v->found) {
+        verdict_problem(v, "without %s, the cluster cannot afford another failure", v->members);
+        verdict_fix(v, "%s", check_at(CHECK_UNCHECKED)->fix);
+        v->where = FIX_THERE;
+    } else {
+        verdict_problem(v, "a disk or the network keeps voters from working, so the cluster cannot "
+                           "afford another failure");
+        verdict_fix(v, "%s", check_at(CHECK_HEALTH)->fix);
+    }
+}
+
 void judge_voters(const struct evidence *e, struct verdict *v)
 {
     const struct cluster_member *non_voting = NULL;
@@ -111,6 +157,8 @@ void judge_voters(const struct evidence *e, struct verdict *v)
     v->found = voters < VOTERS_WANTED;
     if (v->found && non_voting != NULL) {
         verdict_fix_word(v, "ringkeep member promote ", non_voting->name);
+    } else if (!v->found) {
+        judge_tolerance(e, v);
     }
 }
 
@@ -129,12 +177,20 @@ static bool share_host(const char *one, const char *other)
 void judge_hosts(const struct evidence *e, struct verdict *v)
 {
     for (unsigned i = 0; i < e->count; i++) {
-        for (unsigned k = 0; k < e->count; k++) {
-            if (k != i && share_host(e->member[i].peer_address, e->member[k].peer_address)) {
-                verdict_member(v, &e->member[i]);
-                break;
-            }
+        const struct facts *f = e->facts[i];
+        bool shares = f != NULL && f->has_remarks && !f->own[v->id].passes;
+        for (unsigned k = 0; k < e->count && !shares; k++) {
+            shares = k != i && share_host(e->member[i].peer_address, e->member[k].peer_address);
         }
+        if (shares) {
+            verdict_member(v, &e->member[i]);
+        }
+        if (f == NULL && v->examined[0] == '\0') {
+            verdict_examined(v, "only compared the addresses of members that did not answer");
+        }
+    }
+    if (v->examined[0] == '\0') {
+        judge_examined(e, v);
     }
     if (v->found) {
         verdict_problem(v, "%s share a host: replace them with members on separate machines",
@@ -260,6 +316,7 @@ void judge_classes(const struct evidence *e, struct verdict *v)
     char text[AUDIT_CHOICE_TEXT];
     unsigned all = 0;
     if (!v->found) {
+        judge_remarks(e, v);
         return;
     }
     for (unsigned i = 0; i < e->count; i++) {

@@ -120,6 +120,7 @@ static enum err scan_chunk(const struct appliance *a, struct report *p, bool *en
 {
     STORE_VIEW_SCOPED *view = NULL;
     TRY(store_view_open(a->store, &view));
+    p->clients.now_s = clock_wall_s(a->clock);
     if (!p->has_clients) {
         TRY(client_scan_step(&p->clients, view, &p->has_clients));
     }

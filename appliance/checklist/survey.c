@@ -5,6 +5,7 @@
 
 #include "appliance/checklist/internal.h"
 #include "appliance/periodic/audit_query.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "proto/frame.h"
 #include "proto/version.h"
@@ -54,7 +55,7 @@ static void on_answer(void *arg, enum err e, struct bytes answer)
     }
 }
 
-static void ask(struct surveyed *s, bool self, bool with_health)
+static void ask(struct surveyed *s, bool self, enum facts_query query)
 {
     const struct appliance *a = s->c->task.a;
     Ringkeep__AuditQuery q = RINGKEEP__AUDIT_QUERY__INIT;
@@ -65,12 +66,13 @@ static void ask(struct surveyed *s, bool self, bool with_health)
     s->asked_ms = clock_mono_ms(a->clock);
     s->asked_s = clock_wall_s(a->clock);
     if (self) {
-        const enum err e = facts_encode(s->c, with_health, &packed);
+        const enum err e = facts_encode(s->c, query, &packed);
         take_answer(s, e, buf_bytes(&packed));
         return;
     }
     q.has_facts = q.facts = 1;
-    q.has_health = q.health = with_health;
+    q.has_health = q.health = query != QUERY_FACTS;
+    q.has_again = q.again = query == QUERY_HEALTH_AGAIN;
     if (message_pack(&packed, &q, LIMIT_FRAME_ADMIN) == ERR_OK &&
         cluster_query(a->cluster, s->raft_id, buf_bytes(&packed), CHECKLIST_WAIT_MS, on_answer,
                       s) == ERR_OK) {
@@ -110,6 +112,14 @@ static struct surveyed *slot_for(struct checklist *c, const struct cluster_membe
     return s;
 }
 
+static enum facts_query query_for(const struct surveyed *s, uint64_t since_ms)
+{
+    if (s->health_ms >= since_ms) {
+        return QUERY_FACTS;
+    }
+    return s->tried_ms >= since_ms ? QUERY_HEALTH_AGAIN : QUERY_HEALTH;
+}
+
 bool survey_refresh(struct checklist *c, uint64_t since_ms)
 {
     struct cluster_member members[LIMIT_MEMBERS];
@@ -118,7 +128,7 @@ bool survey_refresh(struct checklist *c, uint64_t since_ms)
     for (unsigned i = 0; i < count; i++) {
         struct surveyed *s = slot_for(c, &members[i]);
         if (s != NULL && !is_since(s, since_ms)) {
-            ask(s, members[i].self, s->health_ms < since_ms);
+            ask(s, members[i].self, query_for(s, since_ms));
             complete = complete && is_since(s, since_ms);
         }
     }
@@ -138,7 +148,7 @@ static void on_timer(uv_timer_t *timer)
         if (s == NULL) {
             continue;
         }
-        ask(s, members[i].self, false);
+        ask(s, members[i].self, QUERY_FACTS);
         if (members[i].self) {
             lapses_remember(c, &s->facts);
         }
@@ -156,7 +166,8 @@ enum err checklist_serve(void *appliance, struct bytes query, struct buf *answer
         return audit_query_serve(appliance, query, answer);
     }
     REQUIRE(a->checklist != NULL, ERR_BUSY);
-    return facts_encode(a->checklist, q->health != 0, answer);
+    const enum facts_query health = q->again ? QUERY_HEALTH_AGAIN : QUERY_HEALTH;
+    return facts_encode(a->checklist, q->health ? health : QUERY_FACTS, answer);
 }
 
 /* -- the answers -- */
@@ -201,6 +212,7 @@ enum err checklist_open(struct appliance *a, checklist_health health)
     task_begin(&c->task, a, CHECKLIST_WAIT_MS, c);
     c->health = health;
     c->held = 1;
+    c->mark.fd = -1;
     c->timer.data = c;
     (void)uv_timer_init(a->loop, &c->timer); /* init and start cannot fail for a new timer */
     (void)uv_timer_start(&c->timer, on_timer, CHECKLIST_ROUND_MS, CHECKLIST_ROUND_MS);
@@ -230,6 +242,7 @@ void checklist_close(struct appliance *a)
 {
     if (a->checklist != NULL) {
         a->checklist->closing = true;
+        file_close(&a->checklist->mark.fd);
         uv_close((uv_handle_t *)&a->checklist->timer, on_closed);
         a->checklist = NULL;
     }

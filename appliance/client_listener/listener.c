@@ -195,6 +195,28 @@ unsigned client_listener_connections(const struct client_listener *d)
     return server_connections(d->server);
 }
 
+struct visit {
+    void (*each)(void *arg, const struct client *c);
+    void *arg;
+};
+
+static void visit_if_registered(void *arg, struct server_conn *conn)
+{
+    const struct visit *v = arg;
+    const struct client *c = server_user(conn);
+    if (c != NULL && c->standing == ERR_OK && !c->ca_retired) {
+        v->each(v->arg, c);
+    }
+}
+
+void client_listener_each(const struct client_listener *d,
+                          void (*each)(void *arg, const struct client *c),
+                          void *arg)
+{
+    struct visit v = { each, arg };
+    server_each(d->server, visit_if_registered, &v);
+}
+
 void client_listener_drop_all(struct client_listener *d)
 {
     server_drop_all(d->server);

@@ -15,6 +15,10 @@ void client_listener_close(struct client_listener *d); /* NULL is fine */
 enum err client_listener_reload(struct client_listener *d) MUST_USE;
 bool client_listener_listening(const struct client_listener *d);
 unsigned client_listener_connections(const struct client_listener *d);
+/* Calls `each` for every connection of a registered client. */
+void client_listener_each(const struct client_listener *d,
+                          void (*each)(void *arg, const struct client *c),
+                          void *arg);
 /* Drops all connections, so that clients reconnect or retry at other members. */
 void client_listener_drop_all(struct client_listener *d);
 /* Call when the store has advanced. Closes the connections of newly revoked clients. */

@@ -8,6 +8,8 @@
 
 #include "appliance/limits.h"
 #include "appliance/client_listener/listener.h"
+#include "appliance/periodic/export.h"
+#include "appliance/periodic/marked_keys.h"
 #include "appliance/rollover/rollover.h"
 #include "appliance/state/tamper.h"
 #include "appliance/task/core_port.h"
@@ -22,6 +24,7 @@
 #include "proto/wire.h"
 
 #define RECHECK_MS 200u
+#define SEARCH_MS 20u         /* between the chunks of a search for marked keys */
 #define RETRY_MS 1000u        /* delay before checking the same keyring again */
 #define REFUSED_MS 5000u      /* extra delay after a refused record, which is logged */
 #define SCAN_MS 60000u        /* scan interval; an unseal or new ticket keys cut it short */
@@ -41,6 +44,7 @@ struct service {
     uv_timer_t timer;
     bool asking, closed;
     struct scan scan;
+    struct marked_keys marked;
     unsigned role;
     char asked[LIMIT_LABEL + 1], lapsed[LIMIT_LABEL + 1];
 };
@@ -187,6 +191,16 @@ static bool lacks_leader(const struct appliance *a)
     return lacks;
 }
 
+/* Without a marked key nothing is refused yet. */
+static bool refuses_signatures(struct service *s, const struct store_view *view)
+{
+    if (s->a->audit == NULL || audit_export_status(s->a->audit)->core.refuses_signatures == 0) {
+        s->marked = (struct marked_keys){ .found = false };
+        return false;
+    }
+    return marked_keys_exist(&s->marked, view, clock_mono_ms(s->a->clock));
+}
+
 static enum service_fault unsealed_fault(struct service *s, const struct store_view *view)
 {
     const struct appliance *a = s->a;
@@ -222,7 +236,11 @@ static enum service_fault unsealed_fault(struct service *s, const struct store_v
     if (cluster_currency(a->cluster) != CLUSTER_CURRENT) {
         return SERVICE_BEHIND;
     }
-    return activation_fault(s);
+    const enum service_fault fault = activation_fault(s);
+    if (fault == SERVICE_OK && refuses_signatures(s, view)) {
+        return SERVICE_SIGNATURES;
+    }
+    return fault;
 }
 
 /* Returns a sealed member's fault, or SERVICE_OK if `cluster unseal` is all that it needs. */
@@ -277,6 +295,8 @@ enum service_fault service_check(const struct appliance *a)
     core_port_set_service(a->port, fault);
     if (fault != SERVICE_OK || !unsealed) {
         (void)uv_timer_start(&s->timer, on_timer, RECHECK_MS, 0);
+    } else if (s->marked.searching) {
+        (void)uv_timer_start(&s->timer, on_timer, SEARCH_MS, 0);
     }
     return fault;
 }

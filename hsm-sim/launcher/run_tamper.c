@@ -22,6 +22,7 @@
 #include "base/tpm.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/launcher/run_health.h"
+#include "hsm-sim/launcher/run_mtk.h"
 
 /* The text of a decommissioned member's hold. The operation alone is one bit from that of a member
  * in transport, whose MTK must not be erased. */
@@ -393,6 +394,9 @@ void run_tamper_serve(struct run_tamper *t)
         (void)take_unasked(t, &m);
     }
     keep_pending(t);
+    if (t->channel >= 0) {
+        run_mtk_serve(t->setup);
+    }
     FD_SCOPED fd = accept4(t->listener, NULL, NULL, SOCK_CLOEXEC);
     if (fd < 0 || getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0 ||
         (peer.uid != 0 && peer.uid != geteuid()) ||
@@ -532,7 +536,10 @@ enum err run_tamper_before_start(struct run_tamper *t, bool *transient)
     const enum err e = fetch_mtk(t, transient);
     const bool failed = e != ERR_OK && e != ERR_NOTFOUND;
     run_health_set_fault(failed && !*transient ? CORE_FAULT_TPM : CORE_FAULT_NONE);
-    run_health_set_mtk(e == ERR_NOTFOUND ? examine_file(t) : LAUNCHER_MTK_APART);
+    const enum launcher_mtk mtk = e == ERR_NOTFOUND ? examine_file(t) : LAUNCHER_MTK_APART;
+    const enum run_mtk_source source = e == ERR_NOTFOUND ? RUN_MTK_FILE : RUN_MTK_TPM;
+    run_health_set_mtk(mtk);
+    run_mtk_watch(mtk == LAUNCHER_MTK_APART ? source : RUN_MTK_UNWATCHED);
     REQUIRE(!failed, e);
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) != 0) {
         run_setup_refuse("cannot create", "a socket pair");

@@ -148,6 +148,7 @@ struct audit_status {
     uint8_t log[ID_SIZE];
     uint8_t key_id[AUDIT_KEY_ID]; /* the key that records are encrypted to, or zeros */
     uint64_t signed_to; /* the last record of the class "signature" since the core started, or 0 */
+    uint32_t refuses_signatures; /* 1 if it is too full for the signature of a marked key */
 };
 /* Members report their classes to each other with this mark in the upper 16 bits. It is 0 without
  * encryption, and otherwise tells keys apart. */

@@ -91,6 +91,7 @@ void audit_status_encode(const struct audit_status *s, uint8_t out[AUDIT_STATUS]
     write_u32(&w, s->blocks);
     write_bytes(&w, s->key_id, sizeof s->key_id);
     write_u64(&w, s->signed_to);
+    write_u32(&w, s->refuses_signatures);
     write_zeros(&w, w.left);
 }
 
@@ -110,6 +111,7 @@ enum err audit_status_decode(struct bytes b, struct audit_status *out)
     s.blocks = read_u32(&in);
     read_bytes(&in, s.key_id, sizeof s.key_id);
     s.signed_to = read_u64(&in);
+    s.refuses_signatures = read_u32(&in);
     REQUIRE(s.full <= 1 && s.from <= s.to, ERR_PROTOCOL);
     *out = s;
     return ERR_OK;

@@ -5,6 +5,7 @@ Arguments name nothing that exists and no password is given, so next to nothing 
 
 audit_records.py socket|ssh|rest ACCOUNT   each command has one record with account, arguments and outcome
 audit_records.py fill                      fills the log
+audit_records.py add COUNT                 adds that many long records
 audit_records.py full                      no command succeeds
 """
 import json
@@ -123,6 +124,10 @@ def main():
     if mode == "fill":
         filled = any(ask("backup delete", {"backup": "\1" * 200}) == "AUDIT_FULL" for _ in range(5000))
         wrong = [] if filled else ["the log does not fill"]
+    elif mode == "add":
+        for _ in range(int(sys.argv[2])):
+            ask("backup delete", {"backup": "\1" * 200})
+        wrong = []
     elif mode == "full":
         wrong = [f"{name} succeeded" for name, required in commands() if ask(name, dict.fromkeys(required, "00")) == "OK"]
     else:

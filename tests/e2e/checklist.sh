@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Runs `status --production` on three members, pastes its fixes, and accepts and withdraws findings.
-# checklist_long.sh covers the hosts, lapses, REST and restores.
+# checklist_long.sh covers the hosts, lapses, REST and restores, and checklist_breaks_long.sh breaks each protection.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/checklist.sh
@@ -11,6 +11,9 @@ t "they vote" wait_ok 30 "three voters" result_is members passed
 t "a new cluster has findings" refused_text 8 "run: ringkeep --socket .* backup key" admin m1 status --production
 t "members on one host are a finding" finds hosts "m1 m2 m3"
 t "the fix creates a recovery key" fixes recovery-key --po-pin-file "$(pin po)"
+t "the fix takes a backup" fixes backup
+damage() { local file=("$DIR"/m1/backup/*.rkbackup) && flip_byte "${file[0]}" $(($(stat -c %s "${file[0]}") - 200)); }
+t "a changed byte in it is a finding" breaks backup "is damaged on m1" damage
 
 t "one member gets another policy" admin m3 policy set --policy keyrings=10 --so-pin-file "$(pin so-m3)"
 t "the next checklist names it" finds hsm-policies m3
@@ -40,4 +43,5 @@ t "the withdrawal is audited" refused_text 0 "status withdraw.*checks=hosts" adm
 t "a member stops" stop_member m3
 t "a silent member is a finding" finds unchecked m3
 t "what needs its answer does not pass" result_is hsm-policies unchecked
+t "its vote protects nothing" wait_ok 20 "the finding" finds members m3
 e2e_finish

@@ -103,7 +103,12 @@ t "a gateway's client is added" gateway gateway-a
 t "no application is an officer" result_is app-roles passed
 t "one gateway is a finding" finds gateways
 t "a second is added" gateway gateway-b
-t "two gateways pass" result_is gateways passed
+while_both_run() (
+    # shellcheck source=deploy/gateway_lib.sh
+    . "$here/deploy/gateway_lib.sh"
+    run_gateway gateway-a 1797 && run_gateway gateway-b 1807 && "$@" && gateway_stop gateway-a.run && gateway_stop gateway-b.run
+)
+t "two gateways pass" while_both_run result_is gateways passed
 t "the fix creates a recovery key" fixes recovery-key "${as_po[@]}"
 t "the fix takes a backup" fixes backup
 drill() {

@@ -37,3 +37,16 @@ checklist_up() {
     up && (umask 077 && echo the-auditors-password >"$(pin auditor)") &&
         wait_ok 30 "all answers" result_is unchecked passed && wait_ok 30 "health" result_is health passed
 }
+# run_gateway CLIENT PORT: starts a gateway in CLIENT.run with that client of `app add`. It needs deploy/gateway_lib.sh.
+run_gateway() (
+    mkdir -m 700 "$DIR/$1.run" && cd "$DIR/$1.run" &&
+        "$BUILD/ringkeep-gateway" --config gateway.conf setup --no-start --address "127.0.0.1:$((BASE + $2))" --keyring demo \
+            --client "../$1/ringkeep.conf" --pin-file "$(pin demo)" && gateway_start "$1.run"
+)
+# on_client DIRECTORY COMMAND...: while the command runs, fixes are pasted on that client.
+on_client() (
+    directory=$1
+    # shellcheck disable=SC2317 # the command calls it
+    paste_fix() { RINGKEEP_CONF=$DIR/$directory/ringkeep.conf PATH=$BUILD:$PATH bash -c "$(check_field "$1" fix) ${*:2}"; }
+    "${@:2}"
+)

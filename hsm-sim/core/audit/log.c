@@ -758,6 +758,7 @@ void audit_log_status(const struct audit_log *l, struct audit_status *out)
                                   .to = s->to,
                                   .records = s->tree.count,
                                   .signed_to = l->signed_to,
+                                  .refuses_signatures = !audit_log_takes_signatures(l, 1),
                                   .lost = l->lost_before + s->lost };
     memcpy(out->log, s->log, ID_SIZE);
     if (encrypts(l)) {
