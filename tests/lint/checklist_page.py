@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Generates the table of docs/operations/production-checklist.md from appliance/checklist/checks.def.
+"""Generates the table of docs/operations/production-checklist.md from appliance/checklist/checks.def, and requires for
+each check a test that breaks its protection (`breaks` in tests/lib/checklist.sh).
 
-checklist_page.py          fails if the page is out of date
+checklist_page.py          fails if the page is out of date, or a check lacks that test
 checklist_page.py --write  updates the page; text outside the "generated" markers is kept
 """
 import re
@@ -14,6 +15,12 @@ PAGE, TABLE = "docs/operations/production-checklist.md", "appliance/checklist/ch
 BLOCK = re.compile(r"(?<=<!-- generated: checks -->\n).*?(?=<!-- end -->)", re.S)
 ROW = re.compile(r'^CHECK\(\w+, "(.*?)", (\w+), \w+, \w+,\s+"(.*?)",\s+".*?",\s+"(.*?)",\s+"(.*?)"\)$', re.M)
 WATCHED = {"ESSENTIAL": "", "ADVISED": "", "COMPARED": "differs", "REMEMBERED": "differs, lapses"}
+
+
+def broken_in_tests():
+    """The names that follow `breaks` in the code of the test scripts."""
+    scripts = (re.sub(r"(?m)^\s*#.*", "", path.read_text()) for path in (ROOT / "tests/e2e").glob("*.sh"))
+    return {name for text in scripts for name in re.findall(r"\bbreaks ([a-z-]+) [\"']", text)}
 
 
 def main():
@@ -31,6 +38,8 @@ def main():
         (ROOT / PAGE).write_text(expected)
     elif current != expected:
         return f"{PAGE} is out of date: run tests/lint/checklist_page.py --write"
+    elif untested := sorted({row[0] for row in rows} - broken_in_tests()):
+        return f"{TABLE}: no script in tests/e2e has `breaks CHECK \"PATTERN\" ...` for: {', '.join(untested)}"
     return 0
 
 
