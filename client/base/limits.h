@@ -62,6 +62,7 @@
 #define LIMIT_PED_TOUCH_MS 60000 /* timeout for touching a FIDO2 device */
 
 /* The audit log (docs/operations/audit.md) */
+#define LIMIT_AUDIT_QUIET_BYTES (1u << 20)      /* a search reads these without showing progress */
 #define LIMIT_AUDIT_ENCRYPTED ((size_t)1 << 30) /* bytes of one encrypted export */
 #define LIMIT_AUDIT_UNSEALED 4096u /* search results that wait for the seal naming their member */
 #define LIMIT_AUDIT_IDS 64u        /* ids that one name in a search may stand for */

@@ -97,6 +97,16 @@ t "a log grows" admin m2 audit note later
 t "an archive that is older than the heads is truncated" gaps unverified --in archive
 t "records that are newer than the heads are no gap" gaps '' --heads heads.json
 
+# -- progress --
+truncate -s 2M large
+yes -- "$(<foreign.crt)" | head -n $(($(wc -l <foreign.crt) * 3000)) >bundle.pem
+terminal() { "$here/tests/lib/typist.py" -- "$BUILD/ringkeep" --socket m1/ctl/admin.sock --pins secrets/cores audit search "$@"; }
+shows() { terminal "${@:2}" | grep -Eo "$1"; }
+t "--signed shows progress in a large file" shows 'Reading: [0-9.]+ of 2.0 MiB' --signed large
+t "--known shows progress in a large bundle" shows 'Comparing: [0-9]+ documents' --known bundle.pem
+t "JSON shows no progress" eval '! shows Reading: --signed large --json'
+t "a pipe gets no progress" eval '! search --known large 2>&1 | grep Reading:'
+
 # -- gaps --
 (umask 077 && echo password-of-the-auditor >"$(pin auditor)")
 auditor() { admin m1 "$@" --auditor-pin-file "$(pin auditor)"; }

@@ -16,6 +16,8 @@
 #include "base/crypt/pem.h"
 #include "base/file.h"
 #include "base/text.h"
+#include "client/base/limits.h"
+#include "client/cli/progress.h"
 
 #define CHUNK 65536u
 #define PARSED_MAX ((size_t)1 << 30) /* a larger file is only hashed */
@@ -36,13 +38,23 @@ struct walk {
     unsigned depth;
     struct audit_document file;
     struct buf content;
+    struct progress reading, comparing;
+    uint64_t read, compared; /* bytes of all files, and signed structures in them */
 };
+
+static void show_progress(struct walk *w, struct progress *p, uint64_t done)
+{
+    if (w->read >= LIMIT_AUDIT_QUIET_BYTES && !w->s->options.json) {
+        (void)progress_show(p, done);
+    }
+}
 
 static enum err unreadable(const struct walk *w, const char *path, const char *why)
 {
     char name[LIMIT_ERROR_TEXT];
     (void)text_printable(bytes_of_text(path), name, sizeof name);
     REQUIRE(w->lenient && w->depth > 0, cli_error(w->s, ERR_USAGE, "%s: %s", name, why));
+    progress_clear();
     (void)fprintf(w->s->err, "ringkeep: warning: skipped %s: %s\n", name, why);
     return ERR_OK;
 }
@@ -83,6 +95,10 @@ static enum err on_signed(void *arg, const struct x509_signed *found)
     hash_add(run, found->body);
     hash_end(run, &d);
     w->file.parts++;
+    w->compared++;
+    if (w->content.size >= LIMIT_AUDIT_QUIET_BYTES) {
+        show_progress(w, &w->comparing, w->compared);
+    }
     return w->cb(w->arg, &d);
 }
 
@@ -173,6 +189,8 @@ static enum err read_content(struct walk *w, int fd, struct digest_run **run)
             w->file.flaw = "is too large to be searched for certificates: split a bundle";
         }
         bytes_wipe(chunk, size); /* a CA's directory can hold private keys */
+        w->read += size;
+        show_progress(w, &w->reading, w->read);
     }
     return ERR_OK;
 }
@@ -181,6 +199,7 @@ static enum err take_file(struct walk *w, const char *path, int fd)
 {
     struct digest_run *run[HASHES];
     w->file = (struct audit_document){ .path = path, .is.kind = "file" };
+    w->reading.total = w->depth == 0 ? progress_file_size(fd) : 0;
     hash_begin(run);
     const enum err e = read_content(w, fd, run);
     const int cause = errno;
@@ -250,7 +269,10 @@ enum err audit_documents_each(
     struct cli *s, const char *path, bool lenient, audit_document_cb cb, void *arg)
 {
     struct walk w = { .s = s, .lenient = lenient, .cb = cb, .arg = arg };
+    w.reading = (struct progress){ .s = s, .what = "Reading" };
+    w.comparing = (struct progress){ .s = s, .what = "Comparing", .unit = "documents" };
     const enum err e = take_path(&w, path);
+    progress_clear();
     buf_drop(&w.content);
     return e;
 }

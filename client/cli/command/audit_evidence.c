@@ -8,9 +8,11 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "client/base/limits.h"
 #include "client/cli/command/audit_verify.h"
 #include "client/cli/format.h"
 #include "client/cli/internal.h"
+#include "client/cli/progress.h"
 #include "proto/audit/date.h"
 #include "proto/envelope.h"
 
@@ -41,6 +43,9 @@ struct reading {
     struct log log[LOGS_MAX];
     size_t logs;
     char restored[AUDIT_EVIDENCE_TIME]; /* when the cluster was last restored, or "" */
+    struct cli shown; /* a copy for the progress line, which read_member's attempt would hide */
+    struct progress progress;
+    uint64_t bytes;
 };
 
 enum err audit_evidence_gap(struct audit_evidence *v,
@@ -146,6 +151,10 @@ static enum err on_line(void *arg, const struct audit_check *run, struct bytes l
     struct reading *r = arg;
     const struct audit_seal *seal = &run->last;
     struct log *l = NULL;
+    r->bytes += line.size + 1;
+    if (r->bytes >= LIMIT_AUDIT_QUIET_BYTES && !r->shown.options.json) {
+        (void)progress_show(&r->progress, r->bytes);
+    }
     if (audit_record_number(line) != 0) {
         buf_clear(&r->batch[run->waiting]);
         return buf_append(&r->batch[run->waiting], line, LIMIT_AUDIT_LINE);
@@ -323,7 +332,10 @@ enum err audit_evidence_read(struct audit_evidence *v)
     struct reading *r = calloc(1, sizeof *r);
     REQUIRE(r != NULL, ERR_NOMEM);
     r->v = v;
+    r->shown = *v->from->s;
+    r->progress = (struct progress){ .s = &r->shown, .what = "Verifying the logs" };
     const enum err e = read_all(r);
+    progress_clear();
     for (size_t i = 0; i <= LIMIT_AUDIT_BATCH; i++) {
         buf_drop(&r->batch[i]);
     }

@@ -14,6 +14,7 @@
 #include "client/cli/command/audit_marks.h"
 #include "client/cli/format.h"
 #include "client/cli/internal.h"
+#include "client/cli/progress.h"
 #include "proto/audit/signature.h"
 #include "proto/key/pkcs11_numbers.h"
 
@@ -250,6 +251,7 @@ static enum err on_known(void *arg, const struct audit_document *d)
     char path[CLI_PATH];
     const struct signature *own = carried_by(m, d);
     if (d->flaw != NULL) {
+        progress_clear();
         (void)fprintf(m->s->err, "ringkeep: warning: not fully read: %s %s\n",
                       text_printable(bytes_of_text(d->path), path, sizeof path), d->flaw);
     }
