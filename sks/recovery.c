@@ -44,17 +44,6 @@ enum err recovery_key_make(const uint8_t secret[SHAMIR_SECRET],
     return ed25519_public(out->id_private, out->id_pub);
 }
 
-void recovery_commit(const uint8_t ak_pub[32],
-                     const struct shamir_share *share,
-                     uint8_t out[BACKUP_COMMIT])
-{
-    const struct bytes parts[] = { bytes_of_text("ringkeep/1/share"), bytes_of(ak_pub, 32),
-                                   bytes_of(&share->x, 1), bytes_of(share->y, sizeof(share->y)) };
-    uint8_t hash[DIGEST_SIZE];
-    digest_sha256(parts, 4, hash);
-    memcpy(out, hash, BACKUP_COMMIT);
-}
-
 /* -- the recovery key's row in the membership list ------------------------------------- */
 
 /* Its id is a prefix of 0xfe bytes, followed by the version of the list. */

@@ -23,10 +23,6 @@ enum err recovery_key_make(const uint8_t secret[SHAMIR_SECRET],
                            const uint8_t cluster_id[ID_SIZE],
                            const uint8_t key_smk_id[ID_SIZE],
                            struct recovery_key *out) MUST_USE;
-/* Computes a commitment that identifies a share without revealing it. */
-void recovery_commit(const uint8_t ak_pub[32],
-                     const struct shamir_share *share,
-                     uint8_t out[BACKUP_COMMIT]);
 
 /* What the first core of a restored cluster needs. The ticket and login keys are omitted: the set's
  * TK and LK are zero. */

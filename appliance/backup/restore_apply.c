@@ -11,6 +11,7 @@
 #include "appliance/periodic/periodic.h"
 #include "appliance/task/core_port.h"
 #include "base/log.h"
+#include "keyring/store/backups.h"
 #include "keyring/store/deleted.h"
 #include "keyring/store/passwords.h"
 #include "keyring/store/query.h"
@@ -355,8 +356,8 @@ static void on_certificate(void *arg, enum err e)
     (void)e; /* periodic.c tries again */
     restore_end(arg, ERR_OK,
                 "restored: this member is now the cluster's only member; add the others with "
-                "ringkeep member invite; " REPORT_GUARDS_OF_FILE "; " REPORT_LATER_VERSIONS
-                "; " BACKUP_REVOCATIONS_UNKNOWN);
+                "ringkeep member invite; " BACKUP_CHANGES_UNDONE "; " REPORT_GUARDS_OF_FILE
+                "; " REPORT_LATER_VERSIONS "; " BACKUP_REVOCATIONS_UNKNOWN);
 }
 
 static void on_core_refreshed(void *arg)
@@ -458,6 +459,41 @@ static void on_visible(void *arg, enum err e, uint64_t index)
     }
 }
 
+static void note_review(void *restore);
+
+/* The reminder must never keep anyone from the keys, so the restore continues without it. */
+static void on_review_noted(void *arg, enum err e, const struct outcome *outcome)
+{
+    struct restore *x = arg;
+    if (e == ERR_OK && outcome != NULL) {
+        e = outcome->error;
+    }
+    if (restore_retry_write(x, e, note_review)) {
+        return;
+    }
+    if (e != ERR_OK) {
+        log_warn("backup: status will not ask for a review of this restore: %s", err_text(e));
+    }
+    next_batch(x);
+}
+
+/* Precedes the rows, because a hold among them would keep the cluster version from rising. A backup
+ * that was taken before an earlier restore was reviewed passes that review on. */
+static void note_review(void *restore)
+{
+    struct restore *x = restore;
+    Ringkeep__BackupNote m = RINGKEEP__BACKUP_NOTE__INIT;
+    const uint64_t earlier_s = backups_of(x->cluster)->unreviewed_s;
+    m.has_unreviewed_s = 1;
+    m.unreviewed_s = earlier_s != 0 && earlier_s < x->head.time ? earlier_s : x->head.time;
+    task_extend(&x->b->task, LIMIT_CALL_MS);
+    const enum err e =
+        task_send(&x->b->task, NULL, RINGKEEP__COMMAND__OP_BACKUP_NOTE, &m, on_review_noted, x);
+    if (e != ERR_OK) {
+        on_review_noted(x, e, NULL);
+    }
+}
+
 static void on_created(void *arg, enum err e, const char *text)
 {
     struct restore *x = arg;
@@ -468,7 +504,7 @@ static void on_created(void *arg, enum err e, const char *text)
         restore_end(x, e, text);
         return;
     }
-    next_batch(x);
+    note_review(x);
 }
 
 void restore_cluster_begin(struct restore *x)
@@ -503,6 +539,7 @@ void restore_cluster_begin(struct restore *x)
         backups = *old->backups;
         backups.newest_s = x->head.time;
         backups.since_s = clock_wall_s(a->clock);
+        backups.has_unreviewed_s = 0; /* it would raise the version of this command */
         from.backups = &backups;
     }
     from.successors = wire_data(buf_bytes(&x->part[RESTORE_SUCCESSORS]));

@@ -6,6 +6,7 @@
 
 #include "appliance/command/request.h"
 #include "appliance/backup/overview.h"
+#include "appliance/backup/review.h"
 #include "base/utc.h"
 #include "keyring/store/query.h"
 #include "proto/state.h"
@@ -81,7 +82,7 @@ static void put_next_dates(struct admin_request *r)
 static const char *drill_due(const struct backups_overview *o)
 {
     if (o->drill == DRILL_FAILED) {
-        return "the last restore drill failed, on the backup or on a secret of the recovery kit; "
+        return "the last restore drill failed, on the backup, a share or a secret of the kit; "
                "correct what its output names, and " RUN_DRILL;
     }
     if (o->drill == DRILL_KIT_FAILED) {
@@ -114,6 +115,7 @@ void backups_put_next(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    backup_review_put_next(r);
     put_next_dates(r);
     put_next_lapses(r);
     if (store_view_open(r->a->store, &view) != ERR_OK || query_cluster(view, &row) != ERR_OK ||
@@ -259,6 +261,7 @@ void backups_put_status(struct admin_request *r)
     backups_overview(r->a, &o);
     backups_merge_drill(&o, &known);
     put_cluster(r);
+    backup_review_put_status(r);
     admin_text(r, "last_backup", date_of(known.last_s, " (in this member's directory)", text));
     put_schedule(r);
     admin_text(r, "last_drill", date_of(known.drill_s, drill_text(&known, drill), text));

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "appliance/backup/review.h"
 #include "appliance/checklist/internal.h"
 #include "appliance/command/handlers.h"
 #include "appliance/command/request.h"
@@ -101,7 +102,9 @@ void admin_status_accept(struct admin_request *r)
         admin_fail(r, ERR_USAGE, "the reason must be one line of 1 to 128 bytes");
         return;
     }
-    begin(r, true);
+    if (!backup_review_accepts(r)) {
+        begin(r, true);
+    }
 }
 
 void admin_status_withdraw(struct admin_request *r)

@@ -50,9 +50,17 @@ static const char *explain(const char *doing, enum err e, char out[LIMIT_ERROR_T
     return out;
 }
 
-static void send_plain(struct server_conn *conn, uint64_t number, enum err e, const char *text)
+/* `purpose` is that of the envelope that was read last, or NULL. A request can carry several
+ * passwords, so the reply says which one was wrong. */
+static void send_plain(
+    struct server_conn *conn, uint64_t number, enum err e, const char *text, const char *purpose)
 {
     Ringkeep__AdminReply reply = RINGKEEP__ADMIN_REPLY__INIT;
+    Ringkeep__AdminField refused = RINGKEEP__ADMIN_FIELD__INIT, *fields = &refused;
+    refused.name = wire_text("refused");
+    refused.text = wire_text(purpose);
+    reply.fields = &fields;
+    reply.n_fields = purpose != NULL && (e == ERR_PIN_INCORRECT || e == ERR_PIN_WAIT);
     char sentence[LIMIT_ERROR_TEXT];
     reply.error = (uint32_t)e;
     reply.text = wire_text(text != NULL ? text : explain(NULL, e, sentence));
@@ -145,7 +153,7 @@ static void send_failure(struct admin_request *r, enum err e, const char *advice
 {
     log_act(r, "admin", e);
     counts_admin(r->a, e);
-    send_plain(r->conn, r->number, e, advice);
+    send_plain(r->conn, r->number, e, advice, r->purpose);
     end(r);
 }
 
@@ -267,7 +275,8 @@ static void drop_refused(struct admin_request *r, enum err e)
     log_act(r, "admin", e);
     send_plain(r->conn, r->number, e,
                e == ERR_UNSUPPORTED ? "this member does not know the command: see ringkeep help"
-                                    : NULL);
+                                    : NULL,
+               NULL);
     end(r);
 }
 
@@ -366,7 +375,7 @@ void admin_request_begin(struct appliance *a,
                          const struct admin_handler *handlers)
 {
     if (server_held(conn) >= LIMIT_REQUESTS_PER_CONNECTION) {
-        send_plain(conn, frame->request, ERR_BUSY, NULL);
+        send_plain(conn, frame->request, ERR_BUSY, NULL, NULL);
         return;
     }
     struct admin_request *r = calloc(1, sizeof *r);
@@ -423,7 +432,7 @@ bool admin_argument_data(const struct admin_request *r, const char *name, struct
     return true;
 }
 
-enum err admin_envelope(const struct admin_request *r,
+enum err admin_envelope(struct admin_request *r,
                         const char *purpose,
                         struct bytes *challenge,
                         struct bytes *envelope)
@@ -435,6 +444,7 @@ enum err admin_envelope(const struct admin_request *r,
             if (e->challenge.len != ID_SIZE || !envelope_pin_fits(e->envelope.len)) {
                 return ERR_USAGE;
             }
+            r->purpose = e->purpose;
             *challenge = wire_bytes(e->challenge);
             *envelope = wire_bytes(e->envelope);
             return ERR_OK;

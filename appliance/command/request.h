@@ -33,6 +33,7 @@ struct admin_request {
     void *open_row;      /* the open Ringkeep__AdminRow, or NULL for top-level fields */
     uint64_t handle;     /* core handle of the login, or 0 */
     unsigned role;       /* the role whose password is being checked, or 0 */
+    const char *purpose; /* of the envelope that was read last, or NULL; in `message` */
     bool delegation;     /* the login uses a delegation token */
     bool dry_run;        /* only report what the command would do */
     bool half_done;      /* a change is committed, so a failure becomes ERR_UNKNOWN_OUTCOME */
@@ -100,7 +101,7 @@ size_t admin_row_count(const struct admin_request *r);
 const char *admin_argument(const struct admin_request *r, const char *name);
 bool admin_argument_data(const struct admin_request *r, const char *name, struct bytes *out);
 /* Finds the password envelope for `purpose`. Returns ERR_USAGE if it is missing or malformed. */
-enum err admin_envelope(const struct admin_request *r,
+enum err admin_envelope(struct admin_request *r,
                         const char *purpose,
                         struct bytes *challenge,
                         struct bytes *envelope) MUST_USE;

@@ -38,6 +38,11 @@ enum err password_is_given(struct cli *s, const char *purpose, bool *given) MUST
 /* Call when a command ends. After a wrong password, it points out a likely mistake in the
  * password's file. */
 void password_hint(struct cli *s, enum err e);
+/* Notes that a member has found the password with this purpose wrong. */
+void password_note_refusal(const char *purpose);
+/* For a command that takes several passwords, and has failed with e: says which one was wrong and
+ * where it came from. Returns its purpose, or "" if there is none. */
+const char *password_name_refused(struct cli *s, enum err e);
 /* Whether the running command has read a password from the terminal, so that a person is there. */
 bool password_was_typed(void);
 /* Warns about probably unintended bytes, such as a byte-order mark, in a secret that is used

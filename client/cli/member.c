@@ -30,7 +30,8 @@ struct admin_link cli_link(struct cli *s)
                                 .challenges_used = &s->challenges,
                                 .raises_suite = command_is(s->command, "cluster suite"),
                                 .notice = print_notice,
-                                .notice_arg = s->err };
+                                .notice_arg = s->err,
+                                .refused = password_note_refusal };
 }
 
 const char *admin_socket_path(const struct cli *s)

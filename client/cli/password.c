@@ -70,6 +70,60 @@ static void note_oddity(const char *name, const struct cli_password *p)
     }
 }
 
+#define PURPOSE_TEXT 32u
+
+/* Where this command's passwords came from, for password_name_refused. */
+static struct {
+    struct {
+        char purpose[PURPOSE_TEXT], what[96], origin[SOURCE_NAME];
+    } source[SUSPECTS];
+    unsigned count;
+    char refused[PURPOSE_TEXT];
+} origins;
+
+static unsigned find_origin(const char *purpose)
+{
+    unsigned at = 0;
+    while (at < origins.count && strcmp(origins.source[at].purpose, purpose) != 0) {
+        at++;
+    }
+    return at;
+}
+
+static void note_origin(const char *purpose, const char *what, const char *origin)
+{
+    const unsigned at = find_origin(purpose);
+    if (at < SUSPECTS) {
+        (void)snprintf(origins.source[at].purpose, PURPOSE_TEXT, "%s", purpose);
+        (void)snprintf(origins.source[at].what, sizeof origins.source[at].what, "%s", what);
+        (void)snprintf(origins.source[at].origin, SOURCE_NAME, "%s", origin);
+        origins.count += at == origins.count;
+    }
+}
+
+void password_note_refusal(const char *purpose)
+{
+    (void)snprintf(origins.refused, sizeof origins.refused, "%s", purpose);
+}
+
+const char *password_name_refused(struct cli *s, enum err e)
+{
+    if ((e != ERR_PIN_INCORRECT && e != ERR_PIN_WAIT) || origins.refused[0] == '\0') {
+        return "";
+    }
+    unsigned at = find_origin(origins.refused);
+    if (at == origins.count && strcmp(origins.refused, "password") == 0) {
+        at = find_origin(""); /* a keyring's password, from --pin-file */
+    }
+    if (at < origins.count) {
+        output_clean(origins.source[at].what);
+        output_clean(origins.source[at].origin);
+        (void)fprintf(s->err, "ringkeep: the %s was refused; it came from %s\n",
+                      origins.source[at].what, origins.source[at].origin);
+    }
+    return origins.refused;
+}
+
 /* A job that keeps failing ends up being delayed, and its log should still name the cause. */
 void password_hint(struct cli *s, enum err e)
 {
@@ -81,6 +135,8 @@ void password_hint(struct cli *s, enum err e)
         (void)fprintf(s->err, "ringkeep: note: if a password has changed, update its line in the "
                               "secrets file before you try again\n");
     }
+    origins.count = 0;
+    origins.refused[0] = '\0';
     suspect.count = 0;
     suspect.from_secrets = false;
 }
@@ -365,6 +421,11 @@ enum err password_get(
     }
     char origin[SOURCE_NAME] = "";
     TRY(obtain(s, purpose, what, is_new, origin, out));
+    if (!known && origin[0] != '\0') {
+        note_origin(purpose, what, origin);
+    } else if (!known) {
+        note_origin(purpose, what, source != NULL ? "a file descriptor" : "the prompt");
+    }
     if (memchr(out->data, 0, out->size) != NULL) {
         return cli_error(s, ERR_USAGE,
                          "the %s contains zero bytes; if its file is UTF-16 without a byte-order "

@@ -86,6 +86,10 @@ enum err apply_backup_note(struct apply *a, const struct Ringkeep__Command *c)
         backups.has_proved_key = 1;
         backups.proved_key = note->proved_key;
     }
+    if (note->has_unreviewed_s) {
+        backups.has_unreviewed_s = note->unreviewed_s != 0;
+        backups.unreviewed_s = note->unreviewed_s;
+    }
     row.backups = &backups;
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
 }

@@ -118,6 +118,31 @@ enum err backup_share_manifest_parse(struct bytes in, struct backup_share_manife
     return ERR_OK;
 }
 
+void backup_share_commit(const uint8_t recovery_pub[32],
+                         uint8_t x,
+                         const uint8_t y[32],
+                         uint8_t out[BACKUP_COMMIT])
+{
+    const struct bytes parts[] = { bytes_of_text("ringkeep/1/share"), bytes_of(recovery_pub, 32),
+                                   bytes_of(&x, 1), bytes_of(y, 32) };
+    uint8_t hash[DIGEST_SIZE];
+    digest_sha256(parts, 4, hash);
+    memcpy(out, hash, BACKUP_COMMIT);
+}
+
+bool backup_share_belongs(const struct backup_head *h,
+                          const struct backup_share_manifest *s,
+                          uint8_t x,
+                          const uint8_t y[32])
+{
+    uint8_t commit[BACKUP_COMMIT];
+    if (x == 0 || x > s->count) {
+        return false;
+    }
+    backup_share_commit(h->recovery_pub, x, y, commit);
+    return memory_equal(commit, s->row[x - 1].commit, BACKUP_COMMIT);
+}
+
 /* -- chunks ---------------------------------------------------------------------------- */
 
 /* Builds a chunk's IV from its number, which is safe because each backup has its own key. */

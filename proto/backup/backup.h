@@ -82,6 +82,9 @@
 #define BACKUP_REVOCATIONS_UNKNOWN                                                                 \
     "gateway tokens, secret ids, roles and policies that were revoked after the file was made "    \
     "are valid again: end all tokens and secret ids with ringkeep-gateway revoke-tokens"
+#define BACKUP_CHANGES_UNDONE                                                                      \
+    "clients and accounts that were removed after the backup work again, and all passwords and "   \
+    "key states are those of the backup: repeat later changes as ringkeep status describes"
 #define BACKUP_TEXT 4096u /* size of a job's result text, which may list many keys */
 #define BACKUP_HEAD 200u
 struct backup_head {
@@ -120,6 +123,16 @@ struct backup_share_manifest {
 size_t backup_share_manifest_write(const struct backup_share_manifest *s,
                                    uint8_t out[LIMIT_BACKUP_SHARE_MANIFEST]);
 enum err backup_share_manifest_parse(struct bytes in, struct backup_share_manifest *out) MUST_USE;
+/* Computes a commitment that identifies a share without revealing it. */
+void backup_share_commit(const uint8_t recovery_pub[32],
+                         uint8_t x,
+                         const uint8_t y[32],
+                         uint8_t out[BACKUP_COMMIT]);
+/* Whether this share, without its PIN, is one of those that open the backup. */
+bool backup_share_belongs(const struct backup_head *h,
+                          const struct backup_share_manifest *s,
+                          uint8_t x,
+                          const uint8_t y[32]);
 
 /* -- the chunks ------------------------------------------------------------------------ */
 

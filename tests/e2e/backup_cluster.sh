@@ -108,4 +108,10 @@ t "the restored cluster takes backups" backs_up m1
 t "it has the old retention" has m1 '^backup_keep +5$'
 t "the schedule is turned off" admin m1 backup schedule 0 --all-members
 t "that is no lapse" status_lacks m1 '^backup_schedule|have stopped'
+rejoin() { wipe m2 && join_member m2 m1; }
+cp "$(pin other)" "$(pin co)"
+t "a member joins the restored cluster" rejoin
+t "it asks for the review of the restore" shows m2 '^unreviewed_since'
+t "its shell confirms the review" admin m2 shell <<<"status --accept restore --po-pin-file $(pin po)"
+t "the other member drops the item" wait_ok 20 "no item" status_lacks m1 unreviewed_since
 e2e_finish

@@ -71,6 +71,9 @@ t "the emptied member is restored again" refused_text 4 'is restored and serves'
 t "the PO resets the CO" rk m1 co reset "${secrets[@]}" --co-pin-file initial
 t "setup does not finish before the password is proved" refused_text 4 'did not accept the CO password' restore
 t "the CO chooses the kit's password" rk m1 co password --co-pin-file initial --new-pin-file new
+invites() { set_up m1 --kit "$kit" --restore latest --share shares/share-1.txt --share shares/share-2.txt --invites 1 --po-pin-file initial; }
+t "a wrong PO password is named with its file" refused_text 4 'the PO password was refused; it came from initial' invites
+t "its advice does not point to the CO" eval '! invites 2>&1 | grep "CO password"'
 t "setup then finishes" restore
 stop_member m1
 start_member m1

@@ -31,6 +31,8 @@ struct admin_link {
     /* Receives what a person should know although the call succeeds. It may be NULL. */
     void (*notice)(void *arg, const char *text);
     void *notice_arg;
+    /* Receives the purpose of a password that the member has found wrong. It may be NULL. */
+    void (*refused)(const char *purpose);
     struct failure failure;
 };
 

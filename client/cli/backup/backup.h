@@ -39,12 +39,23 @@ enum err cli_request_seal(struct cli *s,
 /* -- replies built by the CLI ------------------------------------------------------------- */
 struct cli_fields {
     Ringkeep__AdminReply reply;
-    Ringkeep__AdminField field[16], *fields[16];
+    Ringkeep__AdminField field[20], *fields[20];
 };
 void cli_fields_begin(struct cli_fields *a);
 void cli_fields_text(struct cli_fields *a, const char *name, const char *text);
 void cli_fields_number(struct cli_fields *a, const char *name, uint64_t number);
 enum err cli_fields_show(struct cli *s, struct cli_fields *a) MUST_USE;
+
+/* A list of names, separated by commas. Start with {0}. */
+#define BACKUP_NAMES 1024u
+struct backup_names {
+    char text[BACKUP_NAMES + 32]; /* ends with the number of names that did not fit */
+    size_t size;
+    unsigned count, omitted;
+};
+void backup_names_add(struct backup_names *n, const char *name);
+/* Adds the list as a field, unless it is empty. */
+void backup_names_show(struct cli_fields *a, const char *field, const struct backup_names *n);
 
 /* -- files and shares -------------------------------------------------------------------------- */
 /* The backup that a command was given, as a file that can be read more than once. */
@@ -87,8 +98,9 @@ enum err backup_move_to_output(struct cli *s,
 /* Creates the recovery key that the two arguments describe, and issues its shares into --out. */
 enum err backup_create_key(struct cli *s) MUST_USE;
 #define BACKUP_SHARE_PATH "%s/share-%zu.txt"
-/* Collects the required number of shares from --share or the terminal. out receives x and y of
- * each, with the PIN protection removed. b is NULL for a command that opens no backup. */
+/* Collects the required number of good shares from --share or the terminal, and warns about bad
+ * ones. out receives x and y of each, with the PIN protection removed. b is NULL for a command that
+ * opens no backup. */
 enum err backup_shares(struct cli *s,
                        const struct backup_file_info *b,
                        struct cli_password *out) MUST_USE;

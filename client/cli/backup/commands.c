@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/crypt/crypt.h"
 #include "base/file.h"
 #include "base/shell_word.h"
 #include "proto/state.h"
@@ -15,7 +16,7 @@
 
 #include <admin.pb-c.h>
 
-#include "client/cli/backup/backup.h"
+#include "client/cli/backup/share_input.h"
 #include "client/cli/earlier_file.h"
 #include "client/cli/location_warning.h"
 #include "client/cli/progress.h"
@@ -231,8 +232,31 @@ static const char *signer(struct cli *s, const struct backup_head *h)
     return "NOT the core that is pinned under this id";
 }
 
-enum err cli_backup_verify(struct cli *s)
+static enum err verify_without_backup(struct cli *s)
 {
+    PASSWORD_SCOPED shares = { .size = 0 };
+    struct share_report report;
+    struct cli_fields a;
+    REQUIRE(s->options.share_only,
+            cli_error(s, ERR_USAGE,
+                      "backup verify: name the backup's file, or give --share-only to test "
+                      "only a share's checksum"));
+    REQUIRE(crypt_init() == ERR_OK, cli_error(s, ERR_CRYPTO, "cannot initialize OpenSSL"));
+    TRY(backup_shares_judge(s, NULL, SHARES_ALL, &shares, &report));
+    cli_fields_begin(&a);
+    backup_names_show(&a, "checksum_good", &report.good);
+    cli_fields_text(&a, "result", "the words have no typo");
+    cli_fields_text(&a, "not_tried",
+                    report.has_pin ? "the PIN, and whether the share belongs to the present "
+                                     "recovery key: for both, also name a recent backup"
+                                   : "whether the share belongs to the present recovery key: for "
+                                     "that, also name a recent backup");
+    return cli_fields_show(s, &a);
+}
+
+static enum err verify(struct cli *s)
+{
+    struct share_report report = { .damaged = false };
     PASSWORD_SCOPED shares = { .size = 0 };
     BACKUP_INPUT_SCOPED in = { .fd = -1 };
     struct backup_file_info b;
@@ -240,9 +264,11 @@ enum err cli_backup_verify(struct cli *s)
     char holders[LIMIT_SHARES * (LIMIT_LABEL + 2) + 16], message[256] = "";
     TRY(backup_input_open(s, s->argument[0], &in));
     TRY(backup_inspect(s, &in, &b));
-    if (s->options.share_count > 0) {
+    if (s->options.share_only) {
+        TRY(backup_shares_judge(s, &b, SHARES_ALL, &shares, &report));
+    } else if (s->options.share_count > 0) {
         const struct backup_opening o = { .input = &in, .kind = "look", .shares = &shares };
-        TRY(backup_shares(s, &b, &shares));
+        TRY(backup_shares_judge(s, &b, SHARES_ENOUGH_AND_ALL, &shares, &report));
         TRY(backup_open(s, &o, message, sizeof(message)));
     }
     format_holders(&b.share_manifest, holders, sizeof(holders));
@@ -254,11 +280,26 @@ enum err cli_backup_verify(struct cli *s)
     cli_fields_number(&a, "objects", b.end.objects);
     cli_fields_text(&a, "signed_by", signer(s, &b.head));
     cli_fields_text(&a, "opened_by", holders);
+    backup_shares_show(&a, &report);
     cli_fields_text(&a, "result", message[0] != '\0' ? message : "whole and unchanged");
+    if (s->options.share_only) {
+        cli_fields_text(&a, "not_tried",
+                        "decrypting the backup, and whether its recovery key was replaced since");
+    }
     if (backup_is_unconfirmed(&b.head)) {
         cli_fields_text(&a, "warning", state_backup_text(STATE_BACKUP_UNCONFIRMED));
     }
     return cli_fields_show(s, &a);
+}
+
+enum err cli_backup_verify(struct cli *s)
+{
+    if (s->argument_count == 0) {
+        return verify_without_backup(s);
+    }
+    const enum err e = verify(s);
+    (void)password_name_refused(s, e);
+    return e;
 }
 
 /* -- restore ------------------------------------------------------------------------------ */
@@ -310,8 +351,9 @@ static enum err restore_keyring(struct cli *s, struct backup_opening o, char *me
     return backup_open(s, &o, message, size);
 }
 
-enum err cli_backup_restore(struct cli *s)
+static enum err restore(struct cli *s)
 {
+    struct share_report report;
     PASSWORD_SCOPED shares = { .size = 0 };
     BACKUP_INPUT_SCOPED in = { .fd = -1 };
     struct backup_file_info b;
@@ -324,7 +366,7 @@ enum err cli_backup_restore(struct cli *s)
                                       .shares = &shares };
     TRY(backup_input_open(s, s->argument[0], &in));
     TRY(backup_inspect(s, &in, &b));
-    TRY(backup_shares(s, &b, &shares));
+    TRY(backup_shares_judge(s, &b, SHARES_ENOUGH, &shares, &report));
     if (o.keyring != NULL) {
         TRY(restore_keyring(s, o, message, sizeof(message)));
     } else {
@@ -337,9 +379,17 @@ enum err cli_backup_restore(struct cli *s)
     cli_fields_begin(&a);
     cli_fields_text(&a, "cluster", b.head.label);
     cli_fields_number(&a, "time", b.head.time);
+    backup_names_show(&a, "shares_bad", &report.bad);
     cli_fields_text(&a, "result", message);
     if (warning[0] != '\0') {
         cli_fields_text(&a, "warning", warning);
     }
     return cli_fields_show(s, &a);
+}
+
+enum err cli_backup_restore(struct cli *s)
+{
+    const enum err e = restore(s);
+    (void)password_name_refused(s, e);
+    return e;
 }

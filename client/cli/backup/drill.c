@@ -6,11 +6,13 @@
 
 #include <admin.pb-c.h>
 
-#include "client/cli/backup/drill.h"
 #include "base/shell_word.h"
+#include "client/cli/backup/drill.h"
+#include "client/cli/backup/share_input.h"
 #include "client/cli/ped/ped.h"
 #include "client/cli/secrets_file.h"
 #include "proto/role.h"
+#include "proto/state.h"
 
 /* The inputs and results of a drill. */
 struct result {
@@ -21,6 +23,8 @@ struct result {
     uint64_t opened, objects;
     uint64_t secrets_version; /* of the backup */
     struct drill_kit kit;
+    struct share_report report;
+    bool recorded;      /* by the real member */
     bool needs_holders; /* the keyring is skipped because it needs its key holders */
 };
 
@@ -149,7 +153,7 @@ static bool is_incomplete(const struct drill_kit *kit)
 }
 
 /* Records the drill's result on the real member. */
-static enum err record_drill(struct cli *s, const struct result *x, bool ok)
+static enum err record_drill(struct cli *s, struct result *x, bool ok)
 {
     REPLY_SCOPED r = { 0 };
     struct cli_request l;
@@ -180,6 +184,7 @@ static enum err record_drill(struct cli *s, const struct result *x, bool ok)
         l.m.n_arguments = released_arguments;
         e = admin_link_ask(&link, &l.m, &r);
     }
+    x->recorded = e == ERR_OK;
     if (e != ERR_OK) {
         char why[256];
         (void)snprintf(why, sizeof(why), "%s",
@@ -212,41 +217,99 @@ static enum err run_and_record(struct cli *s, struct drill *d, struct result *x)
 static enum err ask_secrets(struct cli *s,
                             const struct backup_file_info *b,
                             struct cli_password *shares,
+                            struct share_report *report,
                             struct cli_password *password)
 {
     char what[LIMIT_LABEL + 32];
     PASSWORD_SCOPED any = { .size = 0 };
     TRY(secrets_file_get(s, "co", &any)); /* an unreadable file is no failed drill */
-    TRY(backup_shares(s, b, shares));
+    TRY(backup_shares_judge(s, b, SHARES_ENOUGH_AND_ALL, shares, report));
     if (s->options.keyring == NULL) {
         return ERR_OK;
     }
     if (ped_replaces(s, "krco")) {
         return random_password(password);
     }
-    (void)snprintf(what, sizeof(what), "password of keyring %.32s", s->options.keyring);
+    (void)snprintf(what, sizeof(what), "KRCO password of keyring %.32s", s->options.keyring);
     return password_get(s, "", what, false, password);
-}
-
-static void show_names(struct cli_fields *a, const char *field, const struct drill_names *names)
-{
-    if (names->count > 0) {
-        cli_fields_text(a, field, names->text);
-    }
 }
 
 static void show_kit(struct cli_fields *a, const struct drill_kit *kit)
 {
-    show_names(a, "secrets_proved", &kit->proved);
-    show_names(a, "secrets_skipped", &kit->skipped);
-    show_names(a, "secrets_missing", &kit->missing);
-    show_names(a, "keyrings_not_in_kit", &kit->keyrings);
+    backup_names_show(a, "secrets_proved", &kit->proved);
+    backup_names_show(a, "secrets_skipped", &kit->skipped);
+    backup_names_show(a, "secrets_missing", &kit->missing);
+    backup_names_show(a, "keyrings_not_in_kit", &kit->keyrings);
     if (is_incomplete(kit)) {
         cli_fields_text(a, "warning",
                         "the recovery kit is incomplete, so it is not proved: add the missing "
                         "secrets to the secrets file, and each keyring officer's password as "
                         "keyrings/KEYRING.krco.pin beside it");
     }
+}
+
+static void list_untried(const struct result *x, struct backup_names *out)
+{
+    if (x->report.not_given.count > 0) {
+        backup_names_add(out, "the shares that were not given");
+    }
+    if (!x->kit.tried) {
+        backup_names_add(out, "the passwords and the cluster secret (give --secrets)");
+    }
+    if (x->opened < x->objects) {
+        backup_names_add(out, "the private objects that were not opened");
+    }
+    backup_names_add(out, "other copies of the backup");
+    backup_names_add(out, "joining further members");
+    backup_names_add(out, "clients and gateways");
+}
+
+/* A backup can restore well although the cluster's passwords or recovery key are newer. */
+static const char *still_due(struct cli *s, const struct result *x, struct cli_reply *status)
+{
+    struct admin_link link = cli_link(s);
+    const struct admin_call call = { .command = "status" };
+    if (!x->recorded || admin_call(&link, &call, status) != ERR_OK) {
+        return "";
+    }
+    return backup_field(status, "drill_due");
+}
+
+static enum err show(struct cli *s, const struct backup_file_info *b, const struct result *x)
+{
+    REPLY_SCOPED status = { 0 };
+    struct backup_names untried = { .size = 0 };
+    struct cli_fields a;
+    const char *due = still_due(s, x, &status);
+    list_untried(x, &untried);
+    cli_fields_begin(&a);
+    cli_fields_text(&a, "cluster", b->head.label);
+    cli_fields_number(&a, "time", b->head.time);
+    cli_fields_number(&a, "objects", b->end.objects);
+    cli_fields_number(&a, "opened", x->opened);
+    backup_shares_show(&a, &x->report);
+    show_kit(&a, &x->kit);
+    cli_fields_text(
+        &a, "result",
+        "restored, compared and removed: this backup and these shares can restore the cluster");
+    backup_names_show(&a, "not_tried", &untried);
+    if (backup_is_unconfirmed(&b->head)) {
+        cli_fields_text(&a, "unconfirmed", state_backup_text(STATE_BACKUP_UNCONFIRMED));
+    }
+    if (due[0] != '\0') {
+        cli_fields_text(&a, "drill_due", due);
+    }
+    if (x->needs_holders) {
+        cli_fields_text(
+            &a, "next",
+            "the keyring's private objects were NOT tested, because a restore ends its activation: "
+            "to test them with its key holders, give --ped krco instead of the password");
+    } else if (x->opened < x->objects) {
+        cli_fields_text(&a, "next",
+                        "the other objects require their keyrings' passwords: test one keyring "
+                        "with --keyring NAME");
+    }
+    return cli_fields_show(s, &a);
 }
 
 enum err cli_backup_drill(struct cli *s)
@@ -256,7 +319,6 @@ enum err cli_backup_drill(struct cli *s)
     BACKUP_INPUT_SCOPED in = { .fd = -1 };
     struct backup_file_info b;
     struct result x = { .input = &in, .shares = &shares, .password = &password };
-    struct cli_fields a;
     struct drill d;
     if (s->options.keyring == NULL && options_source(&s->options, "") != NULL) {
         return cli_error(s, ERR_USAGE,
@@ -267,30 +329,16 @@ enum err cli_backup_drill(struct cli *s)
     x.cluster_id = b.head.cluster_id;
     x.recovery_version = b.head.recovery_version;
     TRY(drill_begin(s, &d));
-    const enum err e = ask_secrets(s, &b, &shares, &password);
+    enum err e = ask_secrets(s, &b, &shares, &x.report, &password);
     if (e != ERR_OK) {
         drill_end(&d);
+        if (x.report.damaged) { /* a wrong path or a slip at the prompt is no failed drill */
+            (void)!record_drill(s, &x, false);
+        }
         return e;
     }
-    TRY(run_and_record(s, &d, &x));
-    cli_fields_begin(&a);
-    cli_fields_text(&a, "cluster", b.head.label);
-    cli_fields_number(&a, "time", b.head.time);
-    cli_fields_number(&a, "objects", b.end.objects);
-    cli_fields_number(&a, "opened", x.opened);
-    show_kit(&a, &x.kit);
-    cli_fields_text(
-        &a, "result",
-        "restored, compared and removed: this backup and these shares can restore the cluster");
-    if (x.needs_holders) {
-        cli_fields_text(
-            &a, "next",
-            "the keyring's private objects were NOT tested, because a restore ends its activation: "
-            "to test them with its key holders, give --ped krco instead of the password");
-    } else if (x.opened < x.objects) {
-        cli_fields_text(&a, "next",
-                        "the other objects require their keyrings' passwords: test one keyring "
-                        "with --keyring NAME");
-    }
-    return cli_fields_show(s, &a);
+    e = run_and_record(s, &d, &x);
+    (void)password_name_refused(s, e);
+    TRY(e);
+    return show(s, &b, &x);
 }

@@ -9,17 +9,11 @@
 void drill_keep_log(struct cli *s, const struct drill *d);
 
 /* -- the recovery kit: drill_kit.c -------------------------------------------------------- */
-#define DRILL_NAMES 1024u
-struct drill_names {
-    char text[DRILL_NAMES + 32]; /* ends with the number of names that did not fit */
-    size_t size;
-    unsigned count, omitted;
-};
 struct drill_kit {
-    struct drill_names proved, failed;
-    struct drill_names missing;  /* secrets of the cluster that the secrets file lacks */
-    struct drill_names skipped;  /* roles at which no password logs in after a restore */
-    struct drill_names keyrings; /* keyrings whose KRCO password the kit lacks */
+    struct backup_names proved, failed;
+    struct backup_names missing;  /* secrets of the cluster that the secrets file lacks */
+    struct backup_names skipped;  /* roles at which no password logs in after a restore */
+    struct backup_names keyrings; /* keyrings whose KRCO password the kit lacks */
     bool tried;
 };
 /* Tries the secrets of --secrets, and the keyrings' password files beside it. The options must name

@@ -23,18 +23,6 @@ struct attempt {
     const struct cli_password *so; /* for the cluster secret */
 };
 
-static void add_name(struct drill_names *n, const char *name)
-{
-    char *end = n->text + n->size;
-    const size_t left = sizeof n->text - n->size;
-    if (n->omitted > 0 || n->size + strlen(name) + 2 > DRILL_NAMES) {
-        (void)snprintf(end, left, " and %u more", ++n->omitted);
-    } else {
-        n->size += (size_t)snprintf(end, left, "%s%s", n->count > 0 ? ", " : "", name);
-    }
-    n->count++;
-}
-
 static enum err build_request(struct cli *s,
                               const struct attempt *a,
                               const struct cli_password *p,
@@ -60,6 +48,7 @@ static enum err try_secret(struct cli *s,
     uint8_t id[ID_SIZE];
     char text[256];
     TRY(cli_request_begin(s, &l, "backup try"));
+    link.refused = NULL; /* drill_try_kit names all of them */
     l.new_core = true;
     if (a->keyring != NULL) {
         TRY(hex_to(a->keyring, id, ID_SIZE));
@@ -68,17 +57,17 @@ static enum err try_secret(struct cli *s,
     TRY(build_request(s, a, p, &l));
     const enum err e = admin_link_ask(&link, &l.m, &r);
     if (e == ERR_PIN_MUST_CHANGE && a->keyring != NULL) {
-        add_name(&kit->skipped, a->name); /* a login does not compare a first password */
+        backup_names_add(&kit->skipped, a->name); /* a login does not compare a first password */
         return ERR_OK;
     }
     if (e == ERR_OK) {
-        add_name(&kit->proved, a->name);
+        backup_names_add(&kit->proved, a->name);
         return ERR_OK;
     }
     REQUIRE(r.reply != NULL, cli_report(s, e, &link.failure));
     (void)snprintf(text, sizeof text, "%.128s (%s)", a->name,
                    e == ERR_PIN_INCORRECT || e == ERR_KEY_AUTH ? "wrong" : err_text(e));
-    add_name(&kit->failed, text);
+    backup_names_add(&kit->failed, text);
     return ERR_OK;
 }
 
@@ -111,11 +100,11 @@ static enum err try_line(struct cli *s, const struct attempt *a, bool exists, st
         return ERR_OK;
     }
     if (!exists || (a->role != 0 && has_holders(s, a))) {
-        add_name(&kit->skipped, a->name);
+        backup_names_add(&kit->skipped, a->name);
         return ERR_OK;
     }
     if (p.size == 0) {
-        add_name(&kit->missing, a->name);
+        backup_names_add(&kit->missing, a->name);
         return ERR_OK;
     }
     return try_secret(s, a, &p, kit);
@@ -144,7 +133,7 @@ static enum err try_file(struct cli *s,
 {
     PASSWORD_SCOPED p = { .size = 0 };
     if (has_holders(s, a)) {
-        add_name(&kit->skipped, a->name);
+        backup_names_add(&kit->skipped, a->name);
         return ERR_OK;
     }
     TRY(password_read_file(s, path, &p));
@@ -173,7 +162,7 @@ static enum err try_keyring(struct cli *s,
         TRY(try_file(s, &a, path, kit));
     }
     if (!has_officer && !has_holders(s, &officer)) {
-        add_name(&kit->keyrings, label);
+        backup_names_add(&kit->keyrings, label);
     }
     return ERR_OK;
 }
@@ -204,8 +193,9 @@ enum err drill_try_kit(struct cli *s, const struct cli_password *so, struct dril
     REQUIRE(out->failed.count == 0,
             cli_error(s, ERR_PIN_INCORRECT,
                       "these secrets of the recovery kit would not work after a restore of this "
-                      "backup: %s; correct the kit or, if they changed after the backup, take a "
-                      "new one. No attempt was counted in the cluster",
-                      out->failed.text));
+                      "backup: %s; correct them in %s and the directory keyrings beside it or, if "
+                      "they changed after the backup, take a new one. No attempt was counted in "
+                      "the cluster",
+                      out->failed.text, s->options.secrets));
     return ERR_OK;
 }

@@ -125,6 +125,26 @@ enum err cli_fields_show(struct cli *s, struct cli_fields *a)
     return output_reply(s, &r);
 }
 
+void backup_names_add(struct backup_names *n, const char *name)
+{
+    char *end = n->text + n->size;
+    const size_t left = sizeof n->text - n->size;
+    if (n->omitted > 0 || n->size + strlen(name) + 2 > BACKUP_NAMES) {
+        (void)snprintf(end, left, " and %u more", ++n->omitted);
+    } else {
+        n->size += (size_t)snprintf(end, left, "%s%s", n->count > 0 ? ", " : "", name);
+        output_clean(end);
+    }
+    n->count++;
+}
+
+void backup_names_show(struct cli_fields *a, const char *field, const struct backup_names *n)
+{
+    if (n->count > 0) {
+        cli_fields_text(a, field, n->text);
+    }
+}
+
 const char *backup_field(const struct cli_reply *r, const char *name)
 {
     const Ringkeep__AdminField *f = admin_socket_field(r, name);
@@ -348,7 +368,7 @@ enum err backup_check_restored_co(struct cli *s, bool strict)
                       "%s. Do not restart this member until 'ringkeep cluster unseal' accepts the "
                       "password from the time of the backup. If that is lost and the cluster "
                       "allows resets, replace it with 'ringkeep co reset' and 'ringkeep co "
-                      "password'; " BACKUP_REVOCATIONS_UNKNOWN,
+                      "password'; " BACKUP_CHANGES_UNDONE "; " BACKUP_REVOCATIONS_UNKNOWN,
                       err_text(e)));
     return ERR_OK;
 }

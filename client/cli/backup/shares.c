@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Issues the shares of a recovery key as files or word lists, and reads them back in either
- * form. */
+/* Issues the shares of a recovery key as files or word lists. */
 #include <errno.h>
 #include <fcntl.h>
 #include <jansson.h>
@@ -387,99 +386,4 @@ enum err cli_backup_key(struct cli *s)
     }
     output_warn_of_location(s, s->options.out);
     return backup_create_key(s);
-}
-
-/* -- reading shares -- */
-
-/* `needed` is 0 while it is unknown. */
-static enum err read_one(struct cli *s, size_t needed, size_t i, struct backup_share *out)
-{
-    PASSWORD_SCOPED typed = { .size = 0 };
-    BUF_SCOPED text = { 0 };
-    char name[80] = "share 1 (22 words)";
-    if (needed > 0) {
-        (void)snprintf(name, sizeof(name), "share %zu of %zu (22 words)", i + 1, needed);
-    }
-    if (i < s->options.share_count) {
-        TRY(cli_file_text(s, s->options.share[i], 4096, &text));
-    } else {
-        TRY(password_get_for_option(s, "share", name, &typed));
-        TRY(buf_append(&text, bytes_of(typed.data, typed.size), 4096));
-        TRY(buf_append(&text, bytes_of("", 1), 4096));
-    }
-    const enum err e = backup_share_read((const char *)text.data, out);
-    const char *which = i < s->options.share_count ? s->options.share[i] : name;
-    if (e == ERR_DATA_INVALID) {
-        return cli_error(s, e, "%s has a typo: compare the words with the original", which);
-    }
-    REQUIRE(e == ERR_OK,
-            cli_error(s, ERR_DATA_INVALID,
-                      "%s: a share must have 22 words of five letters; give each holder's file "
-                      "with --share FILE",
-                      which));
-    return e;
-}
-
-static enum err take_pin(struct cli *s, size_t i, struct backup_share *share)
-{
-    PASSWORD_SCOPED pin = { .size = 0 };
-    char name[48];
-    if (!share->pin) {
-        return ERR_OK;
-    }
-    (void)snprintf(name, sizeof(name), "PIN of share %u", share->x);
-    if (i < s->options.share_pin_count) {
-        TRY(password_read_file(s, s->options.share_pin[i], &pin));
-    } else {
-        TRY(password_get_for_option(s, "share-pin-file", name, &pin));
-    }
-    password_warn_exact(s, name, &pin);
-    return backup_share_toggle_pin(share, bytes_of(pin.data, pin.size));
-}
-
-static const char *holder_of(const struct backup_file_info *b, unsigned x)
-{
-    if (x >= 1 && x <= b->share_manifest.count) {
-        return b->share_manifest.row[x - 1].holder;
-    }
-    return "nobody";
-}
-
-static enum err refuse_twice(struct cli *s, const struct backup_file_info *b, unsigned x)
-{
-    char numbered[32];
-    (void)snprintf(numbered, sizeof numbered, "holder %u", x);
-    return cli_error(s, ERR_USAGE, "the share of %s is given twice",
-                     b != NULL ? holder_of(b, x) : numbered);
-}
-
-enum err backup_shares(struct cli *s, const struct backup_file_info *b, struct cli_password *out)
-{
-    const size_t given = s->options.share_count;
-    /* More shares than the threshold give the same secret. */
-    size_t needed = b != NULL ? b->share_manifest.needed : given;
-    out->size = 0;
-    if (b != NULL && given > 0 && given < needed) {
-        return cli_error(
-            s, ERR_USAGE,
-            "this backup requires %u shares, but got only %zu: ask %s and the other holders",
-            b->share_manifest.needed, given, holder_of(b, b->share_manifest.count));
-    }
-    for (size_t i = 0; i == 0 || (i < needed && i < LIMIT_SHARES_NEEDED); i++) {
-        BACKUP_SHARE_SCOPED share = { .x = 0 };
-        TRY(read_one(s, needed, i, &share));
-        if (needed == 0) {
-            needed = share.needed;
-        }
-        for (size_t at = 0; at < out->size; at += BACKUP_SHARE_SENT) {
-            if (out->data[at] == share.x) {
-                return refuse_twice(s, b, share.x);
-            }
-        }
-        TRY(take_pin(s, i, &share));
-        out->data[out->size] = share.x;
-        memcpy(out->data + out->size + 1, share.y, sizeof(share.y));
-        out->size += BACKUP_SHARE_SENT;
-    }
-    return ERR_OK;
 }

@@ -54,7 +54,9 @@ enum err cli_smk_restore(struct cli *s)
     TRY(smk_location_parse(s, s->argument[0], false, &location));
     TRY(smk_location_get(s, &location, &file));
     ask.extra[0] = (struct cli_extra){ .name = "file", .data = buf_bytes(&file) };
-    TRY(admin_command_ask(s, &ask, &r));
+    const enum err e = admin_command_ask(s, &ask, &r);
+    (void)password_name_refused(s, e);
+    TRY(e);
     return output_reply(s, &r);
 }
 

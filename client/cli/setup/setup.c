@@ -169,6 +169,7 @@ static enum err send_backup(struct step *x)
 
 static void warn_of_restore(const struct cli *s)
 {
+    (void)fputs("ringkeep: " BACKUP_CHANGES_UNDONE "\n", s->err);
     (void)fputs("ringkeep: " BACKUP_REVOCATIONS_UNKNOWN "\n", s->err);
     (void)fputs("ringkeep: a rotation can reuse version numbers that are newer than the file\n",
                 s->err);
@@ -508,9 +509,13 @@ enum err cli_setup(struct cli *s)
     const enum err e = run(&x);
     setup_passwords_wipe(&x);
     if (e == ERR_PIN_INCORRECT && o->restore != NULL) {
-        (void)fprintf(s->err, "ringkeep: correct the password, and repeat the command to finish "
-                              "the setup. If the CO password is lost, see 'The CO password is "
-                              "refused' in the manual's operations/disaster-recovery.md\n");
+        const bool is_co = strcmp(password_name_refused(s, e), "co") == 0;
+        (void)fprintf(s->err,
+                      "ringkeep: correct that password, and repeat the "
+                      "command to finish the setup%s\n",
+                      is_co ? ". If the CO password is lost, see 'The CO password is refused' in "
+                              "the manual's operations/disaster-recovery.md"
+                            : "");
     }
     if (e != ERR_OK && o->secrets_out != NULL && o->secrets == o->secrets_out) {
         (void)fprintf(s->err,

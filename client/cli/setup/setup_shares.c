@@ -11,7 +11,7 @@
 #include "base/file.h"
 #include "base/kit.h"
 #include "base/syserr.h"
-#include "client/cli/backup/backup.h"
+#include "client/cli/backup/share_input.h"
 #include "client/cli/setup/setup.h"
 
 static bool has_share(const struct setup *x, unsigned number, char path[PATH_MAX])
@@ -121,6 +121,7 @@ enum err setup_shares_prove(struct setup *x)
     static char paths[LIMIT_SHARES][PATH_MAX];
     char message[BACKUP_TEXT];
     struct backup_file_info b;
+    struct share_report report;
     struct cli s = *x->s;
     const struct backup_opening opening = { .input = &in, .kind = "look", .shares = &shares };
     for (unsigned i = 0; i < LIMIT_SHARES && has_share(x, i + 1, paths[i]); i++) {
@@ -129,6 +130,6 @@ enum err setup_shares_prove(struct setup *x)
     TRY(backup_input_open(&s, x->backup, &in));
     TRY(backup_inspect(&s, &in, &b));
     adopt_holders(x, &b.share_manifest);
-    TRY(backup_shares(&s, &b, &shares));
+    TRY(backup_shares_judge(&s, &b, SHARES_ENOUGH_AND_ALL, &shares, &report));
     return backup_open(&s, &opening, message, sizeof message);
 }

@@ -55,7 +55,8 @@ static enum err make_shares(const struct keymgr *k,
     TRY(shamir_split(m->secret, share_manifest->needed, share_manifest->count, m->share));
     for (unsigned i = 0; i < share_manifest->count; i++) {
         uint8_t *at = m->sent + (size_t)i * BACKUP_SHARE_SENT;
-        recovery_commit(m->key.ak_pub, &m->share[i], share_manifest->row[i].commit);
+        backup_share_commit(m->key.ak_pub, m->share[i].x, m->share[i].y,
+                            share_manifest->row[i].commit);
         at[0] = m->share[i].x;
         memcpy(at + 1, m->share[i].y, SHAMIR_SECRET);
     }

@@ -45,16 +45,6 @@ static enum err read_front(struct bytes front, struct opening *o)
         bytes_of(front.data + BACKUP_HEAD, o->head.share_manifest_size), &o->share_manifest);
 }
 
-static bool is_known(const struct opening *o, const struct shamir_share *share)
-{
-    uint8_t commit[BACKUP_COMMIT];
-    if (share->x == 0 || share->x > o->share_manifest.count) {
-        return false;
-    }
-    recovery_commit(o->head.recovery_pub, share, commit);
-    return id_equal(commit, o->share_manifest.row[share->x - 1].commit);
-}
-
 /* Combines the shares. Each is checked against its commitment, so *wrong can name a bad one. */
 static enum err join_shares(struct opening *o, uint64_t *wrong)
 {
@@ -70,7 +60,7 @@ static enum err join_shares(struct opening *o, uint64_t *wrong)
         share[i].x = at[0];
         memcpy(share[i].y, at + 1, SHAMIR_SECRET);
         *wrong = share[i].x;
-        if (is_known(o, &share[i])) {
+        if (backup_share_belongs(&o->head, &o->share_manifest, share[i].x, share[i].y)) {
             e = ERR_OK;
         } else {
             e = ERR_PIN_INCORRECT;
