@@ -18,9 +18,6 @@
 /* Describes the present file by its size and time, which the daemon can see too. Writes "" if there
  * is no credential. */
 void unseal_credential_id(char out[UNSEAL_TEXT]);
-/* The PCRs to whose values systemd-creds has bound a credential that begins with this text. Returns
- * 0 for one that uses no TPM, and for an unknown format. */
-uint64_t unseal_credential_pcrs(struct bytes text);
 
 /* The result of the last login with the stored password. */
 struct unseal_login {

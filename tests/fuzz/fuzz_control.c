@@ -3,8 +3,8 @@
  * of a systemd credential. */
 #include <string.h>
 
-#include "base/auto_unseal.h"
 #include "base/control.h"
+#include "base/crypt/systemd_credential.h"
 #include "base/tpm.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -24,7 +24,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         fuzz_must(t.index[0] == '0' && strspn(t.pcrs, "0123456789,") == strlen(t.pcrs),
                   "no field can become an option of tpm2-tools");
     }
-    fuzz_must(unseal_credential_pcrs(bytes_of(data, size)) == 0 || size >= 76,
+    fuzz_must(systemd_credential_pcrs(bytes_of(data, size)) == 0 || size >= 76,
               "only a complete header names PCRs");
     return 0;
 }

@@ -6,7 +6,6 @@ own_machine() { mount -t tmpfs -o mode=755 tmpfs /run && mount -t tmpfs -o mode=
 machine_member() { # machine_member MEMBER
     install -d -m 755 /etc/ringkeep && ln -sf "$DIR/$1/ringkeepd.conf" /etc/ringkeep/ringkeepd.conf && ln -sfn "$DIR/$1" /var/lib/ringkeep
 }
-# Runs a command with tests/lib/fake_systemd/systemctl and tests/lib/fake_systemd/systemd-creds.
 with_systemd() { mkdir -p /run/systemd/system && PATH=$here/tests/lib/fake_systemd:$PATH "$@"; }
 run_service() { with_systemd systemctl start ringkeep-authorize.service; }
 run_timer() { with_systemd systemctl start ringkeep-authorize-check.service; }

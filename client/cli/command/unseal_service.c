@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/child.h"
+#include "base/crypt/systemd_credential.h"
 #include "base/file.h"
 
 #define NEW_CREDENTIAL UNSEAL_CREDENTIAL ".new"
@@ -44,29 +45,21 @@ static bool opens(const char *path)
            status == 0;
 }
 
-static bool install_new(void)
-{
-    BUF_SCOPED text = { 0 };
-    FD_SCOPED fd = open(NEW_CREDENTIAL, O_RDONLY | O_CLOEXEC);
-    return fd >= 0 && buf_read(&text, fd, CREDENTIAL_MAX) == ERR_OK &&
-           file_save(UNSEAL_CREDENTIAL, buf_bytes(&text), 0600, 0) == ERR_OK;
-}
-
-bool unseal_service_store(const struct cli_password *p)
+bool unseal_service_store(struct cli *s, const struct cli_password *p)
 {
     static const char path[] = NEW_CREDENTIAL;
+    BUF_SCOPED text = { 0 };
     char pcrs[32];
     (void)snprintf(pcrs, sizeof pcrs, "--tpm2-pcrs=%u", UNSEAL_PCR);
     const char *const encrypt[] = {
         "systemd-creds", "encrypt", "--name=co", pcrs, "-", path, NULL
     };
     const mode_t mask = umask(0077);
-    bool stored = child_run(encrypt, p->data, p->size) && opens(path);
+    const bool stored =
+        child_run(encrypt, p->data, p->size) && opens(path) &&
+        cli_file_read(s, path, CREDENTIAL_MAX, &text) == ERR_OK &&
+        cli_file_write(s, UNSEAL_CREDENTIAL, buf_bytes(&text), 0600, true) == ERR_OK;
     (void)umask(mask);
-    if (stored && !install_new()) {
-        perror("ringkeep: " UNSEAL_CREDENTIAL);
-        stored = false;
-    }
     (void)unlink(path);
     return stored;
 }
@@ -79,7 +72,7 @@ static enum unseal_trial try_credential(void)
     if (fd < 0 || file_read(fd, line, sizeof line, &size) != ERR_OK || !opens(UNSEAL_CREDENTIAL)) {
         return UNSEAL_DOES_NOT_OPEN;
     }
-    const uint64_t pcrs = unseal_credential_pcrs(bytes_of(line, size));
+    const uint64_t pcrs = systemd_credential_pcrs(bytes_of(line, size));
     return (pcrs & ~(UINT64_C(1) << UNSEAL_PCR)) != 0 ? UNSEAL_OPENS_BY_PCRS : UNSEAL_OPENS;
 }
 

@@ -10,7 +10,7 @@
  * and the machine's own member. */
 void unseal_service_pin(const struct cli *s, const struct known_core *core);
 /* Replaces the credential, unless the new one cannot be written or does not open. */
-bool unseal_service_store(const struct cli_password *p);
+bool unseal_service_store(struct cli *s, const struct cli_password *p);
 /* Implements `cluster unseal --test-credential`. */
 enum err unseal_service_test(struct cli *s) MUST_USE;
 

@@ -52,7 +52,7 @@ enum err setup_unseal_store(struct cli *s, struct apply *a)
     TRY(prove(a, &co, stamp));
     TRY(challenge_get(s, &own));
     TRY(known_cores_check(s, &own.core));
-    const bool stored = unseal_service_store(&co);
+    const bool stored = unseal_service_store(s, &co);
     if (stored) {
         unseal_service_pin(s, &own.core);
         unseal_login_begin(&login, own.core.id_pub, stamp);
