@@ -126,6 +126,10 @@ while IFS='|' read -r code text line; do
 done <<'END'
 1|must hold either a certificate request|add other array.key
 1|cannot certify the request|add other weak.csr
+2|does not apply to a KMIP application|add other --transit
+2|--end-old takes no new certificate|rotate web --end-old --days 9
+2|a KMIP application's name has up to|add a+b
+2|--address takes the HOST or HOST:PORT|add other --address a/b
 2|with --kmip, --program takes|add other --program nginx
 2|cannot work unless its keys leave|add other --program mysql
 2|settings cannot name|add other --out it's
