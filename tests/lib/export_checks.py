@@ -2,10 +2,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Checks the parts of ringkeep-export that its output does not show.
   export_checks.py                compares its tables with the product's, and tries its protection of the process
-  export_checks.py post-quantum   computes known answers with OpenSSL 3.5"""
+  export_checks.py post-quantum   computes known answers with OpenSSL 3.5
+  export_checks.py packaging      finds the Debian package of each file that it installs"""
 import ctypes
+import fnmatch
 import re
 import resource
+import subprocess
 import sys
 import tempfile
 from pathlib import Path
@@ -34,6 +37,18 @@ def tables() -> None:
         assert space == "NULL" or named.is_internal(space.encode()), f"ringkeep-export would take a {name} for an application's record"
     operations = {name: int(number) for number, _, name, _ in rows("approval.def", "OPERATION")}
     assert guards.OPERATIONS == tuple(operations[name] for name in ("key", "keyring-export", "extract", "clone"))
+
+
+def packaging() -> None:
+    """Only its own package may claim an installed file, or dpkg would refuse one of the two packages."""
+    claims = [(file.stem, line.split()[0]) for file in (ROOT / "deploy/package/debian").glob("*.install") for line in file.read_text().splitlines()]
+    with tempfile.TemporaryDirectory() as root:
+        subprocess.run(["make", "-C", ROOT, "-s", "install-export", f"DESTDIR={root}", "PREFIX=/usr"], check=True)
+        files = [path.relative_to(root) for path in Path(root).rglob("*") if path.is_file()]
+    assert files
+    for file in files:
+        owners = {package for package, pattern in claims if fnmatch.filter(map(str, (file, *file.parents)), pattern)}
+        assert owners == {"ringkeep-export"}, f"{file} is in the packages {owners}"
 
 
 def swap_refusal(files: dict[str, str]) -> str:
@@ -77,5 +92,5 @@ def post_quantum() -> None:
 
 
 if __name__ == "__main__":
-    for check in (post_quantum,) if sys.argv[1:] else (tables, protection, saved_files):
+    for check in [{"post-quantum": post_quantum, "packaging": packaging}[name] for name in sys.argv[1:]] or (tables, protection, saved_files):
         check()
