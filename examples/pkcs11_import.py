@@ -5,22 +5,28 @@
 `recipient` generates an RSA pair in the token, and prints its public key. `import` unwraps an export's keys there, and
 stores its public keys and certificates. It names each object that it does not store, and then exits with 8."""
 import argparse
+import codecs
 import getpass
 import hashlib
 import json
 import sys
 from pathlib import Path
 
-import PyKCS11 as p11
-from cryptography import x509
-from cryptography.hazmat.primitives.asymmetric import ec, rsa
-from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_pem_public_key
+try:
+    import PyKCS11 as p11
+    from cryptography import x509
+    from cryptography.hazmat.primitives import hashes
+    from cryptography.hazmat.primitives.asymmetric import ec, padding, rsa
+    from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_pem_public_key
+except ModuleNotFoundError as missing:
+    sys.exit(f"{missing}: install python3-pykcs11 and python3-cryptography")
 
 RECIPIENT = "ringkeep-recipient"
 CKM_AES_KEY_WRAP_PAD, CKM_AES_KEY_WRAP_KWP = 0x210A, 0x210B
 CLASSES = {"certificate": p11.CKO_CERTIFICATE, "public key": p11.CKO_PUBLIC_KEY, "private key": p11.CKO_PRIVATE_KEY, "secret key": p11.CKO_SECRET_KEY}
 USAGES = {"public key": ("encrypt", "verify", "wrap"), "private key": ("decrypt", "sign", "unwrap", "derive"),
           "secret key": ("encrypt", "decrypt", "sign", "verify", "wrap", "unwrap", "derive")}
+HIDDEN = [(p11.CKA_PRIVATE, True), (p11.CKA_SENSITIVE, True), (p11.CKA_EXTRACTABLE, False)]
 
 
 def public_key_of(session, handle):
@@ -62,6 +68,16 @@ def public_attributes(pem):
     return [(p11.CKA_EC_PARAMS, curve), (p11.CKA_EC_POINT, b"\4" + b"\x81" * (len(point) > 0x7F) + bytes([len(point)]) + point)]
 
 
+def serial_number(certificate):
+    """In DER. NSS does not show a certificate without this attribute."""
+    return next(item for item, _ in der_items(next(der_items(certificate.tbs_certificate_bytes))[1]) if item[0] == 2)
+
+
+def handles_of(entry):
+    """The names by which an application can ask for the object."""
+    return {(entry.get("class"), field, entry[field], entry.get("context")) for field in ("label", "id") if entry.get(field)}
+
+
 def names_of(entry):
     label = entry["label"] + (f"/{entry['context']}" if "context" in entry else "")
     return [(p11.CKA_CLASS, CLASSES[entry["class"]]), (p11.CKA_TOKEN, True), (p11.CKA_LABEL, label), (p11.CKA_ID, bytes.fromhex(entry["id"]))]
@@ -78,17 +94,25 @@ class Importer:
         # SoftHSM knows RFC 5649 only by the older name.
         self.kwp = p11.Mechanism(CKM_AES_KEY_WRAP_KWP if CKM_AES_KEY_WRAP_KWP in mechanisms else CKM_AES_KEY_WRAP_PAD)
         self.session, self.recipient, self.directory, self.rsa_size = session, found[0], directory, (manifest["recipient"]["bits"] + 7) // 8
+        self.live = {handle for entry in manifest["objects"] if not entry.get("deleted") for handle in handles_of(entry)}
+        try:  # before anything is stored
+            probe = public_key_of(session, found[0]).encrypt(bytes(32), padding.OAEP(padding.MGF1(getattr(hashes, name)()), getattr(hashes, name)(), None))
+            session.destroyObject(self.unwrap_temporary(probe))
+        except p11.PyKCS11Error as error:
+            sys.exit(f"the token cannot unwrap with OAEP and {name} ({error}): repeat the export with another --hash, such as sha1 for SoftHSM 2.6")
+
+    def unwrap_temporary(self, wrapped):
+        aes = [(p11.CKA_CLASS, p11.CKO_SECRET_KEY), (p11.CKA_KEY_TYPE, p11.CKK_AES), (p11.CKA_UNWRAP, True), (p11.CKA_DECRYPT, False)]
+        return self.session.unwrapKey(self.recipient, wrapped, aes + HIDDEN, self.oaep)
 
     def unwrap(self, entry, template):
         """Takes the two steps of CKM_RSA_AES_KEY_WRAP one after the other, because not every token has that mechanism."""
         wrapped = (self.directory / entry["file"]).read_bytes()
         if hashlib.sha256(wrapped).hexdigest() != entry["sha256"]:
             raise ValueError("its file is damaged")
-        hidden = [(p11.CKA_PRIVATE, True), (p11.CKA_SENSITIVE, True), (p11.CKA_EXTRACTABLE, False)]
-        aes = [(p11.CKA_CLASS, p11.CKO_SECRET_KEY), (p11.CKA_KEY_TYPE, p11.CKK_AES), (p11.CKA_UNWRAP, True), (p11.CKA_DECRYPT, False)]
-        temporary = self.session.unwrapKey(self.recipient, wrapped[:self.rsa_size], aes + hidden, self.oaep)
+        temporary = self.unwrap_temporary(wrapped[:self.rsa_size])
         try:
-            self.session.unwrapKey(temporary, wrapped[self.rsa_size:], template + hidden, self.kwp)
+            self.session.unwrapKey(temporary, wrapped[self.rsa_size:], template + HIDDEN, self.kwp)
         finally:
             self.session.destroyObject(temporary)
 
@@ -98,12 +122,15 @@ class Importer:
     def store(self, entry):
         if "left_out" in entry or entry["class"] not in CLASSES:
             raise ValueError("the export left it out" if "left_out" in entry else "it is a data object, which no token unwraps")
+        if entry.get("deleted") and handles_of(entry) & self.live:
+            raise ValueError("it was deleted, and an application would confuse it with the object that has its label or ID now")
         template = names_of(entry)
         if entry["class"] == "certificate":
             certificate = x509.load_pem_x509_certificate(entry["certificate"].encode())
             self.session.createObject(template + [
                 (p11.CKA_CERTIFICATE_TYPE, p11.CKC_X_509), (p11.CKA_PRIVATE, False), (p11.CKA_VALUE, certificate.public_bytes(Encoding.DER)),
-                (p11.CKA_SUBJECT, certificate.subject.public_bytes()), (p11.CKA_ISSUER, certificate.issuer.public_bytes())])
+                (p11.CKA_SUBJECT, certificate.subject.public_bytes()), (p11.CKA_ISSUER, certificate.issuer.public_bytes()),
+                (p11.CKA_SERIAL_NUMBER, serial_number(certificate))])
             return
         template.append((p11.CKA_KEY_TYPE, entry["key_type"]))
         template += [(getattr(p11, "CKA_" + usage.upper()), usage in entry["usages"]) for usage in USAGES[entry["class"]]]
@@ -114,7 +141,10 @@ class Importer:
 
 
 def import_all(session, mechanisms, directory):
-    manifest = json.loads((directory / "manifest.json").read_text())
+    try:
+        manifest = json.loads((directory / "manifest.json").read_bytes())
+    except ValueError:
+        sys.exit(f"{directory}/manifest.json is damaged: copy the export again")
     importer, failed = Importer(session, mechanisms, directory, manifest), 0
     # All are looked up first, because the export's own objects may share a label and an ID.
     for entry, taken in [(entry, importer.is_taken(entry)) for entry in manifest["objects"]]:
@@ -127,6 +157,11 @@ def import_all(session, mechanisms, directory):
             print(f"not imported: {entry.get('class', 'object')} {entry.get('label', '')!r} ({entry['object']}): {error}", file=sys.stderr)
     print(f"imported {len(manifest['objects']) - failed} of {len(manifest['objects'])} objects")
     return 8 if failed else 0
+
+
+def read_pin(path):
+    saved = path.read_bytes()
+    return saved.decode("utf-16" if saved.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig").rstrip("\r\n")
 
 
 def main():
@@ -145,7 +180,7 @@ def main():
     if len(slots) != 1:
         sys.exit(f"{len(slots)} tokens have the label '{options.token}'")
     session = library.openSession(slots[0], p11.CKF_RW_SESSION)
-    session.login(options.pin_file.read_text("utf-8-sig").rstrip("\r\n") if options.pin_file else getpass.getpass("The token's PIN: "))
+    session.login(read_pin(options.pin_file) if options.pin_file else getpass.getpass("The token's PIN: "))
     if options.command == "recipient":
         print(public_key_of(session, recipient(session)).public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo).decode(), end="")
         return 0
@@ -159,3 +194,5 @@ if __name__ == "__main__":
         sys.exit(main())
     except (OSError, p11.PyKCS11Error) as failure:
         sys.exit(str(failure))
+    except UnicodeError:
+        sys.exit("the PIN is in neither UTF-8 nor UTF-16")

@@ -153,7 +153,7 @@ def _export(source: Source, options: Options, name: str, output: Output | None) 
     summary = f"{counts.wrapped} wrapped, {counts.public} only in the manifest, {counts.left_out} left out"
     if output:
         print(printable(f"{output.directory}: {summary}"))
-        print(f"recipient's SHA-256: {output.recipient.fingerprint}")
+        print(f"SHA-256 of the recipient's key in DER: {output.recipient.fingerprint}")
     else:
         note(f"'wrap' would give: {summary}")
     return Exit.LEFT_OUT if counts.left_out else Exit.DONE

@@ -40,6 +40,7 @@ make_chain() {
         "${new[@]}" -subj /CN=leaf -CA root.crt -CAkey root.key -keyout leaf.key -out leaf.crt && cat leaf.key leaf.crt root.crt >leaf.pem &&
         as_user key import web leaf.pem --label leaf && create web aes:256 other &&
         create web ec:P-256 gone && as_user key export-public web gone --out gone.pem && as_user key destroy web gone &&
+        create web aes:256 again && as_user key destroy web again && create web aes:128 again &&
         as_user key create web pruned && as_user encrypt web pruned --in text --out pruned.enc && as_user key rotate web pruned &&
         as_user key config web pruned --min-decryption 2 --min-encryption 2 && as_user key trim web pruned 2
 }
@@ -70,6 +71,7 @@ MEMBERS=1 t "a cluster is up" up
 t "the program is installed" make -C "$here" -s install-export DESTDIR="$DIR/root" PREFIX=/usr
 EXPORT=$DIR/root/usr/bin/ringkeep-export
 t "the installed program knows its version" is "$("$EXPORT" --version)" "ringkeep-export $(<"$here/VERSION")"
+t "no other Debian package claims its files" /usr/bin/python3 "$here/tests/lib/export_checks.py" packaging
 t "a recipient has a key" new_recipient
 t "a keyring has a key of every type" make_types
 t "a keyring has a chain and deleted keys" make_chain
@@ -113,8 +115,15 @@ t "the page's commands list the keyrings and the keys" refused_text 0 'private k
 t "the page's commands move a keyring into the token" follows 'token=(--module'
 t "the key in the token signs for its certificate" token_signs ec <(openssl x509 -in leaf.crt -noout -pubkey) "$(entry for-token '.label == "leaf" and .file' .id)"
 t "the token has the certificate" cmp <(openssl x509 -in leaf.crt -outform DER) <(new_token --read-object --type cert --label leaf)
+has_serial_number() { new_token --list-objects --type cert | grep -i "serial: *$(openssl x509 -in leaf.crt -noout -serial | cut -d= -f2)"; }
+t "the certificate has the serial number by which NSS finds it" has_serial_number
 t "a repeated import replaces nothing, and says so" refused_text 8 'imported 0 of' import_all for-token
 t "the script refuses an export for another recipient" refused_text 1 "not wrapped for this token" import_all all
+TO=recipient.pub t "keys are exported with a hash that the token lacks" wrap types sha256
+t "the script names the hash as the cause" refused_text 1 'another --hash' import_all sha256
+TO=recipient.pub t "a deleted key and its successor are exported" wrap web again --key again --with-deleted --hash sha1
+t "the successor is taken out of the token" new_token --delete-object --type secrkey --label again
+t "the script does not store the deleted key beside its successor" refused_text 8 'imported 1 of 2' import_all again
 TO=recipient.pub t "the keys of every type are exported for the token" wrap types types --hash sha1
 t "the script names a key that the token lacks the algorithm for" refused_text 8 "not imported: secret key 'chacha20'" import_all types
 for type in "${curves[@]}" "${rsas[@]}"; do t "$type signs in SoftHSM for its old public key" token_signs "$type"; done

@@ -47,9 +47,15 @@ verifies() { # NEW_NAME FILE signature|hmac
 }
 follows() { local block; block=$(page "$1") && (set -e && eval "$block"; exit); }
 moved() { to_openbao for-openbao "$1" "$1" && "${@:2}"; }
+wrap_web() { ringkeep-export wrap latest.rkbackup --share alice.txt --share bob.txt --keyring web --pin-file web.pin --to recipient.pub --out "$@"; }
+moves_one_version() { wrap_web one-version --key orders@2 && to_openbao one-version one-version orders; }
+moves_with_sha512() { wrap_web sha512 --key orders --hash sha512 && to_openbao sha512 sha512 orders && decrypts sha512 orders; }
+moves_with_a_gap() { # as if a guard had kept version 2 of the context's key in
+    mkdir gap && jq '.objects |= map(if .version != 2 then . elif .part == "derived" then empty else del(.file) + {left_out: "it is disabled"} end)' \
+        contexts/manifest.json >gap/manifest.json && cp -r contexts/keys gap && to_openbao gap gap tenants derived "$CONTEXT"
+}
 moved_context() {
-    ringkeep-export wrap latest.rkbackup --share alice.txt --share bob.txt --keyring web --pin-file web.pin --to recipient.pub \
-        --out "contexts-$1" --key "$1" --context "$CONTEXT" && to_openbao "contexts-$1" "$1" "$1" derived "$CONTEXT" && "${@:2}"
+    wrap_web "contexts-$1" --key "$1" --context "$CONTEXT" && to_openbao "contexts-$1" "$1" "$1" derived "$CONTEXT" && "${@:2}"
 }
 # Needs the files that the page names. Do not call it inside t.
 check_transit_recipe() {
@@ -59,6 +65,8 @@ check_transit_recipe() {
     t "the page's function imports a rotated key" follows 'to_openbao for-openbao orders orders'
     t "the imported key decrypts a ciphertext of every version" decrypts orders orders
     t "the function refuses to import a key twice" refused_text 0 refused eval 'to_openbao for-openbao orders orders || echo refused'
+    t "the function refuses an export of only one version" refused_text 5 'may lack versions' moves_one_version
+    t "the function follows the export's hash" moves_with_sha512
     t "a ChaCha20 key decrypts a ciphertext of every version" moved stream decrypts stream stream
     t "a trimmed key keeps its version numbers" moved trimmed decrypts trimmed trimmed
     t "the place of a trimmed version is not usable" is "$(bao read -field=min_decryption_version transit/keys/trimmed)" 2
@@ -70,6 +78,7 @@ check_transit_recipe() {
     t "the function refuses a key that derives with HKDF" refused_text 5 'cannot import this key' moved tenants true
     t "the page's commands import the key of a context" follows 'context=$(printf'
     t "the context's key decrypts a ciphertext of every version" decrypts tenant-1 tenants
+    t "the function refuses a context of which a version was left out" refused_text 5 'some of its versions' moves_with_a_gap
     t "a convergent key's context decrypts too" moved_context equal decrypts equal equal
     t "a derived Ed25519 key's context verifies its signatures" moved_context signers verifies signers signers.results signature
 }
