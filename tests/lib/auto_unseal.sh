@@ -2,7 +2,10 @@
 # shellcheck shell=bash disable=SC2154 # e2e.sh sets `here`
 # Lets a test's member pass for the one that systemd runs. Source after checklist.sh, and call clock_shift_begin first, which
 # gives the script an /etc of its own.
-own_machine() { mount -t tmpfs -o mode=755 tmpfs /run && mount -t tmpfs -o mode=755 tmpfs /var/lib && chmod a+x "$DIR"; }
+own_machine() { # fails if the new mounts would hide the test's own files
+    ! realpath "$here" "$BUILD" "$DIR" | grep -qE '^(/run|/var/lib)/' &&
+        mount -t tmpfs -o mode=755 tmpfs /run && mount -t tmpfs -o mode=755 tmpfs /var/lib && chmod a+x "$DIR"
+}
 machine_member() { # machine_member MEMBER
     install -d -m 755 /etc/ringkeep && ln -sf "$DIR/$1/ringkeepd.conf" /etc/ringkeep/ringkeepd.conf && ln -sfn "$DIR/$1" /var/lib/ringkeep
 }
