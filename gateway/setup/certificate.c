@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/crypt/x509_chain.h"
 #include "base/crypt/x509_server.h"
+#include "base/crypt/x509_sign.h"
 #include "base/file.h"
 #include "base/kit.h"
 #include "base/log.h"
@@ -80,15 +81,20 @@ static bool can_reissue(const struct setup_plan *p, const char *certificate)
     return find_authority(p, &a) && is_signed_by(certificate, a.certificate);
 }
 
-/* Up to 0.7.0, setup made a self-signed certificate without an expiry, which cannot issue any. */
+/* What setup signs with a certificate's own key has no expiry. */
+static bool is_own_anchor(struct bytes der)
+{
+    int64_t left_s = 0;
+    return x509_cert_signed_by(der, der) &&
+           x509_cert_remaining_s(der, clock_wall_s(clock_system()), &left_s) == ERR_OK &&
+           left_s > ENDLESS_S;
+}
+
+/* Up to 0.7.0, setup made a self-signed certificate, which cannot issue any. */
 static bool is_from_early_setup(const char *certificate)
 {
     BUF_SCOPED der = { 0 };
-    int64_t left_s = 0;
-    return is_signed_by(certificate, certificate) && x509_cert_read(certificate, &der) == ERR_OK &&
-           x509_cert_remaining_s(buf_bytes(&der), clock_wall_s(clock_system()), &left_s) ==
-               ERR_OK &&
-           left_s > ENDLESS_S;
+    return x509_cert_read(certificate, &der) == ERR_OK && is_own_anchor(buf_bytes(&der));
 }
 
 bool setup_certificate_names(const char *certificate, const char *host)
@@ -132,6 +138,30 @@ static enum err trust(const struct setup_plan *p, const char *certificate)
     return ERR_OK;
 }
 
+static enum err trust_if_own_anchor(void *path, struct bytes der)
+{
+    return is_own_anchor(der) ? x509_cert_write(path, der) : ERR_OK;
+}
+
+/* Creates ca.crt for a certificate that is self-signed, or a copy of another gateway's, whose file
+ * ends with its CA. */
+static enum err begin_trust(const struct setup_plan *p, const char *certificate)
+{
+    BUF_SCOPED text = { 0 };
+    char ca[PATH_MAX];
+    if (setup_exists(gateway_beside(p->config_path, GATEWAY_CA_FILE, ca))) {
+        return ERR_OK;
+    }
+    if (is_signed_by(certificate, certificate)) {
+        return trust(p, certificate);
+    }
+    if (setup_read_trusted(certificate, &text) == ERR_OK &&
+        x509_each_block(buf_bytes(&text), trust_if_own_anchor, ca) == ERR_IO) {
+        return ERR_IO;
+    }
+    return ERR_OK;
+}
+
 /* So that applications which are added here can use the other gateways too. */
 static enum err trust_kit(const struct setup_plan *p)
 {
@@ -154,7 +184,9 @@ static enum err trust_kit(const struct setup_plan *p)
 static enum err complete_trust(const struct setup_plan *p, const char *certificate)
 {
     struct authority a;
-    if (!can_reissue(p, certificate) && (p->o->kit == NULL || !is_from_early_setup(certificate))) {
+    const bool joins_kit =
+        p->o->kit != NULL && !setup_kit_is_read_only(p) && is_from_early_setup(certificate);
+    if (!joins_kit && !can_reissue(p, certificate)) {
         return ERR_OK;
     }
     if (is_from_early_setup(certificate)) {
@@ -203,7 +235,7 @@ enum err setup_certificate_check(const struct setup_plan *p, struct x509_files o
 }
 
 /* The applications of a gateway whose certificate is not from the kit's CA may trust nothing else,
- * so a new gateway for the same name shares that certificate. */
+ * so another gateway for the same name shares that certificate. */
 static enum err copy_from_twin(const struct setup_plan *p, struct x509_files own)
 {
     char key[PATH_MAX], certificate[PATH_MAX], ca[PATH_MAX], own_ca[PATH_MAX];
@@ -220,9 +252,12 @@ static enum err copy_from_twin(const struct setup_plan *p, struct x509_files own
             continue;
         }
         TRY(setup_copy(key, own.key, "key"));
+        TRY(setup_share(p, own.key, 0640));
         TRY(setup_copy(certificate, own.certificate, "certificate"));
+        TRY(setup_share(p, own.certificate, 0644));
         if (setup_exists(ca) && !setup_exists(own_ca)) {
             TRY(setup_copy(ca, own_ca, "certificate"));
+            TRY(setup_share(p, own_ca, 0644));
         }
         (void)printf("This gateway shares the certificate of '%s', which applications trust.\n",
                      p->twins[i].name);
@@ -242,14 +277,16 @@ enum err setup_certificate_make(const struct setup_plan *p, struct x509_files ow
     struct authority a;
     char ca[PATH_MAX];
     const bool is_new = !setup_exists(p->config_path);
-    if (is_new && !setup_exists(own.certificate)) {
+    const bool has_ca = setup_exists(gateway_beside(p->config_path, GATEWAY_CA_FILE, ca));
+    if ((is_new || !has_ca) && !setup_exists(own.certificate)) {
         TRY(copy_from_twin(p, own));
     }
     if (is_new && p->o->pin_file != NULL && needs_issue(p, own) && !find_authority(p, &a)) {
         (void)puts(
             "Note: this gateway gets a new CA, so the applications of another gateway do not "
             "trust it.\nTo share a CA, repeat that gateway's setup with --kit. Then remove "
-            "this one's " SETUP_CERTIFICATE ", " GATEWAY_CA_FILE "\nand gateway-ca.*, and "
+            "this one's " SETUP_KEY ",\n" SETUP_CERTIFICATE ", " GATEWAY_CA_FILE
+            " and gateway-ca.*, and "
             "repeat this command with the same --kit.");
     }
     if (needs_issue(p, own)) {
@@ -258,9 +295,8 @@ enum err setup_certificate_make(const struct setup_plan *p, struct x509_files ow
         TRY(setup_share(p, own.key, 0640));
         (void)printf("Issued %s for %s.\n", own.certificate, p->host);
     }
-    if (is_new && !setup_exists(gateway_beside(p->config_path, GATEWAY_CA_FILE, ca)) &&
-        is_signed_by(own.certificate, own.certificate)) {
-        TRY(trust(p, own.certificate));
+    if (is_new) {
+        TRY(begin_trust(p, own.certificate));
     }
     return complete_trust(p, own.certificate);
 }

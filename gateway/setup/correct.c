@@ -16,7 +16,7 @@
 #include "gateway/common/writer.h"
 #include "gateway/setup/setup.h"
 
-#define EDITS 5u
+#define EDITS 3u
 
 struct edit {
     const char *section, *key, *value; /* a NULL value removes the setting */
@@ -64,15 +64,25 @@ static void write_line(struct writer *w, const struct correction *x, unsigned nu
     }
 }
 
-static enum err rewrite(const char *config_path, struct correction *x)
+/* Keeps the file's owner and mode, and a link to it. */
+static enum err replace(const char *config_path, struct bytes text)
+{
+    struct stat st;
+    char path[PATH_MAX];
+    REQUIRE(realpath(config_path, path) != NULL && stat(path, &st) == 0,
+            syserr("read %s", config_path));
+    TRY(file_replace(path, text, st.st_mode & 0777));
+    REQUIRE(geteuid() != 0 || chown(path, st.st_uid, st.st_gid) == 0,
+            syserr("keep the owner of %s", path));
+    return ERR_OK;
+}
+
+static enum err rewrite(const char *path, struct correction *x)
 {
     BUF_SCOPED old = { 0 };
     struct writer w = { 0 };
-    struct stat st;
-    char path[PATH_MAX], error[2 * GATEWAY_PATH];
+    char error[2 * GATEWAY_PATH];
     const char *why = "";
-    REQUIRE(realpath(config_path, path) != NULL && stat(path, &st) == 0,
-            syserr("read %s", config_path));
     TRY(kit_read(path, &old));
     REQUIRE(text_clean(&old, KIT_FILE_MAX, &why) == ERR_OK &&
                 config_each(path, locate, x, error, sizeof error) == ERR_OK,
@@ -89,10 +99,7 @@ static enum err rewrite(const char *config_path, struct correction *x)
     }
     BUF_SCOPED text = w.text;
     REQUIRE(!w.failed, ERR_NOMEM);
-    TRY(file_replace(path, buf_bytes(&text), st.st_mode & 0777));
-    REQUIRE(geteuid() != 0 || chown(path, st.st_uid, st.st_gid) == 0,
-            syserr("keep the owner of %s", path));
-    return ERR_OK;
+    return replace(path, buf_bytes(&text));
 }
 
 enum err setup_edit(const char *path, const char *section, const char *key, const char *value)
@@ -206,18 +213,60 @@ static enum err plan_client(struct setup_plan *p,
     return ERR_OK;
 }
 
-static enum err apply(const struct setup_plan *p, struct correction *x)
+static void report(const struct correction *x)
 {
-    if (x->needs_restart) {
-        TRY(setup_request_restart(p));
-    }
-    TRY(rewrite(p->config_path, x));
     for (const struct edit *e = x->edits; e < x->edits + x->count; e++) {
         if (e->value != NULL) {
             (void)printf("Set [%s] %s = %s.\n", e->section, e->key, e->value);
         }
     }
-    return ERR_OK;
+}
+
+static enum err read_again(const struct setup_plan *p, struct gateway_config *c)
+{
+    memset(c, 0, sizeof *c);
+    return gateway_config_read(p->config_path, c);
+}
+
+/* A script may repeat last month's options, so they replace only files that fail, and only if they
+ * work. They are tried in place, because only the service's own file is checked as its user. */
+static enum err correct_client(struct setup_plan *p, struct gateway_config *c)
+{
+    BUF_SCOPED before = { 0 };
+    struct correction x = { 0 };
+    TRY(plan_client(p, c, &x));
+    if (x.count == 0) {
+        return ERR_OK;
+    }
+    (void)puts("--client or --pin-file names another file. Trying the configured ones first.");
+    if (setup_can_start(p->config_path)) {
+        log_warn("the configured client and password work, so they stay; to use others, edit %s "
+                 "and restart the gateway",
+                 p->config_path);
+        return ERR_OK;
+    }
+    (void)puts("Trying the given ones.");
+    TRY(kit_read(p->config_path, &before));
+    TRY(rewrite(p->config_path, &x));
+    if (!setup_can_start(p->config_path)) {
+        TRY(replace(p->config_path, buf_bytes(&before)));
+        log_line(p->o->no_start ? LOG_LEVEL_WARN : LOG_LEVEL_ERROR, 0,
+                 "the gateway cannot serve with --client and --pin-file either, so %s keeps its "
+                 "own; correct the problem above, and run setup again",
+                 p->config_path);
+        REQUIRE(p->o->no_start, ERR_REFUSED);
+        return ERR_OK;
+    }
+    report(&x);
+    TRY(setup_request_restart(p));
+    return read_again(p, c);
+}
+
+/* As in a container, where setup only starts the gateway. */
+static bool is_read_only(const struct setup_plan *p)
+{
+    char directory[PATH_MAX];
+    return access(gateway_beside(p->config_path, ".", directory), W_OK) != 0;
 }
 
 /* Setup issues only the certificate that it has named itself. */
@@ -230,18 +279,17 @@ static bool is_missing(const struct setup_plan *p, const struct gateway_config *
            lstat(path, &st) != 0;
 }
 
-enum err setup_correct(struct setup_plan *p, struct gateway_config *c)
+static enum err correct_addresses(struct setup_plan *p, struct gateway_config *c)
 {
     const struct x509_files own = { c->transit.key, c->transit.certificate };
     struct correction x = { 0 };
-    char url[GATEWAY_URL], directory[PATH_MAX];
+    char url[GATEWAY_URL];
     TRY(plan_address(p, c, &x));
     plan_monitoring(p, c, &x);
-    TRY(plan_client(p, c, &x));
     if (x.count != 0) {
         TRY(setup_check_ports(p, c));
-    } else if (access(gateway_beside(p->config_path, ".", directory), W_OK) != 0) {
-        return ERR_OK; /* as in a container, where setup only starts the gateway */
+    } else if (is_read_only(p)) {
+        return ERR_OK;
     }
     const bool has_host =
         gateway_url_split(x.has_new_url ? p->url : gateway_url(c, url), p->host, &p->port);
@@ -254,12 +302,24 @@ enum err setup_correct(struct setup_plan *p, struct gateway_config *c)
     if (x.count == 0) {
         return ERR_OK;
     }
-    TRY(apply(p, &x));
+    if (x.needs_restart) {
+        TRY(setup_request_restart(p));
+    }
+    TRY(rewrite(p->config_path, &x));
+    report(&x);
     if (x.has_new_url && strcmp(p->listen, c->transit.listen) != 0) {
         log_warn("applications that have the address %s may need the new one; repeat 'ringkeep app "
                  "add NAME --transit' for each",
                  gateway_url(c, url));
     }
-    memset(c, 0, sizeof *c);
-    return gateway_config_read(p->config_path, c);
+    return read_again(p, c);
+}
+
+enum err setup_correct(struct setup_plan *p, struct gateway_config *c)
+{
+    TRY(correct_addresses(p, c));
+    if (is_read_only(p)) {
+        return ERR_OK;
+    }
+    return correct_client(p, c);
 }

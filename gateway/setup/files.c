@@ -75,7 +75,15 @@ static bool service_may_bind(unsigned port)
     return port >= decimal_prefix((const char *)text.data, NULL);
 }
 
-/* With --no-start, the gateway may be meant for a container with other addresses. */
+/* With --no-start, the gateway may be meant for another machine, or its file for a template. */
+static enum err object(const struct setup_plan *p, const char *why, const char *option)
+{
+    log_line(p->o->no_start ? LOG_LEVEL_WARN : LOG_LEVEL_ERROR, 0, "%s; give another %s", why,
+             option);
+    REQUIRE(p->o->no_start, ERR_CONFIG);
+    return ERR_OK;
+}
+
 enum err setup_check_port(const struct setup_plan *p,
                           const struct gateway_config *old,
                           const char *address,
@@ -85,8 +93,8 @@ enum err setup_check_port(const struct setup_plan *p,
     unsigned port = 0;
     if (address_split(gateway_numeric(address, text), host, sizeof host, &port) != ERR_OK ||
         !address_is_ip(host)) {
-        log_error("%s: expected IP:PORT; give another %s", address, option);
-        return ERR_CONFIG;
+        (void)snprintf(why, sizeof why, "%.260s: expected IP:PORT", address);
+        return object(p, why, option);
     }
     enum listen_verdict verdict = listen_check(host, port, why);
     if (verdict == LISTEN_TAKEN &&
@@ -99,9 +107,7 @@ enum err setup_check_port(const struct setup_plan *p,
         verdict = LISTEN_DENIED;
     }
     if (listen_fails(verdict)) {
-        log_line(p->o->no_start ? LOG_LEVEL_WARN : LOG_LEVEL_ERROR, 0, "%s; give another %s", why,
-                 option);
-        REQUIRE(p->o->no_start, ERR_CONFIG);
+        return object(p, why, option);
     }
     return ERR_OK;
 }
@@ -116,9 +122,9 @@ enum err setup_check_ports(const struct setup_plan *p, const struct gateway_conf
         TRY(setup_check_port(p, old, p->monitoring, "--monitoring"));
     }
     if (gateway_overlap(p->listen, p->monitoring)) {
-        log_error("the port of %s is in use for applications; give another --monitoring",
-                  p->monitoring);
-        return ERR_CONFIG;
+        (void)snprintf(why, sizeof why, "the port of %.260s is in use for applications",
+                       p->monitoring);
+        TRY(object(p, why, "--monitoring"));
     }
     if (p->o->address == NULL || address_is_ip(p->host)) {
         return ERR_OK;
@@ -285,6 +291,9 @@ static enum err remember(const struct setup_plan *p, const struct gateway_config
 {
     struct setup_known before, known;
     char url[GATEWAY_URL];
+    if (!is_stated && setup_kit_is_read_only(p)) {
+        return ERR_OK;
+    }
     setup_known_read(p->config_path, &before);
     known = before;
     (void)gateway_url(c, url);

@@ -134,6 +134,11 @@ enum err setup_kit_check(const struct setup_plan *p)
     return ERR_OK;
 }
 
+bool setup_kit_is_read_only(const struct setup_plan *p)
+{
+    return p->o->kit != NULL && access(p->o->kit, W_OK) != 0;
+}
+
 /* The first line of the instructions ends with the cluster's id in parentheses. */
 static bool read_cluster_id(const char *kit, uint8_t out[ID_SIZE])
 {

@@ -81,6 +81,8 @@ void setup_write_setting(struct writer *w, const char *key, const char *value);
 enum err setup_check_ports(const struct setup_plan *p, const struct gateway_config *old) MUST_USE;
 /* Applies the options to an existing configuration, and reads it into `c` again. */
 enum err setup_correct(struct setup_plan *p, struct gateway_config *c) MUST_USE;
+/* Runs `check --startup`, which logs what prevents a start. */
+bool setup_can_start(const char *config_path);
 /* Has setup_start restart a running gateway, even in a later run. Call it before the change. */
 enum err setup_request_restart(const struct setup_plan *p) MUST_USE;
 
@@ -133,6 +135,8 @@ enum err setup_kmip_make_state(const struct setup_plan *client) MUST_USE;
 
 /* -- kit.c -- */
 enum err setup_kit_check(const struct setup_plan *p) MUST_USE;
+/* With such a kit, a repeated setup adds nothing that it would have to store there. */
+bool setup_kit_is_read_only(const struct setup_plan *p);
 /* Refuses a kit whose instructions name another cluster than the client's. */
 enum err setup_kit_check_cluster(const struct setup_plan *p, const char *client) MUST_USE;
 enum err setup_kit_find_twins(struct setup_plan *p, const char *keyring) MUST_USE;

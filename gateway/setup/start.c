@@ -49,6 +49,14 @@ bool setup_run(const char *const *argv)
     return error == 0 && child_wait(pid, CHILD_NO_TIMEOUT, &status) && status == 0;
 }
 
+bool setup_can_start(const char *config_path)
+{
+    char program[PATH_MAX];
+    (void)program_find_sibling(SERVICE_NAME, ".", program, sizeof program);
+    return setup_run((const char *const[]){ program, "--config", config_path, "check", "--startup",
+                                            "--quiet", NULL });
+}
+
 enum err setup_become_service(const char *config_path)
 {
     struct stat st;
@@ -236,8 +244,7 @@ enum err setup_start(const char *config_path, const struct gateway_config *confi
     const bool systemd = x.service && access("/run/systemd/system", F_OK) == 0;
     char url[GATEWAY_URL];
     TRY(find_paths(&x));
-    if (!setup_run((const char *const[]){ x.program, "--config", config_path, "check", "--startup",
-                                          "--quiet", NULL })) {
+    if (!setup_can_start(config_path)) {
         log_error("the gateway cannot serve; correct the problem above, and run setup again");
         return ERR_REFUSED;
     }

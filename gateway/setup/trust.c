@@ -160,8 +160,9 @@ static void try_name(struct review *r, const char *own, bool must_be_trusted)
         if (strcmp(at, own) != 0) {
             (void)try_gateway(
                 r, r->url, at, must_be_trusted,
-                "give it one from the same CA, for example by removing its " SETUP_CERTIFICATE
-                ", " GATEWAY_CA_FILE " and any gateway-ca.*, and repeating its setup with --kit");
+                "add its " GATEWAY_CA_FILE " to theirs and to this gateway's. If no application "
+                "trusts it, remove its " SETUP_KEY ", " SETUP_CERTIFICATE ", " GATEWAY_CA_FILE
+                " and any gateway-ca.* instead, and repeat its setup with this gateway's --kit");
         }
     }
     freeaddrinfo(all);

@@ -37,7 +37,7 @@ new_kit kit
 
 # -- mistakes in the options --
 t "an address of another machine is refused" refused_text 2 'not an address of this machine' setup gateway --kit kit --address 192.0.2.9
-t "a name for health checks is refused" refused_text 2 'expected IP:PORT' setup gateway --kit kit --monitoring "first.test:$port" --no-start
+t "a name for health checks is refused" refused_text 2 'expected IP:PORT' setup gateway --kit kit --monitoring "first.test:$port"
 t "one port for both listeners is refused" refused_text 2 'another --monitoring' \
     setup gateway --kit kit --address "127.0.0.1:$port" --monitoring "127.0.0.1:$port"
 t "the refusals have written nothing" prints_nothing find . -path './gateway*' -o -path './kit/gateway*'
@@ -143,6 +143,12 @@ t "a second gateway without the kit is told that it is not trusted" refused_text
 rm gateway9/{tls.crt,ca.crt,gateway-ca.*}
 t "it follows that advice" quietly setup gateway9 --kit later
 t "the application then trusts it" encrypts late "127.0.0.5:$((port + 2))"
+mkdir gateway10 && cp gateway9/tls.* gateway10
+t "a template for another machine only gets warnings" refused_text 0 'warn .*expected IP:PORT' \
+    setup gateway10 --keyring demo --secrets later/cluster.secrets --pin-file "$(pin demo)" --address 127.0.0.5 --monitoring pod-ip:8201 --no-start
+t "a copied certificate brings its CA" cmp later/gateway-ca.crt gateway10/ca.crt
+t "one port for both listeners only gets a warning too" refused_text 0 'warn .*in use for applications' \
+    setup gateway10 --monitoring 127.0.0.5:8200 --no-start
 cp m1/tls/ca.crt gateway9/ca.crt
 t "check fails for a wrong ca.crt" refused_text 2 'repeat setup with the --kit' gateway gateway9 check
 t "a repeated setup completes that file" setup gateway9 --kit later
@@ -156,9 +162,19 @@ certify -subj /CN=first.test -days 2900000 -addext subjectAltName=DNS:first.test
 t "a gateway has a self-signed certificate" setup gateway5 --kit early --keyring early --address "first.test:$port" --no-start
 rm early/gateway-ca.* {gateway5,early/gateways/gateway5}/gateway.known && tee gateway5/ca.crt <gateway5/tls.crt >early/gateways/gateway5/ca.crt
 t "its application trusts only that" app gateway5 old
+mkdir locked && mount --bind early locked && mount -o remount,bind,ro locked
+t "its setup can be repeated with a read-only kit" setup gateway5 --kit locked --no-start
+t "that changes no trust" cmp gateway5/tls.crt gateway5/ca.crt
+umount locked
 t "a second gateway shares the certificate" refused_text 0 "shares the certificate of 'gateway5'" \
     setup gateway6 --kit early --keyring early --address "first.test:$((port + 2))"
 t "the application trusts the second gateway" encrypts old "first.test:$((port + 2))"
+gateway_stop gateway6
+certify -subj /CN=first.test -addext subjectAltName=DNS:first.test -keyout gateway6/tls.key -out gateway6/tls.crt && cp gateway6/{tls,ca}.crt
+t "a second gateway with a certificate of its own gets a warning" refused_text 0 "'gateway5' do not trust" setup gateway6 --kit early --no-start
+rm gateway6/{tls.key,tls.crt,ca.crt}
+t "it follows the advice of check" refused_text 0 "shares the certificate of 'gateway5'" setup gateway6 --kit early
+t "the unchanged application then trusts it" encrypts old "first.test:$((port + 2))"
 t "a gateway for another name gets a warning" refused_text 0 "applications of the gateway 'gateway5' do not trust" \
     setup gateway7 --kit early --keyring early --address "second.test:$((port + 4))"
 t "a repeated setup adds the kit's CA to the first gateway's ca.crt" refused_text 0 'Added a certificate' setup gateway5 --kit early
@@ -171,5 +187,11 @@ t "the application still trusts it" encrypts old "first.test:$port"
 # -- the files of a registered client --
 use_client() { gateway gateway8 setup --address "127.0.0.1:$((port + 6))" --keyring demo --client "$DIR/client/ringkeep.conf" --pin-file "$1"; }
 t "setup stops at a wrong password file" refused_text 1 'cannot serve' use_client "$(pin po)"
+cp gateway8/gateway.conf before.conf
+t "another wrong file is refused" refused_text 1 'cannot serve with --client and --pin-file either' use_client "$(pin co)"
+t "that leaves the configuration as it was" cmp before.conf gateway8/gateway.conf
 t "a repetition corrects it" refused_text 0 'gateway serves' use_client "$(pin demo)"
+cp gateway8/gateway.conf before.conf
+t "a script with an outdated file still succeeds" refused_text 0 'work, so they stay' use_client "$(pin po)"
+t "the working files stay" cmp before.conf gateway8/gateway.conf
 e2e_finish
