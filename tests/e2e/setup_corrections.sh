@@ -22,6 +22,7 @@ t "a missing directory is refused" refused_text 70 'mount or create the director
 t "that leaves nothing behind" prints_nothing find . -name m1 -o -name kit -o -name shares
 AT=198.51.100.7 t "a daemon that dies is reported with its reason" refused_text 3 'the member cannot start: .*cannot listen at 198.51.100.7' set_up m1 --kit kit
 t "setup has warned of the address" grep '198.51.100.7 is not an address of this machine, which has 127.0.0.1. Unless that is intended' m1.out
+t "the core starts although the daemon does not" wait_ok 20 "its MTK" test -s m1/core/mtk
 cp m1/core/mtk first.mtk
 printf '# a remark\n' >>m1/ringkeepd.conf
 AS=$label MTK=$DIR/keys/mtk t "another address, name and MTK are accepted" set_up m1 --kit kit --mtk "$DIR/keys/mtk" --backup-dir "$DIR/bakups"

@@ -25,6 +25,11 @@ config=/etc/ringkeep/ringkeepd.conf mtk=/var/lib/medium/mtk
 setup() { setsid -w "$BUILD/ringkeep" setup "$@" </dev/null >out 2>&1; local code=$?; cat out; return $code; }
 state_is() { is "$("$BUILD/ringkeep" --json status | json 'd["state"]')" "$1"; }
 
+MTK=$DIR/m3/mtk t "files may be in the directory that setup creates" \
+    set_up m3 --mtk "$DIR/m3/mtk" --backup-dir "$DIR/m3/copies/" --secrets-out m3/cluster.secrets
+t "they are there" test -s m3/mtk -a -s m3/cluster.secrets -a "$(stat -c %U m3/copies)" = ringkeep
+lose m3
+
 # -- refusals before anything is written --
 t "another cluster is set up" set_up m2 --kit other --shares others --invites 1
 token=$(grep -o 'rk1-[^ ]*' m2.out)

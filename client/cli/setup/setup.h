@@ -10,7 +10,8 @@
 
 #define SETUP_PASSWORDS 4u /* the HSM SO's, PO's and CO's, and the cluster secret */
 
-#define SETUP_FILE_MAX 65536u /* of the configuration and of a drop-in */
+#define SETUP_FILE_MAX 65536u                  /* of the configuration and of a drop-in */
+#define SETUP_CONFIG_DIRECTORY "/etc/ringkeep" /* unless the member has its own --dir */
 #define SETUP_MTK_DROP_IN MACHINE_DROP_IN "/mtk.conf"
 #define SETUP_BACKUP_DROP_IN MACHINE_DROP_IN "/backup.conf"
 
@@ -66,6 +67,8 @@ enum err setup_drop_in(struct setup *x, const char *path, const char *text) MUST
 
 /* -- setup_preflight.c -- */
 enum err setup_preflight(struct setup *x) MUST_USE;
+/* Whether the path is in a missing directory that this setup will create. */
+bool setup_creates_parent(const struct cli *s, const char *path);
 /* Refuses a path that is missing and cannot be created. It may be NULL. */
 enum err setup_check_parent(struct cli *s, const char *option, const char *path) MUST_USE;
 bool setup_monitoring_listens(const struct setup *x); /* also true without --monitoring */

@@ -11,7 +11,7 @@
 #include "client/cli/command/machine.h"
 #include "client/cli/setup/setup.h"
 
-#define SERVICE_CONFIG "/etc/ringkeep/ringkeepd.conf"
+#define SERVICE_CONFIG SETUP_CONFIG_DIRECTORY "/ringkeepd.conf"
 #define HEADER "# Written by 'ringkeep setup'"
 
 const struct setup_listener setup_listeners[SETUP_LISTENERS] = { { "client", 0, 1 },
@@ -274,7 +274,7 @@ enum err setup_config_install(struct setup *x)
     (void)machine_path(x->s, "ringkeepd.conf", link);
     const bool needs_link = strcmp(path, link) != 0;
     if (needs_link) {
-        TRY(setup_make_directory(x->s, "/etc/ringkeep", 0755));
+        TRY(setup_make_directory(x->s, SETUP_CONFIG_DIRECTORY, 0755));
     }
     if (access(path, F_OK) != 0) {
         TRY(create(x, path));

@@ -115,7 +115,7 @@ static enum err give_to_daemon(struct cli *s, const char *path)
 enum err setup_host_prepare(struct setup *x)
 {
     const char *path = x->s->options.backup_dir;
-    if (path == NULL) {
+    if (path == NULL || setup_creates_parent(x->s, path)) {
         return ERR_OK;
     }
     const bool existed = access(path, F_OK) == 0;
@@ -133,6 +133,9 @@ static enum err install_backup_directory(struct setup *x)
 {
     const char *path = x->s->options.backup_dir;
     char text[PATH_MAX + 128];
+    if (access(path, F_OK) != 0) { /* it had to wait for its parent */
+        TRY(setup_host_prepare(x));
+    }
     TRY(setup_config_set(x, "backup", "folder", path, &x->needs_restart));
     (void)snprintf(text, sizeof text,
                    "[Unit]\nAfter=remote-fs.target\n[Service]\nReadWritePaths=-%s\n", path);

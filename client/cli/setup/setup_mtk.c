@@ -68,7 +68,8 @@ static enum err check_reachable(struct setup *x)
     REQUIRE(
         stat(x->mtk, &st) != 0 || !S_ISDIR(st.st_mode),
         cli_error(x->s, ERR_USAGE, "setup: %s is a directory; give --mtk a file in it", x->mtk));
-    if (geteuid() == 0 && getpwnam("ringkeep-core") != NULL && !child_run(probe, NULL, 0)) {
+    if (geteuid() == 0 && getpwnam("ringkeep-core") != NULL &&
+        !setup_creates_parent(x->s, x->mtk) && !child_run(probe, NULL, 0)) {
         (void)fprintf(x->s->err,
                       "ringkeep: warning: the user ringkeep-core cannot enter the directory of "
                       "%s, so a core that runs as this user will not start\n",

@@ -5,11 +5,13 @@
 #include <errno.h>
 #include <libgen.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/address.h"
 #include "base/listen_check.h"
 #include "base/os/os.h"
+#include "client/cli/command/machine.h"
 #include "client/cli/command/policy_text.h"
 #include "client/cli/setup/setup.h"
 
@@ -237,10 +239,40 @@ static enum err check_invite(struct setup *x)
 
 /* -- paths and policies -- */
 
+/* Compares two paths that need not exist, but whose parents do. */
+static bool is_same_path(const char *one, const char *other)
+{
+    char copy[2][PATH_MAX], name[PATH_MAX];
+    struct stat above[2];
+    (void)snprintf(copy[0], PATH_MAX, "%s", one);
+    (void)snprintf(copy[1], PATH_MAX, "%s", other);
+    (void)snprintf(name, sizeof name, "%s", basename(copy[0]));
+    return strcmp(name, basename(copy[1])) == 0 && stat(dirname(copy[0]), &above[0]) == 0 &&
+           stat(dirname(copy[1]), &above[1]) == 0 && above[0].st_dev == above[1].st_dev &&
+           above[0].st_ino == above[1].st_ino;
+}
+
+bool setup_creates_parent(const struct cli *s, const char *path)
+{
+    const struct cli_options *o = &s->options;
+    const char *const own[] = { o->dir != NULL ? o->dir : MACHINE_DIRECTORY,
+                                o->dir != NULL ? NULL : SETUP_CONFIG_DIRECTORY, o->kit,
+                                o->backup_dir };
+    char copy[PATH_MAX];
+    (void)snprintf(copy, sizeof copy, "%s", path);
+    const char *parent = dirname(copy);
+    for (size_t i = 0; i < sizeof own / sizeof own[0]; i++) {
+        if (own[i] != NULL && is_same_path(parent, own[i])) {
+            return access(parent, F_OK) != 0;
+        }
+    }
+    return false;
+}
+
 enum err setup_check_parent(struct cli *s, const char *option, const char *path)
 {
     char copy[PATH_MAX], parent[PATH_MAX + 2];
-    if (path == NULL || access(path, F_OK) == 0) {
+    if (path == NULL || access(path, F_OK) == 0 || setup_creates_parent(s, path)) {
         return ERR_OK;
     }
     (void)snprintf(copy, sizeof copy, "%s", path);

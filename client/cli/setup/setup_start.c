@@ -344,12 +344,16 @@ static enum err await_start(struct setup *x, struct start *w)
         reap_systemctl(w);
         if (w->systemctl == 0 && !w->refused && setup_find_member(x)) {
             answered_ms = answered_ms == 0 ? now_ms() : answered_ms;
-            if (x->state != STATE_MEMBER_SILENT || now_ms() - answered_ms >= CORE_MS) {
+            if (x->state != STATE_MEMBER_SILENT) {
                 return ERR_OK;
             }
         }
-        if ((w->refused || n % polls == 0) && (has_died(x, w) || w->refused)) {
+        /* A daemon without a core takes seconds to answer, so each such poll reads the log. */
+        if ((w->refused || answered_ms != 0 || n % polls == 0) && (has_died(x, w) || w->refused)) {
             return report_death(x, w);
+        }
+        if (x->answers && answered_ms != 0 && now_ms() - answered_ms >= CORE_MS) {
+            return ERR_OK;
         }
         if (w->systemctl != 0 && wait.since_ms != 0) {
             limit_ms = now_ms() - wait.since_ms + START_MS;
