@@ -40,8 +40,10 @@ t "the service unseals with a correct password" run_service
 t "the check then passes" passes
 t "a mistyped password is not stored" refused 4 set_up m1 po
 t "the stored one still passes" result_is auto-unseal passed
-for _ in 1 2 3 4 5; do admin m1 cluster unseal --co-pin-file "$(pin po)" 2>/dev/null; done
-t "a proved password may use the last attempts" unseals
+mistype() { for _ in $(seq "$1"); do refused 4 admin m1 cluster unseal --co-pin-file "$(pin po)" || return; done; }
+t "a proved password may use the last attempts" eval 'mistype 5 && unseals'
+rm /var/lib/ringkeep-authorize/login
+t "a password without a note may use the very last" eval 'mistype 9 && unseals'
 
 # -- changes of the password --
 t "the PO's password changes" admin m1 po password --po-pin-file "$(pin po)" --new-pin-file "$(pin third)"
@@ -60,6 +62,9 @@ t "they have cost one attempt" co_attempts_are m1 9
 t "the CO unseals" admin m1 cluster unseal --co-pin-file "$(pin second)"
 t "the CO returns to the first password" change_co second co
 t "it is stored" set_up m1 co
+t "it is outdated again, and one attempt is left" eval 'change_co co second && mistype 9 && restart_sealed m1'
+t "the service does not lock the CO" refused_text 1 "attempts left, which" run_service
+t "the CO stores the first password again" eval 'admin m1 cluster unseal --co-pin-file "$(pin second)" && change_co second co && set_up m1 co'
 
 # -- the service and its timer --
 expire() { sed -i 's/^until_ms = .*/until_ms = 1/' /run/ringkeep-authorize/trial; }

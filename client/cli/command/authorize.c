@@ -75,12 +75,12 @@ static enum err prepare(struct cli *s, struct unsealer *u)
     return read_password(s, &password);
 }
 
-static enum err check_attempts(struct cli *s)
+static enum err check_attempts(struct cli *s, uint64_t reserved)
 {
     REPLY_SCOPED r = { 0 };
     TRY(query(s, "hsm roles", &r));
     const uint64_t left = co_attempts(r.reply);
-    if (left > RESERVED_ATTEMPTS) {
+    if (left > reserved) {
         return ERR_OK;
     }
     return cli_error(s, ERR_REFUSED,
@@ -139,7 +139,7 @@ static enum err unseal(struct cli *s, struct unsealer *u)
                          "the stored CO password was refused (%s); waiting for its file to change",
                          err_text(u->refusal));
     }
-    TRY(check_attempts(s));
+    TRY(check_attempts(s, RESERVED_ATTEMPTS));
     const enum err e = admin_command_ask(s, &ask, &r);
     password_hint(s, e);
     if (e == ERR_PIN_INCORRECT || e == ERR_PED_REQUIRED) {
@@ -254,7 +254,9 @@ static bool uses_credential(struct cli *s)
            strcmp(source->file, path) == 0;
 }
 
-/* A sealed member tries an outdated password once, because the CO may have returned to it. */
+/* A sealed member tries an outdated password once, because the CO may have returned to it, but
+ * never locks the CO with it. An untried credential, as after an upgrade, may use any attempt: the
+ * note of its refusal keeps it from using a second. */
 static enum err check_password(struct cli *s, enum unseal_password known, bool sealed)
 {
     const char *first = sealed ? "ringkeep cluster unseal && " : "";
@@ -263,10 +265,10 @@ static enum err check_password(struct cli *s, enum unseal_password known, bool s
                       "the stored CO password is wrong or outdated, and is not tried again; run: "
                       "%s%s",
                       first, UNSEAL_FIX));
-    if (known == UNSEAL_ACCEPTED) {
-        return ERR_OK;
+    if (known == UNSEAL_OUTDATED) {
+        return check_attempts(s, 1);
     }
-    return check_attempts(s);
+    return uses_credential(s) ? ERR_OK : check_attempts(s, RESERVED_ATTEMPTS);
 }
 
 static void note_login(struct cli *s, struct unseal_login *login, enum err result)
