@@ -51,11 +51,13 @@ void backup_review_put_next(struct admin_request *r)
     (void)snprintf(text, sizeof text,
                    "a restore has undone all changes after its backup, so removed clients and "
                    "accounts, old passwords, disabled keys and revoked gateway tokens may work "
-                   "again; find those changes in the lost members' logs with 'ringkeep audit "
-                   "search --in LOGS class=manage after=%s', repeat them, and then "
-                   "run: ringkeep status --accept " ITEM,
+                   "again; to find those changes in the lost members' logs, run: ringkeep audit "
+                   "search --in LOGS class=manage after=%s",
                    SHELL_WORD(since, "TIME"));
     admin_text(r, "next", text);
+    admin_text(r, "next",
+               "repeat the changes that the restore has undone, and then run: ringkeep status "
+               "--accept " ITEM);
 }
 
 static void confirm(struct admin_request *r)

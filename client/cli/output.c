@@ -13,6 +13,7 @@
 
 #include "admin.pb-c.h"
 #include "base/os/command.h"
+#include "base/shell_word.h"
 #include "base/utc.h"
 #include "proto/state.h"
 #include "proto/wire.h"
@@ -156,8 +157,9 @@ void output_step(struct cli *s, const char *text)
         how = o->socket;
     }
     at += sizeof(run) - 1;
-    (void)fprintf(s->out, "%.*s%s '%s' %s\n", (int)(at - text), text,
-                  o->via != NULL ? "--via" : "--socket", how, at);
+    (void)fprintf(s->out, "%.*s%s ", (int)(at - text), text, o->via != NULL ? "--via" : "--socket");
+    shell_word_put_quoted(s->out, how);
+    (void)fprintf(s->out, " %s\n", at);
 }
 
 static void show_fields(struct cli *s, const Ringkeep__AdminReply *reply)

@@ -17,6 +17,7 @@ t "the change names the member and the command" \
     refused_text 0 "previous CO password on m1; .* run: ringkeep setup --auto-unseal" change_co second third
 t "the checklist reports it" wait_ok 20 "the finding" says auto-unseal "outdated CO password on m1"
 t "status reports it" reports m1 "automatic unsealing has an outdated CO password on m1"
+t "its summary has the command on one line" refused_text 0 "^ *or run there: ringkeep setup --auto-unseal$" admin m1 status
 t "the service leaves the outdated password untried" refused_text 4 "is not tried again" run_service
 t "none of that has cost an attempt" co_attempts_are m1 10
 t "the fix stores the new password" with_systemd fixes auto-unseal --co-pin-file "$(pin third)"

@@ -92,6 +92,7 @@ t "it asks for no PIN that it does not need" grep 'was not checked, because its 
 t "it names what it has brought back" grep 'clients and accounts that were removed.*passwords and key states' restored
 t "the restored cluster is healthy" wait_ok 20 "a healthy member" admin m1 status --check
 t "status asks for a review" refused_text 0 'status --accept restore' admin m1 status
+t "it has the search on one line" refused_text 0 '^ *run: ringkeep .*audit search --in LOGS class=manage after=.*Z.?$' admin m1 status
 search() {
     local line since
     line=$("$here/tests/lib/docs_block.py" 'ringkeep audit search --in LOGS') && since=$(member_field m1 unreviewed_since) || return

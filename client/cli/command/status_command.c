@@ -12,6 +12,7 @@
 #define NAME_SHOWN 28 /* longer member names are cut, so that the table fits */
 #define STEP_TEXT 1024u
 #define RUN "run: ringkeep "
+#define RUN_THERE "or run there: " /* ends an item of the checklist, with any program */
 
 enum column { MEMBER, ROLE, STATE, SEEN, DATA, ADDRESS, COLUMNS };
 
@@ -245,10 +246,11 @@ static void show_step(struct cli *s, unsigned number, const char *step)
     const size_t indent = (size_t)snprintf(prefix, sizeof(prefix), "%3u. ", number);
     (void)snprintf(text, sizeof(text), "%s", step);
     output_clean(text);
-    char *run = strstr(text, RUN);
+    char *there = strstr(text, RUN_THERE);
+    char *run = there != NULL ? there : strstr(text, RUN);
     if (run != NULL) {
         /* Earlier releases put a remark in parentheses after the command. */
-        char *remark = strstr(run, " (");
+        char *remark = there != NULL ? NULL : strstr(run, " (");
         const size_t size = remark == NULL ? strlen(run) : (size_t)(remark - run);
         (void)snprintf(command, sizeof(command), "%.*s", (int)size, run);
         memmove(run, run + size, strlen(run + size) + 1);
