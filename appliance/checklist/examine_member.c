@@ -86,12 +86,16 @@ void examine_mtk(struct checklist *c, struct remark *r)
     const bool lost = fault < CORE_FAULTS && causes[fault] != NULL;
     (void)c;
     r->passes = mtk == LAUNCHER_MTK_APART;
+    r->is_set_up = lost;
     if (lost) {
         CHECK_APPEND(r->problem, "the core would not start again, because %s", causes[fault]);
         CHECK_APPEND(r->fix, "cp -p COPY FILE");
     }
     if (fault == CORE_FAULT_TPM || access(TPM_FILE, F_OK) == 0) {
-        CHECK_APPEND(r->examined, "read " TPM_FILE "; the TPM was last tried at the core's start");
+        CHECK_APPEND(r->examined,
+                     "read " TPM_FILE ", but has not tried the TPM since the core's start; a "
+                     "Secure Boot or firmware update can make the TPM withhold the MTK, so first "
+                     "follow 'Update firmware or Secure Boot' in docs/operations/tamper.md");
     } else if (!r->passes && !lost) {
         CHECK_APPEND(r->examined, "looked only at where the MTK was at the core's start");
     }
@@ -100,6 +104,7 @@ void examine_mtk(struct checklist *c, struct remark *r)
 void examine_auditor(struct checklist *c, struct remark *r)
 {
     r->passes = c->core.has_auditor && !c->core.auditor_is_locked;
+    r->is_set_up = c->core.has_auditor;
     if (c->core.has_auditor && !r->passes) {
         CHECK_APPEND(r->problem, "wrong passwords have locked the Auditor for up to ten minutes");
         CHECK_APPEND(r->fix, "ringkeep audit search role=auditor");

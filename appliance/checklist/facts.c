@@ -97,6 +97,8 @@ struct remarks {
     char *passed[CHECK_COUNT];
 };
 
+/* Release 0.7.0 reads only `passed`, and takes a missing name to mean that the protection is not
+ * set up. Its advice can then do harm, such as stopping a member that has lost its MTK. */
 static void put_remarks(struct checklist *c, struct remarks *all, Ringkeep__MemberFacts *m)
 {
     m->passed = all->passed;
@@ -116,7 +118,7 @@ static void put_remarks(struct checklist *c, struct remarks *all, Ringkeep__Memb
         row->fix = r->fix;
         row->examined = r->examined;
         all->rows[m->n_remarks++] = row;
-        if (r->passes && !r->unknown) {
+        if ((r->passes && !r->unknown) || r->is_set_up) {
             all->passed[m->n_passed++] = row->check;
         }
     }
@@ -139,6 +141,7 @@ static void take_remarks(const Ringkeep__MemberFacts *m, struct facts *f)
             struct remark *r = &f->own[id];
             r->unknown = row->unknown != 0;
             r->early = row->early != 0;
+            r->passes = r->passes && !r->unknown && row->problem[0] == '\0';
             (void)text_printable(bytes_of_text(row->problem), r->problem, sizeof r->problem);
             (void)text_printable(bytes_of_text(row->fix), r->fix, sizeof r->fix);
             (void)text_printable(bytes_of_text(row->examined), r->examined, sizeof r->examined);

@@ -225,6 +225,7 @@ void examine_audit_forwarding(struct checklist *c, struct remark *r)
     } else if (!known || f->demanded) {
         r->unknown = !known || now_ms - f->demanded_ms >= TIMEOUT_MS;
         r->passes = !r->unknown;
+        r->is_set_up = true;
     } else {
         r->passes = true;
     }

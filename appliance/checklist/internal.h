@@ -35,6 +35,7 @@ struct remark {
     bool passes;
     bool unknown;                   /* it could not find out, which is neither pass nor finding */
     bool early;                     /* it fails, but too soon after the start to be a lapse */
+    bool is_set_up;                 /* despite `problem` or `unknown`; see put_remarks */
     char problem[CHECKLIST_REMARK]; /* the judge continues it with " on MEMBERS" */
     char fix[CHECKLIST_REMARK], examined[CHECKLIST_REMARK];
 };

@@ -167,12 +167,17 @@ static void judge_keyring(const struct evidence *e,
 void judge_gateways(const struct evidence *e, struct verdict *v)
 {
     const struct gateway_scan *s = &e->clients->gateways;
+    bool any = false;
     v->incomplete = s->overflowed;
     for (unsigned i = 0; i < CHECKLIST_GATEWAY_KEYRINGS && !v->found; i++) {
         ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
         const struct served_keyring *k = &s->served[i];
         if (k->gateways > 0 && query_keyring(e->view, k->id, &keyring) == ERR_OK) {
+            any = true;
             judge_keyring(e, v, k, keyring->label);
         }
+    }
+    if (!any) {
+        verdict_examined(v, "found no keyring that is assigned to a gateway");
     }
 }

@@ -67,6 +67,7 @@ void examine_monitoring(struct checklist *c, struct remark *r)
         advise_listener(settings, USUAL_PORT, r);
         return;
     }
+    r->is_set_up = settings->monitoring_listen[0] != '\0';
     const bool served = is_recent(&s.served, now_ms);
     if (is_recent(&s.refused, now_ms) && (!served || strcmp(s.refused.from, s.served.from) == 0)) {
         CHECK_APPEND(r->problem, "the token or certificate of the scraper at %s is refused",

@@ -99,6 +99,7 @@ officer=$(admin m1 --json client list | json 'd["rows"][0]["name"]')
 FILL="s/NAME/web/; s|FILE|$(pin demo)|" t "the fix adds a Crypto User" paste_fix app-roles "${as_po[@]}"
 t "the officer's client is removed" po m1 app remove "$officer"
 gateway() { po m1 app add "$1" --keyring demo --role krco --officer-file "$(pin demo)"; }
+t "without gateways, the check claims no connections" is "$(check_field gateways examined)" "found no keyring that is assigned to a gateway"
 t "a gateway's client is added" gateway gateway-a
 t "no application is an officer" result_is app-roles passed
 t "one gateway is a finding" finds gateways

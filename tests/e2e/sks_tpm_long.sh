@@ -48,6 +48,8 @@ t "the TPM's owner cannot read the MTK" refused_text 1 "authorization" tpm2_nvre
 boot own
 t "the member serves after a reboot" serves
 t "status names the TPM" is "$(member_field m1 mtk)" "in the TPM"
+t "the checklist says what it has not tried" wait_ok 20 "the check mtk" \
+    refused_text 8 "has not tried the TPM.*Secure Boot" admin m1 --json status --production
 t "moving the MTK into the TPM is audited" audited m1 "MTK moved.*to TPM index"
 t "PCR 7 changes" extend 7
 t "the core does not start with changed PCRs, and logs why" fails_with "PCRs have changed"

@@ -237,6 +237,9 @@ static enum err enroll(struct move *x, const char *pcrs)
         return e;
     }
     TRY(tpm_index_save(x->record, &x->fresh));
+    (void)fputs("ringkeep: note: a Secure Boot or firmware update can make the TPM withhold the "
+                "MTK; before one, see docs/operations/tamper.md\n",
+                x->s->err);
     if (file_has_key(x)) {
         TRY(give_up_file(x));
     }
