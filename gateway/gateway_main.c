@@ -482,7 +482,7 @@ static enum err run(struct process *p, struct arguments *a)
         return kmip_addresses_retire(&p->gateway, a->operand);
     }
     if (is(a, "kmip-app")) {
-        return kmip_application_command(&p->gateway);
+        return kmip_application_command(&p->gateway, setup_trust_warn_kmip);
     }
     if (is(a, "revoke-tokens")) {
         return revoke_tokens(&p->gateway);

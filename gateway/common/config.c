@@ -280,7 +280,7 @@ static const char *add_kmip(struct gateway_config *c, struct gateway_mount_confi
 
 enum err gateway_config_read_kmip(const char *config_path, struct gateway_config *c)
 {
-    struct gateway_kmip_config *k = &c->kmip;
+    struct gateway_kmip_config given = { .ca = GATEWAY_CA_FILE }, *k = &given;
     struct gateway_mount_config m;
     char path[PATH_MAX];
     const struct config_key keys[] = {
@@ -299,17 +299,20 @@ enum err gateway_config_read_kmip(const char *config_path, struct gateway_config
         { "kmip", "accept_unreadable", CONFIG_BOOL, &k->accept_unreadable, 0, 0, 0, NULL },
     };
     (void)snprintf(path, sizeof path, "%s" GATEWAY_KMIP_SUFFIX, config_path);
-    if (k->applications || access(path, F_OK) != 0) {
+    if (c->kmip.applications || access(path, F_OK) != 0) {
         return ERR_OK;
     }
-    if (k->listen[0] != '\0' || k->mount[0] != '\0') {
+    memset(&m, 0, sizeof m);
+    TRY(read_file(path, keys, sizeof keys / sizeof keys[0]));
+    if (k->name[0] == '\0' && k->listen[0] == '\0' && k->address[0] == '\0') {
+        return ERR_OK; /* only comments, as in the kit of a gateway whose KMIP was turned off */
+    }
+    if (c->kmip.listen[0] != '\0' || c->kmip.mount[0] != '\0') {
         log_error("%s has a [kmip] section, and %s exists too; remove one of them", config_path,
                   path);
         return ERR_CONFIG;
     }
-    memset(&m, 0, sizeof m);
-    *k = (struct gateway_kmip_config){ .ca = GATEWAY_CA_FILE };
-    TRY(read_file(path, keys, sizeof keys / sizeof keys[0]));
+    c->kmip = given;
     const char *problem = add_kmip(c, &m);
     if (problem != NULL) {
         log_error("%s: [kmip] %s", path, problem);

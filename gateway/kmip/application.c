@@ -30,6 +30,7 @@ struct application {
     json_t *given, *held; /* the request's certificates, with a document's fields, or NULL */
     char record_name[RECORD_NAME], owner[RECORD_NAME];
 };
+static kmip_review_cb review_certificate; /* a process serves one request */
 #define REFUSE(a, ...) app_request_refuse((a)->q, __VA_ARGS__)
 
 static bool is(const struct application *a, const char *command)
@@ -356,6 +357,24 @@ static enum err settle_objects(const struct application *a, const char *owner)
     return kmip_admin_move(a->q->g, a->mount, owner, a->owner);
 }
 
+/* A gateway with a [kmip] section gives objects to the subject, also after the application was
+ * added. */
+static enum err settle_late_objects(const struct application *a)
+{
+    const char *subject = text_of(a->document, "subject");
+    size_t count = 0;
+    if (flag_of(a->q->request, "adopt_keys")) {
+        return settle_objects(a, subject);
+    }
+    TRY(kmip_admin_count(a->q->g, a->mount, subject, &count));
+    if (count > 0) {
+        warn(a, json_sprintf("the certificate subject %s owns objects (%zu), which the application "
+                             "cannot use; add --adopt-keys to give them to it",
+                             subject, count));
+    }
+    return ERR_OK;
+}
+
 /* -- the changes, which only edit a->document -- */
 
 static enum err take_given(struct application *a)
@@ -435,6 +454,9 @@ static enum err edit(struct application *a)
     REQUIRE(json_object_update(a->document, json_object_get(a->q->request, "settings")) == 0,
             ERR_NOMEM);
     check_address(a);
+    if (a->q->dry_run) { /* every change is tried first, and one warning is enough */
+        review_certificate(a->q->g->config_path, a->q->g->config);
+    }
     return check_keyring(a);
 }
 
@@ -450,6 +472,8 @@ static enum err change(struct application *a)
     if (a->record.revision == 0) {
         TRY(settle_objects(a, a->owner));
         TRY(settle_objects(a, text_of(a->given, "subject")));
+    } else if (is(a, "add")) {
+        TRY(settle_late_objects(a));
     }
     const char *command = a->record.revision == 0 ? "client register" : "client update";
     if (!json_equal(before, a->document) && app_request_step(a->q, command, a->q->name)) {
@@ -516,7 +540,8 @@ static enum err answer(struct app_request *q)
     return e;
 }
 
-enum err kmip_application_command(struct gateway *g)
+enum err kmip_application_command(struct gateway *g, kmip_review_cb review)
 {
+    review_certificate = review;
     return app_request_serve(g, answer);
 }

@@ -6,10 +6,13 @@
 
 #include "gateway/gateway.h"
 
+/* Logs why an application would refuse the gateway's certificate. */
+typedef void (*kmip_review_cb)(const char *config_path, const struct gateway_config *c);
+
 /* Request: `command` (add, replace, rotate, end-old, list, show or remove), `name` and `dry_run`.
  * The first three also take the new `certificate` and its `issuer`, the certificate `held` in the
  * application's `directory`, `adopt_keys`, and the options in `settings`.
  * Reply: the command's JSON answer, `warnings`, and the application's certificates in `files`. */
-enum err kmip_application_command(struct gateway *g) MUST_USE;
+enum err kmip_application_command(struct gateway *g, kmip_review_cb review) MUST_USE;
 
 #endif

@@ -61,8 +61,8 @@ static void admit_application(struct job *j)
         c->why = "no application has this certificate: see 'ringkeep app list --kmip'";
     } else if (e != ERR_OK) {
         c->refusal = KMIP_GENERAL_FAILURE;
-        c->why = "no majority of the members confirms that the application is still registered: "
-                 "retry, or use another gateway";
+        c->why = "no majority of the members confirms that the application is still registered, "
+                 "or the gateway cannot log in: see its log, and retry or use another gateway";
     } else if (j->application.expires_s < clock_wall_s(clock_system())) {
         c->refusal = KMIP_NOT_AUTHENTICATED;
         c->why = "the registered certificate has expired: run 'ringkeep app rotate --kmip'";

@@ -290,6 +290,15 @@ static enum err save_client(const struct setup_plan *p, const struct gateway_mou
     return save_file(p, &(struct identity_file){ .kept = kept, .live = live });
 }
 
+/* A file that was removed here must not come back with a restore. */
+static enum err save_kmip_settings(const struct setup_plan *p, const struct identity_file *f)
+{
+    if (!setup_exists(f->live) && setup_exists(f->kept)) {
+        return kit_store(f->kept, bytes_of_text("# This gateway has no KMIP applications.\n"));
+    }
+    return save_file(p, f);
+}
+
 enum err setup_kit_save(const struct setup_plan *p, const struct gateway_config *c)
 {
     char kept[PATH_MAX];
@@ -303,7 +312,7 @@ enum err setup_kit_save(const struct setup_plan *p, const struct gateway_config 
         const struct setup_plan *plan = i < c->transit_mounts ? p : &kmip.plan;
         TRY(save_client(plan, &c->mounts[i]));
     }
-    TRY(visit_kmip_settings(p, save_file));
+    TRY(visit_kmip_settings(p, save_kmip_settings));
     TRY(kept_path(p, KEPT_CONFIG, kept));
     TRY(save_file(p, &(struct identity_file){ .kept = kept, .live = p->config_path }));
     if (!p->o->kit_on_stdin) {
@@ -323,15 +332,25 @@ static enum err restore_file(const struct setup_plan *p, const struct identity_f
     return setup_share(p, f->live, f->mode);
 }
 
-static enum err restore_client(const struct setup_plan *p, const struct gateway_config *c)
+enum err setup_kit_client_key(const struct setup_plan *p)
 {
     char kept[PATH_MAX], live[PATH_MAX];
     TRY(kept_path(p, KEPT_CLIENT_KEY, kept));
+    if (!setup_exists(kept)) {
+        return ERR_OK;
+    }
+    TRY(setup_make_state(p));
+    TRY(kit_make_parent(gateway_beside(p->state, "client/client.key", live)));
+    return setup_copy(kept, live, "key than the kit");
+}
+
+static enum err restore_client(const struct setup_plan *p, const struct gateway_config *c)
+{
+    char kept[PATH_MAX];
+    TRY(kept_path(p, KEPT_CLIENT_KEY, kept));
     for (size_t i = 0; i < c->mount_count && setup_exists(kept); i++) {
         if (has_own_client(p, &c->mounts[i])) {
-            TRY(setup_make_state(p));
-            TRY(kit_make_parent(gateway_beside(p->state, "client/client.key", live)));
-            TRY(setup_copy(kept, live, "key than the kit"));
+            TRY(setup_kit_client_key(p));
             return setup_register_again(p, &c->mounts[i]);
         }
     }
@@ -361,5 +380,11 @@ enum err setup_kit_restore(const struct setup_plan *p, struct gateway_config *c)
     }
     setup_kmip_client(p, c->kmip.name, &kmip);
     TRY(setup_kmip_make_state(&kmip.plan));
-    return restore_client(&kmip.plan, c);
+    const enum err e = restore_client(&kmip.plan, c);
+    if (e == ERR_REFUSED) {
+        log_error("to restore the gateway without KMIP, move %s" GATEWAY_KMIP_SUFFIX " away, and "
+                  "the kit's " KIT_GATEWAYS "/%s/" KEPT_CONFIG GATEWAY_KMIP_SUFFIX " too",
+                  p->config_path, p->name);
+    }
+    return e;
 }

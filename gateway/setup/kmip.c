@@ -29,8 +29,9 @@
 
 struct kmip_plan {
     struct setup_plan *p;
-    const char *keyring; /* NULL unless an option asks for KMIP */
-    char path[PATH_MAX]; /* of the settings */
+    const char *keyring;                           /* NULL unless an option asks for KMIP */
+    char twin[GATEWAY_NAME], shared[GATEWAY_NAME]; /* a gateway in the kit, and its KMIP keyring */
+    char path[PATH_MAX];                           /* of the settings */
     char host[LIMIT_ADDRESS], address[LIMIT_ADDRESS], listen[LIMIT_ADDRESS];
     char key[PATH_MAX], certificate[PATH_MAX];
 };
@@ -88,11 +89,11 @@ enum err setup_kmip_make_state(const struct setup_plan *client)
     return ERR_OK;
 }
 
-static enum err add_client(const struct setup_plan *p)
+static enum err add_client(const struct setup_plan *p, const char *keyring)
 {
     struct setup_kmip_client client;
     struct setup_options o = *p->o;
-    char pin[PATH_MAX];
+    char path[PATH_MAX];
     if (o.passed_count == LIMIT_SETUP_ARGUMENTS) {
         log_error("give fewer --policy options");
         return ERR_CONFIG;
@@ -101,8 +102,12 @@ static enum err add_client(const struct setup_plan *p)
     o.pin_file = o.kmip_pin_file;
     setup_kmip_client(p, p->name, &client);
     client.plan.o = &o;
-    client.plan.keyring = setup_kmip_keyring(&o);
+    client.plan.keyring = keyring;
     enum err e = setup_kmip_make_state(&client.plan);
+    if (e == ERR_OK && o.kit != NULL &&
+        !setup_exists(gateway_beside(client.state, "client", path))) {
+        e = setup_kit_client_key(&client.plan); /* the gateway was restored while KMIP was off */
+    }
     if (e == ERR_OK) {
         e = setup_add_client(&client.plan, PIN_FILE);
     }
@@ -112,7 +117,7 @@ static enum err add_client(const struct setup_plan *p)
                   "--kmip-keyring names another");
     }
     TRY(e);
-    return setup_share(p, gateway_beside(p->config_path, PIN_FILE, pin), 0640);
+    return setup_share(p, gateway_beside(p->config_path, PIN_FILE, path), 0640);
 }
 
 /* -- the address and the certificate -- */
@@ -219,7 +224,7 @@ static enum err choose_certificate(struct kmip_plan *x, const struct gateway_con
         (void)gateway_beside(plan.config_path, OWN_CERTIFICATE, x->certificate);
         return ERR_OK;
     }
-    if (!fits) {
+    if (!fits && setup_exists(x->certificate)) {
         log_warn("%s lacks the extended key usage serverAuth, which some KMIP clients demand",
                  x->certificate);
     }
@@ -231,6 +236,16 @@ static enum err make_certificate(const struct kmip_plan *x)
     struct setup_plan plan = *x->p;
     (void)snprintf(plan.host, sizeof plan.host, "%s", x->host);
     return setup_certificate_make(&plan, (struct x509_files){ x->key, x->certificate });
+}
+
+/* A certificate that was removed to replace its key is missing, or lacks the name for KMIP. */
+static enum err mend_certificate(struct kmip_plan *x, const struct gateway_config *c)
+{
+    if (setup_certificate_names(c->kmip.certificate, x->host)) {
+        return ERR_OK;
+    }
+    TRY(choose_certificate(x, c));
+    return make_certificate(x);
 }
 
 /* -- the settings -- */
@@ -294,7 +309,7 @@ static enum err create(struct kmip_plan *x, const struct gateway_config *c)
     const struct gateway_mount_config *mount = NULL;
     TRY(choose_mount(x, c, &mount));
     if (mount == NULL) {
-        TRY(add_client(x->p));
+        TRY(add_client(x->p, x->keyring));
     }
     TRY(make_certificate(x));
     TRY(setup_request_restart(x->p));
@@ -312,6 +327,54 @@ static enum err move(const struct kmip_plan *x)
     log_warn("KMIP has moved to %s; 'ringkeep app add NAME --kmip' prints an application's new "
              "settings",
              x->address);
+    return ERR_OK;
+}
+
+/* -- the other gateways -- */
+
+/* Returns "" if the gateway does not serve KMIP. */
+static const char *served_keyring(const struct gateway_config *c)
+{
+    for (const struct gateway_mount_config *m = c->mounts; m < c->mounts + c->mount_count; m++) {
+        if (strcmp(m->name, c->kmip.mount) == 0) {
+            return m->keyring;
+        }
+    }
+    return "";
+}
+
+static enum err note_twin(void *arg, const char *name, const struct gateway_config *c)
+{
+    struct kmip_plan *x = arg;
+    for (size_t i = 0; i < x->p->twin_count && x->twin[0] == '\0'; i++) {
+        if (c->kmip.applications && strcmp(name, x->p->twins[i].name) == 0) {
+            memcpy(x->twin, x->p->twins[i].name, sizeof x->twin);
+            (void)snprintf(x->shared, sizeof x->shared, "%s", served_keyring(c));
+        }
+    }
+    return ERR_OK;
+}
+
+/* Gateways share their applications only through the keyring. */
+static enum err follow_twin(struct kmip_plan *x)
+{
+    const struct setup_options *o = x->p->o;
+    if (x->p->twin_count > 0) {
+        TRY(setup_kit_each(o->kit, note_twin, x));
+    }
+    if (x->twin[0] == '\0') {
+        return ERR_OK;
+    }
+    if (x->keyring == NULL) {
+        (void)printf("Note: the gateway '%s' also serves KMIP. Add --kmip to serve it here too.\n",
+                     x->twin);
+    } else if (o->kmip_keyring == NULL) {
+        x->keyring = x->shared;
+    } else if (strcmp(x->keyring, x->shared) != 0) {
+        log_warn("the gateway '%s' serves KMIP from the keyring '%s', so its applications cannot "
+                 "use this one",
+                 x->twin, x->shared);
+    }
     return ERR_OK;
 }
 
@@ -344,14 +407,12 @@ static enum err check_existing(const struct setup_plan *p, const struct gateway_
                   p->config_path);
         return ERR_CONFIG;
     }
-    for (const struct gateway_mount_config *m = c->mounts; m < c->mounts + c->mount_count; m++) {
-        if (p->o->kmip_keyring != NULL && strcmp(m->name, k->mount) == 0 &&
-            strcmp(m->keyring, p->o->kmip_keyring) != 0) {
-            log_error("KMIP serves the keyring '%s', and another would cut its applications off "
-                      "from their keys; omit --kmip-keyring",
-                      m->keyring);
-            return ERR_CONFIG;
-        }
+    if (k->applications && p->o->kmip_keyring != NULL &&
+        strcmp(served_keyring(c), p->o->kmip_keyring) != 0) {
+        log_error("KMIP serves the keyring '%s', and another would cut its applications off from "
+                  "their keys; omit --kmip-keyring",
+                  served_keyring(c));
+        return ERR_CONFIG;
     }
     return ERR_OK;
 }
@@ -359,6 +420,9 @@ static enum err check_existing(const struct setup_plan *p, const struct gateway_
 enum err setup_kmip(struct setup_plan *p, struct gateway_config *c, const char *old_url)
 {
     struct kmip_plan x = { .p = p, .keyring = setup_kmip_keyring(p->o) };
+    if (c->kmip.mount[0] == '\0') {
+        TRY(follow_twin(&x));
+    }
     if (x.keyring == NULL && !c->kmip.applications) {
         return ERR_OK;
     }
@@ -366,7 +430,7 @@ enum err setup_kmip(struct setup_plan *p, struct gateway_config *c, const char *
     TRY(check_existing(p, c));
     TRY(choose_address(&x, c, old_url));
     if (strcmp(x.address, c->kmip.address) == 0) {
-        return ERR_OK;
+        return mend_certificate(&x, c);
     }
     TRY(check_port(&x, c));
     TRY(choose_certificate(&x, c));

@@ -109,12 +109,10 @@ static enum err pack_gateway(void *arg, const char *name, const struct gateway_c
     char directory[NAME_MAX + sizeof KIT_GATEWAYS "//"];
     (void)snprintf(directory, sizeof directory, KIT_GATEWAYS "/%s/", name);
     TRY(pack_directory(x->kit, directory, x->files));
-    if (c->kmip.applications) {
-        char client[LIMIT_LABEL + 1];
-        setup_kmip_client_name(c->kmip.name, client);
-        (void)snprintf(directory, sizeof directory, KIT_GATEWAYS "/%s/", client);
-        TRY(pack_directory(x->kit, directory, x->files));
-    }
+    char client[LIMIT_LABEL + 1];
+    setup_kmip_client_name(c->kmip.applications ? c->kmip.name : name, client);
+    (void)snprintf(directory, sizeof directory, KIT_GATEWAYS "/%s/", client);
+    TRY(pack_directory(x->kit, directory, x->files));
     for (size_t i = 0; i < c->mount_count; i++) {
         TRY(pack_password(x, c->mounts[i].keyring, c->mounts[i].role));
     }

@@ -139,6 +139,8 @@ enum err setup_kit_check(const struct setup_plan *p) MUST_USE;
 bool setup_kit_is_read_only(const struct setup_plan *p);
 /* Refuses a kit whose instructions name another cluster than the client's. */
 enum err setup_kit_check_cluster(const struct setup_plan *p, const char *client) MUST_USE;
+/* Brings back the key of the plan's client, if the kit has one. */
+enum err setup_kit_client_key(const struct setup_plan *p) MUST_USE;
 enum err setup_kit_find_twins(struct setup_plan *p, const char *keyring) MUST_USE;
 /* Visits the kit's gateways in the order of their names. */
 typedef enum err (*setup_kept_cb)(void *arg, const char *name, const struct gateway_config *c);

@@ -11,6 +11,8 @@
 
 #include "base/address.h"
 #include "base/config.h"
+#include "base/crypt/x509_chain.h"
+#include "base/crypt/x509_sign.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "base/syserr.h"
@@ -230,10 +232,9 @@ static bool has_other_use(const struct review *r)
            setup_exists(gateway_beside(r->config_path, "ringkeep.conf", path));
 }
 
-static void look_without_ca(struct review *r)
+static void look_without_ca(struct review *r, const char *certificate)
 {
     BUF_SCOPED system = { 0 };
-    const char *certificate = r->config->transit.certificate;
     if (setup_read_trusted(FETCH_SYSTEM_CAS, &system) != ERR_OK ||
         x509_server_flaw(certificate, buf_bytes(&system)) != NULL) {
         log_warn("looked at %s: this machine's CAs do not verify it, and applications get no CA; "
@@ -247,13 +248,12 @@ static void look_without_ca(struct review *r)
     }
 }
 
-static bool look_at_chain(struct review *r)
+static bool look_at_chain(struct review *r, const char *certificate)
 {
-    const char *certificate = r->config->transit.certificate;
     const enum err e = setup_read_trusted(r->ca, &r->trusted);
     r->has_ca = e == ERR_OK;
     if (e == ERR_NOTFOUND) {
-        look_without_ca(r);
+        look_without_ca(r, certificate);
         return true;
     }
     if (e != ERR_OK) {
@@ -275,8 +275,34 @@ static bool look_at_chain(struct review *r)
     return flaw == NULL;
 }
 
+/* KMIP applications get a self-signed certificate itself in place of the CAs. */
+static void look_at_kmip(struct review *r, bool with_chain)
+{
+    const struct gateway_kmip_config *k = &r->config->kmip;
+    BUF_SCOPED der = { 0 };
+    if (!k->applications || x509_cert_read(k->certificate, &der) != ERR_OK ||
+        address_split(k->address, r->host, sizeof r->host, &r->port) != ERR_OK) {
+        return;
+    }
+    if (with_chain && !x509_cert_signed_by(buf_bytes(&der), buf_bytes(&der))) {
+        (void)snprintf(r->ca, sizeof r->ca, "%s", k->ca);
+        (void)look_at_chain(r, k->certificate);
+        buf_drop(&r->trusted);
+    }
+    if (!x509_cert_names(buf_bytes(&der), r->host)) {
+        log_line(problem(r, true), 0,
+                 "looked at %s: it is not valid for %s, the address that KMIP applications get; "
+                 "replace it, or repeat setup with the right --kmip-address",
+                 k->certificate, r->host);
+    }
+}
+
 static void review(struct review *r, bool is_running)
 {
+    const struct gateway_config *c = r->config;
+    look_at_kmip(
+        r, strcmp(c->kmip.certificate, c->transit.certificate) != 0 ||
+               strcmp(c->kmip.ca, gateway_beside(r->config_path, GATEWAY_CA_FILE, r->ca)) != 0);
     if (r->config->transit.listen[0] == '\0') {
         return;
     }
@@ -284,7 +310,7 @@ static void review(struct review *r, bool is_running)
     (void)gateway_beside(r->config_path, GATEWAY_CA_FILE, r->ca);
     (void)gateway_url(r->config, r->url);
     r->is_stated = r->config->transit.url[0] != '\0' || strcmp(r->url, r->known.own) == 0;
-    bool fits = look_at_chain(r);
+    bool fits = look_at_chain(r, r->config->transit.certificate);
     if (gateway_url_split(r->url, r->host, &r->port)) {
         fits = look_at_name(r) && fits;
     } else {
@@ -304,6 +330,11 @@ static void review(struct review *r, bool is_running)
 void setup_trust_warn(const char *config_path, const struct gateway_config *c)
 {
     review(&(struct review){ .config_path = config_path, .config = c }, false);
+}
+
+void setup_trust_warn_kmip(const char *config_path, const struct gateway_config *c)
+{
+    look_at_kmip(&(struct review){ .config_path = config_path, .config = c }, true);
 }
 
 enum err setup_trust_check(const char *config_path, const struct gateway_config *c, bool is_running)

@@ -25,6 +25,7 @@ enum err setup_read_trusted(const char *path, struct buf *text) MUST_USE;
 
 /* Looks at the files, and logs a warning for each problem. */
 void setup_trust_warn(const char *config_path, const struct gateway_config *c);
+void setup_trust_warn_kmip(const char *config_path, const struct gateway_config *c);
 /* Also connects to the gateways if this one runs, and logs each step. ERR_CONFIG: an application
  * would refuse a certificate. A gateway that cannot be reached is only a warning. */
 enum err setup_trust_check(const char *config_path,

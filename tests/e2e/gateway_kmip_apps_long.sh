@@ -112,6 +112,7 @@ t "issuer.crt verifies that certificate" openssl verify -x509_strict -purpose ss
 as_file array array/client.crt && as_file appliance
 t "the device connects with its own key" pykmip array.py 'create(kmip)'
 t "a repeated request changes nothing" refused_text 0 'nothing to change' app add array array.csr
+t "the lines say that the directory lacks the key" refused_text 0 'has its own key' app add array array.csr
 t "an unregistered certificate is refused" unknown appliance.py
 { printf '\xef\xbb\xbf' && sed 's/$/\r/' appliance.key appliance.crt; } >saved.pem
 t "a certificate for servers is taken from a file with a BOM and its key" app add appliance saved.pem
@@ -165,6 +166,26 @@ t "the other gateway knows the new address" is "$(app list --json | json '" ".jo
 gateway_stop gateway2
 t "the second gateway is retired" gateway gateway kmip-retire 127.0.0.3
 t "the lines omit it" is "$(app add db --out db2 | grep -c 127.0.0.3)" 0
+rm gateway2/gateway.conf.kmip
+t "setup says that another gateway serves KMIP" refused_text 0 "'gateway-gateway' also serves KMIP" gateway_setup gateway2 2 --kit kit --no-start
+rm -r gateway2
+restores_plain() { gateway_setup gateway2 2 --kit kit --restore --tokens keep >restored && cat restored && ! grep KMIP restored; }
+t "a restore leaves KMIP off if it was turned off" restores_plain
+t "setup warns of another KMIP keyring than the other gateway's" refused_text 0 "serves KMIP from the keyring 'kmip'" \
+    kmip_setup gateway2 2 --kit kit --kmip-keyring apart
+gateway_stop gateway2 && mv kit/gateways/gateway-gateway first.kept
+t "a further gateway is set up without naming the KMIP keyring" gateway_setup gateway3 3 --kit kit --kmip-address "127.0.0.4:$KMIP_PORT" --no-start
+t "it takes the keyring of the kit's other gateway" grep -x 'keyring = apart' gateway3/gateway.conf.kmip
+mv first.kept kit/gateways/gateway-gateway
+
+# -- the gateway's certificate --
+rm gateway3/tls.{key,crt}
+t "setup replaces the gateway's key" gateway_setup gateway3 3 --kit kit --no-start
+t "the new certificate has the name for KMIP" refused_text 0 'does match' openssl x509 -in gateway3/tls.crt -noout -checkip 127.0.0.4
+issue foreign foreign basicConstraints=critical,CA:TRUE && issue server foreign subjectAltName=IP:127.0.0.9
+sed -i 's|= tls\.|= ../server.|' gateway3/gateway.conf.kmip
+t "check fails if applications would not trust KMIP's certificate" refused_text 2 'server.crt: it does not verify with' gateway gateway3 check
+AT=gateway3 t "add warns if that certificate lacks the address" refused_text 0 'not valid for 127.0.0.4, the address that KMIP' app add wary
 
 # -- a [kmip] section with a CA below a company's root --
 for ca in root storage staff; do issue $ca root basicConstraints=critical,CA:TRUE; done
@@ -187,6 +208,11 @@ t "without the section, setup uses the mounted keyring" kmip_setup gateway 1 --k
 t "the client does not silently lose its keys" refused_text 6 'subject CN=legacy still owns' app add legacy legacy.chain
 t "--adopt-keys registers the client" app add legacy legacy.chain --adopt-keys
 t "the client has its key" pykmip legacy.py 'assert len(kmip.locate()) == 1'
+{ sed '/^\[kmip\]/,$d' gateway/gateway.conf && printf '%s\n' '[kmip]' 'listen = 127.0.0.1:1' 'mount = old'; } >gateway/section.conf
+t "a [kmip] section takes an application's objects back" "$BUILD/ringkeep-gateway" --config gateway/section.conf kmip-assign app:legacy --owner legacy.crt
+t "a repeated add warns of the subject's objects" refused_text 0 'CN=legacy owns objects' app add legacy legacy.chain
+t "a repeated add adopts them" refused_text 0 'keys adopt: CN=legacy' app add legacy legacy.chain --adopt-keys
+t "the client has its key again" wait_ok 30 "the new owner" pykmip legacy.py 'assert len(kmip.locate()) == 1'
 
 # -- without a majority --
 ready() { curl -sSf -m 60 "http://127.0.0.1:$((BASE + 1798))/ready?protocol=kmip"; }

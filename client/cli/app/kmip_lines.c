@@ -171,7 +171,7 @@ json_t *app_kmip_lines(const json_t *reply, const char *directory)
 {
     const struct program *p = program_of(reply);
     json_auto_t *lines = json_array();
-    char *text = NULL;
+    char *text = NULL, path[CLI_PATH];
     size_t size = 0;
     FILE *out = open_memstream(&text, &size);
     if (out == NULL) {
@@ -179,6 +179,12 @@ json_t *app_kmip_lines(const json_t *reply, const char *directory)
     }
     if (p != NULL) {
         put_omitted(out, reply, p);
+    }
+    if (app_has_file(directory, "client.crt", path) &&
+        !app_has_file(directory, "client.key", path)) {
+        (void)fputs("# The application has its own key; name that in place of client.key, or with "
+                    "the certificate in place of client.pem.\n",
+                    out);
     }
     for (const char *c = p != NULL ? p->text : ""; *c != '\0'; c++) {
         if (*c == '@') {
