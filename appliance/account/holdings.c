@@ -282,7 +282,7 @@ static void describe_target(const struct admin_request *r,
     }
     if (key[0] == '\0' && approval_id_is_set(t->object_id)) {
         key = hex_from(bytes_of(t->object_id, ID_SIZE), object_id);
-    } else if (!shell_word_is_plain(key) || strlen(key) > LIMIT_NAME) {
+    } else if (key[0] != '\0' && (!shell_word_is_plain(key) || strlen(key) > LIMIT_NAME)) {
         key = "NAME";
     }
     (void)snprintf(out, size, " --keyring %.32s%s%.64s", keyring, key[0] != '\0' ? " --key " : "",
