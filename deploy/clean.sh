@@ -16,7 +16,7 @@ is_trial() { [ -e "$(pin demo)" ] && [ -e "$(pin so-m1)" ] && { is_trial_member 
 
 remove_gateway() {
     grep -qsx 'keyring = "\?demo"\?' "$1/gateway.conf" || return 0
-    rm -f -- "$1"/{gateway.{conf,log,pid},access.log,env,token,ca.{crt,key},tls.{crt,key}}
+    rm -f -- "$1"/{gateway.{conf,known,log,pid},access.log,env,token,{ca,gateway-ca,tls}.{crt,key}}
     rmdir -- "$1" 2>/dev/null || true
 }
 
