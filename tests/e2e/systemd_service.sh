@@ -161,6 +161,8 @@ Environment=$(tpm_at "$1")
 PrivateNetwork=no
 RestrictAddressFamilies=AF_INET AF_INET6
 END
+    # Without the kernel's resource manager, earlier decryptions leave their sessions in the TPM.
+    on m1 sh -ec "for kind in -l -s -t; do tpm2_flushcontext --tcti swtpm:port=$1 \$kind; done"
     on m1 systemctl restart ringkeep-authorize-check.service
 }
 unsealing() { on "$1" ringkeep --json status --production | json '[r["result"] + " " + r["problem"] for r in d["rows"] if r["check"] == "auto-unseal"][0]'; }
