@@ -71,7 +71,10 @@ static void try_request(struct bytes input)
 static void try_path_and_policy(const char *text)
 {
     static const struct gateway_mount_config config = { .name = "transit" };
-    static struct gateway gateway = { .mounts = { { .config = &config } }, .mount_count = 1 };
+    static const struct gateway_config settings = { .transit_mounts = 1 };
+    static struct gateway gateway = { .config = &settings,
+                                      .mounts = { { .config = &config } },
+                                      .mount_count = 1 };
     static struct api api = { .gateway = &gateway };
     struct http_request request = { .method = HTTP_METHOD_PUT, .path = text, .query = "" };
     struct call call = { .api = &api, .request = &request };
