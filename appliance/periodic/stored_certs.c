@@ -463,7 +463,10 @@ void stored_certs_want(struct stored_certs *s)
 
 struct kmip_expiry stored_certs_kmip(const struct stored_certs *s)
 {
-    return s == NULL ? (struct kmip_expiry){ .count = 0 } : s->kmip;
+    if (s == NULL) {
+        return (struct kmip_expiry){ .count = 0 };
+    }
+    return s->kmip;
 }
 
 enum err stored_certs_open(struct appliance *a)

@@ -148,13 +148,12 @@ static enum err edit(struct buf *text, const struct lookup *l, const char *value
 {
     BUF_SCOPED old = *text;
     char lines[PATH_MAX + 128];
-    size_t begin = old.size, end = old.size;
+    const size_t begin = l->line == 0 ? old.size : line_start(&old, l->line);
+    const size_t end = l->line == 0 ? old.size : line_start(&old, l->line + 1);
     if (l->line == 0) {
         (void)snprintf(lines, sizeof lines, "\n[%s]\n%s = %s\n", l->section, l->key, value);
     } else {
         (void)snprintf(lines, sizeof lines, "%s = %s\n", l->key, value);
-        begin = line_start(&old, l->line);
-        end = line_start(&old, l->line + 1);
     }
     *text = (struct buf){ 0 };
     TRY(buf_append(text, bytes_of(old.data, begin), SETUP_FILE_MAX));
