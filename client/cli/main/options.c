@@ -140,6 +140,20 @@ static enum err set_value(struct cli *s, const char *name, const char **field)
     return ERR_OK;
 }
 
+static enum err take_flag(struct cli_options *o, int option)
+{
+    switch (option) {
+#define OPTION(...)
+#define LIST(...)
+#define FLAG(name, field, scope, help)                                                             \
+    case OPTION_##field:                                                                           \
+        o->field = true;                                                                           \
+        return ERR_OK;
+#include "client/cli/options.def"
+        default: return ERR_USAGE;
+    }
+}
+
 static enum err take_option(struct cli *s, const struct table *t, int option)
 {
     struct cli_options *o = &s->options;
@@ -150,15 +164,12 @@ static enum err take_option(struct cli *s, const struct table *t, int option)
 #define OPTION(name, field, scope, help)                                                           \
     case OPTION_##field:                                                                           \
         return set_value(s, name, &o->field);
-#define FLAG(name, field, scope, help)                                                             \
-    case OPTION_##field:                                                                           \
-        o->field = true;                                                                           \
-        return ERR_OK;
+#define FLAG(...)
 #define LIST(name, field, scope, help)                                                             \
     case OPTION_##field:                                                                           \
         return add_to(s, name, o->field, &o->field##_count);
 #include "client/cli/options.def"
-        default: return ERR_USAGE;
+        default: return take_flag(o, option);
     }
 }
 

@@ -224,7 +224,7 @@ static void mark_logs(const struct setup *x, struct start *w)
 static void read_logs(const struct setup *x, const struct start *w, struct buf *text)
 {
     if (setup_has_systemd(x)) {
-        (void)setup_capture((const char *const[]){ "journalctl", "--unit=" SERVICE, w->since,
+        (void)setup_capture((const char *const[]){ "journalctl", "--unit", SERVICE, w->since,
                                                    "--output=cat", "--no-pager", NULL },
                             text);
         return;
