@@ -67,9 +67,13 @@ def of_file(name: str) -> Iterator[tuple[int, str, str]]:
                 yield code.count("\n", 0, call.start()) + 1, argument, problem
 
 
-def main() -> int:
+def sources() -> list[str]:
     tracked = subprocess.run(["git", "ls-files", *PRODUCT], capture_output=True, text=True, check=True).stdout.split()
-    names = sys.argv[1:] or [name for name in tracked if name.endswith(".c") and not name.startswith(HELP)]
+    return [name for name in tracked if name.endswith(".c") and not name.startswith(HELP)]
+
+
+def main() -> int:
+    names = sys.argv[1:] or sources()
     rows = [line.split(" | ") for line in Path(EXCEPTIONS).read_text(encoding="utf-8").splitlines() if line[:1] != "#"]
     allowed = {(name, argument) for name, argument, _ in rows if name in names}
     found = [(name, *finding) for name in names for finding in of_file(name)]
