@@ -149,6 +149,11 @@ static void read_queue(struct forwarding *f, const char *path, uint64_t now_s)
 static bool leaves_records_unread(struct forwarding *f, const struct appliance *a)
 {
     struct stat st;
+    /* A restart resets the count, and hides what rsyslog read after its last statistics. */
+    if (lstat(RUNNING "rsyslog.service", &st) == 0 && (uint64_t)st.st_mtime > f->grew_s) {
+        f->grew_s = (uint64_t)st.st_mtime;
+        f->unread_s = 0;
+    }
     if (f->unread_s == 0 && a->audit != NULL &&
         stat(audit_export_status(a->audit)->file, &st) == 0 && st.st_size > 0 &&
         (uint64_t)st.st_mtime > f->grew_s + 1) {
