@@ -20,10 +20,10 @@ newer() { # repacks the packages with a higher Debian revision
 t "the packages are repacked with a newer version" newer
 
 # -- three machines -------------------------------------------------------------------------
-page() { # page PREFIX: prints the command block in docs/operations that starts with PREFIX
+page() { # page PREFIX: prints the command block in docs/operations that starts with PREFIX, with continued lines joined
     awk -v first="$1" '/^```sh/ { inside = 1; text = ""; next }
         /^```/ { if (inside && index(text, first) == 1) printf "%s", text; inside = 0 }
-        inside { text = text $0 "\n" }' "$here"/docs/operations/{install,accounts,restart-and-unseal,gateway}.md
+        inside { end = sub(/\\$/, "") ? "" : "\n"; text = text $0 end }' "$here"/docs/operations/{install,accounts,restart-and-unseal,gateway}.md
 }
 install_on() { # install_on MACHINE PACKAGE_SET: only the packages that a member needs
     on "$1" sh -c "cd /packages/$2 && apt-get install ./ringkeep_*.deb ./ringkeep-client_*.deb" 2>&1
