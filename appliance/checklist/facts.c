@@ -131,7 +131,7 @@ static void take_remarks(const Ringkeep__MemberFacts *m, struct facts *f)
     for (size_t i = 0; i < m->n_passed; i++) {
         const enum check_id id = check_named(bytes_of_text(m->passed[i]));
         if (id != CHECK_COUNT) {
-            f->own[id].passes = true;
+            f->own[id].passes = f->own[id].is_set_up = true;
         }
     }
     for (size_t i = 0; i < m->n_remarks; i++) {

@@ -27,6 +27,8 @@ enum check_id {
 void check_append(char *text, size_t capacity, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 #define CHECK_APPEND(array, ...) check_append(array, sizeof(array), __VA_ARGS__)
+/* Appends the member's name to a list with commas. */
+void check_append_name(char list[CHECKLIST_NAMES], const struct cluster_member *m);
 
 /* -- facts.c, survey.c -- */
 
@@ -35,7 +37,7 @@ struct remark {
     bool passes;
     bool unknown;                   /* it could not find out, which is neither pass nor finding */
     bool early;                     /* it fails, but too soon after the start to be a lapse */
-    bool is_set_up;                 /* despite `problem` or `unknown`; see put_remarks */
+    bool is_set_up;                 /* the protection exists, even if it fails; see put_remarks */
     char problem[CHECKLIST_REMARK]; /* the judge continues it with " on MEMBERS" */
     char fix[CHECKLIST_REMARK], examined[CHECKLIST_REMARK];
 };
@@ -212,6 +214,7 @@ struct verdict {
     char members[CHECKLIST_NAMES], problem[CHECKLIST_TEXT], fix[CHECKLIST_TEXT];
     char examined[CHECKLIST_TEXT];
     char fix_on[CHECKLIST_NAMES]; /* if the fix is for only some of `members` */
+    bool fix_is_stated;           /* it comes from a member's remark, and not from checks.def */
 };
 
 struct check {

@@ -54,6 +54,11 @@ void check_append(char *text, size_t capacity, const char *format, ...)
     va_end(arguments);
 }
 
+void check_append_name(char list[CHECKLIST_NAMES], const struct cluster_member *m)
+{
+    check_append(list, CHECKLIST_NAMES, "%s%s", list[0] == '\0' ? "" : ", ", m->name);
+}
+
 const struct facts *verdict_facts(struct verdict *v, const struct evidence *e, unsigned i)
 {
     v->incomplete = v->incomplete || e->facts[i] == NULL;
@@ -62,7 +67,7 @@ const struct facts *verdict_facts(struct verdict *v, const struct evidence *e, u
 
 void verdict_member(struct verdict *v, const struct cluster_member *m)
 {
-    CHECK_APPEND(v->members, "%s%s", v->members[0] == '\0' ? "" : ", ", m->name);
+    check_append_name(v->members, m);
     v->found = true;
 }
 

@@ -61,7 +61,7 @@ static bool next_group(const struct evidence *e,
             g->is_only = false;
             continue;
         }
-        CHECK_APPEND(g->members, "%s%s", g->text == NULL ? "" : ", ", e->member[i].name);
+        check_append_name(g->members, &e->member[i]);
         g->text = text;
         g->taken[i] = true;
     }
@@ -75,13 +75,15 @@ static void add_fix(const struct evidence *e, struct verdict *v, remark_part pro
         if (e->facts[i] == NULL || problem(e->facts[i], v->id) == NULL) {
             continue;
         }
-        const char *fix = or_usual(e->facts[i]->own[v->id].fix, check_at(v->id)->fix);
+        const char *stated = e->facts[i]->own[v->id].fix;
+        const char *fix = or_usual(stated, check_at(v->id)->fix);
         verdict_member(v, &e->member[i]);
         if (v->fix[0] == '\0') {
             verdict_fix(v, "%s", fix);
+            v->fix_is_stated = stated[0] != '\0';
         }
         if (strcmp(v->fix, fix) == 0) {
-            CHECK_APPEND(v->fix_on, "%s%s", v->fix_on[0] == '\0' ? "" : ", ", e->member[i].name);
+            check_append_name(v->fix_on, &e->member[i]);
         }
     }
 }

@@ -37,7 +37,7 @@ void judge_mtk(const struct evidence *e, struct verdict *v)
 void judge_auditor(const struct evidence *e, struct verdict *v)
 {
     judge_each(e, v);
-    if (v->found && strcmp(v->fix, check_at(v->id)->fix) != 0) {
+    if (v->fix_is_stated) {
         v->where = FIX_THERE;
     }
 }
@@ -54,19 +54,14 @@ void judge_core_user(const struct evidence *e, struct verdict *v)
     }
 }
 
-/* A member states a problem only for an Auditor that exists. */
-static bool has_auditor(const struct facts *f)
-{
-    return f->own[CHECK_AUDITOR].passes || f->own[CHECK_AUDITOR].problem[0] != '\0';
-}
-
 void judge_cluster_auditor(const struct evidence *e, struct verdict *v)
 {
     judge_each(e, v);
     v->differs = false;
     for (unsigned i = 0; i < e->count && v->found; i++) {
         const struct facts *f = e->facts[i];
-        v->differs |= f != NULL && has_auditor(f) && f->own[CHECK_CLUSTER_AUDITOR].passes;
+        v->differs |=
+            f != NULL && f->own[CHECK_AUDITOR].is_set_up && f->own[CHECK_CLUSTER_AUDITOR].passes;
     }
     if (v->differs) {
         v->problem[0] = v->fix[0] = '\0';
