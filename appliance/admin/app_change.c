@@ -38,7 +38,9 @@ static bool find_application(struct admin_request *r,
         if (g->assigns) {
             return true;
         }
-        admin_fail(r, ERR_NOTFOUND, "no application has this name: see ringkeep app list");
+        admin_fail(r, ERR_NOTFOUND,
+                   "no application has this name: see ringkeep app list; for a KMIP application, "
+                   "repeat the command with --kmip on a gateway's machine");
         return false;
     }
     g->assigns = passwords_last_login(view, bytes_of(g->login.keyring_id, ID_SIZE), g->holder,

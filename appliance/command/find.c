@@ -127,7 +127,13 @@ bool admin_find_client(struct admin_request *r,
     if (admin_find_is_client(view, text, spki_hash)) {
         return true;
     }
-    admin_fail(r, ERR_NOTFOUND, "no such client: see ringkeep client list");
+    if (bytes_start_with(bytes_of_text(r->row->command), "app ")) {
+        admin_fail(r, ERR_NOTFOUND,
+                   "no such client: see ringkeep app list; for a KMIP or transit application, "
+                   "repeat the command with --kmip or --transit on a gateway's machine");
+    } else {
+        admin_fail(r, ERR_NOTFOUND, "no such client: see ringkeep client list");
+    }
     return false;
 }
 

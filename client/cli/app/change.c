@@ -83,7 +83,8 @@ static enum err find_keyring(struct change *c)
     if (e == ERR_NOTFOUND && keyring == NULL) {
         return cli_error(
             s, e,
-            "%s is not in 'ringkeep app list'; if it was removed, name its keyring with --keyring",
+            "%s is not in 'ringkeep app list'; if it was removed, name its keyring with --keyring; "
+            "for a KMIP application, repeat the command with --kmip on a gateway's machine",
             app->name);
     }
     TRY(cli_report(s, e, &f));
