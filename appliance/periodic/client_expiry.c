@@ -2,11 +2,9 @@
 /* Scans client certificates incrementally for those that expire soon. */
 #include "appliance/periodic/client_expiry.h"
 
-#include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "appliance/periodic/stored_certs.h"
 #include "base/clock.h"
 #include "base/crypt/x509.h"
 #include "keyring/store/query.h"
@@ -45,9 +43,6 @@ static enum err take_chunk(struct expiry *e, const struct appliance *a)
         TRY(store_cursor_next(cursor, &key, &value));
         TRY(rows_unpack(STORE_CLIENTS, value, &row));
         note(&e->found, row, clock_wall_s(a->clock));
-        if (fnmatch("gateway-*", row->name, 0) == 0 || fnmatch("*-kmip", row->name, 0) == 0) {
-            stored_certs_want(a->stored_certs); /* a gateway may have KMIP applications */
-        }
     }
     TRY(store_cursor_next(cursor, &key, &value));
     memcpy(e->next, key.data, sizeof e->next);

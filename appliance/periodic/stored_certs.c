@@ -38,7 +38,6 @@ struct stored_certs {
     unsigned steps; /* in this second */
     size_t ending;
     struct kmip_expiry kmip;
-    bool wanted; /* passes run although the member is not monitored */
     /* The current pass. */
     struct stored_keyring *at; /* NULL before the first keyring */
     bool reads;                /* `at` is not finished */
@@ -424,9 +423,8 @@ static void run(struct stored_certs *s)
 
 void stored_certs_round(struct stored_certs *s)
 {
-    const bool is_monitored = s->a->counts != NULL;
     s->steps = 0;
-    if ((is_monitored || s->wanted) && clock_mono_ms(s->a->clock) >= s->due_ms) {
+    if (clock_mono_ms(s->a->clock) >= s->due_ms) {
         s->begun = s->ended + 1;
     }
     run(s);
@@ -452,13 +450,6 @@ const struct stored_keyring *stored_certs_first(const struct stored_certs *s)
 size_t stored_certs_ending(const struct stored_certs *s)
 {
     return s == NULL ? 0 : s->ending;
-}
-
-void stored_certs_want(struct stored_certs *s)
-{
-    if (s != NULL) {
-        s->wanted = true;
-    }
 }
 
 struct kmip_expiry stored_certs_kmip(const struct stored_certs *s)

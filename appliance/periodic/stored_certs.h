@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tracks the certificates that keyrings hold as public objects, for `cert expiry`, `app show` and
- * the metrics. The core opens those without a login. Nothing is written: a keyring is read once
- * after the daemon starts, and from then on only its changes are. Loop thread. */
+/* Tracks the certificates that keyrings hold as public objects, for `cert expiry`, `app show`,
+ * `status` and the metrics. The core opens those without a login. Nothing is written: a keyring is
+ * read once after the daemon starts, and from then on only its changes are. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_PERIODIC_STORED_CERTS_H
 #define RINGKEEP_APPLIANCE_PERIODIC_STORED_CERTS_H
 
@@ -50,10 +50,8 @@ bool stored_certs_refresh(struct stored_certs *s, uint64_t *ticket);
 /* The result is valid until the loop's next iteration. */
 const struct stored_keyring *stored_certs_first(const struct stored_certs *s);
 /* As of the last pass, the certificates that expire within LIMIT_EXPIRING_DAYS plus the keyrings
- * that could not be read. It omits those of stored_certs_kmip. Accepts NULL, as do the next two. */
+ * that could not be read. It omits those of stored_certs_kmip. Accepts NULL, as does the next. */
 size_t stored_certs_ending(const struct stored_certs *s);
-/* Starts the periodic passes, which otherwise run only for a monitoring endpoint. */
-void stored_certs_want(struct stored_certs *s);
 /* As of the last pass, the certificates of KMIP applications that expire within that time. */
 struct kmip_expiry {
     unsigned count;

@@ -22,6 +22,14 @@ issue() { # issue NAME ISSUER EXTENSIONS
     [ "$1" != "$2" ] || by=(-signkey "$1.key")
     request "$1" && openssl x509 -req -in "$1.csr" "${by[@]}" -days 90 -extfile <(printf '%b\n' "$3") -out "$1.crt" 2>/dev/null
 }
+says() { admin m1 status "${@:2}" | tr -s ' \n' ' ' | grep -E "$1"; }
+quiet() { says MEMBER && ! says 'KMIP applications'; }
+
+# -- a member watches expiry without a monitoring endpoint, and whatever its clients are named --
+request early && openssl x509 -req -in early.csr -signkey early.key -days 5 -out early.crt 2>/dev/null
+t "a certificate is stored as a gateway stores it" client cert import demo early.crt --label kmip-client/early --pin-file "$(pin demo)"
+t "status reports that certificate" wait_ok 120 "the report" says 'first that of early in [45] days'
+t "that certificate is deleted" client cert delete demo kmip-client/early --pin-file "$(pin demo)"
 
 # -- setup --
 t "setup refuses a wildcard for KMIP" refused_text 2 'at which KMIP clients reach' gateway_setup gateway 1 --kmip-address 0.0.0.0
@@ -120,6 +128,12 @@ t "that certificate is admitted" pykmip appliance.py 'create(kmip)'
 t "its key was not copied" is "$(grep -rl PRIVATE appliance)" ''
 t "list names the applications" is "$(app list --json | json '" ".join(r["name"] for r in d["rows"])')" "appliance array db web"
 t "show counts the objects" refused_text 0 '^objects +1$' app show array
+as_client() { "$BUILD/ringkeep" app "$@" --socket m1/ctl/admin.sock; }
+t "show without --kmip names that option" refused_text 5 'repeat the command with --kmip or --transit' as_client show web
+for line in "remove web" "remove web --dry-run" "rotate web" "rotate web --end-old" "replace web"; do
+    # shellcheck disable=SC2086
+    t "app $line without --kmip names that option" refused_text 5 'repeat the command with --kmip' as_client $line --po-pin-file "$(pin po)"
+done
 mkdir -m 700 own && cp weak.key own/client.key
 while IFS='|' read -r code text line; do
     # shellcheck disable=SC2086
@@ -147,15 +161,33 @@ done <<'END'
 END
 
 # -- expiry --
-says() { admin m1 status "${@:2}" | tr -s ' \n' ' ' | grep -E "$1"; }
-quiet() { says MEMBER && ! says 'KMIP applications'; }
+metrics=127.0.0.1:$((BASE + 1774)) api=127.0.0.1:$((BASE + 1784))
+counts() { curl -sS -m 10 --noproxy '*' "http://$metrics/metrics" | grep -x "ringkeep_$1_certificates_ending $2"; }
+alerts() { # alerts LIST: exactly these alerts about certificates fire
+    is "$(curl -sS -m 10 --noproxy '*' "http://$api/api/v1/alerts" |
+        json '[a["labels"]["alertname"] for a in d["data"]["alerts"] if a["state"] == "firing" and "Certificate" in a["labels"]["alertname"]]')" "$1"
+}
+printf '\n[monitoring]\nlisten = %s\n' "$metrics" >>m2/ringkeepd.conf && kill -HUP "$(member_pid m2)" # m1 stays without an endpoint
+sed 's/for: .*/for: 0s/' "$here/deploy/monitoring/alerts.yml" >rules.yml
+printf '%s\n' 'global: { scrape_interval: 1s, evaluation_interval: 1s }' 'rule_files: [rules.yml]' \
+    "scrape_configs: [{ job_name: ringkeep, static_configs: [{ targets: ['$metrics'] }] }]" >prometheus.yml
+prometheus --config.file prometheus.yml --storage.tsdb.path prometheus --web.listen-address "$api" >prometheus.log 2>&1 &
+scraper=$!
+trap 'kill "$scraper" 2>/dev/null; e2e_end' EXIT
+t "the metric counts no certificate" wait_ok 60 "the endpoint" counts client 0
 t "a certificate with ten days left is registered" app add brief --days 10
 t "status reports it" wait_ok 120 "the report" says 'first that of brief in (9|10) days'
+t "the metric counts it as a client's" wait_ok 120 "the metric" counts client 1
+t "the metric of stored certificates omits it" counts stored 0
+t "Prometheus raises the alert for clients" wait_ok 120 "the alert" alerts "['RingkeepClientCertificateEnds']"
 t "the checklist reports it" says "run on a gateway's machine: ringkeep app rotate brief --kmip" --production
 t "cert expiry lists it" refused_text 0 kmip-client/brief admin m1 cert expiry
 renew() { app rotate brief --days 100 && app rotate brief --end-old; }
 t "the certificate is renewed" renew
 t "the report ends" wait_ok 120 "the end of the report" quiet
+t "the metric returns to zero" wait_ok 120 "the metric" counts client 0
+t "the alert ends" wait_ok 120 "the end of the alert" alerts '[]'
+kill "$scraper" && trap e2e_end EXIT
 
 # -- the kit --
 gateway_stop gateway2 && rm -r gateway2
