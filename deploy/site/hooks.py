@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """MkDocs hooks that derive the navigation from the index, render the pages as GitHub does, and let the search work offline."""
+import html
 import json
 import re
 from pathlib import Path
@@ -8,6 +9,10 @@ from mkdocs.exceptions import PluginError
 
 ITEM = re.compile(r"(?:-|\d+\.) +")
 LEVEL = "    "
+CODE_BLOCK = re.compile(r"(<pre><code[^>]*>)(.*?)(?=</code></pre>)", re.DOTALL)
+OPTION = re.compile(r"(?<!\S)--?\w[\w-]{0,30}")
+LONG_NAME = re.compile(r"<code>(?=[^<]*[^\s<]{32})")
+parts = {}  # for each page's address, the top heading of the index that lists it
 
 
 def navigation(index: str) -> list:
@@ -41,6 +46,7 @@ def on_nav(nav, files, **_):
     unlisted = [file.src_uri for file in files.documentation_pages() if file.page not in nav.pages]
     if unlisted:
         raise PluginError(f"docs/index.md does not link to {', '.join(unlisted)}")
+    parts.update({page.url: page.ancestors[-1].title for page in nav.pages if page.ancestors})
     return nav
 
 
@@ -66,12 +72,49 @@ def on_page_markdown(markdown: str, **_) -> str:
     return "\n".join(lines)
 
 
+def on_post_page(output: str, **_) -> str:
+    """Marks the lines and options of code blocks, so that site.css can indent a wrapped line and keep an option in one piece.
+    Marks long names, which may break in a table."""
+    def marked(line: str) -> str:
+        return line and '<span class="line">' + OPTION.sub(r'<span class="option">\g<0></span>', line) + "</span>"
+    output = CODE_BLOCK.sub(lambda block: block[1] + "\n".join(map(marked, block[2].split("\n"))), output)
+    return LONG_NAME.sub('<code class="long">', output)
+
+
+def plain(indexed: str) -> str:
+    """MkDocs' index has HTML entities, and a space in place of each tag."""
+    return html.unescape(re.sub(r" ([.,:;)])(?=[\s.,]|$)", r"\1", indexed))
+
+
+def descriptions(index: str) -> dict:
+    """Returns what the index says of each page: the text of its links, and the first cell of their table rows."""
+    found = {}
+    for line in index.split("\n"):
+        task = line.split("|")[1] if line.startswith("|") else ""
+        for text, page in re.findall(r"\[([^]]+)\]\(([^)#]+)\.md[)#]", line):
+            found[f"{page}.html"] = " ".join([found.get(f"{page}.html", ""), *task.split(), text]).strip()
+    return found
+
+
+def searched_pages(entries: list, about: dict) -> list:
+    """A page's own entry comes before its sections and repeats their text, so only its title is used."""
+    pages = []
+    for entry in entries:
+        url, title = entry["location"], plain(entry["title"])
+        if "#" in url:
+            pages[-1]["sections"].append([url, title, plain(entry["text"])])
+        else:
+            pages.append({"url": url, "title": title, "part": parts.get(url), "about": about.get(url, ""), "sections": []})
+    return pages
+
+
 def on_post_build(config):
     """Turns the search index into a script, because a page from file:// may not fetch data."""
     site = Path(config["site_dir"])
     index = site / "search/search_index.json"
-    sections = [[entry["location"], entry["title"], entry["text"]] for entry in json.loads(index.read_text(encoding="utf-8"))["docs"]]
-    (site / "sections.js").write_text(f"var SECTIONS = {json.dumps(sections)};\n", encoding="utf-8")
+    about = descriptions(Path(config["docs_dir"], "index.md").read_text(encoding="utf-8"))
+    pages = searched_pages(json.loads(index.read_text(encoding="utf-8"))["docs"], about)
+    (site / "sections.js").write_text(f"var PAGES = {json.dumps(pages)};\n", encoding="utf-8")
     index.unlink()
     index.parent.rmdir()
     for sitemap in site.glob("sitemap.xml*"):  # it has no addresses, and the build's date

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Builds the manual's site as `make docs` does, checks its links and that it loads nothing from elsewhere, and searches it in
-# Chromium from file://. `make test-long` installs Chromium, as does `deploy/install.sh console`.
+# Builds the manual's site as `make docs` does, checks its links and that it loads nothing from elsewhere, and searches and reads
+# it in Chromium from file://. `make test-long` installs Chromium, as does `deploy/install.sh console`.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 site=$DIR/site
@@ -13,7 +13,7 @@ t "the site is built" build "$here" "$site"
 t "it has every page and the changelog" is "$(count "$site" '*.html')" $(($(count "$here/docs" '*.md') + 1))
 t "its pages have no dead link, foreign resource or unconverted Markdown" "$here/tests/site/pages.py" "$site"
 t "its style sheet loads nothing" no_match -E 'url\(|@import' "$site/site.css"
-t "a code block in a list keeps its lines" grep -x 'core     tasaf-.*' "$site/operations/migrate-keyring.html"
+t "a code block in a list keeps its lines" grep '^<span class="line">core     tasaf-' "$site/operations/migrate-keyring.html"
 
 # -- mistakes in a copy of the sources --
 mkdir "$DIR/copy" && cp -r "$here"/{docs,deploy,CHANGELOG.md,NOTICE,VERSION} "$DIR/copy"

@@ -1,60 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
-// Searches the sections that MkDocs has indexed. It matches the beginnings of words, without stemming, so that options
-// such as --kit and parts of names such as CKR_PIN_LOCKED are found as they are typed.
+// The search field and its results. ranking.js decides their order.
 "use strict";
-const MAX_RESULTS = 40, EXCERPT_LENGTH = 220;
+const MAX_RESULTS = 20, MAX_OTHER_SECTIONS = 3, EXCERPT_LENGTH = 220;
 const top_url = new URL(".", document.currentScript.src);
 const query = document.getElementById("query"), results = document.getElementById("results");
 const [summary, list] = results.children;
 let loading;
 
-// The index has HTML entities, and a space in place of each tag.
-function plain(html) {
-    return html.replace(/ ([.,:;)])(?=[\s.,]|$)/g, "$1").replace(/&(lt|gt|quot|amp);/g, (_, name) => ({ lt: "<", gt: ">", quot: '"', amp: "&" })[name]);
-}
-
-// A page's own entry repeats the text of its sections, so only its title is used.
-function read_sections(entries) {
-    const sections = [];
-    let page, is_first;
-    for (const [url, title, text] of entries) {
-        if (url.includes("#")) {
-            sections.push({ url, text: plain(text), page, heading: plain(title), is_first });
-            is_first = false;
-        } else {
-            [page, is_first] = [plain(title), true];
-        }
-    }
-    return sections;
-}
-
-function load_sections() {
+function load_index() {
     return loading ??= new Promise((resolve, reject) => {
         const script = document.createElement("script");
         script.src = new URL("sections.js", top_url);
-        script.onload = () => resolve(read_sections(window.SECTIONS));
+        script.onload = () => resolve(make_index(window.PAGES));
         script.onerror = reject;
         document.head.append(script);
     });
-}
-
-function pattern(...words) {
-    const quoted = words.map(word => word.replace(/[^\w\s]/g, "\\$&"));
-    return new RegExp(`((?<![a-z0-9])(?:${quoted.join("|")}))`, "gi");
-}
-
-// Returns 0 unless the section has every word. Headings count most, and earlier releases and internals least.
-function score(section, words, phrase) {
-    const weigh = wanted => {
-        const count = text => text.match(wanted)?.length ?? 0;
-        return (count(section.heading) ? 6 : 0) + (count(section.page) ? 2 : 0) + Math.min(4, Math.log2(1 + count(section.text)));
-    };
-    const weights = words.map(weigh);
-    if (weights.includes(0)) {
-        return 0;
-    }
-    const total = weights.reduce((sum, weight) => sum + weight) + 2 * weigh(phrase);
-    return /^(CHANGELOG|internals\/)|upgrade-from-|upgrade\.html#from-/.test(section.url) ? total / 2 : total;
 }
 
 function element(tag, ...children) {
@@ -63,13 +23,48 @@ function element(tag, ...children) {
     return made;
 }
 
-function result(section, any_word, phrase) {
-    const hit = [phrase, any_word].map(wanted => section.text.search(wanted)).find(at => at >= 0) ?? 0;
-    const start = section.text.lastIndexOf(" ", hit - EXCERPT_LENGTH / 3) + 1, end = start + EXCERPT_LENGTH;
-    const excerpt = (start > 0 ? "… " : "") + section.text.slice(start, end).replace(/\s\S*$/, last => end < section.text.length ? " …" : last);
-    const link = element("a", section.is_first ? section.page : `${section.page} › ${section.heading}`);
-    link.href = new URL(section.url, top_url);
-    return element("li", link, element("p", ...excerpt.split(any_word).map((part, i) => i % 2 ? element("mark", part) : part)));
+function link(section, text) {
+    return Object.assign(element("a", text), { href: new URL(section.url, top_url) });
+}
+
+// Returns the start and end of each word or phrase of the text that has one of the forms.
+function matches(text, forms) {
+    const words = [...text.matchAll(/[a-z0-9]+/gi)].map(word => ({ start: word.index, end: word.index + word[0].length, stem: stems(word[0])[0] }))
+        .filter(word => word.stem);
+    const lengths = forms.map(form => form.trim().split(" ").length), found = [];
+    for (let i = 0; i < words.length; i++) {
+        const is_here = (form, n) => spaced(words.slice(i, i + lengths[n]).map(word => word.stem)).startsWith(form);
+        const length = Math.max(0, ...lengths.filter((_, n) => is_here(forms[n], n)));
+        if (length > 0) {
+            found.push({ start: words[i].start, end: words[i + length - 1].end });
+            i += length - 1;
+        }
+    }
+    return found;
+}
+
+// Shows the part of the text that has the most matches, and marks them.
+function excerpt(text, forms) {
+    const found = matches(text, forms), lead = EXCERPT_LENGTH / 3;
+    const counts = found.map(first => found.filter(match => match.start >= first.start && match.end < first.start + 2 * lead).length);
+    let at = text.lastIndexOf(" ", (found[counts.indexOf(Math.max(...counts))]?.start ?? 0) - lead) + 1;
+    const end = at + EXCERPT_LENGTH < text.length ? text.lastIndexOf(" ", at + EXCERPT_LENGTH) : text.length;
+    const shown = element("p", at > 0 ? "… " : "");
+    for (const match of found.filter(match => match.start >= at && match.end <= end)) {
+        shown.append(text.slice(at, match.start), element("mark", text.slice(match.start, match.end)));
+        at = match.end;
+    }
+    shown.append(text.slice(at, end), end < text.length ? " …" : "");
+    return shown;
+}
+
+function result({ page, sections: [best, ...others] }, forms) {
+    const item = element("li", link(best, best === page.sections[0] ? page.title : `${page.title} › ${best.heading}`), excerpt(best.text, forms));
+    const links = others.filter(section => section !== page.sections[0]).slice(0, MAX_OTHER_SECTIONS).map(section => link(section, section.heading));
+    if (links.length > 0) {
+        item.append(element("p", "Also on this page: ", ...links.flatMap(other => [" · ", other]).slice(1)));
+    }
+    return item;
 }
 
 function show_results(is_shown) {
@@ -78,17 +73,15 @@ function show_results(is_shown) {
 }
 
 async function search() {
-    const sections = await load_sections(), words = query.value.match(/\S+/g);
-    show_results(words !== null);
-    if (words === null) {
+    const index = await load_index(), words = query.value.match(/\S+/g)?.join(" ");
+    show_results(words !== undefined);
+    if (words === undefined) {
         return;
     }
-    const each_word = words.map(word => pattern(word)), phrase = pattern(words.join(" "));
-    const found = sections.map(section => [score(section, each_word, phrase), section]).filter(([points]) => points > 0);
-    found.sort((a, b) => b[0] - a[0]);
-    const count = found.length === 1 ? "1 section matches" : `${found.length || "No"} sections match`;
-    summary.textContent = `${count} “${words.join(" ")}”.` + (found.length > MAX_RESULTS ? ` These are the best ${MAX_RESULTS}.` : "");
-    list.replaceChildren(...found.slice(0, MAX_RESULTS).map(([, section]) => result(section, pattern(...words), phrase)));
+    const { pages, forms } = rank(index, words);
+    const count = pages.length === 1 ? "1 page matches" : `${pages.length || "No"} pages match`;
+    summary.textContent = `${count} “${words}”.` + (pages.length > MAX_RESULTS ? ` These are the best ${MAX_RESULTS}.` : "");
+    list.replaceChildren(...pages.slice(0, MAX_RESULTS).map(found => result(found, forms)));
     scrollTo(0, 0);
 }
 
