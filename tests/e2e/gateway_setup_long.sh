@@ -122,6 +122,9 @@ t "setup keeps a certificate whose key is missing" refused_text 2 'needs both' s
 mv tls.key gateway2
 t "setup refuses a certificate for another name" refused_text 2 'not valid for localhost' setup gateway2 --address localhost --no-start
 t "an existing keyring needs its password" refused_text 1 pin-file setup "${second[@]}"
+setup "${second[@]}" >advice 2>&1
+t "the advice names the file for that password" grep "gateway2/transit.pin does not; put the KRCO's password into that file" advice
+t "the advice names no option that setup rejects" no_match officer-file advice
 t "a wrong keyring password is refused" refused 1 setup "${second[@]}" --pin-file "$(pin demo)"
 t "the second gateway is set up through a relay" gateway "${second[@]}" setup --pin-file gateway/transit.pin \
     --via "$BUILD/ringkeep --socket m1/ctl/admin.sock relay" --pins secrets/cores

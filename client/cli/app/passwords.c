@@ -47,7 +47,14 @@ enum err app_passwords_need_officer(struct app *app)
     if (p->value.size > 0 || app->s->options.dry_run) {
         return ERR_OK;
     }
-    if (isatty(STDIN_FILENO) == 0 || app->s->options.officer_file != NULL) {
+    /* Names no option, because the gateway's setup, which has others, also chooses the file. */
+    if (app->s->options.officer_file != NULL) {
+        return cli_error(
+            app->s, ERR_USAGE,
+            "keyring %s exists, but %s does not; put the KRCO's password into that file",
+            app->keyring.label, p->file);
+    }
+    if (isatty(STDIN_FILENO) == 0) {
         return cli_error(
             app->s, ERR_USAGE,
             "keyring %s exists, but %s does not; give the KRCO's password with --officer-file",
@@ -63,11 +70,13 @@ static void warn_of_reuse(const struct app *app,
                           const char *role)
 {
     if (roles == NULL && p->saved) {
-        (void)fprintf(app->s->err,
-                      "ringkeep: warning: %s exists already, so the %s of the new keyring %s gets "
-                      "that password. If the file belongs to another cluster or keyring, both then "
-                      "share it; --officer-file names a separate file\n",
-                      p->file, role, app->keyring.label);
+        (void)fprintf(
+            app->s->err,
+            "ringkeep: warning: %s exists already, so the %s of the new keyring %s gets "
+            "that password. If the file belongs to another cluster or keyring, both then "
+            "share it%s\n",
+            p->file, role, app->keyring.label,
+            app->s->options.officer_file == NULL ? "; --officer-file names a separate file" : "");
     }
 }
 
