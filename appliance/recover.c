@@ -222,6 +222,13 @@ static void show_smk(const struct settings *s, struct store *store)
     if (store_view_open(store, &view) != ERR_OK || query_cluster(view, &c) != ERR_OK) {
         give_up(FAILED, "cannot read the store: run ringkeep check on this member's directory");
     }
+    if (rollover_is_erased(s)) {
+        print(
+            "WARNING: this member's core was erased, so it lacks the SMK of its data.\n"
+            "Without it, the recovered cluster can use NO KEY. Recover a member that has the SMK.\n"
+            "If none has it, continue only with an SMK backup; otherwise restore a full backup.\n");
+        return;
+    }
     const enum err e = rollover_check_held(s, c);
     if (e == ERR_WRONG_KEY || (e != ERR_OK && rollover_of(c)->has_previous)) {
         print(
@@ -279,6 +286,24 @@ static void save_for_audit(const struct settings *s,
     }
 }
 
+static void show_next_steps(const struct settings *s, const char *name)
+{
+    print("Done: a new recovery epoch with %s as its only voter. ", name);
+    if (rollover_is_erased(s)) {
+        print("Start it, run ringkeep init LABEL unless its core is initialized, and run ringkeep "
+              "smk restore SLOT.\n"
+              "Then join the other members again with empty cores and directories.\n");
+    } else {
+        print("Start it and run ringkeep cluster unseal.\n"
+              "Then run ringkeep member delete for each lost member, and join them again with "
+              "empty cores and directories.\n");
+    }
+    print(
+        "All logins and activations have ended: run ringkeep role activate for each quorum role.\n"
+        "On each client, run ringkeep client trust with the trust_fingerprint of ringkeep ca "
+        "rotate status.\n");
+}
+
 _Noreturn void recover_main(const struct settings *s, const char *confirm_code, bool json)
 {
     static struct cluster_survivor remains; /* 6 KiB, kept off the stack */
@@ -313,14 +338,6 @@ _Noreturn void recover_main(const struct settings *s, const char *confirm_code, 
     if (cluster_recover(store, s->raft, recovery_epoch, text, sizeof text) != ERR_OK) {
         give_up(FAILED, text);
     }
-    print(
-        "Done: a new recovery epoch with %s as its only voter. Start it and run ringkeep cluster "
-        "unseal.\n"
-        "Then run ringkeep member delete for each lost member, and join them again with empty "
-        "cores and directories.\n"
-        "All logins and activations have ended: run ringkeep role activate for each quorum role.\n"
-        "On each client, run ringkeep client trust with the trust_fingerprint of ringkeep ca "
-        "rotate status.\n",
-        remains.name);
+    show_next_steps(s, remains.name);
     end(DONE);
 }

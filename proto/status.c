@@ -67,6 +67,16 @@ static struct member member_of(const Ringkeep__AdminRow *row)
                             state_service_of(status_row_text(row, "service")) };
 }
 
+static bool has_fault(const Ringkeep__AdminRow *row, enum service_fault fault)
+{
+    return status_row_is(row, "service", service_fault_text(fault));
+}
+
+bool status_lacks_core(const Ringkeep__AdminRow *row)
+{
+    return member_of(row).state == STATE_MEMBER_SEALED && has_fault(row, SERVICE_CORE);
+}
+
 static bool is_inconsistent(struct member m)
 {
     return m.copy != STATE_COPY_ABSENT && m.copy != STATE_COPY_CONSISTENT;
@@ -127,6 +137,7 @@ static const char *member_problem(const Ringkeep__AdminRow *row)
     } each[] = {
         { is_bad(status_row_text(row, "alive"), "yes"), "does not answer" },
         { status_is_set_aside(row), "lacks its store, which an older release has set aside" },
+        { status_lacks_core(row), service_fault_text(SERVICE_CORE) },
         { m.state == STATE_MEMBER_SEALED, "is sealed" },
         { m.state == STATE_MEMBER_DAMAGED, "has damaged data" },
         { m.state != STATE_MEMBER_ABSENT && m.state != STATE_MEMBER_AUTHORIZED, "does not serve" },
@@ -272,11 +283,6 @@ static bool can_serve(const Ringkeep__AdminReply *reply, const Ringkeep__AdminRo
     return is_unsealed(row) && member_of(row).blocks != STATE_BLOCKS_USE &&
            member_of(row).service != STATE_SERVICE_STOPPED &&
            !(status_is_self(reply, row) && is_stopped(reply));
-}
-
-static bool has_fault(const Ringkeep__AdminRow *row, enum service_fault fault)
-{
-    return status_row_is(row, "service", service_fault_text(fault));
 }
 
 bool status_is_unconfirmed(const Ringkeep__AdminRow *row)

@@ -25,6 +25,8 @@ bool status_serves(const struct Ringkeep__AdminReply *reply, const struct Ringke
 bool status_is_unconfirmed(const struct Ringkeep__AdminRow *row);
 /* Whether an older release has set the member's sound store aside. */
 bool status_is_set_aside(const struct Ringkeep__AdminRow *row);
+/* Whether the row says "sealed" for a core that has failed or was erased, which no unseal helps. */
+bool status_lacks_core(const struct Ringkeep__AdminRow *row);
 
 /* Calls `found`, unless it is NULL, for each problem, and returns their number. `detail` may be
  * "". Any problem makes `status --check` fail and the verdict other than HEALTHY. A critical

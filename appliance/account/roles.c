@@ -9,6 +9,7 @@
 #include "appliance/command/handlers.h"
 #include "appliance/backup/backup.h"
 #include "appliance/checklist/checklist.h"
+#include "appliance/periodic/service.h"
 #include "appliance/state/attempts.h"
 #include "keyring/store/backups.h"
 #include "keyring/store/query.h"
@@ -346,6 +347,7 @@ void admin_auditor_status(struct admin_request *r)
 
 static void zeroized(struct admin_request *r)
 {
+    (void)service_check(r->a); /* records the erasure, even if the member is stopped right away */
     admin_text(r, "core", "zeroized: all keys and roles of this core are erased");
     admin_text(r, "next", "run: ringkeep init LABEL");
     admin_done(r);

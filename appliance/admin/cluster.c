@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Handles the commands that bring a member into service: `challenge`, `init`, `cluster create`,
  * `cluster unseal` and `cluster unseal-from-peer`. Loop thread. */
+#include <stdio.h>
 #include <string.h>
 
 #include "appliance/admin/relay.h"
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "appliance/admin/preflight.h"
+#include "appliance/admin/status.h"
+#include "appliance/backup/backup.h"
 #include "appliance/client_listener/listener.h"
 #include "appliance/task/core_port.h"
 #include "appliance/periodic/periodic.h"
@@ -99,20 +102,38 @@ void admin_challenge(struct admin_request *r)
 
 /* -- init --------------------------------------------------------------------------------- */
 
+/* A member that has a cluster's data can neither create a cluster nor join one as it is. */
+static void put_next_after_init(struct admin_request *r)
+{
+    if (backups_smk_is_lost(r->a)) {
+        status_put_next_lost_smk(r);
+    } else if (cluster_is_member(r->a->cluster)) {
+        admin_text(
+            r, "next",
+            "this member still has a cluster's data; for the next step, run: ringkeep status");
+    } else {
+        admin_text(r, "next",
+                   "run: ringkeep cluster create LABEL (or, to join an existing cluster: ringkeep "
+                   "member join TOKEN, with a token from ringkeep member invite)");
+    }
+}
+
 /* Reports HSM policy 15 (so_reset), since this is the last chance to enable it without data
  * loss. */
 static void on_first_policies(struct admin_request *r, const struct core_reply *core)
 {
+    char off[256];
+    (void)snprintf(off, sizeof off,
+                   "off (HSM policy 15, so_reset): a lost or locked CO or keyring password cannot "
+                   "be reset. To allow resets, run this before %s or member join: ringkeep policy "
+                   "set --policy 15=1",
+                   backups_smk_is_lost(r->a) ? "smk restore" : "cluster create");
     admin_text(r, "resets",
                admin_find_resets(core)
                    ? "on (HSM policy 15, so_reset): the PO can reset the CO's password, and a KRSO "
                      "can reset its KRCO's"
-                   : "off (HSM policy 15, so_reset): a lost or locked CO or keyring password "
-                     "cannot be reset. To allow resets, run this before cluster create or member "
-                     "join: ringkeep policy set --policy 15=1");
-    admin_text(r, "next",
-               "run: ringkeep cluster create LABEL (or, to join an existing cluster: ringkeep "
-               "member join TOKEN, with a token from ringkeep member invite)");
+                   : off);
+    put_next_after_init(r);
     admin_done(r);
 }
 

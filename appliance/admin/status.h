@@ -53,6 +53,8 @@ void status_put_next_set_aside(struct admin_request *r);
 /* Adds a field `next` for each thing to do, the most urgent first. A step that one command
  * resolves ends in "run: ringkeep ...", which the command line shows on a line of its own. */
 void status_put_next(struct admin_request *r, const struct status_tally *t);
+/* Adds the field `next` for an initialized core that lacks the SMK of this member's data. */
+void status_put_next_lost_smk(struct admin_request *r);
 /* The steps after wrong passwords of this core's roles, and after those of keys. */
 void status_put_next_core_attempts(struct admin_request *r);
 void status_put_next_key_attempts(struct admin_request *r);

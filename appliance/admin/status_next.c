@@ -332,6 +332,14 @@ static const char *step_before_cluster(const struct appliance *a, uint32_t core_
            "member invite' there) or, to create one, run: ringkeep cluster create LABEL";
 }
 
+void status_put_next_lost_smk(struct admin_request *r)
+{
+    admin_text(r, "next",
+               "this core lacks the master key (SMK) for this member's data: if another member "
+               "has it, delete this member there and join again; if none has it, run: ringkeep "
+               "smk restore SLOT");
+}
+
 /* Adds the next step and returns true if this member's core lacks the cluster's keys. */
 static bool put_next_without_keys(struct admin_request *r)
 {
@@ -342,10 +350,7 @@ static bool put_next_without_keys(struct admin_request *r)
     } else if (empty && backups_restore_interrupted(r->a)) {
         return true; /* backups_put_status has added the step */
     } else if (backups_smk_is_lost(r->a)) {
-        admin_text(r, "next",
-                   "this core lacks the master key (SMK) for this member's data: if another member "
-                   "has it, delete this member there and join again; if none has it, run: ringkeep "
-                   "smk restore SLOT");
+        status_put_next_lost_smk(r);
     } else if (empty) {
         admin_text(r, "next",
                    "this member was removed from the cluster; to use it again, stop it, delete its "

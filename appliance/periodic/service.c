@@ -273,10 +273,10 @@ static enum service_fault find_fault(struct service *s,
     if (stall_now() != STALL_NONE) {
         return SERVICE_STALLED; /* early, because the other checks use the disk */
     }
+    rollover_save_held(s->a);
     if (!unsealed) {
         return sealed_fault(s->a, view);
     }
-    rollover_save_held(s->a);
     return unsealed_fault(s, view);
 }
 

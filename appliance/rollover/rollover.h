@@ -28,8 +28,10 @@ void rollover_login(const struct appliance *a,
 bool rollover_pauses_commands(const struct appliance *a);
 void rollover_command_begins(const struct appliance *a);
 void rollover_command_ends(const struct appliance *a);
-/* Saves which SMKs the unsealed core holds, if that has changed. */
+/* Saves which SMKs the unsealed core holds, or that the core was erased, if that has changed. */
 void rollover_save_held(const struct appliance *a);
+/* Whether a stopped member last saw its core without any SMK. */
+bool rollover_is_erased(const struct settings *s);
 /* Returns ERR_WRONG_KEY if a stopped member's core lacks the row's SMK, ERR_NOTFOUND if unknown. */
 enum err rollover_check_held(const struct settings *s,
                              const struct Ringkeep__ClusterRow *c) MUST_USE;

@@ -65,7 +65,10 @@ t "hsm zeroize on the last core warns that the keys would be lost" wait_ok 20 "t
 t "the last core is zeroized" admin m1 hsm zeroize zeroize --so-pin-file "$(pin so-m1)"
 t "signing fails once every core is zeroized" refused_text 1 'not initialized' sign
 rm -f "$DIR/secrets/cores"
-t "the core of m1 is initialized again" admin m1 init m1 --so-pin-file "$(pin so-m1)"
+says_erased() { admin m1 status >"$DIR/status" && grep 'm2 serves no clients: its core has failed or was erased' "$DIR/status"; }
+t "status reports another member's erased core" wait_ok 20 "the report of m2" says_erased
+t "status calls no erased member sealed" no_match -E '(is|follower|leader) +sealed' "$DIR/status"
+t "init suggests smk restore" refused_text 0 'if none has it, run: .* smk restore' admin m1 init m1 --so-pin-file "$(pin so-m1)"
 t "status suggests smk restore" refused_text 0 'smk restore' admin m1 status
 t "smk restore is refused while other members run" refused_text 1 'ringkeep cluster recover' restore
 for m in m2 m3; do t "$m is stopped" stop_member "$m"; done
@@ -73,7 +76,12 @@ alone() { refused_text 1 'this one alone has no quorum' restore; }
 t "smk restore is refused without a quorum" wait_ok 20 "the others to be missed" alone
 t "m1 is stopped" stop_member m1
 recover=("$BUILD/ringkeep" cluster recover "$DIR/m1/ringkeepd.conf")
-t "cluster recover makes m1 the only voter" "${recover[@]}" "$("${recover[@]}" | sed -n "s/.*To continue.* \([0-9a-f]\{16\}\)\$/\1/p")"
+"${recover[@]}" >"$DIR/dry"
+confirm() { "${recover[@]}" "$(sed -n "s/.*To continue.* \([0-9a-f]\{16\}\)\$/\1/p" "$DIR/dry")" >"$DIR/confirmed"; }
+t "cluster recover makes m1 the only voter" confirm
+for run in dry confirmed; do t "the $run run warns of the erased core" grep 'WARNING: .* was erased, so it lacks the SMK' "$DIR/$run"; done
+t "cluster recover suggests smk restore" grep '^Done: .*run ringkeep smk restore' "$DIR/confirmed"
+t "cluster recover suggests no unseal" no_match unseal "$DIR/confirmed"
 start_member m1
 leads() { [ "$(leader)" = m1 ]; }
 t "m1 becomes leader" wait_ok 60 "a leader" leads
@@ -93,6 +101,7 @@ t "the same client signs with its key after the restore" retry_ok 20 "a signatur
 
 # -- the restored cluster keeps working --
 t "m1 is stopped" stop_member m1
+t "cluster recover has no warning once the SMK is back" prints_no WARNING "${recover[@]}"
 start_member m1
 t "the restored member restarts" wait_ok 20 "the admin socket of m1" admin m1 --json status
 t "the CO unseals the restored member" admin m1 cluster authorize --co-pin-file "$(pin co)"

@@ -53,7 +53,7 @@ static const char *state_text(const Ringkeep__AdminReply *reply, const Ringkeep_
         return status_is_unconfirmed(row) ? "no quorum" : "serving";
     }
     const char *state = status_row_text(row, "state");
-    if (state_member_of(state) == STATE_MEMBER_AUTHORIZED) {
+    if (state_member_of(state) == STATE_MEMBER_AUTHORIZED || status_lacks_core(row)) {
         return "not serving";
     }
     return state;
