@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Release 0.6.0 gives an application the officer's password. The steps of docs/operations/upgrade.md find and undo that.
+# Release 0.6.0 gives an application the officer's password. The steps of
+# docs/reference/upgrade-from-older-releases.md find and undo that.
 CORE=shipped
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
