@@ -31,6 +31,11 @@ TASK_AND_REFERENCE = {
     "add an application": ("operations/applications", "reference/applications"),
     "gateway": ("operations/gateway", "reference/gateway"),
     "set up a gateway": ("operations/gateway", "reference/gateway-setup"),
+    "backup": ("operations/backup-and-restore", "reference/backups"),
+    "restore a key": ("operations/backup-and-restore", "reference/restores"),
+    "disaster recovery": ("operations/disaster-recovery", "reference/recovery"),
+    "replace a member": ("operations/members", "reference/members"),
+    "upgrade": ("operations/upgrade", "reference/upgrade-from-older-releases"),
 }
 # Lists the elements that hide a part of their contents, or reach beyond the window.
 CUT_OFF = """[...document.querySelectorAll('html, article pre, article table')]
