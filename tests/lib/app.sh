@@ -15,7 +15,9 @@ shown() { is "$(app show "$1" --json | jq -r ".$2")" "$3"; } # shown APPLICATION
 as_app() { "$BUILD/ringkeep" --config "$1/ringkeep.conf" --pin-file "$1/pin" "${@:2}"; } # as_app DIRECTORY COMMAND...
 signs() { as_app "$1" sign "${2:-$1}" tls --in "$here/VERSION" --out "$1.sig"; }          # signs DIRECTORY [KEYRING]
 attempts() { admin m1 --json keyring roles "$1" | jq -r '[.rows[] | "\(.role)=\(.tries_left)"] | join(" ")'; }
-unspent() { is "$(attempts "$1")" 'krso=10 krco=10 cu=10'; }
+has_all_attempts() { is "$(attempts "$1")" 'krso=10 krco=10 cu=10'; }
+# After logins in quick succession, a member keeps an attempt reserved for a moment. A spent one does not return.
+unspent() { wait_ok 10 "the reserved attempts to be returned" has_all_attempts "$1"; }
 lines_of() { add "$@" --json | jq -er '.lines[]'; }
 # hello_verifies DIRECTORY KEYRING KEY: checks what the printed OpenSSL line wrote.
 hello_verifies() {
