@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The gateway's configuration file (docs/operations/gateway.md). Relative paths are resolved
+/* The gateway's configuration file (docs/reference/gateway.md). Relative paths are resolved
  * against its directory. */
 #ifndef RINGKEEP_GATEWAY_COMMON_CONFIG_H
 #define RINGKEEP_GATEWAY_COMMON_CONFIG_H
