@@ -137,13 +137,13 @@ static void cell_of(const Ringkeep__AdminField *f, char out[CELL])
 }
 
 /* "run: ringkeep COMMAND" applies to the member that replied, so this inserts the option that
- * reached it. */
+ * reached it. `setup` is the exception: it runs on a machine that has no member yet. */
 void output_step(struct cli *s, const char *text)
 {
-    static const char run[] = "run: " STEP;
+    static const char run[] = "run: " STEP, setup[] = "run: " STEP "setup ";
     const char *at = strstr(text, run);
     const struct cli_options *o = &s->options;
-    if (at == NULL || (o->socket == NULL && o->via == NULL)) {
+    if (at == NULL || strstr(text, setup) == at || (o->socket == NULL && o->via == NULL)) {
         (void)fprintf(s->out, "%s\n", text);
         return;
     }

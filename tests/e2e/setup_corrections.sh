@@ -58,6 +58,8 @@ t "the advised command joins with the right secrets" set_up "${advice[@]}" "${ki
 t "the core with the wrong password is replaced" grep 'another password, so a new core takes its place' m2.out
 t "the member serves" member_is m2 authorized
 t "the new core is not taken for damage" is "$(field m2 repairs status)" 0
+t "the advice for the new machine does not name this member's socket" \
+    grep "run: ringkeep setup NAME" <(rk m1 member invite "${kit[@]}")
 
 # -- printed commands --
 words() { # words LINE: has a shell read the line, and prints the arguments that ringkeep gets
