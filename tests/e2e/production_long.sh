@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Follows docs/operations/install.md verbatim on three systemd machines, and counts its commands and prompts. Then
-# replaces each member with its gateway, and restores the cluster from the recovery kit. The applications, the log
-# server and Prometheus run outside the machines, and nothing changes on their side.
+# turns on KMIP, replaces each member with its gateway, and restores the cluster from the recovery kit. The applications,
+# the log server and Prometheus run outside the machines, and nothing changes on their side.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/service_e2e.sh
@@ -142,9 +142,31 @@ ciphertext=$(transit encrypt plaintext aGVsbG8= ciphertext 2>/dev/null)
 classes=$(audit_classes m1)
 is_safe installed 1 2 3
 
+# -- KMIP is turned on later, and stays on through the replacements and the restore --
+kmip_at() { HOST=$SERVICE_NET.$1 timeout 120 /usr/bin/python3 -B -W ignore "$here/tests/lib/kmip_apps.py" db.py "$2" </dev/null; }
+add_database() {
+    on m1 ringkeep app add db --kmip --fetch-keys >db.printed && sed -n 's|"/root/|"|g; /^# For/,$p' db.printed >db.py && on m1 tar -c db | tar -x
+}
+create_key() { kmip_at 1 'open("db.key", "wb").write(kmip.get(create(kmip, "master")).value)'; }
+fetches_key() { kmip_at "$1" 'assert kmip.get(kmip.locate()[0]).value == open("db.key", "rb").read()'; }
+mount_media m1
+t "a repeated setup turns on KMIP at m1" on m1 ringkeep-gateway setup --kmip --kit /media/kit </dev/null
+t "a repeated setup turns on KMIP at m2" on m1 ringkeep-gateway setup --kmip --kit /media/kit --ssh "$SERVICE_NET.2" </dev/null
+t "a KMIP application is added" add_database
+t "it creates a key at the gateway of m1" create_key
+t "it fetches that key at the gateway of m2" fetches_key 2
+not_owned() { on "$1" find /var/{lib,log}/ringkeep-gateway ! -user ringkeep-gateway -printf '%P %u:%g %m\n'; }
+for n in 1 2; do
+    t "the service on m$n owns its files, and can enter root's directory" is "$(not_owned "m$n")" "kmip-mount root:ringkeep-gateway 710"
+done
+rm media/kit/cluster.rkbackup # it lacks the new keyring
+t "the kit gets a new backup, which passes the drill" on m1 sh -ec "$(block 'ringkeep account create alice admin' | grep '^ringkeep backup')" </dev/null
+t "the checklist has no finding with KMIP" wait_ok 30 "the drill's record" on m1 ringkeep status --production
+stop_if_failed
+
 # -- each machine is lost and replaced at its address --
 lose() { machine_down "m$1" && : >received/audit; }
-for n in 1 2 3; do mount_media "m$n"; done
+for n in 2 3; do mount_media "m$n"; done
 for n in 1 2 3; do
     survivor=m$((n % 3 + 1))
     lose "$n"
@@ -168,4 +190,9 @@ for n in 1 2 3; do t "a new m$n has the packages" prepare "$n"; done
 type_on m1 < <(sed -n '/^## All members are lost/,/^### /p' "$here/docs/operations/disaster-recovery.md" |
     awk '/^```/ { inside = /sh$/; next } inside' | sed -z 's/\\\n *//g')
 is_safe restored 1 2 3
+for n in 1 2; do t "the KMIP application fetches its key at the restored gateway of m$n" fetches_key "$n"; done
+t "the KMIP application is removed" on m1 ringkeep app remove db --kmip
+for n in 1 2; do
+    t "the gateway of m$n refuses it" wait_ok 30 "the refusal" refused_text 1 'no application has this certificate' kmip_at "$n" 'kmip.locate()'
+done
 e2e_finish
