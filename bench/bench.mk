@@ -3,7 +3,7 @@
 
 ## Measure
 ##   make bench-quick                throughput as ratios to openssl and the disk
-##   make bench-servers              nginx, 1,000 clients, and 200 processes that log in at once
+##   make bench-servers              nginx, 1,000 clients, 200 logins at once, and 1 to 16 signing processes
 ##   make bench-peers | bench-plot   the same beside SoftHSM and etcd; with the chart
 ##   make bench-sks | bench-gateway | bench-ha | bench-stc | bench-module  one feature's figures
 ##   make bench-audit                the cost of the audit log
@@ -43,9 +43,10 @@ bench-quick:
 	@bench/quick.sh
 bench-servers:
 	@deploy/install.sh build run bench
-	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/ringkeep-bench-fleet $(QUICK_CORE)
+	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/ringkeep-bench-fleet $(BUILD)/ringkeep-bench-p11 $(QUICK_CORE)
 	@bench/nginx.sh
 	@bench/fleet.sh
+	@bench/processes.sh
 bench-audit:
 	@deploy/install.sh build run bench
 	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/ringkeep-bench

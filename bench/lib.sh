@@ -59,6 +59,19 @@ line() {
         if (cpu > 0) printf " cpu_ratio=%.3f base_cpu_us=%s", cpu / ($7 + $8 + $9), cpu
         printf " base=%.0f\n", base }' <<<"$4"
 }
+# medians: reads lines "bench NAME FIELD=NUMBER...", one for each round, and prints each NAME once, with the median of
+# each field. Of an even number of rounds, it takes the lower middle value.
+medians() {
+    awk '!rounds[$2]++ { names[++count] = $2; fields[$2] = NF }
+        { for (f = 3; f <= NF; f++) {
+            for (r = rounds[$2]; r > 1 && number(sorted[$2, f, r - 1]) > number($f); r--) sorted[$2, f, r] = sorted[$2, f, r - 1]
+            sorted[$2, f, r] = $f } }
+        function number(field) { return substr(field, index(field, "=") + 1) + 0 }
+        END { for (i = 1; i <= count; i++) {
+            name = names[i]; out = "bench " name
+            for (f = 3; f <= fields[name]; f++) out = out " " sorted[name, f, int((rounds[name] + 1) / 2)]
+            print out } }'
+}
 
 # load WORK: runs the load generator and prints its "figure" line. KEYS_IN_USE replaces the workload's number of keys.
 load() {
@@ -76,12 +89,13 @@ figure() { # the baseline runs before and after, because the machine's load may 
 # p11_loop THREADS [SUFFIX]: measures P-256 signatures through Ringkeep's PKCS#11 module over TLS, then through
 # in-process SoftHSM, and prints the ratio.
 softhsm=/usr/lib/softhsm/libsofthsm2.so
-soft_setup() {
-    [ ! -d "$DIR/softhsm" ] || return 0
-    mkdir -p "$DIR/softhsm/tokens"
-    printf 'directories.tokendir = %s/softhsm/tokens\nlog.level = ERROR\n' "$DIR" >"$DIR/softhsm/softhsm2.conf"
-    SOFTHSM2_CONF=$DIR/softhsm/softhsm2.conf softhsm2-util --init-token --free --label peer --so-pin so-pin-of-peer --pin user-pin-of-peer >/dev/null
-    echo user-pin-of-peer >"$DIR/softhsm/pin"
+soft_setup() { # creates the token "peer" in $DIR/softhsm, with SOFT_SUFFIX after that name
+    local home=$DIR/softhsm${SOFT_SUFFIX:-}
+    [ ! -d "$home" ] || return 0
+    mkdir -p "$home/tokens"
+    printf 'directories.tokendir = %s/tokens\nlog.level = ERROR\n' "$home" >"$home/softhsm2.conf"
+    SOFTHSM2_CONF=$home/softhsm2.conf softhsm2-util --init-token --free --label peer --so-pin so-pin-of-peer --pin user-pin-of-peer >/dev/null
+    echo user-pin-of-peer >"$home/pin"
 }
 p11_loop() {
     local ours theirs

@@ -2,10 +2,10 @@
 /* Benchmarks any PKCS#11 module with one of the workloads in `works`, by default P-256 signatures
  * (CKM_ECDSA, 32 bytes) with one key of the token. Prints cycles per second, and the median and
  * 99th percentile latency in microseconds. With `once`, it only logs in and signs with the existing
- * key labeled "bench".
+ * key labeled "bench". With `together`, it is one of the processes of bench/processes.py.
  *
  *   ringkeep-bench-p11 MODULE LABEL PIN_FILE THREADS SECONDS [WORK]
- *   ringkeep-bench-p11 MODULE LABEL PIN_FILE once */
+ *   ringkeep-bench-p11 MODULE LABEL PIN_FILE (once | together) */
 #include <dlfcn.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <time.h>
 
 #include <p11-kit/pkcs11.h>
@@ -22,6 +23,7 @@
 #define MAX_COUNT 64 /* limit on threads and on slots */
 #define PIN 256
 #define LATENCIES 100000u /* number of most recent latencies kept per thread */
+#define WARM_UP 100       /* signatures before a shared interval */
 
 static CK_FUNCTION_LIST_PTR f;
 static CK_SLOT_ID slot;
@@ -268,31 +270,100 @@ static void measure(unsigned threads, unsigned seconds)
     }
 }
 
+/* -- measuring together with other processes -- */
+
+static long cpu_us(const struct rusage *r)
+{
+    return (r->ru_utime.tv_sec + r->ru_stime.tv_sec) * 1000000L + r->ru_utime.tv_usec +
+           r->ru_stime.tv_usec;
+}
+
+/* Reads "FROM UNTIL", in microseconds of the monotonic clock, and sleeps until FROM. */
+static bool await_interval(uint64_t *until)
+{
+    char line[64], *rest = NULL;
+    if (puts("ready") < 0 || fflush(stdout) != 0 || fgets(line, sizeof(line), stdin) == NULL) {
+        return false;
+    }
+    const uint64_t from = strtoull(line, &rest, 10);
+    const struct timespec at = { (time_t)(from / 1000000), (long)(from % 1000000) * 1000 };
+    *until = strtoull(rest, NULL, 10);
+    return clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &at, NULL) == 0;
+}
+
+/* Signs for the interval, then prints the signatures, the CPU microseconds, and the voluntary and
+ * involuntary context switches. The latencies follow at the end of the input, so that neither they
+ * nor the deletion of the key disturb a process that is still measuring. */
+static bool sign_together(CK_SESSION_HANDLE s)
+{
+    static uint32_t us[LATENCIES];
+    struct rusage before, after;
+    uint64_t until = 0;
+    size_t count = 0;
+    for (unsigned i = 0; i < WARM_UP; i++) {
+        if (!sign(s)) {
+            return false;
+        }
+    }
+    if (!await_interval(&until)) {
+        return false;
+    }
+    (void)getrusage(RUSAGE_SELF, &before);
+    for (uint64_t now = now_us(); now < until; count++) {
+        const uint64_t began = now;
+        if (!sign(s)) {
+            return false;
+        }
+        now = now_us();
+        us[count % LATENCIES] = (uint32_t)(now - began);
+    }
+    (void)getrusage(RUSAGE_SELF, &after);
+    printf("%zu %ld %ld %ld\n", count, cpu_us(&after) - cpu_us(&before),
+           after.ru_nvcsw - before.ru_nvcsw, after.ru_nivcsw - before.ru_nivcsw);
+    if (fflush(stdout) != 0 || getchar() != EOF) {
+        return false;
+    }
+    for (size_t i = 0; i < count && i < LATENCIES; i++) {
+        printf("%u\n", us[i]);
+    }
+    return true;
+}
+
+static bool destroy_key(CK_SESSION_HANDLE s)
+{
+    return f->C_DestroyObject(s, private_key) == CKR_OK &&
+           f->C_DestroyObject(s, public_key) == CKR_OK;
+}
+
+static bool run_together(CK_SESSION_HANDLE s)
+{
+    return make_key(s) && sign_together(s) && destroy_key(s);
+}
+
 static bool run(CK_SESSION_HANDLE s, unsigned threads, unsigned seconds)
 {
     if (!make_key(s) || (work->logs_in && f->C_Logout(s) != CKR_OK)) {
         return false;
     }
     measure(threads, seconds);
-    return (!work->logs_in || (login(s) && find_key(s, &private_key))) &&
-           f->C_DestroyObject(s, private_key) == CKR_OK &&
-           f->C_DestroyObject(s, public_key) == CKR_OK && failed == 0;
+    return (!work->logs_in || (login(s) && find_key(s, &private_key))) && destroy_key(s) &&
+           failed == 0;
 }
 
 int main(int argc, char **argv)
 {
     CK_SESSION_HANDLE s = 0;
     const bool once = argc == 5 && strcmp(argv[4], "once") == 0, loops = argc == 6 || argc == 7;
+    const bool together = argc == 5 && strcmp(argv[4], "together") == 0;
     const unsigned threads = loops ? (unsigned)strtoul(argv[4], NULL, 10) : 1;
     const unsigned seconds = loops ? (unsigned)strtoul(argv[5], NULL, 10) : 1;
     work = find_work(argc == 7 ? argv[6] : "sign");
-    if (!(once || loops) || work == NULL || threads == 0 ||
+    if (!(once || together || loops) || work == NULL || threads == 0 ||
         threads > (work->logs_in ? 1 : MAX_COUNT) || seconds == 0 || seconds > 60) {
-        (void)fprintf(
-            stderr,
-            "usage: ringkeep-bench-p11 MODULE LABEL PIN_FILE "
-            "(once | THREADS SECONDS [sign|find_sign|find_nothing|session_key|session_cycle|"
-            "login_cycle])\n");
+        (void)fprintf(stderr,
+                      "usage: ringkeep-bench-p11 MODULE LABEL PIN_FILE "
+                      "(once | together | THREADS SECONDS [sign|find_sign|find_nothing|session_key|"
+                      "session_cycle|login_cycle])\n");
         return 2;
     }
     if (!load(argv[1]) || !find_slot(argv[2]) || !read_pin(argv[3]) || !open_session(&s) ||
@@ -301,7 +372,7 @@ int main(int argc, char **argv)
                       argv[1]);
         return 1;
     }
-    const bool good = once ? find_sign(s) : run(s, threads, seconds);
+    const bool good = once ? find_sign(s) : together ? run_together(s) : run(s, threads, seconds);
     if (!good) {
         (void)fprintf(stderr, "ringkeep-bench-p11: a call failed in token %s of %s\n", argv[2],
                       argv[1]);
