@@ -16,6 +16,7 @@ export BUILD DIR BASE
 . "$here/bench/base.sh"
 
 bench_pids=() # background processes to stop at exit
+bench_undo=true # a command that removes, at exit, what the script has created outside DIR
 stop_started() {
     kill -TERM "${bench_pids[@]}" 2>/dev/null || true
     wait "${bench_pids[@]}" 2>/dev/null || true
@@ -26,6 +27,7 @@ bench_end() {
     trap - EXIT
     trap '' INT TERM # a second signal must not leave the cluster running
     for pid in "${bench_pids[@]}"; do kill -TERM "$pid" 2>/dev/null || true; done
+    "$bench_undo" || code=1
     "$here/deploy/down.sh" >/dev/null 2>&1 || true
     rm -rf "$DIR"
     exit "$code"

@@ -16,7 +16,7 @@ benchmark bench-peers
 benchmark bench-audit
 benchmark bench-index OBJECTS=1000 LISTED=100
 benchmark bench-sks BLOBS=100 CLONES=20 OBJECTS=40000 BUSY_SECONDS=5 # resealing must outlast the signing
-benchmark bench-gateway IDLE=100 LARGE=2
+benchmark bench-gateway IDLE=100 LARGE=2 ROWS="aes_1k_batch_100 hmac p256 datakey_to_encrypt derived_to_plain"
 benchmark bench-ha KEYRINGS=4 KEYS=20
 benchmark bench-stc
 benchmark bench-module
