@@ -30,6 +30,11 @@ enum err client_queue_reveal(struct ringkeep_queue *q,
                              struct client_value *item,
                              ringkeep_done_cb cb,
                              void *arg) MUST_USE;
+/* Submits a call for 1 to LIMIT_DATA bytes from a core's generator, which cb gets as its data. */
+enum err client_queue_random(struct ringkeep_queue *q,
+                             size_t size,
+                             ringkeep_done_cb cb,
+                             void *arg) MUST_USE;
 
 /* Closes the cached queues. Call it before the client's connections are closed. */
 void client_batches_close(struct ringkeep_client *c);

@@ -13,7 +13,9 @@ enum err client_open_inherited(struct ringkeep_client *parent,
 void client_inherit(struct ringkeep_client *c, struct ringkeep_client *parent);
 /* For a caller with a thread that calls client_check_keyring regularly. The client then
  * ignores `relogin`, and its queues never block to renew the certificate. An HA group's queue ends
- * a call with ERR_CANCELLED if it would block; the caller repeats it on another thread. */
+ * a call with ERR_CANCELLED if it would block; the caller repeats it on another thread. A session
+ * key that a queue derives is for immediate use: the call is hedged like a key operation, and an HA
+ * group does not copy the key to its other keyrings. */
 void client_supervise(struct ringkeep_client *c);
 
 #endif

@@ -602,13 +602,24 @@ struct randomness {
     size_t size;
 };
 
+void client_ops_random(const uint8_t *keyring_id,
+                       size_t size,
+                       struct Ringkeep__Random *m,
+                       struct client_request *r)
+{
+    ringkeep__random__init(m);
+    m->has_session = keyring_id != NULL;
+    m->size = (uint32_t)size;
+    *r = (struct client_request){ CLIENT_REQUEST(keyring_id, RANDOM, *m), .repeatable = true,
+                                  .request_ms = LIMIT_REQUEST_MS };
+}
+
 static enum err attempt_random(struct client_call *call, void *arg)
 {
     const struct randomness *x = arg;
-    Ringkeep__Random m = RINGKEEP__RANDOM__INIT;
-    struct client_request r = { CLIENT_REQUEST(x->keyring_id, RANDOM, m), .repeatable = true };
-    m.has_session = x->keyring_id != NULL;
-    m.size = (uint32_t)x->size;
+    Ringkeep__Random m;
+    struct client_request r;
+    client_ops_random(x->keyring_id, x->size, &m, &r);
     enum err e = client_call_ask(call, &r);
     if (e == ERR_OK && (!r.reply->has_data || r.reply->data.len != x->size)) {
         client_call_break(call);

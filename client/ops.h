@@ -10,6 +10,7 @@ struct Ringkeep__Derive;
 struct Ringkeep__Generate;
 struct Ringkeep__KeyRef;
 struct Ringkeep__Operate;
+struct Ringkeep__Random;
 struct Ringkeep__Write;
 
 /* The ids of a write. They are chosen before its first attempt, so that retries are idempotent. */
@@ -43,6 +44,11 @@ enum err client_ops_derive(const struct ringkeep_derivation *with,
                            struct Ringkeep__Write *write,
                            struct Ringkeep__Derive *m,
                            struct client_request *r) MUST_USE;
+/* Builds a request for random bytes, which uses the STC channel of keyring_id unless it is NULL. */
+void client_ops_random(const uint8_t *keyring_id,
+                       size_t size,
+                       struct Ringkeep__Random *m,
+                       struct client_request *r);
 /* Builds a reference to a stored object or a blob. Returns ERR_USAGE if `key` has neither, and
  * ERR_TOO_LARGE for an oversized blob. */
 enum err client_ops_ref(const struct ringkeep_key *key, struct Ringkeep__KeyRef *out) MUST_USE;

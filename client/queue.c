@@ -36,6 +36,7 @@ struct queue_entry {
     union {
         Ringkeep__ModuleCall module;
         Ringkeep__Reveal reveal;
+        Ringkeep__Random random;
     };
     uint8_t reveal_id[ID_SIZE];
     struct buf *value; /* receives what is revealed */
@@ -93,6 +94,11 @@ static enum err read_reply(struct queue_entry *p, struct ringkeep_result *out)
     const bool generates = p->request.type == FRAME_GENERATE;
     if (p->request.type == FRAME_MODULE_CALL) {
         TRY(client_module_verdict(reply));
+    }
+    if (p->request.type == FRAME_RANDOM) {
+        REQUIRE(reply->has_data && reply->data.len == p->random.size, ERR_PROTOCOL);
+        /* Only a login has an STC channel, without which a daemon could read or forge the bytes. */
+        REQUIRE(!p->random.has_session || p->request.serial != 0, ERR_LOGIN_REQUIRED);
     }
     if (generates || p->request.type == FRAME_DERIVE) {
         const size_t wanted = generates && p->generate.has_public_template ? 2 : 1;
@@ -215,6 +221,19 @@ enum err client_queue_reveal(struct ringkeep_queue *q,
         q, p, cb, arg, client_reveal_request(&key, p->reveal_id, &p->key, &p->reveal, &p->request));
 }
 
+enum err client_queue_random(struct ringkeep_queue *q, size_t size, ringkeep_done_cb cb, void *arg)
+{
+    REQUIRE(size > 0 && size <= LIMIT_DATA, ERR_DATA_LENGTH);
+    if (q->group != NULL) {
+        const struct virtual_call call = { .op = VIRTUAL_RANDOM, .random.size = size };
+        return q->client->groups->queue_submit(q->group, &call, cb, arg);
+    }
+    struct queue_entry *p = NULL;
+    TRY(prepare_entry(q, &p));
+    client_ops_random(q->client->config.stc ? q->keyring_id : NULL, size, &p->random, &p->request);
+    return (enum err)submit(q, p, cb, arg, ERR_OK);
+}
+
 int ringkeep_queue_generate(struct ringkeep_queue *q,
                             const struct ringkeep_keygen_params *params,
                             ringkeep_done_cb cb,
@@ -243,6 +262,10 @@ int ringkeep_queue_derive(struct ringkeep_queue *q,
     struct queue_entry *p = NULL;
     TRY(prepare_entry(q, &p));
     client_ops_begin_write(q->client, &p->ids, &p->write);
+    if (q->client->supervised && !with->token && with->base.authorization == NULL) {
+        p->request.repeatable = true;
+        p->request.request_ms = LIMIT_REQUEST_MS;
+    }
     return submit(q, p, cb, arg,
                   client_ops_derive(with, &p->ids, &p->key, &p->write, &p->derive, &p->request));
 }

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A queue on a virtual slot. Key operations pass through a real queue at one member, and move when
- * it stops answering. Creations, and operations that this member cannot serve, run synchronously
- * within the poll, unless the client is supervised (client/open.h). */
+/* A queue on a virtual slot. Key operations and calls for random bytes pass through a real queue at
+ * one member, and move when it stops answering. Creations, and operations that this member cannot
+ * serve, run synchronously within the poll, unless the client is supervised (client/open.h). */
 #include <stdlib.h>
 
 #include "client/ha/group.h"
 #include "client/base/limits.h"
+#include "client/batch.h"
 
 #define OUTPUT_MAX ((size_t)2 * LIMIT_DATA)
 
@@ -17,6 +18,7 @@ struct entry {
         struct ringkeep_use use;
         struct ringkeep_keygen_params generate;
         struct ringkeep_derivation derive;
+        size_t random_size;
     } with;
     unsigned moves;
     bool synchronous;
@@ -53,6 +55,18 @@ static void defer(struct entry *x)
     x->queue->last = &x->next;
 }
 
+/* Marks a derived key's blob as that of the queue's member, so that no other member is sent it. */
+static void finish_derivation(struct entry *x, const struct ringkeep_object *made)
+{
+    BUF_SCOPED blob = { 0 };
+    struct ringkeep_object o = *made;
+    const enum err e = ha_blob_add(&blob, x->queue->member->bit, bytes_of(o.blob, o.blob_size));
+    o.blob = blob.data;
+    o.blob_size = blob.size;
+    finish(x, &(struct ringkeep_result){
+                  .error = (int)e, .objects = &o, .object_count = e == ERR_OK ? 1 : 0 });
+}
+
 static void on_done(void *arg, const struct ringkeep_result *result)
 {
     struct entry *x = arg;
@@ -64,19 +78,39 @@ static void on_done(void *arg, const struct ringkeep_result *result)
         defer(x);
         return;
     }
-    q->member->uses++;
-    finish(x, result);
+    if (x->op == VIRTUAL_OPERATE) {
+        q->member->uses++;
+    }
+    if (x->op == VIRTUAL_DERIVE && e == ERR_OK) {
+        finish_derivation(x, result->objects);
+    } else {
+        finish(x, result);
+    }
+}
+
+static bool member_serves(const struct ha_queue *q,
+                          const struct ringkeep_key *key,
+                          struct ringkeep_key *own)
+{
+    return (ha_avoid(q->group, key) & q->member->bit) == 0 && ha_key_at(key, q->member->bit, own);
 }
 
 static bool pass_on(struct entry *x)
 {
     const struct ha_queue *q = x->queue;
-    if (x->synchronous || q->real == NULL ||
-        (ha_avoid(q->group, &x->with.use.key) & q->member->bit) != 0) {
+    if (x->synchronous || q->real == NULL) {
         return false;
     }
+    if (x->op == VIRTUAL_RANDOM) {
+        return client_queue_random(q->real, x->with.random_size, on_done, x) == ERR_OK;
+    }
+    if (x->op == VIRTUAL_DERIVE) {
+        struct ringkeep_derivation with = x->with.derive;
+        return member_serves(q, &x->with.derive.base, &with.base) &&
+               ringkeep_queue_derive(q->real, &with, on_done, x) == ERR_OK;
+    }
     struct ringkeep_use use = x->with.use;
-    return ha_key_at(&x->with.use.key, q->member->bit, &use.key) &&
+    return member_serves(q, &x->with.use.key, &use.key) &&
            ringkeep_queue_operate(q->real, &use, on_done, x) == ERR_OK;
 }
 
@@ -87,6 +121,9 @@ static void run_now(struct entry *x)
     uint8_t *at = NULL;
     size_t size = x->op == VIRTUAL_OPERATE ? OUTPUT_MAX : 0;
     enum err e = ERR_OK;
+    if (x->op == VIRTUAL_RANDOM) {
+        size = x->with.random_size;
+    }
     if (size > 0) {
         e = buf_reserve(&output, size, size, &at);
     }
@@ -96,6 +133,9 @@ static void run_now(struct entry *x)
         call.use.with = &x->with.use;
         call.use.out = at;
         call.use.size = &size;
+    } else if (x->op == VIRTUAL_RANDOM) {
+        call.random.out = at;
+        call.random.size = size;
     } else if (x->op == VIRTUAL_DERIVE) {
         call.key = &x->with.derive.base;
         call.token = x->with.derive.token;
@@ -212,8 +252,12 @@ enum err ha_queue_submit(struct ha_queue *q,
     if (call->op == VIRTUAL_OPERATE) {
         x->with.use = *call->use.with;
         x->synchronous = ha_is_slow(call);
+    } else if (call->op == VIRTUAL_RANDOM) {
+        x->with.random_size = call->random.size;
+        x->synchronous = false;
     } else if (call->op == VIRTUAL_DERIVE) {
         x->with.derive = *call->derive;
+        x->synchronous = !q->group->root->supervised || call->derive->token;
     } else {
         x->with.generate = *call->generate;
     }

@@ -34,12 +34,10 @@ static enum err derived_template(const struct named_key *k, bool nonce_key, stru
     return template_put_u64(out, CKA_VALUE_LEN, k->key_size);
 }
 
-enum err named_derive(struct ringkeep_client *c,
-                      const struct ringkeep_named *key,
-                      struct named_derivation d)
+enum err named_derive_request(const struct ringkeep_named *key,
+                              struct named_derivation d,
+                              struct named_derive_request *out)
 {
-    BUF_SCOPED list = { 0 };
-    BUF_SCOPED parameter = { 0 };
     const struct named_key *k = (const struct named_key *)key;
     const bool standard = !d.nonce_key && !named_has(key, KEY_COUNTER_KDF | KEY_DERIVES_PAIRS);
     const struct mechanism_hkdf hkdf = {
@@ -48,28 +46,43 @@ enum err named_derive(struct ringkeep_client *c,
     const struct mechanism_transit transit = { .counter = named_has(key, KEY_COUNTER_KDF),
                                                .skip = d.nonce_key ? k->key_size : 0,
                                                .context = d.context };
-    struct ringkeep_named_version v;
     if (!key->derived || d.context.size == 0 || d.context.size > LIMIT_NAMED_CONTEXT) {
         client_text_set("derivation requires a derived key and a context of 1 to %u bytes",
                         LIMIT_NAMED_CONTEXT);
         return ERR_USAGE;
     }
-    TRY((enum err)ringkeep_named_select(key, d.version, RINGKEEP_DECRYPT, &v));
-    TRY(derived_template(k, d.nonce_key, &list));
+    TRY((enum err)ringkeep_named_select(key, d.version, RINGKEEP_DECRYPT, &out->base));
+    TRY(derived_template(k, d.nonce_key, &out->list));
     if (standard) {
-        TRY(mechanism_hkdf_append(&parameter, &hkdf));
+        TRY(mechanism_hkdf_append(&out->parameter, &hkdf));
     } else {
-        TRY(mechanism_transit_append(&parameter, &transit));
+        TRY(mechanism_transit_append(&out->parameter, &transit));
     }
-    const struct ringkeep_derivation with = { .base = { .object_id = v.key_id },
+    out->with = (struct ringkeep_derivation){ .base = { .object_id = out->base.key_id },
                                               .mechanism = standard ? CKM_HKDF_DERIVE
                                                                     : CKM_RINGKEEP_TRANSIT_DERIVE,
-                                              .parameter = parameter.data,
-                                              .parameter_size = parameter.size,
-                                              .template_tlv = list.data,
-                                              .template_size = list.size };
+                                              .parameter = out->parameter.data,
+                                              .parameter_size = out->parameter.size,
+                                              .template_tlv = out->list.data,
+                                              .template_size = out->list.size };
+    return ERR_OK;
+}
+
+void named_derive_request_drop(struct named_derive_request *r)
+{
+    buf_drop(&r->list);
+    buf_drop(&r->parameter);
+}
+
+enum err named_derive(struct ringkeep_client *c,
+                      const struct ringkeep_named *key,
+                      struct named_derivation d)
+{
+    __attribute__((cleanup(named_derive_request_drop))) struct named_derive_request r = { 0 };
+    const struct named_key *k = (const struct named_key *)key;
+    TRY(named_derive_request(key, d, &r));
     d.blob->size = 0;
-    TRY((enum err)ringkeep_derive_with(c, k->keyring_id, &with, take_derived, &d));
+    TRY((enum err)ringkeep_derive_with(c, k->keyring_id, &r.with, take_derived, &d));
     REQUIRE(d.blob->size > 0, ERR_NOMEM);
     return ERR_OK;
 }

@@ -141,5 +141,16 @@ struct named_derivation {
 enum err named_derive(struct ringkeep_client *c,
                       const struct ringkeep_named *key,
                       struct named_derivation d) MUST_USE;
+/* The call that named_derive makes, for a caller that sends it. `with` points into the rest. */
+struct named_derive_request {
+    struct ringkeep_derivation with;
+    struct ringkeep_named_version base;
+    struct buf list, parameter;
+};
+/* Ignores d's buffers. *out starts as zero, and must be dropped even after a failure. */
+enum err named_derive_request(const struct ringkeep_named *key,
+                              struct named_derivation d,
+                              struct named_derive_request *out) MUST_USE;
+void named_derive_request_drop(struct named_derive_request *r);
 
 #endif

@@ -21,7 +21,9 @@ static bool drop_items(struct batch *b)
         buf_drop(&item->associated);
         buf_drop(&item->signature);
         ringkeep_data_free(&item->parameter);
+        derived_keys_release(&item->derived);
     }
+    derived_keys_release(&b->derived);
     free(b->items);
     return gone;
 }

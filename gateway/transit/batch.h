@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A request that uses a key, as a batch of one or more items. format.c reads and writes it, and
- * item.c turns an item into calls of the library. Usually scheduler.c makes these calls from the
- * loop. A batch that needs more than the library's queue offers goes to blocking.c. */
+/* A request that uses a key, as a batch of one or more items. format.c reads and writes it, item.c
+ * turns an item into a key operation, and step.c adds the calls that must precede it. Usually
+ * scheduler.c makes these calls from the loop. A batch that needs more than the library's queue
+ * offers goes to blocking.c. */
 #ifndef RINGKEEP_GATEWAY_TRANSIT_BATCH_H
 #define RINGKEEP_GATEWAY_TRANSIT_BATCH_H
 
@@ -14,6 +15,22 @@
 #define SALT_AUTO UINT32_MAX
 #define SALT_HASH (UINT32_MAX - 1)
 
+/* What an item needs next. It skips the stages that its key and its route do not have. */
+enum item_stage {
+    STAGE_DATA_KEY,
+    STAGE_PREPARE,
+    STAGE_KEY,       /* the key for its context */
+    STAGE_NONCE_KEY, /* a second derived key, for convergent encryption */
+    STAGE_NONCE,     /* the plaintext's HMAC under that key */
+    STAGE_USE,
+    STAGE_DONE
+};
+
+/* Counted references to derived keys, or NULL. No derived key outlives its batch. */
+struct derived_keys {
+    struct derived_key *key, *nonce_key;
+};
+
 struct item {
     struct batch *batch;
     struct bytes reference; /* JSON text */
@@ -21,14 +38,17 @@ struct item {
     struct buf context, associated, signature;
     uint32_t wanted_version, given_version; /* to encrypt or sign with; from the input's prefix */
     bool is_hmac, decrypted, valid;
-    bool returned;             /* it is prepared, but the queue could not run it without blocking */
+    bool derived_again;        /* a core has refused its first derived key */
     bool pkcs1;                /* the request names PKCS#1 v1.5 padding */
     bool not_oaep;             /* the ciphertext has failed to decrypt as OAEP */
     uint8_t nonce[NONCE_SIZE]; /* of a convergent encryption */
     uint8_t public_key[32];    /* of a derived Ed25519 key */
     enum err error;
     const char *subject, *problem; /* static error text, or NULL to describe `error` */
-    /* The item's current libringkeep call. */
+    enum item_stage stage;
+    struct derived_keys derived;
+    struct item *follower; /* the next item that waits for the same derivation */
+    /* The item's current key operation. */
     struct ringkeep_named_version version;
     struct ringkeep_use use;
     struct ringkeep_data parameter;
@@ -42,7 +62,7 @@ struct batch {
     struct cached *cached;
     struct transit_key fresh;
     bool listed;      /* the request has batch_input */
-    bool returned;    /* it has returned items, and blocking.c runs only those */
+    bool returned;    /* the queue could not run some items, which blocking.c continues */
     bool has_context; /* an item gives one */
     bool prehashed, pss, jws;
     bool unhashed;               /* the hash algorithm is `none` */
@@ -50,6 +70,7 @@ struct batch {
     uint32_t salt, partial_status;
     uint8_t data_key[64];
     size_t data_key_size;
+    struct derived_keys derived; /* the latest, for items with the same version and context */
     struct item *items;
     size_t count, started, finished;
     uint32_t cost_ns;     /* estimated core time per item */
@@ -81,5 +102,26 @@ enum err item_use_nonce(struct item *item) MUST_USE;
 bool item_complete(struct item *item, enum err e, struct bytes result);
 /* A core needs the exact salt length, so the gateway verifies PSS if any length is accepted. */
 bool item_verifies_locally(const struct item *item);
+
+/* An item's next call. It stays valid until step_complete, but may be copied. */
+struct step {
+    enum step_kind { STEP_RANDOM, STEP_DERIVE, STEP_OPERATE, STEP_FOLLOW } kind;
+    size_t random_size;
+    const struct ringkeep_derivation *derivation;
+    struct ringkeep_use use;
+    bool is_hmac;
+};
+/* Returns false if the item is done. STEP_FOLLOW needs no call: the item has joined the followers
+ * of one whose derivation is under way, and must be completed with the same result, after it. */
+bool step_next(struct item *item, struct step *out);
+/* A ringkeep_object_cb that gives an item the key of its STEP_DERIVE, before step_complete. */
+bool step_keep_key(void *item, const struct ringkeep_object *key);
+void step_complete(struct item *item, enum err e, struct bytes result);
+/* Takes the place of step_complete if the call was not made. Only an HA group's current keyring has
+ * the item's derived keys, so it derives them again. */
+void step_cancel(struct item *item);
+/* Whether the items use derived keys. HMACs do not. */
+bool batch_derives(const struct batch *b);
+void derived_keys_release(struct derived_keys *keys);
 
 #endif

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Runs a batch on a pool's thread: one that creates or rereads its key, derives keys, needs random
- * bytes, has more data than one frame, or verifies locally. */
+/* Runs a batch on a pool's thread: one that creates or rereads its key, has more data than one
+ * frame, or verifies locally, and the items that an HA group's queue has returned. */
+#include <assert.h>
+
 #include "base/crypt/public_key.h"
 #include "client/link/internal.h"
 #include "client/use_notes.h"
@@ -10,12 +12,9 @@
 
 #define RESULT_MORE 8192u /* upper bound on how much a result exceeds its input */
 
-/* A derived or public key, cached for consecutive items with the same version and context. */
+/* A public key, kept for consecutive items with the same version. */
 struct reused {
     uint32_t version;
-    struct bytes context;
-    struct buf derived, nonce_key;
-    struct keyfile_public derived_public;
     struct public_key *public_key;
 };
 
@@ -39,8 +38,7 @@ static bool names_newer_version(const struct batch *b)
 
 bool batch_must_block(const struct batch *b)
 {
-    if (b->key == NULL || (b->key->named->derived && (b->use < USE_SIGN || b->key->named->signs)) ||
-        b->data_key_size > 0 || lacks_hmac(b)) {
+    if (b->key == NULL || lacks_hmac(b)) {
         return true;
     }
     for (size_t i = 0; i < b->count; i++) {
@@ -127,73 +125,30 @@ static enum err call_core(
     return (enum err)ringkeep_finish(m->client, m->keyring_id, &use, &parts, out, size);
 }
 
-static struct named_derivation derivation_of(const struct item *item, struct buf *blob)
-{
-    return (struct named_derivation){ .version = item->version.version,
-                                      .context = buf_bytes(&item->context),
-                                      .blob = blob };
-}
-
-/* A convergent nonce is the start of the plaintext's HMAC under a second derived key. */
-static enum err converge(struct item *item, struct reused *r)
+static enum err run_step(struct item *item,
+                         const struct step *step,
+                         struct reused *r,
+                         struct buf *result)
 {
     struct gateway_mount *m = item->batch->call->mount;
-    struct named_derivation d = derivation_of(item, &r->nonce_key);
-    uint8_t mac[DIGEST_SIZE];
-    size_t size = sizeof(mac);
-    d.nonce_key = true;
-    if (r->nonce_key.size <= 0) {
-        TRY(named_derive(m->client, item->batch->key->named, d));
-    }
-    const struct ringkeep_use use = { .operation = RINGKEEP_SIGN,
-                                      .key = { .blob = r->nonce_key.data,
-                                               .blob_size = r->nonce_key.size },
-                                      .mechanism = CKM_SHA256_HMAC,
-                                      .data = item->data.data,
-                                      .data_size = item->data.size };
-    TRY(call_core(m, use, true, mac, &size));
-    memcpy(item->nonce, mac, NONCE_SIZE);
-    return item_use_nonce(item);
-}
-
-static enum err derive(struct item *item, struct reused *r)
-{
-    const struct batch *b = item->batch;
-    if (r->version != item->version.version ||
-        !bytes_equal(r->context, buf_bytes(&item->context))) {
-        r->version = 0;
-        r->nonce_key.size = 0;
-        TRY(transit_derive(b->call->mount, b->key->named, derivation_of(item, &r->derived),
-                           &r->derived_public));
-        r->version = item->version.version;
-        r->context = buf_bytes(&item->context);
-    }
-    item->use.key = (struct ringkeep_key){ .blob = r->derived.data, .blob_size = r->derived.size };
-    if (r->derived_public.point.size == sizeof(item->public_key)) {
-        bytes_copy(item->public_key, buf_bytes(&r->derived_public.point));
-    }
-    if (item->use.operation == RINGKEEP_ENCRYPT && named_has(b->key->named, KEY_CONVERGENT)) {
-        return converge(item, r);
-    }
-    return ERR_OK;
-}
-
-static enum err operate(struct item *item, struct reused *r, struct buf *result)
-{
-    struct gateway_mount *m = item->batch->call->mount;
-    const struct ringkeep_use *use = &item->use;
-    size_t size = use->data_size + RESULT_MORE;
     uint8_t *out = NULL;
     buf_clear(result);
+    assert(step->kind != STEP_FOLLOW); /* items run one at a time */
+    if (step->kind == STEP_DERIVE) {
+        return (enum err)ringkeep_derive_with(m->client, m->keyring_id, step->derivation,
+                                              step_keep_key, item);
+    }
     if (item_verifies_locally(item)) {
         return verify_locally(item, r);
     }
-    if (item->batch->key->named->derived && !item->is_hmac) {
-        TRY(derive(item, r));
-    }
+    size_t size = step->kind == STEP_RANDOM ? step->random_size : step->use.data_size + RESULT_MORE;
     allocate_exactly(result, size);
     TRY(buf_reserve(result, size, size, &out));
-    TRY(call_core(m, *use, item->is_hmac, out, &size));
+    if (step->kind == STEP_RANDOM) {
+        TRY((enum err)ringkeep_random(m->client, out, size));
+    } else {
+        TRY(call_core(m, step->use, step->is_hmac, out, &size));
+    }
     result->size = size;
     return ERR_OK;
 }
@@ -202,25 +157,18 @@ static enum err run(struct batch *b)
 {
     BUF_SCOPED result = { 0 };
     struct reused reused = { 0 };
+    struct step step;
     TRY(update_key(b));
-    if (b->data_key_size > 0) {
-        TRY((enum err)ringkeep_random(b->call->mount->client, b->data_key, b->data_key_size));
-        TRY(buf_append(&b->items[0].data, bytes_of(b->data_key, b->data_key_size),
-                       sizeof(b->data_key)));
-    }
+    derived_keys_release(&b->derived); /* the queue's may be at a keyring that has failed */
     for (struct item *item = b->items; item < b->items + b->count; item++) {
-        bool more = b->returned ? item->returned && b->unavailable == ERR_OK : item_prepare(item);
-        while (more) {
-            const enum err e = operate(item, &reused, &result);
-            more = item_complete(item, e, buf_bytes(&result)) && item_prepare(item);
+        while (b->unavailable == ERR_OK && step_next(item, &step)) {
+            const enum err e = run_step(item, &step, &reused, &result);
+            step_complete(item, e, buf_bytes(&result));
             if (e != ERR_OK && e == b->unavailable) { /* only this thread has the details */
                 call_conclude(b->call, e, ringkeep_last_text());
             }
         }
     }
-    buf_drop(&reused.derived);
-    buf_drop(&reused.nonce_key);
-    x509_keyfile_drop_public(&reused.derived_public);
     public_key_close(reused.public_key);
     buf_drop(&result);
     batch_write(b);

@@ -3,19 +3,22 @@
  * get their fair shares here: only a few milliseconds of work are in flight, and the token that has
  * used the least goes next. Everything that is ready leaves in one write before the loop sleeps. */
 #include "base/clock.h"
+#include "client/batch.h"
 #include "gateway/limits.h"
 #include "gateway/transit/batch.h"
 #include "proto/key/pkcs11_numbers.h"
 
 #define GROUP LIMIT_MULTIBUF
 #define TURN_NS 1600000u
+#define DERIVE_US 20u
+#define RANDOM_US 5u
 
 struct scheduler {
     struct gateway_mount *mount;
     struct fair_queue *queue;
     struct batch *current;     /* the batch being served */
     size_t turn_left;          /* items left in its current turn */
-    size_t waiting, in_flight; /* numbers of items */
+    size_t waiting, in_flight; /* numbers of items; each has at most one call in the queue */
     uint64_t in_flight_ns;
     uv_prepare_t prepare;
     uv_timer_t timer;
@@ -49,6 +52,12 @@ static uint32_t estimate_ns(const struct batch *b)
         case CKK_ML_DSA: us = 1000; break;
         default: break;
     }
+    if (batch_derives(b)) {
+        us += named_has(b->key->named, KEY_CONVERGENT) ? 2 * DERIVE_US + us : DERIVE_US;
+    }
+    if (b->data_key_size > 0) {
+        us += RANDOM_US;
+    }
     const size_t ns = 1000 * us + 2 * b->call->request->body_size / b->count;
     return (uint32_t)(b->use == USE_REWRAP ? 2 * ns : ns);
 }
@@ -63,33 +72,64 @@ static void finish_items(struct batch *b, size_t count)
 
 static void on_result(void *arg, const struct ringkeep_result *result);
 
+static enum err submit_step(struct ringkeep_queue *q, struct item *item, const struct step *step)
+{
+    switch (step->kind) {
+        case STEP_RANDOM: return client_queue_random(q, step->random_size, on_result, item);
+        case STEP_DERIVE:
+            return (enum err)ringkeep_queue_derive(q, step->derivation, on_result, item);
+        case STEP_OPERATE: return (enum err)ringkeep_queue_operate(q, &step->use, on_result, item);
+        case STEP_FOLLOW: break;
+    }
+    return ERR_OK;
+}
+
 static void submit(struct scheduler *s, struct item *item)
 {
-    if (item_prepare(item)) {
-        const int e = ringkeep_queue_operate(s->mount->queue, &item->use, on_result, item);
-        if (e == RINGKEEP_OK) {
+    struct step step;
+    while (step_next(item, &step)) {
+        const enum err e = submit_step(s->mount->queue, item, &step);
+        if (e == ERR_OK) {
             s->in_flight++;
             s->in_flight_ns += item->batch->cost_ns;
             return;
         }
-        (void)item_complete(item, (enum err)e, bytes_of(NULL, 0));
+        step_complete(item, e, bytes_of(NULL, 0));
     }
     finish_items(item->batch, 1);
 }
 
+static void resume(struct item *item, const struct ringkeep_result *result)
+{
+    struct batch *b = item->batch;
+    struct scheduler *s = b->call->served->scheduler;
+    const enum err e = (enum err)result->error;
+    s->in_flight--;
+    s->in_flight_ns -= b->cost_ns;
+    if (e == ERR_CANCELLED) { /* see client_supervise */
+        b->returned = true;
+        step_cancel(item);
+        finish_items(b, 1);
+        return;
+    }
+    step_complete(item, e, bytes_of(result->data, result->size));
+    if (e != ERR_OK && e == b->unavailable && (b->data_key_size > 0 || batch_derives(b))) {
+        call_conclude(b->call, e, ringkeep_last_text()); /* only this callback has the details */
+    }
+    submit(s, item);
+}
+
 static void on_result(void *arg, const struct ringkeep_result *result)
 {
-    struct item *item = arg;
-    struct scheduler *s = item->batch->call->served->scheduler;
-    s->in_flight--;
-    s->in_flight_ns -= item->batch->cost_ns;
-    if (result->error == (int)ERR_CANCELLED) { /* see client_supervise */
-        item->returned = item->batch->returned = true;
-        finish_items(item->batch, 1);
-    } else if (item_complete(item, (enum err)result->error, bytes_of(result->data, result->size))) {
-        submit(s, item);
-    } else {
-        finish_items(item->batch, 1);
+    struct item *next = arg;
+    if (result->object_count > 0) {
+        (void)step_keep_key(next, result->objects);
+    }
+    while (next != NULL) { /* the last item may free the batch */
+        struct item *item = next;
+        next = item->follower;
+        item->follower = NULL;
+        resume(item, result);
     }
 }
 
