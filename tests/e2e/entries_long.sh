@@ -156,8 +156,11 @@ imports_all() { # COUNT: also records the processor time
     { time ring cert import "bundle$1.pem" --json >rows.json 2>notes; } 2>"cost$1" &&
         is "$(jq '.rows | length' rows.json)" "$(grep -c BEGIN "bundle$1.pem")"
 }
-bundle 0 1 && bundle 1 10
+bundle 0 1
 t "the system's CA bundle is imported" imports_all 1
+# Both measured imports compare each certificate with a stored one for the same key, which the first did not have to.
+bundle 11 1 && bundle 1 10
+t "a renewal of that bundle is imported" imports_all 1
 t "ten times that bundle is imported" imports_all 10
 echo "# processor seconds: $(cat cost1), and $(cat cost10)"
 t "the cost grows in proportion" jq -en "($(cat cost10)) < 25 * ($(cat cost1))"

@@ -59,7 +59,6 @@ for kind in "${kinds[@]}"; do t "$kind is created" "make_$kind"; done
 stored kinds >objects
 expect "before" backup COPY
 exported() { is "$(admin m1 --json audit status | jq .kept_bytes)" 0; }
-t "the audit log is on disk" wait_ok 20 "the export" exported
 logged() { cat m1/audit/*.log | grep -E -- "$1"; }
 audited_as_declared() {
     local ids
@@ -71,6 +70,8 @@ audited_as_declared() {
     *) logged "${ids:?}" ;;
     esac
 }
+t "the last read is recorded" wait_ok 20 "its record, which the core writes within a second" audited_as_declared RECORD
+t "the audit log is on disk" wait_ok 20 "the export" exported
 for kind in "${kinds[@]}"; do t "$kind is audited as stored.def declares" audited_as_declared "$kind"; done
 
 # -- copies, which exit with 8 because of the bound key -------------------------------------------
