@@ -98,6 +98,7 @@ enum err store_file_view(struct store *s, const char *path, bool all, struct sto
     }
     v->store = s;
     v->refs = 1;
+    v->lock_fd = -1;
     const enum err e = open_file(v, path, all);
     if (e != ERR_OK) {
         store_env_release(v);

@@ -18,6 +18,8 @@ struct store_env {
     MDB_env *env;
     MDB_dbi tables[STORE_TABLES];
     unsigned number;
+    int lock_fd;               /* of lock.mdb; -1 in a read-only store, which has none */
+    uint32_t lock_magic;       /* the start of that file, which LMDB writes only when it opens */
     bool damaged;              /* guarded by the store's lock */
     bool absent[STORE_TABLES]; /* missing in an older read-only store; treated as empty */
     uint64_t changes_since;    /* index from which STORE_CHANGES is complete */

@@ -18,6 +18,7 @@
 #include <sys/auxv.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/file.h"
 #include "base/mutant.h"
@@ -192,6 +193,17 @@ static enum err allocate_lock_file(const struct store_env *v)
     return ERR_OK;
 }
 
+/* The descriptor outlasts the environment, whose locks closing it would release. */
+static enum err note_lock_file(struct store_env *v)
+{
+    char path[STORE_PATH];
+    TRY(store_directory_path(v->store->dir, v->number, "lock.mdb", path));
+    v->lock_fd = open(path, O_RDONLY | O_CLOEXEC);
+    REQUIRE(v->lock_fd >= 0 && pread(v->lock_fd, &v->lock_magic, sizeof v->lock_magic, 0) >= 0,
+            syserr("read %s", path));
+    return ERR_OK;
+}
+
 static enum err open_env(struct store_env *v, const char *path, const struct store_test *test)
 {
     int dead = 0;
@@ -216,6 +228,7 @@ static enum err open_env(struct store_env *v, const char *path, const struct sto
     }
     TRY(e);
     assert(mdb_env_get_maxkeysize(v->env) >= (int)STORE_KEY_MAX);
+    TRY(note_lock_file(v));
     TRY(store_err(mdb_reader_check(v->env, &dead)));
     return open_first(v);
 }
@@ -245,6 +258,7 @@ enum err store_env_open(struct store *s, unsigned number, struct store_env **out
     }
     v->store = s;
     v->number = number;
+    v->lock_fd = -1;
     v->refs = 1;
     enum err e = store_directory_path(s->dir, number, NULL, path);
     v->damaged = store_directory_is_marked(s->dir, number);
@@ -274,6 +288,7 @@ void store_env_release(struct store_env *v)
     if (v->env != NULL) {
         mdb_env_close(v->env);
     }
+    file_close(&v->lock_fd);
     fingerprint_set_close(v->fingerprints);
     free(v);
 }
@@ -462,6 +477,16 @@ static enum err check_lock_file(const struct store_view *v)
     return ERR_OK;
 }
 
+/* The lock file also lists the readers, whose pages a commit must spare. Each commit rewrites the
+ * transaction number, so check_lock_file misses damage that falls into a transaction. */
+static enum err check_lock_magic(const struct store_env *v)
+{
+    uint32_t magic = 0;
+    REQUIRE(pread(v->lock_fd, &magic, sizeof magic, 0) >= 0, syserr("read the store's lock file"));
+    REQUIRE(magic == v->lock_magic, ERR_CORRUPT);
+    return ERR_OK;
+}
+
 /* A writer that fails ends the process. If damage is the cause, the next start must look for it. */
 static enum err writer_result(const struct store *s, enum err e)
 {
@@ -511,6 +536,9 @@ enum err store_commit(struct store_txn **t)
         if (e == ERR_OK) {
             e = write_changes(txn->view.env, txn->view.txn, txn->view.index);
         }
+    }
+    if (e == ERR_OK) {
+        e = check_lock_magic(txn->view.env);
     }
     if (e != ERR_OK) {
         store_abort(t);

@@ -471,6 +471,28 @@ Test(replay, a_full_map_is_a_local_failure, .timeout = 60)
     expect_consistent(&f);
 }
 
+Test(replay, a_lock_file_damaged_during_a_transaction_stops_its_commit)
+{
+    F;
+    char path[STORE_PATH];
+    const uint64_t zero = 0;
+    fixture_keyring(&f, 0);
+    fixture_commit(&f);
+    const uint64_t committed = f.index;
+    DO(objects_create, 1, 1, 1);
+    EXPECT_APPLY(ERR_OK);
+    cr_assert_eq(store_directory_path(f.dir, f.store->env->number, "lock.mdb", path), ERR_OK);
+    const int fd = open(path, O_WRONLY | O_CLOEXEC);
+    cr_assert_eq(write(fd, &zero, sizeof zero), (ssize_t)sizeof zero);
+    close(fd);
+    cr_expect_eq(store_commit(&f.txn), ERR_CORRUPT);
+    fixture_reopen(&f);
+    cr_expect_eq(f.index, committed);
+    DO(objects_create, 1, 1, 1);
+    EXPECT_APPLY(ERR_OK);
+    expect_consistent(&f);
+}
+
 /* -- the full consistency check -- */
 
 struct ids {
