@@ -31,7 +31,7 @@ sweep() { # sweep KIND SYSCALL: KIND_begin sets `line`, and KIND_end resumes and
 }
 
 create_begin() { lose m1 && rm -rf kit shares && line=(m1 --kit kit --resets yes --invites 1); }
-is_idle() { [ "$(field m1 state backup progress)" != running ]; }
+is_idle() { [ "$(field m1 state backup progress)" != "under way" ]; }
 create_end() {
     local saved=(kit/cluster.secrets) backup
     compgen -G 'shares/unfinished-*' || saved+=(shares/share-*)
@@ -62,6 +62,25 @@ cp "m1/backup/$(grep -o '[^ ]*\.rkbackup' m1.out)" latest
 restore_begin() { lose m1 && line=(m1 --kit kit --restore latest "${shares[@]}"); }
 restore_end() { resumes "${line[@]}" && rk m1 auditor status "${secrets[@]}" && rk m1 member invite "${secrets[@]}"; }
 sweep restore recvfrom
+
+restore_opens() { is "$(field m1 state backup progress)" "under way" && member_is m1 initialised; }
+kill_opening() {
+    local under=(bash -c 'echo $$ >setup.pid && exec "$@"' -)
+    set_up "${line[@]}" &
+    wait_ok 20 "the restore" restore_opens && kill -KILL "$(cat setup.pid)" && ! wait $!
+}
+killed_while_opening() { # the tracer holds the daemon's reading of the upload until the repeated setup waits
+    local tracer code=0
+    restore_begin && killed recvfrom 1 "${line[@]}" || return
+    strace -f -o /dev/null -p "$(daemon_pid m1)" -e trace=lseek -e inject=lseek:delay_enter=300s 2>tracer.log &
+    tracer=$!
+    wait_ok 20 "the tracer" grep attached tracer.log && kill_opening || code=1
+    restore_end &
+    wait_ok 20 "setup to wait" grep 'still waiting for the restore' m1.out || code=1
+    kill "$tracer"
+    wait $! && return "$code"
+}
+t "restore resumes while the member still opens the killed run's backup" killed_while_opening
 
 join_begin() {
     if [ -d m2 ]; then rk m1 member remove m2 "${secrets[@]}" && lose m2 || return; fi

@@ -79,6 +79,29 @@ static enum err mark_unfinished(const struct setup *x)
     return file_replace(machine_path(x->s, UNFINISHED, path), request_digest(x, digest), 0600);
 }
 
+/* The member continues the restore of an interrupted setup. While it opens the backup, its state is
+ * still that of an empty member. */
+static enum err wait_restore(const struct setup *x, struct apply *a)
+{
+    struct setup_wait w = { .what = "the restore of the interrupted setup" };
+    uint64_t since_ms = 0;
+    while (step_state(a, a->d->members) == STATE_MEMBER_INITIALISED) {
+        json_t *job = NULL;
+        setup_wait_note(x, &w);
+        TRY(step_read(a, NULL, "backup progress", NULL, &job));
+        const bool runs = state_job_of(format_field(job, "state")) == STATE_JOB_RUNNING;
+        json_decref(job);
+        if (!runs) {
+            break;
+        }
+        REQUIRE(step_pause(&since_ms, a->wait_ms),
+                cli_error(a->s, ERR_TIMEOUT,
+                          "setup: timed out while the member continues an earlier restore; run "
+                          "setup again"));
+    }
+    return wait_state(x, a, STATE_MEMBER_RESTORING, true);
+}
+
 /* -- invites ---------------------------------------------------------------------------------- */
 
 static enum err invite(struct cli *s, json_t *tokens)
@@ -288,7 +311,7 @@ static enum err converge(struct apply *a)
     const struct declared_member *m = a->d->members;
     TRY(wait_state(x, a, STATE_MEMBER_SILENT, true));
     if (x->resumes) {
-        TRY(wait_state(x, a, STATE_MEMBER_RESTORING, true));
+        TRY(wait_restore(x, a));
     }
     if (step_state(a, m) == STATE_MEMBER_INITIALISED) {
         TRY(fit_core(x, a));
