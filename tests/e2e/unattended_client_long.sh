@@ -38,7 +38,8 @@ t "a changed PIN replaces the kept one" lives load login reverse_pin 'pass 13' s
 t "a forked child locks its password" lives load login fork load login has_locked_memory
 change() { client keyring password demo --pin-file "$1" --new-pin-file "$2" "${@:3}"; }
 attempts_left() { is "$(admin m1 --json keyring roles demo | jq '[.rows[].tries_left] | min')" "$1"; }
-outdate() { change "$(pin demo)" other.pin && pass 13; }
+# The command's last login leaves a reservation for a moment. A jump of the clock would expire it, which counts as a failure.
+outdate() { change "$(pin demo)" other.pin && wait_ok 20 "the reservation's withdrawal" attempts_left 10 && pass 13; }
 change_back() { change other.pin "$(pin demo)"; }
 end_sessions() { change "$(pin demo)" other.pin --end-sessions && change_back && pass 0; }
 t "ending all sessions ends session keys, but not the application" lives load login make_session_key end_sessions sign lost_session_key
