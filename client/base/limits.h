@@ -94,6 +94,7 @@
 
 /* Applications that run unattended */
 #define LIMIT_RELOGIN_PAUSE_MS 1000u /* after an automatic login was refused */
+#define LIMIT_NEW_TICKET_MS 2000u    /* in which a member may not know a new ticket's key yet */
 #define LIMIT_RELOGINS 3u            /* automatic logins for one call */
 #define LIMIT_LOAD_MS 1400u          /* wait for the slots of all clusters when the module loads */
 #define LIMIT_LOAD_EMPTY_MS 6000u    /* the same under p11-kit or NSS if the saved list is empty */

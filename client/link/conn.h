@@ -24,6 +24,7 @@ struct client_session {
     uint8_t keyring_id[ID_SIZE];
     uint64_t number;                /* 0 while the session is being opened */
     uint64_t serial;                /* serial of its login; 0 without a login */
+    uint64_t round;                 /* that login's relogin.count; 0 without a login */
     uint64_t used;                  /* request number at its last use, for LRU eviction */
     struct client_channel *channel; /* STC channel; only the connection's table owns it */
 };

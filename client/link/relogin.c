@@ -2,6 +2,7 @@
 /* One call logs in for all that wait, so an outdated password costs a process one attempt. */
 #include "client/link/relogin.h"
 
+#include "base/clock.h"
 #include "base/os/os.h"
 #include "base/random.h"
 #include "client.pb-c.h"
@@ -159,6 +160,9 @@ static enum err present(struct ringkeep_client *c, struct client_keyring *k, uin
 
 static void note_login(struct client_login_use *u, struct client_keyring *k)
 {
+    if (u->count != k->login.relogin.count) {
+        u->refusers = 0;
+    }
     u->keyring = k;
     u->id = k->login.relogin.id;
     u->count = k->login.relogin.count;
@@ -217,6 +221,18 @@ enum err client_relogin_use(struct client_call *call, struct client_keyring *k)
         REQUIRE(k->login.ticket.size > 0 || in_permit, ERR_LOGIN_REQUIRED);
     }
     return ERR_OK;
+}
+
+bool client_relogin_doubts_refusal(struct client_call *call, unsigned member)
+{
+    struct client_login_use *u = &call->login;
+    if (u->keyring == NULL || u->count < 2 || (u->refusers & 1ull << member) != 0) {
+        return false;
+    }
+    const struct client_login *login = &u->keyring->login;
+    u->refusers |= 1ull << member;
+    return login->relogin.count == u->count && login->ticket.size > 0 &&
+           clock_boot_ms(clock_system()) - login->got_ms < LIMIT_NEW_TICKET_MS;
 }
 
 bool client_relogin_begin(struct client_call *call)

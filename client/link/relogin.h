@@ -61,6 +61,7 @@ struct client_login_use {
     struct client_keyring *keyring; /* NULL if it has used none */
     uint64_t id, count, failures;
     uint64_t ended_ms; /* when the call found that login ended; 0 once it is restored */
+    uint64_t refusers; /* members that have refused the ticket of that count */
     unsigned rounds;
 };
 
@@ -77,6 +78,10 @@ enum err client_relogin_accept(struct ringkeep_client *c,
 /* Notes that the call uses this keyring's login. Returns ERR_LOGIN_REQUIRED if that has lost its
  * ticket, because a public session would hide the private objects. */
 enum err client_relogin_use(struct client_call *call, struct client_keyring *k) MUST_USE;
+/* After a member has refused the call's ticket: returns true if other members must be asked before
+ * the ticket counts as ended. Members get a new ticket key one by one, so one may refuse what
+ * another has just issued, and the call would use up its logins. */
+bool client_relogin_doubts_refusal(struct client_call *call, unsigned member);
 /* After ERR_LOGIN_REQUIRED: returns true if the call goes on with client_relogin_step. */
 bool client_relogin_begin(struct client_call *call);
 /* Logs in, or returns CLIENT_WAITS while another call does. ERR_OK: repeat the request. */

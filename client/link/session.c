@@ -38,10 +38,24 @@ static struct client_login *login_of(struct ringkeep_client *c, const struct cli
     return NULL;
 }
 
-/* The serial of the keyring's sessions, which are public while its login has no ticket. */
-static uint64_t serial_for_sessions(const struct client_keyring *k)
+/* Describes a session that would be opened now. It is public while the login has no ticket. */
+static struct client_session current_session(const struct client_keyring *k,
+                                             const uint8_t keyring_id[ID_SIZE])
 {
-    return k == NULL || k->login.ticket.size == 0 ? 0 : k->login.serial;
+    struct client_session s = { 0 };
+    memcpy(s.keyring_id, keyring_id, ID_SIZE);
+    if (k != NULL && k->login.ticket.size > 0) {
+        s.serial = k->login.serial;
+        s.round = k->login.relogin.count;
+    }
+    return s;
+}
+
+/* A repeated login may get another family, to which session keys are bound. Workers serve the
+ * earlier sessions for up to a second more, so the client itself must stop using them. */
+static bool same_login(const struct client_session *a, const struct client_session *b)
+{
+    return a->serial == b->serial && a->round == b->round;
 }
 
 /* Reports the end of the ticket that the call used, unless that has been replaced since. */
@@ -72,7 +86,8 @@ static enum err take_ticket(struct ringkeep_client *c,
     BUF_SCOPED ticket = { 0 };
     struct client_login *login = login_of(c, about);
     (void)conn;
-    if (login == NULL || login->ticket.size == 0 || reply->error != ERR_OK || !reply->has_ticket ||
+    if (login == NULL || login->ticket.size == 0 || login->relogin.count != about->round ||
+        reply->error != ERR_OK || !reply->has_ticket ||
         buf_append(&ticket, wire_bytes(reply->ticket), CLIENT_TICKET) != ERR_OK) {
         return ERR_OK; /* harmless while the old ticket is valid */
     }
@@ -212,11 +227,11 @@ static enum err take_session(struct ringkeep_client *c,
     }
     s.number = reply->session;
     s.used = conn->request;
-    const struct client_keyring *k = client_keyring_find(c, s.keyring_id, false);
+    const struct client_session current =
+        current_session(client_keyring_find(c, s.keyring_id, false), s.keyring_id);
     /* The STC handshake of an abandoned attempt cannot be completed. */
     const bool usable = !c->config.stc || s.serial == 0 || s.channel != NULL;
-    const bool wanted =
-        usable && serial_for_sessions(k) == s.serial && (have == NULL || have->number == 0);
+    const bool wanted = usable && same_login(&current, &s) && (have == NULL || have->number == 0);
     client_mux_notify_changed(c);
     if (!wanted || client_conn_keep_session(conn, &s) != ERR_OK) {
         send_close(c, conn, &s);
@@ -243,7 +258,8 @@ void client_session_adopt(struct client_call *call,
     if (login == NULL || conn->session_count >= SESSIONS_KEPT) {
         send_close(c, conn, &s);
     } else {
-        if (have != NULL && have->serial != serial) {
+        s.round = login->relogin.count;
+        if (have != NULL && !same_login(have, &s)) {
             drop_session(c, conn, keyring_id);
         }
         login->view =
@@ -269,7 +285,7 @@ void client_session_leave(struct ringkeep_client *c, struct client_try *t)
     }
     const struct client_late late = { .take = take_session, .about = t->session };
     const struct client_session *have = client_conn_session(t->conn, t->session.keyring_id);
-    if (have != NULL && have->number == 0 && have->serial == t->session.serial) {
+    if (have != NULL && have->number == 0 && same_login(have, &t->session)) {
         client_conn_forget_session(t->conn, t->session.keyring_id);
         client_mux_notify_changed(c);
     }
@@ -356,6 +372,9 @@ static enum err take_answer(struct client_call *call, struct client_try *t)
             e = take_session(c, t->conn, &opened, t->slot.reply);
             t->slot.reply = NULL;
         }
+    } else if (answered && e == ERR_TICKET_EXPIRED &&
+               client_relogin_doubts_refusal(call, t->member)) {
+        e = ERR_LAGGING;
     } else if (answered && t->session.serial != 0 &&
                (e == ERR_TICKET_EXPIRED || e == ERR_LOGIN_REQUIRED)) {
         void_ticket(call, &t->session);
@@ -378,23 +397,22 @@ enum err client_session_enter(struct client_call *call, struct client_try *t)
         }
         struct client_keyring *k = client_keyring_find(c, keyring_id, false);
         TRY(client_relogin_use(call, k));
-        const uint64_t serial = serial_for_sessions(k);
+        const struct client_session current = current_session(k, keyring_id);
         struct client_session *s = client_conn_session(t->conn, keyring_id);
-        if (s != NULL && s->serial == serial && s->number != 0) {
+        if (s != NULL && same_login(s, &current) && s->number != 0) {
             s->used = t->conn->request;
             t->session = *s;
             t->session.channel = NULL;
-            if (serial == 0) {
+            if (current.serial == 0) {
                 return ERR_OK;
             }
             return refresh(c, t->conn, s, &k->login);
         }
-        if (s != NULL && s->serial == serial) { /* another call is opening the session */
+        if (s != NULL && same_login(s, &current)) { /* another call is opening the session */
             client_waiter_set_starved(&call->waiter);
             return client_try_await(call, t);
         }
-        t->session = (struct client_session){ .serial = serial };
-        memcpy(t->session.keyring_id, keyring_id, ID_SIZE);
+        t->session = current;
         TRY(request_session(call, t));
     }
 }

@@ -256,6 +256,7 @@ void step_complete(struct item *item, enum err e, struct bytes result)
     }
     if (may_have_lost_key(item, e) && !item->derived_again) {
         item->derived_again = true;
+        derived_keys_release(&item->batch->derived); /* they may be as old as the item's */
         step_cancel(item);
         return;
     }

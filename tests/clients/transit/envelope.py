@@ -10,7 +10,7 @@ import subprocess
 import sys
 import threading
 
-from common import SECOND, Api, b64, eventually, ringkeep, run
+from common import DIR, SECOND, Api, b64, eventually, ringkeep, run
 from imports import DATA, USUAL, backup, imports
 
 ANSWERS = pathlib.Path(__file__).parents[2] / "vectors/transit-derived.json"
@@ -135,8 +135,8 @@ def check_guards_reach_a_used_context(api):
     api.refuses(400, "too new", "transit/decrypt/guarded", **second)
 
 
-def check_data_keys_survive_a_failover(api):
-    """$OUTAGE is the command that causes it. No request may fail, and none is retried."""
+def data_keys_survive(api, disturb):
+    """No request may fail, and none is retried."""
     made, stop = [], threading.Event()
 
     def ask(number):
@@ -147,17 +147,32 @@ def check_data_keys_survive_a_failover(api):
             assert len(base64.b64decode(key["plaintext"])) * 8 == bits
             made.append((name, key["plaintext"], {"ciphertext": key["ciphertext"], **context}))
 
+    def rewrap():  # with two contexts in turn, items find keys that others have derived
+        own, texts = Api(), [{"plaintext": b64(b"%d" % n), "context": CONTEXTS[n // 3 % 2]} for n in range(120)]
+        items = [{"ciphertext": r["ciphertext"], "context": t["context"]} for t, r in zip(texts, batch(own, "encrypt/tenants", texts))]
+        while not stop.is_set():
+            results = batch(own, "rewrap/tenants", items)
+            assert not {r["error"] for r in results if r.get("error")}
+            items = [{**item, "ciphertext": r["ciphertext"]} for item, r in zip(items, results)]
+        assert [r["plaintext"] for r in batch(own, "decrypt/tenants", items)] == [t["plaintext"] for t in texts]
+
+    def encrypt_large():  # more than one frame, so a thread makes the calls
+        own, text = Api(), {"plaintext": b64(bytes(70000)), "context": CONTEXTS[0]}
+        while not stop.is_set():
+            items = [{"ciphertext": r["ciphertext"], "context": CONTEXTS[0]} for r in batch(own, "encrypt/tenants", [text] * 8)]
+            assert [r["plaintext"] for r in batch(own, "decrypt/tenants", items)] == [text["plaintext"]] * 8
+
     def await_more():
         wanted = len(made) + 200
         eventually(lambda: len(made) >= wanted or any(client.done() for client in clients))
 
     api.put("transit/keys/plain")
     api.put("transit/keys/tenants", derived=True)
-    with concurrent.futures.ThreadPoolExecutor(THREADS) as pool:
-        clients = [pool.submit(ask, number) for number in range(THREADS)]
+    with concurrent.futures.ThreadPoolExecutor(THREADS + 2) as pool:
+        clients = [pool.submit(rewrap), pool.submit(encrypt_large), *(pool.submit(ask, number) for number in range(THREADS))]
         try:
             await_more()
-            subprocess.run(["bash", "-ec", os.environ["OUTAGE"]], check=True)
+            disturb()
             await_more()
         finally:
             stop.set()
@@ -170,6 +185,24 @@ def check_data_keys_survive_a_failover(api):
         for part in (rows[at:at + 1000] for at in range(0, len(rows), 1000)):
             assert [r["plaintext"] for r in batch(api, "decrypt/" + name, [row[2] for row in part])] == [row[1] for row in part]
     return f"{len(made)} keys"
+
+
+def check_data_keys_survive_a_new_login(api):
+    """The gateway runs with RINGKEEP_DEBUG, which logs each login."""
+    def logins():
+        return (DIR / "gateway/gateway.log").read_text().count("logging in again: done")
+
+    def end_logins():  # removing a role ends all logins, and leaves the password as it is
+        before = logins()
+        ringkeep("role", "set", KEYRING, "cu", "--new-pin-file", DIR / "secrets/po.pin")
+        ringkeep("role", "remove", KEYRING, "cu")
+        eventually(lambda: logins() > before)
+    return data_keys_survive(api, end_logins)
+
+
+def check_data_keys_survive_a_failover(api):
+    """$OUTAGE is the command that causes it."""
+    return data_keys_survive(api, lambda: subprocess.run(["bash", "-ec", os.environ["OUTAGE"]], check=True))
 
 
 if sys.argv[1:] == ["record"]:
