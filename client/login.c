@@ -534,6 +534,7 @@ struct client_login_status client_login_status(struct ringkeep_client *c,
             (void)client_relogin_event(c, login, ON_END);
         }
         status.role = login->serial == 0 ? 0 : login->role;
+        status.round = login->relogin.count;
         status.has_ticket = login->ticket.size > 0;
         status.has_source = login->relogin.machine.source != SOURCE_NONE;
         status.refused = login->relogin.refused;

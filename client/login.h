@@ -78,7 +78,8 @@ enum err client_login_defer(struct ringkeep_client *c,
 enum err client_login_complete(struct ringkeep_client *c,
                                const uint8_t keyring_id[ID_SIZE]) MUST_USE;
 struct client_login_status {
-    unsigned role; /* 0 until a core has accepted the login, and once it cannot be repeated */
+    unsigned role;  /* 0 until a core has accepted the login, and once it cannot be repeated */
+    uint64_t round; /* rises when the login is repeated; 0 for an HA group */
     bool has_ticket;
     bool has_source; /* in an HA group: at every keyring that has a ticket */
     bool refused;

@@ -43,6 +43,10 @@ outdate() { change "$(pin demo)" other.pin && wait_ok 20 "the reservation's with
 change_back() { change other.pin "$(pin demo)"; }
 end_sessions() { change "$(pin demo)" other.pin --end-sessions && change_back && pass 0; }
 t "ending all sessions ends session keys, but not the application" lives load login make_session_key end_sessions sign lost_session_key
+end_logins() { # removing a role ends all logins, and leaves the password as it is
+    client role set demo cu --pin-file "$(pin demo)" --new-pin-file "$(pin po)" && client role remove demo cu --pin-file "$(pin demo)" && pass 0
+}
+t "session keys that are generated after a repeated login work" lives load login keep_making_keys end_logins each_lost_one_key_at_most
 t "an outdated password is tried once, and forgotten" lives load login outdate logged_out 'attempts_left 9' change_back logged_out
 t "a group also tries it once" in_group load login outdate sign 'pass 0' 'pass 0' sign 'pass 0' 'pass 0' sign 'attempts_left 9' change_back
 

@@ -6,6 +6,7 @@ A step names a function below. Any other step is written to descriptor 3, for un
 import ctypes
 import os
 import sys
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from ctypes import addressof, byref, c_ulong
@@ -16,6 +17,7 @@ from p11 import call, must, open_session
 DEVICE_ERROR, PIN_INCORRECT, PIN_LOCKED, NOT_LOGGED_IN, NOBODY = 0x30, 0xA0, 0xA4, 0x101, 65534
 pin = Path(sys.argv[3]).read_bytes().strip()
 slot, session, key, secret, block = 0, c_ulong(), c_ulong(), c_ulong(), b""
+makers, enough = [], threading.Event()
 
 
 def load() -> None:
@@ -118,6 +120,34 @@ def lost_session_key() -> None:
     assert call("Encrypt", session, bytes(16), ctypes.create_string_buffer(16), byref(c_ulong(16))) != 0
 
 
+def key_works(at: c_ulong) -> bool:
+    size, yes, made = c_ulong(32), ctypes.c_bool(True), c_ulong()
+    must("GenerateKey", at, (c_ulong * 3)(0x1080),
+         (c_ulong * 6)(0x161, addressof(size), 8, 0x104, addressof(yes), 1), 2, byref(made))
+    must("EncryptInit", at, (c_ulong * 3)(0x1081), made)
+    works = call("Encrypt", at, bytes(16), ctypes.create_string_buffer(16), byref(c_ulong(16))) == 0
+    must("DestroyObject", at, made)
+    return works
+
+
+def count_lost_keys() -> int:
+    at, lost = c_ulong(), 0
+    must("OpenSession", slot, 4, None, None, byref(at))
+    while not enough.is_set():
+        lost += not key_works(at)
+    return lost + sum(not key_works(at) for _ in range(100))
+
+
+def keep_making_keys() -> None:
+    pool = ThreadPoolExecutor(8)
+    makers.extend(pool.submit(count_lost_keys) for _ in range(8))
+
+
+def each_lost_one_key_at_most() -> None:
+    enough.set()
+    assert max(lost := [maker.result() for maker in makers]) <= 1, lost
+
+
 def reverse_pin() -> None:
     global pin
     must("SetPIN", session, pin, pin[::-1])
@@ -144,10 +174,13 @@ def setuid() -> None:
     os.setuid(NOBODY)
 
 
-for step in sys.argv[4:]:
-    print("step", step, flush=True)
-    if step in globals():
-        globals()[step]()
-    else:
-        os.write(3, f"{step}\n".encode())
-        assert sys.stdin.readline() == "0\n"
+try:
+    for step in sys.argv[4:]:
+        print("step", step, flush=True)
+        if step in globals():
+            globals()[step]()
+        else:
+            os.write(3, f"{step}\n".encode())
+            assert sys.stdin.readline() == "0\n"
+finally:
+    enough.set()

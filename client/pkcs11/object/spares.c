@@ -11,6 +11,7 @@
 #include "client/base/limits.h"
 #include "client/batch.h"
 #include "client/link/virtual.h"
+#include "client/login.h"
 #include "client/pkcs11/p11.h"
 
 #define CALLS_PER_SPARE 4u /* so at most a fifth of the generated keys stay unused */
@@ -20,6 +21,7 @@ struct p11_spares {
     CK_MECHANISM_TYPE mechanism;
     struct buf template;
     uint64_t login;    /* the slot's login count */
+    uint64_t round;    /* of that login, whose repetition may end its session keys */
     uint64_t until_ms; /* boot clock; a later call starts a new series */
     unsigned calls;    /* successful calls of this series */
     unsigned count;
@@ -48,6 +50,7 @@ void p11_spares_drop(struct p11_slot *slot)
 /* With the lock: takes the idle series that this call continues, and drops those that have
  * ended. */
 static struct p11_spares *take_idle(const struct p11_session *s,
+                                    uint64_t round,
                                     CK_MECHANISM_TYPE mechanism,
                                     struct bytes template)
 {
@@ -56,7 +59,8 @@ static struct p11_spares *take_idle(const struct p11_session *s,
     unsigned kept = 0;
     while (*link != NULL) {
         struct p11_spares *p = *link;
-        if (p->login != s->login || now_ms >= p->until_ms || kept == LIMIT_SPARE_SERIES) {
+        if (p->login != s->login || p->round != round || now_ms >= p->until_ms ||
+            kept == LIMIT_SPARE_SERIES) {
             drop_series(link);
         } else if (found == NULL && p->mechanism == mechanism &&
                    bytes_equal(buf_bytes(&p->template), template)) {
@@ -76,8 +80,9 @@ static struct p11_spares *take_series(const struct p11_session *s,
                                       CK_MECHANISM_TYPE mechanism,
                                       struct bytes template)
 {
+    const uint64_t round = client_login_status(p11_client(), s->slot->info.keyring_id).round;
     p11_lock();
-    struct p11_spares *p = take_idle(s, mechanism, template);
+    struct p11_spares *p = take_idle(s, round, mechanism, template);
     p11_unlock();
     if (p != NULL) {
         return p;
@@ -89,6 +94,7 @@ static struct p11_spares *take_series(const struct p11_session *s,
     }
     p->mechanism = mechanism;
     p->login = s->login;
+    p->round = round;
     return p;
 }
 
