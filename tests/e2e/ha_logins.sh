@@ -18,7 +18,10 @@ t "two keyrings are created" each domain_keyring
 t "a key is created" as_user key create one --type ec:P-256 --label k
 t "they form a group" as_user hagroup create both one two
 export TOKEN=both
-outdate() { client keyring password "$1" --pin-file "$(pin demo)" --new-pin-file "$(pin po)"; }
+outdate() { # a jump of the clock would expire the reservation of the command's last login, which counts as a failure
+    client keyring password "$1" --pin-file "$(pin demo)" --new-pin-file "$(pin po)" &&
+        wait_ok 20 "the reservation's withdrawal" has_left "$1" 10
+}
 change_back() { client keyring password "$1" --pin-file "$(pin po)" --new-pin-file "$(pin demo)"; }
 has_left() { is "$(admin m1 --json keyring roles "$1" | jq '[.rows[].tries_left] | min')" "$2"; }
 mistype() { for _ in 1 2 3; do refused_text 4 'wrong password' client key list "$1" --pin-file "$(pin co)" || return; done; }
