@@ -103,6 +103,7 @@
 #define LIMIT_RING_TAKE_US 4u        /* spin time while the request is not yet taken */
 #define LIMIT_RING_LINGER_US 150u    /* how long a worker spins for the next call */
 #define LIMIT_RING_LINGER_CALLS 16u  /* a worker does not spin after a longer burst */
+#define LIMIT_RING_CONTENDED_MS 320u /* longest pause in spinning for contended processors */
 #define LIMIT_INPUTS_US 500u         /* a combined request starts no input after this CPU time */
 #define LIMIT_CORE_WAITING 4096u     /* queued calls per client; 1/n if n clients wait */
 #define LIMIT_KEYGEN_WAITING 8u      /* queued long RSA key generations per client */

@@ -413,6 +413,11 @@ bool ring_worker_awake(const struct ring *r)
     return atomic_load_explicit(&r->shared->worker_sleeps, memory_order_relaxed) == 0;
 }
 
+bool ring_worker_contended(const struct ring *r)
+{
+    return atomic_load_explicit(&r->shared->contended, memory_order_relaxed) != 0;
+}
+
 /* A worker that does not take the request at once is not running, perhaps because it needs this
  * processor. */
 bool ring_poll(struct ring *r, const struct clock *clock)
@@ -525,6 +530,7 @@ void ring_worker_start(struct ring *r)
     r->tail = atomic_load(&s->completion.tail);
     atomic_store(&s->worker_sleeps, 0);
     atomic_store(&s->worker_defers, 0);
+    atomic_store(&s->contended, 0);
     atomic_store(&s->multibuf, 0);
     const uint64_t end =
         atomic_load(&s->worker_end); /* may be from an older worker, so check its epoch */
@@ -605,6 +611,13 @@ bool ring_follows_crash(const struct ring *r)
 void ring_report_multibuf(struct ring *r, unsigned multibuf)
 {
     atomic_store(&r->shared->multibuf, multibuf);
+}
+
+void ring_report_contention(struct ring *r, bool contended)
+{
+    if (atomic_load_explicit(&r->shared->contended, memory_order_relaxed) != contended) {
+        atomic_store_explicit(&r->shared->contended, contended, memory_order_relaxed);
+    }
 }
 
 void ring_report_cost(struct ring *r, uint32_t ns)

@@ -56,7 +56,8 @@ enum err ring_submit_sized(struct ring *r,
 /* Copies the next reply into `reply`, which is cleared first, and frees its slot. Returns
  * ERR_NOTFOUND if there is none, or ERR_PROTOCOL if the worker has corrupted the ring. */
 enum err ring_complete(struct ring *r, unsigned *slot, struct buf *reply) MUST_USE;
-bool ring_worker_awake(const struct ring *r); /* an untrusted hint */
+bool ring_worker_awake(const struct ring *r);     /* an untrusted hint */
+bool ring_worker_contended(const struct ring *r); /* likewise; see ring_report_contention */
 /* Spins until a batch of replies is ready, for at most LIMIT_RING_POLL_US. The worker then sends no
  * wakeup until ring_complete has returned ERR_NOTFOUND. Returns false if the worker did not take
  * the request in time. */
@@ -99,6 +100,9 @@ bool ring_follows_crash(const struct ring *r);
 /* Reports the multi-buffer batch size, at least 1. A worker that reports it must mark the requests
  * that it starts. */
 void ring_report_multibuf(struct ring *r, unsigned multibuf);
+/* Reports whether other processes are waiting for the processors, so that the daemon does not poll.
+ */
+void ring_report_contention(struct ring *r, bool contended);
 /* Reports the cost of the next reply, for ring_last_cost. */
 void ring_report_cost(struct ring *r, uint32_t ns);
 bool ring_has_requests(struct ring *r);

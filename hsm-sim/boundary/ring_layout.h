@@ -42,6 +42,7 @@ struct ring_shared {
     _Atomic uint64_t worker_end;    /* set by the launcher: epoch << 32 | enum ring_end */
     alignas(LINE) _Atomic uint32_t worker_sleeps;
     _Atomic uint32_t daemon_defers; /* a wakeup for requests is deferred; older daemons leave 0 */
+    _Atomic uint32_t contended; /* the worker finds the processors busy; an older one leaves 0 */
     alignas(LINE) _Atomic uint32_t daemon_sleeps;
     struct ring_queue submission, completion;
     alignas(LINE) _Atomic uint32_t size[SLOTS];

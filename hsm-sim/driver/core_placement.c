@@ -7,7 +7,8 @@
 #define SLOTS_OF_CLIENTS (LIMIT_RING_SMALL_SLOTS - LIMIT_RING_OWN_SMALL)
 
 /* Returns the channel to spin on, or NULL. Spinning pays if a few calls are in flight on one
- * worker, and their replies will come sooner than this thread can sleep and wake. */
+ * worker, their replies will come sooner than this thread can sleep and wake, and no other process
+ * needs the processor. */
 struct channel *core_channel_to_poll(struct core_rings *r)
 {
     struct channel *l = NULL;
@@ -20,7 +21,7 @@ struct channel *core_channel_to_poll(struct core_rings *r)
     }
     if (l != NULL && calls == l->in_flight && l->inputs <= LIMIT_RING_POLL_CALLS &&
         !fair_queue_shared(r->fair_queue) && l->load_ns < UINT64_C(1000) * LIMIT_RING_POLL_US &&
-        ring_worker_awake(l->ring)) {
+        ring_worker_awake(l->ring) && !ring_worker_contended(l->ring)) {
         return l;
     }
     return NULL;

@@ -644,8 +644,9 @@ static enum err drain_ring(struct worker_loop *l)
 /* Spins briefly on the ring, unless a key manager or module reply is due, which it would miss. */
 static void stay_awake(struct worker_loop *l)
 {
-    bool stays = linger_begin(&l->linger, l->began_ns) && l->pending.count == 0 &&
-                 !module_pool_has_calls(l->modules);
+    bool stays = linger_begin(&l->linger, l->clock->mono_ns(l->clock->impl)) &&
+                 l->pending.count == 0 && !module_pool_has_calls(l->modules);
+    ring_report_contention(l->ring, linger_is_contended(&l->linger, l->began_ns));
     while (stays && !ring_has_batch(l->ring)) {
         (void)sched_yield();
         stays = linger_on(&l->linger, l->clock->mono_ns(l->clock->impl));

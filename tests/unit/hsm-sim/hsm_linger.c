@@ -53,3 +53,50 @@ Test(hsm_linger, spinning_is_suspended_after_the_worker_loses_the_cpu)
     (void)stays_after(1000000 * US, 1);
     cr_expect(stays_after(US, 1));
 }
+
+/* Simulates one call, and an idle period in which other processes run that many times. */
+static bool polls_with(unsigned interruptions)
+{
+    const bool stays = stays_after(US, 1);
+    for (unsigned i = 0; stays && i < interruptions; i++) {
+        now += 20 * US;
+        (void)linger_on(&l, now);
+    }
+    return stays;
+}
+
+/* Returns the length of the next suspension, in ms. */
+static uint64_t contend(void)
+{
+    for (unsigned i = 0; i < 20 && !linger_is_contended(&l, now); i++) {
+        (void)polls_with(2);
+    }
+    cr_assert(linger_is_contended(&l, now));
+    const uint64_t began = now;
+    while (!polls_with(0)) {
+        cr_assert_lt(now - began, 2000 * US * LIMIT_RING_CONTENDED_MS);
+    }
+    return (now - began) / (1000 * US);
+}
+
+Test(hsm_linger, a_caller_on_the_same_processor_and_rare_interruptions_do_not_suspend_spinning)
+{
+    (void)stays_after(0, 1);
+    for (unsigned i = 0; i < 10000; i++) {
+        cr_assert(polls_with(i % 10 == 0 ? 3 : 1), "period %u", i);
+    }
+}
+
+Test(hsm_linger, lasting_contention_suspends_spinning_for_longer_up_to_a_limit)
+{
+    const uint64_t first = contend();
+    cr_expect_eq(contend(), 2 * first);
+    for (unsigned i = 0; i < 8; i++) {
+        (void)contend();
+    }
+    cr_expect_eq(contend(), LIMIT_RING_CONTENDED_MS);
+    for (unsigned i = 0; i < 10000; i++) {
+        cr_assert(polls_with(0), "spinning resumes when the contention has ended");
+    }
+    cr_expect_eq(contend(), first);
+}
