@@ -13,7 +13,7 @@ issue() { admin m1 backup key 1 alice --out "$@" --po-pin-file "$(pin po)" 2>&1;
 drill() { BUILD=$DIR/bin admin m1 backup drill "$1" --share "$2/share-1.txt"; }
 scheduled() { find m1/backup -name '*-scheduled-*' -printf '%f\n' | sort; }
 newest() { scheduled | tail -n 1; }
-has_new() { [ "$(newest)" != "$1" ] && prints_no running admin m1 backup progress; }
+has_new() { [ "$(newest)" != "$1" ] && prints_no "under way" admin m1 backup progress; }
 # The member is stopped while the clock is set, because retention pauses after a jump.
 take_scheduled() { # take_scheduled DAY
     local last
