@@ -377,7 +377,7 @@ static bool is_short(const struct core_request *request)
     }
     return request->command == CORE_SIGN || request->command == CORE_VERIFY ||
            request->command == CORE_ENCRYPT || request->command == CORE_DECRYPT ||
-           request->command == CORE_MODULE_CALL;
+           request->command == CORE_DERIVE || request->command == CORE_MODULE_CALL;
 }
 
 static void defer(struct worker_loop *l)
