@@ -378,12 +378,15 @@ bool audit_log_has_space(const struct audit_log *l, enum audit_priority priority
     }
 }
 
-/* The last report may exceed the share. Otherwise concurrent signatures, which are reported
- * together, would be refused while single ones, and so the status, still found space. */
+/* The last report may exceed the share, and every report needs the space of a full one. Otherwise
+ * concurrent signatures, which are reported together, would be refused while single ones, and so
+ * the status, still found space. */
 bool audit_log_takes_signatures(const struct audit_log *l, size_t count)
 {
     const uint64_t share = l->size * LIMIT_AUDIT_SIGNED_PERCENT / 100;
-    const uint64_t ordinary = l->size - l->size / RESERVE, needed = count * SIGNATURE_LINE;
+    const uint64_t ordinary = l->size - l->size / RESERVE;
+    const uint64_t needed =
+        (count > LIMIT_AUDIT_BATCH ? count : LIMIT_AUDIT_BATCH) * SIGNATURE_LINE;
     return has_space(l, share) && needed < ordinary && has_space(l, ordinary - needed);
 }
 

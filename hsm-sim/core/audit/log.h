@@ -52,7 +52,8 @@ const struct audit_shared *audit_log_shared(const struct audit_log *l);
 enum err audit_log_set_shared(struct audit_log *l, const struct audit_shared *shared) MUST_USE;
 void audit_log_allow_shared(struct audit_log *l);
 bool audit_log_has_space(const struct audit_log *l, enum audit_priority priority);
-/* Whether that many records of signatures fit the share of the log that they may fill. */
+/* Whether the log accepts a report of that many signatures. The answer is the same for every count
+ * up to LIMIT_AUDIT_BATCH. */
 bool audit_log_takes_signatures(const struct audit_log *l, size_t count);
 /* Sets the total number of records, each with its own seal, for which space is reserved. */
 void audit_log_reserve(struct audit_log *l, unsigned records);

@@ -10,6 +10,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/crypt/crypt.h"
+#include "hsm-sim/core/audit/log.h"
 #include "hsm-sim/core/audit/slot.h"
 #include "hsm-sim/limits.h"
 #include "proto/audit/audit.h"
@@ -593,4 +595,30 @@ Test(keymgr_audit, zeroization_is_recorded_in_both_the_old_and_the_new_log)
     (void)find(&log_text, "\"what\":\"core zeroized\",\"result\":\"OK\",\"role\":\"hsm-so\"",
                again);
     fixture_drop(&c);
+}
+
+/* The status asks about one signature, so its answer must hold for a busy worker's report. */
+Test(keymgr_audit, single_and_concurrent_signatures_stop_at_the_same_fill_level)
+{
+    static const uint8_t key[32] = { 1 }, core[ID_SIZE] = { 2 };
+    const struct audit_record r = { .class = AUDIT_LOGMANAGE, .what = "filler", .time_s = 1 };
+    cr_assert_eq(crypt_init(), ERR_OK);
+    for (size_t mib = 1; mib <= 2; mib++) {
+        const int fd = memfd_create("audit", MFD_CLOEXEC);
+        struct audit_log *log = NULL;
+        struct audit_status s;
+        cr_assert_eq(audit_log_open(fd, mib << 20, key, &log), ERR_OK);
+        audit_log_set_identity(log, key);
+        cr_assert_eq(audit_log_begin(log, core, 1), ERR_OK);
+        while (audit_log_takes_signatures(log, LIMIT_AUDIT_BATCH)) {
+            cr_assert_eq(audit_log_add(log, &r), ERR_OK);
+        }
+        cr_assert_eq(audit_log_commit(log, 1), ERR_OK);
+        audit_log_status(log, &s);
+        cr_expect(s.refuses_signatures, "%zu MiB", mib);
+        cr_expect_gt(s.to - s.from, (mib << 20) * 3 / 4);
+        cr_expect_not(audit_log_is_full(log));
+        audit_log_close(log);
+        (void)close(fd);
+    }
 }
