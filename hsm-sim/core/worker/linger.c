@@ -11,12 +11,24 @@
 
 /* One interruption of an idle period may be the caller itself, on a shared processor. A second one
  * shows that somebody else needed the processor. That happens in about 2 % of the periods with one
- * caller, and in 40 to 90 % with more callers than processors. */
+ * caller, and in 40 to 90 % with more callers than processors. A single login needs three, because
+ * a gateway and its client interrupt twice, and both wait for the same reply. */
 #define INTERRUPTION_NS UINT64_C(5000) /* an undisturbed round of polling takes about 1 µs */
 #define CONTENTION_STEP 6u             /* the score rises if over one period in six has two */
 #define CONTENTION_MAX 64u
 #define FIRST_PAUSE_NS (20 * SLICE_NS) /* doubles while the contention lasts */
 #define LAST_PAUSE_NS (UINT64_C(1000000) * LIMIT_RING_CONTENDED_MS)
+#define RECENT_CALLS 8u /* another login's call is remembered for this many requests */
+
+void linger_note_login(struct lingering *l, uint64_t handle)
+{
+    if (handle != l->handle) {
+        l->others = RECENT_CALLS;
+    } else if (l->others > 0) {
+        l->others--;
+    }
+    l->handle = handle;
+}
 
 void linger_count(struct lingering *l, unsigned calls, uint64_t now_ns)
 {
@@ -81,7 +93,8 @@ bool linger_on(struct lingering *l, uint64_t now_ns)
     const uint64_t waited = now_ns - l->idle_ns;
     if (waited >= SLICE_NS) {
         note_lost_slice(l, now_ns);
-    } else if (now_ns - l->polled_ns >= INTERRUPTION_NS && ++l->interruptions == 2) {
+    } else if (now_ns - l->polled_ns >= INTERRUPTION_NS &&
+               ++l->interruptions == (l->others > 0 ? 2 : 3)) {
         note_contention(l, now_ns);
     }
     l->polled_ns = now_ns;

@@ -19,8 +19,11 @@ struct lingering {
     unsigned interruptions; /* of this idle period, by other processes */
     unsigned contention;    /* a score that rises while idle periods are interrupted repeatedly */
     uint64_t pause_ns;      /* length of the last suspension if that score caused it, or else 0 */
+    uint64_t handle;        /* the login of the last request */
+    unsigned others;        /* nonzero if a recent request had another */
 };
 
+void linger_note_login(struct lingering *l, uint64_t handle);
 void linger_count(struct lingering *l, unsigned calls, uint64_t now_ns);
 /* Call when the work is done. True: poll while linger_on returns true, then sleep. */
 bool linger_begin(struct lingering *l, uint64_t now_ns);

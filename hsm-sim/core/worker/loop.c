@@ -599,6 +599,7 @@ static enum err take_all(struct worker_loop *l)
         gather_ahead(l->gather, unbatched ? 1 : GATHER_MAX);
         TRY(gather_fill(l->gather, l->ring));
         const unsigned count = gather_next(l->gather, held);
+        linger_note_login(&l->linger, held[0]->request.handle);
         linger_count(&l->linger, count * inputs_count(&held[0]->request), l->began_ns);
         if (count > 1) {
             handle_batch(l, held, count);

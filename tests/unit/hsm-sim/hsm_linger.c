@@ -54,9 +54,14 @@ Test(hsm_linger, spinning_is_suspended_after_the_worker_loses_the_cpu)
     cr_expect(stays_after(US, 1));
 }
 
-/* Simulates one call, and an idle period in which other processes run that many times. */
+static unsigned logins = 2;
+
+/* Simulates the next login's call, and an idle period in which other processes run that many times.
+ */
 static bool polls_with(unsigned interruptions)
 {
+    static unsigned turn;
+    linger_note_login(&l, 1 + turn++ % logins);
     const bool stays = stays_after(US, 1);
     for (unsigned i = 0; stays && i < interruptions; i++) {
         now += 20 * US;
@@ -99,4 +104,17 @@ Test(hsm_linger, lasting_contention_suspends_spinning_for_longer_up_to_a_limit)
         cr_assert(polls_with(0), "spinning resumes when the contention has ended");
     }
     cr_expect_eq(contend(), first);
+}
+
+Test(hsm_linger, a_single_login_keeps_spinning_while_a_gateway_relays_its_calls)
+{
+    logins = 1;
+    (void)stays_after(0, 1);
+    for (unsigned i = 0; i < 10000; i++) {
+        cr_assert(polls_with(2), "period %u", i);
+    }
+    for (unsigned i = 0; i < 20; i++) {
+        (void)polls_with(3);
+    }
+    cr_expect(linger_is_contended(&l, now), "a third interruption is somebody else");
 }
