@@ -55,6 +55,7 @@ static void annotate(const json_t *members, const Ringkeep__AdminReply *reply)
                     json_is_integer(applied) ? json_integer(newest - json_integer_value(applied))
                                              : json_null());
         console_put(member, "serving", json_boolean(status_serves(reply, reply->rows[i])));
+        console_put(member, "lacks_core", json_boolean(status_lacks_core(reply->rows[i])));
         console_put(member, "self", json_boolean(status_is_self(reply, reply->rows[i])));
     }
 }

@@ -234,7 +234,7 @@ enum err admin_command_run(struct cli *s)
     return output_reply(s, &r);
 }
 
-static enum err ask_pages(struct cli *s, struct cli_reply *r)
+enum err admin_command_pages(struct cli *s, struct cli_reply *r)
 {
     struct admin_link link = cli_link(s);
     const struct cli_ask ask = { .command = command_admin(s->command->name),
@@ -252,24 +252,15 @@ static enum err ask_pages(struct cli *s, struct cli_reply *r)
 enum err cli_paged_list(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };
-    TRY(ask_pages(s, &r));
+    TRY(admin_command_pages(s, &r));
     return output_reply(s, &r);
-}
-
-/* Release 0.5.0 accepted --keyring with a warning, so it cannot require --transit. */
-enum err cli_app_list(struct cli *s)
-{
-    if (s->options.keyring != NULL) {
-        option_warn_ignored(s, "keyring");
-    }
-    return cli_paged_list(s);
 }
 
 /* Off a terminal, output_reply prints "ok" for an empty list, which scripts may rely on. */
 enum err cli_list_or_none(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };
-    TRY(ask_pages(s, &r));
+    TRY(admin_command_pages(s, &r));
     if (s->options.json || r.reply->n_rows > 0 || r.reply->n_fields > 0) {
         return output_reply(s, &r);
     }
@@ -280,7 +271,7 @@ enum err cli_list_or_none(struct cli *s)
 enum err cli_cert_expiry(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };
-    TRY(ask_pages(s, &r));
+    TRY(admin_command_pages(s, &r));
     for (size_t i = 0; i < r.reply->n_rows; i++) {
         Ringkeep__AdminRow *row = r.reply->rows[i];
         if (row->n_fields > 0 && strcmp(row->fields[0]->name, "position") == 0) {

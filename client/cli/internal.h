@@ -134,6 +134,10 @@ enum err cli_ssh_sign(struct cli *s,
 enum err manual_rest(struct cli *s) MUST_USE;
 enum err manual_openapi(struct cli *s) MUST_USE;
 
+/* -- lists (admin_command.c) -------------------------------------------------------------- */
+/* Sends the command, and joins all pages of its reply. */
+enum err admin_command_pages(struct cli *s, struct cli_reply *r) MUST_USE;
+
 /* -- after a join (join_progress.c) ------------------------------------------------------- */
 /* Waits for the state transfer. r holds the join's reply, and is updated when the transfer ends.
  * Reports ERR_LAGGING after two minutes without progress. */
@@ -142,6 +146,8 @@ enum err join_follow_transfer(struct cli *s, struct cli_reply *r) MUST_USE;
 /* -- output (output.c) -------------------------------------------------------------------- */
 enum err output_reply(struct cli *s, const struct cli_reply *r) MUST_USE;
 void output_notices(struct cli *s, const struct cli_reply *r); /* on standard error */
+/* Prints the reply's fields as text, one on each line, without its rows. */
+void output_fields(struct cli *s, const struct Ringkeep__AdminReply *reply);
 /* Under --dry-run, prints what the command would do. One that looks for signs of a mistake calls
  * loss_proceeds instead. */
 enum err output_preview(struct cli *s, const char *format, ...) MUST_USE

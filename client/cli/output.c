@@ -15,15 +15,17 @@
 #include "base/os/command.h"
 #include "base/shell_word.h"
 #include "base/utc.h"
+#include "proto/short_id.h"
 #include "proto/state.h"
 #include "proto/wire.h"
 #include "client/cli/internal.h"
 #include "client/cli/format.h"
 #include "client/cli/loss.h"
+#include "client/cli/table.h"
 #include "proto/answer_json.h"
 
 #define CELL 160u
-#define COLUMNS 24u
+#define COLUMNS TABLE_COLUMNS
 #define HEX_SHOWN 64u /* longer binary fields are shown only as a size */
 #define STEP "ringkeep "
 
@@ -81,6 +83,59 @@ enum err output_preview(struct cli *s, const char *format, ...)
 bool output_is_terminal(const struct cli *s)
 {
     return os_is_terminal(fileno(s->out));
+}
+
+bool output_is_brief(const struct cli *s)
+{
+    return !s->options.json && !s->options.verbose && output_is_terminal(s);
+}
+
+/* The commands whose brief output fits TABLE_WIDTH. Each list of fields has a space before and
+ * after every name. A field that is in none of them is always shown. */
+static const struct view {
+    const char *command;
+    const char *internal;  /* left to --verbose */
+    const char *unusual;   /* shown only if it has a value other than the usual one */
+    const char *shortened; /* ids, of which the first digits are enough */
+} views[] = {
+    { "app show", " client keyring slot ", " affinity ends subject names ", "" },
+    { "backup list", " index ", " majority ", "" },
+    { "client keyrings", "", "", "" },
+    { "client list", "", " affinity ", " client " },
+    { "client show", "", " affinity ", "" },
+    { "keyring clients", "", " affinity ", " client " },
+    { "keyring show", " version epoch unindexed client ", " affinity strict logins ", "" },
+    { "member list", "", "", " id " },
+};
+
+/* Returns NULL if the command shows every field in full. */
+static const struct view *view_of(const struct cli *s)
+{
+    for (size_t i = 0; i < sizeof views / sizeof views[0]; i++) {
+        if (command_is(s->command, views[i].command) && output_is_brief(s)) {
+            return &views[i];
+        }
+    }
+    return NULL;
+}
+
+static bool is_among(const char *fields, const char *name)
+{
+    char word[CELL + 2];
+    (void)snprintf(word, sizeof word, " %s ", name);
+    return strstr(fields, word) != NULL;
+}
+
+static bool is_hidden(const struct view *v, const Ringkeep__AdminField *f)
+{
+    if (v == NULL) {
+        return false;
+    }
+    const char *usual = strcmp(f->name, "strict") == 0   ? "none"
+                        : strcmp(f->name, "logins") == 0 ? state_logins_text(STATE_LOGINS_ACCEPTED)
+                                                         : "";
+    return is_among(v->internal, f->name) ||
+           (is_among(v->unusual, f->name) && f->text != NULL && strcmp(f->text, usual) == 0);
 }
 
 void output_table(struct cli *s, const char *const *cells, size_t columns, size_t rows)
@@ -162,21 +217,30 @@ void output_step(struct cli *s, const char *text)
     (void)fprintf(s->out, " %s\n", at);
 }
 
-static void show_fields(struct cli *s, const Ringkeep__AdminReply *reply)
+void output_fields(struct cli *s, const Ringkeep__AdminReply *reply)
 {
+    const struct view *view = view_of(s);
     size_t width = 0;
     for (size_t i = 0; i < reply->n_fields; i++) {
         const size_t size = strlen(reply->fields[i]->name);
-        if (size > width) {
+        if (size > width && !is_hidden(view, reply->fields[i])) {
             width = size;
         }
     }
     for (size_t i = 0; i < reply->n_fields; i++) {
         const Ringkeep__AdminField *f = reply->fields[i];
         char cell[CELL], name[CELL];
+        if (is_hidden(view, f)) {
+            continue;
+        }
         (void)snprintf(name, sizeof(name), "%s", f->name);
         output_clean(name);
-        if (f->text != NULL && !f->has_number && !f->has_data) {
+        if (view != NULL && f->text != NULL && width + 2 + strlen(f->text) > TABLE_WIDTH &&
+            strstr(f->text, STEP) == NULL) { /* a command stays on one line, to be copied */
+            output_clean(f->text);
+            (void)fputs(name, s->out);
+            output_wrapped(s->out, strlen(name), width + 2, f->text);
+        } else if (f->text != NULL && !f->has_number && !f->has_data) {
             output_clean(f->text); /* not copied to a cell, which would truncate a token */
             (void)fprintf(s->out, "%-*s  ", (int)width, name);
             output_step(s, f->text);
@@ -308,27 +372,52 @@ static bool is_empty_list(const struct cli *s, const Ringkeep__AdminReply *reply
            v.read_only && v.rows[0] != '\0' && !command_is(s->command, "status");
 }
 
-static enum err show_rows(struct cli *s, const Ringkeep__AdminReply *reply)
+/* Fills in the field names of the columns in which some row has something to show. */
+static size_t choose_columns(const struct view *view,
+                             const Ringkeep__AdminReply *reply,
+                             const char *names[COLUMNS])
 {
     const Ringkeep__AdminRow *head = head_of(reply);
-    const size_t columns = head->n_fields < COLUMNS ? head->n_fields : COLUMNS;
+    size_t columns = 0;
+    for (size_t c = 0; c < head->n_fields && columns < COLUMNS; c++) {
+        bool shown = false;
+        for (size_t r = 0; r < reply->n_rows && !shown; r++) {
+            const Ringkeep__AdminField *f = field_of(reply->rows[r], head->fields[c]->name);
+            shown = f != NULL && !is_hidden(view, f);
+        }
+        if (shown) {
+            names[columns++] = head->fields[c]->name;
+        }
+    }
+    return columns;
+}
+
+static enum err show_rows(struct cli *s, const Ringkeep__AdminReply *reply)
+{
+    const struct view *view = view_of(s);
+    const char *names[COLUMNS];
+    const size_t columns = choose_columns(view, reply, names);
     const size_t rows = reply->n_rows + 1;
     char(*text)[CELL] = calloc(rows * columns + 1, sizeof(*text));
     const char **cells = calloc(rows * columns + 1, sizeof(*cells));
     enum err e = text == NULL || cells == NULL ? ERR_NOMEM : ERR_OK;
     for (size_t i = 0; e == ERR_OK && columns > 0 && i < rows * columns; i++) {
-        fill_cell(reply, head->fields[i % columns]->name, i / columns, text[i]);
+        fill_cell(reply, names[i % columns], i / columns, text[i]);
         if (i < columns) {
             cells[i] = text[i];
+        } else if (view != NULL && is_among(view->shortened, names[i % columns])) {
+            text[i][SHORT_ID_DIGITS] = '\0';
+            cells[i] = text[i];
         } else {
-            cells[i] =
-                uncut(reply->rows[i / columns - 1], head->fields[i % columns]->name, text[i]);
+            cells[i] = uncut(reply->rows[i / columns - 1], names[i % columns], text[i]);
         }
     }
     if (e == ERR_OK && columns > 0 && output_is_terminal(s)) {
         arrange(text, cells, columns, rows);
     }
-    if (e == ERR_OK) {
+    if (e == ERR_OK && view != NULL) {
+        table_print(s->out, cells, columns, rows);
+    } else if (e == ERR_OK) {
         output_table(s, cells, columns, rows);
     }
     free(text);
@@ -358,7 +447,7 @@ enum err output_reply(struct cli *s, const struct cli_reply *r)
     if (act != NULL && !loss_proceeds(s, &loss, &e, "%s", act)) {
         return e;
     }
-    show_fields(s, reply);
+    output_fields(s, reply);
     if (reply->n_rows > 0) {
         TRY(show_rows(s, reply));
     }

@@ -19,7 +19,7 @@ silent() { local errors; errors=$("$@" 2>&1 >/dev/null) && is "$errors" ""; }
 
 # -- key types ------------------------------------------------------------------------------------
 while read -r type shown; do
-    t "--type $type is accepted" shows "^as-$type +(private|secret) key +$shown +[0-9a-f]{32} " key generate demo --type "$type" --label "as-$type" "${user[@]}"
+    t "--type $type is accepted" shows "^as-$type +(private|secret) key +$shown +[0-9a-f]{32} " key generate demo --verbose --type "$type" --label "as-$type" "${user[@]}"
 done <<'EOF'
 ed25519 ED25519 +255
 EC:p256 P-256 +256
@@ -52,7 +52,7 @@ t "no progress is shown without a terminal" silent client "${sign[@]}"
 t "keyring create --count shows progress" shows 'Creating: 0 of 10 keyrings' keyring create k --count 10 --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)"
 
 # -- lists ----------------------------------------------------------------------------------------
-t "keyring list has a header" shows '^LABEL +KEYRING ID +OBJECTS' keyring list
+t "keyring list has a header" shows '^LABEL +OBJECTS +CLIENTS +KEY UNDELETE +STATE$' keyring list
 in_order() { is "$(grep -oE '^k-[0-9]+' "$DIR/screen" | xargs)" "$(echo k-{1..10})"; }
 t "keyring list is sorted by label" in_order
 t "member list has a header" shows '^NAME +ID +CLIENT +PEER' member list
@@ -66,8 +66,8 @@ rotated() { key create "$@" && key rotate "$1"; }
 day='[0-9]{4}-[0-9]{2}-[0-9]{2}'
 t "a secret key is rotated" rotated orders --rotate-every 90d
 t "a key pair is rotated" rotated signer --type ec:P-256
-t "key list has a header" shows '^LABEL +CLASS +TYPE +BITS +VERSIONS +CREATED +ROTATED +NEXT ROTATION +LAST USE +CLIENT +GUARDS' key list demo "${user[@]}"
-t "key list shows versions, dates and guards" on_screen "^orders +secret key +AES +256 +1-2 +$day +$day +$day +never +- +no deletion"
+t "key list has a header" shows '^LABEL +CLASS +TYPE +BITS +VERSIONS +CREATED +ROTATED +NEXT ROTATION +LAST USE +CLIENT +GUARDS' key list demo --verbose "${user[@]}"
+t "key list shows versions, dates and guards" on_screen "^orders +secret key +AES +256 +1-2 +$day +$day +$day +never +- +deletable by PKCS#11"
 t "key list shows one row per key" is "$(on_screen '^(orders|signer|as-RSA-2048|ringkeep/)' | cut -d' ' -f1 | xargs)" "as-RSA-2048 orders signer"
 signer() { key list --json "${@:2}" | json "sorted(($1) for r in d['rows'] if (r['label'] or '').startswith('signer'))"; }
 t "key list --json lists each object with its type and size" is "$(signer "r['type'] + '/' + str(r['bits'])" | tr -d "[]',")" \
@@ -76,13 +76,50 @@ t "key list --json --keys groups objects by key" is "$(signer "r['latest_version
 t "key show keeps the transit type" is "$(key show signer --json | json "d['type']")" ecdsa-p256
 ssh-keygen -q -N '' -t ed25519 -f "$DIR/alice"
 t "a key gets an approval rule" admin m1 approval rule key 1 "alice=$DIR/alice.pub" demo signer --po-pin-file "$(pin po)"
-t "key list shows the approval rule" shows '^signer +private key .* approval 1 of 1, no deletion' key list demo "${user[@]}"
+t "key list shows the approval rule" shows '^signer +private key .* approval 1 of 1, deletable by PKCS#11' key list demo --verbose "${user[@]}"
 t "key list --objects has a header" shows '^LABEL +CLASS +TYPE +BITS +OBJECT ID +CKA_ID' key list demo --objects "${user[@]}"
 t "key list --objects shows type and size" on_screen '^as-RSA-2048 +private key +RSA +2048 '
 piped() { "${@:2}" >"$DIR/piped" && grep -E "$1" "$DIR/piped" && ! grep -E '^(LABEL|ROLE)' "$DIR/piped"; }
 t "a piped key list keeps its script-friendly columns" piped '^[0-9a-f]{32}  secret key   as-aes256 +[0-9a-f]{32}$' client key list demo "${user[@]}"
 t "a piped slot list keeps its script-friendly columns" piped '^ *[0-9]+  [0-9a-f]{32}  demo +active$' client slots
 t "a piped keyring list keeps its script-friendly columns" piped '^label +keyring +objects' admin m1 keyring list
+
+# -- brief views ------------------------------------------------------------------------------------
+po=(--po-pin-file "$(pin po)")
+fits() { terminal "$@" && ! grep -E '^.{101}' "$DIR/screen"; }
+lacks() { ! on_screen "$1"; }
+long=$(printf 'long-name-%.0s' {1..6})
+t "a keyring with a long label and a grace period is created" admin m1 keyring create "${long:0:32}" --policy key_grace_days=9 \
+    --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)"
+t "it is assigned" admin m1 keyring assign "${long:0:32}" demo-client "${po[@]}"
+t "keyring list fits" fits keyring list
+t "it shows clients and the time to undelete keys" on_screen "^${long:0:32} +0 +demo-client +for 9 days "
+t "it shows a keyring without either" on_screen '^k-2 +0 +none +no '
+t "--verbose shows the internals" shows '^LABEL +KEYRING ID +OBJECTS +VERSION +EPOCH' keyring list --verbose
+t "app list fits" fits app list
+t "it has a row for each keyring" is "$(on_screen "^demo-client +(demo|${long:0:32}) +[-a-z]+ +$day$" | wc -l)" 2
+t "it has no id" lacks '[0-9a-f]{16}'
+t "key create NAME prints a row" shows "^$long +AES 256 +1 +-$" key create demo "$long" "${user[@]}"
+t "key create --label prints rows" shows '^plain +P-256 +private key +[0-9a-f]{32}$' key create demo --label plain "${user[@]}"
+t "key create --label fits with a long label" fits key create demo --label "$long-pair" "${user[@]}"
+t "key list fits" fits key list demo "${user[@]}"
+t "key list names what PKCS#11 can destroy" on_screen '^orders +AES 256 +1-2 .* deletable'
+t "it does not say no deletion" lacks 'no deletion'
+t "key show fits" fits key show demo orders "${user[@]}"
+t "it omits unused settings" lacks '^(min_|derived )'
+for command in "client list" "member list" "app show demo-client" "client show demo-client" "keyring show demo"; do
+    # shellcheck disable=SC2086
+    t "$command fits" fits $command
+done
+header() { is "$("${@:2}" | sed -n 1p | xargs)" "$1"; } # header WORDS COMMAND..
+t "a pipe has every column of keyring list" header "label keyring objects version epoch state strict logins unindexed" admin m1 keyring list
+t "a pipe has every column of app list" header "name keyrings certificate_ends client" admin m1 app list
+t "a pipe has one row for an application" piped "^demo-client +[-a-z]+ and others +$day +[0-9a-f]{64}$" admin m1 app list
+t "a pipe has the complete id of a client" piped '^demo-client +[0-9a-f]{64} ' admin m1 client list
+t "a pipe has the fields of a new named key" is "$(key create piped | cut -d' ' -f1 | xargs)" \
+    "name type latest_version min_decryption_version min_encryption_version min_available_version rotate_period_s next_rotation deletion_allowed derived"
+t "a pipe keeps the guard's name" refused_text 0 'orders +secret key +AES +256 +1-2 .* no deletion' key list --keys
+t "JSON keeps the guard's name on a terminal" shows '"guards": \["no deletion"\]' key list demo --keys --json "${user[@]}"
 
 # -- the warning of a password change ---------------------------------------------------------------
 install -m 600 <(echo "another password") "$DIR/new.pin"

@@ -1,39 +1,45 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `key list`: one row for each key on a terminal, and one for each object elsewhere. */
+#include <ctype.h>
 #include <string.h>
 
 #include "base/parse.h"
 #include "client/cli/format.h"
 #include "client/cli/key/summary.h"
+#include "client/cli/table.h"
+#include "proto/key/pkcs11_numbers.h"
 
 #define CELL 256u
 #define WIDTH_MAX 48 /* a longer cell shifts only its own row */
 
-enum format { PLAIN, LABEL, VERSIONS, DATE, MINUTE, USE, GUARDS };
+/* Where the brief table shows a value. A note is a line below the key's row. */
+enum place { COLUMN, IF_NOT_KEY, NOTE, VERBOSE };
+enum format { PLAIN, LABEL, TYPE, VERSIONS, DATE, MINUTE, USE, GUARDS };
 static const struct column {
     const char *title, *field;
     enum format format;
+    enum place place;
     bool optional; /* shown only if some key has a value */
 } columns[] = {
-    { "LABEL", "label", LABEL, false },
-    { "CLASS", "class", PLAIN, false },
-    { "TYPE", "type", PLAIN, false },
-    { "BITS", "bits", PLAIN, false },
-    { "VERSIONS", "latest_version", VERSIONS, false },
-    { "CREATED", "created", DATE, false },
-    { "ROTATED", "rotated", DATE, true },
-    { "NEXT ROTATION", "next_rotation", DATE, true },
-    { "EXPIRES", "end_date", PLAIN, true },
-    { "CERTIFICATES", "certificates", PLAIN, true },
-    { "USES", "uses", PLAIN, true },
-    { "LAST USE", "last_used", USE, false },
-    { "UNKNOWN", "unknown_reason", PLAIN, true },
-    { "CLIENT", "last_client", PLAIN, true },
-    { "LAST REFUSED", "last_refused", MINUTE, true },
-    { "REFUSED CLIENT", "last_refused_client", PLAIN, true },
-    { "HELD BY", "held_by", PLAIN, true },
-    { "PROBLEM", "problem", PLAIN, true },
-    { "GUARDS", "guards", GUARDS, false },
+    { "LABEL", "label", LABEL, COLUMN, false },
+    { "CLASS", "class", PLAIN, IF_NOT_KEY, false },
+    { "TYPE", "type", TYPE, COLUMN, false },
+    { "BITS", "bits", PLAIN, VERBOSE, false },
+    { "VERSIONS", "latest_version", VERSIONS, COLUMN, false },
+    { "CREATED", "created", DATE, VERBOSE, false },
+    { "ROTATED", "rotated", DATE, VERBOSE, true },
+    { "NEXT ROTATION", "next_rotation", DATE, COLUMN, true },
+    { "EXPIRES", "end_date", PLAIN, COLUMN, true },
+    { "CERTIFICATES", "certificates", PLAIN, VERBOSE, true },
+    { "USES", "uses", PLAIN, VERBOSE, true },
+    { "LAST USE", "last_used", USE, COLUMN, false },
+    { "UNKNOWN", "unknown_reason", PLAIN, NOTE, true },
+    { "CLIENT", "last_client", PLAIN, COLUMN, true },
+    { "LAST REFUSED", "last_refused", MINUTE, NOTE, true },
+    { "REFUSED CLIENT", "last_refused_client", PLAIN, NOTE, true },
+    { "HELD BY", "held_by", PLAIN, NOTE, true },
+    { "PROBLEM", "problem", PLAIN, NOTE, true },
+    { "GUARDS", "guards", GUARDS, COLUMN, false },
 };
 #define COLUMNS (sizeof columns / sizeof columns[0])
 
@@ -147,15 +153,103 @@ static void print_row(FILE *out, const json_t *row, const int width[COLUMNS])
     }
 }
 
-static void print_table(struct cli *s, const struct table *t)
+static void print_full(struct cli *s, const struct table *t)
 {
-    const struct key_summaries *k = t->keys;
     int width[COLUMNS] = { 0 };
     measure(t, width);
     print_row(s->out, NULL, width);
-    for (size_t i = 0; i < k->count && ferror(s->out) == 0; i++) {
+    for (size_t i = 0; i < t->keys->count && ferror(s->out) == 0; i++) {
         json_auto_t *row = row_of(t, i);
         print_row(s->out, row, width);
+    }
+}
+
+/* -- the brief table -- */
+
+struct brief {
+    bool shown[COLUMNS];
+    char text[COLUMNS][CELL];
+    const char *cells[COLUMNS]; /* of the columns that are shown */
+};
+
+static void choose_columns(struct brief *b, const json_t *row)
+{
+    const char *class = format_field(row, "class");
+    const bool is_key = strcmp(class, key_class_name(CKO_SECRET_KEY)) == 0 ||
+                        strcmp(class, key_class_name(CKO_PRIVATE_KEY)) == 0;
+    for (size_t c = 0; c < COLUMNS; c++) {
+        format_cell(&columns[c], row, b->text[c]);
+        const bool has_value = b->text[c][0] != '\0';
+        b->shown[c] |= columns[c].place == COLUMN && (has_value || !columns[c].optional);
+        b->shown[c] |= columns[c].place == IF_NOT_KEY && has_value && !is_key;
+    }
+}
+
+/* Fills in the cells of a row, or of the header if row is NULL, and returns their number. */
+static size_t fill_cells(struct brief *b, const json_t *row)
+{
+    size_t count = 0;
+    for (size_t c = 0; c < COLUMNS; c++) {
+        format_cell(&columns[c], row, b->text[c]);
+        if (columns[c].format == TYPE) {
+            key_listing_type_text(row, b->text[c], CELL);
+        }
+        if (b->shown[c]) {
+            const char *text = b->text[c][0] == '\0' ? "-" : b->text[c];
+            b->cells[count++] = row == NULL ? columns[c].title : text;
+        }
+    }
+    return count;
+}
+
+static void print_notes(FILE *out, const struct brief *b)
+{
+    for (size_t c = 0; c < COLUMNS; c++) {
+        if (columns[c].place == NOTE && b->text[c][0] != '\0') {
+            (void)fputs("  ", out);
+            for (const char *at = columns[c].title; *at != '\0'; at++) {
+                (void)fputc(tolower((unsigned char)*at), out);
+            }
+            (void)fprintf(out, ": %s\n", b->text[c]);
+        }
+    }
+}
+
+static void print_brief(struct cli *s, const struct table *t)
+{
+    struct brief b = { .shown = { false } };
+    choose_columns(&b, NULL);
+    for (size_t i = 0; i < t->keys->count; i++) {
+        json_auto_t *row = row_of(t, i);
+        choose_columns(&b, row);
+    }
+    struct table_layout layout = { .columns = fill_cells(&b, NULL) };
+    table_measure(&layout, b.cells);
+    for (size_t i = 0; i < t->keys->count; i++) {
+        json_auto_t *row = row_of(t, i);
+        (void)fill_cells(&b, row);
+        table_measure(&layout, b.cells);
+    }
+    table_fit(&layout);
+    (void)fill_cells(&b, NULL);
+    table_print_row(s->out, &layout, b.cells);
+    for (size_t i = 0; i < t->keys->count && ferror(s->out) == 0; i++) {
+        json_auto_t *row = row_of(t, i);
+        (void)fill_cells(&b, row);
+        table_print_row(s->out, &layout, b.cells);
+        print_notes(s->out, &b);
+    }
+}
+
+/* -- the command -- */
+
+static void print_table(struct cli *s, const struct table *t)
+{
+    const struct key_summaries *k = t->keys;
+    if (output_is_brief(s)) {
+        print_brief(s, t);
+    } else {
+        print_full(s, t);
     }
     if (k->inventory.count > k->count && !t->only_unused && output_is_terminal(s)) {
         (void)fprintf(s->out, "\nAdd --objects to list each object (%zu in all).\n",
@@ -268,7 +362,7 @@ static enum err list_keys(struct key_listing *l,
                           const uint8_t *id,
                           uint64_t unused_s)
 {
-    KEY_SUMMARIES_SCOPED k = { 0 };
+    KEY_SUMMARIES_SCOPED k = { .for_terminal = !l->s->options.json && output_is_terminal(l->s) };
     const struct table t = { &k, l->uses, l->s->options.unused != NULL, unused_s };
     TRY(key_summaries_read(c, id, l->s->options.linearizable, &k));
     /* Uses are read second, or a key that arrives in between would pass for an old, unused one. */

@@ -160,6 +160,17 @@ void key_listing_type(json_t *row, struct key_type type)
                               type.bits == 0 ? json_null() : json_integer((json_int_t)type.bits));
 }
 
+void key_listing_type_text(const json_t *row, char *out, size_t size)
+{
+    const char *type = format_field(row, "type");
+    const long long bits = json_integer_value(json_object_get(row, "bits"));
+    if (bits != 0 && type[0] != '\0' && strpbrk(type, "0123456789") == NULL) {
+        (void)snprintf(out, size, "%s %lld", type, bits);
+    } else {
+        (void)snprintf(out, size, "%s", type);
+    }
+}
+
 bool key_listing_add(struct key_listing *l, json_t *row)
 {
     (void)json_array_append_new(l->rows, row);

@@ -81,6 +81,8 @@ struct key_listing {
 };
 /* A ringkeep_object_cb that adds the object to the key_listing in `arg`. */
 bool key_listing_object(void *arg, const struct ringkeep_object *o);
+/* Formats a row's fields "type" and "bits" as in "AES 256" or "P-256"; "" if it has no type. */
+void key_listing_type_text(const json_t *row, char *out, size_t size);
 /* Adds a JSON row and takes ownership of it. Returns false if writing the output failed. */
 bool key_listing_add(struct key_listing *l, json_t *row);
 /* Sets a row's type and bits. */

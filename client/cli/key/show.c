@@ -12,12 +12,16 @@
 #include "client/cli/key/state.h"
 #include "client/cli/key/type.h"
 #include "client/cli/key/version.h"
+#include "client/cli/table.h"
 #include "client/link/virtual.h"
 #include "client/named/key.h"
 #include "client/search.h"
+#include "proto/key/key_type.h"
 #include "proto/key/locked.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
+
+#define VALUE_COLUMN 24u
 
 static void put_text(json_t *to, const char *field, const char *text)
 {
@@ -152,7 +156,7 @@ static void print_value(FILE *out, const json_t *value)
 static void print_field(FILE *out, const char *name, const json_t *value)
 {
     const bool is_table = strcmp(name, "versions") == 0;
-    (void)fprintf(out, "%-23s",
+    (void)fprintf(out, "%-*s", (int)VALUE_COLUMN - 1,
                   is_table ? "\nVERSION OBJECT ID                        CREATED" : name);
     if (!json_is_array(value)) {
         print_value(out, value);
@@ -180,13 +184,64 @@ void key_show_fields(struct cli *s, json_t *fields)
     }
 }
 
+/* Removes the fields that repeat another one, or that only say that a rare feature is unused. */
+static void abridge(json_t *all)
+{
+    static const char *const if_set[] = { "min_encryption_version",
+                                          "min_available_version",
+                                          "rotate_period_s",
+                                          "derived",
+                                          "trusted",
+                                          "authorization_data",
+                                          "held_by",
+                                          "last_client",
+                                          "last_refused",
+                                          "last_refused_client",
+                                          "bits" };
+    for (size_t i = 0; i < sizeof if_set / sizeof if_set[0]; i++) {
+        const json_t *value = json_object_get(all, if_set[i]);
+        if (!json_is_true(value) && json_integer_value(value) == 0 &&
+            json_string_length(value) == 0) {
+            (void)json_object_del(all, if_set[i]);
+        }
+    }
+    if (json_integer_value(json_object_get(all, "min_decryption_version")) <= 1) {
+        (void)json_object_del(all, "min_decryption_version");
+    }
+    if (json_equal(json_object_get(all, "name"), json_object_get(all, "label"))) {
+        (void)json_object_del(all, "label");
+    }
+    if (json_object_get(all, "algorithm") != NULL && json_object_get(all, "derived") == NULL &&
+        strcmp(format_field(all, "type"), "hmac") != 0) {
+        (void)json_object_del(all, "type");
+    }
+}
+
+static void print_brief(struct cli *s, json_t *all)
+{
+    abridge(all);
+    for (void *at = json_object_iter(all); at != NULL; at = json_object_iter_next(all, at)) {
+        const char *name = json_object_iter_key(at), *text = format_field(all, name);
+        if (VALUE_COLUMN + strlen(text) > TABLE_WIDTH && !text_has_control(bytes_of_text(text))) {
+            (void)fputs(name, s->out);
+            output_wrapped(s->out, strlen(name), VALUE_COLUMN, text);
+        } else {
+            print_field(s->out, name, json_object_iter_value(at));
+        }
+    }
+}
+
 static void print_fields(struct cli *s, json_t *all)
 {
     if (s->options.json) {
         output_json(s, all);
         return;
     }
-    key_show_fields(s, all);
+    if (output_is_brief(s)) {
+        print_brief(s, all);
+    } else {
+        key_show_fields(s, all);
+    }
     json_decref(all);
 }
 
@@ -221,9 +276,38 @@ static json_t *fields_of(struct cli *s,
     return all;
 }
 
+/* Prints the key as one row, with the headers of `key list`. */
+static void print_row(struct cli *s, const struct ringkeep_named *key)
+{
+    const struct key_type_row *row = key_type_named(key->type);
+    const uint32_t oldest = key_version_oldest(key);
+    char name[RINGKEEP_NAME_MAX + 1], type[LIMIT_NAME], versions[32], next[FORMAT_TIME_SIZE] = "-";
+    (void)snprintf(name, sizeof name, "%s", key->name);
+    /* The title of an HMAC key names a size, which this key may not have. */
+    const bool has_title = row != NULL && row->key_type != CKK_GENERIC_SECRET && !key->derived;
+    (void)snprintf(type, sizeof type, "%s", has_title ? row->title : key->type);
+    output_clean(name);
+    output_clean(type);
+    if (oldest < key->latest_version) {
+        (void)snprintf(versions, sizeof versions, "%u-%u", oldest, key->latest_version);
+    } else {
+        (void)snprintf(versions, sizeof versions, "%u", key->latest_version);
+    }
+    if (key->rotate_at_s != 0) {
+        format_time(key->rotate_at_s, next);
+    }
+    const char *const cells[] = { "LABEL", "TYPE", "VERSIONS", "NEXT ROTATION",
+                                  name,    type,   versions,   next };
+    table_print(s->out, cells, sizeof cells / sizeof cells[0] / 2, 2);
+}
+
 void key_show(struct cli *s, const struct ringkeep_named *key, const struct key_match *m)
 {
-    print_fields(s, fields_of(s, key, m, NULL));
+    if (m == NULL && output_is_brief(s)) {
+        print_row(s, key);
+    } else {
+        print_fields(s, fields_of(s, key, m, NULL));
+    }
 }
 
 enum err key_show_configured(struct cli *s,

@@ -4,10 +4,12 @@
 
 #include <string.h>
 
+#include "base/os/command.h"
 #include "base/parse.h"
 #include "client/cli/key/config_advice.h"
 #include "client/cli/key/recording.h"
 #include "client/cli/key/unreached.h"
+#include "client/cli/table.h"
 #include "client/named/restrict.h"
 
 void key_restriction_drop(struct key_restriction *x)
@@ -114,7 +116,8 @@ static void print_notes(struct cli *s, const struct ringkeep_named *key, const s
     if (!key->settings.deletion_allowed && (v->every & RESTRICTION_PROTECTED) == 0) {
         (void)fprintf(s->err,
                       "ringkeep: note: PKCS#11 programs can destroy this key, because '--deletion "
-                      "deny' does not bind them. To prevent its deletion:\n");
+                      "deny' does not bind them.%sTo prevent its deletion:\n",
+                      output_is_brief(s) && os_is_terminal(fileno(s->err)) ? "\n" : " ");
         key_config_advise(s, name, " --deletion protect");
     }
     if (v->unbound != 0) {

@@ -161,7 +161,7 @@ struct tally {
     struct client_guard guard;           /* guards of the newest version that has any */
     unsigned objects, certificates, versions;
     unsigned approved, bound, assigned, permanent; /* number of versions with each guard */
-    unsigned protected, decrypt_only, disabled;
+    unsigned protected, decrypt_only, disabled, destroyable;
 };
 
 static const struct detail *detail_of(const struct key_summaries *k,
@@ -176,6 +176,7 @@ static void count_version(struct tally *t, const struct detail *d)
     t->protected += (d->restriction & RESTRICTION_PROTECTED) != 0;
     t->decrypt_only += (d->restriction & RESTRICTION_DECRYPT_ONLY) != 0;
     t->disabled += (d->restriction & RESTRICTION_DISABLED) != 0;
+    t->destroyable += d->destroyable && (d->restriction & RESTRICTION_PROTECTED) == 0;
     if (d->assigned) {
         t->assigned++;
     }
@@ -234,7 +235,9 @@ static void put_number(json_t *row, const char *field, uint64_t number)
                               number == 0 ? json_null() : json_integer((json_int_t)number));
 }
 
-static json_t *guards_of(const struct tally *t, bool deletion_denied)
+/* Denied deletion does not bind PKCS#11. Scripts know it as "no deletion", and a terminal says
+ * what it means. */
+static json_t *guards_of(const struct tally *t, bool deletion_denied, bool for_terminal)
 {
     const bool only_denied = deletion_denied && t->protected < t->versions;
     char quorum[32];
@@ -249,7 +252,8 @@ static json_t *guards_of(const struct tally *t, bool deletion_denied)
         { t->bound, "module ", t->guard.module },
         { t->assigned, "authorization data", "" },
         { t->protected, "protected", "" },
-        { only_denied ? t->versions : t->permanent, "no deletion", "" },
+        { only_denied && !for_terminal ? t->versions : t->permanent, "no deletion", "" },
+        { only_denied && for_terminal ? t->destroyable : 0, "deletable by PKCS#11", "" },
     };
     json_t *all = json_array();
     for (size_t i = 0; i < sizeof guards / sizeof guards[0]; i++) {
@@ -351,8 +355,9 @@ json_t *key_summaries_row(const struct key_summaries *k,
     }
     put_versions(row, &state, d->class == CKO_SECRET_KEY || d->class == CKO_PRIVATE_KEY);
     put_text(row, "end_date", d->end_date);
-    (void)json_object_set_new(row, "guards",
-                              guards_of(&t, named && (state.flags & KEY_DELETION_ALLOWED) == 0));
+    (void)json_object_set_new(
+        row, "guards",
+        guards_of(&t, named && (state.flags & KEY_DELETION_ALLOWED) == 0, k->for_terminal));
     put_text(row, "state", d->class >= CKO_PUBLIC_KEY ? restriction_use_name(d->restriction) : "");
     (void)json_object_set_new(row, "protected",
                               json_boolean(t.protected > 0 && t.protected == t.versions));

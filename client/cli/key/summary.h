@@ -11,6 +11,7 @@ struct key_summaries {
     struct buf details; /* one entry for each inventory item */
     size_t *order;      /* indexes of the items that get a row, sorted by name */
     size_t count;
+    bool for_terminal; /* the rows are worded for people, not for scripts */
 };
 void key_summaries_drop(struct key_summaries *k);
 #define KEY_SUMMARIES_SCOPED __attribute__((cleanup(key_summaries_drop))) struct key_summaries

@@ -12,7 +12,7 @@ import { badge, copyable, heading, section } from "../widgets.js";
 /** @param {Json} row */
 function state(row) {
   if (row.alive !== "yes") return badge("critical", "not responding");
-  return row.serving ? badge("good", "serving") : badge("warning", row.state === STATE.MEMBER_AUTHORIZED ? "not serving" : row.state);
+  return row.serving ? badge("good", "serving") : badge("warning", row.state === STATE.MEMBER_AUTHORIZED || row.lacks_core ? "not serving" : row.state);
 }
 
 /** @param {Json} row */
@@ -71,7 +71,7 @@ export const MEMBER_FORMS = [
 /** @param {Json} row */
 function actions(row) {
   const { name, role, alive } = row;
-  if (row.self && row.state === STATE.MEMBER_SEALED) return rowButton(UNSEAL);
+  if (row.self && row.state === STATE.MEMBER_SEALED) return row.lacks_core ? [] : rowButton(UNSEAL);
   const args = { member: name };
   const remove = { title: `Remove ${name}`, label: "Remove", args, confirm: name };
   if (alive !== "yes") return rowButton({ ...remove, command: "member delete", about: "It does not respond, so it cannot erase its keys." });

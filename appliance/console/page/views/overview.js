@@ -39,7 +39,7 @@ function render({ level, verdict, problems, steps, advice, members, status, load
   return [
     h("div", { class: `verdict ${TONES[level] || "critical"}`, role: level === STATE.HEALTH_HEALTHY ? "status" : "alert" },
       h("div", {}, h("h2", {}, sentence(level.toLowerCase())), h("p", {}, verdict.replace(`${level}, `, ""))),
-      status.state === STATE.MEMBER_SEALED && actionButton(UNSEAL, true)),
+      status.state === STATE.MEMBER_SEALED && !members.some((/** @type {Json} */ m) => m.self && m.lacks_core) && actionButton(UNSEAL, true)),
     problems.length + steps.length > 0 && section("Problems", problemList(problems, steps)),
     section("Load of all members", graphs(load)),
     section("Members", memberTable(members)),
