@@ -3,7 +3,9 @@
 # A file named *_main.c is a program's main and stays out of its archive.
 
 FOLDERS := base http proto sks keyring raft-glue cluster hsm-sim appliance appliance/snmp client client/cli client/pkcs11 gateway bench
-PROTOS := $(wildcard proto/table/*.proto)
+# The order of a wildcard's results depends on the locale, and decides the layout of the programs.
+sorted = $(foreach pattern,$(1),$(sort $(wildcard $(pattern))))
+PROTOS := $(call sorted,proto/table/*.proto)
 GEN_C := $(PROTOS:proto/table/%.proto=$(GEN)/%.pb-c.c)
 GEN_H := $(GEN_C:.c=.h)
 # Prerequisites of every object that are not in the source directories.
@@ -11,7 +13,7 @@ CLIENT_MADE := $(GEN_H) $(GEN)/command_ops.def
 MADE := $(GEN)/server.checked $(CLIENT_MADE) $(RAFT)/usr/include $(LLHTTP_DIR)/rows
 
 # Covers a directory and its subdirectories, except those that have their own archive, and except the code for Windows.
-sources = $(wildcard $(1)/*.c) $(filter-out bench/peers/% base/os/windows% $(addsuffix /%,$(filter $(1)/%,$(FOLDERS))),$(wildcard $(1)/*/*.c $(1)/*/*/*.c))
+sources = $(call sorted,$(1)/*.c) $(filter-out bench/peers/% base/os/windows% $(addsuffix /%,$(filter $(1)/%,$(FOLDERS))),$(call sorted,$(1)/*/*.c $(1)/*/*/*.c))
 objects = $(patsubst %.c,$(BUILD)/%.o,$(filter-out %_main.c,$(call sources,$(1))))
 archive = $(BUILD)/lib$(subst /,-,$(1)).a
 
@@ -105,8 +107,8 @@ DAEMON_LIBS := $(call A,appliance http cluster raft-glue keyring hsm-sim sks pro
 CLIENT_LIBS := $(call A,client proto base)
 group = -Wl,--start-group $(1) -Wl,--end-group
 
-# `make dist` links the same objects a second time, into another directory (deploy/install.mk).
-LINKED := $(BUILD)$(if $(PORTABLE),/portable)
+# `make dist` and `make deb` link the same objects a second time, into another directory (deploy/install.mk).
+LINKED := $(or $(DEB_LINKED),$(BUILD)$(if $(PORTABLE),/portable))
 PROGRAMS := $(LINKED)/ringkeepd $(LINKED)/ringkeep-hsm $(LINKED)/ringkeep-run $(LINKED)/ringkeep $(LINKED)/ringkeep-people
 MODULE_RUNNER := $(if $(filter yes,$(WITH_MODULES)),$(LINKED)/ringkeep-module)
 PROGRAMS += $(MODULE_RUNNER)

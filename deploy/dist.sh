@@ -45,7 +45,9 @@ stage_source() {
         deploy/borrow.sh "$name" "$architecture" "${directory##*/}"
         cp "$directory"/packages/*_* "$tree/borrowed"
         cat "$directory/packages/rows" >>"$tree/deploy/borrowed.txt"
+        awk '{ print "borrowed bundled", $1, $3, $4 }' "$directory/packages/rows" >>"$work/borrowed"
     done < <(grep -vxFf "$tree/deploy/borrowed.txt" deploy/borrowed.txt | cut -d' ' -f1,5 | sort -u)
+    write_sbom "$source_name" <"$work/borrowed" >"$tree/sbom.cdx.json"
 }
 
 link_statically() { # link_statically NAME ARCHIVE...: writes a linker script that resolves -lNAME to the archives
@@ -73,29 +75,8 @@ check_portable() { # FILE
     fi
 }
 
-declare -A package_of=()
-# describe FILE LINKAGE LIBRARY: prints a row of LIBRARIES.txt.
-describe() {
-    local path=$3
-    [[ $path != */libraft.a ]] || path=build/borrowed/raft
-    if [[ $path == build/borrowed/* ]]; then
-        package_of[$3]=$(tail -n 1 "${path%%/usr/*}/packages/rows" | cut -d' ' -f3,4)
-    elif [ -z "${package_of[$3]:-}" ]; then
-        path=$(realpath "$path")
-        package_of[$3]=$(dpkg-query -S "*${path#/usr}" | sed -n '1s/: .*//p' | xargs dpkg-query -W -f '${Package} ${Version}')
-    fi
-    echo "${1##*/} $2 ${3##*/} ${package_of[$3]}"
-}
-list_libraries() { # FILE: its linker map begins with the members that it took from archives
-    local library map=$linked/maps/${1##*/}.map
-    if [[ $1 == */libcrypto_mb.* ]]; then
-        describe ringkeep-hsm bundled "build/borrowed/crypto-mb/usr/${1##*/}"
-        return
-    fi
-    sed -nE 's,^((/|build/borrowed/|build/dev/libraft/)[^ (]*\.a)\(.*,\1,p' "$map" | sort -u >"$work/archives"
-    while read -r library; do describe "$1" static "$library"; done <"$work/archives"
-    for library in $(needed_by "$1"); do describe "$1" system "$(gcc -print-file-name="$library")"; done
-}
+# write_sbom NAME [OPTION...]: prints an archive's SBOM, from the table of its libraries on standard input.
+write_sbom() { deploy/sbom.py "${1/-$version/}" "$version" "${@:2}"; }
 
 stage_binaries() { # stage_binaries NAME TARGET
     local tree=$work/$1 docs=$work/$1/share/doc/ringkeep file package
@@ -103,29 +84,30 @@ stage_binaries() { # stage_binaries NAME TARGET
     mv "$work/root/usr/local" "$tree"
     # shellcheck disable=SC2016 # pkg-config expands these
     sed -i 's,^prefix=.*,prefix=${pcfiledir}/../..,; s,/usr/local,${prefix},' "$tree/lib/pkgconfig/ringkeep.pc"
-    echo "FILE LINKAGE LIBRARY DEBIAN_PACKAGE VERSION" >"$work/rows"
     while read -r file; do
         cmp -s -n 4 "$file" <(printf '\177ELF') || continue
         check_portable "$file"
-        [[ $file == */development/* ]] || list_libraries "$file" >>"$work/rows"
     done < <(find "$tree"/{bin,lib*} -type f | sort)
-    xargs printf '%-22s %-8s %-21s %-18s %s\n' <"$work/rows" >"$docs/LIBRARIES.txt"
+    deploy/libraries.sh "$tree" "$linked/maps" >"$docs/LIBRARIES.txt"
+    write_sbom "$1" <"$docs/LIBRARIES.txt" >"$docs/sbom.cdx.json"
     while read -r package; do
         grep -qF " $package " deploy/borrowed.txt || cp "/usr/share/doc/$package/copyright" "$docs/licenses/$package"
-    done < <(awk '$2 == "static" { print $4 }' "$work/rows" | sort -u)
+    done < <(awk '$2 == "static" { print $4 }' "$docs/LIBRARIES.txt" | sort -u)
 }
 
 stage_export() {
     make -s install-export DESTDIR="$work" PREFIX="/$export_name"
     cp LICENSE NOTICE "$work/$export_name/share/doc/ringkeep-export"
+    write_sbom "$export_name" --requires python3 python3-cryptography </dev/null >"$work/$export_name/share/doc/ringkeep-export/sbom.cdx.json"
 }
 
 pack() { # NAME
-    tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mode=go=rX --mtime="@$(git log -1 --format=%ct)" -cf - "$1" |
+    tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mode=go=rX --mtime="@$SOURCE_DATE_EPOCH" -cf - "$1" |
         gzip -n >"$work/dist/$1.tar.gz"
 }
 
 check_setup
+export_source_date
 mkdir -p build
 exec 9>build/dist.lock
 flock 9

@@ -129,6 +129,10 @@ ifdef PORTABLE
 $(PROGRAMS) $(LIBRARIES): private LDFLAGS += -L$(LINKED)/static -s -Wl,--gc-sections,-Map=$(LINKED)/maps/
 $(LINKED)/development/ringkeep-hsm: private LDFLAGS += -Wl,-Map=$(LINKED)/maps/development.map
 endif
+# Debug information names the build directory. If only dh_strip removed it, the build ID would still depend on it.
+ifdef DEB_LINKED
+$(PROGRAMS) $(LIBRARIES): private LDFLAGS += $(if $(filter nostrip,$(DEB_BUILD_OPTIONS)),,-s) -Wl,-Map=$@.map
+endif
 arm64:
 	@deploy/install.sh build arm64
 	@deploy/sysroot.sh arm64

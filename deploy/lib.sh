@@ -16,6 +16,15 @@ launcher() { if [ -x "$BIN/ringkeep-run" ]; then echo "$BIN/ringkeep-run"; else 
 
 fail() { printf 'error: %s\n' "$*" >&2; exit 1; }
 
+# Exports the date of everything in a package or archive. In the source archive, every file has the commit's date.
+export_source_date() {
+    if [ -z "${SOURCE_DATE_EPOCH:-}" ]; then
+        SOURCE_DATE_EPOCH=$(git --git-dir="$repo/.git" log -1 --no-show-signature --format=%ct 2>/dev/null || stat -c %Y "$repo/VERSION")
+    fi
+    [[ $SOURCE_DATE_EPOCH =~ ^[0-9]+$ ]] || fail "SOURCE_DATE_EPOCH must be a number of seconds, not '$SOURCE_DATE_EPOCH'"
+    export SOURCE_DATE_EPOCH
+}
+
 # Creates the system users that a launcher needs when it is started as root.
 add_users() {
     local user

@@ -6,6 +6,7 @@
 [[ $# -eq 1 && -d $1 ]] || fail "usage: windows-zip.sh DIRECTORY"
 export LC_ALL=C TZ=UTC
 umask 022
+export_source_date
 name=ringkeep-client-$(<"$repo/VERSION")-windows-x86_64
 to=$(realpath -- "$1") work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -38,10 +39,11 @@ for file in ringkeep-pkcs11.dll ringkeep.exe; do
     done <"$work/archives" >>"$work/rows"
 done
 xargs printf '%-22s %-8s %-21s %-18s %s\n' <"$work/rows" >"$tree/LIBRARIES.txt"
+deploy/sbom.py ringkeep-client-windows-x86_64 "$(<VERSION)" <"$tree/LIBRARIES.txt" >"$tree/sbom.cdx.json"
 cp /usr/share/common-licenses/{Apache-2.0,GPL-3} "$tree/licenses" # Debian's copyright files only refer to these
 cp LICENSE NOTICE client/ringkeep_pkcs11.h docs/operations/windows.md "$tree"
 chmod -R go=rX "$tree"
-find "$tree" -exec touch -d "@$(git log -1 --format=%ct 2>/dev/null || stat -c %Y VERSION)" {} +
+find "$tree" -exec touch -d "@$SOURCE_DATE_EPOCH" {} +
 cd "$work"
 find "$name" -type f | sort | zip -qX -@ "$name.zip"
 mv "$name.zip" "$to"

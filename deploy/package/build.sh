@@ -7,6 +7,8 @@
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source=deploy/debian.sh
 . "$repo/deploy/debian.sh"
+umask 022
+export_source_date
 to=$repo/build/deb
 version=$(cat "$repo/VERSION")-${REVISION:-1}~deb$(debian_release)
 mkdir -p "$to"
@@ -14,7 +16,7 @@ rm -rf "$to"/{tree,apt,*.deb,*.buildinfo,*.changes}
 mkdir "$to/tree"
 for name in "$repo"/*; do ln -s "$name" "$to/tree/"; done
 cp -r "$repo/deploy/package/debian" "$to/tree/"
-date=$(git -C "$repo" log -1 --format=%cD 2>/dev/null || date -R)
+date=$(date -uR -d "@$SOURCE_DATE_EPOCH")
 printf 'ringkeep (%s) unstable; urgency=medium\n\n  * See /usr/share/doc/ringkeep/CHANGELOG.md.\n\n -- %s  %s\n' \
     "$version" "$(sed -n 's/^Maintainer: //p' "$repo/deploy/package/debian/control")" "$date" >"$to/tree/debian/changelog"
 cd "$to/tree"

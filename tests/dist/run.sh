@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make dist-test`: makes signed archives, checks their checksums, and runs the other scripts of this directory.
+# `make dist-test`: makes signed archives, checks their checksums, and runs the scripts that test them.
 # shellcheck source=tests/dist/lib.sh
 . "$(dirname "$0")/lib.sh"
 make_dist() {

@@ -146,6 +146,31 @@ t "the changelog is installed with its links rewritten" install_docs
 t "no installed document is a symbolic link" is "$(find "$DIR/installed" -type l)" ""
 t "the changelog in the source tree is unchanged" is "$(cat "$DIR/source/CHANGELOG.md")" '[page](docs/index.md)'
 
+# -- the SBOM of a small program, which is linked like the real ones ------------------------------
+link_probe() (
+    mkdir -p "$DIR/probe/bin" && cd "$here" && echo 'int main(void) { return 0; }' |
+        gcc -o "$DIR/probe/bin/probe" -x c - -x none -Wl,-Map="$DIR/probe.map",-u,llhttp_init,-u,protobuf_c_version \
+            build/borrowed/llhttp/usr/lib/*/libllhttp.a -l:libprotobuf-c.a -l:liblz4.a -Wl,--no-as-needed -lcrypto &&
+        deploy/libraries.sh "$DIR/probe" "$DIR" >"$DIR/libraries"
+)
+sbom() { (cd "$here" && SOURCE_DATE_EPOCH=86400 deploy/sbom.py probe 1.0 "$@"); }
+sbom_says() { is "$(json "$1" <"$DIR/sbom")" "$2"; }
+source_of() { dpkg-query -W -f "$2" "$1:$(dpkg --print-architecture)"; }
+t "the libraries of a program are listed" link_probe
+sbom --substvars "$DIR/substvars" <"$DIR/libraries" >"$DIR/sbom"
+t "the SBOM has the libraries that were linked, and not the unused one" sbom_says \
+    '" ".join(c["bom-ref"].split("@")[0] for c in d["components"] if not c["name"].startswith(("glibc", "gcc")))' \
+    "static:node-undici system:openssl static:protobuf-c"
+t "it names llhttp and its license" sbom_says \
+    '[(n["name"], n["licenses"][0]["license"]["id"]) for c in d["components"] for n in c.get("components", [])]' "[('llhttp', 'MIT')]"
+t "its date is SOURCE_DATE_EPOCH" sbom_says 'd["metadata"]["timestamp"]' 1970-01-02T00:00:00Z
+t "the order of the libraries does not change it" cmp "$DIR/sbom" <(tac "$DIR/libraries" | sbom)
+t "the control field has the source package and its version" grep -F "protobuf-c (= $(source_of libprotobuf-c-dev '${source:Version}'))" "$DIR/substvars"
+t "the control field has no dynamic library" no_match openssl "$DIR/substvars"
+unlicensed() { source_of libseccomp-dev 'probe static libseccomp.a ${Package} ${Version}\n' | sbom; }
+t "a static library without a known license is refused" refused_text 1 "add the license of libseccomp" unlicensed
+t "a binary without a linker map is refused" refused_text 1 "no linker map" "$here/deploy/libraries.sh" "$DIR/probe" "$DIR/none"
+
 # -- purge ------------------------------------------------------------------------------------
 root=$DIR/root info=$DIR/info
 export DEBCONF_SYSTEMRC=$DIR/debconf.conf DEBIAN_FRONTEND=noninteractive

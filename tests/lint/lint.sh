@@ -79,7 +79,7 @@ shell_check() {
 scripts() { tests/lint/outlines.py build/lint/outlines && check_changed shellcheck shell_check shell_inputs '*.sh' .ci/run; }
 runnable() { ! git ls-files -s 'tests/e2e/*.sh' | grep -v '^100755'; }
 python_check() { git ls-files -z '*.py' export/ringkeep-export | xargs -0 pyflakes3; }
-python_types() { /usr/bin/mypy --strict --cache-dir build/lint/mypy export/ringkeep_export export/ringkeep-export; }
+python_types() { /usr/bin/mypy --strict --cache-dir build/lint/mypy export/ringkeep_export export/ringkeep-export deploy/sbom.py tests/dist/sbom_schema.py; }
 check includes tests/lint/includes.py
 if [ -e build/dev/ringkeepd ]; then check calls tests/lint/calls.py; else echo "skip lint calls: it reads the objects of make programs"; fi
 check banned-calls tests/lint/banned_calls.sh
