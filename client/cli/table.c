@@ -45,8 +45,8 @@ static bool narrow(struct table_layout *t, bool splits_words)
 {
     size_t widest = t->columns;
     for (size_t c = 0; c < t->columns; c++) {
-        const size_t least = splits_words ? 1 : larger(t->word[c], WIDTH_WRAPPED);
-        if (t->width[c] > least && (widest == t->columns || t->width[c] > t->width[widest])) {
+        const size_t min_width = splits_words ? 1 : larger(t->word[c], WIDTH_WRAPPED);
+        if (t->width[c] > min_width && (widest == t->columns || t->width[c] > t->width[widest])) {
             widest = c;
         }
     }

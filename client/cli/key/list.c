@@ -13,12 +13,12 @@
 #define WIDTH_MAX 48 /* a longer cell shifts only its own row */
 
 /* Where the brief table shows a value. A note is a line below the key's row. */
-enum place { COLUMN, IF_NOT_KEY, NOTE, VERBOSE };
+enum position { COLUMN, IF_NOT_KEY, NOTE, VERBOSE };
 enum format { PLAIN, LABEL, TYPE, VERSIONS, DATE, MINUTE, USE, GUARDS };
 static const struct column {
     const char *title, *field;
     enum format format;
-    enum place place;
+    enum position position;
     bool optional; /* shown only if some key has a value */
 } columns[] = {
     { "LABEL", "label", LABEL, COLUMN, false },
@@ -180,8 +180,8 @@ static void choose_columns(struct brief *b, const json_t *row)
     for (size_t c = 0; c < COLUMNS; c++) {
         format_cell(&columns[c], row, b->text[c]);
         const bool has_value = b->text[c][0] != '\0';
-        b->shown[c] |= columns[c].place == COLUMN && (has_value || !columns[c].optional);
-        b->shown[c] |= columns[c].place == IF_NOT_KEY && has_value && !is_key;
+        b->shown[c] |= columns[c].position == COLUMN && (has_value || !columns[c].optional);
+        b->shown[c] |= columns[c].position == IF_NOT_KEY && has_value && !is_key;
     }
 }
 
@@ -205,7 +205,7 @@ static size_t fill_cells(struct brief *b, const json_t *row)
 static void print_notes(FILE *out, const struct brief *b)
 {
     for (size_t c = 0; c < COLUMNS; c++) {
-        if (columns[c].place == NOTE && b->text[c][0] != '\0') {
+        if (columns[c].position == NOTE && b->text[c][0] != '\0') {
             (void)fputs("  ", out);
             for (const char *at = columns[c].title; *at != '\0'; at++) {
                 (void)fputc(tolower((unsigned char)*at), out);
