@@ -5,6 +5,8 @@
  * Each request derives its keys itself, because a derived key keeps the guards that its base key
  * had at that moment, and only the derivation counts as a use of the base key. Consecutive items of
  * a batch share a key. A batch thus has the keys of its running items, and one more pair. */
+#include <assert.h>
+
 #include "client/base/public_key.h"
 #include "gateway/transit/batch.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -45,16 +47,22 @@ void derived_keys_release(struct derived_keys *keys)
     release(&keys->nonce_key);
 }
 
+/* Ends the batch's reference to a key that an item still has. */
+static void stop_sharing(struct derived_key **shared, const struct derived_key *own)
+{
+    if (own != NULL && *shared == own) {
+        assert(own->references > 1);
+        (*shared)->references--;
+        *shared = NULL;
+    }
+}
+
 /* Releases the item's keys, and keeps later items from getting them. */
 static void discard_keys(struct item *item)
 {
     struct derived_keys *shared = &item->batch->derived;
-    if (shared->key == item->derived.key) {
-        release(&shared->key);
-    }
-    if (shared->nonce_key == item->derived.nonce_key) {
-        release(&shared->nonce_key);
-    }
+    stop_sharing(&shared->key, item->derived.key);
+    stop_sharing(&shared->nonce_key, item->derived.nonce_key);
     derived_keys_release(&item->derived);
 }
 
