@@ -126,8 +126,9 @@ static const struct replica_server *standby_to_promote(struct cluster *c, const 
         }
     }
     /* Promote only when enough standbys are ready. Going from one voter to three passes through two
-     * voters, which tolerate no failure. */
-    if (p->voters + ready >= p->wanted) {
+     * voters, which tolerate no failure. If a standby is down, the next odd number has to do. */
+    const unsigned next_odd = (p->voters + 1) | 1u;
+    if (p->voters + ready >= (next_odd < p->wanted ? next_odd : p->wanted)) {
         return first;
     }
     return NULL;

@@ -9,13 +9,10 @@
 . "$here/deploy/steps.sh"
 set +e +o pipefail
 export WORKERS=1
-add() {
-    mkdir "$DIR/$1" && sed "s/^name = .*/name = $1/" "$DIR/m1/ringkeepd.conf" >"$DIR/$1/ringkeepd.conf" &&
-        place "$1" "$1" && new_pin "so-$1.pin" && start_member "$1" && join_member "$1"
-}
 t "three members are up" up
+t "all three vote" wait_ok 30 "the voters" voters m1 3
 t "m3 stops" stop_member m3
-for m in m4 m5; do t "$m joins" add $m; done
+for m in m4 m5; do t "$m joins" add_placed $m; done
 for m in m4 m5; do t "$m knows five voters" wait_ok 30 "the voters" voters $m 5; done
 t "a key is created" make_key before
 for m in m1 m2 m4 m5; do t "$m stops" stop_member $m; done
