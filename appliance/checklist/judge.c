@@ -56,7 +56,7 @@ void check_append(char *text, size_t capacity, const char *format, ...)
 
 void check_append_name(char list[CHECKLIST_NAMES], const struct cluster_member *m)
 {
-    check_append(list, CHECKLIST_NAMES, "%s%s", list[0] == '\0' ? "" : ", ", m->name);
+    check_append(list, (size_t)CHECKLIST_NAMES, "%s%s", list[0] == '\0' ? "" : ", ", m->name);
 }
 
 const struct facts *verdict_facts(struct verdict *v, const struct evidence *e, unsigned i)

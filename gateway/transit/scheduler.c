@@ -53,7 +53,7 @@ static uint32_t estimate_ns(const struct batch *b)
         default: break;
     }
     if (batch_derives(b)) {
-        us += named_has(b->key->named, KEY_CONVERGENT) ? 2 * DERIVE_US + us : DERIVE_US;
+        us += named_has(b->key->named, KEY_CONVERGENT) ? (size_t)2 * DERIVE_US + us : DERIVE_US;
     }
     if (b->data_key_size > 0) {
         us += RANDOM_US;

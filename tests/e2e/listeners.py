@@ -5,6 +5,7 @@ authorized on that listener. Prints one line per check and exits 1 if any fails.
 
 listeners.py DIR BASE: DIR was created by `make up`; BASE is the port offset of member 1."""
 import os
+import random
 import socket
 import ssl
 import struct
@@ -33,7 +34,7 @@ BAD = {
     "unknown type": frame(12, kind=0x7fff),
     "a reply as a request": frame(12, kind=0x8001),
     "broken protobuf": frame(16, kind=1, payload=b"\xff\xff\xff\xff"),
-    "garbage": os.urandom(512),
+    "garbage": random.Random(1).randbytes(512),  # a few other values begin like a TLS record, whose rest is awaited
 }
 
 

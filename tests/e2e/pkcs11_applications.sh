@@ -105,7 +105,7 @@ register() {
 }
 check_client() {
     local lines
-    lines=$(block '$ export RINGKEEP_CONF=' 'client doctor') && run_lines "$(sed -n 's/^\$ //p' <<<"$lines")"
+    lines=$(block '$ export RINGKEEP_CONF=' '$ MODULE=') && run_lines "$(sed -n 's/^\$ //p' <<<"$lines")"
 }
 # This example also decrypts, so an RSA key replaces the key that the pkcs11-tool example generated.
 engine_recipe() {

@@ -31,6 +31,8 @@ while select.select([terminal], [], [], 240)[0]:
     if PROMPT.search(asked):
         prompt = asked.splitlines()[-1]
         answer = next((a for p, a in answers if re.search(p, prompt)), None)
+        if answer is None and select.select([terminal], [], [], 5)[0]:
+            continue  # a read has ended in the middle of a line that only resembles a prompt
         if answer is None:
             sys.exit(f"{output}\nno answer to: {prompt}")
         with open(os.environ.get("TYPIST_PROMPTS", os.devnull), "a", encoding="utf-8") as prompts:
