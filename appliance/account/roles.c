@@ -345,12 +345,21 @@ void admin_auditor_status(struct admin_request *r)
 
 /* -- zeroize ------------------------------------------------------------------------------ */
 
-static void zeroized(struct admin_request *r)
+#define ERASURE_NOTICE_MS 300u /* a member sends its changed status within 100 ms */
+
+static void report_zeroized(struct admin_request *r)
 {
-    (void)service_check(r->a); /* records the erasure, even if the member is stopped right away */
     admin_text(r, "core", "zeroized: all keys and roles of this core are erased");
     admin_text(r, "next", "run: ringkeep init LABEL");
     admin_done(r);
+}
+
+/* The reply waits until the other members have been told. A script that erases the next core at
+ * once would otherwise get no warning that it is the last one. */
+static void zeroized(struct admin_request *r)
+{
+    (void)service_check(r->a); /* records the erasure, even if the member is stopped right away */
+    admin_later(r, ERASURE_NOTICE_MS, report_zeroized);
 }
 
 static void on_zeroized(struct admin_request *r, const struct core_reply *core)
