@@ -10,7 +10,6 @@
 set +e +o pipefail
 export WORKERS=1
 t "three members are up" up
-t "all three vote" wait_ok 30 "the voters" voters m1 3
 t "m3 stops" stop_member m3
 for m in m4 m5; do t "$m joins" add_placed $m; done
 for m in m4 m5; do t "$m knows five voters" wait_ok 30 "the voters" voters $m 5; done

@@ -45,7 +45,13 @@ trap e2e_end EXIT
 # timeout(1) signals the script and then its process group. The second signal must not interrupt the teardown.
 trap 'trap "" TERM; exit 143' TERM
 
-up() { MEMBERS=${MEMBERS:-3} "$here/deploy/up.sh"; }
+# The members of a new cluster become voters a moment after they serve, and a test may stop one at once.
+up() {
+    local count=${MEMBERS:-3} is_new=yes
+    [ ! -e "$DIR/m1" ] || is_new=no
+    MEMBERS=$count "$here/deploy/up.sh" || return
+    [ "$is_new" = no ] || [ "$count" -lt 3 ] || wait_ok 30 "the voters" voters m1 $((count - 1 + count % 2))
+}
 hex() { od -An -v -tx1 | tr -d ' \n'; }
 unhex() { python3 -Sc 'import sys; sys.stdout.buffer.write(bytes.fromhex(sys.stdin.read()))'; }
 # flip_byte FILE OFFSET: inverts the byte. Writing a fixed value would leave one sealed file in 256 unchanged.
