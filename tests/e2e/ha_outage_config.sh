@@ -30,6 +30,9 @@ t "client doctor names west" refused_text 0 'west@0 is unavailable and behind' a
 t "the C API succeeds, and names it" refused_text 0 '^refused, missed west$' driver client/ringkeep.conf both "$(pin demo)" missed issuing
 t "a trim is still refused" refused_text 3 'needs every member.*west@0' as_user key trim both old 2
 t "the first settings of an ordinary key are refused" refused_text 3 'needs every member.*west@0' as_user key config both root --rotate-every 30d
+t "a rotation period alone is refused" refused_text 3 'needs every member.*west@0' as_user key config both orders --rotate-every 30d
+t "east has no rotation period" shows east orders .rotate_period_s 0
+t "a rotation period does not hold up a change of state" misses west leaked --state disabled --rotate-every 30d
 t "east has the settings" refused_text 1 'too old' opens both orders orders.1
 t "the application cannot use its disabled key" says app False signs mac
 knows_of_west() { [[ $(ask app find mac && echo "$answer") == True ]] && ((${EPOCHREALTIME/./} > due_us)); }

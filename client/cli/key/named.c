@@ -238,6 +238,15 @@ static bool names_sealed_state(const struct cli_options *o)
     return o->state != NULL || o->deletion != NULL || o->record_signatures != NULL;
 }
 
+/* What limits a key's use must not wait for an absent keyring of an HA group. A rotation period
+ * alone waits, like the rotation itself. */
+static unsigned reach_of(const struct cli_options *o)
+{
+    const bool limits_use =
+        names_sealed_state(o) || o->min_decryption != NULL || o->min_encryption != NULL;
+    return limits_use ? RINGKEEP_SET_WHERE_REACHABLE : 0;
+}
+
 /* Changes the settings, and puts the result into m. Without `fields`, a state or a protection
  * leaves an ordinary key ordinary. */
 static enum err configure(struct cli *s,
@@ -253,7 +262,7 @@ static enum err configure(struct cli *s,
         error = ringkeep_named_get(store->client, store->keyring_id, m->named->name, 0, &key);
     } else {
         error = ringkeep_named_configure(store->client, store->keyring_id, m->named->name,
-                                         fields | RINGKEEP_SET_WHERE_REACHABLE, set, &key);
+                                         fields | reach_of(&s->options), set, &key);
     }
     if (error != 0) {
         return client_use_fail(
@@ -275,8 +284,7 @@ static void restore_settings(struct cli *s,
 {
     if (err_class_of(failure) != ERR_CLASS_CALLER ||
         ringkeep_named_configure(store->client, store->keyring_id, before->name,
-                                 fields | RINGKEEP_SET_WHERE_REACHABLE, &before->settings,
-                                 NULL) != 0) {
+                                 fields | reach_of(&s->options), &before->settings, NULL) != 0) {
         (void)fprintf(
             s->err,
             "ringkeep: warning: the other settings were changed; see 'ringkeep key show'\n");
