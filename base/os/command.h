@@ -26,8 +26,9 @@ bool os_is_terminal(int fd);
 /* Prompts on the terminal, even if the standard streams are redirected, and reads a line without
  * echo. A longer line fills the buffer. False without a terminal. */
 bool os_read_password(const char *prompt, char *out, size_t capacity);
-/* The same with echo, for an answer that is no secret. */
-bool os_read_answer(const char *prompt, char *out, size_t capacity);
+/* The same with echo, for an answer that is no secret. On Linux, it is also false once nothing has
+ * arrived for `timeout_ms`. */
+bool os_read_answer(const char *prompt, int timeout_ms, char *out, size_t capacity);
 
 /* -- what C libraries spell differently -- */
 

@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The terminal on Linux. Only programs that use this file need libbsd. */
 #include <bsd/readpassphrase.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <termios.h>
 #include <unistd.h>
 
 #include "base/os/command.h"
@@ -15,7 +19,36 @@ bool os_read_password(const char *prompt, char *out, size_t capacity)
     return readpassphrase(prompt, out, capacity, RPP_ECHO_OFF | RPP_REQUIRE_TTY) != NULL;
 }
 
-bool os_read_answer(const char *prompt, char *out, size_t capacity)
+/* Reads even an overlong line to its end, or the shell would run the rest. */
+static bool read_line(int tty, int timeout_ms, char *out, size_t capacity)
 {
-    return readpassphrase(prompt, out, capacity, RPP_ECHO_ON | RPP_REQUIRE_TTY) != NULL;
+    size_t size = 0;
+    while (poll(&(struct pollfd){ .fd = tty, .events = POLLIN }, 1, timeout_ms) == 1) {
+        char c = '\n';
+        const ssize_t got = read(tty, &c, 1);
+        if (got != 1 || c == '\n' || c == '\r') {
+            out[size] = '\0';
+            return got >= 0;
+        }
+        if (size + 1 < capacity) {
+            out[size++] = c;
+        }
+    }
+    out[0] = '\0';
+    (void)tcflush(tty, TCIFLUSH); /* an unfinished line must not reach the shell either */
+    (void)dprintf(tty, "\n");
+    return false;
+}
+
+bool os_read_answer(const char *prompt, int timeout_ms, char *out, size_t capacity)
+{
+    const int tty = open("/dev/tty", O_RDWR | O_CLOEXEC);
+    if (tty < 0) {
+        return false;
+    }
+    /* What was typed before the question is no answer to it. */
+    const bool answered = tcflush(tty, TCIFLUSH) == 0 && dprintf(tty, "%s", prompt) >= 0 &&
+                          read_line(tty, timeout_ms, out, capacity);
+    (void)close(tty);
+    return answered;
 }

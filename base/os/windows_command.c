@@ -175,8 +175,9 @@ bool os_read_password(const char *prompt, char *out, size_t capacity)
     return read_console(prompt, 0, out, capacity);
 }
 
-bool os_read_answer(const char *prompt, char *out, size_t capacity)
+bool os_read_answer(const char *prompt, int timeout_ms, char *out, size_t capacity)
 {
+    (void)timeout_ms; /* a console's line input has no time limit */
     return read_console(prompt, ENABLE_ECHO_INPUT, out, capacity);
 }
 

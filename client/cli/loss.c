@@ -11,7 +11,8 @@
 #include "base/text.h"
 #include "client/cli/internal.h"
 
-#define NAME_SIZE 512u /* exceeds every label and name */
+#define NAME_SIZE 512u   /* exceeds every label and name */
+#define ANSWER_MS 120000 /* a program that types passwords may never answer */
 
 static const struct {
     const char *command, *target;
@@ -142,10 +143,13 @@ static enum err ask_name(struct cli *s, const struct loss *l)
                    name);
     output_clean(question);
     (void)fflush(s->err);
-    const bool answered = os_read_answer(question, answer, sizeof answer);
+    REQUIRE(os_read_answer(question, ANSWER_MS, answer, sizeof answer),
+            cli_error(s, ERR_REFUSED,
+                      "canceled, because the question got no answer; nothing was changed. In a "
+                      "script, give the passwords in files, and the command asks nothing"));
     const char *typed = text_trim(answer);
     REQUIRE(
-        answered && (is_answer(typed, l->name) || is_answer(typed, l->given)),
+        is_answer(typed, l->name) || is_answer(typed, l->given),
         cli_error(s, ERR_REFUSED, "canceled, because that is not the name; nothing was changed"));
     return ERR_OK;
 }
