@@ -22,10 +22,16 @@ stop_started() {
     wait "${bench_pids[@]}" 2>/dev/null || true
     bench_pids=()
 }
+# Prints which of the members' processes have ended, and the last errors, because the logs are removed with DIR.
+explain_failure() {
+    (cd "$DIR" && grep -sHE '^[0-9]+ (death of|died by signal|exited) ' m*/log/run.log | tail -n 10) || true
+    last_errors || true
+}
 bench_end() {
     local code=$?
     trap - EXIT
     trap '' INT TERM # a second signal must not leave the cluster running
+    [ "$code" -eq 0 ] || explain_failure >&2
     for pid in "${bench_pids[@]}"; do kill -TERM "$pid" 2>/dev/null || true; done
     "$bench_undo" || code=1
     "$here/deploy/down.sh" >/dev/null 2>&1 || true

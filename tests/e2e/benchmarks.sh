@@ -20,6 +20,14 @@ for threads in 1 4 16; do t "PKCS#11 signing with $threads threads is measured a
 # A benchmark that cannot run must fail instead of printing a figure.
 no_such_work() { "$BUILD/ringkeep-bench" no_such_work "$DIR/none" demo "$DIR/none" 1 1 0 1 1; }
 t "a measurement that cannot be made fails" refused 1 no_such_work
+lose_daemon() {
+    BUILD=$BUILD BASE=$BASE CLUSTER_SIZE=1 RINGKEEP_DEATH_LOG='' bash -c '. "$0/bench/lib.sh"
+        cluster_up
+        kill -KILL "$(daemon_pids)"
+        wait_for 20 "the launcher to notice" grep -q "death of" "$DIR/m1/log/run.log"
+        fail "nothing was measured"' "$here"
+}
+t "a failed benchmark names the process that died" refused_text 1 'm1/log/run.log:[0-9]+ death of .* by SIGKILL' lose_daemon
 gone() { ! pgrep -f -- "--dir /tmp/ringkeep-bench" >/dev/null; }
 t "bench-quick leaves no cluster running" gone
 e2e_finish
