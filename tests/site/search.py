@@ -20,12 +20,23 @@ FIRST_RESULTS = {
     "haproxy": "integrations/tls-servers.html",
     "haprox": "integrations/tls-servers.html",
     "haproxy xyzzy": "integrations/tls-servers.html",
+    "Jan 05 03:12:01 host1 app[1234]: 2027-01-05T03:12:01Z ERROR pkcs11: C_Login failed: CKR_PIN_LOCKED": "reference/pkcs11.html#errors",
+    "<b>backup</b>": "operations/backup-and-restore.html",
 }
 AMONG_RESULTS = {
     "CKR_PIN_LOCKED": "reference/pkcs11.html#errors",
     "pin_locked": "reference/pkcs11.html#errors",
     "--auto-unseal": "operations/restart-and-unseal.html#unseal-automatically",
     "<keyring> <label|id>": "reference/cli.html#sign-verify-hmac",
+}
+# What people type or paste, and the plain query whose results it must have.
+SAME_RESULTS = {
+    '"lost quorum"': "lost quorum",
+    "“key undelete”": "key undelete",
+    "`--kit`": "--kit",
+    "—kit": "--kit",
+    "--KIT": "--kit",
+    "ＢＡＣＫＵＰ": "backup",
 }
 TASK_AND_REFERENCE = {
     "add an application": ("operations/applications", "reference/applications"),
@@ -108,6 +119,21 @@ def check_search(site):
     check("an empty query brings the page back", shown > 0, shown)
 
 
+def check_odd_queries(site):
+    site.open("index.html")
+    for typed, words in SAME_RESULTS.items():
+        found = site.search(typed)
+        check(f"{typed} finds the same as {words}", found and found == site.search(words), found[:3])
+    for flag in ("--kit", "--in", "--to"):
+        site.search(flag)
+        marked = [site.texts(f"#results li:nth-child({n}) mark")[:1] for n in (1, 2, 3)]
+        check(f"the first three results for {flag} show that flag", marked == [[flag]] * 3, marked)
+    for words in ('""', "?", "how do I"):
+        found = site.search(words)
+        status = site.texts("[role=status]")[0]
+        check(f"'{words}' asks for another word", not found and status.startswith("Add a word"), status)
+
+
 def ask_questions(site, name):
     """Yields each question of the file, its page, and the first three pages that the search lists."""
     lines = Path(__file__).with_name(name).read_text(encoding="utf-8").splitlines()
@@ -174,6 +200,7 @@ def check_layout(site):
 
 with Site(Path(os.environ["DIR"])) as browser:
     check_search(browser)
+    check_odd_queries(browser)
     check_questions(browser)
     check_long_lines(browser)
     check_layout(browser)

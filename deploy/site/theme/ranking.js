@@ -2,13 +2,15 @@
 // Ranks the manual's pages for a query, with BM25. A page need not have every word: rare words count more than common
 // ones, titles and headings more than text, and the query's own words more than their synonyms.
 "use strict";
-const MAX_QUERY_WORDS = 16, MAX_TERM_WORDS = 3, MIN_PREFIX_LENGTH = 2;
+const MAX_QUERY_WORDS = 16, MAX_PASTED_WORDS = 100, MAX_TERM_WORDS = 3, MIN_PREFIX_LENGTH = 2;
 // What a match is worth, beside 1 for the query's own word.
 const SYNONYM = 0.8, PREFIX = 0.5;
 // What a place is worth, beside at most 1 for any number of matches in a section's text.
 const HEADING = 1, TITLE = 1.1;
 // What is added for two terms in a row, for the query's exact text, and for the matches in the rest of the page.
 const ADJACENT = 0.15, EXACT = 0.5, WHOLE_PAGE = 0.6;
+// What is added for each flag or name with underscores that a section has as the query spells it.
+const LITERAL = 2;
 // BM25's k1 and b: how soon repetitions stop counting, and how much a long text is discounted.
 const SATURATION = 1.2, LENGTH_DISCOUNT = 0.6;
 // By the heading of docs/index.md that lists the page, so that a task comes before its reference.
@@ -57,11 +59,24 @@ function has(section, form) {
     return section.text_stems.includes(form) || section.heading_stems.includes(form);
 }
 
+// Removes what comes with pasted text: typographic forms, quotes or tags around it, and a log line's time and process id.
+function plain(query) {
+    return query.normalize("NFKC").toLowerCase().replace(/(?<!\S)[–—](?=[a-z])/g, "--").replace(/<(\w+)>([^<]*)<\/\1>/g, "$2")
+        .replace(/\b(?:[a-z]{3} +\d\d? |\d{4}-\d\d-\d\d[t ])?\d\d:\d\d:\d\d\S*|\[\d+\]/g, "")
+        .trim().replace(/^["'`“”„‘’«»]+|["'`“”‘’«»]+$/g, "").trim().split(/\s+/, MAX_PASTED_WORDS).join(" ");
+}
+
+// Returns a pattern for each flag and each name such as CKR_PIN_LOCKED, which does not match a longer one.
+function read_literals(query) {
+    const literals = new Set(query.match(/(?<![\w-])--[a-z][a-z0-9-]*|\b[a-z][a-z0-9]*(?:_[a-z0-9]+)+/g));
+    return [...literals].slice(0, MAX_QUERY_WORDS).map(literal => new RegExp(`(?<![\\w-])${literal}(?![\\w-])`, "i"));
+}
+
 // Returns the query's terms, each as a map from the forms that match it to their worth. A name such as CKR_PIN_LOCKED is
 // one term, and so is a phrase that has synonyms. The last word may be unfinished.
 function read_query(index, query) {
     const occurs = form => index.sections.some(section => has(section, form));
-    const words = query.split(/\s+/, MAX_QUERY_WORDS).map(stems).flatMap(parts =>
+    const words = query.split(" ").map(stems).flatMap(parts =>
         parts.length > 1 && occurs(spaced(parts).trimEnd()) ? parts.join(" ") : parts).slice(0, MAX_QUERY_WORDS);
     const terms = [];
     while (words.length > 0) {
@@ -115,22 +130,25 @@ function weighted(index, term, factor) {
     return found.map(({ form, worth, places }) => [form, factor * worth * Math.sqrt(of_term * rarity(index, Math.max(fewest, places.length)))]);
 }
 
-// Returns the pages that match, best first, each with its matching sections, best first; and the forms that were looked for.
-function rank(index, query) {
-    const terms = read_query(index, query), exact = query.toLowerCase();
+// Returns the pages that match, best first, each with its matching sections, best first; and the forms and literals that
+// were looked for.
+function rank(index, typed) {
+    const exact = plain(typed), terms = read_query(index, exact), literals = read_literals(exact);
     const words = terms.map(term => weighted(index, term, 1));
     const pairs = terms.slice(1).map((term, i) => weighted(index, adjacent(terms[i], term), ADJACENT));
-    const is_exact = section => /[^a-z]/.test(exact) && section.exact.includes(exact);
-    const exact_points = EXACT * rarity(index, index.sections.filter(is_exact).length);
+    const is_exact = section => /[^a-z]/.test(exact) && /[a-z0-9]/.test(exact) && section.exact.includes(exact);
+    const bonuses = [[EXACT, is_exact], ...literals.map(literal => [LITERAL, section => literal.test(section.exact)])]
+        .map(([worth, applies]) => ({ worth, places: new Set(index.sections.filter(applies)) }));
+    const bonus = section => sum(bonuses.map(({ worth, places }) => places.has(section) ? worth * rarity(index, places.size) : 0));
     const by_score = (a, b) => b.score - a.score;
     const pages = index.pages.map(page => {
         const each = [...words, ...pairs].map(forms => points(page, forms));
         const sections = page.sections.map((section, i) => {
-            const own = sum(each.map(term => term.sections[i])) + (is_exact(section) ? exact_points : 0);
+            const own = sum(each.map(term => term.sections[i])) + bonus(section);
             const score = own && own + WHOLE_PAGE * sum(each.map(term => term.page));
             return { section, score: score * (OLD_RELEASES.test(section.url) ? OLD_RELEASE_WEIGHT : page.weight) };
         }).filter(({ score }) => score > 0).sort(by_score);
         return { page, sections: sections.map(({ section }) => section), score: sections[0]?.score };
     });
-    return { pages: pages.filter(({ score }) => score).sort(by_score), forms: words.flat().map(([form]) => form) };
+    return { pages: pages.filter(({ score }) => score).sort(by_score), forms: words.flat().map(([form]) => form), literals };
 }

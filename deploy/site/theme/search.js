@@ -43,9 +43,11 @@ function matches(text, forms) {
     return found;
 }
 
-// Shows the part of the text that has the most matches, and marks them.
-function excerpt(text, forms) {
-    const found = matches(text, forms), lead = EXCERPT_LENGTH / 3;
+// Shows the part of the text that has the most matches, and marks them. Flags and names go before words.
+function excerpt(text, { forms, literals }) {
+    const spelled = literals.flatMap(literal => [...text.matchAll(new RegExp(literal, "gi"))])
+        .map(match => ({ start: match.index, end: match.index + match[0].length })).sort((a, b) => a.start - b.start);
+    const found = spelled.length > 0 ? spelled : matches(text, forms), lead = EXCERPT_LENGTH / 3;
     const counts = found.map(first => found.filter(match => match.start >= first.start && match.end < first.start + 2 * lead).length);
     let at = text.lastIndexOf(" ", (found[counts.indexOf(Math.max(...counts))]?.start ?? 0) - lead) + 1;
     const end = at + EXCERPT_LENGTH < text.length ? text.lastIndexOf(" ", at + EXCERPT_LENGTH) : text.length;
@@ -58,8 +60,8 @@ function excerpt(text, forms) {
     return shown;
 }
 
-function result({ page, sections: [best, ...others] }, forms) {
-    const item = element("li", link(best, best === page.sections[0] ? page.title : `${page.title} › ${best.heading}`), excerpt(best.text, forms));
+function result({ page, sections: [best, ...others] }, wanted) {
+    const item = element("li", link(best, best === page.sections[0] ? page.title : `${page.title} › ${best.heading}`), excerpt(best.text, wanted));
     const links = others.filter(section => section !== page.sections[0]).slice(0, MAX_OTHER_SECTIONS).map(section => link(section, section.heading));
     if (links.length > 0) {
         item.append(element("p", "Also on this page: ", ...links.flatMap(other => [" · ", other]).slice(1)));
@@ -78,10 +80,12 @@ async function search() {
     if (words === undefined) {
         return;
     }
-    const { pages, forms } = rank(index, words);
+    const { pages, ...wanted } = rank(index, words);
     const count = pages.length === 1 ? "1 page matches" : `${pages.length || "No"} pages match`;
-    summary.textContent = `${count} “${words}”.` + (pages.length > MAX_RESULTS ? ` These are the best ${MAX_RESULTS}.` : "");
-    list.replaceChildren(...pages.slice(0, MAX_RESULTS).map(found => result(found, forms)));
+    const is_vague = pages.length === 0 && /^[ -~]*$/.test(words) && stems(words).length === 0;
+    summary.textContent = is_vague ? `Add a word to “${words}”: the search ignores punctuation and the most common words.`
+        : `${count} “${words}”.` + (pages.length > MAX_RESULTS ? ` These are the best ${MAX_RESULTS}.` : "");
+    list.replaceChildren(...pages.slice(0, MAX_RESULTS).map(found => result(found, wanted)));
     scrollTo(0, 0);
 }
 
