@@ -193,11 +193,11 @@ char *text_unquote(char *value)
     return value + 1;
 }
 
-/* Returns the size of the UTF-8 character at text.data[at], or 0 if it is invalid (RFC 3629). */
-static size_t character_size(struct bytes text, size_t at)
+size_t text_character(struct bytes text, size_t at, uint32_t *out)
 {
     static const uint32_t lowest[] = { 0, 0, 0x80, 0x800, 0x10000 };
     const uint8_t first = text.data[at];
+    *out = first;
     if (first < 0x80) {
         return 1;
     }
@@ -213,7 +213,14 @@ static size_t character_size(struct bytes text, size_t at)
         code = code << 6 | (text.data[at + i] & 0x3fu);
     }
     const bool valid = code >= lowest[size] && code <= 0x10ffff && (code < 0xd800 || code > 0xdfff);
+    *out = code;
     return valid ? size : 0;
+}
+
+static size_t character_size(struct bytes text, size_t at)
+{
+    uint32_t code = 0;
+    return text_character(text, at, &code);
 }
 
 bool text_is_utf8(struct bytes text)

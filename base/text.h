@@ -12,6 +12,9 @@
  * ..". */
 enum err text_clean(struct buf *text, size_t limit, const char **why) MUST_USE;
 
+/* Decodes the UTF-8 character at text.data[at]. Returns its size, or 0 if it is invalid (RFC 3629).
+ */
+size_t text_character(struct bytes text, size_t at, uint32_t *out);
 bool text_is_utf8(struct bytes text);
 /* Copies as many whole characters as fit with a NUL. Control characters and bytes that are not
  * UTF-8 become '?'. Returns out. */

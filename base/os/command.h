@@ -23,6 +23,8 @@ extern const struct os_wording os_wording;
 /* -- the terminal -- */
 
 bool os_is_terminal(int fd);
+/* The width of the terminal, or 0 if it is unknown. */
+size_t os_terminal_columns(int fd);
 /* Prompts on the terminal, even if the standard streams are redirected, and reads a line without
  * echo. A longer line fills the buffer. False without a terminal. */
 bool os_read_password(const char *prompt, char *out, size_t capacity);

@@ -5,6 +5,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include <termios.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "base/os/command.h"
@@ -12,6 +13,12 @@
 bool os_is_terminal(int fd)
 {
     return isatty(fd) == 1;
+}
+
+size_t os_terminal_columns(int fd)
+{
+    struct winsize size = { 0 };
+    return ioctl(fd, TIOCGWINSZ, &size) == 0 ? size.ws_col : 0;
 }
 
 bool os_read_password(const char *prompt, char *out, size_t capacity)

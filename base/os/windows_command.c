@@ -94,6 +94,15 @@ bool os_is_terminal(int fd)
     return GetConsoleMode(windows_handle_of(fd), &mode) != 0;
 }
 
+size_t os_terminal_columns(int fd)
+{
+    CONSOLE_SCREEN_BUFFER_INFO info;
+    if (!GetConsoleScreenBufferInfo(windows_handle_of(fd), &info) || info.dwSize.X < 0) {
+        return 0;
+    }
+    return (size_t)info.dwSize.X;
+}
+
 /* MinGW's fprintf writes each byte with fputc, and a console may decode each write on its own. The
  * linker redirects fputc here, so that a console gets whole characters. */
 int real_fputc(int byte, FILE *out) __asm__("__real_fputc");

@@ -86,7 +86,7 @@ enum err challenge_seal(struct cli *s,
 /* -- an account's permissions (main/rights.c) -------------------------------------------- */
 /* Sends `whoami`, whose reply lists the commands that the account may run. */
 enum err rights_fetch(struct cli *s, struct cli_reply *out) MUST_USE;
-/* Returns true if the reply from rights_fetch lists the command. */
+/* Returns true if the reply from rights_fetch lists the command. (member.c) */
 bool rights_have(const struct cli_reply *rights, const char *command);
 /* Call before prompting for a password. Reports ERR_ROLE with the member's message if the account
  * may not run the command. Skips the check for root on the local socket, and for commands without a

@@ -10,6 +10,7 @@
 #include "client/cli/internal.h"
 #include "client/cli/quorum.h"
 #include "client/config.h"
+#include "proto/answer.h"
 #include "proto/answer_json.h"
 #include "proto/client_files.h"
 
@@ -115,6 +116,21 @@ enum err admin_socket_bytes(
 {
     struct failure f = { "" };
     return cli_report(s, admin_reply_bytes(&f, r, name, out, size), &f);
+}
+
+bool rights_have(const struct cli_reply *rights, const char *command)
+{
+    const Ringkeep__AdminReply *reply = rights->reply;
+    for (size_t i = 0; reply != NULL && i < reply->n_rows; i++) {
+        const char *name = NULL;
+        if (reply->rows[i]->n_fields != 0) {
+            name = reply->rows[i]->fields[0]->text;
+        }
+        if (name != NULL && strcmp(name, answer_wire_name(command)) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* -- cores and envelopes -- */

@@ -21,12 +21,14 @@
 #include "client/cli/internal.h"
 #include "client/cli/format.h"
 #include "client/cli/loss.h"
+#include "client/cli/screen.h"
 #include "client/cli/table.h"
 #include "proto/answer_json.h"
 
 #define CELL 160u
 #define COLUMNS TABLE_COLUMNS
 #define HEX_SHOWN 64u /* longer binary fields are shown only as a size */
+#define PROSE_WORD 40u
 #define STEP "ringkeep "
 
 /* Fields in seconds since 1970 that are displayed as dates. */
@@ -90,7 +92,7 @@ bool output_is_brief(const struct cli *s)
     return !s->options.json && !s->options.verbose && output_is_terminal(s);
 }
 
-/* The commands whose brief output fits TABLE_WIDTH. Each list of fields has a space before and
+/* The commands whose brief output omits something. Each list of fields has a space before and
  * after every name. A field that is in none of them is always shown. */
 static const struct view {
     const char *command;
@@ -99,13 +101,17 @@ static const struct view {
     const char *shortened; /* ids, of which the first digits are enough */
 } views[] = {
     { "app show", " client keyring slot ", " affinity ends subject names ", "" },
-    { "backup list", " index ", " majority ", "" },
-    { "client keyrings", "", "", "" },
+    { "backup list", " index bytes ", " majority ", "" },
+    { "backup verify", " index rows ", "", "" },
+    { "cert expiry", " names object ", "", "" },
     { "client list", "", " affinity ", " client " },
+    { "client register", " certificate ca login_key identities members ", "", "" },
     { "client show", "", " affinity ", "" },
     { "keyring clients", "", " affinity ", " client " },
     { "keyring show", " version epoch unindexed client ", " affinity strict logins ", "" },
+    { "member delete", " roster_version ", "", "" },
     { "member list", "", "", " id " },
+    { "member remove", " roster_version ", "", "" },
 };
 
 /* Returns NULL if the command shows every field in full. */
@@ -142,6 +148,10 @@ void output_table(struct cli *s, const char *const *cells, size_t columns, size_
 {
     size_t width[COLUMNS] = { 0 };
     assert(columns <= COLUMNS);
+    if (output_is_terminal(s) && columns > 0) {
+        table_print(s, cells, columns, rows);
+        return;
+    }
     for (size_t i = 0; i < rows * columns; i++) {
         const size_t size = cells[i] == NULL ? 0 : strlen(cells[i]);
         if (size > width[i % columns]) {
@@ -191,16 +201,26 @@ static void cell_of(const Ringkeep__AdminField *f, char out[CELL])
     output_clean(out);
 }
 
+static void put_line(struct cli *s, const char *text)
+{
+    if (output_is_terminal(s)) {
+        screen_put(s->out, text, strlen(text));
+    } else {
+        (void)fputs(text, s->out);
+    }
+    (void)fputc('\n', s->out);
+}
+
 /* "run: ringkeep COMMAND" applies to the member that replied, so this inserts the option that
- * reached it. `setup` is the exception: it runs on a machine that has no member yet. */
-void output_step(struct cli *s, const char *text)
+ * reached it. `setup` is the exception: it runs on a machine that has no member yet. Returns NULL
+ * if the text needs no option. */
+static json_t *addressed(const struct cli *s, const char *text)
 {
     static const char run[] = "run: " STEP, setup[] = "run: " STEP "setup ";
     const char *at = strstr(text, run);
     const struct cli_options *o = &s->options;
     if (at == NULL || strstr(text, setup) == at || (o->socket == NULL && o->via == NULL)) {
-        (void)fprintf(s->out, "%s\n", text);
-        return;
+        return NULL;
     }
     char resolved[PATH_MAX];
     const char *how;
@@ -212,9 +232,45 @@ void output_step(struct cli *s, const char *text)
         how = o->socket;
     }
     at += sizeof(run) - 1;
-    (void)fprintf(s->out, "%.*s%s ", (int)(at - text), text, o->via != NULL ? "--via" : "--socket");
-    shell_word_put_quoted(s->out, how);
-    (void)fprintf(s->out, " %s\n", at);
+    const size_t word_size = SHELL_WORD_SIZE(strlen(how));
+    const size_t size = strlen(text) + sizeof "--socket  " + word_size;
+    char *word = malloc(word_size), *line = malloc(size);
+    json_t *result = NULL;
+    if (word != NULL && line != NULL &&
+        shell_word_format(how, SHELL_QUOTES_ALWAYS, word, word_size)) {
+        (void)snprintf(line, size, "%.*s%s %s %s", (int)(at - text), text,
+                       o->via != NULL ? "--via" : "--socket", word, at);
+        result = json_string_nocheck(line);
+    }
+    free(word);
+    free(line);
+    return result;
+}
+
+void output_step(struct cli *s, const char *text)
+{
+    json_auto_t *step = addressed(s, text);
+    put_line(s, step == NULL ? text : json_string_value(step));
+}
+
+/* Whether the text is sentences, which may name commands. Anything else, such as a token, a public
+ * key or a line of a script, stays on one line to be copied. */
+static bool is_prose(const char *text)
+{
+    const char *command = strstr(text, STEP);
+    for (const char *at = text; *at != '\0' && (command == NULL || at < command);) {
+        const size_t size = strcspn(at, " ");
+        if (size > PROSE_WORD) {
+            return false;
+        }
+        at += size + strspn(at + size, " ");
+    }
+    if (command == NULL) {
+        return true;
+    }
+    const size_t before = (size_t)(command - text);
+    return (before >= 1 && command[-1] == '\'') || (before >= 2 && command[-2] == ':') ||
+           (before >= strlen("see ") && strncmp(command - strlen("see "), "see ", 4) == 0);
 }
 
 void output_fields(struct cli *s, const Ringkeep__AdminReply *reply)
@@ -235,12 +291,12 @@ void output_fields(struct cli *s, const Ringkeep__AdminReply *reply)
         }
         (void)snprintf(name, sizeof(name), "%s", f->name);
         output_clean(name);
-        if (view != NULL && f->text != NULL && width + 2 + strlen(f->text) > TABLE_WIDTH &&
-            strstr(f->text, STEP) == NULL) { /* a command stays on one line, to be copied */
-            output_clean(f->text);
-            (void)fputs(name, s->out);
-            output_wrapped(s->out, strlen(name), width + 2, f->text);
-        } else if (f->text != NULL && !f->has_number && !f->has_data) {
+        const bool is_text = f->text != NULL && !f->has_number && !f->has_data;
+        if (is_text && output_is_brief(s) && is_prose(f->text)) {
+            json_auto_t *step = addressed(s, f->text);
+            table_print_field(s->out, name, width,
+                              step == NULL ? f->text : json_string_value(step));
+        } else if (is_text) {
             output_clean(f->text); /* not copied to a cell, which would truncate a token */
             (void)fprintf(s->out, "%-*s  ", (int)width, name);
             output_step(s, f->text);
@@ -415,9 +471,7 @@ static enum err show_rows(struct cli *s, const Ringkeep__AdminReply *reply)
     if (e == ERR_OK && columns > 0 && output_is_terminal(s)) {
         arrange(text, cells, columns, rows);
     }
-    if (e == ERR_OK && view != NULL) {
-        table_print(s->out, cells, columns, rows);
-    } else if (e == ERR_OK) {
+    if (e == ERR_OK) {
         output_table(s, cells, columns, rows);
     }
     free(text);

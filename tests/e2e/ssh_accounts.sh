@@ -127,6 +127,10 @@ t "the CO's delegation token creates a keyring" admin m2 keyring create lent --c
 t "the CO's delegation token creates keyrings in bulk" admin m2 keyring create lent --count 3 --co-pin-file "$DIR/own/co" --password-pin-file "$DIR/own/first"
 
 # -- a custom role allows the commands that it lists --
+only_lists() { po m1 account define-role lister 'keyring list' && po m1 account role alice lister; }
+t "the account gets a role that only lists keyrings" only_lists
+t "its keyring list shows ? for clients and policies" refused_text 0 '^demo +[0-9]+ +\? +\? +active' by_ssh -tt alice@127.0.0.1 keyring list
+t "the list causes no refusal" no_match -E 'code="ROLE" what="(keyring clients|policy list)"' "$DIR/m1/log/ringkeepd.log"
 own_role() { po m1 account define-role mine 'audit,auditor,keyring' && po m1 account role alice mine; }
 t "the account gets a custom role" own_role
 t "a custom role with 'audit' reads the audit log" refused_text 0 'affinity create' at_desk audit search account=alice

@@ -77,7 +77,7 @@ t "key show keeps the transit type" is "$(key show signer --json | json "d['type
 ssh-keygen -q -N '' -t ed25519 -f "$DIR/alice"
 t "a key gets an approval rule" admin m1 approval rule key 1 "alice=$DIR/alice.pub" demo signer --po-pin-file "$(pin po)"
 t "key list shows the approval rule" shows '^signer +private key .* approval 1 of 1, deletable by PKCS#11' key list demo --verbose "${user[@]}"
-t "key list --objects has a header" shows '^LABEL +CLASS +TYPE +BITS +OBJECT ID +CKA_ID' key list demo --objects "${user[@]}"
+t "key list --objects has a header" shows '^LABEL +CLASS +TYPE +BITS +OBJECT ID +USES +LAST USE +CLIENT +CKA_ID' key list demo --objects --verbose "${user[@]}"
 t "key list --objects shows type and size" on_screen '^as-RSA-2048 +private key +RSA +2048 '
 piped() { "${@:2}" >"$DIR/piped" && grep -E "$1" "$DIR/piped" && ! grep -E '^(LABEL|ROLE)' "$DIR/piped"; }
 t "a piped key list keeps its script-friendly columns" piped '^[0-9a-f]{32}  secret key   as-aes256 +[0-9a-f]{32}$' client key list demo "${user[@]}"
@@ -86,12 +86,15 @@ t "a piped keyring list keeps its script-friendly columns" piped '^label +keyrin
 
 # -- brief views ------------------------------------------------------------------------------------
 po=(--po-pin-file "$(pin po)")
-fits() { terminal "$@" && ! grep -E '^.{101}' "$DIR/screen"; }
+export TYPIST_COLUMNS=100
+fits() { terminal "$@" && is "$(LC_ALL=C.UTF-8 wc -L <"$DIR/screen" | awk '{ print ($1 <= ENVIRON["TYPIST_COLUMNS"] ? "fits" : $1) }')" fits; }
 lacks() { ! on_screen "$1"; }
 long=$(printf 'long-name-%.0s' {1..6})
 t "a keyring with a long label and a grace period is created" admin m1 keyring create "${long:0:32}" --policy key_grace_days=9 \
     --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)"
-t "it is assigned" admin m1 keyring assign "${long:0:32}" demo-client "${po[@]}"
+t "keyring create wraps its warning" shows '^ {10}[a-z]' keyring create warned --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)"
+t "it keeps a command in one piece" on_screen " ringkeep --socket '[^']+' keyring assign '?warned'? CLIENT;"
+t "the keyring with the long label is assigned" admin m1 keyring assign "${long:0:32}" demo-client "${po[@]}"
 t "keyring list fits" fits keyring list
 t "it shows clients and the time to undelete keys" on_screen "^${long:0:32} +0 +demo-client +for 9 days "
 t "it shows a keyring without either" on_screen '^k-2 +0 +none +no '
@@ -106,11 +109,37 @@ t "key list fits" fits key list demo "${user[@]}"
 t "key list names what PKCS#11 can destroy" on_screen '^orders +AES 256 +1-2 .* deletable'
 t "it does not say no deletion" lacks 'no deletion'
 t "key show fits" fits key show demo orders "${user[@]}"
-t "it omits unused settings" lacks '^(min_|derived )'
-for command in "client list" "member list" "app show demo-client" "client show demo-client" "keyring show demo"; do
+t "it omits unused settings" lacks '^(decrypt, verify|derivation|trusted) '
+t "it has no field name of Vault" lacks '^[a-z]+_[a-z]'
+t "it gives the rotation in days" on_screen '^rotation +every 90 days$'
+t "it says who can delete the key" on_screen '^deletion +denied, except to PKCS#11 applications$'
+t "key config names a minimum version" shows '^decrypt, verify +from version 2$' key config demo orders --min-decryption 2 "${user[@]}"
+t "key config has no field name or type of Vault" lacks '^[a-z]+_[a-z]|aes256-gcm96'
+t "key config shows a protection" shows '^deletion +protected in every protocol$' key config demo plain --deletion protect "${user[@]}"
+t "key show --verbose has the fields of a pipe" shows '^min_decryption_version +2$' key show demo orders --verbose "${user[@]}"
+t "key list --objects fits" fits key list demo --objects "${user[@]}"
+t "the start of an id that it shows selects the object" shows '^label +as-aes256$' key show demo \
+    "$(on_screen '^as-aes256 +AES 256 +secret key +[0-9a-f]{32}  [0-9a-f]{16}$' | awk '{ print $NF }')" "${user[@]}"
+(umask 077 && openssl genpkey -algorithm ed25519 -out "$DIR/key.pem")
+t "key import fits" fits key import demo "$DIR/key.pem" --label imported "${user[@]}"
+t "it prints the rows of key create" on_screen '^imported +ED25519 +private key +[0-9a-f]+$'
+extracted() {
+    admin m1 keyring create blobs --policy private_masking=1 --co-pin-file "$(pin co)" --password-pin-file "$(pin co)" &&
+        admin m1 keyring assign blobs demo-client "${po[@]}" &&
+        client keyring password blobs --pin-file "$(pin co)" --new-pin-file "$(pin demo)" &&
+        client key create blobs --label fresh "${user[@]}" && client key extract blobs fresh --out "$DIR/fresh.blob" "${user[@]}"
+}
+t "a key is extracted" extracted
+t "key insert fits" fits key insert blobs "$DIR/fresh.blob" "${user[@]}"
+t "key insert prints the rows of key create" on_screen '^fresh +P-256 +private key +[0-9a-f]{32}$'
+t "its keyring is unassigned" admin m1 keyring unassign blobs demo-client "${po[@]}"
+for command in "client list" "member list" "app show demo-client" "client show demo-client" "keyring show demo" "keyring roles demo" \
+    "policy list" "policy list --keyring demo" "cert expiry --ending 36500" slots "cert list demo ${user[*]}"; do
     # shellcheck disable=SC2086
-    t "$command fits" fits $command
+    t "${command%% --pin-file*} fits" fits $command
 done
+t "a client is registered" shows '^client +[0-9a-f]{64}$' client register another --out "$DIR/another" "${po[@]}"
+t "client register leaves its binary fields to --verbose" lacks 'bytes\)'
 header() { is "$("${@:2}" | sed -n 1p | xargs)" "$1"; } # header WORDS COMMAND..
 t "a pipe has every column of keyring list" header "label keyring objects version epoch state strict logins unindexed" admin m1 keyring list
 t "a pipe has every column of app list" header "name keyrings certificate_ends client" admin m1 app list
@@ -120,6 +149,42 @@ t "a pipe has the fields of a new named key" is "$(key create piped | cut -d' ' 
     "name type latest_version min_decryption_version min_encryption_version min_available_version rotate_period_s next_rotation deletion_allowed derived"
 t "a pipe keeps the guard's name" refused_text 0 'orders +secret key +AES +256 +1-2 .* no deletion' key list --keys
 t "JSON keeps the guard's name on a terminal" shows '"guards": \["no deletion"\]' key list demo --keys --json "${user[@]}"
+t "JSON has the guard that the console shows" on_screen '"effective_guards": \["deletable by PKCS#11"\]'
+
+# -- labels that are wide, long, or control the terminal ----------------------------------------------
+t "a key has a Japanese label" key create --label 署名鍵 --type aes256
+t "a key has a combining accent" key create --label $'cle\xcc\x81' --type aes256
+t "a key has control characters" key create --label $'a\e[2J\n\xc2\x9bb\xe2\x80\xaec' --type aes256
+t "a key has a label of 90 characters" key create --label "$long${long:0:30}" --type aes256
+start_of_type() { on_screen "^$1 " | sed 's/AES.*//' | LC_ALL=C.UTF-8 wc -L; }
+aligned() { is "$(start_of_type 署名鍵) $(start_of_type $'cle\xcc\x81')" "$(start_of_type as-aes256) $(start_of_type as-aes256)"; }
+harmless() { terminal "$@" && ! LC_ALL=C grep -aE $'\e|\xc2\x9b|\xe2\x80\xae|\xef\xbf\xbd' "$DIR/screen"; }
+for options in --keys --objects; do
+    t "key list $options fits with such labels" fits key list demo "$options" "${user[@]}"
+    t "key list $options aligns wide and combining characters" aligned
+    t "key list $options keeps a long label in one piece" on_screen "^$long${long:0:30}$"
+    t "key list $options replaces control characters" harmless key list demo "$options" "${user[@]}"
+    t "key list $options --verbose replaces them too" harmless key list demo "$options" --verbose "${user[@]}"
+done
+t "a pipe has such a label as before" refused_text 0 $'a\\?\\[2J\\?\xc2\x9bb' key list
+narrow() { TYPIST_COLUMNS=$1 "${@:2}"; }
+t "keyring list fits 60 columns" narrow 60 fits keyring list
+t "client list fits 40 columns" narrow 40 fits client list
+t "it has a line for each value there" on_screen '^CLIENT ID +[0-9a-f]{16}$'
+t "a terminal of width 0 gets a table" narrow 0 shows '^NAME +CLIENT ID' client list
+
+# -- long lists ---------------------------------------------------------------------------------------
+assign_all() { for n in k-{2..10} warned; do admin m1 keyring assign "$n" demo-client "${po[@]}" || return; done; }
+create() { admin m1 keyring create "$@" --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)"; }
+register() { admin m1 client register "$1" --out "$DIR/$1" "${po[@]}" && admin m1 keyring assign k-3 "$1" "${po[@]}"; }
+t "an application has twelve keyrings" assign_all
+t "two more use one keyring, and one of them is revoked" eval 'register kept && register gone && admin m1 client revoke gone "${po[@]}"'
+t "app list counts the keyrings after the tenth" shows '^demo-client +\(2 more\) ' app list
+t "it omits the revoked application" lacks '^gone '
+t "keyring list omits the revoked client" shows '^k-3 +0 +demo-client, kept +no ' keyring list
+t "1,000 more keyrings are created" create many --count 1000
+t "a long keyring list still names clients" shows '^k-3 +0 +demo-client, kept +[a-z]' keyring list
+t "it says which column it omits" on_screen '^A list of more than 1000 entries omits KEY UNDELETE'
 
 # -- the warning of a password change ---------------------------------------------------------------
 install -m 600 <(echo "another password") "$DIR/new.pin"

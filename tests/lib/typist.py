@@ -4,12 +4,16 @@
 
 typist.py PATTERN=ANSWER.. -- COMMAND..: each prompt gets the answer of the first pattern that it contains. A
 prompt is output that ends in ": ", or that matches PROMPT (for ssh and an account's shell). Prints all of the
-command's output, and appends each prompt to the file that TYPIST_PROMPTS names."""
+command's output, and appends each prompt to the file that TYPIST_PROMPTS names. TYPIST_COLUMNS sets the
+terminal's width, which is otherwise unknown."""
+import fcntl
 import os
 import pty
 import re
 import select
+import struct
 import sys
+import termios
 
 PROMPT = re.compile(r"(: |\)\? |\w@\w+> )$")
 HINT = "(press TAB for no echo) "  # systemd prints this after a prompt, sometimes in a separate write
@@ -17,6 +21,8 @@ at = sys.argv.index("--")
 answers = [a.split("=", 1) for a in sys.argv[1:at]]
 pid, terminal = pty.fork()
 if pid == 0:
+    if "TYPIST_COLUMNS" in os.environ:
+        fcntl.ioctl(0, termios.TIOCSWINSZ, struct.pack("4H", 24, int(os.environ["TYPIST_COLUMNS"]), 0, 0))
     os.execvp(sys.argv[at + 1], sys.argv[at + 1 :])
 output = asked = ""
 while select.select([terminal], [], [], 240)[0]:

@@ -255,6 +255,7 @@ enum err cli_key_insert(struct cli *s)
     k.x.stored = on_inserted;
     k.arg = &l;
     const enum err e = named_copy_blob(&k.x, &with);
+    key_listing_flush(&l);
     if (e == ERR_OK) {
         (void)key_copy_finish(&k, json_pack("{sbsO?}", "ok", 1, "rows", l.rows));
     }

@@ -3,6 +3,8 @@
 #include <stdlib.h>
 
 #include "client/cli/key/cert_show.h"
+#include "client/cli/table.h"
+#include "proto/short_id.h"
 
 #define WIDTH_MAX 48 /* a longer cell shifts only its own row */
 
@@ -26,6 +28,34 @@ static int by_expiry(const void *a, const void *b)
         return order;
     }
     return id_order(one->object_id, other->object_id);
+}
+
+static void print_brief(struct cli *s, const json_t *rows)
+{
+    struct table_layout layout;
+    const char *cells[COLUMNS];
+    char object[SHORT_ID_DIGITS + 1];
+    for (size_t c = 0; c < COLUMNS; c++) {
+        cells[c] = columns[c].title;
+    }
+    table_begin(&layout, cells, COLUMNS);
+    for (int prints = 0; prints <= 1; prints++) {
+        if (prints) {
+            table_print_header(s, &layout);
+        }
+        for (size_t i = 0; i < json_array_size(rows); i++) {
+            for (size_t c = 0; c < COLUMNS; c++) {
+                cells[c] = text_of(json_array_get(rows, i), columns[c].field);
+            }
+            (void)snprintf(object, sizeof object, "%.*s", (int)SHORT_ID_DIGITS, cells[COLUMNS - 1]);
+            cells[COLUMNS - 1] = object;
+            if (prints) {
+                table_print_row(s->out, &layout, cells);
+            } else {
+                table_measure(&layout, cells);
+            }
+        }
+    }
 }
 
 static void print_table(struct cli *s, const json_t *rows)
@@ -77,6 +107,8 @@ enum err cli_cert_list(struct cli *s)
     s->problem = s->options.check && json_array_size(rows) > 0;
     if (s->options.json) {
         output_json(s, json_pack("{sbsO}", "ok", 1, "rows", rows));
+    } else if (output_is_brief(s)) {
+        print_brief(s, rows);
     } else {
         print_table(s, rows);
     }

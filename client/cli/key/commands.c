@@ -7,6 +7,7 @@
 
 #include "base/os/command.h"
 #include "client/cli/key/match.h"
+#include "client/cli/table.h"
 #include "proto/state.h"
 
 static void show_slots(struct cli *s, const struct ringkeep_slot *slots, size_t count)
@@ -53,21 +54,27 @@ static int by_label(const void *a, const void *b)
 
 static void show_slots_on_terminal(struct cli *s, struct ringkeep_slot *slots, size_t count)
 {
-    char hex[2 * ID_SIZE + 1];
-    int width = (int)strlen("LABEL");
+    static const char *const header[] = { "LABEL", "SLOT", "KEYRING ID", "STATE" };
+    struct table_layout layout;
     qsort(slots, count, sizeof(*slots), by_label);
-    for (size_t i = 0; i < count; i++) {
-        output_clean(slots[i].label);
-        if ((int)strlen(slots[i].label) > width) {
-            width = (int)strlen(slots[i].label);
+    table_begin(&layout, header, sizeof header / sizeof header[0]);
+    for (int prints = 0; prints <= 1; prints++) {
+        if (prints) {
+            table_print_header(s, &layout);
         }
-    }
-    (void)fprintf(s->out, "%-*s  %-8s  %-32s  STATE\n", width, "LABEL", "SLOT", "KEYRING ID");
-    for (size_t i = 0; i < count; i++) {
-        (void)fprintf(s->out, "%-*s  %-8llu  %s  %s\n", width, slots[i].label,
-                      (unsigned long long)slots[i].slot,
-                      hex_from(bytes_of(slots[i].keyring_id, ID_SIZE), hex),
-                      slots[i].active ? "active" : "initial password not changed");
+        for (size_t i = 0; i < count; i++) {
+            char hex[2 * ID_SIZE + 1], slot[24];
+            (void)snprintf(slot, sizeof slot, "%llu", (unsigned long long)slots[i].slot);
+            const char *const cells[] = { slots[i].label, slot,
+                                          hex_from(bytes_of(slots[i].keyring_id, ID_SIZE), hex),
+                                          slots[i].active ? "active"
+                                                          : "initial password not changed" };
+            if (prints) {
+                table_print_row(s->out, &layout, cells);
+            } else {
+                table_measure(&layout, cells);
+            }
+        }
     }
 }
 

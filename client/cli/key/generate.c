@@ -6,13 +6,11 @@
 
 #include "base/shell_word.h"
 #include "client/base/key_id.h"
-#include "client/cli/format.h"
 #include "client/cli/key/generate.h"
 #include "client/cli/key/match.h"
 #include "client/cli/key/recording.h"
 #include "client/cli/key/template.h"
 #include "client/cli/key/type.h"
-#include "client/cli/table.h"
 #include "proto/key/template.h"
 
 struct label_check {
@@ -111,47 +109,15 @@ enum err key_generate(struct cli *s, struct key_generation *g)
     return key_recording_start(s, &recording, 1);
 }
 
-static void print_brief(struct cli *s, const json_t *rows)
-{
-    static const char *const header[] = { "LABEL", "TYPE", "CLASS", "CKA_ID" };
-    struct table_layout layout = { .columns = sizeof header / sizeof header[0] };
-    table_measure(&layout, header);
-    for (int prints = 0; prints <= 1 && json_array_size(rows) > 0; prints++) {
-        if (prints) {
-            table_fit(&layout);
-            table_print_row(s->out, &layout, header);
-        }
-        for (size_t i = 0; i < json_array_size(rows); i++) {
-            const json_t *row = json_array_get(rows, i);
-            const char *label = format_field(row, "label");
-            char type[LIMIT_NAME];
-            key_listing_type_text(row, type, sizeof type);
-            const char *const cells[] = { label[0] == '\0' ? "-" : label, type,
-                                          format_field(row, "class"), format_field(row, "id") };
-            if (prints) {
-                table_print_row(s->out, &layout, cells);
-            } else {
-                table_measure(&layout, cells);
-            }
-        }
-    }
-}
-
 enum err cli_key_generate(struct cli *s)
 {
-    const bool brief = output_is_brief(s);
-    struct key_listing listing = { .s = s, .rows = s->options.json || brief ? json_array() : NULL };
+    struct key_listing listing = { .s = s, .rows = s->options.json ? json_array() : NULL };
     struct key_generation g = { .each = key_listing_object, .arg = &listing };
     const enum err e = key_generate(s, &g);
     if (g.reused) {
         (void)fprintf(s->err, "ringkeep: key '%s' already exists; no key was generated\n",
                       s->options.label);
     }
-    if (brief) {
-        print_brief(s, listing.rows);
-        json_decref(listing.rows);
-    } else {
-        key_listing_end(&listing, e == ERR_OK);
-    }
+    key_listing_end(&listing, e == ERR_OK);
     return e;
 }

@@ -3,9 +3,11 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "base/os/command.h"
 #include "base/parse.h"
 #include "client/cli/format.h"
 #include "client/cli/key/summary.h"
+#include "client/cli/screen.h"
 #include "client/cli/table.h"
 #include "proto/key/pkcs11_numbers.h"
 
@@ -147,6 +149,9 @@ static void print_row(FILE *out, const json_t *row, const int width[COLUMNS])
         }
         if (c + 1 == COLUMNS) {
             (void)fprintf(out, "%s\n", text);
+        } else if (width[c] > 0 && os_is_terminal(fileno(out))) {
+            screen_put_padded(out, text, (size_t)width[c]);
+            (void)fputs("  ", out);
         } else if (width[c] > 0) {
             (void)fprintf(out, "%-*s  ", width[c], text);
         }
@@ -210,7 +215,9 @@ static void print_notes(FILE *out, const struct brief *b)
             for (const char *at = columns[c].title; *at != '\0'; at++) {
                 (void)fputc(tolower((unsigned char)*at), out);
             }
-            (void)fprintf(out, ": %s\n", b->text[c]);
+            (void)fputs(": ", out);
+            screen_put(out, b->text[c], strlen(b->text[c]));
+            (void)fputc('\n', out);
         }
     }
 }
@@ -223,16 +230,14 @@ static void print_brief(struct cli *s, const struct table *t)
         json_auto_t *row = row_of(t, i);
         choose_columns(&b, row);
     }
-    struct table_layout layout = { .columns = fill_cells(&b, NULL) };
-    table_measure(&layout, b.cells);
+    struct table_layout layout;
+    table_begin(&layout, b.cells, fill_cells(&b, NULL));
     for (size_t i = 0; i < t->keys->count; i++) {
         json_auto_t *row = row_of(t, i);
         (void)fill_cells(&b, row);
         table_measure(&layout, b.cells);
     }
-    table_fit(&layout);
-    (void)fill_cells(&b, NULL);
-    table_print_row(s->out, &layout, b.cells);
+    table_print_header(s, &layout);
     for (size_t i = 0; i < t->keys->count && ferror(s->out) == 0; i++) {
         json_auto_t *row = row_of(t, i);
         (void)fill_cells(&b, row);

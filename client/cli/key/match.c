@@ -12,6 +12,7 @@
 #include "client/cli/key/kmip_name.h"
 #include "client/cli/key/type.h"
 #include "client/cli/key/version.h"
+#include "client/cli/screen.h"
 #include "client/base/key_id.h"
 #include "client/base/limits.h"
 #include "proto/key/template.h"
@@ -108,7 +109,8 @@ static void put_uses(const struct key_listing *l, const struct ringkeep_object *
 }
 
 /* The widths are fixed so that rows can be printed as they arrive, in constant memory. */
-#define KEY_COLUMNS "%-20s  %-11s  %-18s  %4s  %-32s  "
+#define LABEL_WIDTH 20u
+#define KEY_COLUMNS "  %-11s  %-18s  %4s  %-32s  "
 #define USE_COLUMNS "%8s  %-31s  %-16s  "
 
 /* Before the first row: chooses the layout, and prints the header on a terminal. */
@@ -117,9 +119,15 @@ static void begin_layout(struct key_listing *l)
     if (l->layout != KEY_LAYOUT_UNKNOWN) {
         return;
     }
+    if (output_is_brief(l->s)) {
+        l->layout = KEY_LAYOUT_BRIEF;
+        l->table.with_ids = l->streams;
+        return;
+    }
     l->layout = output_is_terminal(l->s) ? KEY_LAYOUT_TERMINAL : KEY_LAYOUT_PIPE;
     if (l->layout == KEY_LAYOUT_TERMINAL) {
-        (void)fprintf(l->s->out, KEY_COLUMNS, "LABEL", "CLASS", "TYPE", "BITS", "OBJECT ID");
+        screen_put_padded(l->s->out, "LABEL", LABEL_WIDTH);
+        (void)fprintf(l->s->out, KEY_COLUMNS, "CLASS", "TYPE", "BITS", "OBJECT ID");
         if (l->uses != NULL) {
             (void)fprintf(l->s->out, USE_COLUMNS, "USES", "LAST USE", "CLIENT");
         }
@@ -138,7 +146,8 @@ static void show_on_terminal(const struct key_listing *l,
     if (type.bits > 0) {
         (void)snprintf(number, sizeof(number), "%llu", (unsigned long long)type.bits);
     }
-    (void)fprintf(l->s->out, KEY_COLUMNS, label[0] == '\0' ? "-" : label, class, type.name, number,
+    screen_put_padded(l->s->out, label[0] == '\0' ? "-" : label, LABEL_WIDTH);
+    (void)fprintf(l->s->out, KEY_COLUMNS, class, type.name, number,
                   hex_from(bytes_of(o->object_id, ID_SIZE), object_id));
     if (l->uses != NULL) {
         const struct key_usage k = usage_of(l, o);
@@ -192,6 +201,8 @@ bool key_listing_object(void *arg, const struct ringkeep_object *o)
     hex_attribute(list, CKA_ID, id);
     if (l->rows == NULL) {
         begin_layout(l);
+    }
+    if (l->rows == NULL && l->layout != KEY_LAYOUT_BRIEF) {
         if (l->layout == KEY_LAYOUT_TERMINAL) {
             show_on_terminal(l, o, key_class_name(class), label, id);
         } else {
@@ -211,8 +222,20 @@ bool key_listing_object(void *arg, const struct ringkeep_object *o)
     }
     (void)json_object_set_new(row, "id", json_string(id));
     key_listing_type(row, key_type_of(list));
+    if (l->layout == KEY_LAYOUT_BRIEF) {
+        (void)json_object_set_new(row, "label", json_string_nocheck(label));
+        object_table_add(l->s, &l->table, row);
+        return !l->streams || ferror(l->s->out) == 0;
+    }
     put_uses(l, o, row);
     return key_listing_add(l, row);
+}
+
+void key_listing_flush(struct key_listing *l)
+{
+    if (l->layout == KEY_LAYOUT_BRIEF) {
+        object_table_flush(l->s, &l->table);
+    }
 }
 
 void key_listing_end(struct key_listing *l, bool succeeded)
@@ -221,6 +244,7 @@ void key_listing_end(struct key_listing *l, bool succeeded)
         if (succeeded && l->streams) {
             begin_layout(l); /* an empty keyring still gets the header */
         }
+        key_listing_flush(l);
         return;
     }
     json_t *object = json_object();

@@ -6,6 +6,7 @@
 
 #include <jansson.h>
 
+#include "client/cli/key/object_table.h"
 #include "client/ringkeep.h"
 #include "client/cli/internal.h"
 #include "client/cli/key/type.h"
@@ -76,8 +77,10 @@ struct key_listing {
     enum {
         KEY_LAYOUT_UNKNOWN,
         KEY_LAYOUT_PIPE,
-        KEY_LAYOUT_TERMINAL
+        KEY_LAYOUT_TERMINAL,
+        KEY_LAYOUT_BRIEF
     } layout; /* set by the first row */
+    struct object_table table;
 };
 /* A ringkeep_object_cb that adds the object to the key_listing in `arg`. */
 bool key_listing_object(void *arg, const struct ringkeep_object *o);
@@ -88,6 +91,8 @@ bool key_listing_add(struct key_listing *l, json_t *row);
 /* Sets a row's type and bits. */
 void key_listing_type(json_t *row, struct key_type type);
 const char *key_class_name(uint64_t class);
+/* Prints the rows that a terminal has not shown yet. key_listing_end includes this. */
+void key_listing_flush(struct key_listing *l);
 void key_listing_end(struct key_listing *l, bool succeeded);
 /* Returns a store that adds new objects to the listing, and writes its notes to standard error. */
 struct entry_store key_entry_store(struct cli *s,

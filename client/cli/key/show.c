@@ -4,14 +4,17 @@
 
 #include <string.h>
 
+#include "base/os/command.h"
 #include "base/text.h"
 #include "client/cli/format.h"
 #include "client/cli/key/cert_show.h"
 #include "client/cli/key/reach.h"
 #include "client/cli/key/secrecy_show.h"
+#include "client/cli/key/show_brief.h"
 #include "client/cli/key/state.h"
 #include "client/cli/key/type.h"
 #include "client/cli/key/version.h"
+#include "client/cli/screen.h"
 #include "client/cli/table.h"
 #include "client/link/virtual.h"
 #include "client/named/key.h"
@@ -134,12 +137,22 @@ static void put_versions(const struct cli *s, json_t *to, const struct ringkeep_
     (void)json_object_set_new(to, "versions", rows);
 }
 
+static void print_text(FILE *out, const char *text)
+{
+    (void)fputc(' ', out);
+    if (os_is_terminal(fileno(out))) {
+        screen_put(out, text, strlen(text));
+    } else {
+        (void)fputs(text, out);
+    }
+}
+
 static void print_value(FILE *out, const json_t *value)
 {
     char text[RINGKEEP_NAME_MAX + 1] = "-";
     if (json_string_length(value) >= sizeof text &&
         !text_has_control(bytes_of_text(json_string_value(value)))) {
-        (void)fprintf(out, " %s", json_string_value(value)); /* such as a certificate's names */
+        print_text(out, json_string_value(value)); /* such as a certificate's names */
         return;
     }
     if (json_is_integer(value)) {
@@ -150,7 +163,7 @@ static void print_value(FILE *out, const json_t *value)
         (void)snprintf(text, sizeof text, "%s", json_string_value(value));
     }
     output_clean(text);
-    (void)fprintf(out, " %s", text);
+    print_text(out, text);
 }
 
 static void print_field(FILE *out, const char *name, const json_t *value)
@@ -184,53 +197,6 @@ void key_show_fields(struct cli *s, json_t *fields)
     }
 }
 
-/* Removes the fields that repeat another one, or that only say that a rare feature is unused. */
-static void abridge(json_t *all)
-{
-    static const char *const if_set[] = { "min_encryption_version",
-                                          "min_available_version",
-                                          "rotate_period_s",
-                                          "derived",
-                                          "trusted",
-                                          "authorization_data",
-                                          "held_by",
-                                          "last_client",
-                                          "last_refused",
-                                          "last_refused_client",
-                                          "bits" };
-    for (size_t i = 0; i < sizeof if_set / sizeof if_set[0]; i++) {
-        const json_t *value = json_object_get(all, if_set[i]);
-        if (!json_is_true(value) && json_integer_value(value) == 0 &&
-            json_string_length(value) == 0) {
-            (void)json_object_del(all, if_set[i]);
-        }
-    }
-    if (json_integer_value(json_object_get(all, "min_decryption_version")) <= 1) {
-        (void)json_object_del(all, "min_decryption_version");
-    }
-    if (json_equal(json_object_get(all, "name"), json_object_get(all, "label"))) {
-        (void)json_object_del(all, "label");
-    }
-    if (json_object_get(all, "algorithm") != NULL && json_object_get(all, "derived") == NULL &&
-        strcmp(format_field(all, "type"), "hmac") != 0) {
-        (void)json_object_del(all, "type");
-    }
-}
-
-static void print_brief(struct cli *s, json_t *all)
-{
-    abridge(all);
-    for (void *at = json_object_iter(all); at != NULL; at = json_object_iter_next(all, at)) {
-        const char *name = json_object_iter_key(at), *text = format_field(all, name);
-        if (VALUE_COLUMN + strlen(text) > TABLE_WIDTH && !text_has_control(bytes_of_text(text))) {
-            (void)fputs(name, s->out);
-            output_wrapped(s->out, strlen(name), VALUE_COLUMN, text);
-        } else {
-            print_field(s->out, name, json_object_iter_value(at));
-        }
-    }
-}
-
 static void print_fields(struct cli *s, json_t *all)
 {
     if (s->options.json) {
@@ -238,7 +204,7 @@ static void print_fields(struct cli *s, json_t *all)
         return;
     }
     if (output_is_brief(s)) {
-        print_brief(s, all);
+        key_show_brief(s, all);
     } else {
         key_show_fields(s, all);
     }
@@ -279,13 +245,10 @@ static json_t *fields_of(struct cli *s,
 /* Prints the key as one row, with the headers of `key list`. */
 static void print_row(struct cli *s, const struct ringkeep_named *key)
 {
-    const struct key_type_row *row = key_type_named(key->type);
     const uint32_t oldest = key_version_oldest(key);
     char name[RINGKEEP_NAME_MAX + 1], type[LIMIT_NAME], versions[32], next[FORMAT_TIME_SIZE] = "-";
     (void)snprintf(name, sizeof name, "%s", key->name);
-    /* The title of an HMAC key names a size, which this key may not have. */
-    const bool has_title = row != NULL && row->key_type != CKK_GENERIC_SECRET && !key->derived;
-    (void)snprintf(type, sizeof type, "%s", has_title ? row->title : key->type);
+    (void)snprintf(type, sizeof type, "%s", key_type_title(key->type, key->derived));
     output_clean(name);
     output_clean(type);
     if (oldest < key->latest_version) {
@@ -298,7 +261,7 @@ static void print_row(struct cli *s, const struct ringkeep_named *key)
     }
     const char *const cells[] = { "LABEL", "TYPE", "VERSIONS", "NEXT ROTATION",
                                   name,    type,   versions,   next };
-    table_print(s->out, cells, sizeof cells / sizeof cells[0] / 2, 2);
+    table_print(s, cells, sizeof cells / sizeof cells[0] / 2, 2);
 }
 
 void key_show(struct cli *s, const struct ringkeep_named *key, const struct key_match *m)

@@ -235,8 +235,8 @@ static void put_number(json_t *row, const char *field, uint64_t number)
                               number == 0 ? json_null() : json_integer((json_int_t)number));
 }
 
-/* Denied deletion does not bind PKCS#11. Scripts know it as "no deletion", and a terminal says
- * what it means. */
+/* Denied deletion does not bind PKCS#11. Scripts know it as "no deletion"; a terminal and the web
+ * console say what it means. */
 static json_t *guards_of(const struct tally *t, bool deletion_denied, bool for_terminal)
 {
     const bool only_denied = deletion_denied && t->protected < t->versions;
@@ -355,9 +355,9 @@ json_t *key_summaries_row(const struct key_summaries *k,
     }
     put_versions(row, &state, d->class == CKO_SECRET_KEY || d->class == CKO_PRIVATE_KEY);
     put_text(row, "end_date", d->end_date);
-    (void)json_object_set_new(
-        row, "guards",
-        guards_of(&t, named && (state.flags & KEY_DELETION_ALLOWED) == 0, k->for_terminal));
+    const bool denied = named && (state.flags & KEY_DELETION_ALLOWED) == 0;
+    (void)json_object_set_new(row, "guards", guards_of(&t, denied, k->for_terminal));
+    (void)json_object_set_new(row, "effective_guards", guards_of(&t, denied, true));
     put_text(row, "state", d->class >= CKO_PUBLIC_KEY ? restriction_use_name(d->restriction) : "");
     (void)json_object_set_new(row, "protected",
                               json_boolean(t.protected > 0 && t.protected == t.versions));

@@ -15,21 +15,6 @@ enum err rights_fetch(struct cli *s, struct cli_reply *out)
     return cli_report(s, admin_call(&link, &whoami, out), &link.failure);
 }
 
-bool rights_have(const struct cli_reply *rights, const char *command)
-{
-    const Ringkeep__AdminReply *reply = rights->reply;
-    for (size_t i = 0; reply != NULL && i < reply->n_rows; i++) {
-        const char *name = NULL;
-        if (reply->rows[i]->n_fields != 0) {
-            name = reply->rows[i]->fields[0]->text;
-        }
-        if (name != NULL && strcmp(name, answer_wire_name(command)) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Returns true if the command needs a password that no -pin-file or -pin-fd option supplies. */
 static bool asks_for_password(const struct cli *s, const struct cli_command *row)
 {

@@ -53,7 +53,7 @@ const keyColumns = (keyring) => [
   { title: "Created", field: "created", cell: (row) => [day(row.created) || "–", below(row.end_date && `expires ${row.end_date}`)] },
   { title: "Rotated", field: "rotated", cell: (row) => [day(row.rotated) || "–", below(row.next_rotation && `next ${day(row.next_rotation)}`)] },
   { title: "Last use", field: "last_used", cell: (row) => [lastUse(row, day), below(row.last_client && `by ${row.last_client}`)] },
-  { title: "Guards", cell: ({ guards }) => guards.join(", ") },
+  { title: "Guards", cell: ({ effective_guards: guards }) => guards.join(", ") },
 ];
 
 /** @type {Column[]} */
