@@ -2,6 +2,7 @@
 /* Reports a command's errors on standard error, and keeps the last one for --json. */
 #include "client/cli/cli.h"
 #include "client/cli/progress.h"
+#include "client/cli/screen.h"
 
 static struct failure last;
 
@@ -13,7 +14,7 @@ enum err cli_error(struct cli *s, enum err e, const char *format, ...)
     va_end(arguments);
     if (s->attempt == NULL) {
         progress_clear();
-        (void)fprintf(s->err, "ringkeep: %s\n", last.text);
+        screen_printf(s->err, "ringkeep: %s\n", last.text);
     }
     return e;
 }

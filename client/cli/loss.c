@@ -10,6 +10,7 @@
 #include "base/os/command.h"
 #include "base/text.h"
 #include "client/cli/internal.h"
+#include "client/cli/screen.h"
 
 #define NAME_SIZE 512u   /* exceeds every label and name */
 #define ANSWER_MS 120000 /* a program that types passwords may never answer */
@@ -74,7 +75,7 @@ const char *loss_from_reply(const struct cli_reply *r, struct loss *l)
 
 static void warn(struct cli *s, const struct loss *l, const char *text)
 {
-    (void)fprintf(s->err, "ringkeep: warning: %s\n", text);
+    screen_printf(s->err, "ringkeep: warning: %s\n", text);
     if (l->warnings != NULL) {
         (void)json_array_append_new(l->warnings, json_string(text));
     }

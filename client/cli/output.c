@@ -483,7 +483,7 @@ void output_notices(struct cli *s, const struct cli_reply *r)
 {
     for (size_t i = 0; i < r->reply->n_notices; i++) {
         output_clean(r->reply->notices[i]);
-        (void)fprintf(s->err, "ringkeep: %s\n", r->reply->notices[i]);
+        screen_printf(s->err, "ringkeep: %s\n", r->reply->notices[i]);
     }
 }
 

@@ -3,6 +3,8 @@
  * that the table omits counts one column for each character. */
 #include "client/cli/screen.h"
 
+#include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/os/command.h"
@@ -79,6 +81,32 @@ void screen_put(FILE *out, const char *text, size_t size)
             (void)fprintf(out, "%.*s", (int)used, text + at);
         }
     }
+}
+
+static void put_lines(FILE *out, const char *text)
+{
+    while (*text != '\0') {
+        const size_t size = strcspn(text, "\n");
+        screen_put(out, text, size);
+        text += size;
+        if (*text == '\n') {
+            (void)fputc(*text++, out);
+        }
+    }
+}
+
+void screen_printf(FILE *out, const char *format, ...)
+{
+    va_list arguments;
+    char *text = NULL;
+    va_start(arguments, format);
+    if (!os_is_terminal(fileno(out))) {
+        (void)vfprintf(out, format, arguments);
+    } else if (vasprintf(&text, format, arguments) >= 0) {
+        put_lines(out, text);
+        free(text);
+    }
+    va_end(arguments);
 }
 
 void screen_put_padded(FILE *out, const char *text, size_t width)

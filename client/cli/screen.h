@@ -13,6 +13,9 @@ size_t screen_width(const char *text, size_t size);
 /* Prints '?' for bytes that are not UTF-8, and for characters that control the terminal or reorder
  * the rest of the line. */
 void screen_put(FILE *out, const char *text, size_t size);
+/* Works like fprintf, but a terminal gets each line through screen_put. For messages that contain
+ * labels. */
+void screen_printf(FILE *out, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Prints all of the text, and then spaces up to this width. */
 void screen_put_padded(FILE *out, const char *text, size_t width);
 

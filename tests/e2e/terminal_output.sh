@@ -167,6 +167,10 @@ for options in --keys --objects; do
     t "key list $options --verbose replaces them too" harmless key list demo "$options" --verbose "${user[@]}"
 done
 t "a pipe has such a label as before" refused_text 0 $'a\\?\\[2J\\?\xc2\x9bb' key list
+controls=$'a\e[2J\n\xc2\x9bb\xe2\x80\xaec'
+t "the messages of a destruction replace them" harmless key destroy demo "$controls" "${user[@]}"
+t "they name the key" on_screen '^ringkeep: destroyed .*a\?\[2J\?\?b\?c'
+t "an error replaces them too" refused_text 5 'a\?\[2J\?\?b\?c' terminal key show demo "$controls" "${user[@]}"
 narrow() { TYPIST_COLUMNS=$1 "${@:2}"; }
 t "keyring list fits 60 columns" narrow 60 fits keyring list
 t "client list fits 40 columns" narrow 40 fits client list

@@ -15,7 +15,8 @@ ADMIN_DIRECTORIES = ("account", "admin", "admin_listener", "command", "keyring")
 STRING = r'"(?:[^"\\]|\\.)*"'
 TOKEN = re.compile(rf"{STRING}|'(?:[^'\\]|\\.)+'|[(),]|[^\"'(),]+")
 # The index of each function's message argument. Later arguments may hold further parts of the message.
-PRINTERS = {"cli_error": 2, "failure_set": 2, "notice": 1, "fault": 1, "doctor_add_finding": 5, "fprintf": 1, "loss_add_sign": 1}
+PRINTERS = {"cli_error": 2, "failure_set": 2, "notice": 1, "fault": 1, "doctor_add_finding": 5, "loss_add_sign": 1,
+            "fprintf": 1, "screen_printf": 1}
 REFUSES = {"admin_fail": 2, "send_failure": 2, "begin_zeroize": 2}
 MIN_MATCH = 10  # characters that a row must share with a message to cover it
 NO_REFUSAL = r"\b(?:admin_text|admin_core|admin_propose|admin_preview|log_\w+)\("
@@ -71,12 +72,12 @@ def of_shell(path: Path) -> Iterator[Message]:
     text = source_text(path)
     for call in re.finditer(rf"\b({'|'.join(PRINTERS)})\(", text):
         given = arguments(text, call.end())
-        if "DOCTOR_OK, ERR_OK" in ", ".join(a.strip() for a in given) or (call[1] == "fprintf" and not given[0].endswith("err")):
+        if "DOCTOR_OK, ERR_OK" in ", ".join(a.strip() for a in given) or (call[1].endswith("printf") and not given[0].endswith("err")):
             continue
         line = text.count("\n", 0, call.start()) + 1
         for i, argument in enumerate(given[PRINTERS[call[1]]:]):
             for literal in joined(argument):
-                if call[1] == "fprintf" and not literal.startswith(("ringkeep: ", "problem: ")):
+                if call[1].endswith("printf") and not literal.startswith(("ringkeep: ", "problem: ")):
                     continue  # not an error message
                 if i == 0 or literal.count(" ") > 2:
                     yield Message(source_name(path).removeprefix("cli/").removeprefix("command/").removeprefix("main/").removeprefix("setup/"), line, literal)

@@ -15,6 +15,7 @@
 #include "base/shell_word.h"
 #include "client/cli/command/client_setup.h"
 #include "client/cli/internal.h"
+#include "client/cli/screen.h"
 #include "client/ha/group.h"
 #include "client/login.h"
 #include "client/base/limits.h"
@@ -290,7 +291,7 @@ static enum err synchronize(struct edit *x)
     s->problem = r.refused > 0 || r.absent > 0;
     HA_EACH (&x->group, m) {
         if (m->error != 0) {
-            (void)fprintf(s->err, "ringkeep: warning: %s was not synchronized: %s\n", m->name,
+            screen_printf(s->err, "ringkeep: warning: %s was not synchronized: %s\n", m->name,
                           m->error == (int)ERR_PIN_INCORRECT ? other_password
                                                              : ringkeep_error_text(m->error));
         } else {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Relates a drafted certificate to those in the keyring. */
 #include "client/cli/key/cert_renewal.h"
+#include "client/cli/screen.h"
 
 #include "base/crypt/x509_chain.h"
 #include "base/crypt/x509_succession.h"
@@ -121,7 +122,7 @@ static void warn_of_origin(const struct cert_signing *x,
                x509_facts_has_subject(buf_bytes(&x->signer.draft.issuer), buf_bytes(&issuer))) {
         detail = ", although that file names this CA as its issuer; it may be forged";
     }
-    (void)fprintf(x->s->err, "ringkeep: warning: the key '%s' did not sign %s%s\n", x->key.name,
+    screen_printf(x->s->err, "ringkeep: warning: the key '%s' did not sign %s%s\n", x->key.name,
                   x->s->options.from, detail);
 }
 

@@ -7,6 +7,7 @@
 #include "client/base/public_key.h"
 #include "client/cli/key/owner.h"
 #include "client/cli/key/version.h"
+#include "client/cli/screen.h"
 #include "proto/key/pkcs11_numbers.h"
 
 void cert_signing_drop(struct cert_signing *x)
@@ -165,7 +166,7 @@ enum err cert_signing_review(struct cert_signing *x,
     }
     for (size_t at = 0; at < d->notes.size;) {
         const char *line = (const char *)d->notes.data + at;
-        (void)fprintf(x->s->err, "ringkeep: %s\n", line);
+        screen_printf(x->s->err, "ringkeep: %s\n", line);
         at += strlen(line) + 1;
     }
     return ERR_OK;
@@ -189,7 +190,7 @@ static enum err sign(struct cert_signing *x, struct buf *der)
                     s->err);
     }
     if (g->draft.strict_flaw != NULL) {
-        (void)fprintf(s->err, "ringkeep: warning: strict verifiers will refuse this chain: %s\n",
+        screen_printf(s->err, "ringkeep: warning: strict verifiers will refuse this chain: %s\n",
                       g->draft.strict_flaw);
     }
     return e;

@@ -10,6 +10,7 @@
 #include "client/cli/key/selection.h"
 #include "client/cli/key/signs.h"
 #include "client/cli/key/template.h"
+#include "client/cli/screen.h"
 #include "client/ha/undelete.h"
 #include "proto/policy.h"
 
@@ -168,7 +169,7 @@ static void print_names(struct cli *s, const char *verb, const json_t *rows)
 {
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const char *member = cell(rows, i, "member"), *label = cell(rows, i, "label");
-        (void)fprintf(s->err, "ringkeep: %s %s %s '%s'%s%s\n", verb, cell(rows, i, "kind"),
+        screen_printf(s->err, "ringkeep: %s %s %s '%s'%s%s\n", verb, cell(rows, i, "kind"),
                       cell(rows, i, "object"), label != NULL ? label : "?",
                       member != NULL ? " in " : "", member != NULL ? member : "");
     }

@@ -9,6 +9,7 @@
 #include "client/cli/key/selection.h"
 #include "client/cli/key/signs.h"
 #include "client/cli/key/version.h"
+#include "client/cli/screen.h"
 #include "client/named/key.h"
 #include "client/named/shared.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -131,7 +132,7 @@ static enum err destroy_objects(struct cli *s, const struct record_store *store,
     for (size_t i = 0; i < json_array_size(rows); i++) {
         /* The names go to standard error, because scripts expect only "ok" as output. */
         (void)key_match_name(json_array_get(rows, i), names, sizeof names);
-        (void)fprintf(s->err, "ringkeep: destroyed %s\n", names);
+        screen_printf(s->err, "ringkeep: destroyed %s\n", names);
     }
     if (!s->options.all_objects && key_has_appeared(store, &v, s->argument[1])) {
         return cli_error(s, ERR_CONFLICT,

@@ -11,6 +11,7 @@
 #include "client/cli/key/recording.h"
 #include "client/cli/key/template.h"
 #include "client/cli/key/type.h"
+#include "client/cli/screen.h"
 #include "proto/key/template.h"
 
 struct label_check {
@@ -115,7 +116,7 @@ enum err cli_key_generate(struct cli *s)
     struct key_generation g = { .each = key_listing_object, .arg = &listing };
     const enum err e = key_generate(s, &g);
     if (g.reused) {
-        (void)fprintf(s->err, "ringkeep: key '%s' already exists; no key was generated\n",
+        screen_printf(s->err, "ringkeep: key '%s' already exists; no key was generated\n",
                       s->options.label);
     }
     key_listing_end(&listing, e == ERR_OK);

@@ -21,6 +21,7 @@
 #include "client/cli/key/transit_file.h"
 #include "client/cli/key/type.h"
 #include "client/cli/key/version.h"
+#include "client/cli/screen.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/pqc.h"
 
@@ -219,7 +220,7 @@ static enum err check_content(const struct import *im, bool with_keys)
                       "%s: the file has no certificate; to import keys, use 'ringkeep key import'",
                       path));
     for (size_t at = 0; at < f->notes.size; at += strlen(notes + at) + 1) {
-        (void)fprintf(s->err, "ringkeep: %s: %s\n", path, notes + at);
+        screen_printf(s->err, "ringkeep: %s: %s\n", path, notes + at);
     }
     if (!with_keys && keys > 0) {
         (void)fprintf(s->err,

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Follows the records in which KMIP keeps names and links (gateway/kmip/object.h). */
 #include "client/cli/key/kmip_name.h"
+#include "client/cli/screen.h"
 
 #include <string.h>
 
@@ -99,7 +100,7 @@ void key_kmip_warn_of_holder(struct cli *s,
     char hex[2 * ID_SIZE + 1];
     if (find_holder(store, STORED_KMIP_NAME, name, RECORD_LOCAL, id) == ERR_OK &&
         !key_kmip_lists(found, id)) {
-        (void)fprintf(s->err,
+        screen_printf(s->err,
                       "ringkeep: warning: this is the key with the label '%s', but KMIP clients "
                       "find another under that name. To reach that one, give its id %s\n",
                       name, hex_from(bytes_of(id, ID_SIZE), hex));

@@ -265,7 +265,7 @@ void key_listing_end(struct key_listing *l, bool succeeded)
 static void print_note(void *arg, const char *text)
 {
     const struct cli *s = arg;
-    (void)fprintf(s->err, "ringkeep: %s\n", text);
+    screen_printf(s->err, "ringkeep: %s\n", text);
 }
 
 struct entry_store key_entry_store(struct cli *s,

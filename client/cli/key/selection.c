@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/cli/key/owner.h"
+#include "client/cli/screen.h"
 #include "client/named/destroy.h"
 #include "client/named/shared.h"
 #include "client/transaction.h"
@@ -158,7 +159,7 @@ static void on_report(void *arg, const char *text)
     char line[KEY_NAMES];
     (void)snprintf(line, sizeof line, "%s", text);
     output_clean(line);
-    (void)fprintf(k->s->err, "ringkeep: warning: %s\n", line);
+    screen_printf(k->s->err, "ringkeep: warning: %s\n", line);
     (void)json_array_append_new(k->warnings, json_string(line));
 }
 

@@ -314,12 +314,12 @@ static enum err describe_attempts(struct cli *s,
     put_number(fields, "tries_left", locked ? 0 : LIMIT_MAX_FAIL - age.failed);
     (void)json_object_set_new(fields, "locked", json_boolean(locked));
     if (locked && !s->options.json) {
-        (void)fprintf(s->err, "ringkeep: note: %s\n", KEY_LOCKED_TEXT);
+        screen_printf(s->err, "ringkeep: note: %s\n", KEY_LOCKED_TEXT);
     }
     if (!locked && age.failed >= key_locked_after(ROLE_CU, LIMIT_MAX_FAIL)) {
         (void)json_object_set_new(fields, "locked_for_cu", json_true());
         if (!s->options.json) {
-            (void)fprintf(s->err, "ringkeep: note: %s\n", KEY_LOCKED_FOR_CU_TEXT);
+            screen_printf(s->err, "ringkeep: note: %s\n", KEY_LOCKED_FOR_CU_TEXT);
         }
     }
     return ERR_OK;

@@ -11,6 +11,7 @@
 #include "client/cli/key/recording.h"
 #include "client/cli/key/transit_file.h"
 #include "client/cli/key/version.h"
+#include "client/cli/screen.h"
 #include "client/named/data_limits.h"
 #include "client/named/transit_name.h"
 
@@ -112,7 +113,7 @@ static void report_differences(const struct cli *s, const struct transit_file *f
     };
     for (size_t i = 0; i < sizeof notes / sizeof notes[0]; i++) {
         if (notes[i].applies) {
-            (void)fprintf(s->err, "ringkeep: note: %s\n", notes[i].text);
+            screen_printf(s->err, "ringkeep: note: %s\n", notes[i].text);
         }
     }
 }

@@ -9,6 +9,7 @@
 #include "client/cli/key/held.h"
 #include "client/cli/key/version.h"
 #include "client/cli/loss.h"
+#include "client/cli/screen.h"
 #include "client/named/key.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/restriction.h"
@@ -231,7 +232,7 @@ void key_uses_warn(struct cli *s, const struct client_uses *u)
                       u->silent);
     }
     if (u->group != NULL) {
-        (void)fprintf(s->err,
+        screen_printf(s->err,
                       "ringkeep: warning: these are the key uses in one keyring of an HA group; "
                       "give the group '%s' to see all\n",
                       u->group);
