@@ -45,10 +45,12 @@ static void on_invite_put(struct admin_request *r, const struct outcome *outcome
     (void)outcome;
     admin_text(r, "token", i->text);
     admin_number(r, "expires", i->expiry);
-    admin_text(r, "next",
-               "on the new machine, run: ringkeep setup NAME TOKEN --address HOST; it asks for the "
-               "cluster secret. On a member that already runs, as in a container, follow 'ringkeep "
-               "status'");
+    admin_text(
+        r, "next",
+        "on the new machine, run: ringkeep setup NAME TOKEN --address HOST; add your host "
+        "options, and the kit's cluster.secrets with --secrets, or it asks for the cluster "
+        "secret and a new HSM SO password. On a member that already runs, as in a container, "
+        "follow 'ringkeep status'");
     admin_hex(r, "invite", bytes_of(i->token.invite_id, INVITE_SHOWN));
     admin_done(r);
 }

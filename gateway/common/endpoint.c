@@ -209,7 +209,7 @@ bool gateway_is_running(const struct gateway *g)
 static enum err note_running(const char *address)
 {
     syserr_clear();
-    log_info("a running gateway listens at %s, and must stop before this one starts", address);
+    log_info("a running gateway already listens at %s", address);
     return ERR_OK;
 }
 

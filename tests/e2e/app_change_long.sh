@@ -52,6 +52,8 @@ printed() { eval "$(sed -n "/^ringkeep .*$1/{s/^ringkeep//;s/NAME/api/;p}" said)
 says() { "$@" >said; }
 t "password and key are rotated" says rotate web --new-key
 t "the new files work" signs web
+deploys_changes() { cp -a first partial && for file in $(sed -n 's/^changed  *//p' said | tr -d ,); do cp "web/$file" partial || return; done && diff -r web partial; }
+t "the report names every file that has changed" deploys_changes
 t "the old files work" signs first web
 t "there is no third password" refused_text 6 'two passwords already.*--end-old' rotate web
 t "there is no third key" refused_text 1 'which is taken or too long' rotate web --new-key

@@ -51,7 +51,7 @@ t "a repetition adds it" refused_text 0 '^resettable +no' rk m1 app add mail --k
 t "the kit has that password" cmp mail.officer.pin kit/keyrings/mail.krco.pin
 cp web/pin old
 t "seal cannot keep the kit current" refused_text 2 'a sealed request cannot update the kit' rk m1 seal app rotate web --kit kit
-t "a rotation updates the kit" rk m1 app rotate web --kit kit
+t "a rotation updates the kit, and names it in the next command" refused_text 0 'rotate web --kit kit --end-old$' rk m1 app rotate web --kit kit
 t "the kit has both passwords" cmp <(cat web/pin old) <(cat kit/keyrings/web.cu.pin{,.1})
 t "a backup from before the gateway is taken" rk m1 backup create --out early
 gateway_setup() { gateway gateway setup --socket "$DIR/m1/ctl/admin.sock" --kit kit "$@" </dev/null; }

@@ -297,7 +297,7 @@ old_cluster() {
         ringkeep encrypt files key --in /etc/os-release --out sealed --pin-file user' </dev/null
 }
 is_sealed() { on m3 ringkeep status --verbose | grep -E '^state +sealed'; }
-from_release() { install_on m3 1 && wait_ok 30 "the restart" is_sealed && on m3 ringkeep --version | grep -F "$(cat "$here/VERSION")"; }
+from_release() { prints_no Failed install_on m3 1 && wait_ok 30 "the restart" is_sealed && on m3 ringkeep --version | grep -F "$(cat "$here/VERSION")"; }
 decrypts() {
     on m3 sh -ec 'cd upgrade && HOME=$PWD ringkeep cluster authorize --co-pin-file co
         ringkeep --config web/ringkeep.conf decrypt files --in sealed --pin-file user | cmp - /etc/os-release'

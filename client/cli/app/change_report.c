@@ -81,6 +81,7 @@ static void print_ending(const struct app *app)
         "# of the old password, end it:\n",
         out);
     put_rotate(out, app);
+    put_option(out, "kit", app->s->options.kit);
     (void)fputs(" --end-old\n", out);
 }
 
@@ -105,6 +106,8 @@ static void print_result(const struct change *c, const json_t *reply, const json
     }
     if (c->kind == CHANGE_ROTATE && c->new_key) {
         (void)fprintf(out, "key          new; the old one works as the client %s.old\n", app->name);
+        (void)fputs("changed      pin, client.key, client.crt, client.spki, login.state.slots\n",
+                    out);
     }
     if (app->role == ROLE_KRCO && app->officer.saved) {
         (void)fprintf(out, "officer      %s (rewritten)\n", app->officer.file);

@@ -194,7 +194,8 @@ static void warn_of_restore(const struct cli *s)
 {
     (void)fputs("ringkeep: " BACKUP_CHANGES_UNDONE "\n", s->err);
     (void)fputs("ringkeep: " BACKUP_REVOCATIONS_UNKNOWN "\n", s->err);
-    (void)fputs("ringkeep: a rotation can reuse version numbers that are newer than the file\n",
+    (void)fputs("ringkeep: key versions that were created after the file was made are lost, and a "
+                "rotation can reuse their version numbers\n",
                 s->err);
 }
 
