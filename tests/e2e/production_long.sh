@@ -187,6 +187,7 @@ t "no signature failed during the replacements" no_match -vx 0x0 signatures
 # -- all machines are lost --
 for n in 1 2 3; do lose "$n"; done
 for n in 1 2 3; do t "a new m$n has the packages" prepare "$n"; done
+t "the newest backup is copied to m1" on m1 cp /media/kit/cluster.rkbackup /root/newest.rkbackup
 type_on m1 < <(sed -n '/^## All members are lost/,/^### /p' "$here/docs/operations/disaster-recovery.md" |
     awk '/^```/ { inside = /sh$/; next } inside' | sed -z 's/\\\n *//g')
 is_safe restored 1 2 3
