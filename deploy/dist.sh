@@ -102,7 +102,7 @@ stage_export() {
 }
 
 pack() { # NAME
-    tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mode=go=rX --mtime="@$SOURCE_DATE_EPOCH" -cf - "$1" |
+    tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mode=go=rX,a-s --mtime="@$SOURCE_DATE_EPOCH" -cf - "$1" |
         gzip -n >"$work/dist/$1.tar.gz"
 }
 

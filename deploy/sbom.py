@@ -60,13 +60,18 @@ def borrowed_source(package: str, version: str) -> Source | None:
     return None
 
 
+def build_system() -> tuple[str, str]:
+    """Returns the vendor and the release."""
+    system = platform.freedesktop_os_release()
+    return system["ID"], system.get("VERSION_ID") or system.get("VERSION_CODENAME") or "unstable"
+
+
 @functools.cache
 def installed_sources() -> dict[tuple[str, str], Source]:
-    system = platform.freedesktop_os_release()
-    release = system.get("VERSION_ID") or system.get("VERSION_CODENAME") or "unstable"
+    vendor, release = build_system()
     listing = subprocess.run(["dpkg-query", "-W", "-f", "${Package} ${Version} " + SOURCE_FORMAT + "\n"],
                              check=True, stdout=subprocess.PIPE, text=True).stdout
-    return {(words[0], words[1]): Source(words[2], words[3], system["ID"], release)
+    return {(words[0], words[1]): Source(words[2], words[3], vendor, release)
             for words in map(str.split, listing.splitlines()) if len(words) == 4}
 
 
@@ -124,6 +129,14 @@ def unlinked_component(name: str, scope: str) -> Json:
             "properties": [{"name": "ringkeep:linkage", "value": "runtime"}]}
 
 
+def system_component() -> Json:
+    """Scanners such as Trivy match Debian packages only if the SBOM names an operating system."""
+    vendor, release = build_system()
+    return {"bom-ref": "operating-system", "type": "operating-system", "name": vendor, "version": release, "scope": "excluded",
+            "description": "Not included. This is the system on which the product was built.",
+            "properties": [{"name": "ringkeep:linkage", "value": "build"}]}
+
+
 def document(name: str, version: str, identifier: str, components: list[Json], epoch: int) -> Json:
     content: Json = {
         "metadata": {
@@ -158,6 +171,7 @@ def main() -> None:
     components = [linked_component(*key, groups[key]) for key in sorted(groups)]
     components += [unlinked_component(name, "required") for name in sorted(set(options.requires))]
     components += [unlinked_component(name, "optional") for file, name in LOADED_BY.items() if any(row.file == file for row in rows)]
+    components.append(system_component())
 
     identifier = purl("generic", options.name, options.version)
     if options.deb:

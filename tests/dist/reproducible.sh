@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Builds the packages and archives of HEAD twice, one after the other and without a compiler cache. The builds differ in
-# directory, umask, time zone and locale, and must give identical files. Then checks the SBOM in each of them.
+# directory, its setgid bit, umask, time zone and locale, and must give identical files.
+# Then checks the SBOM in each of them.
 # OPT_dev=-O0 shortens the builds, and KEEP=1 keeps both after a failure.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
@@ -22,6 +23,7 @@ build() ( # DIRECTORY UMASK VARIABLE=VALUE...
             make -s "$target" ${OPT_dev:+"OPT_dev=$OPT_dev"} || exit 1
     done
 )
+mkdir -m 2755 "${second%/*}"
 # The two time zones are 26 hours apart, so their dates always differ.
 t "the first build succeeds" build "$first" 022 TZ=WEST+12 LC_ALL=C
 t "the second build succeeds" build "$second" 077 TZ=EAST-14 LC_ALL=C.UTF-8
@@ -56,6 +58,8 @@ for file in "$first"/build/{deb/*.deb,dist/*.tar.gz}; do
     fi
     t "the SBOM of $name follows the schema" valid "$name.json"
     t "the SBOM of $name describes it" is "$(jq -r .metadata.component.name "$name.json")" "${name/-$(<"$first/VERSION")/}"
+    t "the SBOM of $name names the Debian release" is \
+        "$(jq -r '.components[] | select(.type == "operating-system") | "\(.name) \(.version)"' "$name.json")" "debian $(debian_release)"
     t "the SBOM of $name has no path and no address" no_match -E '"/| /|://' "$name.json"
 done
 jq '.components[0].licenses = [{license: {id: "no such license"}}]' ringkeep.json >wrong.json

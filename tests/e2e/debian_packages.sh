@@ -160,7 +160,7 @@ t "the libraries of a program are listed" link_probe
 sbom --substvars "$DIR/substvars" <"$DIR/libraries" >"$DIR/sbom"
 t "the SBOM has the libraries that were linked, and not the unused one" sbom_says \
     '" ".join(c["bom-ref"].split("@")[0] for c in d["components"] if not c["name"].startswith(("glibc", "gcc")))' \
-    "static:node-undici system:openssl static:protobuf-c"
+    "static:node-undici system:openssl static:protobuf-c operating-system"
 t "it names llhttp and its license" sbom_says \
     '[(n["name"], n["licenses"][0]["license"]["id"]) for c in d["components"] for n in c.get("components", [])]' "[('llhttp', 'MIT')]"
 t "its date is SOURCE_DATE_EPOCH" sbom_says 'd["metadata"]["timestamp"]' 1970-01-02T00:00:00Z
