@@ -62,4 +62,16 @@ t "the logs are exported" admin m1 audit export --all-members --out all.log
 t "they verify" admin m1 audit verify --all-members
 missing() { comm -23 <(sort returned) <(grep -o '"digest":"[0-9a-f]*","signature":"[0-9a-f]*"' all.log | sort); }
 t "each of the $(wc -l <returned) returned signatures is in a log" is "$(missing | wc -l)" 0
+
+# -- a member that misses the change --
+absent='member m3 does not serve, and may lack this change'
+config() { as_user key config "$@" 2>&1; }
+is_absent() { admin "$1" member show m3 | grep -E '^alive +no'; }
+t "two more keys are created" eval 'as_user key create demo --label late --type ec:P-256 && as_user key create keys --label late --type ec:P-256'
+t "a change that all members receive has no such warning" prints_no 'does not serve' config demo late --state decrypt-only
+t "m3 stops" eval 'stop_member m3 && wait_ok 30 "its absence" is_absent m1 && wait_ok 30 "its absence" is_absent m2'
+t "a mark names m3" refused_text 0 "$absent" config demo late --record-signatures on
+t "disabling a key names it" refused_text 0 "$absent" config demo late --state disabled
+t "enabling a key does not" prints_no 'does not serve' config demo late --state enabled
+t "a strict keyring needs no warning" prints_no 'does not serve' config keys late --record-signatures on
 e2e_finish

@@ -9,6 +9,7 @@
 #include "base/crypt/digest.h"
 #include "client/cli/key/config_advice.h"
 #include "client/cli/key/version.h"
+#include "client/cli/screen.h"
 #include "client/named/key.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/restriction_options.h"
@@ -17,6 +18,7 @@
 #include "proto/policy.h"
 
 #define COPIES_LISTED 20u /* further copies are only counted */
+#define MEMBERS_SEEN ((size_t)LIMIT_CLUSTERS * LIMIT_MEMBERS)
 
 /* One of the changed objects. Its copies have the same mark. */
 struct original {
@@ -297,6 +299,58 @@ static void warn_of_raw_rsa(const struct report *r)
     }
 }
 
+/* Returns false if the keyring is strict. *cluster stays as it is for an HA group. */
+static bool may_be_stale(const struct record_store *store, unsigned *cluster)
+{
+    struct ringkeep_slot *slots = calloc(LIMIT_ASSIGNMENTS_PER_CLIENT, sizeof *slots);
+    size_t count = 0;
+    bool strict = false;
+    if (slots == NULL ||
+        ringkeep_slots(store->client, slots, LIMIT_ASSIGNMENTS_PER_CLIENT, &count) != ERR_OK) {
+        count = 0;
+    }
+    for (size_t i = 0; i < count && i < LIMIT_ASSIGNMENTS_PER_CLIENT; i++) {
+        if (id_equal(slots[i].keyring_id, store->keyring_id)) {
+            *cluster = (unsigned)(slots[i].slot / LIMIT_CLUSTER_SLOTS);
+            strict = slots[i].strict;
+        }
+    }
+    free(slots);
+    return !strict;
+}
+
+/* A member that is down or cut off has the earlier key, and may serve it when no other responds. */
+static void warn_of_absent(const struct report *r)
+{
+    struct ringkeep_member *members = calloc(MEMBERS_SEEN, sizeof *members);
+    unsigned cluster = LIMIT_CLUSTERS;
+    size_t count = 0;
+    bool asked = false;
+    if (members == NULL ||
+        ringkeep_members(r->store->client, members, MEMBERS_SEEN, &count, NULL) != ERR_OK) {
+        count = 0;
+    }
+    for (size_t i = 0; i < count && i < MEMBERS_SEEN; i++) {
+        struct ringkeep_member *m = &members[i];
+        if (!m->in_map || m->authorized) {
+            continue;
+        }
+        if (!asked && !may_be_stale(r->store, &cluster)) {
+            break;
+        }
+        asked = true;
+        if (cluster >= LIMIT_CLUSTERS || cluster == m->cluster) {
+            output_clean(m->name);
+            screen_printf(r->s->err,
+                          "ringkeep: warning: member %s does not serve, and may lack this change. "
+                          "Until it catches up, a client that reaches no other member can use the "
+                          "key there as before; only a strict keyring prevents that\n",
+                          m->name);
+        }
+    }
+    free(members);
+}
+
 static void note_ways(const struct report *r)
 {
     _Static_assert(WAYS <= 32, "a way is a bit of `noted`");
@@ -336,6 +390,9 @@ enum err key_unreached_report(struct cli *s,
     }
     if (r.signs_raw) {
         warn_of_raw_rsa(&r);
+    }
+    if (!change.is_new && (change.flags & RESTRICTION_LASTING) != 0) {
+        warn_of_absent(&r);
     }
     if (!change.is_new) {
         note_ways(&r);
