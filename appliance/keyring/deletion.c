@@ -29,7 +29,6 @@
 #define DESTROY_CONFIRM "destroy"
 #define HOUR_S 3600u
 #define USES_PAGE 64u
-#define OBJECTS_TEXT 128u
 
 struct deletion {
     uint8_t keyring_id[ID_SIZE];
@@ -128,18 +127,6 @@ static void find_protected(const struct store_view *view, struct deletion *d)
         query_check_unprotected(view, bytes_of(d->keyring_id, ID_SIZE), LIMIT_DELETION_SURVEY);
 }
 
-/* Counts the live objects separately, because the result's field `objects` has only those. */
-static const char *objects_text(const struct deletion *d, char out[OBJECTS_TEXT])
-{
-    const int size = snprintf(out, OBJECTS_TEXT, "%llu objects", (unsigned long long)d->objects);
-    if (d->recoverable > 0) {
-        (void)snprintf(out + size, OBJECTS_TEXT - (size_t)size,
-                       " (plus %llu destroyed objects in their grace period)",
-                       (unsigned long long)d->recoverable);
-    }
-    return out;
-}
-
 /* Protection does not bind the CO, so each description of a deletion mentions it. */
 static const char *protected_clause(const struct deletion *d)
 {
@@ -207,6 +194,9 @@ static void deleted(struct admin_request *r)
     char text[160];
     admin_hex(r, "keyring", bytes_of(d->keyring_id, ID_SIZE));
     admin_number(r, "objects", d->objects);
+    if (d->recoverable > 0) {
+        admin_number(r, "objects_in_grace", d->recoverable);
+    }
     put_protected(r, d);
     if (d->days == 0) {
         admin_text(r, "state", "deleted, with its keys, roles and assignments");
@@ -275,16 +265,16 @@ static void check_approval(struct admin_request *r)
 
 static void require_confirmation(struct admin_request *r, const struct deletion *d)
 {
-    char advice[400 + OBJECTS_TEXT], text[OBJECTS_TEXT];
-    const char *objects = objects_text(d, text);
+    char advice[400];
+    const unsigned long long objects = d->objects + d->recoverable;
     if (d->days == 0) {
         (void)snprintf(advice, sizeof advice,
-                       "this permanently destroys the keyring and its %s%s. To confirm, "
+                       "this permanently destroys the keyring and its %llu objects%s. To confirm, "
                        "add the argument: " DELETE_CONFIRM,
                        objects, protected_clause(d));
     } else {
         (void)snprintf(advice, sizeof advice,
-                       "this removes the keyring and its %s from all clients%s, and "
+                       "this removes the keyring and its %llu objects from all clients%s, and "
                        "destroys it after %u days; until then, 'ringkeep keyring undelete' "
                        "recovers it. To confirm, add the argument: " DELETE_CONFIRM
                        ". To destroy it immediately and permanently, add: " DESTROY_CONFIRM,
@@ -392,8 +382,7 @@ void admin_keyring_delete_preview(struct admin_request *r)
         return;
     }
     const char *name = admin_argument(r, "keyring");
-    char text[OBJECTS_TEXT];
-    const char *objects = objects_text(&d, text);
+    const unsigned long long objects = d.objects + d.recoverable;
     if (!has_confirmation(r, DELETE_CONFIRM) && !has_confirmation(r, DESTROY_CONFIRM)) {
         require_confirmation(r, &d);
         return;
@@ -401,11 +390,12 @@ void admin_keyring_delete_preview(struct admin_request *r)
     put_protected(r, &d);
     put_signs(r, &d);
     if (d.days == 0) {
-        admin_preview(r, "destroy keyring %s and its %s permanently%s", name, objects,
+        admin_preview(r, "destroy keyring %s and its %llu objects permanently%s", name, objects,
                       protected_clause(&d));
     } else {
-        admin_preview(r, "delete keyring %s and its %s%s; it can be recovered for %u days", name,
-                      objects, protected_clause(&d), d.days);
+        admin_preview(r,
+                      "delete keyring %s and its %llu objects%s; it can be recovered for %u days",
+                      name, objects, protected_clause(&d), d.days);
     }
 }
 
