@@ -110,6 +110,9 @@ does OK "the accounts are listed" line account list
 
 # -- every command with every role --
 if [ "${CELLS:-}" = all ]; then
+    # The new account gets another user id, and the old account's entry would satisfy the second wait.
+    otto_is_gone() { ! ssh_users_noted otto; }
+    wait_ok 20 "the daemon to drop the deleted account" otto_is_gone
     admin m1 account create otto operator "${po[@]}" >/dev/null && admin m1 account add-key otto "$(cat "$DIR/own/otto.pub")" "${po[@]}" >/dev/null
     admin m1 --json account add-token otto "${po[@]}" | json 'd["token"]' >"$DIR/own/otto.token"
     wait_ok 20 "the daemon to write it down" all_noted && ssh_users_users
