@@ -108,7 +108,7 @@
 #define LIMIT_HA_FILE 65536u
 #define LIMIT_HA_SILENCE_MS 400u       /* wait before a key operation tries another cluster */
 #define LIMIT_HA_CHECK_MS 2000u        /* interval between health checks */
-#define LIMIT_HA_RETRY_MS 30000u       /* pause after a failed automatic synchronization */
+#define LIMIT_HA_RETRY_MS 30000u       /* pause after a failed synchronization or long check */
 #define LIMIT_HA_REFUSED_MS 600000u    /* pause before retrying a refused repair */
 #define LIMIT_HA_SUPERVISED_MS 10000u  /* supervisor silence after which calls run the checks */
 #define LIMIT_HA_COMPARE_MS 1000u      /* timeout of each request in a routine comparison */

@@ -192,11 +192,29 @@ static void check_before_refusing(struct ha_group *g, const struct virtual_call 
     }
 }
 
+/* Only the serving member checks a claim, so concurrent callers must all choose the same one. A
+ * member that missed a routine check may only be slow, and gets a longer one first. */
+static void recall_slow_members(struct ha_group *g)
+{
+    const unsigned down = g->all & ~ha_reachable(g);
+    if (down == 0 || client_now_ms() < g->recall_at_ms) {
+        return;
+    }
+    (void)ha_check(g, down, LIMIT_CONNECT_MS, HA_PROBE);
+    if ((down & ~ha_reachable(g)) != 0) {
+        g->recall_at_ms = client_now_ms() + LIMIT_HA_RETRY_MS;
+    }
+}
+
 enum err ha_serve(struct ha_group *g, const struct virtual_call *call, struct ha_member **by)
 {
+    const bool claims = call->claim != NULL;
     bool again = false;
+    if (claims) {
+        recall_slow_members(g);
+    }
     check_before_refusing(g, call);
-    enum err e = one_round(g, call, LIMIT_HA_SILENCE_MS, by, &again);
+    enum err e = one_round(g, call, claims ? LIMIT_CALL_MS : LIMIT_HA_SILENCE_MS, by, &again);
     uint64_t until_ms = 0;
     if (again && !call->optional) {
         until_ms = client_now_ms() + g->root->call_ms;

@@ -82,7 +82,7 @@ struct ha_group {
     void (*on_warning)(void *report_arg, const char *member, const char *text);
     _Atomic unsigned role, turn;
     _Atomic bool reads_file; /* the login's source is SOURCE_FILE */
-    _Atomic uint64_t check_at_ms, sync_at_ms;
+    _Atomic uint64_t check_at_ms, sync_at_ms, recall_at_ms;
     /* From the last comparison: */
     _Atomic unsigned stale, avoided; /* the members in any row's `behind` and `avoid` */
     _Atomic unsigned verified;       /* members that may serve despite a marker */
