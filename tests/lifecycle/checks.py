@@ -55,6 +55,7 @@ def check_site(w, token):
 
 
 def check_gateway(w):
+    time.sleep(max(0.0, w.gateway_current_at - time.monotonic()))
     w.gateway.connection.close()  # the gateway may have closed the idle connection
     w.gateway.request(f"transit/encrypt/{ANCHOR}", {"plaintext": ENCODED})
     compare(w.versions + w.credentials, w.state.versions | w.state.credentials, lambda thing: thing.works_at_gateway(w.gateway))

@@ -10,7 +10,7 @@ import re
 import time
 from collections import namedtuple
 
-from checks import check_all, check_anchor, check_applications, compare
+from checks import check_all, check_anchor, check_applications, check_gateway, compare
 from commands import BASE, RECOVERY_SECONDS, STALE_SECONDS, Failure, eventually, fields, new_password, require, run
 from member import SO, Member
 from model import AesVersion, EcVersion, GatewayToken, SecretId
@@ -20,6 +20,7 @@ from world import ANCHOR, DOMAIN, FIRST_HOST, FIXED_PIN, GROUP
 
 MAX_MEMBERS = 5
 MAX_MISSED_ROTATIONS = 4
+GATEWAY_CACHE_SECONDS = 2  # docs/reference/transit-api.md promises this time for a change to a key
 TICKET_SWITCH_SECONDS = 7  # cores use the next ticket key five seconds after a CA rotation starts
 Event = namedtuple("Event", "apply weight possible targets")
 EVENTS = {}
@@ -377,7 +378,9 @@ def restorable_names(w):
 
 
 def restore_versions(w, option, versions):
+    check_gateway(w)  # so that it has cached the minimum versions, which the restore lowers
     restore(w, f"--keyring demo {option} --pin-file {w.state.krco}")
+    w.gateway_current_at = time.monotonic() + GATEWAY_CACHE_SECONDS
     w.state.versions |= versions
     w.pkcs11.forget_handles()
     w.stc.forget_handles()

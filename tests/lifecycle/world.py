@@ -35,6 +35,7 @@ class World:
         self.online_clients = ["operator", "pkcs11", "stc", "ha", "writer", "reader", "client"]  # the last is the gateway's
         self.site = self.observer = None
         self.paused = {}  # for each keyring that the current procedure interrupts, the reason
+        self.gateway_current_at = 0.0  # the monotonic time from which the gateway must have the last restored key
         self.state = State(new_password("po"), new_password("co"), new_password("krco"))
         self.backup_file = self.backup_state = None
         # Everything that was ever made, whether or not it should still work.
