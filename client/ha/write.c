@@ -4,7 +4,9 @@
 
 #include "client/ha/group.h"
 #include "client/base/limits.h"
+#include "client/link/call.h"
 #include "client/ringkeep_blobs.h"
+#include "client/transfer.h"
 
 struct write {
     struct ha_group *group;
@@ -14,6 +16,7 @@ struct write {
     struct buf blob[LIMIT_OBJECTS_PER_COMMAND]; /* virtual blobs of session objects */
     unsigned done;
     bool has_tombstone; /* some member has stored the tombstone */
+    bool source_down;   /* the first member failed before the others had their copies */
 };
 
 static void write_drop(struct write *w)
@@ -89,8 +92,15 @@ static enum err repeat_at(struct write *w, struct ha_member *m)
             TRY(ha_tombstone_guard(m, o->object_id));
         }
     }
-    ringkeep_object_cb keep = w->call.token ? NULL : ha_objects_keep;
-    TRY((enum err)ringkeep_clone(&from, &to, keys, n, keep, &copies));
+    struct client_cloning how = { .cb = w->call.token ? NULL : ha_objects_keep, .arg = &copies };
+    enum err e = client_clone(&from, &to, keys, n, &how);
+    if (how.source_failed && client_call_is_retryable(e) && w->call.token &&
+        !ha_is_staging(w->group)) {
+        GROUP_TIMEOUT(0); /* only the source has the object, so wait for its return */
+        e = client_clone(&from, &to, keys, n, &how);
+    }
+    w->source_down = how.source_failed && ha_failed(w->group, w->first, e);
+    TRY(e);
     return finish_at(w, m, &copies);
 }
 
@@ -107,7 +117,7 @@ static enum err replicate(struct write *w, char text[LIMIT_ERROR_TEXT])
         if (m != w->first && w->call.token) {
             (void)ha_check(g, m->bit, probe_ms, HA_PROBE);
         }
-        if (m != w->first && m->error != 0) {
+        if (m != w->first && (m->error != 0 || w->source_down)) {
             continue;
         }
         GROUP_TIMEOUT(w->call.token ? LIMIT_CALL_MS : LIMIT_CONNECT_MS);
@@ -117,7 +127,11 @@ static enum err replicate(struct write *w, char text[LIMIT_ERROR_TEXT])
         } else {
             e = repeat_at(w, m);
         }
-        if (e != ERR_OK && !ha_failed(g, m, e)) {
+        if (e != ERR_OK && w->source_down) {
+            (void)snprintf(text, LIMIT_ERROR_TEXT,
+                           "%s failed after the write, before %s had a copy", w->first->name,
+                           m->name);
+        } else if (e != ERR_OK && !ha_failed(g, m, e)) {
             refusal = ha_blame(m, e, "");
             client_debug("%s", client_text_get());
             (void)snprintf(text, LIMIT_ERROR_TEXT, "%s", client_text_get());
@@ -143,7 +157,7 @@ static bool mark_missed(struct write *w)
     bool marked = false;
     ha_missed_add(w->group, w->group->all & ~w->done);
     HA_EACH (w->group, m) {
-        if ((w->done & m->bit) != 0 &&
+        if ((w->done & m->bit) != 0 && !(m == w->first && w->source_down) &&
             ha_markers_put(w->group, m, w->group->all & ~w->done) == ERR_OK) {
             marked = true;
         }
@@ -173,7 +187,7 @@ static enum err replicate_stored(struct write *w)
         TRY(e);
         return ERR_UNKNOWN_OUTCOME;
     }
-    if (marked && e == ERR_OK) {
+    if (marked && e == ERR_OK && !w->source_down) {
         return ERR_OK;
     }
     client_text_set("%s; the members differ: run ringkeep hagroup synchronize", text);

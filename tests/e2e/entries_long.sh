@@ -36,6 +36,17 @@ creates_at_slow_cluster() { # after the logins, pauses the first cluster at each
 }
 t "a replica does not pass over a slow first cluster, where another may create the key" creates_at_slow_cluster
 t "both clusters have that key once" both has slow 'secret key'
+creates_despite_crash() { # kills the first cluster's daemon between the key's generation and its copying
+    local line daemon other
+    daemon=$(daemon_pid m1) other=$(second daemon_pid m1)
+    { RINGKEEP_DEBUG=1 grouped key create demo-ha --label crash --type aes:256 2>&1; echo "exit $?"; } | while read -r line; do
+        if [[ $line == *' GENERATE at '* ]]; then kill -STOP "$other" && kill -KILL "$daemon"; kill -CONT "$other"; fi
+        echo "$line"
+    done >requests
+    cat requests && grep -x 'exit 0' requests && ! grep 'demo@1: ' requests
+}
+t "a creation outlasts a crash of the cluster that generated the key" creates_despite_crash
+t "both clusters have that key at once" both has crash 'secret key'
 t "an entry is imported through the group" grouped key import demo-ha web.pem
 cp middle.crt outdated.crt && issue middle 50 root && issue web 40 middle && cat web.crt middle.crt >chain.pem
 t "its chain is replaced through the group" grouped cert import demo-ha chain.pem --label web --replace
