@@ -14,7 +14,7 @@ t "a gateway starts" both_up gateway $((8200 + BASE)) {export_keys,export_privat
 serve() { sed -i "s/^keyring *=.*/keyring = $1/" gateway/gateway.conf && gateway_stop gateway && gateway_start gateway; }
 t "it serves the first keyring" serve one
 export STORED=$BUILD/tests/standalone/stored_client
-for part in states rekey replaced records values secrets copies; do KEYRING=one rules kmip_guard $part gateway gateway; done
+for part in states rekey replaced records values secrets copies; do KEYRING=one foreign rules kmip_guard $part gateway gateway; done
 
 add() { "$BUILD/ringkeep" app add "$1" --transit --gateway gateway/gateway.conf "${@:2}"; }
 api() { curl -sS -m 30 --fail-with-body --cacert gateway/ca.crt -H "@$1/header" -d "$3" "https://127.0.0.1:$((8200 + BASE))/v1/transit/$2/$1"; }
