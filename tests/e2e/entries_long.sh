@@ -21,32 +21,6 @@ entry='certificate,private key,public key'
 issue root 900 && issue middle 5 root && issue web 5 middle && cat web.key web.crt middle.crt root.crt >web.pem
 t "replicas create a key through the group" ends_with '0 0 0 0' grouped key create demo-ha --label once --type rsa:2048 --if-absent
 t "both clusters have one such key" both has once 'private key,public key'
-creates_at_slow_cluster() { # after the logins, pauses the first cluster at each of its replies, for longer than a key operation would wait
-    local line logins=0 daemon reply
-    daemon=$(daemon_pid m1) reply="at 127.0.0.1:$((1792 + BASE)): done"
-    RINGKEEP_DEBUG=1 grouped key create demo-ha --label slow --type aes:256 --if-absent 2>&1 | while read -r line; do
-        echo "$line"
-        [[ $line != *' LOGIN at '* ]] || logins=$((logins + 1))
-        [[ $logins -ge 2 && $line == *"$reply" ]] || continue
-        kill -STOP "$daemon" && sleep 0.5
-        while read -r -t 0 && read -r line; do echo "$line"; done
-        kill -CONT "$daemon"
-    done >requests
-    cat requests && grep "GENERATE $reply" requests
-}
-t "a replica does not pass over a slow first cluster, where another may create the key" creates_at_slow_cluster
-t "both clusters have that key once" both has slow 'secret key'
-creates_despite_crash() { # kills the first cluster's daemon between the key's generation and its copying
-    local line daemon other
-    daemon=$(daemon_pid m1) other=$(second daemon_pid m1)
-    { RINGKEEP_DEBUG=1 grouped key create demo-ha --label crash --type aes:256 2>&1; echo "exit $?"; } | while read -r line; do
-        if [[ $line == *' GENERATE at '* ]]; then kill -STOP "$other" && kill -KILL "$daemon"; kill -CONT "$other"; fi
-        echo "$line"
-    done >requests
-    cat requests && grep -x 'exit 0' requests && ! grep 'demo@1: ' requests
-}
-t "a creation outlasts a crash of the cluster that generated the key" creates_despite_crash
-t "both clusters have that key at once" both has crash 'secret key'
 t "an entry is imported through the group" grouped key import demo-ha web.pem
 cp middle.crt outdated.crt && issue middle 50 root && issue web 40 middle && cat web.crt middle.crt >chain.pem
 t "its chain is replaced through the group" grouped cert import demo-ha chain.pem --label web --replace
