@@ -151,25 +151,6 @@ static enum err run(struct round *x)
     return e;
 }
 
-enum err client_clone(const struct ringkeep_keyring *from,
-                      const struct ringkeep_keyring *to,
-                      const struct ringkeep_key *objects,
-                      size_t count,
-                      struct client_cloning *how)
-{
-    ROUND_SCOPED x = { .from = *from, .to = *to, .objects = objects, .count = count };
-    ringkeep_object_cb cb = how->cb;
-    how->source_failed = false;
-    REQUIRE(objects != NULL || count == 0, ERR_USAGE);
-    for (; x.count > 0; x.objects += x.sent, x.count -= x.sent) {
-        const enum err e = run(&x);
-        how->source_failed = e != ERR_OK && e == x.source_error;
-        TRY(e);
-        TRY(client_transfer_deliver(&x.target, x.sent, &cb, how->arg));
-    }
-    return ERR_OK;
-}
-
 int ringkeep_clone(const struct ringkeep_keyring *from,
                    const struct ringkeep_keyring *to,
                    const struct ringkeep_key *objects,
@@ -177,8 +158,15 @@ int ringkeep_clone(const struct ringkeep_keyring *from,
                    ringkeep_object_cb cb,
                    void *arg)
 {
-    struct client_cloning how = { .cb = cb, .arg = arg };
-    return (int)client_clone(from, to, objects, count, &how);
+    ROUND_SCOPED x = { .from = *from, .to = *to, .objects = objects, .count = count };
+    if (objects == NULL && count > 0) {
+        return ERR_USAGE;
+    }
+    for (; x.count > 0; x.objects += x.sent, x.count -= x.sent) {
+        TRY(run(&x));
+        TRY(client_transfer_deliver(&x.target, x.sent, &cb, arg));
+    }
+    return ERR_OK;
 }
 
 enum err client_clone_planned(const struct ringkeep_keyring *from,

@@ -68,16 +68,6 @@ enum err client_insert(struct ringkeep_client *c,
                        const uint8_t keyring_id[ID_SIZE],
                        const struct ringkeep_insertion *with,
                        const struct client_unpacking *how) MUST_USE;
-struct client_cloning {
-    ringkeep_object_cb cb;
-    void *arg;
-    bool source_failed; /* set by the call: the error is the source's, and not the target's */
-};
-enum err client_clone(const struct ringkeep_keyring *from,
-                      const struct ringkeep_keyring *to,
-                      const struct ringkeep_key *objects,
-                      size_t count,
-                      struct client_cloning *how) MUST_USE;
 /* Like ringkeep_clone for stored objects, but merges no sealed states. If there are `choices`, one
  * for each object, they give each copy its new name and its minimum state. */
 enum err client_clone_planned(const struct ringkeep_keyring *from,

@@ -142,9 +142,14 @@ void ha_group_close(struct ha_group *g, void (*end)(struct ringkeep_client *c));
 /* -- member.c -- */
 /* If e means that the member cannot serve now, records that and returns true. */
 bool ha_failed(struct ha_group *g, struct ha_member *m, enum err e);
+/* A step for m may also read from other members. Returns the one whose outage has just ended that
+ * step with e, or else m. */
+struct ha_member *ha_failure_origin(struct ha_group *g, struct ha_member *m, enum err e);
+/* Applies ha_failed to the origin of a failure, which may be the source of the copy. */
+bool ha_copy_failed(struct ha_group *g, struct ha_member *target, enum err e);
 /* Adds the member's name and a remark to the thread's error text. Returns e. */
 enum err ha_blame(const struct ha_member *m, enum err e, const char *remark);
-/* Applies ha_failed and ha_blame to an error, and returns e. */
+/* Applies ha_failed and ha_blame to the origin of an error, and returns e. */
 enum err ha_result(struct ha_group *g, struct ha_member *m, enum err e) MUST_USE;
 /* Both read the member's policies within `ms`, and return ERR_REFUSED for a strict keyring. */
 enum err ha_policies(const struct ha_member *m,

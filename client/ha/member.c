@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "client/ha/group.h"
+#include "client/link/call.h"
 #include "client/login.h"
 #include "proto/policy.h"
 
@@ -16,7 +17,7 @@ static bool lost_login(const struct ha_group *g, const struct ha_member *m, enum
     return g->role != 0 && !client_login_status(m->client, m->id).has_ticket;
 }
 
-bool ha_failed(struct ha_group *g, struct ha_member *m, enum err e)
+static bool is_outage(const struct ha_group *g, const struct ha_member *m, enum err e)
 {
     /* These results concern only one request, and do not mean that the member is down. */
     static const enum err healthy[] = {
@@ -28,7 +29,22 @@ bool ha_failed(struct ha_group *g, struct ha_member *m, enum err e)
             return false;
         }
     }
-    if (!client_call_is_retryable(e) && e != ERR_UNKNOWN_OUTCOME && !lost_login(g, m, e)) {
+    return client_call_is_retryable(e) || e == ERR_UNKNOWN_OUTCOME || lost_login(g, m, e);
+}
+
+struct ha_member *ha_failure_origin(struct ha_group *g, struct ha_member *m, enum err e)
+{
+    HA_EACH (g, other) {
+        if (client_call_failed_last(other->client, e) && is_outage(g, other, e)) {
+            return other;
+        }
+    }
+    return m;
+}
+
+bool ha_failed(struct ha_group *g, struct ha_member *m, enum err e)
+{
+    if (!is_outage(g, m, e)) {
         return false;
     }
     client_debug("HA group %s: %s: %s", g->definition->label, m->name, err_text(e));
@@ -48,11 +64,17 @@ enum err ha_blame(const struct ha_member *m, enum err e, const char *remark)
 
 enum err ha_result(struct ha_group *g, struct ha_member *m, enum err e)
 {
-    (void)ha_failed(g, m, e);
     if (e == ERR_OK) {
         return e;
     }
-    return ha_blame(m, e, "");
+    struct ha_member *origin = ha_failure_origin(g, m, e);
+    (void)ha_failed(g, origin, e);
+    return ha_blame(origin, e, "");
+}
+
+bool ha_copy_failed(struct ha_group *g, struct ha_member *target, enum err e)
+{
+    return ha_failed(g, ha_failure_origin(g, target, e), e);
 }
 
 enum err ha_policies(const struct ha_member *m, uint64_t ms, struct ringkeep_policies *out)

@@ -280,11 +280,15 @@ static enum err put(struct access *a)
         for (unsigned i = 0; i < COPY_ATTEMPTS && e == ERR_CONFLICT; i++) {
             e = copy_once(a, m);
         }
+        struct ha_member *origin = ha_failure_origin(g, m, e);
         if (e == ERR_OK) {
             done |= m->bit;
-        } else if (!ha_failed(g, m, e)) {
-            (void)ha_blame(m, e, "; the members differ: run ringkeep hagroup synchronize");
+        } else if (!ha_failed(g, origin, e) || origin != m) {
+            (void)ha_blame(origin, e, "; the members differ: run ringkeep hagroup synchronize");
             text = client_text_save();
+        }
+        if (origin != m) {
+            break; /* the others have no source either */
         }
     }
     a->record.revision = ha_revision_of(a->primary, a->record.revision);

@@ -43,7 +43,7 @@ enum err ha_refuse_object(struct ha_sync *s,
                           enum err e)
 {
     BUF_SCOPED attributes = { 0 };
-    if (e == ERR_OK || ha_failed(s->group, m, e)) {
+    if (e == ERR_OK || ha_copy_failed(s->group, m, e)) {
         return ha_result(s->group, m, e);
     }
     const struct client_text text = client_text_save();
@@ -58,7 +58,7 @@ enum err ha_refuse_key(struct ha_sync *s, struct ha_member *m, const char *name,
 {
     BUF_SCOPED attributes = { 0 };
     uint8_t id[ID_SIZE] = { 0 };
-    if (e == ERR_OK || ha_failed(s->group, m, e)) {
+    if (e == ERR_OK || ha_copy_failed(s->group, m, e)) {
         return ha_result(s->group, m, e);
     }
     if (name != NULL) {

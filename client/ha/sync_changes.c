@@ -280,7 +280,7 @@ static enum err apply_change(struct missed_change *x)
     if (e == ERR_OK) {
         *x->sync->report = x->tally;
     }
-    for (size_t i = 0; i < ha_row_count(&x->rows) && !ha_failed(x->sync->group, m, e); i++) {
+    for (size_t i = 0; i < ha_row_count(&x->rows) && !ha_copy_failed(x->sync->group, m, e); i++) {
         const struct ha_difference *r = ha_baseline_find(&x->sync->found, ha_rows(&x->rows)[i].id);
         if (e == ERR_OK && (r->flags & HA_DESTROYED) == 0) { /* a tombstone is yet to be copied */
             settle_row(x, i);
@@ -310,7 +310,7 @@ enum err ha_sync_changes(struct ha_sync *s, struct ha_member *m)
         }
         if (ha_row_count(&x.rows) > 1) {
             e = apply_change(&x);
-            REQUIRE(!ha_failed(s->group, m, e), ha_blame(m, e, ""));
+            REQUIRE(!ha_copy_failed(s->group, m, e), ha_result(s->group, m, e));
         }
     }
     return ERR_OK;

@@ -153,7 +153,7 @@ static enum err clone_missing(struct filling *f)
         if (e == ERR_OK) {
             f->sync->report->copied += f->objects;
             limit = MIN(2 * limit, max);
-        } else if (f->keys > 1 && !ha_failed(f->sync->group, f->target, e)) {
+        } else if (f->keys > 1 && !ha_copy_failed(f->sync->group, f->target, e)) {
             limit = MIN(limit, f->objects) / 2;
             max = e == ERR_TOO_LARGE ? limit : max;
             continue;

@@ -6,7 +6,6 @@
 #include "client/base/limits.h"
 #include "client/link/call.h"
 #include "client/ringkeep_blobs.h"
-#include "client/transfer.h"
 
 struct write {
     struct ha_group *group;
@@ -92,14 +91,15 @@ static enum err repeat_at(struct write *w, struct ha_member *m)
             TRY(ha_tombstone_guard(m, o->object_id));
         }
     }
-    struct client_cloning how = { .cb = w->call.token ? NULL : ha_objects_keep, .arg = &copies };
-    enum err e = client_clone(&from, &to, keys, n, &how);
-    if (how.source_failed && client_call_is_retryable(e) && w->call.token &&
-        !ha_is_staging(w->group)) {
+    ringkeep_object_cb keep = w->call.token ? NULL : ha_objects_keep;
+    enum err e = (enum err)ringkeep_clone(&from, &to, keys, n, keep, &copies);
+    if (ha_failure_origin(w->group, m, e) == w->first && client_call_is_retryable(e) &&
+        w->call.token && !ha_is_staging(w->group)) {
         GROUP_TIMEOUT(0); /* only the source has the object, so wait for its return */
-        e = client_clone(&from, &to, keys, n, &how);
+        e = (enum err)ringkeep_clone(&from, &to, keys, n, keep, &copies);
     }
-    w->source_down = how.source_failed && ha_failed(w->group, w->first, e);
+    w->source_down =
+        ha_failure_origin(w->group, m, e) == w->first && ha_failed(w->group, w->first, e);
     TRY(e);
     return finish_at(w, m, &copies);
 }

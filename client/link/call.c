@@ -20,6 +20,10 @@
 #define REPLY_SHARE 32u /* a write keeps this fraction of its timeout for the last reply */
 
 static _Thread_local uint64_t group_timeout_ms;
+static _Thread_local struct {
+    const struct ringkeep_client *client; /* only compared, because it may have been closed */
+    enum err error;
+} last_failure;
 
 uint64_t client_set_group_timeout(uint64_t ms)
 {
@@ -570,7 +574,16 @@ enum err client_call_run(struct ringkeep_client *c, struct client_request *r)
         message_drop(&r->arena);
         e = run_once(c, r);
     }
+    if (e != ERR_OK) {
+        last_failure.client = c;
+        last_failure.error = e;
+    }
     return client_staging_note(r, e);
+}
+
+bool client_call_failed_last(const struct ringkeep_client *c, enum err e)
+{
+    return last_failure.client == c && last_failure.error == e;
 }
 
 enum err client_call_run_discard(struct ringkeep_client *c, struct client_request *r)

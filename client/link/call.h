@@ -119,6 +119,8 @@ struct client_call {
 /* -- blocking calls, without the client's lock -- */
 /* Runs a request with retries and failover, and blocks until it has ended. */
 enum err client_call_run(struct ringkeep_client *c, struct client_request *r) MUST_USE;
+/* Whether the last request of this thread that failed went to c, and failed with e. */
+bool client_call_failed_last(const struct ringkeep_client *c, enum err e);
 /* Like client_call_run, but drops the reply and returns only the error. */
 enum err client_call_run_discard(struct ringkeep_client *c, struct client_request *r) MUST_USE;
 /* Sends another request to the current attempt's member, from an attempt or prepare callback. */

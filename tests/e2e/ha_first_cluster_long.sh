@@ -1,13 +1,17 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Creates keys through an HA group whose first cluster is slow, or crashes. Each cluster is one member, so that a signal
-# affects all of it.
+# Creates and copies keys through an HA group whose first cluster is slow, or crashes. Each cluster is one member, so that a
+# signal affects all of it.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/ha.sh
 . "$here/tests/lib/ha.sh"
 # shellcheck source=tests/lib/entries.sh
 . "$here/tests/lib/entries.sh"
+# shellcheck source=tests/lib/stopper.sh
+. "$here/tests/lib/stopper.sh"
+# shellcheck source=tests/lib/stepping.sh
+. "$here/tests/lib/stepping.sh"
 trap 'ha_end; e2e_end' EXIT
 MEMBERS=1 t "two clusters start" two_clusters
 t "the HA group is created" make_group
@@ -40,4 +44,56 @@ creates_despite_crash() { # kills the first cluster's daemon between the key's g
 }
 t "a creation outlasts a crash of the cluster that generated the key" creates_despite_crash
 t "both clusters have that key at once" both has crash 'secret key'
+
+# One outage serves all cases: each command runs once for each of its writes, and is stopped before that write.
+MAX_WRITES=60
+runs=()
+stopped_or_done() { is_stopped || [ ! -e "/proc/$stepped" ]; }
+stop_before_each_write() { # CASE PREPARATION ARGUMENT...: the preparation gets the run's name, which also replaces {}
+    local n name arguments=("${@:3}")
+    for ((n = 1; n <= MAX_WRITES; n++)); do
+        name=$1-$n
+        # Each run has its own client directory, because a hagroup command locks it.
+        cp -a client "$name" && ln -s ../stopper.so "$name" && "$2" "$name" >/dev/null || return
+        DIR=$DIR/$name step_begin "$n" "$BUILD/ringkeep" --config "$name/group.conf" --pin-file "$HA_PIN" "${arguments[@]//\{\}/$name}"
+        DIR=$DIR/$name wait_ok 30 "write $n" stopped_or_done || return
+        if [ ! -e "/proc/$stepped" ]; then
+            wait "$stepped" && [ "$n" -gt 1 ] && return
+            break
+        fi
+        runs+=("$name") ha_pids+=("$stepped")
+    done
+    cat "$name/stepped.log"
+    return 1
+}
+shared_key() { grouped key create demo-ha "$1"; }
+first_named_key() { ring key create "$1"; }
+first_object() { ring key create --label "$1" --type aes:256; }
+build_stopper &&
+    stop_before_each_write created true key create demo-ha --label {} --type aes:256 &&
+    stop_before_each_write configured shared_key key config demo-ha {} --rotate-every 90d &&
+    stop_before_each_write missed-key first_named_key hagroup synchronize demo-ha &&
+    stop_before_each_write missed-object first_object hagroup synchronize demo-ha
+t "each command is stopped before each of its writes" is $? 0
+t "the first cluster goes down" kill_cluster
+kill -CONT "${ha_pids[@]}"
+for i in "${!runs[@]}"; do
+    wait "${ha_pids[i]}"
+    echo "${runs[i]} exit $?: $(paste -sd' ' "${runs[i]}/stepped.log")"
+done >results
+ha_pids=()
+
+copied_if_succeeded() {
+    local name
+    while read -r name _; do second has "$name" 'secret key' || return; done < <(grep '^created-.* exit 0' results)
+}
+same_objects() { diff <(objects | jq .label | sort) <(second objects | jq .label | sort); }
+t "a creation without a copy reports an unknown outcome" grep '^created-.* exit 3: .*unknown; demo@0 failed after the write' results
+t "a creation that succeeds has its copy" copied_if_succeeded
+t "a change of settings names the cluster that failed" grep '^configured-.* exit 3: .*group member demo@0: ' results
+t "a synchronization names the source that failed" grep '^missed-.* exit 3: .*group member demo@0: .*source keyring' results
+t "no command blames the healthy cluster" no_match 'member demo@1' results
+MEMBERS=1 t "the first cluster returns" start_cluster
+t "the group is synchronized" grouped hagroup synchronize demo-ha
+t "both clusters have the same objects" same_objects
 e2e_finish
