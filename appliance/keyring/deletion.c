@@ -98,6 +98,16 @@ static enum err find_soft_deleted(const struct admin_request *r,
     return ERR_OK;
 }
 
+bool admin_deletion_is_pending(const struct admin_request *r, const struct store_view *view)
+{
+    struct deletion d = { .days = 0 };
+    if (admin_find_is_keyring(view, admin_argument(r, "keyring"), d.keyring_id)) {
+        return false;
+    }
+    const enum err e = find_soft_deleted(r, view, &d);
+    return e == ERR_OK || e == ERR_USAGE;
+}
+
 #define SEVERAL                                                                                    \
     "several deleted keyrings have this label: give the id instead (ringkeep keyring "             \
     "list)"

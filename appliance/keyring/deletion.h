@@ -11,6 +11,8 @@
 const char *admin_deletion_left(const struct admin_request *r,
                                 uint64_t until_s,
                                 char out[DELETION_LEFT]);
+/* Whether the argument `keyring` names no live keyring, but one that is in its grace period. */
+bool admin_deletion_is_pending(const struct admin_request *r, const struct store_view *view);
 /* Adds the names of soft-deleted keyrings, if any, and their remaining grace periods to
  * `status`. */
 void admin_deletion_status(struct admin_request *r);

@@ -7,6 +7,7 @@
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "appliance/command/preview.h"
+#include "appliance/keyring/deletion.h"
 #include "appliance/keyring/keyring.h"
 #include "appliance/command/record_edit.h"
 #include "base/parse.h"
@@ -75,7 +76,16 @@ static struct partition *begin(struct admin_request *r)
 static bool find(struct admin_request *r, uint8_t id[ID_SIZE], Ringkeep__KeyringRow **row)
 {
     STORE_VIEW_SCOPED *view = NULL;
-    if (!admin_view(r, &view, NULL) || !admin_find_keyring(r, view, id)) {
+    if (!admin_view(r, &view, NULL)) {
+        return false;
+    }
+    if (admin_deletion_is_pending(r, view)) {
+        admin_fail(r, ERR_NOTFOUND,
+                   "no such keyring, but a deleted one still has its keys: 'ringkeep keyring "
+                   "undelete' recovers it, and 'ringkeep keyring delete' destroys it");
+        return false;
+    }
+    if (!admin_find_keyring(r, view, id)) {
         return false;
     }
     enum err e = query_keyring(view, id, row);
