@@ -8,6 +8,7 @@
 #include "client/base/key_id.h"
 #include "client/cli/key/generate.h"
 #include "client/cli/key/match.h"
+#include "client/cli/key/reach.h"
 #include "client/cli/key/recording.h"
 #include "client/cli/key/template.h"
 #include "client/cli/key/type.h"
@@ -17,7 +18,7 @@
 struct label_check {
     struct cli *s;
     struct bytes wanted; /* the template with the requested type and size */
-    bool usable;         /* a private or secret key with the label matches --type and --id */
+    unsigned usable;     /* the private or secret keys with the label that match --type and --id */
     const struct entry_store *store;
 };
 
@@ -48,7 +49,9 @@ static bool agrees(const struct label_check *x, const struct ringkeep_object *o)
 static bool note_object(void *arg, const struct ringkeep_object *o)
 {
     struct label_check *x = arg;
-    x->usable = x->usable || (is_key(o) && class_of(o) != CKO_PUBLIC_KEY && agrees(x, o));
+    if (is_key(o) && class_of(o) != CKO_PUBLIC_KEY && agrees(x, o)) {
+        x->usable++;
+    }
     return true;
 }
 
@@ -92,18 +95,26 @@ enum err key_generate(struct cli *s, struct key_generation *g)
     enum err e = entry_generate(&store, &params, s->options.if_absent);
     if (e == ERR_EXISTS && s->options.if_absent) {
         e = each_with_label(c, id, note_object, &x);
-        REQUIRE(e != ERR_OK || x.usable,
+        REQUIRE(e != ERR_OK || x.usable > 0,
                 cli_error(s, ERR_EXISTS,
                           "%s: key '%s' exists with a different type, size or CKA_ID; see "
                           "'ringkeep key list %s', or choose another label",
                           s->command->name, s->options.label,
                           SHELL_WORD(s->argument[0], "KEYRING")));
     }
-    g->reused = e == ERR_OK && x.usable;
+    g->reused = e == ERR_OK && x.usable > 0;
     if (g->reused) {
         e = each_with_label(c, id, list_object, &x);
     }
     REQUIRE(e == ERR_OK, client_use_fail(s, e, s->command->name));
+    if (x.usable > 1) {
+        screen_printf(s->err,
+                      "ringkeep: warning: %u keys have the label '%s'; select them by object id\n",
+                      x.usable, s->options.label);
+    }
+    if (!g->reused && s->options.if_absent) {
+        key_reach_of_absence(s, &(struct record_store){ c, id });
+    }
     if (!g->reused) {
         key_template_warn_unwrappable(s, c, id, public.size > 0 ? CKO_PRIVATE_KEY : CKO_SECRET_KEY);
     }
