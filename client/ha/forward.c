@@ -118,6 +118,14 @@ static bool is_gone(struct ha_group *g, const struct ha_member *m, const struct 
             (is_stored(call->other) && ha_tombstone_find(g, m, call->other->object_id) == ERR_OK));
 }
 
+/* Adds to the text of an outage why a reachable member has not taken over. */
+static void explain_unused(const struct ha_member *m)
+{
+    const struct client_text outage = client_text_save();
+    client_text_set("%s%s%s is behind, and cannot take over until the group is synchronized",
+                    outage.text, outage.text[0] != '\0' ? "; " : "", m->name);
+}
+
 /* Tries each member once. Sets *again if a timeout or transient error justifies another round. */
 static enum err one_round(struct ha_group *g,
                           const struct virtual_call *call,
@@ -166,6 +174,7 @@ static enum err one_round(struct ha_group *g,
     if (e == ERR_LOGIN_REQUIRED && outage != ERR_OK) {
         e = outage;
     }
+    const struct ha_member *unused = ha_next(g, ha_reachable(g) & ha_behind(g) & ~skip, NULL);
     if (skip == 0) {
         client_text_set("every member of the group is strict or behind; see ringkeep hagroup list");
     } else if ((g->all & ~excluded) == 0 && g->unguarded == 0 && answer == ERR_OK) {
@@ -176,6 +185,8 @@ static enum err one_round(struct ha_group *g,
         if (err_class_of(e) == ERR_CLASS_LOGIN && !ha_login_status(g).refused) {
             e = ERR_UNREACHABLE;
         }
+    } else if (unused != NULL && answer == ERR_OK && err_class_of(e) == ERR_CLASS_RETRY) {
+        explain_unused(unused);
     }
     *again = answer == ERR_OK ? transient : late;
     TRY(answer);

@@ -2,6 +2,7 @@
 /* Tracks which members of a group can serve, and chooses one. */
 #include <limits.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "client/ha/group.h"
 #include "client/link/call.h"
@@ -54,10 +55,15 @@ bool ha_failed(struct ha_group *g, struct ha_member *m, enum err e)
 
 enum err ha_blame(const struct ha_member *m, enum err e, const char *remark)
 {
-    char text[LIMIT_ERROR_TEXT];
+    char text[LIMIT_ERROR_TEXT], prefix[LIMIT_ERROR_TEXT];
     const bool states_cause = client_text_states_cause(e);
     (void)snprintf(text, sizeof text, "%s", client_text_get());
-    client_text_set("group member %s: %s%s%s%s", m->name, states_cause ? "" : err_text(e),
+    (void)snprintf(prefix, sizeof prefix, "group member %s: ", m->name);
+    if (strncmp(text, prefix, strlen(prefix)) == 0) { /* an inner step has named it already */
+        client_text_set("%s%s", text, remark);
+        return e;
+    }
+    client_text_set("%s%s%s%s%s", prefix, states_cause ? "" : err_text(e),
                     states_cause || text[0] == '\0' ? "" : "; ", text, remark);
     return e;
 }

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Records on a virtual slot, and thus named keys. The first member decides each compare-and-set,
  * and the others receive the result. A revision is a handle and the number of its member. */
+#include <stdio.h>
 #include <unistd.h>
 
+#include "base/shell_word.h"
 #include "client/ha/group.h"
 #include "client/ringkeep_blobs.h"
 #include "client/transaction.h"
@@ -284,7 +286,11 @@ static enum err put(struct access *a)
         if (e == ERR_OK) {
             done |= m->bit;
         } else if (!ha_failed(g, origin, e) || origin != m) {
-            (void)ha_blame(origin, e, "; the members differ: run ringkeep hagroup synchronize");
+            char advice[LIMIT_ERROR_TEXT];
+            (void)snprintf(advice, sizeof advice,
+                           "; the members differ: run ringkeep hagroup synchronize %s",
+                           SHELL_WORD(g->definition->label, "GROUP"));
+            (void)ha_blame(origin, e, advice);
             text = client_text_save();
         }
         if (origin != m) {

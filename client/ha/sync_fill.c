@@ -266,8 +266,8 @@ static void renew_all(struct filling *f, const struct inventory *destroyed)
         e = renew(f, destroyed, NULL);
     }
     const bool divides = e != ERR_OK && e != ERR_RELEASE;
-    for (size_t i = 0; divides && i < destroyed->count && !ha_failed(f->sync->group, f->target, e);
-         i++) {
+    for (size_t i = 0;
+         divides && i < destroyed->count && !ha_copy_failed(f->sync->group, f->target, e); i++) {
         if (is_renewed(&destroyed->item[i], NULL)) {
             e = renew(f, destroyed, destroyed->item[i].link);
         }

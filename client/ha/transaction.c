@@ -5,6 +5,7 @@
  *
  * The later commits depend on each member's barrier, a tombstone for the keyring's own id. An
  * undeletion renews it, so that the destruction which it undoes cannot arrive after it. */
+#include "base/shell_word.h"
 #include "client/ha/group.h"
 #include "client/transaction_attempt.h"
 
@@ -90,8 +91,8 @@ static enum err commit_others(struct ha_group *g,
         ha_missed_add(g, lacking | (g->all & ~present));
     }
     HA_EACH_OF (g, lacking, m) {
-        client_text_set("%s has the change, but %s does not; run ringkeep hagroup synchronize",
-                        first->name, m->name);
+        client_text_set("%s has the change, but %s does not; run ringkeep hagroup synchronize %s",
+                        first->name, m->name, SHELL_WORD(g->definition->label, "GROUP"));
         return ERR_UNKNOWN_OUTCOME;
     }
     if (g->stale != 0) {

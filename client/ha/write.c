@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Carries a write on a virtual slot to every reachable member. */
 #include <stdio.h>
+#include <unistd.h>
 
+#include "base/shell_word.h"
 #include "client/ha/group.h"
 #include "client/base/limits.h"
 #include "client/link/call.h"
 #include "client/ringkeep_blobs.h"
+
+#define POLL_MS 100u
 
 struct write {
     struct ha_group *group;
@@ -58,6 +62,18 @@ static bool can_repeat(struct write *w, const struct ha_member *m)
            (ha_avoid(w->group, call->key) & m->bit) == 0;
 }
 
+/* Returns whether the member answers again before the deadline. */
+static bool await_return(const struct ha_member *m, uint64_t until_ms)
+{
+    for (uint64_t now_ms = client_now_ms(); now_ms < until_ms; now_ms = client_now_ms()) {
+        if (!client_call_is_retryable(ha_ping(m, until_ms - now_ms))) {
+            return true;
+        }
+        (void)usleep(POLL_MS * 1000);
+    }
+    return false;
+}
+
 /* Only the KRCO can clone. Other roles create their session keys again, where that is possible. */
 static enum err repeat_at(struct write *w, struct ha_member *m)
 {
@@ -92,14 +108,16 @@ static enum err repeat_at(struct write *w, struct ha_member *m)
         }
     }
     ringkeep_object_cb keep = w->call.token ? NULL : ha_objects_keep;
+    const uint64_t until_ms = client_now_ms() + w->group->root->call_ms;
     enum err e = (enum err)ringkeep_clone(&from, &to, keys, n, keep, &copies);
-    if (ha_failure_origin(w->group, m, e) == w->first && client_call_is_retryable(e) &&
-        w->call.token && !ha_is_staging(w->group)) {
-        GROUP_TIMEOUT(0); /* only the source has the object, so wait for its return */
+    const struct ha_member *origin = ha_failure_origin(w->group, m, e);
+    /* Only the source has a new stored object, so it is worth waiting for. */
+    if (origin == w->first && client_call_is_retryable(e) && w->call.token &&
+        !ha_is_staging(w->group) && await_return(origin, until_ms)) {
         e = (enum err)ringkeep_clone(&from, &to, keys, n, keep, &copies);
+        origin = ha_failure_origin(w->group, m, e);
     }
-    w->source_down =
-        ha_failure_origin(w->group, m, e) == w->first && ha_failed(w->group, w->first, e);
+    w->source_down = origin == w->first && ha_failed(w->group, w->first, e);
     TRY(e);
     return finish_at(w, m, &copies);
 }
@@ -190,7 +208,8 @@ static enum err replicate_stored(struct write *w)
     if (marked && e == ERR_OK && !w->source_down) {
         return ERR_OK;
     }
-    client_text_set("%s; the members differ: run ringkeep hagroup synchronize", text);
+    client_text_set("%s; the members differ: run ringkeep hagroup synchronize %s", text,
+                    SHELL_WORD(w->group->definition->label, "GROUP"));
     TRY(e);
     return ERR_UNKNOWN_OUTCOME;
 }

@@ -70,11 +70,12 @@ shared_key() { grouped key create demo-ha "$1"; }
 first_named_key() { ring key create "$1"; }
 first_object() { ring key create --label "$1" --type aes:256; }
 build_stopper &&
-    stop_before_each_write created true key create demo-ha --label {} --type aes:256 &&
     stop_before_each_write configured shared_key key config demo-ha {} --rotate-every 90d &&
     stop_before_each_write missed-key first_named_key hagroup synchronize demo-ha &&
-    stop_before_each_write missed-object first_object hagroup synchronize demo-ha
+    stop_before_each_write missed-object first_object hagroup synchronize demo-ha &&
+    stop_before_each_write created true key create demo-ha --label {} --type aes:256
 t "each command is stopped before each of its writes" is $? 0
+t "only the first cluster gets another key" first_object unseen
 t "the first cluster goes down" kill_cluster
 kill -CONT "${ha_pids[@]}"
 for i in "${!runs[@]}"; do
@@ -88,12 +89,38 @@ copied_if_succeeded() {
     while read -r name _; do second has "$name" 'secret key' || return; done < <(grep '^created-.* exit 0' results)
 }
 same_objects() { diff <(objects | jq .label | sort) <(second objects | jq .label | sort); }
-t "a creation without a copy reports an unknown outcome" grep '^created-.* exit 3: .*unknown; demo@0 failed after the write' results
+t "a creation without a copy reports an unknown outcome" grep '^created-.* exit 3: .*unknown; demo@0 failed after the write.* synchronize demo-ha$' results
 t "a creation that succeeds has its copy" copied_if_succeeded
 t "a change of settings names the cluster that failed" grep '^configured-.* exit 3: .*group member demo@0: ' results
 t "a synchronization names the source that failed" grep '^missed-.* exit 3: .*group member demo@0: .*source keyring' results
 t "no command blames the healthy cluster" no_match 'member demo@1' results
+t "no command names a keyring twice" no_match 'group member.*group member' results
+create_again() { grouped key create demo-ha --label unseen --type aes:256 --if-absent; }
+t "--if-absent warns that the absent cluster may have the key" refused_text 0 'demo@0 is unavailable, and may already have' create_again
 MEMBERS=1 t "the first cluster returns" start_cluster
 t "the group is synchronized" grouped hagroup synchronize demo-ha
 t "both clusters have the same objects" same_objects
+t "its next run reports the duplicate" refused_text 0 "2 keys have the label 'unseen'" create_again
+
+# A second wait for the source would take the command to 40 seconds.
+gives_up_on_frozen_source() {
+    local daemon code
+    daemon=$(daemon_pid m1)
+    step_begin 2 "$BUILD/ringkeep" --config "$HA_CONF" --pin-file "$HA_PIN" key create demo-ha --label frozen --type aes:256
+    stops && kill -STOP "$daemon" && kill -CONT "$stepped" && timeout 35 tail --pid "$stepped" -f /dev/null
+    kill -CONT "$daemon"
+    wait "$stepped"
+    code=$?
+    cat stepped.log && is "$code" 3
+}
+t "a creation waits only once for a frozen source" gives_up_on_frozen_source
+
+t "the group is synchronized only by hand" grouped hagroup recover demo-ha manual
+t "the second keyring goes away" second away demo
+t "it misses a destruction" grouped key destroy demo-ha slow
+t "it returns" second back demo
+load_begin
+t "the first cluster goes down again" kill_cluster
+t "running applications learn why the second keyring does not take over" wait_ok 30 "the refusal" load_says 'demo@1 is behind, and cannot take over'
+load_end
 e2e_finish
