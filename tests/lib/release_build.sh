@@ -10,6 +10,7 @@ RELEASE_BUILDS=$(realpath -m "${RELEASE_ROOTS:-/var/cache/ringkeep}")/builds
 # release_tree COMMIT [DEBIAN_RELEASE]: prints the directory of the commit's sources, which it unpacks if necessary.
 # Fails if neither the cache nor this checkout has the commit.
 release_tree() (
+    umask 022 # members run these programs under their own users, whichever test has built them
     cache=$RELEASE_BUILDS
     mkdir -p "$cache" 2>/dev/null && [ -w "$cache" ] || cache=$repo/build/releases
     tree=$cache/${1:0:7}-debian${2:-$(debian_release)}
@@ -32,6 +33,7 @@ release_tree() (
 # release_build COMMIT TARGET...: makes each target that was not made before, and prints the directory of the sources.
 # The caller's environment is withheld, so that its MODE or make flags cannot reach the cache.
 release_build() (
+    umask 022
     tree=$(release_tree "$1") && exec 9>"$tree.lock" && flock 9 || exit 1
     mapfile -t kept < <(env | grep -E '^(PATH|HOME|DEBIAN_(12_)?MIRROR|https?_proxy|CCACHE_[A-Z]+)=')
     targets=()
