@@ -149,6 +149,8 @@ struct ha_member *ha_failure_origin(struct ha_group *g, struct ha_member *m, enu
 bool ha_copy_failed(struct ha_group *g, struct ha_member *target, enum err e);
 /* Adds the member's name and a remark to the thread's error text. Returns e. */
 enum err ha_blame(const struct ha_member *m, enum err e, const char *remark);
+/* Sets the thread's error text to the cause, followed by the command that repairs the group. */
+void ha_members_differ(const struct ha_group *g, const char *cause);
 /* Applies ha_failed and ha_blame to the origin of an error, and returns e. */
 enum err ha_result(struct ha_group *g, struct ha_member *m, enum err e) MUST_USE;
 /* Both read the member's policies within `ms`, and return ERR_REFUSED for a strict keyring. */

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/shell_word.h"
 #include "client/ha/group.h"
 #include "client/link/call.h"
 #include "client/login.h"
@@ -66,6 +67,12 @@ enum err ha_blame(const struct ha_member *m, enum err e, const char *remark)
     client_text_set("%s%s%s%s%s", prefix, states_cause ? "" : err_text(e),
                     states_cause || text[0] == '\0' ? "" : "; ", text, remark);
     return e;
+}
+
+void ha_members_differ(const struct ha_group *g, const char *cause)
+{
+    client_text_set("%s; the members differ: run ringkeep hagroup synchronize %s", cause,
+                    SHELL_WORD(g->definition->label, "GROUP"));
 }
 
 enum err ha_result(struct ha_group *g, struct ha_member *m, enum err e)

@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Records on a virtual slot, and thus named keys. The first member decides each compare-and-set,
  * and the others receive the result. A revision is a handle and the number of its member. */
-#include <stdio.h>
 #include <unistd.h>
 
-#include "base/shell_word.h"
 #include "client/ha/group.h"
 #include "client/ringkeep_blobs.h"
 #include "client/transaction.h"
@@ -286,11 +284,9 @@ static enum err put(struct access *a)
         if (e == ERR_OK) {
             done |= m->bit;
         } else if (!ha_failed(g, origin, e) || origin != m) {
-            char advice[LIMIT_ERROR_TEXT];
-            (void)snprintf(advice, sizeof advice,
-                           "; the members differ: run ringkeep hagroup synchronize %s",
-                           SHELL_WORD(g->definition->label, "GROUP"));
-            (void)ha_blame(origin, e, advice);
+            (void)ha_blame(origin, e, "");
+            const struct client_text cause = client_text_save();
+            ha_members_differ(g, cause.text);
             text = client_text_save();
         }
         if (origin != m) {

@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "base/shell_word.h"
 #include "client/ha/group.h"
 #include "client/base/limits.h"
 #include "client/link/call.h"
@@ -208,8 +207,7 @@ static enum err replicate_stored(struct write *w)
     if (marked && e == ERR_OK && !w->source_down) {
         return ERR_OK;
     }
-    client_text_set("%s; the members differ: run ringkeep hagroup synchronize %s", text,
-                    SHELL_WORD(w->group->definition->label, "GROUP"));
+    ha_members_differ(w->group, text);
     TRY(e);
     return ERR_UNKNOWN_OUTCOME;
 }
