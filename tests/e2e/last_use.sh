@@ -7,6 +7,7 @@
 # shellcheck source=tests/lib/last_use.sh
 . "$here/tests/lib/last_use.sh"
 cd "$DIR" || exit 1
+stay_within_hour 90
 MEMBERS=1 t "a member is up" up
 t "the cluster keeps uses" wait_ok 30 "version 9" keeps_uses
 t "keys are created" eval 'make_key root && make_key idle && keys create orders --type ecdsa-p256 && keys rotate orders'

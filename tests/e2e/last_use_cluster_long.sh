@@ -8,6 +8,7 @@
 # shellcheck source=tests/lib/last_use.sh
 . "$here/tests/lib/last_use.sh"
 cd "$DIR" || exit 1
+stay_within_hour 180
 t "three members are up" up
 t "the cluster keeps uses" wait_ok 30 "version 9" keeps_uses
 clients_at m3

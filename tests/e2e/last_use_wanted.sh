@@ -26,6 +26,7 @@ pkcs11_sign() {
             --login --pin "$(<"$(pin demo)")" --sign --mechanism ECDSA --id "$id" --input-file digest --output-file signature
 }
 asked_for() { is "$(use_field "$1" last_refused_client)" demo-client; }
+stay_within_hour 90
 MEMBERS=1 t "a member is up" up
 t "the default keyring is deleted to free its label" admin m1 keyring delete demo destroy --co-pin-file "$(pin co)"
 t "a keyring allows readable keys" new_keyring demo readable_derived=1

@@ -11,6 +11,7 @@
 . "$here/tests/lib/last_use.sh"
 trap 'ha_end; e2e_end' EXIT
 cd "$DIR" || exit 1
+stay_within_hour 180
 t "two clusters start" two_clusters
 t "both keep uses" wait_ok 30 "version 9" both keeps_uses
 t "two keys are cloned into an HA group" eval 'make_key far && make_key idle && make_group'

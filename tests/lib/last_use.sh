@@ -22,3 +22,9 @@ restart_only_member() {
     stop_member m1 && start_member m1 && wait_ok 60 m1 member_is m1 sealed &&
         admin m1 cluster unseal --co-pin-file "$(pin co)" && wait_ok 60 "a healthy member" admin m1 status --check
 }
+# A use counts until the end of its hour, so `--unused 0s` omits a used key only within that hour. Waits for the next
+# hour if this one has at most SECONDS left.
+stay_within_hour() { # SECONDS
+    local left=$((3600 - EPOCHSECONDS % 3600))
+    [ "$left" -gt "$1" ] || sleep $((left + 1))
+}
