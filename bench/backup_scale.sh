@@ -27,7 +27,7 @@ MEMBERS=1 WORKERS=1 "$here/deploy/up.sh" >"$DIR/up.log" 2>&1 || fail "the member
 admin m1 keyring create bulk --co-pin-file "$secrets/co.pin" --password-pin-file "$secrets/demo.pin" >/dev/null
 fill_members bulk "$OBJECTS" || fail "the store could not be filled"
 wait_for 60 "the admin socket" admin m1 --json status
-admin m1 cluster authorize --co-pin-file "$secrets/co.pin" >/dev/null
+admin m1 cluster unseal --co-pin-file "$secrets/co.pin" >/dev/null
 wait_for 60 "m1 to be authorized" member_is m1 authorized
 served() { "$BUILD/ringkeep" slots | grep -qw demo; }
 wait_for 60 "the member to accept the client" served

@@ -31,7 +31,7 @@ echo "2. $OBJECTS objects into each store"
 began=$(date +%s)
 fill_members bulk "$OBJECTS" || fail "the stores could not be filled"
 for m in m1 m2 m3; do wait_for 60 "the admin socket of $m" admin "$m" --json status; done
-admin m1 cluster authorize --co-pin-file "$DIR/secrets/co.pin" >/dev/null
+admin m1 cluster unseal --co-pin-file "$DIR/secrets/co.pin" >/dev/null
 for m in m1 m2 m3; do wait_for 60 "$m to be authorized" member_is "$m" authorized; done
 wait_for 20 "equal digests" equal
 bytes=$(stat -c %s "$DIR/m1/store/$(cat "$DIR/m1/store/CURRENT")/data.mdb")

@@ -46,7 +46,7 @@ scrape() { curl -fsS --noproxy '*' "http://127.0.0.1:$((9410 + BASE))/$1"; }
 counts_all() { scrape metrics | grep -x "ringkeep_keyrings $count"; }
 log_in() { "$BUILD/ringkeep" key list demo --pin-file "$secrets/demo.pin"; }
 launch() { run_member m1 && wait_for 60 "the admin socket" admin m1 --json status; }
-start() { launch && admin m1 cluster authorize "${co[@]}" && wait_for 60 "a login" log_in; }
+start() { launch && admin m1 cluster unseal "${co[@]}" && wait_for 60 "a login" log_in; }
 rollover_has() { admin m1 smk rollover status | grep "$1"; }
 rollover() {
     admin m1 smk rollover start "${po[@]}" "${co[@]}" && wait_for 900 "the records" rollover_has 'ready to end' &&

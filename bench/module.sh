@@ -11,7 +11,7 @@ cd "$DIR"
 echo "starting three members"
 cluster_up
 { build_modules ascii probe && set_policy_50 1 && install_module ascii && install_module probe && add_client other &&
-    user key generate demo --label plain; } >/dev/null || fail "the modules were not loaded"
+    user key create demo --label plain; } >/dev/null || fail "the modules were not loaded"
 # A member starts a module's process at the first call that it receives.
 runs_everywhere() { drive ascii ascii a 1 "$DEPTH" && for m in $(members); do module_pids "$m" || return 1; done; }
 wait_for 30 "every member runs the module" runs_everywhere

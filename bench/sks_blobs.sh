@@ -10,7 +10,7 @@ measure() { "$BUILD/ringkeep-bench-blobs" "$1" "$DIR/client/ringkeep.conf" users
 
 echo "starting three members"
 cluster_up
-"$BUILD/ringkeep" domain new "$DIR/domain" >/dev/null
+"$BUILD/ringkeep" domain create --out "$DIR/domain" >/dev/null
 for keyring in users copies; do
     new_keyring "$keyring" private_masking=1 private_cloning=1 >/dev/null
     add_domain "$keyring" "$DIR/domain" >/dev/null

@@ -8,14 +8,14 @@ attacks_keyring() { # NAME MODE ROLE PIN
     who=$(admin m1 --json client list | python3 -c 'import json,sys; print(next(r["name"] for r in json.load(sys.stdin)["rows"] if r["name"] != "attacks-stranger"))')
     admin m1 keyring create "$1" --identity "$2" --co-pin-file "$(pin co)" --password-pin-file "$(pin attacks-first)" &&
         admin m1 keyring assign "$1" "$who" --po-pin-file "$(pin po)" &&
-        client keyring passwd "$1" --role "$3" --pin-file "$(pin attacks-first)" --new-pin-file "$(pin "$4")"
+        client keyring password "$1" --role "$3" --pin-file "$(pin attacks-first)" --new-pin-file "$(pin "$4")"
 }
 # attacks_role ROLE PIN: creates the role in attacks-roles, or resets it if it exists.
 attacks_role() {
     local by=attacks-co
     [ "$1" != krco ] || by=attacks-so
     client role set attacks-roles "$1" --pin-file "$(pin $by)" --new-pin-file "$(pin attacks-first)" &&
-        client keyring passwd attacks-roles --role "$1" --pin-file "$(pin attacks-first)" --new-pin-file "$(pin "$2")"
+        client keyring password attacks-roles --role "$1" --pin-file "$(pin attacks-first)" --new-pin-file "$(pin "$2")"
 }
 attacks_world() {
     local name

@@ -31,7 +31,7 @@ step "an application generates keys and signs, and data is encrypted to its key"
 step "a keyring is created for the bulk objects" admin m1 keyring create bulk --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)"
 step "each member gets $OBJECTS objects" fill_members bulk "$OBJECTS"
 wait_for 60 "the admin socket of m1" admin m1 --json status
-step "the cluster is authorized after the bulk load" admin m1 cluster authorize --co-pin-file "$(pin co)"
+step "the cluster is authorized after the bulk load" admin m1 cluster unseal --co-pin-file "$(pin co)"
 step "all members are authorized after the bulk load" wait_ok 60 "all authorized" all_authorized
 step "a 2-of-3 recovery key is created" admin m1 backup key 2 alice,bob,carol --out "$shares" --po-pin-file "$(pin po)"
 knows_key() { [ "$(stat -c %s "$DIR/client/login.state")" -eq 256 ]; }

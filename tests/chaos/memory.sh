@@ -33,8 +33,8 @@ visit() { # MEMBER, while the writer runs
 visited_keyring() {
     admin m1 keyring create visited --co-pin-file "$(pin co)" --password-pin-file "$(pin po)" || return
     for name in demo-client at-m{1,2,3}; do admin m1 keyring assign visited "$name" --po-pin-file "$(pin po)" || return; done
-    client keyring passwd visited --pin-file "$(pin po)" --new-pin-file "$(pin demo)" &&
-        client key generate visited --type ec:P-256 --label visitor --pin-file "$(pin demo)"
+    client keyring password visited --pin-file "$(pin po)" --new-pin-file "$(pin demo)" &&
+        client key create visited --type ec:P-256 --label visitor --pin-file "$(pin demo)"
 }
 sample() { # WRITES: prints a line for each daemon, with sizes in KiB
     local pid files common

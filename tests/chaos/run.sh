@@ -71,7 +71,7 @@ add_keyring() { # LABEL CLIENT...
     (umask 077 && for f in "$first" "$(pin "$1")"; do head -c 15 /dev/urandom | base64 | tr -d '\n' | tr '+/' 'ab' >"$f"; done)
     admin m1 keyring create "$1" --co-pin-file "$(pin co)" --password-pin-file "$first" || return 1
     for name in demo-client "${@:2}"; do admin m1 keyring assign "$1" "$name" --po-pin-file "$(pin po)" || return 1; done
-    client keyring passwd "$1" --pin-file "$first" --new-pin-file "$(pin "$1")"
+    client keyring password "$1" --pin-file "$first" --new-pin-file "$(pin "$1")"
 }
 # The keyring `other` is strict. The seed's parity selects leases or confirmation of each use.
 more_keyrings() {

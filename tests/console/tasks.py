@@ -216,7 +216,7 @@ def audit(page):
     has("a row names its keyring, key and client", search('"key rotated"')[0], "keyring demo", f"key {NAME}", "client console-m1")
     has("a login reveals the label of an ordinary key", search('"key pair made" keyring=demo')[-1], "key plain", "client demo-client")
     has("a refused key action reads as refused", search("note=action=decrypt result=KEY_VERSION")[0], "decrypt refused", f"key {NAME}")
-    sh('! "$BUILD/ringkeep" --config web/ringkeep.conf keyring passwd web --pin-file "$(pin demo)" --new-pin-file "$(pin co)"')
+    sh('! "$BUILD/ringkeep" --config web/ringkeep.conf keyring password web --pin-file "$(pin demo)" --new-pin-file "$(pin co)"')
     has("a change that the core refused reads as refused", search("client=web result=PIN_INCORRECT")[0],
         "Password of a keyring not changed", "refused", "wrong password", "keyring web", "client web")
     search("class=keymanage")

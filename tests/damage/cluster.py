@@ -91,8 +91,8 @@ class Cluster:
             first.admin(f"keyring create {label} {CO} --password-pin-file secrets/initial.pin")
         first.admin(f"keyring delete deleted delete {CO}")
         self.register("operator")
-        run(f"ringkeep --config operator/ringkeep.conf keyring passwd demo --pin-file secrets/initial.pin --new-pin-file {PIN}")
-        for command in ("policy set --keyring demo --policy key_grace_days --value 7", "key generate demo --label mistake", "key destroy demo mistake"):
+        run(f"ringkeep --config operator/ringkeep.conf keyring password demo --pin-file secrets/initial.pin --new-pin-file {PIN}")
+        for command in ("policy set --keyring demo --policy key_grace_days --value 7", "key create demo --label mistake", "key destroy demo mistake"):
             run(f"ringkeep --config operator/ringkeep.conf {command} --pin-file {PIN}")
         self.start_applications()
         self.workload = Workload(self.applications[first])
@@ -145,7 +145,7 @@ class Cluster:
 
     def crash_if_healthy(self, asked, member, under_fault=True):
         stop_if_healthy(asked, Member.is_healthy, member.crashed,
-                        lambda: self.workload.command("operator", f"key generate demo --label written{next(self.serials)}"), under_fault)
+                        lambda: self.workload.command("operator", f"key create demo --label written{next(self.serials)}"), under_fault)
 
     def in_role(self, role, random):
         def find():

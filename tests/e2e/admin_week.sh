@@ -46,7 +46,7 @@ t "the test gets a private Unix user database" ssh_users_machine
 MEMBERS=1 t "a member is up" up
 rest_on() {
     printf '[rest]\nlisten = 127.0.0.1:%s\n' "$((8443 + BASE))" >>"$DIR/m1/ringkeepd.conf"
-    stop_member m1 && start_member m1 && wait_ok 40 "its admin socket" admin m1 status && admin m1 cluster authorize "${co[@]}"
+    stop_member m1 && start_member m1 && wait_ok 40 "its admin socket" admin m1 status && admin m1 cluster unseal "${co[@]}"
 }
 t "the member restarts with a REST listener" rest_on
 t "sshd runs" ssh_users_sshd $((BASE + 99)) ada otto mona aude kim

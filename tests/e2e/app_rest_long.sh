@@ -15,7 +15,7 @@ t "the test sets up a private user database" ssh_users_machine
 MEMBERS=1 t "a member is up" up
 rest_on() {
     printf '[rest]\nlisten = 127.0.0.1:%s\n' $((BASE + 80)) >>m1/ringkeepd.conf
-    stop_member m1 && start_member m1 && wait_ok 40 "its core" member_is m1 sealed && admin m1 cluster authorize "${co[@]}" &&
+    stop_member m1 && start_member m1 && wait_ok 40 "its core" member_is m1 sealed && admin m1 cluster unseal "${co[@]}" &&
         admin m1 account create olga operator "${po[@]}" && admin m1 --json account add-token olga "${po[@]}" | jq -er .token >token
 }
 t "an operator has a token for REST" rest_on

@@ -36,7 +36,7 @@ unforced='/^label/a policy = force_change=0
 s/ demo$/ plain/; s/ demo]/ plain]/'
 t "a keyring needs no password change if the policy is off" \
     runs 'policy set,policy set,policy set,keyring create,keyring assign' edited "$unforced"
-t "that keyring has the declared password" client key generate plain --label k --pin-file "$(pin demo)"
+t "that keyring has the declared password" client key create plain --label k --pin-file "$(pin demo)"
 sed -i '/^label/a policy = force_change=0' "$DIR/wanted.conf"
 
 printf '%s\n' '[backup]' 'every_hours = 6' 'keep = 5' >>"$DIR/wanted.conf"
@@ -62,8 +62,8 @@ t "the cluster marks the member" wait_ok 20 "the mark" is_marked
 stop_member m3 && rm -r "$DIR/m3/core" && mv "$DIR/earlier" "$DIR/m3/core" && start_member m3
 t "a disk image from before the event is not unsealed" refused_text 1 'stays sealed after a tamper event' apply
 t "the mark remains" is_marked
-t "the CO unseals it by hand" admin m3 cluster authorize --co-pin-file "$(pin co)"
-t "unsealing twice is harmless, as when a peer is quicker" admin m3 cluster authorize --co-pin-file "$(pin co)"
+t "the CO unseals it by hand" admin m3 cluster unseal --co-pin-file "$(pin co)"
+t "unsealing twice is harmless, as when a peer is quicker" admin m3 cluster unseal --co-pin-file "$(pin co)"
 
 start_empty 1
 t "an empty first member beside a living cluster names the next step" refused_text 6 'member delete m1' apply

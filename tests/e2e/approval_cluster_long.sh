@@ -77,7 +77,7 @@ p11_sign() {
     RINGKEEP_CONF=$DIR/client/ringkeep.conf foreign pkcs11-tool --module "$BUILD/libringkeep-pkcs11.so" --token-label demo \
         --login --pin "$(cat "$(pin demo)")" --sign -m ECDSA-SHA256 --id ca -i text -o p11.sig -f openssl
 }
-t "a key is generated for PKCS#11" user key generate demo --label p11 --id ca
+t "a key is generated for PKCS#11" user key create demo --label p11 --id ca
 t "one rule guards the whole keyring" rule key demo
 t "PKCS#11 returns CKR_FUNCTION_REJECTED without approval" refused_text 1 'FUNCTION_REJECTED|0x200' p11_sign
 RINGKEEP_APPROVAL_WAIT=60 p11_sign >waiting 2>&1 &

@@ -16,9 +16,9 @@ clone() { user key clone users "$1" --to standby --target-pin-file "$(pin demo)"
 drill_programs
 drill() { rm -f backup && admin m1 backup create --out backup && BUILD=$DIR/bin admin m1 backup drill backup --share shares/share-1.txt; }
 t "a recovery key is created" po m1 backup key 1 x --out shares
-t "a domain secret is generated" client domain new europe
+t "a domain secret is generated" client domain create --out europe
 for keyring in users standby; do t "keyring $keyring is created" new_keyring $keyring private_masking=1 private_cloning=1; done
-for key in one two; do t "key $key is generated" user key generate users --label $key; done
+for key in one two; do t "key $key is generated" user key create users --label $key; done
 for operation in domain extract clone keyring-rollover; do t "an approval rule is set for $operation" rule $operation users; done
 
 t "an unguarded keyring adds a domain without approval" add_domain standby europe

@@ -43,7 +43,7 @@ stop_member m2 && stop_member m1 && start_member m1
 t "m1 starts sealed" wait_ok 60 "its core" mode_is m1 on
 t "a sealed member encrypts" hides m1 hidden-sealed
 start_member m2
-t "m1 is unsealed" admin m1 cluster authorize "${co[@]}"
+t "m1 is unsealed" admin m1 cluster unseal "${co[@]}"
 t "m2 unseals" wait_ok 60 "m2" member_is m2 authorized
 
 t "a third member is initialized" new_member 3

@@ -21,7 +21,7 @@ small() {
 }
 t "HSM policy 60 sets a 1 MiB audit log" set_policy 60=1
 t "the new log size takes effect after a restart" retry_ok 60 "a small log" small
-t "the member is authorized after the restart" admin m1 cluster authorize --co-pin-file "$(pin co)"
+t "the member is authorized after the restart" admin m1 cluster unseal --co-pin-file "$(pin co)"
 t "a gateway is up" gateway_up gateway $((8200 + BASE))
 
 api() { # api PATH [JSON]
@@ -75,12 +75,12 @@ t "an STC client is registered" register_secure
 t "the STC client rotates a key" secure key rotate demo signer
 t "a rotation over STC is recorded without the key's name" recorded '"key rotated".*"(op|object)":"[0-9a-f]*"}'
 
-t "a domain secret is generated" client domain new europe
+t "a domain secret is generated" client domain create --out europe
 for k in source target; do
     t "keyring $k allows cloning" new_keyring $k secret_cloning=1
     t "the keyring joins the cloning domain" add_domain $k "$DIR/europe"
 done
-object=$(as_user --json key generate source --type aes:256 --label data | json 'd["rows"][0]["object"]')
+object=$(as_user --json key create source --type aes:256 --label data | json 'd["rows"][0]["object"]')
 target=$(client slots | awk '$3 == "target" { print $2 }')
 t "a key is cloned" as_user key clone source data --to target --target-pin-file "$(pin demo)"
 t "the keyring's policy refuses an extraction" refused 1 as_user key extract source data --out blob

@@ -15,7 +15,7 @@ t "setting audit classes requires the Auditor's password" refused 4 admin m1 aud
 
 search() { admin m1 audit search "$@"; }
 has() { [ "$(search "$@" | wc -l)" -ge 1 ]; }
-t "a key is made" client key generate demo --pin-file "$(pin demo)" --type ec:P-256 --label k --id 01
+t "a key is made" client key create demo --pin-file "$(pin demo)" --type ec:P-256 --label k --id 01
 echo data >"$DIR/data"
 sign() { client sign demo 01 --pin-file "$(pin demo)" --in "$DIR/data" --out "$DIR/sig.$1"; }
 t "the key signs three times" eval 'sign 1 && sign 2 && sign 3'

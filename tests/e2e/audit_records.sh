@@ -32,7 +32,7 @@ small() {
         wait_ok 20 "the status" admin m1 audit status && is "$(audit_field m1 room_bytes)" 1048576
 }
 t "the new log size takes effect after a restart" retry_ok 60 "a small log" small
-t "m1 is authorized after the restart" admin m1 cluster authorize "${co[@]}"
+t "m1 is authorized after the restart" admin m1 cluster unseal "${co[@]}"
 t "the export continues in the same file after a restart" is "$(find "$LOG" -name '*.log' | wc -l) $(audit_field m1 interrupted)" "1 None"
 
 # -- commands ----------------------------------------------------------------------------------------

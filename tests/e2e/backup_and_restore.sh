@@ -102,7 +102,7 @@ t "the member is stopped" stop_member m1
 t "one byte of a stored key is corrupted" "$BUILD/tests/standalone/store_breaker" "$DIR/m1/store" key
 start_member m1
 t "the member starts with the corrupted key" wait_ok 20 "the admin socket of m1" admin m1 --json status
-t "the member with the corrupted key is authorized" admin m1 cluster authorize --co-pin-file "$(pin co)"
+t "the member with the corrupted key is authorized" admin m1 cluster unseal --co-pin-file "$(pin co)"
 mv "$DIR/ringkeep-run" "$DIR/bin"
 intact=$file file=$DIR/broken.rkbackup
 t "a backup succeeds despite the corrupted key" admin m1 backup create --out "$file"

@@ -95,7 +95,7 @@ secrets co=other domain=domain
 t "a drill names a secret that the kit lacks" refused_text 0 'secrets_missing +auditor, po$' drill m2 two.rkbackup
 t "a drill of the new backup is enough" status_lacks m2 drill_due
 t "a new client is registered" client_at m2
-t "a keyring's password changes" "$BUILD/ringkeep" --config "$(at m2)" keyring passwd demo --pin-file "$(pin demo)" --new-pin-file "$(pin other)"
+t "a keyring's password changes" "$BUILD/ringkeep" --config "$(at m2)" keyring password demo --pin-file "$(pin demo)" --new-pin-file "$(pin other)"
 t "status asks for a drill again" shows m1 '^drill_due +a password'
 
 # -- a restore ----------------------------------------------------------------------------------

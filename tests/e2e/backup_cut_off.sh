@@ -9,7 +9,7 @@ shares=$DIR/secrets/shares
 file=$DIR/old.rkbackup
 co=(--co-pin-file "$(pin co)")
 krco=(--pin-file "$(pin demo)")
-aes() { client key generate demo --type aes:256 --label "$1" "${krco[@]}"; }
+aes() { client key create demo --type aes:256 --label "$1" "${krco[@]}"; }
 labels() { client --json key list demo --linearizable "${krco[@]}" | json "' '.join(sorted(o['label'] for o in d['rows']))"; }
 signal() { for m in "${@:2}"; do kill "-$1" "$(daemon_pid "$m")" || return; done; }
 

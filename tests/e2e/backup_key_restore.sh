@@ -120,6 +120,6 @@ t "a restore refuses an ambiguous label and lists the ids" refused_text 2 "sever
 t "a restore selects a keyring by id" restore --keyring "$id" --label demo
 t "the keyring restored by id is assigned" admin m1 keyring assign demo demo-client "${po[@]}"
 for key in kept later one two; do t "key $key is destroyed" destroy demo "$key"; done
-t "the empty keyring gets a new password" client keyring passwd demo "${krco[@]}" --new-pin-file "$(pin po)"
+t "the empty keyring gets a new password" client keyring password demo "${krco[@]}" --new-pin-file "$(pin po)"
 t "a keyring rekeyed by a password change cannot take the backup's keys" refused_text 1 "cannot open the backup's keys" restore --keyring demo --key one --pin-file "$(pin po)"
 e2e_finish

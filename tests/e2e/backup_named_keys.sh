@@ -30,7 +30,7 @@ create_keys() {
             produce encrypt "$name" ciphertext "$name.2" && produce hmac "$name" hmac "$name.hmac" && rotate "$name" || return 1
     done
     api transit/keys/pair '{"type": "ecdsa-p256"}' && rotate pair && produce sign pair signature pair.2 &&
-        key generate --type aes:256 --label adopted && encrypt adopted adopted.1 && kmip record
+        key create --type aes:256 --label adopted && encrypt adopted adopted.1 && kmip record
 }
 secret_id() { echo "{\"role_id\": \"$(api auth/approle/role/shop/role-id | field role_id)\", \"secret_id\": \"$(api auth/approle/role/shop/secret-id '{}' | field secret_id)\"}"; }
 log_in() { api auth/approle/login "@$1"; }

@@ -30,9 +30,9 @@ t "the restored key rotates to version 401" refused_text 0 'latest_version +401'
 
 reinsert() {
     admin m1 keyring create users --policy secret_masking=1 --co-pin-file "$(pin co)" --password-pin-file "$(pin po)" &&
-        po keyring assign users demo-client && client keyring passwd users --pin-file "$(pin po)" --new-pin-file "$(pin demo)" &&
+        po keyring assign users demo-client && client keyring password users --pin-file "$(pin po)" --new-pin-file "$(pin demo)" &&
         key create back && key rotate back && key config back --deletion allow && encrypt back back.2 &&
-        key generate --type aes:256 --label gone && backup blobs && key destroy gone &&
+        key create --type aes:256 --label gone && backup blobs && key destroy gone &&
         key extract back --out blob --destroy && key insert blob && destroy_keyring
 }
 KEYRING=users

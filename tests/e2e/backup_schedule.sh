@@ -9,7 +9,7 @@ backups=$DIR/m1/backup po=(--po-pin-file "$(pin po)") share=(--share "$DIR/share
 so=(--so-pin-file "$(pin so-m1)")
 restart() {
     stop_member m1 && start_member m1 && wait_ok 40 "its admin socket" admin m1 status &&
-        admin m1 cluster authorize --co-pin-file "$(pin co)"
+        admin m1 cluster unseal --co-pin-file "$(pin co)"
 }
 status_has() { admin m1 status --verbose | grep -E -- "$1"; }
 metric() { curl -s --noproxy '*' "http://127.0.0.1:$((9410 + BASE))/metrics" | grep -Fx "ringkeep_backup_$1"; }

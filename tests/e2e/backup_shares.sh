@@ -78,7 +78,7 @@ t "a restore asks again after a typo, up to its limit of 16 prompts" is "$(retyp
 # -- a restore --
 change() {
     po client revoke web && po account delete kim && client key config demo tls --state disabled "${user[@]}" &&
-        client keyring passwd demo "${user[@]}" --new-pin-file other && admin m1 co password "${co[@]}" --new-pin-file other &&
+        client keyring password demo "${user[@]}" --new-pin-file other && admin m1 co password "${co[@]}" --new-pin-file other &&
         admin m1 audit export --out lost.log
 }
 t "a client, an account, a key and two passwords change after the backup" change

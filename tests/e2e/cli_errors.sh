@@ -71,7 +71,7 @@ key() { admin m1 key "$@" --pin-file "$(pin demo)"; }
 openssl ecparam -name prime256v1 -genkey -noout -out "$DIR/key.pem" 2>/dev/null
 prepare() {
     admin m1 auditor init --auditor-pin-file "$(pin so-m1)" && po affinity create near && po affinity create far &&
-        key generate demo --label twin && key generate demo --label twin && key import demo "$DIR/key.pem" &&
+        key create demo --label twin && key create demo --label twin && key import demo "$DIR/key.pem" &&
         admin m1 cert import demo "$DIR/client/client.crt" --pin-file "$(pin demo)"
 }
 t "an Auditor, two affinity groups, duplicate key labels and a certificate are created" prepare
@@ -149,8 +149,8 @@ cases <<'EOF'
 0|is ready .* give the client a keyring|client register fifth --out $DIR/fifth --po-pin-file $(pin po)
 1|the new password must differ|po password --po-pin-file $(pin po) --new-pin-file $(pin po)
 1|HSM policy 15 .so_reset., which was off when the cluster was created|co reset --po-pin-file $(pin po) --co-pin-file $DIR/new.pin
-1|the new password must differ from the current one|keyring passwd demo --pin-file $(pin demo) --new-pin-file $(pin demo)
-0|existing keys stay at risk|keyring passwd demo --pin-file $(pin demo) --new-pin-file $DIR/new.pin
+1|the new password must differ from the current one|keyring password demo --pin-file $(pin demo) --new-pin-file $(pin demo)
+0|existing keys stay at risk|keyring password demo --pin-file $(pin demo) --new-pin-file $DIR/new.pin
 EOF
 last_try() {
     for _ in $(seq 1 20); do # no retry: each wrong password uses up an attempt

@@ -158,7 +158,7 @@ new_keyring() {
 }
 t "a new keyring is created and assigned" new_keyring
 t "the doctor warns that a keyring's initial password must be changed" wait_ok 30 "the members know it" warns 'must be changed before its first use'
-t "the keyring's initial password is changed" client keyring passwd waits --pin-file "$DIR/wrong.pin" --new-pin-file "$(pin demo)"
+t "the keyring's initial password is changed" client keyring password waits --pin-file "$DIR/wrong.pin" --new-pin-file "$(pin demo)"
 try_wrong() { client key list waits --pin-file "$DIR/wrong.pin" >/dev/null 2>&1; }
 pause_it() { # each failure lengthens the delay; a short one may expire before the doctor runs
     for _ in $(seq 1 12); do try_wrong; done

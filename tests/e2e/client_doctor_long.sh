@@ -34,7 +34,7 @@ before=$(left demo)
 t "the gateway's check finds that the password is wrong" refused_text 1 'password' gateway gateway check
 for n in 1 2 3; do t "repetition $n of the gateway's check names the file" refused_text 1 'correct .*gateway.pin' gateway gateway check; done
 t "four checks of the gateway cost one attempt" is "$(left demo)" $((before - 1))
-t "the keyring gets the gateway's password" client keyring passwd demo --pin-file "$(pin demo)" --new-pin-file future
+t "the keyring gets the gateway's password" client keyring password demo --pin-file "$(pin demo)" --new-pin-file future
 t "the gateway's check then passes with the unchanged file" gateway gateway check
 
 t "m3 stops" stop_member m3

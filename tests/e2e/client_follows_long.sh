@@ -25,7 +25,7 @@ recover() {
     stop_member m1 && erase m2 && erase m3 || return 1
     code=$("$BUILD/ringkeep" cluster recover m1/ringkeepd.conf 2>&1 | grep -oE '\b[0-9a-f]{16}$' | tail -n 1)
     "$BUILD/ringkeep" cluster recover m1/ringkeepd.conf "$code" && start_member m1 7>&- &&
-        retry_ok 30 "the CO's login" admin m1 cluster authorize "${co[@]}"
+        retry_ok 30 "the CO's login" admin m1 cluster unseal "${co[@]}"
 }
 resumes() { local start=$SECONDS; app sign 0x101 && app login && app sign && [ $((SECONDS - start)) -le 10 ]; }
 write_some() { for n in $(seq 20); do make_key "lost$n" || return 1; done; }

@@ -79,7 +79,7 @@ done
 # Runs m3 alone, so that it cannot learn of the revocation.
 alone() {
     stop_member m1 && stop_member m2 && start_member m3 && wait_ok 60 "m3" member_is m3 sealed &&
-        admin m3 cluster authorize --co-pin-file "$(pin co)"
+        admin m3 cluster unseal --co-pin-file "$(pin co)"
 }
 t "m3 runs alone, authorized by its Crypto Officer" alone
 still() { asked m3 '^ok'; }

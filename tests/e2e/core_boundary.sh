@@ -86,7 +86,7 @@ t "the daemon refuses a key file that is a symbolic link" start_refused 'not a l
 mv "$DIR/key.aside" "$DIR/m1/tls/member.key"
 start_member m1
 t "the member starts once its files are repaired" wait_ok 60 "authorized or sealed" admin m1 status
-t "the repaired member is authorized" admin m1 cluster authorize --co-pin-file "$(pin co)"
+t "the repaired member is authorized" admin m1 cluster unseal --co-pin-file "$(pin co)"
 worker=$(pgrep -P "$(member_pid m1)" -f 'ringkeep-hsm worker' | head -n 1)
 
 # A worker's death fails only its current operation; the member stays authorized.

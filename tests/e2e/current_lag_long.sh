@@ -62,7 +62,7 @@ LAG=1.5 t "a new slot is listed, although that takes more than a second" lagging
 
 add_user() {
     AS=at-m1 user role set demo cu --new-pin-file "$(pin co)" &&
-        "$BUILD/ringkeep" --config "$(at m1)" keyring passwd demo --role cu --pin-file "$(pin co)" --new-pin-file "$(pin po)"
+        "$BUILD/ringkeep" --config "$(at m1)" keyring password demo --role cu --pin-file "$(pin co)" --new-pin-file "$(pin po)"
 }
 t "the keyring has no Crypto User" says plain False has_crypto_user "$(pin po)"
 t "a new role of the keyring is found" lagging add_user says plain True has_crypto_user "$(pin po)"

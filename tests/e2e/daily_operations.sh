@@ -13,7 +13,7 @@ log=$DIR/m1/log
 op() { sed -n "s/.*op=\([0-9a-f]\{16\}\)[^:]* $1 at .*/\1/p" "$2" | tail -n 1; }
 key() { client key "$@" --pin-file "$(pin demo)"; }
 
-RINGKEEP_DEBUG=1 key generate demo --type ec:P-256 --label first >"$DIR/out" 2>"$DIR/told"
+RINGKEEP_DEBUG=1 key create demo --type ec:P-256 --label first >"$DIR/out" 2>"$DIR/told"
 made=$(op GENERATE "$DIR/told") login=$(op LOGIN "$DIR/told")
 t "the client's debug output has an operation id for each request" test -n "$made" -a -n "$login"
 op_logged() { # LOG_NAME OPERATION_ID PATTERN
@@ -60,7 +60,7 @@ sed -i '$d' "$DIR/m1/ringkeepd.conf"
 the_same() { page >/dev/null && is "$(daemon_pid m1)" "$before"; }
 t "reloads keep the daemon process and its metrics listener" the_same
 
-key generate demo --type ec:P-256 --label counted >"$DIR/out"
+key create demo --type ec:P-256 --label counted >"$DIR/out"
 id=$(awk '/private key/ { print $1 }' "$DIR/out")
 use() { client sign demo counted --mechanism ECDSA_SHA256 --in "$0" --out "$DIR/signature" --pin-file "$(pin demo)"; }
 uses() { client key list demo --verbose --pin-file "$(pin demo)" 2>&1 | grep "$1"; }

@@ -26,7 +26,7 @@ stop() {
     code=$?
 }
 nothing_is_left() { prints_nothing ls -A "$TMPDIR" && ! find /proc/[0-9]*/exe -lname "$copy/*" 2>/dev/null | grep .; }
-generate='ringkeep key generate "$RINGKEEP_KEYRING" --label first --pin-file "$RINGKEEP_PIN_FILE"'
+generate='ringkeep key create "$RINGKEEP_KEYRING" --label first --pin-file "$RINGKEEP_PIN_FILE"'
 transit() { curl -fsS --noproxy '*' --cacert "$VAULT_CACERT" -H "X-Vault-Token: $VAULT_TOKEN" -d "$2" "$VAULT_ADDR/v1/transit/$1"; }
 export -f transit foreign
 

@@ -27,7 +27,7 @@ answers() { admin "$1" status >/dev/null; }
 aside() { rm -rf "${DIR:?}/image-$1"; cp -a "$DIR/$1" "$DIR/image-$1"; }
 put_back() { rm -rf "${DIR:?}/$1"; cp -a "$DIR/image-$1" "$DIR/$1"; }
 authorize() { # the other members then unseal from this one
-    member_is "$1" authorized || admin "$1" cluster authorize --co-pin-file "$(pin co)"
+    member_is "$1" authorized || admin "$1" cluster unseal --co-pin-file "$(pin co)"
 }
 
 t "there is a leader" wait_ok 20 "a leader" leader
@@ -86,7 +86,7 @@ power demote po member demote "$away"
 power delete po member delete "$away"
 power login client key list demo --pin-file "$(pin demo)"
 power key make_key alone
-power change client keyring passwd demo --pin-file "$(pin demo)" --new-pin-file "$(pin new)"
+power change client keyring password demo --pin-file "$(pin demo)" --new-pin-file "$(pin new)"
 power role client role set demo cu --pin-file "$(pin demo)" --new-pin-file "$(pin new)"
 was_refused() { cat "$DIR/power-$1"; [ "$(cat "$DIR/power-$1.rc")" = 0 ]; }
 wait

@@ -11,7 +11,7 @@ URL=https://127.0.0.1:$((8443 + BASE))/api/v1
 fill() {
     printf '[rest]\nlisten = 127.0.0.1:%s\n' $((8443 + BASE)) >>"$DIR/m1/ringkeepd.conf"
     stop_member m1 && start_member m1 && wait_ok 60 "m1" member_is m1 authorized && mkdir "$DIR/safe" &&
-        client key generate demo --type ec:P-256 --label k --id 01 "${demo[@]}" &&
+        client key create demo --type ec:P-256 --label k --id 01 "${demo[@]}" &&
         client role set demo cu "${demo[@]}" --new-pin-file "$DIR/first" &&
         admin m1 affinity create north "${po[@]}" && admin m1 affinity add north m1 "${po[@]}" &&
         admin m1 account define-role viewer status "${po[@]}" && admin m1 account create rita admin "${po[@]}" &&
@@ -28,7 +28,7 @@ state() {
         admin m1 $list
     done
     admin m1 --json member list | json '[r["name"] for r in d["rows"]]'
-    client role list demo && client key list demo "${demo[@]}"
+    client keyring roles demo && client key list demo "${demo[@]}"
 }
 state >"$DIR/before" 2>&1
 would() { # would PATTERN COMMAND...: the dry run succeeds without a prompt and prints PATTERN

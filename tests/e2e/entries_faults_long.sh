@@ -103,8 +103,8 @@ fi
 
 wraps() {
     krso --policy private_wrap=1 --confirm "$(krso --policy private_wrap=1 --dry-run --json | jq -r .word)" &&
-        client keyring passwd demo --pin-file "$(pin demo)" --new-pin-file first && cp first "$(pin demo)" || return
-    ring key generate --type aes:256 --usage wrap --label kek && ring key generate --type ec:P-256 --extractable --label original &&
+        client keyring password demo --pin-file "$(pin demo)" --new-pin-file first && cp first "$(pin demo)" || return
+    ring key create --type aes:256 --usage wrap --label kek && ring key create --type ec:P-256 --extractable --label original &&
         ring key wrap original --with kek --out wrapped
 }
 unwrap=(unwrap --with kek --in wrapped --type ec:P-256)
@@ -141,7 +141,7 @@ new_entry slow
 t "another client takes the key under another label" refused_text 6 'is kept for it' overtaken 5 renamed import slow.pem
 t "that key keeps its public key and chain" is "$(classes slow),$(classes slow-ca)" 'certificate,public key,certificate'
 same_key() { ring key "$@"; }
-other_key() { ring key generate --type ec:P-256 --label "${*: -1}"; }
+other_key() { ring key create --type ec:P-256 --label "${*: -1}"; }
 for rival in same_key other_key; do
     t "$rival overtakes an unwrapping" refused_text 6 'already contains' overtaken 3 $rival "${unwrap[@]}" --label $rival
     t "only the pair of $rival is left" is_pair $rival
@@ -164,7 +164,7 @@ t "the member is upgraded" restart_alone
 t "it has this build's version" wait_ok 30 "the version" version_is "$(member_field m1 knows_version) no"
 echo another-first-password >initial
 t "the CU is created again" ring role set cu --new-pin-file initial
-t "it changes its password" client keyring passwd demo --role cu --pin-file initial --new-pin-file "$(pin demo)"
+t "it changes its password" client keyring password demo --role cu --pin-file initial --new-pin-file "$(pin demo)"
 t "a CU's refused bundle still stores nothing" cu_refused 'nothing was stored' cert import long.pem
 t "a third unwrapping is approved" approve whole
 t "it is killed after the private key" killed 2 "${unwrap[@]}" --label whole

@@ -73,7 +73,7 @@ t "the JSON of a purge has the printed warnings" eval 'used_key spent && keys de
 
 # -- a role that may not do it --
 add_user() { owner role set demo cu --new-pin-file "$(pin first)" &&
-    client keyring passwd demo --role cu --pin-file "$(pin first)" --new-pin-file "$(pin po)"; }
+    client keyring password demo --role cu --pin-file "$(pin first)" --new-pin-file "$(pin po)"; }
 as_cu() { client "$@" --role cu --pin-file "$(pin po)"; }
 t "the keyring gets a Crypto User" add_user
 t "a key in use gets a certificate" eval 'used_key site && owner cert issue demo site --self-signed --profile client --subject /CN=site --out site.crt &&
@@ -84,7 +84,7 @@ for command in 'key destroy demo orders' 'key trim demo orders 3' 'cert delete d
     t "its role is refused first: $command" foreseen 1 'role is not permitted' as_cu $command
 done
 t "a rollover starts" eval 'owner role set blobs cu --new-pin-file "$(pin first)" && owner keyring rollover start blobs &&
-    client keyring passwd blobs --role cu --pin-file "$(pin first)" --new-pin-file "$(pin po)"'
+    client keyring password blobs --role cu --pin-file "$(pin first)" --new-pin-file "$(pin po)"'
 t "the Crypto User cannot end it" foreseen 1 'role is not permitted' as_cu keyring rollover end blobs
 t "the audit log has that attempt" wait_ok 10 "the record" grep -rq '"masking key rollover ended","result":"ROLE"' m1/audit
 

@@ -30,7 +30,7 @@ t "the backup directory gets a 100 MB disk" disk "$DIR/m1/backup" 100m ringkeep:
 MEMBERS=1 t "a cluster is up" up
 t "the keyring is filled with $OBJECTS objects" fill_members demo "$OBJECTS"
 t "the member responds after the bulk load" wait_ok 20 "m1 answers" admin m1 status
-authorize() { member_is m1 authorized || admin m1 cluster authorize --co-pin-file "$(pin co)"; }
+authorize() { member_is m1 authorized || admin m1 cluster unseal --co-pin-file "$(pin co)"; }
 t "the member is authorized after the bulk load" retry_ok 20 "m1 authorized" authorize
 t "a recovery key is created" admin m1 backup key 1 alice --out "$DIR/shares" --po-pin-file "$(pin po)"
 

@@ -20,7 +20,7 @@ secret() { (umask 077 && echo "$2" >"$(pin "$1")"); }
 wrong_password() {
     secret first first-password && secret cu users-password && secret mounted wrong-password &&
         client role set demo cu --pin-file "$(pin demo)" --new-pin-file "$(pin first)" &&
-        client keyring passwd demo --role cu --pin-file "$(pin first)" --new-pin-file "$(pin cu)" &&
+        client keyring password demo --role cu --pin-file "$(pin first)" --new-pin-file "$(pin cu)" &&
         sibling gateway3 $((BASE + 1817)) || return 1
     printf '[mount2]\nname = use\nkeyring = demo\nrole = cu\npin_file = %s\n' "$(pin mounted)" >>"$DIR/gateway3/gateway.conf"
     gateway_start gateway3 && wait_ok 10 "the refusal" grep 'wrong password' "$DIR/gateway3/gateway.log" &&

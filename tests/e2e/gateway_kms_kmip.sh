@@ -33,7 +33,7 @@ readable() {
     (umask 077 && echo first-password >"$DIR/first")
     admin m1 keyring create databases --policy readable_derived=1 --co-pin-file "$(pin co)" --password-pin-file "$DIR/first" &&
         admin m1 keyring assign databases demo-client --po-pin-file "$(pin po)" &&
-        client keyring passwd databases --pin-file "$DIR/first" --new-pin-file "$(pin demo)" || return
+        client keyring password databases --pin-file "$DIR/first" --new-pin-file "$(pin demo)" || return
     for g in gateway gateway2; do
         gateway_stop $g && rm "$DIR/$g/token" && sed -i 's/^keyring = demo/keyring = databases/' "$DIR/$g/gateway.conf" &&
             gateway_start $g && gateway_write_env $g || return

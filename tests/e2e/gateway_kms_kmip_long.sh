@@ -10,7 +10,7 @@ t "make kms-kmip-clients has built the Go clients" test -x "$here/build/go/kms_k
 t "a cluster is up" up
 t "a gateway starts" both_up gateway $((8200 + BASE))
 t "a second gateway starts" both_up gateway2 $((8210 + BASE))
-t "a key is generated for etcd" client key generate demo --type aes:256 --label etcd --pin-file "$(pin demo)"
+t "a key is generated for etcd" client key create demo --type aes:256 --label etcd --pin-file "$(pin demo)"
 real() (cd "$DIR/$1" && timeout 120 "$here/build/go/kms_kmip" "${@:2}")
 for g in gateway gateway2; do
     sed "s|/run/ringkeep-gateway|$DIR/$g|" "$here/examples/kubernetes/encryption.yaml" >"$DIR/$g/encryption.yaml"
@@ -25,7 +25,7 @@ example() (cd "$DIR/gateway" && recipe kmip python | sed "s/5696/$((8202 + BASE)
 t "the documented PyKMIP example runs" example
 seal() { recipe kmip hcl | sed "s/5696/$((8212 + BASE))/; s/IDENTIFIER/$1/; s/AES_GCM/$2/" | real gateway2 seal; }
 t "OpenBao's KMIP seal works with the key from PyKMIP" seal "$(cat "$DIR/uid")" AES_GCM
-rsa=$(client --json key generate demo --type rsa:2048 --label unseal --pin-file "$(pin demo)" | grep -oP '"object": *"\K\w+' | head -n 1)
+rsa=$(client --json key create demo --type rsa:2048 --label unseal --pin-file "$(pin demo)" | grep -oP '"object": *"\K\w+' | head -n 1)
 t "OpenBao's KMIP seal works with an RSA key from the CLI" seal "$rsa" RSA_OAEP_SHA256
 (rules kms slow gateway && exit "$e2e_failed") &
 slow=$!

@@ -12,7 +12,7 @@ secret() { (umask 077 && echo "$1-password" >"$(pin "$1")"); }
 second_keyring() {
     secret first && secret other && admin m1 keyring create other --co-pin-file "$(pin co)" --password-pin-file "$(pin first)" &&
         admin m1 keyring assign other demo-client --po-pin-file "$(pin po)" &&
-        client keyring passwd other --pin-file "$(pin first)" --new-pin-file "$(pin other)"
+        client keyring password other --pin-file "$(pin first)" --new-pin-file "$(pin other)"
 }
 MEMBERS=1 t "a cluster is up" up
 t "a second keyring exists" second_keyring
@@ -62,7 +62,7 @@ rules operations connections shares responses kms_status
 page() { curl -s --noproxy '*' -w 'status %{http_code}\n' "http://127.0.0.1:$((port + 1))/$1" | grep -F "$2"; }
 shows() { wait_ok 30 "'$2' at /$1" page "$@"; }
 secret changed
-t "a password change ends the logins" client keyring passwd demo --end-sessions --pin-file "$(pin demo)" --new-pin-file "$(pin changed)"
+t "a password change ends the logins" client keyring password demo --end-sessions --pin-file "$(pin demo)" --new-pin-file "$(pin changed)"
 t "health shows the lost login without any request" shows health 'mount transit:'
 t "the metrics show a lost STC login" shows metrics 'mount_up{mount="secure"} 0'
 t "a gateway that cannot read its tokens is not ready" page ready 'status 503'

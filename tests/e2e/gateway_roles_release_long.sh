@@ -21,7 +21,7 @@ cd "$DIR" || exit 1
 eval "$("$here/tests/lib/docs_block.py" 'vault_api()')"
 import() { as_user key import "$1" key.json --hmac-keys hmac.json; }
 import_twice() (
-    umask 077 && client domain new shared || exit
+    umask 077 && client domain create --out shared || exit
     for file in key hmac; do
         echo "{\"data\": {\"name\": \"orders\", \"type\": \"aes256-gcm96\", \"keys\": {\"1\": \"$(openssl rand -base64 32)\"}}}" >$file.json
     done

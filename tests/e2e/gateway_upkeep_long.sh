@@ -23,7 +23,7 @@ checks logins.py
 
 new_password() {
     (umask 077 && printf '\xef\xbb\xbfanother-password\r\n' >"$(pin new)") &&
-        client keyring passwd demo --pin-file "$(pin demo)" --new-pin-file "$(pin new)" --end-sessions &&
+        client keyring password demo --pin-file "$(pin demo)" --new-pin-file "$(pin new)" --end-sessions &&
         wait_ok 10 "the end of the login" grep 'wrong password' "$DIR/gateway/gateway.log" &&
         refused_text 22 503 vault_api transit/encrypt/app '{"plaintext": ""}' && mv "$(pin new)" "$(pin demo)" &&
         retry_ok 10 "a new login" vault_api transit/encrypt/app '{"plaintext": ""}'

@@ -18,7 +18,7 @@ p11() { RINGKEEP_CONF=$DIR/client/$1.conf PIN=$(<"$HA_PIN") foreign pkcs11-tool 
 signs() { client sign both "$1" --in "$here/LICENSE" --out signature --pin-file "${2:-$HA_PIN}" "${@:3}"; }
 differs() { refused_text 8 "$1" as_user hagroup list both --check; }
 repairs() { as_user hagroup synchronize both && as_user hagroup list both --check; }
-add_cu() { as_user role set "$1" cu --new-pin-file "$(pin po)" && client keyring passwd "$1" --role cu --pin-file "$(pin po)" --new-pin-file "$(pin co)"; }
+add_cu() { as_user role set "$1" cu --new-pin-file "$(pin po)" && client keyring password "$1" --role cu --pin-file "$(pin po)" --new-pin-file "$(pin co)"; }
 t "enough keys are created for a checkpoint and several pages of changes" driver client/plain.conf one "$HA_PIN" fill 70
 t "the HA group is created" as_user hagroup create both one two
 t "only one group member gets a CU" add_cu one
@@ -28,13 +28,13 @@ checkpoint() { as_user --json key list two | jq -e '.rows[] | select(.label == "
 keeps_checkpoint() { local before; before=$(checkpoint) && "$@" && is "$(checkpoint)" "$before"; }
 t "agreement is confirmed from the checkpoint, without a full listing" keeps_checkpoint repairs
 
-t "a key is generated through the group" as_user key generate both --label old
+t "a key is generated through the group" as_user key create both --label old
 t "a named key is created before the backup" as_user key create both named --type ec:P-256
 t "another named key is created before the backup" as_user key create both unmarked --type ec:P-256
 t "a recovery key is created" po m1 backup key 1 ann --out shares
 t "a backup is created" admin m1 backup create --out "$DIR/backup"
 t "the key is destroyed" as_user key destroy both old
-t "a new key is generated after the backup" as_user key generate both --label new
+t "a new key is generated after the backup" as_user key create both --label new
 t "the first group member's keyring is destroyed" admin m1 keyring delete one destroy --co-pin-file "$(pin co)"
 t "the first keyring is restored from the older backup" admin m1 backup restore "$DIR/backup" --keyring one --with-destroyed --share shares/share-1.txt \
     --so-pin-file "$(pin so-m1)" --co-pin-file "$(pin co)"
@@ -87,7 +87,7 @@ done
 t "the last copy is cloned back" clone one two single
 t "the members agree after the last copy is cloned" repairs
 
-change_password() { client keyring passwd "$1" --pin-file "$2" --new-pin-file "$3"; }
+change_password() { client keyring password "$1" --pin-file "$2" --new-pin-file "$3"; }
 signs_often() { for _ in {1..12}; do signs "$@" || return; done; }
 t "only the second member gets a new password" change_password two "$HA_PIN" "$(pin po)"
 t "twelve group logins succeed with the second member's password" signs_often new "$(pin po)"
@@ -114,9 +114,9 @@ t "a FIPS keyring is created" new_keyring fips {private,secret}_cloning=1 non_fi
 t "the FIPS keyring joins the same domain" add_domain fips "$DIR/europe"
 t "a group of FIPS and non-FIPS keyrings is created" as_user hagroup create mixed open fips
 t "hagroup list reports the differing policy" refused_text 8 'non_fips\) is 1 at open@0 and 0 at fips@0' as_user hagroup list mixed --check
-t "a secp256k1 key is generated in the non-FIPS keyring" as_user key generate open --type ec:secp256k1 --label coin
+t "a secp256k1 key is generated in the non-FIPS keyring" as_user key create open --type ec:secp256k1 --label coin
 t "the non-FIPS keyring becomes unavailable" away open
-t "a key is created while only the FIPS keyring is available" as_user key generate mixed --type aes:256 --label fresh
+t "a key is created while only the FIPS keyring is available" as_user key create mixed --type aes:256 --label fresh
 t "the new key encrypts" seal mixed fresh sealed
 t "the non-FIPS keyring returns" back open
 t "synchronization reports that the non-FIPS keyring refused the key" refused_text 8 "open@0 refused 'fresh'" as_user hagroup synchronize mixed

@@ -10,7 +10,7 @@ MEMBERS=1 t "two clusters start" two_clusters
 t "the HA group is created" make_group
 t "the group has a named key" grouped key create demo-ha orders
 t "that key may be destroyed" grouped key config demo-ha orders --deletion allow
-t "the group has an ordinary key" grouped key generate demo-ha --label spare
+t "the group has an ordinary key" grouped key create demo-ha --label spare
 t "the second cluster is frozen" second signal_cluster STOP
 t "a rotation names the frozen keyring" refused_text 3 'needs every member.*demo@1' grouped key rotate demo-ha orders
 t "the destruction of a named key names the frozen keyring" refused_text 3 'needs every member.*demo@1' grouped key destroy demo-ha orders

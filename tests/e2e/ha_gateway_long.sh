@@ -56,7 +56,7 @@ t "both gateways rotate at once" both_rotate
 t "six concurrent rotations yield version 7" is "$(second as_user --json key show demo orders | grep -oE '"latest_version": *[0-9]+' | tr -dc 0-9)" 7
 t "the group members agree after concurrent rotations" grouped hagroup list demo-ha --check
 t "synchronization notes that gateway tokens are not copied" refused_text 0 "ringkeep: note: the gateway's tokens, roles and policies stay in demo@0" grouped hagroup synchronize demo-ha
-t "a key is created on a real slot" second as_user key generate demo --label direct
+t "a key is created on a real slot" second as_user key create demo --label direct
 t "the gateways copy a key created on a real slot" repeat_until 10 "the copy" 'grep -w direct' as_user key list demo --linearizable
 t "a new version encrypts" encrypts 1 after
 t "the second cluster is lost" second kill_cluster

@@ -13,7 +13,7 @@ t "the HA group is created" make_group
 t "creating the group copies the existing key" second holds old
 t "the real slots are hidden" grouped hagroup only on
 t "only the virtual slot is left" is "$(grouped slots | grep -o 'demo[-a-z]*')" demo-ha
-t "a key is created through the group" grouped key generate demo-ha --label doomed
+t "a key is created through the group" grouped key create demo-ha --label doomed
 t "both clusters have the new key immediately" both holds doomed
 as_user key list demo --json >"$DIR/before"
 t "the recovery mode is set to manual" grouped hagroup recover demo-ha manual
@@ -21,7 +21,7 @@ load_begin
 t "the serving cluster is killed" kill_cluster
 load_end
 t "stored and session keys keep signing under the same handles" load_says 'second=[1-9]'
-t "a key is created during the outage" grouped key generate demo-ha --label late
+t "a key is created during the outage" grouped key create demo-ha --label late
 t "a key is destroyed during the outage" grouped key destroy demo-ha doomed
 tombstones_match() { # computes the tombstones' ids independently
     second as_user key list demo --json | python3 -c '

@@ -13,10 +13,10 @@ trap 'ha_end; e2e_end' EXIT
 t "two clusters start" two_clusters
 cloning=(private_cloning=1 secret_cloning=1)
 keyrings() {
-    new_keyring foreign "${cloning[@]}" && client domain new "$DIR/other" && add_domain foreign "$DIR/other" &&
+    new_keyring foreign "${cloning[@]}" && client domain create --out "$DIR/other" && add_domain foreign "$DIR/other" &&
         new_keyring exact "${cloning[@]}" strict=1 && new_keyring closed &&
         new_keyring fips "${cloning[@]}" non_fips=0 && add_domain fips "$HA_DOMAIN" &&
-        new_keyring locked && as_user keyring passwd locked --new-pin-file "$(pin co)"
+        new_keyring locked && as_user keyring password locked --new-pin-file "$(pin co)"
 }
 t "keyrings unsuitable for the group are created" keyrings
 rejects() { local printed; ! printed=$("${@:2}" 2>&1) && echo "$printed" && grep -qE "$1" <<<"$printed"; }
@@ -37,9 +37,9 @@ t "a group cannot take a keyring's label" rejects "a keyring is labeled 'fips'; 
 t "an invalid group label is refused" rejects "a group's label must have 1 to 32 letters, digits, dots, hyphens or underscores" grouped hagroup create 'a]' fips
 t "a duplicate group label is refused" rejects "group 'demo-ha' exists; extend it with 'ringkeep hagroup add'" grouped hagroup create demo-ha fips
 t "concurrent hagroup commands are refused" rejects "another hagroup command is running; try again when it has ended" flock "$HA_CONF" "$BUILD/ringkeep" --config "$HA_CONF" hagroup only on
-roles=$(second client role list demo)
+roles=$(second client keyring roles demo)
 t "a group login refuses a wrong password" rejects 'password' "$BUILD/ringkeep" --config "$HA_CONF" --pin-file "$(pin co)" key list demo-ha
-t "a wrong group password is not counted at the second keyring" is "$(second client role list demo)" "$roles"
+t "a wrong group password is not counted at the second keyring" is "$(second client keyring roles demo)" "$roles"
 cp "$HA_CONF.ha" "$DIR/saved"
 sed 's/$/\r/' "$DIR/saved" | iconv -t UTF-16 >"$HA_CONF.ha"
 t "a group file in UTF-16 with CRLF is accepted" refused_text 0 'demo@1: reachable' grouped hagroup list
@@ -54,11 +54,11 @@ sed 's/manual/manuel/' "$DIR/saved" >"$HA_CONF.ha"
 t "a misspelled setting in the group file is reported with its line" rejects 'conf.ha:5: unknown setting' grouped slots
 cp "$DIR/saved" "$HA_CONF.ha"
 
-t "a key that FIPS mode forbids is generated" grouped key generate demo-ha --type ec:secp256k1 --label coin
-t "a FIPS-approved key is generated" grouped key generate demo-ha --label fine
+t "a key that FIPS mode forbids is generated" grouped key create demo-ha --type ec:secp256k1 --label coin
+t "a FIPS-approved key is generated" grouped key create demo-ha --label fine
 t "synchronization names the refused key" refused_text 8 "fips@0 refused 'coin'" grouped hagroup add demo-ha fips
 t "the approved key is copied to the FIPS keyring" refused_text 0 fine as_user key list fips
-t "key generation fails if one group member refuses the key" rejects 'fips@0.*nothing was created' grouped key generate demo-ha --type ec:secp256k1 --label half
+t "key generation fails if one group member refuses the key" rejects 'fips@0.*nothing was created' grouped key create demo-ha --type ec:secp256k1 --label half
 t "a refused generation leaves no key in either cluster" both lacks half
 t "hagroup remove has a dry run" refused_text 0 'would remove keyring fips' grouped hagroup remove demo-ha fips --dry-run
 t "the FIPS keyring is removed from the group" grouped hagroup remove demo-ha fips
@@ -69,7 +69,7 @@ t "a key is destroyed through a real slot" grouped key destroy demo coin
 t "synchronization propagates the change and the destruction" refused_text 0 '0 copied, 1 changed, 2 destroyed' grouped hagroup synchronize demo-ha --prune
 t "the tombstones are pruned" both lacks ha-destroyed
 sed "s/^secret.*/secret = $(printf '%064d' 0)/" "$DIR/saved" >"$HA_CONF.ha"
-t "a key is generated under a wrong group secret" grouped key generate demo-ha --label victim
+t "a key is generated under a wrong group secret" grouped key create demo-ha --label victim
 t "a tombstone is written under a wrong group secret" grouped key destroy demo victim
 cp "$DIR/saved" "$HA_CONF.ha"
 t "synchronization reports the forged tombstone" refused_text 8 'victim.*tombstone' grouped hagroup synchronize demo-ha
@@ -95,10 +95,10 @@ t "a 64K partition is created" member_partition large 64K
 t "a 2K partition is created" member_partition small 2K
 t "the large and the small partition form a group" grouped hagroup create tight large small
 t "a group with a full member can still destroy keys" driver "$HA_CONF" tight "$HA_PIN" brim 100
-t "a group with a full member creates no key" rejects 'small@0.*full.*nothing was created' grouped key generate tight --label surplus
+t "a group with a full member creates no key" rejects 'small@0.*full.*nothing was created' grouped key create tight --label surplus
 t "a group with a full member can be pruned" synchronizes "$same" tight
 t "the small partition leaves the group" grouped hagroup remove tight small
-t "a key is generated without the small partition" grouped key generate tight --label surplus
+t "a key is generated without the small partition" grouped key create tight --label surplus
 t "the full partition refuses the new key when it rejoins" refused_text 8 "small@0 refused 'surplus'" grouped hagroup add tight small
 t "the full partition is reported as behind" refused_text 8 'small@0: behind' grouped hagroup list tight --check
 t "the small partition is enlarged" partition resize small --size 64K
@@ -106,7 +106,7 @@ t "the enlarged partition catches up" synchronizes '[12] copied' tight
 t "the first of two 2K partitions is created" member_partition left 2K
 t "the second of two 2K partitions is created" member_partition right 2K
 t "the two small partitions form a group" grouped hagroup create full left right
-t "a key is generated in the small group" grouped key generate full --type aes:256 --label last
+t "a key is generated in the small group" grouped key create full --type aes:256 --label last
 t "both small partitions fill up" driver "$HA_CONF" full "$HA_PIN" brim 100
 t "one full partition becomes unavailable" away right
 t "a destruction is refused if there is no space to record it" rejects 'nothing was destroyed' grouped key destroy full last
@@ -118,8 +118,8 @@ cd "$DIR" || exit 1
 install_empty() { set_policy_50 1 && PUBLISHER=$PWD/publisher.pub load "$PWD/empty.rkm"; }
 echo '(module (memory 1) (func (export "rk_main")))' >empty.wat && wat2wasm empty.wat && build_modules && sign_module empty 1 >/dev/null
 t "both members have a module" both install_empty
-t "a group cannot generate a key bound to a module" rejects 'bound to a module.*nothing was created' grouped key generate demo-ha --label bound --module empty
-t "an unbound key is generated through the group" grouped key generate demo-ha --label bound
+t "a group cannot generate a key bound to a module" rejects 'bound to a module.*nothing was created' grouped key create demo-ha --label bound --module empty
+t "an unbound key is generated through the group" grouped key create demo-ha --label bound
 t "the key is bound to the module at one member" second as_user module bind demo empty bound
 t "synchronization propagates the module binding" synchronizes '1 changed'
 t "the group refuses direct use of the bound key" rejects 'bound to a module' grouped sign demo-ha bound --in "$HA_CONF" --out signature

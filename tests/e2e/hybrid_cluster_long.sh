@@ -131,7 +131,7 @@ export_it() {
 }
 add_domain() { as_co domain add demo shared --secret-pin-file "$1" --password-pin-file "$(pin demo)"; }
 clone() { plain key clone demo named --to demo --target-config "$OTHER/client/ringkeep.conf" --target-pin-file "$(there pin demo)"; }
-t "a domain secret is generated" client domain new shared
+t "a domain secret is generated" client domain create --out shared
 for keyring in demo second; do t "keyring $keyring allows cloning" plain policy set --keyring $keyring "${cloning[@]}"; done
 t "the target keyring allows cloning" there krso "${cloning[@]}"
 t "the source keyring joins the cloning domain" add_domain "$DIR/shared"
@@ -158,7 +158,7 @@ transit_signs() {
 t "a gateway starts on the second cluster" there inside "$here/deploy/gateway.sh"
 t "the gateway signs and verifies with the cloned ML-DSA key" transit_signs
 
-mixed "the second cluster's member restarts on Debian 12" there old restart m1 as_co cluster authorize
+mixed "the second cluster's member restarts on Debian 12" there old restart m1 as_co cluster unseal
 mixed "downgrade: a pinned client sends no password" refused_text 1 'did not prove its suite 2 key' there plain key list demo
 mixed "downgrade: a pinned administrator sends no password" refused_text 1 'did not prove its suite 2 key' there as_po member invite
 

@@ -109,8 +109,8 @@ for k in one two; do t "its data decrypts in keyring $k" opens $k shared shared.
 echo the-first-password >first
 dual_keyring() {
     admin m1 keyring create scratch --identity dual --policy token_functions=1 --co-pin-file "$(pin co)" --password-pin-file first &&
-        back scratch && client keyring passwd scratch --role krso --pin-file first --new-pin-file "$(pin demo)" &&
-        user role set scratch krco --new-pin-file first && client keyring passwd scratch --pin-file first --new-pin-file "$(pin demo)"
+        back scratch && client keyring password scratch --role krso --pin-file first --new-pin-file "$(pin demo)" &&
+        user role set scratch krco --new-pin-file first && client keyring password scratch --pin-file first --new-pin-file "$(pin demo)"
 }
 t "a keyring allows C_InitToken" dual_keyring
 t "it has a key" three_versions scratch kept
@@ -149,7 +149,7 @@ t "its uses are known" is "$(as_user --json key show demo large | json 'd["uses_
 t "each of its versions has the state" is "$(states demo large | grep -o disabled | wc -l) $(guards demo large)" "513 disabled, protected"
 
 t "an LCO is created" user role set demo lco --new-pin-file first
-t "it sets its password" client keyring passwd demo --role lco --pin-file first --new-pin-file "$(pin demo)"
+t "it sets its password" client keyring password demo --role lco --pin-file first --new-pin-file "$(pin demo)"
 t "it cannot enable a key" refused_text 1 'only the KRCO' config orders --state enabled --role lco
 t "a refused LCO changes no setting" changes_nothing large refused_text 1 'only the KRCO' config large --deletion allow --role lco
 as_lco() { sed -i '/^role *=/d; /^keyring *=/a role = lco' gateway/gateway.conf && gateway_stop gateway && gateway_start gateway; }

@@ -54,7 +54,7 @@ t "the documented steps end the conflict" reconcile
 for k in one two; do t "keyring $k decrypts the data of both conflicting versions" opens $k pair pair.{4,5} other.4; done
 t "the source has a named key" three_versions one twin
 t "one target has a different named key of the same name" as_user key create two twin
-t "another target has an ordinary key with the same label" as_user key generate three --type aes:256 --label twin
+t "another target has an ordinary key with the same label" as_user key create three --type aes:256 --label twin
 for k in two three; do
     t "the name conflicts in keyring $k" refused_text 8 "conflict: 'twin'" clone one $k twin
     t "the conflict copy decrypts in the target keyring" opens $k "$(conflict_copy $k twin)" twin.{1,2,3}
@@ -75,7 +75,7 @@ t "the large conflict copy decrypts versions 1, 400 and 401" opens two "$(confli
 
 # -- refused commands -----------------------------------------------------------------------------
 t "an LCO is created" as_user role set one lco --new-pin-file "$(pin first)"
-t "the LCO changes its initial password" client keyring passwd one --role lco --pin-file "$(pin first)" --new-pin-file "$(pin demo)"
+t "the LCO changes its initial password" client keyring password one --role lco --pin-file "$(pin first)" --new-pin-file "$(pin demo)"
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=ca -keyout ca.key -out ca.crt 2>/dev/null
 cat ca.crt ca.key >ca.pem
 t "a key is imported with its certificate" as_user key import one ca.pem --label ca
@@ -88,7 +88,7 @@ refusals() { # WHY ARGUMENT...
     done
 }
 refusals "for an LCO" refused_text 4 authoriz as_user --role lco
-t "an ordinary key is generated" as_user key generate one --label owned
+t "an ordinary key is generated" as_user key create one --label owned
 t "the ordinary key gets authorization data" as_user key assign one owned --new-key-secret-file "$(pin first)"
 t "rotating a key with authorization data is refused and changes nothing" unchanged_by one owned refused_text 1 'authorization data' as_user key rotate one owned
 

@@ -50,9 +50,9 @@ t "a key is imported again after its backup and deletion" reimport
 t "a restore finds it equal" refused_text 0 "demo: 0; key 'orders' equals" restore before --key orders
 
 t "two more keyrings join the domain" eval 'domain_keyring three && domain_keyring four'
-for k in three four; do t "keyring $k has a plain key" as_user key generate $k --label tls; done
+for k in three four; do t "keyring $k has a plain key" as_user key create $k --label tls; done
 t "cloning a plain key whose label is taken warns" refused_text 0 "warning: the target has another key with the label 'tls'" clone three four tls
-t "the source reuses the label of a cloned key" eval 'as_user key generate three --label du && clone three four du && as_user key generate three --label du'
+t "the source reuses the label of a cloned key" eval 'as_user key create three --label du && clone three four du && as_user key create three --label du'
 t "cloning all objects warns of that label" refused_text 0 "another key with the label 'du'" clone three four --all-objects
 t "an import warns of a name with slashes" refused_text 0 'transit API cannot reach' import three orders --label sub/path/k
 e2e_finish

@@ -25,7 +25,7 @@ EOF
 resume() {
     start_member m1
     t "$1: the member starts" wait_ok 30 m1 member_is m1 sealed
-    t "$1: it is unsealed" admin m1 cluster authorize --co-pin-file "$(pin co)"
+    t "$1: it is unsealed" admin m1 cluster unseal --co-pin-file "$(pin co)"
     t "$1: it serves" wait_ok 30 m1 member_is m1 authorized
 }
 

@@ -30,9 +30,9 @@ use() { # use LABEL
 cu() { user "$@" --role cu; }
 (umask 077 && echo the-first-password >first)
 t "a CU is created" user role set demo cu --new-pin-file first
-t "the CU changes its initial password" client keyring passwd demo --role cu --pin-file first --new-pin-file "$(pin demo)"
+t "the CU changes its initial password" client keyring password demo --role cu --pin-file first --new-pin-file "$(pin demo)"
 t "public objects cannot block a key's name or rotation" "$BUILD/tests/standalone/named_client" client/ringkeep.conf "$(pin demo)" occupy
-t "a key pair is generated" user key generate demo --label ca --id c0ffee
+t "a key pair is generated" user key create demo --label ca --id c0ffee
 user key export-public demo ca --out own.pem >/dev/null
 openssl genpkey -algorithm ec -pkeyopt ec_paramgen_curve:P-256 | openssl pkey -pubout -out foreign.pem
 t "the pair's public key is destroyed" user key destroy demo "$(object_id ca public)"
@@ -54,7 +54,7 @@ for label in orders@1 orders@1/hmac orders orders@3/hmac; do t "the rule for the
 t "an approval rule is set for one key version" rule key demo single@1
 t "the guarded version needs approval" asks use single@1
 t "the key's other version needs no approval" use single
-t "an ordinary key is generated" user key generate demo --label plain --type aes:256
+t "an ordinary key is generated" user key create demo --label plain --type aes:256
 t "an approval rule is set by object id" rule key demo "$(object_id plain secret)"
 for who in old old secure; do t "the $who client rotates the guarded ordinary key" $who key rotate demo plain; done
 for label in plain@1/hmac plain@2 plain@3 plain@4 plain@4/hmac; do t "$label inherits the rule" asks use $label; done
@@ -98,7 +98,7 @@ for round in 1 2; do
 done
 t "the key is destroyed once both rules are satisfied" user key destroy demo single
 
-t "a domain secret is generated" client domain new europe
+t "a domain secret is generated" client domain create --out europe
 for keyring in many standby; do
     t "keyring $keyring is created" new_keyring $keyring private_cloning=1 secret_cloning=1 secret_masking=1
     t "the keyring joins the domain" add_domain $keyring europe

@@ -37,21 +37,21 @@ ssh-keygen -qt ed25519 -N '' -f user
 printf '#!/bin/sh\ncat "%s"\n' "$(pin demo)" >ask && chmod +x ask
 allow_wrapping() { # a destructive change requires a new password
     krso --policy private_wrap=1 --confirm "$(krso --policy private_wrap=1 --dry-run --json | json 'd["word"]')" &&
-        client keyring passwd demo --pin-file "$(pin demo)" --new-pin-file "$(pin co)" && cp "$(pin co)" "$(pin demo)"
+        client keyring password demo --pin-file "$(pin demo)" --new-pin-file "$(pin co)" && cp "$(pin co)" "$(pin demo)"
 }
 t "private keys may be wrapped" allow_wrapping
 
 for label in one two; do t "the generated pair '$label' has its own id" gives $label 2 make_key $label; done
 t "OpenSSH signs with the right one of two keys" ssh_signs one two
-t "--if-absent accepts a key with a default id" gives one 2 key generate --label one --if-absent
+t "--if-absent accepts a key with a default id" gives one 2 key create --label one --if-absent
 for type in rsa:2048 ec:P-384 ed25519; do
-    t "an $type pair is generated" key generate --type $type --label $type --extractable
+    t "an $type pair is generated" key create --type $type --label $type --extractable
     t "a certificate takes the id of its $type key" gives $type 3 certify $type
 done
 t "a certificate is not imported twice" refused 6 client cert import demo ed25519.crt --pin-file "$(pin demo)"
 t "a named key is created" key create named --type ec:P-256
 t "a certificate takes the id of its named key" gives named 3 certify named
-t "a generated secret key has its own id" gives kek 1 key generate --type aes:256 --usage wrap --label kek
+t "a generated secret key has its own id" gives kek 1 key create --type aes:256 --usage wrap --label kek
 t "an imported secret key has its own id" gives secret 1 key import secret.hex --type aes:256
 t "a private key is wrapped" key wrap ec:P-384 --with kek --out wrapped
 t "an unwrapped key and its public key have their own id" gives copy 2 key unwrap --with kek --in wrapped --type ec:P-384 --label copy
@@ -63,7 +63,7 @@ t "the public key of the copy is destroyed" key destroy "$(field object copy 'pu
 t "set-id reports a missing public key" refused_text 0 'no public key was found for this key' key set-id copy
 t "a certificate takes the id of an unwrapped key" gives copy 2 client cert import demo ec:P-384.crt --label copy --pin-file "$(pin demo)"
 if openssl_has_ml_kem; then
-    t "an ML-KEM pair has its own id" gives kem 2 key generate --type ml-kem:512 --label kem
+    t "an ML-KEM pair has its own id" gives kem 2 key create --type ml-kem:512 --label kem
     t "an encapsulated key has its own id" gives sent 1 key encapsulate kem --out capsule --label sent
     t "a decapsulated key has its own id" gives received 1 key decapsulate kem --in capsule --label received
 else

@@ -21,7 +21,7 @@ t "a version is relabeled" named_client client relabel
 t "deletion protection covers its new label" refused_text 1 "'moved' is protected" key destroy alias
 t "deletion protection covers its id" refused_text 1 "'moved' is protected" key destroy "$(object_id alias secret)"
 t "deletion protection covers its extraction" refused_text 1 "'moved' is protected" key extract alias --out blob --destroy
-t "an ordinary key is generated" key generate --label spare
+t "an ordinary key is generated" key create --label spare
 t "the ordinary key is not protected" key destroy spare
 t "a rule for the name warns of relabeled versions" refused_text 0 relabeled rule moved
 t "the list shows the partial guard" refused_text 0 'approval 2 of 2 \(some versions\)' key list --keys
@@ -30,7 +30,7 @@ t "the relabeled version is destroyed" key destroy alias
 
 (umask 077 && echo the-first-password >first)
 t "a CU is created" user role set demo cu --new-pin-file first
-t "the CU sets its password" client keyring passwd demo --role cu --pin-file first --new-pin-file "$(pin demo)"
+t "the CU sets its password" client keyring password demo --role cu --pin-file first --new-pin-file "$(pin demo)"
 t "a client with STC is registered" register_secure
 t "ids that a CU takes over STC block no creation or rotation" named_client secure claim
 new_public_key() { openssl genpkey -algorithm ec -pkeyopt ec_paramgen_curve:P-256 | openssl pkey -pubout -out foreign.pem; }
@@ -39,7 +39,7 @@ signs() { user sign demo "$1" --in short --out signature && user verify demo "$1
 t "a CU cannot reuse a key's label over STC" refused_text 1 'another key has this label' import_as_cu claimed
 for name in named ordinary; do t "a CU takes the unused label $name" import_as_cu $name; done
 t "the named key is still created" key create named --type ecdsa-p256
-t "the ordinary key is still generated" key generate --label ordinary --type ec:P-256
+t "the ordinary key is still generated" key create --label ordinary --type ec:P-256
 for name in named ordinary; do
     t "the $name key verifies with its own public key" signs $name
     t "the $name key rotates" key rotate $name

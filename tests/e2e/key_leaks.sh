@@ -26,7 +26,7 @@ make_keyring() {
     new_pin first && new_pin canary
     admin m1 keyring create canary --co-pin-file "$(pin co)" --password-pin-file "$(pin first)" --policy-template "$DIR/template" &&
         admin m1 keyring assign canary demo-client --po-pin-file "$(pin po)" &&
-        client keyring passwd canary --pin-file "$(pin first)" --new-pin-file "$(pin canary)"
+        client keyring password canary --pin-file "$(pin first)" --new-pin-file "$(pin canary)"
 }
 make_keys() { "$BUILD/tests/standalone/canary_keys" make "$conf" canary "$(pin canary)" "$IMPORTED" "$GENERATED" "$DIR/keys"; }
 list_needles() {

@@ -10,7 +10,7 @@ t "make up makes a cluster of three" up
 printf 'first data of the owner' >"$DIR/owner" && printf 'second data' >"$DIR/second" && chmod 600 "$DIR/owner" "$DIR/second"
 echo text >"$DIR/text"
 owner() { client "$@" --pin-file "$(pin demo)"; }
-t "a key pair is generated" owner key generate demo --type ec:P-256 --label owned
+t "a key pair is generated" owner key create demo --type ec:P-256 --label owned
 object_of() {
     owner --json key list demo | python3 -c 'import json, sys
 print(*[r["object"] for r in json.load(sys.stdin)["rows"] if r["label"] == "owned" and "private" in r["class"]])'

@@ -68,13 +68,13 @@ t "the second member has the state" state_is west pair disabled
 t "the first member enables one version" state east pair enabled --key-version 1
 t "one approval synchronizes that too" sync_approved pair
 t "the version is enabled" state_is west pair@1 enabled
-t "the group has a pair without versions" as_user key generate group --label halves
+t "the group has a pair without versions" as_user key create group --label halves
 t "the second member guards its private key" guard west "$(objects_of west | awk '/private key +halves/ { print $1 }')"
 t "the first member disables that pair" state east halves disabled
 t "neither half changes before the approval" eval 'sync_asks && grep " 0 changed" asked && consent'
 t "one approval changes both" refused_text 0 ' 2 changed' as_user hagroup synchronize group
 t "that pair is disabled" state_is west halves disabled
-t "the group has an ordinary pair" as_user key generate group --label plain
+t "the group has an ordinary pair" as_user key create group --label plain
 t "the second member is away" away west
 t "the group destroys the ordinary pair" as_user key destroy group plain
 t "the member returns" back west

@@ -21,7 +21,7 @@ t "it is upgraded" restart_alone
 t "commands can be interrupted" build_stopper
 for k in undeleted inserted other; do t "key $k has a retired version" retired_key demo $k; done
 for k in undeleted inserted; do t "key $k is extracted and destroyed" key extract $k --out $k.blob --destroy; done
-t "a plain key exists" key generate --type aes:256 --label plain
+t "a plain key exists" key create --type aes:256 --label plain
 undeletion=(key undelete demo undeleted) insertion=(key insert demo inserted.blob)
 interrupted() { # KEY WRITES ARGUMENT...: kills the command that many writes before its last
     local n

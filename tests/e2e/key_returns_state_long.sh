@@ -69,7 +69,7 @@ t "the new version does not enable the key" is_disabled demo orders orders.4
 for k in east west; do t "keyring $k joins the domain" domain_keyring $k; done
 t "one has a named key" three_versions east shared
 t "that key is protected" as_user key config east shared --deletion protect
-t "it has an ordinary key" as_user key generate east --type aes:256 --label plain
+t "it has an ordinary key" as_user key create east --type aes:256 --label plain
 t "that key encrypts" seal east plain plain.1
 t "they form a group" as_user hagroup create group east west
 t "the new member has the protection" is_protected west shared

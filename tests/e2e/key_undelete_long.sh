@@ -36,7 +36,7 @@ t "the key is undeleted" key undelete tls
 t "its certificate returns too" contents_are before
 t "the key is destroyed again" key destroy tls
 old=$(deleted .object)
-t "its label and id are free" key generate --label tls --id 71
+t "its label and id are free" key create --label tls --id 71
 t "a taken label is refused" refused_text 6 'give a free one with --label' key undelete tls
 t "a taken id is refused" refused_text 6 'give a free one with --id' key undelete tls --label old
 t "the printed command undoes a destruction although the label is ambiguous" advised undelete key destroy tls
@@ -125,7 +125,7 @@ gateway_stop gateway
 # -- guards ---------------------------------------------------------------------------------------
 new_approver alice && new_approver bob && echo the-first-password >first
 t "a CU is created" user role set demo cu --new-pin-file first
-t "the CU changes its password" client keyring passwd demo --role cu --pin-file first --new-pin-file "$(pin demo)"
+t "the CU changes its password" client keyring password demo --role cu --pin-file first --new-pin-file "$(pin demo)"
 t "a CU cannot undelete" refused_text 1 '[-]-role krco' key undelete tls --role cu
 t "an STC client is registered" register_secure
 t "a key is created" three_versions demo guarded
@@ -160,7 +160,7 @@ t "the third keyring has the key too" opens north shared shared.2
 t "the key is destroyed again" key destroy shared
 t "it is purged through the group" key purge shared
 t "no member has it" deleted_are
-t "the group gets an ordinary key" key generate --type aes:256 --label single
+t "the group gets an ordinary key" key create --type aes:256 --label single
 t "that key is destroyed through the group" key destroy single
 t "one member undeletes it" as_user key undelete west single
 t "a synchronization keeps it, despite its older handle" refused_text 8 'brought back' as_user hagroup synchronize group
@@ -169,23 +169,23 @@ t "a synchronization keeps it, despite its older handle" refused_text 8 'brought
 R=small
 t "a partition is created" admin m1 partition create small --size 4K --co-pin-file "$(pin co)" --password-pin-file first
 t "it is assigned" po m1 keyring assign small demo-client
-t "its KRSO changes the password" client keyring passwd small --role krso --pin-file first --new-pin-file "$(pin demo)"
+t "its KRSO changes the password" client keyring password small --role krso --pin-file first --new-pin-file "$(pin demo)"
 t "it gets a KRCO" user role set small krco --new-pin-file first
-t "its KRCO changes the password" client keyring passwd small --pin-file first --new-pin-file "$(pin demo)"
+t "its KRCO changes the password" client keyring password small --pin-file first --new-pin-file "$(pin demo)"
 t "it gets a grace period" grant_grace
-for n in {10..40}; do key generate --type aes:256 --label "k$n" &>/dev/null || break; done
+for n in {10..40}; do key create --type aes:256 --label "k$n" &>/dev/null || break; done
 t "a full partition allows a destruction" key destroy k10
-t "the deleted key keeps its space" refused_text 1 'key purge' key generate --type aes:256 --label k99
+t "the deleted key keeps its space" refused_text 1 'key purge' key create --type aes:256 --label k99
 t "a deleted key returns to a full partition" key undelete k10
 for k in k10 k11; do t "key $k is destroyed" key destroy $k; done
 t "one key is purged" key purge k10
-t "that frees its space" key generate --type aes:256 --label k99
+t "that frees its space" key create --type aes:256 --label k99
 R=west
-t "a key is generated" key generate --label weakened
+t "a key is generated" key create --label weakened
 t "that key is destroyed" key destroy weakened
 loosen() { as_user --json policy set --keyring west --policy raw_rsa --value 1 "$@"; }
 t "a destructive policy change is confirmed" loosen --confirm "$(loosen --dry-run | jq -r .word)"
-t "the password is set again" client keyring passwd west --pin-file "$(pin demo)" --new-pin-file first
+t "the password is set again" client keyring password west --pin-file "$(pin demo)" --new-pin-file first
 t "the change has purged the key" refused_text 0 'no deleted keys' client key deleted west --pin-file first
 
 # -- password change, rollover and backup ---------------------------------------------------------
@@ -193,8 +193,8 @@ R=lone
 t "a keyring is created" new_keyring lone key_grace_days=7
 t "it gets its only key" import_with_certificate ca
 t "that key is destroyed" key destroy ca
-t "the password of the empty keyring changes" client keyring passwd lone --pin-file "$(pin demo)" --new-pin-file first
-t "the password changes back" client keyring passwd lone --pin-file first --new-pin-file "$(pin demo)"
+t "the password of the empty keyring changes" client keyring password lone --pin-file "$(pin demo)" --new-pin-file first
+t "the password changes back" client keyring password lone --pin-file first --new-pin-file "$(pin demo)"
 lone_waits() { admin m1 --json smk rollover status | jq -e 'any(.rows[]?; .label == "lone" and .objects_left > 0)'; }
 log_in_and_ask() { key deleted &>/dev/null && admin m1 --json smk rollover status; }
 is_ready() { admin m1 --json smk rollover status | jq -e '.records_left == 0'; }

@@ -74,7 +74,7 @@ cu() { client --role cu --pin-file cu.pin "$@"; }
 cu_signs() { cu sign demo owned --key-secret-file "$1.data" --in right.data --out signature; }
 guesses() { for n; do refused_text 4 "$((9 - n)) attempts? left, then the key is locked for the CU" cu_signs "wrong-$n" || return; done; }
 t "the keyring gets a CU" eval 'as_user role set demo cu --new-pin-file first.pin &&
-    client keyring passwd demo --role cu --pin-file first.pin --new-pin-file cu.pin'
+    client keyring password demo --role cu --pin-file first.pin --new-pin-file cu.pin'
 t "a key gets authorization data" eval 'as_user key create demo --label owned --type ec:P-256 &&
     as_user key assign demo owned --new-key-secret-file right.data'
 t "the CU cannot sign without it" refused 4 cu sign demo owned --in right.data --out signature

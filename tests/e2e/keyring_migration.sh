@@ -24,8 +24,8 @@ ids() { client --json key list "$1" --pin-file "$2" | json "' '.join(sorted(o['o
 request=$DIR/request file=$DIR/demo.keyring pin=$(pin demo)
 
 # -- source cluster: export the keyring to a core whose fingerprint the CO confirms --
-t "a key is made" client key generate demo --type ec:P-256 --label first --pin-file "$pin"
-t "a secret key is generated" client key generate demo --type aes:256 --label secret --pin-file "$pin"
+t "a key is made" client key create demo --type ec:P-256 --label first --pin-file "$pin"
+t "a secret key is generated" client key create demo --type aes:256 --label secret --pin-file "$pin"
 t "the client signs at the source" sign demo first "$pin"
 cp "$DIR/signature" "$DIR/before"
 t "the target cluster creates a keyring request" there admin m1 keyring request --out "$request"
@@ -56,13 +56,13 @@ left() { prints_nothing find "$1/m1/backup" -type f; }
 own_words() { admin m1 keyring export demo --to "$request" --out "$DIR/with-words" --core "$words" --co-pin-file "$(pin co)" | grep -E "^fingerprint +$(member_field m1 fingerprint) "; }
 t "an export shows this core's fingerprint" own_words
 t "the export leaves no file on the source member" left "$DIR"
-t "the source CO issues a delegation token" admin m1 co lend root --out "$DIR/power" --co-pin-file "$(pin co)"
+t "the source CO issues a delegation token" admin m1 co delegate root --out "$DIR/power" --co-pin-file "$(pin co)"
 t "a delegation token cannot export a keyring" refused_text 1 "requires the officer's password" admin m1 keyring export demo --to "$request" --core "$words" --out "$DIR/lent" --co-pin-file "$DIR/power"
 t "backup verify refuses an exported keyring" refused_text 2 'is an exported keyring, not a backup' admin m1 backup verify "$file"
 
 # -- target cluster --
 here_words=$(admin m1 --json keyring request --out "$DIR/own2" | json 'd["core"]')
-t "the target CO issues a delegation token" there admin m1 co lend root --out "$DIR/power-there" --co-pin-file "$(there pin co)"
+t "the target CO issues a delegation token" there admin m1 co delegate root --out "$DIR/power-there" --co-pin-file "$(there pin co)"
 import() { there admin m1 keyring import "$1" --core "$here_words" --co-pin-file "$DIR/power-there" "${@:2}"; }
 size=$(stat -c %s "$file")
 head -c $((size - 300)) "$file" >"$DIR/cut"
@@ -83,9 +83,9 @@ t "the target's client signs with the same password" there sign moved first "$pi
 t "the imported key verifies the source's signature" there verify moved first "$DIR/before" "$pin"
 t "the source verifies the target's signature" verify demo first "$NEW/signature" "$pin"
 t "imported objects keep their ids and labels" is "$(there ids moved "$pin")" "$(ids demo "$pin")"
-t "a new key is generated in the imported keyring" there client key generate moved --type ec:P-256 --label later --pin-file "$pin"
+t "a new key is generated in the imported keyring" there client key create moved --type ec:P-256 --label later --pin-file "$pin"
 t "the new key in the imported keyring signs" there sign moved later "$pin"
-t "the imported keyring's password is changed" there client keyring passwd moved --pin-file "$pin" --new-pin-file "$(there pin demo)"
+t "the imported keyring's password is changed" there client keyring password moved --pin-file "$pin" --new-pin-file "$(there pin demo)"
 t "imported keys sign with the new password" there sign moved first "$(there pin demo)"
 t "the target cluster creates a recovery key" there admin m1 backup key 1 alice --out "$NEW/shares" --po-pin-file "$(there pin po)"
 t "the target cluster is backed up" there admin m1 backup create --out "$NEW/one.rkbackup"

@@ -11,7 +11,7 @@ t "a second gateway starts" both_up gateway2 $((8210 + BASE))
 becomes_user() {
     local conf=$DIR/gateway2/gateway.conf
     client role set demo cu --pin-file "$(pin demo)" --new-pin-file "$(pin po)" &&
-        client keyring passwd demo --role cu --pin-file "$(pin po)" --new-pin-file "$(pin co)" &&
+        client keyring password demo --role cu --pin-file "$(pin po)" --new-pin-file "$(pin co)" &&
         gateway_stop gateway2 && sed -i '/^\[kmip/,$s/^mount = .*/mount = use/' "$conf" &&
         printf '[mount2]\nname = use\nkeyring = demo\nrole = cu\npin_file = %s\n' "$(pin co)" >>"$conf" && gateway_start gateway2
 }

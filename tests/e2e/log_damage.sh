@@ -14,7 +14,7 @@ is_repaired() { member_is "$1" authorized && votes "$1" && [ ! -e "$DIR/$1/raft/
 repairs() { wait_ok 60 "the finding" log_has "$1" "$2" && wait_ok 60 "the repair" is_repaired "$1" && digests_agree; }
 checks() { refused_text 1 "$2" "$BUILD/ringkeep" check "$DIR/$1"; }
 advises() { admin m1 --json status | tee /dev/stderr | grep -- "$1"; }
-authorize() { wait_ok 60 "a leader" leader && admin "$1" cluster authorize --co-pin-file "$(pin co)"; }
+authorize() { wait_ok 60 "a leader" leader && admin "$1" cluster unseal --co-pin-file "$(pin co)"; }
 recover() { "$BUILD/ringkeep" cluster recover "$DIR/$1/ringkeepd.conf" ${2:+"$2"}; }
 code_of() { recover "$1" | sed -n "s/.*To continue.* \([0-9a-f]\{16\}\)\$/\1/p"; }
 t "a key is made" make_key first

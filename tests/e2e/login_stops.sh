@@ -27,7 +27,7 @@ restart_under_logins() { # restart_under_logins HOW
     touch "$DIR/$1"
     [ "$code" -eq 0 ] || return 1
     for m in m1 m2 m3; do start_member "$m"; done
-    wait_ok 30 "a leader" leader && admin m1 cluster authorize --co-pin-file "$(pin co)" &&
+    wait_ok 30 "a leader" leader && admin m1 cluster unseal --co-pin-file "$(pin co)" &&
         wait_ok 30 "all members" all_connected || return
     wait "${applications[@]}"
     for m in m1 m2 m3; do "$BUILD/ringkeep" --config "$(at "$m")" key list demo --pin-file "$(pin demo)" || return; done

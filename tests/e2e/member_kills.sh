@@ -46,7 +46,7 @@ fails_not_authorized() {
 t "a key operation on a sealed cluster fails as not authorized" fails_not_authorized
 still() { sleep 5; sealed_all; }
 t "the members stay sealed without the CO" still
-t "the CO authorizes one member" admin m2 cluster authorize --co-pin-file "$DIR/away/co.pin"
+t "the CO authorizes one member" admin m2 cluster unseal --co-pin-file "$DIR/away/co.pin"
 t "the other members unseal from the authorized one" wait_ok 30 "authorized" all_authorized
 t "the client lists keys after the cluster is unsealed" client key list demo --pin-file "$DIR/away/demo.pin"
 rm -rf "$DIR/secrets" && mv "$DIR/away" "$DIR/secrets"

@@ -40,7 +40,7 @@ start_member m3
 t "m3 is still tamper-locked after a restart" shows m3 locked
 t "m3's tamper event is cleared" as_so m3 tamper clear
 t "given the new CO password, m3 asks for the previous one" refused_text 4 'had another password.*give the previous' unseal m3
-t "the previous CO password unseals m3" admin m3 cluster authorize --co-pin-file "$(pin previous)"
+t "the previous CO password unseals m3" admin m3 cluster unseal --co-pin-file "$(pin previous)"
 t "a member with an outdated SMK does not count as serving" reports m3 '0 of 3 members serve'
 t "without a majority, status advises recovery" status_has m3 'cluster recover'
 t "without a majority, status does not advise deleting members" status_lacks m3 'member delete'

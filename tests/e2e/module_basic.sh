@@ -19,7 +19,7 @@ t "a module with an altered version is refused" refused_text 1 'signature is inv
 KRSO=po t "loading a module fails without the KRSO password" refused_text 4 'KRSO login' load payment.rkm
 t "loading a module fails with the CO password instead of the PO password" refused 4 admin m1 module load demo --in payment.rkm --publisher publisher.pub \
     --po-pin-file "$(pin co)" --password-pin-file "$(pin demo)"
-t "a key cannot be bound to an unknown module" refused_text 5 'no module of this name' user key generate demo --module payment
+t "a key cannot be bound to an unknown module" refused_text 5 'no module of this name' user key create demo --label bound --module payment
 t "the PO and the KRSO load the payment module" install_module payment
 t "module show prints the hash of the code" refused_text 0 "$(sha256sum <payment.wasm | cut -c1-64)" admin m1 module show demo payment
 t "a module's new key is unused" refused_text 0 '^last_used +never' user key show demo payment

@@ -69,10 +69,10 @@ t "the key still signs after the dry run" user sign demo probe --in short --out 
 t "the key is bound to the probe module" user module bind demo probe probe
 t "the bound key no longer signs directly" refused_text 1 'bound to a module' user sign demo probe --in short --out signature
 t "a bound key cannot be bound to another module" refused_text 1 'bound to another module' user module bind demo ascii probe
-share_domain() { krso --policy 0=1 && new_keyring twin 0=1 && user domain new shared && add_domain demo shared && add_domain twin shared; }
+share_domain() { krso --policy 0=1 && new_keyring twin 0=1 && user domain create --out shared && add_domain demo shared && add_domain twin shared; }
 t "another keyring shares a cloning domain" share_domain
 t "a bound key cannot be cloned" refused_text 1 'bound to a module' user key clone demo probe --to twin --target-pin-file "$(pin demo)"
-t "an AES key exists" user key generate demo --type aes:256 --label aes
+t "an AES key exists" user key create demo --type aes:256 --label aes
 t "the module signs, verifies, encrypts and decrypts" gives 01 probe k aes
 KEY=aes t "a bound key is refused in a call that uses another key's state" refused_text 1 'bound to a module' call probe 1 probe
 t "a module output of the maximum size is returned" is "$(call probe w | wc -c)" 32769

@@ -18,7 +18,7 @@ t "the KRCO is activated" both role activate demo krco --new-pin-file "$(pin dem
 t "the KRSO logs in" both ped login demo krso --out krso.pin
 t "the PO's holders see the file's hash, and load it" refused_text 0 "$(sha256sum <probe.rkm | cut -c1-64)" \
     both module load demo --in probe.rkm --publisher publisher.pub --ped po --password-pin-file krso.pin
-t "a key is bound to the module" user key generate demo --label probe --module probe
+t "a key is bound to the module" user key create demo --label probe --module probe
 t "the activated role calls the module" gives 01 probe c
 t "an approval rule guards modules" both approval rule module 1 publisher.pub demo --ped po
 t_output 1 'has 0 of' both module unload demo probe --ped po

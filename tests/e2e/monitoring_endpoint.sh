@@ -37,7 +37,7 @@ near_m1() { # makes the demo client prefer m1
 }
 t "the client uses m1" near_m1
 sign() { client sign demo watched --mechanism ECDSA_SHA256 --in "$0" --out "$DIR/signature" --pin-file "$(pin demo)"; }
-t "a key is made" client key generate demo --type ec:P-256 --label watched --pin-file "$(pin demo)"
+t "a key is made" client key create demo --type ec:P-256 --label watched --pin-file "$(pin demo)"
 signs='ringkeep_requests_total{kind="sign",strict="none",result="ok"}'
 counted() { # the client may bypass a briefly slow member, so it signs until this one has counted three
     sleep 0.3 # wait for the cached metrics to expire

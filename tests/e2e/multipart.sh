@@ -12,7 +12,7 @@ new_pin parts
 printf '[keyring]\n9 = 1\n' >"$DIR/policies"
 t "a keyring that allows key digests is created" admin m1 keyring create parts --co-pin-file "$(pin co)" --password-pin-file "$(pin first)" --policy-template "$DIR/policies"
 t "the keyring is assigned to the client" admin m1 keyring assign parts demo-client --po-pin-file "$(pin po)"
-t "the keyring's first password is changed" client keyring passwd parts --pin-file "$(pin first)" --new-pin-file "$(pin parts)"
+t "the keyring's first password is changed" client keyring password parts --pin-file "$(pin first)" --new-pin-file "$(pin parts)"
 
 start() { # start KEYRING: runs parts_client, with replies on descriptor 7 and commands on 8
     local line

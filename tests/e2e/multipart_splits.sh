@@ -14,7 +14,7 @@ permissive_keyring() {
     (umask 077 && head -c 12 /dev/urandom | base64 >"$(pin first)")
     admin m1 keyring create all --co-pin-file "$(pin co)" --password-pin-file "$(pin first)" --policy-template policies &&
         po m1 client register all --out "$DIR/all" && po m1 keyring assign all all &&
-        "$BUILD/ringkeep" --config all/ringkeep.conf keyring passwd all --pin-file "$(pin first)" --new-pin-file "$(pin demo)"
+        "$BUILD/ringkeep" --config all/ringkeep.conf keyring password all --pin-file "$(pin first)" --new-pin-file "$(pin demo)"
 }
 guard() { stored store "$1" && po m1 approval rule key 2 alice.pub,bob.pub demo "$(object_id "$1" secret)"; }
 

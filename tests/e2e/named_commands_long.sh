@@ -72,7 +72,7 @@ p11() { RINGKEEP_CONF=$DIR/client/ringkeep.conf foreign pkcs11-tool --module "$B
 t "PKCS#11 lists the versions" refused_text 0 'label: +aes@3$' p11 --login --pin "$(cat "$(pin demo)")" -O --type secrkey
 
 # -- wrapping -------------------------------------------------------------------------------------
-t "a wrapping key is generated" user key generate demo --type aes:256 --usage wrap --label kek
+t "a wrapping key is generated" user key create demo --type aes:256 --usage wrap --label kek
 t "a wrapping key can be rotated" user key rotate demo kek
 t "a key is wrapped" user key wrap demo aes@1 --with kek --out wrapped
 t "the wrapped key is unwrapped" user key unwrap demo --with kek --in wrapped --type aes:256 --label copy
@@ -119,7 +119,7 @@ t "the CSR has the requested subject" refused_text 0 'O=Müller, Inc., CN=a.exam
 t "the CSR has the requested alternative names" refused_text 0 'DNS:a.example, IP Address:0:0:0:0:0:0:0:1' openssl req -in csr -noout -text
 t "a CSR for a secret key is refused" refused_text 1 'cert request: the type of key' user cert request demo kek --subject /CN=a
 if [ "${#types[@]}" -gt 3 ]; then
-    t "an ML-DSA key pair is generated" user key generate demo --type ml-dsa:44 --label half
+    t "an ML-DSA key pair is generated" user key create demo --type ml-dsa:44 --label half
     t "the ML-DSA public key is destroyed" user key destroy demo "$(user key list demo | awk '$2 == "public" && $4 == "half" { print $1 }')"
     t "a CSR for an ML-DSA key without its public key is refused" refused_text 5 'needs exactly one public key' user cert request demo half --subject /CN=a
 fi
@@ -141,7 +141,7 @@ t "random refuses an invalid count" refused 2 client random 1x
 echo 'first password' >first && echo 'second password' >cu
 cu() { client "$@" --role cu --pin-file cu; }
 t "a CU is created" user role set demo cu --new-pin-file first
-t "the CU changes its first password" client keyring passwd demo --role cu --pin-file first --new-pin-file cu
+t "the CU changes its first password" client keyring password demo --role cu --pin-file first --new-pin-file cu
 t "the CU can use named keys" cu decrypt demo rsa:2048 --in sealed --out back
 t "the CU cannot rotate named keys" refused_text 1 'role' cu key rotate demo ed25519
 t "the CU cannot configure named keys" refused_text 1 'role' cu key config demo ed25519 --deletion allow

@@ -53,7 +53,7 @@ t "an unrelated refusal keeps its advice" refused_text 1 'only a key created wit
 
 send_to_user() {
     officer role set demo cu --new-pin-file "$(pin po)" &&
-        client keyring passwd demo --role cu --pin-file "$(pin po)" --new-pin-file "$(pin co)" &&
+        client keyring password demo --role cu --pin-file "$(pin po)" --new-pin-file "$(pin co)" &&
         sed '/^\[client\]/a role = cu' "$RINGKEEP_CONF" >"$DIR/client/cu.conf" &&
         officer key create demo --type rsa:2048 --usage wrap --label inbox && officer key export-public demo inbox --out "$DIR/inbox.pem" &&
         openssl rand 16 | openssl pkeyutl -encrypt -pubin -inkey "$DIR/inbox.pem" -pkeyopt rsa_padding_mode:oaep -out "$DIR/sent"

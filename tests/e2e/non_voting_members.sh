@@ -26,7 +26,7 @@ t "m5 is authorized" wait_ok 60 "m5" member_is m5 authorized
 t "m1 lists m5 as non-voting" wait_ok 60 "votes" votes m1 "m5 reader" "m4 standby"
 t "m5 lists itself as non-voting" wait_ok 60 "votes" votes m5 "m5 reader" "m4 standby" "m1 voter"
 clients_at m1 m2 m3 m4 m5
-t "a key is generated at the non-voting member" at_member m5 key generate demo --type ec:P-256 --label there
+t "a key is generated at the non-voting member" at_member m5 key create demo --type ec:P-256 --label there
 sign() { echo text >"$DIR/text"; at_member "$1" sign demo there --mechanism ECDSA_SHA256 --in "$DIR/text" --out "$DIR/signature"; }
 t "the non-voting member signs" retry_ok 20 "a signature" sign m5
 t "the non-voting member serves a linearizable key list" at_member m5 key list demo --linearizable
@@ -45,7 +45,7 @@ t "a voter is removed" po "$first" member remove "$gone"
 t "the standby replaces the removed voter" wait_ok 60 "votes" votes m1 "m1 voter" "$stays voter" "m4 voter" "m5 reader"
 t "the removed member stops" stop_member "$gone"
 rm -rf "${DIR:?}/$gone"
-serves() { at_member "$1" key generate demo --type ec:P-256 --label "after-$2" >/dev/null; }
+serves() { at_member "$1" key create demo --type ec:P-256 --label "after-$2" >/dev/null; }
 t "the non-voting member still forwards writes after the removal" serves m5 removal
 
 # -- the leader is demoted and promoted --

@@ -37,7 +37,7 @@ part() { stop_member "$bad" && breaks "$bad" apply && stop_member "$third" && st
 t "one member is down when another restarts with a diverged state" part
 in_doubt() { local m; for m in "$one" "$bad"; do WHERE=$m copy_is "$m" 'in doubt' || return 1; done; } # either one may be the leader
 t "the two running members report that they have diverged" wait_ok 60 "doubt" in_doubt
-refused() { ! client key generate demo --type ec:P-256 --label doubtful --pin-file "$(pin demo)" >"$DIR/out" 2>&1 && grep -q 'DOUBT\|states have diverged' "$DIR/out"; }
+refused() { ! client key create demo --type ec:P-256 --label doubtful --pin-file "$(pin demo)" >"$DIR/out" 2>&1 && grep -q 'DOUBT\|states have diverged' "$DIR/out"; }
 t "writes are refused while the states have diverged" refused
 start_member "$third"
 t "the third member breaks the tie, and all serve again" wait_ok 120 "all" all_authorized

@@ -11,7 +11,7 @@ for name in first so2; do (umask 077 && printf 'password-of-%s-%s\n' "$name" "$R
 made() {
     admin m1 keyring create two --identity dual --co-pin-file "$(pin co)" --password-pin-file "$(pin first)" &&
         admin m1 keyring assign two demo-client --po-pin-file "$(pin po)" &&
-        client keyring passwd two --role krso --pin-file "$(pin first)" --new-pin-file "$(pin so2)"
+        client keyring password two --role krso --pin-file "$(pin first)" --new-pin-file "$(pin so2)"
 }
 t "a dual-identity keyring is created, and its KRSO sets a password" made
 # Passing the PIN as an argument is safe here: it was generated for this test.

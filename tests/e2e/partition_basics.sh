@@ -16,20 +16,20 @@ t "an invalid partition rate is refused" refused_text 2 'rate must be' partition
 t "an invalid partition version is refused" refused_text 2 'version must be 0 or 1' partition create shop --size 4K --version 2
 t "a partition is created with its officers" new_partition shop --size 4K --policy private_masking=1
 t "a duplicate partition label is refused" refused_text 6 'a partition or keyring has this label' partition create shop --size 4K
-t "the partition stores a key" as_user key generate shop --label tls
+t "the partition stores a key" as_user key create shop --label tls
 t "C_GetTokenInfo reports the quota" is "$(application shop memory)" "4096 $(figure shop free_bytes)"
 t "a V0 partition refuses key extraction" refused_text 1 'policy 41' as_user key extract shop tls --out "$DIR/blob"
 used=$(figure shop used_bytes)
-t "a second key is generated" as_user key generate shop --label spare
+t "a second key is generated" as_user key create shop --label spare
 t "the second key is destroyed" as_user key destroy shop spare
 t "destroying a key frees its space" is "$(figure shop used_bytes)" "${used:-none}"
 t "a full partition returns CKR_DEVICE_MEMORY" application shop fill
-t "the CLI reports that the partition is full" refused_text 1 'partition is full' as_user key generate shop --label more
+t "the CLI reports that the partition is full" refused_text 1 'partition is full' as_user key create shop --label more
 t "a partition cannot shrink below its used size" refused_text 1 'need more than this size' partition resize shop --size 1K
 t "a partition cannot grow beyond the profile's limit" refused_text 1 'policy 63' partition resize shop --size 5M
 t "partition resize requires --size or --rate" refused_text 2 'give --size, --rate or both' partition resize shop
 t "the partition is enlarged" partition resize shop --size 1M
-t "the enlarged partition takes another key" as_user key generate shop --label more
+t "the enlarged partition takes another key" as_user key create shop --label more
 for n in 2 3 4 5; do t "partition $n is created" partition create "p$n" --size 1K --version 1; done
 t "the standard profile refuses a sixth partition" refused_text 1 'policy 62' partition create p6 --size 1K
 t "partition list shows five partitions" is "$(admin m1 partition list --json | json 'len(d["rows"])')" 5

@@ -7,7 +7,7 @@
 . "$here/tests/lib/partition.sh"
 t "three members start" start
 t "a V1 partition is created" new_partition shop --size 64K --version 1
-t "a key is generated in the partition" as_user key generate shop --label tenant-key
+t "a key is generated in the partition" as_user key create shop --label tenant-key
 t "the key is extracted as a blob" as_user key extract shop tenant-key --out "$DIR/blob"
 clients_at m1 m2 m3
 t "the partition is assigned to three clients" admin m1 keyring assign shop at-m1 at-m2 at-m3 --po-pin-file "$(pin po)"
@@ -30,7 +30,7 @@ printf '#!/bin/sh\nshift 2\nSSH_ORIGINAL_COMMAND="$*" exec "%s" smk serve "%s"\n
 chmod +x "$DIR/remote/ssh"
 archive() { PATH=$DIR/remote:$PATH as_user partition archive "$@"; }
 t "archiving a partition requires a cloning domain" refused_text 1 'no cloning domain' archive backup shop "$hsm/one"
-for d in ours theirs; do t "cloning domain $d is created" client domain new "$DIR/$d"; done
+for d in ours theirs; do t "cloning domain $d is created" client domain create --out "$DIR/$d"; done
 t "a spare partition is created" new_partition spare --size 1K --version 1
 t "a partition with more permissive policies is created" new_partition loose --size 64K --version 1 --policy private_wrap=1
 for p in shop spare loose; do t "partition $p joins the cloning domain" add_domain "$p" "$DIR/ours" co tenant; done
@@ -62,7 +62,7 @@ t "the original public key verifies the restored key's signature" signs_as spare
 t "the restored masking key opens the original's blob" as_user key insert spare "$DIR/blob"
 own_masking_key() {
     new_partition used --size 128K --version 1 && add_domain used "$DIR/ours" co tenant &&
-        as_user key generate used --label own && as_user key extract used own --out "$DIR/own-blob"
+        as_user key create used --label own && as_user key extract used own --out "$DIR/own-blob"
 }
 t "a partition with its own masking key is created" own_masking_key
 t "restore refuses to replace a different masking key" refused_text 6 'has a different masking key' archive restore used "$hsm/one"

@@ -15,27 +15,27 @@ t "the duplicate has the holder's public key" cmp checked.pub carol.ped.pub
 
 id=$(request half ped enroll co --need 2 {alice,bob,carol}.ped.pub --co-pin-file "$(pin co)" --out co.quorum)
 t "only one of two required holders answers an enrollment" present "$id" alice
-t "an incomplete enrollment leaves the password working" admin m1 cluster authorize --co-pin-file "$(pin co)"
+t "an incomplete enrollment leaves the password working" admin m1 cluster unseal --co-pin-file "$(pin co)"
 t "the CO is enrolled" enroll co --co-pin-file "$(pin co)" --out co.quorum
 t "its stamp ends, so no stored password passes for current" prints_no co_password_stamp admin m1 --json status
-t_output 4 "needs a quorum" admin m1 cluster authorize --co-pin-file "$(pin co)"
+t_output 4 "needs a quorum" admin m1 cluster unseal --co-pin-file "$(pin co)"
 
 t "the member restarts sealed" restart m1 sealed
-id=$(request cold cluster authorize --ped co)
+id=$(request cold cluster unseal --ped co)
 t_output 0 "Allows: unseal this member" present "$id" alice
 t_output 6 "this holder has already answered" present "$id" alice
-t_output 4 "repeat this command when it is complete" admin m1 cluster authorize --ped co --ped-credential cold
+t_output 4 "repeat this command when it is complete" admin m1 cluster unseal --ped co --ped-credential cold
 t "one holder answering twice does not unseal the member" member_is m1 sealed
 t "ped show names who has not answered" is "$(admin m1 ped show "$id" | awk '/ awaited/ { print $1 }' | xargs)" "bob carol"
 t "ped list has the open request" refused_text 0 "$id" admin m1 ped list
 t "a second holder answers" present "$id" carol
-t "two of three holders unseal the member" admin m1 cluster authorize --ped co --ped-credential cold
+t "two of three holders unseal the member" admin m1 cluster unseal --ped co --ped-credential cold
 t_output 5 "has expired, was closed" present "$id" bob
 t_output 0 "carol: cluster authorize" admin m1 audit search
 t "the cluster has a leader" wait_ok 20 "a leader" leader
 
 t "dave replaces carol as a key holder" quorum "alice bob" ped enroll co --need 2 alice bob dave.ped.pub --out co2.quorum
-t_output 4 "was removed from the quorum" present "$(request later cluster authorize --ped co)" carol
+t_output 4 "was removed from the quorum" present "$(request later cluster unseal --ped co)" carol
 t "the new holder takes part in a quorum" quorum "dave bob" keyring create web --ped co --password-pin-file other.pin
 
 t "the KRCO is enrolled" enroll krco --keyring demo --pin-file "$(pin demo)"

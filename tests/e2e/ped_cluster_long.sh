@@ -84,7 +84,7 @@ t "all members reconnect to the restarted member" wait_ok 30 "the members" all_c
 t "the PO and CO quorums start an SMK rollover" both smk rollover start --ped po --ped co
 t "the SMK rollover finishes" finish_rollover
 t "the activation survives the SMK rollover" signs
-t "the CO's quorum still authorizes after the rollover" both cluster authorize --ped co
+t "the CO's quorum still authorizes after the rollover" both cluster unseal --ped co
 
 ca_deactivate() { # prints the return value
     RINGKEEP_CONF=$DIR/secure/ringkeep.conf foreign python3 -c '
@@ -108,6 +108,6 @@ t "the HSM SO's holders clear the tamper event" both tamper clear --ped so
 stop_member m2 && stop_member m1
 for pair in "alice bob" "bob carol" "carol alice"; do
     t "m3 restarts alone and sealed ($pair)" restart m3 sealed
-    AT=m3 t "holders $pair unseal m3" quorum "$pair" cluster authorize --ped co
+    AT=m3 t "holders $pair unseal m3" quorum "$pair" cluster unseal --ped co
 done
 e2e_finish

@@ -17,12 +17,12 @@ touch taken.pub
 t_output 6 "belongs to another key" ringkeep ped key create erin --out taken
 t_output 2 "protect takes passphrase" create --protect magic
 t_output 2 "token protects this key" create --protect token:cards/ped
-t_output 2 "cannot load --module" create --protect token:cards/ped --token-module "$DIR/none.so"
-t_output 5 "no token has the label" create --protect token:none/ped --token-module "$SOFTHSM"
-t_output 5 "exactly one RSA private key" create --protect token:cards/none --token-module "$SOFTHSM"
+t_output 2 "cannot load --module" create --protect token:cards/ped --module "$DIR/none.so"
+t_output 5 "no token has the label" create --protect token:none/ped --module "$SOFTHSM"
+t_output 5 "exactly one RSA private key" create --protect token:cards/none --module "$SOFTHSM"
 t "a 1024-bit RSA key is generated on the token" token_key short 1024
-t_output 1 "use an RSA key of 2048" create --protect token:cards/short --token-module "$SOFTHSM"
-t_output 4 "wrong token PIN" ringkeep ped key check alice.ped --token-module "$SOFTHSM" --pin-file other.pin
+t_output 1 "use an RSA key of 2048" create --protect token:cards/short --module "$SOFTHSM"
+t_output 4 "wrong token PIN" ringkeep ped key check alice.ped --module "$SOFTHSM" --pin-file other.pin
 t_output 5 "if it is lost, use a duplicate" ringkeep ped key check lost.ped
 t_output 2 "is another kind of file" ringkeep ped key check alice.ped.pub
 head -n 4 alice.ped >cut.ped

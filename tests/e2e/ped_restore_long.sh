@@ -26,10 +26,10 @@ t "the PO is enrolled" enroll po --pin-file other.pin
 t "the CO is enrolled" enroll co --pin-file holder.pin --out co.quorum
 t "a keyring is created" both keyring create demo --ped co --policy private_cloning=1 --policy secret_cloning=1 --password-pin-file holder.pin
 t "a client is registered and assigned" new_client first
-t "the keyring's first password is changed" client keyring passwd demo --pin-file holder.pin --new-pin-file "$(pin demo)"
+t "the keyring's first password is changed" client keyring password demo --pin-file holder.pin --new-pin-file "$(pin demo)"
 t "the KRCO is enrolled" enroll krco --keyring demo --pin-file "$(pin demo)"
 t "the KRCO is activated" both role activate demo krco --new-pin-file other.pin
-t "a key is generated" client key generate demo --label kept --pin-file other.pin
+t "a key is generated" client key create demo --label kept --pin-file other.pin
 t "a recovery key is created" both backup key 1 erin --out "$DIR/shares" --ped po
 t "a backup is created" admin m1 backup create --out "$DIR/full"
 t "an SMK backup is created" both smk backup "$DIR/smk" --ped po

@@ -49,9 +49,9 @@ t "status says that there is no majority" status_has m3 "no majority"
 not_authorized() { refused_text 7 "ringkeep cluster unseal" client key list demo --pin-file "$(pin demo)"; }
 t "the CLI exits with 7 at a sealed member and suggests unseal" not_authorized
 t "the application gets an error from the sealed member" asked sign '^error 19 '
-wrong_co() { refused_text 4 . admin m3 cluster authorize --co-pin-file "$(pin demo)" && member_is m3 sealed; }
+wrong_co() { refused_text 4 . admin m3 cluster unseal --co-pin-file "$(pin demo)" && member_is m3 sealed; }
 t "a wrong CO password leaves the member sealed" wrong_co
-t "the Crypto Officer authorizes m3" admin m3 cluster authorize --co-pin-file "$(pin co)"
+t "the Crypto Officer authorizes m3" admin m3 cluster unseal --co-pin-file "$(pin co)"
 t "m3 is authorized" wait_ok 10 "m3 authorized" member_is m3 authorized
 t "the application signs with only m3 running" asked sign '^ok '
 t "the application keeps signing with only m3 running" asked "signs 5" '^ok signs .* [0-9]{2,}$'

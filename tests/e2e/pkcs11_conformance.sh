@@ -85,7 +85,7 @@ for name in first digests; do (umask 077 && printf 'password-of-%s-%s\n' "$name"
 made() {
     admin m1 keyring create digests --co-pin-file "$(pin co)" --password-pin-file "$(pin first)" --policy-template "$DIR/policies" &&
         admin m1 keyring assign digests demo-client --po-pin-file "$(pin po)" &&
-        client keyring passwd digests --pin-file "$(pin first)" --new-pin-file "$(pin digests)"
+        client keyring password digests --pin-file "$(pin first)" --new-pin-file "$(pin digests)"
 }
 t "a keyring that allows key digests is created" made
 "$BUILD/tests/conformance/conformance" "$module" digests "$(pin digests)" digest-key || e2e_failed=1

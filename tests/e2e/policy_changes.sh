@@ -60,7 +60,7 @@ t "the refused changes destroyed no keys" still_there
 t "the destructive change succeeds with its confirmation code" krso --policy 28=1 --confirm "$word"
 t "the password must be changed after a destructive change" refused_text 4 "changed first" make_key after
 new_pin demo-next.pin
-t "the keyring's password is changed" client keyring passwd demo --pin-file "$(pin demo)" --new-pin-file "$(pin demo-next)"
+t "the keyring's password is changed" client keyring password demo --pin-file "$(pin demo)" --new-pin-file "$(pin demo-next)"
 cp "$(pin demo-next)" "$(pin demo)"
 t "the destructive change destroyed all keys" is "$(listed)" 0
 for m in m1 m2 m3; do t "the store of $m has no objects of the keyring" is "$(admin "$m" --json objects demo | json "len(d.get('rows', []))")" 0; done

@@ -14,7 +14,7 @@ echo hello >small
 head -c 300000 /dev/urandom >big
 use() { client "$1" demo "${@:2}" --pin-file "$(pin demo)"; }
 key() { client key "$1" demo "${@:2}" --pin-file "$(pin demo)"; }
-make() { key generate --type "$1" --label "$2"; }
+make() { key create --type "$1" --label "$2"; }
 cert() { client cert sign demo "$@" --pin-file "$(pin demo)"; }
 
 t "a P-384 CA key is generated" make ec:P-384 old
@@ -111,12 +111,12 @@ t "the module passes the PKCS#11 3.2 post-quantum conformance checks" env RINGKE
 # -- unwrapped keys; the policy change empties the keyring --
 allow_wrapping() {
     krso --policy private_wrap=1 --confirm "$(krso --policy private_wrap=1 --dry-run --json | jq -r .word)" && echo the-next-password >next &&
-        client keyring passwd demo --pin-file "$(pin demo)" --new-pin-file next && cp next "$(pin demo)" &&
-        key generate --type aes:256 --usage wrap --label kek
+        client keyring password demo --pin-file "$(pin demo)" --new-pin-file next && cp next "$(pin demo)" &&
+        key create --type aes:256 --usage wrap --label kek
 }
 t "private keys may be wrapped" allow_wrapping
 unwraps() { # TYPE LABEL
-    key generate --type "$1" --label original --extractable && public original && key wrap original --with kek --out wrapped &&
+    key create --type "$1" --label original --extractable && public original && key wrap original --with kek --out wrapped &&
         key destroy original && key unwrap --with kek --in wrapped --type "$1" --label "$2" | grep 'public key' &&
         public "$2" && cmp original.pub "$2.pub"
 }

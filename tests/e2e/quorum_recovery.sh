@@ -70,7 +70,7 @@ renamed() { local now; now=$(member_field m3 incarnation); [ -n "$now" ] && [ "$
 t "m3 has a new recovery epoch" wait_ok 20 "a new recovery epoch" renamed
 t "the security log records the recovery" logs m3 'recovered after quorum loss'
 t "m3 records that earlier logins must be revoked" test -s "$DIR/m3/raft/renew"
-t "the CO authorizes the recovered member" admin m3 cluster authorize --co-pin-file "$(pin co)"
+t "the CO authorizes the recovered member" admin m3 cluster unseal --co-pin-file "$(pin co)"
 t "the recovered member is authorized" wait_ok 20 "authorized" member_is m3 authorized
 t "the revocation marker is removed after authorization" test ! -e "$DIR/m3/raft/renew"
 t "the security log records that earlier tickets are revoked" logs m3 'earlier tickets are revoked'

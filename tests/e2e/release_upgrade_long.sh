@@ -19,8 +19,8 @@ step "the cluster has the last release's version" wait_ok 30 "the cluster versio
 head -c 200000 /dev/urandom >"$DIR/plain"
 rsa_sign() { user sign demo rsa --mechanism SHA256_RSA_PKCS --in "$DIR/plain" --out "$DIR/$1"; }
 make_data() {
-    user key generate demo --type aes:256 --label files && user encrypt demo files --in "$DIR/plain" --out "$DIR/sealed" &&
-        user key generate demo --type rsa:2048 --label rsa && rsa_sign before.sig
+    user key create demo --type aes:256 --label files && user encrypt demo files --in "$DIR/plain" --out "$DIR/sealed" &&
+        user key create demo --type rsa:2048 --label rsa && rsa_sign before.sig
 }
 use_data() { cmp "$DIR/plain" <(user decrypt demo --in "$DIR/sealed") && rsa_sign after.sig && cmp "$DIR"/{before,after}.sig; }
 count_objects() { user --json key list demo --linearizable | json 'len(d["rows"])'; }

@@ -99,7 +99,7 @@ old() { "$DIR/ringkeep-then" --socket "$DIR/m1/ctl/admin.sock" --pins "$DIR/secr
 old_command_line() {
     old status && old keyring list | grep demo && old keyring create by-old "${co[@]}" --password-pin-file "$(pin demo)" &&
         old keyring assign by-old demo-client "${po[@]}" && old keyring delete by-old destroy "${co[@]}" &&
-        old key generate demo --type ec:P-256 --label by-old --id 0a --pin-file "$(pin demo)" &&
+        old key create demo --type ec:P-256 --label by-old --id 0a --pin-file "$(pin demo)" &&
         old sign demo by-old --in "$made/data" --out "$DIR/sig" --pin-file "$(pin demo)" &&
         client verify demo by-old --in "$made/data" --signature "$DIR/sig" --pin-file "$(pin demo)" &&
         old key destroy demo 0a --pin-file "$(pin demo)" && old member invite "${po[@]}" && old audit verify &&
@@ -115,7 +115,7 @@ audit_goes_on() {
 }
 import_keyring() {
     other start_member m1
-    other wait_for 30 "the other member" member_is m1 sealed && other admin m1 cluster authorize --co-pin-file "$(other pin co)" &&
+    other wait_for 30 "the other member" member_is m1 sealed && other admin m1 cluster unseal --co-pin-file "$(other pin co)" &&
         other admin m1 keyring import "$made/demo.rkkeyring" --label moved --core "$(cat "$made/core")" --co-pin-file "$(other pin co)" &&
         other admin m1 keyring assign moved demo-client --po-pin-file "$(other pin po)" &&
         other signs_as_then moved "$(pin demo)" && other stop_member m1
@@ -200,7 +200,7 @@ for release in "$here"/tests/vectors/release-${RELEASES:-*}; do
     start_member m1
     t "$name: this build starts sealed on the recorded data" wait_for 30 "the member" member_is m1 sealed
     [ ! -e "$made/attempts" ] || t "$name: the failed login in its core's journal stays counted" use_journal
-    t "$name: the CO password unseals the member" admin m1 cluster authorize --co-pin-file "$(pin co)"
+    t "$name: the CO password unseals the member" admin m1 cluster unseal --co-pin-file "$(pin co)"
     t "$name: the client has a valid certificate" in_date
     t "$name: every object is there" same_objects
     [ -z "${FULL:-}" ] || t "$name: the keys work through the released PKCS#11 module" use "$DIR/module-then.so"

@@ -8,7 +8,7 @@ PORT=$((8443 + BASE)) URL=https://127.0.0.1:$((8443 + BASE))
 MEMBERS=1 t "a member is up" up
 rest_on() {
     printf '[rest]\nlisten = 127.0.0.1:%s\n' "$PORT" >>"$DIR/m1/ringkeepd.conf"
-    stop_member m1 && start_member m1 && wait_ok 40 "its admin socket" admin m1 status && admin m1 cluster authorize --co-pin-file "$(pin co)"
+    stop_member m1 && start_member m1 && wait_ok 40 "its admin socket" admin m1 status && admin m1 cluster unseal --co-pin-file "$(pin co)"
 }
 t "the member restarts with a REST listener" rest_on
 po=(--po-pin-file "$(pin po)")

@@ -33,21 +33,21 @@ as() { # ROLE PIN COMMAND...
 t "creating a dual-identity keyring warns that policy 15 is off" refused_text 0 'policy 15 .so_reset. is off.*KRSO' keyring two dual first
 t "a new dual-identity keyring has no KRCO" is "$(field two krco state)" none
 t "the KRSO must change its first password before setting roles" refused_text 4 'changed first' as krso first role set two krco --new-pin-file "$(pin co2)"
-t "the KRSO changes its first password" client keyring passwd two --role krso --pin-file "$(pin first)" --new-pin-file "$(pin so2)"
+t "the KRSO changes its first password" client keyring password two --role krso --pin-file "$(pin first)" --new-pin-file "$(pin so2)"
 t "the KRSO creates the KRCO" client role set two krco --pin-file "$(pin so2)" --new-pin-file "$(pin first)"
 t "the KRCO must change its first password" is "$(field two krco state)" "must change its password"
-t "the KRCO changes its first password" client keyring passwd two --pin-file "$(pin first)" --new-pin-file "$(pin co2)"
-t "the KRCO makes a key" client key generate two --pin-file "$(pin co2)" --type ec:P-256 --label k --id 01
-t "the KRSO cannot generate keys" refused 1 as krso so2 key generate two --type ec:P-256 --label k --id 02
+t "the KRCO changes its first password" client keyring password two --pin-file "$(pin first)" --new-pin-file "$(pin co2)"
+t "the KRCO makes a key" client key create two --pin-file "$(pin co2)" --type ec:P-256 --label k --id 01
+t "the KRSO cannot generate keys" refused 1 as krso so2 key create two --type ec:P-256 --label k --id 02
 t "the KRSO cannot reset the KRCO while HSM policy 15 is off" refused 1 client role set two krco --pin-file "$(pin so2)" --new-pin-file "$(pin first)"
 for role in lco cu; do
     t "the KRCO creates the $role" client role set two "$role" --pin-file "$(pin co2)" --new-pin-file "$(pin first)"
-    t "the $role changes its password" client keyring passwd two --role "$role" --pin-file "$(pin first)" --new-pin-file "$(pin "${role}2")"
+    t "the $role changes its password" client keyring password two --role "$role" --pin-file "$(pin first)" --new-pin-file "$(pin "${role}2")"
 done
 echo data >"$DIR/data"
 sign() { as "$1" "$2" sign two 01 --in "$DIR/data" --mechanism ECDSA_SHA256 --out "$DIR/sig"; }
-t "the LCO makes a key" as lco lco2 key generate two --type ec:P-256 --label l --id 03
-t "the CU cannot generate keys" refused_text 1 'role' as cu cu2 key generate two --type ec:P-256 --label c --id 04
+t "the LCO makes a key" as lco lco2 key create two --type ec:P-256 --label l --id 03
+t "the CU cannot generate keys" refused_text 1 'role' as cu cu2 key create two --type ec:P-256 --label c --id 04
 t "the CU signs" sign cu cu2
 t "the LCO signs" sign lco lco2
 t "the KRSO cannot sign, because it does not see the key" refused 5 sign krso so2
@@ -55,7 +55,7 @@ t "the CU cannot destroy keys" refused_text 1 'role' as cu cu2 key destroy two 0
 keys() { as "$1" "$2" --json key list two | python3 -c 'import json,sys; print(sum(1 for r in json.load(sys.stdin)["rows"] if "private" in r["class"]))'; }
 t "the KRCO sees the private keys" is "$(keys krco co2)" 2
 t "the KRSO sees no private keys" is "$(keys krso so2)" 0
-t "role list shows the CU as ready" refused_text 0 'cu +ready' client role list two
+t "keyring roles shows the CU as ready" refused_text 0 'cu +ready' client keyring roles two
 
 # -- cluster-wide lockouts --
 wrong() { client key list "$1" --role "$2" --pin-file "$(pin wrong)" 2>&1; }
@@ -68,14 +68,14 @@ t "the locked CU's correct password is refused" refused_text 4 locked sign cu cu
 for m in $(members); do t "$m shows the CU as locked" is "$(field two cu state "$m")" locked; done
 t "the CU's lockout costs the KRCO no attempts" is "$(field two krco tries_left)" 10
 t "the KRCO resets the CU's password" client role set two cu --pin-file "$(pin co2)" --new-pin-file "$(pin first)"
-t "the CU changes its reset password" client keyring passwd two --role cu --pin-file "$(pin first)" --new-pin-file "$(pin cu2)"
+t "the CU changes its reset password" client keyring password two --role cu --pin-file "$(pin first)" --new-pin-file "$(pin cu2)"
 t "the CU signs after the reset" sign cu cu2
 t "the KRCO removes the CU" client role remove two cu --pin-file "$(pin co2)"
 t "the removed CU cannot log in" refused 5 sign cu cu2
 
 # -- single identity: one password, one counter ------------------------------------
 t "a single-identity keyring is created" keyring one single first1
-t "the single-identity keyring's first password is changed" client keyring passwd one --pin-file "$(pin first1)" --new-pin-file "$(pin own1)"
+t "the single-identity keyring's first password is changed" client keyring password one --pin-file "$(pin first1)" --new-pin-file "$(pin own1)"
 both_count() {
     wrong one krso | grep -q 'login: wrong password' && wrong one krco | grep -qz 'login: wrong password.*once locked, it cannot be reset' &&
         is "$(field one krso tries_left)" 8 && is "$(field one krco tries_left)" 8
@@ -140,7 +140,7 @@ t "a byte order mark and CRLF in a PIN file are ignored" crlf
 
 # -- kill -9 between counting an attempt and checking the password --
 t "a third keyring is made" keyring three single first3
-t "the third keyring's first password is changed" client keyring passwd three --pin-file "$(pin first3)" --new-pin-file "$(pin own3)"
+t "the third keyring's first password is changed" client keyring password three --pin-file "$(pin first3)" --new-pin-file "$(pin own3)"
 keymgr_pid() { pgrep -P "$(member_pid "$1")" -f 'ringkeep-hsm keeper' | grep .; }
 replaced() { # PID_FUNCTION MEMBER OLD_PID: the process has been restarted
     local now
@@ -187,8 +187,8 @@ t "the CO changes its password" admin m1 co password --co-pin-file "$(pin co)" -
 t "the PO changes its password" admin m2 po password --po-pin-file "$(pin po)" --new-pin-file "$(pin po-second)"
 start_member m3
 t "m3 is back" wait_ok 60 "m3 authorized" member_is m3 authorized
-t "m3 refuses the old CO password" refused_text 4 'attempts left' admin m3 cluster authorize --co-pin-file "$(pin co)"
-t "m3 accepts the new CO password" admin m3 cluster authorize --co-pin-file "$(pin co-second)"
+t "m3 refuses the old CO password" refused_text 4 'attempts left' admin m3 cluster unseal --co-pin-file "$(pin co)"
+t "m3 accepts the new CO password" admin m3 cluster unseal --co-pin-file "$(pin co-second)"
 t "the old PO password cannot create an invite" refused 4 admin m1 member invite --po-pin-file "$(pin po)"
 t "the new PO password creates an invite" admin m1 member invite --po-pin-file "$(pin po-second)"
 t "without HSM policy 15 the PO does not reset the CO" refused 1 admin m1 co reset --po-pin-file "$(pin po-second)" --co-pin-file "$(pin first)"

@@ -57,7 +57,7 @@ t "the imported keyring has no index yet" test "$(there unindexed moved)" -gt 64
 t "a key is found before it is indexed" there index_client moved sign label-of-key-149
 t "the imported keyring gets indexed, and indexed and full searches agree" there agree moved
 # index_client compares ids as text, and a random one may contain a zero byte.
-t "a key is added to the imported keyring under the new cluster's SMK" there user key generate moved --type aes:256 --label label-of-many --id 6e6577
+t "a key is added to the imported keyring under the new cluster's SMK" there user key create moved --type aes:256 --label label-of-many --id 6e6577
 t "searches agree on a mix of imported and new objects" there agree moved
 t "the other cluster stops" there "$here/deploy/down.sh"
 
@@ -81,7 +81,7 @@ t "key distrust takes the label of a public key" user key distrust demo label-of
 t "the KRSO is told why it finds no private object" refused_text 5 'the KRSO finds only public objects by label or CKA_ID' \
     user key trust demo nothing-public
 t "key destroy refuses a label of several keys" refused_text 2 'nothing was destroyed' user key destroy demo label-of-many
-t "a key is labeled with another key's id" user key generate demo --type aes:256 --label 69642d313032
+t "a key is labeled with another key's id" user key create demo --type aes:256 --label 69642d313032
 t "key destroy refuses a name that is one key's label and another's id" refused_text 2 'nothing was destroyed' user key destroy demo 69642d313032
 destroyed() { user key destroy demo label-of-key-103 && prints_no label-of-key-103 user key list demo; }
 t "key destroy takes the label of a pair" destroyed

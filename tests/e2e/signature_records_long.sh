@@ -38,7 +38,7 @@ t "that key is wrapped" as_user key wrap open loose --with kek --out wrapped
 t "the export is recorded" is "$(in_cores 'recorded key exported')" 1
 
 as_lco() { client --role lco --pin-file "$(pin po)" "$@"; }
-add_lco() { as_user role set open lco --new-pin-file "$(pin first)" && client --role lco keyring passwd open --pin-file "$(pin first)" --new-pin-file "$(pin po)"; }
+add_lco() { as_user role set open lco --new-pin-file "$(pin first)" && client --role lco keyring password open --pin-file "$(pin first)" --new-pin-file "$(pin po)"; }
 t "the keyring gets an LCO" add_lco
 t "the LCO cannot remove the mark" refused_text 1 'only the KRCO' as_lco key config open loose --record-signatures off
 t "the LCO cannot create a marked key" refused_text 1 'only the KRCO can use' as_lco key create open other --type ed25519 --record-signatures on

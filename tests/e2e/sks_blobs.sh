@@ -7,14 +7,14 @@
 . "$here/tests/lib/blobs.sh"
 MEMBERS=1 t "a cluster is up" up
 cd "$DIR" && umask 077 || exit
-t "a domain secret is generated" client domain new europe
+t "a domain secret is generated" client domain create --out europe
 for k in users copies; do
     t "keyring $k allows masking and cloning" new_keyring $k {private,secret}_{masking,cloning}=1
     t "keyring $k joins the domain" add_domain $k "$DIR/europe"
 done
 for role in cu lco; do
     t "the role $role is created" as_user role set users $role --new-pin-file "$(pin first)"
-    t "the role $role changes its first password" client keyring passwd users --role $role --pin-file "$(pin first)" --new-pin-file "$(pin demo)"
+    t "the role $role changes its first password" client keyring password users --role $role --pin-file "$(pin first)" --new-pin-file "$(pin demo)"
 done
 if [ -n "${WITH_STC:-}" ]; then
     for k in demo users copies; do t "the client has an STC identity in $k" as_user stc register $k self; done
@@ -23,7 +23,7 @@ if [ -n "${WITH_STC:-}" ]; then
 fi
 RINGKEEP_CONF=$DIR/client/ringkeep.conf "$BUILD/tests/standalone/p11_blobs" "$BUILD/libringkeep-pkcs11.so" "$(pin demo)" || e2e_failed=1
 
-t "a key is generated" as_user key generate users --label alice
+t "a key is generated" as_user key create users --label alice
 as_user key export-public users alice --out alice.pem >/dev/null
 before=$(objects_of users)
 extract() { as_user key extract users alice "$@"; }
@@ -46,14 +46,14 @@ t "the inserted key signs" signs_as users alice alice.pem
 
 for n in 1 2 3 4; do echo "password number $n" >p$n; done
 printf '\xef\xbb\xbfpassword number 3\r\n' >p3-windows
-t "a blob is protected by two of three passwords" extract --out locked --blob-pin-file=p{1,2,3} --needed 2 --destroy
+t "a blob is protected by two of three passwords" extract --out locked --blob-pin-file=p{1,2,3} --need 2 --destroy
 t "one password does not open a 2-of-3 blob" refused_text 4 'needs 2 of its 3 passwords' insert locked --blob-pin-file p1
 t "the same password twice does not open a 2-of-3 blob" refused_text 4 'wrong or too few' insert locked --blob-pin-file=p{1,1}
 t "one correct and one wrong password do not open a 2-of-3 blob" refused_text 4 'wrong or too few' insert locked --blob-pin-file=p{1,4}
 t "two correct passwords open a 2-of-3 blob" insert locked --blob-pin-file=p{3-windows,1}
 t "duplicate blob passwords are refused" refused_text 2 'must all differ' extract --out x --blob-pin-file=p{1,1}
 t "more than 16 blob passwords are refused" refused_text 2 'a blob takes at most 16 passwords' extract --out x --blob-pin-file=p{1..17}
-t "a threshold above the number of blob passwords is refused" refused_text 2 'must be from 1 to the number of passwords' extract --out x --blob-pin-file p1 --needed 2
+t "a threshold above the number of blob passwords is refused" refused_text 2 'must be from 1 to the number of passwords' extract --out x --blob-pin-file p1 --need 2
 make_key plain >/dev/null
 t "extraction is off by default" refused_text 1 'policy 3 .private_masking' as_user key extract demo plain --out x
 t "keyring rollover end is refused without a rollover" refused_text 1 'no rollover is in progress' as_user keyring rollover end users --dry-run

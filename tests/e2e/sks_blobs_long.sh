@@ -15,7 +15,7 @@ echo password-of-the-auditor >auditor.pin
 t "an Auditor exists" admin m1 auditor init --auditor-pin-file auditor.pin
 t "the Auditor enables key management records" admin m1 audit classes access,manage,keymanage,success,failure local --auditor-pin-file auditor.pin
 CONF=$(at m1)
-t "a key is generated" as_user key generate users --label alice
+t "a key is generated" as_user key create users --label alice
 as_user key export-public users alice --out alice.pem >/dev/null
 before=$(objects_of users)
 racers=()
@@ -29,7 +29,7 @@ t "the key is extracted and destroyed at m1" as_user key extract users --all-obj
 is_audited() { admin m1 audit export | grep 'object extracted into a blob' | grep "$1"; }
 while read -r id _; do t "the audit log names each object" wait_ok 10 "the record" is_audited "$id"; done <<<"$before"
 echo "another password" >next.pin
-t "the empty keyring's password changes" as_user keyring passwd users --new-pin-file next.pin
+t "the empty keyring's password changes" as_user keyring password users --new-pin-file next.pin
 cp next.pin "$(pin demo)"
 CONF=$(at m3) t "the blob is inserted at m3" as_user key insert users old
 t "the inserted objects keep their ids and labels" is "$(objects_of users)" "$before"

@@ -15,8 +15,8 @@ t "the client of release 0.2.0 is built" release_client 4db5461 "$DIR"
 t "a cluster of three is up" up
 t "a key is generated" new_key
 for c in idle revoked; do t "client $c is registered" register $c; done
-for d in europe fresh; do t "domain secret $d is generated" client domain new $d; done
-furnish() { new_keyring "$1" private_masking=1 && add_domain "$1" "$2" && as_user key generate "$1" --label k && as_user key extract "$1" k --out "$1.blob"; }
+for d in europe fresh; do t "domain secret $d is generated" client domain create --out $d; done
+furnish() { new_keyring "$1" private_masking=1 && add_domain "$1" "$2" && as_user key create "$1" --label k && as_user key extract "$1" k --out "$1.blob"; }
 for k in users deleted; do t "keyring $k has a domain and a masking key" furnish $k europe; done
 t "one keyring is soft-deleted" admin m1 keyring delete deleted delete "${co[@]}"
 t "a routine rotation is under way" rotate start
@@ -70,7 +70,7 @@ for k in users deleted; do
     t "$k: the masking key rollover ends" as_user keyring rollover end $k
 done
 (umask 077 && echo another-password >new.pin)
-for k in demo users deleted; do t "$k: the keyring password is changed" as_user keyring passwd $k --new-pin-file new.pin; done
+for k in demo users deleted; do t "$k: the keyring password is changed" as_user keyring password $k --new-pin-file new.pin; done
 t "only the two officers' passwords remain exposed" ca_reaches secrets_waiting 2
 for role in po co; do t "$role: the officer's password is changed" admin m1 $role password "--$role-pin-file" "$(pin $role)" --new-pin-file new.pin; done
 t "the rotation ends" ca end --po-pin-file new.pin

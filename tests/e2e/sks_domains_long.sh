@@ -17,7 +17,7 @@ trap end_both EXIT
 MEMBERS=1 t "a cluster is up" up
 MEMBERS=1 BASE=$((BASE + 50)) t "a second cluster is up" there up
 cd "$DIR" && umask 077 || exit
-for d in A B C D; do t "domain $d is generated" client domain new $d; done
+for d in A B C D; do t "domain $d is generated" client domain create --out $d; done
 policies=({private,secret}_cloning=1 private_masking=1)
 t "the source keyring is created" new_keyring ab "${policies[@]}"
 t "the KRSO alone cannot add a domain" refused 4 add_domain ab "$DIR/A" demo demo
@@ -38,14 +38,14 @@ t "a target keyring that can wrap private keys is created" there new_keyring loo
 t "the permissive keyring joins domain B" there add_domain loose "$DIR/B"
 
 clone() { as_user key clone ab --target-config "$NEW/client/ringkeep.conf" --target-pin-file "$(there pin demo)" --to "$@"; }
-t "a key is generated" as_user key generate ab --label ca
+t "a key is generated" as_user key create ab --label ca
 as_user key export-public ab ca --out ca.pem >/dev/null
 t "a key is cloned from domains {A, B} to {B, C}" clone bc ca
 t "the cloned key signs in the other cluster" there signs_as bc ca ca.pem
 t "cloning is refused without a common domain" refused_text 1 'no cloning domain in common; compare' clone c ca
 t "cloning to a more permissive keyring is refused" refused_text 1 'more permissive.*policy 1 .private_wrap' clone loose ca
 for keyring in c loose; do t "keyring $keyring stays empty" prints_nothing there as_user key list $keyring --linearizable; done
-many() { for n in $(seq 1 24); do as_user key generate ab --label "$n$(printf %01000d 0)" --id "$(printf %02x "$n")" || return; done; }
+many() { for n in $(seq 1 24); do as_user key create ab --label "$n$(printf %01000d 0)" --id "$(printf %02x "$n")" || return; done; }
 t "more keys are generated than one blob holds" many
 t "extracting more than 64 KiB into one blob is refused" refused_text 1 '64 KiB; extract fewer' as_user key extract ab --all-objects --out x
 t "cloning all objects is not limited to one blob" clone bc --all-objects

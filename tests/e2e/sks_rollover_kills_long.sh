@@ -56,7 +56,7 @@ done
 AT=m1
 power_fails() {
     for m in m1 m2 m3; do kill -KILL "$(pgrep -o -P "$(member_pid "$m")" -f 'ringkeep-hsm keeper')" "$(daemon_pid "$m")"; done
-    retry_ok 20 "the CO's login" admin m1 cluster authorize "${co[@]}" && wait_ok 30 "all members" all_authorized
+    retry_ok 20 "the CO's login" admin m1 cluster unseal "${co[@]}" && wait_ok 30 "all members" all_authorized
 }
 t "a rollover starts" retry_ok 20 "the start" start
 t "all members restart sealed, and the CO unseals one" power_fails
@@ -72,7 +72,7 @@ t "rollover start names the missing member and suggests --without" refused_text 
 t "a rollover completes without m3" roll --without m3
 t "a rollover for cause completes without m3" roll --without m3 --for-cause
 start_member m3
-t "the CO unseals m3, which still has its old keys" retry_ok 20 "the CO's login" admin m3 cluster authorize "${co[@]}"
+t "the CO unseals m3, which still has its old keys" retry_ok 20 "the CO's login" admin m3 cluster unseal "${co[@]}"
 t "m3 catches up" digests_agree
 t "m3 fetches the current SMK" wait_ok 30 "m3" has_smk m3
 t "a client signs at m3" retry_ok 20 "a signature" signs_at_m3

@@ -37,7 +37,7 @@ t "the release's data is unpacked" unpack
 [ -z "${own_disk:-}" ] || clock_shift $(($(cat "$made/time") + 3600 - $(date +%s)))
 start_member m1
 t "the member starts" wait_ok 30 "the member" member_is m1 sealed
-t "the CO unseals the member" admin m1 cluster authorize "${co[@]}"
+t "the CO unseals the member" admin m1 cluster unseal "${co[@]}"
 t "the recorded key signs" retry_ok 30 "a signature" signs_as_then
 application_begin "$DIR/module-then.so"
 t "a rollover starts" retry_ok 30 "cluster version 6" start

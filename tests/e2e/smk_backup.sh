@@ -29,7 +29,7 @@ t "status shows the time of the SMK backup" refused_text 0 'smk_backup .*UTC' ad
 desk() { (cd "$safe" && "$BUILD/ringkeep" --via "$BUILD/ringkeep --socket $DIR/m2/ctl/admin.sock relay" --pins "$DIR/secrets/via" smk backup desk --po-pin-file "$(pin po)"); }
 t "smk backup works through a relay" desk
 t "smk backup refuses a directory without a slot name" refused_text 2 'give a slot as' backup "$safe/"
-t "a key is made" client key generate demo --type ec:P-256 --label first --pin-file "$(pin demo)"
+t "a key is made" client key create demo --type ec:P-256 --label first --pin-file "$(pin demo)"
 t "smk restore refuses a core that has its SMK" refused_text 1 'this core already has its SMK' restore
 
 # -- a remote Backup HSM; the fake ssh stands in for sshd's forced command --
@@ -104,7 +104,7 @@ t "m1 is stopped" stop_member m1
 t "cluster recover has no warning once the SMK is back" prints_no WARNING "${recover[@]}"
 start_member m1
 t "the restored member restarts" wait_ok 20 "the admin socket of m1" admin m1 --json status
-t "the CO unseals the restored member" admin m1 cluster authorize --co-pin-file "$(pin co)"
+t "the CO unseals the restored member" admin m1 cluster unseal --co-pin-file "$(pin co)"
 rm -rf "$DIR/m2/store" "$DIR/m2/raft"
 start_member m2
 t "m2 starts empty" wait_ok 20 "the admin socket of m2" admin m2 --json status

@@ -42,7 +42,7 @@ else
     t "an ECDSA signature of the module verifies with openssl" sign_and_verify 11 ECDSA-SHA256
 fi
 for type in rsa:2048 rsa:3072 ec:P-256 ec:P-384 ec:P-521 ec:secp256k1 ec:brainpoolP384r1 ec:Ed25519 ec:X448 aes:128 aes:192 aes:256; do
-    t "ringkeep key generate $type" client key generate demo --type "$type" --label "cli-$type" --pin-file "$(pin demo)"
+    t "ringkeep key create $type" client key create demo --type "$type" --label "cli-$type" --pin-file "$(pin demo)"
 done
 listed() { client --json key list demo --pin-file "$(pin demo)" | grep -q "cli-aes:256"; }
 t "ringkeep key list shows the generated key" listed
@@ -65,8 +65,8 @@ t "the imported key is destroyed and no longer listed" destroys
 # Calls the PKCS#11 functions directly, covering every key type and mechanism, output lengths and fork.
 "$BUILD/tests/standalone/p11_ops" "$module" "$(pin demo)" || e2e_failed=1
 
-reports_authorized() { admin m2 --json cluster inherit | grep -q '"authorized"'; }
-t "cluster inherit at an authorized member changes nothing" reports_authorized
+reports_authorized() { admin m2 --json cluster unseal-from-peer | grep -q '"authorized"'; }
+t "cluster unseal-from-peer at an authorized member changes nothing" reports_authorized
 
 # Remote administration with --via, here through a relay on the same machine.
 via() { "$BUILD/ringkeep" --via "$BUILD/ringkeep --socket $DIR/m2/ctl/admin.sock relay" --pins "$DIR/secrets/via" "$@"; }
@@ -93,7 +93,7 @@ t "an unknown keyring is not found" refused 5 client key list nowhere --pin-file
 t "a second init is refused" refused 6 admin m1 init again --so-pin-file "$(pin so-m1)"
 t "a keyring with a label that exists is refused" refused 6 admin m1 keyring create demo --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)"
 t "a wrong Crypto Officer password is an authentication error" refused 4 admin m1 keyring create other --co-pin-file "$(pin demo)" --password-pin-file "$(pin demo)"
-loose() { cp "$(pin co)" "$DIR/loose" && chmod 644 "$DIR/loose" && refused 2 admin m1 cluster authorize --co-pin-file "$DIR/loose"; }
+loose() { cp "$(pin co)" "$DIR/loose" && chmod 644 "$DIR/loose" && refused 2 admin m1 cluster unseal --co-pin-file "$DIR/loose"; }
 t "a PIN file that others can read is refused" loose
 t "all members agree at the end" digests_agree
 e2e_finish

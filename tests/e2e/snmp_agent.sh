@@ -48,7 +48,7 @@ fi
 
 t "a cluster is up" up
 watch_on() {
-    printf '[watch]\nlisten = 127.0.0.1:%s\n' $((9410 + BASE)) >>"$DIR/m1/ringkeepd.conf"
+    printf '[monitoring]\nlisten = 127.0.0.1:%s\n' $((9410 + BASE)) >>"$DIR/m1/ringkeepd.conf"
     stop_member m1 && up # up restarts and unseals m1
 }
 t "monitoring is enabled on m1" watch_on

@@ -20,7 +20,7 @@ t "digests agree" digests_agree
 t "each member gets $OBJECTS objects" fill_members bulk "$OBJECTS"
 answer_all() { local m; for m in m1 m2 m3; do admin "$m" --json status >/dev/null || return 1; done; }
 wait_ok 40 "the admin doors" answer_all
-t "the CO authorizes m1" admin m1 cluster authorize --co-pin-file "$(pin co)"
+t "the CO authorizes m1" admin m1 cluster unseal --co-pin-file "$(pin co)"
 t "all three members are authorized" wait_ok 60 "authorized" all_authorized
 t "digests agree after the objects are added" digests_agree
 

@@ -23,7 +23,7 @@ t "policy 37 makes STC mandatory" secure policy set --keyring demo --policy 37=1
 keyring() { # keyring NAME ROLE OPTION...: creates an STC-only keyring with demo's password
     admin m1 keyring create "$1" --co-pin-file "$(pin co)" --password-pin-file "$(pin first)" --policy 37=1 "${@:3}" &&
         admin m1 keyring assign "$1" secure --po-pin-file "$(pin po)" &&
-        "$BUILD/ringkeep" keyring passwd "$1" --role "$2" --pin-file "$(pin first)" --new-pin-file "$(pin demo)" &&
+        "$BUILD/ringkeep" keyring password "$1" --role "$2" --pin-file "$(pin first)" --new-pin-file "$(pin demo)" &&
         secure stc register "$1" secure
 }
 t "a keyring is created with policy 37 on" keyring parts krco --policy 9=1
@@ -35,7 +35,7 @@ t "a dual-identity keyring is created with policy 37 on" keyring two krso --iden
 t "keyring policy 51 is turned on" secure policy set --keyring two --policy 51=1
 "$programs/p11_roles" "$module" two "$(cat "$(pin demo)")" anew || e2e_failed=1
 if openssl_has_ml_kem; then
-    t "an ML-KEM key is generated through STC" secure key generate demo --type ml-kem:768 --label kem
+    t "an ML-KEM key is generated through STC" secure key create demo --type ml-kem:768 --label kem
     t "ML-KEM encapsulation works through STC" secure key encapsulate demo kem --type aes:256 --label sent --out "$DIR/capsule"
     t "ML-KEM decapsulation works through STC" secure key decapsulate demo kem --type aes:256 --label received --in "$DIR/capsule"
 fi

@@ -77,7 +77,7 @@ for kind in "${kinds[@]}"; do t "$kind is audited as stored.def declares" audite
 # -- copies, which exit with 8 because of the bound key -------------------------------------------
 t "the keyring is cloned" reporting 8 clone demo cloned --all-objects --masking-key
 R=cloned expect "clone" clone 'COPY|MERGE|SEED'
-t "another target has a key" as_user key generate used --label own
+t "another target has a key" as_user key create used --label own
 t "the keyring is cloned into a non-empty target" reporting 8 clone demo used --all-objects --masking-key
 R=used expect "clone into a used keyring" clone 'COPY|MERGE'
 t "the keyring is archived" reporting 8 as_user partition archive backup demo vault/all

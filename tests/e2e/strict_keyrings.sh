@@ -15,7 +15,7 @@ clients_at m1 m2 m3
 
 listed() { client --json key list demo "$@" --pin-file "$(pin demo)" | json "len(d.get('rows', []))"; }
 
-t "a key is made" client key generate demo --type ec:P-256 --label stays --pin-file "$(pin demo)"
+t "a key is made" client key create demo --type ec:P-256 --label stays --pin-file "$(pin demo)"
 t "control: destroy and use race in a keyring that is not strict" races 200
 echo "# not strict: $(cat "$DIR/races")"
 all_listed() { is "$(listed --linearizable)" "$(listed)"; }

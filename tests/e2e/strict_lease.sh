@@ -80,7 +80,7 @@ confirmed() { # confirmed HOURS: restarts m1 alone, as if a majority last confir
     stop_member m1 || return 1
     echo $(($(date +%s) - $1 * 3600)) >"$DIR/m1/tls/confirmed"
     start_member m1
-    wait_ok 60 "m1" member_is m1 sealed && admin m1 cluster authorize --co-pin-file "$(pin co)"
+    wait_ok 60 "m1" member_is m1 sealed && admin m1 cluster unseal --co-pin-file "$(pin co)"
 }
 kept() { [ -s "$DIR/m1/tls/confirmed" ]; }
 t "the member stores when a majority last confirmed its state" kept

@@ -176,7 +176,7 @@ roll() {
 # loopback.
 forwards() { # forwards PROTOCOL PORT
     on m1 sh -c 'cat >/etc/rsyslog.d/ringkeep.conf' <"$here/deploy/package/rsyslog/$1.conf" && on m1 systemctl restart rsyslog || return 1
-    repeat_until 30 "a line" "on m1 grep class=.login /var/log/received-$2" on m1 ringkeep cluster authorize --co-pin-file co
+    repeat_until 30 "a line" "on m1 grep class=.login /var/log/received-$2" on m1 ringkeep cluster unseal --co-pin-file co
 }
 receiver() {
     on m1 apt-get install -y -qq --no-install-recommends rsyslog rsyslog-relp rsyslog-openssl && on m1 sh -c '
@@ -292,14 +292,14 @@ old_cluster() {
         ringkeep client register web --out web --po-pin-file po
         ringkeep keyring create files --co-pin-file co --password-pin-file first
         ringkeep keyring assign files web --po-pin-file po
-        ringkeep keyring passwd files --pin-file first --new-pin-file user
-        ringkeep key generate files --type aes:256 --label key --pin-file user
+        ringkeep keyring password files --pin-file first --new-pin-file user
+        ringkeep key create files --type aes:256 --label key --pin-file user
         ringkeep encrypt files key --in /etc/os-release --out sealed --pin-file user' </dev/null
 }
 is_sealed() { on m3 ringkeep status --verbose | grep -E '^state +sealed'; }
 from_release() { prints_no Failed install_on m3 1 && wait_ok 30 "the restart" is_sealed && on m3 ringkeep --version | grep -F "$(cat "$here/VERSION")"; }
 decrypts() {
-    on m3 sh -ec 'cd upgrade && HOME=$PWD ringkeep cluster authorize --co-pin-file co
+    on m3 sh -ec 'cd upgrade && HOME=$PWD ringkeep cluster unseal --co-pin-file co
         ringkeep --config web/ringkeep.conf decrypt files --in sealed --pin-file user | cmp - /etc/os-release'
 }
 if [ -n "${RELEASED_PACKAGES:-}" ]; then
@@ -316,7 +316,7 @@ released() { # released DIRECTORY: replaces m3's data with that release's record
     forget && on m3 mkdir "$old" && xz -dc "$1/data.tar.xz" | on m3 tar -C "$old" -x ./m1 ./secrets &&
         on m3 sh -c 'mkdir -p /var/lib/ringkeep && cp -a "$0/m1/." /var/lib/ringkeep && cd /var/lib/ringkeep && chown root: . &&
             rm -rf log && chown -R ringkeep: ./*/ && chown -R ringkeep-core: core && chmod 711 .' "$old" && install_on m3 2 || return 1
-    wait_ok 30 "the member" is_sealed && on m3 ringkeep cluster authorize --co-pin-file "$old/secrets/co.pin" --pins "$old/secrets/cores" &&
+    wait_ok 30 "the member" is_sealed && on m3 ringkeep cluster unseal --co-pin-file "$old/secrets/co.pin" --pins "$old/secrets/cores" &&
         on m3 ringkeep keyring list | grep demo
 }
 for r in "$here"/tests/vectors/release-*; do t "$(basename "$r"): the packages serve its data" released "$r"; done

@@ -19,7 +19,7 @@ silent() { local errors; errors=$("$@" 2>&1 >/dev/null) && is "$errors" ""; }
 
 # -- key types ------------------------------------------------------------------------------------
 while read -r type shown; do
-    t "--type $type is accepted" shows "^as-$type +(private|secret) key +$shown +[0-9a-f]{32} " key generate demo --verbose --type "$type" --label "as-$type" "${user[@]}"
+    t "--type $type is accepted" shows "^as-$type +(private|secret) key +$shown +[0-9a-f]{32} " key create demo --verbose --type "$type" --label "as-$type" "${user[@]}"
 done <<'EOF'
 ed25519 ED25519 +255
 EC:p256 P-256 +256
@@ -29,18 +29,18 @@ RSA-2048 RSA +2048
 aes256 AES +256
 EOF
 for type in rsa aes-255 rsa--2048 p25 ed25519x; do
-    t "--type $type is refused" refused_text 2 "unknown key type '$type'" client key generate demo --type "$type" "${user[@]}"
+    t "--type $type is refused" refused_text 2 "unknown key type '$type'" client key create demo --label refused --type "$type" "${user[@]}"
 done
 
 # -- labels ---------------------------------------------------------------------------------------
-once() { client key generate demo --label once "${user[@]}" "$@"; }
+once() { client key create demo --label once "${user[@]}" "$@"; }
 objects() { once --type p256 --if-absent --json | json 'sorted(r["object"] for r in d["rows"])'; }
 twice() { local first; first=$(objects) && [ "${#first}" -gt 64 ] && is "$(objects)" "$first"; }
 t "--if-absent returns the same pair twice" twice
 t "--if-absent reports that no key was generated" refused_text 0 "no key was generated" once --if-absent
 t "--if-absent refuses an existing key of another type" refused_text 6 "exists with a different type" once --if-absent --type p384
 t "--if-absent refuses an existing key with another CKA_ID" refused_text 6 "exists with a different type" once --if-absent --id 77
-t "--if-absent requires a label" refused_text 2 "requires --label" client key generate demo --if-absent "${user[@]}"
+t "--if-absent requires a label" refused_text 2 "requires --label" client key create demo --id 01 --if-absent "${user[@]}"
 t "a duplicate label gets a warning" refused_text 0 "another key already has the label 'once'" once
 t "a new label gets no warning" silent make_key fresh
 
@@ -60,7 +60,7 @@ t "client list has a header" shows '^NAME +CLIENT ID .* EXPIRES' client list
 t "an empty list prints (no entries)" shows '^\(no entries\)' affinity list
 t "smk list has a header" shows '^SLOT +LABEL +CLUSTER +TIME' smk list "$DIR/client"
 t "slots has a header" shows '^LABEL +SLOT +KEYRING ID +STATE' slots
-t "role list has a header" shows '^ROLE +STATE +ATTEMPTS LEFT' role list demo
+t "keyring roles has a header" shows '^ROLE +STATE +ATTEMPTS LEFT' keyring roles demo
 key() { client key "$1" demo "${@:2}" "${user[@]}"; }
 rotated() { key create "$@" && key rotate "$1"; }
 day='[0-9]{4}-[0-9]{2}-[0-9]{2}'
@@ -193,7 +193,7 @@ t "it says which column it omits" on_screen '^A list of more than 1000 entries o
 # -- the warning of a password change ---------------------------------------------------------------
 install -m 600 <(echo "another password") "$DIR/new.pin"
 t "a new keyring is assigned" admin m1 keyring assign k-1 demo-client --po-pin-file "$(pin po)"
-t "a keyring's first password change does not warn" silent client keyring passwd k-1 "${user[@]}" --new-pin-file "$DIR/new.pin"
-t "changing an empty keyring's password does not warn" silent client keyring passwd k-1 --pin-file "$DIR/new.pin" --new-pin-file "$(pin demo)"
-t "a password change warns that existing keys stay at risk" refused_text 0 "existing keys stay at risk" client keyring passwd demo "${user[@]}" --new-pin-file "$DIR/new.pin"
+t "a keyring's first password change does not warn" silent client keyring password k-1 "${user[@]}" --new-pin-file "$DIR/new.pin"
+t "changing an empty keyring's password does not warn" silent client keyring password k-1 --pin-file "$DIR/new.pin" --new-pin-file "$(pin demo)"
+t "a password change warns that existing keys stay at risk" refused_text 0 "existing keys stay at risk" client keyring password demo "${user[@]}" --new-pin-file "$DIR/new.pin"
 e2e_finish

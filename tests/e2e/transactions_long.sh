@@ -62,7 +62,7 @@ race() {
     for pid in "${pids[@]}"; do wait "$pid" || return; done
 }
 raced() { as_user key list demo --linearizable | grep -o 'raced@[0-9]*' | sort -u | wc -l; }
-t "a key is created for a race" grouped key generate demo-ha --type aes:256 --label raced
+t "a key is created for a race" grouped key create demo-ha --type aes:256 --label raced
 t "three processes rotate it four times each" race
 t "both keyrings have all 13 versions" is "$(raced) $(second raced)" "13 13"
 t "both keyrings have the same key" is "$(echo data | as_user encrypt demo raced --in - --out - | second as_user decrypt demo --in - --out -)" data

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Tests `cluster authorize --watch` with a missing, wrong and correct password, and after a tamper event.
+# Tests `cluster unseal --watch` with a missing, wrong and correct password, and after a tamper event.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/tamper.sh
@@ -11,7 +11,7 @@ start_unsealer() {
     stop_unsealer
     : >"$DIR/unsealer.log"
     timeout 900 "$BUILD/ringkeep" --socket "$DIR/m3/ctl/admin.sock" --pins "$DIR/unsealer.pins" \
-        cluster authorize --watch "${1:---co-pin-file}" "${2:-$stored}" >>"$DIR/unsealer.log" 2>&1 &
+        cluster unseal --watch "${1:---co-pin-file}" "${2:-$stored}" >>"$DIR/unsealer.log" 2>&1 &
     unsealer=$!
 }
 reports() { wait_ok 60 "'$1'" grep -q "$1" "$DIR/unsealer.log" || ! cat "$DIR/unsealer.log"; }
@@ -21,8 +21,8 @@ store() { install -m 600 "$(pin "$1")" "$stored.new" && mv "$stored.new" "$store
 each() { for m in m1 m2 m3; do "$1" "$m"; done; }
 
 t "a cluster of three is up" up
-t "--watch needs a password file" refused_text 2 "whenever it needs it" admin m3 cluster authorize --watch
-t "--watch refuses --json" refused_text 2 "only writes a log" admin m3 --json cluster authorize --watch --co-pin-file "$stored"
+t "--watch needs a password file" refused_text 2 "whenever it needs it" admin m3 cluster unseal --watch
+t "--watch refuses --json" refused_text 2 "only writes a log" admin m3 --json cluster unseal --watch --co-pin-file "$stored"
 install -m 600 <(echo "po = not needed here") "$DIR/partial"
 start_unsealer --secrets "$DIR/partial"
 t "a secrets file without the password is reported" reports "has no CO password"
@@ -42,7 +42,7 @@ t "the password's use is logged" reports "logged in with the stored"
 store po
 each stop_member && start_unsealer && each start_member
 t "a wrong password is reported after another restart" declines "waiting for its file to change"
-for _ in 1 2 3 4; do admin m3 cluster authorize --co-pin-file "$stored" 2>/dev/null; done
+for _ in 1 2 3 4; do admin m3 cluster unseal --co-pin-file "$stored" 2>/dev/null; done
 start_unsealer
 t "a new process leaves the last five attempts alone" declines "5 attempts left, which"
 t "five attempts remain" attempts_are 5

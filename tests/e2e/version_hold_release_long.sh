@@ -18,7 +18,7 @@ old_version_is() { local m; for m in $(members); do is "$(old member_field "$m" 
 head -c 20000 /dev/urandom >"$DIR/plain"
 write_data() { # write_data NAME: stores one of each common kind of data
     user key create demo "$1" && user key rotate demo "$1" && user encrypt demo "$1" --in "$DIR/plain" --out "$DIR/$1.sealed" &&
-        user key generate demo --type rsa:2048 --label "rsa-$1" && sign_with "$1" "$DIR/$1.sig" &&
+        user key create demo --type rsa:2048 --label "rsa-$1" && sign_with "$1" "$DIR/$1.sig" &&
         make_key "gone-$1" && user key destroy demo "gone-$1" &&
         admin m1 keyring create "$1" --co-pin-file "$(pin co)" --password-pin-file "$(pin po)" &&
         po m1 client register "$1" --out "$DIR/client-$1" && po m1 keyring assign demo "$1" && po m1 account create "$1" monitor

@@ -74,7 +74,7 @@ STARTS = {
     "elsewhere": ([COMMANDS["import"].replace(" R ", " source ")], "absent", {"clone": ROTATED}),
     "extracted": (["import", "key extract R K --out key.blob --destroy"], "absent", {"insert": ROTATED}),
     "saved": (["import", "backup create --out backup", "destroy"], "absent", {"undelete": ROTATED, "restore": ROTATED}),
-    "ordinary-pair": (["key generate R --label K"], "plain 1-1", {}),
+    "ordinary-pair": (["key create R --label K"], "plain 1-1", {}),
     "file": ([], "absent", {"import-p12": "plain 1-1"}),
     "transit-backup": ([], "absent", {"import-chains": "named 1-2"}),
     "entry": (["import-p12"], "plain 1-1", {"renew": "plain 1-1", "renew-other": "plain 1-1", "destroy": "absent"}),

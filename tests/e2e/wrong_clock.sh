@@ -23,7 +23,7 @@ t "a key is generated" make_key k
 stop_member m1 && days 0 && start_member m1
 wait_ok 30 "m1" member_is m1 sealed
 t "status --check reports that the server certificate is not valid yet" refused_text 8 'clients cannot connect: the server certificate is not valid yet' healthy
-t "the CO unseals the member" officer cluster authorize
+t "the CO unseals the member" officer cluster unseal
 t "the server certificate is issued again, and the CA is valid" wait_ok 20 "a valid chain" chain_holds
 t "status --check still fails because the core's time is ahead" refused_text 8 'clients cannot log in: .*ringkeep hsm clock' healthy
 t "hsm clock and cluster clock accept the corrected time" remedy
@@ -80,7 +80,7 @@ days 0 && days $(((made_s - $(date +%s)) / 86400 - 10))
 BIN=$BUILD start_member m1
 wait_ok 30 "m1" member_is m1 sealed
 t "status --check reports that the CA certificate is not valid yet" refused_text 8 'the CA certificate is not valid yet' healthy
-t "the CO unseals the released cluster" officer cluster authorize
+t "the CO unseals the released cluster" officer cluster unseal
 t "the CA certificate is reissued with valid dates" wait_ok 20 "a valid chain" chain_holds
 t "hsm clock and cluster clock succeed on the released cluster" remedy
 t "the released cluster's client works with its old files" retry_ok 20 "a login" client key list demo --pin-file "$(pin demo)"

@@ -7,7 +7,7 @@ new_keyring() { # new_keyring LABEL [POLICY=VALUE...]
     (umask 077 && echo the-first-password >"$secrets/first.pin")
     admin m1 keyring create "$1" "${policies[@]/#/--policy=}" --co-pin-file "$secrets/co.pin" --password-pin-file "$secrets/first.pin" &&
         admin m1 keyring assign "$1" demo-client --po-pin-file "$secrets/po.pin" &&
-        "$BUILD/ringkeep" --config "$DIR/client/ringkeep.conf" keyring passwd "$1" --pin-file "$secrets/first.pin" --new-pin-file "$secrets/demo.pin"
+        "$BUILD/ringkeep" --config "$DIR/client/ringkeep.conf" keyring password "$1" --pin-file "$secrets/first.pin" --new-pin-file "$secrets/demo.pin"
 }
 add_domain() { # add_domain KEYRING SECRET_FILE [CO_PIN [KRSO_PIN]]: the file's name becomes the domain's label
     admin m1 domain add "$1" "${2##*/}" --secret-pin-file "$2" --co-pin-file "$DIR/secrets/${3:-co}.pin" --password-pin-file "$DIR/secrets/${4:-demo}.pin"

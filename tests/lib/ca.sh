@@ -15,7 +15,7 @@ omits() { ca status >listed && ! grep -E "^ *$1" listed; }
 as() { "${CLI:-$BUILD/ringkeep}" --config "$DIR/$1/ringkeep.conf" "${@:2}"; }
 register() { admin m1 client register "$1" --out "$DIR/$1" "${po[@]}" && admin m1 keyring assign demo "$1" "${po[@]}"; }
 signs() { as "$1" sign demo 01 --mechanism ECDSA_SHA256 --in data --out signature "${krco[@]}"; }
-new_key() { client key generate demo --type ec:P-256 --label key --id 01 "${krco[@]}"; }
+new_key() { client key create demo --type ec:P-256 --label key --id 01 "${krco[@]}"; }
 holds() { is "$(grep -c BEGIN "$1")" "$2"; }
 fingerprint() { openssl x509 -noout -fingerprint -sha256 -in "$1" | cut -d = -f 2; }
 has_new_ca() { is "$(fingerprint "$1/ca.crt" | tr -d : | tr A-F a-f)" "$(ca_field ca_fingerprint)"; }

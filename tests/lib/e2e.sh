@@ -76,7 +76,7 @@ has_pinned_recovery_key() { has_pinned fefefefefefefefe; } # the prefix of a rec
 pin() { printf '%s/secrets/%s.pin' "$DIR" "$1"; }
 init_core() { wait_ok 20 "the core of $1" member_is "$1" uninitialised && admin "$1" init "$1" --so-pin-file "$(pin "so-$1")"; }
 krso() { client policy set --keyring demo --pin-file "$(pin demo)" "$@"; }
-make_key() { client key generate demo --type ec:P-256 --label "$1" --pin-file "$(pin demo)"; }
+make_key() { client key create demo --type ec:P-256 --label "$1" --pin-file "$(pin demo)"; }
 json() { python3 -Sc 'import json,sys; d=json.load(sys.stdin); print(eval(sys.argv[1]))' "$1"; }
 is() { [ "$1" = "$2" ] || { echo "'$1', not '$2'"; return 1; }; }
 # A client chooses among all members, not only those in its configuration. An affinity group with a single member keeps

@@ -28,5 +28,5 @@ race() { # COMMAND...: runs it four times at once, with a number in place of {},
 ends_with() { is "$(race "${@:2}")" "$1"; }
 add_crypto_user() {
     (umask 077 && echo the-first-password >first) && ring role set cu --new-pin-file first &&
-        client keyring passwd demo --role cu --pin-file first --new-pin-file "$(pin demo)"
+        client keyring password demo --role cu --pin-file first --new-pin-file "$(pin demo)"
 }

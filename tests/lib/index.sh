@@ -20,14 +20,14 @@ new_keyring() {
     (umask 077 && echo first-password-1 >"$DIR/secrets/first.pin")
     admin m1 keyring create "$1" --co-pin-file "$DIR/secrets/co.pin" --password-pin-file "$DIR/secrets/first.pin" &&
         admin m1 keyring assign "$1" demo-client --po-pin-file "$DIR/secrets/po.pin" &&
-        "$BUILD/ringkeep" keyring passwd "$1" --pin-file "$DIR/secrets/first.pin" --new-pin-file "$demo_pin" &&
+        "$BUILD/ringkeep" keyring password "$1" --pin-file "$DIR/secrets/first.pin" --new-pin-file "$demo_pin" &&
         index_client "$1" fill 1 && await_index "$1"
 }
 is_served() { "$BUILD/ringkeep" slots | grep -qw demo; }
 # grow KEYRING COUNT: adds indexed objects that no core can open.
 grow() {
     fill_members "$1" "$2" --indexed && wait_for 60 "the admin socket" admin m1 --json status &&
-        admin m1 cluster authorize --co-pin-file "$DIR/secrets/co.pin" &&
+        admin m1 cluster unseal --co-pin-file "$DIR/secrets/co.pin" &&
         wait_for 60 "m1 to be authorized" member_is m1 authorized && wait_for 60 "m1 to serve" is_served
 }
 # sign_cost cli_label|cli_id|library_label|pkcs11_id RUNS SMALL LARGE: measures finding a key and signing in both

@@ -5,7 +5,7 @@
 # shellcheck source=tests/lib/blobs.sh
 . "${here:?}/tests/lib/blobs.sh"
 domain_keyring() {
-    { [ -e europe ] || client domain new europe; } && new_keyring "$1" {private,secret}_{masking,cloning}=1 "${@:2}" && add_domain "$1" "$DIR/europe"
+    { [ -e europe ] || client domain create --out europe; } && new_keyring "$1" {private,secret}_{masking,cloning}=1 "${@:2}" && add_domain "$1" "$DIR/europe"
 }
 clone() { as_user key clone "$1" --to "$2" --target-pin-file "$(pin demo)" "${@:3}"; } # FROM TO ARGUMENT...
 seal() { as_user encrypt "$1" "$2" --in "$here/README.md" --out "$3"; }                # KEYRING KEY FILE

@@ -8,7 +8,7 @@ module=$BUILD/libringkeep-pkcs11.so
 states() { PYTHONPATH=$here/tests/e2e foreign /usr/bin/python3 -B -W ignore "$here/tests/states/$1" "${@:2}"; }
 make_keyrings() { # make_keyrings STRICT LABEL...: all allow blobs, and share a cloning domain
     local label
-    [ -e "$DIR/domain" ] || "$BUILD/ringkeep" domain new "$DIR/domain" || return
+    [ -e "$DIR/domain" ] || "$BUILD/ringkeep" domain create --out "$DIR/domain" || return
     for label in "${@:2}"; do
         new_keyring "$label" "strict=$1" key_grace_days=1 {private,secret}_{cloning,masking}=1 && add_domain "$label" "$DIR/domain" || return
     done

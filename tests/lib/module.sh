@@ -17,7 +17,7 @@ build_modules() { # NAME...: builds each module and signs it as version 1 into N
 }
 load() { po module load demo --in "$1" --publisher "${PUBLISHER:-publisher.pub}" --password-pin-file "$DIR/secrets/${KRSO:-demo}.pin"; }
 # install_module NAME [KEY_TYPE]: loads the module, and generates a key of the same name that is bound to it.
-install_module() { load "$1.rkm" && user key generate demo --label "$1" --module "$1" --type "${2:-ec:P-256}"; }
+install_module() { load "$1.rkm" && user key create demo --label "$1" --module "$1" --type "${2:-ec:P-256}"; }
 add_client() { po client register "$1" --out "$DIR/$1" && po keyring assign demo "$1"; }
 # call MODULE INPUT [ARGUMENT...]: calls the module with $KEY, or by default with the key of the same name.
 call() { printf %s "$2" >"input.$BASHPID" && user module call demo "$1" "${KEY:-$1}" --in "input.$BASHPID" "${@:3}"; }

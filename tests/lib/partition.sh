@@ -9,9 +9,9 @@ start() {
 }
 new_partition() { # new_partition LABEL OPTION...
     partition create "$@" && admin m1 keyring assign "$1" demo-client --po-pin-file "$(pin po)" &&
-        client keyring passwd "$1" --role krso --pin-file "$(pin first)" --new-pin-file "$(pin tenant)" &&
+        client keyring password "$1" --role krso --pin-file "$(pin first)" --new-pin-file "$(pin tenant)" &&
         client role set "$1" krco --pin-file "$(pin tenant)" --new-pin-file "$(pin first)" &&
-        client keyring passwd "$1" --pin-file "$(pin first)" --new-pin-file "$(pin demo)"
+        client keyring password "$1" --pin-file "$(pin first)" --new-pin-file "$(pin demo)"
 }
 figure() { admin "${3:-m1}" partition show "$1" --json | json "d['$2']"; }
 succeeds_with() { refused_text 0 "$@"; }

@@ -8,14 +8,14 @@ SOFTHSM=/usr/lib/softhsm/libsofthsm2.so
 export SOFTHSM2_CONF=$DIR/softhsm.conf
 mkdir tokens && echo "directories.tokendir = $DIR/tokens" >softhsm.conf
 (umask 077 && echo holder-secret >holder.pin && echo another-secret >other.pin)
-unlock=(--token-module "$SOFTHSM" --pin-file holder.pin)
+unlock=(--module "$SOFTHSM" --pin-file holder.pin)
 ringkeep() { "$BUILD/ringkeep" "$@"; }
 token_key() { pkcs11-tool --module "$SOFTHSM" --token-label cards --login --pin holder-secret --keypairgen --key-type "rsa:$2" --label "$1"; }
 token_holders() {
     local name
     softhsm2-util --init-token --free --label cards --so-pin so-secret --pin holder-secret && token_key ped 2048 || return
     for name; do
-        ringkeep ped key create "$name" --out "$name.ped" --protect token:cards/ped --token-module "$SOFTHSM" --new-pin-file holder.pin || return
+        ringkeep ped key create "$name" --out "$name.ped" --protect token:cards/ped --module "$SOFTHSM" --new-pin-file holder.pin || return
     done
 }
 present() { admin "${AT:-m1}" ped present "$1" --holder-key "$2.ped" "${unlock[@]}" --yes "${@:3}"; }

@@ -10,7 +10,7 @@
 
 # -- a rotated named key ------------------------------------------------------------------------
 record_named_key() {
-    as_user key generate demo --type aes:256 --label files
+    as_user key create demo --type aes:256 --label files
     as_user encrypt demo files --in "$made/data" --out "$made/files.v1"
     as_user key rotate demo files
     as_user encrypt demo files --in "$made/data" --out "$made/files.v2"
@@ -59,17 +59,17 @@ record_kmip() { kmip_object record; }
 use_kmip() { kmip_object use; }
 
 # -- a blob and an archive of a partition, whose keys are then destroyed --------------------------
-key_pair() { as_user key generate "$1" --label "$2" "${@:3}" && as_user key export-public "$1" "$2" --out "$made/$2.pem"; }
+key_pair() { as_user key create "$1" --label "$2" "${@:3}" && as_user key export-public "$1" "$2" --out "$made/$2.pem"; }
 record_partition() {
     local secrets=$DIR/secrets conf=(--config "$DIR/client/ringkeep.conf")
     local change=(--pin-file "$secrets/po.pin" --new-pin-file "$secrets/demo.pin")
     admin m1 partition create shop --size 1M --version 1 --policy={private,secret}_{masking,cloning}=1 \
         --co-pin-file "$secrets/co.pin" --password-pin-file "$secrets/po.pin"
     admin m1 keyring assign shop demo-client --po-pin-file "$secrets/po.pin"
-    "$BUILD/ringkeep" "${conf[@]}" keyring passwd shop --role krso "${change[@]}"
+    "$BUILD/ringkeep" "${conf[@]}" keyring password shop --role krso "${change[@]}"
     as_user role set shop krco --new-pin-file "$secrets/po.pin"
-    "$BUILD/ringkeep" "${conf[@]}" keyring passwd shop "${change[@]}"
-    "$BUILD/ringkeep" "${conf[@]}" domain new "$made/europe"
+    "$BUILD/ringkeep" "${conf[@]}" keyring password shop "${change[@]}"
+    "$BUILD/ringkeep" "${conf[@]}" domain create --out "$made/europe"
     add_domain shop "$made/europe"
 }
 record_blob() {
@@ -154,7 +154,7 @@ use_enrollment() {
 # -- from 0.5.0 on: the tombstones of a key and a token, both of which an earlier backup holds -----
 record_tombstones() {
     as_root auth/token/create-orphan '{"policies": ["reader"], "no_expiry": true}' | reply_field auth client_token >"$made/late.token"
-    as_user key generate demo --type ec:P-256 --label late --id 06
+    as_user key create demo --type ec:P-256 --label late --id 06
     as_user key export-public demo 06 --out "$made/late.pem"
     admin m1 backup create --out "$made/early.rkbackup"
     as_user key destroy demo 06

@@ -16,8 +16,8 @@ sign() { client sign "$1" "$2" --mechanism ECDSA_SHA256 --in "$0" --out "$DIR/si
 # add_keyring LABEL: creates a keyring with demo's password and a key pair named "key".
 add_keyring() {
     admin m1 keyring create "$1" "${co[@]}" --password-pin-file "$(pin po)" && admin m1 keyring assign "$1" demo-client "${po[@]}" &&
-        client keyring passwd "$1" --pin-file "$(pin po)" --new-pin-file "$(pin demo)" &&
-        client key generate "$1" --type ec:P-256 --label key "${krco[@]}"
+        client keyring password "$1" --pin-file "$(pin po)" --new-pin-file "$(pin demo)" &&
+        client key create "$1" --type ec:P-256 --label key "${krco[@]}"
 }
 
 # application_begin starts two PKCS#11 applications that each log in once. Until application_end, one signs, and the

@@ -11,7 +11,7 @@ cd "$DIR" && umask 077 || exit 1
 
 make_keyrings() {
     local label
-    "$BUILD/ringkeep" domain new domain || return
+    "$BUILD/ringkeep" domain create --out domain || return
     for label in home other left right; do
         new_keyring "$label" key_grace_days=1 readable_derived=1 {private,secret}_{cloning,masking}=1 && add_domain "$label" "$DIR/domain" || return
     done

@@ -62,7 +62,7 @@ stalled() {
     tracer=$!
     WAIT_FACTOR=2 wait_ok 15 "the report of $other" reports_stall "$other" "$m" || code=1
     sleep 4 # only a lasting stall is recorded
-    client key generate demo --type aes:256 --label "$1-$2" --pin-file "$(pin demo)" || code=1
+    client key create demo --type aes:256 --label "$1-$2" --pin-file "$(pin demo)" || code=1
     applications_end || code=1
     kill "$tracer"
     wait "$tracer"

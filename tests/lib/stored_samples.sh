@@ -105,7 +105,7 @@ make_ISSUER_KEYS() { stored put gateway/issuer-keys sample; }
 use_ISSUER_KEYS() { stored get gateway/issuer-keys sample; }
 
 make_HA_TOMBSTONE() {
-    as_user key generate demo --type aes:256 --label doomed && as_user key destroy demo doomed && stored kinds | grep '^HA_TOMBSTONE ' >tombstone
+    as_user key create demo --type aes:256 --label doomed && as_user key destroy demo doomed && stored kinds | grep '^HA_TOMBSTONE ' >tombstone
 }
 use_HA_TOMBSTONE() { stored kinds | grep -Ff tombstone; }
 make_HA_MARKER() { stored put ha-behind 00112233445566778899aabbccddeeff; }

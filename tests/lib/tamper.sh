@@ -4,7 +4,7 @@
 core_state() { "$(dirname "${BASH_SOURCE[0]}")/core_state.py" "$@"; }
 machine() { "$BUILD/ringkeep" "${@:2}" --dir "$DIR/$1"; } # machine MEMBER COMMAND...
 as_so() { admin "$@" --so-pin-file "$(pin "so-$1")"; }
-unseal() { admin "$1" cluster authorize --co-pin-file "$(pin co)"; }
+unseal() { admin "$1" cluster unseal --co-pin-file "$(pin co)"; }
 restart() { stop_member "$1" && start_member "$@"; }
 becomes() { wait_ok 20 "$1 $2" member_is "$1" "$2"; }
 tamper_is() { admin "$1" --json tamper show | grep -F "\"tamper\": \"$2\""; }

@@ -36,7 +36,7 @@ def encrypt():
     return None if rv or call("Encrypt", session, bytes(16), out, byref(c_ulong(16))) else out.raw
 
 
-key("generate", "--type", "aes:256", "--label", "held")
+key("create", "--type", "aes:256", "--label", "held")
 _, session = open_session(KEYRING)
 must("Login", session, 1, Path(PIN_FILE).read_bytes().strip())
 [handle] = find(False)

@@ -17,7 +17,7 @@ allow_changes() { # KEYRING
 prepare_changes() {
     local domain=${HA_DOMAIN:-$DIR/domain}
     wait_ok 30 "version $1" has_version "$1" && build_stopper || return
-    [ -e "$domain" ] || { "$BUILD/ringkeep" domain new "$domain" && add_domain demo "$domain"; } || return
+    [ -e "$domain" ] || { "$BUILD/ringkeep" domain create --out "$domain" && add_domain demo "$domain"; } || return
     new_keyring source && add_domain source "$domain" && allow_changes source && allow_changes demo
 }
 prepare_group() { # needs ha.sh; do not call inside t
@@ -63,9 +63,9 @@ every_change() { # not for an HA group, which cannot be the target of a clone
 small_partition() {
     admin m1 partition create small --size 4K --co-pin-file "$(pin co)" --password-pin-file "$(pin first)" &&
         admin m1 keyring assign small demo-client --po-pin-file "$(pin po)" &&
-        client keyring passwd small --role krso --pin-file "$(pin first)" --new-pin-file "$(pin demo)" &&
+        client keyring password small --role krso --pin-file "$(pin first)" --new-pin-file "$(pin demo)" &&
         as_user role set small krco --new-pin-file "$(pin first)" &&
-        client keyring passwd small --pin-file "$(pin first)" --new-pin-file "$(pin demo)" &&
+        client keyring password small --pin-file "$(pin first)" --new-pin-file "$(pin demo)" &&
         as_user policy set --keyring small --policy key_grace_days=7
 }
 uses_no_quota() { # PATTERN COMMAND...

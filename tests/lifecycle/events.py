@@ -553,7 +553,7 @@ def co_password(w):
 @event(2)
 def keyring_password(w, options=""):
     old, w.state.krco = w.state.krco, new_password(w.unique("krco"))
-    w.user(f"keyring passwd demo --new-pin-file {w.state.krco} {options}", old)
+    w.user(f"keyring password demo --new-pin-file {w.state.krco} {options}", old)
     w.update_gateway_password()
     w.user("key list demo", old, codes=(4,))
 
@@ -708,8 +708,8 @@ def group_login_ends(w):
     with w.second_cluster_down():
         w.replace_group_key()
         other = new_password(w.unique("shared"))
-        w.user(f"keyring passwd shared --new-pin-file {other} --end-sessions", FIXED_PIN)
-        w.user(f"keyring passwd shared --new-pin-file {FIXED_PIN}", other)
+        w.user(f"keyring password shared --new-pin-file {other} --end-sessions", FIXED_PIN)
+        w.user(f"keyring password shared --new-pin-file {FIXED_PIN}", other)
         w.settle()
         w.ha.forget_handles()
         check_anchor(w, w.ha, "shared")

@@ -57,7 +57,7 @@ class Member:
 
     def authorize(self, co):
         self.wait("status", "state", "sealed")
-        self.admin(f"cluster authorize {co}")
+        self.admin(f"cluster unseal {co}")
         self.wait_unsealed()
 
     def start(self, log="start.log"):

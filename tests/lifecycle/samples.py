@@ -56,7 +56,7 @@ def record(w):
 def modules(w):
     for name in ("ascii", "probe"):
         w.admin(f"module load demo --in {name}.rkm --publisher publisher.pub {w.po} --password-pin-file {w.state.krco}")
-        w.user(f"key generate demo --label {name} --module {name}")
+        w.user(f"key create demo --label {name} --module {name}")
 
     def check(token):
         token.verify("ascii", token.sign("ascii", CKM_RINGKEEP_MODULE))

@@ -167,13 +167,13 @@ class World:
         policies = " ".join(f"--policy {kind}_{action}=1" for kind in ("private", "secret") for action in ("cloning", "masking"))
         at.admin(f"keyring create {label} {policies} {self.co} --password-pin-file secrets/initial.pin")
         at.admin(f"keyring assign {label} {client} {self.po}")
-        self.user(f"keyring passwd {label} --new-pin-file {pin}", "secrets/initial.pin", f"{client}/ringkeep.conf")
+        self.user(f"keyring password {label} --new-pin-file {pin}", "secrets/initial.pin", f"{client}/ringkeep.conf")
         at.admin(f"domain add {label} common --secret-pin-file secrets/cloning.pin {self.co} --password-pin-file {pin}")
 
     def with_holder(self, command):
         at, command = self.serving[0], f"{command} --ped-credential {self.unique('secrets/credential')}"
         request = re.search("[0-9a-f]{32}", at.admin(command, codes=(4,)).stderr)[0]
-        at.admin(f"ped present {request} --holder-key alice.ped --token-module {os.environ['SOFTHSM']} --pin-file holder.pin --yes")
+        at.admin(f"ped present {request} --holder-key alice.ped --module {os.environ['SOFTHSM']} --pin-file holder.pin --yes")
         at.admin(command)
 
     def activate(self):
@@ -249,7 +249,7 @@ class World:
     def create_clusters(self):
         for name in ("so", "initial", "fixed"):
             new_password(name)
-        run("ringkeep domain new secrets/cloning.pin")
+        run("ringkeep domain create --out secrets/cloning.pin")
         first, self.second = Member(self.unique("m"), FIRST_HOST), Member("m0", self.new_host())
         for member, label, domain in ((first, "first", "domain"), (self.second, "second", "second-domain")):
             member.admin(f"cluster create {label} {SO} {self.po} {self.co} --domain-out secrets/{domain}.pin")

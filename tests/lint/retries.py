@@ -18,7 +18,7 @@ LOOP = re.compile(r"(?:^\s*|[{;] )(?:while|for (?:_|try|attempt) in) ")
 LEAVES_ON_SUCCESS = re.compile(r"(?:.*; )?(.*) && (?:return(?: 0)?|break)\s*(?:;|$)")
 DEFINITION = re.compile(r"^(\s*)(\w+)\(\) [({](.*)")
 ACTION = re.compile(r"""pin-file|--login\b|\$\{(?:po|co|so|krco|officers)\[@\]\}|\b(?:stop_member|start_member|asked)\b"""
-                    r"""|\b(?:backup create|key generate)\b|\b(?:en|de)crypt/|>&"?(?:\d\b(?<![12])|\$calls)""")
+                    r"""|\b(?:backup create|key create)\b|\b(?:en|de)crypt/|>&"?(?:\d\b(?<![12])|\$calls)""")
 WRAPPER = re.compile(r'(?:^|[;&]|=\S+)\s*"\$@"')
 REFUSAL = re.compile(r"\s*(?:refused(?:_text)? [1-9]|asked \S+ '\^error)")
 

@@ -32,7 +32,7 @@ export PIN
 made=$DIR/made-with
 mkdir "$made"
 rk() { "$BUILD/ringkeep" --socket "$DIR/m1/ctl/admin.sock" --pins "$DIR/secrets/cores" "$@"; }
-key() { "$BUILD/ringkeep" key generate demo --pin-file "$DIR/secrets/demo.pin" --type "$1" --label "$2" --id "$3"; }
+key() { "$BUILD/ringkeep" key create demo --pin-file "$DIR/secrets/demo.pin" --type "$1" --label "$2" --id "$3"; }
 user() { pkcs11-tool --module "$module" --token-label demo --login --pin env:PIN "$@"; }
 
 has_its_version() { [ "$(member_field m1 cluster_version)" = "$(command_version "$repo")" ]; }

@@ -10,7 +10,7 @@ CORE=shipped
 export HERE=$here/tests/clients
 t "a cluster starts" clients_world
 signs() { # generates a key, signs a file, and verifies the signature with openssl
-    client key generate demo --type ec:P-256 --label first --id 01 --pin-file "$(pin demo)" &&
+    client key create demo --type ec:P-256 --label first --id 01 --pin-file "$(pin demo)" &&
         client sign demo first --mechanism ECDSA_SHA256 --in "$here/README.md" --out "$DIR/signature" --pin-file "$(pin demo)" &&
         client key export-public demo 01 --out "$DIR/public.pem" --pin-file "$(pin demo)" &&
         openssl dgst -sha256 -verify "$DIR/public.pem" -signature "$DIR/signature" "$here/README.md"

@@ -15,7 +15,7 @@ MEMBERS=1 t "a member is up" up
 t "help lists the client commands" refused_text 0 '^  client +init, doctor, trust, renew$' exe help
 t "help lists no others" prints_no 'backup|cluster|audit' exe help
 t "the options are those of Windows" prints_no '--socket|--via|~/|0600' exe help options
-for command in status backup 'keyring create' 'help app add' 'cluster authorize'; do
+for command in status backup 'keyring create' 'help app add' 'cluster unseal'; do
     read -ra words <<<"$command"
     t "'$command' says where to run it" refused_text 2 'is not available on Windows.*SSH' exe "${words[@]}"
 done

@@ -110,7 +110,7 @@ def check_existing_keys_by_label(api):
     assert transit.verify_signed_data("aes", DATA, hmac=mac)["data"]["valid"]
     for wrong in (bytes(32), payload(mac)[:8], b"", bytes(9000)):
         assert api.put("transit/verify/aes", input=DATA, hmac="vault:v1:" + b64(wrong)) == {"valid": False}
-    ringkeep("key", "generate", "demo", "--type", "ec:P-256", "--label", "nginx")
+    ringkeep("key", "create", "demo", "--type", "ec:P-256", "--label", "nginx")
     public_key("nginx").verify(payload(transit.sign_data("nginx", DATA)["data"]["signature"]), TEXT, ec.ECDSA(hashes.SHA256()))
 
 
