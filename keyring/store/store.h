@@ -20,7 +20,7 @@ struct store_view; /* a reader's snapshot */
 
 /* The highest version of commands that this build knows (proto/table/command.proto). */
 #ifndef COMMAND_VERSION /* tests override it to build a future release */
-#define COMMAND_VERSION 10u
+#define COMMAND_VERSION 11u
 #endif
 
 /* Opens or creates the store in the existing directory `dir`. ERR_VERSION: the format is newer, or

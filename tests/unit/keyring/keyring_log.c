@@ -580,6 +580,7 @@ ENTRY(owned_keys, RECOVERED(sample_objects_create(o, s, 59, 30, 2)))
 ENTRY(refusal_kept, RECOVERED(EDIT(edit_refused, sample_key_resolve(o, s, 59, 30, 9, false))))
 ENTRY(refusal, RECOVERED(EDIT(edit_refused, sample_key_resolve(o, s, 59, 31, 9, false))))
 ENTRY(refusal_forgotten, RECOVERED(EDIT(edit_forgetting, sample_object_update(o, s, 59, 31, 2))))
+ENTRY(raise_11, RECOVERED(sample_cluster_raise(o, s, 11, 91)))
 
 static void (*const more[])(struct buf *, struct sample *) = {
 #include "tests/unit/keyring/keyring_log.def"
