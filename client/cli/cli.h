@@ -135,9 +135,7 @@ const struct option_row *option_named(const char *name);
 const char *option_value(const struct cli_options *o, const struct option_row *row, size_t n);
 /* Whether the command declares this option as its own. */
 bool option_is_own(const struct cli_command *v, const char *name);
-void option_warn_ignored(struct cli *s, const char *name);
-/* Reports ERR_USAGE for an option that s->command would ignore. A read-only command only gets a
- * warning. */
+/* Reports ERR_USAGE for an option that s->command would ignore. */
 enum err options_check(struct cli *s) MUST_USE;
 
 const struct cli_source *options_source(const struct cli_options *o, const char *purpose);

@@ -101,12 +101,6 @@ bool option_is_own(const struct cli_command *v, const char *name)
     return dry_run || find_declared(v, name) != NULL;
 }
 
-void option_warn_ignored(struct cli *s, const char *name)
-{
-    (void)fprintf(s->err, "ringkeep: warning: %s ignores the option --%s\n", s->command->name,
-                  name);
-}
-
 static enum err check_one(struct cli *s, const char *name)
 {
     const struct cli_command *v = s->command;
@@ -122,10 +116,6 @@ static enum err check_one(struct cli *s, const char *name)
         return ERR_OK;
     }
     if (option_is_own(v, name) || (s->seals && strcmp(name, "challenges") == 0)) {
-        return ERR_OK;
-    }
-    if (v->effect == ANSWER_READS) {
-        option_warn_ignored(s, name);
         return ERR_OK;
     }
     return cli_error(s, ERR_USAGE,

@@ -36,7 +36,7 @@ lists_namesake() { # the console's client at m1 would have this name
         admin m1 keyring unassign demo console-m1 --po-pin-file "$(pin po)"
 }
 t "app list shows an ordinary client that is named like the console's" lists_namesake
-t "app list only warns of --keyring" refused_text 0 'ignores the option --keyring' app list --keyring demo
+t "app list refuses a --keyring that it would ignore" refused_text 2 'keyring requires --transit' app list --keyring demo
 t "one is shown with its keyring" is "$(app show web --json | jq -c '[.state, .rows[0].label, .rows[0].objects]')" '["registered","web",2]'
 t "it is removed" app remove web "${po[@]}"
 t "a removed application is not listed" listed 'api:web demo-client:demo'

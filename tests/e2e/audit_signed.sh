@@ -61,6 +61,7 @@ t "a short digest is refused" says 2 'give the complete digest' --check digest=a
 t "an empty directory is refused" says 2 'has no files to look up' --signed empty
 t "a misspelled path is refused" says 2 'No such file' --known pkl
 t "a term that would hide signatures is refused" says 2 'cannot narrow a search for signatures' --known pki member=m1
+t "--check without a question is refused" says 2 'check has nothing to check' --check
 t "two questions are refused" says 2 'give one of --signed, --known' --known pki --signed ca.der
 
 # -- signatures that the CA does not know --

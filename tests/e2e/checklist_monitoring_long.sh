@@ -35,7 +35,7 @@ t "setup opens the listener of m1 to other hosts" serve m1
 t "the first token comes with a new account" refused_text 0 "created the account prometheus" files first
 t "members without a listener are named" refused_text 0 "warning: ringkeep.yml omits m2.*setup --monitoring" files partial
 t "an operator's account is created" po m1 account create olga operator
-t "a token with more rights gets a warning" refused_text 0 "Prometheus gets the rights of the role operator" \
+t "a token with more rights is refused" refused_text 2 "Prometheus would get the rights of the role operator" \
     po m1 account add-token olga --prometheus olga
 t "the account is a monitor" refused_text 0 "prometheus +monitor" admin m1 account list
 t "setup opens the listener of m2" serve m2

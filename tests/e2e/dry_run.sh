@@ -60,7 +60,7 @@ t "a dry run works in the interactive shell" refused_text 0 "^would destroy" in_
 t "a command that has no dry run refuses --dry-run" refused_text 2 "has no option --dry-run" admin m1 affinity create south --dry-run "${po[@]}"
 t "the interactive shell refuses an unsupported option" refused_text 2 "has no option --label" in_shell "affinity create south --label x --po-pin-file $(pin po)"
 t "ringkeep seal refuses an unsupported option" refused_text 2 "has no option --dry-run" admin m1 seal affinity create south --dry-run "${po[@]}"
-t "a read-only command warns about an unsupported option" refused_text 0 "warning: keyring list ignores the option --label" admin m1 keyring list --label x
+t "a list refuses a filter that it would ignore" refused_text 2 "keyring list has no option --label" admin m1 keyring list --label x
 
 post() { # post PATH BODY
     curl -s --noproxy '*' --max-time 60 --cacert "$DIR/client/ca.crt" -H "Authorization: Bearer $(json 'd["token"]' <"$DIR/token")" \

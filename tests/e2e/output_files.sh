@@ -61,7 +61,8 @@ cp leaf.crt old.crt
 t "it replaces the certificate that it renews" verifies leaf.crt issue --issuer ca.crt --request leaf.csr --from leaf.crt
 t "that certificate is new" refused 1 cmp leaf.crt old.crt
 cat leaf.crt ca.crt >chain.pem
-t "replacing a chain gives a warning" refused_text 0 'the result replaces all 2 PEM blocks' issue --issuer ca.crt --request leaf.csr --from chain.pem --out chain.pem
+t "replacing a chain is refused" refused_text 6 'a chain or other data that would be lost' issue --issuer ca.crt --request leaf.csr --from chain.pem --out chain.pem
+t "that leaves the chain" cmp chain.pem <(cat leaf.crt ca.crt)
 cp leaf.crt old.crt
 t "a renewal fails" refused 1 issue --issuer ca.crt --request leaf.csr --from leaf.crt --serial keep --out leaf.crt
 t "that leaves the old certificate" cmp leaf.crt old.crt
@@ -70,7 +71,7 @@ t "a draft replaces the certificate that it renews" refused_text 0 'kept as .*le
 t "the signed certificate is kept" cmp leaf.crt.1 old.crt
 t "the issuer's certificate is kept" keeps ca.crt issue --issuer ca.crt --profile server --request leaf.csr --out ca.crt
 t "a request's file is kept if it has the key" keeps both.pem issue --issuer ca.crt --profile server --request both.pem --out both.pem
-t "the message says why" refused_text 6 'has a key or other data that would be lost' user cert request own sign --from - --out both.pem <both.pem
+t "the message says why" refused_text 6 'has a key, a chain or other data that would be lost' user cert request own sign --from - --out both.pem <both.pem
 t "cert request replaces the request that it copies" user cert request own sign --from leaf.csr --out leaf.csr
 t "that request is for the keyring's key" cmp <(openssl req -in leaf.csr -noout -pubkey) <(user key export-public own sign)
 

@@ -584,9 +584,9 @@ static enum err search(struct searching *x)
         (s->options.check && term_of(x, "digest") != NULL)) {
         return search_signatures(x);
     }
-    if (s->options.check) {
-        (void)fputs("ringkeep: warning: audit search ignores --check without digest=HEX\n", s->err);
-    }
+    REQUIRE(
+        !s->options.check,
+        cli_error(s, ERR_USAGE, "--check has nothing to check; name a signature with digest=HEX"));
     TRY(resolve_member(x));
     TRY(resolve_names(x));
     TRY(resolve_keys(x));

@@ -408,7 +408,6 @@ enum err cli_keyring_list(struct cli *s)
     return show_list(s, &list);
 }
 
-/* Release 0.5.0 accepted --keyring with a warning, so it cannot require --transit. */
 enum err cli_app_list(struct cli *s)
 {
     static const struct list list = { .header = { "NAME", "KEYRING", "ROLE",
@@ -416,8 +415,5 @@ enum err cli_app_list(struct cli *s)
                                       .costly = 2,
                                       .add = add_application,
                                       .details = "'app show NAME'" };
-    if (s->options.keyring != NULL) {
-        option_warn_ignored(s, "keyring");
-    }
     return show_list(s, &list);
 }

@@ -76,12 +76,11 @@ static enum err provide_account(struct cli *s, const char *name)
         if (strcmp(format_field(json_array_get(rows, i), "account"), name) != 0) {
             continue;
         }
-        if (strcmp(role, monitor) != 0) {
-            (void)fprintf(s->err,
-                          "ringkeep: warning: Prometheus gets the rights of the role %s; give it "
-                          "an account of its own\n",
-                          role);
-        }
+        REQUIRE(strcmp(role, monitor) == 0,
+                cli_error(s, ERR_USAGE,
+                          "Prometheus would get the rights of the role %s; name a new account, or "
+                          "one with the role monitor",
+                          role));
         return ERR_OK;
     }
     const struct cli_ask ask = { .command = command_admin("account create"),

@@ -78,17 +78,12 @@ enum err cert_set_read(struct cli *s, const char *path, struct cert_set *out)
         why = encoding;
     }
     REQUIRE(e != ERR_DATA_INVALID, cli_error(s, e, "%s: %s %s", s->command->name, path, why));
-    if (out->has_more && is_replaced(s, path)) {
-        return cli_error(s, ERR_EXISTS,
-                         "%s: %s is also the output, and has a key or other data that would be "
-                         "lost; nothing was written: choose another path for --out",
-                         s->command->name, path);
-    }
-    if (e == ERR_OK && out->count > 1 && is_replaced(s, path)) {
-        (void)fprintf(s->err,
-                      "ringkeep: warning: the result replaces all %zu PEM blocks of %s; if that "
-                      "file was a chain, append the issuers' certificates again\n",
-                      out->count, path);
+    if ((out->has_more || out->count > 1) && is_replaced(s, path)) {
+        return cli_error(
+            s, ERR_EXISTS,
+            "%s: %s is also the output, and has a key, a chain or other data that would be "
+            "lost; nothing was written: choose another path for --out",
+            s->command->name, path);
     }
     return e;
 }

@@ -105,8 +105,7 @@ enum err manual_reference(struct cli *s)
     }
     (void)fputs("\n## Options\n\nEvery command accepts these:\n\n", s->out);
     put_options(s, true);
-    (void)fputs("\nThese apply only where listed above. Any other command refuses them or, if it "
-                "only reads, warns.\n\n",
+    (void)fputs("\nThese apply only where listed above. Any other command refuses them.\n\n",
                 s->out);
     put_options(s, false);
     (void)fputs("\n## Exit codes\n\n|Code|Meaning|\n|---|---|\n", s->out);

@@ -128,14 +128,10 @@ static enum err add_to(struct cli *s, const char *name, const char *list[CLI_LIS
     return ERR_OK;
 }
 
-/* Stores an option's value. A repeated option only causes a warning, because existing scripts may
- * rely on the last value winning. */
 static enum err set_value(struct cli *s, const char *name, const char **field)
 {
-    if (*field != NULL && strcmp(*field, optarg) != 0) {
-        (void)fprintf(s->err, "ringkeep: warning: --%s is given twice; using the last value\n",
-                      name);
-    }
+    REQUIRE(*field == NULL || strcmp(*field, optarg) == 0,
+            cli_error(s, ERR_USAGE, "--%s is given twice with different values; remove one", name));
     *field = optarg;
     return ERR_OK;
 }
