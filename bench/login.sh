@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Compares the processor time that a member spends on a correct password with that of an earlier commit, by default release
-# 0.7.0. The two members take turns, so that other load affects both alike.
+# Compares the processor time that a member spends on a correct password with that of an earlier commit, by default the
+# last release. The two members take turns, so that other load affects both alike.
 #   bench/login.sh [COMMIT]
 # shellcheck source=bench/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/lib/release_build.sh
 . "$here/tests/lib/release_build.sh"
 ROUNDS=${ROUNDS:-40}
-tree=$(release_build "${1:-3ff1b526}" programs)
+tree=$(release_build "${1:-$LAST_RELEASE}" programs)
 earlier() { DIR=$DIR/earlier BASE=$((BASE + 50)) BUILD=$tree/build/dev BIN=$tree/build/dev here=$tree "$@"; }
 stop_earlier() {
     local code=$?

@@ -68,20 +68,18 @@ login_figure() {
     "$here/bench/first_signature.py" "${user[@]}" sign demo once --in "$here/VERSION" --out "$DIR/once.sig"
 }
 
-# Compares rate and CPU time with those of release 0.5.0, which runs its own benchmark on its own cluster. That
-# release sends every call singly, so its figure is the baseline for any number of keys.
+# Compares rate and CPU time with those of the last release, which runs its own benchmark on its own cluster.
 release_figure() {
-    local release=12be8a73 theirs tree work rate cpu
+    local theirs tree work rate cpu
     # shellcheck source=tests/lib/release_build.sh
     . "$here/tests/lib/release_build.sh"
-    tree=$(release_tree "$release") || { echo "skip release: this checkout lacks commit $release"; return; }
+    tree=$(release_tree "$LAST_RELEASE") || { echo "skip release: this checkout lacks commit $LAST_RELEASE"; return; }
     "$tree/deploy/install.sh" build >&2
-    release_build "$release" programs build/dev/ringkeep-bench >/dev/null
+    release_build "$LAST_RELEASE" programs build/dev/ringkeep-bench >/dev/null
     for work in p256_sign aes_gcm_1k; do
         theirs=$(BUILD=build/dev BIN='' BASE=$((BASE + 100)) SECONDS_EACH=$SECONDS_EACH SPEED_SECONDS=1 FIGURES=$work SCENARIOS='' P11_THREADS='' "$tree/bench/quick.sh")
         read -r rate cpu < <(awk -F '[ =]' '$1 == "bench" { print $6, $14 + $16 + $18 }' <<<"$theirs")
         line "${work}_release" "$rate" "$cpu" "$(load "$work")"
-        line "${work}_one_key_release" "$rate" "$cpu" "$(KEYS_IN_USE=1 load "$work")"
     done
 }
 

@@ -37,7 +37,7 @@ stage_source() {
     local tree=$work/$source_name name architecture directory
     mkdir -p "$tree/borrowed"
     git ls-files -z | tar --null -T - -cf - | tar -C "$tree" -xf -
-    awk '/^#/ || ($5 == "source" && $1 != "raft") || $3 == "libraft-dev"' deploy/borrowed.txt >"$tree/deploy/borrowed.txt"
+    awk '/^#/ || ($5 == "source" && $1 != "raft")' deploy/borrowed.txt >"$tree/deploy/borrowed.txt"
     while read -r name architecture; do
         directory=build/borrowed/$name
         [ "$architecture" = source ] || [ "$architecture" = "$(dpkg --print-architecture)" ] || directory+=-$architecture

@@ -176,12 +176,10 @@ $(BUILD)/sim/%.o: %.c $(BUILD)/compile.flags | $(MADE)
 $(BUILD)/ringkeep-sim: $(SIM_O) $(TEST_LIB) $(call A,sks proto base)
 	$(CC) $(LDFLAGS) -Wl,--wrap=apply_command,--wrap=mdb_env_copyfd2 -o $@ $(SIM_O) $(call group,$(TEST_LIB) $(call A,sks proto base)) $(LIBS_TEST)
 
-# Tests have no network, so this fetches the compiled libraft for their builds of earlier releases
-# (tests/lib/release_build.sh). Those need the Git history.
-.PHONY: release-libraries
-release-libraries:
-	@[ ! -e .git ] || deploy/borrow.sh raft "" raft-binary
-tests-build: release-libraries
+# The programs of the last release, if the Git history has it.
+.PHONY: last-release
+last-release: programs
+	@bash -c '. deploy/lib.sh && . tests/lib/release_build.sh && if release_tree $$LAST_RELEASE; then release_build $$LAST_RELEASE programs; fi'
 
 .PHONY: tests-build
 tests-build: $(QUICK_CORE) $(ATTACKS) $(CHAOS) $(CONFORMANCE) $(OLDER) programs $(BUILD)/ringkeep-bench $(BUILD)/ringkeep-bench-p11 $(BUILD)/ringkeep-hsm-hooks $(BUILD)/ringkeep-sim $(UNIT) $(STANDALONE) $(SWITCHABLE)

@@ -8,7 +8,7 @@
 ##   SUITE=slow make test            the slow tests, which CI adds; SUITE=ci runs both
 ##   make release-check [STAGE=x]    everything that CI omits, in stages; STAGE=list names them
 ##   make test-long [ONLY=a,b]       the long tests, which make test omits
-##   make compat-test [FROM=0.7.0] [ONLY=a,b]  the tutorials and scripts of 0.6.0 and 0.7.0 against these programs
+##   make compat-test [ONLY=a,b]     the last release's tutorials and scripts against these programs
 ##   make quick-start-test [RELEASE=13]  the README's quick start in a bare root of Debian 12, 13 or testing
 ##   make kubernetes-test            the Helm chart, with its pods run by podman; needs root and Docker
 ##   make test-full                  the longer forms of the scripts that have one

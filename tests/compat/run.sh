@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make compat-test [FROM=0.7.0] [ONLY=a,b]`: runs the end-to-end scripts of each release in releases.txt, and with them its
+# `make compat-test [FROM=1.0.0] [ONLY=a,b]`: runs the end-to-end scripts of each release in releases.txt, and with them its
 # tutorials, against this build's programs. The helper programs that they use are the release's own, like its users'
 # applications. private.txt lists the scripts that are left out, and differences.txt the checks and assertions that differ.
 # Logs are in build/compat/results.

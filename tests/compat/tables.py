@@ -8,7 +8,7 @@ tables.py helpers SOURCES NAME...            prints the make targets of the rele
 tables.py amend RELEASE COPY                 replaces the listed assertions in a copy of the release's sources
 tables.py judge RELEASE NAME EXIT_CODE LOG   rewrites a script's log, so that exactly the listed differences pass
 
-In private.txt and differences.txt, a line such as [0.6.0 0.7.0] names the releases that the following rows concern.
+In private.txt and differences.txt, a line such as [1.0.0] names the releases that the following rows concern.
 """
 import fnmatch
 import os

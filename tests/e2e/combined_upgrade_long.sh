@@ -1,16 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Concurrent calls get their own results at each step of an upgrade from 0.5.0, which has no combined requests.
+# Concurrent calls get their own results at each step of an upgrade from the last release.
 CORE=shipped
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
-# shellcheck source=tests/lib/release_build.sh
-. "$here/tests/lib/release_build.sh"
+# shellcheck source=tests/lib/release_upgrade.sh
+. "$here/tests/lib/release_upgrade.sh"
 # shellcheck source=tests/lib/combined.sh
 . "$here/tests/lib/combined.sh"
-RELEASE=12be8a73
-tree=$(release_tree $RELEASE) || { skip "combined calls in an upgrade" "this checkout lacks commit $RELEASE"; e2e_finish; }
-released=$tree/build/dev
+use_release "$LAST_RELEASE"
 cd "$DIR" || exit 1
 each() { # each NAME COMMAND...: one test without STC, and one with it
     local conf
@@ -21,8 +19,7 @@ each() { # each NAME COMMAND...: one test without STC, and one with it
 }
 upgrade() { stop_member "$1" && start_member "$1" && wait_ok 60 "$1 to unseal" all_connected; }
 
-t "the release is built" release_build $RELEASE programs
-BUILD=$released BIN=$released MEMBERS=3 t "the release starts a cluster of three" "$tree/deploy/up.sh"
+MEMBERS=3 t "the release starts a cluster of three" old "$tree/deploy/up.sh"
 t "OpenSSL's keys are imported" import_keys
 clients_at m2
 t "the client can use STC" secure_copy at-m2 demo
@@ -37,5 +34,5 @@ for signal in STOP KILL; do each "old members take over after a $signal of the n
 
 for m in m1 m3; do t "$m is upgraded" upgrade $m; done
 LIBRARIES=$released each "an old client works with new members" calls all
-LIBRARIES=$released each "an old client sends single calls" refused_text 1 'core calls for [1-9]' combines m2 75 calls queues
+LIBRARIES=$released each "an old client combines its calls" combines m2 75 calls queues
 e2e_finish

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A member with a full disk sends away applications, gateways and REST callers, also behind a load balancer and if they
-# run 0.6.0. It serves a client that reaches no other member, and so does a member whose peers are paused.
+# A member with a full disk sends away applications, gateways and REST callers, also behind a load balancer.
+# It serves a client that reaches no other member, and so does a member whose peers are paused.
 if [ -z "${OWN_MOUNTS:-}" ]; then
     unshare -m true 2>/dev/null || { echo "skip a full member: its disk needs a mount namespace"; exit 0; }
     OWN_MOUNTS=1 exec unshare -m --propagation private bash "$0" "$@"
@@ -12,8 +12,6 @@ fi
 . "$here/tests/lib/current.sh"
 # shellcheck source=tests/lib/gateway.sh
 . "$here/tests/lib/gateway.sh"
-# shellcheck source=tests/lib/release_build.sh
-. "$here/tests/lib/release_build.sh"
 "$here/tests/lib/balancer.py" $((BASE + 1700)) $((BASE + 1812)) $((BASE + 1812)) $((BASE + 1792)) &
 balancer=$!
 end_all() { local code=$?; kill "$balancer"; "$here/deploy/down.sh" >/dev/null 2>&1; umount -l "$DIR/m3"; return "$code"; }
@@ -29,13 +27,11 @@ confined() { # confined NAME PORT: starts an application that connects only to t
 }
 move_gateway() { gateway_stop gateway2 && sed -i "s|^client = .*|client = $(at m3)|" "$DIR/gateway2/gateway.conf" && gateway_start gateway2; }
 t "the second gateway uses m3" move_gateway
-t "the module of 0.6.0 is built" release_client fb4f5ef4 "$DIR"
 worker writer "$(at m1)"
 worker near "$(at m3)"
-worker old "$(at m3)" demo "$DIR/module-then.so"
 confined balanced $((BASE + 1700))
 confined alone $((BASE + 1812))
-shared() { ask writer make "$1" && for name in old near balanced alone; do says "$name" True find "$1" || return; done; }
+shared() { ask writer make "$1" && for name in near balanced alone; do says "$name" True find "$1" || return; done; }
 t "every application finds a new key" shared kept
 t "every application finds a second key" shared gone
 t "an account is created" as_po account create mia monitor
@@ -68,8 +64,6 @@ for name in near balanced; do
     t "$name: the first call cannot use the destroyed key" says "$name" False signs gone
     t "$name: the new key is found" says "$name" True find new
 done
-t "0.6.0 finds the new key" says old True find new
-t "0.6.0 cannot use the destroyed key" says old False signs gone
 t "an application that reaches only m3 is served" says alone 0 slow_rounds kept 4
 VAULT_TOKEN=$child t "the second gateway refuses the revoked token" second_responds 403 auth/token/lookup-self
 t "m3 is not ready" responds 503 m3 ready

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A key's enforced state with release 0.6.0's clients, rotations, approvals, STC, HA groups and KMIP revocations.
+# A key's enforced state with rotations, approvals, STC, HA groups and KMIP revocations.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/kms_kmip.sh
@@ -17,29 +17,23 @@
 . "$here/tests/lib/stc.sh"
 # shellcheck source=tests/lib/ha.sh
 . "$here/tests/lib/ha.sh"
-# shellcheck source=tests/lib/release_build.sh
-. "$here/tests/lib/release_build.sh"
-t "the client of 0.6.0 is built" release_client fb4f5ef4 "$DIR"
 cd "$DIR" && umask 077 || exit 1
 t "a cluster is up" up
-old() { ./ringkeep-then --config client/ringkeep.conf "$@" --pin-file "$(pin demo)"; }
 
 t "a key has three versions" three_versions demo orders
 t "a client with STC is registered" register_secure
 t "it restricts the key" secure key config demo orders --deletion protect --state decrypt-only
 t "it rotates the key" secure key rotate demo orders
-t "the old client rotates it" old key rotate demo orders
 t "every version has the state" is "$(guards demo orders)" "decrypt-only, protected"
-t "the old client lists it" refused_text 0 orders@5 old key list demo
-t "the old client is told why it cannot encrypt" disabled old encrypt demo orders --in orders.1 --out refused
-t "the old client allows deletion" old key config demo orders --deletion allow --min-{de,en}cryption=2
-t "it cannot destroy the key" unchanged_by demo orders refused_text 1 protection old key destroy demo orders
-t "it cannot trim the key" unchanged_by demo orders refused_text 1 protection old key trim demo orders 2
-TOOL_MODULE=$DIR/module-then.so t "the old module cannot destroy it" undeletable secrkey orders@5
+t "it does not encrypt" disabled seal demo orders refused
+t "its first version is retired" config orders --min-{de,en}cryption=2
+t "it is not destroyed" unchanged_by demo orders refused_text 1 protect as_user key destroy demo orders
+t "it is not trimmed" unchanged_by demo orders refused_text 1 protect as_user key trim demo orders 2
+t "PKCS#11 cannot destroy it" undeletable secrkey orders@4
 t "its data decrypts" opens demo orders orders.{2,3}
 logged() { admin m1 audit search --all-members | grep 'key state changed' | grep -q 'state=decrypt-only protected=yes'; }
 t "the audit log has the change" wait_ok 10 "the record" logged
-for who in old secure; do
+for who in as_user secure; do
     t "$who: an ordinary key is created" as_user key create demo --type aes:256 --label "by-$who"
     t "$who: it is restricted" config "by-$who" --deletion protect --state decrypt-only
     t "$who: the client rotates it" "$who" key rotate demo "by-$who"
@@ -51,7 +45,7 @@ beside_rotations() { # STATE
     local first second
     as_user key rotate demo orders && as_user key rotate demo orders &
     first=$!
-    old key rotate demo orders && old key rotate demo orders &
+    as_user key rotate demo orders && as_user key rotate demo orders &
     second=$!
     config orders --state "$1" && wait $first && wait $second && is "$(guards demo orders)" "$1, protected"
 }

@@ -89,7 +89,7 @@ t "the cluster is restored" set_up m1 --restore all.rkbackup --share shares/shar
 t "a new keyring still takes the setting" gives restored 6 create keyring create restored
 
 # -- an older cluster version --
-held() { lose m1 && BIN=$BUILD/tests/older MEMBERS=1 up && po m1 cluster hold && restart_alone; }
+held() { lose m1 && BIN=$BUILD/tests/version9 MEMBERS=1 up && po m1 cluster hold && restart_alone; }
 t "an upgraded cluster is held" held
 t "the command names the remedy" refused_text 1 'this setting needs cluster version 10.*cluster finalize' \
     admin m1 cluster key-grace 7 --co-pin-file "$(pin co)"

@@ -12,15 +12,11 @@
 . "$here/tests/lib/blobs.sh"
 # shellcheck source=tests/lib/stc.sh
 . "$here/tests/lib/stc.sh"
-# shellcheck source=tests/lib/release_build.sh
-. "$here/tests/lib/release_build.sh"
-t "the client of release 0.4.0 is built" release_client 55745ca "$DIR"
 cd "$DIR" || exit 1
 t "a cluster starts" up
 is_current() { [ "$(admin m1 --json status | json 'd["cluster_version"]')" -ge 7 ]; }
 t "the cluster reaches command version 7" wait_ok 30 "version 7" is_current
 new_approver alice && new_approver bob && echo text >file && echo more >other
-old() { ./ringkeep-then --config client/ringkeep.conf "$@" --pin-file "$(pin demo)"; }
 rule() { po m1 approval rule "$1" 2 alice.pub,bob.pub "${@:2}"; }
 rotated() { user key create demo "$1" && user key rotate demo "$1"; }
 use() { # use LABEL
@@ -43,20 +39,20 @@ t "a CU can import the pair's real public key" cu key import demo own.pem --labe
 t "a CU can import a duplicate of the real public key" cu key import demo own.pem --label ca --id 02
 t "a duplicate public key does not block signing" user sign demo ca --in file --out out
 t "a duplicate public key does not block verification" user verify demo ca --in file --signature out
-t "a CU imports an unrelated public key with the 0.4.0 CLI" old key import demo foreign.pem --label peer --role cu
+t "a CU imports an unrelated public key" cu key import demo foreign.pem --label peer
 
 for key in orders single bound; do t "key $key is created and rotated" rotated $key; done
 t "an STC client is registered" register_secure
 t "a rule for a misspelled key name is refused" refused_text 5 'no named key' rule key demo order
 t "an approval rule is set by key name" refused_text 0 'demo +orders' rule key demo orders
-t "the 0.4.0 CLI rotates the guarded key" old key rotate demo orders
+t "the guarded key is rotated" user key rotate demo orders
 for label in orders@1 orders@1/hmac orders orders@3/hmac; do t "the rule for the key's name covers $label" asks use $label; done
 t "an approval rule is set for one key version" rule key demo single@1
 t "the guarded version needs approval" asks use single@1
 t "the key's other version needs no approval" use single
 t "an ordinary key is generated" user key create demo --label plain --type aes:256
 t "an approval rule is set by object id" rule key demo "$(object_id plain secret)"
-for who in old old secure; do t "the $who client rotates the guarded ordinary key" $who key rotate demo plain; done
+for who in user user secure; do t "the $who client rotates the guarded ordinary key" $who key rotate demo plain; done
 for label in plain@1/hmac plain@2 plain@3 plain@4 plain@4/hmac; do t "$label inherits the rule" asks use $label; done
 
 t "encrypt opens a request" asks use orders
@@ -69,13 +65,12 @@ t "the file is decrypted after approval" approved user decrypt demo orders --in 
 t "the decrypted file matches the original" cmp file back
 t "an STC client encrypts after approval" approved secure encrypt demo orders --in file --out out
 
-t "a module is built" build_modules probe
 t "modules are enabled by policy 50" set_policy_50 1
 t "the module is loaded" po m1 module load demo --in probe.rkm --publisher publisher.pub --password-pin-file "$(pin demo)"
 t "one key version is bound to the module" user module bind demo probe bound@1
 t "the key's other version is still usable directly" use bound
 t "all versions of the key are bound to the module" user module bind demo probe bound
-t "the 0.4.0 CLI rotates the bound key" old key rotate demo bound
+t "the bound key is rotated" user key rotate demo bound
 for label in bound@{1,2,3}{,/hmac}; do t "$label is bound to the module" refused_text 1 'bound to a module' use "$label"; done
 t "one approval binds a guarded key" approved user module bind demo probe plain
 t "the binding request counts all eight objects" shows '^Objects in all: 8$'

@@ -8,13 +8,10 @@
 cd "$DIR" && umask 077 || exit
 # shellcheck source=tests/lib/version_hold.sh
 . "$here/tests/lib/version_hold.sh"
-# shellcheck source=tests/lib/release_build.sh
-. "$here/tests/lib/release_build.sh"
 # shellcheck source=tests/lib/stopper.sh
 . "$here/tests/lib/stopper.sh"
 trap 'ha_end; e2e_end' EXIT
 BIN=$BUILD/tests/version8 t "a cluster of version 8 is up" returns_up 8
-t "the client of 0.6.0 is built" release_client fb4f5ef4 "$DIR"
 t "an application is logged in" application_up
 t "a key has a retired version" retired_key origin orders
 cloning=(key clone origin orders --to demo --target-pin-file "$(pin demo)")
@@ -29,8 +26,7 @@ t "a restore exposes none" beside_calls restore "$DIR/all.rkbackup" --key orders
 # The name of an unfinished key is refused to everyone, and nobody removes its objects.
 stays_unfinished() {
     local before
-    before=$(objects_of demo) && refused_text 1 'repeat the command' key create orders &&
-        ! ./ringkeep-then --config client/ringkeep.conf --pin-file "$(pin demo)" key create demo orders && is "$(objects_of demo)" "$before"
+    before=$(objects_of demo) && refused_text 1 'repeat the command' key create orders && is "$(objects_of demo)" "$before"
 }
 killed_everywhere() { # UNFINISHED ARGUMENT...: kills the command at each message; UNFINISHED is yes if that can leave a marker
     local n unfinished=no
@@ -73,8 +69,6 @@ t "the key is extracted" second as_user key extract newer kept --out kept.blob
 t "it shares its masking key" second clone newer origin --masking-key --target-config client/ringkeep.conf
 t "the older cluster refuses its clone" refused_text 8 'kept.*cluster version 9' second clone newer origin kept --target-config client/ringkeep.conf
 t "it refuses its blob" refused_text 8 'kept.*cluster version 9' as_user key insert origin kept.blob
-t "it refuses the blob from an older client" refused_text 1 'upgrade the members' \
-    ./ringkeep-then --config client/ringkeep.conf --pin-file "$(pin demo)" key insert origin kept.blob
 t "no part has arrived" prints_no kept objects_of origin
 
 # -- after the upgrade --
@@ -83,10 +77,6 @@ t "its version rises" wait_ok 30 "version 9" has_version 9
 t "it takes the protected key" as_user key insert origin kept.blob
 t "a killed undeletion leaves nothing" killed_everywhere no key undelete demo orders
 t "a killed clone leaves nothing" killed_everywhere no "${cloning[@]}"
-t "the key is disabled" state demo orders disabled
-t "it is erased once more" erase orders
-t "an older client cannot bring it back enabled" refused_text 1 disabled \
-    ./ringkeep-then --config client/ringkeep.conf --pin-file "$(pin demo)" key insert demo blob
 
 t "another key has a retired version" retired_key origin large
 t "it outgrows one command" "$BUILD/tests/standalone/stored_client" client/ringkeep.conf "$(pin demo)" origin rotate large 300

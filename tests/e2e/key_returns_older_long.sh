@@ -1,19 +1,15 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# An older copy of a key gives it neither a second name nor more use, also with the clients of 0.6.0.
+# An older copy of a key gives it neither a second name nor more use.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/key_returns.sh
 . "$here/tests/lib/key_returns.sh"
-# shellcheck source=tests/lib/release_build.sh
-. "$here/tests/lib/release_build.sh"
 # shellcheck source=tests/lib/stc.sh
 . "$here/tests/lib/stc.sh"
 cd "$DIR" && umask 077 || exit
 t "a cluster is up" returns_up 9
-t "0.6.0 is built" release_build fb4f5ef4 programs
 t "a client has a Secure Trusted Channel" register_secure
-released=$(release_tree fb4f5ef4)/build/dev
 mkdir archives
 saved() { # KEY: creates it, and copies it in every way
     three_versions demo "$1" && key config "$1" --deletion allow && clone demo origin "$1" && key extract "$1" --out "$1.blob" &&
@@ -65,24 +61,15 @@ done
 
 t "the key is disabled and renamed" eval 'state demo orders disabled && rename orders former'
 t "an enabled key takes its name" eval 'key create orders && state demo orders enabled'
-for c in client secure; do
-    for way in from_{blob,archive}; do
-        BUILD=$released CONF=$DIR/$c/ringkeep.conf t "0.6.0 ($c, $way) cannot give it new ids" refused_text 1 disabled $way orders
-    done
-done
-t "no copy has arrived" prints_no conflict objects_of demo
-CONF=$DIR/secure/ringkeep.conf t "this release stores a conflict copy" refused 8 from_blob orders
+CONF=$DIR/secure/ringkeep.conf t "a conflict copy is stored" refused 8 from_blob orders
 t "that copy is disabled" is_disabled demo "$(conflict_copy demo orders)" orders.{1,3}
 t "the backup is restored as a second keyring" restore "$DIR/orders.rkbackup" --label second --with-destroyed
 t "that keyring is assigned" back second
 t "its key does not have the namesake's state" refused_text 0 '^state +disabled' as_user key show second orders
 
-unlocks() { # CLIENT BUILD
+unlocks() { # CLIENT
     RINGKEEP_CONF=$DIR/$1/ringkeep.conf PYTHONPATH=$here/tests/e2e foreign /usr/bin/python3 -B "$here/tests/states/copies.py" \
-        "$2/libringkeep-pkcs11.so" demo unlocked
+        "$BUILD/libringkeep-pkcs11.so" demo unlocked
 }
-for c in client secure; do
-    t "a blob that 0.6.0 unlocks ($c) has the stored key's state" unlocks $c "$released"
-    t "a blob that this release unlocks ($c) has the stored key's state" unlocks $c "$BUILD"
-done
+for c in client secure; do t "an unlocked blob ($c) has the stored key's state" unlocks $c; done
 e2e_finish

@@ -5,17 +5,10 @@
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/key_returns.sh
 . "$here/tests/lib/key_returns.sh"
-# shellcheck source=tests/lib/release_build.sh
-. "$here/tests/lib/release_build.sh"
-# shellcheck source=tests/lib/stc.sh
-. "$here/tests/lib/stc.sh"
 # shellcheck source=deploy/gateway_lib.sh
 . "$here/deploy/gateway_lib.sh"
 cd "$DIR" && umask 077 || exit
 t "a cluster is up" returns_up 9
-t "0.6.0 is built" release_build fb4f5ef4 programs
-t "a client has a Secure Trusted Channel" register_secure
-released=$(release_tree fb4f5ef4)/build/dev
 rotate() { "$BUILD/tests/standalone/stored_client" client/ringkeep.conf "$(pin demo)" demo rotate "$@"; } # KEY TIMES
 
 t "a gateway is up" "$here/deploy/gateway.sh"
@@ -32,21 +25,12 @@ read_is_bounded() {
 }
 t "transit reads the key without a request for each version" read_is_bounded
 
-t "an ordinary key is saved" eval 'key create --label orders --type aes:256 && seal demo orders orders.1 && key extract orders --out plain.blob'
+t "an ordinary key encrypts" eval 'key create --label orders --type aes:256 && seal demo orders orders.1'
 t "its second version is saved" eval 'rotate_and_seal demo orders orders.2 && key extract orders@2 --out second.blob && key rotate orders'
 t "the keyring is backed up" backup "$DIR/all.rkbackup"
-for c in client secure; do
-    BUILD=$released t "$c: 0.6.0 trims both versions while they are enabled" trim_key orders 3
-    for use in disabled decrypt-only; do
-        CONF=$DIR/$c/ringkeep.conf t "$c: the key becomes $use" state demo orders $use
-        for blob in plain second; do
-            BUILD=$released t "$c: 0.6.0 cannot insert the $blob version" refused_text 1 disabled key insert $blob.blob
-        done
-    done
-    CONF=$DIR/$c/ringkeep.conf t "$c: the key is enabled" state demo orders enabled
-    BUILD=$released t "$c: 0.6.0 inserts a version" key insert second.blob
-    t "$c: it decrypts" opens demo orders orders.2
-done
+t "both versions are trimmed while they are enabled" trim_key orders 3
+t "one is inserted" key insert second.blob
+t "it decrypts" opens demo orders orders.2
 t "the key is trimmed and disabled" eval 'trim_key orders 3 && state demo orders disabled'
 t "the backup is restored as a second keyring" restore "$DIR/all.rkbackup" --label second --with-destroyed
 t "that keyring is assigned" back second

@@ -1,22 +1,18 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Release 0.6.0 gives a renamed key a second name. Neither name then destroys the versions of the other.
-# shellcheck source=tests/lib/e2e.sh
-. "$(dirname "$0")/../lib/e2e.sh"
+# Release 0.6.0 gave a renamed key a second name. Neither name then destroys the versions of the other.
+# shellcheck source=tests/lib/recorded.sh
+. "$(dirname "$0")/../lib/recorded.sh"
 # shellcheck source=tests/lib/key_returns.sh
 . "$here/tests/lib/key_returns.sh"
-# shellcheck source=tests/lib/release_build.sh
-. "$here/tests/lib/release_build.sh"
 # shellcheck source=tests/lib/stopper.sh
 . "$here/tests/lib/stopper.sh"
-# shellcheck source=tests/lib/version_hold.sh
-. "$here/tests/lib/version_hold.sh"
 # shellcheck source=deploy/gateway_lib.sh
 . "$here/deploy/gateway_lib.sh"
-cd "$DIR" && umask 077 || exit
-t "0.6.0 is built" release_build fb4f5ef4 programs
-released=$(release_tree fb4f5ef4)/build/dev
-BIN=$released t "a cluster of 0.6.0 is up" returns_up 8
+use_recording two-names
+umask 077
+t "the member starts" start_recorded
+t "its version rises" version_rises
 t "a gateway is up" "$here/deploy/gateway.sh"
 transit() ( # METHOD PATH [CURL_OPTION...]
     # shellcheck source=/dev/null
@@ -27,16 +23,8 @@ transit() ( # METHOD PATH [CURL_OPTION...]
 is_shared() { refused_text 1 "key '$other' also uses version" "$@"; }
 remove_name() { as_user key destroy "$1" "$(as_user key destroy "$1" "$2" 2>&1 | grep -oP 'give the id \K\w+')"; } # KEYRING NAME
 
-t "a key is cloned" eval 'retired_key demo old && clone demo origin old'
-t "an undeletion renames it" eval 'key destroy old && key undelete old --label new'
-BUILD=$released t "0.6.0 brings back the former name" clone origin demo old
-BUILD=$released t "0.6.0 gives the clone the new name too" clone demo origin new
 t "many keys precede both names" transit POST 'keys/ahead[1-200]' -d '{}'
 t "others come between them" transit POST 'keys/next[1-70]' -d '{}'
-t "a name is not destroyed at 0.6.0" refused_text 1 'also uses' key destroy old
-t "the member is upgraded" restart_alone
-t "its version rises" wait_ok 30 "version 9" has_version 9
-t "the gateway is back" restart_gateway
 for pair in old:new new:old; do
     name=${pair%:*} other=${pair#*:}
     t "$name: a dry run foresees the refused destruction" is_shared key destroy "$name" --dry-run
@@ -87,6 +75,17 @@ removal_is_constant() {
 }
 t "trimming and destroying do not read the other keys" removal_is_constant
 
+add_name() { # KEYRING KEY: clones only the record of a key in demo, through the C API
+    RINGKEEP_CONF=$DIR/client/ringkeep.conf PYTHONPATH=$here/tests/e2e:$here/tests/states foreign /usr/bin/python3 -B -c '
+import hashlib, sys
+from ctypes import POINTER, byref, c_void_p, pointer
+from cluster import BUILD, PIN
+from library import Id, Library, key_of, structure
+record = hashlib.sha256(b"ringkeep/1/named-record\0key\0" + sys.argv[2].encode()).digest()[:16]
+source, target = (Library(BUILD / "libringkeep.so.0", name, PIN) for name in ("demo", sys.argv[1]))
+Keyring = structure(client=c_void_p, id=POINTER(Id))
+source.function("clone", *(byref(Keyring(c.client, pointer(c.keyring))) for c in (source, target)), byref(key_of(record)), 1, None, None)' "$@"
+}
 renamed() { retired_key demo "$1" && clone demo "$2" "$1" && key destroy "$1" && key undelete "$1" --label "$1_new"; } # KEY KEYRING
 # overtaken KEY COMMAND SUFFIX [ARGUMENT]: the second name arrives just before the commit.
 overtaken() {
@@ -94,7 +93,7 @@ overtaken() {
     retired_key origin "$1_twin" && writes=$(count_writes key "$2" origin "$1_twin$3" "${@:4}") && renamed "$1" origin || return
     start_stoppable "$writes" key "$2" origin "$1$3" "${@:4}"
     pid=$!
-    wait_ok 60 "the commit" has_stopped && BUILD=$released clone demo origin "$1_new"
+    wait_ok 60 "the commit" has_stopped && add_name origin "$1_new"
     kill -CONT "$pid"
     wait "$pid"
 }
@@ -117,7 +116,7 @@ for k in owner adopter; do t "the $k is not destroyed" refused_text 1 'also uses
 
 for k in one two; do t "keyring $k joins the domain" domain_keyring $k; done
 t "a group has a key" eval 'renamed grouped one && as_user hagroup create both one two'
-BUILD=$released t "one member gets a second name" clone demo two grouped_new
+t "one member gets a second name" add_name two grouped_new
 t "the group does not destroy the key" refused_text 1 'also uses' as_user key destroy both grouped
 t "the other member destroys it" as_user key destroy one grouped
 for n in 1 2; do t "synchronization $n spares it" refused_text 8 "two names here.*grouped_new" as_user hagroup synchronize both; done

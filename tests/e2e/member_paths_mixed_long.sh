@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Blocked ports, pauses and copies in a cluster where m1 is upgraded and the others run release 0.6.0.
+# Blocked ports, pauses and copies in a cluster where m1 is upgraded and the others run the last release.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/paths.sh
@@ -8,7 +8,7 @@
 # shellcheck source=tests/lib/release_build.sh
 . "$here/tests/lib/release_build.sh"
 can_block || { skip "blocked ports" "it needs nft and a network namespace"; e2e_finish; }
-old=$(release_build fb4f5ef4 programs)/build/dev || exit 1
+old=$(release_build "$LAST_RELEASE" programs)/build/dev || exit 1
 all=(m1 m2 m3)
 export BIN=$BUILD
 as_old() { BIN=$old BUILD=$old "$@"; }
@@ -20,7 +20,7 @@ pause() { # pause MEMBER COMMAND...: runs the command while the member's daemon 
     kill -CONT "$pid" && return "$code"
 }
 kept_out() { member_is m4 sealed && listed_at m2 m3 m3; }
-t "three members of 0.6.0 are up" as_old up
+t "three members of the last release are up" as_old up
 t "m1 stops for its upgrade" stop_member m1
 start_member m1
 t "all are healthy" become_healthy "${all[@]}"

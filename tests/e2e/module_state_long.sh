@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A module's own key and a state of the maximum size survive an upgrade from 0.5.0, a failover, an SMK rollover, a restore
+# A module's own key and a state of the maximum size survive an upgrade, a failover, an SMK rollover, a restore
 # and a migration. Neither appears on a disk or stays in memory.
 CORE=shipped
 # shellcheck source=tests/lib/e2e.sh
@@ -13,7 +13,7 @@ cd "$DIR" || exit 1
 there() { DIR=$DIR/there BASE=$((BASE + 50)) MEMBERS=1 "$@"; }
 stop_there() { there "$here/deploy/down.sh" >/dev/null 2>&1; return "$1"; }
 trap 'stop_there $?; e2e_end' EXIT
-old_up() { local tree; tree=$(release_build 12be8a73 build/dev/ringkeep{d,-hsm,-run,-module}) && BIN=$tree/build/dev up; }
+old_up() { local tree; tree=$(release_build "$LAST_RELEASE" programs) && BIN=$tree/build/dev up; }
 restart() { stop_member "$1" && start_member "$1" && wait_ok 60 "$1" member_is "$1" authorized; }
 ask() { printf %s "$1" >question && user module call demo pseudonym --in question; }
 text=$(openssl rand -hex 15)
@@ -23,22 +23,21 @@ store() { echo "z$1 $text" | "$BUILD/tests/standalone/module_client" "$DIR/${AS:
 stores() { local size; for size; do store "$size" && holds "$size" || return; done; }
 intact() { holds 16384 && is "$(ask 'name alice')" "$alice"; }
 
-t "a cluster of 0.5.0 is up" old_up
+t "a cluster of the last release is up" old_up
 t "the modules are built" build_modules probe pseudonym
 t "modules are enabled" set_policy_50 1
 t "the probe module is loaded" install_module probe
 t "the example is loaded" load pseudonym.rkm
 clients_at m1 m2 m3
 key=$(key_id probe)
-t "0.5.0 stores a state" stores 1000
+t "it stores a state" stores 1000
 t "m2 is upgraded" restart m2
 AS=at-m2 t "the upgraded member reads the state" holds 1000
 AS=at-m2 t "the upgraded member stores 1 KiB" stores 1024
-AS=at-m2 t "a larger state waits for the other members" refused_text 1 'requires cluster version 8' call probe "z1025 $text"
 AS=at-m1 t "an old member still reads the state" holds 1024
 for m in m1 m3; do t "$m is upgraded" restart $m; done
-is_upgraded() { [ "$(member_field "$1" cluster_version)" -ge 8 ]; }
-for m in m1 m2 m3; do t "the cluster version rises at $m" wait_ok 60 "version 8" is_upgraded $m; done
+is_upgraded() { [ "$(member_field "$1" cluster_version)" -eq "$(command_version "$here")" ]; }
+for m in m1 m2 m3; do t "the cluster version rises at $m" wait_ok 60 "the version" is_upgraded $m; done
 
 t "a state grows and shrinks across the sizes of ring slots" stores 1025 1300 1400 1500 16384 1 16384 1
 t "an STC client is registered" po client register secure --out "$DIR/secure" --stc --keyring demo --pin-file "$(pin demo)"

@@ -13,11 +13,12 @@ tables_fit() { # RELEASE COMMIT
     mkdir "$DIR/$1" && git archive "$2" tests docs | tar -x -C "$DIR/$1" &&
         tests/compat/tables.py select "$1" "$DIR/$1" '' | grep -qx smoke && tests/compat/tables.py amend "$1" "$DIR/$1"
 }
-t "make compat-test runs the last release's scripts" refused_text 0 "=$LAST_RELEASE" tests/compat/tables.py releases ''
-t "it refuses a release that it does not know" refused_text 1 'has no release 0.1.0' tests/compat/tables.py releases 0.1.0
+has_last_product() { git diff --exit-code --stat "$LAST_RELEASE" "$1" -- . ':!tests' ':!bench'; } # COMMIT
+t "make compat-test refuses a release that it does not know" refused_text 1 'has no release 0.1.0' tests/compat/tables.py releases 0.1.0
 for release in $(tests/compat/tables.py releases ''); do
     if git cat-file -e "${release#*=}^{commit}" 2>/dev/null; then
         t "the tables of make compat-test fit the scripts of ${release%=*}" tables_fit "${release%=*}" "${release#*=}"
+        t "those scripts come with the last release's product" has_last_product "${release#*=}"
     else
         skip "the tables of make compat-test for ${release%=*}" "this checkout lacks commit ${release#*=}"
     fi
@@ -25,18 +26,19 @@ done
 export DIFFERENCES=$DIR/differences.txt
 echo 'old | m* reads the key | a CU could read it' >"$DIFFERENCES"
 failures() { # failures SCRIPT EXIT_CODE LINE...: prints what fails after the judgment
-    printf '%s\n' "${@:3}" >"$DIR/log" && tests/compat/tables.py judge "${FROM:-0.7.0}" "$1" "$2" "$DIR/log" && sed -n 's/^not ok //p' "$DIR/log"
+    printf '%s\n' "${@:3}" >"$DIR/log" && tests/compat/tables.py judge 1.0.0 "$1" "$2" "$DIR/log" && sed -n 's/^not ok //p' "$DIR/log"
 }
 t "a listed difference passes" prints_nothing failures old 1 'ok starts' 'not ok m2 reads the key'
 t "an unlisted difference fails" is "$(failures old 1 'not ok signs' 'not ok m2 reads the key')" signs
 t "a difference is listed for one script only" is "$(failures other 1 'not ok m2 reads the key')" 'm2 reads the key'
 t "a vanished difference fails" refused_text 0 'has vanished' failures old 0 'ok m2 reads the key'
 t "a listed difference does not excuse a timeout" is "$(failures old 124 'not ok m2 reads the key')" 'the script exits with 124'
-printf '%s\n' '[0.6.0]' 'old | signs | it signed with a disabled key' >"$DIFFERENCES"
-FROM=0.6.0 t "a difference passes for the release of its section" prints_nothing failures old 1 'not ok signs'
-t "it fails for another release" is "$(failures old 1 'not ok signs')" signs
+printf '%s\n' '[1.0.0]' 'old | signs | it signed with a disabled key' >"$DIFFERENCES"
+t "a difference passes for the release of its section" prints_nothing failures old 1 'not ok signs'
+sed -i 's/1.0.0/0.1.0/' "$DIFFERENCES"
+t "a section for an unknown release is refused" refused_text 1 'has no release 0.1.0' failures old 1 'not ok signs'
 echo 'old | checks: wraps 400 => wraps 200 | wrapping was refused' >"$DIFFERENCES"
-amended() { echo "$1" >"$DIR/checks" && tests/compat/tables.py amend 0.7.0 "$DIR" && cat "$DIR/checks"; }
+amended() { echo "$1" >"$DIR/checks" && tests/compat/tables.py amend 1.0.0 "$DIR" && cat "$DIR/checks"; }
 t "only the listed assertion is replaced" is "$(amended 'wraps 400; exports 400')" 'wraps 200; exports 400'
 t "a missing assertion is refused" refused_text 1 'exactly once' amended 'exports 400'
 t "an ambiguous assertion is refused" refused_text 1 'exactly once' amended 'wraps 400; rewraps 400'

@@ -3,30 +3,17 @@
 # Tests compatibility with the data of each release (tests/vectors/release-*, recorded by
 # tests/run/record_release.sh). The data must open and the keys must work. Recordings from 4db5461 on also cover
 # accounts, a deleted keyring, backups, an export and the audit log. Later ones add tests/lib/released_features.sh.
-# FULL=1 also builds each release's PKCS#11 module and command line from the Git history, and uses them.
+# FULL=1 also builds the last release's PKCS#11 module and command line from the Git history, and uses them.
 # RELEASES is a pattern that selects commits: by default the last release, or all with FULL or WITH_BACKUP.
 # DAYS_LATER=n sets the clock to n days after each recording.
-CORE=shipped
-# shellcheck source=tests/lib/clock_shift.sh
-. "$(dirname "$0")/../lib/clock_shift.sh"
-# shellcheck source=tests/lib/e2e.sh
-. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/recorded.sh
+. "$(dirname "$0")/../lib/recorded.sh"
 # shellcheck source=tests/lib/released_features.sh
 . "$here/tests/lib/released_features.sh"
 # shellcheck source=tests/lib/release_build.sh
 . "$here/tests/lib/release_build.sh"
 command -v pkcs11-tool >/dev/null || { skip "released data" "no pkcs11-tool"; e2e_finish; exit; }
 
-lay() { # RELEASE: unpacks its cluster directories and restores their owners
-    tar -C "$DIR" -xJf "$1/data.tar.xz" || return 1
-    chmod 711 "$DIR"
-    local member
-    for member in "$DIR/m1" "$DIR/other/m1"; do
-        [ "$(id -u)" -eq 0 ] && [ -d "$member" ] || continue
-        find "$member" -mindepth 1 -maxdepth 1 -type d ! -name core ! -name log -exec chown -R ringkeep: {} + &&
-            chown -R ringkeep-core: "$member/core" || return 1
-    done
-}
 # Client certificates expire after 825 days. Registers a new client if the recorded certificate has under a day left.
 in_date() {
     openssl x509 -in "$DIR/client/client.crt" -checkend 86400 >/dev/null && return 0
@@ -135,20 +122,14 @@ restore_backup() {
         admin m1 client register later --out "$DIR/client" "${po[@]}" && admin m1 keyring assign demo later "${po[@]}" &&
         signs_as_then demo "$(pin demo)" && same_objects
 }
-# A grace period and a keyring request last a week, so the clock goes back to the hour of the recording.
-clock_shift_begin && shifts=yes
-go_back() {
-    [ -n "${shifts:-}" ] && [ -e "$made/time" ] || return 0
-    clock_shift 0 && clock_shift $(($(cat "$made/time") + 3600 + ${DAYS_LATER:-0} * 86400 - $(date +%s)))
-}
 within_days() { # within_days DAYS NAME COMMAND...
-    if [ "$(date +%s)" -lt $(($(cat "$made/time") + $1 * 86400)) ]; then t "${@:2}"; else skip "$2" "it has expired, and the clock was not set back"; fi
+    if is_within "$made/time" "$1"; then t "${@:2}"; else skip "$2" "it has expired, and the clock was not set back"; fi
 }
 since_4db5461() {
     t "$1: accounts keep their roles, keys and tokens" accounts
     within_days 3649 "$1: the account's token is accepted" account_token
     within_days 6 "$1: the deleted keyring can be recovered" admin m1 keyring undelete third "${co[@]}"
-    [ -z "${FULL:-}" ] || t "$1: its command line works with this member" old_command_line
+    [ ! -e "$DIR/ringkeep-then" ] || t "$1: its command line works with this member" old_command_line
     t "$1: its audit export and proof verify" audit_files
     t "$1: its audit log continues" wait_ok 30 "a verified log" audit_goes_on
     within_days 6 "$1: its keyring export is imported" import_keyring
@@ -192,9 +173,9 @@ since_12be8a7() {
 for release in "$here"/tests/vectors/release-${RELEASES:-*}; do
     name=$(basename "$release")
     rm -rf "${DIR:?}"/*
-    t "$name: the recorded data is unpacked" lay "$release"
-    [ -z "${FULL:-}" ] || t "$name: its client is built" release_client "${name#release-}" "$DIR"
-    go_back
+    t "$name: the recorded data is unpacked" lay "$release/data.tar.xz"
+    [ -z "${FULL:-}" ] || [ "$name" != "release-${LAST_RELEASE:0:7}" ] || t "$name: its client is built" release_client "$LAST_RELEASE" "$DIR"
+    go_back "$made/time" $((3600 + ${DAYS_LATER:-0} * 86400))
     t "$name: ringkeep check passes on the recorded data" sound
     printf '[rest]\nlisten = 127.0.0.1:%s\n' $((8443 + BASE)) >>"$DIR/m1/ringkeepd.conf"
     start_member m1
@@ -203,7 +184,7 @@ for release in "$here"/tests/vectors/release-${RELEASES:-*}; do
     t "$name: the CO password unseals the member" admin m1 cluster unseal --co-pin-file "$(pin co)"
     t "$name: the client has a valid certificate" in_date
     t "$name: every object is there" same_objects
-    [ -z "${FULL:-}" ] || t "$name: the keys work through the released PKCS#11 module" use "$DIR/module-then.so"
+    [ ! -e "$DIR/module-then.so" ] || t "$name: the keys work through the released PKCS#11 module" use "$DIR/module-then.so"
     t "$name: the keys work through the current PKCS#11 module" use "$BUILD/libringkeep-pkcs11.so"
     [ ! -e "$made/marked.pem" ] || t "$name: its keys keep their states, protection, records and last use" use_key_states
     [ ! -e "$made/guided" ] || within_days 800 "$name: its recovery kit restores a cluster for its application" with_kit use_kit

@@ -1,21 +1,20 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Tests a rolling upgrade from the previous release. RINGKEEP_TEST_RELEASED names a directory with that release's
-# three server programs; by default, this build stands in with its command version lowered by one. Both releases
-# work in one cluster, and no key creation fails. The cluster version rises only when the last member is upgraded.
-# The old release then refuses the store and says what to do, instead of restarting in a loop.
-[ -z "${RINGKEEP_TEST_RELEASED:-}" ] || CORE=shipped
+# Tests a rolling upgrade from the last release, which is built from the Git history. Both releases work in one cluster, and
+# no key creation fails. The cluster version rises only when the last member is upgraded. The old release then refuses the
+# store and says what to do, instead of restarting in a loop.
+CORE=shipped
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
-export RINGKEEP_CONF=$DIR/client/ringkeep.conf
-older=${RINGKEEP_TEST_RELEASED:-$BUILD/tests/older}
-old_up() { BIN=$older up; }
-t "a cluster of three is up" old_up
+# shellcheck source=tests/lib/release_upgrade.sh
+. "$here/tests/lib/release_upgrade.sh"
+use_release "$LAST_RELEASE"
+MEMBERS=3 step "a cluster of three is up" old "$tree/deploy/up.sh"
+step "three members vote" wait_ok 30 "the voters" voters m1 3
 
 version_is() { [ "$(member_field "$1" cluster_version)" = "$2" ]; }
 all_have() { version_is m1 "$1" && version_is m2 "$1" && version_is m3 "$1"; }
-newest=$(sed -n 's/^#define COMMAND_VERSION \([0-9]*\)u$/\1/p' "$repo/keyring/store/store.h")
-was=$((newest - 1))
+newest=$(command_version "$here") was=$(command_version "$tree")
 t "the cluster has version $was" wait_ok 60 "version $was" all_have "$was"
 
 maker_begin
@@ -29,13 +28,10 @@ t "status names the members that still run the old release" wait_ok 30 "m1 and m
 t "m3 is updated" update m3
 t "status names m1 as the last member on the old release" wait_ok 30 "m1" held_back ": m1"
 t "the cluster version is unchanged while one old member remains" all_have "$was"
-overlap() { admin m2 app rotate demo-client --keyring demo --role krco --out "$DIR/rotated" --po-pin-file "$(pin po)" --pin-file "$(pin demo)"; }
-[ "$was" -ge 8 ] || t "a second password waits for the upgrade" refused_text 1 'upgrade the members' overlap
 t "m1 is updated" update m1
 t "the cluster version rises automatically" wait_ok 60 "version $newest" all_have "$newest"
 quiet() { prints_no "stays at version" admin m1 status --verbose; }
 t "status no longer reports members on the old release" quiet
-t "the upgraded cluster accepts a second password" overlap
 t "key generation continues after the upgrade" maker_more 10
 maker_end
 t "no key creation failed during the upgrade" maker_succeeded
@@ -45,7 +41,7 @@ t "digests agree" digests_agree
 
 # -- the old release ------------------------------------------------------------------------
 t "m3 stops" stop_member m3
-BIN=$older start_member m3
+old start_member m3
 refuses() { grep -hE "install a newer release here|update this member's packages" "$DIR/m3/log/ringkeepd.log"; }
 t "the old release refuses the upgraded store and asks for an update" wait_ok 30 "a sentence" refuses
 left_down() { sleep 3; ! daemon_pid m3 && [ "$(refuses | wc -l)" -eq 1 ]; }

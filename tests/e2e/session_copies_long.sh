@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Tests session copies with this module and that of 0.6.0, directly, over a Secure Trusted Channel and in an HA group: across
+# Tests session copies with this module and the last release's, directly, over a Secure Trusted Channel and in an HA group: across
 # an upgrade, an SMK rollover with a new login 13 hours later, and the loss of a keyring and of a member.
 # shellcheck source=tests/lib/clock_shift.sh
 . "$(dirname "$0")/../lib/clock_shift.sh"
@@ -46,7 +46,7 @@ prepare() {
         admit left && admit right && cp -p "$RINGKEEP_CONF.ha" "$DIR/secure" &&
         sed -i '/^\[client]/a relogin = yes' "$DIR"/{client,secure}/ringkeep.conf
 }
-t "0.6.0's module is built" release_client fb4f5ef4 "$DIR"
+t "the last release's module is built" release_client "$LAST_RELEASE" "$DIR"
 BIN=$BUILD/tests/version8 t "a cluster of command version 8 is up" up
 t "its members are upgraded under a hold" upgrade_held
 t "keyrings and clients are created" prepare

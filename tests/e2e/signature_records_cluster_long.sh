@@ -15,7 +15,7 @@ cd "$DIR" && umask 077 || exit
 restart() { stop_member "$1" && start_member "$1" && is_back "$1"; }
 is_back() { wait_ok 60 "$1" member_is "$1" authorized && wait_ok 60 "all members" all_connected; }
 upgrade_held() { po m1 cluster hold && restart m1 && restart m2 && restart m3 && version_is "8 yes"; }
-t "0.6.0's module is built" release_client fb4f5ef4 "$DIR"
+t "the last release's module is built" release_client "$LAST_RELEASE" "$DIR"
 BIN=$BUILD/tests/version8 t "a cluster of command version 8 is up" up
 t "its members are upgraded under a hold" upgrade_held
 t "a new key is not marked yet" refused_text 1 'the key is stored, but still needs' as_user key create demo --label ca --type ec:P-256 --record-signatures on
@@ -29,7 +29,7 @@ t "a client uses a Secure Trusted Channel" po m1 client register secure --out "$
 for name in mechanisms copies; do
     t "HA group: $name" scenario pair $name
     RINGKEEP_CONF=$DIR/secure/ringkeep.conf t "STC: $name" scenario keys $name
-    module=$DIR/module-then.so t "0.6.0's module: $name" scenario keys $name
+    module=$DIR/module-then.so t "the last release's module: $name" scenario keys $name
 done
 if openssl_has_ml_kem; then
     t "post-quantum signatures are recorded" scenario keys post_quantum

@@ -9,9 +9,6 @@
 . "$here/tests/lib/blobs.sh"
 # shellcheck source=tests/lib/approval.sh
 . "$here/tests/lib/approval.sh"
-# shellcheck source=tests/lib/release_build.sh
-. "$here/tests/lib/release_build.sh"
-t "the client of release 0.2.0 is built" release_client 4db5461 "$DIR"
 t "a cluster of three is up" up
 t "a key is generated" new_key
 for c in idle revoked; do t "client $c is registered" register $c; done
@@ -41,7 +38,7 @@ t "the members renew their certificates" members_renew m1 m2
 t "a rotation for cause issues no link certificate" holds m1/tls/server.crt 1
 t "clients do not adopt the new CA automatically after a rotation for cause" refused_text 3 'client trust' as idle slots
 cp m1/tls/ca.crt stale/
-CLI=./ringkeep-then t "a client certificate from the old CA is refused" refused_text 4 'not known here' as stale slots
+t "a client certificate from the old CA is refused" refused_text 4 'not known here' as stale slots
 t "a client is revoked" po m1 client revoke revoked
 t "a revoked client gets no new certificate" refused_text 4 'register this client again' as revoked client trust "$(ca_field ca_fingerprint)"
 for c in client idle; do t "$c trusts the new CA by its fingerprint" as $c client trust "$(ca_field ca_fingerprint)"; done

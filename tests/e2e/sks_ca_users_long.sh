@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A released client, REST, the gateway and backups through a routine rotation of the CA.
+# An idle client, REST, the gateway and backups through a routine rotation of the CA.
 # shellcheck source=tests/lib/clock_shift.sh
 . "$(dirname "$0")/../lib/clock_shift.sh"
 # shellcheck source=tests/lib/e2e.sh
@@ -9,13 +9,10 @@
 . "$here/tests/lib/ca.sh"
 # shellcheck source=tests/lib/gateway.sh
 . "$here/tests/lib/gateway.sh"
-# shellcheck source=tests/lib/release_build.sh
-. "$here/tests/lib/release_build.sh"
-t "the client of release 0.2.0 is built" release_client 4db5461 "$DIR"
 clock_shift_begin && shifts=yes
 MEMBERS=1 t "a cluster of one is up" up
 t "a key is generated" new_key
-t "a client is registered for the released CLI" register old
+t "a second client is registered" register old
 t "a recovery key is created" admin m1 backup key 1 alice --out shares "${po[@]}"
 t "a gateway starts" "$here/deploy/gateway.sh"
 # shellcheck source=/dev/null
@@ -30,11 +27,8 @@ t "REST answers" wait_ok 20 "its listener" rest first.crt
 
 t "a rotation starts" rotate start
 for file in first.crt m1/tls/ca.crt; do t "REST is trusted with $file" rest $file; done
-CLI=./ringkeep-then t "the released client signs" signs old
-CLI=./ringkeep-then t "the released client renews its certificate" as old client renew
-CLI=./ringkeep-then t "the released client signs with its renewed certificate" signs old
-t "the released client is still listed as lacking the new CA" lists 'old +client certificate'
-for c in old client; do t "the current CLI renews client $c" as $c client renew; done
+t "the idle client is listed as lacking the new CA" lists 'old +client certificate'
+for c in old client; do t "client $c renews its certificate" as $c client renew; done
 t "the gateway adopts the new CA automatically" repeat_until 20 "its report" 'ca_is clients_waiting 0' encrypts
 t "the rotation cannot end while older tickets are valid" refused_text 1 'previous ticket key for another 7[0-9]{2} minutes' rotate end
 t "the SMK is replaced during the CA rotation" roll
@@ -44,7 +38,7 @@ t "the REST certificate no longer chains to the old CA" refused 60 rest first.cr
 t "the REST certificate chains to the new CA" rest client/ca.crt
 t "the daemon restarts" restart_daemon m1
 t "the gateway reconnects" retry_ok 20 "a ciphertext" encrypts
-CLI=./ringkeep-then t "the released client signs" signs old
+t "the renewed client signs" signs old
 
 stop_member m1 && rm -rf m1/{store,raft,core,tls,audit,backup,ctl,run.pid} secrets/cores
 start_member m1

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Replaces the SMK of data that release 4db5461 wrote, while that release's PKCS#11 module signs and the disk fills up.
+# Replaces the SMK of data that release 4db5461 wrote, while an application signs and the disk fills up.
 CORE=shipped
 # shellcheck source=tests/lib/clock_shift.sh
 . "$(dirname "$0")/../lib/clock_shift.sh"
@@ -8,9 +8,6 @@ CORE=shipped
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/rollover.sh
 . "$here/tests/lib/rollover.sh"
-# shellcheck source=tests/lib/release_build.sh
-. "$here/tests/lib/release_build.sh"
-t "the client of release 0.2.0 is built" release_client 4db5461 "$DIR"
 release=$here/tests/vectors/release-4db5461 made=$DIR/made-with
 shares=(--share "$made/shares/share-1.txt" --share "$made/shares/share-3.txt")
 end_disk() {
@@ -39,7 +36,7 @@ start_member m1
 t "the member starts" wait_ok 30 "the member" member_is m1 sealed
 t "the CO unseals the member" admin m1 cluster unseal "${co[@]}"
 t "the recorded key signs" retry_ok 30 "a signature" signs_as_then
-application_begin "$DIR/module-then.so"
+application_begin "$BUILD/libringkeep-pkcs11.so"
 t "a rollover starts" retry_ok 30 "cluster version 6" start
 demo_waits() { rollover status | grep '^ *demo '; }
 if [ -n "${own_disk:-}" ]; then

@@ -14,8 +14,8 @@
 load_probe() {
     cd "$DIR" && build_modules probe && po module load keys --in probe.rkm --publisher publisher.pub --password-pin-file "$(pin demo)"
 }
-t "0.6.0 is built" release_build fb4f5ef4 programs
-old=$(release_tree fb4f5ef4)/build/dev
+t "the last release is built" release_build "$LAST_RELEASE" programs
+old=$(release_tree "$LAST_RELEASE")/build/dev
 MEMBERS=1 t "a member is up" up
 t "it allows modules" set_policy_50 1
 t "strict keyrings are created" strict_keyrings keys target

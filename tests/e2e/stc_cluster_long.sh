@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Tests STC on three real members: identities, the daemons' memory, hedging, failover and a released client.
+# Tests STC on three real members: identities, the daemons' memory, hedging and failover.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/stc.sh
@@ -67,11 +67,8 @@ else
     skip "the daemons' memory has no marker" "needs root"
 fi
 
-# shellcheck source=tests/lib/release_build.sh
-. "$here/tests/lib/release_build.sh"
-t "the client of release 0.2.0 is built" release_client 4db5461 "$DIR"
-t "policy 37 refuses a released client that lacks STC" refused_text 1 'policy 37|ACTION_PROHIBITED|0x1b' env RINGKEEP_DEBUG=1 \
-    RINGKEEP_CONF="$DIR/client/ringkeep.conf" pkcs11-tool --module "$DIR/module-then.so" --login --pin "$(cat "$(pin demo)")" -O
+t "policy 37 refuses a client that lacks STC" refused_text 1 'policy 37|ACTION_PROHIBITED|0x1b' foreign env RINGKEEP_DEBUG=1 \
+    RINGKEEP_CONF="$DIR/client/ringkeep.conf" pkcs11-tool --module "$BUILD/libringkeep-pkcs11.so" --login --pin "$(cat "$(pin demo)")" -O
 t "turning policy 37 off is destructive" refused_text 0 'destr' secure policy set --keyring demo --policy 37=0 --dry-run
 
 application secure failover

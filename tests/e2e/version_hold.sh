@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Holds the version of a one-member cluster, upgrades it, goes back, upgrades again and finalizes. This build, with the
-# command version of 0.6.0, stands in for the old release. version_hold_release_long.sh uses the real one.
+# command version of 0.6.0, stands in for the old release. version_hold_release_long.sh uses the last release.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/version_hold.sh

@@ -12,7 +12,7 @@ ca_is() { is "$(ca_field "$1")" "$2"; }
 ca_reaches() { wait_ok 15 "$1 to be $2" ca_is "$1" "$2" || { ca status; return 1; }; }
 lists() { ca status | tee /dev/stderr | grep -E "^ *$1"; }
 omits() { ca status >listed && ! grep -E "^ *$1" listed; }
-as() { "${CLI:-$BUILD/ringkeep}" --config "$DIR/$1/ringkeep.conf" "${@:2}"; }
+as() { "$BUILD/ringkeep" --config "$DIR/$1/ringkeep.conf" "${@:2}"; }
 register() { admin m1 client register "$1" --out "$DIR/$1" "${po[@]}" && admin m1 keyring assign demo "$1" "${po[@]}"; }
 signs() { as "$1" sign demo 01 --mechanism ECDSA_SHA256 --in data --out signature "${krco[@]}"; }
 new_key() { client key create demo --type ec:P-256 --label key --id 01 "${krco[@]}"; }

@@ -5,7 +5,7 @@ config() { as_user key config demo "$@"; }
 disabled() { refused_text 1 'key is disabled' "$@"; }
 guards() { as_user --json key list "$1" --keys | json "', '.join(*[r['guards'] for r in d['rows'] if r['label'] == '$2'])"; }
 states() { as_user --json key show "$1" "$2" | json '" ".join(v["state"] for v in d["versions"])'; }
-tool() { RINGKEEP_CONF=$DIR/client/ringkeep.conf foreign pkcs11-tool --module "${TOOL_MODULE:-$BUILD/libringkeep-pkcs11.so}" "$@"; }
+tool() { RINGKEEP_CONF=$DIR/client/ringkeep.conf foreign pkcs11-tool --module "$BUILD/libringkeep-pkcs11.so" "$@"; }
 undeletable() { # TYPE LABEL; 0x1b is CKR_ACTION_PROHIBITED
     refused_text 1 '0x1b' tool --token-label demo --login --pin "$(cat "$(pin demo)")" --delete-object --type "$1" --label "$2"
 }

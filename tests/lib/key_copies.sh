@@ -4,14 +4,15 @@
 # $DIR.
 # shellcheck source=tests/lib/blobs.sh
 . "${here:?}/tests/lib/blobs.sh"
+PLAINTEXT=${PLAINTEXT:-$here/README.md}
 domain_keyring() {
     { [ -e europe ] || client domain create --out europe; } && new_keyring "$1" {private,secret}_{masking,cloning}=1 "${@:2}" && add_domain "$1" "$DIR/europe"
 }
 clone() { as_user key clone "$1" --to "$2" --target-pin-file "$(pin demo)" "${@:3}"; } # FROM TO ARGUMENT...
-seal() { as_user encrypt "$1" "$2" --in "$here/README.md" --out "$3"; }                # KEYRING KEY FILE
+seal() { as_user encrypt "$1" "$2" --in "$PLAINTEXT" --out "$3"; }                     # KEYRING KEY FILE
 opens() {                                                                              # KEYRING KEY FILE...
     local file
-    for file in "${@:3}"; do as_user decrypt "$1" "$2" --in "$file" --out opened && cmp opened "$here/README.md" || return; done
+    for file in "${@:3}"; do as_user decrypt "$1" "$2" --in "$file" --out opened && cmp opened "$PLAINTEXT" || return; done
 }
 rotate_and_seal() { as_user key rotate "$1" "$2" && seal "$@"; }
 three_versions() { # KEYRING KEY [ARGUMENT...]: writes KEY.1 to KEY.3

@@ -4,7 +4,7 @@
 # release, under RELEASE_ROOTS, where all checkouts share it. A user who cannot write there gets a cache in build/.
 # shellcheck source=deploy/debian.sh
 . "$repo/deploy/debian.sh"
-LAST_RELEASE=3ff1b526 # 0.7.0
+LAST_RELEASE=2911207c # 1.0.0
 RELEASE_BUILDS=$(realpath -m "${RELEASE_ROOTS:-/var/cache/ringkeep}")/builds
 
 # release_tree COMMIT [DEBIAN_RELEASE]: prints the directory of the commit's sources, which it unpacks if necessary.
@@ -21,10 +21,6 @@ release_tree() (
         rm -rf "$tree.new" && mkdir -p "$tree.new/build" && git -C "$repo" archive "$1" | tar -x --no-same-permissions -C "$tree.new" || exit 1
         # Tests have no network. The commit's own borrow.sh replaces a library if it requires another version.
         [ ! -d "$repo/build/borrowed" ] || cp -r "$repo/build/borrowed" "$tree.new/build" || exit 1
-        if grep -qs '^raft ' "$tree.new/deploy/borrowed.txt" && ! grep -q '^raft .* source ' "$tree.new/deploy/borrowed.txt"; then
-            "$repo/deploy/borrow.sh" raft "" raft-binary >&2 && rm -rf "$tree.new/build/borrowed/raft" &&
-                mkdir -p "$tree.new/build/borrowed" && cp -r "$repo/build/borrowed/raft-binary" "$tree.new/build/borrowed/raft" || exit 1
-        fi
         mv "$tree.new" "$tree" || exit 1
     fi
     echo "$tree"
@@ -38,7 +34,6 @@ release_build() (
     mapfile -t kept < <(env | grep -E '^(PATH|HOME|DEBIAN_(12_)?MIRROR|https?_proxy|CCACHE_[A-Z]+)=')
     targets=()
     for target in "${@:2}"; do grep -qsxF "$target" "$tree/build/targets" || targets+=("$target"); done
-    # One call makes them all, because 0.5.0 recompiles its libraries in every call that has a missing target.
     if [ "${#targets[@]}" -gt 0 ]; then
         echo "making '${targets[*]}' of commit $1 in $tree, once" >&2
         env -i "${kept[@]}" make -s -C "$tree" -j"$(nproc)" "${targets[@]}" >&2 || fail "cannot make '${targets[*]}' of commit $1"

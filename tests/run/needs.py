@@ -53,8 +53,7 @@ def script_needs(build: str, script: pathlib.Path) -> list[str]:
     needs = ["tests/quick/ringkeep-hsm", *programs_in(text)]
     workarounds = ["workarounds-build"] if "tests/workarounds" in text else []
     replay = ["replay-build"] if "tests/replay" in text else []
-    releases = ["release-libraries"] if "release_build.sh" in text else []
-    return ["programs"] + workarounds + replay + releases + [f"{build}/{target}" for target in needs]
+    return ["programs"] + workarounds + replay + [f"{build}/{target}" for target in needs]
 
 
 def needs_of(build: str, name: str) -> list[str]:

@@ -36,8 +36,7 @@ stage kubernetes "$make kubernetes-test" "the Helm chart's pods under podman"
 stage clients "$make clients" "real PKCS#11 applications"
 stage attacks "$make attacks" "the attack catalog"
 stage upgrade "$make test ONLY=release_upgrade_long" "a rolling upgrade from the last release with a running client"
-stage compat "$make compat-test FROM=0.7.0" "the tutorials and public scripts of 0.7.0 against these programs"
-stage compat-0.6.0 "$make compat-test FROM=0.6.0" "the same for 0.6.0"
+stage compat "$make compat-test" "the tutorials and public scripts of the last release against these programs"
 stage bench tests/run/small_benchmarks.sh "each benchmark at its smallest size"
 
 # counts LOG: prints the passed, failed and skipped checks and the retries. The test runner prints only totals.

@@ -146,8 +146,7 @@ def rollover():
     ringkeep("key", "destroy", RING, key.name + "-copy")
     key.follows_states()
     key.ends()
-    if MODULE.startswith(str(BUILD)):  # older modules do not reseal their copies
-        own.is_kept()
+    own.is_kept()
 
 
 def outage():

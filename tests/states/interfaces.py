@@ -19,14 +19,13 @@ class Pkcs11(Token):
     def __init__(self, name, module):
         super().__init__(str(module), RING, PIN)
         self.name = name
-        self.not_copied = PROHIBITED if module == BUILD / "libringkeep-pkcs11.so" else NOT_PERMITTED
 
     def copy(self, key: int, attributes=None) -> int:
         """C_CopyObject has a code of its own for a disabled key, which counts as `stopped`."""
         try:
             return super().copy(key, attributes)
         except Refused as refusal:
-            raise Refused(NOT_PERMITTED if refusal.args[0] == self.not_copied else f"C_CopyObject: {refusal}") from refusal
+            raise Refused(NOT_PERMITTED if refusal.args[0] == PROHIBITED else f"C_CopyObject: {refusal}") from refusal
 
     def handle(self, object_id: bytes) -> int:
         return self.find({UNIQUE_ID: object_id.hex().encode()})
@@ -36,8 +35,8 @@ class Api(Library):
     name, stopped, kept = "the C API", "170", "171|71"
 
 
-class OldApi(Library):
-    name, stopped, kept = "0.6.0's library", "30", "71"
+class OldApi(Api):
+    name = "the last release's library"
 
 
 class CommandLine:
@@ -81,6 +80,6 @@ class Kms:
         return fields
 
 
-MODULES = [Pkcs11("PKCS#11", BUILD / "libringkeep-pkcs11.so"), *(Pkcs11("0.6.0's module", old + "/libringkeep-pkcs11.so") for old in sys.argv[5:])]
+MODULES = [Pkcs11("PKCS#11", BUILD / "libringkeep-pkcs11.so"), *(Pkcs11("the last release's module", old + "/libringkeep-pkcs11.so") for old in sys.argv[5:])]
 API, CLI, TRANSIT, KMIP, KMS = Api(BUILD / "libringkeep.so.0", RING, PIN), CommandLine(), Transit(), Kmip(kmip_rules.FIRST), Kms()
 LIBRARIES = [API, *(OldApi(old + "/libringkeep.so.0", RING, PIN) for old in sys.argv[5:])]
