@@ -14,10 +14,9 @@ has_objects() { is "$(objects_of demo | grep -cE " $1(@| |$)")" "$2"; }
 latest_is() { refused_text 0 "^latest_version +$2$" key show "$1"; }
 works() { seal demo "$1" fresh && opens demo "$1" fresh "${@:2}"; } # KEY [FILE...]
 
-for k in created imported destroyed; do
-    t "$k: some of its objects exist" refused_text 0 " $k@" objects_of demo
-    t "$k: the name has no key" refused 5 seal demo $k never
-done
+for k in created imported destroyed; do t "$k: some of its objects exist" refused_text 0 " $k@" objects_of demo; done
+for k in created imported; do t "$k: its use is refused, with the remedy" refused_text 1 "is being $k.*repeat" seal demo $k never; done
+t "destroyed: the name has no key" refused 5 seal demo destroyed never
 t "another creation completes the first one" refused_text 6 exists key create created
 t "the created key works" works created
 t "the import is repeated" key import export.json --label imported
