@@ -427,8 +427,8 @@ RINGKEEP_API int ringkeep_random(struct ringkeep_client *c, void *out, size_t si
 RINGKEEP_API int ringkeep_renew(struct ringkeep_client *c, void *out, size_t *out_size);
 
 /* Policies (docs/reference/policies.md) are indexed by number. Any session can read them, and the
- * KRSO sets those of its keyring. A dry run evaluates the changes without applying them. A change
- * that destroys keys requires the confirmation code (`word`) from a dry run of the same changes. */
+ * KRSO sets those of its keyring. A dry run evaluates the changes without applying them. A
+ * destructive change is refused unless the keyring is empty. */
 #define RINGKEEP_POLICIES 64u
 struct ringkeep_policies {
     uint32_t core[RINGKEEP_POLICIES];      /* HSM policies of the responding member */
@@ -448,14 +448,14 @@ struct ringkeep_policy_verdict {
 struct ringkeep_policy_judgement {
     unsigned count;
     struct ringkeep_policy_verdict row[RINGKEEP_POLICIES];
-    char word[9];          /* confirmation code; empty if nothing is destroyed */
+    char word[9];          /* empty, unless a member of 1.0.0 answers */
     uint64_t object_count; /* objects in the keyring */
 };
 RINGKEEP_API int ringkeep_policies(struct ringkeep_client *c,
                                    const uint8_t keyring_id[16],
                                    struct ringkeep_policies *out);
-/* Sets keyring policies. changes names each policy at most once. confirmation_code comes from a dry
- * run, or is NULL. */
+/* Sets keyring policies. changes names each policy at most once. confirmation_code is NULL, or the
+ * `word` of a dry run. */
 RINGKEEP_API int ringkeep_set_policies(struct ringkeep_client *c,
                                        const uint8_t keyring_id[16],
                                        const struct ringkeep_policy *changes,

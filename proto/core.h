@@ -75,6 +75,9 @@ enum core_state {
 
 /* For POLICY_CORE and POLICY_KEYRING: evaluate the changes without applying them. */
 #define CORE_DRY_RUN 1u
+/* POLICIES and POLICY_KEYRING get what only the store knows in `mechanism`: the grace period that
+ * applies if the record has none (bits 0..7), and this flag if the keyring has no object. */
+#define CORE_EMPTY 0x100u
 /* Operations that create or change a record's policies return, in `number`, the values that the
  * daemon enforces:
  *   bits 0..7    the flags below

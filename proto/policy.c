@@ -116,6 +116,9 @@ uint32_t policy_first(const struct policy_row *row)
     if (delays) {
         return 1;
     }
+    if (row->scope == POLICY_OF_KEYRING && row->number == POLICY_KEY_GRACE_DAYS) {
+        return LIMIT_GRACE_DAYS;
+    }
     return row->initial;
 }
 
@@ -273,6 +276,19 @@ enum err policy_change_decode(struct bytes b, struct policy_changes *out)
     return ERR_OK;
 }
 
+bool policy_changes_end_grace(struct bytes changes)
+{
+    struct policy_changes c;
+    bool ends = false;
+    if (policy_change_decode(changes, &c) != ERR_OK) {
+        return false;
+    }
+    for (unsigned i = 0; i < c.count; i++) {
+        ends = ends || (c.row[i].number == POLICY_KEY_GRACE_DAYS && c.row[i].value == 0);
+    }
+    return ends;
+}
+
 unsigned policy_changes_version(struct bytes changes)
 {
     struct policy_changes c;
@@ -285,7 +301,8 @@ unsigned policy_changes_version(struct bytes changes)
             return COMMAND_WITH_EXCHANGE;
         }
     }
-    return 0;
+    /* A new cluster would forget this choice a moment later, when its version rises. */
+    return policy_changes_end_grace(changes) ? COMMAND_WITH_UNDELETE : 0;
 }
 
 /* -- evaluating changes -- */
@@ -355,6 +372,15 @@ bool policy_change_destroys(const struct policy_verdicts *v)
         destroys = destroys || v->row[i].destructive;
     }
     return destroys;
+}
+
+void policy_change_refuse(struct policy_verdicts *v, enum err why)
+{
+    for (unsigned i = 0; i < v->count; i++) {
+        if (v->row[i].destructive && v->row[i].error == ERR_OK) {
+            v->row[i].error = why;
+        }
+    }
 }
 
 bool policy_change_is_one_way(enum policy_scope scope, const struct policy_verdict *v)

@@ -52,7 +52,7 @@ bool policy_denial_text(uint64_t denial, char out[LIMIT_ERROR_TEXT]);
 const struct policy_row *policy_rows(size_t *count);
 const struct policy_row *policy_find(enum policy_scope scope, unsigned number); /* or NULL */
 
-/* Returns the value that a new keyring's record gets. This is `initial`, except for a policy whose
+/* Returns the value that a new keyring gets. This is `initial`, except for a policy whose
  * default has changed, where `initial` preserves the meaning of older records. */
 uint32_t policy_first(const struct policy_row *row);
 
@@ -68,7 +68,7 @@ enum err policy_check(enum policy_scope scope,
                       unsigned number,
                       uint32_t value,
                       const struct policy_set *hsm) MUST_USE;
-/* Whether changing from `from` to `to` is destructive: it erases the keys that it would weaken. */
+/* Whether changing from `from` to `to` is destructive: it is possible only without keys. */
 bool policy_destroys(const struct policy_row *row, uint32_t from, uint32_t to);
 
 /* Returns the value in effect on this core: the stricter of the keyring's and the core's. */
@@ -106,6 +106,8 @@ struct policy_changes {
 };
 /* Inserts a change in sorted order. Fails with ERR_EXISTS for a duplicate number, or ERR_FULL. */
 enum err policy_change_add(struct policy_changes *c, unsigned number, uint32_t value) MUST_USE;
+/* Whether these encoded keyring policies turn the grace period of keys off. */
+bool policy_changes_end_grace(struct bytes changes);
 size_t policy_change_encode(const struct policy_changes *c,
                             uint8_t out[POLICY_CHANGE * POLICY_NUMBERS]);
 /* Encodes the changes that lead from the default HSM policies to these. */
@@ -119,7 +121,7 @@ unsigned policy_changes_version(struct bytes changes);
 /* A core's verdict on one change. */
 struct policy_verdict {
     uint8_t number;
-    bool destructive; /* the change erases the keys that it would weaken */
+    bool destructive; /* the change is possible only without keys */
     enum err error;   /* ERR_OK, or the reason why the change is refused */
     uint32_t from, to;
 };
@@ -136,6 +138,9 @@ enum err policy_change_evaluate(enum policy_scope scope,
                                 struct policy_verdicts *out,
                                 struct policy_set *after);
 bool policy_change_destroys(const struct policy_verdicts *v);
+/* Refuses the destructive changes. `why` is ERR_EXISTS for a keyring with objects,
+ * ERR_MASKING_STATE for one with a masking key, or ERR_WRONG_STATE for a member's core. */
+void policy_change_refuse(struct policy_verdicts *v, enum err why);
 /* Whether the change is possible, but changing the value back would be destructive. */
 bool policy_change_is_one_way(enum policy_scope scope, const struct policy_verdict *v);
 size_t policy_change_encode_verdicts(const struct policy_verdicts *v,

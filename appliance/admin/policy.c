@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Handles `policy list` and `policy set` for this member's core. A keyring's policies are read-only
  * here; its KRSO sets them through the client listener. Loop thread. */
-#include <string.h>
-
 #include "appliance/admin/relay.h"
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "appliance/backup/backup.h"
 #include "keyring/store/command.h"
+#include "keyring/store/deleted.h"
 #include "keyring/store/query.h"
 #include "proto/policy.h"
 #include "proto/role.h"
@@ -48,6 +47,7 @@ static void list_policies(struct admin_request *r)
             return;
         }
         q.section[CORE_IN(POLICIES, record)] = wire_bytes(row->record);
+        q.mechanism = deleted_grace_days(row, cluster_version(r->a->cluster));
     }
     admin_core(r, &q, "reading the HSM policies", on_policies);
 }
@@ -66,28 +66,11 @@ void admin_policy_list(struct admin_request *r)
 
 /* -- set ------------------------------------------------------------------------------- */
 
-/* For a destructive change, reports how many other live members hold the SMK. */
-static void put_loss(struct admin_request *r)
-{
-    struct cluster_member members[LIMIT_MEMBERS];
-    const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
-    unsigned others = 0;
-    for (unsigned i = 0; i < count; i++) {
-        if (!members[i].self && members[i].alive && members[i].authorized) {
-            others++;
-        }
-    }
-    admin_number(r, "others_with_smk", others);
-}
-
 static void put_verdicts(struct admin_request *r, const struct core_reply *core, bool done)
 {
     admin_data(r, "verdicts", core->section[CORE_OUT(POLICY_CORE, verdicts)]);
-    admin_data(r, "word", core->section[CORE_OUT(POLICY_CORE, confirmation)]);
+    admin_data(r, "word", bytes_of("", 0)); /* the command line of 1.0.0 requires it */
     admin_number(r, "done", done ? 1 : 0);
-    if ((core->number & CORE_DESTROYS) != 0) {
-        put_loss(r);
-    }
 }
 
 static void on_set(struct admin_request *r, const struct core_reply *core)
@@ -96,19 +79,10 @@ static void on_set(struct admin_request *r, const struct core_reply *core)
     admin_refresh(r, admin_done);
 }
 
-/* A destructive change is confirmed only at the core's own member. */
-static bool is_confirmed(const struct admin_request *r)
-{
-    return admin_argument(r, "word") != NULL && !r->who->relayed;
-}
-
 static void ask_core(struct admin_request *r, unsigned flags, admin_core_cb cb)
 {
     struct core_request q = { .command = CORE_POLICY_CORE, .handle = r->handle, .number = flags };
     (void)admin_argument_data(r, "changes", &q.section[CORE_IN(POLICY_CORE, changes)]);
-    if (is_confirmed(r)) {
-        q.section[CORE_IN(POLICY_CORE, confirmation)] = bytes_of_text(admin_argument(r, "word"));
-    }
     admin_core(r, &q, "setting the HSM policies", cb);
 }
 
@@ -123,13 +97,11 @@ static bool is_possible(const struct core_reply *core)
     return possible;
 }
 
-/* Applies the change if the core's dry run passed and any destruction is confirmed. Otherwise, or
- * if only a dry run was requested, replies with each policy's verdict. */
+/* Applies the change if the core's dry run passed. Otherwise, or if only a dry run was requested,
+ * replies with each policy's verdict. */
 static void on_evaluated(struct admin_request *r, const struct core_reply *core)
 {
-    const bool destroys = (core->number & CORE_DESTROYS) != 0;
-    if (admin_argument(r, "dry_run") != NULL || !is_possible(core) ||
-        (destroys && !is_confirmed(r))) {
+    if (admin_argument(r, "dry_run") != NULL || !is_possible(core)) {
         put_verdicts(r, core, false);
         admin_done(r);
         return;
@@ -198,10 +170,8 @@ static enum err check_with_cluster(const struct appliance *a, struct bytes encod
 void admin_policy_set(struct admin_request *r)
 {
     struct bytes changes;
-    const char *confirm_code = admin_argument(r, "word");
     if (!admin_argument_data(r, "changes", &changes) || changes.size == 0 ||
-        changes.size > LIMIT_POLICY_CHANGES ||
-        (confirm_code != NULL && strlen(confirm_code) > POLICY_CONFIRM_CODE)) {
+        changes.size > LIMIT_POLICY_CHANGES) {
         admin_fail(r, ERR_USAGE,
                    "no policy given: use --policy 33=10, or --policy 33,37 --value 10,0");
         return;

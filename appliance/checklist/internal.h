@@ -167,20 +167,6 @@ struct client_scan {
 /* Reads the next chunk of assignments. */
 enum err client_scan_step(struct client_scan *s, const struct store_view *v, bool *ended) MUST_USE;
 
-/* -- judge_keyrings.c -- */
-
-#define CHECKLIST_KEYRINGS_NAMED 12u
-
-struct keyring_scan {
-    struct rows_key next;
-    unsigned without_grace; /* keyrings that hold objects, and keep no destroyed key */
-    char label[CHECKLIST_KEYRINGS_NAMED][LIMIT_LABEL + 1]; /* of the first ones */
-};
-/* Reads the next chunk of keyrings. */
-enum err keyring_scan_step(struct keyring_scan *s,
-                           const struct store_view *v,
-                           bool *ended) MUST_USE;
-
 /* -- judge.c -- */
 
 struct evidence {
@@ -190,8 +176,6 @@ struct evidence {
     struct cluster_member member[LIMIT_MEMBERS];
     const struct facts *facts[LIMIT_MEMBERS]; /* NULL for a member without current facts */
     const struct client_scan *clients;        /* only ADVISED checks need it */
-    const struct keyring_scan *keyrings;      /* likewise */
-    uint32_t key_grace_days;                  /* the cluster's setting; likewise */
 };
 /* Takes the facts that survey_refresh has got since since_ms or, with 0, the recent ones. */
 void survey_evidence(const struct appliance *a,
@@ -200,7 +184,7 @@ void survey_evidence(const struct appliance *a,
                      struct evidence *out);
 
 enum check_kind { KIND_ESSENTIAL, KIND_ADVISED, KIND_COMPARED, KIND_REMEMBERED };
-enum fix_where { FIX_ANYWHERE, FIX_THERE, FIX_CLIENT, FIX_KEYRING };
+enum fix_where { FIX_ANYWHERE, FIX_THERE, FIX_CLIENT };
 
 struct verdict {
     enum check_id id;
@@ -208,8 +192,6 @@ struct verdict {
     bool incomplete; /* something could not be examined */
     bool differs;    /* the members are not all alike */
     bool imminent;   /* an ordinary event would cause a loss, however the members compare */
-    /* If set, the finding is accepted for this reason, without anybody's command. */
-    const char *default_reason;
     enum fix_where where;
     char members[CHECKLIST_NAMES], problem[CHECKLIST_TEXT], fix[CHECKLIST_TEXT];
     char examined[CHECKLIST_TEXT];

@@ -249,7 +249,7 @@ static bool policies_alike(const struct facts *one, const struct facts *other)
 }
 
 /* Adds the policy to the verdict if a member has another value. Returns whether setting the wanted
- * one would erase a core. */
+ * one is destructive. */
 static bool note_policy(const struct evidence *e,
                         struct verdict *v,
                         const struct policy_row *row,
@@ -288,7 +288,7 @@ void judge_policies(const struct evidence *e, struct verdict *v)
         }
     }
     if (destroys) {
-        verdict_problem(v, "; that change erases a core, and its member must then join again");
+        verdict_problem(v, "; a member must be removed for that change, and then join again");
         verdict_fix(v, " --dry-run");
     }
 }

@@ -11,8 +11,6 @@
 struct report {
     uint64_t since_ms;
     struct client_scan clients;
-    struct keyring_scan keyrings;
-    bool has_clients; /* their scan has ended, and that of the keyrings follows */
     struct evidence evidence;
 };
 
@@ -21,7 +19,7 @@ static enum state_check result_of(const struct verdict *v, bool accepted)
     if (!v->found && !v->incomplete) {
         return STATE_CHECK_PASSED;
     }
-    if (accepted || v->default_reason != NULL) {
+    if (accepted) {
         return STATE_CHECK_ACCEPTED;
     }
     return v->found ? STATE_CHECK_FINDING : STATE_CHECK_UNCHECKED;
@@ -31,9 +29,6 @@ static const char *where_to_fix(const struct verdict *v)
 {
     if (v->where == FIX_CLIENT && v->found) {
         return "each such client";
-    }
-    if (v->where == FIX_KEYRING && v->found) {
-        return "a client of that keyring";
     }
     if (v->where != FIX_THERE) {
         return "";
@@ -65,9 +60,6 @@ static enum state_check put_check(struct admin_request *r,
         admin_text(r, "accepted_by", row->account);
         admin_number(r, "accepted_at", row->accepted_s);
         admin_text(r, "reason", row->reason != NULL ? row->reason : "");
-    } else if (v.default_reason != NULL) {
-        admin_text(r, "accepted_by", "default");
-        admin_text(r, "reason", v.default_reason);
     }
     admin_row_end(r);
     return result;
@@ -89,8 +81,6 @@ static void reply(struct admin_request *r)
         return;
     }
     p->evidence.clients = &p->clients;
-    p->evidence.keyrings = &p->keyrings;
-    p->evidence.key_grace_days = cluster->key_grace_days;
     for (enum check_id id = 0; id < CHECK_COUNT; id++) {
         const enum state_check result = put_check(r, &p->evidence, id);
         if (result == STATE_CHECK_FINDING) {
@@ -121,13 +111,7 @@ static enum err scan_chunk(const struct appliance *a, struct report *p, bool *en
     STORE_VIEW_SCOPED *view = NULL;
     TRY(store_view_open(a->store, &view));
     p->clients.now_s = clock_wall_s(a->clock);
-    if (!p->has_clients) {
-        TRY(client_scan_step(&p->clients, view, &p->has_clients));
-    }
-    if (!p->has_clients) {
-        return ERR_OK;
-    }
-    return keyring_scan_step(&p->keyrings, view, ended);
+    return client_scan_step(&p->clients, view, ended);
 }
 
 static void scan_store(struct admin_request *r)

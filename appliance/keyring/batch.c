@@ -49,11 +49,7 @@ static void reply_summary(struct admin_request *r)
         [ITEM_PENDING] = "not made", [ITEM_CREATED] = "made", [ITEM_EXISTS] = "there already"
     };
     const struct batch *b = r->state;
-    char warning[KEY_GRACE_WARNING];
     admin_number(r, "made", b->made);
-    if (b->made > 0 && admin_keyring_grace_warning(&b->policies, "KEYRING", warning)) {
-        admin_text(r, "warning", warning);
-    }
     if (b->error != ERR_OK) {
         const char *advice;
         if (b->error == ERR_FULL) {
@@ -117,6 +113,7 @@ static enum err propose(struct item *i, const struct core_reply *core)
     struct new_record record = { 0 };
     TRY(new_record_take(&record, core, 0));
     new_record_put(&record, &m);
+    new_record_put_no_grace(b->policies.changes, cluster_version(i->r->a->cluster), &m);
     admin_keyring_fill(i->r, core->number, b->identity == KEYMGR_IDENTITY_SINGLE, i->label, &m);
     const enum err e =
         task_send(&i->r->task, NULL, RINGKEEP__COMMAND__OP_KEYRING_PUT, &m, on_put, i);

@@ -16,9 +16,7 @@
 static void reply_days(struct admin_request *r)
 {
     admin_number(r, "key_grace_days", *(const uint64_t *)r->state);
-    admin_text(r, "next",
-               "existing keyrings keep their own policy key_grace_days; to list those without a "
-               "grace period, run: ringkeep status --production");
+    admin_text(r, "next", "existing keyrings keep their own policy key_grace_days");
     admin_done(r);
 }
 
@@ -71,20 +69,12 @@ bool admin_keyring_add_grace(struct admin_request *r,
     if (!admin_view(r, &view, &cluster)) {
         return false;
     }
-    out->cluster_days = cluster->key_grace_days;
+    const uint32_t days = cluster->key_grace_days != 0 ? cluster->key_grace_days : LIMIT_GRACE_DAYS;
     out->changes = given; /* the core refuses them if they are malformed */
-    if (cluster->key_grace_days != 0 && policy_change_decode(given, &changes) == ERR_OK &&
-        policy_change_add(&changes, POLICY_KEY_GRACE_DAYS, cluster->key_grace_days) == ERR_OK) {
+    if (cluster_version(r->a->cluster) >= GRACE_SINCE &&
+        policy_change_decode(given, &changes) == ERR_OK &&
+        policy_change_add(&changes, POLICY_KEY_GRACE_DAYS, days) == ERR_OK) {
         out->changes = bytes_of(out->storage, policy_change_encode(&changes, out->storage));
     }
     return true;
-}
-
-bool admin_keyring_grace_warning(const struct first_policies *p,
-                                 const char *label,
-                                 char out[KEY_GRACE_WARNING])
-{
-    struct policy_changes changes = { .count = 0 };
-    (void)!policy_change_decode(p->changes, &changes);
-    return key_grace_warning(&changes, p->cluster_days, label, out);
 }

@@ -64,14 +64,10 @@ static void put_next_steps(struct admin_request *r)
 static void on_policies(struct admin_request *r, const struct core_reply *core)
 {
     const struct admin_creation *c = r->state;
-    char grace[KEY_GRACE_WARNING], warning[256 + KEY_GRACE_WARNING];
-    const bool warns = admin_keyring_grace_warning(&c->first, admin_argument(r, "label"), grace);
     admin_hex(r, "keyring", bytes_of(c->keyring_id, ID_SIZE));
     admin_text(r, "label", admin_argument(r, "label"));
     admin_text(r, "identity", c->identity == KEYMGR_IDENTITY_SINGLE ? "single" : "dual");
-    (void)snprintf(warning, sizeof warning, "%s%s%s", reset_warning(c, admin_find_resets(core)),
-                   warns ? ". Also, " : "", grace);
-    admin_text(r, "warning", warning);
+    admin_text(r, "warning", reset_warning(c, admin_find_resets(core)));
     put_next_steps(r);
     admin_done(r);
 }
@@ -112,6 +108,7 @@ static void on_record(struct admin_request *r, const struct core_reply *core)
     }
     new_record_put(&record, &m);
     m.partition = c->limits;
+    new_record_put_no_grace(c->first.changes, cluster_version(r->a->cluster), &m);
     admin_keyring_fill(r, core->number, c->identity == KEYMGR_IDENTITY_SINGLE,
                        admin_argument(r, "label"), &m);
     admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_PUT, &m, "saving the keyring", on_keyring_put);

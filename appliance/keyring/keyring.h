@@ -4,23 +4,17 @@
 #define RINGKEEP_APPLIANCE_KEYRING_KEYRING_H
 
 #include "appliance/command/request.h"
-#include "proto/key_grace.h"
 
 /* The encoded policies with which the core creates a keyring. */
 struct first_policies {
     struct bytes changes; /* points into the request or into `storage` */
     uint8_t storage[LIMIT_POLICY_CHANGES];
-    unsigned cluster_days; /* the cluster's grace period at that time */
 };
 /* Adds the cluster's grace period to the given policies, unless they choose their own. On error,
  * fails the request and returns false. */
 bool admin_keyring_add_grace(struct admin_request *r,
                              struct bytes given,
                              struct first_policies *out) MUST_USE;
-/* Returns false if these policies have a grace period for keys. */
-bool admin_keyring_grace_warning(const struct first_policies *p,
-                                 const char *label,
-                                 char out[KEY_GRACE_WARNING]);
 
 /* Must be the first member of r->state for admin_keyring_make, which sets keyring_id. */
 struct admin_creation {

@@ -1,16 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Lists and sets a keyring's policies (docs/reference/policies.md). The core validates the change
- * and seals a new record. One command stores it, and deletes the objects if the change is
- * destructive. The reply waits until this member's core has seen the record and its workers have
- * refreshed their policies, so later requests here use the new ones. Loop thread. */
-#include <string.h>
-
+ * and seals a new record, which one command stores. The reply waits until this member's core has
+ * seen the record and its workers have refreshed their policies, so later requests here use the new
+ * ones. Loop thread. */
 #include "appliance/request/create.h"
 #include "appliance/state/new_record.h"
 #include "appliance/request/strict.h"
 #include "keyring/store/deleted.h"
 #include "keyring/store/query.h"
 #include "proto/policy.h"
+#include "proto/role.h"
 
 #include <client.pb-c.h>
 #include <command.pb-c.h>
@@ -21,10 +20,7 @@ struct policy_op {
     struct command_origin origin;
     struct buf verdicts;
     struct new_record record;
-    char label[LIMIT_LABEL + 1];
     uint64_t objects;
-    uint8_t confirmation[POLICY_CONFIRM_CODE];
-    size_t confirmation_size;
     uint64_t number;     /* flags from the core's reply */
     uint64_t index;      /* log index of the committed change */
     bool becomes_strict; /* if set, wait until all members have the change */
@@ -75,6 +71,8 @@ void op_policy_list(struct request *r)
         return;
     }
     const struct core_request q = { .command = CORE_POLICIES,
+                                    .mechanism =
+                                        deleted_grace_days(row, cluster_version(r->a->cluster)),
                                     .section = { wire_bytes(row->record) } };
     request_core(r, &q, on_policies);
 }
@@ -87,8 +85,6 @@ static void answer(struct request *r)
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
     reply.has_verdicts = 1;
     reply.verdicts = wire_data(buf_bytes(&op->verdicts));
-    reply.has_word = op->confirmation_size > 0;
-    reply.word = wire_array(op->confirmation, op->confirmation_size);
     reply.has_object_count = 1;
     reply.object_count = op->objects;
     request_reply(r, &reply);
@@ -146,42 +142,27 @@ static void on_put(struct request *r, enum err e, const struct outcome *outcome)
         return;
     }
     op->index = outcome->index;
-    if ((op->number & CORE_DESTROYS) != 0) {
-        catalogue_drop_keyring(r->a->catalogue, r->session.keyring_id);
-    }
     request_visible(r, outcome->index, on_put_visible);
 }
 
-static void propose_reset(struct request *r)
-{
-    const struct policy_op *op = r->state;
-    Ringkeep__KeyringReset m = RINGKEEP__KEYRING_RESET__INIT;
-    new_record_reset(&op->record, &m);
-    m.label = wire_text(op->label);
-    new_record_reset_policies(op->number, cluster_version(r->a->cluster), &m);
-    request_propose(r, &op->origin, RINGKEEP__COMMAND__OP_KEYRING_RESET, &m, on_put);
-}
-
+/* If the record discards the keyring's key and an object has arrived meanwhile, every member
+ * refuses the command. */
 static void propose_put(struct request *r)
 {
+    uint32_t roles[] = { ROLE_KRSO, ROLE_KRCO, ROLE_LCO, ROLE_CU };
+    const Ringkeep__PolicySet *set = r->message;
     const struct policy_op *op = r->state;
+    const uint32_t version = cluster_version(r->a->cluster);
     Ringkeep__KeyringPut m = RINGKEEP__KEYRING_PUT__INIT;
     new_record_put(&op->record, &m);
-    new_record_put_policies(op->number, cluster_version(r->a->cluster), &m);
-    request_propose(r, &op->origin, RINGKEEP__COMMAND__OP_KEYRING_PUT, &m, on_put);
-}
-
-static enum err take_verdicts(struct policy_op *op, const struct core_reply *core)
-{
-    op->number = core->number;
-    op->confirmation_size = core->section[CORE_OUT(POLICY_KEYRING, confirmation)].size;
-    if (op->confirmation_size > 0) {
-        REQUIRE(op->confirmation_size == POLICY_CONFIRM_CODE, ERR_PROTOCOL);
-        memcpy(op->confirmation, core->section[CORE_OUT(POLICY_KEYRING, confirmation)].data,
-               op->confirmation_size);
+    new_record_put_policies(op->number, version, &m);
+    new_record_put_no_grace(wire_bytes(set->changes), version, &m);
+    if ((op->number & CORE_DESTROYS) != 0) {
+        m.has_active = 1;
+        m.n_clear_roles = sizeof roles / sizeof roles[0];
+        m.clear_roles = roles;
     }
-    return buf_append(&op->verdicts, core->section[CORE_OUT(POLICY_KEYRING, verdicts)],
-                      POLICY_VERDICT * POLICY_NUMBERS);
+    request_propose(r, &op->origin, RINGKEEP__COMMAND__OP_KEYRING_PUT, &m, on_put);
 }
 
 static void on_evaluated(struct request *r, enum err e, const struct core_reply *core)
@@ -189,7 +170,9 @@ static void on_evaluated(struct request *r, enum err e, const struct core_reply 
     const Ringkeep__PolicySet *m = r->message;
     struct policy_op *op = r->state;
     if (e == ERR_OK) {
-        e = take_verdicts(op, core);
+        op->number = core->number;
+        e = buf_append(&op->verdicts, core->section[CORE_OUT(POLICY_KEYRING, verdicts)],
+                       POLICY_VERDICT * POLICY_NUMBERS);
     }
     if (e == ERR_OK && !m->dry_run) {
         e = new_record_take(&op->record, core, 2);
@@ -198,8 +181,6 @@ static void on_evaluated(struct request *r, enum err e, const struct core_reply 
         request_fail(r, e);
     } else if (m->dry_run) {
         answer(r);
-    } else if ((op->number & CORE_DESTROYS) != 0) {
-        propose_reset(r);
     } else {
         propose_put(r);
     }
@@ -211,7 +192,10 @@ static void evaluate(struct request *r, const Ringkeep__KeyringRow *row)
     struct policy_op *op = r->state;
     struct core_request q = { .command = CORE_POLICY_KEYRING, .handle = r->session.handle };
     op->objects = deleted_and_live(row);
-    (void)snprintf(op->label, sizeof op->label, "%s", row->label);
+    /* Only a row that knows its kk_id is guarded against an object that arrives meanwhile. */
+    const bool empty = op->objects == 0 && row->has_kk_id;
+    q.mechanism =
+        deleted_grace_days(row, cluster_version(r->a->cluster)) | (empty ? CORE_EMPTY : 0);
     q.section[CORE_IN(POLICY_KEYRING, record)] = wire_bytes(row->record);
     q.section[CORE_IN(POLICY_KEYRING, changes)] = wire_bytes(m->changes);
     q.section[CORE_IN(POLICY_KEYRING, confirmation)] = wire_bytes(m->word);

@@ -6,6 +6,7 @@
 
 #include "appliance/request/dispatch.h"
 #include "keyring/apply/revocation.h"
+#include "keyring/store/deleted.h"
 #include "proto/key/restriction.h"
 #include "proto/key/search.h"
 #include "proto/stored/destroys.h"
@@ -276,12 +277,12 @@ static bool leaves_alone(const struct step *s, const struct staged_object *o)
 
 /* Deleted objects count toward a quota. Their sizes are left to the commit. */
 static int64_t growth_of(const struct step *s,
-                         const Ringkeep__KeyringRow *k,
+                         uint32_t grace_days,
                          const struct staged_object *o,
                          size_t size)
 {
     const bool kept =
-        s->effect == DESTROYS && k->key_grace_days > 0 &&
+        s->effect == DESTROYS && grace_days > 0 &&
         (s->destroy.destroys == DESTROYS_OBJECT || s->destroy.destroys == DESTROYS_RECORD);
     if (s->effect == PURGES) {
         return -(int64_t)LIMIT_BLOB;
@@ -311,7 +312,8 @@ static enum err check_step(const struct request *r,
             TRY(check_guards(t, view));
             return e;
         }
-        *growth += growth_of(s, keyring, o, s->objects[i]->blob.len);
+        *growth += growth_of(s, deleted_grace_days(keyring, cluster_version(r->a->cluster)), o,
+                             s->objects[i]->blob.len);
     }
     const int64_t used = (int64_t)keyring->used + t->growth + *growth;
     if (keyring->has_quota && *growth > 0 && used > 0) {

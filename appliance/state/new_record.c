@@ -4,6 +4,7 @@
 
 #include "keyring/store/backups.h"
 #include "keyring/store/command.h"
+#include "proto/policy.h"
 #include "proto/version.h"
 
 #include <command.pb-c.h>
@@ -53,34 +54,29 @@ void new_record_put_password(uint32_t version, struct Ringkeep__KeyringPut *out)
 }
 
 /* Non-default values are always sent, so that an old cluster refuses instead of ignoring them. */
-#define POLICIES(number, version, out)                                                             \
-    do {                                                                                           \
-        (out)->has_max_fail = 1;                                                                   \
-        (out)->max_fail = core_max_fail(number);                                                   \
-        (out)->has_delay = 1;                                                                      \
-        (out)->delay = ((number)&CORE_DELAYS) != 0;                                                \
-        (out)->has_strict = 1;                                                                     \
-        (out)->strict = core_strict(number);                                                       \
-        (out)->max_stale = core_max_stale(number);                                                 \
-        (out)->has_max_stale = (out)->max_stale != 0;                                              \
-        (out)->grace_days = core_grace_days(number);                                               \
-        (out)->has_grace_days =                                                                    \
-            (version) >= COMMAND_WITH_SOFT_DELETED || (out)->grace_days != LIMIT_GRACE_DAYS;       \
-        (out)->key_grace_days = core_key_grace_days(number);                                       \
-        (out)->has_key_grace_days =                                                                \
-            (version) >= COMMAND_WITH_UNDELETE || (out)->key_grace_days != 0;                      \
-        (out)->count_uses = ((number)&CORE_COUNTS_USES) != 0;                                      \
-        (out)->has_count_uses = (version) >= COMMAND_WITH_SOFT_DELETED || (out)->count_uses;       \
-    } while (0)
-
 void new_record_put_policies(uint64_t number, uint32_t version, struct Ringkeep__KeyringPut *out)
 {
-    POLICIES(number, version, out);
+    out->has_max_fail = 1;
+    out->max_fail = core_max_fail(number);
+    out->has_delay = 1;
+    out->delay = (number & CORE_DELAYS) != 0;
+    out->has_strict = 1;
+    out->strict = core_strict(number);
+    out->max_stale = core_max_stale(number);
+    out->has_max_stale = out->max_stale != 0;
+    out->grace_days = core_grace_days(number);
+    out->has_grace_days =
+        version >= COMMAND_WITH_SOFT_DELETED || out->grace_days != LIMIT_GRACE_DAYS;
+    out->key_grace_days = core_key_grace_days(number);
+    out->has_key_grace_days = version >= COMMAND_WITH_UNDELETE || out->key_grace_days != 0;
+    out->count_uses = (number & CORE_COUNTS_USES) != 0;
+    out->has_count_uses = version >= COMMAND_WITH_SOFT_DELETED || out->count_uses;
 }
 
-void new_record_reset_policies(uint64_t number,
-                               uint32_t version,
-                               struct Ringkeep__KeyringReset *out)
+void new_record_put_no_grace(struct bytes changes,
+                             uint32_t version,
+                             struct Ringkeep__KeyringPut *out)
 {
-    POLICIES(number, version, out);
+    out->no_key_grace = version >= COMMAND_WITH_DEFAULT_GRACE && policy_changes_end_grace(changes);
+    out->has_no_key_grace = out->no_key_grace;
 }

@@ -28,8 +28,9 @@ void new_record_put_password(uint32_t version, struct Ringkeep__KeyringPut *out)
 /* Fill in the keyring policies that members enforce themselves. `number` is the core's (CORE_DELAYS
  * and so on). `version` is the cluster version, which may be too old for newer policies. */
 void new_record_put_policies(uint64_t number, uint32_t version, struct Ringkeep__KeyringPut *out);
-void new_record_reset_policies(uint64_t number,
-                               uint32_t version,
-                               struct Ringkeep__KeyringReset *out);
+/* Records that the requested policies turn the grace period of keys off, if they do. */
+void new_record_put_no_grace(struct bytes changes,
+                             uint32_t version,
+                             struct Ringkeep__KeyringPut *out);
 
 #endif

@@ -26,7 +26,7 @@ setup:
   createCluster: true # false: take over an existing or restored cluster; clients without a Secret get new keys
   waitSeconds: 600 # for a member to start; this and `resources` also apply to the rollout Job
   policies: [] # HSM policies, such as [so_reset=1]
-  keyGraceDays: null # days for which new keyrings keep a destroyed key, such as 7; null leaves the cluster's setting
+  keyGraceDays: null # days for which new keyrings keep a destroyed key; null leaves the cluster's setting, 7 at first
   resources:
     requests: {cpu: 50m, memory: 32Mi}
     limits: {memory: 128Mi}
@@ -80,7 +80,7 @@ gateway:
   # KMIP on port 5696, for `ringkeep app add NAME --kmip`. Add the password keyring-kmip first.
   kmip:
     enabled: false
-    keyring: kmip # created with a grace period and the policy readable_derived, unless `keyrings` lists it
+    keyring: kmip # created with the policy readable_derived, unless `keyrings` lists it
     address: "" # HOST:PORT for the applications' settings; by default, the Service's
   # Further sections of gateway.conf. For a [mount2], add `clients: {gateway: [NAME]}` and use /password/keyring-NAME.
   config: ""

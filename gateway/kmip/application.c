@@ -313,11 +313,6 @@ static enum err check_keyring(const struct application *a)
                       "new keyring",
                       label);
     }
-    if (policies.effective[POLICY_KEY_GRACE_DAYS] == 0) {
-        warn(a, json_sprintf("the keyring %s has no grace period, so a destroyed key is lost at "
-                             "once; set its policy key_grace_days",
-                             label));
-    }
     return ERR_OK;
 }
 

@@ -15,7 +15,8 @@ enum err apply_deleted_dispose(struct apply *a,
 {
     Ringkeep__DeletedObjectRow row = RINGKEEP__DELETED_OBJECT_ROW__INIT;
     Ringkeep__ObjectRow kept = *object;
-    if (k->key_grace_days == 0 || !m->has_destroys ||
+    const uint32_t days = deleted_grace_days(k, a->cluster->cluster_version);
+    if (days == 0 || !m->has_destroys ||
         (m->destroys != DESTROYS_OBJECT && m->destroys != DESTROYS_RECORD)) {
         apply_rollover_forget(a, k, wire_bytes(object->blob));
         TRY(apply_uses_forget(a, wire_bytes(k->keyring_id), object->handle));
@@ -32,7 +33,7 @@ enum err apply_deleted_dispose(struct apply *a,
     row.deleted_s = a->stamp;
     row.has_together = a->together != 0;
     row.together = a->together;
-    row.until_s = a->stamp + (uint64_t)DAY_S * k->key_grace_days;
+    row.until_s = a->stamp + (uint64_t)DAY_S * days;
     const struct rows_key key = rows_key_number(wire_bytes(k->keyring_id), k->next_handle++);
     k->has_deleted_count = 1;
     k->deleted_count++;

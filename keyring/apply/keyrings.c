@@ -57,6 +57,13 @@ static void set_max_stale(Ringkeep__KeyringRow *row, uint32_t hours)
         }                                                                                          \
     } while (0)
 
+/* A record's 0 does not tell whether anybody chose it, so only a request that says 0 counts. */
+static void set_no_key_grace(Ringkeep__KeyringRow *row, const Ringkeep__KeyringPut *put)
+{
+    row->no_key_grace = row->key_grace_days == 0 && (row->no_key_grace || put->no_key_grace);
+    row->has_no_key_grace = row->no_key_grace;
+}
+
 static bool is_key_id(protobuf_c_boolean has, ProtobufCBinaryData id)
 {
     return !has || id.len == ID_SIZE;
@@ -161,6 +168,7 @@ static enum err create(struct apply *a, const Ringkeep__KeyringPut *put)
         set_max_stale(&row, put->max_stale);
     }
     SET_POLICIES(&row, put);
+    set_no_key_grace(&row, put);
     row.has_kk_id = put->has_kk_id;
     row.kk_id = put->kk_id;
     row.order = cluster.next_order++;
@@ -235,6 +243,7 @@ static enum err change(struct apply *a,
         set_max_stale(&row, put->max_stale);
     }
     SET_POLICIES(&row, put);
+    set_no_key_grace(&row, put);
     if (put->has_kk_id) {
         row.has_kk_id = 1;
         row.kk_id = put->kk_id;

@@ -3,10 +3,18 @@
 #include "keyring/store/deleted.h"
 
 #include "command.pb-c.h"
+#include "proto/version.h"
 
 uint64_t deleted_and_live(const struct Ringkeep__KeyringRow *k)
 {
     return k->object_count + k->deleted_count;
+}
+
+uint32_t deleted_grace_days(const struct Ringkeep__KeyringRow *k, uint64_t cluster_version)
+{
+    const bool chosen = k->key_grace_days != 0 || k->no_key_grace;
+    return chosen || cluster_version < COMMAND_WITH_DEFAULT_GRACE ? k->key_grace_days
+                                                                  : LIMIT_GRACE_DAYS;
 }
 
 uint64_t deleted_order_of(const struct Ringkeep__ObjectRow *object)

@@ -10,6 +10,10 @@
 
 /* Counts the objects that the keyring's key seals: live and deleted ones. */
 uint64_t deleted_and_live(const struct Ringkeep__KeyringRow *k);
+/* The days for which the keyring keeps a destroyed object. The default is not stored, so it reaches
+ * every keyring at the moment when the version rises, and any that is restored or imported later.
+ */
+uint32_t deleted_grace_days(const struct Ringkeep__KeyringRow *k, uint64_t cluster_version);
 /* When the object was created or undeleted, by the keyring's counter. Compare this and not the
  * handle to learn what came first, because an undeleted object has its old handle. */
 uint64_t deleted_order_of(const struct Ringkeep__ObjectRow *object);

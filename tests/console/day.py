@@ -57,7 +57,7 @@ def partitions(page):
     same("an invalid size is reported beside its field", list(page.errors()), ["Size"])
     page.fill({"Size": "512K", "Version": "V1"})
     sh('ringkeep() { admin m1 "$@" --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)"; }; ' + page.texts("pre")[0])
-    has("the form warns of a partition without a grace period", page.finish({"Label": "shop"}), "without a grace period", "--keyring 'shop'")
+    page.finish({"Label": "shop"})
     same("form and command line create the same partition",
          [(row["size_bytes"], int(row["partition_version"])) for row in (cli("partition show tenant"), cli("partition show shop"))], [(512 << 10, 1)] * 2)
     page.act("Resize shop", {"Size": "1M", "Rate limit": "200", **CO})
@@ -159,14 +159,15 @@ def policies(page):
     page.form("Change keyrings")
     page.submit({"Value": "3000", "HSM SO password": password("so-m1")})
     has("a harmless policy change's preview says that it destroys nothing", page.text(), "destroys nothing")
+    page.fill({"Value": "3001"})
+    same("an edit discards the preview", page.texts("[type=submit]"), ["Preview"])
+    page.submit({"Value": "3000", "HSM SO password": password("so-m1")})
     page.finish()
     same("an HSM policy is set", rows("policy list", "number")[33]["value"], 3000)
     page.inspect("full-policies")
     page.form("Change non_fips")
     page.submit({"Value": "off", "HSM SO password": password("so-m1")})
-    has("a destructive policy change's preview names the loss", page.text(), "zeroizes the core of m1", "2 other members", "Type “m1”")
-    page.fill({"Value": "on"})
-    same("an edit discards the preview", page.texts("[type=submit]"), ["Preview"])
+    has("a destructive HSM policy change is refused", page.text(), "First remove m1 from its cluster")
     sh('admin m1 policy set --policy "33=$1" --so-pin-file "$(pin so-m1)"', limit)
     objects = rows("keyring list", "label")["payments"]["objects"]
     page.go("keyring-policies/payments")
@@ -176,12 +177,9 @@ def policies(page):
     page.finish(confirm("payments"))
     page.form("Change private_wrap")
     page.submit({"Value": "on", "KRSO password": SECRET})
-    has("a keyring policy's preview counts the objects", page.text(), f"({objects} objects)")
-    check("a policy preview destroys no object", rows("keyring list", "label")["payments"]["objects"] == objects > 0)
+    has("a destructive keyring policy change is refused", page.text(), "needs an empty keyring")
     page.inspect("form-policy")
-    page.finish(confirm("payments"))
-    same("a confirmed destructive policy change destroys the objects",
-         (rows("policy list payments", "number")[1]["value"], rows("keyring list", "label")["payments"]["objects"]), (1, 0))
+    check("the keyring keeps its objects", rows("keyring list", "label")["payments"]["objects"] == objects > 0)
 
 
 def revoke(page):

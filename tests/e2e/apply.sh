@@ -42,8 +42,8 @@ t "another cluster's label is refused" refused_text 2 "belongs to the cluster 'p
 strict='/^pin_file/a policy = strict = 1'
 t "a keyring policy is changed" runs 'policy set' edited "$strict"
 t "the policy is changed only once" runs '' edited "$strict"
-t "a destructive keyring policy is refused" refused_text 1 'cannot change policy .* destroys keys' edited '/^pin_file/a policy = 1=1'
-t "a destructive HSM policy is refused" refused_text 1 'destroys keys' edited '/^label/a policy = so_reset=1'
+t "a destructive keyring policy is refused" refused_text 1 'cannot change policy .* no destructive change' edited '/^pin_file/a policy = 1=1'
+t "a destructive HSM policy is refused" refused_text 1 'no destructive change' edited '/^label/a policy = so_reset=1'
 openssl genpkey -algorithm ec -pkeyopt ec_paramgen_curve:P-256 | openssl pkey -pubout >"$DIR/web.pem"
 web='s/demo-client/web/; s/^directory.*/public_key = web.pem/; s/ demo/ web/; s/^pin_file/initial_&/'
 t "a client is registered by its public key" runs 'client register,keyring create,keyring assign' edited "$web"

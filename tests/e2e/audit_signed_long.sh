@@ -10,7 +10,7 @@
 t "three members are up" up
 cd "$DIR" && mkdir -p pki/newcerts || exit 1
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf PKCS11_MODULE_PATH=$BUILD/libringkeep-pkcs11.so
-t "the keyring allows raw RSA" krso --policy raw_rsa=1 --confirm "$(krso --policy raw_rsa=1 --dry-run --json | json 'd["word"]')"
+t "the keyring allows raw RSA" krso --policy raw_rsa=1
 t "the emptied keyring gets a password" user keyring password demo --new-pin-file "$(pin co)"
 cp "$(pin co)" "$(pin demo)"
 

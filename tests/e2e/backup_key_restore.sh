@@ -5,6 +5,7 @@
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 MEMBERS=1 t "a cluster of one is up" up
+t "its destructions are final" krso --policy key_grace_days=0
 shares=$DIR/secrets/shares
 file=$DIR/one.rkbackup
 co=(--co-pin-file "$(pin co)")

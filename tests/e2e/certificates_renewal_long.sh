@@ -209,14 +209,9 @@ t "the root is renewed from the root" changes "$USUAL" plain/root2.crt issue pla
 t "the renewed root replaces only the root" stores result.crt by-rsa.crt by-ec.crt
 t "the old leaf chains to the other root" openssl verify -trusted ec.crt -untrusted by-ec.crt -untrusted plain/sub.crt plain/leaf.crt
 
-# -- policies; allowing SHA-1 destroys the keys --
+# -- policies --
 policy() { client policy set --keyring demo --pin-file "$(pin demo)" --policy "$@"; }
-t "SHA-1 is allowed" policy sha1_sign=1 --confirm "$(policy sha1_sign=1 --dry-run --json | json 'd["word"]')"
-new_password() {
-    (umask 077 && echo another-password-1 >new.pin) && client keyring password demo --pin-file "$(pin demo)" --new-pin-file new.pin && cp new.pin "$(pin demo)"
-}
-t "the password is changed" new_password
-t "a new root is made" root rsa rsa:2048
+t "SHA-1 is allowed" policy sha1_sign=1
 t "SHA-1 is then kept, with a warning" shows 'many verifiers accept only' listed authorityKeyIdentifier -md sha1
 t "FIPS mode is turned on" policy non_fips=0
 t "it shortens a long salt" shows ' -> rsassaPss .*0x30' listed "$SIGNER" "${PSS[@]}" -sigopt rsa_pss_saltlen:64

@@ -85,9 +85,7 @@ BUILD=$DIR/bin FILL=$with_kit t "a drill proves it" fixes drill
 BUILD=$DIR/bin FILL=$with_kit t "a new password outdates the drill" breaks drill "update the recovery kit" new_po_password
 
 # -- clients --
-t "the cluster asks for a grace period" admin m1 cluster key-grace 7 --co-pin-file "$(pin co)"
-t "an older keyring's first key has no grace period" on_client client \
-    breaks key-grace "in the keyring demo" make_key first -- --pin-file "$(pin demo)"
+t "a keyring gets a key" make_key first
 add() { po m1 app add "$1" --keyring demo --role krco --officer-file "$(pin demo)"; }
 t "only gateways are officers" eval 'add gateway-a && add gateway-b && po m1 app remove demo-client'
 remove_officer() { po m1 app remove batch; }

@@ -86,15 +86,6 @@ t "it has removed no class" refused_text 0 "keymanage.*usage" admin m3 audit sta
 FILL=s/NAME/alice/ t "the first fix creates an account" paste_fix accounts "${as_po[@]}"
 t "the second gives it a credential" fixes accounts "${as_po[@]}"
 t "a keyring gets a key" make_key first
-t "its lack of a grace period is accepted by default" result_is key-grace accepted
-t "the cluster asks for one" admin m1 cluster key-grace 7 --co-pin-file "$(pin co)"
-paste_on_client() {
-    local line
-    line=$(admin m1 status --production | sed -n 's/^ *run on a client of that keyring: //p')
-    [ -n "$line" ] && RINGKEEP_CONF=$DIR/client/ringkeep.conf PATH=$BUILD:$PATH bash -c "$line --pin-file '$(pin demo)'"
-}
-t "the fix is printed for a client, and works there" paste_on_client
-t "it gives the keyring a grace period" wait_ok 10 "the check key-grace" result_is key-grace passed
 officer=$(admin m1 --json client list | json 'd["rows"][0]["name"]')
 FILL="s/NAME/web/; s|FILE|$(pin demo)|" t "the fix adds a Crypto User" paste_fix app-roles "${as_po[@]}"
 t "the officer's client is removed" po m1 app remove "$officer"

@@ -144,7 +144,7 @@ cases <<'EOF'
 1|has certificates, but no key|key import demo $DIR/client/client.crt --pin-file $(pin demo)
 1|has no certificate|cert import demo $DIR/key.pem --pin-file $(pin demo)
 1|cannot set HSM policy 57 .host_time. to 0: |policy set --policy 57=0 --so-pin-file $(pin so-m1)
-1|this change destroys keys: review it with --dry-run|policy set --policy 15=1 --so-pin-file $(pin so-m1)
+1|first remove this member from its cluster|policy set --policy 15=1 --so-pin-file $(pin so-m1)
 4|attempts left for this role.*then its logins are delayed|key list demo --pin-file $DIR/new.pin
 0|is ready .* give the client a keyring|client register fifth --out $DIR/fifth --po-pin-file $(pin po)
 1|the new password must differ|po password --po-pin-file $(pin po) --new-pin-file $(pin po)

@@ -35,7 +35,7 @@ t "a dry run names the members" refused_text 0 'm3: would change' set_all m1 key
 t "one command sets the policies" set_all m1 keyrings=50,audit_full=2
 for m in m1 m2 m3; do t "$m has them" policy_is $m audit_full 2; done
 t "the other core records the change" refused_text 0 'command: policy set","result":"OK"' admin m3 audit search member=m3 policy
-t "a destructive change is refused" refused_text 1 'would erase the core of' set_all m1 non_fips=0
+t "a destructive change is refused" refused_text 1 'the change is destructive at' set_all m1 non_fips=0
 t "it cannot be confirmed" refused_text 2 'sets HSM policies with a password' set_all m1 non_fips=0 --confirm 00000000
 
 # -- the Auditor --

@@ -285,9 +285,8 @@ def keys():
     refused(act("list", ticket=login["ticket"][:-32] + "0" * 32), 409, "refused", "a forged ticket is refused")
     refused(act("list", ticket=""), 403, "log in", "a missing ticket is refused")
     login = root.log_in("demo", password("demo"), "krso")
-    preview = act("policy", policy=1, value=1, dry_run=True)
-    check(preview.get("destroys") and preview["objects"] > 0 and not preview["changed"], "a policy's preview counts what it destroys", preview)
-    check(act("policy", policy=1, value=1).get("error") == "CONFIRM", "a destructive policy change needs confirmation")
+    for dry_run in {"dry_run": True}, {}:
+        check(act("policy", policy=1, value=1, **dry_run).get("error") == "POLICY", "a policy change that would erase keys is refused")
     cli("keyring", "create", "fresh", "--co-pin-file", DIR / "secrets/co.pin", "--password-pin-file", DEMO[1])
     cli("keyring", "assign", "fresh", "console-m1", *PO)
     logins = root.seal("password", 6, 2, password("co"), b"a new password", root.ask("/console/keys?keyring=fresh"))

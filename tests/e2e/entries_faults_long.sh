@@ -102,8 +102,7 @@ else
 fi
 
 wraps() {
-    krso --policy private_wrap=1 --confirm "$(krso --policy private_wrap=1 --dry-run --json | jq -r .word)" &&
-        client keyring password demo --pin-file "$(pin demo)" --new-pin-file first && cp first "$(pin demo)" || return
+    renew_demo private_wrap=1 || return
     ring key create --type aes:256 --usage wrap --label kek && ring key create --type ec:P-256 --extractable --label original &&
         ring key wrap original --with kek --out wrapped
 }

@@ -13,6 +13,7 @@
 cd "$DIR" || exit 1
 demo=(--pin-file "$(pin demo)") po=(--po-pin-file "$(pin po)")
 MEMBERS=1 t "a member is up" up
+t "its keyring has no grace period" krso --policy key_grace_days=0
 used_key() { make_key "$1" && sign_by "$1"; }
 t "keys are created, and some are used" eval 'make_key idle && used_key root && used_key job'
 
@@ -42,7 +43,7 @@ t "the key can still be undeleted" eval 'keys undelete orders && sign_by orders'
 
 # -- a key that moves into a blob, here below /tmp --
 moving() { KEYRING=blobs "$@"; }
-t "a key that can be extracted is used" eval 'new_keyring blobs private_masking=1 && moving keys create --label k && moving sign_by k'
+t "a key that can be extracted is used" eval 'new_keyring blobs private_masking=1 key_grace_days=0 && moving keys create --label k && moving sign_by k'
 t "a copy in a blob asks nothing" prints_no warning unasked demo key extract blobs k --out copy.blob
 t "its destruction asks" refused_text 1 'only copy, and will be (below /tmp|in memory).*used recently.*name of the key \(k\)' \
     one_line person demo no key extract blobs k --out k.blob --destroy
@@ -60,7 +61,7 @@ t "a secret key is created" moving keys create --label s --type aes:256
 t "its policy is checked first" foreseen 1 'policy 7 .secret_masking' moving keys extract s --out s.blob --destroy
 t "a private key's policy is checked first" foreseen 1 'policy 3 .private_masking' keys extract orders --out s.blob --destroy
 t "a rollover needs one of those policies" foreseen 1 'policy 3 .private_masking' owner keyring rollover start demo
-t "a keyring has not extracted yet" eval 'new_keyring fresh secret_masking=1 && owner key create fresh --label s --type aes:256'
+t "a keyring has not extracted yet" eval 'new_keyring fresh secret_masking=1 key_grace_days=0 && owner key create fresh --label s --type aes:256'
 t "a dry run of its first extraction succeeds" owner key extract fresh s --out s.blob --dry-run
 t "it creates no masking key" refused_text 0 'masking key: none' owner keyring rollover status fresh
 t "it leaves no file" test ! -e s.blob

@@ -15,6 +15,7 @@
 cd "$DIR" || exit 1
 po=(--po-pin-file "$(pin po)") co=(--co-pin-file "$(pin co)")
 t "three members are up" up
+t "the keyring has no grace period" krso --policy key_grace_days=0
 
 # -- KMIP --
 t "a gateway starts" both_up gateway $((8200 + BASE))

@@ -35,7 +35,7 @@ openssl genpkey -algorithm ED25519 -out ca.key
 openssl rand -hex 32 >secret.hex
 ssh-keygen -qt ed25519 -N '' -f user
 printf '#!/bin/sh\ncat "%s"\n' "$(pin demo)" >ask && chmod +x ask
-allow_wrapping() { # a destructive change requires a new password
+allow_wrapping() { # as scripts for 1.0.0 do it; a destructive change requires a new password
     krso --policy private_wrap=1 --confirm "$(krso --policy private_wrap=1 --dry-run --json | json 'd["word"]')" &&
         client keyring password demo --pin-file "$(pin demo)" --new-pin-file "$(pin co)" && cp "$(pin co)" "$(pin demo)"
 }

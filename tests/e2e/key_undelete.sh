@@ -9,10 +9,6 @@
 . "$here/tests/lib/undelete.sh"
 MEMBERS=1 t "a cluster is up" up
 cd "$DIR" || exit
-t "a key is generated" make_key final
-t "by default, a destruction prints no advice" is "$(key destroy final 2>&1 | grep -c '^ok$\|undelete')" 1
-t "by default, a destruction is final" refused_text 5 key_grace_days key undelete final
-t "the keyring gets a grace period" grant_grace
 t "a key is imported with its certificate" import_with_certificate tls
 contents >before
 id=$(key list --json | jq -r '.rows[] | select(.class | test("private")) | .object')
@@ -37,14 +33,16 @@ t "the key has only its renewed certificate" contents_are before
 t "the replaced one returns by its id, with a warning" refused_text 0 'may use either' key undelete "$(deleted .object)"
 t "nothing remains deleted" deleted_are
 
-# -- the cluster's setting; key_grace_long.sh has the other ways to set it and to create a keyring --
+# -- other periods; key_grace_long.sh has the other ways to set them and to create a keyring --
+t "the KRSO turns the grace period off" krso --policy key_grace_days=0
+t "another policy changes" krso --policy ticket_hours=24
+t "a key is generated" make_key final
+t "its destruction prints no advice" is "$(key destroy final 2>&1 | grep -c '^ok$\|undelete')" 1
+t "that destruction is final" refused_text 5 key_grace_days key undelete final
 set_grace() { admin m1 cluster key-grace "$1" --co-pin-file "$(pin "${2:-co}")"; }
-t "a keyring without a grace period is created with a warning" refused_text 0 'without a grace period' new_keyring bare
 odd="it's \$(touch x)"
 pasted() { (ringkeep() { as_user "$@"; } && eval "$1") && [ ! -e x ]; } # LINE
-create_odd() { new_keyring "$odd" >said 2>&1 && cat said; }
-t "a keyring with shell syntax in its label is created" create_odd
-t "the advised command works when pasted, and runs nothing else" pasted "$(sed -n 's/.*the KRSO runs: \(.*\); for later.*/\1/p' said)"
+t "a keyring with shell syntax in its label is created" new_keyring "$odd"
 t "that keyring gets a key with such a name" as_user key create "$odd" --label "$odd"
 rotate_disabled() { as_user key config "$odd" "$odd" --state disabled && as_user key rotate "$odd" "$odd" 2>said; }
 t "the key is disabled and rotated" rotate_disabled
@@ -70,14 +68,8 @@ t "the advice to undelete it can be pasted" follow in_odd destroy "$odd 2"
 t "the setting needs the CO" refused 4 set_grace 5 po
 t "it takes only days" refused_text 2 'give the grace period as a number of days' set_grace 91
 t "the CO sets it" set_grace 5
-t "the next keyring causes no warning" prints_no grace new_keyring kept
+t "another keyring is created" new_keyring kept
 in_kept() { as_user key create kept --label k && as_user key destroy kept k; }
 t "it keeps a destroyed key that long" refused_text 0 'within 5 days' in_kept
 t "the key is undeleted there" as_user key undelete kept k
-grace_problem() { admin m1 --json status --production | jq -r '.rows[] | select(.check == "key-grace") | .result + " " + .problem'; }
-t "an empty keyring is no finding" refused_text 0 '^passed' grace_problem
-t "the earlier keyring gets a key" as_user key create bare --label k
-t "the checklist names only that keyring" refused_text 0 '^finding .*in the keyring bare:' grace_problem
-t "the CO removes the setting" set_grace 0
-t "the keyring is still listed, but does not change the exit code" refused_text 0 '^accepted .*in the keyring bare:' grace_problem
 e2e_finish

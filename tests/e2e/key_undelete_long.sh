@@ -165,7 +165,7 @@ t "that key is destroyed through the group" key destroy single
 t "one member undeletes it" as_user key undelete west single
 t "a synchronization keeps it, despite its older handle" refused_text 8 'brought back' as_user hagroup synchronize group
 
-# -- quotas and destructive policies --------------------------------------------------------------
+# -- quotas --
 R=small
 t "a partition is created" admin m1 partition create small --size 4K --co-pin-file "$(pin co)" --password-pin-file first
 t "it is assigned" po m1 keyring assign small demo-client
@@ -180,13 +180,6 @@ t "a deleted key returns to a full partition" key undelete k10
 for k in k10 k11; do t "key $k is destroyed" key destroy $k; done
 t "one key is purged" key purge k10
 t "that frees its space" key create --type aes:256 --label k99
-R=west
-t "a key is generated" key create --label weakened
-t "that key is destroyed" key destroy weakened
-loosen() { as_user --json policy set --keyring west --policy raw_rsa --value 1 "$@"; }
-t "a destructive policy change is confirmed" loosen --confirm "$(loosen --dry-run | jq -r .word)"
-t "the password is set again" client keyring password west --pin-file "$(pin demo)" --new-pin-file first
-t "the change has purged the key" refused_text 0 'no deleted keys' client key deleted west --pin-file first
 
 # -- password change, rollover and backup ---------------------------------------------------------
 R=lone

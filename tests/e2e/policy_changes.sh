@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Tests HSM and keyring policies: listing, setting, refusals and dry runs. Checks on every member what a destructive
-# change removes.
+# Tests HSM and keyring policies: listing, setting, refusals and dry runs. No change erases a key.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/program.sh
 . "$here/tests/lib/program.sh"
+# shellcheck source=tests/lib/blobs.sh
+. "$here/tests/lib/blobs.sh"
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf
 t "a cluster of three is up" up
 
@@ -31,9 +32,7 @@ t "an unsupported HSM policy is refused" refused_text 1 "not supported" so m1 --
 t "an out-of-range policy value is refused with the valid range" refused_text 1 "1..35000" so m1 --policy 33=0
 t "an unknown policy is refused" refused_text 2 "is not a policy" so m1 --policy noise=1
 t "policy set refuses a wrong HSM SO password" refused 4 admin m1 policy set --so-pin-file "$(pin po)" --policy 33=5
-dry_says() { so m3 --policy 15=1 --dry-run | tee /dev/stderr | grep -q "2 other members respond and hold the SMK"; }
-t "the dry run of a destructive change counts the other members that hold the SMK" dry_says
-t "a destructive HSM policy change requires a confirmation code" refused_text 1 "dry-run" so m3 --policy 15=1
+t "a member refuses a destructive HSM policy change" refused_text 1 "first remove this member" so m3 --policy 15=1 --confirm 00000000
 t "the refused change leaves the policy unchanged" is "$(value_of value 15 admin m3 policy list)" 0
 
 # -- keyring policies --
@@ -49,27 +48,33 @@ t "policy 28 also applies to an application that was already logged in" asked cr
 t "the application still signs with key management disabled" asked sign '^ok '
 t "an unsupported policy is refused" refused_text 1 "not supported" krso --policy 16=1
 t "a keyring policy cannot be more permissive than the core allows" refused_text 1 "always 0" krso --policy 34=1
-word=$(krso --policy 28=1 --dry-run --json | json "d['word']")
-preview_counts_objects() { krso --policy 28=1 --dry-run | tee /dev/stderr | grep -qE 'all keys and objects of the keyring .currently [1-9]'; }
-t "a dry run counts the objects that the change would destroy" preview_counts_objects
-t "a destructive keyring policy change requires a confirmation code" refused_text 1 "dry-run" krso --policy 28=1
-t "a wrong confirmation code is refused" refused 1 krso --policy 28=1 --confirm 00000000
-listed() { client --json key list demo --pin-file "$(pin demo)" | json "len(d.get('rows', []))"; }
-still_there() { [ "$(listed)" -ge 2 ]; }
-t "the refused changes destroyed no keys" still_there
-t "the destructive change succeeds with its confirmation code" krso --policy 28=1 --confirm "$word"
-t "the password must be changed after a destructive change" refused_text 4 "changed first" make_key after
+not_empty() { refused_text 1 "needs an empty keyring" krso --policy 28=1 "$@"; }
+t "a dry run refuses a change that would erase keys" not_empty --dry-run
+t "no code confirms it" not_empty --confirm 00000000
+t "SHA-1 is allowed at any time" krso --policy sha1_sign=1
+t "the key and the application's login have survived" asked sign '^ok '
+
+in_spare() { client "$1" "$2" spare "${@:3}" --pin-file "$(pin demo)"; }
+loosen() { client policy set --keyring spare --pin-file "$(pin demo)" --policy raw_rsa=1 "$@"; }
+t "another keyring has only a deleted key" eval 'new_keyring spare secret_masking=1 && in_spare key create --label k && in_spare key destroy k'
+t "that key blocks a destructive change" refused_text 1 "without deleted keys" loosen
+t "the key is purged" in_spare key purge k
+is_empty_at() { is "$(admin "$1" --json objects spare | json "len(d.get('rows', []))")" 0; }
+t "the store of m1 has no objects of the keyring" wait_ok 5 "m1 to see it" is_empty_at m1
+t "the empty keyring takes the change, and ignores a code" refused_text 0 "removes the LCO and CU" loosen --confirm 3fa9c1d2
+t "the password must be changed after a destructive change" refused_text 4 "changed first" in_spare key create --label k
 new_pin demo-next.pin
-t "the keyring's password is changed" client keyring password demo --pin-file "$(pin demo)" --new-pin-file "$(pin demo-next)"
-cp "$(pin demo-next)" "$(pin demo)"
-t "the destructive change destroyed all keys" is "$(listed)" 0
-for m in m1 m2 m3; do t "the store of $m has no objects of the keyring" is "$(admin "$m" --json objects demo | json "len(d.get('rows', []))")" 0; done
-t "a new key is made" make_key after
+t "the keyring's password is changed" in_spare keyring password --new-pin-file "$(pin demo-next)"
+officer=(--pin-file "$(pin demo-next)")
+into_blob() { client key create spare --type aes:256 --label s "${officer[@]}" && client key extract spare s --out "$DIR/s.blob" "${officer[@]}" &&
+    client key destroy spare s "${officer[@]}" && client key purge spare s "${officer[@]}"; }
+t "its only key moves into a blob" into_blob
+t "that key blocks a destructive change too" refused_text 1 "blobs would be lost" client policy set --keyring spare --policy digest_key=1 "${officer[@]}"
 t "digests agree" digests_agree
 
 # -- templates -------------------------------------------------------------------------
 t "the policies are exported" client policy export "$DIR/policies" --keyring demo
-has_line() { grep -qE '^28 = 1  # key_management$' "$DIR/policies"; }
+has_line() { grep -qE '^28 = 0  # key_management$' "$DIR/policies"; }
 t "the exported template names the policies" has_line
 edit() { sed -i "/^\[keyring\]/,\$ { $1 }" "$DIR/policies"; }
 edit 's/^20 = .*/20 = 4/; s/^16 = .*/16 = 1/; s/^25 = .*/25 = 7/'
@@ -79,11 +84,9 @@ edit 's/^16 = .*/16 = 0/; s/^25 = .*/25 = 12/'
 t "a keyring is created from the corrected template" create m1 third --policy-template "$DIR/policies"
 t "the new keyring has the template's values" is "$(value_of value 25 admin m1 policy list third)" 12
 
-# -- a change that zeroizes a core --
-word=$(so m3 --policy 15=1 --dry-run --json | json "d['word']")
-t "a destructive HSM policy change succeeds with its confirmation code" so m3 --policy 15=1 --confirm "$word"
-uninitialised() { is "$(admin m3 --json status | json "d['state']")" uninitialised; }
-t "the destructive change leaves the core uninitialized" wait_ok 10 "m3 uninitialised" uninitialised
-t "the zeroized core keeps the new policy value" is "$(value_of value 15 admin m3 policy list)" 1
-t "the other members still generate keys" make_key last
+# -- a destructive HSM policy change --
+t "m3 is removed" admin m1 member remove m3 --po-pin-file "$(pin po)"
+t "its core erases the SMK" wait_ok 30 "m3 to leave" member_is m3 initialised
+t "it then takes the change" so m3 --policy 15=1
+t "it has the new value" is "$(value_of value 15 admin m3 policy list)" 1
 e2e_finish

@@ -108,12 +108,8 @@ twice() { make ml-kem:512 kem && refused_text 2 'names several keys' key encapsu
 t "encapsulate and cert sign refuse an ambiguous key label" twice
 t "the module passes the PKCS#11 3.2 post-quantum conformance checks" env RINGKEEP_CONF="$DIR/client/ringkeep.conf" "$BUILD/tests/conformance/conformance" "$BUILD/libringkeep-pkcs11.so" demo "$(pin demo)" pqc
 
-# -- unwrapped keys; the policy change empties the keyring --
-allow_wrapping() {
-    krso --policy private_wrap=1 --confirm "$(krso --policy private_wrap=1 --dry-run --json | jq -r .word)" && echo the-next-password >next &&
-        client keyring password demo --pin-file "$(pin demo)" --new-pin-file next && cp next "$(pin demo)" &&
-        key create --type aes:256 --usage wrap --label kek
-}
+# -- unwrapped keys --
+allow_wrapping() { renew_demo private_wrap=1 && key create --type aes:256 --usage wrap --label kek; }
 t "private keys may be wrapped" allow_wrapping
 unwraps() { # TYPE LABEL
     key create --type "$1" --label original --extractable && public original && key wrap original --with kek --out wrapped &&

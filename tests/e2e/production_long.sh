@@ -176,7 +176,7 @@ for n in 1 2 3; do
 ringkeep cluster pair ${secrets[*]}
 ringkeep member delete m$n ${secrets[*]}
 ringkeep member invite ${secrets[*]}
-$(block host= --key-grace-days | grep 'setup m2' | sed "s/m2/m$n/; s/$SERVICE_NET.2/$SERVICE_NET.$n/g")
+$(block host= 'setup m2' | grep 'setup m2' | sed "s/m2/m$n/; s/$SERVICE_NET.2/$SERVICE_NET.$n/g")
 END
     [ "$n" != 1 ] || type_on m1 <<<"ringkeep-gateway setup --kit /media/kit --restore --tokens keep"
     [ "$n" != 2 ] || type_on "$survivor" <<<"ringkeep-gateway setup --kit /media/kit --restore --tokens keep --ssh $SERVICE_NET.2"

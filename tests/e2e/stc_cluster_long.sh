@@ -69,7 +69,7 @@ fi
 
 t "policy 37 refuses a client that lacks STC" refused_text 1 'policy 37|ACTION_PROHIBITED|0x1b' foreign env RINGKEEP_DEBUG=1 \
     RINGKEEP_CONF="$DIR/client/ringkeep.conf" pkcs11-tool --module "$BUILD/libringkeep-pkcs11.so" --login --pin "$(cat "$(pin demo)")" -O
-t "turning policy 37 off is destructive" refused_text 0 'destr' secure policy set --keyring demo --policy 37=0 --dry-run
+t "turning policy 37 off is destructive" refused_text 1 'needs an empty keyring' secure policy set --keyring demo --policy 37=0 --dry-run
 
 application secure failover
 t "an STC application logs in and signs" gives OK key sign

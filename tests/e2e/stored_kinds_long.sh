@@ -49,7 +49,7 @@ cd "$DIR" && umask 077 && mkdir vault || exit
 as_co=(--co-pin-file "$(pin co)")
 delete_keyring() { admin m1 keyring delete demo destroy "${as_co[@]}"; }
 t "the default keyring is deleted to free its label" delete_keyring
-for k in demo cloned used archived inserted mirror single; do t "keyring $k joins a domain" domain_keyring $k; done
+for k in demo cloned used archived inserted mirror single; do t "keyring $k joins a domain" domain_keyring $k key_grace_days=0; done
 t "keyrings demo and mirror form an HA group" as_user hagroup create group demo mirror
 t "a gateway is up" both_up gateway $((BASE + 1797))
 for kind in "${kinds[@]}"; do t "$kind is created" "make_$kind"; done

@@ -97,7 +97,7 @@ t "it keeps a command in one piece" on_screen " ringkeep --socket '[^']+' keyrin
 t "the keyring with the long label is assigned" admin m1 keyring assign "${long:0:32}" demo-client "${po[@]}"
 t "keyring list fits" fits keyring list
 t "it shows clients and the time to undelete keys" on_screen "^${long:0:32} +0 +demo-client +for 9 days "
-t "it shows a keyring without either" on_screen '^k-2 +0 +none +no '
+t "it shows a keyring with the defaults" on_screen '^k-2 +0 +none +for 7 days '
 t "--verbose shows the internals" shows '^LABEL +KEYRING ID +OBJECTS +VERSION +EPOCH' keyring list --verbose
 t "app list fits" fits app list
 t "it has a row for each keyring" is "$(on_screen "^demo-client +(demo|${long:0:32}) +[-a-z]+ +$day$" | wc -l)" 2

@@ -76,6 +76,13 @@ has_pinned_recovery_key() { has_pinned fefefefefefefefe; } # the prefix of a rec
 pin() { printf '%s/secrets/%s.pin' "$DIR" "$1"; }
 init_core() { wait_ok 20 "the core of $1" member_is "$1" uninitialised && admin "$1" init "$1" --so-pin-file "$(pin "so-$1")"; }
 krso() { client policy set --keyring demo --pin-file "$(pin demo)" "$@"; }
+renew_demo() { # renew_demo POLICY=VALUE: an empty keyring with that policy takes the label demo
+    local co=(--co-pin-file "$(pin co)")
+    admin m1 keyring delete demo delete "${co[@]}" &&
+        admin m1 keyring create demo --policy "$1" "${co[@]}" --password-pin-file "$(pin co)" &&
+        admin m1 keyring assign demo demo-client --po-pin-file "$(pin po)" &&
+        client keyring password demo --pin-file "$(pin co)" --new-pin-file "$(pin demo)"
+}
 make_key() { client key create demo --type ec:P-256 --label "$1" --pin-file "$(pin demo)"; }
 json() { python3 -Sc 'import json,sys; d=json.load(sys.stdin); print(eval(sys.argv[1]))' "$1"; }
 is() { [ "$1" = "$2" ] || { echo "'$1', not '$2'"; return 1; }; }

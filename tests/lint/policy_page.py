@@ -15,7 +15,7 @@ PAGE = "docs/reference/policies.md"
 BLOCK = re.compile(r"(<!-- generated: (HSM|KEYRING) (settable|fixed) -->\n).*?(<!-- end -->)", re.S)
 DESTRUCTIVE = {"NEVER": "no", "UP": "raising", "DOWN": "lowering", "BOTH": "both"}
 # Defaults that policy_first() in proto/policy.c overrides. The test policy_coverage compares the page with that function.
-DEFAULTS = {("KEYRING", "DELAY_LOCKOUT"): 1}
+DEFAULTS = {("KEYRING", "DELAY_LOCKOUT"): 1, ("KEYRING", "KEY_GRACE_DAYS"): 7}
 
 Policy = namedtuple("Policy", "scope number name default minimum maximum looser destructive text")
 

@@ -8,8 +8,6 @@
 #include "client/cli/key/generate.h"
 #include "client/ringkeep.h"
 #include "proto/key/template.h"
-#include "proto/key_grace.h"
-#include "proto/version.h"
 
 static enum err survey(struct app *app)
 {
@@ -170,26 +168,6 @@ static enum err take_steps(struct app *app, bool planning)
     return set_role(app);
 }
 
-/* On a new keyring, a destroyed key can be undeleted, unless the user's policies say otherwise. The
- * member adds the cluster's own grace period, if there is one. */
-static enum err add_grace(struct app *app)
-{
-    struct policy_changes *c = &app->keyring.policies.values;
-    if (json_integer_value(json_object_get(app->apply.status[0], "cluster_version")) <
-        GRACE_SINCE) {
-        return ERR_OK;
-    }
-    if (json_integer_value(json_object_get(app->apply.status[0], "key_grace_days")) != 0) {
-        return ERR_OK;
-    }
-    for (unsigned i = 0; i < c->count; i++) {
-        if (c->row[i].number == POLICY_KEY_GRACE_DAYS) {
-            return ERR_OK;
-        }
-    }
-    return policy_change_add(c, POLICY_KEY_GRACE_DAYS, KEY_GRACE_USUAL_DAYS);
-}
-
 static enum err leave_alone(struct app *app)
 {
     if (app->apply.planned > 0 || !app->has_role_line || app->s->options.kubernetes != NULL) {
@@ -212,9 +190,6 @@ enum err app_converge(struct apply *a)
     bool has_key = false;
     TRY(survey(app));
     TRY(read_roles(app, &roles));
-    if (roles == NULL) {
-        TRY(add_grace(app));
-    }
     TRY(app_passwords_find(app, roles));
     TRY(take_steps(app, true));
     if (app->handed_over) {

@@ -42,7 +42,6 @@ struct declaration {
     const char *secrets, *so_pin_file, *po_pin_file, *co_pin_file, *domain_pin_file;
     struct declared_policies policies;
     const char *key_grace_days;
-    bool for_development; /* its keys are disposable, so they need no grace period */
     const char *backup_every_hours, *backup_keep;
     struct declared_member *members; /* at least one */
     struct declared_keyring *keyrings;

@@ -220,7 +220,6 @@ static enum err set_up_cluster(struct dev *d)
     const struct declaration wanted = {
         .label = DEV_NAME,
         .secrets = DEV_SECRETS,
-        .for_development = true,
         .members = &member,
         .member_count = 1,
         .keyrings = &keyring,

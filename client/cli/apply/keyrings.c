@@ -5,7 +5,6 @@
 #include "base/shell_word.h"
 #include "client/cli/apply/step.h"
 #include "client/cli/command/operations.h"
-#include "proto/key_grace.h"
 #include "proto/version.h"
 
 #define REPORT_MS 3000u /* members report their applied index once a second */
@@ -91,30 +90,35 @@ static enum err send_creation(struct step *x)
     return admin_command_ask(&x->cli, &ask, &r);
 }
 
-/* The cluster's grace period for new keyrings, once apply_key_grace has taken its step. */
-static unsigned cluster_grace_days(const struct apply *a)
+/* Unless it is held, the version of a new or just upgraded cluster rises by itself. Returns
+ * ERR_RELEASE if it is still too low for a grace period. */
+static enum err await_grace(struct apply *a, json_t **status)
 {
-    if (a->d->key_grace_days != NULL) {
-        return (unsigned)decimal_or(a->d->key_grace_days, LIMIT_GRACE_DAYS_MAX, 0);
+    uint64_t since_ms = 0;
+    while (json_integer_value(json_object_get(*status, "cluster_version")) <
+           COMMAND_WITH_KEY_GRACE) {
+        REQUIRE(!step_is(*status, "version_held", "yes"), ERR_RELEASE);
+        if (a->planning) {
+            return ERR_OK;
+        }
+        REQUIRE(step_pause(&since_ms, a->wait_ms), ERR_RELEASE);
+        TRY(step_read(a, a->serving, "status", NULL, status));
     }
-    if (a->serving == NULL) {
-        return 0;
-    }
-    const json_t *status = a->status[a->serving - a->d->members];
-    return (unsigned)json_integer_value(json_object_get(status, "key_grace_days"));
+    return ERR_OK;
 }
 
-/* A real run plans first, and warns only when it has created the keyring. */
-static void warn_of_no_grace(const struct step *x, const char *label)
+/* A new cluster refuses a keyring's own grace period until its version has risen. */
+static enum err await_own_grace(struct apply *a, const struct policy_changes *c)
 {
-    const struct apply *a = x->a;
-    char warning[KEY_GRACE_WARNING];
-    if ((a->planning && !a->s->options.dry_run) || a->d->for_development) {
-        return;
+    json_auto_t *status = NULL;
+    for (unsigned i = 0; i < c->count && !a->planning; i++) {
+        if (c->row[i].number == POLICY_KEY_GRACE_DAYS) {
+            TRY(step_read(a, a->serving, "status", NULL, &status));
+            const enum err e = await_grace(a, &status);
+            return e == ERR_RELEASE ? ERR_OK : e; /* the member decides */
+        }
     }
-    if (key_grace_warning(&x->changes, cluster_grace_days(a), label, warning)) {
-        (void)fprintf(x->cli.err, "ringkeep: warning: keyring %s: %s\n", label, warning);
-    }
+    return ERR_OK;
 }
 
 static enum err create(struct keyring_work *w)
@@ -128,6 +132,7 @@ static enum err create(struct keyring_work *w)
                          "initial_pin_file to its section",
                          k->label);
     }
+    TRY(await_own_grace(w->a, &k->policies.values));
     step_begin(&x, w->a, w->a->serving, "keyring create", k->label, NULL);
     TRY(step_policies(&x, k->label, false, &k->policies.values));
     TRY(give_initial(w, &x, "password", &initial));
@@ -137,9 +142,7 @@ static enum err create(struct keyring_work *w)
     }
     x.run = send_creation;
     const char *with = x.policies[0] != '\0' ? " with " : "";
-    TRY(step_take(&x, "%s%s%s", k->label, with, x.policies));
-    warn_of_no_grace(&x, k->label);
-    return ERR_OK;
+    return step_take(&x, "%s%s%s", k->label, with, x.policies);
 }
 
 static enum err add_role(struct step *x, const char *role)
@@ -410,16 +413,10 @@ static enum err set_role(struct keyring_work *w, unsigned role, const char *file
 
 /* -- the cluster's grace period -- */
 
-static bool may_set_grace(const json_t *status)
-{
-    return json_integer_value(json_object_get(status, "cluster_version")) >= COMMAND_WITH_KEY_GRACE;
-}
-
 enum err apply_key_grace(struct apply *a)
 {
     json_auto_t *status = NULL;
     struct step x;
-    uint64_t since_ms = 0;
     const char *days = a->d->key_grace_days;
     if (days == NULL) {
         return ERR_OK;
@@ -429,16 +426,13 @@ enum err apply_key_grace(struct apply *a)
         decimal_or(days, LIMIT_GRACE_DAYS_MAX, 0)) {
         return ERR_OK;
     }
-    /* Unless it is held, the version of a new or just upgraded cluster rises by itself. */
-    const bool waits = !step_is(status, "version_held", "yes");
-    while (waits && !a->planning && !may_set_grace(status) && step_pause(&since_ms, a->wait_ms)) {
-        TRY(step_read(a, a->serving, "status", NULL, &status));
-    }
-    REQUIRE(may_set_grace(status) || (waits && a->planning),
+    const enum err e = await_grace(a, &status);
+    REQUIRE(e != ERR_RELEASE,
             cli_error(a->s, ERR_RELEASE,
                       "the grace period of new keyrings needs cluster version %u; upgrade every "
                       "member and end a hold with 'ringkeep cluster finalize', or omit the setting",
                       (unsigned)COMMAND_WITH_KEY_GRACE));
+    TRY(e);
     step_begin(&x, a, a->serving, "cluster key-grace", days, NULL);
     return step_take(&x, "%s", days);
 }

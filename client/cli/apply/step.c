@@ -308,7 +308,7 @@ static enum err add_verdict(struct step *x,
     }
     char name[LIMIT_NAME],
         why[LIMIT_NAME + 64] =
-            "that destroys keys, which apply never does; see 'ringkeep policy set --dry-run'";
+            "apply makes no destructive change; see 'ringkeep policy set --dry-run'";
     const size_t used = strlen(x->policies);
     policy_name(policy_find(scope, v->number), name);
     if (v->error != ERR_OK) {

@@ -198,12 +198,7 @@ static void add_argument(
 static enum err take_part(struct batch *b, const struct cli_reply *r, unsigned count)
 {
     const Ringkeep__AdminField *problem = admin_socket_field(r, "trouble");
-    const Ringkeep__AdminField *warning = admin_socket_field(r, "warning");
     const unsigned made = (unsigned)admin_socket_number(r, "made");
-    if (b->made == 0 && warning != NULL && warning->text != NULL) { /* all parts have the same */
-        output_clean(warning->text);
-        (void)fprintf(b->s->err, "ringkeep: warning: %s\n", warning->text);
-    }
     b->made += made;
     if (problem != NULL) {
         return cli_error(b->s, err_from_wire((unsigned)admin_socket_number(r, "error")),

@@ -243,9 +243,9 @@ enum err cli_policy_export(struct cli *s)
 /* A core's evaluation of the requested changes. */
 struct evaluation {
     struct policy_verdicts verdicts;
-    char confirmation_code[POLICY_CONFIRM_CODE + 1];
-    bool done;     /* the changes were also applied */
-    uint64_t loss; /* keyring: its object count; HSM: other members that hold the SMK */
+    char code[POLICY_CONFIRM_CODE + 1]; /* what a member of 1.0.0 requires to erase keys */
+    bool done;                          /* the changes were also applied */
+    uint64_t objects;                   /* of a keyring, with the deleted ones */
 };
 
 struct setting {
@@ -266,13 +266,7 @@ static enum err ask_keyring(struct cli *s, struct setting *x, bool dry_run, stru
     }
     const enum err e =
         (enum err)ringkeep_set_policies(x->client, x->keyring_id, changes, x->changes.count,
-                                        dry_run ? NULL : s->options.confirm, dry_run, &j);
-    if (e == ERR_TOO_LARGE) {
-        return cli_error(s, e,
-                         "one command can destroy at most %u objects: destroy some first, and "
-                         "erase deleted ones with ringkeep key purge",
-                         LIMIT_RESET_OBJECTS);
-    }
+                                        out->code[0] != '\0' ? out->code : NULL, dry_run, &j);
     if (e == ERR_REFUSED) {
         return cli_error(s, e,
                          "the keyring was changed concurrently: check its policies, and try again");
@@ -286,8 +280,11 @@ static enum err ask_keyring(struct cli *s, struct setting *x, bool dry_run, stru
             (struct policy_verdict){ (uint8_t)j.row[i].number, j.row[i].destructive,
                                      (enum err)j.row[i].error, j.row[i].from, j.row[i].to };
     }
-    memcpy(out->confirmation_code, j.word, sizeof(out->confirmation_code));
-    out->loss = j.object_count;
+    memcpy(out->code, j.word, sizeof(out->code));
+    out->objects = j.object_count;
+    if (out->code[0] != '\0' && out->objects > 0) {
+        policy_change_refuse(&out->verdicts, ERR_EXISTS);
+    }
     return ERR_OK;
 }
 
@@ -301,16 +298,15 @@ static bool is_possible(const struct evaluation *j)
 }
 
 /* Evaluates the changes in a dry run, which explains any refusal, and then applies them if they are
- * valid and confirmed. */
+ * valid. */
 static enum err evaluate_keyring(struct cli *s, struct setting *x, struct evaluation *out)
 {
-    struct evaluation after = { .done = true };
     TRY(ask_keyring(s, x, true, out));
-    if (s->options.dry_run || !is_possible(out) ||
-        (out->confirmation_code[0] != '\0' && s->options.confirm == NULL)) {
+    if (s->options.dry_run || !is_possible(out)) {
         return ERR_OK;
     }
-    TRY(policy_warning_confirm(s, x->scope, &out->verdicts, out->confirmation_code[0] != '\0'));
+    struct evaluation after = *out;
+    TRY(policy_warning_confirm(s, x->scope, &out->verdicts));
     TRY(ask_keyring(s, x, false, &after));
     out->done = true;
     return ERR_OK;
@@ -320,14 +316,14 @@ static enum err take_evaluation(struct cli *s, const struct cli_reply *r, struct
 {
     const struct Ringkeep__AdminField *verdicts = admin_socket_field(r, "verdicts");
     const struct Ringkeep__AdminField *code = admin_socket_field(r, "word");
-    const struct Ringkeep__AdminField *others = admin_socket_field(r, "others_with_smk");
     const struct Ringkeep__AdminField *done = admin_socket_field(r, "done");
-    if (verdicts == NULL || code == NULL || code->data.len > POLICY_CONFIRM_CODE ||
+    if (verdicts == NULL ||
         policy_change_decode_verdicts(wire_bytes(verdicts->data), &out->verdicts) != ERR_OK) {
         return cli_error(s, ERR_PROTOCOL, "the member's policy evaluation is malformed");
     }
-    bytes_copy(out->confirmation_code, wire_bytes(code->data));
-    out->loss = others == NULL ? 0 : others->number;
+    if (code != NULL && code->data.len > 0) { /* a member of 1.0.0 offers to zeroize its core */
+        policy_change_refuse(&out->verdicts, ERR_WRONG_STATE);
+    }
     out->done = done != NULL && done->number == 1;
     return ERR_OK;
 }
@@ -347,10 +343,11 @@ static enum err confirm_core(struct cli *s, const struct policy_changes *c)
         !policy_warning_applies(POLICY_OF_HSM, &v)) {
         return ERR_OK; /* the core reports invalid changes */
     }
-    const bool known = !s->seals && knows_core(s, &now);
+    if (!s->seals) {
+        (void)knows_core(s, &now);
+    }
     TRY(policy_change_evaluate(POLICY_OF_HSM, c, &now.core, NULL, &v, &after));
-    return policy_warning_confirm(
-        s, POLICY_OF_HSM, &v, known && policy_change_destroys(&v) && s->options.confirm != NULL);
+    return policy_warning_confirm(s, POLICY_OF_HSM, &v);
 }
 
 static enum err evaluate_core(struct cli *s, const struct setting *x, struct evaluation *out)
@@ -361,10 +358,6 @@ static enum err evaluate_core(struct cli *s, const struct setting *x, struct eva
     ask.command = command_admin("policy set");
     const size_t size = policy_change_encode(&x->changes, changes);
     ask.extra[ask.extra_count++] = (struct cli_extra){ "changes", bytes_of(changes, size), NULL };
-    if (s->options.confirm != NULL) {
-        ask.extra[ask.extra_count++] =
-            (struct cli_extra){ "word", { NULL, 0 }, s->options.confirm };
-    }
     if (s->options.dry_run) {
         ask.extra[ask.extra_count++] = (struct cli_extra){ "dry_run", { NULL, 0 }, "yes" };
     }
@@ -415,34 +408,6 @@ enum err policy_commands_check_initial(struct cli *s, const struct policy_change
     return report_refusals(s, &x, &j);
 }
 
-static void show_loss(struct cli *s, const struct setting *x, const struct evaluation *j)
-{
-    if (x->scope == POLICY_OF_KEYRING) {
-        (void)fprintf(
-            s->out,
-            "This destroys all keys and objects of the keyring (currently %llu) and removes the "
-            "LCO and CU.\n"
-            "The officers' passwords must be changed or reset before new keys are created.\n",
-            (unsigned long long)j->loss);
-        if (j->loss > LIMIT_RESET_OBJECTS) {
-            (void)fprintf(s->out,
-                          "One command can destroy at most %u objects: destroy some first.\n",
-                          LIMIT_RESET_OBJECTS);
-        }
-        return;
-    }
-    (void)fprintf(s->out, "This zeroizes the core: it erases the SMK, its roles and its identity, "
-                          "and keeps its policies.\n"
-                          "The member must be initialized and join again as a new member.\n");
-    (void)fprintf(
-        s->out,
-        j->loss > 0 ? "%llu other members respond and hold the SMK, so the keys remain available.\n"
-                    : "%llu other members respond and hold the SMK: THE KEYS OF THE CLUSTER WOULD "
-                      "BE LOST,\n"
-                      "unless there is a backup: see the backups in 'ringkeep status'.\n",
-        (unsigned long long)j->loss);
-}
-
 static void show_json(struct cli *s, const struct setting *x, const struct evaluation *j)
 {
     json_t *rows = json_array();
@@ -454,12 +419,12 @@ static void show_json(struct cli *s, const struct setting *x, const struct evalu
                                               "destructive", v->destructive ? 1 : 0, "one_way",
                                               policy_change_is_one_way(x->scope, v)));
     }
-    output_json(
-        s, json_pack("{sb,sb,sb,sb,ss,sI,so*,so}", "ok", 1, "changed", j->done ? 1 : 0, "destroys",
-                     j->confirmation_code[0] != '\0', "one_way",
-                     policy_warning_applies(x->scope, &j->verdicts), "word", j->confirmation_code,
-                     x->scope == POLICY_OF_HSM ? "others_with_smk" : "objects", (json_int_t)j->loss,
-                     "warning", policy_warning_risks(x->scope, &j->verdicts), "rows", rows));
+    output_json(s,
+                json_pack("{sb,sb,sb,sb,ss,sI,so*,so}", "ok", 1, "changed", j->done ? 1 : 0,
+                          "destroys", 0, "one_way", policy_warning_applies(x->scope, &j->verdicts),
+                          "word", "", x->scope == POLICY_OF_HSM ? "others_with_smk" : "objects",
+                          (json_int_t)j->objects, "warning",
+                          policy_warning_risks(x->scope, &j->verdicts), "rows", rows));
 }
 
 static void show(struct cli *s, const struct setting *x, const struct evaluation *j)
@@ -476,9 +441,9 @@ static void show(struct cli *s, const struct setting *x, const struct evaluation
     if (s->options.dry_run) {
         policy_warning_print(s->out, x->scope, &j->verdicts);
     }
-    if (j->confirmation_code[0] != '\0' && s->options.dry_run) {
-        show_loss(s, x, j);
-        (void)fprintf(s->out, "To do it: --confirm %s\n", j->confirmation_code);
+    if (x->scope == POLICY_OF_KEYRING && policy_change_destroys(&j->verdicts)) {
+        (void)fprintf(s->out, "A destructive change removes the LCO and CU, and the officers' "
+                              "passwords must be changed before keys are created.\n");
     }
     (void)fprintf(s->out, s->options.dry_run ? "nothing was changed (dry run)\n" : "ok\n");
 }
@@ -506,13 +471,7 @@ static enum err set_all(struct cli *s, struct setting *x, struct evaluation *j)
     } else {
         TRY(evaluate_as_krso(s, x, j));
     }
-    TRY(report_refusals(s, x, j));
-    if (!j->done && !s->options.dry_run) {
-        return cli_error(s, ERR_CONFIRM,
-                         "this change destroys keys: review it with --dry-run, then pass the "
-                         "confirmation code with --confirm");
-    }
-    return ERR_OK;
+    return report_refusals(s, x, j);
 }
 
 static struct setting setting_of(const char *keyring)

@@ -68,8 +68,8 @@ static enum err examine(struct cli *s, struct plan *p, struct target *t)
     TRY(policy_change_evaluate(POLICY_OF_HSM, p->changes, &now, NULL, &v, &after));
     if (policy_change_destroys(&v)) {
         return cli_error(s, ERR_POLICY,
-                         "no member was changed, because this would erase the core of %s: make a "
-                         "destructive change at one member, without --all-members",
+                         "no member was changed, because the change is destructive at %s: remove "
+                         "that member, set the policy there, and let it join again",
                          t->name);
     }
     for (unsigned i = 0; i < v.count; i++) {
@@ -108,7 +108,7 @@ static enum err set_differing(struct cli *s, const struct plan *p)
     ADMIN_PASSWORDS_SCOPED so = { .count = 0 };
     struct admin_link link = cli_link(s);
     unsigned left = p->differing;
-    TRY(policy_warning_confirm(s, POLICY_OF_HSM, &p->verdicts, false));
+    TRY(policy_warning_confirm(s, POLICY_OF_HSM, &p->verdicts));
     TRY(cli_report(s,
                    admin_passwords_begin(&link.failure, command_admin("policy set")->logins, &so),
                    &link.failure));

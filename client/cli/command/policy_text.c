@@ -37,6 +37,17 @@ void policy_text_reason(enum policy_scope scope,
         (void)snprintf(out, LIMIT_NAME + 64, "not supported here, always %u", row->initial);
     } else if (v->to < row->min || v->to > row->max) {
         (void)snprintf(out, LIMIT_NAME + 64, "the allowed range is %u..%u", row->min, row->max);
+    } else if (v->error == ERR_EXISTS) {
+        (void)snprintf(
+            out, LIMIT_NAME + 64,
+            "that needs an empty keyring, without deleted keys; create a keyring with this policy");
+    } else if (v->error == ERR_MASKING_STATE) {
+        (void)snprintf(out, LIMIT_NAME + 64,
+                       "the keyring's blobs would be lost; create a keyring with this policy");
+    } else if (v->error == ERR_WRONG_STATE) {
+        (void)snprintf(
+            out, LIMIT_NAME + 64,
+            "that needs a core without the SMK; first remove this member from its cluster");
     } else if (v->number == POLICY_PIN_MIN || v->number == POLICY_PIN_MAX) {
         (void)snprintf(out, LIMIT_NAME + 64, "the minimum length would exceed the maximum");
     } else {
@@ -176,7 +187,12 @@ enum err policy_text_options(struct cli *s, enum policy_scope scope, struct poli
 
 /* -- templates --------------------------------------------------------------------------- */
 
+/* Exports up to 1.0.0 begin with this line. Their key_grace_days=0 was a default, and is skipped.
+ */
+#define FIRST_FORMAT "# Ringkeep policy template: init or keyring create --policy-template"
+
 struct template_reader {
+    bool first_format;
     struct cli *s;
     const char *path;
     enum policy_scope scope, section;
@@ -239,6 +255,10 @@ static void take_setting(struct template_reader *t, const char *text)
     if (row != NULL && !row->supported && v.to == row->initial) {
         return;
     }
+    if (t->first_format && t->section == POLICY_OF_KEYRING && v.number == POLICY_KEY_GRACE_DAYS &&
+        v.to == 0) {
+        return;
+    }
     if (policy_check(t->section, v.number, v.to, NULL) != ERR_OK) {
         policy_text_reason(t->section, &v, reason);
         fault(t, text, reason);
@@ -250,6 +270,7 @@ static void take_setting(struct template_reader *t, const char *text)
 static void take_line(struct template_reader *t, char *text)
 {
     t->line++;
+    t->first_format = t->first_format || strcmp(text, FIRST_FORMAT) == 0;
     text[strcspn(text, "#")] = '\0';
     text = text_cut_semicolon(text);
     if (text[0] == '[') {
@@ -327,7 +348,7 @@ enum err policy_text_export(const struct policy_set *hsm,
 {
     TRY(buf_append(
         out,
-        bytes_of_text("# Ringkeep policy template: init or keyring create --policy-template\n"),
+        bytes_of_text("# Ringkeep policy template 2: init or keyring create --policy-template\n"),
         TEMPLATE_MAX));
     TRY(export_section(POLICY_OF_HSM, "[hsm]\n", hsm, out));
     if (keyring == NULL) {

@@ -89,13 +89,13 @@ void policy_warning_initial(struct cli *s, enum policy_scope scope, const struct
 
 enum err policy_warning_confirm(struct cli *s,
                                 enum policy_scope scope,
-                                const struct policy_verdicts *v,
-                                bool has_code)
+                                const struct policy_verdicts *v)
 {
     char answer[16] = "";
     const bool interactive = isatty(STDIN_FILENO) == 1 && isatty(fileno(s->err)) == 1;
     policy_warning_print(s->err, scope, v);
-    if (!interactive || has_code || s->options.yes || !policy_warning_applies(scope, v)) {
+    if (!interactive || s->options.confirm != NULL || s->options.yes ||
+        !policy_warning_applies(scope, v)) {
         return ERR_OK;
     }
     if (readpassphrase("Apply this one-way change? [yes/no]: ", answer, sizeof answer,

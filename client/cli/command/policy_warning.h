@@ -14,11 +14,10 @@ struct json_t *policy_warning_risks(enum policy_scope scope, const struct policy
 void policy_warning_print(FILE *out, enum policy_scope scope, const struct policy_verdicts *v);
 /* Warns of the one-way values that a new core or keyring is given. */
 void policy_warning_initial(struct cli *s, enum policy_scope scope, const struct policy_changes *c);
-/* Warns, and asks at a terminal unless --yes is given or the user has a dry run's confirmation
- * code. Reports ERR_REFUSED if the user declines. */
+/* Warns, and asks at a terminal unless --yes or --confirm is given. Reports ERR_REFUSED if the user
+ * declines. */
 enum err policy_warning_confirm(struct cli *s,
                                 enum policy_scope scope,
-                                const struct policy_verdicts *v,
-                                bool has_code) MUST_USE;
+                                const struct policy_verdicts *v) MUST_USE;
 
 #endif

@@ -12,12 +12,8 @@
 {{- with include "ringkeep.kmip" . | fromJson }}
   {{- $client := $.Values.gateway.client }}
   {{- $_ := set $clients $client (append (get $clients $client) .keyring | uniq) }}
-  {{- $policies := list "readable_derived=1" }}
-  {{- if not $.Values.setup.keyGraceDays }}
-    {{- $policies = append $policies "key_grace_days=7" }}
-  {{- end }}
   {{- if not (hasKey $keyrings .keyring) }}
-    {{- $_ := set $keyrings .keyring (dict "policies" $policies) }}
+    {{- $_ := set $keyrings .keyring (dict "policies" (list "readable_derived=1")) }}
   {{- end }}
 {{- end }}
 {{- $secrets := list "setup" "admin" "monitoring" "gateway-tls" }}

@@ -76,7 +76,6 @@ static enum err describe_schedule(const struct keymgr_call *call, struct approva
 
 static enum err describe_policies(enum policy_scope scope,
                                   struct bytes encoded,
-                                  struct bytes confirmation,
                                   struct approval_text *t)
 {
     struct policy_changes changes;
@@ -90,7 +89,7 @@ static enum err describe_policies(enum policy_scope scope,
         policy_name(row, name);
         approval_text_line(t, "Policy %u (%s): %" PRIu32, row->number, name, changes.row[i].value);
     }
-    approval_text_line(t, "May destroy keys: %s", confirmation.size > 0 ? "yes" : "no");
+    approval_text_line(t, "May destroy keys: no"); /* members of 1.0.0 expect this line */
     return ERR_OK;
 }
 
@@ -98,15 +97,13 @@ static enum err describe_hsm_policies(const struct keymgr_call *call, struct app
 {
     const struct bytes *section = call->request->section;
     approval_text_hex(t, "Member", bytes_of(call->k->state.core_id, ID_SIZE));
-    return describe_policies(POLICY_OF_HSM, section[CORE_IN(POLICY_CORE, changes)],
-                             section[CORE_IN(POLICY_CORE, confirmation)], t);
+    return describe_policies(POLICY_OF_HSM, section[CORE_IN(POLICY_CORE, changes)], t);
 }
 
 static enum err describe_keyring_policies(const struct keymgr_call *call, struct approval_text *t)
 {
     const struct bytes *section = call->request->section;
-    return describe_policies(POLICY_OF_KEYRING, section[CORE_IN(POLICY_KEYRING, changes)],
-                             section[CORE_IN(POLICY_KEYRING, confirmation)], t);
+    return describe_policies(POLICY_OF_KEYRING, section[CORE_IN(POLICY_KEYRING, changes)], t);
 }
 
 static enum err describe_export(const struct keymgr_call *call, struct approval_text *t)

@@ -1,22 +1,33 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Shows and sets policies. The HSM SO sets the core's; the KRSO sets a keyring's, which produces a
- * new record. A destructive change requires the confirmation code from its dry run, which is bound
- * to that change. Key manager thread. */
+ * new record. A destructive change is refused while there are keys that it would weaken. Key
+ * manager thread. */
 #include <string.h>
 
-#include "base/crypt/digest.h"
 #include "hsm-sim/core/login/session.h"
 #include "hsm-sim/core/state/answer.h"
 #include "hsm-sim/core/state/memory.h"
 #include "hsm-sim/core/state/policy.h"
 #include "hsm-sim/core/state/seen.h"
 #include "hsm-sim/core/tamper/tamper.h"
+#include "sks/masking.h"
 
 /* -- POLICIES --------------------------------------------------------------- */
 
 static void put_set(struct keymgr_out *out, const struct policy_set *set)
 {
     policy_change_encode_set(set, keymgr_out_space(out, POLICY_VALUES));
+}
+
+/* The store enforces the grace period, and gives a default one to a record that has none. */
+static void policies_in_force(const struct core_request *q,
+                              const struct record *r,
+                              struct policy_set *out)
+{
+    keymgr_policies_of(r, out);
+    if (out->value[POLICY_KEY_GRACE_DAYS] == 0) {
+        out->value[POLICY_KEY_GRACE_DAYS] = (uint8_t)q->mechanism;
+    }
 }
 
 enum err keymgr_policies_show(struct keymgr_call *call, struct keymgr_out *out)
@@ -34,7 +45,7 @@ enum err keymgr_policies_show(struct keymgr_call *call, struct keymgr_out *out)
         return ERR_SEALED;
     }
     TRY(keymgr_record_open(k, call->request->section[CORE_IN(POLICIES, record)], &record));
-    keymgr_policies_of(&record, &own);
+    policies_in_force(call->request, &record, &own);
     effective = own;
     for (size_t i = 0; i < count; i++) {
         if (rows[i].scope == POLICY_OF_KEYRING) {
@@ -50,70 +61,23 @@ enum err keymgr_policies_show(struct keymgr_call *call, struct keymgr_out *out)
 
 /* -- evaluating a change -- */
 
-/* A request to change policies. */
-struct setting {
-    struct keymgr_changes c;
-    const uint8_t *owner_id;
-    uint64_t version; /* of the keyring record; 0 for HSM policies */
-    bool destroys;    /* the change is destructive, and there are keys to destroy */
-};
-
-/* Computes the confirmation code. It covers the owner, the record version, the current values and
- * the changes, so it confirms no other change. */
-static void make_confirm_code(const struct setting *s, char out[POLICY_CONFIRM_CODE])
+/* Refuses the destructive changes, unless `obstacle` is ERR_OK, and writes the verdicts. */
+static void judge(struct keymgr_changes *c, enum err obstacle, struct keymgr_out *out)
 {
-    uint8_t head[ID_SIZE + 9];
-    uint8_t values[POLICY_VALUES], changes[LIMIT_POLICY_CHANGES], hash[DIGEST_SIZE];
-    char hex[2 * DIGEST_SIZE + 1];
-    memcpy(head, s->owner_id, ID_SIZE);
-    put_u64(head + ID_SIZE, s->version);
-    head[ID_SIZE + 8] = (uint8_t)s->c.scope;
-    policy_change_encode_set(&s->c.now, values);
-    const struct bytes chunks[3] = {
-        bytes_of(head, sizeof head),
-        bytes_of(values, sizeof values),
-        bytes_of(changes, policy_change_encode(&s->c.changes, changes)),
-    };
-    digest_sha256(chunks, 3, hash);
-    memcpy(out, hex_from(bytes_of(hash, sizeof hash), hex), POLICY_CONFIRM_CODE);
-}
-
-static enum err evaluate(struct setting *s, struct bytes changes, bool has_keys)
-{
-    TRY(keymgr_changes_evaluate(&s->c, changes));
-    s->destroys = has_keys && policy_change_destroys(&s->c.verdicts);
-    return ERR_OK;
-}
-
-static void put_verdicts(const struct setting *s, struct keymgr_out *out)
-{
-    const size_t size = (size_t)POLICY_VERDICT * s->c.verdicts.count;
-    (void)policy_change_encode_verdicts(&s->c.verdicts, keymgr_out_space(out, size));
-    uint8_t *code = keymgr_out_space(out, s->destroys ? POLICY_CONFIRM_CODE : 0);
-    if (s->destroys) {
-        make_confirm_code(s, (char *)code);
-        out->number = CORE_DESTROYS;
+    const size_t size = (size_t)POLICY_VERDICT * c->verdicts.count;
+    if (obstacle != ERR_OK && policy_change_destroys(&c->verdicts)) {
+        policy_change_refuse(&c->verdicts, obstacle);
+        c->error = obstacle;
     }
+    (void)policy_change_encode_verdicts(&c->verdicts, keymgr_out_space(out, size));
 }
 
-static bool is_confirmed(const struct setting *s, struct bytes given)
+/* Allows and logs the change if it is valid. */
+static enum err permit(struct keymgr *k, const struct keymgr_changes *c)
 {
-    char code[POLICY_CONFIRM_CODE];
-    make_confirm_code(s, code);
-    return bytes_equal(given, bytes_of(code, sizeof code));
-}
-
-/* Allows and logs the change if it is valid and, when destructive, confirmed. */
-static enum err permit(struct keymgr *k, const struct setting *s, struct bytes code)
-{
-    if (s->c.error != ERR_OK) {
-        return ERR_POLICY;
-    }
-    if (s->destroys && !is_confirmed(s, code)) {
-        return ERR_CONFIRM;
-    }
+    REQUIRE(c->error == ERR_OK, ERR_POLICY);
     keymgr_note(k, "admin",
-                s->c.scope == POLICY_OF_HSM ? "HSM policies changed" : "keyring policies changed",
+                c->scope == POLICY_OF_HSM ? "HSM policies changed" : "keyring policies changed",
                 ERR_OK);
     return ERR_OK;
 }
@@ -126,48 +90,33 @@ static enum err check_flags(const struct core_request *q)
 
 /* -- POLICY_CORE ------------------------------------------------------------ */
 
-/* The member's keys are erased with the SMK set. The new policy values stay, as on a Thales Luna
- * 7. */
-static enum err erase_core(struct keymgr *k, const struct policy_set *policy)
-{
-    keymgr_note(k, "zeroize", "destructive change of an HSM policy", ERR_POLICY);
-    k->state.policy = *policy;
-    return keymgr_erase(k, CORE_ERASURE_POLICY);
-}
-
 enum err keymgr_policies_set_core(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
     const struct core_request *q = call->request;
-    struct setting s = {
-        .c = { .scope = POLICY_OF_HSM, .now = k->state.policy },
-        .owner_id = k->state.core_id,
-    };
+    struct keymgr_changes c = { .scope = POLICY_OF_HSM, .now = k->state.policy };
     TRY(check_flags(q));
-    TRY(evaluate(&s, q->section[CORE_IN(POLICY_CORE, changes)], k->state.state >= CORE_MEMBER));
-    if (s.c.error == ERR_OK &&
-        s.c.after.value[POLICY_HSM_DECOMMISSION] > s.c.now.value[POLICY_HSM_DECOMMISSION] &&
+    TRY(keymgr_changes_evaluate(&c, q->section[CORE_IN(POLICY_CORE, changes)]));
+    if (c.error == ERR_OK &&
+        c.after.value[POLICY_HSM_DECOMMISSION] > c.now.value[POLICY_HSM_DECOMMISSION] &&
         tamper_is_only_copy(k)) {
         return ERR_ONLY_COPY;
     }
-    put_verdicts(&s, out);
+    judge(&c, k->state.state >= CORE_MEMBER ? ERR_WRONG_STATE : ERR_OK, out);
     if ((q->number & CORE_DRY_RUN) != 0) {
         return ERR_OK;
     }
-    TRY(permit(k, &s, q->section[CORE_IN(POLICY_CORE, confirmation)]));
-    if (s.destroys) {
-        return erase_core(k, &s.c.after);
-    }
-    k->state.policy = s.c.after;
+    TRY(permit(k, &c));
+    k->state.policy = c.after;
     return keymgr_store(k);
 }
 
 /* -- POLICY_KEYRING --------------------------------------------------------- */
 
-/* Erases a keyring by discarding KK, without which no copy of an earlier blob can be opened. The
+/* Discards KK, so that no copy of an earlier key can be opened under the looser policies. The
  * next password change of a role that may wrap KK generates a new one. If that role is a KRSO with
  * reset rights, it then recreates the KRCO. */
-static void erase_keyring(struct record *r)
+static void discard_kk(struct record *r)
 {
     const bool krso_generates = r->identity_mode != KEYMGR_IDENTITY_DUAL;
     ped_deactivate_all(r);
@@ -192,31 +141,38 @@ static void erase_keyring(struct record *r)
     r->epoch++;
 }
 
+/* Says what still depends on KK. A daemon that wrongly calls a keyring empty exposes no key, since
+ * KK is discarded, and the store refuses the new record while there is an object. */
+static enum err kk_in_use(const struct core_request *q, const struct record *r)
+{
+    REQUIRE(!masking_exists(annex_get(&r->annex, ANNEX_MASKING_KEY), r->kk_id), ERR_MASKING_STATE);
+    REQUIRE((q->mechanism & CORE_EMPTY) != 0, ERR_EXISTS);
+    return ERR_OK;
+}
+
 static enum err change_record(struct keymgr *k,
                               const struct core_request *q,
                               struct record *r,
                               struct keymgr_out *out)
 {
-    struct setting s = {
-        .c = { .scope = POLICY_OF_KEYRING, .hsm = &k->state.policy },
-        .owner_id = r->owner_id,
-        .version = r->version,
-    };
-    keymgr_policies_of(r, &s.c.now);
-    TRY(evaluate(&s, q->section[CORE_IN(POLICY_KEYRING, changes)],
-                 !bytes_all_zero(bytes_of(r->kk_id, ID_SIZE))));
-    put_verdicts(&s, out);
+    struct keymgr_changes c = { .scope = POLICY_OF_KEYRING, .hsm = &k->state.policy };
+    const bool has_kk = !bytes_all_zero(bytes_of(r->kk_id, ID_SIZE));
+    policies_in_force(q, r, &c.now);
+    TRY(keymgr_changes_evaluate(&c, q->section[CORE_IN(POLICY_KEYRING, changes)]));
+    judge(&c, has_kk ? kk_in_use(q, r) : ERR_OK, out);
+    (void)keymgr_out_space(out, 0); /* confirmation */
     if ((q->number & CORE_DRY_RUN) != 0) {
         return ERR_OK;
     }
-    TRY(permit(k, &s, q->section[CORE_IN(POLICY_KEYRING, confirmation)]));
-    TRY(keymgr_changes_write(&s.c, r));
-    if (s.destroys) {
-        keymgr_note(k, "admin", "a keyring's keys were erased by a policy change", ERR_POLICY);
-        erase_keyring(r);
+    TRY(permit(k, &c));
+    TRY(keymgr_changes_write(&c, r));
+    if (has_kk && policy_change_destroys(&c.verdicts)) {
+        keymgr_note(k, "admin", "a policy change discarded an empty keyring's key", ERR_OK);
+        discard_kk(r);
+        out->number = CORE_DESTROYS;
     }
     TRY(keymgr_record_reply(k, r, out));
-    out->number |= keymgr_policies_for_daemon(&s.c.after);
+    out->number |= keymgr_policies_for_daemon(&c.after);
     return ERR_OK;
 }
 

@@ -134,7 +134,9 @@ static enum err write_defaults(struct record *r)
     const struct policy_row *rows = policy_rows(&count);
     for (size_t i = 0; i < count; i++) {
         const uint32_t first = policy_first(&rows[i]);
-        const bool differs = rows[i].scope == POLICY_OF_KEYRING && first != rows[i].initial;
+        /* The daemon supplies the grace period, which depends on the cluster. */
+        const bool differs = rows[i].scope == POLICY_OF_KEYRING && first != rows[i].initial &&
+                             rows[i].number != POLICY_KEY_GRACE_DAYS;
         if (differs) {
             TRY(record_policy_put(r, rows[i].number, first));
         }

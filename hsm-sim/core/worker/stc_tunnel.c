@@ -142,7 +142,8 @@ static enum err take_request(const struct session_keys *k,
         }
     }
     /* These commands have no mechanism, and carry a fact about the cluster in its place. */
-    if (r->command != CORE_KEY_AUTH && !worker_copy_unpacks(r->command)) {
+    if (r->command != CORE_KEY_AUTH && r->command != CORE_POLICIES &&
+        r->command != CORE_POLICY_KEYRING && !worker_copy_unpacks(r->command)) {
         r->mechanism = inner->mechanism;
     }
     /* The daemon limits and counts the inputs that the client has announced to it. */

@@ -130,23 +130,16 @@ Test(op_policy, a_retried_policy_change_is_applied_once, .timeout = 60)
     cr_expect_eq(k->calls[CORE_POLICY_KEYRING], asked, "answered from the store");
 }
 
-Test(op_policy, a_destructive_change_erases_the_objects_in_the_same_command, .timeout = 60)
+Test(op_policy, a_destructive_change_deactivates_the_keyring_in_the_same_command, .timeout = 60)
 {
     FIXTURE;
     const uint64_t session = open_session(k);
-    sample_no_request(&k->f.sample);
-    sample_objects_create(&k->f.command, &k->f.sample, 1, 1, 2);
-    fixture_apply_command(k);
-    ROW_SCOPED Ringkeep__KeyringRow *before = row_of(k);
-    cr_assert_eq(before->object_count, 2);
     const uint64_t index = k->f.index;
     k->policy_number = CORE_DESTROYS | CORE_DELAYS;
     const Ringkeep__Reply *reply = set(k, session, false, 1);
     cr_assert_eq(reply->error, ERR_OK, "%s", err_name((enum err)reply->error));
-    cr_expect_eq(reply->object_count, 2, "the count before the change");
     cr_expect_eq(k->f.index, index + 1, "one command");
     ROW_SCOPED Ringkeep__KeyringRow *row = row_of(k);
-    cr_expect_eq(row->object_count, 0);
     cr_expect_eq(row->active, 0);
     cr_expect_eq(row->max_fail, 4);
     cr_expect_eq(row->delay, 1);
@@ -166,8 +159,8 @@ Test(op_policy, a_policy_change_that_the_core_refuses_is_not_proposed, .timeout 
     FIXTURE;
     const uint64_t session = open_session(k);
     const uint64_t version = version_of(k);
-    k->answer[CORE_POLICY_KEYRING] = ERR_CONFIRM;
-    cr_expect_eq(set(k, session, false, 1)->error, ERR_CONFIRM);
+    k->answer[CORE_POLICY_KEYRING] = ERR_POLICY;
+    cr_expect_eq(set(k, session, false, 1)->error, ERR_POLICY);
     cr_expect_eq(version_of(k), version);
     k->answer[CORE_POLICY_KEYRING] = ERR_OK;
     cr_expect_eq(set(k, session, false, 2)->error, ERR_OK);

@@ -582,6 +582,19 @@ ENTRY(refusal, RECOVERED(EDIT(edit_refused, sample_key_resolve(o, s, 59, 31, 9, 
 ENTRY(refusal_forgotten, RECOVERED(EDIT(edit_forgetting, sample_object_update(o, s, 59, 31, 2))))
 ENTRY(raise_11, RECOVERED(sample_cluster_raise(o, s, 11, 91)))
 
+static void edit_graceless(void *op)
+{
+    Ringkeep__KeyringPut *put = op;
+    sample_with_key_grace(op);
+    put->key_grace_days = 0;
+    put->has_no_key_grace = put->no_key_grace = put->version > 1;
+}
+ENTRY(grace_unset, RECOVERED(EDIT(edit_graceless, sample_keyring_put(o, s, 112, "unset", 1, 1))))
+ENTRY(grace_unset_objects, RECOVERED(sample_objects_create(o, s, 112, 1, 2)))
+ENTRY(grace_by_default, RECOVERED(sample_object_destroy_as(o, s, 112, 1, DESTROYS_OBJECT)))
+ENTRY(grace_off, RECOVERED(EDIT(edit_graceless, sample_keyring_put(o, s, 112, "unset", 2, 1))))
+ENTRY(grace_off_destroyed, RECOVERED(sample_object_destroy_as(o, s, 112, 2, DESTROYS_OBJECT)))
+
 static void (*const more[])(struct buf *, struct sample *) = {
 #include "tests/unit/keyring/keyring_log.def"
 };

@@ -18,7 +18,6 @@ const CO = `co:${ROLE.co}:login`;
 const OFFICER = `password:${ROLE.krco}:login`;
 export const PASSWORD_BYTES = 15; // in hex, this fits the 32 characters that some PKCS#11 programs allow
 const UNATTENDED_MS = 20000; // until the page tries to save the officer's password without being asked
-const KEY_GRACE = { since: 8, policies: { 59: 7 } }; // from this cluster version, a destroyed key can be undeleted for a week
 
 /** @type {Field} */
 const NAME = {
@@ -78,10 +77,8 @@ async function prepareKeyring(label, draft, seal) {
     draft.changes = {};
     const taken = await lookUp("app show", { client: label });
     if (taken && taken.state !== STATE.CLIENT_REVOKED) throw new Failure("EXISTS", "A client of this name exists. Choose another name.");
-    const status = may("status") && (await read("status"));
-    const graceful = status && status.cluster_version >= KEY_GRACE.since && !status.key_grace_days; // else the member adds the cluster's
     const logins = await seal({ keyring }, `${CO} password:${ROLE.krco}:set`, { password_new: initial });
-    await run("keyring create", { label, keyring_id: keyring, policies: graceful ? KEY_GRACE.policies : undefined, logins }).catch(blame("co"));
+    await run("keyring create", { label, keyring_id: keyring, logins }).catch(blame("co"));
   } else if (draft.label !== label) {
     throw new Failure("EXISTS", `This form has already created the keyring ${draft.label}. Use that name, or close the form and delete the keyring.`);
   }

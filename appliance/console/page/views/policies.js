@@ -3,7 +3,7 @@
 import { openAction } from "../action.js";
 import { Failure, get, may, post, read, run, session } from "../api.js";
 import { h } from "../dom.js";
-import { commandLine, plural, sentence } from "../format.js";
+import { commandLine, sentence } from "../format.js";
 import { logIn, openWithAccess } from "../keyring_login.js";
 import { live } from "../live.js";
 import { ROLE } from "../seal.js";
@@ -29,22 +29,21 @@ function valueField(policy) {
 /** @param {Json} request @param {Seal} seal */
 async function setOnCore({ policy, value, ...rest }, seal) {
   const reply = await run("policy set", { changes: { [policy]: Number(value) }, ...rest, logins: await seal() });
-  if (reply.verdicts[0].error !== "OK") throw new Failure("POLICY", "The core does not allow this value together with its other policies.");
-  const others = reply.others_with_smk > 0
-    ? `The keys remain available on ${plural(reply.others_with_smk, "other member")}.`
-    : "No other member responds and holds the SMK: without a backup, all keys of the cluster are lost.";
-  return { changed: reply.done === 1, word: reply.verdicts[0].destroys && reply.word, warning: "",
-    oneWay: reply.verdicts[0].one_way && `This change can be undone only by zeroizing the core of ${session.member}, which erases its SMK.`,
-    loss: `This zeroizes the core of ${session.member}: it erases its SMK, roles and identity, and the member must join again. ${others}` };
+  const [{ error, destroys, one_way: oneWay }] = reply.verdicts;
+  if (error !== "OK") {
+    throw new Failure("POLICY", destroys ? `This needs a core without the SMK. First remove ${session.member} from its cluster.`
+      : "The core does not allow this value together with its other policies.");
+  }
+  return { changed: reply.done === 1, resets: "", warning: "",
+    oneWay: oneWay && `This change can be undone only by zeroizing the core of ${session.member}, which erases its SMK.` };
 }
 
 /** @param {string} keyring @param {Json} request @param {Seal} seal */
 async function setOnKeyring(keyring, request, seal) {
   const reply = await post("/console/keys/policy", { ...await logIn(keyring, "krso", seal), ...request });
-  return { changed: reply.changed, word: reply.word, warning: reply.warning,
+  return { changed: reply.changed, warning: reply.warning,
     oneWay: reply.one_way && `This change can be undone only by destroying all keys of ${keyring}.`,
-    loss: `This destroys everything in ${keyring} (${plural(reply.objects || 0, "object")}) and removes its LCO and CU. ` +
-      "The officers must change their passwords before new keys are created." };
+    resets: reply.rows[0].destructive && "This removes the LCO and CU. The officers must change their passwords before keys are created. " };
 }
 
 /** @param {string} keyring empty for the core @param {Json} policy @returns {Action} */
@@ -60,13 +59,12 @@ function change(keyring, policy) {
     label: "Apply",
     about: `${sentence(policy.text)}.`,
     fields: [valueField(policy)],
-    line: ({ value, word }) => commandLine("policy set", [], { keyring, policy: `${policy.number}=${value}`, confirm: word }),
+    line: ({ value }) => commandLine("policy set", [], { keyring, policy: `${policy.number}=${value}` }),
     async review({ value }, seal) {
-      const { word, loss, oneWay, warning } = await set({ value, dry_run: true }, seal);
+      const { resets, oneWay, warning } = await set({ value, dry_run: true }, seal);
       const step = `From ${valueText(policy, policy.value)} to ${valueText(policy, value)}. `;
       const confirm = keyring || session.member;
-      if (word) return { content: notice("critical", step, loss, oneWay && ` ${oneWay}`), confirm, values: { word } };
-      if (oneWay) return { content: notice("warning", step, oneWay), confirm, values: {} };
+      if (resets || oneWay) return { content: notice("warning", step, resets, oneWay), confirm, values: {} };
       if (warning) return { content: notice("warning", step, `${sentence(warning)}.`), values: {} };
       return { content: notice("good", step, "This destroys nothing."), values: {} };
     },

@@ -440,7 +440,7 @@ Test(ped, activation_ends_with_a_tamper_event)
 
 Test(ped, a_keyring_is_usable_again_after_a_destructive_policy_change)
 {
-    uint8_t encoded[LIMIT_POLICY_CHANGES], code[POLICY_CONFIRM_CODE];
+    uint8_t encoded[LIMIT_POLICY_CHANGES];
     const struct policy_changes changes = {
         .count = 1, .row = { { .number = POLICY_PRIVATE_MASKING, .value = 1 } }
     };
@@ -448,13 +448,14 @@ Test(ped, a_keyring_is_usable_again_after_a_destructive_policy_change)
     activate();
     agree(PED_LOGIN, ROLE_KRSO, NULL, PASSWORD);
     IS(fixture_handle(&c, &kr, ROLE_KRSO, PASSWORD, &handle), OK);
-    const struct bytes section[] = { bytes_of(kr.record, kr.size),
-                                     bytes_of(encoded, policy_change_encode(&changes, encoded)),
-                                     bytes_of(code, sizeof code) };
-    fixture_ask(&c, CORE_POLICY_KEYRING, handle, CORE_DRY_RUN, section, 2, &reply);
-    IS(reply.error, OK);
-    memcpy(code, reply.section[CORE_OUT(POLICY_KEYRING, confirmation)].data, sizeof code);
-    fixture_ask(&c, CORE_POLICY_KEYRING, handle, 0, section, 3, &reply);
+    const struct core_request q = {
+        .command = CORE_POLICY_KEYRING,
+        .handle = handle,
+        .mechanism = CORE_EMPTY,
+        .section = { bytes_of(kr.record, kr.size),
+                     bytes_of(encoded, policy_change_encode(&changes, encoded)) },
+    };
+    fixture_ask_request(&c, &q, &reply);
     IS(reply.error, OK);
     commit(ROLE_KRSO, reply.section[CORE_OUT(POLICY_KEYRING, record)]);
     IS(fixture_password(&c, &kr, ROLE_KRCO, CHALLENGE, PASSWORD, 0), PED_REQUIRED);

@@ -55,34 +55,42 @@ static void open_world(struct world *w)
 static void ask_core(struct fixture *c,
                      const char *changes,
                      unsigned flags,
-                     struct bytes code,
                      struct fixture_reply *r)
 {
     uint8_t encoded[LIMIT_POLICY_CHANGES];
     uint64_t so = 0;
     cr_assert_eq(fixture_login_core(c, 1, FIXTURE_SO, &so), ERR_OK);
-    const struct bytes s[] = { changes_of(changes, encoded), code };
-    fixture_ask(c, CORE_POLICY_CORE, so, flags, s, 2, r);
+    const struct bytes s[] = { changes_of(changes, encoded) };
+    fixture_ask(c, CORE_POLICY_CORE, so, flags, s, 1, r);
 }
 
 static enum err set_core(struct fixture *c, const char *changes)
 {
     struct fixture_reply r;
-    ask_core(c, changes, 0, bytes_of(NULL, 0), &r);
+    ask_core(c, changes, 0, &r);
     return r.error;
 }
 
-static void ask_keyring(struct world *w,
-                        uint64_t handle,
-                        const char *changes,
-                        unsigned flags,
-                        struct bytes code,
-                        struct fixture_reply *r)
+static void ask_keyring(
+    struct world *w, uint64_t handle, const char *changes, unsigned flags, struct fixture_reply *r)
 {
     uint8_t encoded[LIMIT_POLICY_CHANGES];
-    const struct bytes s[] = { bytes_of(w->kr.record, w->kr.size), changes_of(changes, encoded),
-                               code };
-    fixture_ask(&w->c, CORE_POLICY_KEYRING, handle, flags, s, 3, r);
+    const struct bytes s[] = { bytes_of(w->kr.record, w->kr.size), changes_of(changes, encoded) };
+    fixture_ask(&w->c, CORE_POLICY_KEYRING, handle, flags, s, 2, r);
+}
+
+/* Makes a destructive change, as the daemon does for a keyring without objects. */
+static void loosen_empty(struct world *w, struct fixture_reply *r)
+{
+    uint8_t encoded[LIMIT_POLICY_CHANGES];
+    const struct core_request q = {
+        .command = CORE_POLICY_KEYRING,
+        .handle = w->krso,
+        .mechanism = CORE_EMPTY,
+        .section = { bytes_of(w->kr.record, w->kr.size), changes_of("18=1", encoded) },
+    };
+    fixture_ask_request(&w->c, &q, r);
+    cr_assert_eq(r->error, ERR_OK);
 }
 
 static void take_record(struct world *w, const struct fixture_reply *r)
@@ -103,7 +111,7 @@ static void show_record(struct world *w)
 static enum err set_keyring(struct world *w, const char *changes)
 {
     struct fixture_reply r;
-    ask_keyring(w, w->krso, changes, 0, bytes_of(NULL, 0), &r);
+    ask_keyring(w, w->krso, changes, 0, &r);
     if (r.error == ERR_OK) {
         take_record(w, &r);
         show_record(w);
@@ -167,7 +175,7 @@ Test(keymgr_policies, one_invalid_change_rejects_the_batch_and_a_dry_run_identif
     fixture_must_initialise(&w.c);
     cr_expect_eq(set_core(&w.c, "33=9 39=1"), ERR_POLICY, "39 is not supported");
     cr_expect_eq(values_of(&w, 0).value[33], LIMIT_KEYRINGS, "nothing of it was done");
-    ask_core(&w.c, "3=1 33=0 39=1 57=0", CORE_DRY_RUN, bytes_of(NULL, 0), &r);
+    ask_core(&w.c, "3=1 33=0 39=1 57=0", CORE_DRY_RUN, &r);
     cr_assert_eq(r.error, ERR_OK);
     cr_assert_eq(policy_change_decode_verdicts(r.section[0], &v), ERR_OK);
     cr_assert_eq(v.count, 4);
@@ -178,34 +186,18 @@ Test(keymgr_policies, one_invalid_change_rejects_the_batch_and_a_dry_run_identif
     fixture_drop(&w.c);
 }
 
-Test(keymgr_policies, a_destructive_hsm_policy_change_needs_confirmation_and_zeroizes)
+Test(keymgr_policies, a_member_refuses_a_destructive_hsm_policy_change)
 {
     struct world w;
-    struct fixture_reply dry, r;
-    uint8_t code[8];
     open_world(&w);
-    cr_expect_eq(set_core(&w.c, "15=1"), ERR_CONFIRM);
-    ask_core(&w.c, "15=1", CORE_DRY_RUN, bytes_of(NULL, 0), &dry);
-    cr_assert_eq(dry.error, ERR_OK);
-    cr_expect_eq(dry.number, CORE_DESTROYS);
-    cr_assert_eq(dry.section[1].size, sizeof code);
-    memcpy(code, dry.section[1].data, sizeof code);
-    cr_expect_eq(values_of(&w, 0).value[15], 0, "a dry run changes nothing");
-    ask_core(&w.c, "12=0", 0, bytes_of(code, sizeof code), &r);
-    cr_expect_eq(r.error, ERR_CONFIRM, "the code of another change");
+    cr_expect_eq(set_core(&w.c, "15=1"), ERR_POLICY);
     fixture_status(&w.c);
     cr_expect_eq(w.c.status.state, (unsigned)CORE_AUTHORIZED);
-    ask_core(&w.c, "15=1", 0, bytes_of(code, sizeof code), &r);
-    cr_expect_eq(r.error, ERR_OK);
-    fixture_status(&w.c);
-    cr_expect_eq(w.c.status.state, (unsigned)CORE_UNINITIALISED);
-    cr_assert_eq(fixture_restart(&w.c), ERR_OK);
-    w.kr.size = 0;
-    cr_expect_eq(values_of(&w, 0).value[15], 1, "the new value outlives the zeroizing");
+    cr_expect_eq(values_of(&w, 0).value[15], 0);
     fixture_drop(&w.c);
 }
 
-Test(keymgr_policies, a_destructive_change_needs_no_confirmation_before_the_core_has_keys)
+Test(keymgr_policies, a_destructive_change_succeeds_before_the_core_has_keys)
 {
     struct world w = { 0 };
     fixture_init(&w.c);
@@ -358,7 +350,7 @@ Test(keymgr_policies, a_keyring_policy_change_reaches_open_sessions_once_committ
     cr_expect(bit_of(&w, w.krco, POLICY_KEY_MANAGEMENT));
     cr_expect_not(bit_of(&w, w.krco, POLICY_RAW_RSA));
     struct fixture_reply r;
-    ask_keyring(&w, w.krso, "28=0", 0, bytes_of(NULL, 0), &r);
+    ask_keyring(&w, w.krso, "28=0", 0, &r);
     cr_assert_eq(r.error, ERR_OK);
     cr_expect(bit_of(&w, w.krco, POLICY_KEY_MANAGEMENT), "not yet committed");
     take_record(&w, &r);
@@ -375,18 +367,18 @@ Test(keymgr_policies, setting_a_keyring_policy_needs_its_krso_and_its_current_re
     struct fixture_reply r;
     struct keymgr_fixture_keyring own;
     open_world(&w);
-    ask_keyring(&w, w.krco, "28=0", 0, bytes_of(NULL, 0), &r);
+    ask_keyring(&w, w.krco, "28=0", 0, &r);
     cr_expect_eq(r.error, ERR_ROLE);
-    ask_keyring(&w, 0, "28=0", 0, bytes_of(NULL, 0), &r);
+    ask_keyring(&w, 0, "28=0", 0, &r);
     cr_expect_eq(r.error, ERR_LOGIN_REQUIRED);
     own = w.kr;
     fixture_must_keyring(&w.c, KEYMGR_IDENTITY_SINGLE, FIRST, &w.kr);
-    ask_keyring(&w, w.krso, "28=0", 0, bytes_of(NULL, 0), &r);
+    ask_keyring(&w, w.krso, "28=0", 0, &r);
     cr_expect_eq(r.error, ERR_REFUSED, "a record of another keyring");
     w.kr = own;
     cr_expect_eq(set_keyring(&w, "28=0"), ERR_OK);
     w.kr = own;
-    ask_keyring(&w, w.krso, "28=0", 0, bytes_of(NULL, 0), &r);
+    ask_keyring(&w, w.krso, "28=0", 0, &r);
     cr_expect_eq(r.error, ERR_REFUSED, "yesterday's record");
     fixture_drop(&w.c);
 }
@@ -394,24 +386,15 @@ Test(keymgr_policies, setting_a_keyring_policy_needs_its_krso_and_its_current_re
 Test(keymgr_policies, a_destructive_change_replaces_the_keyring_key_and_ends_sessions)
 {
     struct world w;
-    struct fixture_reply dry, r;
+    struct fixture_reply r;
     struct keymgr_keys before, after;
-    uint8_t code[8], ticket[264];
+    uint8_t ticket[264];
     uint64_t handle = 0;
     open_world(&w);
     cr_assert_eq(fixture_login(&w.c, &w.kr, 6, OWN, ticket), ERR_OK);
     cr_assert_eq(fixture_keys(&w.c, w.krco, &before), ERR_OK);
-    cr_expect_eq(set_keyring(&w, "18=1"), ERR_CONFIRM);
-    ask_keyring(&w, w.krso, "18=1", CORE_DRY_RUN, bytes_of(NULL, 0), &dry);
-    cr_assert_eq(dry.error, ERR_OK);
-    cr_expect_eq(dry.number, CORE_DESTROYS);
-    cr_expect_eq(dry.section[2].size, 0, "a dry run makes no record");
-    cr_assert_eq(dry.section[1].size, sizeof code);
-    memcpy(code, dry.section[1].data, sizeof code);
-    ask_keyring(&w, w.krso, "18=1 1=1", 0, bytes_of(code, sizeof code), &r);
-    cr_expect_eq(r.error, ERR_CONFIRM, "the code of another change");
-    ask_keyring(&w, w.krso, "18=1", 0, bytes_of(code, sizeof code), &r);
-    cr_assert_eq(r.error, ERR_OK);
+    cr_expect_eq(set_keyring(&w, "18=1"), ERR_POLICY, "the keyring may have objects");
+    loosen_empty(&w, &r);
     cr_expect_eq(r.number, CORE_DESTROYS | CORE_DELAYS | LIMIT_MAX_FAIL << 8 |
                                LIMIT_MAX_STALE_H << 24 | (uint64_t)(LIMIT_GRACE_DAYS + 1) << 32);
     take_record(&w, &r);
@@ -445,14 +428,8 @@ static void open_dual(struct world *w, bool reset)
 
 static void destroy(struct world *w)
 {
-    struct fixture_reply dry, r;
-    uint8_t code[8];
-    ask_keyring(w, w->krso, "18=1", CORE_DRY_RUN, bytes_of(NULL, 0), &dry);
-    cr_assert_eq(dry.error, ERR_OK);
-    cr_assert_eq(dry.section[1].size, sizeof code);
-    memcpy(code, dry.section[1].data, sizeof code);
-    ask_keyring(w, w->krso, "18=1", 0, bytes_of(code, sizeof code), &r);
-    cr_assert_eq(r.error, ERR_OK);
+    struct fixture_reply r;
+    loosen_empty(w, &r);
     take_record(w, &r);
     show_record(w);
 }
@@ -522,7 +499,7 @@ Test(keymgr_policies, a_stricter_hsm_policy_overrides_the_keyring_policy)
     cr_expect_not(bit_of(&w, w.krco, POLICY_NON_FIPS), "43 is on, the core's 12 is off");
     cr_expect_eq(values_of(&w, 1).value[43], 1);
     cr_expect_eq(values_of(&w, 2).value[43], 0);
-    ask_keyring(&w, w.krso, "43=1", CORE_DRY_RUN, bytes_of(NULL, 0), &r);
+    ask_keyring(&w, w.krso, "43=1", CORE_DRY_RUN, &r);
     cr_assert_eq(r.error, ERR_OK);
     cr_assert_eq(policy_change_decode_verdicts(r.section[0], &v), ERR_OK);
     cr_expect_eq(v.row[0].error, ERR_REFUSED);
