@@ -86,7 +86,7 @@ t "the new keyring has the template's values" is "$(value_of value 25 admin m1 p
 
 # -- a destructive HSM policy change --
 t "m3 is removed" admin m1 member remove m3 --po-pin-file "$(pin po)"
-t "its core erases the SMK" wait_ok 30 "m3 to leave" member_is m3 initialised
+t "its core erases the SMK" wait_ok 30 "m3 to leave" member_is m3 removed
 t "it then takes the change" so m3 --policy 15=1
 t "it has the new value" is "$(value_of value 15 admin m3 policy list)" 1
 e2e_finish
