@@ -53,8 +53,6 @@
 #define LIMIT_RESERVED_MS 1000u     /* wait for a login's reservation; then fail over */
 #define LIMIT_CLIENT_LINES 20u      /* security log lines per connection and second */
 #define LIMIT_LOGIN_COMMIT_MS 2000u /* the same for each command, while a leader is in contact */
-#define LIMIT_KEY_REFUSALS 256u     /* wrong authorization data that a member remembers by itself */
-#define LIMIT_KEY_SCAN 1000u        /* objects in which it looks for locked keys, each round */
 #define LIMIT_STOPPING_MS 5000u     /* for open login attempts to finish before an orderly stop */
 #define LIMIT_STOPPING_QUIET_MS                                                                    \
     400u /* for others to hear of a stop, and their attempts to show                               \

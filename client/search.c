@@ -109,8 +109,9 @@ static enum err take_page(struct pager *p, const Ringkeep__Reply *reply)
         TRY(client_catalogue_object(reply->objects[i], &o));
         TRY(client_catalogue_add(p->into, &o));
         p->last = o.handle;
-        p->age = (struct client_age){ reply->objects[i]->generation, reply->objects[i]->returned,
-                                      reply->objects[i]->failed };
+        const Ringkeep__ObjectInfo *info = reply->objects[i];
+        p->age = (struct client_age){ info->generation, info->returned,
+                                      info->failed + info->failed_delaying, info->has_failed };
     }
     p->more = reply->more;
     return ERR_OK;

@@ -24,6 +24,7 @@ struct client_age {
     uint64_t generation;
     uint64_t returned; /* the handle that its undeletion used up, or 0 */
     uint32_t failed;   /* attempts at its authorization data since the last success */
+    bool locks;        /* too many of them lock it, and do not only delay the next */
 };
 /* Reads when an object was stored in a real keyring. */
 enum err client_generation(struct ringkeep_client *c,

@@ -63,10 +63,17 @@
 #define LIMIT_PED_LOADED 4u        /* quorum files that a core remembers */
 
 /* The audit log (docs/operations/audit.md) */
-#define LIMIT_AUDIT_NOTES 32u                  /* messages per client and second */
-#define LIMIT_AUDIT_COMMANDS 64u               /* admin commands in progress; each reserves space */
-#define LIMIT_AUDIT_COMMAND_MS 80000u          /* after this, an outcome is recorded as unknown */
-#define LIMIT_AUDIT_SIGNED_PERCENT 80u         /* signatures' records fill the log only this far */
+#define LIMIT_AUDIT_NOTES 32u             /* messages per client and second */
+#define LIMIT_AUDIT_COMMANDS 64u          /* admin commands in progress; each reserves space */
+#define LIMIT_AUDIT_COMMAND_MS 80000u     /* after this, an outcome is recorded as unknown */
+#define LIMIT_AUDIT_SIGNED_PERCENT 80u    /* signatures' records fill the log only this far */
+#define LIMIT_AUDIT_FIRSTS_KNOWN 262144u  /* pairs of client and key that a process remembers */
+#define LIMIT_AUDIT_FIRSTS_REPORTED 1024u /* first uses that a worker reports each second */
+#define LIMIT_AUDIT_FIRSTS_MS 3600000u    /* the period of the next three limits */
+#define LIMIT_AUDIT_FIRSTS 4096u          /* records of first uses */
+#define LIMIT_AUDIT_FIRSTS_EACH 32u       /* of one client, once half of those are written */
+#define LIMIT_AUDIT_FIRSTS_CLIENTS 128u   /* clients that are counted separately */
+#define LIMIT_AUDIT_FIRSTS_SHARE 8u /* first uses are recorded while the log is under 1/8 full */
 #define LIMIT_AUDIT_SYNC_WAITERS LIMIT_WORKERS /* reports that share one sync */
 #define LIMIT_AUDIT_MS 1000u /* key uses are buffered, so a crash may lose this much */
 

@@ -299,7 +299,7 @@ void core_status_encode(const struct core_status *s, uint8_t out[CORE_STATUS_SIZ
     write_u64(&w, s->tamper_s);
     write_u8(&w, s->suite);
     write_u8(&w, s->backup_suite);
-    write_u8(&w, s->last_attempt);
+    write_u8(&w, s->luna_lockout);
     write_u8(&w, s->erasure);
     write_u64(&w, s->erased_s);
     write_bytes(&w, s->co_stamp, sizeof s->co_stamp);
@@ -332,7 +332,7 @@ enum err core_status_decode(struct bytes b, struct core_status *out)
     s.tamper_s = read_u64(&in);
     s.suite = read_u8(&in);
     s.backup_suite = read_u8(&in);
-    s.last_attempt = read_u8(&in);
+    s.luna_lockout = read_u8(&in);
     s.erasure = read_u8(&in);
     s.erased_s = read_u64(&in);
     read_bytes(&in, s.co_stamp, sizeof s.co_stamp);

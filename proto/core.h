@@ -271,7 +271,7 @@ struct core_status {
     uint64_t tamper_s;      /* time of the tamper event, kept until unsealing; or 0 */
     uint8_t suite;          /* enum suite_level */
     uint8_t backup_suite;   /* suite of new backups; 0 under suite 1 or without a recovery key */
-    uint8_t last_attempt;   /* the role whose next wrong password erases the keys, or 0 */
+    uint8_t luna_lockout;   /* the value of that HSM policy */
     uint8_t erasure;        /* enum core_erasure; kept until the core is a member again */
     uint64_t erased_s;      /* when that happened */
     uint8_t co_stamp[8];    /* changes with the CO password; zero if the CO has none */

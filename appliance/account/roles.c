@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Administrative commands for the roles of this core (state, passwords, zeroize), of the cluster
- * partition and of keyrings. The HSM SO can log in only at the admin listener, because three wrong
- * passwords for that role destroy the core's keys. Loop thread. */
+ * partition and of keyrings. The HSM SO can log in only at the admin listener, because wrong
+ * passwords for that role can destroy the core's keys. Loop thread. */
 #include <stdio.h>
 #include <string.h>
 
@@ -42,7 +42,7 @@ static const char *role_state(const struct core_role *r)
 static const char *role_warning(const struct core_role *r)
 {
     const bool destroys = (r->flags & CORE_ROLE_DESTROYS) != 0;
-    if (r->role == ROLE_HSM_SO) {
+    if (r->role == ROLE_HSM_SO && destroys) {
         return "the last wrong password zeroizes this core";
     }
     if (r->role == ROLE_PO && destroys) {

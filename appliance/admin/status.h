@@ -55,8 +55,7 @@ void status_put_next_set_aside(struct admin_request *r);
 void status_put_next(struct admin_request *r, const struct status_tally *t);
 /* Adds the field `next` for an initialized core that lacks the SMK of this member's data. */
 void status_put_next_lost_smk(struct admin_request *r);
-/* The steps after wrong passwords of this core's roles, and after those of keys. */
-void status_put_next_core_attempts(struct admin_request *r);
-void status_put_next_key_attempts(struct admin_request *r);
+/* Adds the field `next` for a core that was zeroized. */
+void status_put_next_erasure(struct admin_request *r);
 
 #endif

@@ -482,7 +482,7 @@ void status_put_next(struct admin_request *r, const struct status_tally *t)
     const struct launcher_report launcher = launcher_report_read();
     put_next_restarting(r, launcher.restarting);
     put_next_disks(r);
-    status_put_next_core_attempts(r);
+    status_put_next_erasure(r);
     const char *only = step_before_cluster(r->a, launcher.core_fault);
     if (only != NULL) {
         admin_text(r, "next", only);
@@ -506,7 +506,6 @@ void status_put_next(struct admin_request *r, const struct status_tally *t)
     admin_access_put_next(r);
     put_next_clock(r);
     put_next_logins(r);
-    status_put_next_key_attempts(r);
     put_next_data(r);
     if (r->a->clients != NULL && !client_listener_listening(r->a->clients)) {
         admin_text(r, "next",

@@ -11,18 +11,17 @@
 #include <command.pb-c.h>
 
 /* Describes what happens after the role's last failed attempt, to warn the user in time. */
-static const char *lockout_warning(unsigned role)
+static const char *lockout_warning(const struct admin_request *r)
 {
-    switch (role) {
+    if (r->role != ROLE_AUDITOR && core_port_status(r->a->port)->luna_lockout == 0) {
+        return "then further attempts are delayed";
+    }
+    switch (r->role) {
         case ROLE_HSM_SO:
             return "then this core is zeroized, which destroys all its keys and roles";
         case ROLE_AUDITOR: return "then the role is blocked for ten minutes";
-        case ROLE_PO:
-            return "then further attempts are delayed, or with HSM policy 58 (luna_lockout) this "
-                   "core's cluster partition is zeroized";
-        default:
-            return "then further attempts are delayed, or with HSM policy 58 (luna_lockout) the "
-                   "role is locked on this core";
+        case ROLE_PO: return "then this core's cluster partition is zeroized";
+        default: return "then the role is locked on this core";
     }
 }
 
@@ -55,12 +54,7 @@ void admin_fail_password(struct admin_request *r, enum err e, uint64_t number)
     if ((number & CORE_WRONG_SPARED) != 0) {
         advice = "; the core has refused this password before, so it was not counted";
     }
-    if (e == ERR_PIN_WAIT && r->role == ROLE_HSM_SO) {
-        (void)snprintf(text, sizeof text,
-                       "the same wrong password is sent too often: for %llu seconds it is not "
-                       "examined, but the correct one works at once; 1 attempt left, %s",
-                       n, lockout_warning(r->role));
-    } else if (e == ERR_PIN_WAIT) {
+    if (e == ERR_PIN_WAIT) {
         (void)snprintf(text, sizeof text, "%s: %llu seconds", err_text(e), n);
     } else if ((number & CORE_WRONG_ERASED) != 0) {
         (void)snprintf(text, sizeof text,
@@ -73,7 +67,7 @@ void admin_fail_password(struct admin_request *r, enum err e, uint64_t number)
                        mismatch, advice);
     } else {
         (void)snprintf(text, sizeof text, "%s; %llu %s left, %s%s", mismatch, n,
-                       n == 1 ? "attempt" : "attempts", lockout_warning(r->role), advice);
+                       n == 1 ? "attempt" : "attempts", lockout_warning(r), advice);
     }
     admin_fail(r, e, text);
 }

@@ -171,8 +171,6 @@ void monitoring_report(const struct appliance *a, struct monitoring_reported *ou
     }
     out->sessions = sessions_count(a->sessions);
     out->logins_waiting = logins_waiting(a->logins);
-    out->keys_last_attempt = a->key_attempts.last.last_attempt.count;
-    out->keys_locked = a->key_attempts.last.locked.count;
     out->catalogue = catalogue_size(a->catalogue);
     out->stored_ending = stored_certs_ending(a->stored_certs);
     out->kmip_ending = stored_certs_kmip(a->stored_certs).count;

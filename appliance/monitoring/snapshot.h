@@ -17,7 +17,6 @@ struct monitoring_reported {
     struct core_status core;
     struct core_rings_stats rings;
     unsigned connections, sessions, logins_waiting;
-    unsigned keys_last_attempt, keys_locked;
     size_t catalogue;
     bool is_member, damaged, in_divergence;
     uint64_t stale_s;

@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Verifies a key's own authorization data. As in a login, the attempt is reserved (Raft), compared
- * (core) and resolved (Raft) before the reply, so every wrong attempt is counted. The core receives
- * the earlier failure count and enforces the limit. It also receives the tags of the data that it
- * has refused, and such data is not counted again. Attempts on one key run one at a time. Loop
- * thread. */
+ * (core) and resolved (Raft) before the reply, so every wrong attempt is counted. The reservation
+ * is refused during a delay, and the core keeps delays of its own. The core receives the tags of
+ * the data that it has refused, and such data is not counted again, so a job that repeats it delays
+ * nobody. Attempts on one key run one at a time. Loop thread. */
+#include "appliance/object/authorize.h"
+
 #include <stdio.h>
 #include <string.h>
 
 #include "appliance/object/ref.h"
 #include "appliance/state/reservations.h"
+#include "appliance/task/core_port.h"
 #include "proto/envelope.h"
 #include "proto/key/locked.h"
 
@@ -22,6 +25,8 @@
 struct authorize_op {
     struct reservation reserved;
     uint64_t failed;
+    uint64_t wait_s;      /* the rest of a delay that refused the attempt */
+    bool locks;           /* see failures_lock */
     uint64_t deadline_ms; /* the request's, which applies while there is a majority */
     enum err result;      /* the result to report to the client */
     bool correct, not_compared;
@@ -30,35 +35,71 @@ struct authorize_op {
     uint8_t authorization[ID_SIZE];
 };
 
-/* Says what wrong data has cost. Returns NULL for other errors, or if memory has run out. */
-static char *advise(const struct authorize_op *op, unsigned role, enum err e)
+/* Whether too many failures lock a key. Otherwise they delay further attempts. */
+static bool failures_lock(const struct request *r)
 {
+    return core_port_status(r->a->port)->luna_lockout != 0 ||
+           cluster_version(r->a->cluster) < COMMAND_WITH_KEY_DELAYS;
+}
+
+/* A client of release 1.0.0 takes a key with enough `failed` attempts for locked. */
+void op_key_describe_failures(const struct request *r, uint32_t failed, Ringkeep__ObjectInfo *info)
+{
+    info->failed = info->failed_delaying = failed;
+    info->has_failed = failed != 0 && failures_lock(r);
+    info->has_failed_delaying = failed != 0 && !info->has_failed;
+}
+
+/* The failures after which the role's attempts are refused or delayed. */
+static uint64_t failures_allowed(const struct request *r, bool locks)
+{
+    return locks ? key_locked_after(r->session.role, LIMIT_MAX_FAIL) : LIMIT_MAX_FAIL;
+}
+
+static const char *lock_text(const struct request *r, uint64_t failed)
+{
+    if (failed < failures_allowed(r, true)) {
+        return "this member's core has counted too many failures for the key: use another member, "
+               "or wait an hour";
+    }
+    if (failed < LIMIT_MAX_FAIL) {
+        return KEY_LOCKED_TEXT " for the CU; the KRCO or LCO has one attempt to unlock it with the "
+                               "correct data: ringkeep key authorize KEYRING KEY "
+                               "--key-secret-file FILE";
+    }
+    if (core_port_status(r->a->port)->luna_lockout != 0) {
+        return KEY_LOCKED_TEXT " at every member that has the HSM policy luna_lockout";
+    }
+    return KEY_LOCKED_TEXT " until the cluster version rises: finish the upgrade";
+}
+
+/* Says what wrong data has cost. Returns NULL for other errors, or if memory has run out. */
+static char *advise(const struct request *r, enum err e)
+{
+    const struct authorize_op *op = r->state;
     char text[LIMIT_ERROR_TEXT];
-    const uint64_t failed = op->failed + (e == ERR_PIN_INCORRECT && !op->spared);
+    const bool counted = e == ERR_PIN_INCORRECT && !op->spared;
+    const uint64_t failed = op->failed + counted, allowed = failures_allowed(r, op->locks);
     if (e != ERR_PIN_INCORRECT && e != ERR_PIN_WAIT && e != ERR_PIN_LOCKED) {
         return NULL;
     }
-    if (failed >= LIMIT_MAX_FAIL) {
-        return strdup(KEY_LOCKED_TEXT);
+    if (e == ERR_PIN_LOCKED || (op->locks && failed >= allowed)) {
+        return strdup(lock_text(r, failed));
     }
-    const unsigned allowed = (unsigned)key_locked_after(role, LIMIT_MAX_FAIL);
-    if (failed >= allowed) {
-        return strdup(KEY_LOCKED_FOR_CU_TEXT);
+    if (op->spared && e == ERR_PIN_WAIT) {
+        return strdup("the same wrong data is sent too often, but the correct data works at once");
     }
-    if (e == ERR_PIN_LOCKED) {
-        return strdup("this member's core has counted too many failures for the key: use another "
-                      "member, or wait an hour");
+    if (op->spared) {
+        return strdup("the key has refused this data before, so it was not counted");
     }
-    const char *repeated = "";
-    if (e == ERR_PIN_WAIT) {
-        repeated = "the same wrong data is sent too often, but the correct data works at once; ";
-    } else if (op->spared) {
-        repeated = "the key has refused this data before, so it was not counted; ";
+    if (counted && failed < allowed) {
+        (void)snprintf(text, sizeof text, "%u %s left, then %s", (unsigned)(allowed - failed),
+                       allowed - failed == 1 ? "attempt" : "attempts",
+                       op->locks ? "the key is locked" : "further attempts are delayed");
+    } else {
+        (void)snprintf(text, sizeof text, "the key takes its next attempt in %u seconds",
+                       (unsigned)(counted ? role_delay_s(failed - allowed) : op->wait_s));
     }
-    const unsigned left = allowed - (unsigned)failed;
-    (void)snprintf(text, sizeof text, "%s%u %s left, then the key is locked %s", repeated, left,
-                   left == 1 ? "attempt" : "attempts",
-                   allowed == LIMIT_MAX_FAIL ? "permanently" : "for the CU");
     return strdup(text);
 }
 
@@ -67,7 +108,7 @@ static void finish(struct request *r, enum err e)
     const struct authorize_op *op = r->state;
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
     if (r->advice == NULL) {
-        r->advice = advise(op, r->session.role, e);
+        r->advice = advise(r, e);
     }
     if (!request_require(r, e)) {
         return;
@@ -128,16 +169,15 @@ static void begin_resolve(struct request *r, enum err result)
 
 /* -- the comparison ------------------------------------------------------------------------ */
 
-static void note_refusal(struct request *r, uint64_t number)
+static void note_refusal(struct request *r, enum err e, uint64_t number)
 {
     struct authorize_op *op = r->state;
-    const uint64_t tag = number & CORE_WRONG_VALUE;
-    op->spared = op->not_compared = (number & CORE_WRONG_SPARED) != 0;
-    if (cluster_version(r->a->cluster) >= COMMAND_WITH_KEY_REFUSALS) {
-        op->reserved.refused = tag;
-    } else if (tag != 0) {
-        key_attempts_remember(&r->a->key_attempts, r->session.keyring_id, op->reserved.object_id,
-                              tag);
+    op->spared = (number & CORE_WRONG_SPARED) != 0;
+    op->not_compared = op->not_compared || op->spared;
+    if (e == ERR_PIN_WAIT) {
+        op->wait_s = number & CORE_WRONG_VALUE;
+    } else if (cluster_version(r->a->cluster) >= COMMAND_WITH_KEY_REFUSALS) {
+        op->reserved.refused = number & CORE_WRONG_VALUE;
     }
 }
 
@@ -146,8 +186,8 @@ static void on_compared(struct request *r, enum err e, const struct core_reply *
     struct authorize_op *op = r->state;
     op->correct = e == ERR_OK;
     op->not_compared = request_not_compared(r, e, core);
-    if (e == ERR_PIN_INCORRECT && core != NULL) {
-        note_refusal(r, core->number);
+    if ((e == ERR_PIN_INCORRECT || e == ERR_PIN_WAIT) && core != NULL) {
+        note_refusal(r, e, core->number);
     }
     if (e == ERR_OK && core != NULL && core->section[CORE_OUT(KEY_AUTH, result)].size == ID_SIZE) {
         memcpy(op->authorization, core->section[CORE_OUT(KEY_AUTH, result)].data, ID_SIZE);
@@ -168,11 +208,14 @@ static enum err compare(struct request *r)
     struct core_request q = { .command = CORE_KEY_AUTH,
                               .handle = r->session.handle,
                               .number = ENVELOPE_KEY_USE,
-                              .mechanism = op->failed,
+                              .mechanism = op->locks ? op->failed : 0,
                               .section = { key.blob, wire_bytes(m->challenge),
                                            wire_bytes(m->envelope) } };
-    q.section[CORE_IN(KEY_AUTH, refused)] = key_attempts_refused(
-        &r->a->key_attempts, r->session.keyring_id, op->reserved.object_id, key.row, tags);
+    size_t count = 0;
+    for (; key.row != NULL && count < key.row->n_refused && count < CORE_REFUSALS; count++) {
+        put_u64(tags + 8 * count, key.row->refused[count]);
+    }
+    q.section[CORE_IN(KEY_AUTH, refused)] = bytes_of(tags, 8 * count);
     request_core(r, &q, on_compared);
     return ERR_OK;
 }
@@ -228,6 +271,11 @@ static void on_reserved(struct request *r, enum err e, const struct outcome *out
     if (op->reserved.uncertain) {
         reservations_withdraw(r->a, &op->reserved);
     }
+    if (outcome != NULL && e == ERR_PIN_WAIT) {
+        op->wait_s = outcome->number;
+        finish(r, e);
+        return;
+    }
     request_fail(r, e == ERR_UNKNOWN_OUTCOME || e == ERR_NOT_LEADER ? ERR_NO_QUORUM : e);
 }
 
@@ -249,13 +297,6 @@ static void wipe(void *state)
     bytes_wipe(state, sizeof(struct authorize_op));
 }
 
-/* The core would refuse too, but a reservation that a crash leaves open counts as a failure. */
-static bool is_left_to_officers(const struct request *r, const struct op_ref *key)
-{
-    const uint64_t allowed = key_locked_after(r->session.role, LIMIT_MAX_FAIL);
-    return allowed < LIMIT_MAX_FAIL && key->row != NULL && key->row->failed >= allowed;
-}
-
 void op_key_authorize(struct request *r)
 {
     const Ringkeep__KeyAuthorize *m = r->message;
@@ -275,7 +316,9 @@ void op_key_authorize(struct request *r)
     if (!request_require(r, e)) {
         return;
     }
-    if (is_left_to_officers(r, &key)) {
+    op->locks = failures_lock(r);
+    /* The core would refuse too, but a reservation that a crash leaves open counts as a failure. */
+    if (op->locks && key.row != NULL && key.row->failed >= failures_allowed(r, true)) {
         op->failed = key.row->failed;
         finish(r, ERR_PIN_LOCKED);
         return;

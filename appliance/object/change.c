@@ -60,7 +60,6 @@ static void on_resealed(struct request *r, enum err e, const struct core_reply *
     m.blob = wire_data(buf_bytes(&op->object[0].blob));
     m.generation = h.generation;
     if (r->type == FRAME_KEY_ASSIGN) {
-        key_attempts_forget(&r->a->key_attempts, r->session.keyring_id, op->object[0].object_id);
         m.has_forget_refused = m.forget_refused =
             cluster_version(r->a->cluster) >= COMMAND_WITH_KEY_REFUSALS;
     }

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "appliance/object/authorize.h"
 #include "appliance/object/filter.h"
 #include "appliance/state/catalogue.h"
 #include "appliance/request/current.h"
@@ -231,8 +232,7 @@ static void answer(struct request *r)
         info[count].generation = row->generation;
         info[count].has_returned = row->returned != 0;
         info[count].returned = row->returned;
-        info[count].has_failed = row->failed != 0;
-        info[count].failed = row->failed;
+        op_key_describe_failures(r, row->failed, &info[count]);
         info[count].attributes = wire_data(buf_bytes(&row->attributes));
         info[count].is_private = row->is_private;
         info[count].has_trusted = info[count].trusted =

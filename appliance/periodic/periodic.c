@@ -612,7 +612,6 @@ static void as_member(struct periodic *d)
     report_tamper(d);
     old_passwords_report(renewed_task(d), view, on_ignored);
     old_passwords_scan(&d->old_passwords, view);
-    key_attempts_scan(&d->a->key_attempts, view);
     if (d->rounds % EXPIRE_ROUNDS == 0) {
         expire(d);
         end_deleted(d);

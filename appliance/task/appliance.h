@@ -7,7 +7,6 @@
 
 #include <uv.h>
 
-#include "appliance/state/key_attempts.h"
 #include "base/clock.h"
 #include "appliance/task/rates.h"
 #include "base/limits.h"
@@ -65,7 +64,6 @@ struct appliance {
         uint64_t begun_ms, reserved_ms; /* reserved_ms: another member last had a reservation */
     } stopping;
     struct poison poison;
-    struct key_attempts key_attempts;
     struct client_listener *clients; /* NULL until opened */
     struct admin_listener *admins;
     /* relayed_serve while that listener is open, or NULL. */

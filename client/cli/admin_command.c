@@ -6,46 +6,11 @@
 #include "client/cli/internal.h"
 #include "client/cli/loss.h"
 #include "client/cli/quorum.h"
-#include "proto/status.h"
 
 #include "admin.pb-c.h"
 
-static bool has_one_attempt(const Ringkeep__AdminRow *row)
-{
-    for (size_t i = 0; i < row->n_fields; i++) {
-        if (strcmp(row->fields[i]->name, "tries_left") == 0) {
-            return row->fields[i]->number == 1;
-        }
-    }
-    return false;
-}
-
-/* A job with an outdated file leaves one attempt, which a typing mistake would spend. */
-static void warn_of_last_attempt(struct cli *s)
-{
-    REPLY_SCOPED r = { 0 };
-    struct admin_link link = cli_link(s);
-    const struct admin_call call = { .command = "hsm roles" };
-    if (s->seals || admin_call(&link, &call, &r) != ERR_OK) {
-        return;
-    }
-    for (size_t i = 0; i < r.reply->n_rows; i++) {
-        const Ringkeep__AdminRow *row = r.reply->rows[i];
-        if (status_row_is(row, "role", role_name(ROLE_HSM_SO)) && has_one_attempt(row)) {
-            (void)fprintf(s->err, "ringkeep: warning: the HSM SO has one attempt left, so a typing "
-                                  "mistake zeroizes this core; to be safe, press Ctrl-C and give "
-                                  "the password with --so-pin-file\n");
-        }
-    }
-}
-
 enum err admin_command_so_password(struct cli *s, struct cli_password *out)
 {
-    bool given = false;
-    TRY(password_is_given(s, "so", &given));
-    if (!given) {
-        warn_of_last_attempt(s);
-    }
     return password_get(s, "so", "HSM SO password", false, out);
 }
 

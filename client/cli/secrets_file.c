@@ -14,7 +14,7 @@
 static const struct secret_kind kinds[] = {
     { "so", "HSM SO password",
       "The HSM Security Officer sets a member's HSM policies and can zeroize it.",
-      "Change: 'ringkeep hsm password'. No reset; 3 wrong passwords zeroize it." },
+      "Change: 'ringkeep hsm password'. It cannot be reset." },
     { "po", "PO password", "The Partition Officer adds and removes members and clients.",
       "Change: 'ringkeep po password'. Reset only after 'po allow-reset on'." },
     { "co", "CO password", "The cluster Crypto Officer unseals members and creates keyrings.",

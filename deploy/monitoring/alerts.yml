@@ -53,20 +53,6 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: Wrong passwords have zeroized the core"
           runbook: troubleshooting.md#ringkeepzeroized
-      - alert: RingkeepLastAttempt
-        expr: ringkeep_core_last_attempt > 0
-        for: 60s
-        labels: { severity: critical }
-        annotations:
-          summary: "{{ $labels.instance }}: One more wrong password can zeroize the core"
-          runbook: troubleshooting.md#ringkeeplastattempt
-      - alert: RingkeepKeyLastAttempt
-        expr: ringkeep_keys_last_attempt > 0
-        for: 60s
-        labels: { severity: critical }
-        annotations:
-          summary: "{{ $labels.instance }}: One more wrong authorization can lock a key permanently"
-          runbook: troubleshooting.md#ringkeepkeylastattempt
       - alert: RingkeepCoreUnfit
         expr: ringkeep_core_fit < 1
         for: 90s
@@ -242,13 +228,6 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A keyring role is locked out"
           runbook: troubleshooting.md#ringkeepkeyringlocked
-      - alert: RingkeepKeyLocked
-        expr: increase(ringkeep_keys_locked[10m]) > 0
-        for: 0s
-        labels: { severity: warning }
-        annotations:
-          summary: "{{ $labels.instance }}: Wrong authorization data has locked a key permanently"
-          runbook: troubleshooting.md#ringkeepkeylocked
       - alert: RingkeepCertificateEnds
         expr: ringkeep_certificate_server_seconds < 172800
         for: 600s

@@ -87,30 +87,6 @@ tests:
             exp_annotations: { summary: "m1:9410: Wrong passwords have zeroized the core", runbook: "troubleshooting.md#ringkeepzeroized" }
   - interval: 1m
     input_series:
-      - series: 'ringkeep_core_last_attempt{job="ringkeep",instance="m1:9410"}'
-        values: 0x20 1x201
-    alert_rule_test:
-      - { eval_time: 20m, alertname: RingkeepLastAttempt, exp_alerts: [] }
-      - { eval_time: 21m, alertname: RingkeepLastAttempt, exp_alerts: [] }
-      - eval_time: 23m
-        alertname: RingkeepLastAttempt
-        exp_alerts:
-          - exp_labels: { severity: critical, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: One more wrong password can zeroize the core", runbook: "troubleshooting.md#ringkeeplastattempt" }
-  - interval: 1m
-    input_series:
-      - series: 'ringkeep_keys_last_attempt{job="ringkeep",instance="m1:9410"}'
-        values: 0x20 1x201
-    alert_rule_test:
-      - { eval_time: 20m, alertname: RingkeepKeyLastAttempt, exp_alerts: [] }
-      - { eval_time: 21m, alertname: RingkeepKeyLastAttempt, exp_alerts: [] }
-      - eval_time: 23m
-        alertname: RingkeepKeyLastAttempt
-        exp_alerts:
-          - exp_labels: { severity: critical, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: One more wrong authorization can lock a key permanently", runbook: "troubleshooting.md#ringkeepkeylastattempt" }
-  - interval: 1m
-    input_series:
       - series: 'ringkeep_core_fit{job="ringkeep",instance="m1:9410"}'
         values: 1x20 0x201
     alert_rule_test:
@@ -402,17 +378,6 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
             exp_annotations: { summary: "m1:9410: A keyring role is locked out", runbook: "troubleshooting.md#ringkeepkeyringlocked" }
-  - interval: 1m
-    input_series:
-      - series: 'ringkeep_keys_locked{job="ringkeep",instance="m1:9410"}'
-        values: 0x20 1+1x200
-    alert_rule_test:
-      - { eval_time: 20m, alertname: RingkeepKeyLocked, exp_alerts: [] }
-      - eval_time: 22m
-        alertname: RingkeepKeyLocked
-        exp_alerts:
-          - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: Wrong authorization data has locked a key permanently", runbook: "troubleshooting.md#ringkeepkeylocked" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_certificate_server_seconds{job="ringkeep",instance="m1:9410"}'

@@ -2,10 +2,13 @@
 /* Counts attempts at a key's own authorization data in the key's row. An attempt is reserved before
  * a core compares the data and resolved before the reply is sent, so no failure goes uncounted. An
  * expired reservation counts as a failure. Each key has one attempt at a time, so the core sees an
- * exact count. The core enforces the limit, which is sealed in the key. Runs inside apply. */
+ * exact count. From LIMIT_MAX_FAIL failures on, each attempt must wait as a role's does. Runs
+ * inside apply. */
 #include "keyring/apply/internal.h"
 
 #include "proto/core.h"
+#include "proto/role.h"
+#include "proto/version.h"
 
 #include "command.pb-c.h"
 
@@ -14,6 +17,7 @@ struct attempts {
     Ringkeep__ObjectRow *row;       /* owned */
     Ringkeep__Reservation *pending; /* borrowed; NULL without a valid reservation */
     uint32_t failed;
+    uint64_t failed_s; /* when the last failure was counted, or 0 if that is unknown */
 };
 #define ATTEMPTS_SCOPED __attribute__((cleanup(drop_attempts))) struct attempts
 
@@ -22,8 +26,9 @@ static void drop_attempts(struct attempts *t)
     rows_drop(t->row);
 }
 
-static void count_failure(struct attempts *t)
+static void count_failure(struct attempts *t, uint64_t stamp)
 {
+    t->failed_s = stamp;
     if (t->failed < UINT32_MAX) {
         t->failed++;
     }
@@ -54,10 +59,11 @@ static enum err load(struct apply *a,
     t->key = rows_key_pair(wire_bytes(keyring_id), wire_bytes(object_id));
     TRY(rows_get_object(a->v, rows_key_bytes(&t->key), &t->row));
     t->failed = t->row->has_failed ? t->row->failed : 0;
+    t->failed_s = t->row->failed_s;
     t->pending = t->row->pending;
     if (t->pending != NULL && is_expired(a, t->pending)) {
+        count_failure(t, t->pending->stamp_s);
         t->pending = NULL;
-        count_failure(t);
     }
     return ERR_OK;
 }
@@ -83,6 +89,8 @@ static enum err save(struct apply *a, const struct attempts *t, uint64_t refused
     Ringkeep__ObjectRow row = *t->row;
     row.has_failed = t->failed != 0;
     row.failed = t->failed;
+    row.has_failed_s = t->failed != 0 && a->cluster->cluster_version >= COMMAND_WITH_KEY_DELAYS;
+    row.failed_s = t->failed_s;
     row.pending = t->pending;
     if (refused != 0) {
         put_refusal(&row, refused, tags);
@@ -94,6 +102,18 @@ static enum err save(struct apply *a, const struct attempts *t, uint64_t refused
 static bool is_pending(const struct attempts *t, ProtobufCBinaryData attempt_id)
 {
     return t->pending != NULL && apply_same(t->pending->attempt_id, attempt_id);
+}
+
+/* Returns the seconds until the next attempt. A failure in the future was counted before the
+ * timestamp was set back, and must not keep the key waiting until then. */
+static uint64_t remaining_wait_s(const struct apply *a, const struct attempts *t)
+{
+    if (a->cluster->cluster_version < COMMAND_WITH_KEY_DELAYS || t->failed < LIMIT_MAX_FAIL ||
+        t->failed_s > a->stamp) {
+        return 0;
+    }
+    const uint64_t until_s = t->failed_s + role_delay_s(t->failed - LIMIT_MAX_FAIL);
+    return until_s > a->stamp ? until_s - a->stamp : 0;
 }
 
 enum err apply_key_reserve(struct apply *a, const struct Ringkeep__Command *c)
@@ -116,6 +136,11 @@ enum err apply_key_reserve(struct apply *a, const struct Ringkeep__Command *c)
             return ERR_EXISTS;
         }
         return ERR_BUSY;
+    }
+    const uint64_t wait_s = remaining_wait_s(a, &t);
+    if (wait_s > 0) {
+        a->out->number = wait_s;
+        return ERR_PIN_WAIT;
     }
     r.attempt_id = reserve->attempt_id;
     r.member_id = reserve->member_id;
@@ -142,7 +167,7 @@ enum err apply_key_resolve(struct apply *a, const struct Ringkeep__Command *c)
     if (resolve->ok) {
         t.failed = 0;
     } else if (!not_compared) {
-        count_failure(&t);
+        count_failure(&t, a->stamp);
     }
     return save(a, &t, resolve->ok ? 0 : resolve->refused);
 }

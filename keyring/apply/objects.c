@@ -364,6 +364,8 @@ static enum err set_history(struct apply *a,
     TRY(rows_get_object(a->v, rows_key_bytes(key), &row));
     row->has_failed = failed > 0;
     row->failed = failed;
+    row->has_failed_s = failed > 0 && a->cluster->cluster_version >= COMMAND_WITH_KEY_DELAYS;
+    row->failed_s = a->stamp; /* so that destroying and undeleting a key skips no delay */
     row->has_returned = returned > 0;
     row->returned = returned;
     return rows_put(a->t, STORE_OBJECTS, rows_key_bytes(key), row);

@@ -101,6 +101,7 @@ static enum err emit_object(struct walk *w, struct bytes key, const void *messag
     Ringkeep__ObjectRow row = *old;
     row.pending = NULL;
     row.n_refused = 0;
+    row.has_failed_s = 0;
     TRY(find_keyring(w, key));
     if (!w->keyring_exists) {
         return ERR_OK;

@@ -21,7 +21,8 @@ enum audit_class {
 #undef CLASS
 };
 #define AUDIT_CHOICES 0x3ffu /* mask of all classes and results */
-/* The classes and results that a core records until an Auditor selects others. */
+/* The classes and results of a new core. Its cluster adds `first`, unless an Auditor selects
+ * others. */
 #define AUDIT_INITIAL                                                                              \
     ((unsigned)AUDIT_ACCESS | AUDIT_MANAGE | AUDIT_KEYMANAGE | AUDIT_EXTERNAL | AUDIT_LOGMANAGE |  \
      AUDIT_FAILURE | AUDIT_SUCCESS)

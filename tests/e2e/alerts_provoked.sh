@@ -6,7 +6,7 @@
 # - `RingkeepStale` needs an hour, `RingkeepBehind` a lag of 10,000 entries, and `RingkeepClientCertificateEnds` a
 #   shorter certificate than the CA issues.
 # - `sks_tamper_long` provokes the metric of `RingkeepTampered`.
-# - `stale_passwords` provokes the metrics of the alerts about last attempts, zeroization and locked keys.
+# - `stale_passwords` provokes the metric of the alert about zeroization.
 # - `certificates_long` provokes the metric of `RingkeepStoredCertificateEnds`.
 # - `process_deaths` provokes the metrics of `RingkeepRestarting` and `RingkeepMemberRestarting`.
 # - `RingkeepClockWrong` needs separate clocks (`chaos_short`).

@@ -9,7 +9,6 @@ t "a member is up" up
 (umask 077 && echo password-of-the-auditor >"$(pin auditor)")
 t "the Auditor is initialized" admin m1 auditor init --auditor-pin-file "$(pin auditor)"
 auditor() { admin m1 "$@" --auditor-pin-file "$(pin auditor)"; }
-t "the Auditor selects the audit classes" auditor audit classes access,manage,keymanage,first,external,failure,success
 t "an unknown audit class is refused" refused_text 2 "'uses' is not an audit class: choose from" auditor audit classes uses
 t "setting audit classes requires the Auditor's password" refused 4 admin m1 audit classes none --auditor-pin-file "$(pin po)"
 
@@ -26,7 +25,8 @@ t "key generation is recorded" wait_ok 20 "it is exported" has class=keymanage "
 t "a key's first use is recorded" wait_ok 20 "it is exported" has class=first what=signed
 t "three signatures leave only one first-use record" is "$(search class=first what=signed | wc -l)" 1
 t "a note with a newline and quotes is found in the log" wait_ok 20 "it is exported" has class=external 'note=a "note"'
-t "a change of audit classes is recorded with its role" has "what=classes of the audit log chosen" role=auditor
+t "the Auditor selects the audit classes" auditor audit classes access,manage,keymanage,first,external,failure,success
+t "a change of audit classes is recorded with its role" wait_ok 20 "it is exported" has "what=classes of the audit log chosen" role=auditor
 t "a CO login is recorded with its command" has role=co "note=keyring create demo"
 t "the audit log verifies" admin m1 audit verify
 

@@ -118,7 +118,7 @@ cases <<'EOF'
 1|its policies are kept. To confirm, add the argument: zeroize|hsm zeroize nothing --so-pin-file $(pin so-m1)
 1|and the policies of this core. To confirm, add the argument: factory-reset|hsm factory-reset nothing --so-pin-file $(pin so-m1)
 2|sessions must be 'end'|hsm password now --so-pin-file $(pin so-m1) --new-pin-file $DIR/new.pin
-4|then this core is zeroized|hsm clock --so-pin-file $DIR/new.pin
+4|then further attempts are delayed|hsm clock --so-pin-file $DIR/new.pin
 4|then the role is blocked for ten minutes|auditor status --auditor-pin-file $DIR/new.pin
 4|then further attempts are delayed, .* this core's cluster partition|keyring assign demo demo-client --po-pin-file $DIR/new.pin
 4|then further attempts are delayed, .* the role is locked on this core|cluster clock --co-pin-file $DIR/new.pin

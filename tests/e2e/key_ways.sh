@@ -72,7 +72,7 @@ t "it does not without the policy" prints_no raw config rsa --state decrypt-only
 for name in first.pin cu.pin right.data wrong-{1..10}.data; do printf 'the content of %s' "$name" >"$name"; done
 cu() { client --role cu --pin-file cu.pin "$@"; }
 cu_signs() { cu sign demo owned --key-secret-file "$1.data" --in right.data --out signature; }
-guesses() { for n; do refused_text 4 "$((9 - n)) attempts? left, then the key is locked for the CU" cu_signs "wrong-$n" || return; done; }
+guesses() { for n; do refused_text 4 "$((10 - n)) attempts? left, then further attempts are delayed" cu_signs "wrong-$n" || return; done; }
 t "the keyring gets a CU" eval 'as_user role set demo cu --new-pin-file first.pin &&
     client keyring password demo --role cu --pin-file first.pin --new-pin-file cu.pin'
 t "a key gets authorization data" eval 'as_user key create demo --label owned --type ec:P-256 &&
@@ -83,12 +83,8 @@ t "the CU signs with it through PKCS#11" eval 'sed "/^\[client/a role = cu" clie
     RINGKEEP_CONF=client/cu.conf step demo authorized owned cu.pin right.data'
 t "the CU cannot change the data" refused_text 1 'role' cu key assign demo owned --key-secret-file right.data --new-key-secret-file wrong-1.data
 t "the CU cannot remove the data" refused_text 1 'role' cu key assign demo owned --key-secret-file right.data
-t "the CU's failures count" guesses {1..8}
-t "the ninth locks the key for the CU" refused_text 4 'locked the key for the CU' cu_signs wrong-9
-t "the CU gets no tenth" refused_text 4 'locked the key for the CU' cu_signs wrong-10
-t "the right data is refused to the CU too" refused_text 4 'locked the key for the CU' cu_signs right
-t "key show says that the CU is locked out" refused_text 0 'note: wrong authorization data has locked the key for the CU' as_user key show demo owned
-t "the officer has the last attempt" refused_text 0 '^tries_left +1' as_user key show demo owned
-t "the officer unlocks the key with that attempt" as_user key authorize demo owned --key-secret-file right.data
-t "the CU signs again" cu_signs right
+t "the CU's failures count" guesses {1..9}
+t "key show has the attempts left" refused_text 0 '^tries_left +1' as_user key show demo owned
+t "the tenth starts a delay" refused_text 4 'next attempt in 2 seconds' cu_signs wrong-10
+t "the CU signs after those seconds" eval 'sleep 2 && cu_signs right'
 e2e_finish

@@ -198,8 +198,8 @@ so=$(pin so) && [ -e "$so" ] || so=$(pin so-m3)
 t "the Auditor is initialized" admin m3 auditor init --auditor-pin-file "$(pin first)"
 t "the Auditor cannot be initialized twice" refused 6 admin m3 auditor init --auditor-pin-file "$(pin first)"
 t "the Auditor reads its core's log status" refused_text 0 'refusals' admin m3 auditor status --auditor-pin-file "$(pin first)"
-t "a wrong HSM SO password warns of zeroization in two attempts" refused_text 4 '2 attempts left, then this core is zeroized' admin m3 hsm password --so-pin-file "$(pin wrong)" --new-pin-file "$(pin first)"
-t "a second wrong HSM SO password warns of the last attempt" refused_text 4 '1 attempt left, then this core is zeroized' admin m3 hsm password --so-pin-file "$(pin wrong)" --new-pin-file "$(pin first)"
+t "a wrong HSM SO password says that two attempts remain" refused_text 4 '2 attempts left, then further attempts are delayed' admin m3 hsm password --so-pin-file "$(pin wrong)" --new-pin-file "$(pin first)"
+t "a second wrong HSM SO password warns of the last attempt" refused_text 4 '1 attempt left, then further attempts are delayed' admin m3 hsm password --so-pin-file "$(pin wrong)" --new-pin-file "$(pin first)"
 t "the correct HSM SO password is accepted on the last attempt" admin m3 hsm password --so-pin-file "$so" --new-pin-file "$(pin first)"
 t "hsm roles shows the HSM SO as ready" refused_text 0 'hsm-so.*ready' admin m3 hsm roles
 t "the HSM SO makes the core accept the current time" refused_text 0 'current time' admin m3 hsm clock --so-pin-file "$(pin first)"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Jobs repeat a wrong HSM SO password and wrong authorization data on three members, and destroy nothing. Different guesses
-# still do, and the commands, status and the metrics then say so. stale_passwords_long repeats every command.
+# Jobs repeat a wrong HSM SO password and wrong authorization data on three members, and keep nobody out. Different guesses
+# cause delays, and destroy nothing unless a member has the policy luna_lockout.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/stale.sh
@@ -13,7 +13,7 @@ publishes() { wait_ok 20 "$2 at $1" metric "$@"; }
 advises() { wait_ok 20 "$2 at $1" status_has "$@"; }
 
 t "a cluster of three is up" up
-for m in m2 m3; do printf '\n[monitoring]\nlisten = 127.0.0.1:%s\n' "$(port $m)" >>$m/ringkeepd.conf && kill -HUP "$(member_pid $m)"; done
+printf '\n[monitoring]\nlisten = 127.0.0.1:%s\n' "$(port m3)" >>m3/ringkeepd.conf && kill -HUP "$(member_pid m3)"
 clients_at m1 m2 m3
 secret right.data the-data-of-this-year && secret old.data the-data-of-last-year && secret staging.data the-data-of-staging
 secret old.secrets 'so = the-password-of-last-year' && secret staging.secrets 'so = the-password-of-staging'
@@ -36,14 +36,14 @@ t "the secrets file gives it as it is" prints_no note: so_login m1 --secrets quo
 
 # -- two jobs with stale files --
 t "the key is created" owned_key release
-t "wrong data says what is left" refused_text 4 '9 attempts left, then the key is locked permanently' sign_with m1 release old.data
+t "wrong data says what is left" refused_text 4 '9 attempts left, then further attempts are delayed' sign_with m1 release old.data
 t "other wrong data counts too" refused_text 4 '; 8 attempts left' sign_with m1 release staging.data
 night() {
     local m file
     for m in m1 m2 m3; do
         for file in old staging; do
-            refused_text 4 'left, then this core is zeroized' so_login $m --secrets $file.secrets &&
-                refused_text 4 'not counted; 8 attempts left' sign_with $m release $file.data || return
+            refused_text 4 'left, then further attempts are delayed' so_login $m --secrets $file.secrets &&
+                refused_text 4 'not counted' sign_with $m release $file.data || return
         done
     done
 }
@@ -51,16 +51,9 @@ t "the jobs fail on every member" repeat 2 night
 t "a member restarts" restart_all m3
 t "the jobs keep failing" repeat 2 night
 t "a spared attempt says so" refused_text 4 '1 attempt left.*has refused this password before' so_login m3 --secrets old.secrets
-t "status warns of the last attempt" advises m3 'the HSM SO has one attempt left'
-t "the metric warns of it" publishes m3 'core_last_attempt 1'
 t "key show has the attempts left" refused_text 0 '^tries_left +8$' at_member m2 key show demo release
 t "the key signs with its data" sign_with m3 release right.data
-typed_so_login() { "$here/tests/lib/typist.py" "password=$(cat "$(pin "so-$1")")" -- "$BUILD/ringkeep" --socket "$1/ctl/admin.sock" --pins secrets/cores hsm clock; }
-t "a person is warned before the last attempt" refused_text 0 'so a typing mistake zeroizes this core' typed_so_login m2
-t "that warning ends with the login" prints_no 'one attempt left' typed_so_login m2
 t "the correct HSM SO password works" so_login m2 --so-pin-file "$(pin so-m2)"
-t "it ends the warning" wait_ok 20 "no warning" status_lacks m2 'attempt left'
-t "it ends the metric's warning" publishes m2 'core_last_attempt 0'
 
 # -- new data forgets the refusals --
 t "another key is created" owned_key rotated
@@ -69,33 +62,41 @@ t "it gets new data" at_member m1 key assign demo rotated --key-secret-file righ
 t "the earlier refusal counts again" refused_text 4 'password; 9 attempts left' sign_with m1 rotated old.data
 
 # -- different guesses --
-backup() { admin m1 backup key 1 a --out shares --po-pin-file "$(pin po)" && admin m1 backup create --out before.rkbackup; }
-t "a backup is taken" backup
 guess() { secret guess.data "guess-number-$1" && sign_with "m$(($1 % 3 + 1))" release guess.data; }
 nine_guesses() {
     local n
     for n in 1 2 3 4 5 6 7 8 9; do
-        refused_text 4 "password; $((10 - n)) attempts? left" guess $n && refused_text 4 "not counted; $((10 - n)) " guess 1 || return
+        refused_text 4 "password; $((10 - n)) attempts? left" guess $n && refused_text 4 "not counted" guess 1 || return
     done
 }
-t "different guesses each cost an attempt" nine_guesses
-t "status warns of the key's last attempt" advises m2 'of keyring demo: one attempt is left'
-t "the metric counts that key" publishes m2 'keys_last_attempt 1'
-t "the tenth of the different guesses locks the key" refused_text 4 'locked the key permanently.*backup restore' guess 10
-t "after different guesses the right data is refused" refused_text 4 'authorization of the key: wrong authorization data has locked' sign_with m1 release right.data
-t "key show says so" refused_text 0 '^locked +yes$' at_member m3 key show demo release
-t "key show names the way back" refused_text 0 'ringkeep: note: wrong authorization data has locked.*backup restore' at_member m3 key show demo release
-t "status says so" advises m1 'has locked the key permanently'
-t "the metric counts the locked key" publishes m2 'keys_locked 1'
-restore_copy() {
-    admin m2 backup restore before.rkbackup --keyring demo --label copy --share shares/share-1.txt --so-pin-file "$(pin so-m2)" \
-        --co-pin-file "$(pin co)" --pin-file "$(pin demo)" && admin m2 keyring assign copy at-m2 --po-pin-file "$(pin po)"
+until_refused() { # until_refused TEXT COMMAND...: a slow machine can outlast the first delays
+    local n
+    for n in {11..16}; do refused_text 4 "$1" "${@:2}" "$n" && return; done
+    return 1
 }
-t "the advice restores a copy" restore_copy
-t "the key signs there" at_member m2 sign copy release --key-secret-file right.data --in right.data --out signature
+t "different guesses each cost an attempt" nine_guesses
+t "the tenth of the different guesses starts a delay" refused_text 4 'next attempt in 2 seconds' guess 10
+t "different guesses must wait at every member" until_refused 'is delayed.*next attempt in' guess
+t "key show has no lock" refused_text 0 '^locked +no$' at_member m3 key show demo release
+t "the delay ends although a job repeats its data" wait_ok 60 "the delay" refused_text 4 'not counted' guess 1
+t "the right data works" sign_with m1 release right.data
 
-secret new.pin a-third-password
-t "a new wrong password spends the last attempt" refused_text 4 'this core is zeroized.*ringkeep status' so_login m3 --so-pin-file new.pin
+so_guess() { secret guess.pin "guess-number-$1" && so_login m3 --so-pin-file guess.pin; }
+t "different guesses delay the HSM SO" until_refused ': [0-9]+ seconds' so_guess
+t "the core keeps its keys" sign_with m3 release right.data
+so_may_try() { admin m3 --json hsm roles | jq -e '.rows[] | select(.role == "hsm-so") | .wait_s == 0'; }
+t "that delay ends" wait_ok 60 "the delay" so_may_try
+t "the right password works" so_login m3 --so-pin-file "$(pin so-m3)"
+
+# -- luna_lockout --
+t "a member gets the policy" admin m3 policy set --policy luna_lockout=1 --so-pin-file "$(pin so-m3)"
+t "it announces the erasure" wait_ok 20 "the policy" refused_text 0 'zeroizes this core' admin m3 hsm roles
+t "repeated data counts there" repeat 9 refused 4 sign_with m3 release old.data
+t "the tenth failure locks the key there" refused_text 4 'locked the key at every member that has' sign_with m3 release old.data
+t "the right data is refused there" refused_text 4 'authorization of the key: wrong authorization data has locked' sign_with m3 release right.data
+t "key show says so" refused_text 0 '^locked +yes$' at_member m3 key show demo release
+t "two wrong passwords warn" repeat 2 refused_text 4 'left, then this core is zeroized' so_login m3 --secrets old.secrets
+t "the third zeroizes the core" refused_text 4 'this core is zeroized.*ringkeep status' so_login m3 --secrets old.secrets
 t "the member restarts" eval 'stop_member m3 && start_member m3'
 t "status says what happened" advises m3 'by too many wrong HSM SO passwords: if another member is unsealed'
 t "the metric says so" publishes m3 'core_zeroized 1'

@@ -26,8 +26,7 @@ enum err key_owner_authorize(struct cli *s,
     const enum err e = (enum err)ringkeep_key_authorize(c, keyring_id, k->key.object_id, data.data,
                                                         data.size, k->authorization);
     const char *text = ringkeep_last_text();
-    if (e == ERR_PIN_LOCKED &&
-        (strcmp(text, KEY_LOCKED_TEXT) == 0 || strcmp(text, KEY_LOCKED_FOR_CU_TEXT) == 0)) {
+    if (e == ERR_PIN_LOCKED && bytes_start_with(bytes_of_text(text), KEY_LOCKED_TEXT)) {
         return cli_error(s, e, "authorization of the key: %s", text); /* not a role */
     }
     if (e != ERR_OK) {

@@ -308,19 +308,13 @@ static enum err describe_attempts(struct cli *s,
         return client_use_fail(s, e, "find");
     }
     if (age.failed == 0) {
-        return ERR_OK; /* a member of an earlier release tells no count */
+        return ERR_OK;
     }
-    const bool locked = age.failed >= LIMIT_MAX_FAIL;
-    put_number(fields, "tries_left", locked ? 0 : LIMIT_MAX_FAIL - age.failed);
-    (void)json_object_set_new(fields, "locked", json_boolean(locked));
-    if (locked && !s->options.json) {
-        screen_printf(s->err, "ringkeep: note: %s\n", KEY_LOCKED_TEXT);
-    }
-    if (!locked && age.failed >= key_locked_after(ROLE_CU, LIMIT_MAX_FAIL)) {
+    const bool spent = age.failed >= LIMIT_MAX_FAIL;
+    put_number(fields, "tries_left", spent ? 0 : LIMIT_MAX_FAIL - age.failed);
+    (void)json_object_set_new(fields, "locked", json_boolean(age.locks && spent));
+    if (age.locks && !spent && age.failed >= key_locked_after(ROLE_CU, LIMIT_MAX_FAIL)) {
         (void)json_object_set_new(fields, "locked_for_cu", json_true());
-        if (!s->options.json) {
-            screen_printf(s->err, "ringkeep: note: %s\n", KEY_LOCKED_FOR_CU_TEXT);
-        }
     }
     return ERR_OK;
 }

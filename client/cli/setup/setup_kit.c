@@ -16,7 +16,6 @@
 
 #define BACKUP_HOURS "24"
 #define BACKUPS_KEPT "14"
-#define AUDIT_CLASSES "access,manage,keymanage,first,external,failure,success"
 
 static const char *const purposes[] = { "so", "po", "co", "domain", "auditor" };
 #define PURPOSES (sizeof purposes / sizeof purposes[0])
@@ -242,7 +241,6 @@ enum err setup_kit_finish(struct setup *x, struct apply *a)
 {
     TRY(await_version(a));
     TRY(send_for_cluster(a, "auditor init", NULL, NULL));
-    TRY(send_setting(a, "audit classes", AUDIT_CLASSES));
     TRY(setup_shares_issue(x, a));
     if (x->resets) {
         TRY(send_setting(a, "po allow-reset", "on"));
@@ -257,7 +255,6 @@ void setup_kit_report(const struct setup *x)
     (void)fprintf(x->s->out,
                   "\nbackups  every " BACKUP_HOURS " hours, keeping " BACKUPS_KEPT
                   "; the shares have opened %s\n"
-                  "audit    includes each client's first use of a key\n"
                   "resets   %s\n"
                   "kit      %s (keep it offline; see its " KIT_README ")\n"
                   "shares   %s (any %s of %s; give each holder one file, and delete it here)\n\n"

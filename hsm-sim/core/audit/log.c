@@ -390,6 +390,11 @@ bool audit_log_takes_signatures(const struct audit_log *l, size_t count)
     return has_space(l, share) && needed < ordinary && has_space(l, ordinary - needed);
 }
 
+bool audit_log_takes_first_uses(const struct audit_log *l)
+{
+    return used_bytes(l) < l->size / LIMIT_AUDIT_FIRSTS_SHARE;
+}
+
 bool audit_log_is_full(const struct audit_log *l)
 {
     return !audit_log_has_space(l, AUDIT_ORDINARY);
@@ -596,6 +601,7 @@ enum err audit_log_begin(struct audit_log *l, const uint8_t core[ID_SIZE], uint6
     uint64_t at = 0;
     assert(l->waiting == 0);
     if (audit_log_belongs_to(l, core)) {
+        before.raised = s->raised;
         before.stores_shared = s->stores_shared;
         before.shared = s->shared;
     } else {
@@ -623,6 +629,24 @@ unsigned audit_log_classes(const struct audit_log *l)
 void audit_log_set_classes(struct audit_log *l, unsigned choice)
 {
     l->slot.choice = choice;
+}
+
+void audit_log_add_defaults(struct audit_log *l, uint64_t generation)
+{
+    if (l->slot.raised && generation == 0 && l->slot.choice == AUDIT_INITIAL) {
+        l->slot.choice |= AUDIT_FIRST;
+    }
+}
+
+bool audit_log_set_raised(struct audit_log *l, bool raised)
+{
+    const unsigned before = l->slot.choice;
+    if (l->slot.raised != raised) {
+        l->slot.raised = raised;
+        l->settled = false;
+        audit_log_add_defaults(l, l->slot.shared.generation);
+    }
+    return l->slot.choice != before;
 }
 
 const uint8_t *audit_log_recipient(const struct audit_log *l)

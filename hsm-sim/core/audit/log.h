@@ -43,6 +43,12 @@ enum err audit_log_begin(struct audit_log *l, const uint8_t core[ID_SIZE], uint6
 
 unsigned audit_log_classes(const struct audit_log *l);
 void audit_log_set_classes(struct audit_log *l, unsigned choice); /* stored by the next commit */
+/* Adds the class `first` if the defaults are raised, and no Auditor has chosen the classes: they
+ * are the initial ones, and come from no cluster-wide setting, whose generation would not be 0. */
+void audit_log_add_defaults(struct audit_log *l, uint64_t generation);
+/* Raises the defaults, which the cluster version must allow, or notes that the core has left that
+ * cluster. True if the classes changed. */
+bool audit_log_set_raised(struct audit_log *l, bool raised);
 /* The public key that new records are encrypted to, or 32 zeros. The log does not store it. */
 const uint8_t *audit_log_recipient(const struct audit_log *l);
 void audit_log_set_recipient(struct audit_log *l, const uint8_t public_key[32]);
@@ -55,6 +61,7 @@ bool audit_log_has_space(const struct audit_log *l, enum audit_priority priority
 /* Whether the log accepts a report of that many signatures. The answer is the same for every count
  * up to LIMIT_AUDIT_BATCH. */
 bool audit_log_takes_signatures(const struct audit_log *l, size_t count);
+bool audit_log_takes_first_uses(const struct audit_log *l);
 /* Sets the total number of records, each with its own seal, for which space is reserved. */
 void audit_log_reserve(struct audit_log *l, unsigned records);
 /* True if the remaining space is reserved for logins and the log's own records. */

@@ -6,7 +6,7 @@
  * sealed, u64 lost, u32 size and SHA-256 of the last batch, root of the last seal 32, u32 heads,
  * then the tree of all records and one tree from each head on: u64 from, u64 count, u8 nodes, nodes
  * {u8 level, hash 32}. Form 2 appends u64 generation and the auditor key 32 (struct
- * audit_shared). */
+ * audit_shared). The highest bit of the choice is `raised`. */
 #include "hsm-sim/core/audit/slot.h"
 
 #include <assert.h>
@@ -17,6 +17,7 @@
 
 #define FORM 1u
 #define FORM_SHARED 2u
+#define RAISED 0x80000000u
 #define SHARED 40u
 #define TREE (17u + AUDIT_NODES * (1u + AUDIT_HASH))
 #define FIXED 168u
@@ -60,7 +61,7 @@ static size_t encode(const struct audit_slot *s, uint8_t *out)
 {
     struct byte_writer w = writer_of(out, AUDIT_SLOT);
     write_u32(&w, s->stores_shared ? FORM_SHARED : FORM);
-    write_u32(&w, s->choice);
+    write_u32(&w, s->choice | (s->raised ? RAISED : 0));
     write_bytes(&w, s->log, sizeof s->log);
     write_bytes(&w, s->key, sizeof s->key);
     write_u64(&w, s->from);
@@ -89,6 +90,8 @@ static enum err decode(struct bytes b, struct audit_slot *s)
     const uint32_t form = read_u32(&in);
     REQUIRE(form == FORM || form == FORM_SHARED, ERR_CORRUPT);
     s->choice = read_u32(&in);
+    s->raised = (s->choice & RAISED) != 0;
+    s->choice &= ~RAISED;
     read_bytes(&in, s->log, sizeof s->log);
     read_bytes(&in, s->key, sizeof s->key);
     s->from = read_u64(&in);

@@ -33,13 +33,6 @@ static uint64_t hash_use(const struct audit_use *u)
     return mix(sum, u->address, sizeof u->address);
 }
 
-/* Hashes role, object and client. Tickets are bound to a client, so it stands for the login. */
-uint64_t audit_first_use_hash(const struct audit_use *u)
-{
-    const uint64_t sum = mix((uint64_t)u->role + 1, u->object, ID_SIZE);
-    return mix(sum, u->client, sizeof u->client) | 1;
-}
-
 static bool is_same(const struct audit_use *a, const struct audit_use *b)
 {
     return a->command == b->command && a->role == b->role && a->first == b->first &&

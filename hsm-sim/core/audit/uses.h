@@ -7,9 +7,11 @@
 
 #include "hsm-sim/core/audit/record.h"
 
+/* KNOWN: no first use. UNNAMED: possible first uses that exceed what a worker reports singly. */
+enum audit_first { AUDIT_USE_KNOWN, AUDIT_USE_FIRST, AUDIT_USE_UNNAMED };
 struct audit_use {
     uint16_t command;
-    uint8_t role, first; /* first: this client's first known use of this key */
+    uint8_t role, first; /* first: enum audit_first */
     bool session;        /* it concerns session keys, which share records */
     uint32_t result, times;
     uint64_t mechanism, operation; /* operation: id of the first use in this row */
@@ -28,11 +30,6 @@ struct audit_signings {
     unsigned count;
     struct audit_signing_row row[LIMIT_AUDIT_BATCH];
 };
-
-/* Size of the cache of which client has used which key. A new entry may evict an old one, whose
- * next use is then reported as a first use again; a duplicate is better than an omission. */
-#define AUDIT_FIRSTS 16384u
-uint64_t audit_first_use_hash(const struct audit_use *use); /* key for that cache; never 0 */
 
 struct audit_uses {
     unsigned count, latest;

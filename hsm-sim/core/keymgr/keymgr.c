@@ -53,7 +53,7 @@ enum err keymgr_status(struct keymgr_call *call, struct keymgr_out *out)
         .unhealthy = k->unhealthy,
         .suite = (uint8_t)keymgr_suite(k),
         .clock_ahead_s = keymgr_clock_ahead_s(k),
-        .last_attempt = (uint8_t)keymgr_officer_at_last_attempt(k),
+        .luna_lockout = (uint8_t)k->state.policy.value[POLICY_HSM_LUNA_LOCKOUT],
         .erasure = k->state.erasure,
         .erased_s = k->state.erasure != CORE_ERASURE_NONE ? k->state.erased_s : 0,
     };

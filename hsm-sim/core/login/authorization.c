@@ -71,16 +71,19 @@ enum err keymgr_authorization_try(struct keymgr_call *call, struct keymgr_out *o
     struct keymgr_grant_of of = { 0 };
     TRY(keymgr_section(q, CORE_IN(KEY_TRY, object_id), ID_SIZE));
     TRY(grant_of(call, &of));
+    if (k->state.policy.value[POLICY_HSM_LUNA_LOCKOUT] != 0 &&
+        (q->number == KEYMGR_TRY_BEGIN || q->number == KEYMGR_TRY_REPEAT)) {
+        return keymgr_grants_try(k->grants, &of, q->mechanism, clock_boot_ms(k->clock));
+    }
     switch (q->number) {
         case KEYMGR_TRY_BEGIN:
-            return keymgr_grants_try(k->grants, &of, q->mechanism, clock_boot_ms(k->clock));
-        case KEYMGR_TRY_REPEAT:
-            if (k->state.policy.value[POLICY_HSM_LUNA_LOCKOUT] != 0) {
-                return keymgr_grants_try(k->grants, &of, q->mechanism, clock_boot_ms(k->clock));
-            }
-            TRY(keymgr_grants_repeat(k->grants, &of, clock_boot_ms(k->clock), &out->number));
-            out->number = CORE_WRONG_SPARED;
-            return ERR_OK;
+            return keymgr_grants_try_delayed(k->grants, &of, clock_boot_ms(k->clock), &out->number);
+        case KEYMGR_TRY_REPEAT: {
+            const enum err e =
+                keymgr_grants_repeat(k->grants, &of, clock_boot_ms(k->clock), &out->number);
+            out->number |= CORE_WRONG_SPARED;
+            return e;
+        }
         case KEYMGR_TRY_RIGHT:
             keymgr_grants_succeeded(k->grants, &of, clock_boot_ms(k->clock));
             return ERR_OK;

@@ -298,13 +298,6 @@ enum err keymgr_count_end(struct keymgr_job *job, const char *what, uint64_t *le
     return ERR_OK;
 }
 
-enum err keymgr_count_return(struct keymgr_job *job)
-{
-    undo_count(&job->counter);
-    job->spared = true;
-    return keymgr_store_counts(job->k, job->counter.floor);
-}
-
 struct core_role keymgr_count_describe(struct keymgr *k,
                                        const struct keymgr_counter *counter,
                                        const struct record_row *row,

@@ -107,8 +107,6 @@ enum err keymgr_count_begin(struct keymgr_job *job,
  * comparison took place, undoes the increment and returns the job's error. A mismatch returns
  * ERR_PIN_INCORRECT with the remaining attempts in *left, and writes `what` to the security log. */
 enum err keymgr_count_end(struct keymgr_job *job, const char *what, uint64_t *left) MUST_USE;
-/* Takes back the attempt of a mismatch that keymgr_count_end has reported. */
-enum err keymgr_count_return(struct keymgr_job *job) MUST_USE;
 /* Describes a role for the daemon. flags: additional enum core_role_flag values from the caller. */
 struct core_role keymgr_count_describe(struct keymgr *k,
                                        const struct keymgr_counter *counter,

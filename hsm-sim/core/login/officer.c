@@ -31,47 +31,32 @@ struct keymgr_counter keymgr_officer_counter(struct keymgr *k, unsigned role)
         .in_flight = &s->in_flight[role],
         .wait_until = &s->wait_until[role],
         .max_failures = row != NULL ? row->max_fail : LIMIT_MAX_FAIL,
-        .full = role == RECORD_AUDITOR                  ? KEYMGR_FULL_PAUSES
-                : role == RECORD_HSM_SO || luna_lockout ? KEYMGR_FULL_LOCKS
-                                                        : KEYMGR_FULL_DELAYS,
+        .full = role == RECORD_AUDITOR ? KEYMGR_FULL_PAUSES
+                : luna_lockout         ? KEYMGR_FULL_LOCKS
+                                       : KEYMGR_FULL_DELAYS,
     };
+}
+
+static bool is_locked(struct keymgr *k, unsigned role)
+{
+    const struct keymgr_counter c = keymgr_officer_counter(k, role);
+    return c.full == KEYMGR_FULL_LOCKS && *c.in_flight == 0 && *c.failures >= c.max_failures;
 }
 
 enum err keymgr_officer_settle_full(struct keymgr *k)
 {
     struct keymgr_state *s = &k->state;
-    if (s->state >= CORE_INITIALISED && s->in_flight[RECORD_HSM_SO] == 0 &&
-        s->failures[RECORD_HSM_SO] >= s->so.max_fail) {
+    if (s->state >= CORE_INITIALISED && is_locked(k, RECORD_HSM_SO)) {
         keymgr_note(k, "zeroize", "too many failed HSM SO logins", ERR_PIN_LOCKED);
         return keymgr_erase(k, CORE_ERASURE_SO_LOGINS);
     }
-    const struct keymgr_counter po = keymgr_officer_counter(k, RECORD_PO);
-    if (s->state >= CORE_MEMBER && po.full == KEYMGR_FULL_LOCKS && *po.in_flight == 0 &&
-        *po.failures >= po.max_failures) {
+    if (s->state >= CORE_MEMBER && is_locked(k, RECORD_PO)) {
         keymgr_note(k, "zeroize", "too many failed PO logins", ERR_PIN_LOCKED);
         s->erasure = CORE_ERASURE_PO_LOGINS;
         s->erased_s = keymgr_now_s(k);
         return keymgr_leave(k);
     }
     return ERR_OK;
-}
-
-/* A comparison in progress is no failure yet. */
-static bool has_last_attempt(struct keymgr *k, unsigned role)
-{
-    const struct keymgr_counter c = keymgr_officer_counter(k, role);
-    return c.full == KEYMGR_FULL_LOCKS && *c.failures + 1u == c.max_failures + *c.in_flight;
-}
-
-unsigned keymgr_officer_at_last_attempt(struct keymgr *k)
-{
-    if (k->state.state >= CORE_INITIALISED && has_last_attempt(k, RECORD_HSM_SO)) {
-        return RECORD_HSM_SO;
-    }
-    if (k->state.state >= CORE_MEMBER && has_last_attempt(k, RECORD_PO)) {
-        return RECORD_PO;
-    }
-    return 0;
 }
 
 /* -- what LOGIN_CORE and ROLE_PASSWORD share ------------------------------------ */
@@ -267,7 +252,7 @@ static enum err prepare_login(struct keymgr_call *call,
     const struct bytes record = call->request->section[CORE_IN(LOGIN_CORE, cluster_record)];
     const uint64_t number = call->request->number;
     if (number == (RECORD_HSM_SO | KEYMGR_RELAYED)) {
-        /* Other members get one attempt, so that they can neither guess nor zeroize this core. */
+        /* Other members get one attempt, so that they can neither guess nor delay the role. */
         REQUIRE(call->k->state.failures[RECORD_HSM_SO] == 0, ERR_PIN_LOCKED);
     } else if (number > RECORD_CU && number != (RECORD_CO | KEYMGR_RENEW)) {
         return ERR_MALFORMED;

@@ -31,11 +31,9 @@ enum err keymgr_officer_reply(struct keymgr_job *job, struct keymgr_out *out) MU
 /* Whether the recovery shares may reset the PO: ERR_POLICY unless the PO has allowed it, and
  * ERR_ROLE while the PO has key holders. */
 enum err keymgr_officer_check_po_reset(const struct keymgr *k) MUST_USE;
-/* Zeroizes what a full counter requires: the core for the HSM SO, and the cluster partition for the
- * PO if HSM policy `luna_lockout` is on. Also called at startup, because a last attempt that was
+/* Under HSM policy `luna_lockout`, zeroizes what a full counter requires: the core for the HSM SO,
+ * and the cluster partition for the PO. Also called at startup, because a last attempt that was
  * interrupted between counting and comparison still counts as a failure. */
 enum err keymgr_officer_settle_full(struct keymgr *k) MUST_USE;
-/* Returns the role whose next wrong password would zeroize something, or 0. */
-unsigned keymgr_officer_at_last_attempt(struct keymgr *k);
 
 #endif

@@ -41,7 +41,7 @@ static const struct record_row *own_row(const struct keymgr_state *s, unsigned r
 
 static bool destroys(const struct keymgr_counter *c, unsigned role)
 {
-    return role == RECORD_HSM_SO || (role == RECORD_PO && c->full == KEYMGR_FULL_LOCKS);
+    return (role == RECORD_HSM_SO || role == RECORD_PO) && c->full == KEYMGR_FULL_LOCKS;
 }
 
 /* A PO whose row wraps CUK can reset the CO's password. */

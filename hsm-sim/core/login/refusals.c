@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Recognizes wrong HSM SO passwords that were refused before, and spares them the last attempt. */
+/* Recognizes wrong HSM SO passwords that were refused before, so that they start no delay. */
 #include "hsm-sim/core/login/refusals.h"
 
 #include <string.h>
@@ -78,7 +78,6 @@ enum err refusals_count_begin(struct keymgr_job *job,
 
 enum err refusals_note(struct keymgr_job *job, uint64_t *left)
 {
-    const struct keymgr_counter *c = &job->counter;
     uint8_t tag[ID_SIZE];
     if (!applies(job) || !is_current(job)) {
         return ERR_OK;
@@ -86,11 +85,7 @@ enum err refusals_note(struct keymgr_job *job, uint64_t *left)
     TRY(make_tag(job, tag));
     if (remember(&job->k->state.so_refusals, tag)) {
         TRY(keymgr_store(job->k));
-    } else if (!job->spared && *c->failures >= c->max_failures) {
-        TRY(keymgr_count_return(job)); /* the same password came several times at once */
     }
-    /* The comparisons in progress may still be taken back. */
-    *left = c->max_failures + *c->in_flight - *c->failures;
     if (job->spared) {
         job->act.record.what = "login with a repeated wrong password";
         *left |= CORE_WRONG_SPARED;

@@ -55,6 +55,9 @@ static enum err upgrade_formats(struct keymgr *k, uint64_t cluster_version)
     if (cluster_version >= AUDIT_SETTING_VERSION && k->acts.log != NULL) {
         audit_log_allow_shared(k->acts.log);
     }
+    if (cluster_version >= COMMAND_WITH_FIRST_USES) {
+        TRY(keymgr_first_uses_begin(k));
+    }
     if (cluster_version >= PED_CLUSTER_VERSION) {
         TRY(ped_keep_voided(k));
     }

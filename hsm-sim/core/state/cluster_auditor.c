@@ -182,6 +182,7 @@ static enum err adopt(struct keymgr *k, const struct setting *s, const struct re
     struct choice c = { .accepted = *s };
     if (brings_classes(k, s)) {
         audit_log_set_classes(k->acts.log, get_u32(s->classes) & AUDIT_CHOICES);
+        audit_log_add_defaults(k->acts.log, get_u64(s->generation));
     }
     TRY(announce(k, s, ERR_OK));
     TRY(update_log(k, s));

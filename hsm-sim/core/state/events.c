@@ -2,6 +2,7 @@
 /* Writes the key manager's operations and the workers' key uses to the audit log. */
 #include "hsm-sim/core/state/events.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/log.h"
@@ -37,6 +38,7 @@ enum err keymgr_events_end(struct keymgr *k)
     if (k->acts.log == NULL) {
         return ERR_OK;
     }
+    TRY(keymgr_first_uses_report(k, true));
     TRY(keymgr_act_own(k, AUDIT_MANAGE, "core erased"));
     return keymgr_events_commit(k);
 }
@@ -47,6 +49,7 @@ enum err keymgr_events_leave(struct keymgr *k)
         return ERR_OK;
     }
     TRY(keymgr_act_own(k, AUDIT_LOGMANAGE, "core left the cluster"));
+    (void)audit_log_set_raised(k->acts.log, false);
     return keymgr_events_written(k, audit_log_set_shared(k->acts.log, &(struct audit_shared){ 0 }));
 }
 
@@ -54,6 +57,8 @@ enum err keymgr_events_open(struct keymgr *k, int fd, size_t size)
 {
     const size_t own = (size_t)k->state.policy.value[POLICY_HSM_AUDIT_SIZE] << 20;
     const uint64_t log_size = size != 0 ? size : own;
+    TRY(audit_known_open(&k->acts.firsts.known));
+    k->acts.firsts.until_ms = clock_boot_ms(k->clock) + LIMIT_AUDIT_FIRSTS_MS;
     TRY(audit_log_open(fd, log_size, k->slots.mtk, &k->acts.log));
     unsigned repairs = audit_log_was_damaged(k->acts.log) ? CORE_REPAIR_AUDIT : 0;
     if (!audit_log_is_begun(k->acts.log) && keymgr_state_has_log(&k->state)) {
@@ -70,10 +75,13 @@ void keymgr_events_close(struct keymgr *k)
 {
     if (k->acts.log != NULL && !k->broken) {
         k->broken = keymgr_commands_expire(k, UINT64_MAX) != ERR_OK ||
+                    keymgr_first_uses_report(k, true) != ERR_OK ||
                     keymgr_events_commit(k) != ERR_OK || audit_log_settle(k->acts.log) != ERR_OK;
     }
     audit_log_close(k->acts.log);
     k->acts.log = NULL;
+    free(k->acts.firsts.known);
+    k->acts.firsts.known = NULL;
 }
 
 /* records */
@@ -144,7 +152,8 @@ void keymgr_events_tick(struct keymgr *k)
     if (a->log == NULL || k->broken || now_ms - a->since_ms < LIMIT_AUDIT_MS) {
         return;
     }
-    if (keymgr_commands_expire(k, now_ms) != ERR_OK) {
+    if (keymgr_commands_expire(k, now_ms) != ERR_OK ||
+        keymgr_first_uses_report(k, false) != ERR_OK) {
         return;
     }
     if (a->counted.count > 0 || audit_log_has_pending(a->log)) {
@@ -270,7 +279,7 @@ void keymgr_act_begin(struct keymgr *k, const struct core_request *q, struct key
 enum err keymgr_act_may(const struct keymgr *k, unsigned class)
 {
     const uint32_t stops = k->state.policy.value[POLICY_HSM_AUDIT_FULL];
-    const bool uses = (class & (AUDIT_USAGE | AUDIT_FIRST)) != 0;
+    const bool uses = (class & AUDIT_USAGE) != 0;
     const bool stopped =
         stops >= (uses ? 2u : 1u) && (class & (AUDIT_ACCESS | AUDIT_LOGMANAGE)) == 0;
     if (stopped && k->acts.log != NULL && audit_log_is_full(k->acts.log)) {
@@ -395,16 +404,6 @@ static void note_worker_report(struct keymgr *k, uint64_t run, bool has_pending)
     k->acts.worker[at].heard_ms = clock_boot_ms(k->clock);
 }
 
-/* Remembers this login's first use of a key. True if a worker has already reported it. */
-static bool is_known(struct keymgr *k, const struct audit_use *use)
-{
-    const uint64_t sum = audit_first_use_hash(use);
-    uint64_t *slot = &k->acts.first[(sum >> 32) % AUDIT_FIRSTS];
-    const bool known = *slot == sum;
-    *slot = sum;
-    return known;
-}
-
 static enum err add_use(struct keymgr *k,
                         const struct audit_use *use,
                         const struct audit_event *event,
@@ -412,7 +411,10 @@ static enum err add_use(struct keymgr *k,
 {
     struct audit_record r;
     char text[AUDIT_EVENT_TEXT];
-    if ((use->first != 0 && is_known(k, use)) || !audit_use_record(use, now_s, &r)) {
+    if (use->first != AUDIT_USE_KNOWN) {
+        return keymgr_first_uses_add(k, use);
+    }
+    if (!audit_use_record(use, now_s, &r)) {
         return ERR_OK;
     }
     if (use->session) {

@@ -9,6 +9,7 @@
 #include "hsm-sim/core/audit/log.h"
 #include "hsm-sim/core/audit/uses.h"
 #include "hsm-sim/core/state/commands.h"
+#include "hsm-sim/core/state/first_uses.h"
 #include "hsm-sim/core/state/signings.h"
 
 struct keymgr;
@@ -37,8 +38,7 @@ struct keymgr_events {
         uint64_t client, second;
         unsigned count;
     } note[64];
-    uint64_t
-        first[AUDIT_FIRSTS]; /* hashes of the first uses already recorded, across all workers */
+    struct keymgr_first_uses firsts;
 };
 
 /* Opens the audit log, and starts a new one if the file does not belong to this core. */

@@ -11,6 +11,7 @@
 #include "hsm-sim/core/state/repeats.h"
 #include "hsm-sim/core/state/share.h"
 #include "proto/core.h"
+#include "proto/role.h"
 
 #define CORE_PREFIX_AT 2u
 #define CORE_PREFIX 6u   /* bytes of the core's id within an authorization id */
@@ -252,20 +253,46 @@ static struct attempts *attempts_of(struct keymgr_grants *g,
     return find_attempts(g, of->keyring_id, all_others, now_ms);
 }
 
+/* ERR_BUSY: no row is free. An attempt that cannot be counted is not made. */
+static enum err attempts_for(struct keymgr_grants *g,
+                             const struct keymgr_grant_of *of,
+                             uint64_t now_ms,
+                             struct attempts **out)
+{
+    *out = attempts_of(g, of, now_ms);
+    if (*out == NULL) {
+        *out = take_attempts(g, of, now_ms);
+    }
+    REQUIRE(*out != NULL, ERR_BUSY);
+    return ERR_OK;
+}
+
 enum err keymgr_grants_try(struct keymgr_grants *g,
                            const struct keymgr_grant_of *of,
                            uint64_t limit,
                            uint64_t now_ms)
 {
-    struct attempts *t = attempts_of(g, of, now_ms);
-    if (t == NULL) {
-        t = take_attempts(g, of, now_ms);
-    }
-    if (t == NULL) {
-        return ERR_BUSY; /* an attempt that cannot be counted is not made */
-    }
-    if (t->count >= limit) {
-        return ERR_PIN_LOCKED;
+    struct attempts *t = NULL;
+    TRY(attempts_for(g, of, now_ms, &t));
+    REQUIRE(t->count < limit, ERR_PIN_LOCKED);
+    t->count++;
+    t->last_ms = now_ms;
+    return ERR_OK;
+}
+
+enum err keymgr_grants_try_delayed(struct keymgr_grants *g,
+                                   const struct keymgr_grant_of *of,
+                                   uint64_t now_ms,
+                                   uint64_t *wait_s)
+{
+    struct attempts *t = NULL;
+    TRY(attempts_for(g, of, now_ms, &t));
+    if (t->count >= LIMIT_MAX_FAIL) {
+        const uint64_t until_ms = t->last_ms + 1000 * role_delay_s(t->count - LIMIT_MAX_FAIL);
+        if (now_ms < until_ms) {
+            *wait_s = (until_ms - now_ms + 999) / 1000;
+            return ERR_PIN_WAIT;
+        }
     }
     t->count++;
     t->last_ms = now_ms;

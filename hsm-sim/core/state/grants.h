@@ -43,6 +43,12 @@ enum err keymgr_grants_try(struct keymgr_grants *g,
                            const struct keymgr_grant_of *of,
                            uint64_t limit,
                            uint64_t now_ms) MUST_USE;
+/* Likewise, but from LIMIT_MAX_FAIL failures on each attempt must wait: ERR_PIN_WAIT with *wait_s.
+ */
+enum err keymgr_grants_try_delayed(struct keymgr_grants *g,
+                                   const struct keymgr_grant_of *of,
+                                   uint64_t now_ms,
+                                   uint64_t *wait_s) MUST_USE;
 /* Admits an attempt with data that the key has refused before, and does not count it. ERR_PIN_WAIT
  * with *wait_s if that happens too often. */
 enum err keymgr_grants_repeat(struct keymgr_grants *g,

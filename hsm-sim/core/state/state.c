@@ -46,6 +46,7 @@
 #define NOTE_EXPIRY 1u
 #define NOTE_REFUSAL 255u
 #define NOTE_ERASURE 254u
+#define SO_FAILURES_UNKNOWN 100u /* enough for the longest delay */
 #define SECTION_HEAD 5u
 #define CLUSTER_RECORD_MAX                                                                         \
     (36u + 5u * RECORD_POLICIES + RECORD_ROLES * RECORD_ROW + 4u + LIMIT_ANNEX)
@@ -444,6 +445,33 @@ static void write_invites(struct byte_writer *w, const struct keymgr_state *s)
     put_u32(count, n);
 }
 
+/* Release 1.0.0 zeroizes a core whose stored count of HSM SO failures is full. A count that only
+ * delays is therefore stored as one below the limit, and is recognized by its deadline. It is read
+ * back as a count with the longest delay, so that a restart gains no guess. */
+static void write_counters(struct byte_writer *w, const struct keymgr_state *s)
+{
+    uint8_t failures = s->failures[RECORD_HSM_SO];
+    uint64_t wait_until = s->wait_until[RECORD_HSM_SO];
+    if (s->policy.value[POLICY_HSM_LUNA_LOCKOUT] == 0 && failures >= LIMIT_MAX_FAIL_SO) {
+        failures = LIMIT_MAX_FAIL_SO - 1;
+        wait_until = wait_until != 0 ? wait_until : 1;
+    }
+    write_u8(w, failures);
+    write_bytes(w, s->failures + RECORD_AUDITOR, 3);
+    write_u64(w, wait_until);
+    write_times(w, s->wait_until + RECORD_AUDITOR, 3);
+}
+
+static void read_counters(struct byte_reader *r, struct keymgr_state *s)
+{
+    read_bytes(r, s->failures + 1, sizeof s->failures - 1);
+    read_times(r, s->wait_until + 1, 4);
+    if (s->policy.value[POLICY_HSM_LUNA_LOCKOUT] == 0 && s->wait_until[RECORD_HSM_SO] != 0 &&
+        s->failures[RECORD_HSM_SO] == LIMIT_MAX_FAIL_SO - 1) {
+        s->failures[RECORD_HSM_SO] = SO_FAILURES_UNKNOWN;
+    }
+}
+
 static void write_lists(struct byte_writer *w, const struct keymgr_state *s)
 {
     write_invites(w, s);
@@ -505,8 +533,7 @@ enum err keymgr_state_encode(const struct keymgr_state *s, struct secret *out)
     }
     write_auditor(&w, s);
     write_policies(&w, &s->policy);
-    write_bytes(&w, s->failures + 1, sizeof s->failures - 1);
-    write_times(&w, s->wait_until + 1, 4);
+    write_counters(&w, s);
     write_u64(&w, s->lk_version);
     write_u64(&w, s->latest_s);
     write_u64(&w, s->uses);
@@ -542,8 +569,7 @@ enum err keymgr_state_decode(struct bytes body, struct keymgr_state *out)
     }
     read_auditor(&r, out);
     read_policies(&r, &out->policy);
-    read_bytes(&r, out->failures + 1, sizeof out->failures - 1);
-    read_times(&r, out->wait_until + 1, 4);
+    read_counters(&r, out);
     out->lk_version = read_u64(&r);
     out->latest_s = read_u64(&r);
     out->uses = read_u64(&r);
@@ -570,8 +596,7 @@ void keymgr_entry_encode(const struct keymgr_state *s,
     struct byte_writer w = { out, KEYMGR_ENTRY };
     write_u32(&w, FORM_ENTRY);
     write_u32(&w, index);
-    write_bytes(&w, s->failures + 1, sizeof s->failures - 1);
-    write_times(&w, s->wait_until + 1, 4);
+    write_counters(&w, s);
     write_u64(&w, s->latest_s);
     write_u64(&w, s->uses);
     if (f != NULL) {
@@ -589,8 +614,7 @@ enum err keymgr_entry_apply(struct bytes entry, uint32_t index, struct keymgr_st
     if (entry.size != KEYMGR_ENTRY || form != FORM_ENTRY || position != index) {
         return ERR_NOTFOUND;
     }
-    read_bytes(&r, s->failures + 1, sizeof s->failures - 1);
-    read_times(&r, s->wait_until + 1, 4);
+    read_counters(&r, s);
     s->latest_s = read_u64(&r);
     s->uses = read_u64(&r);
     if (bytes_all_zero(bytes_of(r.at, r.left))) {

@@ -134,7 +134,8 @@ static bool lists_tag(struct bytes refused, uint64_t tag)
 
 /* Checks the data against the key's verifier. The core counts the attempt first, so the limit holds
  * even if the daemon does not log attempts in the cluster. Data that is among the `refused` tells
- * an attacker nothing new, and is not counted. *wrong is the reply's number after a mismatch. */
+ * an attacker nothing new, and is not counted. *wrong is the reply's number after a mismatch,
+ * or during a delay. */
 static enum err compare(struct key_use *u, struct bytes data, struct bytes refused, uint64_t *wrong)
 {
     PASSWORD_FORMS_SCOPED forms;
@@ -147,7 +148,11 @@ static enum err compare(struct key_use *u, struct bytes data, struct bytes refus
     }
     const bool repeated = tag != 0 && lists_tag(refused, tag);
     const unsigned begin = repeated ? KEYMGR_TRY_REPEAT : KEYMGR_TRY_BEGIN;
-    TRY(note_try(u, begin, &reply));
+    const enum err admitted = note_try(u, begin, &reply);
+    if (admitted == ERR_PIN_WAIT) {
+        *wrong = reply.number;
+    }
+    TRY(admitted);
     const uint64_t spared = reply.number & CORE_WRONG_SPARED;
     for (unsigned i = 0; i < forms.count && e != ERR_OK; i++) {
         e = seal_pka_check(forms.form[i], u->info->pka);

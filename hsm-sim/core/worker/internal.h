@@ -4,7 +4,7 @@
 #define RINGKEEP_HSM_SIM_CORE_WORKER_INTERNAL_H
 
 #include "hsm-sim/core/audit/event.h"
-#include "hsm-sim/core/audit/uses.h"
+#include "hsm-sim/core/audit/known.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/mechanism/mechanism.h"
 #include "hsm-sim/core/multibuf/multibuf.h"
@@ -47,9 +47,11 @@ struct guesses {
 
 /* Audit data not yet reported to the key manager (uses.c). */
 struct worker_audit {
-    struct audit_uses *uses; /* counted uses; owned */
-    uint64_t *first;         /* hashes of the first uses already seen; owned */
-    uint64_t run;            /* random id of this worker process */
+    struct audit_uses *uses;        /* counted uses; owned */
+    struct audit_known_uses *known; /* the reported first uses; owned */
+    unsigned firsts;                /* those of this second */
+    uint64_t known_ns;              /* when `known` was last emptied */
+    uint64_t run;                   /* random id of this worker process */
     uint64_t reported_ns;
     struct audit_event event; /* details of the current request (events.h) */
     uint8_t object[ID_SIZE];  /* the object to name in a refusal; if zero, see audit.def */

@@ -12,7 +12,7 @@
 #include "hsm-sim/core/worker/session_copy.h"
 
 #define EVERY_NS (UINT64_C(1000000) * LIMIT_AUDIT_MS)
-#define FIRSTS 4096u
+#define KNOWN_NS (UINT64_C(1000000) * LIMIT_AUDIT_FIRSTS_MS)
 
 static enum err report(struct worker *w, unsigned how)
 {
@@ -32,15 +32,6 @@ static enum err report(struct worker *w, unsigned how)
         w->audit.holds = (how & AUDIT_REPORT_HOLDS) != 0;
     }
     return e;
-}
-
-static bool is_first(struct worker *w, const struct audit_use *use)
-{
-    const uint64_t sum = audit_first_use_hash(use);
-    uint64_t *slot = &w->audit.first[(sum >> 32) % FIRSTS];
-    const bool first = *slot != sum;
-    *slot = sum;
-    return first;
 }
 
 void worker_uses_describe(const struct core_request *r,
@@ -116,20 +107,50 @@ static void omit_session_key(const struct core_request *r, struct audit_use *use
     }
 }
 
-/* Whether the Auditor's selection covers this use, either by its class or as a key's first use. */
-static bool is_chosen(struct worker *w, unsigned choice, unsigned class, struct audit_use *use)
+/* Whether the Auditor's selection covers this use. */
+static bool is_chosen(unsigned choice, unsigned class, const struct audit_use *use)
 {
     const unsigned result = use->result == ERR_OK ? AUDIT_SUCCESS : AUDIT_FAILURE;
-    if ((choice & result) == 0 ||
-        (use->result != ERR_OK && !err_is_refusal((enum err)use->result))) {
-        return false;
+    return (choice & class) != 0 && (choice & result) != 0 &&
+           (use->result == ERR_OK || err_is_refusal((enum err)use->result));
+}
+
+static enum err count_use(struct worker *w, const struct audit_use *use)
+{
+    if (audit_uses_add(w->audit.uses, use) == ERR_FULL) {
+        TRY(report(w, AUDIT_REPORT_HOLDS));
+        return audit_uses_add(w->audit.uses, use);
     }
-    if ((choice & class) != 0) {
-        return true;
+    return ERR_OK;
+}
+
+/* Notes a successful use of `key` if it is the client's first. All session keys count as one key.
+ * This never fails the operation: a use that cannot be reported stays unknown, so the next one is
+ * the first. */
+static void note_first(struct worker *w, struct bytes key, struct audit_use *use)
+{
+    if (is_session_blob(key) && session_copy_origin(key) == NULL) {
+        use->session = true;
+        memset(use->object, 0, ID_SIZE);
     }
-    use->first = class == AUDIT_USAGE && (choice & AUDIT_FIRST) != 0 && use->result == ERR_OK &&
-                 is_first(w, use);
-    return use->first != 0;
+    if (audit_known_has(w->audit.known, use)) {
+        return;
+    }
+    use->first = AUDIT_USE_FIRST;
+    if (w->audit.firsts >= LIMIT_AUDIT_FIRSTS_REPORTED) {
+        struct audit_use unnamed = { .command = use->command,
+                                     .first = AUDIT_USE_UNNAMED,
+                                     .times = 1 };
+        memcpy(unnamed.client, use->client, sizeof unnamed.client);
+        *use = unnamed;
+    }
+    if (!w->audit.holds) {
+        (void)report(w, AUDIT_REPORT_HOLDS);
+    }
+    if (count_use(w, use) == ERR_OK && use->first == AUDIT_USE_FIRST) {
+        w->audit.firsts++;
+        audit_known_add(w->audit.known, use);
+    }
 }
 
 /* Returns the operation's row if it covers this request and result, and otherwise NULL. */
@@ -199,7 +220,11 @@ static enum err note(struct worker *w, const struct core_request *r, enum err e)
     if (e == ERR_OK && !described) {
         omit_session_key(r, &use);
     }
-    if (!is_chosen(w, keys->session_info.audit, class, &use)) {
+    if (!is_chosen(keys->session_info.audit, class, &use)) {
+        if (class == AUDIT_USAGE && e == ERR_OK &&
+            is_chosen(keys->session_info.audit, AUDIT_FIRST, &use)) {
+            note_first(w, r->section[act->object], &use);
+        }
         return ERR_OK;
     }
     if (described) {
@@ -208,10 +233,7 @@ static enum err note(struct worker *w, const struct core_request *r, enum err e)
     if (!w->audit.holds && act->class != AUDIT_KEYMANAGE) {
         TRY(report(w, AUDIT_REPORT_HOLDS));
     }
-    if (audit_uses_add(w->audit.uses, &use) == ERR_FULL) {
-        TRY(report(w, AUDIT_REPORT_HOLDS));
-        TRY(audit_uses_add(w->audit.uses, &use));
-    }
+    TRY(count_use(w, &use));
     w->audit.flush_needed = w->audit.flush_needed || act->class == AUDIT_KEYMANAGE;
     if (w->audit.defers) {
         return ERR_OK;
@@ -259,7 +281,7 @@ enum err worker_uses_note_each(struct worker *w, const struct core_request *r, s
     }
     w->audit.noted = true;
     worker_uses_describe(r, &keys->session_info, ERR_OK, &use);
-    if (!is_chosen(w, keys->session_info.audit, act->class, &use)) {
+    if (!is_chosen(keys->session_info.audit, act->class, &use)) {
         return ERR_OK;
     }
     return report_event(w, use, ids);
@@ -271,6 +293,12 @@ void worker_tick(struct worker *w, uint64_t now_ns)
         return;
     }
     w->audit.reported_ns = now_ns;
+    w->audit.firsts = 0;
+    if (now_ns - w->audit.known_ns >=
+        KNOWN_NS) { /* so that uses that were left out get their turn */
+        w->audit.known_ns = now_ns;
+        audit_known_forget(w->audit.known);
+    }
     key_cache_trim(w->cache, clock_mono_ms(w->clock));
     if (w->audit.uses->count > 0) {
         (void)report(w, AUDIT_REPORT_HOLDS);
@@ -282,10 +310,8 @@ void worker_tick(struct worker *w, uint64_t now_ns)
 enum err worker_uses_open(struct worker *w)
 {
     w->audit.uses = calloc(1, sizeof *w->audit.uses);
-    w->audit.first = calloc(FIRSTS, sizeof *w->audit.first);
-    if (w->audit.uses == NULL || w->audit.first == NULL) {
-        return ERR_NOMEM;
-    }
+    REQUIRE(w->audit.uses != NULL, ERR_NOMEM);
+    TRY(audit_known_open(&w->audit.known));
     TRY(crypt_random(&w->audit.run, sizeof w->audit.run));
     w->audit.run |= 1;
     return ERR_OK;
@@ -294,5 +320,5 @@ enum err worker_uses_open(struct worker *w)
 void worker_uses_close(struct worker *w)
 {
     free(w->audit.uses);
-    free(w->audit.first);
+    free(w->audit.known);
 }

@@ -140,7 +140,7 @@ Test(access, every_client_request_admits_exactly_the_roles_in_ops_def, .timeout 
     }
     cr_expect_gt(allowed, 30);
     cr_expect_gt(refused, 15);
-    /* No client request may reach an HSM SO login, because wrong SO passwords zeroize the core. */
+    /* No client request may reach an HSM SO login, because wrong SO passwords delay the role. */
     cr_expect_eq(k->calls[CORE_LOGIN_CORE], 0);
     cr_expect_eq(k->calls[CORE_ROLE_PASSWORD], 0);
     cr_expect_eq(k->calls[CORE_ZEROIZE], 0);

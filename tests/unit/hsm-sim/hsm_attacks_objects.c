@@ -536,6 +536,7 @@ ATTACK(an_assigned_key_requires_its_authorization_data)
     IS(encrypt_with(&key.blob, bytes_of(grant, ID_SIZE)), ERR_KEY_AUTH);
 }
 
+/* The fixture's key manager counts attempts as under HSM policy luna_lockout. */
 ATTACK(the_core_locks_a_key_after_too_many_failed_authorizations)
 {
     MADE pool = { 0 };

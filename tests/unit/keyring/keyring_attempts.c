@@ -6,6 +6,7 @@
 #include "command.pb-c.h"
 #include "keyring/store/query.h"
 #include "proto/core.h"
+#include "proto/role.h"
 #include "proto/version.h"
 #include "tests/lib/keyring_fixture.h"
 
@@ -38,6 +39,45 @@ Test(attempts, a_successful_key_authorization_resets_the_failure_count, .timeout
     DO(key_resolve, 1, 1, 9, true);
     EXPECT_APPLY(ERR_OK);
     cr_expect_eq(f.last.number, 0);
+}
+
+static void fail_once(struct keyring_fixture *f, unsigned attempt)
+{
+    sample_key_reserve(&f->command, &f->sample, 1, 1, attempt, 1 + attempt % 2);
+    cr_assert_eq(fixture_apply(f), ERR_OK, "attempt %u", attempt);
+    sample_key_resolve(&f->command, &f->sample, 1, 1, attempt, false);
+    cr_assert_eq(fixture_apply(f), ERR_OK);
+}
+
+Test(attempts, a_key_that_was_locked_takes_delayed_attempts_once_the_version_rises, .timeout = 60)
+{
+    F;
+    open_with_key(&f);
+    for (unsigned i = 1; i <= LIMIT_MAX_FAIL + 1; i++) {
+        fail_once(&f, i); /* below that version, the core refuses the last of these */
+    }
+    sample_cluster_raise(&f.command, &f.sample, COMMAND_WITH_KEY_DELAYS, 1);
+    EXPECT_APPLY(ERR_OK);
+    for (unsigned over = 2; over < 14; over++) {
+        fail_once(&f, 20 + over);
+        f.sample.stamp_s += role_delay_s(over) - 1;
+        DO(key_reserve, 1, 1, 50, 2);
+        EXPECT_APPLY(ERR_PIN_WAIT);
+        cr_expect_eq(f.last.number, 1);
+        f.sample.stamp_s += 1;
+    }
+    DO(key_reserve, 1, 1, 50, 2);
+    EXPECT_APPLY(ERR_OK);
+    f.sample.stamp_s += LIMIT_RESERVATION_S + 1; /* its member has crashed */
+    DO(key_reserve, 1, 1, 51, 1);
+    EXPECT_APPLY(ERR_PIN_WAIT);
+    f.sample.stamp_s += LIMIT_DELAY_LAST_S;
+    DO(key_reserve, 1, 1, 51, 1);
+    EXPECT_APPLY(ERR_OK);
+    DO(key_resolve, 1, 1, 51, true);
+    EXPECT_APPLY(ERR_OK);
+    fail_once(&f, 52);
+    fail_once(&f, 53);
 }
 
 static uint64_t next_tag;

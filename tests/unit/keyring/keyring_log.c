@@ -581,6 +581,7 @@ ENTRY(refusal_kept, RECOVERED(EDIT(edit_refused, sample_key_resolve(o, s, 59, 30
 ENTRY(refusal, RECOVERED(EDIT(edit_refused, sample_key_resolve(o, s, 59, 31, 9, false))))
 ENTRY(refusal_forgotten, RECOVERED(EDIT(edit_forgetting, sample_object_update(o, s, 59, 31, 2))))
 ENTRY(raise_11, RECOVERED(sample_cluster_raise(o, s, 11, 91)))
+ENTRY(failure_dated, RECOVERED(sample_key_resolve(o, s, 59, 30, 10, false)))
 
 static void edit_graceless(void *op)
 {

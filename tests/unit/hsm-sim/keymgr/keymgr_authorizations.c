@@ -319,6 +319,26 @@ Test(keymgr_authorizations, overflowing_the_attempt_table_does_not_reset_a_failu
     keymgr_grants_close(g);
 }
 
+Test(keymgr_authorizations, a_core_delays_guesses_at_a_key_whatever_the_daemon_counts)
+{
+    struct keymgr_grants *g = NULL;
+    const struct keymgr_grant_of of = grant_of(mine, key);
+    uint64_t now_ms = 1000, wait_s = 0;
+    cr_assert_eq(keymgr_grants_open(&g), ERR_OK);
+    for (unsigned i = 0; i < LIMIT_MAX_FAIL; i++) {
+        cr_assert_eq(keymgr_grants_try_delayed(g, &of, now_ms, &wait_s), ERR_OK);
+    }
+    for (unsigned i = 0; i < 12; i++) {
+        cr_assert_eq(keymgr_grants_try_delayed(g, &of, now_ms, &wait_s), ERR_PIN_WAIT);
+        cr_expect_eq(wait_s, role_delay_s(i));
+        now_ms += 1000 * wait_s;
+        cr_assert_eq(keymgr_grants_try_delayed(g, &of, now_ms, &wait_s), ERR_OK);
+    }
+    keymgr_grants_succeeded(g, &of, now_ms);
+    cr_expect_eq(keymgr_grants_try_delayed(g, &of, now_ms, &wait_s), ERR_OK);
+    keymgr_grants_close(g);
+}
+
 Test(keymgr_authorizations, more_keyrings_than_rows_cannot_reset_a_failure_count)
 {
     struct keymgr_grants *g = NULL;

@@ -9,7 +9,9 @@
 
 #include "hsm-sim/limits.h"
 #include "tests/lib/core_commands.h"
+#include "proto/policy.h"
 #include "tests/lib/fixture/keymgr.h"
+#include "tests/lib/keymgr_hooks.h"
 
 TestSuite(keymgr_life, .timeout = 120);
 
@@ -157,12 +159,13 @@ Test(keymgr_life, a_successful_login_resets_the_failure_count)
     fixture_drop(&c);
 }
 
-Test(keymgr_life, three_wrong_hsm_so_passwords_zeroize_the_core)
+Test(keymgr_life, with_luna_lockout_three_wrong_hsm_so_passwords_zeroize_the_core)
 {
     struct fixture c;
     uint64_t handle = 0;
     uint8_t id[16];
     fixture_must_found(&c);
+    keymgr_test_policy(c.keymgr, POLICY_HSM_LUNA_LOCKOUT, 1);
     memcpy(id, c.status.core_id, 16);
     for (unsigned i = 0; i < 3; i++) {
         static const char *const guesses[] = { "first-guess", "second-guess", "third-guess" };

@@ -222,10 +222,9 @@ Test(keymgr_login, an_attempt_is_stored_before_the_password_is_compared)
         cr_expect_eq(answered, ERR_PIN_INCORRECT);
         answered = ERR_COUNT;
     }
-    /* Both attempts were stored, so a third failure zeroizes the core. */
+    /* Both attempts were stored, so a third failure starts a delay. */
     cr_expect_eq(fixture_login_core(&c, 1, "another-guess", &handle), ERR_PIN_INCORRECT);
-    fixture_status(&c);
-    cr_expect_eq(c.status.state, (unsigned)CORE_UNINITIALISED);
+    cr_expect_eq(fixture_login_core(&c, 1, FIXTURE_SO, &handle), ERR_PIN_WAIT);
     keymgr_close(slow);
     fixture_drop(&c);
 }

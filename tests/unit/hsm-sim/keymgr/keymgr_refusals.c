@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests that a repeated wrong password never spends the HSM SO's last attempt, and that a guesser
+/* Tests that wrong passwords delay the HSM SO, that a repeated one does not, and that a guesser
  * gains nothing from this. */
 #include <criterion/criterion.h>
 #include <stdio.h>
@@ -31,10 +31,11 @@ static void refuse(struct fixture *c, const char *pin, unsigned times)
     }
 }
 
-static bool is_zeroized(struct fixture *c)
+static bool is_delayed(struct fixture *c)
 {
-    fixture_status(c);
-    return c->status.state == CORE_UNINITIALISED;
+    struct core_role so;
+    fixture_own_role(c, ROLE_HSM_SO, &so);
+    return so.wait_s > 0;
 }
 
 /* Scrypt jobs wait here until the test runs them. */
@@ -93,8 +94,8 @@ static void ask(struct fixture *c, const char *pin, struct core_reply *reply)
 }
 
 /* Lets the key manager crash with this password derived, and not yet compared. Returns whether the
- * next one finds the core zeroized. */
-static bool crash_zeroizes(const char *pin)
+ * next one finds the role delayed. */
+static bool crash_delays(const char *pin)
 {
     struct fixture c;
     struct core_reply reply;
@@ -107,20 +108,19 @@ static bool crash_zeroizes(const char *pin)
     struct keymgr *crashed = c.keymgr;
     c.keymgr = NULL;
     cr_assert_eq(fixture_restart(&c), ERR_OK);
-    const bool zeroized = is_zeroized(&c);
+    const bool delayed = is_delayed(&c);
     run_rest();
     keymgr_close(crashed);
     fixture_drop(&c);
-    return zeroized;
+    return delayed;
 }
 
-Test(keymgr_refusals, stale_passwords_in_rotation_keep_the_last_attempt_across_restarts)
+Test(keymgr_refusals, stale_passwords_in_rotation_start_no_delay_across_restarts)
 {
     struct fixture c;
     fixture_must_found(&c);
     for (unsigned i = 0; i < 6; i++) {
         refuse(&c, STALE, 1);
-        cr_expect_eq(c.status.last_attempt, i == 0 ? 0 : ROLE_HSM_SO);
         refuse(&c, OTHER, 1);
         cr_assert_eq(fixture_restart(&c), ERR_OK);
     }
@@ -128,69 +128,46 @@ Test(keymgr_refusals, stale_passwords_in_rotation_keep_the_last_attempt_across_r
     cr_expect_eq(fixture_audited(&c, "login with a repeated wrong password"), 11);
     cr_expect_eq(log_in(&c, FIXTURE_SO), ERR_OK);
     cr_expect_eq(c.status.state, (unsigned)CORE_MEMBER);
-    cr_expect_eq(c.status.last_attempt, 0);
     refuse(&c, STALE, 2);
     refuse(&c, OTHER, 1); /* a correct password has not made the core forget it */
-    cr_expect_not(is_zeroized(&c));
+    cr_expect_not(is_delayed(&c));
     fixture_drop(&c);
 }
 
-Test(keymgr_refusals, the_reply_tells_a_spared_attempt_from_the_last_one)
-{
-    static const struct {
-        const char *pin;
-        uint64_t number;
-    } steps[] = {
-        { STALE, 2 }, { STALE, 1 }, { STALE, 1 | CORE_WRONG_SPARED }, { OTHER, CORE_WRONG_ERASED }
-    };
-    struct fixture c;
-    struct core_reply reply;
-    fixture_must_found(&c);
-    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
-        ask(&c, steps[i].pin, &reply);
-        cr_expect_eq(reply.error, ERR_PIN_INCORRECT);
-        cr_expect_eq(reply.number, steps[i].number, "step %zu", i);
-    }
-    cr_assert_eq(fixture_restart(&c), ERR_OK);
-    cr_expect_eq(c.status.erasure, CORE_ERASURE_SO_LOGINS);
-    cr_expect_eq(c.status.erased_s, c.wall_s);
-    fixture_must_initialise(&c);
-    fixture_must_create(&c);
-    fixture_status(&c);
-    cr_expect_eq(c.status.erasure, CORE_ERASURE_NONE);
-    fixture_drop(&c);
-}
-
-Test(keymgr_refusals, the_same_password_several_times_at_once_keeps_the_last_attempt)
+Test(keymgr_refusals, guesses_wait_ever_longer_and_a_restart_gains_none)
 {
     struct fixture c;
-    struct core_reply reply[4];
+    char guess[32];
     fixture_must_found(&c);
-    c.scrypt.post = enqueue;
-    for (unsigned i = 0; i < 4; i++) {
-        ask(&c, STALE, &reply[i]);
-    }
-    run(2); /* it is counted as the last attempt, because none has been refused yet */
-    run_rest();
-    for (unsigned i = 0; i < 4; i++) {
-        cr_expect_eq(reply[i].error, ERR_PIN_INCORRECT);
-        cr_expect_neq(reply[i].number & CORE_WRONG_VALUE, 0);
+    refuse(&c, STALE, 2);
+    for (unsigned i = 0; i < 12; i++) {
+        (void)snprintf(guess, sizeof guess, "wrong-guess-%u", i);
+        refuse(&c, guess, 1);
+        c.wall_s += role_delay_s(i) - 1;
+        cr_expect_eq(log_in(&c, FIXTURE_SO), ERR_PIN_WAIT);
+        refuse(&c, STALE, 1); /* it does not prolong the delay */
+        c.wall_s += 1;
     }
     cr_assert_eq(fixture_restart(&c), ERR_OK);
-    cr_expect_eq(c.status.last_attempt, ROLE_HSM_SO);
+    refuse(&c, OTHER, 1);
+    cr_assert_eq(fixture_restart(&c), ERR_OK);
+    c.wall_s += LIMIT_DELAY_LAST_S - 1;
+    cr_expect_eq(log_in(&c, FIXTURE_SO), ERR_PIN_WAIT);
+    c.wall_s += 1;
+    cr_expect_eq(log_in(&c, FIXTURE_SO), ERR_OK);
+    cr_expect_eq(c.status.state, (unsigned)CORE_MEMBER);
     fixture_drop(&c);
 }
 
-Test(keymgr_refusals, a_crash_during_a_repetition_erases_nothing)
+Test(keymgr_refusals, a_crash_during_a_repetition_starts_no_delay)
 {
-    cr_expect_not(crash_zeroizes(STALE));
+    cr_expect_not(crash_delays(STALE));
 }
 
 Test(keymgr_refusals, row_171_a_crash_gains_no_guess)
 {
-    cr_expect(crash_zeroizes(OTHER));
-    cr_expect(crash_zeroizes(FIXTURE_SO),
-              "the count must not depend on the password's being right");
+    cr_expect(crash_delays(OTHER));
+    cr_expect(crash_delays(FIXTURE_SO), "the count must not depend on the password's being right");
 }
 
 /* Every sequence of five passwords out of three. */
@@ -200,15 +177,15 @@ Test(keymgr_refusals, row_170_repetitions_buy_no_third_wrong_guess)
     for (unsigned sequence = 0; sequence < 81; sequence++) {
         struct fixture c;
         unsigned seen = 0, rest = 3 * sequence;
-        bool zeroized = false;
+        bool delayed = false;
         fixture_init(&c);
         fixture_must_initialise(&c);
-        for (unsigned i = 0; i < 5 && !zeroized; i++, rest /= 3) {
+        for (unsigned i = 0; i < 5 && !delayed; i++, rest /= 3) {
             const bool is_new = (seen & 1u << rest % 3) == 0;
             seen |= 1u << rest % 3;
             refuse(&c, guesses[rest % 3], 1);
-            zeroized = is_zeroized(&c);
-            cr_assert_eq(zeroized, is_new && i >= 2, "sequence %u, step %u", sequence, i);
+            delayed = is_delayed(&c);
+            cr_assert_eq(delayed, is_new && i >= 2, "sequence %u, step %u", sequence, i);
         }
         fixture_drop(&c);
     }
@@ -232,7 +209,7 @@ Test(keymgr_refusals, row_170_guesses_at_once_gain_nothing)
         compared += reply[i].error == ERR_PIN_INCORRECT;
     }
     cr_expect_eq(compared, LIMIT_MAX_FAIL_SO);
-    cr_expect(is_zeroized(&c));
+    cr_expect(is_delayed(&c));
     fixture_drop(&c);
 }
 
@@ -247,7 +224,7 @@ Test(keymgr_refusals, row_172_a_new_password_forgets_the_refusals)
     cr_expect_eq(log_in(&c, OTHER), ERR_OK, "it was wrong, and is right");
     refuse(&c, FIXTURE_SO, 2);
     refuse(&c, STALE, 1);
-    cr_expect(is_zeroized(&c));
+    cr_expect(is_delayed(&c));
     fixture_drop(&c);
 }
 
@@ -262,10 +239,10 @@ Test(keymgr_refusals, a_password_in_use_outlasts_any_number_of_typos)
         cr_assert_eq(log_in(&c, FIXTURE_SO), ERR_OK);
         refuse(&c, typo, 2);
         refuse(&c, STALE, 1);
-        cr_assert_not(is_zeroized(&c), "after %u typos", i + 1);
+        cr_assert_not(is_delayed(&c), "after %u typos", i + 1);
     }
     refuse(&c, "mistyped-0", 1);
-    cr_expect(is_zeroized(&c), "the memory is bounded");
+    cr_expect(is_delayed(&c), "the memory is bounded");
     fixture_drop(&c);
 }
 
@@ -280,17 +257,26 @@ Test(keymgr_refusals, row_173_repetitions_are_rate_limited_but_the_right_passwor
     cr_expect_eq(log_in(&c, STALE), ERR_PIN_WAIT);
     c.boot_ms += LIMIT_REPEATS_MS;
     refuse(&c, STALE, 1);
-    cr_expect_not(is_zeroized(&c));
+    cr_expect_not(is_delayed(&c));
     fixture_drop(&c);
 }
 
-Test(keymgr_refusals, luna_lockout_counts_every_wrong_password)
+Test(keymgr_refusals, luna_lockout_counts_every_wrong_password_and_zeroizes)
 {
     struct fixture c;
+    struct core_reply reply;
     fixture_must_found(&c);
     refuse(&c, STALE, 2);
     keymgr_test_policy(c.keymgr, POLICY_HSM_LUNA_LOCKOUT, 1);
-    refuse(&c, STALE, 1);
-    cr_expect(is_zeroized(&c));
+    ask(&c, STALE, &reply);
+    cr_expect_eq(reply.error, ERR_PIN_INCORRECT);
+    cr_expect_eq(reply.number, CORE_WRONG_ERASED);
+    cr_assert_eq(fixture_restart(&c), ERR_OK);
+    cr_expect_eq(c.status.erasure, CORE_ERASURE_SO_LOGINS);
+    cr_expect_eq(c.status.erased_s, c.wall_s);
+    fixture_must_initialise(&c);
+    fixture_must_create(&c);
+    fixture_status(&c);
+    cr_expect_eq(c.status.erasure, CORE_ERASURE_NONE);
     fixture_drop(&c);
 }

@@ -453,7 +453,7 @@ Test(keymgr_roles, the_hsm_so_changes_its_password_and_a_wrong_old_one_counts)
     fixture_own_role(&c, 1, &r);
     cr_expect_eq(r.failures, 2);
     cr_expect_eq(r.max_failures, 3);
-    cr_expect_eq(r.flags, CORE_ROLE_EXISTS | CORE_ROLE_DESTROYS);
+    cr_expect_eq(r.flags, CORE_ROLE_EXISTS);
     cr_expect_eq(fixture_own_password(&c, 1, FIXTURE_SO, "so-second-password", END), ERR_OK);
     struct fixture_reply reply;
     fixture_ask(&c, CORE_LOG_STATUS, kept, 0, NULL, 0, &reply);
@@ -512,7 +512,6 @@ Test(keymgr_roles, ten_wrong_po_passwords_delay_or_with_luna_lockout_zeroize_the
     for (unsigned i = 0; i < LIMIT_MAX_FAIL; i++) {
         fixture_status(&c);
         cr_expect_eq(c.status.state, (unsigned)CORE_AUTHORIZED);
-        cr_expect_eq(c.status.last_attempt, i == LIMIT_MAX_FAIL - 1 ? RECORD_PO : 0);
         cr_expect_eq(fixture_login_core(&c, 3, WRONG, &handle), ERR_PIN_INCORRECT);
     }
     cr_assert_eq(fixture_restart(&c), ERR_OK);

@@ -484,3 +484,21 @@ Test(keymgr_state, refusals_take_the_place_of_expired_invites_only)
     drop_state(s);
     drop_state(back);
 }
+
+Test(keymgr_state, a_delayed_hsm_so_is_stored_with_a_count_at_which_release_1_0_0_erases_nothing)
+{
+    struct keymgr_state *s = make_state(0, 0), *back = calloc(1, sizeof *back);
+    uint8_t entry[KEYMGR_ENTRY];
+    SECRET_SCOPED body = { 0 };
+    cr_assert_not_null(back);
+    s->policy.value[POLICY_HSM_LUNA_LOCKOUT] = 0;
+    s->failures[RECORD_HSM_SO] = 5;
+    s->wait_until[RECORD_HSM_SO] = 0; /* as after `hsm clock` */
+    keymgr_entry_encode(s, NULL, 0, entry);
+    cr_expect_eq(entry[8], LIMIT_MAX_FAIL_SO - 1);
+    cr_assert_eq(keymgr_state_encode(s, &body), ERR_OK);
+    cr_assert_eq(keymgr_state_decode(secret_bytes(&body), back), ERR_OK);
+    cr_expect_geq(back->failures[RECORD_HSM_SO], 5);
+    drop_state(s);
+    drop_state(back);
+}

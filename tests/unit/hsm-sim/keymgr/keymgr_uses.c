@@ -11,6 +11,7 @@
 #include "hsm-sim/core/worker/worker.h"
 #include "proto/key/template.h"
 #include "proto/policy.h"
+#include "proto/version.h"
 #include "sks/blob.h"
 #include "sks/continuation.h"
 #include "tests/lib/fixture/keymgr.h"
@@ -169,6 +170,123 @@ Test(keymgr_uses, the_first_use_of_a_key_is_logged_once_across_all_workers)
     wait_a_second();
     cr_expect_eq(count("\"class\":\"first\",\"what\":\"signed\""), 2, "one for each key");
     close_world();
+}
+
+#define FIRST_SIGNED "\"class\":\"first\",\"what\":\"signed\""
+#define LEFT_OUT "first uses left out"
+
+Test(keymgr_uses, all_session_keys_of_a_client_have_one_first_use)
+{
+    open_world(AUDIT_FIRST | BOTH);
+    for (unsigned i = 2; i < 10; i++) {
+        cr_assert_eq(generate(i, BLOB_SESSION), ERR_OK);
+        sign(0, i % 2, 1);
+    }
+    wait_a_second();
+    cr_expect_eq(count(FIRST_SIGNED), 1);
+    close_world();
+}
+
+/* Reports, as a worker does, that a client has used the keys numbered from..to-1. */
+static void report_firsts(uint8_t client, unsigned from, unsigned to)
+{
+    uint8_t row[AUDIT_USE], out[256];
+    struct audit_use use = {
+        .command = CORE_SIGN, .role = ROLE_KRCO, .first = AUDIT_USE_FIRST, .times = 1
+    };
+    const struct core_request q = { .command = CORE_AUDIT_USES,
+                                    .number = 99,
+                                    .section = { bytes_of(row, sizeof row) } };
+    struct core_reply reply;
+    use.client[0] = client;
+    for (unsigned i = from; i < to; i++) {
+        put_u32(use.object, i + 1);
+        audit_use_encode(&use, row);
+        cr_assert_eq(fixture_link(&w.c, &q, true, out, sizeof out, &reply), ERR_OK);
+        cr_assert_eq(reply.error, ERR_OK);
+    }
+    wait_a_second();
+}
+
+static struct audit_status log_status(void)
+{
+    struct fixture_reply r;
+    struct audit_status s;
+    fixture_ask(&w.c, CORE_AUDIT_STATUS, 0, 0, NULL, 0, &r);
+    cr_assert_eq(audit_status_decode(bytes_of(r.section[0].data, r.section[0].size), &s), ERR_OK);
+    return s;
+}
+
+static void export_log(void)
+{
+    struct fixture_reply r;
+    fixture_ask(&w.c, CORE_AUDIT_RELEASE, 0, log_status().to, NULL, 0, &r);
+    cr_assert_eq(r.error, ERR_OK);
+}
+
+Test(keymgr_uses, first_uses_stop_at_their_share_of_the_log_and_the_rest_is_counted)
+{
+    open_world(AUDIT_FIRST | BOTH);
+    for (unsigned hour = 0; hour < 10; hour++) {
+        report_firsts(1, 10000 * hour, 10000 * (hour + 1));
+        w.c.boot_ms += LIMIT_AUDIT_FIRSTS_MS;
+        wait_a_second();
+    }
+    const struct audit_status s = log_status();
+    cr_expect_lt(s.to - s.from, s.size / LIMIT_AUDIT_FIRSTS_SHARE + 2 * LIMIT_AUDIT_LINE);
+    cr_expect_gt(count(LEFT_OUT), 0);
+    sign(0, 0, 1);
+    make_key(1);
+    wait_a_second();
+    export_log();
+    wait_a_second();
+    cr_expect_gt(count(LEFT_OUT), 0, "the counts have waited for space");
+    close_world();
+}
+
+Test(keymgr_uses, a_client_with_many_keys_does_not_hide_the_first_uses_of_another)
+{
+    open_world(AUDIT_FIRST | BOTH);
+    for (unsigned i = 0; i < LIMIT_AUDIT_FIRSTS / 2; i += 64) {
+        report_firsts(1, i, i + 64);
+        cr_assert_eq(count(LEFT_OUT), 0);
+        export_log();
+    }
+    report_firsts(1, 0, LIMIT_AUDIT_FIRSTS / 2 + 7);
+    cr_expect_eq(count(FIRST_SIGNED), 0);
+    cr_expect_eq(count("\"times\":7"), 1);
+    report_firsts(2, 0, 3);
+    cr_expect_eq(count(FIRST_SIGNED), 3);
+    w.c.boot_ms += LIMIT_AUDIT_FIRSTS_MS;
+    wait_a_second();
+    report_firsts(1, 0, LIMIT_AUDIT_FIRSTS / 2 + 7);
+    cr_expect_eq(count(FIRST_SIGNED), 3 + 7, "they are recorded at their next use");
+    close_world();
+}
+
+static bool records_firsts_at(unsigned version)
+{
+    struct fixture_reply r;
+    const struct bytes membership = bytes_of(w.c.membership, w.c.membership_size);
+    fixture_ask(&w.c, CORE_MEMBERSHIP_SEEN, 0, version, &membership, 1, &r);
+    cr_assert_eq(r.error, ERR_OK);
+    return (log_status().choice & AUDIT_FIRST) != 0;
+}
+
+Test(keymgr_uses, the_cluster_version_adds_first_uses_once_and_not_to_a_choice)
+{
+    fixture_must_found(&w.c);
+    cr_expect_not(records_firsts_at(COMMAND_WITH_FIRST_USES - 1));
+    cr_expect(records_firsts_at(COMMAND_WITH_FIRST_USES));
+    choose(AUDIT_INITIAL);
+    cr_assert_eq(fixture_restart(&w.c), ERR_OK);
+    cr_assert_eq(fixture_login_core(&w.c, ROLE_CO, FIXTURE_CO, &w.handle), ERR_OK);
+    cr_expect_not(records_firsts_at(COMMAND_WITH_FIRST_USES));
+    fixture_drop(&w.c);
+    fixture_must_found(&w.c);
+    choose(AUDIT_INITIAL & ~(unsigned)AUDIT_LOGMANAGE); /* as `audit classes` gives them */
+    cr_expect_not(records_firsts_at(COMMAND_WITH_FIRST_USES));
+    fixture_drop(&w.c);
 }
 
 Test(keymgr_uses, a_worker_reports_a_key_generation_before_it_replies)
