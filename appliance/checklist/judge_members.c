@@ -299,9 +299,18 @@ static unsigned shared_classes(const struct facts *f)
     return f->classes & AUDIT_CHOICES & ~((unsigned)AUDIT_HOLD | AUDIT_LOGMANAGE);
 }
 
+/* A core that has just joined gets the class `first` a moment later, with the cluster's version. */
+static unsigned awaited_classes(const struct facts *f)
+{
+    const bool is_new =
+        !f->own[CHECK_AUDITOR].is_set_up && (f->classes & AUDIT_CHOICES) == AUDIT_INITIAL;
+    return is_new ? AUDIT_FIRST : 0;
+}
+
 static bool classes_alike(const struct facts *one, const struct facts *other)
 {
-    return shared_classes(one) == shared_classes(other);
+    const unsigned awaited = awaited_classes(one) | awaited_classes(other);
+    return (shared_classes(one) | awaited) == (shared_classes(other) | awaited);
 }
 
 /* The fix selects whatever any member records, because each core lets any Auditor add classes. */

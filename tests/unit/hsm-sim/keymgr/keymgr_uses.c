@@ -190,7 +190,7 @@ Test(keymgr_uses, all_session_keys_of_a_client_have_one_first_use)
 /* Reports, as a worker does, that a client has used the keys numbered from..to-1. */
 static void report_firsts(uint8_t client, unsigned from, unsigned to)
 {
-    uint8_t row[AUDIT_USE], out[256];
+    uint8_t row[AUDIT_USE] = { 0 }, out[256];
     struct audit_use use = {
         .command = CORE_SIGN, .role = ROLE_KRCO, .first = AUDIT_USE_FIRST, .times = 1
     };
