@@ -9,9 +9,6 @@
 #define UNSEAL_CREDENTIAL "/etc/ringkeep/co.cred"
 #define UNSEAL_STATE_DIRECTORY "/var/lib/ringkeep-authorize"
 #define UNSEAL_FIX "ringkeep setup --auto-unseal"
-/* With an empty list of PCRs, systemd 252 writes a credential that it cannot open. No firmware
- * measures into this PCR, and the operating system can neither extend nor reset it. */
-#define UNSEAL_PCR 22u
 #define UNSEAL_TRIAL_VALID_MIN 30u /* three periods of ringkeep-authorize-check.timer */
 #define UNSEAL_TEXT 72u
 

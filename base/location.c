@@ -12,6 +12,7 @@
 #include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/sysmacros.h>
+#include <unistd.h>
 
 /* From linux/magic.h, which not every C library provides. */
 #define TYPE_TMPFS 0x01021994u
@@ -128,6 +129,52 @@ enum location location_judge(const char *path, const char *data)
         return LOCATION_APART;
     }
     return has_type(&here, TYPE_OVERLAY) ? LOCATION_OVERLAY : LOCATION_SYSTEM;
+}
+
+/* A pipe or a device passes its content on, and a read-only directory receives nothing. */
+static bool can_store(const struct site *p)
+{
+    if (S_ISDIR(p->st.st_mode)) {
+        return (p->fs.f_flags & ST_RDONLY) == 0;
+    }
+    return S_ISREG(p->st.st_mode) && !is_mounted_secret(p);
+}
+
+enum location location_risk(const char *path, const char *data)
+{
+    struct site here, member, tmp;
+    if (!find_nearest(path, &here) || !find_nearest(data, &member) || !can_store(&here) ||
+        is_in_memory(&member)) {
+        return LOCATION_UNKNOWN;
+    }
+    const enum location found = location_judge(path, data);
+    if (found != LOCATION_UNMOUNTED && is_temporary(&here) && find_nearest("/tmp", &tmp) &&
+        share_file_system(&here, &tmp)) {
+        return is_temporary(&member) ? LOCATION_UNKNOWN : LOCATION_TEMPORARY;
+    }
+    /* A disk that is mounted below /tmp outlasts a reboot. */
+    return location_is_volatile(found) && found != LOCATION_TEMPORARY ? found : LOCATION_UNKNOWN;
+}
+
+const char *location_output_risk(const char *path, const char *data)
+{
+    const enum location risk = location_risk(path, data);
+    return risk != LOCATION_TEMPORARY ? location_text(risk) : NULL;
+}
+
+const char *location_of_data(const char *socket, char out[PATH_MAX])
+{
+    char copy[PATH_MAX], *directory = copy;
+    (void)snprintf(copy, sizeof copy, "%s", socket != NULL ? socket : "");
+    for (unsigned up = 0; socket != NULL && up < 2; up++) { /* admin.sock, or ctl/admin.sock */
+        directory = dirname(directory);
+        if (snprintf(out, PATH_MAX, "%s/ringkeepd.conf", directory) < PATH_MAX &&
+            access(out, F_OK) == 0) {
+            *strrchr(out, '/') = '\0';
+            return out;
+        }
+    }
+    return LOCATION_SERVICE_DATA;
 }
 
 bool location_is_volatile(uint32_t location)

@@ -4,8 +4,13 @@
 #ifndef RINGKEEP_BASE_LOCATION_H
 #define RINGKEEP_BASE_LOCATION_H
 
+#include <limits.h>
 #include <stdbool.h>
 #include <stdint.h>
+
+#define LOCATION_SERVICE_DATA "/var/lib/ringkeep"
+/* Follows location_text in a refusal. */
+#define LOCATION_ADVICE "mount its medium or choose a path on a disk, and move there what it holds"
 
 /* Members send these numbers to each other, so they must not change. Later ones are worse. */
 enum location {
@@ -22,6 +27,17 @@ enum location {
 /* `data` is the member's directory, or NULL if the path has no member. A path that is missing, or
  * in a directory that the caller cannot enter, is judged by the nearest directory above it. */
 enum location location_judge(const char *path, const char *data);
+
+/* Decides whether something that must last may be written at this path. Returns the volatile
+ * location that would lose it before the member's data, or else LOCATION_UNKNOWN. Whatever is on
+ * the file system of /tmp, and below it, counts as LOCATION_TEMPORARY. */
+enum location location_risk(const char *path, const char *data);
+/* The same for a command's output, which a script may stage in /tmp. Completes "The file is ..", or
+ * returns NULL if the output may be written. */
+const char *location_output_risk(const char *path, const char *data);
+/* Finds the directory of the member with this admin socket, which may be NULL. Returns the
+ * service's directory if the socket is in no member's. */
+const char *location_of_data(const char *socket, char out[PATH_MAX]);
 
 /* These accept any number. */
 /* Whether an ordinary event, such as a restart, takes away what is stored there. */

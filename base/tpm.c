@@ -215,6 +215,9 @@ enum err tpm_binding(const struct tpm_index *t, enum tpm_binding *out)
         }
         at += strcspn(at, ",");
     }
+    if (*out == TPM_UNMEASURED && strcmp(t->pcrs, TPM_PCRS_NONE) == 0) {
+        *out = TPM_BOUND;
+    }
     return ERR_OK;
 }
 
@@ -228,7 +231,10 @@ const char *tpm_binding_warning(enum tpm_binding binding)
         case TPM_UNMEASURED:
             return "the MTK's PCRs hold no boot measurement, so any system on this machine can "
                    "read it: stop the member, and use 'ringkeep hsm tpm enroll' with PCRs that the "
-                   "firmware measures";
+                   "firmware measures, or with 'none'";
+        case TPM_UNCHOSEN:
+            return "a Secure Boot update would make the TPM withhold the MTK: stop the member, and "
+                   "use 'ringkeep hsm tpm enroll none', or name PCR 7 there to keep this binding";
         case TPM_BOUND:
         default: return NULL;
     }

@@ -15,7 +15,14 @@
 /* These files have TPM_FILE's format, and name a second index while the MTK is being moved. */
 #define TPM_FILE_NEXT "mtk.tpm.next"
 #define TPM_FILE_PREVIOUS "mtk.tpm.previous"
-#define TPM_ATTEMPTS 5u /* attempts at a command that a PCR extension interrupts */
+#define TPM_FILE_CHOSEN "mtk.tpm.chosen" /* exists if the member's owner has named the PCRs */
+/* No firmware measures into this PCR, and the operating system can neither extend nor reset it. It
+ * stands for an empty list, which TPM_FILE cannot hold, and with which systemd 252 writes a
+ * credential that it cannot open. */
+#define TPM_PCR_CONSTANT 22u
+#define TPM_PCRS_NONE "22"
+#define TPM_PCRS_SECURE_BOOT "7" /* the default of releases before 2.0.0 */
+#define TPM_ATTEMPTS 5u          /* attempts at a command that a PCR extension interrupts */
 #define TPM_DEVICE "/dev/tpmrm0"
 
 struct tpm_index {
@@ -32,12 +39,13 @@ enum err tpm_index_load(const char *path, struct tpm_index *out) MUST_USE;
 enum err tpm_index_save(const char *path, const struct tpm_index *t) MUST_USE;
 
 enum tpm_binding {
-    TPM_BOUND,
+    TPM_BOUND,      /* as intended, which includes TPM_PCRS_NONE */
     TPM_UNMEASURED, /* each PCR has its initial value, or software can reset it */
-    TPM_NO_BANK     /* the SHA-256 bank lacks a PCR, which the TPM silently omits from a policy */
+    TPM_NO_BANK,    /* the SHA-256 bank lacks a PCR, which the TPM silently omits from a policy */
+    TPM_UNCHOSEN    /* to TPM_PCRS_SECURE_BOOT, without TPM_FILE_CHOSEN; the launcher decides it */
 };
 enum err tpm_binding(const struct tpm_index *t, enum tpm_binding *out) MUST_USE;
-/* Describes a weak binding and its remedy. NULL for TPM_BOUND. */
+/* Describes a weak or fragile binding and its remedy. NULL for TPM_BOUND. */
 const char *tpm_binding_warning(enum tpm_binding binding);
 
 /* Defines an empty index for the PCRs' present values. */

@@ -73,7 +73,7 @@ static const char usage[] =
     "  --address HOST[:PORT]  Where applications reach the gateway (default: 127.0.0.1:8200)\n"
     "  --monitoring IP:PORT   For health checks (default: the next port, on 127.0.0.1)\n"
     "  --keyring LABEL        The keyring to create or use (default: transit)\n"
-    "  --pin-file FILE        The password of an existing keyring\n"
+    "  --pin-file FILE        That keyring's password, which you keep; needed without --kit\n"
     "  --name NAME            The name of the new client (default: gateway-HOSTNAME)\n"
     "  --client FILE          Use the registered client with this ringkeep.conf instead\n"
     "  --kit DIRECTORY        Read the officers' passwords from this recovery kit, and store\n"
@@ -87,7 +87,7 @@ static const char usage[] =
     "  --kmip-address HOST[:PORT]  Where its clients reach this gateway (default: the host of\n"
     "                         --address, and the port 5696)\n"
     "  --kmip-keyring LABEL   Its keyring, to create or use (default: kmip)\n"
-    "  --kmip-pin-file FILE   That keyring's password, if it exists and no kit has it\n"
+    "  --kmip-pin-file FILE   That keyring's password, as for --pin-file\n"
     "  --no-start             Only write the files\n"
     "As for 'ringkeep app add': --member, --via, --socket, --pins, --secrets, --po-pin-file,\n"
     "--co-pin-file and --policy.\n\n"
@@ -105,7 +105,7 @@ static const char usage[] =
     "  --with-role PATH       Also copy a role that has no policy for the mount; repeatable\n"
     "  --ignore-field NAME    Copy roles and login methods without this field; repeatable\n"
     "  --skip PATH            Leave out an item of the report; may contain * and be repeated\n\n"
-    "Example: ringkeep-gateway setup --address gateway.example.com --member admin@m1\n"
+    "Example: ringkeep-gateway setup --address gateway.example.com --kit /media/kit\n"
     "         ringkeep-gateway vault-copy https://vault.example.com:8200 --token-file - "
     "--dry-run\n";
 

@@ -93,9 +93,7 @@ void examine_mtk(struct checklist *c, struct remark *r)
     }
     if (fault == CORE_FAULT_TPM || access(TPM_FILE, F_OK) == 0) {
         CHECK_APPEND(r->examined,
-                     "read " TPM_FILE ", but has not tried the TPM since the core's start; a "
-                     "Secure Boot or firmware update can make the TPM withhold the MTK, so first "
-                     "follow 'Update firmware or Secure Boot' in docs/operations/tamper.md");
+                     "read " TPM_FILE ", but has not tried the TPM since the core's start");
     } else if (!r->passes && !lost) {
         CHECK_APPEND(r->examined, "looked only at where the MTK was at the core's start");
     }

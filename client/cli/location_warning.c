@@ -1,23 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A script may copy the output on from where it is written, so no path is refused. */
+/* Applies base/location.h to the outputs of commands. */
 #include "client/cli/location_warning.h"
 
 #include "base/location.h"
 #include "base/os/command.h"
 
-void output_warn_of_location(struct cli *s, const char *path)
+enum err output_check_location(struct cli *s, const char *path)
 {
-    if (path == NULL || cli_file_is_standard(s, path) || os_output_descriptor(path, s->out) >= 0) {
-        return;
+    char found[PATH_MAX];
+    if (cli_file_is_standard(s, path) || os_output_descriptor(path, s->out) >= 0) {
+        return ERR_OK;
     }
-    const enum location found = location_judge(path, "/");
-    if (location_is_volatile(found) &&
-        found != LOCATION_TEMPORARY) { /* files are often staged there */
-        (void)fprintf(s->err,
-                      "ringkeep: warning: %s is %s; check the path, or move the result to a safe "
-                      "place\n",
-                      path, location_text(found));
-    }
+    const char *dir = s->options.dir;
+    const char *risk =
+        location_output_risk(path, dir != NULL ? dir : location_of_data(s->options.socket, found));
+    REQUIRE(risk == NULL, cli_error(s, ERR_REFUSED, "%s would hold an only copy, but is %s; %s",
+                                    path, risk, LOCATION_ADVICE));
+    return ERR_OK;
 }
 
 const char *output_location_risk(const char *path)

@@ -385,13 +385,34 @@ enum err setup_register_again(const struct setup_plan *p, const struct gateway_m
     return run_app_add(p, m->keyring, m->role, m->pin_file);
 }
 
+enum err setup_check_password(const struct setup_plan *p,
+                              const char *keyring,
+                              const char *given,
+                              const char *option)
+{
+    char kept[PATH_MAX];
+    if (given != NULL) {
+        return ERR_OK;
+    }
+    if (p->o->kit != NULL) {
+        TRY(kit_password_path(p->o->kit, keyring, role_name(ROLE_KRCO), kept));
+        if (setup_exists(kept) || !setup_kit_is_read_only(p)) {
+            return ERR_OK;
+        }
+    }
+    log_error("the password of the keyring '%s' must outlast this machine; give --kit a writable "
+              "recovery kit, or give %s a password of which you keep a copy elsewhere",
+              keyring, option);
+    return ERR_CONFIG;
+}
+
 enum err setup_add_client(const struct setup_plan *p, const char *pin_name)
 {
     const struct setup_options *o = p->o;
     const char *given = o->pin_file;
-    char pin[PATH_MAX], kept[PATH_MAX];
+    char pin[PATH_MAX], kept[PATH_MAX], client[PATH_MAX];
     (void)gateway_beside(p->config_path, pin_name, pin);
-    if (given == NULL && o->kit != NULL) {
+    if (given == NULL) {
         TRY(kit_password_path(o->kit, p->keyring, role_name(ROLE_KRCO), kept));
         if (setup_exists(kept)) {
             given = kept;
@@ -402,14 +423,11 @@ enum err setup_add_client(const struct setup_plan *p, const char *pin_name)
     TRY(run_app_add(p, p->keyring, ROLE_KRCO, officer_file));
     if (given != NULL) {
         TRY(setup_copy(given, pin, "password"));
+    } else { /* the kit gets it at once, because a later step may fail */
+        TRY(setup_kit_check_cluster(p, gateway_beside(p->state, "client/ringkeep.conf", client)));
+        TRY(setup_store(pin, kept));
     }
     (void)printf("The client '%s' uses the keyring '%s'.\n", p->name, p->keyring);
-    if (o->kit == NULL) {
-        (void)printf("Keep a copy of the keyring's password, which is in %s. Without it, the keys "
-                     "are lost.\nTo store it and the gateway's TLS identity in the recovery kit, "
-                     "repeat this command with --kit DIRECTORY.\n",
-                     pin);
-    }
     return ERR_OK;
 }
 
@@ -472,6 +490,11 @@ static enum err create(struct setup_plan *p)
     TRY(setup_check_ports(p, NULL));
     TRY(setup_certificate_check(p, own));
     TRY(setup_kit_find_twins(p, p->keyring));
+    TRY(setup_check_password(p, p->keyring, p->o->pin_file, "--pin-file"));
+    const char *kmip = setup_kmip_keyring(p->o);
+    if (kmip != NULL && strcmp(kmip, p->keyring) != 0) {
+        TRY(setup_check_password(p, kmip, p->o->kmip_pin_file, "--kmip-pin-file"));
+    }
     TRY(lock_directory(p, &lock));
     if (p->o->client == NULL) {
         TRY(setup_add_client(p, PIN_FILE));

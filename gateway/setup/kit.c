@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/location.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "client/config.h"
@@ -92,6 +93,28 @@ static bool has_own_client(const struct setup_plan *p, const struct gateway_moun
            !setup_exists(gateway_beside(p->state, "client/ringkeep.conf" CLIENT_HA_SUFFIX, path));
 }
 
+/* A plain restore only reads the kit, and the copy that --ssh sends returns to the real one. */
+enum err setup_kit_check_location(const struct setup_options *o)
+{
+    static const char option[] = "--socket=";
+    char data[PATH_MAX];
+    const char *socket = NULL;
+    if (o->kit_on_stdin || (o->restore && setup_kmip_keyring(o) == NULL)) {
+        return ERR_OK;
+    }
+    for (size_t i = 0; i < o->passed_count; i++) {
+        if (bytes_start_with(bytes_of_text(o->passed[i]), option)) {
+            socket = o->passed[i] + strlen(option);
+        }
+    }
+    const char *risk = location_output_risk(o->kit, location_of_data(socket, data));
+    if (risk != NULL) {
+        log_error("the kit %s is %s; " LOCATION_ADVICE, o->kit, risk);
+        return ERR_CONFIG;
+    }
+    return ERR_OK;
+}
+
 enum err setup_kit_check(const struct setup_plan *p)
 {
     const struct setup_options *o = p->o;
@@ -131,7 +154,7 @@ enum err setup_kit_check(const struct setup_plan *p)
                   p->name);
         return ERR_CONFIG;
     }
-    return ERR_OK;
+    return setup_kit_check_location(o);
 }
 
 bool setup_kit_is_read_only(const struct setup_plan *p)
@@ -239,9 +262,13 @@ static enum err note_twin(void *arg, const char *name, const struct gateway_conf
         memcpy(p->twins[p->twin_count].name, name, strlen(name) + 1);
         (void)gateway_url(c, p->twins[p->twin_count++].url);
     } else if (p->o->address != NULL && strcmp(gateway_url(c, url), p->url) == 0) {
-        log_warn("the kit's gateway '%s' has the same address, but serves the keyring '%s' instead "
+        /* Applications would find their keys at only one of the two. */
+        const bool is_meant = p->o->keyring != NULL || setup_exists(p->config_path);
+        log_line(is_meant ? LOG_LEVEL_WARN : LOG_LEVEL_ERROR, 0,
+                 "the kit's gateway '%s' has the same address, but serves the keyring '%s' instead "
                  "of '%s'; a second gateway needs the same --keyring",
                  name, c->mounts[0].keyring, x->keyring);
+        REQUIRE(is_meant, ERR_CONFIG);
     }
     return ERR_OK;
 }

@@ -309,6 +309,7 @@ static enum err create(struct kmip_plan *x, const struct gateway_config *c)
     const struct gateway_mount_config *mount = NULL;
     TRY(choose_mount(x, c, &mount));
     if (mount == NULL) {
+        TRY(setup_check_password(x->p, x->keyring, x->p->o->kmip_pin_file, "--kmip-pin-file"));
         TRY(add_client(x->p, x->keyring));
     }
     TRY(make_certificate(x));

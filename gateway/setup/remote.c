@@ -119,8 +119,14 @@ static enum err pack_gateway(void *arg, const char *name, const struct gateway_c
     return ERR_OK;
 }
 
-static enum err pack_gateways(const char *kit, json_t *files)
+/* A setup that has failed may have stored a password, but no gateway that names its keyring. */
+static enum err pack_gateways(const struct setup_options *o, json_t *files)
 {
+    const char *kit = o->kit, *keyring = o->keyring != NULL ? o->keyring : GATEWAY_USUAL_MOUNT;
+    TRY(pack_password(&(struct packing){ kit, files }, keyring, ROLE_KRCO));
+    if (setup_kmip_keyring(o) != NULL) {
+        TRY(pack_password(&(struct packing){ kit, files }, setup_kmip_keyring(o), ROLE_KRCO));
+    }
     TRY(pack_directory(kit, "", files));
     return setup_kit_each(kit, pack_gateway, &(struct packing){ kit, files });
 }
@@ -190,12 +196,7 @@ static enum err write_input(const struct setup_options *o, int fd)
     json_auto_t *files = json_object();
     TRY(pack(o->kit, KIT_SECRETS, files));
     TRY(pack(o->kit, KIT_README, files));
-    const char *keyring = o->keyring != NULL ? o->keyring : GATEWAY_USUAL_MOUNT;
-    TRY(pack_password(&(struct packing){ o->kit, files }, keyring, ROLE_KRCO));
-    if (setup_kmip_keyring(o) != NULL) {
-        TRY(pack_password(&(struct packing){ o->kit, files }, setup_kmip_keyring(o), ROLE_KRCO));
-    }
-    TRY(pack_gateways(o->kit, files));
+    TRY(pack_gateways(o, files));
     TRY(send_files(fd, files));
     REQUIRE(lseek(fd, 0, SEEK_SET) == 0, syserr("rewind the input of ssh"));
     return ERR_OK;
@@ -235,6 +236,7 @@ enum err setup_over_ssh(const struct setup_options *o)
                   "file " KIT_SECRETS);
         return ERR_CONFIG;
     }
+    TRY(setup_kit_check_location(o));
     enum err e = run_ssh(o, &changed, &status);
     if (e == ERR_OK && json_object_size(changed) != 0) {
         e = unpack(o->kit, changed, false);
@@ -243,11 +245,9 @@ enum err setup_over_ssh(const struct setup_options *o)
         log_error("%s; the kit may lack the gateway, so repeat this command", syserr_text(e));
         return e;
     }
-    if (changed != NULL) {
+    if (status == 0 && changed != NULL) {
         (void)printf("The kit %s holds the identity and passwords of the gateway on %s.\n", o->kit,
                      o->ssh);
-    }
-    if (status == 0 && changed != NULL) {
         return ERR_OK;
     }
     log_error("setup has not finished on %s; correct the problem above, or upgrade a " SERVICE_NAME
@@ -264,12 +264,12 @@ static int remove_entry(const char *path, const struct stat *st, int kind, struc
     return remove(path);
 }
 
-static enum err reply(const char *kit, json_t *received, int fd)
+static enum err reply(const struct setup_options *o, json_t *received, int fd)
 {
     json_auto_t *files = json_object();
     const char *name;
     json_t *value;
-    TRY(pack_gateways(kit, files));
+    TRY(pack_gateways(o, files));
     json_object_foreach(received, name, value)
     {
         if (json_equal(value, json_object_get(files, name))) {
@@ -289,13 +289,15 @@ static enum err set_up_with(const char *config_path,
     if (e == ERR_OK && (result < 0 || dup2(STDERR_FILENO, STDOUT_FILENO) < 0)) {
         e = syserr("redirect the output");
     }
+    enum err outcome = e;
     if (e == ERR_OK) {
-        TRY(setup_files(config_path, o, out));
-        e = reply(o->kit, received, result);
+        outcome = setup_files(config_path, o, out);
+        e = reply(o, received, result); /* even after a failure, which may follow a new password */
     }
     if (e != ERR_OK) {
         log_error("%s", syserr_text(e));
     }
+    TRY(outcome);
     return e;
 }
 

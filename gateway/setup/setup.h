@@ -104,6 +104,11 @@ enum err setup_make_state(const struct setup_plan *p) MUST_USE; /* the service's
 enum err setup_register_again(const struct setup_plan *p,
                               const struct gateway_mount_config *m) MUST_USE;
 
+/* Refuses a keyring whose password neither `given` nor a kit would keep. `option` names `given`. */
+enum err setup_check_password(const struct setup_plan *p,
+                              const char *keyring,
+                              const char *given,
+                              const char *option) MUST_USE;
 /* Creates p's keyring and client, and keeps the password in this file beside the configuration. */
 enum err setup_add_client(const struct setup_plan *p, const char *pin_name) MUST_USE;
 enum err setup_give_directories(const struct setup_plan *p) MUST_USE;    /* to the service */
@@ -134,6 +139,8 @@ void setup_kmip_client(const struct setup_plan *p, const char *name, struct setu
 enum err setup_kmip_make_state(const struct setup_plan *client) MUST_USE;
 
 /* -- kit.c -- */
+/* Refuses a kit that would lose what setup stores in it. */
+enum err setup_kit_check_location(const struct setup_options *o) MUST_USE;
 enum err setup_kit_check(const struct setup_plan *p) MUST_USE;
 /* With such a kit, a repeated setup adds nothing that it would have to store there. */
 bool setup_kit_is_read_only(const struct setup_plan *p);

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/fsuid.h>
@@ -449,6 +450,27 @@ static void load_hold(struct run_tamper *t)
     }
 }
 
+/* A new core would generate its MTK into that file. An existing one starts wherever its MTK is. */
+static void refuse_volatile_mtk(const struct run_setup *s)
+{
+    const char *path = mtk_option(s);
+    struct stat st;
+    if (path == NULL || access(TPM_FILE, F_OK) == 0 || !state_is_erased(s)) {
+        return;
+    }
+    begin_as_core(s);
+    const bool is_empty = stat(path, &st) == 0 && st.st_size == 0;
+    end_as_core();
+    const char *risk = is_empty ? location_text(location_risk(path, "core")) : NULL;
+    if (risk != NULL) {
+        (void)fprintf(stderr,
+                      "ringkeep-run: the file for a new MTK, %s, is %s; mount its medium, or "
+                      "choose a path on a disk\n",
+                      path, risk);
+        exit(HSM_CONFIG);
+    }
+}
+
 /* Listens before reading CONTROL_PENDING, so that no event is missed: `tamper signal` writes that
  * file itself only while it cannot connect. */
 void run_tamper_open(struct run_tamper *t,
@@ -476,6 +498,9 @@ void run_tamper_open(struct run_tamper *t,
     }
     t->pending.dry_run = false;
     load_hold(t);
+    if (t->hold == 0) {
+        refuse_volatile_mtk(s);
+    }
 }
 
 /* A weak binding is only reported: the TPM has the only copy of the MTK. */
@@ -484,6 +509,10 @@ static void check_binding(const struct run_tamper *t, const struct tpm_index *in
     enum tpm_binding binding = TPM_BOUND;
     const enum err e = tpm_binding(index, &binding);
     report(t, e);
+    if (binding == TPM_BOUND && strcmp(index->pcrs, TPM_PCRS_SECURE_BOOT) == 0 &&
+        access(TPM_FILE_CHOSEN, F_OK) != 0) {
+        binding = TPM_UNCHOSEN;
+    }
     if (e == ERR_OK && binding != TPM_BOUND) {
         t->hooks.write_log(tpm_binding_warning(binding), "- warning", (int)binding);
         run_health_set_binding(binding);

@@ -19,7 +19,7 @@ applications() (
     officers=(--po-pin-file "$(pin po)" --co-pin-file "$(pin co)") transit=(--transit --gateway gateway/gateway.conf)
     cd "$DIR" && admin m1 app add web --key tls "${officers[@]}" &&
         "$BUILD/ringkeep-gateway" --config gateway/gateway.conf setup --no-start --name gateway --address "127.0.0.1:$((BASE + 1797))" \
-            --socket "$DIR/m1/ctl/admin.sock" --pins "$DIR/secrets/cores" "${officers[@]}" &&
+            --socket "$DIR/m1/ctl/admin.sock" --pins "$DIR/secrets/cores" --pin-file "$(pin demo)" "${officers[@]}" &&
         "$BUILD/ringkeep" app add shop --key orders "${transit[@]}" &&
         "$BUILD/ringkeep" app add billing --key invoices --type ec:P-256 "${transit[@]}"
 )

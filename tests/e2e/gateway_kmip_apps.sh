@@ -7,7 +7,9 @@
 . "$here/tests/lib/kmip_apps.sh"
 MEMBERS=1 t "a member is up" up
 cd "$DIR" || exit 1
-t "setup turns on KMIP" refused_text 0 "serves KMIP at 127.0.0.1:$KMIP_PORT" kmip_setup gateway 1
+t "setup creates no keyring whose password only this machine has" refused_text 2 'must outlast this machine' kmip_setup gateway 1
+t "that holds for KMIP's keyring too" refused_text 2 'give --kmip-pin-file' kmip_setup gateway 1 --pin-file "$(pin demo)"
+t "setup turns on KMIP" refused_text 0 "serves KMIP at 127.0.0.1:$KMIP_PORT" kmip_setup gateway 1 --pin-file "$(pin demo)" --kmip-pin-file "$(pin demo)"
 t "an application is added" lines db.py add db --fetch-keys
 t "PyKMIP creates and fetches a key with the printed lines" pykmip db.py 'assert len(kmip.get(create(kmip, "master")).value) == 32'
 t "a second application is added" lines web.py add web

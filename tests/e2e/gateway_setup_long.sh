@@ -21,10 +21,13 @@ t "setup refuses a busy port" refused_text 2 'in use; give another --address' se
 t "setup refuses a label that would add a setting" refused_text 2 'control characters' setup gateway --keyring $'a\nrole = cu'
 t "--client needs a password" refused_text 2 'give --pin-file' setup gateway --client client/ringkeep.conf
 t "other commands refuse setup's options" refused_text 2 usage gateway gateway check --keyring demo
+t "a new keyring needs a kit or a password" refused_text 2 "'transit' must outlast this machine" setup gateway --address localhost:$port "${officers[@]}"
+(umask 077 && echo "the operator's own password" >own.pin)
+t "KMIP's keyring needs a password of its own" refused_text 2 'give --kmip-pin-file' setup gateway --address localhost:$port --pin-file own.pin --kmip "${officers[@]}"
 t "the refusals have written nothing" test ! -e gateway
 t "setup stops at a wrong password" refused_text 1 'run setup again' \
-    setup gateway --address localhost:$port --po-pin-file "$(pin po)" --co-pin-file "$(pin po)"
-t "setup resumes, and serves at localhost" refused_text 0 "serves at https://localhost:$port" setup gateway --address localhost:$port "${officers[@]}"
+    setup gateway --address localhost:$port --pin-file own.pin --po-pin-file "$(pin po)" --co-pin-file "$(pin po)"
+t "setup resumes, and serves at localhost" refused_text 0 "serves at https://localhost:$port" setup gateway --address localhost:$port --pin-file own.pin "${officers[@]}"
 state() { cat gateway/{gateway.pid,gateway.conf,transit.pin,tls.key,tls.crt} | cksum; }
 before=$(state)
 t "a repeated setup needs no password" setup gateway
@@ -121,8 +124,9 @@ certify -subj /CN=second -CA gateway2/ca.crt -CAkey ca.key -addext subjectAltNam
 t "setup keeps a certificate whose key is missing" refused_text 2 'needs both' setup "${second[@]}"
 mv tls.key gateway2
 t "setup refuses a certificate for another name" refused_text 2 'not valid for localhost' setup gateway2 --address localhost --no-start
-t "an existing keyring needs its password" refused_text 1 pin-file setup "${second[@]}"
-setup "${second[@]}" >advice 2>&1
+t "an existing keyring needs its password" refused_text 2 pin-file setup "${second[@]}"
+mkdir -m 700 kit && (umask 077 && echo "po = $(<"$(pin po)")" >kit/cluster.secrets)
+setup "${second[@]}" --kit kit >advice 2>&1
 t "the advice names the file for that password" grep "gateway2/transit.pin does not; put the KRCO's password into that file" advice
 t "the advice names no option that setup rejects" no_match officer-file advice
 t "a wrong keyring password is refused" refused 1 setup "${second[@]}" --pin-file "$(pin demo)"
@@ -164,7 +168,7 @@ service_end() {
 trap service_end EXIT
 prompts() {
     system "$here/tests/lib/typist.py" "PO =$(<"$(pin po)")" "CO =$(<"$(pin co)")" -- \
-        ringkeep-gateway setup --address "127.0.0.1:$((port + 20))" --name service --keyring service "${member[@]}" >typed
+        ringkeep-gateway setup --address "127.0.0.1:$((port + 20))" --name service --keyring service --pin-file own.pin "${member[@]}" >typed
     cat typed && grep -q 'gateway serves' typed && is "$(grep -c 'password: ' typed)" 2
 }
 t "the service needs root" refused_text 1 'requires root' system setpriv --reuid nobody ringkeep-gateway setup

@@ -77,6 +77,9 @@ gateway_stop gateway && place gateway 127.0.0.2
 t "it starts at its own address" setup gateway --kit kit
 t "--ssh needs a kit" refused_text 2 'needs a host, and --kit' setup gateway2 --ssh m2
 t "the other machine's refusal is passed on" refused_text 2 'give the name or IP' over_ssh gateway2 --address "it's wrong"
+t "a setup over ssh fails after it has created a keyring" refused_text 2 'another --kmip-address' \
+    over_ssh gateway11 --keyring spare --address "127.0.0.6:$port" --kmip-address "127.0.0.6:$port"
+t "the kit has that keyring's password" cmp gateway11/transit.pin kit/keyrings/spare.krco.pin
 t "the second gateway is set up over ssh" quietly over_ssh gateway2 --address "$both" --monitoring "127.0.0.1:$((port + 4))" --no-start
 place gateway2 127.0.0.3
 t "a repetition starts it" refused_text 0 'gateway serves' over_ssh gateway2
@@ -121,16 +124,18 @@ gateway_stop gateway2
 
 # -- a kit that comes later, and that of another cluster --
 new_kit later && new_kit foreign 00112233445566778899aabbccddeeff
-t "a gateway is set up without a kit" setup gateway3 --secrets later/cluster.secrets --keyring tpyo --address "127.0.0.1:$((port + 5))" --no-start
+t "a gateway is set up without a kit" setup gateway3 --secrets later/cluster.secrets --keyring tpyo --pin-file "$(pin demo)" --address "127.0.0.1:$((port + 5))" --no-start
 t "setup refuses another keyring, and tells how to start over" refused_text 2 'To start over' setup gateway3 --keyring late
 mv gateway3/{gateway.conf,transit.pin} bin
-t "starting over works" setup gateway3 --secrets later/cluster.secrets --keyring late --address "127.0.0.1:$((port + 5))"
+t "starting over works" setup gateway3 --secrets later/cluster.secrets --keyring late --pin-file "$(pin demo)" --address "127.0.0.1:$((port + 5))"
 t "it has an application" app gateway3 late
 t "its own CA lets it take a new name" setup gateway3 --address "first.test:$((port + 7))"
 t "its application works there" encrypts late "first.test:$((port + 7))"
 t "another cluster's kit is refused" refused_text 2 'belongs to another cluster' setup gateway3 --kit foreign
 t "that kit is unchanged" is "$(find foreign -type f | wc -l)" 2
 t "the right kit takes the CA" setup gateway3 --kit later
+t "a second gateway at that address does not get the default keyring" refused_text 2 'needs the same --keyring' \
+    setup gateway4 --kit later --address "first.test:$((port + 7))" --no-start
 t "a second gateway gets a certificate from it" quietly setup gateway4 --kit later --keyring late --address "127.0.0.1:$((port + 9))"
 t "the application trusts that gateway" encrypts late "127.0.0.1:$((port + 9))"
 t "check tries the kit's gateway at another address" refused_text 0 "tried https://first.test:$((port + 7)): it is ready" gateway gateway4 check

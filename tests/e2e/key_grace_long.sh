@@ -31,7 +31,7 @@ t "keyring create --count takes it" gives many-2 9 create keyring create many --
 t "partition create takes it" gives shop 9 create partition create shop --size 64K
 t "app add takes it" gives web 9 officer app add web
 t "the gateway's setup takes it" gives transit 9 "$BUILD/ringkeep-gateway" setup --config gateway/gateway.conf \
-    --address "127.0.0.1:$((8200 + BASE))" --socket m1/ctl/admin.sock "${secrets[@]}"
+    --address "127.0.0.1:$((8200 + BASE))" --socket m1/ctl/admin.sock --pin-file first.pin "${secrets[@]}"
 t "a keyring's own policy takes precedence" gives own 2 create keyring create own --policy key_grace_days=2
 t "a policy of 0 does too" gives none-1 0 create keyring create none --count 1 --policy key_grace_days=0
 t "a template is exported from that keyring" rk m1 policy export --keyring none-1 --out none.policy

@@ -58,6 +58,7 @@ trap 'kill "$tpm"; e2e_end' EXIT
 t "a software TPM starts" wait_ok 10 swtpm tpm2_pcrread sha256:7
 t "the MTK moves into the TPM" machine m2 hsm tpm enroll
 t "its file is empty" test ! -s m2/core/mtk
+t "a Secure Boot update changes PCR 7" tpm2_pcrextend "7:sha256=$(printf %064d 1)"
 for m in m1 m2; do
     start_member $m
     t "$m starts sealed" becomes $m sealed

@@ -20,27 +20,53 @@ finding() { rk "$1" --json status --production | json "[r['problem'] for r in d[
 says() { rk "$1" status | tr -s ' \n' ' ' | grep -- "$2"; }
 
 # -- locations --
-MTK=/mnt/mtk t "setup proceeds with wrong paths" set_up m1 --kit kti --shares usb/shares --mtk /mnt/mtk --backup-dir /mnt/backups
-t "it warns of the kit" grep "warning: the kit kti is on the same file system as the member's data" m1.out
-t "it warns of the shares" grep "warning: the shares' directory usb/shares is below a mount point .* not mounted" m1.out
-t "it warns of the MTK" grep "warning: the MTK's file /mnt/mtk is in memory.*Check the path, and that its medium is mounted" m1.out
-t "it warns of the backups" grep "warning: the backup directory /mnt/backups is in memory" m1.out
+t "shares on an unmounted medium are refused" refused_text 1 'shares usb/shares is below a mount point .* not mounted' set_up m1 --kit kti --shares usb/shares
+for option in mtk backup-dir kit secrets-out; do
+    t "--$option in memory is refused" refused_text 1 "$option /mnt/x is in memory.*Nothing was changed" set_up m1 --$option /mnt/x
+done
+t "--domain-out in memory is refused" refused_text 1 '/mnt/x would hold an only copy' set_up m1 --domain-out /mnt/x
+t "the refusals have written nothing" prints_nothing find /mnt/ usb . -name x -o -name m1 -o -name kti -o -name shares
+install -m 600 -o ringkeep-core /dev/null /mnt/mtk && mkdir -m 711 bare && printf '[member]\nname = bare\n' >bare/ringkeepd.conf
+t "the launcher generates no MTK in memory" refused_text 2 'the file for a new MTK, /mnt/mtk, is in memory' \
+    timeout 60 "$BUILD/ringkeep-run" --dir "$DIR/bare" --bin "$BIN" --mtk /mnt/mtk $SWAP_OPTION
+MTK=$DIR/keys/first t "setup proceeds with paths on the data's disk" set_up m1 --kit kti --mtk "$DIR/keys/first"
+t "it warns of the kit" grep "warning: the kit kti is on the same file system as the member's data. Check the path, and that its medium is mounted" m1.out
 t "a new kit is no reused one" prints_no 'earlier setup' cat m1.out
-t "the checklist finds the MTK" wait_ok 20 "the finding" finding m1 mtk 'the MTK of m1 is in memory'
-t "it finds the backups" finding m1 backup 'the backup directory of m1 is in memory'
-t "plain status reports the MTK" wait_ok 20 "the advice" says m1 'the MTK of m1 is in memory'
 kit=(--secrets kti/cluster.secrets)
-t "a backup on an unmounted medium gets a warning" refused_text 0 'not mounted.*check the path, or move the result' rk m1 backup create --out usb/all
-t "shares in memory get one" refused_text 0 '/mnt/shares is in memory' rk m1 backup key 1 a --out /mnt/shares "${kit[@]}"
-t "an SMK backup in memory gets one" refused_text 0 '/mnt.* is in memory' rk m1 smk backup /mnt/smk "${kit[@]}"
-with_errors() { "$@" 2>&1; }
-t "a backup beside the data gets none" prints_no 'check the path' with_errors rk m1 backup create --out beside
+only_copy() { refused_text 1 "would hold an only copy, but is $1" rk m1 "${@:2}"; }
+t "a backup on an unmounted medium is refused" only_copy 'below a mount point' backup create --out usb/all
+t "shares in memory are refused" only_copy 'in memory' backup key 1 a --out /mnt/shares "${kit[@]}"
+t "an SMK backup in memory is refused" only_copy 'in memory' smk backup /mnt/smk "${kit[@]}"
+t "a new officer's password in memory is refused" only_copy 'in memory' app add web --officer-file /mnt/web.pin "${kit[@]}"
+cp -a kti /mnt/kit
+t "app add refuses a kit in memory" only_copy 'in memory' app add web --kit /mnt/kit
+t "a gateway's setup refuses it" refused_text 2 'the kit /mnt/kit is in memory' \
+    "$BUILD/ringkeep-gateway" --config gateway/gateway.conf setup --socket "$DIR/m1/ctl/admin.sock" --kit /mnt/kit --no-start
+t "a gateway's setup over ssh refuses it" refused_text 2 'the kit /mnt/kit is in memory' "$BUILD/ringkeep-gateway" setup --kit /mnt/kit --ssh m2.invalid
+t "these refusals have created no keyring" prints_no 'web|transit' rk m1 keyring list
+t "a backup beside the data is written" rk m1 backup create --out beside
+
+# -- a member that has such paths already --
+stop_member m1 && cp -p keys/first /mnt/mtk && install -d -o ringkeep /mnt/backups && printf '[backup]\nfolder = /mnt/backups\n' >>m1/ringkeepd.conf
+repeat() { "$BUILD/ringkeep" setup --dir "$DIR/m1" "$@" </dev/null; }
+start_member m1 --mtk /mnt/mtk
+t "it starts" wait_ok 30 m1 member_is m1 sealed
+t "it is unsealed" rk m1 cluster unseal "${kit[@]}"
+t "a repeated setup keeps its backup directory" repeat --backup-dir /mnt/backups
+t "it gets no other in memory" refused_text 1 'is in memory' repeat --backup-dir /mnt/other
+t "the checklist finds the MTK" wait_ok 20 "the finding" finding m1 mtk 'the MTK of m1 is in memory'
+t "it finds the backups" wait_ok 20 "the finding" finding m1 backup 'the backup directory of m1 is in memory'
+t "plain status reports the MTK" wait_ok 20 "the advice" says m1 'the MTK of m1 is in memory'
 lose m1
 mount -t tmpfs none usb
 t "a second cluster gets the first one's secrets" set_up m1 --secrets kti/cluster.secrets --cluster staging
 t "setup says so" grep "warning: kti/cluster.secrets was generated by an earlier setup, for the cluster 'ringkeep'" m1.out
 umount usb
 lose m1
+install -d /mnt/secret && install -g ringkeep-core -m 640 <(head -c 32 /dev/urandom) /mnt/secret/mtk && mount --bind -o ro /mnt/secret usb
+MTK=$DIR/usb/mtk t "a mounted secret passes" set_up m1 "${kit[@]}" --mtk "$DIR/usb/mtk"
+lose m1
+umount usb
 
 # -- one MTK file for several members --
 secrets=(--secrets kti/cluster.secrets --policy no_decommission=0)
@@ -77,19 +103,22 @@ t "the owner spares its own file" refused_text 0 "core/mtk was not erased" retir
 for m in m1 m2; do lose $m; done
 
 mount -t ramfs none keys && chmod 755 keys
+for m in m1 m2 m3; do mkdir -m 711 $m && mount -t tmpfs -o mode=711,size=600m none $m; done # the data is as temporary
+empty() { stop_member "$1" && find "$1" -mindepth 1 -delete && rm -rf home/.config; }
 MTK=$DIR/keys/mtk
 t "a member has its MTK where files have no attributes" set_up m1 "${secrets[@]}" --mtk "$MTK"
 t "another adopts it" set_up m2 "${secrets[@]}" --mtk "$MTK"
 t "that one does not erase it" refused_text 0 "was not erased.*If no member needs the file, shred it" retire m2
 t "the first still starts" restarts m1 sealed
-lose m2
+empty m2
 t "a third adopts it" set_up m3 "${secrets[@]}" --mtk "$MTK"
 t "the generator does not erase it either" refused_text 0 "was not erased.*a member that has adopted it" retire m1
 t "the third still starts" restarts m3 sealed
-for m in m1 m3; do lose $m; done
+for m in m1 m3; do empty $m; done
 MTK=$DIR/keys/own
 t "a member has such a file to itself" set_up m1 "${secrets[@]}" --mtk "$MTK"
 t "that member erases it" retire m1
 t "its file is empty" is "$(stat -c %s "$MTK")" 0
-umount -l keys
+empty m1
+umount -l keys m1 m2 m3
 e2e_finish

@@ -42,14 +42,14 @@ boot own
 head -c 32 /dev/urandom >"$DIR/foreign"
 t "tpm enroll refuses a file that is not the member's MTK" refused_text 1 "core/mtk" machine m1 hsm tpm enroll --mtk "$DIR/foreign"
 t "refused enrollments leave the MTK file unchanged" cmp "$DIR/mtk" "$DIR/m1/core/mtk"
-t "the member is enrolled, with a warning that PCR 7 is empty" refused_text 0 "ringkeep: warning: .*no boot measurement" machine m1 hsm tpm enroll
+t "the member is enrolled, with a warning that PCR 7 is empty" refused_text 0 "ringkeep: warning: .*no boot measurement" machine m1 hsm tpm enroll 7
 t "enrollment empties the MTK file" test ! -s "$DIR/m1/core/mtk"
 t "the TPM's owner cannot read the MTK" refused_text 1 "authorization" tpm2_nvread -C o -s 32 "$(cut -d ' ' -f 1 "$DIR/m1/mtk.tpm")"
 boot own
 t "the member serves after a reboot" serves
 t "status names the TPM" is "$(member_field m1 mtk)" "in the TPM"
 t "the checklist says what it has not tried" wait_ok 20 "the check mtk" \
-    refused_text 8 "has not tried the TPM.*Secure Boot" admin m1 --json status --production
+    refused_text 8 "has not tried the TPM" admin m1 --json status --production
 t "moving the MTK into the TPM is audited" audited m1 "MTK moved.*to TPM index"
 t "PCR 7 changes" extend 7
 t "the core does not start with changed PCRs, and logs why" fails_with "PCRs have changed"
@@ -66,17 +66,33 @@ t "tpm enroll spares a file that another member uses" refused_text 0 "was not er
 t "the shared file keeps its MTK" cmp "$DIR/mtk" "$DIR/m1/core/mtk"
 claim remove ''
 in_memory=$(mktemp /dev/shm/ringkeep-mtk.XXXXXX)
-t "tpm remove warns of a file in memory" refused_text 0 "is in memory.*move it to a disk" machine m1 hsm tpm remove --mtk "$in_memory"
+if [ "$(stat -f -c %T "$DIR")" != tmpfs ]; then
+    t "tpm remove refuses a file in memory" refused_text 1 "is in memory.*name a file on a disk" machine m1 hsm tpm remove --mtk "$in_memory"
+fi
 rm "$in_memory"
+t "the MTK returns to the shared file" machine m1 hsm tpm remove
 boot own # frees the sessions, as a resource manager would
 t "a simulated firmware update changes PCR 7" extend 7
-t "the member is enrolled again" machine m1 hsm tpm enroll
+advises() { admin m1 --json status | grep -F "$1"; }
+no_warning() { admin m1 --json status >"$DIR/status" && ! grep "hsm tpm" "$DIR/status"; }
+t "the member is bound to PCR 7" machine m1 hsm tpm enroll 7
+rm "$DIR/m1/mtk.tpm.chosen" # as release 1.0.0 left it
+t "a binding that nobody chose stays" refused_text 0 'pcrs +7$' machine m1 hsm tpm enroll
+t "its member serves" serves
+t "status offers to end it" advises "hsm tpm enroll none"
+stop_member m1
+t "the binding is ended" refused_text 0 'pcrs +none' machine m1 hsm tpm enroll none
+t "another update changes PCR 7" extend 7
+t "the member survives that" serves
+t "status has nothing more to offer" no_warning
+stop_member m1 && tpm2_flushcontext -l
+t "the owner names PCR 7" machine m1 hsm tpm enroll 7
+t "that member serves" serves
+t "status accepts that choice" no_warning
+stop_member m1 && tpm2_flushcontext -l
 t "the member is re-enrolled with more PCRs" machine m1 hsm tpm enroll 0,7
 t "re-enrollment leaves one NV index" indexes 1
 t "the key still signs after re-enrollment" serves
-
-advises() { admin m1 --json status | grep -F "$1"; }
-no_warning() { admin m1 --json status >"$DIR/status" && ! grep "hsm tpm" "$DIR/status"; }
 t "status has no warning about measured PCRs" no_warning
 
 # -- a TPM that fails once --------------------------------------------------------------------

@@ -102,6 +102,7 @@ fi
 exports=""
 on m1 sh -c 'echo "192.0.2.1 gateway.example.com" >>/etc/hosts'
 t "the gateway's package is installed" on m1 sh -c "cd /packages/1 && $(page "apt-get install ./ringkeep-gateway_")"
+on m1 sh -c 'umask 077 && mkdir -p /media/safe && echo "the gateway password" >/media/safe/transit.pin'
 for block in "ringkeep-gateway setup" "ringkeep app add shop --transit" "curl -sS -H @shop/header"; do types m1 "$block"; done
 t "the gateway's setup gives no false warning" no_match 'cannot enter' "$DIR/typed"
 t "the first transit application encrypts" grep vault:v1: "$DIR/typed"

@@ -8,6 +8,7 @@
 #include "base/crypt/crypt.h"
 #include "client/cli/app/app.h"
 #include "client/cli/command/operations.h"
+#include "client/cli/location_warning.h"
 #include "client/config.h"
 #include "proto/password.h"
 
@@ -63,20 +64,19 @@ enum err app_passwords_need_officer(struct app *app)
     return password_get(app->s, "officer", "KRCO password", false, &p->value);
 }
 
-/* Only an interrupted run or the user's choice explains a file that is older than its keyring. */
+/* Only an interrupted run explains a file that is older than its keyring, unless the user named it.
+ */
 static void warn_of_reuse(const struct app *app,
                           const struct app_password *p,
                           const json_t *roles,
                           const char *role)
 {
-    if (roles == NULL && p->saved) {
-        (void)fprintf(
-            app->s->err,
-            "ringkeep: warning: %s exists already, so the %s of the new keyring %s gets "
-            "that password. If the file belongs to another cluster or keyring, both then "
-            "share it%s\n",
-            p->file, role, app->keyring.label,
-            app->s->options.officer_file == NULL ? "; --officer-file names a separate file" : "");
+    if (roles == NULL && p->saved && app->s->options.officer_file == NULL) {
+        (void)fprintf(app->s->err,
+                      "ringkeep: warning: %s exists already, so the %s of the new keyring %s gets "
+                      "that password. If the file belongs to another cluster or keyring, both then "
+                      "share it; --officer-file names a separate file\n",
+                      p->file, role, app->keyring.label);
     }
 }
 
@@ -101,6 +101,7 @@ static enum err find_officer(struct app *app, const json_t *roles)
             "--officer-file again",
             k->label);
     }
+    TRY(output_check_location(app->s, p->file));
     k->password = &p->value;
     return app_password_generate(&p->value);
 }

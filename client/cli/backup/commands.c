@@ -18,7 +18,6 @@
 
 #include "client/cli/backup/share_input.h"
 #include "client/cli/earlier_file.h"
-#include "client/cli/location_warning.h"
 #include "client/cli/progress.h"
 
 /* -- create ----------------------------------------------------------------------------------- */
@@ -198,7 +197,6 @@ static enum err create(struct cli *s, int fd)
 enum err cli_backup_create(struct cli *s)
 {
     struct admin_relay listener;
-    output_warn_of_location(s, s->options.out);
     TRY(admin_socket_hold(s, &listener));
     const enum err e = create(s, listener.fd);
     admin_relay_close(&listener);

@@ -18,7 +18,6 @@
 
 #include "client/cli/backup/backup.h"
 #include "client/cli/kit.h"
-#include "client/cli/location_warning.h"
 
 /* -- issuing shares -- */
 
@@ -384,6 +383,5 @@ enum err cli_backup_key(struct cli *s)
             "%s is a recovery kit, which must never hold shares; give --out a directory outside it",
             kit);
     }
-    output_warn_of_location(s, s->options.out);
     return backup_create_key(s);
 }

@@ -24,7 +24,9 @@ enum err cli_smk_backup(struct cli *s)
     struct cli_ask ask = { .command = command_admin("smk backup") };
     TRY(smk_location_parse(s, s->argument[0], false, &location));
     TRY(smk_location_check_free(s, &location));
-    output_warn_of_location(s, location.host[0] == '\0' ? location.directory : NULL);
+    if (location.host[0] == '\0') {
+        TRY(output_check_location(s, location.directory));
+    }
     if (s->options.label != NULL) {
         ask.extra[ask.extra_count++] =
             (struct cli_extra){ .name = "label", .text = s->options.label };

@@ -3,9 +3,10 @@
 #ifndef RINGKEEP_CLIENT_CLI_COMMAND_MACHINE_H
 #define RINGKEEP_CLIENT_CLI_COMMAND_MACHINE_H
 
+#include "base/location.h"
 #include "client/cli/internal.h"
 
-#define MACHINE_DIRECTORY "/var/lib/ringkeep"
+#define MACHINE_DIRECTORY LOCATION_SERVICE_DATA
 #define MACHINE_DROP_IN "/etc/systemd/system/ringkeep.service.d"
 
 /* Opens the directory of --dir or of the service, which the caller must own. The caller closes *fd

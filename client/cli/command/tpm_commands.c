@@ -21,7 +21,7 @@
 #include "client/cli/backup/backup.h"
 #include "client/cli/command/machine.h"
 
-#define DEFAULT_PCRS "7"
+#define NO_PCRS "none"
 #define OWNER_INDEXES 0x01000000u /* start of the TPM owner's 2^22 NV indexes */
 
 struct move {
@@ -132,6 +132,16 @@ static enum err allow_device(void)
     return file_replace(MACHINE_DROP_IN "/tpm.conf", bytes_of_text(text), 0644);
 }
 
+static bool is_measured(const struct tpm_index *t)
+{
+    return strcmp(t->pcrs, TPM_PCRS_NONE) != 0;
+}
+
+static const char *pcrs_text(const struct tpm_index *t)
+{
+    return is_measured(t) ? t->pcrs : NO_PCRS;
+}
+
 /* Saves a note so that the core audits the move at its next start. `t` is NULL for a move to a
  * file. */
 static enum err leave_note(const struct move *x, const struct tpm_index *t)
@@ -139,7 +149,8 @@ static enum err leave_note(const struct move *x, const struct tpm_index *t)
     char path[CLI_PATH];
     struct control note = { .op = CONTROL_MTK_MOVED, .text = "to a file" };
     if (t != NULL) {
-        (void)snprintf(note.text, sizeof note.text, "to TPM index %s, PCRs %s", t->index, t->pcrs);
+        (void)snprintf(note.text, sizeof note.text, "to TPM index %s, PCRs %s", t->index,
+                       pcrs_text(t));
     }
     return control_save(machine_path(x->s, CONTROL_NOTE, path), &note);
 }
@@ -153,7 +164,7 @@ static enum err choose_index(struct move *x, const char *pcrs)
         tcti = x->enrolled ? x->old.tcti : "device:" TPM_DEVICE;
     }
     if (pcrs == NULL) {
-        pcrs = x->enrolled ? x->old.pcrs : DEFAULT_PCRS;
+        pcrs = x->enrolled ? x->old.pcrs : TPM_PCRS_NONE;
     }
     if (tcti[0] == '\0' || strlen(tcti) >= sizeof t->tcti || strpbrk(tcti, "\r\n") != NULL) {
         return syserr_code(EINVAL, "use TPM2TOOLS_TCTI");
@@ -177,7 +188,7 @@ static enum err check_binding(const struct move *x)
     TRY(tpm_binding(&x->fresh, &binding));
     if (binding == TPM_NO_BANK) {
         return syserr_code(0,
-                           "bind the MTK to PCRs %s: this TPM's SHA-256 bank lacks them; %senable "
+                           "use this TPM: its SHA-256 bank lacks one of the PCRs %s; %senable "
                            "that bank in the firmware",
                            x->fresh.pcrs,
                            x->enrolled ? "use 'ringkeep hsm tpm remove', and only then " : "");
@@ -220,6 +231,17 @@ static enum err give_up_file(const struct move *x)
     return ERR_OK;
 }
 
+static enum err record_choice(const struct move *x, bool is_chosen)
+{
+    char path[CLI_PATH];
+    (void)machine_path(x->s, TPM_FILE_CHOSEN, path);
+    if (is_chosen) {
+        return file_replace(path, bytes_of_text(""), 0600);
+    }
+    REQUIRE(unlink(path) == 0 || errno == ENOENT, syserr("remove %s", path));
+    return ERR_OK;
+}
+
 static enum err enroll(struct move *x, const char *pcrs)
 {
     TRY(obtain_key(x));
@@ -237,9 +259,14 @@ static enum err enroll(struct move *x, const char *pcrs)
         return e;
     }
     TRY(tpm_index_save(x->record, &x->fresh));
-    (void)fputs("ringkeep: note: a Secure Boot or firmware update can make the TPM withhold the "
-                "MTK; before one, see docs/operations/tamper.md\n",
-                x->s->err);
+    if (pcrs != NULL) {
+        TRY(record_choice(x, is_measured(&x->fresh)));
+    }
+    if (is_measured(&x->fresh)) {
+        (void)fputs("ringkeep: note: an update that changes these PCRs makes the TPM withhold the "
+                    "MTK; before one, see docs/operations/tamper.md\n",
+                    x->s->err);
+    }
     if (file_has_key(x)) {
         TRY(give_up_file(x));
     }
@@ -269,15 +296,15 @@ static enum err withdraw(struct move *x)
     if (access(x->record, F_OK) != 0) {
         return ERR_OK; /* an earlier attempt has done the rest */
     }
+    const char *risk = location_text(location_risk(x->file, x->directory_path));
+    REQUIRE(risk == NULL,
+            syserr_code(0, "move the MTK to %s, which is %s: name a file on a disk with --mtk",
+                        x->file, risk));
     TRY(obtain_key(x));
     if (!file_has_key(x)) {
         TRY(write_file(x));
     }
-    const enum location location = location_judge(x->file, x->directory_path);
-    if (location_is_volatile(location)) {
-        (void)fprintf(x->s->err, "ringkeep: warning: the MTK's file %s is %s; move it to a disk\n",
-                      x->file, location_text(location));
-    }
+    TRY(record_choice(x, false));
     TRY(leave_note(x, NULL));
     TRY(remember(x, TPM_FILE_PREVIOUS, &x->old));
     REQUIRE(unlink(x->record) == 0, syserr("remove %s", x->record));
@@ -330,11 +357,14 @@ enum err cli_hsm_tpm(struct cli *s)
     const char *pcrs = s->argument_count > 1 ? s->argument[1] : NULL;
     const bool enrolls = strcmp(s->argument[0], "enroll") == 0;
     struct cli_fields a;
+    if (pcrs != NULL && strcmp(pcrs, NO_PCRS) == 0) {
+        pcrs = TPM_PCRS_NONE;
+    }
     if (enrolls ? pcrs != NULL && !tpm_pcrs_valid(pcrs)
                 : pcrs != NULL || strcmp(s->argument[0], "remove") != 0) {
-        return cli_error(
-            s, ERR_USAGE,
-            "hsm tpm: use 'remove', or 'enroll' with up to eight PCRs from 0 to 23, such as 0,7");
+        return cli_error(s, ERR_USAGE,
+                         "hsm tpm: use 'remove', or 'enroll' with 'none' or up to eight PCRs from "
+                         "0 to 23, such as 0,7");
     }
     TRY(begin(&x, s->options.mtk));
     if (!enrolls && access(x.record, F_OK) != 0 && !tpm_has_leftovers(x.directory_path)) {
@@ -346,7 +376,7 @@ enum err cli_hsm_tpm(struct cli *s)
     cli_fields_text(&a, "mtk", enrolls ? "in the TPM" : x.file);
     if (enrolls) {
         cli_fields_text(&a, "index", x.fresh.index);
-        cli_fields_text(&a, "pcrs", x.fresh.pcrs);
+        cli_fields_text(&a, "pcrs", pcrs_text(&x.fresh));
     }
     cli_fields_text(&a, "next",
                     s->options.dir != NULL ? "start the member"

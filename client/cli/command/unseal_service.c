@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Writes and tests the credential of automatic unsealing, by running systemd-creds. */
+#include "base/tpm.h"
 #include "client/cli/command/unseal_service.h"
 
 #include <fcntl.h>
@@ -50,7 +51,7 @@ bool unseal_service_store(struct cli *s, const struct cli_password *p)
     static const char path[] = NEW_CREDENTIAL;
     BUF_SCOPED text = { 0 };
     char pcrs[32];
-    (void)snprintf(pcrs, sizeof pcrs, "--tpm2-pcrs=%u", UNSEAL_PCR);
+    (void)snprintf(pcrs, sizeof pcrs, "--tpm2-pcrs=%u", TPM_PCR_CONSTANT);
     const char *const encrypt[] = {
         "systemd-creds", "encrypt", "--name=co", pcrs, "-", path, NULL
     };
@@ -73,7 +74,7 @@ static enum unseal_trial try_credential(void)
         return UNSEAL_DOES_NOT_OPEN;
     }
     const uint64_t pcrs = systemd_credential_pcrs(bytes_of(line, size));
-    return (pcrs & ~(UINT64_C(1) << UNSEAL_PCR)) != 0 ? UNSEAL_OPENS_BY_PCRS : UNSEAL_OPENS;
+    return (pcrs & ~(UINT64_C(1) << TPM_PCR_CONSTANT)) != 0 ? UNSEAL_OPENS_BY_PCRS : UNSEAL_OPENS;
 }
 
 enum err unseal_service_test(struct cli *s)

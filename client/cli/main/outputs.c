@@ -11,6 +11,7 @@
 #include "base/os/command.h"
 #include "base/os/os.h"
 #include "client/cli/environment.h"
+#include "client/cli/location_warning.h"
 #include "client/cli/main/help.h"
 #include "client/config.h"
 #include "proto/client_files.h"
@@ -21,6 +22,17 @@ static const struct output_row rows[] = {
 #define REPLACING(command, inputs) { command, "out", OUTPUT_REPLACING, NULL, "", inputs },
 #define DIRECTORY(command, option, files)                                                          \
     { command, option, OUTPUT_DIRECTORY, "it names a directory", files, "" },
+#define ONLY_COPY(command, option)
+#include "client/cli/main/outputs.def"
+};
+
+static const struct {
+    const char *command, *option;
+} only_copies[] = {
+#define OUTPUT(command, option, kind, no_dash)
+#define REPLACING(command, inputs)
+#define DIRECTORY(command, option, files)
+#define ONLY_COPY(command, option) { command, option },
 #include "client/cli/main/outputs.def"
 };
 
@@ -377,6 +389,22 @@ static const char *path_of(const struct cli *s, const struct output_row *row)
     return given;
 }
 
+static bool writes_only_copy(const struct cli *s, const struct output_row *row, const char *path)
+{
+    struct os_file_id id;
+    if (row->kind == OUTPUT_ONCE && os_path_id(path, &id)) {
+        return false;
+    }
+    for (size_t i = 0; i < sizeof only_copies / sizeof only_copies[0]; i++) {
+        const char *command = only_copies[i].command, *option = only_copies[i].option;
+        if ((command == NULL || equals(command, s->command->name)) &&
+            (option == NULL ? row->option == NULL : equals(row->option, option))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum err outputs_check(struct cli *s)
 {
     size_t n = 0;
@@ -391,6 +419,9 @@ enum err outputs_check(struct cli *s)
             TRY(check_directory(s, row, path));
         } else {
             TRY(check_file(s, row, path));
+        }
+        if (writes_only_copy(s, row, path)) {
+            TRY(output_check_location(s, path));
         }
     }
     return ERR_OK;

@@ -14,8 +14,9 @@ struct output_row {
 /* Iterates over the command's rows. *n starts at 0. Returns NULL at the end. */
 const struct output_row *outputs_next(const struct cli_command *v, size_t *n);
 
-/* Call before the handler. Reports ERR_EXISTS if an output is another file of the same command, and
- * ERR_USAGE for a "-" that cannot mean standard output. It changes no file. */
+/* Call before the handler. Reports ERR_EXISTS if an output is another file of the same command,
+ * ERR_USAGE for a "-" that cannot mean standard output, and ERR_REFUSED for an only copy that would
+ * be lost. It changes no file. */
 enum err outputs_check(struct cli *s) MUST_USE;
 
 #endif

@@ -66,6 +66,13 @@ void doctor_as_owner(struct doctor *d,
 }
 
 /* base/location.c knows only the file systems of Linux. */
+enum err output_check_location(struct cli *s, const char *path)
+{
+    (void)s;
+    (void)path;
+    return ERR_OK;
+}
+
 const char *output_location_risk(const char *path)
 {
     (void)path;

@@ -7,6 +7,7 @@
 #include "client/cli/backup/smk.h"
 #include "client/cli/key/selection.h"
 #include "client/cli/progress.h"
+#include "client/cli/location_warning.h"
 #include "client/base/limits.h"
 #include "client/guard.h"
 #include "client/transfer.h"
@@ -133,6 +134,9 @@ enum err cli_archive_backup(struct cli *s)
     JOB_SCOPED j = { .s = s };
     struct smk_location location;
     TRY(smk_location_parse(s, s->argument[1], false, &location));
+    if (location.host[0] == '\0') {
+        TRY(output_check_location(s, location.directory));
+    }
     TRY(begin(&j));
     const enum err e = pack_all(&j);
     if (e == ERR_DOMAIN) {

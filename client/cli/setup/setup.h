@@ -152,6 +152,7 @@ enum err setup_stop_failed(struct setup *x) MUST_USE; /* reports it */
 enum err setup_start_member(struct setup *x) MUST_USE;
 
 /* -- setup_locations.c -- */
+enum err setup_locations_check(const struct setup *x) MUST_USE; /* before anything is written */
 void setup_locations_warn(const struct setup *x);
 
 /* -- setup_host.c, in the order of the calls -- */

@@ -356,9 +356,7 @@ enum err setup_ask(struct setup *x)
         TRY(check_text(s, "cluster's name", x->cluster));
     }
     if (mtk.value == NULL && machine_has_tpm() && isatty(fileno(s->err)) == 1) {
-        (void)fputs("This machine has a TPM. Answer 'tpm' to keep the MTK there, bound to the "
-                    "Secure Boot state.\n",
-                    s->err);
+        (void)fputs("This machine has a TPM. Answer 'tpm' to keep the MTK there.\n", s->err);
     }
     TRY(ask(s, &mtk, x->mtk, sizeof(x->mtk)));
     TRY(setup_check_mtk(x));

@@ -175,6 +175,7 @@ static enum err check(struct setup *x)
             cli_error(s, ERR_USAGE, "--dir: the path is too long"));
     setup_draft_survey(x);
     TRY(setup_mtk_check(x));
+    TRY(setup_locations_check(x));
     if (x->name[0] != '\0' && !x->answers && !x->correctable) {
         TRY(setup_check_config(x));
     }

@@ -29,3 +29,17 @@ Test(location, a_member_below_tmp_shares_the_fate_of_its_files)
 {
     cr_expect_eq(location_judge("/tmp/missing/mtk", "/tmp"), LOCATION_WITH_DATA);
 }
+
+Test(location, only_a_script_may_stage_a_file_in_tmp)
+{
+    cr_expect_eq(location_risk("/tmp/missing/kit", "/proc"), LOCATION_TEMPORARY);
+    cr_expect_null(location_output_risk("/tmp/missing/kit", "/proc"));
+    cr_expect_eq(location_risk("/tmp/missing/kit", "/tmp"), LOCATION_UNKNOWN);
+}
+
+Test(location, memory_passes_only_for_data_in_memory)
+{
+    cr_expect_not_null(location_output_risk("/dev/shm/missing/kit", "/proc"));
+    cr_expect_null(location_output_risk("/dev/shm/missing/kit", "/dev/shm"));
+    cr_expect_null(location_output_risk("/dev/null", "/proc"));
+}
