@@ -31,6 +31,7 @@ admin m1 cluster unseal --co-pin-file "$secrets/co.pin" >/dev/null
 wait_for 60 "m1 to be authorized" member_is m1 authorized
 served() { "$BUILD/ringkeep" slots | grep -qw demo; }
 wait_for 60 "the member to accept the client" served
+admin m1 backup schedule 0 >/dev/null
 admin m1 backup key 1 alice --out "$DIR/shares" --po-pin-file "$secrets/po.pin" >/dev/null
 
 echo "2. a backup while keys are made"

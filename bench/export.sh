@@ -21,6 +21,7 @@ grow_to() { # KEYS: may make a few more
 }
 
 CLUSTER_SIZE=1 cluster_up
+admin m1 backup schedule 0 >/dev/null
 admin m1 backup key 1 alice --out "$DIR/shares" --po-pin-file "$DIR/secrets/po.pin" >/dev/null 2>&1
 openssl genpkey -quiet -algorithm RSA -pkeyopt rsa_keygen_bits:4096 | openssl pkey -pubout -out "$DIR/recipient.pub"
 : >"$DIR/made"

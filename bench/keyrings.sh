@@ -81,6 +81,7 @@ measure_procedures() {
     must end_member m1
     must "$BUILD/ringkeep" check "$DIR/m1"
     sized start m1 start
+    must admin m1 backup schedule 0
     must admin m1 backup key 1 alice --out "$DIR/shares" "${po[@]}"
     sized backup m1 admin m1 backup create --out "$DIR/all.rkbackup"
     sized rollover m1 rollover

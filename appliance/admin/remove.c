@@ -137,22 +137,78 @@ static void on_retired(void *arg, enum err e, const char *text)
     admin_fail(r, e, message);
 }
 
-static void on_membership(struct admin_request *r, const struct core_reply *core)
+static void dismiss(struct admin_request *r)
 {
-    struct removal *m = r->state;
-    m->version = core->number;
-    enum err e = buf_append(&m->membership, core->section[CORE_OUT(MEMBER_REMOVE, membership)],
-                            LIMIT_MEMBERSHIP);
-    if (e == ERR_OK && m->orderly) {
-        r->doing = "asking the member to leave";
-        e = cluster_retire(r->a->cluster, m->member.raft_id, buf_bytes(&m->membership), on_retired,
-                           r);
-    } else if (e == ERR_OK) {
+    const struct removal *m = r->state;
+    if (!m->orderly) {
         commit(r);
+        return;
     }
+    r->doing = "asking the member to leave";
+    const enum err e =
+        cluster_retire(r->a->cluster, m->member.raft_id, buf_bytes(&m->membership), on_retired, r);
     if (e != ERR_OK) {
         admin_fail(r, e, "the member is not responding: stop it and run ringkeep member delete");
     }
+}
+
+/* Whether the member is one of exactly two voters. */
+static bool is_half_of_pair(const struct admin_request *r, const struct cluster_member *leaving)
+{
+    struct cluster_member members[LIMIT_MEMBERS];
+    const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
+    unsigned voters = 0;
+    bool votes = false;
+    for (unsigned i = 0; i < count; i++) {
+        if (members[i].vote == REPLICA_VOTER) {
+            voters++;
+            votes = votes || members[i].raft_id == leaving->raft_id;
+        }
+    }
+    return votes && voters == 2;
+}
+
+static void await_demotion(struct admin_request *r)
+{
+    struct removal *m = r->state;
+    if (!is_half_of_pair(r, &m->member)) {
+        dismiss(r);
+    } else if (m->waited_ms < SETTLE_TIMEOUT_MS) {
+        m->waited_ms += SETTLE_POLL_MS;
+        admin_later(r, SETTLE_POLL_MS, await_demotion);
+    } else {
+        admin_fail(r, ERR_TIMEOUT,
+                   "the member is marked as non-voting, but still votes: repeat this command, or "
+                   "keep the member with ringkeep member promote");
+    }
+}
+
+static void on_demoted(struct admin_request *r, const struct outcome *outcome)
+{
+    admin_visible(r, outcome->index, await_demotion);
+}
+
+/* One of two voters gives up its vote first. Once the list is committed, the other refuses it, and
+ * could neither win an election nor change the voters without it. */
+static void on_membership(struct admin_request *r, const struct core_reply *core)
+{
+    struct removal *m = r->state;
+    Ringkeep__MemberNonVoting demotion = RINGKEEP__MEMBER_NON_VOTING__INIT;
+    m->version = core->number;
+    if (!admin_require(r, buf_append(&m->membership,
+                                     core->section[CORE_OUT(MEMBER_REMOVE, membership)],
+                                     LIMIT_MEMBERSHIP))) {
+        return;
+    }
+    if (!is_half_of_pair(r, &m->member)) {
+        dismiss(r);
+        return;
+    }
+    m->waited_ms = 0;
+    demotion.member_id = wire_array(m->member.member_id, ID_SIZE);
+    demotion.non_voting = 1;
+    admin_propose(r, RINGKEEP__COMMAND__OP_MEMBER_NON_VOTING, &demotion, "ending the member's vote",
+                  on_demoted);
 }
 
 /* -- checks and preparation -- */
@@ -213,6 +269,11 @@ static const char *refusal_reason(const struct admin_request *r,
     if (m->member.self) {
         return "a member cannot remove itself: run this command on another member (see ringkeep "
                "status)";
+    }
+    if (!m->member.alive && is_half_of_pair(r, &m->member)) {
+        *e = ERR_NO_QUORUM;
+        return "the member is one of two voters, so nothing can change without it: start it, or if "
+               "it is lost, stop this member and run ringkeep cluster recover";
     }
     if (m->orderly && !m->member.alive) {
         return "the member is not responding: start it, or run ringkeep member delete if it is "

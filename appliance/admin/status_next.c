@@ -55,6 +55,11 @@ static void put_next_quorum(struct admin_request *r, const struct status_tally *
         admin_text(
             r, "next",
             "this member has no usable Raft log, and waits for one from a majority of the voters");
+    } else if (t->voters == 2 && t->alive == 1) {
+        admin_text(r, "next",
+                   "no majority of the voters answers: this member keeps signing, but writes and "
+                   "logins wait for the other; if that is lost, recover the cluster from this one "
+                   "(docs/operations/disaster-recovery.md)");
     } else if (t->alive * 2 <= t->voters) {
         admin_text(r, "next",
                    "no majority of the voters answers: unsealed members keep signing, but writes "

@@ -20,6 +20,9 @@ static bool seen_here(const struct backups *b)
 
 bool backups_exist(const struct backups *b, const struct Ringkeep__ClusterRow *cluster)
 {
+    if (backups_of(cluster)->gone) {
+        return b != NULL && (b->downloaded || b->known.last_s != 0 || b->known.future_dated);
+    }
     return cluster->backed_up || cluster->has_successors ||
            seen_here(b); /* has_successors: it came from a restore */
 }
@@ -49,12 +52,14 @@ Ringkeep__BackupDrill backup_drill_note(const struct backups_known *known)
 
 static bool same_facts(const Ringkeep__MemberBackups *a, const Ringkeep__MemberBackups *b)
 {
-    return a->every_h == b->every_h && a->newest_s == b->newest_s && a->unseals == b->unseals;
+    return a->every_h == b->every_h && a->newest_s == b->newest_s && a->unseals == b->unseals &&
+           backups_same_setting(a->setting, b->setting);
 }
 
 static void announce_member(struct backups *b,
                             const Ringkeep__BackupsRow *backups,
-                            const Ringkeep__MemberRow *self)
+                            const Ringkeep__MemberRow *self,
+                            Ringkeep__BackupSetting *setting)
 {
     Ringkeep__BackupNote note = RINGKEEP__BACKUP_NOTE__INIT;
     Ringkeep__MemberBackups own = RINGKEEP__MEMBER_BACKUPS__INIT;
@@ -65,6 +70,10 @@ static void announce_member(struct backups *b,
     own.every_h = (uint32_t)backups_own_every_h(b->a, b);
     own.newest_s = b->known.last_s;
     own.unseals = host_unseals("/etc", "ringkeepd.conf");
+    if (b->schedule.shared) {
+        own.setting = setting;
+        note.has_downloaded = note.downloaded = b->downloaded && !backups->downloaded;
+    }
     note.member = &own;
     note.has_member_id = 1;
     note.member_id = self->member_id;
@@ -74,7 +83,7 @@ static void announce_member(struct backups *b,
         note.drill = &drill; /* from before the cluster kept drills */
     }
     if (!same_facts(&own, backups_of_member(self)) || note.made_s > backups->newest_s ||
-        note.drill != NULL || (own.every_h != 0 && !backups->expected)) {
+        note.drill != NULL || note.downloaded || (own.every_h != 0 && !backups->expected)) {
         propose(b, RINGKEEP__COMMAND__OP_BACKUP_NOTE, &note);
     }
 }
@@ -100,15 +109,23 @@ void backup_announce(struct backups *b)
         store_view_open(b->a->store, &view) != ERR_OK || query_cluster(view, &row) != ERR_OK) {
         return;
     }
+    uint8_t member_id[ID_SIZE];
+    Ringkeep__BackupSetting setting = RINGKEEP__BACKUP_SETTING__INIT;
+    cluster_member_id(b->a->cluster, member_id);
+    const bool listed = query_member(view, member_id, &self) == ERR_OK;
+    const Ringkeep__BackupSetting *noted = listed ? backups_of_member(self)->setting : NULL;
+    backup_schedule_describe(b, noted, &setting);
     adopt_schedule(b, backups_of(row)->schedule);
+    if (!b->schedule.shared && row->cluster_version >= COMMAND_WITH_ONE_SCHEDULE) {
+        b->schedule.shared = true;
+        b->schedule.announce_at_ms = 0;
+    }
+    b->schedule.unmerged = b->schedule.shared && !backups_same_setting(&setting, noted);
     if (clock_boot_ms(b->a->clock) < b->schedule.announce_at_ms) {
         return;
     }
-    uint8_t member_id[ID_SIZE];
-    cluster_member_id(b->a->cluster, member_id);
-    if (row->cluster_version >= COMMAND_WITH_BACKUP_NOTES &&
-        query_member(view, member_id, &self) == ERR_OK) {
-        announce_member(b, backups_of(row), self);
+    if (row->cluster_version >= COMMAND_WITH_BACKUP_NOTES && listed) {
+        announce_member(b, backups_of(row), self, &setting);
     }
     if (row->cluster_version >= BACKUP_MADE_VERSION && seen_here(b) && !row->backed_up) {
         propose(b, RINGKEEP__COMMAND__OP_BACKUP_MADE, &made);

@@ -32,7 +32,7 @@ bool backups_busy(const struct backups *b);                             /* b may
 /* The schedule in effect: its interval, or 0, and how many backups it keeps. b may be NULL. */
 uint64_t backups_every_h(const struct appliance *a, const struct backups *b);
 uint64_t backups_kept(const struct appliance *a, const struct backups *b);
-/* The interval of this member's own schedule, which takes precedence over the cluster's, or 0. */
+/* The interval of this member's own schedule, or 0, as always from cluster version 11 on. */
 uint64_t backups_own_every_h(const struct appliance *a, const struct backups *b);
 /* Returns why the scheduled backup is missing, or NULL if none is. b may be NULL. */
 const char *backups_schedule_failure(const struct backups *b);

@@ -68,6 +68,7 @@ static void give_key(struct admin_request *r)
     if (r->a->backups != NULL) {
         r->a->backups->schedule.retry_at_ms =
             0; /* the last backup may have failed for lack of this key */
+        backup_directory_scan(r->a->backups); /* starts the first backup */
     }
     admin_data(r, "shares", buf_bytes(&k->sealed));
     admin_data(r, "request", bytes_of(k->request_id, ID_SIZE));
@@ -239,6 +240,7 @@ void admin_backup_progress(struct admin_request *r)
 /* -- directory operations: the request waits for the directory thread --------------------- */
 
 struct job {
+    bool downloaded; /* the deletion is the last step of `backup create --out` */
     struct admin_request *r;
     char path[BACKUP_PATH];
     uint64_t offset;
@@ -448,6 +450,10 @@ static void run_delete(void *arg)
 static void on_deleted(void *arg)
 {
     struct job *x = arg;
+    struct backups *b = x->r->a->backups;
+    if (x->error == ERR_OK && b != NULL && x->downloaded) {
+        b->downloaded = true;
+    }
     end_change(x, x->error == ERR_NOTFOUND ? "no such backup: see ringkeep backup list" : x->text);
 }
 
@@ -456,6 +462,8 @@ void admin_backup_delete(struct admin_request *r)
     struct job *x = begin_at_file(r);
     if (x != NULL) {
         restrict_account(x);
+        const struct admin_who *who = server_user(r->conn);
+        x->downloaded = strcmp(strrchr(x->path, '/') + 1, who->own_backup) == 0;
         run_job(x, run_delete, on_deleted);
     }
 }

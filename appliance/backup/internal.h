@@ -40,6 +40,8 @@ struct backup_job {
 struct backup_schedule {
     _Atomic uint64_t every_h, keep; /* from `backup schedule`, or 0; monitoring reads them */
     _Atomic uint64_t cluster_every_h, cluster_keep; /* the cluster's schedule, or 0 */
+    atomic_bool shared; /* the cluster's version lets no member have its own schedule */
+    bool unmerged;      /* the cluster's schedule may not reflect this member's setting yet */
     uint64_t retry_at_ms, announce_at_ms;
     uint64_t membership_version; /* at the last attempt */
     bool overdue;
@@ -63,6 +65,7 @@ struct backups {
     char upload[BACKUP_NAME]; /* set once, by backup_upload_path */
     struct backup_schedule schedule;
     bool made;       /* this process has completed a backup */
+    bool downloaded; /* it has handed one to a user, and deleted its own copy */
     uint64_t made_s; /* the time of the last one, which may be gone from the directory */
     struct backup_job ended[LIMIT_BACKUP_JOBS]; /* a ring of the last results */
     uint64_t ended_count;
@@ -124,6 +127,11 @@ void backup_directory_scan(struct backups *b);
 
 void backup_schedule_open(struct backups *b);
 void backup_schedule_load(struct backups *b); /* schedule_setting.c */
+struct Ringkeep__BackupSetting;
+/* What this member's own files say. noted: what the cluster has recorded, or NULL. */
+void backup_schedule_describe(const struct backups *b,
+                              const struct Ringkeep__BackupSetting *noted,
+                              struct Ringkeep__BackupSetting *out);
 void backup_schedule_tick(struct backups *b); /* every second */
 bool backup_schedule_is_due(const struct backups *b);
 void backup_schedule_run(struct backups *b);

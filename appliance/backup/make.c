@@ -113,6 +113,8 @@ static void finish(struct make *m, enum err e, const char *text)
     }
     if (m->scheduled) {
         backup_schedule_ended(m->b, e, text);
+    } else if (e == ERR_OK) {
+        m->b->schedule.retry_at_ms = 0; /* whatever made the schedule fail is gone */
     }
     backup_job_end(m->b, e, text);
     if (m->fd < 0 || backup_job_post(m->b, close_file, drop, m) != ERR_OK) {

@@ -102,7 +102,7 @@ void backups_overview(const struct appliance *a, struct backups_overview *out)
     const Ringkeep__BackupsRow *backups = backups_of(row);
     out->every_h = backups_interval_h(backups);
     out->keep = backups->schedule != NULL ? backups->schedule->keep : 0;
-    out->newest_s = plausible(&v, backups->newest_s);
+    out->newest_s = backups->gone ? 0 : plausible(&v, backups->newest_s);
     out->known = query_each_member(view, bytes_of(NULL, 0), add_member, &v) == ERR_OK;
     out->stopped = why_stopped(&v, backups);
     out->key_unproved = backups->replacing_key > backups->proved_key;

@@ -539,7 +539,9 @@ void restore_cluster_begin(struct restore *x)
         backups = *old->backups;
         backups.newest_s = x->head.time;
         backups.since_s = clock_wall_s(a->clock);
-        backups.has_unreviewed_s = 0; /* it would raise the version of this command */
+        /* These would raise the version of this command. */
+        backups.has_unreviewed_s = backups.has_chosen = 0;
+        backups.has_downloaded = backups.has_gone = 0;
         from.backups = &backups;
     }
     from.successors = wire_data(buf_bytes(&x->part[RESTORE_SUCCESSORS]));

@@ -75,7 +75,7 @@ void backup_schedule_run(struct backups *b)
     p->retry_at_ms = clock_boot_ms(b->a->clock) + LIMIT_BACKUP_RETRY_S * UINT64_C(1000);
     p->membership_version = core_port_status(b->a->port)->membership_version;
     p->running = true;
-    const enum err e = backup_make_scheduled(b, !p->jumped);
+    const enum err e = backup_make_scheduled(b, !p->jumped && !p->unmerged);
     if (e != ERR_OK) {
         backup_schedule_ended(b, e, NULL);
     }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The schedule in effect: that of ringkeepd.conf, or else the member's from `backup schedule`, or
- * else the cluster's. The member's is kept beside its key, because other members may share the
- * backup directory. Loop thread. */
+/* The schedule in effect, which is the cluster's. Below cluster version 11, that of ringkeepd.conf
+ * comes first, and then the member's from `backup schedule`. The member's is kept beside its key,
+ * because other members may share the backup directory. Loop thread. */
 #include <stdio.h>
 
 #include "appliance/backup/internal.h"
@@ -14,12 +14,17 @@
 #include "base/parse.h"
 #include "command.pb-c.h"
 #include "keyring/store/backups.h"
+#include "proto/version.h"
 
 #define FILE_NAME "backup-schedule"
 #define HOURS_MAX 8760u
+_Static_assert(LIMIT_BACKUPS == BACKUPS_KEPT_MAX, "a merged schedule must fit the directory");
 
 uint64_t backups_own_every_h(const struct appliance *a, const struct backups *b)
 {
+    if (b != NULL && b->schedule.shared) {
+        return 0;
+    }
     if (a->settings->backup_every_h != 0 || b == NULL) {
         return a->settings->backup_every_h;
     }
@@ -75,6 +80,22 @@ void backup_schedule_load(struct backups *b)
     }
 }
 
+/* The member's file counts only for its first note, since nothing edits or removes it afterward. */
+void backup_schedule_describe(const struct backups *b,
+                              const Ringkeep__BackupSetting *noted,
+                              Ringkeep__BackupSetting *out)
+{
+    const struct settings *s = b->a->settings;
+    const bool by_file = s->backup_every_h == 0 && b->schedule.keep != 0;
+    if (by_file && noted != NULL) {
+        *out = *noted;
+        return;
+    }
+    out->has_every_h = s->backup_every_h != 0 || s->backup_off || by_file;
+    out->every_h = (uint32_t)(by_file ? b->schedule.every_h : s->backup_every_h);
+    out->keep = (uint32_t)(by_file ? b->schedule.keep : s->backup_keep);
+}
+
 /* -- backup schedule ------------------------------------------------------------------------- */
 
 /* *keep holds the default. False ends the request. */
@@ -102,7 +123,7 @@ static void reply_for_cluster(struct admin_request *r)
     backups_overview(r->a, &o);
     admin_number(r, "backup_every_hours", o.every_h);
     admin_number(r, "backup_keep", o.keep);
-    if (o.with_own[0] != '\0') {
+    if (o.with_own[0] != '\0' && cluster_version(r->a->cluster) < COMMAND_WITH_ONE_SCHEDULE) {
         (void)snprintf(text, sizeof text,
                        "a member's own schedule takes precedence on %s; to end it, remove [backup] "
                        "every_hours from ringkeepd.conf there, or run: ringkeep backup schedule 0",
@@ -173,7 +194,8 @@ static void set_for_member(struct admin_request *r, struct backups *b)
 
 void admin_backup_schedule(struct admin_request *r)
 {
-    if (admin_argument(r, "all_members") != NULL) {
+    if (admin_argument(r, "all_members") != NULL ||
+        cluster_version(r->a->cluster) >= COMMAND_WITH_ONE_SCHEDULE) {
         admin_quorum(r, set_for_cluster);
     } else if (r->a->backups == NULL) {
         admin_fail(r, ERR_WRONG_STATE, NULL);

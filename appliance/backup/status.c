@@ -124,7 +124,7 @@ void backups_put_next(struct admin_request *r)
     }
     if (row->has_recovery) {
         admin_text(r, "next",
-                   "there is a recovery key but no backup yet, so losing all members would lose "
+                   "there is a recovery key but no backup, so losing all members would lose "
                    "all keys; run: ringkeep backup create --out FILE");
     } else if (backups_smk_time(row) == 0) {
         admin_text(

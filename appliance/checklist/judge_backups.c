@@ -33,24 +33,9 @@ void judge_schedule(const struct evidence *e, struct verdict *v)
     if (!read_overview(e, v, &o)) {
         return;
     }
-    v->found = o.every_h == 0;
+    v->found = o.scheduled == 0;
     judge_examined(e, v);
-    if (o.with_own[0] == '\0') {
-        judge_remarks(e, v);
-        return;
-    }
-    (void)snprintf(v->members, sizeof v->members, "%s", o.with_own);
-    v->differs = o.every_h != 0 || o.scheduled < e->count;
-    if (o.every_h == 0) {
-        verdict_problem(v, "backups are scheduled only on %s, and not for the cluster", v->members);
-        return;
-    }
-    verdict_problem(v,
-                    "a member's own backup schedule overrides the cluster's on %s (if it is in "
-                    "ringkeepd.conf, remove every_hours and restart)",
-                    v->members);
-    verdict_fix(v, "ringkeep backup schedule 0");
-    v->where = FIX_THERE;
+    judge_remarks(e, v);
 }
 
 void judge_backup(const struct evidence *e, struct verdict *v)

@@ -14,8 +14,8 @@
 #include "base/address.h"
 #include "base/config.h"
 #include "base/log.h"
+#include "keyring/store/backups.h"
 
-#define BACKUPS_KEPT 14u
 #define SOCKET "admin.sock"
 #define SOCKET_OF_ROOT "ctl/" SOCKET
 
@@ -298,7 +298,12 @@ enum err settings_read(const char *path, struct settings *out, char *error, size
     struct config_key keys[MAX_KEYS];
     set_defaults(&s);
     const size_t count = name_keys(&s, keys);
+    s.backup_every_h = UINT64_MAX; /* tells an absent key from 0 */
     TRY(config_read(path, keys, count, error, error_size));
+    s.backup_off = s.backup_every_h == 0;
+    if (s.backup_every_h == UINT64_MAX) {
+        s.backup_every_h = 0;
+    }
     TRY(check(&s, error, error_size));
     TRY(check_web(&s, error, error_size));
     choose_socket(path, &s);

@@ -42,7 +42,8 @@ struct settings {
     uint64_t audit_rotate_size, audit_rotate_hours;
     uint64_t audit_keep_days; /* 0: retention is off */
     char backup_directory[SETTINGS_PATH];
-    uint64_t backup_every_h, backup_keep; /* an interval of 0 disables scheduled backups */
+    uint64_t backup_every_h, backup_keep; /* an interval of 0: none is set */
+    bool backup_off;                      /* the file sets the interval to 0 */
 };
 
 /* Reads and validates the file over the defaults. On failure, `error` describes the problem. */

@@ -2,7 +2,7 @@
 /* On the leader, reconciles Raft's servers with the MEMBERS rows, one change at a time: adds
  * missing servers and removes those without a row. The number of voters follows
  * docs/internals/replication.md 24: the largest odd number of eligible members, at most 9, or both
- * of two if the PO has configured a pair. The rest are Raft standbys, which can be promoted once
+ * of two unless the PO has turned that off. The rest are Raft standbys, which can be promoted once
  * they have caught up. A non-voting member replicates like a standby but is never promoted. Loop
  * thread. */
 #include <stdio.h>
@@ -113,12 +113,23 @@ static bool has_caught_up(struct cluster *c, const struct plan *p, const struct 
            s->match_index > 0 && is_reachable(c, s->raft_id);
 }
 
+/* Whether a standby has completed its join. The second vote of a pair cannot be taken back without
+ * that member, so a joiner that dies earlier must not have it. */
+static bool has_joined(struct cluster *c, const struct plan *p, uint64_t raft_id)
+{
+    const struct peer *peer = peer_find(c, raft_id);
+    return peer->authorized && !peer->damaged && peer->space != CLUSTER_SPACE_SHORT &&
+           peer->applied_index > 0 && peer->applied_index + MAX_LAG >= p->last_index;
+}
+
 static const struct replica_server *standby_to_promote(struct cluster *c, const struct plan *p)
 {
     const struct replica_server *first = NULL;
     unsigned ready = 0;
     for (unsigned i = 0; i < p->count; i++) {
-        if (has_caught_up(c, p, &p->server[i]) && !is_non_voting(c, p->server[i].raft_id)) {
+        const uint64_t raft_id = p->server[i].raft_id;
+        if (has_caught_up(c, p, &p->server[i]) && !is_non_voting(c, raft_id) &&
+            (p->wanted != 2 || p->voters != 1 || has_joined(c, p, raft_id))) {
             if (first == NULL) {
                 first = &p->server[i];
             }

@@ -8,6 +8,7 @@
 #include "keyring/store/format.h"
 #include "keyring/store/internal.h"
 #include "keyring/store/last_use.h"
+#include "keyring/store/query.h"
 #include "keyring/store/rollover.h"
 #include "keyring/store/version_hold.h"
 #include "proto/stored/destroys.h"
@@ -104,6 +105,7 @@ enum err apply_cluster_init(struct apply *a, const struct Ringkeep__Command *c)
         row.key_grace_days = from->key_grace_days;
         row.successors = from->successors;
     }
+    row.has_pair = row.pair = row.cluster_version >= COMMAND_WITH_PAIR_DEFAULT;
     Ringkeep__BackupsRow backups;
     if (row.backups != NULL && row.backups->has_replacing_key) {
         backups = *row.backups;
@@ -178,6 +180,30 @@ enum err apply_cluster_recover(struct apply *a, const struct Ringkeep__Command *
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
 }
 
+static enum err count_eligible(void *count, struct bytes key, const Ringkeep__MemberRow *m)
+{
+    (void)key;
+    *(unsigned *)count += m->non_voting ? 0 : 1;
+    return ERR_OK;
+}
+
+/* Lets both members of two vote, except in a pair that has run with its setting. A new cluster's
+ * second member may have joined before the first raise. */
+static enum err raise_pair(struct apply *a, Ringkeep__ClusterRow *row)
+{
+    const uint64_t from = a->cluster->cluster_version;
+    unsigned eligible = 0;
+    if (from >= COMMAND_WITH_PAIR_DEFAULT || row->cluster_version < COMMAND_WITH_PAIR_DEFAULT) {
+        return ERR_OK;
+    }
+    TRY(query_each_member(a->v, bytes_of(NULL, 0), count_eligible, &eligible));
+    const bool is_new = from < ARCHIVE_SINCE; /* no running cluster is at so low a version */
+    if (eligible != 2 || is_new) {
+        row->has_pair = row->pair = 1;
+    }
+    return ERR_OK;
+}
+
 /* A member that does not support the new cluster version stops before storing it, and can restart
  * only with a newer release. */
 enum err apply_cluster_raise(struct apply *a, const struct Ringkeep__Command *c)
@@ -202,7 +228,9 @@ enum err apply_cluster_raise(struct apply *a, const struct Ringkeep__Command *c)
     }
     TRY(apply_uses_raise(a, raise->version));
     TRY(store_txn_follow_version(a->t, (uint32_t)row.cluster_version));
-    return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
+    TRY(raise_pair(a, &row));
+    TRY(rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row));
+    return apply_backups_settle(a, BACKUPS_VERSION_RAISED);
 }
 
 enum err apply_backup_made(struct apply *a, const struct Ringkeep__Command *c)

@@ -95,6 +95,10 @@ struct Ringkeep__BackupsRow;
 void apply_secrets_count(struct Ringkeep__ClusterRow *row, struct Ringkeep__BackupsRow *backups);
 /* The same for a command that does not write the cluster's row itself. */
 enum err apply_secrets_changed(struct apply *a) MUST_USE;
+/* Updates what follows from the members' notes and the recovery key: the default schedule, and
+ * whether any backup is left. Call it after writing the cluster's row. */
+enum apply_backups_cause { BACKUPS_NOTED, BACKUPS_KEY_CREATED, BACKUPS_VERSION_RAISED };
+enum err apply_backups_settle(struct apply *a, enum apply_backups_cause cause) MUST_USE;
 /* Resets the failed login counts of all of a keyring's roles. */
 enum err apply_keyrings_clear_logins(struct apply *a, struct bytes keyring_id) MUST_USE;
 /* Tombstones; `object` is keyring id || object id. If backups may exist, apply_tombstone_add writes

@@ -237,6 +237,8 @@ enum err apply_membership_put(struct apply *a, const struct Ringkeep__Command *c
     a->out->number = put->version;
     TRY(rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row));
     TRY(sync_members(a, wire_bytes(put->membership)));
+    const enum apply_backups_cause cause = put->has_recovery ? BACKUPS_KEY_CREATED : BACKUPS_NOTED;
+    TRY(apply_backups_settle(a, cause));
     if (put->member == NULL) {
         return ERR_OK;
     }

@@ -16,6 +16,14 @@ const Ringkeep__MemberBackups *backups_of_member(const Ringkeep__MemberRow *memb
     return member->backups != NULL ? member->backups : &none;
 }
 
+bool backups_same_setting(const Ringkeep__BackupSetting *a, const Ringkeep__BackupSetting *b)
+{
+    if (a == NULL || b == NULL) {
+        return a == b;
+    }
+    return a->has_every_h == b->has_every_h && a->every_h == b->every_h && a->keep == b->keep;
+}
+
 uint32_t backups_interval_h(const Ringkeep__BackupsRow *backups)
 {
     return backups->schedule != NULL ? backups->schedule->every_h : 0;

@@ -231,7 +231,7 @@ def backups(page):
     page.form("Create backup")
     page.submit()
     has("a backup without a recovery key names the next step", page.texts("[role=alert]")[0], "backup key")
-    sh("po m1 backup key 2 ann,ben --out shares")
+    sh("admin m1 backup schedule 0 && po m1 backup key 2 ann,ben --out shares")
     page.finish()
     (name, row), = rows("backup list", "backup").items()
     page.act(f"Download {name}")

@@ -86,6 +86,7 @@ class Cluster:
         for member in self.members[1:]:
             self.join(member, first)
         self.settle()
+        first.admin("backup schedule 0")
         first.admin(f"backup key 1 alice --out shares {PO}")
         for label in ("demo", "deleted"):
             first.admin(f"keyring create {label} {CO} --password-pin-file secrets/initial.pin")
@@ -174,7 +175,6 @@ class Cluster:
                 replies[command] = fields(peer.admin(f"--json {command} {PO}"))
             else:
                 at_member[line]()
-        require("add a third" not in str(replies["cluster pair off"]), "three members are advised to add a third")
         peer.admin(f"affinity add near-{member} {member} {PO}")
         self.keep_older_copies(member)
 

@@ -49,8 +49,7 @@ t "the wait for a member is bounded" refused_text 3 'is still in state' \
 
 start_empty 2
 t "a second member joins" join_member m2
-t "both members vote" admin m1 cluster pair --po-pin-file "$(pin po)"
-t "the votes are in effect" wait_ok 30 "two voters" voters m1 2
+t "both members vote" wait_ok 30 "two voters" voters m1 2
 stop_member m2
 t "a minority's stale state is not compared" wait_ok 30 "the loss" refused_text 3 'the cluster has no majority' edited "$impatient"
 stop_member m1 && start_member m1

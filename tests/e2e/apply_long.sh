@@ -40,12 +40,11 @@ t "that keyring has the declared password" client key create plain --label k --p
 sed -i '/^label/a policy = force_change=0' "$DIR/wanted.conf"
 
 printf '%s\n' '[backup]' 'every_hours = 6' 'keep = 5' >>"$DIR/wanted.conf"
+t "the cluster gets the backup schedule" runs 'backup schedule' apply
 t "a recovery key is created" admin m1 backup key 1 alice --out shares --po-pin-file "$(pin po)"
-t "each member gets the backup schedule" runs 'backup schedule,backup schedule,backup schedule' apply
 t "a scheduled backup appears" wait_ok 30 "a backup" compgen -G "$DIR/m1/backup/*-scheduled-*.rkbackup"
 t "keeping fewer backups is refused" refused_text 1 'backup schedule 6 4' edited 's/^keep.*/keep = 4/'
 t "an invalid schedule is refused" refused_text 2 'give 0 to' admin m1 backup schedule 6 0
-printf '%s\n' '[backup]' 'every_hours = 6' 'keep = 5' >>"$DIR/m3/ringkeepd.conf"
 
 for m in m1 m2 m3; do stop_member "$m"; done
 for m in m1 m2 m3; do start_member "$m"; done
@@ -53,7 +52,6 @@ t "a dry run does not unseal" refused_text 7 'cannot compare a sealed cluster' a
 t "a wrong CO password stops the run" refused 4 edited s/co.pin$/wrong.pin/
 t "it was tried once in all" is "$(tries_left m1 co) $(tries_left m2 co) $(tries_left m3 co)" '9 10 10'
 t "one password unseals the cluster, and the schedule has survived" runs 'cluster unseal' apply
-t "a schedule in ringkeepd.conf takes precedence" refused_text 1 ringkeepd.conf admin m3 backup schedule 0
 
 cp -a "$DIR/m3/core" "$DIR/earlier"
 t "a tamper event is signaled" "$BUILD/ringkeep" tamper signal lid --dir "$DIR/m3"
@@ -69,7 +67,7 @@ start_empty 1
 t "an empty first member beside a living cluster names the next step" refused_text 6 'member delete m1' apply
 t "the empty member is untouched" member_is m1 uninitialised
 t "the lost member is deleted" retry_ok 30 "the deletion" admin m2 member delete m1 --po-pin-file "$(pin po)"
-t "the empty member joins" runs 'init,member join,backup schedule' apply
+t "the empty member joins" runs 'init,member join' apply
 t "the key is still there" refused_text 0 first client key list demo --pin-file "$(pin demo)"
 
 start_empty 3

@@ -23,6 +23,7 @@ t "the second keyring is soft-deleted" admin m1 keyring delete spare delete --co
 t "a backup requires a recovery key" refused_text 5 'ringkeep backup key' admin m1 backup create --out "$file"
 t "a share threshold above the number of holders is refused" refused_text 2 'number of shares' admin m1 backup key 3 alice,bob --po-pin-file "$(pin po)"
 printf 'a PIN for bob\n' >"$DIR/pin.bob" && chmod 600 "$DIR/pin.bob"
+t "scheduled backups are off" admin m1 backup schedule 0
 t "a recovery key is made in three shares" refused_text 0 'give each share to its holder' admin m1 backup key 2 alice,bob,carol --out "$shares" --po-pin-file "$(pin po)"
 t "a new recovery key does not overwrite existing shares" refused_text 6 'give a new directory with --out' admin m1 backup key 2 alice,bob,carol --out "$shares" --po-pin-file "$(pin po)"
 t "the client signs before the backup" sign demo first

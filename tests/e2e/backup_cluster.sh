@@ -9,6 +9,7 @@
 set +e +o pipefail
 cd "$DIR" || exit
 MEMBERS=2 t "two members are up" up
+t "both vote" voters m1 2
 po=(--po-pin-file "$(pin po)") share=(--share "$DIR/shares/share-1.txt")
 has() { admin "$1" status --verbose | grep -E -- "$2"; }
 shows() { wait_ok 20 "$2" has "$@"; }
@@ -19,11 +20,9 @@ wipe() { stop_member "$1" && rm -rf "${DIR:?}/$1"/{store,raft,core,tls,ctl,backu
 t "the cluster has its newest version" shows m1 '^cluster_last_backup +none'
 t "a recovery key is made" admin m1 backup key 1 alice --out shares "${po[@]}"
 
-# -- a member's own schedule --------------------------------------------------------------------
-t "one member gets a schedule" admin m1 backup schedule 24 14
-t "the other member shows its backup" shows m2 '^cluster_last_backup .* on m1$'
-t "the other member has no schedule" status_lacks m2 '^backup_schedule'
-t "a dry run says what would end" refused_text 0 'the only backup schedule.*no other member has any.*audit files' admin m2 member remove m1 --dry-run
+t "the key starts daily backups" shows m2 '^backup_every_hours +24$'
+for m in m1 m2; do t "$m takes one" backs_up $m; done
+t "a dry run says what would end" refused_text 0 'its backup files.*audit files' admin m2 member remove m1 --dry-run
 
 # -- the drill ----------------------------------------------------------------------------------
 drill_programs
@@ -62,25 +61,22 @@ t "a user's password does not replace the officer's" refused_text 0 'keyrings_no
 t "an incomplete kit is a finding" finding m1 incomplete
 
 # -- replacing the members ----------------------------------------------------------------------
-t "the removal says what ends" refused_text 0 'ends_with_it +the only backup schedule' admin m2 member remove m1 "${po[@]}"
-t "status says that backups have stopped" refused_text 0 'backups have stopped' admin m2 status
-t "status --check is still about the member's health" wait_ok 20 "a healthy member" admin m2 status --check
+t "the member that created the key is removed" admin m2 member remove m1 "${po[@]}"
+t "the other is healthy alone" wait_ok 20 "a healthy member" admin m2 status --check
 t "the drill outlives its member" has m2 '^last_drill .*: well'
 printf '[monitoring]\nlisten = 127.0.0.1:%s\n' $((9410 + BASE)) >>m1/ringkeepd.conf
 t "the removed member is wiped" wipe m1
 t "it joins again" join_member m1 m2
-t "its metric says that backups have stopped" wait_ok 20 "the metric" metric 'stopped 1'
-t "the cluster gets a schedule" admin m2 backup schedule 12 5 --all-members
-t "the other member follows it" backs_up m1
-t "the metric recovers" wait_ok 20 "the metric" metric 'stopped 0'
-t "a member cannot turn the cluster's schedule off" refused_text 1 "follows the cluster's schedule" admin m1 backup schedule 0
-t "a member gets its own schedule" admin m1 backup schedule 6
-t "that takes precedence" has m1 '^backup_every_hours +6$'
-t "the member returns to the cluster's" refused_text 0 'backup_every_hours +12' admin m1 backup schedule 0
-t "the member that set the schedule is removed" prints_no 'backup schedule' admin m1 member remove m2 "${po[@]}"
+t "the cluster gets another schedule" admin m2 backup schedule 12 5
+t "the other member follows it" shows m1 '^backup_every_hours +12$'
+t "it takes backups" backs_up m1
+t "its metric says that they have not stopped" wait_ok 20 "the metric" metric 'stopped 0'
+t "the member that set the schedule is removed" admin m1 member remove m2 "${po[@]}"
+printf '[backup]\nevery_hours = 1\nkeep = 99\n' >>m2/ringkeepd.conf
 t "that member is wiped" wipe m2
 t "a new member joins" join_member m2 m1
 t "the new member takes backups" backs_up m2
+t "its configuration has not overruled the command" has m2 '^backup_keep +5$'
 
 # -- password changes ---------------------------------------------------------------------------
 t "the CO password changes" admin m1 co password --co-pin-file "$(pin co)" --new-pin-file "$(pin other)"
@@ -113,5 +109,6 @@ cp "$(pin other)" "$(pin co)"
 t "a member joins the restored cluster" rejoin
 t "it asks for the review of the restore" shows m2 '^unreviewed_since'
 t "its shell confirms the review" admin m2 shell <<<"status --accept restore --po-pin-file $(pin po)"
+t "it has left the schedule off" status_lacks m2 '^backup_schedule'
 t "the other member drops the item" wait_ok 20 "no item" status_lacks m1 unreviewed_since
 e2e_finish

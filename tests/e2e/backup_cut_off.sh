@@ -16,6 +16,7 @@ signal() { for m in "${@:2}"; do kill "-$1" "$(daemon_pid "$m")" || return; done
 t "a key is made" aes kept
 t "a second key is generated" aes gone
 gone=$(client --json key list demo "${krco[@]}" | json "[o['object'] for o in d['rows'] if o['label'] == 'gone'][0]")
+t "scheduled backups are off" admin m1 backup schedule 0
 t "a recovery key is made" admin m3 backup key 1 alice --out "$shares" --po-pin-file "$(pin po)"
 t "m3 makes a backup with a majority" admin m3 backup create
 t "m1 and m2 are paused" signal STOP m1 m2

@@ -23,7 +23,7 @@ count_is() { is "$(names "$1" | wc -w)" "$2"; }
 printf '[monitoring]\nlisten = 127.0.0.1:%s\n[rest]\nlisten = 127.0.0.1:%s\n' $((9410 + BASE)) $((8443 + BASE)) >>"$DIR/m1/ringkeepd.conf"
 cp "$DIR/m1/ringkeepd.conf" "$DIR/plain.conf"
 schedule() { { cat "$DIR/plain.conf" && printf '[backup]\nevery_hours = 24\nkeep = 2\n'; } >"$DIR/m1/ringkeepd.conf"; }
-no_schedule() { cat "$DIR/plain.conf" >"$DIR/m1/ringkeepd.conf"; }
+no_schedule() { { cat "$DIR/plain.conf" && printf '[backup]\nevery_hours = 0\n'; } >"$DIR/m1/ringkeepd.conf"; }
 
 # -- warnings -----------------------------------------------------------------------------------
 schedule
@@ -34,11 +34,17 @@ t "a metric reports the failing schedule" has_metric 'schedule_failing 1'
 t "the backup age metric is infinite without a backup" has_metric 'age_seconds +Inf'
 no_schedule
 t "the schedule is turned off" restart
+t "the cluster follows the edit" wait_ok 20 "no schedule" status_lacks m1 '^backup_schedule'
 cp -a "$DIR/client" "$DIR/unaware"
 t "a recovery key is made" admin m1 backup key 1 alice --out "$DIR/shares" "${po[@]}"
 t "status warns of a recovery key without a backup" status_has 'recovery key but no backup'
 t "a recovery key alone does not count as an SMK backup" status_has '^smk_backup +none: '
 t "a metric says that the backup is missing" has_metric 'missing 1'
+t "a backup stays on the member" admin m1 backup create
+t "that ends the warning" status_lacks m1 'no backup'
+t "the backup disappears" eval 'rm "$backups"/*.rkbackup && restart'
+t "status warns again" wait_ok 20 "the warning" status_has 'recovery key but no backup'
+t "the metric reports the lost backup" has_metric 'missing 1'
 t "a backup goes to a file" admin m1 backup create --out "$DIR/one.rkbackup"
 t "the missing-backup warning ends after a backup" status_lacks m1 'no backup'
 recorded() { [ "$(admin m1 --json status | json 'd["applied"]')" -gt "$(admin m1 --json backup verify "$DIR/one.rkbackup" | json 'd["index"]')" ]; }

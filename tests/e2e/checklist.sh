@@ -11,7 +11,8 @@ t "they vote" wait_ok 30 "three voters" result_is members passed
 t "a new cluster has findings" refused_text 8 "run: ringkeep --socket .* backup key" admin m1 status --production
 t "members on one host are a finding" finds hosts "m1 m2 m3"
 t "the fix creates a recovery key" fixes recovery-key --po-pin-file "$(pin po)"
-t "the fix takes a backup" fixes backup
+t "the key has started backups" wait_ok 20 "the schedule" result_is backup-schedule passed
+t "one of them exists" wait_ok 20 "the backup" result_is backup passed
 damage() { local file=("$DIR"/m1/backup/*.rkbackup) && flip_byte "${file[0]}" $(($(stat -c %s "${file[0]}") - 200)); }
 t "a changed byte in it is a finding" breaks backup "is damaged on m1" damage
 

@@ -52,6 +52,7 @@ FILL=$put_back t "a changed MTK would not start its core" breaks mtk "holds anot
 t "the core starts with the MTK that was put back" restart m2 --mtk /mnt/key/m2
 
 # -- backups --
+t "scheduled backups are off" admin m1 backup schedule 0
 t "there is a recovery key" fixes recovery-key "${as_po[@]}"
 t "a backup leaves the members" admin m1 backup create --out offsite.rkbackup
 t "that passes" wait_ok 20 "the note" result_is backup passed

@@ -102,7 +102,7 @@ while_both_run() (
 )
 t "two gateways pass" while_both_run result_is gateways passed
 t "the fix creates a recovery key" fixes recovery-key "${as_po[@]}"
-t "the fix takes a backup" fixes backup
+t "the key has started backups" wait_ok 20 "the backup" result_is backup passed
 drill() {
     admin m1 backup create --out first.rkbackup && drill_programs && mkdir kit && (umask 077 && for role in so-m1 po co domain auditor; do
         echo "${role%-m1} = $(<"$(pin $role)")"
@@ -131,10 +131,8 @@ t "a custom role withdraws" refused_text 0 '200$' post dora withdraw clocks
 t "the shell shows who accepted" refused_text 8 "accepted by alice: one rack" admin m2 shell <<<"status --production"
 t "a backup is taken" admin m1 backup create --out last.rkbackup
 
-t "one member gets a schedule" admin m2 backup schedule 12 3
-t "status reports that" reports m1 "backups are scheduled only on m2"
-t "the first fix sets the cluster's schedule" paste_fix backup-schedule
-t "the second ends the member's" fixes backup-schedule
+t "the schedule is turned off" admin m2 backup schedule 0
+t "the fix turns it on" fixes backup-schedule
 
 # -- an older member, and a restore --
 empty_members() { rsyslog_end; "$here/deploy/down.sh" && rm -rf m2 m3 m1/{store,raft,core,tls,backup,audit,ctl} secrets/cores; }

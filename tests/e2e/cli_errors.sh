@@ -167,6 +167,7 @@ cases <<'EOF'
 1|all other members are non-voting: promote one first|--socket $socket member remove m1 --po-pin-file $(pin po)
 EOF
 t "m2 votes again" po member promote m2
+t "both vote" wait_ok 20 "two voters" voters m1 2
 if [ "$(id -u)" -eq 0 ]; then
     foreign_key() { chmod 755 "$DIR" && chmod 711 "$DIR/new" && setpriv --reuid 65534 --regid 65534 --clear-groups "$BUILD/ringkeep" client init "$DIR/new"; }
     t "client init names the owner of another user's file" refused_text 2 'belongs to user 0' foreign_key
@@ -185,7 +186,7 @@ t "status shows when the stopped member was last seen" refused_text 0 'm2 .* unk
 next_names() { admin m1 --json status | json 'any("m2" in s and "do not answer" in s for s in d["next_steps"])' | grep -q True; }
 t "the next steps in status name the stopped member" next_names
 cases <<'EOF'
-1|the member is not responding: start it|member remove m2 --po-pin-file $(pin po)
+3|one of two voters.*cluster recover|member remove m2 --po-pin-file $(pin po)
 EOF
 
 # -- an installed CLI finds ringkeepd --

@@ -9,6 +9,7 @@ prints_link() { CONSOLE=1 MEMBERS=1 up | grep "http://127.0.0.1:$((BASE + 1790))
 t "make up prints a link to the console" prints_link
 t "a monitor account is created" admin m1 account create mia monitor --po-pin-file "$(pin po)"
 t "an OpenID provider is configured" console_oidc m1 mia
+t "scheduled backups are off" admin m1 backup schedule 0
 t "a recovery key is created" admin m1 backup key 1 ann --out shares --po-pin-file "$(pin po)"
 /usr/bin/python3 "$here/tests/e2e/console_api.py" sessions guards oidc keys bundle backup audit passwords || e2e_failed=1
 e2e_finish

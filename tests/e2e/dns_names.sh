@@ -42,7 +42,7 @@ t "a member joins by DNS name" setup m2 two.test:1802 "$token" --domain-pin-file
 make_client() { { declare_members '' m1 m2 && declare_client; } | apply_declared; }
 t "a client is registered with members that have DNS names" make_client
 t "the client's configuration contains a member's DNS name" grep 'two.test:1802' "$DIR/client/ringkeep.conf"
-t "both members vote" admin m1 cluster pair --po-pin-file "$(pin po)"
+t "both members vote" wait_ok 30 "two voters" voters m1 2
 t "a key is made" retry_ok 20 "a key" make_key first
 
 # -- names that change ----------------------------------------------------------------------------

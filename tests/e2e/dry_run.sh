@@ -17,7 +17,7 @@ fill() {
         admin m1 account define-role viewer status "${po[@]}" && admin m1 account create rita admin "${po[@]}" &&
         admin m1 --json account add-token rita "${po[@]}" >"$DIR/token" &&
         admin m1 smk backup "$DIR/safe/one" "${po[@]}" &&
-        admin m1 backup key 1 alice --out "$DIR/shares" "${po[@]}" && admin m1 backup create
+        admin m1 backup schedule 0 && admin m1 backup key 1 alice --out "$DIR/shares" "${po[@]}" && admin m1 backup create
 }
 t "one object of every deletable kind is created" fill
 state() {

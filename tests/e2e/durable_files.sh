@@ -32,6 +32,7 @@ sync_of() { echo "^fsync\([0-9]+<$1>.* = 0"; }
 naming_of() { echo "^(rename|link|mkdir|open)[a-z2]*\(.*\"$1\".* = [0-9]"; }
 copies() { find "$DIR/m1/backup" -type f -size +0 | wc -l; }
 
+t "scheduled backups are off" admin m1 backup schedule 0
 t "writing recovery shares fails if the parent directory cannot be synced" refused_text 70 'Input/output error' with_sync_error EIO backup key 2 a,b --out "$safe/shares" "${po[@]}"
 t "recovery shares are written" traced backup key 2 a,b --out "$safe/shares/" "${po[@]}"
 t "the parent of the new shares directory is synced" in_order "$(naming_of "$safe/shares/")" "$(sync_of "$safe")"

@@ -122,6 +122,7 @@ t "a dry run fails in a read-only directory" refused_text 1 'Permission denied' 
 chmod u+w safe
 t "one of them goes in silence" prints_no warning with_errors admin m1 smk delete safe/one
 t "the last one is announced" refused_text 0 'no other backup of this SMK' as_script smk delete safe/two
+t "scheduled backups are off" admin m1 backup schedule 0
 t "a backup is taken" eval 'admin m1 backup key 1 alice --out shares "${po[@]}" && admin m1 backup create'
 backup=$(admin m1 --json backup list | json 'd["rows"][0]["backup"]')
 t "the recovery key is replaced" eval 'admin m1 backup key 1 bob --out later-shares "${po[@]}" && admin m1 backup create'

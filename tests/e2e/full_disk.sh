@@ -32,6 +32,7 @@ t "the keyring is filled with $OBJECTS objects" fill_members demo "$OBJECTS"
 t "the member responds after the bulk load" wait_ok 20 "m1 answers" admin m1 status
 authorize() { member_is m1 authorized || admin m1 cluster unseal --co-pin-file "$(pin co)"; }
 t "the member is authorized after the bulk load" retry_ok 20 "m1 authorized" authorize
+t "scheduled backups are off" admin m1 backup schedule 0
 t "a recovery key is created" admin m1 backup key 1 alice --out "$DIR/shares" --po-pin-file "$(pin po)"
 
 full=$DIR/m1/backup/filler

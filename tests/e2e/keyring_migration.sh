@@ -87,6 +87,7 @@ t "a new key is generated in the imported keyring" there client key create moved
 t "the new key in the imported keyring signs" there sign moved later "$pin"
 t "the imported keyring's password is changed" there client keyring password moved --pin-file "$pin" --new-pin-file "$(there pin demo)"
 t "imported keys sign with the new password" there sign moved first "$(there pin demo)"
+t "scheduled backups are off" there admin m1 backup schedule 0
 t "the target cluster creates a recovery key" there admin m1 backup key 1 alice --out "$NEW/shares" --po-pin-file "$(there pin po)"
 t "the target cluster is backed up" there admin m1 backup create --out "$NEW/one.rkbackup"
 t "the imported keyring is destroyed" there admin m1 keyring delete moved destroy --co-pin-file "$(there pin co)"

@@ -39,7 +39,7 @@ t "the removed member reports its removal" wait_ok 10 "erased" erased "$first"
 maker_more 50
 maker_end
 t "no key creation fails during the leader's removal" maker_succeeded
-t "one of the two remaining members votes" wait_ok 20 "one voter" voters "$second" 1
+t "both remaining members vote" wait_ok 20 "two voters" voters "$second" 2
 sealed_for_good() { sleep 4; reports_no_smk "$1"; }
 t "the removed member cannot obtain the SMK" sealed_for_good "$first"
 
@@ -81,13 +81,27 @@ rest=$(others "$dead" | head -n 1)
 t "the leader is stopped" stop_member "$dead"
 silent() { [ "$(field_of "$rest" "$dead" alive)" = no ]; }
 t "a peer reports the stopped leader as not alive" wait_ok 20 "silent" silent
-t "member remove of a dead member suggests member delete" refused_text 1 'member delete' po "$rest" member remove "$dead"
+t "member remove of a dead member suggests member delete" refused_text 1 'the member is not responding: start it.*member delete' po "$rest" member remove "$dead"
 t "the dead member is deleted" po "$rest" member delete "$dead"
 t "the next command does not find the deleted member" refused_text 5 'member list' admin "$rest" member show "$dead"
-t "one of two members votes after the deletion" wait_ok 20 "one voter" voters "$rest" 1
+t "both members vote after the deletion" wait_ok 20 "two voters" voters "$rest" 2
 start_member "$dead"
 t "a peer refuses the deleted member's key when it restarts" wait_ok 20 "refused" log_has "$rest" 'the key belongs to no member'
 t "the deleted member stays sealed" sealed_for_good "$dead"
 t "status does not list the deleted member" gone "$rest" "$dead"
 t "the remaining members serve clients" client key list demo --pin-file "$(pin demo)"
+
+# -- from two members to one --
+lead=$(await_role leader)
+last=$(others "$lead" | grep -vx "$dead")
+t "the leader of two stops" stop_member "$lead"
+t "status at the other names the way out" wait_ok 20 "the advice" status_has "$last" 'if that is lost, recover the cluster'
+t "member delete of a dead half of a pair names the way out" refused_text 3 'cluster recover' po "$last" member delete "$lead"
+start_member "$lead"
+t "the pair writes again" retry_ok 60 "a key" make_key paired
+lead=$(await_role leader)
+last=$(others "$lead" | grep -vx "$dead")
+t "the leader of two is expelled" po "$last" member remove "$lead" --for-cause
+t "it stops" stop_member "$lead"
+t "the last member commits alone" po "$last" member invite
 e2e_finish

@@ -10,6 +10,7 @@
 set +e +o pipefail
 export WORKERS=1
 MEMBERS=1 t "one member is up" up
+t "a second member would not vote" admin m1 cluster pair off --po-pin-file "$(pin po)"
 for m in m2 m3; do t "$m joins, and stops as a standby" eval "add_placed $m && stop_member $m"; done
 t "m4 joins" add_placed m4
 t "two live members have one voter" voters m1 1

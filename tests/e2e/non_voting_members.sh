@@ -53,14 +53,12 @@ first=$(await_role leader)
 t "the leader is made non-voting" po "$first" member demote "$first"
 leads_no_more() { local l; l=$(leader) && [ "$l" != "$first" ]; }
 t "another member becomes leader" wait_ok 60 "another leader" leads_no_more
-t "only one of the two remaining eligible members votes" wait_ok 60 "voters" voters "$first" 1
-only_one() { admin "$first" status --verbose | grep -F "may be stored on its disk alone"; }
-t "status warns about having a single voter" wait_ok 30 "a sentence" only_one
-t "the PO enables two voters with cluster pair" po "$first" cluster pair
-t "both eligible members vote" wait_ok 60 "voters" voters "$first" 2
+t "both eligible members vote" wait_ok 60 "voters" eval 'votes "$first" "$first reader" && voters "$first" 2'
 t "status warns that writes need both voters" wait_ok 30 "a sentence" eval 'admin "$first" status --verbose | grep -F "writes stop when either is down"'
 t "the PO turns cluster pair off" po "$first" cluster pair off
 t "the cluster returns to one voter" wait_ok 60 "voters" voters "$first" 1
+only_one() { admin "$first" status --verbose | grep -F "may be stored on its disk alone"; }
+t "status warns about having a single voter" wait_ok 30 "a sentence" only_one
 t "the old leader is still non-voting" wait_ok 60 "votes" votes "$first" "$first reader" "m5 reader"
 t "the old leader still forwards writes" serves "$first" demotion
 t "the old leader is promoted again" po "$first" member promote "$first"

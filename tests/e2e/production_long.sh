@@ -173,7 +173,6 @@ for n in 1 2 3; do
     t "the transit application survives the loss of m$n" decrypts
     t "a new m$n has the packages" prepare "$n"
     type_on "$survivor" <<END
-ringkeep cluster pair ${secrets[*]}
 ringkeep member delete m$n ${secrets[*]}
 ringkeep member invite ${secrets[*]}
 $(block host= 'setup m2' | grep 'setup m2' | sed "s/m2/m$n/; s/$SERVICE_NET.2/$SERVICE_NET.$n/g")

@@ -24,7 +24,7 @@ t "setup reports the small disk without waiting" refused_text 1 'are needed: fre
 t "a repeated setup reports the small disk" refused_text 1 'are needed: free up space' create
 mount -o remount,size=600m backups
 t "it finishes once the disk is larger" create
-t "the schedule works" is "$(field m1 backup_schedule status)" on
+t "the schedule works" wait_ok 20 "its backup" eval 'is "$(field m1 backup_schedule status)" on'
 t "a backup is taken" rk m1 backup create --out latest
 under=()
 

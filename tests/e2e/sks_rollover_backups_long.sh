@@ -18,6 +18,7 @@ MEMBERS=1 t "a cluster of one is up" up
 for k in unused deleted gone; do t "keyring $k has a key" add_keyring "$k"; done
 t "keyring demo has a key" make_key key
 t "keyring demo gets a second key" client key create demo --type ec:P-256 --label lost --id 0a "${krco[@]}"
+t "scheduled backups are off" admin m1 backup schedule 0
 t "a recovery key is created" admin m1 backup key 1 alice --out "$DIR/shares" "${po[@]}"
 t "a backup is created before any rollover" backup before
 t "an SMK backup is created before any rollover" admin m1 smk backup "$DIR/smk-before" "${po[@]}"

@@ -181,6 +181,7 @@ kill "$holder"
 t "the deleted account's delegation token is refused" refused_text 4 'deleted account of the same name' at_desk affinity delete south --po-pin-file "$DIR/own/power"
 t "the new account gets a delegation token" po m1 po delegate alice --out "$DIR/own/power2"
 t "the new delegation token works" at_desk affinity delete south --po-pin-file "$DIR/own/power2"
+t "scheduled backups are off" admin m1 backup schedule 0
 t "a recovery key is made" po m1 backup key 1 alice --out "$DIR/own/shares"
 t "an operator downloads a backup" at_desk backup create --out "$DIR/own/desk.rkbackup"
 t "the download is whole" admin m1 backup verify "$DIR/own/desk.rkbackup"

@@ -46,6 +46,7 @@ t "the clock jump did not purge the soft-deleted keyring" officer keyring undele
 t "the undeleted keyring's key signs" signs
 
 # -- restored while the clock was ahead -----------------------------------------------------------
+t "scheduled backups are off" admin m1 backup schedule 0
 t "a recovery key is made" admin m1 backup key 1 alice --out "$DIR/shares" --po-pin-file "$(pin po)"
 t "the client pins the recovery key" repeat_until 20 "the client to pin the recovery key" has_pinned_recovery_key signs
 t "a backup is made" admin m1 backup create --out "$DIR/one.rkbackup"

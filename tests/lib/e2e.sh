@@ -50,7 +50,8 @@ up() {
     local count=${MEMBERS:-3} is_new=yes
     [ ! -e "$DIR/m1" ] || is_new=no
     MEMBERS=$count "$here/deploy/up.sh" || return
-    [ "$is_new" = no ] || [ "$count" -lt 3 ] || wait_ok 30 "the voters" voters m1 $((count - 1 + count % 2))
+    [ "$is_new" = no ] || [ "$count" -lt 3 ] || wait_ok 30 "the voters" voters m1 $((count - 1 + count % 2)) || return
+    [ "$is_new $count ${BIN:-$BUILD}" != "yes 2 $BUILD" ] || wait_ok 30 "the voters" voters m1 2
 }
 hex() { od -An -v -tx1 | tr -d ' \n'; }
 unhex() { python3 -Sc 'import sys; sys.stdout.buffer.write(bytes.fromhex(sys.stdin.read()))'; }

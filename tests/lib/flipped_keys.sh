@@ -29,7 +29,7 @@ PY
 }
 prepare() {
     echo secret >"$DIR/plain"
-    admin m1 backup key 1 alice --out "$DIR/shares" --po-pin-file "$(pin po)" &&
+    admin m1 backup schedule 0 && admin m1 backup key 1 alice --out "$DIR/shares" --po-pin-file "$(pin po)" &&
         via m1 key create demo --label one --type aes:256 && via m1 key create demo named &&
         via m1 encrypt demo named --in "$DIR/plain" --out "$DIR/old" && via m1 key rotate demo named &&
         via m1 key config demo named --min-decryption 2 && via m1 key list demo --objects >"$DIR/list" && digests_agree

@@ -15,7 +15,7 @@ make_keyrings() {
     for label in home other left right; do
         new_keyring "$label" key_grace_days=1 readable_derived=1 {private,secret}_{cloning,masking}=1 && add_domain "$label" "$DIR/domain" || return
     done
-    admin m1 backup key 1 alice --out shares --po-pin-file "$(pin po)"
+    admin m1 backup schedule 0 && admin m1 backup key 1 alice --out shares --po-pin-file "$(pin po)"
 }
 # Each of these clients sees the group with one keyring down. The applications do not synchronize, so that a sequence
 # does not depend on their timers.

@@ -35,7 +35,7 @@ prepare_gateways() {
 }
 prepare_restores() {
     new_keyring blobs private_masking=1 secret_masking=1 key_grace_days=7 &&
-        admin m1 backup key 1 alice --out shares --po-pin-file "$(pin po)"
+        admin m1 backup schedule 0 && admin m1 backup key 1 alice --out shares --po-pin-file "$(pin po)"
 }
 # shellcheck disable=SC2034
 changes() { # MODE KEYRING CHECK...; do not call inside t

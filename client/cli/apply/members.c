@@ -5,6 +5,7 @@
 #include "client/cli/apply/step.h"
 #include "client/cli/command/operations.h"
 #include "proto/status.h"
+#include "proto/version.h"
 
 typedef enum err (*member_step)(struct apply *a, const struct declared_member *m);
 
@@ -403,6 +404,13 @@ static enum err set_schedule(struct apply *a, const struct declared_member *m)
     return step_take(&x, "%s", m->name);
 }
 
+static bool has_one_schedule(const struct apply *a)
+{
+    return a->serving == NULL ||
+           json_integer_value(json_object_get(status_of(a, a->serving), "cluster_version")) >=
+               COMMAND_WITH_ONE_SCHEDULE;
+}
+
 enum err apply_unseal(struct apply *a)
 {
     if (a->serving != NULL) {
@@ -419,7 +427,10 @@ enum err apply_members(struct apply *a)
         TRY(await_unsealed(a, a->d->members));
     }
     TRY(each_member(a, join));
-    if (a->d->backup_every_hours != NULL) {
+    if (a->d->backup_every_hours != NULL && has_one_schedule(a)) {
+        const struct declared_member *m = a->serving != NULL ? a->serving : a->d->members;
+        TRY(set_schedule(a, m));
+    } else if (a->d->backup_every_hours != NULL) {
         TRY(each_member(a, set_schedule));
     }
     return each_member(a, set_voting);

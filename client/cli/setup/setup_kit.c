@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The guided setup of a new cluster: its Auditor, recovery key, first backup and schedule, and the
+/* The guided setup of a new cluster: its Auditor, recovery key, first backup and
  * recovery kit. Every step can be repeated. The kit's instructions are written last. */
 #include <string.h>
 #include <unistd.h>
@@ -14,8 +14,6 @@
 #include "client/cli/setup/setup.h"
 #include "proto/version.h"
 
-#define BACKUP_HOURS "24"
-#define BACKUPS_KEPT "14"
 
 static const char *const purposes[] = { "so", "po", "co", "domain", "auditor" };
 #define PURPOSES (sizeof purposes / sizeof purposes[0])
@@ -132,43 +130,6 @@ static enum err send_setting(struct apply *a, const char *command, const char *v
     return step_take(&step, "%s", value);
 }
 
-static bool schedule_fails(const struct apply *a)
-{
-    return bytes_start_with(bytes_of_text(format_field(a->status[0], "backup_schedule")),
-                            state_schedule_text(STATE_SCHEDULE_FAILING));
-}
-
-/* The member runs one job at a time, and a new schedule starts one. If that fails, the next backup
- * reports the cause. The failure of the job `earlier` does not count. */
-static enum err await_jobs(const struct setup *x, struct apply *a, const char *earlier)
-{
-    struct setup_wait w = { .what = "the first backup" };
-    json_auto_t *job = NULL;
-    uint64_t since_ms = 0;
-    bool done = false;
-    do {
-        setup_wait_note(x, &w);
-        TRY(step_read(a, NULL, "status", NULL, &a->status[0]));
-        TRY(step_read(a, NULL, "backup progress", NULL, &job));
-        const bool failed = schedule_fails(a) && !step_is(job, "job_id", earlier);
-        done = (!step_is(a->status[0], "last_backup", "none") || failed) &&
-               state_job_of(format_field(job, "state")) != STATE_JOB_RUNNING;
-    } while (!done && step_pause(&since_ms, a->wait_ms));
-    return ERR_OK;
-}
-
-/* After a failure, the member tries again at once only if its schedule changes. */
-static enum err start_schedule(const struct setup *x, struct apply *a)
-{
-    json_auto_t *failed = NULL;
-    if (schedule_fails(a)) {
-        TRY(step_read(a, NULL, "backup progress", NULL, &failed));
-        TRY(send_for_cluster(a, "backup schedule", "0", NULL));
-    }
-    TRY(send_for_cluster(a, "backup schedule", BACKUP_HOURS, BACKUPS_KEPT));
-    return await_jobs(x, a, failed != NULL ? format_field(failed, "job_id") : "");
-}
-
 static enum err take_backup(struct setup *x, int fd)
 {
     REPLY_SCOPED r = { 0 };
@@ -245,7 +206,6 @@ enum err setup_kit_finish(struct setup *x, struct apply *a)
     if (x->resets) {
         TRY(send_setting(a, "po allow-reset", "on"));
     }
-    TRY(start_schedule(x, a));
     TRY(first_backup(x));
     return write_instructions(x, a->status[0]);
 }
@@ -253,8 +213,7 @@ enum err setup_kit_finish(struct setup *x, struct apply *a)
 void setup_kit_report(const struct setup *x)
 {
     (void)fprintf(x->s->out,
-                  "\nbackups  every " BACKUP_HOURS " hours, keeping " BACKUPS_KEPT
-                  "; the shares have opened %s\n"
+                  "\nbackups  daily; the shares have opened %s\n"
                   "resets   %s\n"
                   "kit      %s (keep it offline; see its " KIT_README ")\n"
                   "shares   %s (any %s of %s; give each holder one file, and delete it here)\n\n"

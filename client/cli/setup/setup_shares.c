@@ -53,18 +53,37 @@ enum err setup_shares_prepare(const struct setup *x)
     return ERR_OK;
 }
 
-static enum err discard_unfinished(const struct setup *x, const json_t *status, const char *marker)
+/* The backup that a recovery key starts by itself is of no value while there is no keyring. */
+static enum err has_needed_backup(struct apply *a, bool *out)
+{
+    json_auto_t *backups = NULL, *keyrings = NULL;
+    TRY(step_read(a, NULL, "backup list", NULL, &backups));
+    TRY(step_read(a, NULL, "keyring list", NULL, &keyrings));
+    const json_t *rows = json_object_get(backups, "rows");
+    const bool has_keyrings = json_array_size(json_object_get(keyrings, "rows")) > 0;
+    *out = false;
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        *out = *out || step_is(row, "kind", "kept") ||
+               (has_keyrings && step_is(row, "kind", "scheduled"));
+    }
+    return ERR_OK;
+}
+
+static enum err discard_unfinished(const struct setup *x, struct apply *a, const char *marker)
 {
     char path[PATH_MAX];
+    bool needed = false;
+    TRY(has_needed_backup(a, &needed));
     REQUIRE(
-        step_is(status, "last_backup", "none"),
+        !needed,
         cli_error(x->s, ERR_EXISTS,
                   "setup: the shares in %s may be incomplete, but a backup exists that may need "
                   "them; run 'ringkeep backup key' with a new directory, and give that to "
                   "--shares. If they are complete, remove %s instead",
                   x->shares, marker));
     (void)fprintf(x->s->err,
-                  "ringkeep: note: the interrupted recovery key protects no backup, so new shares "
+                  "ringkeep: note: the interrupted recovery key protects no keys, so new shares "
                   "replace any in %s\n",
                   x->shares);
     for (unsigned n = 1; n <= LIMIT_SHARES; n++) {
@@ -81,7 +100,7 @@ enum err setup_shares_issue(struct setup *x, struct apply *a)
     (void)snprintf(name, sizeof name, "unfinished-%s", format_field(status, "cluster_id"));
     TRY(kit_path(x->shares, name, marker));
     if (access(marker, F_OK) == 0) {
-        TRY(discard_unfinished(x, status, marker));
+        TRY(discard_unfinished(x, a, marker));
     } else if (state_recovery_key_of(format_field(status, "recovery_key")) ==
                STATE_RECOVERY_KEY_EXISTS) {
         REQUIRE(has_share(x, 1, marker),

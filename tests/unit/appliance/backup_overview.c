@@ -16,7 +16,7 @@
     APPLIANCE_FIXTURE_SCOPED fixture;                                                              \
     struct appliance_fixture *k = &fixture;                                                        \
     fixture_start(k);                                                                              \
-    raise_version(k)
+    raise_version(k, COMMAND_WITH_BACKUP_NOTES)
 
 static void commit(struct appliance_fixture *k, unsigned field, const void *message)
 {
@@ -27,10 +27,10 @@ static void commit(struct appliance_fixture *k, unsigned field, const void *mess
     fixture_apply_command(k);
 }
 
-static void raise_version(struct appliance_fixture *k)
+static void raise_version(struct appliance_fixture *k, uint32_t version)
 {
     Ringkeep__ClusterRaise m = RINGKEEP__CLUSTER_RAISE__INIT;
-    m.version = COMMAND_WITH_BACKUP_NOTES;
+    m.version = version;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     STORE_VIEW_SCOPED *view = fixture_view(&k->f);
     cr_assert_eq(query_cluster(view, &row), ERR_OK);
@@ -71,6 +71,35 @@ Test(backup_overview, backups_have_stopped_an_hour_after_one_was_due, .timeout =
     note_daily(k, k->f.sample.stamp_s);
     cr_expect_not(stopped_after(k, 25 * HOUR_S - 1));
     cr_expect(stopped_after(k, 1));
+}
+
+Test(backup_overview, a_first_setting_widens_the_schedule_in_time, .timeout = 60)
+{
+    /* The member's hours and count, and what they make of 24 daily backups. */
+    static const uint32_t rows[][4] = {
+        { 24, 3, 24, 24 }, { 168, 10, 24, 70 },   { 5, 3, 5, 116 },
+        { 0, 14, 24, 24 }, { 8760, 5, 43, 1019 },
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        FIXTURE;
+        Ringkeep__BackupNote note = RINGKEEP__BACKUP_NOTE__INIT;
+        Ringkeep__MemberBackups member = RINGKEEP__MEMBER_BACKUPS__INIT;
+        Ringkeep__BackupSetting setting = RINGKEEP__BACKUP_SETTING__INIT;
+        struct backups_overview o;
+        uint8_t id[ID_SIZE];
+        note_daily(k, 0);
+        raise_version(k, COMMAND_WITH_ONE_SCHEDULE);
+        sample_id(id, 'M', 1);
+        setting.has_every_h = note.has_member_id = 1;
+        setting.every_h = rows[i][0];
+        setting.keep = rows[i][1];
+        member.setting = &setting;
+        note.member = &member;
+        note.member_id = fixture_data(id, ID_SIZE);
+        commit(k, RINGKEEP__COMMAND__OP_BACKUP_NOTE, &note);
+        backups_overview(&k->a, &o);
+        cr_expect(o.every_h == rows[i][2] && o.keep == rows[i][3], "row %zu", i);
+    }
 }
 
 static enum backups_drill after_drill(struct appliance_fixture *k,

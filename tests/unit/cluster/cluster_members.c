@@ -325,7 +325,7 @@ Test(cluster_members, unsealing_from_a_peer_requires_a_quorum)
     cluster_fixture_close(&k);
 }
 
-Test(cluster_members, a_pair_has_one_voter_and_four_have_three)
+Test(cluster_members, a_pair_has_two_voters_and_four_have_three)
 {
     static struct cluster_fixture k;
     cluster_fixture_open(&k);
@@ -333,7 +333,7 @@ Test(cluster_members, a_pair_has_one_voter_and_four_have_three)
     cluster_fixture_must_create(&k, 0);
     cluster_fixture_up(&k, 1);
     cluster_fixture_must_join(&k, 1, 0);
-    expect_votes(&k, 0, 1, 1);
+    expect_votes(&k, 0, 2, 0);
     (void)cluster_fixture_must_write(&k, 1, 1);
     for (unsigned i = 2; i < 4; i++) {
         cluster_fixture_up(&k, i);
@@ -551,9 +551,9 @@ Test(cluster_members, a_new_member_can_reuse_the_address_of_a_lost_one)
     cr_assert(cluster_fixture_until(&k, has_two_rows, &k, 10000));
     c->health->membership.busy = false;
     cr_expect_eq(cluster_fixture_join_end(join), ERR_OK);
-    struct standing second = { .k = &k, .at = 0, .member = 1, .vote = REPLICA_STANDBY };
+    struct standing second = { .k = &k, .at = 0, .member = 1, .vote = REPLICA_VOTER };
     cr_expect(cluster_fixture_until(&k, stands, &second, 10000));
-    cr_expect_eq(cluster_fixture_votes(&k, 0, REPLICA_STANDBY), 1u, "the lost one's is gone");
+    cr_expect_eq(cluster_fixture_votes(&k, 0, REPLICA_STANDBY), 0u, "the lost one's is gone");
     cluster_fixture_close(&k);
 }
 
@@ -609,9 +609,6 @@ Test(cluster_members, pair_mode_makes_both_members_vote)
     cluster_fixture_must_create(&k, 0);
     cluster_fixture_up(&k, 1);
     cluster_fixture_must_join(&k, 1, 0);
-    struct on_member standby = { .k = &k, .vote = REPLICA_STANDBY, .wanted = 1 };
-    cr_assert(cluster_fixture_until(&k, has_votes, &standby, 15000), "one of two votes");
-    set_pair(&k, true);
     voters.wanted = 2;
     cr_assert(cluster_fixture_until(&k, has_votes, &voters, 15000), "both vote");
     cluster_fixture_down(&k, 1);
@@ -627,6 +624,22 @@ Test(cluster_members, pair_mode_makes_both_members_vote)
     cluster_fixture_close(&k);
 }
 
+Test(cluster_members, a_joiner_that_dies_without_the_state_leaves_a_lone_member_writing)
+{
+    static struct cluster_fixture k;
+    cluster_fixture_open(&k);
+    cluster_fixture_up(&k, 0);
+    cluster_fixture_must_create(&k, 0);
+    cluster_fixture_up(&k, 1);
+    struct cluster_fixture_join_under_way *join = cluster_fixture_join_begin(&k, 1, 0);
+    cr_assert(cluster_fixture_until(&k, has_two_rows, &k, 10000));
+    cluster_fixture_down(&k, 1);
+    (void)!cluster_fixture_join_end(join);
+    expect_votes(&k, 0, 1, 1);
+    (void)cluster_fixture_must_write(&k, 0, 1);
+    cluster_fixture_close(&k);
+}
+
 Test(cluster_members, disabling_pair_mode_returns_to_one_voter)
 {
     static struct cluster_fixture k;
@@ -634,7 +647,6 @@ Test(cluster_members, disabling_pair_mode_returns_to_one_voter)
     cluster_fixture_open(&k);
     cluster_fixture_up(&k, 0);
     cluster_fixture_must_create(&k, 0);
-    set_pair(&k, true);
     cluster_fixture_up(&k, 1);
     cluster_fixture_must_join(&k, 1, 0);
     cr_assert(cluster_fixture_until(&k, has_votes, &voters, 15000), "the second votes at once");
@@ -642,6 +654,9 @@ Test(cluster_members, disabling_pair_mode_returns_to_one_voter)
     voters.wanted = 1;
     cr_expect(cluster_fixture_until(&k, has_votes, &voters, 15000), "one votes");
     (void)cluster_fixture_must_write(&k, 1, 3);
+    set_pair(&k, true);
+    voters.wanted = 2;
+    cr_expect(cluster_fixture_until(&k, has_votes, &voters, 15000), "both vote again");
     cluster_fixture_close(&k);
 }
 

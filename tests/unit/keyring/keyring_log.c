@@ -596,6 +596,25 @@ ENTRY(grace_by_default, RECOVERED(sample_object_destroy_as(o, s, 112, 1, DESTROY
 ENTRY(grace_off, RECOVERED(EDIT(edit_graceless, sample_keyring_put(o, s, 112, "unset", 2, 1))))
 ENTRY(grace_off_destroyed, RECOVERED(sample_object_destroy_as(o, s, 112, 2, DESTROYS_OBJECT)))
 
+static void backup_setting(struct buf *o, struct sample *s, uint32_t every_h, uint32_t keep)
+{
+    Ringkeep__BackupNote m = RINGKEEP__BACKUP_NOTE__INIT;
+    Ringkeep__MemberBackups member = RINGKEEP__MEMBER_BACKUPS__INIT;
+    Ringkeep__BackupSetting setting = RINGKEEP__BACKUP_SETTING__INIT;
+    uint8_t id[ID_SIZE];
+    sample_id(id, 'M', 6);
+    setting.has_every_h = m.has_member_id = 1;
+    setting.every_h = every_h;
+    setting.keep = keep;
+    m.has_downloaded = m.downloaded = every_h == 0;
+    m.member_id = (ProtobufCBinaryData){ sizeof id, id };
+    member.setting = &setting;
+    m.member = &member;
+    pack_account(o, s, RINGKEEP__COMMAND__OP_BACKUP_NOTE, &m);
+}
+ENTRY(schedule_widened, backup_setting(o, s, 5, 3))
+ENTRY(schedule_edited, backup_setting(o, s, 0, 3))
+
 static void (*const more[])(struct buf *, struct sample *) = {
 #include "tests/unit/keyring/keyring_log.def"
 };

@@ -17,7 +17,7 @@ const changeSchedule = ({ backup_every_hours: hours = 24, backup_keep: keep = 14
   label: "Change",
   command: "backup schedule",
   ...(known && owner !== "member"
-    ? { args: { all_members: true }, about: "This schedule applies to every member without one of its own, including those that join later." }
+    ? { args: { all_members: true }, about: "This schedule applies to every member, including those that join later." }
     : { about: "This schedule applies only to this member." }),
   fields: [
     { name: "hours", label: "Hours between backups", type: "number", value: String(hours), hint: "0 turns the schedule off." },
