@@ -7,6 +7,7 @@
 
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
+#include "appliance/command/preview.h"
 #include "appliance/backup/backup.h"
 #include "appliance/checklist/checklist.h"
 #include "appliance/periodic/service.h"
@@ -346,20 +347,19 @@ void admin_auditor_status(struct admin_request *r)
 /* -- zeroize ------------------------------------------------------------------------------ */
 
 #define ERASURE_NOTICE_MS 300u /* a member sends its changed status within 100 ms */
+#define FATE_SIZE 256u
 
-static void report_zeroized(struct admin_request *r)
-{
-    admin_text(r, "core", "zeroized: all keys and roles of this core are erased");
-    admin_text(r, "next", "run: ringkeep init LABEL");
-    admin_done(r);
-}
+struct erasure {
+    struct cluster *cluster;
+    unsigned how;
+};
 
-/* The reply waits until the other members have been told. A script that erases the next core at
- * once would otherwise get no warning that it is the last one. */
 static void zeroized(struct admin_request *r)
 {
     (void)service_check(r->a); /* records the erasure, even if the member is stopped right away */
-    admin_later(r, ERASURE_NOTICE_MS, report_zeroized);
+    admin_text(r, "core", "zeroized: all keys and roles of this core are erased");
+    admin_text(r, "next", "run: ringkeep init LABEL");
+    admin_done(r);
 }
 
 static void on_zeroized(struct admin_request *r, const struct core_reply *core)
@@ -369,23 +369,56 @@ static void on_zeroized(struct admin_request *r, const struct core_reply *core)
     admin_refresh(r, zeroized);
 }
 
-static void zeroize(struct admin_request *r, unsigned how)
+static bool erasure_proceeds(struct admin_request *r, char fate[FATE_SIZE])
 {
+    backups_smk_loss_warning(r->a, fate, FATE_SIZE);
+    return admin_loss_proceeds(
+        r, &(struct admin_loss){ .kind = "member", .name = r->a->settings->name, .signs = fate });
+}
+
+static void zeroize(struct admin_request *r)
+{
+    const struct erasure *x = r->state;
+    char fate[FATE_SIZE];
     const char *confirmation = admin_argument(r, "word");
-    struct core_request q = { .command = CORE_ZEROIZE, .handle = r->handle, .number = how };
+    struct core_request q = { .command = CORE_ZEROIZE, .handle = r->handle, .number = x->how };
     q.section[CORE_IN(ZEROIZE, confirmation)] =
         confirmation == NULL ? bytes_of(NULL, 0) : bytes_of_text(confirmation);
-    admin_core(r, &q, how == KEYMGR_FACTORY_RESET ? "the factory reset" : "zeroize", on_zeroized);
+    if (erasure_proceeds(r, fate)) {
+        admin_core(r, &q, x->how == KEYMGR_FACTORY_RESET ? "the factory reset" : "zeroize",
+                   on_zeroized);
+    }
+}
+
+static void drop_erasure(void *state)
+{
+    cluster_note_erasure(((struct erasure *)state)->cluster, false);
+}
+
+/* Tells the other members first, and then looks at them again. A script that erases all cores, one
+ * after another or at once, would otherwise have each rely on the others. */
+static void announce_erasure(struct admin_request *r, unsigned how)
+{
+    char fate[FATE_SIZE];
+    if (!erasure_proceeds(r, fate)) {
+        return;
+    }
+    struct erasure *x = admin_state(r, sizeof *x, drop_erasure);
+    if (x != NULL) {
+        *x = (struct erasure){ r->a->cluster, how };
+        cluster_note_erasure(x->cluster, true);
+        admin_later(r, ERASURE_NOTICE_MS, zeroize);
+    }
 }
 
 static void zeroize_logged_in(struct admin_request *r)
 {
-    zeroize(r, KEYMGR_ZEROIZE);
+    announce_erasure(r, KEYMGR_ZEROIZE);
 }
 
 static void factory_logged_in(struct admin_request *r)
 {
-    zeroize(r, KEYMGR_FACTORY_RESET);
+    announce_erasure(r, KEYMGR_FACTORY_RESET);
 }
 
 static void begin_zeroize(struct admin_request *r,
@@ -394,10 +427,10 @@ static void begin_zeroize(struct admin_request *r,
                           admin_cb next)
 {
     const char *given = admin_argument(r, "word");
-    char fate[256], text[512];
+    char fate[FATE_SIZE], text[2 * FATE_SIZE];
     if (given == NULL || strcmp(given, confirmation) != 0) {
         backups_smk_loss_warning(r->a, fate, sizeof fate);
-        (void)snprintf(text, sizeof text, "%s%s", fate, advice);
+        (void)snprintf(text, sizeof text, "%s%s%s", fate, fate[0] != '\0' ? "; " : "", advice);
         admin_fail(r, ERR_CONFIRM, text);
         return;
     }
@@ -418,6 +451,24 @@ void admin_hsm_factory_reset(struct admin_request *r)
                   "this destroys the SMK, the roles, the identity and the policies of this core. "
                   "To confirm, add the argument: factory-reset",
                   factory_logged_in);
+}
+
+static void preview_erasure(struct admin_request *r, const char *what)
+{
+    char fate[FATE_SIZE];
+    if (erasure_proceeds(r, fate)) {
+        admin_preview(r, "erase %s of this core%s%s", what, fate[0] == '\0' ? "" : ". ", fate);
+    }
+}
+
+void admin_hsm_zeroize_preview(struct admin_request *r)
+{
+    preview_erasure(r, "the SMK, the roles and the identity");
+}
+
+void admin_hsm_factory_reset_preview(struct admin_request *r)
+{
+    preview_erasure(r, "the SMK, the roles, the identity and the policies");
 }
 
 /* -- clock -------------------------------------------------------------------------------- */

@@ -2,11 +2,8 @@
 /* The previews that need nothing from their command's own file. */
 #include "appliance/command/preview.h"
 
-#include <string.h>
-
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
-#include "appliance/backup/backup.h"
 
 #include <command.pb-c.h>
 
@@ -50,28 +47,4 @@ void admin_keyring_unassign_preview(struct admin_request *r)
     }
     admin_preview(r, "stop client %s from using keyring %s", admin_argument(r, "client"),
                   admin_argument(r, "keyring"));
-}
-
-/* -- the core --------------------------------------------------------------------------------- */
-
-static void preview_erasure(struct admin_request *r, const char *what)
-{
-    char fate[256];
-    backups_smk_loss_warning(r->a, fate, sizeof fate);
-    const size_t size = strlen(fate);
-    if (size > 0) {
-        fate[size - strlen("; ")] = '\0'; /* nothing follows here */
-        admin_preview_warning(r, r->a->settings->name, fate);
-    }
-    admin_preview(r, "erase %s of this core%s%s", what, fate[0] == '\0' ? "" : ". ", fate);
-}
-
-void admin_hsm_zeroize_preview(struct admin_request *r)
-{
-    preview_erasure(r, "the SMK, the roles and the identity");
-}
-
-void admin_hsm_factory_reset_preview(struct admin_request *r)
-{
-    preview_erasure(r, "the SMK, the roles, the identity and the policies");
 }

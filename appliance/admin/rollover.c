@@ -259,12 +259,48 @@ void admin_rollover_schedule(struct admin_request *r)
 
 /* -- abort, end ------------------------------------------------------------------------------- */
 
+static enum err check_resealed(void *cluster, struct bytes key, const Ringkeep__KeyringRow *k)
+{
+    (void)key;
+    REQUIRE(rollover_is_current(cluster, wire_bytes(k->record)), ERR_SMK_NEEDED);
+    return ERR_OK;
+}
+
+/* Predicts the outcome of apply_smk_end. */
+static enum err may_finish(const struct store_view *view, Ringkeep__ClusterRow *c, bool aborts)
+{
+    const bool switched = rollover_of(c)->phase == ROLLOVER_RESEAL;
+    if (rollover_of(c)->phase == ROLLOVER_IDLE) {
+        return ERR_NO_ROLLOVER;
+    }
+    if (aborts) {
+        REQUIRE(!switched, ERR_SMK_SWITCHED);
+        return ERR_OK;
+    }
+    REQUIRE(switched && !c->restoring, ERR_SMK_NEEDED);
+    return rollover_each_keyring(view, check_resealed, c);
+}
+
+/* A full backup holds its own SMK, but an SMK backup is useless once the data is resealed. */
+static bool end_proceeds(struct admin_request *r, const Ringkeep__ClusterRow *c, bool is_ready)
+{
+    const uint64_t smk_backup_s = backups_smk_time(c);
+    struct admin_loss loss = { .kind = "cluster", .name = c->label };
+    if (is_ready && smk_backup_s != 0 && smk_backup_s < rollover_of(c)->switched_s &&
+        !rollover_of(c)->backed_up) {
+        loss.signs = "no backup holds the new SMK, and an earlier SMK backup does not open the "
+                     "resealed keys; run 'ringkeep backup create' or 'ringkeep smk backup'";
+    }
+    return admin_loss_proceeds(r, &loss);
+}
+
 static void finish(struct admin_request *r, bool aborts)
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *c = NULL;
     Ringkeep__SmkEnd m = RINGKEEP__SMK_END__INIT;
-    if (admin_view(r, &view, &c)) {
+    if (admin_view(r, &view, &c) &&
+        (aborts || end_proceeds(r, c, may_finish(view, c, false) == ERR_OK))) {
         m.generation = rollover_of(c)->generation;
         m.abort = aborts;
         admin_propose(r, RINGKEEP__COMMAND__OP_SMK_END, &m,
@@ -311,47 +347,12 @@ void admin_rollover_start_preview(struct admin_request *r)
     }
 }
 
-static enum err check_resealed(void *cluster, struct bytes key, const Ringkeep__KeyringRow *k)
-{
-    (void)key;
-    REQUIRE(rollover_is_current(cluster, wire_bytes(k->record)), ERR_SMK_NEEDED);
-    return ERR_OK;
-}
-
-/* Predicts the outcome of apply_smk_end. */
-static enum err may_finish(const struct store_view *view, Ringkeep__ClusterRow *c, bool aborts)
-{
-    const bool switched = rollover_of(c)->phase == ROLLOVER_RESEAL;
-    if (rollover_of(c)->phase == ROLLOVER_IDLE) {
-        return ERR_NO_ROLLOVER;
-    }
-    if (aborts) {
-        REQUIRE(!switched, ERR_SMK_SWITCHED);
-        return ERR_OK;
-    }
-    REQUIRE(switched && !c->restoring, ERR_SMK_NEEDED);
-    return rollover_each_keyring(view, check_resealed, c);
-}
-
-/* A full backup holds its own SMK, but an SMK backup is useless once the data is resealed. */
-static bool has_only_earlier_backups(const struct appliance *a, const Ringkeep__ClusterRow *c)
-{
-    const uint64_t smk_backup_s = backups_smk_time(c);
-    return (smk_backup_s != 0 || backups_exist(a->backups, c)) && !rollover_of(c)->backed_up &&
-           smk_backup_s < rollover_of(c)->switched_s;
-}
-
 static void preview_finish(struct admin_request *r, bool aborts, const char *effect)
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *c = NULL;
-    if (admin_view(r, &view, &c) && admin_require(r, may_finish(view, c, aborts))) {
-        if (!aborts && has_only_earlier_backups(r->a, c)) {
-            admin_preview_warning(r, c->label,
-                                  "no backup holds the new SMK, and an earlier SMK backup does not "
-                                  "open the resealed keys; run 'ringkeep backup create' or "
-                                  "'ringkeep smk backup'");
-        }
+    if (admin_view(r, &view, &c) && admin_require(r, may_finish(view, c, aborts)) &&
+        (aborts || end_proceeds(r, c, true))) {
         admin_preview(r, "%s", effect);
     }
 }

@@ -240,7 +240,6 @@ void admin_backup_progress(struct admin_request *r)
 /* -- directory operations: the request waits for the directory thread --------------------- */
 
 struct job {
-    bool downloaded; /* the deletion is the last step of `backup create --out` */
     struct admin_request *r;
     char path[BACKUP_PATH];
     uint64_t offset;
@@ -254,6 +253,7 @@ struct job {
     struct backups_known known;
     struct backup_owner owner;
     const char *sign; /* why its deletion may be a mistake, or NULL */
+    bool moved;       /* the caller has just created and downloaded the file, so it is no loss */
 };
 
 static void drop_job(void *state)
@@ -388,6 +388,10 @@ static void on_read(void *arg)
         admin_fail(x->r, x->error, "no such backup: see ringkeep backup list");
         return;
     }
+    struct admin_who *who = server_user(x->r->conn);
+    if (x->count == 0 && strcmp(admin_argument(x->r, "backup"), who->own_backup) == 0) {
+        memcpy(who->downloaded, who->own_backup, sizeof who->downloaded);
+    }
     admin_data(x->r, "data", bytes_of(x->chunk, x->count));
     admin_done(x->r);
 }
@@ -430,11 +434,6 @@ static bool is_forbidden(const struct job *x)
 static void run_delete(void *arg)
 {
     struct job *x = arg;
-    if (is_forbidden(x)) {
-        x->error = ERR_REFUSED;
-        (void)snprintf(x->text, sizeof x->text, FOREIGN);
-        return;
-    }
     const int why = unlink(x->path) == 0 ? 0 : errno;
     if (why == 0) {
         x->error = ERR_OK;
@@ -451,45 +450,46 @@ static void on_deleted(void *arg)
 {
     struct job *x = arg;
     struct backups *b = x->r->a->backups;
-    if (x->error == ERR_OK && b != NULL && x->downloaded) {
+    if (x->error == ERR_OK && b != NULL && x->moved) {
         b->downloaded = true;
     }
     end_change(x, x->error == ERR_NOTFOUND ? "no such backup: see ringkeep backup list" : x->text);
 }
 
-void admin_backup_delete(struct admin_request *r)
-{
-    struct job *x = begin_at_file(r);
-    if (x != NULL) {
-        restrict_account(x);
-        const struct admin_who *who = server_user(r->conn);
-        x->downloaded = strcmp(strrchr(x->path, '/') + 1, who->own_backup) == 0;
-        run_job(x, run_delete, on_deleted);
-    }
-}
-
 struct rivals {
     const struct settings *s;
     struct backup_file own;
-    bool any, as_new; /* the directory has another intact backup of that cluster */
-    bool same_shares; /* the same shares open one of those */
+    bool any, newer; /* the directory has another intact backup of that cluster */
+    bool replaced;   /* the same shares open a newer one */
 };
+
+/* The order has no ties, so that two deletions at once cannot each rely on the other's file. */
+static bool is_newer(const struct backup_file *f, const struct backup_file *than)
+{
+    if (f->head.time != than->head.time) {
+        return f->head.time > than->head.time;
+    }
+    if (f->head.index != than->head.index) {
+        return f->head.index > than->head.index;
+    }
+    return strcmp(f->name, than->name) > 0;
+}
 
 static bool note_rival(void *arg, struct backup_file *f)
 {
     struct rivals *v = arg;
-    const bool as_new = f->head.time >= v->own.head.time;
-    const bool same_shares =
-        memcmp(f->head.recovery_pub, v->own.head.recovery_pub, sizeof f->head.recovery_pub) == 0;
-    const bool is_news = !v->any || (as_new && !v->as_new) || (same_shares && !v->same_shares);
+    const bool newer = is_newer(f, &v->own);
+    const bool replaces = newer && memcmp(f->head.recovery_pub, v->own.head.recovery_pub,
+                                          sizeof f->head.recovery_pub) == 0;
+    const bool is_news = !v->any || (newer && !v->newer) || replaces;
     if (strcmp(f->name, v->own.name) != 0 && is_news &&
         memcmp(f->head.cluster_id, v->own.head.cluster_id, ID_SIZE) == 0 &&
         backup_file_verify(v->s, f)) {
         v->any = true;
-        v->as_new |= as_new;
-        v->same_shares |= same_shares;
+        v->newer |= newer;
+        v->replaced = replaces;
     }
-    return !v->as_new || !v->same_shares;
+    return !v->replaced;
 }
 
 static const char *find_sign(const struct job *x)
@@ -500,50 +500,61 @@ static const char *find_sign(const struct job *x)
         return NULL;
     }
     backup_each(v.s, note_rival, &v);
-    if (v.as_new && v.same_shares) {
+    if (v.replaced) {
         return NULL;
     }
-    if (v.as_new) {
-        return "this is the last backup in this member's directory that the earlier shares open";
+    if (v.newer) {
+        return "this is the newest backup in this member's directory that the earlier shares open";
     }
     return v.any ? "this is the newest backup of its cluster in this member's directory"
                  : "this is the last backup of its cluster in this member's directory";
 }
 
-static void run_preview(void *arg)
+static void run_examine(void *arg)
 {
     struct job *x = arg;
-    if (access(x->path, F_OK) != 0) {
+    struct stat st;
+    if (lstat(x->path, &st) != 0 && errno == ENOENT) {
         x->error = ERR_NOTFOUND;
     } else if (is_forbidden(x)) {
         x->error = ERR_REFUSED;
     } else {
         x->error = ERR_OK;
-        x->sign = find_sign(x);
+        x->sign = x->moved ? NULL : find_sign(x);
     }
 }
 
-static void on_previewed(void *arg)
+static void on_examined(void *arg)
 {
-    const struct job *x = arg;
-    if (x->error == ERR_OK) {
-        if (x->sign != NULL) {
-            admin_preview_warning(x->r, admin_argument(x->r, "backup"), x->sign);
-        }
-        admin_preview(x->r, "delete the backup %s", x->path);
-    } else {
+    struct job *x = arg;
+    const struct admin_loss loss = { .kind = "backup",
+                                     .name = admin_argument(x->r, "backup"),
+                                     .signs = x->sign };
+    if (x->error != ERR_OK) {
         admin_fail(x->r, x->error,
                    x->error == ERR_REFUSED ? FOREIGN : "no such backup: see ringkeep backup list");
+    } else if (!admin_loss_proceeds(x->r, &loss)) {
+        return;
+    } else if (x->r->dry_run) {
+        admin_preview(x->r, "delete the backup %s", x->path);
+    } else if (require_backups(x->r)) {
+        run_job(x, run_delete, on_deleted);
+    }
+}
+
+void admin_backup_delete(struct admin_request *r)
+{
+    struct job *x = begin_at_file(r);
+    if (x != NULL) {
+        x->moved = strcmp(admin_argument(r, "backup"), r->who->downloaded) == 0;
+        restrict_account(x);
+        run_job(x, run_examine, on_examined);
     }
 }
 
 void admin_backup_delete_preview(struct admin_request *r)
 {
-    struct job *x = begin_at_file(r);
-    if (x != NULL) {
-        restrict_account(x);
-        run_job(x, run_preview, on_previewed);
-    }
+    admin_backup_delete(r);
 }
 
 /* Chunks arrive in order from offset 0. A new upload replaces the previous one, and one that does

@@ -157,11 +157,11 @@ void backups_smk_loss_warning(const struct appliance *a, char *out, size_t size)
         (void)snprintf(
             out, size,
             "no other member answers that has the SMK, and there is no backup of it: ALL KEYS OF "
-            "THE CLUSTER WOULD BE LOST FOR GOOD; make one first: ringkeep smk backup; ");
+            "THE CLUSTER WOULD BE LOST FOR GOOD; make one first: ringkeep smk backup");
     } else {
         (void)snprintf(out, size,
                        "no other member answers that has the SMK: only a backup would bring the "
-                       "keys back%s%s; ",
+                       "keys back%s%s",
                        at != 0 ? ", the newest of the SMK of " : "",
                        at != 0 ? date_of(at, "", date) : "");
     }

@@ -185,6 +185,17 @@ static bool is_early(const struct admin_request *r, char text[LIMIT_ERROR_TEXT])
     return left_s > 0;
 }
 
+static bool end_proceeds(struct admin_request *r)
+{
+    const struct ca_order *o = r->state;
+    struct admin_loss loss = { .kind = "cluster", .name = o->cluster->label };
+    if (o->clients > 0 && ca_of(o->cluster)->phase != CA_FOR_CAUSE) {
+        loss.signs = "the clients without the new CA will be locked out; 'ringkeep ca rotate "
+                     "status' names them";
+    }
+    return admin_loss_proceeds(r, &loss);
+}
+
 static void on_surveyed(struct admin_request *r)
 {
     const struct ca_order *o = r->state;
@@ -197,12 +208,9 @@ static void on_surveyed(struct admin_request *r)
                    "no rotation of the CA is in progress: see ringkeep ca rotate status");
     } else if (admin_argument(r, "force") == NULL && is_early(r, text)) {
         admin_fail(r, ERR_WRONG_STATE, text);
+    } else if (!end_proceeds(r)) {
+        return;
     } else if (r->dry_run) {
-        if (o->clients > 0 && ca_of(o->cluster)->phase != CA_FOR_CAUSE) {
-            admin_preview_warning(r, o->cluster->label,
-                                  "the clients without the new CA will be locked out; 'ringkeep ca "
-                                  "rotate status' names them");
-        }
         admin_preview(
             r,
             "retire the previous CA and keys; clients without the new CA: %u; exposed secrets: %u",

@@ -32,6 +32,7 @@ struct admin_who {
     uint8_t key[ACCOUNT_KEY_ID];
     /* The last `backup create` of this connection: its job's id, and then its file's name. */
     char backup_job[17], own_backup[64];
+    char downloaded[64]; /* that name, once this connection has read the file to its end */
 };
 
 /* Whether the caller is root. Comparing the name is safe, because no account can be named

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Deletes, undeletes and destroys keyrings. The confirmation "delete" soft-deletes a keyring
  * (keyring/apply/soft_delete.c), unless its grace period (policy 62) is 0. The confirmation
- * "destroy" removes a live or soft-deleted keyring immediately. Loop thread. */
+ * "destroy" removes a soft-deleted keyring immediately, and never a live one. Loop thread. */
 #include "appliance/keyring/deletion.h"
 
 #include <stdio.h>
@@ -14,6 +14,7 @@
 #include "appliance/state/catalogue.h"
 #include "appliance/state/uses.h"
 #include "base/clock.h"
+#include "base/shell_word.h"
 #include "base/utc.h"
 #include "keyring/store/command.h"
 #include "keyring/store/last_use.h"
@@ -37,7 +38,8 @@ struct deletion {
     uint64_t recoverable; /* objects in their own grace period */
     uint32_t days;        /* grace period; 0: destroyed immediately */
     bool soft_deleted;    /* already in its grace period */
-    enum err protection;  /* the result of query_check_unprotected */
+    bool partition;
+    enum err protection; /* the result of query_check_unprotected */
 };
 
 /* -- soft-deleted keyrings ---------------------------------------------------------------- */
@@ -74,6 +76,7 @@ static enum err match(void *arg, struct bytes key, const Ringkeep__SoftDeletedRo
     s->found->objects = row->keyring->object_count;
     s->found->recoverable = row->keyring->deleted_count;
     s->found->soft_deleted = true;
+    s->found->partition = row->keyring->has_quota;
     REQUIRE(!same, ERR_NOTFOUND);
     return ERR_OK;
 }
@@ -157,45 +160,67 @@ static void put_protected(struct admin_request *r, const struct deletion *d)
     }
 }
 
+static bool find_live(struct admin_request *r, const struct store_view *view, struct deletion *d)
+{
+    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    if (!admin_find_keyring(r, view, d->keyring_id) ||
+        !admin_require(r, query_keyring(view, d->keyring_id, &row))) {
+        return false;
+    }
+    (void)snprintf(d->label, sizeof d->label, "%s", row->label);
+    d->objects = row->object_count;
+    d->recoverable = row->deleted_count;
+    d->partition = row->has_quota;
+    d->days = days_of(r, row);
+    return true;
+}
+
+/* Whether the command is `partition delete`, and its target an ordinary keyring. */
+static enum err check_kind(const struct admin_request *r, const struct deletion *d)
+{
+    REQUIRE(d->partition || strcmp(r->row->command, "partition delete") != 0, ERR_NOT_PARTITION);
+    return ERR_OK;
+}
+
+static bool find_to_destroy(struct admin_request *r,
+                            const struct store_view *view,
+                            struct deletion *d)
+{
+    char text[LIMIT_PREVIEW];
+    const enum err e = find_soft_deleted(r, view, d);
+    if (e == ERR_NOTFOUND) {
+        if (find_live(r, view, d) && admin_require(r, check_kind(r, d))) {
+            (void)snprintf(text, sizeof text,
+                           "only a deleted keyring can be destroyed, and this one is live; first "
+                           "run: ringkeep %s %s " DELETE_CONFIRM,
+                           r->row->command, SHELL_WORD(d->label, "KEYRING"));
+            admin_fail(r, ERR_WRONG_STATE, text);
+        }
+        return false;
+    }
+    if (e != ERR_OK) {
+        admin_fail(r, e, e == ERR_USAGE ? SEVERAL : NULL);
+    }
+    return e == ERR_OK;
+}
+
 /* Resolves the keyring to delete and its grace period, or fails the request and returns false.
  * Called again after the barrier, because the label may have moved to another keyring. */
 static bool find_target(struct admin_request *r, struct deletion *d)
 {
     STORE_VIEW_SCOPED *view = NULL;
-    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
     if (!admin_view(r, &view, NULL)) {
         return false;
     }
-    const bool live = admin_find_is_keyring(view, admin_argument(r, "keyring"), d->keyring_id);
-    enum err e = ERR_NOTFOUND;
-    if (!live && has_confirmation(r, DESTROY_CONFIRM)) {
-        e = find_soft_deleted(r, view, d);
-    }
-    if (e == ERR_OK) {
-        find_protected(view, d);
-        return true;
-    }
-    if (e == ERR_USAGE) {
-        admin_fail(r, e, SEVERAL);
-        return false;
-    }
-    if (!admin_find_keyring(r, view, d->keyring_id)) {
-        return false;
-    }
-    e = query_keyring(view, d->keyring_id, &row);
-    if (!admin_require(r, e)) {
+    if (has_confirmation(r, DESTROY_CONFIRM)) {
+        if (!find_to_destroy(r, view, d)) {
+            return false;
+        }
+    } else if (!find_live(r, view, d)) {
         return false;
     }
     find_protected(view, d);
-    (void)snprintf(d->label, sizeof d->label, "%s", row->label);
-    d->objects = row->object_count;
-    d->recoverable = row->deleted_count;
-    if (has_confirmation(r, DESTROY_CONFIRM)) {
-        d->days = 0;
-    } else {
-        d->days = days_of(r, row);
-    }
-    return true;
+    return admin_require(r, check_kind(r, d));
 }
 
 static void deleted(struct admin_request *r)
@@ -249,61 +274,6 @@ static void propose_delete(struct admin_request *r, const struct core_reply *cor
         admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_SOFT_DELETE, &soft_delete,
                       "deleting the keyring", on_deleted);
     }
-}
-
-/* Has the core check the approval rules, unless the cluster record has no annex and so no rules. */
-static void check_approval(struct admin_request *r)
-{
-    struct deletion *d = r->state;
-    STORE_VIEW_SCOPED *view = NULL;
-    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
-    struct blob_record_header h;
-    if (!find_target(r, d) || !admin_view(r, &view, &row)) {
-        return;
-    }
-    const struct core_request q = { .command = CORE_APPROVAL_DELETE,
-                                    .handle = r->handle,
-                                    .number = d->days,
-                                    .section = { bytes_of(d->keyring_id, ID_SIZE) } };
-    if (blob_record_parse(wire_bytes(row->cluster_record), BLOB_CLUSTER_RECORD, &h) == ERR_OK &&
-        !h.has_annex) {
-        propose_delete(r, NULL);
-    } else {
-        admin_core(r, &q, "checking the approval rules", propose_delete);
-    }
-}
-
-static void require_confirmation(struct admin_request *r, const struct deletion *d)
-{
-    char advice[400];
-    const unsigned long long objects = d->objects + d->recoverable;
-    if (d->days == 0) {
-        (void)snprintf(advice, sizeof advice,
-                       "this permanently destroys the keyring and its %llu objects%s. To confirm, "
-                       "add the argument: " DELETE_CONFIRM,
-                       objects, protected_clause(d));
-    } else {
-        (void)snprintf(advice, sizeof advice,
-                       "this removes the keyring and its %llu objects from all clients%s, and "
-                       "destroys it after %u days; until then, 'ringkeep keyring undelete' "
-                       "recovers it. To confirm, add the argument: " DELETE_CONFIRM
-                       ". To destroy it immediately and permanently, add: " DESTROY_CONFIRM,
-                       objects, protected_clause(d), d->days);
-    }
-    admin_fail(r, ERR_CONFIRM, advice);
-}
-
-void admin_keyring_delete(struct admin_request *r)
-{
-    struct deletion *d = admin_state(r, sizeof *d, NULL);
-    if (d == NULL || !find_target(r, d)) {
-        return;
-    }
-    if (!has_confirmation(r, DELETE_CONFIRM) && !has_confirmation(r, DESTROY_CONFIRM)) {
-        require_confirmation(r, d);
-        return;
-    }
-    admin_act(r, "co", ROLE_CO, check_approval);
 }
 
 struct last_use {
@@ -366,7 +336,7 @@ static void describe_use(const struct appliance *a,
     }
 }
 
-static void put_signs(struct admin_request *r, const struct deletion *d)
+static bool deletion_proceeds(struct admin_request *r, const struct deletion *d)
 {
     char use[LIMIT_NAME + 128] = "", signs[sizeof use + 128];
     const char *protection = "";
@@ -380,9 +350,65 @@ static void put_signs(struct admin_request *r, const struct deletion *d)
     }
     (void)snprintf(signs, sizeof signs, "%s%s%s", protection,
                    protection[0] != '\0' && use[0] != '\0' ? "; " : "", use);
-    if (signs[0] != '\0') {
-        admin_preview_warning(r, d->days == 0 ? d->label : NULL, signs);
+    return admin_loss_proceeds(r, &(struct admin_loss){ .kind = "keyring",
+                                                        .name = d->label,
+                                                        .given = admin_argument(r, "keyring"),
+                                                        .signs = signs,
+                                                        .recoverable = d->days != 0 });
+}
+
+/* Has the core check the approval rules, unless the cluster record has no annex and so no rules. */
+static void check_approval(struct admin_request *r)
+{
+    struct deletion *d = r->state;
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    struct blob_record_header h;
+    if (!find_target(r, d) || !deletion_proceeds(r, d) || !admin_view(r, &view, &row)) {
+        return;
     }
+    const struct core_request q = { .command = CORE_APPROVAL_DELETE,
+                                    .handle = r->handle,
+                                    .number = d->days,
+                                    .section = { bytes_of(d->keyring_id, ID_SIZE) } };
+    if (blob_record_parse(wire_bytes(row->cluster_record), BLOB_CLUSTER_RECORD, &h) == ERR_OK &&
+        !h.has_annex) {
+        propose_delete(r, NULL);
+    } else {
+        admin_core(r, &q, "checking the approval rules", propose_delete);
+    }
+}
+
+static void require_confirmation(struct admin_request *r, const struct deletion *d)
+{
+    char advice[400];
+    const unsigned long long objects = d->objects + d->recoverable;
+    if (d->days == 0) {
+        (void)snprintf(advice, sizeof advice,
+                       "this permanently destroys the keyring and its %llu objects%s. To confirm, "
+                       "add the argument: " DELETE_CONFIRM,
+                       objects, protected_clause(d));
+    } else {
+        (void)snprintf(advice, sizeof advice,
+                       "this removes the keyring and its %llu objects from all clients%s, and "
+                       "destroys it after %u days; until then, 'ringkeep keyring undelete' "
+                       "recovers it. To confirm, add the argument: " DELETE_CONFIRM,
+                       objects, protected_clause(d), d->days);
+    }
+    admin_fail(r, ERR_CONFIRM, advice);
+}
+
+void admin_keyring_delete(struct admin_request *r)
+{
+    struct deletion *d = admin_state(r, sizeof *d, NULL);
+    if (d == NULL || !find_target(r, d)) {
+        return;
+    }
+    if (!has_confirmation(r, DELETE_CONFIRM) && !has_confirmation(r, DESTROY_CONFIRM)) {
+        require_confirmation(r, d);
+        return;
+    }
+    admin_act(r, "co", ROLE_CO, check_approval);
 }
 
 void admin_keyring_delete_preview(struct admin_request *r)
@@ -397,8 +423,10 @@ void admin_keyring_delete_preview(struct admin_request *r)
         require_confirmation(r, &d);
         return;
     }
+    if (!deletion_proceeds(r, &d)) {
+        return;
+    }
     put_protected(r, &d);
-    put_signs(r, &d);
     if (d.days == 0) {
         admin_preview(r, "destroy keyring %s and its %llu objects permanently%s", name, objects,
                       protected_clause(&d));

@@ -352,18 +352,10 @@ void admin_partition_migrate_preview(struct admin_request *r)
 
 void admin_partition_delete(struct admin_request *r)
 {
-    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
-    uint8_t id[ID_SIZE];
-    if (find(r, id, &row)) {
-        admin_keyring_delete(r);
-    }
+    admin_keyring_delete(r);
 }
 
 void admin_partition_delete_preview(struct admin_request *r)
 {
-    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
-    uint8_t id[ID_SIZE];
-    if (find(r, id, &row)) {
-        admin_keyring_delete_preview(r);
-    }
+    admin_keyring_delete_preview(r);
 }

@@ -69,6 +69,8 @@ struct admin_call admin_command_call(const struct cli *s, const struct cli_ask *
                                 .extra_count = ask->extra_count,
                                 .keyring_id = ask->keyring_id,
                                 .new_core = ask->new_core,
+                                .confirm =
+                                    loss_is_announced(ask->command) ? s->options.confirm : NULL,
                                 .dry_run =
                                     s->options.dry_run && ask->command->effect == ANSWER_DESTROYS };
 }
@@ -119,11 +121,13 @@ static enum err needs_prompt(struct cli *s, const struct answer_login *login, bo
     return ERR_OK;
 }
 
-/* Collects the passwords. Before a loss, a dry run first asks the member for signs of a mistake. If
- * that fails, the command itself reports why. */
-static enum err announce_and_collect(struct collection c)
+/* Collects the passwords. Before a loss, a dry run first gets the member's verdict, so that a
+ * person can confirm, and nobody presents a password in vain. If that fails, the command itself
+ * reports why. *confirm may then point into `preview`. */
+static enum err announce_and_collect(struct collection c,
+                                     struct cli_reply *preview,
+                                     const char **confirm)
 {
-    REPLY_SCOPED r = { 0 };
     struct admin_link link = cli_link(c.s);
     struct admin_call call = admin_command_call(c.s, c.ask);
     struct loss loss = { .given = call.argument_count > 1 ? call.argument[0] : NULL, .arg = &c };
@@ -131,17 +135,26 @@ static enum err announce_and_collect(struct collection c)
     bool prompts = false;
     enum err e = ERR_OK;
     call.dry_run = true;
+    call.confirm = NULL;
     if (loss_is_announced(c.ask->command) && !c.s->seals &&
-        admin_call(&link, &call, &r) == ERR_OK) {
-        act = loss_from_reply(&r, &loss);
+        admin_call(&link, &call, preview) == ERR_OK) {
+        act = loss_from_reply(preview, &loss);
     }
     if (act == NULL) {
         return run_collection(&c);
     }
     TRY(needs_prompt(c.s, c.ask->command->logins, &prompts));
     loss.prompt = prompts ? run_collection : NULL;
-    if (!loss_proceeds(c.s, &loss, &e, "%s", act) || prompts) {
+    if (!loss_proceeds(c.s, &loss, &e, "%s", act)) {
         return e;
+    }
+    if (admin_socket_field(preview, "confirm") == NULL) {
+        *confirm = NULL; /* a member of release 1.0.0 would refuse the argument */
+    } else if (!loss.recoverable) {
+        *confirm = loss.name;
+    }
+    if (prompts) {
+        return ERR_OK;
     }
     return run_collection(&c);
 }
@@ -149,9 +162,11 @@ static enum err announce_and_collect(struct collection c)
 enum err admin_command_ask(struct cli *s, const struct cli_ask *ask, struct cli_reply *r)
 {
     ADMIN_PASSWORDS_SCOPED passwords = { .count = 0 };
+    REPLY_SCOPED preview = { 0 };
     struct admin_call call = admin_command_call(s, ask);
     if (!call.dry_run) { /* a dry run needs no password */
-        TRY(announce_and_collect((struct collection){ s, ask, &passwords }));
+        TRY(announce_and_collect((struct collection){ s, ask, &passwords }, &preview,
+                                 &call.confirm));
         call.passwords = &passwords;
     }
     enum err e = send_call(s, &call, r);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Announces a loss, and asks a person for its target's name. */
+/* Announces a loss, and has --confirm or a person name its target. */
 #include "client/cli/loss.h"
 
 #include <jansson.h>
@@ -8,9 +8,11 @@
 
 #include "admin.pb-c.h"
 #include "base/os/command.h"
+#include "base/shell_word.h"
 #include "base/text.h"
 #include "client/cli/internal.h"
 #include "client/cli/screen.h"
+#include "proto/loss.h"
 
 #define NAME_SIZE 512u   /* exceeds every label and name */
 #define ANSWER_MS 120000 /* a program that types passwords may never answer */
@@ -66,8 +68,8 @@ const char *loss_from_reply(const struct cli_reply *r, struct loss *l)
         /* Earlier releases have these words in the description, and name no target. */
         loss_add_sign(l, "protected from deletion");
     }
-    l->name = text_of(r, "target");
-    l->recoverable = l->name == NULL;
+    l->recoverable = text_of(r, "target") == NULL;
+    l->name = text_of(r, l->recoverable ? "confirm" : "target");
     return text_of(r, "would");
 }
 
@@ -108,7 +110,7 @@ static void show_warning(struct cli *s, const struct loss *l, const char *act)
 {
     char holder[NAME_SIZE] = "", text[LIMIT_PREVIEW + 2 * NAME_SIZE];
     const char *lead = l->recoverable ? "about to" : "this cannot be undone: about to";
-    if (l->prompt != NULL) {
+    if (l->prompt != NULL && s->options.confirm == NULL) {
         lead = l->recoverable ? "the password confirms that you want to"
                               : "typing the name after the password confirms that you want to";
     }
@@ -134,20 +136,29 @@ static bool is_answer(const char *typed, const char *name)
     return typed[0] != '\0' && strcmp(typed, text_trim(shown)) == 0;
 }
 
+static const char *kind_of(const struct cli *s, const struct loss *l)
+{
+    const char *target = l->target != NULL ? l->target : target_of(s->command);
+    return target != NULL ? target : "target";
+}
+
+/* NULL if the loss has no target, or a member of release 1.0.0 has not named it. */
+static const char *name_of(const struct loss *l)
+{
+    return l->name != NULL && l->name[0] != '\0' ? l->name : l->given;
+}
+
 static enum err ask_name(struct cli *s, const struct loss *l)
 {
     char question[2 * NAME_SIZE], answer[NAME_SIZE] = "";
-    const char *target = l->target != NULL ? l->target : target_of(s->command);
-    const char *name = l->name != NULL && l->name[0] != '\0' ? l->name : l->given;
     (void)snprintf(question, sizeof question,
-                   "To confirm, type the name of the %s (%s): ", target != NULL ? target : "target",
-                   name);
+                   "To confirm, type the name of the %s (%s): ", kind_of(s, l), name_of(l));
     output_clean(question);
     (void)fflush(s->err);
     REQUIRE(os_read_answer(question, ANSWER_MS, answer, sizeof answer),
             cli_error(s, ERR_REFUSED,
                       "canceled, because the question got no answer; nothing was changed. In a "
-                      "script, give the passwords in files, and the command asks nothing"));
+                      "script, name the target with --confirm"));
     const char *typed = text_trim(answer);
     REQUIRE(
         is_answer(typed, l->name) || is_answer(typed, l->given),
@@ -155,19 +166,21 @@ static enum err ask_name(struct cli *s, const struct loss *l)
     return ERR_OK;
 }
 
-static enum err announce(struct cli *s, const struct loss *l, const char *act)
+static enum err announce(struct cli *s, const struct loss *l, const char *act, bool unconfirmed)
 {
-    const bool suspicious = l->signs[0] != '\0';
-    if (suspicious) {
+    const bool may_be_person = l->prompt != NULL || password_was_typed();
+    if (l->signs[0] != '\0' && (!unconfirmed || may_be_person)) {
         show_warning(s, l, act);
     }
     if (l->prompt != NULL) {
         TRY(l->prompt(l->arg));
     }
-    if (suspicious && !l->recoverable && password_was_typed()) {
-        return ask_name(s, l);
+    if (!unconfirmed) {
+        return ERR_OK;
     }
-    return ERR_OK;
+    REQUIRE(password_was_typed(), cli_error(s, ERR_CONFIRM, LOSS_UNCONFIRMED_TEXT, l->signs,
+                                            SHELL_WORD(name_of(l), "NAME")));
+    return ask_name(s, l);
 }
 
 bool loss_proceeds(struct cli *s, const struct loss *l, enum err *result, const char *format, ...)
@@ -178,11 +191,18 @@ bool loss_proceeds(struct cli *s, const struct loss *l, enum err *result, const 
     (void)vsnprintf(act, sizeof act, format, arguments);
     va_end(arguments);
     output_clean(act);
+    const enum loss_verdict verdict =
+        loss_judge(l->signs[0] != '\0' && !l->recoverable, s->options.confirm, l->name, l->given);
+    if (verdict == LOSS_MISNAMED && name_of(l) != NULL) {
+        *result = cli_error(s, ERR_CONFIRM, LOSS_MISNAMED_TEXT, kind_of(s, l),
+                            SHELL_WORD(name_of(l), "NAME"));
+        return false;
+    }
     if (s->options.dry_run) {
         show_preview(s, l, act);
         *result = ERR_OK;
         return false;
     }
-    *result = announce(s, l, act);
+    *result = announce(s, l, act, verdict == LOSS_UNCONFIRMED);
     return *result == ERR_OK;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The step before a command destroys something: it serves --dry-run, warns of the signs of a
- * mistake, and lets a person confirm. proto/table/loss.def declares the commands and their signs.
- */
+ * mistake, and refuses a final loss that has one unless it is confirmed. proto/table/loss.def
+ * declares the commands and their signs. */
 #ifndef RINGKEEP_CLIENT_CLI_LOSS_H
 #define RINGKEEP_CLIENT_CLI_LOSS_H
 
@@ -9,8 +9,8 @@
 
 struct loss {
     char signs[LIMIT_PREVIEW]; /* empty if nothing suggests a mistake */
-    bool recoverable;          /* a grace period can undo it, so nobody is asked */
-    const char *name;          /* of the target; a person types it to confirm */
+    bool recoverable;          /* a grace period can undo it, so it needs no confirmation */
+    const char *name;          /* of the target; --confirm gives it, or a person types it */
     const char *given;         /* how the command line names the target, which confirms too */
     const char *target;        /* its kind, if that is not the one in loss.def */
     const char *keyring;       /* the keyring that holds the target, or NULL */

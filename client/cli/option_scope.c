@@ -5,6 +5,7 @@
 #include <assert.h>
 
 #include "client/cli/cli.h"
+#include "client/cli/loss.h"
 
 enum { OWN = 0, COMMON = 1, REMOTE = 2, ADMIN = 4, READ = 8, WRITE = 16 };
 #define ROW(name, scope, help, valued)                                                             \
@@ -98,7 +99,8 @@ static const char *find_declared(const struct cli_command *v, const char *name)
 bool option_is_own(const struct cli_command *v, const char *name)
 {
     const bool dry_run = v->effect == ANSWER_DESTROYS && strcmp(name, "dry-run") == 0;
-    return dry_run || find_declared(v, name) != NULL;
+    const bool confirm = strcmp(name, "confirm") == 0 && loss_is_announced(v);
+    return dry_run || confirm || find_declared(v, name) != NULL;
 }
 
 static enum err check_one(struct cli *s, const char *name)

@@ -495,7 +495,7 @@ enum err output_reply(struct cli *s, const struct cli_reply *r)
         return ERR_OK;
     }
     output_notices(s, r);
-    struct loss loss = { .name = NULL };
+    struct loss loss = { .given = s->options.confirm }; /* the member has checked that name */
     const char *act = loss_from_reply(r, &loss);
     enum err e = ERR_OK;
     if (act != NULL && !loss_proceeds(s, &loss, &e, "%s", act)) {

@@ -61,6 +61,20 @@ static uint32_t own_restarting(const struct cluster *c)
 
 /* -- sending our status -- */
 
+void cluster_note_erasure(struct cluster *c, bool pending)
+{
+    if (pending) {
+        c->erasures++;
+    } else {
+        c->erasures--;
+    }
+}
+
+static bool offers_core(const struct cluster *c)
+{
+    return c->erasures == 0 && leadership_core_is_healthy(c);
+}
+
 #define MARKS (LIMIT_MARKS + 1u)
 
 /* Storage for the digest marks of an outgoing PeerStatus. */
@@ -99,7 +113,7 @@ static void send_status(struct cluster *c, struct link *only)
     turns_fill_status(c, &m);
     m.member_id.data = c->self.member_id;
     m.member_id.len = ID_SIZE;
-    m.authorized = leadership_core_is_healthy(c);
+    m.authorized = offers_core(c);
     m.has_space = 1;
     m.space = c->health->leadership.space;
     m.applied_index = store_view_index(view);
@@ -403,7 +417,7 @@ void status_check_map(struct cluster *c)
 void status_tick(struct cluster *c, uint64_t now_ms)
 {
     struct status *s = &c->health->status;
-    const bool ok = leadership_core_is_healthy(c);
+    const bool ok = offers_core(c);
     if (now_ms >= s->next_ms || ok != s->was_ok || own_service(c) != s->service) {
         s->service = own_service(c);
         s->was_ok = ok;

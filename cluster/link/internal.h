@@ -245,6 +245,7 @@ struct cluster {
     enum cluster_phase phase;
     bool has_local_state, started, stopped, stale;
     bool erased;         /* its core erased the cluster's secrets; peers ignore it */
+    unsigned erasures;   /* those that are pending (cluster_note_erasure) */
     bool may_be_copy;    /* it dials no peer until it has checked its recorded address */
     uint64_t refused_ms; /* when a peer last refused this process as a duplicate, or 0 */
     uint64_t visible_index,

@@ -95,7 +95,7 @@ step "all members of the restored cluster have the same state" digests_agree
 
 # -- restore one keyring while the leader is killed --
 count() { admin m1 --json keyring list | json "sum(r['objects'] for r in d['rows'] if r['label'] == 'bulk')"; }
-step "the large keyring is deleted" admin m1 keyring delete bulk destroy --co-pin-file "$(pin co)"
+step "the large keyring is deleted" erase_keyring bulk
 first=$(await_role leader)
 other=$([ "$first" = m1 ] && echo m2 || echo m1)
 bulk() { restore_at "$other" --keyring bulk --co-pin-file "$(pin co)"; }

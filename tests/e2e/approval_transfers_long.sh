@@ -31,7 +31,7 @@ t "the approved key is extracted" user key extract users one --out blob
 t "cloning a key needs approval" approved clone one
 t "the request shows the destination keyring" shows '^Destination keyring: '
 t "a keyring rollover starts" user keyring rollover start users
-t "ending a keyring rollover needs approval" approved user keyring rollover end users
+t "ending a keyring rollover needs approval" approved user keyring rollover end users --confirm users
 t "an approval rule is set for all keys of the keyring" rule key users
 t "a guarded key cannot be extracted" refused_text 1 'guarded key' user key extract users two --out blob2
 t "a guarded key cannot be cloned" refused_text 1 'guarded key' clone two

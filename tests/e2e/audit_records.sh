@@ -63,7 +63,7 @@ if [ -z "$no_ssh" ]; then
 else
     skip "every command over SSH" "$no_ssh"
 fi
-t "a dry run of keyring delete succeeds" admin m1 keyring delete demo destroy --dry-run
+t "a dry run of keyring delete succeeds" admin m1 keyring delete demo delete --dry-run
 t "a dry run is recorded as a dry run" recorded '"what":"dry run: keyring delete","result":"OK".*keyring=demo'
 t "a dry run is not recorded as a change" is "$(records 'command: keyring delete","result":"OK"')" 0
 t "the log contains no API token or invite" no_match -rhF -e "$(cat "$DIR/mona.token")" -e rk1- "$LOG"
@@ -96,12 +96,12 @@ t "the Auditor holds the log" auditor m1 audit classes "$few,external,hold" loca
 t "the held audit log fills up" table fill
 t "another member reports m1's full audit log" wait_ok 20 "the problem" refused_text 8 "m1 refuses changes: its audit log is full" admin m2 status --check
 t "no changing command succeeds while the log is full" table full
-t "an authorized keyring deletion is refused while the log is full" refused_text 3 "did not run.*audit log is full" admin m1 keyring delete demo destroy "${co[@]}"
+t "an authorized keyring deletion is refused while the log is full" refused_text 3 "did not run.*audit log is full" admin m1 keyring delete demo delete "${co[@]}"
 t "account creation is refused while the log is full" refused_text 3 "audit log is full" admin m1 account create eve admin "${po[@]}"
 t "a command refused for a full log is still recorded" recorded 'command: account create","result":"AUDIT_FULL".*account=eve'
-frees() { auditor m1 audit rotate && admin m1 keyring delete demo destroy "${co[@]}"; }
+frees() { auditor m1 audit rotate && admin m1 keyring delete demo delete "${co[@]}"; }
 t "the keyring can be deleted once the Auditor frees the log" frees
-t "the keyring deletion is recorded" recorded 'command: keyring delete","result":"OK","role":"co".*"keyring":"[0-9a-f]{32}".*keyring=demo word=destroy'
+t "the keyring deletion is recorded" recorded 'command: keyring delete","result":"OK","role":"co".*"keyring":"[0-9a-f]{32}".*keyring=demo word=delete'
 t "the Auditor releases the hold" auditor m1 audit classes "$few,external" local
 
 # -- files -------------------------------------------------------------------------------------------

@@ -40,7 +40,7 @@ t "a failure to write the backup is reported" refused_text 1 'cannot write the b
 deletes_leftover() {
     local name
     name=$(to_full 2>&1 | sed -n 's/.*the member keeps its copy until you run ringkeep backup delete //p')
-    test -f "$DIR/m1/backup/$name" && admin m1 backup delete "$name" && test ! -e "$DIR/m1/backup/$name"
+    test -f "$DIR/m1/backup/$name" && admin m1 backup delete "$name" --confirm "$name" && test ! -e "$DIR/m1/backup/$name"
 }
 t "a failed download names the copy that the member keeps" deletes_leftover
 t "the backup verifies" admin m1 backup verify "$file"
@@ -87,7 +87,7 @@ t "a full backup is not restored over a cluster" refused_text 1 'belongs to a cl
 # -- a keyring that was deleted ---------------------------------------------------------------------------
 gone=$(key_id gone)
 t "a key is destroyed" client key destroy demo "$gone" --pin-file "$(pin demo)"
-t "the keyring is deleted" admin m1 keyring delete demo destroy --co-pin-file "$(pin co)"
+t "the keyring is deleted" erase_keyring demo
 t "the destroyed keyring cannot be listed" refused_text 5 'no keyring' client key list demo --pin-file "$(pin demo)"
 back() { admin m1 backup restore "$file" --keyring demo --share "$shares/share-3.txt" --share "$shares/share-1.txt" --so-pin-file "$(pin so-m1)" --co-pin-file "$(pin co)" "$@"; }
 t "backup open refuses another role's password" refused_text 4 'wrong password' admin m1 backup restore "$file" --keyring demo \

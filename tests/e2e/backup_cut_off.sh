@@ -30,7 +30,7 @@ own_row() { admin m3 status | grep -E '^m3 .* no quorum +now +may be stale'; }
 t "m3's own row says that it is cut off" wait_ok 20 "the row" own_row
 t "m1 and m2 resume" signal CONT m1 m2
 t "a key is destroyed" retry_ok 30 "a majority" client key destroy demo "$gone" "${krco[@]}"
-t "the keyring is destroyed" admin m1 keyring delete demo destroy "${co[@]}"
+t "the keyring is destroyed" erase_keyring demo
 t "a restore warns about a backup made without a majority" refused_text 0 'made without a majority' admin m1 backup restore "$file" --keyring demo \
     --share "$shares/share-1.txt" --so-pin-file "$(pin so-m1)" "${co[@]}"
 t "the destroyed key stays destroyed after the restore" is "$(labels)" kept

@@ -80,7 +80,7 @@ t "a backup is made during the grace period" admin m1 backup create --out "$file
 t "a restore undeletes a soft-deleted keyring" refused_text 0 'recovered from its grace period' restore --keyring demo
 t "a key is destroyed after the grace-period backup" destroy demo two
 t "the keyring is deleted again" admin m1 keyring delete demo delete "${co[@]}"
-t "the soft-deleted keyring is destroyed" admin m1 keyring delete demo destroy "${co[@]}"
+t "the soft-deleted keyring is destroyed" admin m1 keyring delete demo destroy --confirm demo "${co[@]}"
 back() { restore --keyring demo >"$DIR/output" && cat "$DIR/output"; }
 t "the grace-period backup restores the keyring" back
 t "a keyring restore warns that old passwords work again" grep 'old passwords work again and removed roles are back' "$DIR/output"
@@ -89,12 +89,12 @@ t "the restored keyring omits the destroyed key" is "$(labels demo)" "kept kept 
 
 # -- a key that was revived before the backup is not left out -------------------------------------
 t "the keyring is unassigned from the client" admin m1 keyring unassign demo demo-client "${po[@]}"
-t "the unassigned keyring is destroyed" admin m1 keyring delete demo destroy "${co[@]}"
+t "the unassigned keyring is destroyed" erase_keyring demo
 t "--with-destroyed restores the keyring with its destroyed key" refused_text 0 'with 8 objects; assign it to its clients' restore --keyring demo --with-destroyed
 t "a restore does not bring back a removed assignment" is "$(slot demo)" "[]"
 file=$DIR/revived.rkbackup
 t "a backup has the revived key" admin m1 backup create --out "$file"
-t "the keyring is destroyed once more" admin m1 keyring delete demo destroy "${co[@]}"
+t "the keyring is destroyed once more" erase_keyring demo
 t "a plain restore includes a key revived before the backup" refused_text 0 'with 8 objects' restore --keyring demo
 
 # -- a certificate that was renewed after the backup ----------------------------------------------
@@ -105,7 +105,7 @@ t "the keyring is assigned again" admin m1 keyring assign demo demo-client "${po
 t "a key gets a certificate" renew
 t "a backup has that certificate" admin m1 backup create --out "$file"
 t "the certificate is renewed" renew
-t "the keyring is destroyed after the renewal" admin m1 keyring delete demo destroy "${co[@]}"
+t "the keyring is destroyed after the renewal" erase_keyring demo
 t "the restore says that the certificate is missing" refused_text 0 'import the new one again' restore --keyring demo
 t "the new certificate is imported again" install_certificate
 t "the key has it" cmp <(cert export kept) "$DIR/kept.crt"

@@ -33,7 +33,7 @@ reinsert() {
         po keyring assign users demo-client && client keyring password users --pin-file "$(pin po)" --new-pin-file "$(pin demo)" &&
         key create back && key rotate back && key config back --deletion allow && encrypt back back.2 &&
         key create --type aes:256 --label gone && backup blobs && key destroy gone &&
-        key extract back --out blob --destroy && key insert blob && destroy_keyring
+        key extract back --out blob --destroy --confirm back && key insert blob && destroy_keyring
 }
 KEYRING=users
 t "a key is extracted and inserted, and its keyring destroyed" reinsert

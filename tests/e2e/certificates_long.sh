@@ -193,6 +193,6 @@ private() {
         prints_no hidden admin m1 cert expiry && cert list --ending 2 | grep CN=hidden && cert export hidden | cmp - hidden.crt
 }
 t "a certificate that is a private object is listed and exported" private
-t "the keyring is deleted" admin m1 keyring delete demo destroy --co-pin-file "$(pin co)"
+t "the keyring is deleted" erase_keyring demo
 t "its certificates leave the report" admin m1 cert expiry --check
 e2e_finish

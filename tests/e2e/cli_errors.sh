@@ -106,7 +106,7 @@ cases <<'EOF'
 2|ringkeepd.conf|member address m1 127.0.0.1:1
 1|objects from all clients, and destroys it after.*add the argument: delete|keyring delete demo nothing --co-pin-file $(pin co)
 1|this permanently destroys the keyring and its 0 objects|keyring delete graceless nothing --co-pin-file $(pin co)
-1|To destroy it immediately and permanently, add: destroy|keyring delete demo other --co-pin-file $(pin co)
+1|only a deleted keyring can be destroyed, and this one is live|keyring delete demo destroy --co-pin-file $(pin co)
 5|no such deleted keyring, or its grace period has expired|keyring undelete nothing --co-pin-file $(pin co)
 4|starting with rk1-|member join rk1-nonsense --so-pin-file $(pin so-m1) --domain-pin-file $(pin domain)
 2|requires a subcommand|member

@@ -87,7 +87,8 @@ run "client trust" "$(field 'd["trust_fingerprint"]')"
 printf '[cluster]\nlabel = demo-cluster\n[member m1]\nsocket = m1/ctl/admin.sock\n' >cluster.conf
 run apply
 OMIT="--pin-file --new-pin-file --password-pin-file" each "app add" "app list" "app show" "app rotate" "app replace" "app remove"
-run "keyring delete" shop destroy
+run "keyring delete" shop delete
+run "keyring delete" shop destroy --confirm shop
 
 # -- keys --
 for name in release.tar dump.sql order.txt small.txt large.txt; do printf '5 to alice' >$name; done
@@ -115,7 +116,7 @@ run "key config" web tls --deletion allow
 run "key destroy" web tls
 each "key deleted" "key undelete"
 run "key destroy" web tls
-run "key purge"
+MORE="--confirm tls" run "key purge"
 run "key create" web --label tls
 run "keyring rollover" start web
 run "keyring rollover"
@@ -131,7 +132,7 @@ run "domain remove"
 t "a module is built" build_modules payment
 cp payment.wasm pay.wasm && cp -p publisher release && cp publisher.pub release.pub
 FIRST=new.pin each "module sign" "module load" "module list" "module show" "module test"
-run "module bind" web pay ca
+run "module bind" web pay ca --confirm ca
 run "module call" web pay ca --in order.txt
 run "module unload"
 
@@ -163,10 +164,11 @@ run "backup key" 2 alice,bob,carol
 (umask 077 && for n in 1 2; do field "d['rows'][$n - 1]['words']" >share-$n.txt; done)
 OMIT=--pin-file each "backup create" "backup verify" "backup drill" "backup schedule"
 each "po allow-reset" "po reset"
-run "keyring delete" third destroy
+run "keyring delete" third delete
+run "keyring delete" third destroy --confirm third
 MORE="--keyring third" OMIT=--pin-file run "backup restore"
 run "backup create" --verbose
-run "backup delete" "$(field 'd["backup"]')"
+run "backup delete" "$(field 'd["backup"]')" --confirm "$(field 'd["backup"]')"
 each "backup list" "backup key" "approval rule" "approval rules"
 t "a long list of approvers is not cut" refused_text 0 'carol=SHA256:.{43}$' admin m1 approval rules
 t "an invite now waits for approval" refused_text 1 approv po member invite
@@ -245,7 +247,7 @@ run "member delete" m4
 each "smk rollover start" "smk rollover status"
 t "the rollover can end" prints "ready to end" admin m1 smk rollover status
 each "smk rollover end" "smk rollover schedule" "ca rotate start"
-MORE=--force run "ca rotate end"
+MORE="--force --confirm demo-cluster" run "ca rotate end"
 cannot "cluster clock" "nothing to set back" --po-pin-file po.pin
 if openssl_has_ml_kem; then
     RINGKEEP_CONF=$DIR/web3/ringkeep.conf
@@ -265,7 +267,7 @@ fi
 each "keyring unassign" "client revoke" "keyring delete" "keyring undelete" "keyring rename"
 run "smk backup" safe/prod
 run "smk list" safe
-run "hsm zeroize" zeroize
+run "hsm zeroize" zeroize --confirm m1
 t "m1 stops" stop_member m1
 run "cluster recover" m1/ringkeepd.conf
 run "cluster recover" m1/ringkeepd.conf "$(field 'd["confirmation_code"]')"
@@ -273,7 +275,7 @@ start_member m1
 t "m1 leads" prints leader admin m1 status --verbose
 run init
 run "smk restore" safe/prod
-run "smk delete" safe/prod
+run "smk delete" safe/prod --confirm prod
 t "m1 stops" stop_member m1
 
 # -- commands that start their own member --

@@ -51,7 +51,7 @@ t "the members renew their certificates" members_renew m1 m2 m3
 t "the application keeps signing during the CA rotation" app_signs 70
 t "the offline client catches up with the CA rotation" repeat_until 15 "its report" 'omits offline' as offline slots
 t "the CA rotation waits for no client" ca_reaches clients_waiting 0
-t "the CA rotation ends" rotate end --force
+t "the CA rotation ends" rotate end --force --confirm "$(cluster_label)"
 nap 2
 for c in client offline; do t "$c accepts the new login key" signs $c; done
 t "the application keeps its login across the CA rotation" app sign
@@ -70,7 +70,7 @@ t "client trust with the CA fingerprint cannot vouch for members" refused_text 4
 t "client trust with the trust fingerprint succeeds" trusts offline trust_fingerprint
 t "the repaired client is no longer pending" ca_reaches clients_waiting 1
 old=$(ca_field trust_fingerprint)
-t "the CA rotation is ended with --force" rotate end --force
+t "the CA rotation is ended with --force" rotate end --force --confirm "$(cluster_label)"
 t "m1 is recovered again" recover
 t "the repaired client signs" signs offline
 t "the unrepaired client is told to run client trust" refused_text 4 'client trust' signs client

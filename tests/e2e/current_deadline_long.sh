@@ -23,6 +23,6 @@ else
 fi
 
 is_removed() { ask writer find absent && echo "$answer" && [[ $answer == *FindObjectsInit*0x32* ]]; }
-t "the keyring is deleted" admin m1 keyring delete demo destroy --co-pin-file "$(pin co)"
+t "the keyring is deleted" erase_keyring demo
 t "a search then reports CKR_DEVICE_REMOVED" is_removed
 e2e_finish

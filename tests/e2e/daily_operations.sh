@@ -81,7 +81,7 @@ listed() { admin m1 keyring list | grep -E 'demo .*can be taken back for 7 days'
 t "keyring list and status show the remaining grace period" listed
 t "the keyring is undeleted" officer undelete demo
 t "the client signs again after the undelete" retry_ok 10 "a signature" use
-t "the keyring is destroyed permanently" officer delete demo destroy
+t "the keyring is destroyed permanently" erase_keyring demo
 t "a destroyed keyring cannot be undeleted" refused_text 5 'no such deleted keyring' officer undelete demo
 
 e2e_finish

@@ -34,8 +34,7 @@ state >"$DIR/before" 2>&1
 would() { # would PATTERN COMMAND...: the dry run succeeds without a prompt and prints PATTERN
     refused_text 0 "^would .*$1" "${@:2}" --dry-run </dev/null
 }
-t "a dry run of keyring delete states the grace period" would "recovered for 7 days" admin m1 keyring delete demo delete
-t "a dry run of keyring delete destroy counts the objects" would "demo and its 2 objects permanently" admin m1 keyring delete demo destroy "${co[@]}"
+t "a dry run of keyring delete states the grace period" would "demo and its 2 objects.*recovered for 7 days" admin m1 keyring delete demo delete
 t "a dry run of keyring unassign names client and keyring" would "demo-client from using keyring demo" admin m1 keyring unassign demo demo-client
 t "a dry run of client revoke says that it is permanent" would "demo-client permanently" admin m1 client revoke demo-client "${po[@]}"
 t "a dry run of member remove says that keys are erased" would "m2 .*erase its keys" admin m1 member remove m2 "${po[@]}"
@@ -55,7 +54,7 @@ t "a dry run of key destroy names the private key" would "private key" client ke
 t "a dry run of role remove names the role" would "role cu" client role remove demo cu "${demo[@]}"
 t "a dry run refuses a keyring that does not exist" refused 5 admin m1 keyring delete nope destroy --dry-run
 in_shell() { admin m1 shell <<<"$1"; }
-t "a dry run works in the interactive shell" refused_text 0 "^would destroy" in_shell "keyring delete demo destroy --dry-run --co-pin-file $(pin co)"
+t "a dry run works in the interactive shell" refused_text 0 "^would delete" in_shell "keyring delete demo delete --dry-run --co-pin-file $(pin co)"
 
 t "a command that has no dry run refuses --dry-run" refused_text 2 "has no option --dry-run" admin m1 affinity create south --dry-run "${po[@]}"
 t "the interactive shell refuses an unsupported option" refused_text 2 "has no option --label" in_shell "affinity create south --label x --po-pin-file $(pin po)"
@@ -66,8 +65,8 @@ post() { # post PATH BODY
     curl -s --noproxy '*' --max-time 60 --cacert "$DIR/client/ca.crt" -H "Authorization: Bearer $(json 'd["token"]' <"$DIR/token")" \
         -H 'Content-Type: application/json' --data-binary "$2" -w '%{http_code}\n' "$URL/$1" | tr -d '\n'
 }
-sealed() { admin m1 seal keyring delete demo destroy "${co[@]}" | json "json.dumps({**d, $1})"; }
-t "a dry run works over REST" refused_text 0 '"would": "destroy.*200$' post keyring/delete "$(sealed '"dry_run": True')"
+sealed() { admin m1 seal keyring delete demo delete "${co[@]}" | json "json.dumps({**d, $1})"; }
+t "a dry run works over REST" refused_text 0 '"would": "delete.*200$' post keyring/delete "$(sealed '"dry_run": True')"
 t "REST refuses a misspelled field" refused_text 0 "does not take 'dryrun'.*400$" post keyring/delete "$(sealed '"dryrun": True')"
 t "REST refuses a POST argument in the URL" refused_text 0 'not in the URL.*400$' post 'keyring/delete?dry_run=true' "$(sealed '')"
 t "REST refuses 'client' and 'clients' together" refused_text 0 "either 'client' or 'clients'.*400$" \
@@ -90,9 +89,12 @@ t "account keys lists the token" is "$(admin m1 --json account keys rita | json 
 t "account roles lists the custom role" refused_text 0 '^viewer +status' admin m1 account roles
 t "the custom role is deleted" admin m1 account delete-role viewer "${po[@]}"
 t "the deleted role is not listed" prints_no viewer admin m1 account roles
-t "the backup is deleted" admin m1 backup delete "$(admin m1 --json backup list | json 'd["rows"][0]["backup"]')"
+backup=$(admin m1 --json backup list | json 'd["rows"][0]["backup"]')
+t "REST keeps the last backup" refused_text 0 'CONFIRM.*the last backup.*409$' post backup/delete "{\"backup\": \"$backup\"}"
+t "another name does not confirm it" refused_text 0 'does not name this backup.*409$' post backup/delete "{\"backup\": \"$backup\", \"confirm\": \"\"}"
+t "its name deletes the backup" refused_text 0 '200$' post backup/delete "{\"backup\": \"$backup\", \"confirm\": \"$backup\"}"
 t "the deleted backup's file is gone" prints_nothing find "$DIR/m1/backup" -name '*.rkbackup'
-t "the SMK backup is deleted" admin m1 smk delete "$DIR/safe/one"
+t "the SMK backup is deleted" admin m1 smk delete "$DIR/safe/one" --confirm one
 t "the deleted SMK backup's file is gone" test ! -e "$DIR/safe/one"
 most_keyrings() { admin m2 --json policy list | json '[r["value"] for r in d["rows"] if r["name"] == "keyrings"][0]'; }
 t "an HSM policy is changed" admin m2 policy set --policy keyrings=50 --so-pin-file "$(pin so-m2)"

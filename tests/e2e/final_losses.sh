@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A final loss is announced if something suggests a mistake. Only a command that has prompted for a password asks for the
-# target's name; a script proceeds, even on a terminal. final_losses_long.sh has the commands that need more setup.
+# A final loss is refused if something suggests a mistake, unless --confirm or a person names its target. Only a command that
+# has prompted for a password asks. final_losses_long.sh has the commands that need more setup.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/losses.sh
@@ -13,7 +13,7 @@
 cd "$DIR" || exit 1
 demo=(--pin-file "$(pin demo)") po=(--po-pin-file "$(pin po)")
 MEMBERS=1 t "a member is up" up
-t "its keyring has no grace period" krso --policy key_grace_days=0
+t "the keyring has no grace period" krso --policy key_grace_days=0
 used_key() { make_key "$1" && sign_by "$1"; }
 t "keys are created, and some are used" eval 'make_key idle && used_key root && used_key job'
 
@@ -27,7 +27,10 @@ t "a dry run warns, and asks nothing" refused_text 0 'used recently.*would destr
 t "its JSON has the warning" refused_text 0 'used recently' warning_of keys destroy root
 t "the right name destroys it" person demo root key destroy demo root
 t "the key is gone" refused 5 sign_by root
-t "a script on a terminal is only warned" refused_text 0 '^ringkeep: warning: this key was used recently' as_script key destroy demo job "${demo[@]}"
+t "a script is refused, even on a terminal" refused_text 1 'used recently.*add --confirm job' as_script key destroy demo job "${demo[@]}"
+t "another key's name does not confirm it" refused_text 1 'does not name this key, which is job' keys destroy job --confirm root
+t "the script's key still signs" sign_by job
+t "its name destroys it, without a question" refused_text 0 'warning: this key was used recently' unasked demo key destroy demo job --confirm job
 t "its key is gone" refused 5 sign_by job
 versions() { keys create orders --type ecdsa-p256 && keys rotate orders && keys rotate orders && sign_by orders@2 &&
     keys config orders --min-decryption 3 --min-encryption 3 --deletion allow; }
@@ -39,6 +42,7 @@ t "a keyring gets a grace period" krso --policy key_grace_days=7
 t "a destruction that can be undone only warns" refused_text 0 'used recently' unasked demo key destroy demo orders
 t "purging that key asks" refused_text 1 'used recently' person demo no key purge demo orders
 t "purging everything asks for the keyring" refused_text 1 'name of the keyring' person demo orders key purge demo --all-objects
+t "a script does not purge it" refused_text 1 'add --confirm orders' keys purge orders
 t "the key can still be undeleted" eval 'keys undelete orders && sign_by orders'
 
 # -- a key that moves into a blob, here below /tmp --
@@ -66,11 +70,12 @@ t "a dry run of its first extraction succeeds" owner key extract fresh s --out s
 t "it creates no masking key" refused_text 0 'masking key: none' owner keyring rollover status fresh
 t "it leaves no file" test ! -e s.blob
 json_warnings() { "$@" --json 2>errors | jq -r '.warnings[]' >listed && test -s listed && sed -n 's/^ringkeep: warning: //p' errors | cmp - listed; }
-t "the JSON of an extraction has the printed warnings" json_warnings owner key extract fresh s --out s.blob --destroy
-t "a script is warned of the blob's location" refused_text 0 'the blob may be the only copy' as_script key extract blobs k --out k.blob --destroy "${demo[@]}"
+t "the JSON of an extraction has the printed warnings" json_warnings owner key extract fresh s --out s.blob --destroy --confirm s
+t "a script is refused for the blob's location" refused_text 1 'the blob may be the only copy' moving keys extract k --out k.blob --destroy
+t "the key's name confirms it" moving keys extract k --out k.blob --destroy --confirm k
 t "its key has moved into the blob" eval 'refused 5 moving sign_by k && moving keys insert k.blob && moving sign_by k'
 
-t "the JSON of a purge has the printed warnings" eval 'used_key spent && keys destroy spent && json_warnings keys purge spent'
+t "the JSON of a purge has the printed warnings" eval 'used_key spent && keys destroy spent && json_warnings keys purge spent --confirm spent'
 
 # -- a role that may not do it --
 add_user() { owner role set demo cu --new-pin-file "$(pin first)" &&
@@ -120,27 +125,55 @@ unprivileged() { if [ "$(id -u)" -eq 0 ]; then setpriv --bounding-set=-dac_overr
 chmod u-w safe
 t "a dry run fails in a read-only directory" refused_text 1 'Permission denied' unprivileged "$BUILD/ringkeep" smk delete safe/one --dry-run
 chmod u+w safe
+t "one deletion at a time" refused_text 3 'another command is deleting' flock safe "$BUILD/ringkeep" smk delete safe/one
 t "one of them goes in silence" prints_no warning with_errors admin m1 smk delete safe/one
-t "the last one is announced" refused_text 0 'no other backup of this SMK' as_script smk delete safe/two
+t "the last one is kept" refused_text 1 'no other backup of this SMK' as_script smk delete safe/two
+t "its name deletes it" eval 'admin m1 smk delete safe/two --confirm two && test ! -e safe/two'
 t "scheduled backups are off" admin m1 backup schedule 0
 t "a backup is taken" eval 'admin m1 backup key 1 alice --out shares "${po[@]}" && admin m1 backup create'
 backup=$(admin m1 --json backup list | json 'd["rows"][0]["backup"]')
 t "the recovery key is replaced" eval 'admin m1 backup key 1 bob --out later-shares "${po[@]}" && admin m1 backup create'
-t "the last backup for the old shares is announced" refused_text 0 'the earlier shares open' as_script backup delete "$backup"
-backup=$(admin m1 --json backup list | json 'd["rows"][0]["backup"]')
-t "the last backup is announced" refused_text 0 'the last backup of its cluster' as_script backup delete "$backup"
-t "it is deleted" prints_nothing find m1/backup -name '*.rkbackup'
+t "the last backup for the old shares is kept" refused_text 1 'the earlier shares open' as_script backup delete "$backup"
+t "its name deletes it" admin m1 backup delete "$backup" --confirm "$backup"
+backups() { admin m1 --json backup list | jq -r '.rows[].backup'; }
+delete_all_at_once() {
+    local name pids=()
+    for name in $(backups); do
+        admin m1 backup delete "$name" &
+        pids+=($!)
+    done
+    wait "${pids[@]}"
+    backups | grep .
+}
+t "two backups are taken in a row" eval 'admin m1 backup create && admin m1 backup create'
+t "a job that deletes all at once leaves one" delete_all_at_once
+t "the last backup is kept" refused_text 1 'backup of its cluster.*add --confirm' as_script backup delete "$(backups | tail -n 1)"
+t "a download moves the newest backup" eval 'before=$(backups) && admin m1 backup create --out moved.rkbackup && is "$(backups)" "$before"'
 
 # -- the keyring and the core --
-t "destroying a keyring in use asks" refused_text 1 "used recently.*by client 'demo-client'" person co destroy keyring delete demo destroy
-t "the keyring still signs" sign_by orders
+co=(--co-pin-file "$(pin co)")
+delete() { admin m1 keyring delete "$@" "${co[@]}"; }
+t "a live keyring is not destroyed" refused_text 1 'only a deleted keyring' delete demo destroy --confirm demo
+t "another name stops even a harmless deletion" refused_text 1 'does not name this keyring' delete demo delete --confirm blobs
+t "a keyring gives up its grace period" owner policy set --keyring blobs --policy grace_days=0
+t "its deletion is final, and refused" refused_text 1 'used recently.*add --confirm blobs' delete blobs delete
+first=$(admin m1 --json keyring show demo | jq -r .keyring)
 t "a deletion that can be undone only warns" refused_text 0 'used recently' unasked co keyring delete demo delete
-t "its name destroys the deleted keyring" refused_text 0 'name of the keyring \(demo\)' person co demo keyring delete demo destroy
-t "it cannot be undeleted" refused 5 admin m1 keyring undelete demo --co-pin-file "$(pin co)"
+t "a script does not destroy the deleted keyring" refused_text 1 "used recently.*by client 'demo-client'" delete demo destroy
+t "a second keyring takes the label, and is deleted" eval 'admin m1 keyring rename fresh demo "${co[@]}" && delete demo delete'
+t "the label then destroys neither" refused_text 2 'several deleted keyrings' delete demo destroy --confirm demo
+t "the second is undeleted" admin m1 keyring undelete "$(admin m1 --json keyring list |
+    jq -r --arg first "$first" '.rows[] | select(.label == "demo" and .keyring != $first).keyring')" "${co[@]}"
+t "its name destroys the deleted keyring" refused_text 0 "name of the keyring \(demo\).*$first" one_line person co demo keyring delete demo destroy
+t "it cannot be undeleted" refused 5 admin m1 keyring undelete "$first" "${co[@]}"
+t "the live keyring with its label stays" admin m1 keyring show demo
 t "erasing the last copy of the SMK asks" refused_text 1 'no other member.*name of the member \(m1\)' \
     one_line person so-m1 zeroize hsm zeroize zeroize
+zeroize() { as_script hsm zeroize zeroize --so-pin-file "$(pin so-m1)" "$@"; }
+t "a script is refused" refused_text 1 'no other member.*add --confirm m1' zeroize
+t "a script that means another member is refused" refused_text 1 'does not name this member' zeroize --confirm m2
 t "the core keeps it" member_is m1 authorized
-t "a script erases it after the warning" refused_text 0 'no other member' as_script hsm zeroize zeroize --so-pin-file "$(pin so-m1)"
+t "the member's name erases it" refused_text 0 'no other member' zeroize --confirm m1
 is_empty() { is "$(admin m1 --json status | json 'd["state"]')" uninitialised; }
 t "the core is empty" wait_ok 20 m1 is_empty
 e2e_finish

@@ -31,7 +31,7 @@ t "a key signs its own certificate" certified
 t "deleting its only certificate asks" refused_text 1 'used recently' person demo no cert delete demo tls
 t "the certificate stays" owner cert show demo tls
 extracted() {
-    new_keyring blobs private_masking=1 && owner key create blobs --label k && owner key extract blobs k --out k.blob --destroy &&
+    new_keyring blobs private_masking=1 && owner key create blobs --label k && owner key extract blobs k --out k.blob --destroy --confirm k &&
         owner keyring rollover start blobs
 }
 t "a key exists only in a blob, and a rollover starts" extracted
@@ -39,13 +39,14 @@ t "ending the rollover asks" refused_text 1 'only in an earlier blob' person dem
 t "the blob still opens" owner key insert blobs k.blob
 t "the keyring's name ends the rollover" person demo blobs keyring rollover end blobs
 t "the keyring's key is protected" owner key config blobs k --deletion protect
+t "the keyring is deleted" admin m1 keyring delete blobs delete "${co[@]}"
 t "a keyring with a protected key asks" refused_text 1 'has protected keys' person co no keyring delete blobs destroy
 printf '%s\n' "affinity create north" "keyring delete blobs destroy --co-pin-file $(pin co)" >lines
 in_shell() {
     "$here/tests/lib/typist.py" "password=$(cat "$(pin po)")" -- \
         sh -c '"$@" <lines' sh "$BUILD/ringkeep" --socket m1/ctl/admin.sock --pins secrets/cores shell
 }
-t "an earlier line's prompt causes no question in the shell" refused_text 0 'protected_keys +included' in_shell
+t "an earlier line's prompt causes no question in the shell" refused_text 1 'add --confirm blobs' in_shell
 
 # -- rotations --
 t "the SMK is backed up" eval 'mkdir safe && admin m1 smk backup safe/old "${po[@]}"'
@@ -58,9 +59,15 @@ t "an idle client exists" admin m1 client register idle --out idle "${po[@]}"
 t "a CA rotation starts" admin m1 ca rotate start "${po[@]}"
 t "locking a client out asks" refused_text 1 'will be locked out' person po no ca rotate end --force
 
-# -- the cores, one after another, as a script would erase them --
+# -- the cores, as a script would erase them --
 erase() { with_errors admin "$1" hsm zeroize zeroize --so-pin-file "$(pin "so-$1")"; }
 AT=m3 t "one core of three is erased without a question" unasked so-m3 hsm zeroize zeroize
-t "the second is erased without a warning" prints_no warning erase m2
-t "the last one is announced at once" refused_text 0 'no other member answers that has the SMK' erase m1
+erase_both() {
+    erase m1 >erased.m1 &
+    erase m2 >erased.m2
+    wait $!
+    grep 'no other member answers that has the SMK.*add --confirm' erased.m1 erased.m2
+}
+t "erasing the other two at once is refused" erase_both
+t "a core keeps the SMK" eval 'member_is m1 authorized || member_is m2 authorized'
 e2e_finish

@@ -26,10 +26,11 @@ sys.exit(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
 END
 }
 MEMBERS=1 t "a member is up" up
+t "the keyring has no grace period" krso --policy key_grace_days=0
 t "one of two keys is used" eval 'make_key idle && make_key root && sign_by root'
 t "the program destroys the unused key" types_password '' key destroy demo idle
 t "an overlong answer cancels" refused_text 1 'not the name' person demo "root$(printf %0600d 0)" key destroy demo root
 t "the question expires, and a name that was typed before it does not count" \
-    refused_text 1 'the question got no answer.*passwords in files' types_password root key destroy demo root
+    refused_text 1 'the question got no answer.*--confirm' types_password root key destroy demo root
 t "the key still signs" sign_by root
 e2e_finish

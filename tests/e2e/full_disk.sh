@@ -61,7 +61,7 @@ t "the failed export leaves no file" nothing_left
 t "the export succeeds once space is free" export_it
 
 # -- a restore ------------------------------------------------------------------------------------------
-t "the keyring is deleted" admin m1 keyring delete demo destroy --co-pin-file "$(pin co)"
+t "the keyring is deleted" erase_keyring demo
 back() { admin m1 backup restore "$DIR/one.rkbackup" --keyring demo --share "$DIR/shares/share-1.txt" --so-pin-file "$(pin so-m1)" --co-pin-file "$(pin co)"; }
 t "a restore reports a disk that fills up during the upload" refused_text 1 'free up space|No space left on device' half_way "$DIR/m1/backup/upload.part.*" 3000000 "$full" back
 t "the failed upload leaves no file" nothing_left

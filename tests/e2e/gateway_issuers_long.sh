@@ -38,7 +38,7 @@ log_in() {
 }
 use_token() { VAULT_TOKEN=$(<"$DIR/team.token") vault_api auth/token/lookup-self; }
 restore_keyring() {
-    gateway_stop gateway && admin m1 keyring delete demo destroy --co-pin-file "$(pin co)" &&
+    gateway_stop gateway && erase_keyring demo &&
         admin m1 backup restore "$DIR/all.rkbackup" --share "$DIR/shares/share-1.txt" --so-pin-file "$(pin so-m1)" --keyring demo \
             --co-pin-file "$(pin co)" --pin-file "$(pin demo)" && po keyring assign demo demo-client && gateway_start gateway
 }

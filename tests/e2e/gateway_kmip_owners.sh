@@ -8,7 +8,7 @@
 # shellcheck source=tests/lib/blobs.sh
 . "$here/tests/lib/blobs.sh"
 MEMBERS=1 t "a member is up" up
-t "the default keyring is deleted to free its label" admin m1 keyring delete demo destroy --co-pin-file "$(pin co)"
+t "the default keyring is deleted to free its label" erase_keyring demo
 t "a keyring allows readable keys" new_keyring demo readable_derived=1
 t "a gateway starts" both_up gateway $((8200 + BASE)) "export_keys = yes"
 t "an isolating gateway starts" both_up gateway2 $((8210 + BASE)) {export_keys,export_private_keys,isolate_clients,all_attributes}" = yes"

@@ -68,7 +68,7 @@ t "the metrics show a lost STC login" shows metrics 'mount_up{mount="secure"} 0'
 t "a gateway that cannot read its tokens is not ready" page ready 'status 503'
 cp "$(pin changed)" "$DIR/next.pin" && mv "$DIR/next.pin" "$(pin demo)"
 t "the new password restores health" shows health 'status 200'
-t "the second keyring is deleted" admin m1 keyring delete other destroy --co-pin-file "$(pin co)"
+t "the second keyring is deleted" erase_keyring other
 t "health names its mount" shows health 'mount other:'
 rules operations one_mount_down
 e2e_finish

@@ -35,7 +35,7 @@ t "a recovery key is created" po m1 backup key 1 ann --out shares
 t "a backup is created" admin m1 backup create --out "$DIR/backup"
 t "the key is destroyed" as_user key destroy both old
 t "a new key is generated after the backup" as_user key create both --label new
-t "the first group member's keyring is destroyed" admin m1 keyring delete one destroy --co-pin-file "$(pin co)"
+t "the first group member's keyring is destroyed" erase_keyring one
 t "the first keyring is restored from the older backup" admin m1 backup restore "$DIR/backup" --keyring one --with-destroyed --share shares/share-1.txt \
     --so-pin-file "$(pin so-m1)" --co-pin-file "$(pin co)"
 t "the restored keyring is assigned to the client" back one

@@ -120,7 +120,7 @@ echo '(module (memory 1) (func (export "rk_main")))' >empty.wat && wat2wasm empt
 t "both members have a module" both install_empty
 t "a group cannot generate a key bound to a module" rejects 'bound to a module.*nothing was created' grouped key create demo-ha --label bound --module empty
 t "an unbound key is generated through the group" grouped key create demo-ha --label bound
-t "the key is bound to the module at one member" second as_user module bind demo empty bound
+t "the key is bound to the module at one member" second as_user module bind demo empty bound --confirm bound
 t "synchronization propagates the module binding" synchronizes '1 changed'
 t "the group refuses direct use of the bound key" rejects 'bound to a module' grouped sign demo-ha bound --in "$HA_CONF" --out signature
 mkdir vault

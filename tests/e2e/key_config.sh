@@ -20,7 +20,7 @@ t "a key has three versions" three_versions demo orders
 t "deny says whom it does not bind" refused_text 0 "can destroy this key, because '--deletion deny'" config orders --deletion deny
 t "key show names the setting that binds" refused_text 0 'orders --deletion protect' as_user key show demo orders
 t "the list shows deny" is "$(guards demo orders)" "no deletion"
-t "a keyring's deletion has no protected key to mention" prints_no protected admin m1 keyring delete demo destroy --dry-run
+t "a keyring's deletion has no protected key to mention" prints_no protected admin m1 keyring delete demo delete --dry-run
 t "the key is protected" config orders --deletion protect
 t "the gateway rotates it" api transit/keys/orders/rotate '{}'
 t "the list shows every version as protected" is "$(guards demo orders)" protected
@@ -142,8 +142,8 @@ remove() { admin m1 keyring delete demo "$@"; }
 included='including keys that are protected'
 t "a preview of the keyring's deletion mentions protected keys" refused_text 0 "$included" remove delete --dry-run
 t "the request for a confirmation does" refused_text 1 "$included.*To confirm" remove yes --co-pin-file "$(pin co)"
-t "a warning precedes the password prompt" refused_text 2 "the password confirms that you want to destroy.*$included" \
-    setsid -w "$BUILD/ringkeep" --socket m1/ctl/admin.sock keyring delete demo destroy </dev/null
+t "a warning precedes the password prompt" refused_text 2 "the password confirms that you want to delete.*$included" \
+    setsid -w "$BUILD/ringkeep" --socket m1/ctl/admin.sock keyring delete demo delete </dev/null
 t "the deletion takes them, and says so" refused_text 0 'protected_keys +included' remove delete --co-pin-file "$(pin co)"
 t "a preview of the final destruction mentions them" refused_text 0 "$included" remove destroy --dry-run
 t "the keyring is undeleted" admin m1 keyring undelete demo --co-pin-file "$(pin co)"

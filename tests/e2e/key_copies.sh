@@ -22,7 +22,7 @@ for command in "destroy one orders@2" "destroy one $first" "extract one orders -
 done
 t "the source allows deletion" as_user key config one orders --deletion allow
 t "a repeated clone updates the settings" clone one two --all-objects
-t "the target's key is extracted and destroyed" as_user key extract two orders --out blob --destroy
+t "the target's key is extracted and destroyed" as_user key extract two orders --out blob --destroy --confirm orders
 t "no part of the extracted key remains" prints_nothing objects_of two
 t "the blob is inserted" as_user key insert two blob
 t "every inserted version decrypts" opens two orders orders.{1,2,3}

@@ -27,7 +27,7 @@ for way in "key insert one old.blob" "partition archive restore one vault/old"; 
     t "$way restores the trimmed versions" as_user $way
     t "old and new versions decrypt" opens one pair pair.{1,2,3,4}
 done
-t "one version is extracted and destroyed" as_user key extract one pair@2 --out version.blob --destroy
+t "one version is extracted and destroyed" as_user key extract one pair@2 --out version.blob --destroy --confirm pair@2
 t "no object of the extracted version remains" prints_no pair@2 objects_of one
 t "the extracted version is inserted" as_user key insert one version.blob
 t "the key is complete again" opens one pair pair.{1,2,3,4}

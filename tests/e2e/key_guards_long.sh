@@ -67,12 +67,12 @@ t "an STC client encrypts after approval" approved secure encrypt demo orders --
 
 t "modules are enabled by policy 50" set_policy_50 1
 t "the module is loaded" po m1 module load demo --in probe.rkm --publisher publisher.pub --password-pin-file "$(pin demo)"
-t "one key version is bound to the module" user module bind demo probe bound@1
+t "one key version is bound to the module" user module bind demo probe bound@1 --confirm bound@1
 t "the key's other version is still usable directly" use bound
-t "all versions of the key are bound to the module" user module bind demo probe bound
+t "all versions of the key are bound to the module" user module bind demo probe bound --confirm bound
 t "the bound key is rotated" user key rotate demo bound
 for label in bound@{1,2,3}{,/hmac}; do t "$label is bound to the module" refused_text 1 'bound to a module' use "$label"; done
-t "one approval binds a guarded key" approved user module bind demo probe plain
+t "one approval binds a guarded key" approved user module bind demo probe plain --confirm plain
 t "the binding request counts all eight objects" shows '^Objects in all: 8$'
 
 t "old versions are retired" user key config demo orders --min-decryption 3 --min-encryption 3 --deletion allow

@@ -15,7 +15,7 @@ t "the keyring may be exported" as_user policy set --keyring demo --policy priva
 t "it gets a grace period" grant_grace
 t "a key is generated" make_key tls
 t "it is destroyed" key destroy tls
-t "a dry run of the keyring's destruction counts it" refused_text 0 'its 2 objects' as_co keyring delete demo destroy --dry-run
+t "a dry run of the keyring's deletion counts it" refused_text 0 'its 2 objects' as_co keyring delete demo delete --dry-run
 mkdir m2 && cp -p "$(pin so-m1)" "$(pin so-m2)"
 printf '[member]\nname = m2\nclient = 127.0.0.1:%s\npeer = 127.0.0.1:%s\nadmin = 127.0.0.1:%s\n[paths]\nsocket = ctl/admin.sock\n' \
     $((BASE + 1802)) $((BASE + 1803)) $((BASE + 1805)) >m2/ringkeepd.conf
@@ -35,7 +35,7 @@ t "the key is undeleted" key undelete tls
 t "a copy reports what it omits of the backup" refused_text 0 'in their grace period.*: 2' restore --label copy
 t "a second key is generated" make_key other
 t "the second key is destroyed" key destroy other
-t "a keyring's destruction announces both keys" refused_text 0 'its 4 objects' as_co keyring delete demo destroy --dry-run
-destruction_counts() { as_co --json keyring delete demo destroy | jq -c '[.objects, .objects_in_grace]'; }
-t "its result accounts for both" is "$(destruction_counts)" '[2,2]'
+t "a keyring's deletion announces both keys" refused_text 0 'its 4 objects' as_co keyring delete demo delete --dry-run
+deletion_counts() { as_co --json keyring delete demo delete | jq -c '[.objects, .objects_in_grace]'; }
+t "its result accounts for both" is "$(deletion_counts)" '[2,2]'
 e2e_finish

@@ -11,7 +11,7 @@ t "an application is logged in" application_up
 t "a key has a retired version" retired_key origin orders
 t "it is cloned whole" beside_calls slowly key clone origin orders --to demo --target-pin-file "$(pin demo)"
 t "a backup is made" backup "$DIR/all.rkbackup"
-t "the key is extracted and destroyed" key extract orders --out blob --destroy
+t "the key is extracted and destroyed" key extract orders --out blob --destroy --confirm orders
 t "it is undeleted whole" beside_calls slowly key undelete demo orders
 t "it is erased" erase orders
 t "it is inserted whole" beside_calls slowly key insert demo blob

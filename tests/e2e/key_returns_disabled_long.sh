@@ -25,7 +25,7 @@ t "the key is enabled" state_is demo enabled
 t "key show has no use from before the restore" refused_text 0 '^last_used +none since' key show orders
 t "the listing agrees" refused_text 0 '^orders .* none since' key list --keys
 t "an undeletion recognizes the key" refused_text 6 'already back.*key show' key undelete orders
-t "a fourth version is lost" eval 'key purge --all-objects && rotate_and_seal demo orders orders.4 && key destroy orders && from_backup'
+t "a fourth version is lost" eval 'key purge --all-objects --confirm demo && rotate_and_seal demo orders orders.4 && key destroy orders && from_backup'
 deleted=$(key deleted --json | jq -r '.rows[0].object')
 t "an undeletion says what the key lacks" refused_text 6 "versions after 3.*then undelete $deleted" key undelete orders
 t "the key gets no second name" refused_text 6 'already back' key undelete orders --label later
@@ -38,17 +38,17 @@ t "its enabled versions decrypt" opens demo orders orders.{2,3,4}
 t "its first version is still disabled" is_disabled demo orders orders.1
 t "the advice is for that version" refused_text 1 'version 1 of.*--key-version 1' opens demo orders orders.1
 grace() { as_user policy set --keyring demo --policy key_grace_days --value "$1"; }
-t "the fourth version is lost again" eval 'key purge --all-objects && key destroy orders && from_backup'
+t "the fourth version is lost again" eval 'key purge --all-objects --confirm demo && key destroy orders && from_backup'
 t "without a grace period, its number is reused" eval 'grace 0 && rotate_and_seal demo orders other.4 && grace 7'
 t "an undeletion tells the two apart" refused_text 6 "different version 4.*once more.*undelete $deleted" key undelete "$deleted" --label old
 t "its advice is followed" eval "key rotate orders && backup $DIR/other.rkbackup && key destroy orders && key undelete $deleted"
 t "the other version returns as a conflict copy" refused_text 1 conflict restore "$DIR/other.rkbackup" --key orders
 t "both fourth versions decrypt" opens demo orders {orders,other}.4
 t "the conflict copy is removed" delete_key "$(conflict_copy demo orders)"
-t "two versions are trimmed" eval 'key purge --all-objects && trim_key orders 3'
+t "two versions are trimmed" eval 'key purge --all-objects --confirm demo && trim_key orders 3'
 t "decrypting advises an undeletion" refused_text 1 'was trimmed; undelete it' opens demo orders orders.2
 t "that works" eval 'key undelete orders@ && key config orders --min-decryption 1 && opens demo orders orders.2'
-t "an unrelated key takes the name" eval 'key purge --all-objects && key destroy orders && key create orders'
+t "an unrelated key takes the name" eval 'key purge --all-objects --confirm demo && key destroy orders && key create orders'
 t "an undeletion calls that another key" refused_text 6 'another key has this label' key undelete orders
 t "the key returns under a free name" key undelete orders --label former
 t "both keys are replaced from the backup" eval 'delete_key orders && erase former && from_backup'
@@ -70,7 +70,7 @@ for way in from_backup from_blob from_archive; do
     t "$way: the key is disabled and destroyed" eval 'state demo orders disabled && key destroy orders'
     t "$way: it returns" refused_text 0 "'orders@1' .*disabled" $way
     t "$way: the entire key is disabled" state_is demo disabled
-    t "$way: it rotates" eval 'key purge --all-objects && key rotate orders'
+    t "$way: it rotates" eval 'key purge --all-objects --confirm demo && key rotate orders'
     t "$way: the new version is disabled" refused_text 1 disabled seal demo orders never
     t "$way: once enabled, it decrypts old data" eval 'state demo orders enabled && opens demo orders orders.{1,3}'
 done

@@ -17,7 +17,7 @@ t "a key has a retired version" retired_key origin orders
 cloning=(key clone origin orders --to demo --target-pin-file "$(pin demo)")
 t "a clone exposes no retired version" beside_calls slowly "${cloning[@]}"
 t "a backup is made" backup "$DIR/all.rkbackup"
-t "the key is extracted and destroyed" key extract orders --out blob --destroy
+t "the key is extracted and destroyed" key extract orders --out blob --destroy --confirm orders
 t "an undeletion exposes none" beside_calls slowly key undelete demo orders
 t "nothing stays deleted" refused_text 0 'no deleted keys' key deleted
 t "the key is erased" erase orders
@@ -31,7 +31,7 @@ stays_unfinished() {
 killed_everywhere() { # UNFINISHED ARGUMENT...: kills the command at each message; UNFINISHED is yes if that can leave a marker
     local n unfinished=no
     for ((n = 1; ; n++)); do
-        key purge --all-objects &>/dev/null
+        key purge --all-objects --confirm demo &>/dev/null
         key destroy orders &>/dev/null || return
         traced "signal=KILL:when=$n" "${@:2}"
         case $? in 0) break ;; 137) ;; *) return 1 ;; esac

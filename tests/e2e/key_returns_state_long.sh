@@ -31,7 +31,7 @@ for way in undelete insert from_backup from_archive from_origin; do
     t "$way: it is still disabled" is_disabled demo orders orders.{1,3}
     t "$way: it is enabled" state demo orders enabled
     t "$way: old data decrypts" opens demo orders orders.{1,2,3}
-    key purge --all-objects &>/dev/null
+    key purge --all-objects --confirm demo &>/dev/null
 done
 t "the enabled key is erased" erase orders
 t "it is restored" from_backup

@@ -27,12 +27,12 @@ for limit in 0 4 1024; do
         t "$way, limit $limit: they do not work at any point" limited $limit arrives_disabled $way 1
         t "$way, limit $limit: they are back" has_objects 9
     done
-    t "undeletion, limit $limit: the disabled key is destroyed" eval 'key purge --all-objects; key destroy orders'
+    t "undeletion, limit $limit: the disabled key is destroyed" eval 'key purge --all-objects --confirm demo; key destroy orders'
     t "undeletion, limit $limit: no version works at any point" limited $limit arrives_disabled undeletion 1
 done
 
 # -- a stricter state for a key that has not arrived yet --
-lose_enabled() { state demo orders enabled && { key purge --all-objects; key destroy orders; } && { [ "$1" = undeletion ] || key purge --all-objects; }; }
+lose_enabled() { state demo orders enabled && { key purge --all-objects --confirm demo; key destroy orders; } && { [ "$1" = undeletion ] || key purge --all-objects --confirm demo; }; }
 overtaken() { # WAY: the command goes on after the key was disabled; an undeletion asks to be repeated
     stop_midway "$1" 1 || return
     state demo orders disabled || { kill -KILL "$midway"; return 1; }
@@ -54,9 +54,9 @@ for way in clone archive blob undeletion; do
 done
 
 # -- a trimmed version outlives its key --
-t "two versions are trimmed, and the key is disabled" eval 'key purge --all-objects; lose_trimmed 3'
+t "two versions are trimmed, and the key is disabled" eval 'key purge --all-objects --confirm demo; lose_trimmed 3'
 grace() { krso --policy key_grace_days --value "$1"; }
-t "the key is destroyed without a grace period" eval 'grace 0 && key destroy orders && grace 7'
+t "the key is destroyed without a grace period" eval 'grace 0 && key destroy orders --confirm orders && grace 7'
 t "a trimmed version is undeleted" key undelete orders@2
 t "it has the state that its key last had" eval 'objects_of demo | grep orders@2 && usable_are 0'
 t "the key returns" run_arrival archive

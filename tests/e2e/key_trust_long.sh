@@ -61,12 +61,12 @@ restore() { admin m1 backup restore "$DIR/all.rkbackup" --keyring demo --share s
 t "a backup key is created" admin m1 backup key 1 alice --out shares "${po[@]}"
 t "a backup is created" admin m1 backup create --out "$DIR/all.rkbackup"
 t "the grace period is removed" as_user policy set --keyring demo --policy key_grace_days=0
-t "a key that was trusted before the upgrade is destroyed" key destroy kek
+t "a key that was trusted before the upgrade is destroyed" key destroy kek --confirm kek
 t "another key of its id is not trusted" is_substituted kek
-t "the substitute is destroyed" key destroy kek
+t "the substitute is destroyed" key destroy kek --confirm kek
 t "the original is restored" restore "${krco[@]}" --with-destroyed
 t "the keys wrap after the restore" both_wrap
-t "the keyring is destroyed" admin m1 keyring delete demo destroy "${co[@]}"
+t "the keyring is destroyed" erase_keyring demo
 t "the keyring is restored" restore --with-destroyed # the reused id has kept its first tombstone
 t "the restored keys wrap" both_wrap
 t "a restored substitute is not trusted" refused_text 1 'key trust' wraps gone strict

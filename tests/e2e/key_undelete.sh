@@ -20,7 +20,7 @@ t "all its objects are back" contents_are before
 t "it signs as before" signs_as demo tls tls.pub
 t "a running application keeps its handles" keeps_handles
 t "key destroy says how to purge" refused_text 0 "ringkeep key purge demo $id" key destroy tls
-t "the key is purged" key purge tls
+t "the key is purged" key purge tls --confirm tls
 t "nothing is left to undelete" deleted_are
 
 t "another key is imported with its certificate" import_with_certificate web --id 77

@@ -30,7 +30,7 @@ t "the earlier certificate is listed apart" is "$(deleted .kind)" "certificate k
 t "a dry run of a purge succeeds" key purge tls --dry-run
 t "the key is undeleted by its CKA_ID" key undelete 71
 t "it returns with only its last certificate" contents_are before
-t "the earlier certificate is purged" key purge tls
+t "the earlier certificate is purged" key purge tls --confirm tls
 for type in cert privkey; do t "PKCS#11 destroys the $type" p11 --delete-object --type $type --id 71; done
 t "the key is undeleted" key undelete tls
 t "its certificate returns too" contents_are before
@@ -105,7 +105,7 @@ t "another destruction is killed" killed_at $halfway destroy
 t "repeating the destruction completes it" key destroy former
 t "a purge is killed" killed_at 60 purge
 t "a part of the key is not purged yet" is_partial
-t "repeating the purge completes it" key purge former
+t "repeating the purge completes it" key purge former --confirm former
 t "nothing is left" deleted_are
 
 # -- KMIP -----------------------------------------------------------------------------------------
@@ -136,9 +136,9 @@ t "a new label cannot take it out of its rule" refused_text 1 'own label' key un
 t "undeleting it over STC needs one approval" approved secure key undelete demo guarded
 t "its use still needs approval" asks opens demo guarded guarded.1
 t "it is destroyed again" approved key destroy guarded
-t "purging everything needs approval" asks key purge --all-objects
+t "purging everything needs approval" asks key purge --all-objects --confirm demo
 t "approvers see what is asked" shows 'purge the deleted keys'
-t "one approval purges it over STC" approved secure key purge demo guarded
+t "one approval purges it over STC" approved secure key purge demo guarded --confirm guarded
 for event in undeleted purged; do t "the audit log has 'object $event'" wait_ok 20 "the export" grep -rq "object $event" m1/audit; done
 
 # -- HA groups ------------------------------------------------------------------------------------
@@ -158,7 +158,7 @@ for round in "with a grace period everywhere" "with a member without one"; do
 done
 t "the third keyring has the key too" opens north shared shared.2
 t "the key is destroyed again" key destroy shared
-t "it is purged through the group" key purge shared
+t "it is purged through the group" key purge shared --confirm shared
 t "no member has it" deleted_are
 t "the group gets an ordinary key" key create --type aes:256 --label single
 t "that key is destroyed through the group" key destroy single
@@ -178,7 +178,7 @@ t "a full partition allows a destruction" key destroy k10
 t "the deleted key keeps its space" refused_text 1 'key purge' key create --type aes:256 --label k99
 t "a deleted key returns to a full partition" key undelete k10
 for k in k10 k11; do t "key $k is destroyed" key destroy $k; done
-t "one key is purged" key purge k10
+t "one key is purged" key purge k10 --confirm k10
 t "that frees its space" key create --type aes:256 --label k99
 
 # -- password change, rollover and backup ---------------------------------------------------------
@@ -198,7 +198,7 @@ t "all records are resealed" wait_ok 30 "the records" is_ready
 t "the rollover ends" po m1 smk rollover end
 t "a backup is created" admin m1 backup create --out "$DIR/all.rkbackup"
 restore() { admin m1 backup restore "$DIR/all.rkbackup" --share shares/share-1.txt --so-pin-file "$(pin so-m1)" "$@"; }
-t "the keyring is destroyed" admin m1 keyring delete lone destroy --co-pin-file "$(pin co)"
+t "the keyring is destroyed" erase_keyring lone
 t "a restore of the keyring reports the deleted objects" refused_text 0 'in their grace period' restore --keyring lone --co-pin-file "$(pin co)"
 t "it leaves them out" deleted_are
 t "the member is stopped" stop_member m1

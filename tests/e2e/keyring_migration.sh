@@ -90,7 +90,7 @@ t "imported keys sign with the new password" there sign moved first "$(there pin
 t "scheduled backups are off" there admin m1 backup schedule 0
 t "the target cluster creates a recovery key" there admin m1 backup key 1 alice --out "$NEW/shares" --po-pin-file "$(there pin po)"
 t "the target cluster is backed up" there admin m1 backup create --out "$NEW/one.rkbackup"
-t "the imported keyring is destroyed" there admin m1 keyring delete moved destroy --co-pin-file "$(there pin co)"
+t "the imported keyring is destroyed" there erase_keyring moved
 t "the imported keyring is restored from the backup" there admin m1 backup restore "$NEW/one.rkbackup" --keyring moved --share "$NEW/shares/share-1.txt" --so-pin-file "$(there pin so-m1)" --co-pin-file "$(there pin co)"
 t "the restored keyring is assigned to the client" there admin m1 keyring assign moved demo-client --po-pin-file "$(there pin po)"
 t "a migrated key signs after the restore" there sign moved first "$(there pin demo)"

@@ -48,7 +48,7 @@ t "the search says what a purged key needs" refused_text 0 'covers live and dele
 t "an application runs as the CU" admin m1 app add web --keyring demo --officer-file "$(pin demo)" --co-pin-file "$(pin co)" --po-pin-file "$(pin po)"
 t "its search says what it lacks" refused_text 0 'deleted keys could not be looked up' \
     search keyring=demo key=tls --config web/ringkeep.conf --pin-file web/pin
-t "both keys are purged" eval 'keys destroy tls && keys purge --all-objects'
+t "both keys are purged" eval 'keys destroy tls && keys purge --all-objects --confirm demo'
 t "the id finds a purged key" refused_text 0 "$earlier" search "object=$earlier"
 t "a bare name gets advice" refused_text 0 'is the name of a key, search with' search idle
 t "uses are audited from now on" eval 'auditor auditor init && auditor audit classes usage,success && sign_by orders@2'

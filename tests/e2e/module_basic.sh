@@ -60,7 +60,8 @@ t "the module reads all of it back" gives "$(repeated 16384 abc)" probe v
 
 t "an ordinary key is made" make_key ordinary
 t "it signs" user sign demo ordinary --in order --out used
-t "it is bound to a module, after a warning" refused_text 0 "used recently" user module bind demo probe ordinary
+t "a key in use is not bound by mistake" refused_text 1 "used recently" user module bind demo probe ordinary
+t "its name confirms the binding" user module bind demo probe ordinary --confirm ordinary
 t "the newly bound key no longer signs directly" refused_text 1 'bound to a module' user sign demo ordinary --in order --out direct
 t "module list names both modules" is "$(admin m1 module list demo | grep -owE 'payment|probe' | sort | xargs)" "payment probe"
 t "the PO unloads a module" po module unload demo probe

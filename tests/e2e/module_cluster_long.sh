@@ -65,7 +65,7 @@ is_resealed() { admin m1 smk rollover status | grep -q 'ready to end'; }
 t "the rollover reseals the module's code and state" repeat_until 30 "the rollover" is_resealed call validator '71 a'
 t "the SMK rollover ends" po smk rollover end
 t "the module's state survives the rollover" refuses '71 b'
-t "the keyring is destroyed" admin m1 keyring delete demo destroy "${officers[@]}"
+t "the keyring is destroyed" erase_keyring demo
 t "the keyring is restored from the backup" po backup restore backup --share shares/share-1.txt --keyring demo "${officers[@]}"
 t "a member stops" stop_member m2
 t "the stopped member's data is consistent" "$BUILD/ringkeep" check "$DIR/m2"

@@ -66,9 +66,9 @@ t "the probe module is loaded" load probe.rkm
 t "an ordinary key exists" make_key probe
 t "module bind accepts --dry-run" user module bind demo probe probe --dry-run
 t "the key still signs after the dry run" user sign demo probe --in short --out signature
-t "the key is bound to the probe module" user module bind demo probe probe
+t "the key is bound to the probe module" user module bind demo probe probe --confirm probe
 t "the bound key no longer signs directly" refused_text 1 'bound to a module' user sign demo probe --in short --out signature
-t "a bound key cannot be bound to another module" refused_text 1 'bound to another module' user module bind demo ascii probe
+t "a bound key cannot be bound to another module" refused_text 1 'bound to another module' user module bind demo ascii probe --confirm probe
 share_domain() { krso --policy 0=1 && new_keyring twin 0=1 && user domain create --out shared && add_domain demo shared && add_domain twin shared; }
 t "another keyring shares a cloning domain" share_domain
 t "a bound key cannot be cloned" refused_text 1 'bound to a module' user key clone demo probe --to twin --target-pin-file "$(pin demo)"

@@ -66,13 +66,13 @@ is_resealed() { admin m1 smk rollover status | grep -q 'ready to end'; }
 t "the rollover reseals the states" repeat_until 60 "the rollover" is_resealed intact
 t "the rollover ends" po smk rollover end
 t "both survive the rollover" intact
-t "the keyring is destroyed" admin m1 keyring delete demo destroy "${officers[@]}"
+t "the keyring is destroyed" erase_keyring demo
 t "the keyring is restored" po backup restore backup --share shares/share-1.txt --keyring demo "${officers[@]}"
 t "both survive the restore" intact
 t "the members agree" digests_agree
 
 as_co() { admin m1 "$@" --co-pin-file "$(pin co)"; }
-prepare() { up && set_policy_50 1 && as_co keyring delete demo destroy --so-pin-file "$(pin so-m1)" && admin m1 keyring request --out request; }
+prepare() { up && set_policy_50 1 && erase_keyring demo && admin m1 keyring request --out request; }
 t "another cluster requests the keyring" there prepare
 t "the keyring is exported" as_co keyring export demo --to there/request --out exported --core "$(there member_field m1 fingerprint)"
 t "the keyring is imported" there as_co keyring import "$DIR/exported" --core "$(member_field m1 fingerprint)"

@@ -20,9 +20,9 @@ TLS = ssl.create_default_context(cafile=CA)
 # Valid values for arguments that cannot be generated from their schema type alone.
 VALUES = {"keyring": "demo", "client": "demo-client", "account": "rita", "member": "m1", "role": "monitor",
           "address": "127.0.0.1:1", "spki": "ab" * 32, "needed": "1", "verbs": "status", "classes": "manage",
-          "word": "destroy", "operation": "invite", "interval": "90d", "need": "1",
+          "word": "delete", "operation": "invite", "interval": "90d", "need": "1",
           "approvers": "alice=SHA256:" + "A" * 43, "id": "ab" * 16, "key": "ab" * 32}
-VALUES |= {"request": "ab" * 16, "suite": "2", "size": "4K", "hours": "0", "keep": "14", "checks": "gateways", "allow": "off"}
+VALUES |= {"request": "ab" * 16, "suite": "2", "size": "4K", "hours": "0", "keep": "14", "checks": "gateways", "allow": "off", "confirm": "demo"}
 # Overrides for routes on which an argument has a different meaning.
 ROUTE_VALUES = {"/ped/present": {"answer": "ab" * 80}, "/partition/create": {"rate": "10", "partition_version": "1"},
                 "/partition/resize": {"rate": "10"}}

@@ -35,11 +35,12 @@ t "the standard profile refuses a sixth partition" refused_text 1 'policy 62' pa
 t "partition list shows five partitions" is "$(admin m1 partition list --json | json 'len(d["rows"])')" 5
 t "each partition reports its version" is "$(figure shop partition_version)$(figure p2 partition_version)" 01
 t "partition delete refuses an ordinary keyring" refused_text 1 'not a partition' partition delete demo destroy
-t "partition delete requires the CO password" refused 4 admin m1 partition delete p5 destroy --co-pin-file "$(pin po)"
+t "partition delete requires the CO password" refused 4 admin m1 partition delete p5 delete --co-pin-file "$(pin po)"
+t "a live partition is not destroyed" refused_text 1 'first run: ringkeep partition delete p5 delete' partition delete p5 destroy
 t "a partition is deleted with a grace period" partition delete p5 delete
-t "partition delete says that a deleted partition still has its keys" refused_text 5 'a deleted one still has its keys' partition delete p5 destroy
+t "partition show says that a deleted partition still has its keys" refused_text 5 'a deleted one still has its keys' admin m1 partition show p5
 t "that partition is undeleted" admin m1 keyring undelete p5 --co-pin-file "$(pin co)"
-t "a partition is deleted" partition delete p5 destroy
+t "a partition is deleted and destroyed" eval 'partition delete p5 delete && partition delete p5 destroy'
 t "deleting a partition allows a new one" partition create p6 --size 1K
 application shop sign "$DIR/stop" >"$DIR/signer" &
 signer=$!

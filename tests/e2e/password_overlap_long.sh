@@ -46,7 +46,7 @@ leave late
 leave new
 
 restore() { admin m1 backup restore "$DIR/all.rkbackup" --share shares/share-1.txt --so-pin-file "$(pin so-m1)" "$@"; }
-t "the keyring is destroyed" admin m1 keyring delete demo destroy "${co[@]}"
+t "the keyring is destroyed" erase_keyring demo
 t "it is restored" restore --keyring demo "${co[@]}" --pin-file "$(pin second)"
 t "the restored keyring has both passwords" both_work
 t "another backup is created" admin m1 backup create --out "$DIR/next.rkbackup"

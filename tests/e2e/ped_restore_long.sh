@@ -34,11 +34,11 @@ t "a recovery key is created" both backup key 1 erin --out "$DIR/shares" --ped p
 t "a backup is created" admin m1 backup create --out "$DIR/full"
 t "an SMK backup is created" both smk backup "$DIR/smk" --ped po
 
-t "the keyring is destroyed" both keyring delete demo destroy --ped co
+t "the keyring is destroyed" eval 'both keyring delete demo delete --ped co && both keyring delete demo destroy --confirm demo --ped co'
 t "the keyring is restored by quorum" both backup restore "$DIR/full" --share shares/share-1.txt --keyring demo --ped so --ped co
 t "the restored keyring's KRCO is enrolled but not activated" state_is quorum
 
-t "the core is zeroized" both hsm zeroize zeroize --ped so
+t "the core is zeroized" both hsm zeroize zeroize --confirm m1 --ped so
 rm -f secrets/cores
 t "the core is initialized again" new_core m1
 t "the quorum files restore the SMK" both smk restore "$DIR/smk" "${so[@]}" --ped domain=domain.quorum --ped co=co.quorum

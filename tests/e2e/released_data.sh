@@ -85,7 +85,7 @@ account_token() {
 old() { "$DIR/ringkeep-then" --socket "$DIR/m1/ctl/admin.sock" --pins "$DIR/secrets/cores" --config "$DIR/client/ringkeep.conf" "$@"; }
 old_command_line() {
     old status && old keyring list | grep demo && old keyring create by-old "${co[@]}" --password-pin-file "$(pin demo)" &&
-        old keyring assign by-old demo-client "${po[@]}" && old keyring delete by-old destroy "${co[@]}" &&
+        old keyring assign by-old demo-client "${po[@]}" && old keyring delete by-old delete "${co[@]}" &&
         old key create demo --type ec:P-256 --label by-old --id 0a --pin-file "$(pin demo)" &&
         old sign demo by-old --in "$made/data" --out "$DIR/sig" --pin-file "$(pin demo)" &&
         client verify demo by-old --in "$made/data" --signature "$DIR/sig" --pin-file "$(pin demo)" &&
@@ -109,7 +109,7 @@ import_keyring() {
 }
 new_core() { rm -f "$DIR/secrets/cores" && admin m1 init m1 --so-pin-file "$(pin so-m1)"; }
 restore_smk() {
-    admin m1 hsm zeroize zeroize --so-pin-file "$(pin so-m1)" && new_core &&
+    admin m1 hsm zeroize zeroize --confirm m1 --so-pin-file "$(pin so-m1)" && new_core &&
         admin m1 smk restore "$made/backup-hsm/one" --so-pin-file "$(pin so-m1)" --domain-pin-file "$(pin domain)" "${co[@]}" &&
         retry_ok 30 "a signature" signs_as_then demo "$(pin demo)"
 }
@@ -141,7 +141,7 @@ since_4db5461() {
 same_logs() { cd "$here/tests/vectors" && sha256sum --check "$1/logs.sha256"; }
 last_log() { awk 'END { print $2 }' "$here/tests/vectors/$1/logs.sha256"; }
 restore_named_key() {
-    as_user key config demo files --deletion allow && as_user key destroy demo files &&
+    as_user key config demo files --deletion allow && as_user key destroy demo files --confirm files &&
         admin m1 backup restore "$made/all.rkbackup" "${shares[@]}" --so-pin-file "$(pin so-m1)" "${co[@]}" \
             --pin-file "$(pin demo)" --keyring demo --key files --key orders && use_named_key && kmip_object revoked
 }

@@ -175,8 +175,8 @@ no_more() {
     [ $((compared + more)) -le 10 ]
 }
 t "at most ten passwords are checked despite the kills" no_more
-t "keyring delete requires the confirmation word destroy" refused_text 1 'destroys' admin m1 keyring delete three yes --co-pin-file "$(pin co)"
-t "the third keyring is deleted" admin m2 keyring delete three destroy --co-pin-file "$(pin co)"
+t "keyring delete requires its confirmation word" refused_text 1 'destroys' admin m1 keyring delete three yes --co-pin-file "$(pin co)"
+t "the third keyring is deleted" erase_keyring three admin m2 --co-pin-file "$(pin co)"
 gone() { prints_no '"three"' admin "$1" --json keyring list; }
 for m in $(members); do t "$m no longer lists the deleted keyring" wait_ok 40 "no keyring three" gone "$m"; done
 

@@ -63,7 +63,7 @@ t "the other cluster stops" there "$here/deploy/down.sh"
 
 restored() {
     admin m1 backup key 1 alice --out "$DIR/shares" --po-pin-file "$(pin po)" && admin m1 backup create --out "$DIR/backup" &&
-        admin m1 keyring delete demo destroy --co-pin-file "$(pin co)" &&
+        erase_keyring demo &&
         retry_ok 30 "the restore" admin m1 backup restore "$DIR/backup" --keyring demo --share "$DIR/shares/share-1.txt" \
             --so-pin-file "$(pin so-m1)" --co-pin-file "$(pin co)"
 }

@@ -70,7 +70,7 @@ umount usb
 
 # -- one MTK file for several members --
 secrets=(--secrets kti/cluster.secrets --policy no_decommission=0)
-retire() { machine "$1" hsm decommission decommission; }
+retire() { machine "$1" hsm decommission decommission --confirm "$DIR/$1"; }
 restarts() { stop_member "$1" && start_member "$1" --mtk "$MTK" && wait_ok 30 "$1" member_is "$1" "$2"; }
 MTK=$DIR/keys/mtk
 t "a member generates its MTK" set_up m1 "${secrets[@]}" --mtk "$MTK"

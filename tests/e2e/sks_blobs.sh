@@ -30,7 +30,7 @@ extract() { as_user key extract users alice "$@"; }
 insert() { as_user key insert users "$@"; }
 t "extract --destroy fails if the blob cannot be written" refused_text 70 'No such file' extract --out missing/blob --destroy
 t "extract does not overwrite a file" refused_text 6 'exists' extract --out alice.pem --destroy
-t "the pair is extracted and destroyed" extract --out blob --destroy
+t "the pair is extracted and destroyed" extract --out blob --destroy --confirm alice
 t "the extracted and destroyed key cannot sign" refused 5 signs_as users alice alice.pem
 cp blob altered && flip_byte altered 200
 head -c 300 blob >truncated
@@ -46,7 +46,7 @@ t "the inserted key signs" signs_as users alice alice.pem
 
 for n in 1 2 3 4; do echo "password number $n" >p$n; done
 printf '\xef\xbb\xbfpassword number 3\r\n' >p3-windows
-t "a blob is protected by two of three passwords" extract --out locked --blob-pin-file=p{1,2,3} --need 2 --destroy
+t "a blob is protected by two of three passwords" extract --out locked --blob-pin-file=p{1,2,3} --need 2 --destroy --confirm alice
 t "one password does not open a 2-of-3 blob" refused_text 4 'needs 2 of its 3 passwords' insert locked --blob-pin-file p1
 t "the same password twice does not open a 2-of-3 blob" refused_text 4 'wrong or too few' insert locked --blob-pin-file=p{1,1}
 t "one correct and one wrong password do not open a 2-of-3 blob" refused_text 4 'wrong or too few' insert locked --blob-pin-file=p{1,4}
@@ -78,8 +78,8 @@ t "the CO removes the domain" admin m1 domain remove copies europe --co-pin-file
 t "no key is cloned to a keyring that left the domain" refused_text 1 'no cloning domain in common' clone copies
 
 t "a masking key rollover starts" as_user keyring rollover start users
-t "the key is extracted under the new masking key" extract --out renewed --destroy
-t "the masking key rollover ends" as_user keyring rollover end users
+t "the key is extracted under the new masking key" extract --out renewed --destroy --confirm alice
+t "the masking key rollover ends" as_user keyring rollover end users --confirm users
 t "a blob from before the rollover no longer opens" refused_text 1 'masking key' insert blob
 t "the renewed blob opens" insert renewed
 e2e_finish

@@ -25,7 +25,7 @@ for n in 1 2 3; do
 done
 wait "${racers[@]}"
 for n in 1 2 3; do t "simultaneous first extraction $n gives a blob that opens" as_user key insert users "race$n"; done
-t "the key is extracted and destroyed at m1" as_user key extract users --all-objects --out old --destroy
+t "the key is extracted and destroyed at m1" as_user key extract users --all-objects --out old --destroy --confirm users
 is_audited() { admin m1 audit export | grep 'object extracted into a blob' | grep "$1"; }
 while read -r id _; do t "the audit log names each object" wait_ok 10 "the record" is_audited "$id"; done <<<"$before"
 echo "another password" >next.pin
@@ -73,9 +73,9 @@ t "a masking key rollover starts" as_user keyring rollover start users
 t "a second masking key rollover is refused during the first" refused_text 1 'already in progress' as_user keyring rollover start users
 t "keyring rollover end accepts --dry-run" as_user keyring rollover end users --dry-run
 t "old blobs still open after the dry run" as_user key insert users old
-CONF=$(at m3) t "the key is extracted again" as_user key extract users alice --out new --destroy
+CONF=$(at m3) t "the key is extracted again" as_user key extract users alice --out new --destroy --confirm alice
 t "the signing service renews one user's blob" answers '^ok' renew bob bobs-password
-t "the masking key rollover ends" as_user keyring rollover end users
+t "the masking key rollover ends" as_user keyring rollover end users --confirm users
 t "a blob under the old masking key is refused" refused_text 1 'after a keyring rollover' as_user key insert users old
 t "a user's blob that was not renewed is refused" answers 'masking key' sign carol carols-password "$digest"
 t "a blob under the new masking key is inserted" as_user key insert users new

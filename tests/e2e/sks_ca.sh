@@ -27,7 +27,7 @@ t "the rotation cannot end while a client lacks the new CA" refused_text 1 'clie
 calls() { grep -c 0x "application.$1"; }
 have_called() { [ "$(calls signs)" -gt "$1" ] && [ "$(calls parts)" -gt "$2" ]; }
 t "the logins are used during the overlap" wait_ok 90 "400 calls" have_called $(($(calls signs) + 400)) $(($(calls parts) + 400))
-t "--force ends the rotation despite the idle client" refused_text 0 'phase +ended' rotate end --force
+t "--force ends the rotation despite the idle client" refused_text 0 'phase +ended' rotate end --force --confirm "$(cluster_label)"
 has_ended() { is "$(member_field "$1" login_key_version)" $((version + 1)) && holds "$1/tls/server.crt" 1; }
 for m in m1 m2 m3; do t "$m has the new login key and no link certificate" wait_ok 20 "$m" has_ended $m; done
 t "the application drops the old CA" wait_ok 20 "its ca.crt" holds client/ca.crt 1

@@ -18,7 +18,7 @@ write_conf m4 4
 t "a member joins" begin_join m4
 t "all members have a certificate from the new CA" members_renew m1 m2 m3 m4
 sleep 8 # the application refreshes its ticket LIMIT_CA_SPREAD_S after it hears of the rotation
-t "the rotation ends" rotate end --force
+t "the rotation ends" rotate end --force --confirm "$(cluster_label)"
 for m in m1 m2 m3 m4; do t "the daemon of $m restarts, dropping its connections" restart_daemon $m; done
 touch end && wait "$signer" "$application"
 t "the busy application never had to log in again" is "$(sort -u application.signs | xargs)" "0x0 ready"

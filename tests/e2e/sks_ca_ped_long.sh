@@ -23,7 +23,7 @@ for n in 1 2; do
     started=$SECONDS
     t "the application adopts the new CA" repeat_until 30 "its new CA" follows gives OK sign
     t "the activated KRCO logs in during the rotation" client key list demo --pin-file challenge.pin
-    t "rotation $n ends" quorum "alice bob" ca rotate end --force --ped po
+    t "rotation $n ends" quorum "alice bob" ca rotate end --force --confirm "$(cluster_label)" --ped po
     t "the activated KRCO logs in after the rotation" client key list demo --pin-file challenge.pin
     t "the application keeps its login" gives OK sign verify list
     t "a new STC channel opens after the rotation" secure key list demo

@@ -64,7 +64,7 @@ for k in users deleted; do
     t "$k: the domain secret is replaced" replace_domain $k fresh
     t "$k: a masking key rollover starts" as_user keyring rollover start $k
     t "$k: the old masking key is listed until the rollover ends" lists "$k +masking key"
-    t "$k: the masking key rollover ends" as_user keyring rollover end $k
+    t "$k: the masking key rollover ends" as_user keyring rollover end $k --confirm $k
 done
 (umask 077 && echo another-password >new.pin)
 for k in demo users deleted; do t "$k: the keyring password is changed" as_user keyring password $k --new-pin-file new.pin; done

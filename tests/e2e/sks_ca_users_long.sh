@@ -33,7 +33,7 @@ t "the gateway adopts the new CA automatically" repeat_until 20 "its report" 'ca
 t "the rotation cannot end while older tickets are valid" refused_text 1 'previous ticket key for another 7[0-9]{2} minutes' rotate end
 t "the SMK is replaced during the CA rotation" roll
 t "a backup is created during the CA rotation" admin m1 backup create --out during
-t "the rotation ends" rotate end --force
+t "the rotation ends" rotate end --force --confirm "$(cluster_label)"
 t "the REST certificate no longer chains to the old CA" refused 60 rest first.crt
 t "the REST certificate chains to the new CA" rest client/ca.crt
 t "the daemon restarts" restart_daemon m1

@@ -23,7 +23,7 @@ t "a recovery key is created" admin m1 backup key 1 alice --out "$DIR/shares" "$
 t "a backup is created before any rollover" backup before
 t "an SMK backup is created before any rollover" admin m1 smk backup "$DIR/smk-before" "${po[@]}"
 t "a keyring is soft-deleted" admin m1 keyring delete deleted delete "${co[@]}"
-t "a keyring is destroyed" admin m1 keyring delete gone destroy "${co[@]}"
+t "a keyring is destroyed" erase_keyring gone
 t "a key is destroyed" client key destroy demo 0a "${krco[@]}"
 for role in po co; do
     (umask 077 && admin m1 --json "$role" delegate root 2d "--$role-pin-file" "$(pin "$role")" | json 'd["power"]' >"$DIR/token.$role")
@@ -96,7 +96,7 @@ t "status asks for an SMK backup" status_has m1 'the SMK backup is from before t
 t "a new SMK backup is created" admin m1 smk backup "$DIR/smk-after" "${po[@]}"
 t "a backup is created after all rollovers" backup after
 smk_restore() { admin m1 smk restore "$DIR/$1" --so-pin-file "$(pin so-m1)" --domain-pin-file "$(pin domain)" "${co[@]}"; }
-t "the core is zeroized" admin m1 hsm zeroize zeroize --so-pin-file "$(pin so-m1)"
+t "the core is zeroized" admin m1 hsm zeroize zeroize --confirm m1 --so-pin-file "$(pin so-m1)"
 t "the core is initialized again" new_core
 t "the old SMK backup is refused" refused_text 1 'from after the last rollover' smk_restore smk-before
 t "the new SMK backup is restored" smk_restore smk-after

@@ -57,7 +57,7 @@ application_end
 t "the resealed key reproduces its recorded signature" signs_as_then
 t "a backup is created" admin m1 backup create --out "$DIR/after"
 t "the release's recovery shares open the new backup" python3 "$here/tests/lib/backup.py" "$DIR/after" "${shares[1]}" "${shares[3]}"
-t "the keyring is destroyed" admin m1 keyring delete demo destroy "${co[@]}"
+t "the keyring is destroyed" erase_keyring demo
 t "the release's backup restores the keyring" admin m1 backup restore "$made/all.rkbackup" --keyring demo "${shares[@]}" --so-pin-file "$(pin so-m1)" "${co[@]}"
 t "the restored key reproduces its recorded signature" signs_as_then
 t "the member stops" stop_member m1

@@ -50,7 +50,7 @@ t "a core without its audit log stays down" without_audit_log forbids
 t "policy 46 holds without an audit log" refused_text 1 "HSM policy 46" machine m2 hsm decommission decommission
 stop_member m2 && rm -r "$DIR/m2" && mkdir "$DIR/allows" && cp -a "$DIR"/m1/core "$DIR/allows"
 t "a core that allows decommissioning stays down too" without_audit_log allows
-t "root decommissions a core that has no audit log" machine m2 hsm decommission decommission
+t "root decommissions a core that has no audit log" machine m2 hsm decommission decommission --confirm "$DIR/m2"
 t "decommissioning erases the state and the MTK" erased m2
 as_service() { # restarts m1 with its MTK on a separate medium and the systemd unit's capabilities
     local limit=()
@@ -61,11 +61,12 @@ as_service() { # restarts m1 with its MTK on a separate medium and the systemd u
 }
 t "the member restarts with the service's limited capabilities" as_service
 mv "$DIR/medium" "$DIR/unplugged"
-decommission() { machine m1 hsm decommission decommission 2>&1 | tee "$DIR/said"; return "${PIPESTATUS[0]}"; }
+t "the only copy of the SMK is kept" refused_text 1 'only copy of the SMK.*add --confirm m1$' machine m1 hsm decommission decommission
+decommission() { machine m1 hsm decommission decommission --confirm m1 2>&1 | tee "$DIR/said"; return "${PIPESTATUS[0]}"; }
 t "decommission fails if it cannot reach the MTK file" refused_text 70 "cannot erase .*medium/mtk" decommission
 t "it has announced the loss first" grep "warning: .*only copy of the SMK" "$DIR/said"
 mv "$DIR/unplugged" "$DIR/medium"
-t "root decommissions the member" machine m1 hsm decommission decommission
+t "root decommissions the member" machine m1 hsm decommission decommission --confirm "$DIR/m1"
 t "decommissioning empties the MTK file on the medium" is "$(stat -c %s "$DIR/medium/mtk")" 0
 t "decommissioning erases the core's state" erased m1
 t "the audit log survives and records the decommissioning" audited m1 "decommission.*by root"

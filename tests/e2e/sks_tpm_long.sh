@@ -139,9 +139,9 @@ t "the member serves from the new index" serves
 mkdir "$DIR/image" && cp -a "$DIR/m1/core" "$DIR/m1/mtk.tpm" "$DIR/image"
 t "the HSM SO allows decommissioning" as_so m1 policy set --policy 46=0
 tpm_off
-t "decommission reports that it cannot erase the TPM index" refused_text 70 "cannot erase TPM index" machine m1 hsm decommission decommission
+t "decommission reports that it cannot erase the TPM index" refused_text 70 "cannot erase TPM index" machine m1 hsm decommission decommission --confirm "$DIR/m1"
 boot own
-t "decommission succeeds once the TPM is back" machine m1 hsm decommission decommission
+t "decommission succeeds once the TPM is back" machine m1 hsm decommission decommission --confirm "$DIR/m1"
 t "decommissioning erases both NV indexes" indexes 0
 t "the member is stopped" stop_member m1
 rm "$DIR/m1/core.hold" && cp -a "$DIR/image/." "$DIR/m1"

@@ -62,7 +62,7 @@ t "a Backup HSM with 100 backups refuses another" refused_text 1 'backups: delet
 for m in m3 m2; do t "the core of $m is zeroized" admin "$m" hsm zeroize zeroize --so-pin-file "$(pin "so-$m")"; done
 warns_of_loss() { refused_text 1 'only a backup would bring the keys back' admin m1 hsm zeroize; }
 t "hsm zeroize on the last core warns that the keys would be lost" wait_ok 20 "the others are known to have nothing" warns_of_loss
-t "the last core is zeroized" admin m1 hsm zeroize zeroize --so-pin-file "$(pin so-m1)"
+t "the last core is zeroized" admin m1 hsm zeroize zeroize --confirm m1 --so-pin-file "$(pin so-m1)"
 t "signing fails once every core is zeroized" refused_text 1 'not initialized' sign
 rm -f "$DIR/secrets/cores"
 says_erased() { admin m1 status >"$DIR/status" && grep 'm2 serves no clients: its core has failed or was erased' "$DIR/status"; }
@@ -111,6 +111,6 @@ t "m2 starts empty" wait_ok 20 "the admin socket of m2" admin m2 --json status
 t "m2 joins the restored cluster" join_member m2 m1
 t "the digests agree" eval 'rm -rf "$DIR/m3"; digests_agree'
 t "keys sign" sign
-t "a backup is deleted" "$BUILD/ringkeep" smk delete "$one"
+t "a backup is deleted" "$BUILD/ringkeep" smk delete "$one" --confirm "$one"
 t "smk delete refuses a file that is not an SMK backup" refused_text 5 'not an SMK backup: see ringkeep smk list' "$BUILD/ringkeep" smk delete "$safe/cut"
 e2e_finish

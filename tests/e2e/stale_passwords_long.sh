@@ -45,7 +45,7 @@ declare -A arguments=(
     ["smk backup"]=safe/other ["smk restore"]=safe/prod ["co reset"]="--co-pin-file new.pin"
     ["account add-key"]="alice '$(cat publisher.pub)'" ["approval rule"]="invite 1 publisher.pub"
     ["app add"]=other ["domain add"]="demo europe --secret-pin-file europe.domain"
-    ["domain remove"]="demo europe" ["keyring delete"]="demo destroy" ["partition delete"]="part destroy"
+    ["domain remove"]="demo europe" ["keyring delete"]="demo delete" ["partition delete"]="part delete"
     ["member delete"]=m3 ["member demote"]=m3 ["member promote"]=m3
     ["module load"]="demo --in payment.rkm --publisher publisher.pub"
 )

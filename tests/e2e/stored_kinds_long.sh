@@ -47,7 +47,7 @@ expect() {
 MEMBERS=1 t "a cluster is up" up
 cd "$DIR" && umask 077 && mkdir vault || exit
 as_co=(--co-pin-file "$(pin co)")
-delete_keyring() { admin m1 keyring delete demo destroy "${as_co[@]}"; }
+delete_keyring() { erase_keyring demo admin m1 "${as_co[@]}"; }
 t "the default keyring is deleted to free its label" delete_keyring
 for k in demo cloned used archived inserted mirror single; do t "keyring $k joins a domain" domain_keyring $k key_grace_days=0; done
 t "keyrings demo and mirror form an HA group" as_user hagroup create group demo mirror

@@ -129,7 +129,7 @@ serves_ipv6() {
 }
 t "a member with an IPv6 address listens there" serves_ipv6
 t "the HSM SO allows decommissioning" admin m4 policy set --policy 46=0 --so-pin-file "$(pin so-m1)"
-t "the core's container decommissions the member" machine m4 hsm decommission decommission
+t "the core's container decommissions the member" machine m4 hsm decommission decommission --confirm /var/lib/ringkeep-core/member
 t "its state and its separate MTK are erased" prints_nothing find m4/mtk/mtk m4/core/member/core/state.{0,1} -size +0
 t "the daemon reports it" shows m4 decommissioned
 e2e_finish

@@ -72,7 +72,7 @@ STARTS = {
               {"rotate": "named 1-4", "destroy": "absent"}),
     "deleted": (["import", "destroy"], "absent", {"undelete": ROTATED}),
     "elsewhere": ([COMMANDS["import"].replace(" R ", " source ")], "absent", {"clone": ROTATED}),
-    "extracted": (["import", "key extract R K --out key.blob --destroy"], "absent", {"insert": ROTATED}),
+    "extracted": (["import", "key extract R K --out key.blob --destroy --confirm K"], "absent", {"insert": ROTATED}),
     "saved": (["import", "backup create --out backup", "destroy"], "absent", {"undelete": ROTATED, "restore": ROTATED}),
     "ordinary-pair": (["key create R --label K"], "plain 1-1", {}),
     "file": ([], "absent", {"import-p12": "plain 1-1"}),

@@ -85,6 +85,12 @@ renew_demo() { # renew_demo POLICY=VALUE: an empty keyring with that policy take
         client keyring password demo --pin-file "$(pin co)" --new-pin-file "$(pin demo)"
 }
 make_key() { client key create demo --type ec:P-256 --label "$1" --pin-file "$(pin demo)"; }
+# erase_keyring KEYRING [COMMAND...]: deletes and destroys it, by default as the CO at m1.
+erase_keyring() {
+    [ $# -gt 1 ] || set -- "$1" admin m1 --co-pin-file "$(pin co)"
+    "${@:2}" keyring delete "$1" delete && "${@:2}" keyring delete "$1" destroy --confirm "$1"
+}
+cluster_label() { member_field "${AT:-m1}" label; }
 json() { python3 -Sc 'import json,sys; d=json.load(sys.stdin); print(eval(sys.argv[1]))' "$1"; }
 is() { [ "$1" = "$2" ] || { echo "'$1', not '$2'"; return 1; }; }
 # A client chooses among all members, not only those in its configuration. An affinity group with a single member keeps

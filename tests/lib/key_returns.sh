@@ -14,7 +14,7 @@ returns_up() { # VERSION: demo and origin share a domain, and demo has a grace p
         destroy_keyring && domain_keyring demo key_grace_days=7
 }
 retired_key() { three_versions "$@" && as_user key config "$@" --min-decryption 2 --min-encryption 3 --deletion allow; }
-erase() { key destroy "$1" && key purge --all-objects; }
+erase() { key destroy "$1" && key purge --all-objects --confirm "${KEYRING:-demo}"; }
 traced() { # INJECTION ARGUMENT...: runs the command line, and disturbs each message that it sends
     ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 strace -o /dev/null -e trace=sendto -e "inject=sendto:$1" \
         "$BUILD/ringkeep" --config client/ringkeep.conf --pin-file "$(pin demo)" "${@:2}"

@@ -13,9 +13,9 @@ restore() { # restore FILE [OPTION...]
     admin m1 backup restore "$@" --keyring "${KEYRING:-demo}" --share shares/share-1.txt --so-pin-file "$(pin so-m1)" \
         --co-pin-file "$(pin co)" --pin-file "$(pin demo)"
 }
-destroy_keyring() { admin m1 keyring delete "${KEYRING:-demo}" destroy --co-pin-file "$(pin co)"; }
-delete_key() { key config "$1" --deletion allow && key destroy "$1"; }
-trim_key() { key config "$1" --min-decryption "$2" --min-encryption "$2" && key trim "$1" "$2"; }
+destroy_keyring() { erase_keyring "${KEYRING:-demo}"; }
+delete_key() { key config "$1" --deletion allow && key destroy "$1" --confirm "$1"; }
+trim_key() { key config "$1" --min-decryption "$2" --min-encryption "$2" && key trim "$1" "$2" --confirm "$1"; }
 encrypt() { krco encrypt "${KEYRING:-demo}" "$1" --in short --out "$2"; }
 decrypts() { cmp short <(krco decrypt "${KEYRING:-demo}" "$1" --in "$2"); }
 api() { # api PATH [BODY [CURL_OPTION...]]: calls the gateway with the root token, or the one in the file $TOKEN

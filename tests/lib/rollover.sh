@@ -6,7 +6,7 @@ export RINGKEEP_CONF=$DIR/client/ringkeep.conf
 
 rollover() { admin "${AT:-m1}" smk rollover "$@"; }
 start() { rollover start "${po[@]}" "${co[@]}" "$@"; }
-end() { rollover end "${po[@]}"; }
+end() { rollover end --confirm "$(cluster_label)" "${po[@]}"; }
 field() { [[ $(rollover status --json) =~ \"$1\":\ \"?([^\",}]*) ]] && echo "${BASH_REMATCH[1]}"; }
 field_is() { [ "$(field "$1")" = "$2" ]; }
 reaches() { wait_ok 10 "$1 to be $2" field_is "$1" "$2" || { rollover status; return 1; }; }

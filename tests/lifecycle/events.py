@@ -348,11 +348,16 @@ def restore_smk(w, survivor):
 
 # -- restores into the running cluster --
 
+def erase_keyring(w, label):
+    w.admin(f"keyring delete {label} delete {w.co}")
+    w.admin(f"keyring delete {label} destroy --confirm {label} {w.co}")
+
+
 @event(3, targets=lambda w: ["plain", "with-destroyed"])
 def restore_keyring(w, mode):
     old, with_destroyed = w.backup_state, mode == "with-destroyed"
     w.pause("the keyring is destroyed", "demo")
-    w.admin(f"keyring delete demo destroy {w.co}")
+    erase_keyring(w, "demo")
     logins_have_ended(w)
     w.state = dataclasses.replace(old, po=w.state.po, co=w.state.co, credentials=old.credentials & w.state.credentials,
                                   site_certificate=w.state.site_certificate, site_key_deleted=w.state.site_key_deleted,
@@ -405,12 +410,12 @@ def restore_copy(w):
     w.settle()
     with w.new_login(label, pin=w.state.krco) as token:
         compare(w.versions, w.backup_state.versions & w.state.versions, lambda version: version.works(token))
-    w.admin(f"keyring delete {label} destroy {w.co}")
+    erase_keyring(w, label)
 
 
 @event(1)
 def restore_archive(w):
-    w.user(f"key destroy archived {ANCHOR}", FIXED_PIN)
+    w.user(f"key destroy archived {ANCHOR} --confirm {ANCHOR}", FIXED_PIN)
     w.user("partition archive restore archived ./archive", FIXED_PIN)
     with w.new_login("archived") as token:
         check_anchor(w, token, "archived")
@@ -420,7 +425,7 @@ def restore_archive(w):
 def restore_group_member(w):
     w.replace_group_key()
     w.user("hagroup synchronize group", FIXED_PIN, GROUP)  # a slow second cluster may have missed the new key
-    w.admin(f"keyring delete shared destroy {w.co}")
+    erase_keyring(w, "shared")
     w.settle()
     restore(w, "--keyring shared --with-destroyed")
     w.group_may_differ = True
@@ -432,7 +437,7 @@ def roll_smk(w, options=""):
     at = w.random.choice(w.serving)
     at.admin(f"smk rollover start {w.po} {w.co} {options}" + "".join(f" --without {m}" for m in w.absent))
     at.wait("smk rollover status", "phase", "ready to end")
-    at.admin(f"smk rollover end {w.po}")
+    at.admin(f"smk rollover end --confirm first {w.po}")
 
 
 @event(5)
@@ -459,7 +464,7 @@ def keyring_rollover_start(w):
 
 @event(10, lambda w: w.state.next_blob)
 def keyring_rollover_end(w):
-    w.user("keyring rollover end demo")
+    w.user("keyring rollover end demo --confirm demo")
     w.state.blobs, w.state.next_blob = frozenset({w.state.next_blob}), ""
 
 
@@ -471,7 +476,7 @@ def begin_rotation(w, options=""):
 
 
 def end_rotation(w):
-    w.admin(f"ca rotate end --force {w.po}")  # --force skips the 12-hour wait
+    w.admin(f"ca rotate end --force --confirm first {w.po}")  # --force skips the 12-hour wait
     w.ca_started, w.offline_may_need_trust = False, True
     w.back_up()
 

@@ -256,7 +256,7 @@ def destruction(w: World, s: Step, is_protected: bool) -> None:
     else:
         if not is_protected and any(SHELL("key", "show", ring, name).get("deletion_allowed") is False for ring in reached(s)):
             expect(ringkeep("key", "config", s.ring, name, "--deletion", "allow"), s)
-        result = ringkeep("key", "destroy", s.ring, name, down=s.down, single=s.single)
+        result = ringkeep("key", "destroy", s.ring, name, "--confirm", name, down=s.down, single=s.single)
         if result.code not in (0, PARTLY if s.down else 0):
             raise Refused(str(result))
 

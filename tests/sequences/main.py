@@ -58,7 +58,7 @@ def empty(w: World, ring: str) -> None:
         objects = [handle for handle in objects if stays(handle)]
     emptied[ring] += 1
     if emptied[ring] % PURGE_EVERY == 0:
-        ringkeep("key", "purge", ring, "--all-objects")
+        ringkeep("key", "purge", ring, "--all-objects", "--confirm", ring)
 
 
 def clean_up(w: World) -> None:

@@ -243,7 +243,7 @@ def cli_signs_in_a_module(run, key):
 
 @way(CLI, "produce", "ec", "keyring", "module", "own")
 def cli_signs_in_a_module_with_a_bound_key(run, key):
-    run("module bind", "probe", key.name)
+    run("module bind", "probe", key.name, "--confirm", key.name)
     return lambda: run("module call", "probe", key.id.hex(), "--in", "-", data=b"s")
 
 
@@ -296,12 +296,12 @@ def api_encrypts_after_an_undeletion(_, key):
 
 @way(CLI, "named", "aes")
 def cli_destroys(run, key):
-    return lambda: run("key destroy", key.name)
+    return lambda: run("key destroy", key.name, "--confirm", key.name)
 
 
 @way(CLI, "named", "aes", "keyring", "own")
 def cli_extracts_and_destroys(run, key):
-    return lambda: run("key extract", key.name, "--out", file_with(), "--destroy")
+    return lambda: run("key extract", key.name, "--out", file_with(), "--destroy", "--confirm", key.name)
 
 
 @way(CLI, "object", "aes", "versions", "own")

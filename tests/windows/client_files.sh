@@ -34,7 +34,7 @@ t "it has replaced ca.crt and client.crt" is_renewed "$own" client.crt
 t "the threads continue" threads_sign
 threads_end
 t "the member renews its certificate" members_renew m1
-t "the rotation ends" rotate end --force
+t "the rotation ends" rotate end --force --confirm "$(cluster_label)"
 drops_old_ca() { dll_signs && holds "$own/ca.crt" 1; }
 t "the DLL drops the old CA" wait_ok 30 "its ca.crt" drops_old_ca
 

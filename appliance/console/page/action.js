@@ -42,6 +42,8 @@ class Form {
     this.confirmations = [];
     /** @type {Review | null} */
     this.review = null;
+    this.target = ""; // of a final loss whose signs of a mistake the form shows
+    this.previewed = Promise.resolve();
     this.uncertain = false; // an earlier attempt may have taken effect
     this.preview = h("div", { class: "stack", "aria-live": "polite" });
     this.confirm = h("div");
@@ -70,7 +72,11 @@ class Form {
     dialog.closed.then(() => reload());
     fill(dialog.body, form);
     if (action.confirm && session.commands[action.command].destroys) {
-      const dryRun = () => run(action.command, { ...this.values(), dry_run: true });
+      const dryRun = () => {
+        const reply = run(action.command, { ...this.values(), dry_run: true }).then((preview) => this.setTarget(preview));
+        this.previewed = reply.then(() => {}, () => {});
+        return reply;
+      };
       fill(this.preview, live(dryRun, ({ would, warning, next_steps: steps }) => [notice("warning", `This would ${would}.`),
         warning && !would.includes(warning) && notice("warning", sentence(warning)), steps && adviceList(steps)]));
     }
@@ -87,10 +93,21 @@ class Form {
     return { ...this.action.args, ...Object.fromEntries(given), ...(this.review ? this.review.values : {}) };
   }
 
+  /** @param {Json} preview The member refuses such a loss unless the request has the name, which the user must type. */
+  setTarget(preview) {
+    const asked = this.target || this.action.confirm;
+    this.target = preview.target || "";
+    if (asked !== (this.target || this.action.confirm)) {
+      this.confirmations = [];
+      this.setReview(null);
+    }
+    return preview;
+  }
+
   /** @param {Review | null} review null after any edit, so that only what was reviewed is applied */
   setReview(review) {
     const { action } = this;
-    const name = review ? review.confirm : action.confirm;
+    const name = review ? review.confirm : this.target || action.confirm;
     this.review = review;
     if (action.review) fill(this.preview, review && review.content);
     if (!name || this.confirmations.length === 0) {
@@ -125,7 +142,9 @@ class Form {
   /** @param {Seal} seal */
   async step(seal) {
     const { action } = this;
-    const values = this.values();
+    await this.previewed;
+    const named = this.target && this.confirmations.some(({ value }) => value === this.target.trim());
+    const values = named ? { ...this.values(), confirm: this.target } : this.values();
     if (action.review && !this.review) this.setReview(await action.review(values, seal));
     else if (action.send) this.succeed(await action.send(values, seal, (text) => this.progress(text)), values);
     else this.succeed(await run(action.command, this.secrets.length > 0 ? { ...values, logins: await seal() } : values), values);
@@ -178,6 +197,9 @@ class Form {
       explain("warning", "Your earlier attempt probably took effect, and this one changed nothing. Close this form and check.");
     } else if (failure.error === "APPROVAL") {
       explain("warning", "The request is listed under Approvals. Repeat this action once it is approved.");
+    } else if (failure.error === "CONFIRM" && this.preview.querySelector(".live")) {
+      reload(this.preview); // a sign of a mistake has appeared since the preview
+      explain("warning");
     } else if (blamed.length > 0) {
       blamed.forEach((control) => control.report(text));
     } else {

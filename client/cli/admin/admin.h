@@ -108,6 +108,7 @@ struct admin_call {
     const uint8_t *keyring_id;               /* for logins of a keyring role */
     bool new_core;                           /* skip the check of the pinned core, as for `init` */
     bool dry_run;
+    const char *confirm; /* the name of a loss's target, or NULL */
 };
 /* Seals the passwords, sends the request and returns the reply's error. r must be {0} or an earlier
  * reply, which is freed. After a refusal, r holds the member's reply. */

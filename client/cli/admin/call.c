@@ -9,7 +9,7 @@
 #include "client/cli/admin/admin.h"
 #include "proto/wire.h"
 
-#define ARGUMENTS (CLI_ARGUMENTS + CLI_EXTRAS + 3u) /* with `after`, `dry_run`, `member` */
+#define ARGUMENTS (CLI_ARGUMENTS + CLI_EXTRAS + 4u) /* `after`, `dry_run`, `confirm`, `member` */
 #define PAGE_KEY 80u                                /* buffer size for a row's key as text */
 
 /* -- passwords -- */
@@ -73,6 +73,9 @@ static bool add_arguments(struct built *b, const struct admin_call *call)
     }
     for (size_t i = 0; i < call->extra_count; i++) {
         add_argument(b, call->extra[i]);
+    }
+    if (call->confirm != NULL) {
+        add_argument(b, (struct cli_extra){ .name = "confirm", .text = call->confirm });
     }
     if (call->dry_run) {
         add_argument(b, (struct cli_extra){ .name = "dry_run", .text = "yes" });

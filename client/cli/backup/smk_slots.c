@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #include "base/crypt/crypt.h"
@@ -117,11 +118,15 @@ enum err smk_slots_delete(struct cli *s, const char *directory, const char *name
 {
     BUF_SCOPED all = { 0 };
     char path[PATH_MAX];
+    /* Two deletions at once would each rely on the other's file. */
+    FD_SCOPED lock = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    REQUIRE(lock < 0 || flock(lock, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK,
+            cli_error(s, ERR_BUSY, "another command is deleting in %s: try again", directory));
     TRY(smk_slots_path(s, directory, name, path));
     TRY(smk_slots_list(s, directory, &all));
     for (size_t at = 0; at < all.size; at += SMK_SLOT) {
         if (strncmp((const char *)all.data + at, name, LIMIT_SMK_NAME) == 0) {
-            struct loss loss = { .name = name };
+            struct loss loss = { .name = name, .given = s->argument[0] };
             enum err e = ERR_OK;
             REQUIRE(!s->options.dry_run || access(directory, W_OK) == 0,
                     cli_error(s, ERR_REFUSED, "%s: %s", path, strerror(errno)));

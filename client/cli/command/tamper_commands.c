@@ -182,19 +182,38 @@ enum err cli_tamper_signal(struct cli *s)
                       "inspect the machine, then have the HSM SO use 'ringkeep tamper clear'");
 }
 
+/* The core knows the members, but only the daemon knows whether they still have the SMK. Without
+ * the daemon, only the directory names the target. *l then points into r. */
+static void ask_daemon(struct cli *s, struct cli_reply *r, struct loss *l)
+{
+    char socket[CLI_PATH];
+    struct admin_link link = { .socket = machine_path(s, "ctl/admin.sock", socket) };
+    const struct admin_call call = { .command = "hsm zeroize", .dry_run = true };
+    if (admin_call(&link, &call, r) == ERR_OK) {
+        (void)loss_from_reply(r, l);
+    }
+    l->given = s->options.dir != NULL ? s->options.dir : MACHINE_DIRECTORY;
+    l->recoverable = false;
+}
+
 enum err cli_hsm_decommission(struct cli *s)
 {
     FD_SCOPED directory = -1;
     const bool confirmed = s->argument_count > 0 && strcmp(s->argument[0], "decommission") == 0;
     struct control trial = { .op = CONTROL_DECOMMISSION, .dry_run = true };
     struct control m = { .op = CONTROL_DECOMMISSION };
+    REPLY_SCOPED preview = { 0 };
     struct loss loss = { .name = NULL };
     const char *more = "";
     TRY(machine_open(s, &directory));
     enum err e = ask(directory, &trial);
+    if (e == ERR_OK || e == ERR_ONLY_COPY) {
+        ask_daemon(s, &preview, &loss);
+    }
     if (e == ERR_ONLY_COPY) {
-        more = ", and with them the only copy of the SMK: every key of the cluster is lost";
-        loss_add_sign(&loss, "the only copy of the SMK");
+        more = "; this core has the only copy of the SMK, so every key of the cluster is lost";
+        loss.signs[0] = '\0'; /* the daemon's sign says the same */
+        loss_add_sign(&loss, "this core has the only copy of the SMK");
     } else if (!confirmed || s->options.dry_run) { /* otherwise the core records its refusal */
         TRY(explain(s, e, &trial));
     }

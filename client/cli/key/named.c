@@ -395,7 +395,7 @@ static bool destruction_proceeds(struct cli *s,
     struct loss loss = key_signs_begin(s, 1, key->name);
     key_signs_add_versions(&loss, store, key, last);
     key_signs_add_grace(&loss, store);
-    if (s->options.dry_run || (loss.signs[0] != '\0' && password_was_typed())) {
+    if (s->options.dry_run || (loss.signs[0] != '\0' && !loss.recoverable)) {
         *result = check_versions(s, store, key, last);
     }
     if (*result == ERR_OK && (s->options.dry_run || loss.signs[0] != '\0')) {

@@ -29,7 +29,7 @@ function actions(keys, { label, object }) {
       about: "This erases it now. Only a backup can bring it back.",
       confirm: name,
       line: () => keyLine(keys, "key purge", object),
-      send: () => keys.call("purge", { name: object }),
+      send: () => keys.call("purge", { name: object, confirm: name }),
     }),
   ];
 }
