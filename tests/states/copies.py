@@ -14,7 +14,6 @@ from token_session import (AES_GEN, CLASS, DATA, ECB, ENCRYPT, KEY_INVALID, LABE
                            TOKEN, VALUE_LEN, YES, Token, mechanism)
 
 MODULE, RING = sys.argv[1:3]
-NOT_COPIED = PROHIBITED if MODULE == str(BUILD / "libringkeep-pkcs11.so") else NOT_PERMITTED  # the code up to 0.7.0
 token = Token(MODULE, RING, PIN)
 
 
@@ -50,7 +49,7 @@ class Copied:
     def follows_states(self):
         self.command("config", "--state", "disabled", "--deletion", "allow")
         self.check("while disabled", NOT_PERMITTED, NOT_PERMITTED)
-        expect("storing a disabled copy", outcome(token.copy, self.first, {TOKEN: YES}), NOT_COPIED)
+        expect("storing a disabled copy", outcome(token.copy, self.first, {TOKEN: YES}), PROHIBITED)
         self.command("config", "--state", "decrypt-only")
         self.second = token.copy(self.second)
         self.check("while decrypt-only", NOT_PERMITTED)
