@@ -120,7 +120,8 @@ void backup_announce(struct backups *b)
         b->schedule.shared = true;
         b->schedule.announce_at_ms = 0;
     }
-    b->schedule.unmerged = b->schedule.shared && !backups_same_setting(&setting, noted);
+    b->schedule.unmerged =
+        !listed || (b->schedule.shared && !backups_same_setting(&setting, noted));
     if (clock_boot_ms(b->a->clock) < b->schedule.announce_at_ms) {
         return;
     }

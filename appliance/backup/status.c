@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "appliance/command/request.h"
+#include "appliance/backup/internal.h"
 #include "appliance/backup/overview.h"
 #include "appliance/backup/review.h"
 #include "base/utc.h"
@@ -257,6 +258,9 @@ void backups_put_status(struct admin_request *r)
     struct backups_known known;
     char text[DATE_TEXT], drill[DRILL_TEXT];
     struct backups_overview o;
+    if (r->a->backups != NULL) {
+        backup_announce(r->a->backups); /* the cluster's schedule may be new */
+    }
     backups_known(r->a->backups, &known);
     backups_overview(r->a, &o);
     backups_merge_drill(&o, &known);

@@ -168,7 +168,7 @@ t "the new cluster creates its own scheduled backup" wait_ok 20 "a scheduled bac
 t "backup list marks the previous cluster's backup" is "$(names 'other cluster')" "$theirs"
 delete_theirs() {
     admin m1 account create ada admin "${po[@]}" && admin m1 --json account add-token ada "${po[@]}" | json 'd["token"]' >"$DIR/token" &&
-        rest backup/delete "{\"backup\": \"$theirs\"}" | grep 'belongs to another cluster' && [ -f "$backups/$theirs" ]
+        wait_ok 20 "the new cluster's certificate" rest status && rest backup/delete "{\"backup\": \"$theirs\"}" | grep 'belongs to another cluster' && [ -f "$backups/$theirs" ]
 }
 t "an account cannot delete another cluster's backup" delete_theirs
 replaced() {

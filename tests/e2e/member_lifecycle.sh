@@ -98,6 +98,7 @@ t "the leader of two stops" stop_member "$lead"
 t "status at the other names the way out" wait_ok 20 "the advice" status_has "$last" 'if that is lost, recover the cluster'
 t "member delete of a dead half of a pair names the way out" refused_text 3 'cluster recover' po "$last" member delete "$lead"
 start_member "$lead"
+t "the other is unsealed again" wait_ok 60 "$lead" member_is "$lead" authorized
 t "the pair writes again" retry_ok 60 "a key" make_key paired
 lead=$(await_role leader)
 last=$(others "$lead" | grep -vx "$dead")
