@@ -63,7 +63,7 @@ enum err cluster_retire(struct cluster *c,
                         cluster_done_cb cb,
                         void *arg) MUST_USE;
 /* While an erasure of this member's core is `pending`, its peers are told that it lacks the SMK.
- * Each call with true needs one with false. */
+ * Each call with true needs one with false. Any thread. */
 void cluster_note_erasure(struct cluster *c, bool pending);
 /* Overrides a member's peer address, for when so many members have moved that the change cannot be
  * committed. The override lasts until the member's row changes or this member restarts. The

@@ -117,6 +117,15 @@ const struct known_rest *known_rest(const struct cluster *c)
 
 /* -- cluster.h: this member ---------------------------------------------------------------- */
 
+void cluster_note_erasure(struct cluster *c, bool pending)
+{
+    if (pending) {
+        c->erasures++;
+    } else {
+        c->erasures--;
+    }
+}
+
 bool cluster_is_member(const struct cluster *c)
 {
     return known_now(c)->member;

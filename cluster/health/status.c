@@ -61,15 +61,6 @@ static uint32_t own_restarting(const struct cluster *c)
 
 /* -- sending our status -- */
 
-void cluster_note_erasure(struct cluster *c, bool pending)
-{
-    if (pending) {
-        c->erasures++;
-    } else {
-        c->erasures--;
-    }
-}
-
 static bool offers_core(const struct cluster *c)
 {
     return c->erasures == 0 && leadership_core_is_healthy(c);

@@ -235,6 +235,7 @@ struct cluster {
     struct cluster_options o; /* strings point into the fields below */
     const struct cluster_events *events;
     _Atomic uint64_t keys_from; /* Raft id given to cluster_fetch_keys, or 0; any thread */
+    _Atomic unsigned erasures;  /* those that cluster_note_erasure has pending; any thread */
     char name[LIMIT_NAME + 1];
     char client_address[LIMIT_ADDRESS], peer_address[LIMIT_ADDRESS], join_address[LIMIT_ADDRESS];
     char peer_bind[LIMIT_ADDRESS], join_bind[LIMIT_ADDRESS];
@@ -245,7 +246,6 @@ struct cluster {
     enum cluster_phase phase;
     bool has_local_state, started, stopped, stale;
     bool erased;         /* its core erased the cluster's secrets; peers ignore it */
-    unsigned erasures;   /* those that are pending (cluster_note_erasure) */
     bool may_be_copy;    /* it dials no peer until it has checked its recorded address */
     uint64_t refused_ms; /* when a peer last refused this process as a duplicate, or 0 */
     uint64_t visible_index,

@@ -18,7 +18,7 @@ verify() { client verify "$1" "$2" --mechanism ECDSA_SHA256 --in "$0" --signatur
 keys() { client --json key list "$1" "${krco[@]}"; }
 ids() { keys "$1" | json "' '.join(sorted(o['object'] for o in d['rows'] if o['label'] == '$2'))"; }
 labels() { keys "$1" | json "' '.join(sorted(o['label'] for o in d['rows']))"; }
-destroy() { for id in $(ids "$1" "$2"); do client key destroy "$1" "$id" "${krco[@]}" || return; done; }
+destroy() { for id in $(ids "$1" "$2"); do client key destroy "$1" "$id" --confirm "$id" "${krco[@]}" || return; done; }
 slot() { admin m1 --json client keyrings demo-client | json "[r['slot'] for r in d['rows'] if r['label'] == '$1']"; }
 tries() { admin m1 --json keyring roles demo | json "[r['tries_left'] for r in d['rows'] if r['role'].lower() == 'krco'][0]"; }
 keyring_id() { admin m1 --json keyring roles "$1" | json "d['keyring']"; }

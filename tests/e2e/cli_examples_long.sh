@@ -119,7 +119,7 @@ run "key destroy" web tls
 MORE="--confirm tls" run "key purge"
 run "key create" web --label tls
 run "keyring rollover" start web
-run "keyring rollover"
+MORE="--confirm web" run "keyring rollover"
 for name in web standby third; do FIRST=new.pin run "domain add" $name europe --secret-pin-file europe.domain; done
 each "domain list" "key clone" "key assign" "key authorize"
 run "hagroup create" web-ha standby

@@ -67,7 +67,7 @@ t "all its data decrypts" opens demo orders orders.{1,2,3,5}
 t "a version still names an unprotected key" config orders@1 --deletion allow
 t "one version is limited" config orders@2 --state decrypt-only --key-version 2
 t "enabling the key warns of it" refused_text 0 'version 2 was decrypt-only, and now follows the whole key' config orders --state enabled
-t "it is destroyed" as_user key destroy demo orders
+t "it is destroyed" as_user key destroy demo orders --confirm orders
 
 t "transit creates a derived key" api transit/keys/derived '{"derived": true}'
 plain='{"plaintext": "YQ==", "context": "YQ=="}'

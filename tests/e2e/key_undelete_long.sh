@@ -86,11 +86,11 @@ t "transit decrypts under that name" transit_opens former orders.transit
 t "the renamed key rotates" key rotate former
 t "a key gets 520 more versions, which exceed one command" stored rotate former 520
 contents >before
-traced() { # STRACE_EXPRESSION VERB
+traced() { # STRACE_EXPRESSION VERB [OPTION...]
     ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 strace -o writes -e trace=sendto,write -e "$1" \
-        "$BUILD/ringkeep" --config client/ringkeep.conf --pin-file "$(pin demo)" key "$2" demo former
+        "$BUILD/ringkeep" --config client/ringkeep.conf --pin-file "$(pin demo)" key "$2" demo former "${@:3}"
 }
-killed_at() { traced "inject=sendto,write:signal=KILL:when=$1" "$2"; is $? 137; }
+killed_at() { traced "inject=sendto,write:signal=KILL:when=$1" "${@:2}"; is $? 137; }
 t "that key is destroyed" traced signal=none destroy
 halfway=$(($(cut -d '(' -f 1 writes | sort | uniq -c | sort -rn | awk '{ print $1; exit }') - 70))
 is_partial() { local left; left=$(deleted .objects) && echo "$left" && ((left > 1 && left < 1049)); }
@@ -103,7 +103,7 @@ t "the half-destroyed key is undeleted" key undelete former
 t "the key is complete again" contents_are before
 t "another destruction is killed" killed_at $halfway destroy
 t "repeating the destruction completes it" key destroy former
-t "a purge is killed" killed_at 60 purge
+t "a purge is killed" killed_at 60 purge --confirm former
 t "a part of the key is not purged yet" is_partial
 t "repeating the purge completes it" key purge former --confirm former
 t "nothing is left" deleted_are

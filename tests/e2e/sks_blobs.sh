@@ -69,7 +69,7 @@ t "a domain secret that was not generated is refused" refused_text 2 'the secret
 mkdir safe
 t "a keyring is archived" as_user partition archive backup copies safe/one
 t "the archive is listed with its keyring" refused_text 0 'one +copies' client partition archive list safe
-t "the archived key is destroyed" as_user key destroy copies alice
+t "the archived key is destroyed" as_user key destroy copies alice --confirm alice
 t "the archive is restored" as_user partition archive restore copies safe/one
 t "the key from the archive signs" signs_as copies alice alice.pem
 
