@@ -114,6 +114,9 @@ static enum err set_bool(struct reader *r, const struct config_key *k, const cha
         return refuse(r, "%s must be true or false, not '%s'", k->key, value);
     }
     *(bool *)k->target = yes;
+    if (k->count != NULL) {
+        *k->count = 1;
+    }
     return ERR_OK;
 }
 
@@ -160,7 +163,7 @@ static enum err set_key(struct reader *r, size_t index, const char *value)
     const struct config_key *k = &r->keys[index];
     const bool again = r->seen[index];
     r->seen[index] = true;
-    if (again && k->count == NULL) {
+    if (again && (k->count == NULL || k->kind == CONFIG_BOOL)) {
         return refuse(r, "key '%s' appears twice in section '%s'", k->key, r->section);
     }
     switch (k->kind) {
@@ -351,8 +354,8 @@ enum err config_read(
     struct reader r = { .path = path, .keys = keys, .count = count };
     assert(count <= KEYS_MAX && error_size > 0);
     for (size_t i = 0; i < count; i++) {
-        assert((keys[i].kind == CONFIG_LIST || keys[i].kind == CONFIG_WORDS) ==
-               (keys[i].count != NULL));
+        const bool is_list = keys[i].kind == CONFIG_LIST || keys[i].kind == CONFIG_WORDS;
+        assert(keys[i].kind == CONFIG_BOOL || is_list == (keys[i].count != NULL));
         assert(keys[i].section == NULL || strlen(keys[i].section) < sizeof(r.section));
     }
     return read_path(&r, error, error_size);

@@ -19,7 +19,7 @@ enum config_kind { CONFIG_TEXT, CONFIG_NUMBER, CONFIG_BOOL, CONFIG_LIST, CONFIG_
 /* Describes one setting. The type of `target` depends on `kind`:
  *   TEXT    char[size]
  *   NUMBER  uint64_t, between `minimum` and `maximum`
- *   BOOL    bool
+ *   BOOL    bool; the optional *count becomes 1 if the file has the key
  *   LIST    char[size][LIMIT_ADDRESS], with the length in *count; the key may be repeated */
 struct config_key {
     const char *section, *key;

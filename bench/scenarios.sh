@@ -64,7 +64,7 @@ fairness_figure() {
 # Times a new process that logs in and signs once, compared with the password hash alone.
 login_figure() {
     local user=("$BUILD/ringkeep" --config "$DIR/client/ringkeep.conf" --pin-file "$DIR/secrets/demo.pin")
-    "${user[@]}" key create demo --type ec:P-256 --label once >/dev/null
+    "${user[@]}" key create demo --type ec:P-256 --label once --if-absent >/dev/null
     "$here/bench/first_signature.py" "${user[@]}" sign demo once --in "$here/VERSION" --out "$DIR/once.sig"
 }
 

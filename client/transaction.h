@@ -58,7 +58,8 @@ enum err transaction_require(const struct record_store *s,
                              const uint8_t id[ID_SIZE],
                              bool exists) MUST_USE;
 /* For `build`: staged writes take effect only if the claim (client/claim.h) lists every object that
- * shares the label or CKA_ID of this stored one, including itself. Single writes check nothing. */
+ * shares the label or CKA_ID of this stored or staged one, including itself if it is stored. Single
+ * writes check nothing, and members of 1.0.0 check nothing for a staged object. */
 struct Ringkeep__WriteClaim;
 enum err transaction_claim(const struct record_store *s,
                            const uint8_t id[ID_SIZE],

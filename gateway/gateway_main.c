@@ -206,6 +206,9 @@ static enum err check(struct process *p)
     if (m == NULL) {
         return ERR_OK;
     }
+    if (g->config->kmip.isolation_stated == 0) {
+        TRY(kmip_admin_survey(g, m));
+    }
     return kmip_unreadable_warn(m->client, m->keyring_id);
 }
 

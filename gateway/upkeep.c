@@ -73,7 +73,7 @@ static void warn_unreadable(void *arg)
     if (!t->mount->healthy) {
         return;
     }
-    kmip_admin_survey(t->gateway, t->mount);
+    (void)kmip_admin_survey(t->gateway, t->mount);
     const enum err e = kmip_unreadable_warn(t->mount->client, t->mount->keyring_id);
     t->pause_ms = e == ERR_OK ? LIMIT_KMIP_WARNING_MS : LIMIT_GATEWAY_UPKEEP_MS;
 }

@@ -45,6 +45,10 @@ static enum err guard(struct request *r)
     if (m->claim == NULL) {
         return ERR_OK;
     }
+    if (o->handle == 0 && o->has_tags) {
+        return staging_claim(t, bytes_of(o->tags, SEARCH_TAGS), m->claim->attribute,
+                             wire_bytes(m->claim->known));
+    }
     const enum err e = tags_get(r->view, t->keyring_id, o->handle, &tags);
     if (e == ERR_NOTFOUND || (e == ERR_OK && tags.size == 0)) {
         return ERR_OK; /* claims concern only indexed objects */

@@ -333,6 +333,10 @@ static void note_step(struct open_transaction *t, const struct step *s, size_t a
         }
         o->written = true;
         o->size = blob.size;
+        if (s->objects[i]->tags.len == SEARCH_TAGS) {
+            memcpy(o->tags, s->objects[i]->tags.data, SEARCH_TAGS);
+            o->has_tags = true;
+        }
         if (blob.size == 0) {
             o->freed = true;
         } else {

@@ -5,6 +5,7 @@
 #define RINGKEEP_APPLIANCE_STATE_TRANSACTIONS_H
 
 #include "appliance/task/task.h"
+#include "proto/key/search.h"
 #include "proto/transaction.h"
 
 /* An object that the transaction has looked at. The commit requires that it is still as it was. */
@@ -16,6 +17,8 @@ struct staged_object {
     uint8_t use;     /* the mildest flags of RESTRICTION_LASTING with which it may be written */
     size_t size;     /* of its blob after the steps so far; 0 if it is then absent */
     size_t at;       /* where a staged blob is in `command` */
+    bool has_tags;
+    uint8_t tags[SEARCH_TAGS]; /* of a staged blob */
 };
 
 /* A write that the core has recorded in its audit log. */

@@ -27,12 +27,20 @@ struct entry_store {
  * turns DERIVE off in such a template if the keyring's `multipurpose` is off. */
 enum err entry_fit_usages(const struct entry_store *s, struct buf *list) MUST_USE;
 
-/* Generates a key. With if_absent, returns ERR_EXISTS if a private or secret key has its label. */
+/* Returns ERR_EXISTS if a key has the template's label, and ERR_UNREACHABLE if a keyring of an HA
+ * group cannot be searched for it. Every call below that stores a key refuses it in these cases. */
+enum err entry_check_new_label(const struct entry_store *s, struct bytes list) MUST_USE;
+
 enum err entry_generate(const struct entry_store *s,
-                        const struct ringkeep_keygen_params *params,
-                        bool if_absent) MUST_USE;
-/* Unwraps a key and adds its public key. Returns ERR_EXISTS if a key of its class has its label,
- * or its CKA_ID if the template gives one. `by` has the attributes of the stored unwrapping key. */
+                        const struct ringkeep_keygen_params *params) MUST_USE;
+enum err entry_decapsulate(const struct entry_store *s,
+                           const struct ringkeep_unwrapping *with) MUST_USE;
+/* Stores a session object that was made from the template `list`. */
+enum err entry_store_secret(const struct entry_store *s,
+                            const struct ringkeep_key *secret,
+                            struct bytes list) MUST_USE;
+/* Unwraps a key and adds its public key. Also returns ERR_EXISTS if a key of its class has the
+ * template's CKA_ID. `by` has the attributes of the stored unwrapping key. */
 enum err entry_unwrap(const struct entry_store *s,
                       const struct ringkeep_unwrapping *with,
                       struct bytes by) MUST_USE;
@@ -51,8 +59,9 @@ struct entry_import {
      * search finds. An import of certificates takes them into account, and appends its own. */
     struct buf *staged;
 };
-/* Stores a file's entries. ERR_EXISTS: a key is a duplicate, or nothing is new and `replace` is not
- * set. ERR_DATA_INVALID: the names are those of a key that no certificate of the file is for. */
+/* Stores a file's entries. ERR_EXISTS: a key is a duplicate; or `replace` is not set, and nothing
+ * is new or a key other than a CA's would get a second certificate. ERR_DATA_INVALID: the names are
+ * those of a key that no certificate of the file is for. */
 enum err entry_import(const struct entry_store *s, const struct entry_import *im) MUST_USE;
 /* Makes the file's certificates, in any order, the chain of the key with these attributes.
  * `staged` is as in struct entry_import. */

@@ -113,6 +113,10 @@ static struct entry_creation creation_of(struct entry_plan *p, struct entry_obje
     if (o->class == CKO_SECRET_KEY && !entry_same(o, &p->names, CKA_ID)) {
         c.claimed = CKA_LABEL; /* its CKA_ID is random */
     }
+    const bool follows_private_key = o > p->object && o[-1].item == o->item;
+    if (o->class != CKO_CERTIFICATE && !follows_private_key) {
+        c.labeled = o;
+    }
     return c;
 }
 
@@ -122,27 +126,22 @@ static enum err check(struct entry_plan *p, struct entry_object *o)
     const struct entry_creation c = creation_of(p, o);
     o->is_needed = true;
     if (o->class != CKO_CERTIFICATE) {
-        return c.decide(&p->view, &c, &o->is_needed);
+        TRY(c.decide(&p->view, &c, &o->is_needed));
+        if (!o->is_needed || c.labeled == NULL) {
+            return ERR_OK;
+        }
+        return entry_check_label(&p->view, o);
     }
     o->is_needed = entry_peers(&p->view.others, o, CKA_VALUE) == NULL || o == p->leaf;
-    if (p->import->replace) {
-        TRY(entry_check_renewal(p, o));
-    }
+    TRY(entry_check_certificate(p, o));
     const struct entry_link *same = entry_index_find(&p->wanted, CKA_VALUE, entry_public(o));
     if (o->key == NULL || same == NULL || same->object != o || same->next == NULL ||
-        stage_of(p, o) != STAGE_LEAVES) {
+        stage_of(p, o) != STAGE_LEAVES || (!p->import->replace && entry_is_of_ca(p, o))) {
         return ERR_OK;
     }
-    if (p->import->replace) {
-        client_text_set("the file has several certificates for key '%s'; keep only the new one",
-                        entry_label(o->key, label));
-        return ERR_DATA_INVALID;
-    }
-    entry_note(
-        &p->view,
-        "warning: the file has several certificates for key '%s', and applications may use any",
-        entry_label(o->key, label));
-    return ERR_OK;
+    client_text_set("the file has several certificates for key '%s'; keep only the new one",
+                    entry_label(o->key, label));
+    return ERR_DATA_INVALID;
 }
 
 static bool names_other_key(const struct entry_view *v, struct entry_object *o, uint32_t type)
@@ -302,9 +301,7 @@ static void warn_of_certificate(const struct entry_plan *p, struct entry_object 
 static void report(const struct entry_plan *p, struct entry_object *o)
 {
     entry_deliver(&p->view, o->made);
-    if (o->class == CKO_PRIVATE_KEY || o->class == CKO_SECRET_KEY) {
-        entry_warn_of_label(&p->view, o, "");
-    } else if (o->class == CKO_CERTIFICATE) {
+    if (o->class == CKO_CERTIFICATE) {
         warn_of_certificate(p, o);
     }
 }

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Entries whose key the core generates, and the rules for duplicate keys. */
+/* Entries whose key the core generates or agrees on, and the rules for duplicate keys. */
 #include "base/limits.h"
 #include "client/base/text.h"
-#include "client/entry/view.h"
+#include "client/entry/change.h"
+#include "client/link/virtual.h"
+#include "client/named/record.h"
 #include "proto/policy.h"
+#include "proto/stored/kind.h"
 
 #define SHOWN_ID 64u /* bytes */
 
@@ -42,9 +45,17 @@ enum err entry_refuse_duplicate(const struct entry_object *o)
     return ERR_EXISTS;
 }
 
-enum err entry_decide_key(struct entry_view *v, const struct entry_creation *c, bool *needed)
+static enum err refuse_label(const struct entry_object *key)
 {
     char label[KEYFILE_NAME];
+    client_text_set("the keyring already contains a key with the label '%s'; give a different key "
+                    "another label",
+                    entry_label(key, label));
+    return ERR_EXISTS;
+}
+
+enum err entry_decide_key(struct entry_view *v, const struct entry_creation *c, bool *needed)
+{
     struct entry_object *twin = entry_twin(v, c->planned, c->claimed);
     *needed = twin == NULL;
     if (twin == NULL || (twin->class == CKO_PUBLIC_KEY && entry_same_key(v, twin, c->planned))) {
@@ -53,68 +64,196 @@ enum err entry_decide_key(struct entry_view *v, const struct entry_creation *c, 
     if (c->claimed == CKA_ID) {
         return entry_refuse_duplicate(twin);
     }
-    client_text_set("the keyring already contains a key with the label '%s'; give a different key "
-                    "another label",
-                    entry_label(twin, label));
-    return ERR_EXISTS;
+    return refuse_label(twin);
 }
 
-void entry_warn_of_label(const struct entry_view *v,
-                         const struct entry_object *key,
-                         const char *advice)
+/* -- labels -- */
+
+/* The CKA_ID decides if one of the two does not show its public key. */
+static bool is_same_pair(struct entry_object *key, struct entry_object *o)
 {
-    char label[KEYFILE_NAME];
-    for (const struct entry_link *at = entry_peers(&v->keys, key, CKA_LABEL); at != NULL;
+    if ((key->class != CKO_PUBLIC_KEY && o->class != CKO_PUBLIC_KEY) ||
+        key->class == CKO_SECRET_KEY || o->class == CKO_SECRET_KEY) {
+        return false;
+    }
+    if (entry_public(key).size > 0 && entry_public(o).size > 0) {
+        return bytes_equal(entry_public(key), entry_public(o));
+    }
+    return entry_value(key, CKA_ID).size > 0 && entry_same(key, o, CKA_ID);
+}
+
+/* Sets *has_half if the key's other half has the label of `named`. The member refuses a CU's public
+ * key under the label of a private or secret key. */
+static enum err check_holders(struct entry_view *v,
+                              struct entry_object *key,
+                              const struct entry_object *named,
+                              bool *has_half)
+{
+    TRY(entry_search(v, named, CKA_LABEL));
+    for (const struct entry_link *at = entry_peers(&v->keys, named, CKA_LABEL); at != NULL;
          at = at->next) {
-        const bool is_own_half =
-            at->object->class == CKO_PUBLIC_KEY && entry_same(at->object, key, CKA_ID);
-        if (!at->object->is_new && !is_own_half) {
-            entry_note(
-                v, "warning: another key already has the label '%s'; select them by object id%s",
-                entry_label(key, label), advice);
-            return;
+        struct entry_object *o = at->object;
+        const struct entry_object of_pair = { .list = o->list, .class = CKO_PUBLIC_KEY };
+        struct entry_object *shown = entry_twin(v, &of_pair, CKA_ID);
+        if (key->class == CKO_PUBLIC_KEY && o->class != CKO_PUBLIC_KEY &&
+            entry_is_crypto_user(v->store)) {
+            *has_half = true;
+            return ERR_OK;
         }
+        if (key->class != CKO_PUBLIC_KEY || entry_public(o).size > 0 || shown == NULL) {
+            shown = o;
+        }
+        REQUIRE(is_same_pair(key, shown), refuse_label(key));
+        *has_half = true;
     }
-}
-
-static enum err plan(struct entry_view *v, struct bytes list, struct entry_object *key)
-{
-    key->class = template_u64_or_zero(list, CKA_CLASS);
-    TRY(buf_append(&key->list, list, LIMIT_TEMPLATE));
-    return entry_search(v, key, CKA_LABEL);
-}
-
-static enum err decide_absent(struct entry_view *v, const struct entry_creation *c, bool *needed)
-{
-    for (const struct entry_link *at = entry_peers(&v->keys, c->planned, CKA_LABEL); at != NULL;
-         at = at->next) {
-        REQUIRE(at->object->class == CKO_PUBLIC_KEY, ERR_EXISTS);
-    }
-    *needed = true;
     return ERR_OK;
 }
 
-enum err entry_generate(const struct entry_store *s,
-                        const struct ringkeep_keygen_params *params,
-                        bool if_absent)
+/* A named key keeps its name after the version with that label is trimmed. */
+static enum err check_name(const struct entry_store *s,
+                           const struct entry_object *key,
+                           const char *name)
 {
-    ENTRY_VIEW_SCOPED v = { .store = s, .only_reads = !if_absent };
+    struct ringkeep_record record = { RECORD_SPACE_KEYS, name, 0 };
+    if (strlen(name) > STORED_NAME_MAX) {
+        return ERR_OK;
+    }
+    const enum err e = (enum err)ringkeep_record_get(s->client, s->keyring_id, &record, 0, NULL);
+    REQUIRE(e != ERR_OK, refuse_label(key));
+    REQUIRE(e == ERR_NOTFOUND, e);
+    return ERR_OK;
+}
+
+static enum err search_label(struct entry_view *v, struct entry_object *key)
+{
+    ENTRY_OBJECT_SCOPED ended = { .class = key->class }; /* C applications often store the NUL */
+    BUF_SCOPED name = { 0 };
+    bool has_half = false;
+    TRY(buf_append(&name, entry_value(key, CKA_LABEL), LIMIT_TEMPLATE));
+    TRY(buf_append(&name, bytes_of("", 1), LIMIT_TEMPLATE));
+    TRY(template_put(&ended.list, CKA_LABEL, buf_bytes(&name)));
+    const bool is_first = entry_peers(&v->searched, &ended, CKA_LABEL) == NULL;
+    TRY(check_holders(v, key, key, &has_half));
+    TRY(check_holders(v, key, &ended, &has_half));
+    if (has_half || !is_first) {
+        return ERR_OK;
+    }
+    return check_name(v->store, key, (const char *)name.data);
+}
+
+static enum err require_keyring(void *arg, const struct keyring_visit *k)
+{
+    (void)arg;
+    if (k->outage == ERR_OK) {
+        return ERR_OK;
+    }
+    client_text_set("it may already have a key with this label; bring it back, or run 'ringkeep "
+                    "hagroup remove'");
+    return ERR_UNREACHABLE;
+}
+
+enum err entry_check_label(struct entry_view *v, struct entry_object *key)
+{
+    const struct entry_store *s = v->store;
+    if (entry_value(key, CKA_LABEL).size == 0) {
+        return ERR_OK;
+    }
+    TRY(search_label(v, key));
+    if (client_each_keyring(s->client, s->keyring_id, KEYRINGS_ALL, require_keyring, NULL) ==
+        ERR_OK) {
+        return ERR_OK;
+    }
+    client_text_clear();
+    TRY(client_each_keyring(s->client, s->keyring_id, KEYRINGS_PROBED, require_keyring, NULL));
+    entry_index_drop(&v->searched);
+    v->searched = (struct entry_index){ 0 };
+    return search_label(v, key);
+}
+
+static enum err plan(struct bytes list, struct entry_object *key)
+{
+    key->class = template_u64_or_zero(list, CKA_CLASS);
+    return buf_append(&key->list, list, LIMIT_TEMPLATE);
+}
+
+enum err entry_check_new_label(const struct entry_store *s, struct bytes list)
+{
+    ENTRY_VIEW_SCOPED v = { .store = s };
+    ENTRY_OBJECT_SCOPED key = { .class = 0 };
+    TRY(plan(list, &key));
+    return entry_check_label(&v, &key);
+}
+
+/* -- new keys -- */
+
+enum err entry_generate(const struct entry_store *s, const struct ringkeep_keygen_params *params)
+{
+    ENTRY_VIEW_SCOPED v = { .store = s };
     ENTRY_OBJECT_SCOPED key = { .class = 0 };
     struct ringkeep_keygen_params fitted = *params;
-    struct entry_creation c = { .planned = &key, .generate = &fitted };
-    TRY(plan(&v, bytes_of(params->template_tlv, params->template_size), &key));
+    TRY(plan(bytes_of(params->template_tlv, params->template_size), &key));
     TRY(entry_fit_usages(s, &key.list));
     fitted.template_tlv = key.list.data;
     fitted.template_size = key.list.size;
-    if (if_absent) {
-        c.claimed = CKA_LABEL;
-        c.decide = decide_absent;
-    }
+    /* No stored key is the half of one that has yet to be generated, whatever its CKA_ID. */
+    struct entry_object unpaired = { .list = key.list, .class = CKO_SECRET_KEY };
+    const struct entry_creation c = {
+        .planned = &key, .generate = &fitted, .labeled = &unpaired, .claimed = CKA_LABEL
+    };
     TRY(entry_create(&v, &c));
     if (v.created == 2) { /* the public key came last */
         entry_deliver(&v, key.made->next);
     }
     entry_deliver(&v, key.made);
-    entry_warn_of_label(&v, &key, ". --if-absent avoids duplicates");
     return ERR_OK;
+}
+
+struct agreed {
+    struct entry_creation creation;
+    struct entry_view view;
+};
+
+static enum err build_agreed(const struct entry_store *s, void *arg)
+{
+    struct agreed *a = arg;
+    entry_view_drop(&a->view);
+    a->view = (struct entry_view){ .store = s };
+    return entry_create(&a->view, &a->creation);
+}
+
+static bool keeps_agreed(void *arg)
+{
+    (void)arg;
+    return false;
+}
+
+/* These writes carry no claim, so a transaction makes it. */
+static enum err store_agreed(const struct entry_store *s,
+                             struct entry_creation c,
+                             struct bytes list)
+{
+    ENTRY_OBJECT_SCOPED key = { .class = 0 };
+    struct agreed a = { .creation = c, .view.store = s };
+    TRY(plan(list, &key));
+    a.creation.planned = a.creation.labeled = &key;
+    const enum err e =
+        entry_change_run(s, &(struct entry_change){ build_agreed, keeps_agreed, &a, &a.view, 1 });
+    if (e == ERR_OK) {
+        entry_deliver(&a.view, key.made);
+    }
+    entry_view_drop(&a.view);
+    return e;
+}
+
+enum err entry_decapsulate(const struct entry_store *s, const struct ringkeep_unwrapping *with)
+{
+    return store_agreed(s, (struct entry_creation){ .decapsulate = with },
+                        bytes_of(with->template_tlv, with->template_size));
+}
+
+enum err entry_store_secret(const struct entry_store *s,
+                            const struct ringkeep_key *secret,
+                            struct bytes list)
+{
+    return store_agreed(s, (struct entry_creation){ .copy = secret }, list);
 }

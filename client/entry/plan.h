@@ -34,8 +34,11 @@ enum err entry_inherit(struct entry_object *to,
 enum err entry_decide_certificate(struct entry_view *v,
                                   const struct entry_creation *c,
                                   bool *needed) MUST_USE;
-/* Refuses, before anything is created, to replace what this login cannot destroy. */
-enum err entry_check_renewal(struct entry_plan *p, struct entry_object *o) MUST_USE;
+/* Refuses, before anything is created, a second certificate for a key, or to replace what this
+ * login cannot destroy. */
+enum err entry_check_certificate(struct entry_plan *p, struct entry_object *o) MUST_USE;
+/* Whether the certificate is meant for a CA, or has issued one in the file or the keyring. */
+bool entry_is_of_ca(const struct entry_plan *p, struct entry_object *o);
 /* Destroys the superseded certificates, and the issuers that only they needed. */
 enum err entry_retire(struct entry_plan *p) MUST_USE;
 void entry_report_retired(struct entry_plan *p);

@@ -259,25 +259,32 @@ static enum err visit(struct renewal *r)
     return visit_list(r, entry_peers(x, r->planned, CKA_SUBJECT));
 }
 
-/* Adds the certificate beside any others, and warns once for each key. */
-static enum err decide_addition(struct renewal *r)
+bool entry_is_of_ca(const struct entry_plan *p, struct entry_object *o)
+{
+    const enum x509_role role = x509_succession_role(entry_value(o, CKA_VALUE));
+    return role == X509_ROLE_CA || role == X509_ROLE_NAMED_CA ||
+           entry_index_find(&p->certificates, CKA_ISSUER, entry_value(o, CKA_SUBJECT)) != NULL ||
+           has_issued(p, o);
+}
+
+/* Applications may keep using a key's old certificate. A CA's can each serve another chain. */
+static enum err check_addition(struct renewal *r)
 {
     char label[KEYFILE_NAME];
-    struct entry_object *owner = r->planned->key != NULL ? r->planned->key : r->planned;
-    if (r->copy != NULL || owner->is_crowded ||
-        (owner == r->planned && entry_peers(&r->plan->view.others, owner, CKA_ID) == NULL)) {
+    struct entry_object *o = r->planned;
+    if (r->copy != NULL ||
+        (o->key == NULL && entry_peers(&r->plan->view.others, o, CKA_ID) == NULL) ||
+        entry_is_of_ca(r->plan, o)) {
         return ERR_OK;
     }
     TRY(visit(r));
-    if (r->old != NULL) {
-        owner->is_crowded = true;
-        entry_note(
-            &r->plan->view,
-            "warning: the keyring already has certificate '%s' for this key, and applications may "
-            "keep using it; to renew it, run 'ringkeep cert import' with --replace",
-            entry_label(r->old, label));
+    if (r->old == NULL || entry_same(r->old, o, CKA_VALUE)) {
+        return ERR_OK;
     }
-    return ERR_OK;
+    client_text_set("the keyring already has certificate '%s' for this key; to renew it, run "
+                    "'ringkeep cert import' with --replace",
+                    entry_label(r->old, label));
+    return ERR_EXISTS;
 }
 
 static struct renewal renewal_of(struct entry_plan *p, struct entry_object *o)
@@ -292,9 +299,12 @@ static struct renewal renewal_of(struct entry_plan *p, struct entry_object *o)
     return r;
 }
 
-enum err entry_check_renewal(struct entry_plan *p, struct entry_object *o)
+enum err entry_check_certificate(struct entry_plan *p, struct entry_object *o)
 {
     struct renewal r = renewal_of(p, o);
+    if (!p->import->replace) {
+        return check_addition(&r);
+    }
     r.checks = true;
     return visit(&r);
 }
@@ -308,7 +318,7 @@ enum err entry_decide_certificate(struct entry_view *v,
     *needed = r.copy == NULL || r.planned->supersedes;
     if (!r.plan->import->replace) {
         TRY(entry_rely_on(v, r.copy));
-        return decide_addition(&r);
+        return check_addition(&r);
     }
     TRY(visit(&r));
     if (r.old == NULL) {

@@ -191,6 +191,8 @@ static enum err build(const struct entry_store *s, void *arg)
     named.template_tlv = u->key.list.data;
     named.template_size = u->key.list.size;
     c.unwrap = &named;
+    c.labeled = public.size > 0 ? &u->shown : &u->key;
+    TRY(entry_check_label(&u->view, c.labeled));
     TRY(add_public(&u->view, &u->shown, &c, &u->half));
     TRY(entry_create(&u->view, &c));
     if (public.size > 0) {
@@ -223,6 +225,5 @@ enum err entry_unwrap(const struct entry_store *s,
     }
     entry_deliver(&u.view, u.key.made);
     entry_deliver(&u.view, u.half.made);
-    entry_warn_of_label(&u.view, u.key.made, "");
     return ERR_OK;
 }

@@ -15,7 +15,7 @@
 #include "client/base/text.h"
 #include "client/claim.h"
 #include "client/link/internal.h"
-#include "client/named/record.h"
+#include "client/transaction.h"
 #include "proto/key/search.h"
 
 /* -- objects -- */
@@ -344,6 +344,15 @@ static int send_creation(const struct entry_store *s,
     if (c->unwrap != NULL) {
         return client_unwrap(s->client, s->keyring_id, c->unwrap, claim);
     }
+    if (c->decapsulate != NULL) {
+        return ringkeep_decapsulate(s->client, s->keyring_id, c->decapsulate, claim.cb, claim.arg);
+    }
+    if (c->copy != NULL) {
+        BUF_SCOPED changes = { 0 };
+        TRY(template_put_bool(&changes, CKA_TOKEN, true));
+        return ringkeep_copy(s->client, s->keyring_id, c->copy, changes.data, changes.size, true,
+                             claim.cb, claim.arg);
+    }
     if ((p->class == CKO_PUBLIC_KEY || p->class == CKO_CERTIFICATE) &&
         bytes_all_zero(entry_value(p, CKA_PRIVATE))) {
         return client_create_public(s->client, s->keyring_id, buf_bytes(&p->list), claim);
@@ -351,24 +360,44 @@ static int send_creation(const struct entry_store *s,
     return send_import(s, p, true, claim);
 }
 
+struct claim {
+    Ringkeep__WriteClaim message;
+    uint8_t known[SEARCH_CLAIM_IDS][ID_SIZE];
+};
+
 /* A value that more than SEARCH_CLAIM_IDS objects share identifies nothing, and is not claimed. */
+static Ringkeep__WriteClaim *claim_of(const struct entry_view *v,
+                                      const struct entry_object *o,
+                                      uint32_t type,
+                                      struct claim *out)
+{
+    size_t count = 0;
+    const struct entry_link *at = entry_peers(&v->all, o, type);
+    *out = (struct claim){ .message = RINGKEEP__WRITE_CLAIM__INIT };
+    for (; at != NULL && count < SEARCH_CLAIM_IDS; at = at->next) {
+        memcpy(out->known[count++], at->object->stored.object_id, ID_SIZE);
+    }
+    out->message.attribute = type == CKA_LABEL ? SEARCH_LABEL : SEARCH_ID;
+    out->message.known = wire_array(out->known, count * ID_SIZE);
+    return type != 0 && at == NULL && entry_value(o, type).size > 0 ? &out->message : NULL;
+}
+
+/* A write carries one claim, so a transaction adds that of the label. */
 static enum err create_once(struct entry_view *v, const struct entry_creation *c)
 {
-    Ringkeep__WriteClaim m = RINGKEEP__WRITE_CLAIM__INIT;
-    uint8_t known[SEARCH_CLAIM_IDS][ID_SIZE] = { { 0 } };
-    size_t count = 0;
-    const struct entry_link *at = entry_peers(&v->all, c->planned, c->claimed);
-    for (; at != NULL && count < SEARCH_CLAIM_IDS; at = at->next) {
-        memcpy(known[count++], at->object->stored.object_id, ID_SIZE);
-    }
-    m.attribute = c->claimed == CKA_LABEL ? SEARCH_LABEL : SEARCH_ID;
-    m.known = wire_array(known, count * ID_SIZE);
-    const bool claims =
-        c->claimed != 0 && at == NULL && entry_value(c->planned, c->claimed).size > 0;
-    const struct client_claim claim = { claims ? &m : NULL, take_created, v };
+    struct claim own, label;
+    const struct record_store store = { v->store->client, v->store->keyring_id };
+    const struct client_claim claim = { claim_of(v, c->planned, c->claimed, &own), take_created,
+                                        v };
+    const bool adds_label = c->labeled != NULL && c->claimed != CKA_LABEL &&
+                            claim_of(v, c->labeled, CKA_LABEL, &label) != NULL;
     TRY((enum err)send_creation(v->store, c, claim));
+    TRY(v->error);
     c->planned->made = v->objects;
-    return v->error;
+    if (!adds_label) {
+        return ERR_OK;
+    }
+    return transaction_claim(&store, v->objects->stored.object_id, &label.message);
 }
 
 enum err entry_create(struct entry_view *v, const struct entry_creation *c)
@@ -380,6 +409,9 @@ enum err entry_create(struct entry_view *v, const struct entry_creation *c)
         }
         if (!needed) {
             return ERR_OK;
+        }
+        if (c->labeled != NULL) {
+            TRY(entry_check_label(v, c->labeled));
         }
         const enum err e = create_once(v, c);
         if (e != ERR_CONFLICT || c->claimed == 0) {

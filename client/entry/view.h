@@ -21,7 +21,6 @@ struct entry_object {
     bool is_gone;
     bool is_verified, is_self_signed;     /* see entry_is_self_signed */
     const struct entry_object *successor; /* the planned object that supersedes it */
-    bool is_crowded;                      /* a key that is known to have several certificates */
     /* Only for planned objects: */
     bool is_needed; /* the keyring lacked it when the import was checked */
     bool supersedes;
@@ -80,9 +79,11 @@ enum err entry_search_all(struct entry_view *v, const struct entry_index *wanted
 
 struct entry_creation {
     struct entry_object *planned;
-    const struct ringkeep_keygen_params *generate; /* with neither of these, it is imported */
-    const struct ringkeep_unwrapping *unwrap;
-    uint32_t claimed; /* CKA_LABEL or CKA_ID; 0 claims nothing */
+    const struct ringkeep_keygen_params *generate; /* with none of these, it is imported */
+    const struct ringkeep_unwrapping *unwrap, *decapsulate;
+    const struct ringkeep_key *copy;
+    struct entry_object *labeled; /* optional: the key for entry_check_label */
+    uint32_t claimed;             /* CKA_LABEL or CKA_ID; 0 claims nothing */
     /* Decides from the view, and again whenever another client has added an object with the claimed
      * attribute. It clears *needed if there is nothing to create. Optional. */
     enum err (*decide)(struct entry_view *v, const struct entry_creation *c, bool *needed);
@@ -118,8 +119,7 @@ enum err entry_decide_key(struct entry_view *v,
                           const struct entry_creation *c,
                           bool *needed) MUST_USE;
 enum err entry_refuse_duplicate(const struct entry_object *o) MUST_USE;
-void entry_warn_of_label(const struct entry_view *v,
-                         const struct entry_object *key,
-                         const char *advice);
+/* Refuses a label that another key has. The other half of the key's own pair may have it. */
+enum err entry_check_label(struct entry_view *v, struct entry_object *key) MUST_USE;
 
 #endif

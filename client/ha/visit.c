@@ -6,7 +6,11 @@ enum err ha_visit(struct ha_group *g, enum keyrings_rule rule, keyring_visit_cb 
 {
     struct client_text text = { 0 };
     enum err failure = ERR_OK;
-    HA_EACH_OF (g, rule == KEYRINGS_ALL ? g->all : ha_reachable(g), m) {
+    const bool all = rule == KEYRINGS_ALL || rule == KEYRINGS_PROBED;
+    if (rule == KEYRINGS_PROBED && !ha_is_staging(g)) { /* a transaction begins with a probe */
+        (void)ha_check(g, g->all & ~ha_reachable(g), LIMIT_CONNECT_MS, HA_PROBE);
+    }
+    HA_EACH_OF (g, all ? g->all : ha_reachable(g), m) {
         const struct keyring_visit k = { .client = m->client,
                                          .id = m->id,
                                          .name = m->name,
@@ -19,7 +23,7 @@ enum err ha_visit(struct ha_group *g, enum keyrings_rule rule, keyring_visit_cb 
         if (e != ERR_OK && failure == ERR_OK) {
             failure = ha_blame(m, e, "");
             text = client_text_save();
-            REQUIRE(rule != KEYRINGS_ALL, failure);
+            REQUIRE(!all, failure);
         }
     }
     if (failure != ERR_OK) {

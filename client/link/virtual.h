@@ -121,6 +121,7 @@ struct virtual_call {
 /* Which keyrings of a group are visited, and what a failure at one of them means. */
 enum keyrings_rule {
     KEYRINGS_ALL,       /* even those that are down; a failure ends the visit */
+    KEYRINGS_PROBED,    /* the same, after another try at those, which may only be slow */
     KEYRINGS_REACHABLE, /* a failure stops none of the others, and the first is returned */
     KEYRINGS_FIRST      /* the reachable ones until one succeeds, or else the first failure */
 };

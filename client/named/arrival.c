@@ -5,10 +5,17 @@
 #include <sys/param.h>
 
 #include "base/limits.h"
+#include "client.pb-c.h"
+#include "client/link/internal.h"
 #include "client/named/restrict.h"
 #include "client/transaction.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/search.h"
+#include "proto/key/template.h"
+#include "proto/stored/inventory.h"
 #include "proto/stored/kind.h"
 #include "proto/transaction.h"
+#include "proto/wire.h"
 
 enum err arrival_ensure_state(const struct record_store *s,
                               const uint8_t id[ID_SIZE],
@@ -79,6 +86,54 @@ enum err arrival_require_record(const struct record_store *s,
     TRY(e);
     REQUIRE(o.handle == revision || o.handle == TRANSACTION_STAGED, ERR_CONFLICT);
     return ERR_OK;
+}
+
+struct holders {
+    const uint8_t *id;
+    const struct inventory *source;
+    uint8_t known[SEARCH_CLAIM_IDS][ID_SIZE];
+    size_t count;
+    bool is_taken;
+};
+
+static bool take_holder(void *arg, const struct ringkeep_object *o)
+{
+    struct holders *h = arg;
+    const enum stored_kind kind =
+        stored_kind_of(o->object_id, bytes_of(o->attributes, o->attributes_size), NULL);
+    h->is_taken = (kind == STORED_KEY || kind == STORED_BOUND_KEY) &&
+                  !id_equal(o->object_id, h->id) &&
+                  (h->source == NULL || inventory_find(h->source, o->object_id) == NULL);
+    if (h->count < SEARCH_CLAIM_IDS) {
+        memcpy(h->known[h->count], o->object_id, ID_SIZE);
+    }
+    h->count++;
+    return !h->is_taken;
+}
+
+enum err arrival_claim_label(const struct record_store *s,
+                             const uint8_t id[ID_SIZE],
+                             const char *label,
+                             const struct inventory *source)
+{
+    BUF_SCOPED list = { 0 };
+    Ringkeep__WriteClaim claim = RINGKEEP__WRITE_CLAIM__INIT;
+    struct holders h = { .id = id, .source = source };
+    if (label[0] == '\0' || strlen(label) > STORED_NAME_MAX || !transaction_is_staging(s)) {
+        return ERR_OK;
+    }
+    TRY(template_put(&list, CKA_LABEL, bytes_of_text(label)));
+    const struct ringkeep_filter filter = { .attributes = list.data,
+                                            .attributes_size = list.size,
+                                            .linearizable = true };
+    TRY((enum err)ringkeep_find_filtered(s->client, s->keyring_id, &filter, take_holder, &h));
+    REQUIRE(!h.is_taken, ERR_CONFLICT);
+    if (h.count > SEARCH_CLAIM_IDS) {
+        return ERR_OK;
+    }
+    claim.attribute = SEARCH_LABEL;
+    claim.known = wire_array(h.known, h.count * ID_SIZE);
+    return transaction_claim(s, id, &claim);
 }
 
 static enum err build_part(void *arg)

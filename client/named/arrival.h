@@ -37,4 +37,12 @@ struct arrival_parts {
 };
 enum err arrival_store_parts(struct arrival_parts *p) MUST_USE;
 
+/* Makes the transaction conflict if another key has, or gets, the label of this staged one. Keys of
+ * the optional `source` do not count. Single writes check nothing. */
+struct inventory;
+enum err arrival_claim_label(const struct record_store *s,
+                             const uint8_t id[ID_SIZE],
+                             const char *label,
+                             const struct inventory *source) MUST_USE;
+
 #endif

@@ -173,7 +173,10 @@ static enum err attempt(struct named_copy *x,
                         bool again)
 {
     INVENTORY_SCOPED target = { 0 };
-    COPY_PLAN_SCOPED p = { .operation = x->operation, .source = v, .target = &target };
+    COPY_PLAN_SCOPED p = { .operation = x->operation,
+                           .source = v,
+                           .target = &target,
+                           .keeps_labels_unique = x->keeps_labels_unique };
     mark_selection(x, v);
     random_fill(random_system(), x->challenge, sizeof x->challenge);
     TRY(named_plan(x, &p));

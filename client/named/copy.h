@@ -10,7 +10,8 @@
 struct named_copy {
     struct record_store from, to; /* real keyrings, not HA groups */
     enum stored_operation operation;
-    bool lists_target; /* list the target once instead of looking up each item */
+    bool lists_target;        /* list the target once instead of looking up each item */
+    bool keeps_labels_unique; /* as in struct copy_plan */
     /* Optional callbacks. */
     void (*warn)(void *arg, const char *text);   /* in place of `report`, if the copy is complete */
     void (*report)(void *arg, const char *text); /* a conflict, or something that was left out */
@@ -29,6 +30,7 @@ struct named_copy {
     size_t added, changed; /* objects created and updated in the target */
     size_t present;        /* those of `objects` that the target is known to have had before */
     size_t problems;       /* reported conflicts and omissions that make the copy incomplete */
+    size_t labels_taken;   /* those of `problems` that keeps_labels_unique has caused */
     bool joined;           /* the target has an equal key with other object ids */
 };
 

@@ -92,6 +92,12 @@ static void report_left_out(struct named_copy *x, const struct copy_step *s)
                      "conflict: left out %s '%.255s', because a different object has its id %s in "
                      "the target; copy it into another keyring",
                      noun, item->name, id);
+    } else if (s->report == COPY_LABEL_TAKEN) {
+        x->labels_taken++;
+        named_report(x, s->problem,
+                     "conflict: left out key '%.255s' (%s), because the target has another key "
+                     "with its label",
+                     item->name, id);
     } else if (s->report == COPY_RECORD_KEPT) {
         named_report(x, s->problem, "%sleft out %s '%s': the target keeps its own, which differs",
                      s->problem ? "conflict: " : "", noun, item->name);

@@ -332,6 +332,19 @@ static enum err unmark(void *arg)
 
 /* -- one transaction -- */
 
+/* A copy of a whole keyring does without this, which would cost two requests for each key. */
+static enum err claim_labels(const struct group *g)
+{
+    GROUP_EACH (g, w) {
+        const struct copy_step *s = w->step;
+        if (!g->x->lists_target && s->action == COPY_STORE && s->own == NULL && is_wanted(s) &&
+            copy_needs_free_label(g->p, s->item)) {
+            TRY(arrival_claim_label(&g->x->to, s->item->id, s->item->name, g->p->source));
+        }
+    }
+    return ERR_OK;
+}
+
 static enum err build(void *arg)
 {
     struct group *g = arg;
@@ -340,6 +353,7 @@ static enum err build(void *arg)
     TRY(require_records(g));
     TRY(write_records(g, COPY_STAGE_KMIP_STATES));
     TRY(store_objects(g));
+    TRY(claim_labels(g));
     GROUP_EACH (g, w) {
         if (w->step->action == COPY_RENAME && w->step->alias != renamed && is_wanted(w->step)) {
             renamed = w->step->alias;

@@ -204,9 +204,7 @@ static enum err check_label(const struct undeletion *u, const uint8_t own_id[ID_
     struct ringkeep_record record = { RECORD_SPACE_KEYS, label, 0 };
     struct holder h = { .own_id = own_id };
     const size_t size = strlen(label);
-    /* Giving an ordinary key's own label accepts that it shares that label. */
-    if (size == 0 ||
-        (u->label != NULL && inventory_is_key(u->head) && strcmp(label, u->head->name) == 0)) {
+    if (size == 0) {
         return ERR_OK;
     }
     if (size <= STORED_NAME_MAX) {
@@ -224,12 +222,30 @@ static enum err check_label(const struct undeletion *u, const uint8_t own_id[ID_
     return ERR_OK;
 }
 
-static enum err check_ordinary(const struct undeletion *u)
+/* A key that cannot be renamed has no other way back, so naming its own label lets it share that.
+ */
+static enum err check_ordinary_label(struct undeletion *u)
+{
+    CLIENT_GUARDS_SCOPED guards = { 0 };
+    struct client_guard guard = { 0 };
+    const struct deleted_object *o = deleted_of(&u->set, u->head);
+    if (u->label != NULL && strcmp(u->label, u->head->name) == 0) {
+        TRY(client_guards_read(u->store.client, u->store.keyring_id, &guards));
+        (void)client_guard_of(&guards, u->head->id, buf_bytes(&o->attributes), &guard);
+        if (o->fixed || guard.need > 0) {
+            return ERR_OK;
+        }
+    }
+    u->claims_label = true;
+    return check_label(u, u->head->id);
+}
+
+static enum err check_ordinary(struct undeletion *u)
 {
     const struct deleted_object *o = deleted_of(&u->set, u->head);
     struct holder h = { .own_id = u->head->id, .after = o->number };
     struct bytes id;
-    TRY(check_label(u, u->head->id));
+    TRY(check_ordinary_label(u));
     if (template_get(u->names, CKA_ID, &id) != ERR_OK &&
         template_get(buf_bytes(&o->attributes), CKA_ID, &id) == ERR_OK && id.size > 0) {
         TRY(find_holder(u, CKA_ID, id, &h));

@@ -190,7 +190,12 @@ static enum err build(void *arg)
             TRY(arrival_ensure_state(&u->store, item->id, item->restriction));
         }
     }
-    return return_selected(u);
+    TRY(return_selected(u));
+    if (!u->claims_label || !is_selected(u, u->head)) {
+        return ERR_OK;
+    }
+    return arrival_claim_label(&u->store, u->head->id, u->label != NULL ? u->label : u->head->name,
+                               NULL);
 }
 
 static enum err mark(void *arg)

@@ -24,9 +24,9 @@ sleep "$PAUSE"
 now "killing every container of the first cluster"
 each_container kill
 sleep "$PAUSE"
-late=demo-late-$(date +%s)
+late=$(printf %016x "$(date +%s)") # a CKA_ID, because a label needs every cluster
 now "creating the key $late without it"
-grouped key generate demo-ha --label "$late" >/dev/null
+grouped key generate demo-ha --id "$late" >/dev/null
 grouped hagroup list
 now "starting the first cluster again"
 each_container start

@@ -89,7 +89,8 @@ static enum err read_keys(const char *path, struct gateway_config *c)
           &c->kmip.allow_count },
         { "kmip", "export_keys", CONFIG_BOOL, &c->kmip.export_keys, 0, 0, 0, NULL },
         { "kmip", "export_private_keys", CONFIG_BOOL, &c->kmip.export_private_keys, 0, 0, 0, NULL },
-        { "kmip", "isolate_clients", CONFIG_BOOL, &c->kmip.isolate_clients, 0, 0, 0, NULL },
+        { "kmip", "isolate_clients", CONFIG_BOOL, &c->kmip.isolate_clients, 0, 0, 0,
+          &c->kmip.isolation_stated },
         { "kmip", "all_attributes", CONFIG_BOOL, &c->kmip.all_attributes, 0, 0, 0, NULL },
         { "kmip", "accept_unreadable", CONFIG_BOOL, &c->kmip.accept_unreadable, 0, 0, 0, NULL },
     };
@@ -265,6 +266,7 @@ static const char *add_kmip(struct gateway_config *c, struct gateway_mount_confi
         return "needs name, listen, certificate, key, and address as HOST:PORT";
     }
     k->applications = k->isolate_clients = true;
+    k->isolation_stated = 1;
     if (k->mount[0] != '\0') {
         const bool fits = has_mount(c, k->mount) && bytes_all_zero(bytes_of(m, sizeof *m));
         return fits ? NULL : "needs either the name of a [mount] section, or keyring and pin_file";
@@ -325,6 +327,7 @@ enum err gateway_config_read(const char *path, struct gateway_config *out)
 {
     out->transit.memory_mib = LIMIT_GATEWAY_MEMORY_MIB;
     out->transit.connections = LIMIT_GATEWAY_CONNECTIONS;
+    out->kmip.isolate_clients = true;
     TRY(read_keys(path, out));
     for (size_t i = 0; i < LIMIT_GATEWAY_MOUNTS; i++) {
         struct gateway_mount_config *m = &out->mounts[i];

@@ -44,6 +44,7 @@ struct gateway_kmip_config {
     char allow[LIMIT_KMIP_CLIENTS][LIMIT_ADDRESS];
     size_t allow_count;
     bool export_keys, export_private_keys, accept_unreadable, isolate_clients, all_attributes;
+    size_t isolation_stated; /* 0 if isolate_clients has its default */
     /* The clients are those of `ringkeep app add --kmip`, and only then are the texts set. */
     bool applications;
     char name[GATEWAY_NAME], address[LIMIT_ADDRESS], ca[GATEWAY_PATH];

@@ -496,20 +496,52 @@ enum err kmip_admin_move(const struct gateway *g,
     return assign_each(&a.call, buf_bytes(&ids));
 }
 
-void kmip_admin_survey(const struct gateway *g, const struct gateway_mount *m)
+struct survey {
+    char owner[LIMIT_KMIP_OWNER]; /* of the first object that may be shared */
+    size_t ownerless;             /* KMIP objects */
+    bool may_be_shared;
+};
+
+static enum err take_surveyed(void *arg, const struct kmip_object *o, uint64_t order)
 {
-    BUF_SCOPED ids = { 0 };
+    struct survey *s = arg;
+    const struct bytes owner = kmip_value(&o->list, ATTR_OWNER).value;
+    (void)order;
+    if (kmip_is_user(o, KMIP_NEVER_SHARED)) {
+        return ERR_OK;
+    }
+    if (s->owner[0] == '\0' && owner.size < sizeof s->owner) {
+        bytes_copy(s->owner, owner);
+    }
+    s->ownerless += o->revision != 0 && owner.size == 0;
+    s->may_be_shared =
+        s->may_be_shared || owner.size == 0 || !bytes_equal(owner, bytes_of_text(s->owner));
+    return ERR_OK;
+}
+
+enum err kmip_admin_survey(const struct gateway *g, const struct gateway_mount *m)
+{
+    struct survey s = { .owner = "" };
     struct kmip_call c = { .current = c.outcomes };
     set_up(g, m, &c);
-    const enum err e = find_owned(&c, "", &ids);
+    const enum err e = kmip_index_each(&c, bytes_of(NULL, 0), take_surveyed, &s);
     if (e != ERR_OK) {
         kmip_explain_error(&c, e);
         log_warn("kmip: cannot index the keyring: %s", c.text);
-    } else if (ids.size > 0 && c.config->isolate_clients) {
+        return e;
+    }
+    if (s.may_be_shared && c.config->isolation_stated == 0) {
+        log_error(
+            "[kmip] needs isolate_clients, because the keyring has keys of several clients or "
+            "of none: set it to no if clients share keys, or else to yes");
+        return ERR_CONFIG;
+    }
+    if (s.ownerless > 0 && c.config->isolate_clients) {
         log_warn("kmip: %zu objects have no owner, so no client can use them: run ringkeep-gateway "
                  "kmip-assign",
-                 ids.size / ID_SIZE);
+                 s.ownerless);
     }
+    return ERR_OK;
 }
 
 unsigned kmip_admin_refresh(const struct gateway *g, const struct gateway_mount *m)

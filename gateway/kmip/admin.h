@@ -19,8 +19,9 @@ enum err kmip_admin_move(const struct gateway *g,
                          const struct gateway_mount *m,
                          const char *from,
                          const char *to) MUST_USE;
-/* Builds the index, and warns of objects that isolation hides from every client. */
-void kmip_admin_survey(const struct gateway *g, const struct gateway_mount *m);
+/* Builds the index, and warns of objects that isolation hides from every client. Returns ERR_CONFIG
+ * if clients may share keys, and isolate_clients is not stated. */
+enum err kmip_admin_survey(const struct gateway *g, const struct gateway_mount *m);
 /* Updates the index so that Locate has little to load. Returns the milliseconds until the next
  * call. */
 unsigned kmip_admin_refresh(const struct gateway *g, const struct gateway_mount *m);

@@ -309,8 +309,8 @@ static enum err check_keyring(const struct application *a)
     if (flag_of(a->document, "fetch_keys") && policies.effective[POLICY_READABLE_DERIVED] == 0) {
         return REFUSE(a, ERR_POLICY,
                       "--fetch-keys needs a keyring that was created with the policy "
-                      "readable_derived=1, which %s lacks; omit the option, or set up KMIP with a "
-                      "new keyring",
+                      "readable_derived=1, which %s lacks; give --no-fetch-keys, or set up KMIP "
+                      "with a new keyring",
                       label);
     }
     return ERR_OK;

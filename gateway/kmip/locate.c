@@ -16,6 +16,10 @@ struct match {
 struct search {
     struct ttlv_writer filters;
     struct buf found; /* of struct match */
+    /* Unless isolate_clients is stated, the search covers all objects, and this is the client. */
+    const char *client;
+    bool by_name;
+    bool may_be_shared; /* it matched another's object that the client may rely on */
 };
 
 static void search_drop(struct search *s)
@@ -85,6 +89,10 @@ static enum err keep_if_matching(void *arg, const struct kmip_object *o, uint64_
     if (!matches) {
         return ERR_OK;
     }
+    if (s->client != NULL && !kmip_is_user(o, s->client)) {
+        s->may_be_shared = s->may_be_shared || s->by_name || !kmip_is_user(o, KMIP_NEVER_SHARED);
+        return ERR_OK;
+    }
     return buf_append(&s->found, bytes_of(&m, sizeof m), LIMIT_KMIP_INDEX);
 }
 
@@ -125,13 +133,16 @@ static enum err search_name(struct kmip_call *c, const char *name, struct search
 static enum err search_owned(struct kmip_call *c, const char *owner, struct search *s)
 {
     char name[RINGKEEP_NAME_MAX + 1];
-    if (c->config->isolate_clients) {
+    if (c->config->isolation_stated == 0) {
+        s->client = owner;
+    } else if (c->config->isolate_clients) {
         kmip_set(&s->filters, ATTR_OWNER, bytes_of_text(owner));
     }
     TRY(s->filters.error);
     struct bytes rest = buf_bytes(&s->filters.buf);
     for (struct kmip_attribute a; kmip_attribute_next(&rest, &a);) {
         if (kmip_unique_name(&a, name)) {
+            s->by_name = true;
             return search_name(c, name, s);
         }
     }
@@ -139,7 +150,8 @@ static enum err search_owned(struct kmip_call *c, const char *owner, struct sear
 }
 
 /* A client that finds nothing creates a new key. An empty result therefore needs a majority, and
- * must not hide an object that has yet to be assigned to its client. */
+ * must not hide an object that has yet to be assigned to its client. No result may omit an object
+ * that the clients shared, unless the administrator has chosen so. */
 static enum err search(struct kmip_call *c, struct search *s)
 {
     /* The wait for an HA group's majority cannot be shortened, so a name is first tried without. */
@@ -152,7 +164,12 @@ static enum err search(struct kmip_call *c, struct search *s)
         TRY(kmip_catch_up(c, true));
         TRY(search_owned(c, c->owner, s));
     }
-    if (s->found.size > 0 || !c->config->isolate_clients) {
+    if (s->may_be_shared) {
+        return KMIP_FAIL(c, KMIP_DENIED,
+                         "a matching object is not this client's: set isolate_clients in the "
+                         "gateway's [kmip] section, to no if clients share keys, or else to yes");
+    }
+    if (s->found.size > 0 || !c->config->isolate_clients || s->client != NULL) {
         return ERR_OK;
     }
     TRY(search_owned(c, "", s));

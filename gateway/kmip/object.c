@@ -354,6 +354,9 @@ bool kmip_is_user(const struct kmip_object *o, const char *subject)
 
 const char *kmip_isolation(const struct kmip_call *c)
 {
+    if (c->config->isolation_stated == 0) {
+        return "clients are isolated unless [kmip] has isolate_clients = no";
+    }
     return c->config->applications ? "an application can use only its own objects"
                                    : "[kmip] isolate_clients is set";
 }

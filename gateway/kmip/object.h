@@ -130,6 +130,10 @@ enum err kmip_by_uid(struct kmip_call *c,
 /* The first instance of ATTR_OWNER names the owner. A certificate or public key can have more, for
  * clients that may use it but not change it. Returns whether any instance is `subject`. */
 bool kmip_is_user(const struct kmip_object *o, const char *subject);
+/* A last instance marks an object that was created while clients were isolated by default, so that
+ * no other client can rely on it. No subject has this form, and every release hides the attribute.
+ */
+#define KMIP_NEVER_SHARED "isolated:"
 /* Fails unless the client may change the object. */
 enum err kmip_check_owner(struct kmip_call *c, const struct kmip_object *o) MUST_USE;
 /* Loads the object that the request names, if the client may use it. A miss is confirmed with a

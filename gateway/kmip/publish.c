@@ -89,6 +89,11 @@ static enum err save_new(struct kmip_call *c, struct kmip_object *o)
     }
     if (kmip_value(&o->list, ATTR_OWNER).tag == 0) {
         kmip_set(&o->list, ATTR_OWNER, bytes_of_text(c->owner));
+        if (c->config->isolation_stated == 0) {
+            struct kmip_attribute mark =
+                kmip_attribute_make(ATTR_OWNER, bytes_of_text(KMIP_NEVER_SHARED));
+            TRY(kmip_attribute_add(c, &o->list, &mark));
+        }
     }
     if (!kmip_is_staging(c) && (kmip_value(&o->list, ATTR_NAME).tag != 0 ||
                                 kmip_value(&o->list, ATTR_IMPORTED_ID).tag != 0)) {

@@ -86,7 +86,20 @@ static void filter_damaged(struct copy_plan *p)
 
 /* -- objects -- */
 
-/* A key stays out as a whole if the target has another under the id of either half. */
+/* KMIP clients find a key by its identifier or its own names, which pass on with a ReKey. */
+bool copy_needs_free_label(const struct copy_plan *p, const struct inventory_item *item)
+{
+    uint8_t state_id[ID_SIZE];
+    if (!p->keeps_labels_unique || !copy_includes(item) || !inventory_is_key(item) ||
+        item->head != item || item->version != 0) {
+        return false;
+    }
+    kmip_state_id(item->id, state_id);
+    return inventory_find(p->source, state_id) == NULL;
+}
+
+/* A key stays out as a whole if the target has another under the id of either half, or under a
+ * label that must stay unique. */
 static void plan_ordinary_key(struct copy_plan *p, struct inventory_item *head)
 {
     for (const struct inventory_item *i = head; i != NULL; i = i->next) {
@@ -100,6 +113,11 @@ static void plan_ordinary_key(struct copy_plan *p, struct inventory_item *head)
             planner_omit_key(head);
             return;
         }
+    }
+    if (copy_needs_free_label(p, head) && planner_own(p, head->id) == NULL &&
+        planner_label_taken(p, head, head->id)) {
+        planner_problem(p, COPY_LABEL_TAKEN, head, 0);
+        planner_omit_key(head);
     }
 }
 

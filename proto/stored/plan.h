@@ -53,6 +53,7 @@ enum copy_report {
     COPY_STATE_DAMAGED, /* without its KMIP state, a revoked key would be active */
     COPY_MAY_BE_REVOKED,
     COPY_ID_TAKEN, /* `subject` differs from the target's object of that id */
+    COPY_LABEL_TAKEN,
     COPY_RECORD_KEPT,
     COPY_TOO_MANY_VERSIONS,
     COPY_INVALID_SETTINGS,
@@ -107,6 +108,7 @@ struct copy_plan {
     bool target_is_listed;             /* its inventory has all of its objects */
     bool keys_are_listed;              /* it has at least the records of all named keys */
     bool target_is_old;                /* its cluster version stores no restrictions */
+    bool keeps_labels_unique;          /* an ordinary key stays out if another has its label */
     /* Optional: whether the target has destroyed this object. */
     bool (*was_destroyed)(const void *arg, const uint8_t id[ID_SIZE]);
     const void *arg;
@@ -128,6 +130,8 @@ void copy_plan_drop(struct copy_plan *p); /* frees the results */
 enum err copy_plan_make(struct copy_plan *p) MUST_USE;
 /* Only reports, and marks as OMITTED, what the operation leaves out whatever the target. */
 enum err copy_plan_filter(struct copy_plan *p) MUST_USE;
+/* Whether keeps_labels_unique applies to this incoming item. */
+bool copy_needs_free_label(const struct copy_plan *p, const struct inventory_item *item);
 #define COPY_EACH_STEP(p, s)                                                                       \
     for (struct copy_step *s = (void *)(p)->steps.data;                                            \
          s != NULL && (uint8_t *)s < (p)->steps.data + (p)->steps.size; s++)

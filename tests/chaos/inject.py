@@ -85,7 +85,7 @@ ON_LOOPBACK = ["no_fault", "full_disk"]
 def lasting_fault(cluster, seed, kind):
     member, *peers = random.Random(f"{seed}/{kind}").sample(cluster.members, len(cluster.members))
     role = cluster.status(member)["role"]
-    write = f"ringkeep --config client/ringkeep.conf key create {KEYRING} --label {kind} --pin-file {PIN}"
+    write = f"ringkeep --config client/ringkeep.conf key create {KEYRING} --label {kind}-{time.monotonic_ns()} --pin-file {PIN}"
     print(f"  {kind} at the {role} {member}")
     with LASTING[kind](cluster, member, peers):
         end = time.monotonic() + LASTING_SECONDS

@@ -47,7 +47,12 @@ body() { openssl req -noout -text -reqopt no_sigdump; }
 cat ca.crt tls.crt | sed 's/$/\r/' | iconv -t UTF-16 >chain.pem
 t "a request copies the stored certificate" is "$(cert request tls | body)" "$(body <tls.csr)"
 t "--from copies the leaf of a file in UTF-16" is "$(cert request tls --from chain.pem | body)" "$(body <tls.csr)"
-renew() { issue --out new.crt && cert import new.crt; }
+beside() { # LABEL FILE: PKCS#11 stores a second certificate for the key
+    RINGKEEP_CONF=$DIR/client/ringkeep.conf foreign pkcs11-tool --module "$BUILD/libringkeep-pkcs11.so" --token-label demo --login \
+        --pin "$(cat "$(pin demo)")" --write-object "$2" --type cert --label "$1" \
+        --id "$(key list --objects --json | json "[r['id'] for r in d['rows'] if r['label'] == '$1'][0]")"
+}
+renew() { issue --out new.crt && beside tls new.crt; }
 t "a second certificate is stored" renew
 t "cert show warns of the old one" shows 'and programs may use an older one' cert show tls
 t "cert delete does not choose between them" refused_text 2 'has several certificates, so nothing' cert delete tls
@@ -94,7 +99,7 @@ t "that CA works" works short
 
 rekey() { # LABEL: stores a leaf under a new intermediate, whose subject is always the same
     request "$1" /CN=Twin && cert issue ca --request "$1.csr" --profile ca --out "$1.crt" &&
-        openssl x509 -req -in sub.csr -CA "$1.crt" -CAkey "$1.key" | cat - "$1.crt" >"$1.pem" && cert import "$1.pem" 2>&1
+        request "$1-leaf" "/CN=$1" && openssl x509 -req -in "$1-leaf.csr" -CA "$1.crt" -CAkey "$1.key" | cat - "$1.crt" >"$1.pem" && cert import "$1.pem" 2>&1
 }
 t "an intermediate is stored without a warning" prints_no Java rekey first
 t "a second with its subject gets one" shows 'Java may build the wrong chain' rekey second
@@ -174,7 +179,7 @@ holds_place() { # holds_place LABEL FIRST-SUBJECT SUBJECT OPTION...: OpenSSL's d
 }
 replaces() { cert import "$1.crt" --label "$1" --replace && is "$(serials "$1")" "$(serial_of "$1.crt")"; }
 t "a placeholder is stored" holds_place one /CN=one /CN=one.example
-t "the issued certificate is stored beside it" cert import one.crt --label one
+t "the issued certificate is stored beside it" beside one one.crt
 t "--replace then removes the placeholder" replaces one
 t "a placeholder has the final subject" holds_place two /CN=two /CN=two -addext subjectAltName=DNS:two.example
 t "that placeholder is replaced too" replaces two

@@ -5,6 +5,8 @@
 # keyrings.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/application_key.sh
+. "$here/tests/lib/application_key.sh"
 MEMBERS=1
 t "a cluster of one is up" up
 export PATH=$BUILD:$PATH HOME=$DIR/home RINGKEEP_CONF=$DIR/client/ringkeep.conf
@@ -71,7 +73,7 @@ key() { admin m1 key "$@" --pin-file "$(pin demo)"; }
 openssl ecparam -name prime256v1 -genkey -noout -out "$DIR/key.pem" 2>/dev/null
 prepare() {
     admin m1 auditor init --auditor-pin-file "$(pin so-m1)" && po affinity create near && po affinity create far &&
-        key create demo --label twin && key create demo --label twin && key import demo "$DIR/key.pem" &&
+        key create demo --label twin && application_key demo twin && key import demo "$DIR/key.pem" &&
         admin m1 cert import demo "$DIR/client/client.crt" --pin-file "$(pin demo)"
 }
 t "an Auditor, two affinity groups, duplicate key labels and a certificate are created" prepare

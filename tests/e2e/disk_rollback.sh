@@ -114,7 +114,7 @@ now=$(await_role leader)
 [ "$now" != "$back" ] || now=$first
 t "$now is stopped" stop_member "$now"
 t "the formerly rolled-back member and one peer have a leader" wait_ok 30 "a leader" leader
-t "a write succeeds with the formerly rolled-back member's vote" retry_ok 60 "a key" make_key with-its-vote
+t "a write succeeds with the formerly rolled-back member's vote" retry_ok 60 "a key" make_key with-its-vote --if-absent
 start_member "$now"
 t "$back votes" wait_ok 60 "votes" votes "$back" "$back" yes
 t "the restarted member is authorized" wait_ok 60 "authorized" member_is "$now" authorized

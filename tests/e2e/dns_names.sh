@@ -43,7 +43,7 @@ make_client() { { declare_members '' m1 m2 && declare_client; } | apply_declared
 t "a client is registered with members that have DNS names" make_client
 t "the client's configuration contains a member's DNS name" grep 'two.test:1802' "$DIR/client/ringkeep.conf"
 t "both members vote" wait_ok 30 "two voters" voters m1 2
-t "a key is made" retry_ok 20 "a key" make_key first
+t "a key is made" retry_ok 20 "a key" make_key first --if-absent
 
 # -- names that change ----------------------------------------------------------------------------
 hosts "127.0.7.1 $one"
@@ -73,7 +73,7 @@ hosts "127.0.7.1 $one" '127.0.7.10 two.test' '127.0.7.11 two.test' '127.0.7.12 t
 printf '[bind]\nclient = 127.0.7.13:1802\npeer = 127.0.7.13:1803\nadmin = 127.0.7.13:1805\n' >>"$DIR/m2/ringkeepd.conf"
 start_member m2
 t "a member is found at the last address of its name" wait_ok 30 "m2" member_is m2 authorized
-t "a write succeeds after the member's address changed" retry_ok 30 "a key" make_key second
+t "a write succeeds after the member's address changed" retry_ok 30 "a key" make_key second --if-absent
 t "the wrong server was tried first" grep -x 1803 "$DIR/decoys"
 only_two() {
     cp -r "$DIR/client" "$DIR/two" && rm -f "$DIR/two/login.state.members" &&

@@ -3,6 +3,8 @@
 # A key, its public key and its chain are stored once, and a renewal takes effect. entries_long.sh has the rarer cases.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/application_key.sh
+. "$here/tests/lib/application_key.sh"
 # shellcheck source=tests/lib/entries.sh
 . "$here/tests/lib/entries.sh"
 MEMBERS=1 t "a member is up" up
@@ -13,6 +15,19 @@ t "they have created one key" has once 'private key,public key'
 openssl rand -out data.bin 32
 t "one of four imports of a secret key succeeds" ends_with '0 6 6 6' ring key import data.bin --type aes:256
 t "the secret key is stored once" has data 'secret key'
+t "one of four creations succeeds" ends_with '0 6 6 6' ring key create --label single-run
+for i in 1 2 3 4; do new_key "rival$i"; done
+t "one of four different keys takes a label" ends_with '0 6 6 6' ring key import 'rival{}.key' --label rival
+t "that label has one pair" has rival 'private key,public key'
+new_key late && openssl pkey -in late.key -pubout -out late.pub
+for file in late.key late.pub "data.bin --type aes:256 --id 07"; do
+    # shellcheck disable=SC2086
+    t "an import of $file cannot take it" stores_nothing 6 "key with the label 'rival'" ring key import $file --label rival
+done
+trimmed() { ring key create short && ring key rotate short && ring key config short --min-decryption 2 --min-encryption 2 && ring key trim short 2; }
+t "a named key loses the version that has its label" trimmed
+t "its name stays taken" stores_nothing 6 "key with the label 'short'" ring key create --label short
+t "PKCS#11 still allows a second key under a label" application_key demo single-run
 
 issue root 900 && issue middle 5 root && issue web 5 middle && issue other 5 middle
 { cat root.crt web.key && openssl req -new -key web.key -subj /CN=web && cat middle.crt web.crt; } >web.pem
@@ -20,7 +35,7 @@ t "an import names a request in the file" refused_text 0 'block 3 \(CERTIFICATE 
 t "the certificate after the request is stored" serves web
 t "another key's certificate is refused under this label" stores_nothing 1 "public key of 'web'" ring cert import other.crt --label web --replace
 issue middle 500 root && issue web 400 middle && cat root.crt middle.crt web.crt >renewed.pem
-t "without --replace, a second certificate gets a warning" refused_text 0 'warning.*--replace' ring cert import web.crt
+t "without --replace, a second certificate is refused" stores_nothing 6 'already has certificate.*--replace' ring cert import web.crt
 t "a chain in reverse order replaces the old one" ring cert import renewed.pem --replace
 for name in web middle root; do t "only the current certificate of '$name' is left" serves $name; done
 t "repeating the renewal changes nothing" stores_nothing 0 'already had 3' ring cert import renewed.pem --replace

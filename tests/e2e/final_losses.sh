@@ -113,10 +113,12 @@ t "a deletion by the key's name is refused first" foreseen 1 'does not allow thi
 
 # -- an extractable key that cannot leave --
 extractable() { with_errors keys create --extractable --label "$@"; }
-t "an extractable private key names the policy" refused_text 0 'can never export this key: the policy private_wrap is off' extractable ca
+t "an extractable private key is refused" refused_text 1 'could never export this key: the policy private_wrap is off' extractable ca
+t "it was not created" refused 5 keys show ca
+t "a bound key cannot be extractable" refused_text 2 'omit --extractable or' extractable ca --module pay
 t "an extractable secret key can leave" prints_no warning extractable data --type aes:256
 openssl genpkey -algorithm ed25519 -out outside.pem
-t "an import names the policy too" refused_text 0 'private_wrap is off' keys import outside.pem --extractable
+t "an import is refused too" refused_text 1 'private_wrap is off' keys import outside.pem --extractable
 
 # -- backups --
 smk_backups() { mkdir safe && admin m1 smk backup safe/one "${po[@]}" && admin m1 smk backup safe/two "${po[@]}"; }

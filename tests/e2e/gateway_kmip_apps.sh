@@ -12,7 +12,12 @@ t "that holds for KMIP's keyring too" refused_text 2 'give --kmip-pin-file' kmip
 t "setup turns on KMIP" refused_text 0 "serves KMIP at 127.0.0.1:$KMIP_PORT" kmip_setup gateway 1 --pin-file "$(pin demo)" --kmip-pin-file "$(pin demo)"
 t "an application is added" lines db.py add db --fetch-keys
 t "PyKMIP creates and fetches a key with the printed lines" pykmip db.py 'assert len(kmip.get(create(kmip, "master")).value) == 32'
-t "a second application is added" lines web.py add web
+t "an application must say whether it fetches keys" refused_text 2 'add --fetch-keys if the client ever reads' app add web
+t "it cannot say both" refused_text 2 'give either --fetch-keys or' app add web --fetch-keys --no-fetch-keys
+t "those refusals have written nothing" test ! -e web
+t "a program can imply the answer" refused_text 0 'fetch keys +yes' app add orders --program mysql
+t "a repeated add keeps it" refused_text 0 'fetch keys +yes' app add orders
+t "a second application is added" lines web.py add web --no-fetch-keys
 t "the second application finds no key of the first" pykmip web.py 'assert kmip.locate() == []'
 t "a refused Get names the option" refused_text 1 'app add web --kmip --fetch-keys' pykmip web.py 'kmip.get(create(kmip))'
 t "a removal ends an open connection" pykmip db.py "refused_after('$BUILD/ringkeep app remove db --kmip --gateway gateway/gateway.conf', kmip)"

@@ -52,7 +52,7 @@ transit() { curl -sS -m 60 --cacert gateway/ca.crt -H "X-Vault-Token: $(gateway 
 t "the transit API does not serve KMIP's keyring" refused_text 0 "no mount 'kmip'" transit kmip/keys/master
 
 # -- two gateways --
-t "a dry run writes nothing" is "$(app add db --dry-run | tail -n 1)$(find . -name db)" 'nothing was changed (dry run)'
+t "a dry run writes nothing" is "$(app add db --dry-run --no-fetch-keys | tail -n 1)$(find . -name db)" 'nothing was changed (dry run)'
 t "the keyring has a grace period" is "$(lines db.py add db --fetch-keys 2>&1)" ''
 t "the lines name both gateways" grep -F '"127.0.0.1,127.0.0.2"' db.py
 t "the key is private and not printed" is "$(stat -c %a db db/client.{key,pem} | xargs; grep -c PRIVATE printed)" $'700 600 600\n0'
@@ -69,7 +69,7 @@ t "add resumes after an interruption" app add db
 t "the resumed application works" finds_master db.py
 
 # -- isolation and fetching --
-t "a second application is added" lines web.py add web
+t "a second application is added" lines web.py add web --no-fetch-keys
 t "it cannot get the first one's key" refused_text 1 'belongs to another client' finds_master web.py
 t "it cannot register a key without the option" refused_text 1 'app add web --kmip --fetch-keys' pykmip web.py \
     'from kmip.pie.objects import *; kmip.register(SymmetricKey(enums.CryptographicAlgorithm.AES, 256, bytes(32)))'
@@ -115,7 +115,7 @@ for change in created changed deleted; do t "the audit log says that the applica
 
 # -- requests and certificates --
 request array && issue appliance appliance extendedKeyUsage=serverAuth && request weak rsa:1024
-t "a request is certified" app add array array.csr
+t "a request is certified" app add array array.csr --no-fetch-keys
 t "issuer.crt verifies that certificate" openssl verify -x509_strict -purpose sslclient -CAfile array/issuer.crt array/client.crt
 as_file array array/client.crt && as_file appliance
 t "the device connects with its own key" pykmip array.py 'create(kmip)'
@@ -123,7 +123,7 @@ t "a repeated request changes nothing" refused_text 0 'nothing to change' app ad
 t "the lines say that the directory lacks the key" refused_text 0 'has its own key' app add array array.csr
 t "an unregistered certificate is refused" unknown appliance.py
 { printf '\xef\xbb\xbf' && sed 's/$/\r/' appliance.key appliance.crt; } >saved.pem
-t "a certificate for servers is taken from a file with a BOM and its key" app add appliance saved.pem
+t "a certificate for servers is taken from a file with a BOM and its key" app add appliance saved.pem --no-fetch-keys
 t "that certificate is admitted" pykmip appliance.py 'create(kmip)'
 t "its key was not copied" is "$(grep -rl PRIVATE appliance)" ''
 t "list names the applications" is "$(app list --json | json '" ".join(r["name"] for r in d["rows"])')" "appliance array db web"
@@ -146,9 +146,9 @@ done <<'END'
 2|a KMIP application's name has up to|add a+b
 2|--address takes the HOST or HOST:PORT|add other --address a/b
 2|with --kmip, --program takes|add other --program nginx
-2|cannot work unless its keys leave|add other --program mysql
-2|settings cannot name|add other --out it's
-2|cannot write in|add other --out /proc/other
+2|cannot work unless its keys leave|add other --program mysql --no-fetch-keys
+2|settings cannot name|add other --out it's --no-fetch-keys
+2|cannot write in|add other --out /proc/other --no-fetch-keys
 5|no KMIP application|remove other
 5|no KMIP application|replace other
 6|holds files that are not a KMIP|add other --out client
@@ -175,7 +175,7 @@ prometheus --config.file prometheus.yml --storage.tsdb.path prometheus --web.lis
 scraper=$!
 trap 'kill "$scraper" 2>/dev/null; e2e_end' EXIT
 t "the metric counts no certificate" wait_ok 60 "the endpoint" counts client 0
-t "a certificate with ten days left is registered" app add brief --days 10
+t "a certificate with ten days left is registered" app add brief --days 10 --no-fetch-keys
 t "status reports it" wait_ok 120 "the report" says 'first that of brief in (9|10) days'
 t "the metric counts it as a client's" wait_ok 120 "the metric" counts client 1
 t "the metric of stored certificates omits it" counts stored 0
@@ -217,7 +217,7 @@ t "the new certificate has the name for KMIP" refused_text 0 'does match' openss
 issue foreign foreign basicConstraints=critical,CA:TRUE && issue server foreign subjectAltName=IP:127.0.0.9
 sed -i 's|= tls\.|= ../server.|' gateway3/gateway.conf.kmip
 t "check fails if applications would not trust KMIP's certificate" refused_text 2 'server.crt: it does not verify with' gateway gateway3 check
-AT=gateway3 t "add warns if that certificate lacks the address" refused_text 0 'not valid for 127.0.0.4, the address that KMIP' app add wary
+AT=gateway3 t "add warns if that certificate lacks the address" refused_text 0 'not valid for 127.0.0.4, the address that KMIP' app add wary --no-fetch-keys
 
 # -- a [kmip] section with a CA below a company's root --
 for ca in root storage staff; do issue $ca root basicConstraints=critical,CA:TRUE; done
@@ -238,7 +238,7 @@ t "setup leaves the section alone" refused_text 2 'remove that section' kmip_set
 sed -i '/^\[kmip\]/,$d' gateway/gateway.conf
 t "without the section, setup uses the mounted keyring" kmip_setup gateway 1 --kmip-keyring kmip
 t "the client does not silently lose its keys" refused_text 6 'subject CN=legacy still owns' app add legacy legacy.chain
-t "--adopt-keys registers the client" app add legacy legacy.chain --adopt-keys
+t "--adopt-keys registers the client" app add legacy legacy.chain --adopt-keys --no-fetch-keys
 t "the client has its key" pykmip legacy.py 'assert len(kmip.locate()) == 1'
 { sed '/^\[kmip\]/,$d' gateway/gateway.conf && printf '%s\n' '[kmip]' 'listen = 127.0.0.1:1' 'mount = old'; } >gateway/section.conf
 t "a [kmip] section takes an application's objects back" "$BUILD/ringkeep-gateway" --config gateway/section.conf kmip-assign app:legacy --owner legacy.crt

@@ -3,6 +3,8 @@
 # Tests an HA group with unrecorded differences in keys, labels, approval rules, policies, roles and passwords.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/application_key.sh
+. "$here/tests/lib/application_key.sh"
 # shellcheck source=tests/lib/ha.sh
 . "$here/tests/lib/ha.sh"
 # shellcheck source=tests/lib/key_copies.sh
@@ -116,7 +118,7 @@ t "a group of FIPS and non-FIPS keyrings is created" as_user hagroup create mixe
 t "hagroup list reports the differing policy" refused_text 8 'non_fips\) is 1 at open@0 and 0 at fips@0' as_user hagroup list mixed --check
 t "a secp256k1 key is generated in the non-FIPS keyring" as_user key create open --type ec:secp256k1 --label coin
 t "the non-FIPS keyring becomes unavailable" away open
-t "a key is created while only the FIPS keyring is available" as_user key create mixed --type aes:256 --label fresh
+t "a key is created while only the FIPS keyring is available" application_secret mixed fresh
 t "the new key encrypts" seal mixed fresh sealed
 t "the non-FIPS keyring returns" back open
 t "synchronization reports that the non-FIPS keyring refused the key" refused_text 8 "open@0 refused 'fresh'" as_user hagroup synchronize mixed

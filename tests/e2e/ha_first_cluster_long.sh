@@ -96,11 +96,11 @@ t "a synchronization names the source that failed" grep '^missed-.* exit 3: .*gr
 t "no command blames the healthy cluster" no_match 'member demo@1' results
 t "no command names a keyring twice" no_match 'group member.*group member' results
 create_again() { grouped key create demo-ha --label unseen --type aes:256 --if-absent; }
-t "--if-absent warns that the absent cluster may have the key" refused_text 0 'demo@0 is unavailable, and may already have' create_again
+t "--if-absent stores nothing while the absent cluster may have the key" refused_text 3 'demo@0: .*may already have' create_again
 MEMBERS=1 t "the first cluster returns" start_cluster
 t "the group is synchronized" grouped hagroup synchronize demo-ha
 t "both clusters have the same objects" same_objects
-t "its next run reports the duplicate" refused_text 0 "2 keys have the label 'unseen'" create_again
+t "its next run finds the key" refused_text 0 'no key was generated' create_again
 
 # A second wait for the source would take the command to 40 seconds.
 gives_up_on_frozen_source() {

@@ -3,6 +3,8 @@
 # An HA group survives the loss of a cluster, which then catches up.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/application_key.sh
+. "$here/tests/lib/application_key.sh"
 # shellcheck source=tests/lib/ha.sh
 . "$here/tests/lib/ha.sh"
 trap 'ha_end; e2e_end' EXIT
@@ -21,7 +23,9 @@ load_begin
 t "the serving cluster is killed" kill_cluster
 load_end
 t "stored and session keys keep signing under the same handles" load_says 'second=[1-9]'
-t "a key is created during the outage" grouped key create demo-ha --label late
+t "a command takes no label during the outage" refused_text 3 'demo@0: .*may already have a key with this label' grouped key create demo-ha --label late
+t "--if-absent still finds a key" refused_text 0 'no key was generated' grouped key create demo-ha --label old --if-absent
+CONF=$HA_CONF t "an application creates a key during the outage" application_key demo-ha late
 t "a key is destroyed during the outage" grouped key destroy demo-ha doomed
 tombstones_match() { # computes the tombstones' ids independently
     second as_user key list demo --json | python3 -c '

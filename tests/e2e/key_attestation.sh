@@ -13,7 +13,7 @@ verify() { "$BUILD/ringkeep" key verify-attestation "$@"; }
 
 pairs=(ec:P-256 ec:Ed25519 rsa:2048)
 if openssl_has_ml_kem; then
-    t "the cluster supports ML-DSA" retry_ok 30 "the member has told what it can do" key create --type ml-dsa:44 --label probe
+    t "the cluster supports ML-DSA" retry_ok 30 "the member has told what it can do" key create --type ml-dsa:44 --label probe --if-absent
     pairs+=(ml-dsa:87)
 fi
 attests() { key create --type "$1" --label "$1" && key attest "$1" --nonce 00ff --out "$1.json"; }

@@ -59,7 +59,7 @@ for k in two three; do
     t "the name conflicts in keyring $k" refused_text 8 "conflict: 'twin'" clone one $k twin
     t "the conflict copy decrypts in the target keyring" opens $k "$(conflict_copy $k twin)" twin.{1,2,3}
 done
-t "a cloned ordinary key conflicts with a named key of its label" refused_text 8 "another key with the label 'twin'" clone three two twin
+t "a cloned ordinary key conflicts with a named key of its label" refused_text 6 "left out key 'twin'" clone three two twin
 
 # -- a large key ----------------------------------------------------------------------------------
 t "a key is created" three_versions three large

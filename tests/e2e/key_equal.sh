@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Keys that were imported twice are no conflict in a clone, a blob, a restore or an HA group, and neither is a shared label.
+# Keys that were imported twice are no conflict in a clone, a blob, a restore or an HA group, but two keys under one label are.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/application_key.sh
+. "$here/tests/lib/application_key.sh"
 # shellcheck source=tests/lib/key_copies.sh
 . "$here/tests/lib/key_copies.sh"
 # shellcheck source=tests/lib/restore.sh
@@ -51,8 +53,13 @@ t "a restore finds it equal" refused_text 0 "demo: 0; key 'orders' equals" resto
 
 t "two more keyrings join the domain" eval 'domain_keyring three && domain_keyring four'
 for k in three four; do t "keyring $k has a plain key" as_user key create $k --label tls; done
-t "cloning a plain key whose label is taken warns" refused_text 0 "warning: the target has another key with the label 'tls'" clone three four tls
-t "the source reuses the label of a cloned key" eval 'as_user key create three --label du && clone three four du && as_user key create three --label du'
-t "cloning all objects warns of that label" refused_text 0 "another key with the label 'du'" clone three four --all-objects
+t "a plain key is not cloned under a taken label" refused_text 6 'the label is taken, so no key was stored' clone three four tls
+t "the label still selects one key there" as_user key export-public four tls
+t "the source reuses the label of a cloned key" eval 'as_user key create three --label du && clone three four du && application_key three du'
+t "cloning all objects leaves out only the key with a taken label" refused_text 8 "left out key 'tls'" clone three four --all-objects
+t "it keeps the source's own duplicates" refused_text 2 'names several keys' as_user key export-public four du
+clones() { for k in one two three; do { clone $k four raced >&2; echo $?; } & done | sort | paste -sd' '; }
+for k in one two three; do t "keyring $k has its own key under one label" as_user key create $k --label raced; done
+t "one of three concurrent clones takes that label" is "$(clones)" '0 6 6'
 t "an import warns of a name with slashes" refused_text 0 'transit API cannot reach' import three orders --label sub/path/k
 e2e_finish

@@ -101,6 +101,29 @@ def owners():
     expect("all objects of a subject are assigned", command(SECOND, "kmip-assign", "CN=unlisted", *OWNER), 0, "assigned 2 ")
 
 
+def unstated():
+    """The second gateway lacks isolate_clients, and the keyring is empty."""
+    own, other, shared = Raw(SECOND), Raw(SECOND, "unlisted"), Raw(FIRST)
+    mine, theirs = own.create(named("first"), group("new")), other.create(group("new"))
+    check("clients are isolated by default", (own.locate(group("new")), other.locate(group("new")), other.ask("get", mine), other.ask("destroy", mine)),
+          ([mine], [theirs], DENIED, DENIED))
+    check("another client's name is refused, not missing", other.ask("locate", attribute=named("first")), DENIED)
+    check("owners that were always isolated need no choice", command(SECOND, "check")[0], 0)
+    earlier = shared.create(group("new"))
+    check("the owner of a key from a sharing gateway finds it", earlier in own.locate(group("new")), True)
+    check("another client gets no result that omits that key",
+          (other.ask("locate", attribute=group("new")), "isolate_clients" in other.last["result_message"][0]), (DENIED, True))
+    for uid in mine, theirs, earlier:
+        shared.ask("destroy", uid)
+
+
+def undecided():
+    """Follows owners(), when the second gateway lacks isolate_clients."""
+    expect("a key without an owner needs a choice", command(SECOND, "check"), 2, "needs isolate_clients")
+    check("that key is refused, not missing", Raw(SECOND).ask("locate", attribute=named("shared")), DENIED)
+    check("transit is still served", SECOND.transit("encrypt/shared", plaintext="")["key_version"], 1)
+
+
 def sharing():
     own, other, second = Raw(SECOND), Raw(SECOND, "unlisted"), ("--owner", SECOND.directory / "unlisted.crt")
     with pykmip(SECOND) as p:

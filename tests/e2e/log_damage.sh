@@ -66,7 +66,7 @@ start_member m2
 t "m1 and m2 form a majority" authorize m1
 t "m2 has recorded the repair" grep -qa 'stray data' "$DIR/m2/store/REPAIRS"
 t "before a recovery, status advises starting m3" wait_ok 60 "the advice" advises 'start the members that do not answer: m3'
-t "a key is acknowledged without m3" retry_ok 60 "a key" make_key only-two
+t "a key is acknowledged without m3" retry_ok 60 "a key" make_key only-two --if-absent
 for m in m1 m2; do t "$m is stopped" stop_member "$m"; done
 rm "$DIR"/m2/raft/{past,open-*}
 t "check compares the log with the store, as a start does" checks m2 'but the store has applied'

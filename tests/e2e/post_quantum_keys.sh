@@ -5,6 +5,8 @@
 # script checks the error messages instead.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/application_key.sh
+. "$here/tests/lib/application_key.sh"
 export MEMBERS=1
 t "a member is up" up
 W=$DIR/files
@@ -97,6 +99,10 @@ both() {
         mac here && mac there && cmp here.mac there.mac
 }
 t "encapsulation and decapsulation give the same secret" both
+keeps_capsule() { cp sent earlier && refused_text 6 "label 'here'" key encapsulate kem --out sent --label here && cmp sent earlier; }
+t "a repeated encapsulation keeps the key and its file" keeps_capsule
+decapsulates() { for _ in 1 2 3 4; do { key decapsulate kem --in sent --label raced >&2; echo $?; } & done | sort | paste -sd' '; }
+t "one of four decapsulations takes a label" is "$(decapsulates)" '0 6 6 6'
 with_openssl() { # openssl holds the private key
     openssl genpkey -algorithm ML-KEM-768 -out their.key && openssl pkey -in their.key -pubout -out their.pub && key import their.pub --label their &&
         key encapsulate their --out sent --label ours --type hmac:256 && openssl pkeyutl -decap -inkey their.key -in sent -secret secret &&
@@ -104,7 +110,7 @@ with_openssl() { # openssl holds the private key
 }
 t "openssl decapsulates the same secret" with_openssl
 t "encapsulation refuses a secret size other than 256 bits" refused_text 2 'produces 256-bit secrets' key encapsulate kem --out sent --type aes:128
-twice() { make ml-kem:512 kem && refused_text 2 'names several keys' key encapsulate kem --out sent && make ml-dsa:44 ca && refused_text 2 'names several keys' cert ca --in ca.draft; }
+twice() { application_key demo kem && refused_text 2 'names several keys' key encapsulate kem --out sent && application_key demo ca && refused_text 2 'names several keys' cert ca --in ca.draft; }
 t "encapsulate and cert sign refuse an ambiguous key label" twice
 t "the module passes the PKCS#11 3.2 post-quantum conformance checks" env RINGKEEP_CONF="$DIR/client/ringkeep.conf" "$BUILD/tests/conformance/conformance" "$BUILD/libringkeep-pkcs11.so" demo "$(pin demo)" pqc
 

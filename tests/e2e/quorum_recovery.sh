@@ -77,7 +77,7 @@ t "the security log records that earlier tickets are revoked" logs m3 'earlier t
 t "the recovered member has its keys" retry_ok 60 "the key" has_key before
 lost() { prints_no '"lost"' client --json key list demo --pin-file "$(pin demo)"; }
 t "the key that never reached m3 is lost" lost
-t "keys can be generated after the recovery" retry_ok 60 "a key" make_key after
+t "keys can be generated after the recovery" retry_ok 60 "a key" make_key after --if-absent
 # The core itself must reject the old ticket, so the first attempt must fail with a login error.
 t "an application from before the recovery must log in again" asked sign '^error .*log'
 t "the application logs in again" asked login '^ok '
@@ -121,7 +121,7 @@ t "keys from before the recovery still exist" has_key before
 t "the cluster has three voters again" wait_ok 60 "three voters" voters m3 3
 t "m3 is stopped" stop_member m3
 t "the rejoined members have a leader without m3" wait_ok 60 "a leader" leader
-t "the rejoined members generate keys without m3" retry_ok 60 "a key" make_key without-it
+t "the rejoined members generate keys without m3" retry_ok 60 "a key" make_key without-it --if-absent
 start_member m3
 t "m3, once recovered, starts again" wait_ok 60 "authorized" member_is m3 authorized
 t "digests agree again" digests_agree

@@ -4,6 +4,8 @@
 # shows no label; commands take labels; and among 100,000 objects a look-up costs what it does among two.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/application_key.sh
+. "$here/tests/lib/application_key.sh"
 # shellcheck source=tests/lib/scale.sh
 . "$here/tests/lib/scale.sh"
 # shellcheck source=tests/lib/index.sh
@@ -57,7 +59,7 @@ t "the imported keyring has no index yet" test "$(there unindexed moved)" -gt 64
 t "a key is found before it is indexed" there index_client moved sign label-of-key-149
 t "the imported keyring gets indexed, and indexed and full searches agree" there agree moved
 # index_client compares ids as text, and a random one may contain a zero byte.
-t "a key is added to the imported keyring under the new cluster's SMK" there user key create moved --type aes:256 --label label-of-many --id 6e6577
+KEY_PIN=$demo_pin t "a key is added to the imported keyring under the new cluster's SMK" there application_secret moved label-of-many --id 6e6577
 t "searches agree on a mix of imported and new objects" there agree moved
 t "the other cluster stops" there "$here/deploy/down.sh"
 

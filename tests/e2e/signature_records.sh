@@ -7,7 +7,7 @@
 . "$here/tests/lib/signatures.sh"
 cd "$DIR" && umask 077 || exit
 MEMBERS=1 t "a member is up" up
-t "a keyring allows raw RSA" new_keyring ca raw_rsa=1
+t "a keyring allows raw RSA" new_keyring ca raw_rsa=1 private_wrap=1
 t "only failed logins are selected" select_classes access,failure
 t "a key is created" as_user key create ca root --type ec:P-256
 t "it has no records at first" is_unrecorded ca root

@@ -18,7 +18,8 @@ keep_copy() { stop_member "$bad" && cp -a "$home/store" "$DIR/older" && start_me
 t "a copy of the store is kept" keep_copy
 applied=$(member_field "$bad" applied)
 has_snapshot() { [ "$(member_field "$bad" snapshot)" -gt $((applied + 3)) ]; }
-t "the member takes a later snapshot" repeat_until 90 "a snapshot" has_snapshot make_key filler
+another_key() { make_key "filler-$SRANDOM"; }
+t "the member takes a later snapshot" repeat_until 90 "a snapshot" has_snapshot another_key
 t "a store behind the snapshot is replaced" heals 'the Raft snapshot needs' eval 'rm -r "$home/store" && mv "$DIR/older" "$home/store"'
 t "a deleted store/ is replaced" heals 'store: .* lost' rm -r "$home/store"
 t "a member that has lost store and log is repaired" heals 'the file is missing' eval 'rm "$(data)" "$home"/raft/{metadata*,snapshot-*,open-*}'
@@ -34,7 +35,7 @@ t "missing TLS files are replaced" heals 'member.key is missing' rm "$home"/tls/
 
 # -- a running member --
 survives() { # survives TEXT COMMAND...
-    a_day_passes && may_crash && "${@:2}" && repeat_until 60 "the repair" "log_has $bad '$1'" make_key more && is_whole
+    a_day_passes && may_crash && "${@:2}" && repeat_until 60 "the repair" "log_has $bad '$1'" another_key && is_whole
 }
 t "a store that is truncated under the member is replaced" survives "installed another" eval 'truncate -s 8192 "$(data)"'
 t "a store that is deleted under the member is saved" survives 'started as member' rm -r "$home/store"

@@ -17,7 +17,7 @@ is_level() { wait_ok 90 "$bad" member_is "$bad" authorized && digests_agree; }
 # repairs TEXT: starts $bad, which must log TEXT and then agree with the others.
 repairs() { start_member "$bad"; wait_ok 60 "its finding" log_has "$bad" "$1" && is_level; }
 
-keys_until_snapshot() { for _ in $(seq 1 60); do make_key filler || return 1; [ "$(member_field "$bad" snapshot)" -gt 0 ] && return 0; done; return 1; }
+keys_until_snapshot() { for _ in $(seq 1 60); do make_key "filler-$SRANDOM" || return 1; [ "$(member_field "$bad" snapshot)" -gt 0 ] && return 0; done; return 1; }
 bad=$(await_role follower)
 t "keys are created until the follower takes a snapshot" keys_until_snapshot
 t "all members agree on the state digest" digests_agree

@@ -41,7 +41,7 @@ t "--if-absent reports that no key was generated" refused_text 0 "no key was gen
 t "--if-absent refuses an existing key of another type" refused_text 6 "exists with a different type" once --if-absent --type p384
 t "--if-absent refuses an existing key with another CKA_ID" refused_text 6 "exists with a different type" once --if-absent --id 77
 t "--if-absent requires a label" refused_text 2 "requires --label" client key create demo --id 01 --if-absent "${user[@]}"
-t "a duplicate label gets a warning" refused_text 0 "another key already has the label 'once'" once
+t "a taken label is refused" refused_text 6 "already contains a key with the label 'once'" once
 t "a new label gets no warning" silent make_key fresh
 
 # -- progress -------------------------------------------------------------------------------------

@@ -84,7 +84,7 @@ renew_demo() { # renew_demo POLICY=VALUE: an empty keyring with that policy take
         admin m1 keyring assign demo demo-client --po-pin-file "$(pin po)" &&
         client keyring password demo --pin-file "$(pin co)" --new-pin-file "$(pin demo)"
 }
-make_key() { client key create demo --type ec:P-256 --label "$1" --pin-file "$(pin demo)"; }
+make_key() { client key create demo --type ec:P-256 --label "$1" --pin-file "$(pin demo)" "${@:2}"; }
 # erase_keyring KEYRING [COMMAND...]: deletes and destroys it, by default as the CO at m1.
 erase_keyring() {
     [ $# -gt 1 ] || set -- "$1" admin m1 --co-pin-file "$(pin co)"

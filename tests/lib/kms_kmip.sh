@@ -18,6 +18,7 @@ both_up() { # both_up NAME PORT [LINE...]: starts a gateway with KMS, and shared
     gateway_configure "$1" "$2" && {
         recipe kubernetes ini | sed 's|/run/ringkeep-gateway/||'
         recipe kmip ini | sed "s/0.0.0.0:5696/127.0.0.1:$(($2 + 2))/; /^isolate_clients/d"
+        [[ "${*:3}" == *isolate_clients* ]] || echo 'isolate_clients = no'
         kmip_certify "$1" && printf '%s\n' "${@:3}"
     } >>"$DIR/$1/gateway.conf" && gateway_up "$1" "$2"
 }

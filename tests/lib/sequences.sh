@@ -38,7 +38,7 @@ start_gateway() { # NAME PORT KMIP_MOUNT
         for label in 2:home 3:other 4:pair; do
             printf '[mount%s]\nname = %s\nkeyring = %s\npin_file = %s\n' "${label%:*}" "${label#*:}" "${label#*:}" "$(pin demo)"
         done
-        recipe kmip ini | sed "s/0.0.0.0:5696/127.0.0.1:$(($2 + 2))/; s/^mount = .*/mount = $3/; /^isolate_clients/d"
+        recipe kmip ini | sed "s/0.0.0.0:5696/127.0.0.1:$(($2 + 2))/; s/^mount = .*/mount = $3/; /^isolate_clients/s/yes/no/"
         kmip_certify "$1" && printf '%s = yes\n' export_keys export_private_keys
     } >>"$1/gateway.conf" && gateway_up "$1" "$2"
 }

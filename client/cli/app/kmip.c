@@ -9,9 +9,10 @@
 
 static enum err check_options(struct cli *s)
 {
-    static const char *const fitting[] = { "kmip",       "gateway",    "out",     "owner",
-                                           "kubernetes", "program",    "address", "days",
-                                           "fetch-keys", "adopt-keys", "end-old", "dry-run" };
+    static const char *const fitting[] = { "kmip",       "gateway",       "out",        "owner",
+                                           "kubernetes", "program",       "address",    "days",
+                                           "fetch-keys", "no-fetch-keys", "adopt-keys", "end-old",
+                                           "dry-run" };
     const struct cli_options *o = &s->options;
     const struct option_row *row;
     if (app_names_cluster(s)) {
@@ -29,6 +30,8 @@ static enum err check_options(struct cli *s)
         REQUIRE(fits, cli_error(s, ERR_USAGE, "--%s does not apply to a KMIP application; omit it",
                                 row->name));
     }
+    REQUIRE(!o->fetch_keys || !o->no_fetch_keys,
+            cli_error(s, ERR_USAGE, "give either --fetch-keys or --no-fetch-keys"));
     REQUIRE(!o->end_old || (s->argument_count == 1 && o->kubernetes == NULL && o->owner == NULL &&
                             o->days == NULL),
             cli_error(s, ERR_USAGE,

@@ -10,6 +10,8 @@
 enum err app_kmip_register(struct cli *s, json_t *request, json_t **reply) MUST_USE;
 
 /* -- kmip_lines.c -- */
+/* Tells whether the program fetches its keys, or refuses if its name does not imply that. */
+enum err app_kmip_lines_fetches(struct cli *s, const json_t *reply, bool *out) MUST_USE;
 /* Refuses an unknown program, and one that could not work with these files or rights. */
 enum err app_kmip_lines_check(struct cli *s, const json_t *reply, const char *directory) MUST_USE;
 /* The settings for the application's program, as an array of strings, or NULL without memory. */

@@ -268,6 +268,11 @@ static enum err finish(const struct identity *x, const json_t *reply)
 
 /* -- the sequence -- */
 
+static bool is_told(const struct cli_options *o)
+{
+    return o->fetch_keys || o->no_fetch_keys;
+}
+
 /* The gateway remembers these for later commands. */
 static enum err put_settings(struct cli *s, json_t *request)
 {
@@ -289,7 +294,8 @@ static enum err put_settings(struct cli *s, json_t *request)
     TRY(app_put_text(s, settings, "program", o->program));
     REQUIRE(
         (days == 0 || json_object_set_new(settings, "days", json_integer((json_int_t)days)) == 0) &&
-            (!o->fetch_keys || json_object_set_new(settings, "fetch_keys", json_true()) == 0) &&
+            (!is_told(o) ||
+             json_object_set_new(settings, "fetch_keys", json_boolean(o->fetch_keys)) == 0) &&
             json_object_set_new(request, "adopt_keys", json_boolean(o->adopt_keys)) == 0,
         ERR_NOMEM);
     return ERR_OK;
@@ -322,6 +328,35 @@ static enum err ask(struct cli *s, json_t *request, bool dry_run, json_t **reply
     return app_ask_gateway(s, "kmip-app", request, reply);
 }
 
+static bool is_new(const json_t *reply)
+{
+    const json_t *rows = json_object_get(reply, "rows");
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        if (step_is(json_array_get(rows, i), "command", "client register")) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A key's creation decides for good whether it can be fetched, so there is no default. */
+static enum err rehearse(struct cli *s, json_t *request, json_t **reply)
+{
+    bool fetches = false;
+    TRY(ask(s, request, true, reply));
+    if (is_told(&s->options) || !is_new(*reply)) {
+        return ERR_OK;
+    }
+    TRY(app_kmip_lines_fetches(s, *reply, &fetches));
+    if (!fetches) {
+        return ERR_OK;
+    }
+    REQUIRE(json_object_set_new(json_object_get(request, "settings"), "fetch_keys", json_true()) ==
+                0,
+            ERR_NOMEM);
+    return ask(s, request, true, reply);
+}
+
 enum err app_kmip_register(struct cli *s, json_t *request, json_t **reply)
 {
     const struct cli_options *o = &s->options;
@@ -338,7 +373,7 @@ enum err app_kmip_register(struct cli *s, json_t *request, json_t **reply)
                       "and '-' between them",
                       LIMIT_NAME));
     TRY(prepare(&x, request));
-    TRY(ask(s, request, true, reply));
+    TRY(rehearse(s, request, reply));
     TRY(app_kmip_lines_check(s, *reply, x.app.directory));
     if (!o->dry_run) {
         TRY(put_certificate(&x, request, json_integer_value(json_object_get(*reply, "days"))));

@@ -9,20 +9,22 @@
 /* One of the formats below would interpret each. */
 #define SPECIAL "\"'\\$#;%"
 
+enum fetching { MAY_FETCH, FETCHES, NEVER_FETCHES };
+
 /* In a text, @N is the application's name, @C its certificate, @K its key, @B the file with both,
  * and @T the CAs to trust. @A is the first gateway's address, @H its host and @P its port. @L lists
  * the hosts of all gateways with that port. */
 static const struct program {
     const char *name;
-    bool fetches;
+    enum fetching fetching;
     const char *text;
 } programs[] = {
-    { "pykmip", false,
+    { "pykmip", MAY_FETCH,
       "# For PyKMIP; --program gives the lines for mysql, mongodb, pg_tde, ceph, barbican or "
       "openbao:\n"
       "from kmip.pie.client import ProxyKmipClient\n"
       "kmip = ProxyKmipClient(\"@L\", @P, cert=\"@C\", key=\"@K\", ca=\"@T\")" },
-    { "mysql", true,
+    { "mysql", FETCHES,
       "# For Percona Server for MySQL, as component_keyring_kmip.cnf:\n"
       "{\n"
       "  \"server_addr\": \"@H\",\n"
@@ -31,7 +33,7 @@ static const struct program {
       "  \"client_key\": \"@K\",\n"
       "  \"server_ca\": \"@T\"\n"
       "}" },
-    { "mongodb", true,
+    { "mongodb", FETCHES,
       "# For mongod.conf:\n"
       "security:\n"
       "  enableEncryption: true\n"
@@ -40,21 +42,21 @@ static const struct program {
       "    port: @P\n"
       "    clientCertificateFile: \"@B\"\n"
       "    serverCAFile: \"@T\"" },
-    { "pg_tde", true,
+    { "pg_tde", FETCHES,
       "# For PostgreSQL with pg_tde:\n"
       "SELECT pg_tde_add_global_key_provider_kmip(provider_name => '@N',\n"
       "    kmip_host => '@H', kmip_port => @P,\n"
       "    kmip_cert_path => '@C',\n"
       "    kmip_key_path => '@K',\n"
       "    kmip_ca_path => '@T');" },
-    { "ceph", true,
+    { "ceph", FETCHES,
       "# For the RGW's section of ceph.conf:\n"
       "rgw_crypt_s3_kms_backend = kmip\n"
       "rgw_crypt_kmip_addr = @A\n"
       "rgw_crypt_kmip_ca_path = @T\n"
       "rgw_crypt_kmip_client_cert = @C\n"
       "rgw_crypt_kmip_client_key = @K" },
-    { "barbican", true,
+    { "barbican", FETCHES,
       "# For barbican.conf; Barbican requires the mode 0400 for its keyfile:\n"
       "[secretstore]\n"
       "enabled_secretstore_plugins = kmip_plugin\n"
@@ -64,7 +66,7 @@ static const struct program {
       "ca_certs = @T\n"
       "certfile = @C\n"
       "keyfile = @K" },
-    { "openbao", false,
+    { "openbao", NEVER_FETCHES,
       "# For OpenBao, with the identifier of an active AES key that this application has created:\n"
       "seal \"kmip\" {\n"
       "  endpoint    = \"@A\"\n"
@@ -87,6 +89,18 @@ static const struct program *program_of(const json_t *reply)
     return NULL;
 }
 
+enum err app_kmip_lines_fetches(struct cli *s, const json_t *reply, bool *out)
+{
+    const struct program *p = program_of(reply);
+    REQUIRE(p == NULL || p->fetching != MAY_FETCH,
+            cli_error(s, ERR_USAGE,
+                      "add --fetch-keys if the client ever reads its keys, as a database does at "
+                      "its start and a backup server at a restore; with --no-fetch-keys, the keys "
+                      "that it creates can never be fetched"));
+    *out = p != NULL && p->fetching == FETCHES;
+    return ERR_OK;
+}
+
 enum err app_kmip_lines_check(struct cli *s, const json_t *reply, const char *directory)
 {
     const struct program *p = program_of(reply);
@@ -94,7 +108,7 @@ enum err app_kmip_lines_check(struct cli *s, const json_t *reply, const char *di
                                  "with --kmip, --program takes pykmip, mysql, mongodb, pg_tde, "
                                  "ceph, barbican or openbao"));
     REQUIRE(
-        !p->fetches || json_is_true(json_object_get(reply, "fetch_keys")),
+        p->fetching != FETCHES || json_is_true(json_object_get(reply, "fetch_keys")),
         cli_error(s, ERR_USAGE,
                   "%s cannot work unless its keys leave the HSM; add --fetch-keys to allow that",
                   p->name));

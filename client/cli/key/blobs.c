@@ -236,6 +236,17 @@ static bool on_inserted(void *arg, const struct ringkeep_object *o)
     return key_listing_object(l, o);
 }
 
+/* A copy that stored something else is only incomplete. */
+static enum err check_labels(struct cli *s, const struct named_copy *x)
+{
+    REQUIRE(x->labels_taken == 0 || x->objects > 0,
+            cli_error(s, ERR_EXISTS,
+                      "%s: the label is taken, so no key was stored; use another keyring, or first "
+                      "relabel or destroy the key that has it",
+                      s->command->name));
+    return ERR_OK;
+}
+
 enum err cli_key_insert(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
@@ -254,13 +265,18 @@ enum err cli_key_insert(struct cli *s)
     k.x.to = (struct record_store){ c, id };
     k.x.stored = on_inserted;
     k.arg = &l;
-    const enum err e = named_copy_blob(&k.x, &with);
+    k.x.keeps_labels_unique = true;
+    enum err e = named_copy_blob(&k.x, &with);
     key_listing_flush(&l);
+    e = result(s, e);
+    if (e == ERR_OK) {
+        e = check_labels(s, &k.x);
+    }
     if (e == ERR_OK) {
         (void)key_copy_finish(&k, json_pack("{sbsO?}", "ok", 1, "rows", l.rows));
     }
     json_decref(l.rows);
-    return result(s, e);
+    return e;
 }
 
 /* -- the masking key -- */
@@ -411,7 +427,9 @@ static enum err clone_selected(struct cli *s, struct named_copy *x, struct inven
         TRY(result(s, ringkeep_clone_masking_key(&from, &to)));
     }
     x->lists_target = s->options.all_objects;
+    x->keeps_labels_unique = true;
     TRY(result(s, named_copy(x, v)));
+    TRY(check_labels(s, x));
     if (s->options.all_objects && !s->options.masking_key) {
         return result(s, report_masking_key(x));
     }

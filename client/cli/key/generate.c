@@ -8,7 +8,6 @@
 #include "client/base/key_id.h"
 #include "client/cli/key/generate.h"
 #include "client/cli/key/match.h"
-#include "client/cli/key/reach.h"
 #include "client/cli/key/recording.h"
 #include "client/cli/key/template.h"
 #include "client/cli/key/type.h"
@@ -83,6 +82,8 @@ enum err key_generate(struct cli *s, struct key_generation *g)
     TRY(client_key_id_default(&private, &public));
     TRY(key_use_keyring(s, &c, id));
     TRY(key_recording_check(s, c, id, public.size > 0));
+    const uint64_t class = public.size > 0 ? CKO_PRIVATE_KEY : CKO_SECRET_KEY;
+    TRY(key_template_check_extractable(s, c, id, class));
     struct entry_store store = key_entry_store(s, c, id, NULL);
     struct label_check x = { .s = s,
                              .wanted = buf_bytes(public.size > 0 ? &public : &private),
@@ -92,7 +93,7 @@ enum err key_generate(struct cli *s, struct key_generation *g)
     store.each = g->each;
     store.arg = g->arg;
     key_recording_watch(&recording, &store);
-    enum err e = entry_generate(&store, &params, s->options.if_absent);
+    enum err e = entry_generate(&store, &params);
     if (e == ERR_EXISTS && s->options.if_absent) {
         e = each_with_label(c, id, note_object, &x);
         REQUIRE(e != ERR_OK || x.usable > 0,
@@ -107,17 +108,6 @@ enum err key_generate(struct cli *s, struct key_generation *g)
         e = each_with_label(c, id, list_object, &x);
     }
     REQUIRE(e == ERR_OK, client_use_fail(s, e, s->command->name));
-    if (x.usable > 1) {
-        screen_printf(s->err,
-                      "ringkeep: warning: %u keys have the label '%s'; select them by object id\n",
-                      x.usable, s->options.label);
-    }
-    if (!g->reused && s->options.if_absent) {
-        key_reach_of_absence(s, &(struct record_store){ c, id });
-    }
-    if (!g->reused) {
-        key_template_warn_unwrappable(s, c, id, public.size > 0 ? CKO_PRIVATE_KEY : CKO_SECRET_KEY);
-    }
     return key_recording_start(s, &recording, 1);
 }
 

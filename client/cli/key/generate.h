@@ -12,7 +12,7 @@ struct key_generation {
     bool reused; /* result: --if-absent found the key */
 };
 /* Logs in to the keyring of the first argument, and generates the key that the options describe.
- * Reports errors and warnings, and prints nothing else. */
+ * Reports errors, and prints nothing else. */
 enum err key_generate(struct cli *s, struct key_generation *g) MUST_USE;
 
 #endif

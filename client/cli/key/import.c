@@ -245,6 +245,12 @@ static enum err import(const struct import *im, bool with_keys)
     const size_t secret_keys = x509_keyfile_count(&im->content, KEYFILE_AES) +
                                x509_keyfile_count(&im->content, KEYFILE_SECRET);
     TRY(key_recording_check(s, c, keyring_id, private_keys > 0));
+    if (private_keys > 0) {
+        TRY(key_template_check_extractable(s, c, keyring_id, CKO_PRIVATE_KEY));
+    }
+    if (secret_keys > 0) {
+        TRY(key_template_check_extractable(s, c, keyring_id, CKO_SECRET_KEY));
+    }
     struct key_listing l = { .s = s, .rows = s->options.json ? json_array() : NULL };
     struct entry_store store = key_entry_store(s, c, keyring_id, &l);
     key_recording_watch(&recording, &store);
@@ -258,12 +264,6 @@ static enum err import(const struct import *im, bool with_keys)
         .arg = s,
     };
     enum err e = entry_import(&store, &request);
-    if (e == ERR_OK && private_keys > 0) {
-        key_template_warn_unwrappable(s, c, keyring_id, CKO_PRIVATE_KEY);
-    }
-    if (e == ERR_OK && secret_keys > 0) {
-        key_template_warn_unwrappable(s, c, keyring_id, CKO_SECRET_KEY);
-    }
     if (e == ERR_OK) {
         e = key_recording_start(s, &recording, private_keys);
     }

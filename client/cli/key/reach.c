@@ -70,22 +70,3 @@ void key_reach_of_reading(struct cli *s, const struct record_store *store, json_
 {
     (void)report(&(struct reach){ .s = s }, store, fields);
 }
-
-static enum err warn_unsearched(void *arg, const struct keyring_visit *k)
-{
-    const struct cli *s = arg;
-    if (k->outage != ERR_OK) {
-        (void)fprintf(s->err,
-                      "ringkeep: warning: %s is unavailable, and may already have another key with "
-                      "this label.\nWhen it returns, look for a duplicate:\n"
-                      "  ringkeep hagroup synchronize %s\n  ringkeep key list %s\n",
-                      k->name, SHELL_WORD(s->argument[0], "GROUP"),
-                      SHELL_WORD(s->argument[0], "GROUP"));
-    }
-    return ERR_OK;
-}
-
-void key_reach_of_absence(struct cli *s, const struct record_store *store)
-{
-    (void)!client_each_keyring(store->client, store->keyring_id, KEYRINGS_ALL, warn_unsearched, s);
-}

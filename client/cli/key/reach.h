@@ -11,7 +11,5 @@
 /* Both warn, and in JSON add `missing_keyrings` to `fields`. After a change, the exit code is 8. */
 void key_reach_of_change(struct cli *s, const struct record_store *store, json_t *fields);
 void key_reach_of_reading(struct cli *s, const struct record_store *store, json_t *fields);
-/* Warns of each keyring that could not be searched for the label of a key that was just created. */
-void key_reach_of_absence(struct cli *s, const struct record_store *store);
 
 #endif

@@ -56,18 +56,6 @@ static bool on_secret(void *arg, const struct ringkeep_object *o)
     return true;
 }
 
-static enum err store(struct ringkeep_client *c,
-                      const uint8_t keyring_id[ID_SIZE],
-                      struct bytes blob,
-                      struct key_listing *l)
-{
-    BUF_SCOPED changes = { 0 };
-    const struct ringkeep_key key = { .blob = blob.data, .blob_size = blob.size };
-    TRY(template_put_bool(&changes, CKA_TOKEN, true));
-    return (enum err)ringkeep_copy(c, keyring_id, &key, changes.data, changes.size, true,
-                                   key_listing_object, l);
-}
-
 /* Writes the ciphertext before storing the secret. The secret is useless without that file, and not
  * every role that may create a key may destroy it. */
 static enum err send_and_store(struct cli *s,
@@ -79,8 +67,12 @@ static enum err send_and_store(struct cli *s,
     size_t size = sizeof(ciphertext);
     struct session_secret m = { .error = ERR_OK };
     struct key_listing l = { .s = s };
-    enum err e =
-        (enum err)ringkeep_encapsulate(c, keyring_id, with, ciphertext, &size, on_secret, &m);
+    const struct entry_store store = key_entry_store(s, c, keyring_id, &l);
+    const struct bytes list = bytes_of(with->template_tlv, with->template_size);
+    enum err e = entry_check_new_label(&store, list); /* the file may be that of the label's key */
+    if (e == ERR_OK) {
+        e = (enum err)ringkeep_encapsulate(c, keyring_id, with, ciphertext, &size, on_secret, &m);
+    }
     if (e == ERR_OK) {
         e = m.error;
     }
@@ -95,7 +87,8 @@ static enum err send_and_store(struct cli *s,
         } else {
             l.rows = NULL;
         }
-        e = end_with(s, &l, store(c, keyring_id, buf_bytes(&m.blob), &l),
+        const struct ringkeep_key secret = { .blob = m.blob.data, .blob_size = m.blob.size };
+        e = end_with(s, &l, entry_store_secret(&store, &secret, list),
                      "storing the secret, without which the file that was written is of no use");
     }
     buf_drop(&m.blob);
@@ -150,7 +143,8 @@ enum err cli_key_decapsulate(struct cli *s)
                                               .template_tlv = list.data,
                                               .template_size = list.size,
                                               .token = true };
-    const enum err e = (enum err)ringkeep_decapsulate(c, keyring_id, &with, key_listing_object, &l);
+    const struct entry_store store = key_entry_store(s, c, keyring_id, &l);
+    const enum err e = entry_decapsulate(&store, &with);
     key_owner_release(c, keyring_id, &k);
     return end_with(s, &l, e, "key decapsulate");
 }

@@ -86,24 +86,31 @@ enum err key_template_begin(struct cli *s, struct buf *list, uint64_t class, uin
     return ERR_OK;
 }
 
-void key_template_warn_unwrappable(struct cli *s,
-                                   struct ringkeep_client *c,
-                                   const uint8_t id[ID_SIZE],
-                                   uint64_t class)
+enum err key_template_check_extractable(struct cli *s,
+                                        struct ringkeep_client *c,
+                                        const uint8_t id[ID_SIZE],
+                                        uint64_t class)
 {
     struct ringkeep_policies p;
     char name[LIMIT_NAME];
     const enum policy policy = class == CKO_PRIVATE_KEY ? POLICY_PRIVATE_WRAP : POLICY_SECRET_WRAP;
-    if (!s->options.extractable || ringkeep_policies(c, id, &p) != ERR_OK ||
-        p.keyring[policy] != 0) {
-        return;
+    if (!s->options.extractable) {
+        return ERR_OK;
     }
+    REQUIRE(s->options.module == NULL,
+            cli_error(s, ERR_USAGE,
+                      "a key that is bound to a module cannot be wrapped; omit --extractable or "
+                      "--module"));
+    const enum err e = (enum err)ringkeep_policies(c, id, &p);
+    REQUIRE(e == ERR_OK, client_use_fail(s, e, s->command->name));
     policy_name(policy_find(POLICY_OF_KEYRING, policy), name);
-    (void)fprintf(s->err,
-                  "ringkeep: warning: despite --extractable, 'key wrap' can never export this key: "
-                  "the policy %s is off, and turning it on destroys all keys of the keyring. For a "
-                  "key that can leave, use a keyring that was created with --policy %s=1\n",
-                  name, name);
+    REQUIRE(p.effective[policy] != 0,
+            cli_error(s, ERR_POLICY,
+                      "%s: 'key wrap' could never export this key: the policy %s is off, and can "
+                      "be turned on only while the keyring has no keys; omit --extractable, or use "
+                      "a keyring that was created with --policy %s=1",
+                      s->command->name, name, name));
+    return ERR_OK;
 }
 
 /* -- new keys ----------------------------------------------------------------------------- */

@@ -19,12 +19,12 @@ enum err key_template_begin(struct cli *s,
                             struct buf *list,
                             uint64_t class,
                             uint64_t type) MUST_USE;
-/* After a key of this class was created with --extractable, warns if no policy can let it out. */
+/* Refuses --extractable if a key of this class could never be wrapped. Reports its error. */
 struct ringkeep_client;
-void key_template_warn_unwrappable(struct cli *s,
-                                   struct ringkeep_client *c,
-                                   const uint8_t id[ID_SIZE],
-                                   uint64_t class);
+enum err key_template_check_extractable(struct cli *s,
+                                        struct ringkeep_client *c,
+                                        const uint8_t id[ID_SIZE],
+                                        uint64_t class) MUST_USE;
 /* -- Adds CKA_LABEL from --label and CKA_ID from --id, if they are given. -- */
 enum err key_template_names(struct cli *s, struct buf *list) MUST_USE;
 /* -- Parses --type as a secret key's type and size in bytes. Reports ERR_USAGE. -- */

@@ -240,6 +240,7 @@ static enum err put_extractable(struct cli *s,
     if (!s->options.extractable) {
         return ERR_OK;
     }
+    TRY(key_template_check_extractable(s, c, id, template_u64_or_zero(buf_bytes(list), CKA_CLASS)));
     TRY(explain(s, (enum err)ringkeep_policies(c, id, &policies)));
     REQUIRE(policies.effective[POLICY_KEY_EXCHANGE] != 0,
             cli_error(s, ERR_POLICY,
@@ -276,10 +277,6 @@ enum err cli_key_unwrap(struct cli *s)
                                               list.data,      list.size,    true };
     const struct entry_store store = key_entry_store(s, c, id, &l);
     const enum err e = explain(s, entry_unwrap(&store, &with, buf_bytes(&by.attributes)));
-    uint64_t class = 0;
-    if (e == ERR_OK && template_get_u64(buf_bytes(&list), CKA_CLASS, &class) == ERR_OK) {
-        key_template_warn_unwrappable(s, c, id, class);
-    }
     key_listing_end(&l, e == ERR_OK);
     key_owner_release(c, id, &k);
     return e;
