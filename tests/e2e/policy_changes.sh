@@ -85,8 +85,7 @@ t "a keyring is created from the corrected template" create m1 third --policy-te
 t "the new keyring has the template's values" is "$(value_of value 25 admin m1 policy list third)" 12
 
 # -- a destructive HSM policy change --
-t "m3 is removed" admin m1 member remove m3 --po-pin-file "$(pin po)"
-t "its core erases the SMK" wait_ok 30 "m3 to leave" member_is m3 removed
+t "m3 is removed" refused_text 0 'it erased its keys' admin m1 member remove m3 --po-pin-file "$(pin po)"
 t "it then takes the change" so m3 --policy 15=1
 t "it has the new value" is "$(value_of value 15 admin m3 policy list)" 1
 e2e_finish

@@ -4,7 +4,6 @@
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 MEMBERS=1 t "a cluster is up" up
-t "a key is generated" make_key first
 
 keyring=("$BUILD/ringkeep" --config "$DIR/client/ringkeep.conf" policy set --keyring demo --pin-file "$(pin demo)")
 core=("$BUILD/ringkeep" --socket "$DIR/m1/ctl/admin.sock" --pins "$DIR/secrets/cores" policy set --so-pin-file "$(pin so-m1)")

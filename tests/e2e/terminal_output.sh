@@ -60,7 +60,7 @@ t "client list has a header" shows '^NAME +CLIENT ID .* EXPIRES' client list
 t "an empty list prints (no entries)" shows '^\(no entries\)' affinity list
 t "smk list has a header" shows '^SLOT +LABEL +CLUSTER +TIME' smk list "$DIR/client"
 t "slots has a header" shows '^LABEL +SLOT +KEYRING ID +STATE' slots
-t "keyring roles has a header" shows '^ROLE +STATE +ATTEMPTS LEFT' keyring roles demo
+t "keyring roles has a header" shows '^ROLE +STATE .*ATTEMPTS LEFT' keyring roles demo
 key() { client key "$1" demo "${@:2}" "${user[@]}"; }
 rotated() { key create "$@" && key rotate "$1"; }
 day='[0-9]{4}-[0-9]{2}-[0-9]{2}'
@@ -185,7 +185,7 @@ t "an application has twelve keyrings" assign_all
 t "two more use one keyring, and one of them is revoked" eval 'register kept && register gone && admin m1 client revoke gone "${po[@]}"'
 t "app list counts the keyrings after the tenth" shows '^demo-client +\(2 more\) ' app list
 t "it omits the revoked application" lacks '^gone '
-t "keyring list omits the revoked client" shows '^k-3 +0 +demo-client, kept +no ' keyring list
+t "keyring list omits the revoked client" shows '^k-3 +0 +demo-client, kept +for 7 days ' keyring list
 t "1,000 more keyrings are created" create many --count 1000
 t "a long keyring list still names clients" shows '^k-3 +0 +demo-client, kept +[a-z]' keyring list
 t "it says which column it omits" on_screen '^A list of more than 1000 entries omits KEY UNDELETE'

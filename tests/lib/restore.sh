@@ -6,6 +6,7 @@ key() { krco key "$1" "${KEYRING:-demo}" "${@:2}"; }
 has_version_7() { [ "$(member_field m1 cluster_version)" -ge 7 ]; }
 backups_up() {
     echo "some text" >short && MEMBERS=1 up && wait_ok 30 "version 7" has_version_7 &&
+        krso --policy key_grace_days=0 && # only a backup brings a key back
         admin m1 backup key 1 alice --out shares --po-pin-file "$(pin po)"
 }
 backup() { admin m1 backup create --out "$1"; }
