@@ -122,8 +122,8 @@ cases <<'EOF'
 2|sessions must be 'end'|hsm password now --so-pin-file $(pin so-m1) --new-pin-file $DIR/new.pin
 4|then further attempts are delayed|hsm clock --so-pin-file $DIR/new.pin
 4|then the role is blocked for ten minutes|auditor status --auditor-pin-file $DIR/new.pin
-4|then further attempts are delayed, .* this core's cluster partition|keyring assign demo demo-client --po-pin-file $DIR/new.pin
-4|then further attempts are delayed, .* the role is locked on this core|cluster clock --co-pin-file $DIR/new.pin
+4|then further attempts are delayed|keyring assign demo demo-client --po-pin-file $DIR/new.pin
+4|then further attempts are delayed|cluster clock --co-pin-file $DIR/new.pin
 6|this core already has an Auditor|auditor init --auditor-pin-file $DIR/new.pin
 2|give the keyring's label|keyring assign '' demo-client --po-pin-file $(pin po)
 2|give the client's name|keyring assign demo '' --po-pin-file $(pin po)

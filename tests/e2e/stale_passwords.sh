@@ -95,6 +95,8 @@ t "repeated data counts there" repeat 9 refused 4 sign_with m3 release old.data
 t "the tenth failure locks the key there" refused_text 4 'locked the key at every member that has' sign_with m3 release old.data
 t "the right data is refused there" refused_text 4 'authorization of the key: wrong authorization data has locked' sign_with m3 release right.data
 t "key show says so" refused_text 0 '^locked +yes$' at_member m3 key show demo release
+t "the PO is warned" refused_text 4 "then this core's cluster partition is zeroized" admin m3 keyring assign demo at-m1 --po-pin-file old.data
+t "the CO is warned" refused_text 4 'then the role is locked on this core' admin m3 cluster clock --co-pin-file old.data
 t "two wrong passwords warn" repeat 2 refused_text 4 'left, then this core is zeroized' so_login m3 --secrets old.secrets
 t "the third zeroizes the core" refused_text 4 'this core is zeroized.*ringkeep status' so_login m3 --secrets old.secrets
 t "the member restarts" eval 'stop_member m3 && start_member m3'
