@@ -21,6 +21,7 @@
 #include "base/mtk_claim.h"
 #include "base/syserr.h"
 #include "base/tpm.h"
+#include "hsm-sim/exit.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/launcher/run_health.h"
 #include "hsm-sim/launcher/run_mtk.h"

@@ -75,22 +75,20 @@ boot own # frees the sessions, as a resource manager would
 t "a simulated firmware update changes PCR 7" extend 7
 advises() { admin m1 --json status | grep -F "$1"; }
 no_warning() { admin m1 --json status >"$DIR/status" && ! grep "hsm tpm" "$DIR/status"; }
-t "the member is bound to PCR 7" machine m1 hsm tpm enroll 7
+enroll() { stop_member m1 && tpm2_flushcontext -l && machine m1 hsm tpm enroll "$@" && tpm2_flushcontext -l; }
+t "the member is bound to PCR 7" enroll 7
 rm "$DIR/m1/mtk.tpm.chosen" # as release 1.0.0 left it
-t "a binding that nobody chose stays" refused_text 0 'pcrs +7$' machine m1 hsm tpm enroll
+t "a binding that nobody chose stays" refused_text 0 'pcrs +7$' enroll
 t "its member serves" serves
 t "status offers to end it" advises "hsm tpm enroll none"
-stop_member m1
-t "the binding is ended" refused_text 0 'pcrs +none' machine m1 hsm tpm enroll none
+t "the binding is ended" refused_text 0 'pcrs +none' enroll none
 t "another update changes PCR 7" extend 7
 t "the member survives that" serves
 t "status has nothing more to offer" no_warning
-stop_member m1 && tpm2_flushcontext -l
-t "the owner names PCR 7" machine m1 hsm tpm enroll 7
+t "the owner names PCR 7" enroll 7
 t "that member serves" serves
 t "status accepts that choice" no_warning
-stop_member m1 && tpm2_flushcontext -l
-t "the member is re-enrolled with more PCRs" machine m1 hsm tpm enroll 0,7
+t "the member is re-enrolled with more PCRs" enroll 0,7
 t "re-enrollment leaves one NV index" indexes 1
 t "the key still signs after re-enrollment" serves
 t "status has no warning about measured PCRs" no_warning
