@@ -129,8 +129,11 @@
 #define LIMIT_GRACE_DAYS 7u /* default of keyring policy 62 (grace period) */
 #define LIMIT_GRACE_DAYS_MAX 90u
 #define LIMIT_DELETED_PAGE (LIMIT_BLOB + 4u) /* bytes of deleted objects that one request lists */
-#define LIMIT_PURGE_BATCH 1024u              /* deleted objects that one command erases */
-#define LIMIT_KEY_CHECK_MS 1000u             /* how long a worker caches a login's keys */
+#define LIMIT_DELETED_GROUP                                                                        \
+    16384u                       /* objects that are dropped as one key; part of the log format    \
+                                  */
+#define LIMIT_PURGE_BATCH 1024u  /* deleted objects that one command erases */
+#define LIMIT_KEY_CHECK_MS 1000u /* how long a worker caches a login's keys */
 #define LIMIT_SCRYPT_THREADS 2u
 #define LIMIT_ATTESTATION_NONCE 64u
 #define LIMIT_ATTESTATION_CLAIMS 8192u

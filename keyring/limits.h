@@ -36,6 +36,10 @@
 /* SMK rollover (docs/internals/rollover.md) */
 #define LIMIT_ROLLOVER_CENSUS 4096u /* objects counted per command; part of the log format */
 
+/* Deleted objects (docs/internals/replication.md 17); part of the log format */
+#define LIMIT_DELETED_QUOTAS 2u    /* size of a partition's space, as a multiple of its own */
+#define LIMIT_RESET_DELETED 65536u /* deleted objects that C_InitToken removes in one command */
+
 /* Backups (docs/internals/formats.md 10) */
 #define LIMIT_DESTROYED 1000000u        /* tombstones that stop a restore of destroyed objects */
 #define LIMIT_DESTROYED_INDEXED 100000u /* per indexing command; part of the log format */

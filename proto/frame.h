@@ -11,7 +11,7 @@
 #define FRAME_REPLY 0x8000u
 #define PROTOCOL_MAJOR 1u
 /* The minor version in a hello says what the sender accepts (proto/table/version.def). */
-#define PROTOCOL_MINOR 10u
+#define PROTOCOL_MINOR 11u
 
 /* How current the answer must be (docs/internals/replication.md 29 and 30). Without a flag, any
  * member answers, and asks a majority only before it reports something as missing. */

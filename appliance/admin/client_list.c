@@ -14,6 +14,7 @@
 #include "base/crypt/x509.h"
 #include "base/parse.h"
 #include "base/utc.h"
+#include "keyring/store/deleted_space.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
@@ -289,9 +290,13 @@ static void show_keyring(struct admin_request *r)
     struct walk *w = admin_state(r, sizeof *w, NULL);
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    struct deleted_space space;
     if (w != NULL && admin_view(r, &view, NULL) && admin_find_keyring(r, view, w->keyring_id) &&
-        admin_require(r, query_keyring(view, w->keyring_id, &row))) {
+        admin_require(r, query_keyring(view, w->keyring_id, &row)) &&
+        admin_require(r, deleted_space_get(view, bytes_of(w->keyring_id, ID_SIZE), &space))) {
         (void)admin_put_keyring(r, view, bytes_of(w->keyring_id, ID_SIZE), row, NULL);
+        admin_number(r, "objects_in_grace", row->deleted_count);
+        admin_number(r, "objects_dropped", space.dropped);
         w->of_keyring = true;
         begin_walk(r);
     }

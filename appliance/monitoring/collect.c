@@ -17,6 +17,7 @@
 #include "base/disk_space.h"
 #include "base/parse.h"
 #include "base/repair.h"
+#include "keyring/store/deleted_space.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
@@ -124,6 +125,11 @@ static void collect_store(struct monitoring *w, struct monitoring_seen *out)
     out->keyrings = store_count(view, STORE_KEYRINGS);
     out->deleted = store_count(view, STORE_SOFT_DELETED);
     out->objects = store_count(view, STORE_OBJECTS);
+    out->in_grace = store_count(view, STORE_DELETED_OBJECTS);
+    ROW_SCOPED Ringkeep__DropsRow *drops = NULL;
+    if (rows_get_drops(view, DROPS_OF_CLUSTER, &drops) == ERR_OK) {
+        out->dropped = drops->objects;
+    }
     out->clients = store_count(view, STORE_NAMES);
     if (store_view_stamp(view) > l.now_s) {
         out->clock_ahead_s = store_view_stamp(view) - l.now_s;

@@ -40,9 +40,10 @@ struct monitoring_reported {
 struct monitoring_seen {
     uint64_t logins_refused;
     uint64_t keyrings, objects, clients;
-    uint64_t deleted;       /* soft-deleted keyrings */
-    uint64_t locked;        /* keyrings with a role that refuses logins */
-    uint64_t clock_ahead_s; /* cluster time minus this machine's time */
+    uint64_t in_grace, dropped; /* deleted objects */
+    uint64_t deleted;           /* soft-deleted keyrings */
+    uint64_t locked;            /* keyrings with a role that refuses logins */
+    uint64_t clock_ahead_s;     /* cluster time minus this machine's time */
     uint64_t store_size, store_limit, disk_free;
     double server_left_s, ca_left_s; /* time until the certificate expires; NAN if missing */
     uint64_t ending;                 /* client certificates expiring within LIMIT_EXPIRING_DAYS */

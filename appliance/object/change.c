@@ -216,6 +216,7 @@ static void on_destroyed(struct request *r, enum err e, const struct outcome *ou
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
     if (outcome != NULL) {
         r->index = outcome->index;
+        r->only_destroys = true;
     }
     if (!request_require(r, e)) {
         return;
@@ -241,6 +242,15 @@ static void propose_destroy(struct request *r, const struct core_reply *check)
     if (check != NULL && cluster_version(r->a->cluster) >= COMMAND_WITH_REVOKED) {
         m.has_destroys = 1;
         m.destroys = (uint32_t)check->number;
+    }
+    if (check != NULL && cluster_version(r->a->cluster) >= COMMAND_WITH_DELETED_SPACE) {
+        const struct bytes ties = check->section[CORE_OUT(DESTROY_CHECK, ties)];
+        m.has_spared = 1;
+        m.spared = ties.size > 0 && ties.data[0] != 0;
+        m.has_ties = ties.size > 1;
+        if (m.has_ties) {
+            m.ties = wire_array(ties.data + 1, ties.size - 1);
+        }
     }
     if (check != NULL && op_copies_follow(r)) {
         m.destroyer = wire_data(check->section[CORE_OUT(DESTROY_CHECK, destroyer)]);

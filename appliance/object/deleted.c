@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Lists, undeletes and purges the destroyed objects that are in their grace period. Loop thread. */
-#include "keyring/store/deleted.h"
+#include "keyring/store/deleted_space.h"
+
+#include <sys/param.h>
 
 #include "appliance/limits.h"
 #include "appliance/object/arrival.h"
@@ -66,13 +68,38 @@ static void on_described(struct request *r, enum err e, const struct core_reply 
     request_reply(r, &reply);
 }
 
+static enum err stop_at_first(void *arg, const Ringkeep__DeletedObjectRow *row)
+{
+    (void)arg, (void)row;
+    return ERR_EXISTS;
+}
+
+/* Finds the number from which to list, or UINT64_MAX if the request needs no object. */
+static enum err find_first(const struct request *r, uint64_t *out)
+{
+    const Ringkeep__Deleted *m = r->message;
+    ROW_SCOPED Ringkeep__KeyringRow *k = NULL;
+    enum err e = ERR_OK;
+    REQUIRE(m->if_ids.len % ID_SIZE == 0, ERR_MALFORMED);
+    for (size_t at = 0; at < m->if_ids.len && e == ERR_OK; at += ID_SIZE) {
+        e = deleted_each_with_id(r->view, r->session.keyring_id, m->if_ids.data + at, stop_at_first,
+                                 NULL);
+    }
+    REQUIRE(e == ERR_OK || e == ERR_EXISTS || e == ERR_RELEASE, e);
+    *out = m->has_if_ids && e == ERR_OK ? UINT64_MAX : m->first;
+    if (m->has_recent) {
+        TRY(query_keyring(r->view, r->session.keyring_id, &k));
+        *out = MAX(*out, k->next_handle - MIN(k->next_handle, m->recent));
+    }
+    return ERR_OK;
+}
+
 void op_deleted(struct request *r)
 {
     struct page *p = request_state(r, sizeof *p, drop_page);
-    if (p == NULL) {
+    if (p == NULL || !request_require(r, find_first(r, &p->cursor))) {
         return;
     }
-    p->cursor = ((const Ringkeep__Deleted *)r->message)->first;
     const enum err e = deleted_each(r->view, r->session.keyring_id, &p->cursor, add_row, p);
     if (!p->more && !request_require(r, e)) {
         return;

@@ -93,6 +93,8 @@ static void on_committed(struct request *r, enum err e, const struct outcome *ou
     for (size_t i = 0; i < t->writes.size / sizeof *writes; i++) {
         catalogue_drop_object(r->a->catalogue, t->keyring_id, writes[i].id);
     }
+    r->only_destroys = outcome != NULL && t->growth < 0 &&
+                       cluster_version(r->a->cluster) >= COMMAND_WITH_DELETED_SPACE;
     transactions_end(r->a, t, e);
     answer(r, e, outcome);
 }

@@ -8,7 +8,7 @@
 
 #include "appliance/object/ref.h"
 #include "appliance/limits.h"
-#include "keyring/store/deleted.h"
+#include "keyring/store/deleted_space.h"
 #include "keyring/store/last_use.h"
 #include "proto/policy.h"
 #include "sks/blob.h"
@@ -199,10 +199,13 @@ static enum err list_chosen(struct uses_op *op, struct bytes ids)
         TRY(e);
         TRY(add_object(op, ids.data + at, object->handle));
     }
-    if (absent.count == 0) {
-        return ERR_OK;
+    enum err e = ERR_OK;
+    for (unsigned i = 0; i < absent.count && e == ERR_OK; i++) {
+        e = deleted_each_with_id(op->r->view, keyring_id, absent.id[i], add_deleted, &absent);
     }
-    const enum err e = deleted_each(op->r->view, keyring_id, &cursor, add_deleted, &absent);
+    if (e == ERR_RELEASE) {
+        e = deleted_each(op->r->view, keyring_id, &cursor, add_deleted, &absent);
+    }
     return e == ERR_FULL ? ERR_OK : e;
 }
 

@@ -15,7 +15,9 @@ struct object_expiry {
     uint64_t measured_ms;                  /* Unix time; 0 while no object is deleted */
     uint64_t counted_ms, save_ms, pass_ms; /* boot clock */
     struct rows_key cursor;
-    uint64_t oldest_s; /* the oldest deletion of this pass */
+    uint64_t oldest_s;     /* the oldest deletion of this pass */
+    struct rows_key drops; /* where the search for unaudited drops resumes */
+    uint64_t drops_ms;     /* and when, by the boot clock */
 };
 struct expired_objects {
     uint8_t keyring_id[ID_SIZE];
@@ -24,12 +26,13 @@ struct expired_objects {
 };
 
 void object_expiry_open(struct object_expiry *x, const char *directory, const struct clock *clock);
-/* Examines the next LIMIT_PURGE_BATCH objects, and lists the expired ones of one keyring. */
+/* Examines up to LIMIT_PURGE_BATCH objects, and lists the expired ones of one keyring. It skips the
+ * objects that are too young to have expired. */
 void object_expiry_step(struct object_expiry *x,
                         const struct store_view *view,
                         const struct clock *clock,
                         struct expired_objects *out);
-/* Takes one step. The leader then proposes the purge. */
+/* Takes one step. The leader then proposes the purge, and audits one keyring's early drops. */
 void object_expiry_round(struct object_expiry *x,
                          const struct task *t,
                          const struct store_view *view,

@@ -204,6 +204,9 @@ static enum err compatible_error(const struct client *c, enum err e)
     return e;
 }
 
+#define PARTITION_FULL                                                                             \
+    "the partition is full: destroy objects, or ask the CO to run ringkeep partition resize"
+
 static enum err send_failure(struct request *r, enum err e)
 {
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
@@ -211,10 +214,15 @@ static enum err send_failure(struct request *r, enum err e)
     char denial[LIMIT_ERROR_TEXT];
     const bool named = policy_may_cause(e) && policy_denial_text(r->denial, denial);
     reply.text = wire_text(named ? denial : appliance_advice(e));
-    if (e == ERR_FULL && r->in_partition && dispatch_writes(r)) {
+    if (e == ERR_FULL && r->only_destroys) {
         reply.text =
-            wire_text("the partition is full: destroy objects, or ask the CO to run "
-                      "ringkeep partition resize; deleted keys count until ringkeep key purge");
+            wire_text("keys with an approval rule fill the space for deleted keys: erase "
+                      "some with ringkeep key purge, or wait until their grace period ends");
+    } else if (e == ERR_FULL && r->in_partition && dispatch_writes(r)) {
+        reply.text =
+            wire_text(cluster_version(r->a->cluster) >= COMMAND_WITH_DELETED_SPACE ? PARTITION_FULL
+                                                                                   : PARTITION_FULL
+                          "; deleted keys count until ringkeep key purge");
     }
     if (r->advice != NULL) {
         reply.text = r->advice;

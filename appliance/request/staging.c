@@ -10,6 +10,7 @@
 #include "proto/key/restriction.h"
 #include "proto/key/search.h"
 #include "proto/stored/destroys.h"
+#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>
@@ -275,8 +276,9 @@ static bool leaves_alone(const struct step *s, const struct staged_object *o)
     return s->effect == PURGES || (s->effect == INSERTS && o->size > 0);
 }
 
-/* Deleted objects count toward a quota. Their sizes are left to the commit. */
-static int64_t growth_of(const struct step *s,
+/* Without a space of their own, deleted objects count too. Their sizes are left to the commit. */
+static int64_t growth_of(const struct request *r,
+                         const struct step *s,
                          uint32_t grace_days,
                          const struct staged_object *o,
                          size_t size)
@@ -284,10 +286,11 @@ static int64_t growth_of(const struct step *s,
     const bool kept =
         s->effect == DESTROYS && grace_days > 0 &&
         (s->destroy.destroys == DESTROYS_OBJECT || s->destroy.destroys == DESTROYS_RECORD);
-    if (s->effect == PURGES) {
+    const bool counts = cluster_version(r->a->cluster) < COMMAND_WITH_DELETED_SPACE;
+    if (counts && s->effect == PURGES) {
         return -(int64_t)LIMIT_BLOB;
     }
-    if (kept || s->effect == UNDELETES || leaves_alone(s, o)) {
+    if ((counts && (kept || s->effect == UNDELETES)) || leaves_alone(s, o)) {
         return 0;
     }
     return (int64_t)size - (int64_t)o->size;
@@ -312,7 +315,7 @@ static enum err check_step(const struct request *r,
             TRY(check_guards(t, view));
             return e;
         }
-        *growth += growth_of(s, deleted_grace_days(keyring, cluster_version(r->a->cluster)), o,
+        *growth += growth_of(r, s, deleted_grace_days(keyring, cluster_version(r->a->cluster)), o,
                              s->objects[i]->blob.len);
     }
     const int64_t used = (int64_t)keyring->used + t->growth + *growth;

@@ -8,7 +8,8 @@
 
 #include "appliance/rollover/internal.h"
 #include "appliance/state/sessions.h"
-#include "keyring/store/deleted.h"
+#include "keyring/store/deleted_space.h"
+#include "proto/key/search.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>
@@ -94,7 +95,9 @@ void rollover_objects_consider(struct rollover *s, const Ringkeep__KeyringRow *k
 struct batch {
     struct rollover_pass *pass;
     uint64_t begun_ms, next_handle, count;
-    uint64_t deleted; /* number of the deleted object that is the entire batch, or 0 */
+    size_t deleted, deleted_max;         /* a batch has either deleted objects or live ones */
+    uint64_t number[LIMIT_RESEAL_BATCH]; /* of the deleted objects, whose ids all differ */
+    uint8_t id[LIMIT_RESEAL_BATCH][ID_SIZE];
     unsigned scanned;
     size_t size;
     uint8_t blobs[LIMIT_ROLLOVER_BATCH];
@@ -167,11 +170,37 @@ static void on_committed(void *arg, enum err e, const struct outcome *outcome)
     end_batch(b, e);
 }
 
+/* Returns b->deleted if no deleted object of the batch has this blob's id. */
+static size_t deleted_index(const struct batch *b, struct bytes blob)
+{
+    struct blob_header h;
+    size_t i = blob_parse(blob, &h) == ERR_OK ? 0 : b->deleted;
+    while (i < b->deleted && !id_equal(b->id[i], h.object_id)) {
+        i++;
+    }
+    return i;
+}
+
+/* The core omits damaged objects, so the others are recognized by their ids. */
+static enum err name_deleted(const struct batch *b, Ringkeep__SmkObjects *m)
+{
+    struct bytes rest = wire_bytes(m->objects), blob;
+    m->has_deleted = b->deleted == 1;
+    m->deleted = b->number[0];
+    while (b->deleted > 1 && blob_take(&rest, SEARCH_TAGS, &blob) == ERR_OK) {
+        const size_t i = deleted_index(b, blob);
+        REQUIRE(i < b->deleted && m->n_deleted_numbers < b->deleted, ERR_PROTOCOL);
+        m->deleted_numbers[m->n_deleted_numbers++] = b->number[i];
+    }
+    return ERR_OK;
+}
+
 static void on_resealed(void *arg, enum err e, const struct core_reply *reply)
 {
     struct batch *b = arg;
     struct rollover *s = b->pass->s;
     Ringkeep__SmkObjects m = RINGKEEP__SMK_OBJECTS__INIT;
+    uint64_t numbers[LIMIT_RESEAL_BATCH];
     if (!rollover_resumes(s)) {
         free(b);
         return;
@@ -182,12 +211,10 @@ static void on_resealed(void *arg, enum err e, const struct core_reply *reply)
         m.keyring_id = wire_array(b->pass->keyring_id, ID_SIZE);
         m.objects = wire_data(reply->section[CORE_OUT(ROLLOVER_OBJECTS, objects)]);
         m.next_handle = b->next_handle;
-        m.has_deleted = b->deleted != 0;
-        m.deleted = b->deleted;
-        if (b->count > 0) {
+        m.deleted_numbers = numbers;
+        e = name_deleted(b, &m);
+        if (e == ERR_OK && b->count > 0) {
             e = rollover_send(s, RINGKEEP__COMMAND__OP_SMK_OBJECTS, &m, on_committed, b);
-        } else {
-            e = ERR_OK;
         }
     }
     if (e != ERR_OK || b->count == 0) {
@@ -217,23 +244,26 @@ static enum err take_object(void *arg, struct bytes blob)
     return ERR_OK;
 }
 
-/* Takes one deleted object only, because several may have the same id and generation. */
 static enum err take_deleted(void *arg, const Ringkeep__DeletedObjectRow *row)
 {
     struct batch *b = arg;
-    TRY(take_object(b, wire_bytes(row->object->blob)));
+    const struct bytes blob = wire_bytes(row->object->blob);
+    struct blob_header h;
+    REQUIRE(b->deleted < b->deleted_max && deleted_index(b, blob) == b->deleted, ERR_FULL);
+    TRY(take_object(b, blob));
     const uint64_t number = b->pass->deleted++;
-    if (b->count == 0) {
-        return ERR_OK;
+    if (b->count > b->deleted) {
+        TRY(blob_parse(blob, &h));
+        memcpy(b->id[b->deleted], h.object_id, ID_SIZE);
+        b->number[b->deleted++] = number;
     }
-    b->deleted = number;
-    return ERR_FULL;
+    return ERR_OK;
 }
 
 static enum err fill(struct rollover_pass *p, struct batch *b)
 {
     const enum err deleted = deleted_each(p->s->view, p->keyring_id, &p->deleted, take_deleted, b);
-    if (deleted == ERR_FULL) {
+    if (deleted == ERR_FULL || (deleted == ERR_OK && b->deleted > 0)) {
         return ERR_OK;
     }
     TRY(deleted);
@@ -263,6 +293,7 @@ static void begin_batch(struct rollover_pass *p, const Ringkeep__KeyringRow *k)
     b->pass = p;
     b->begun_ms = rollover_now(s);
     b->next_handle = k->next_handle;
+    b->deleted_max = deleted_space_exists(s->cluster) ? LIMIT_RESEAL_BATCH : 1;
     p->running++;
     s->batches++;
     if (s->burst++ == 0) {

@@ -74,7 +74,7 @@ static enum err undo(void *arg)
             TRY(buf_append(&ids, bytes_of(o->stored.object_id, ID_SIZE), v->created * ID_SIZE));
         }
     }
-    r->outcome = "what was stored is deleted again; 'ringkeep key purge' frees its space";
+    r->outcome = "what was stored is deleted again; 'ringkeep key purge' erases it";
     TRY(named_discard(&store, buf_bytes(&ids)));
     r->outcome = NOTHING_STORED;
     return ERR_OK;

@@ -11,9 +11,12 @@
 #include "proto/version.h"
 #include "proto/wire.h"
 
-static enum err check_member(struct client_call *call, void *arg)
+static enum err prepare_page(struct client_call *call, void *arg)
 {
-    (void)arg;
+    Ringkeep__Deleted *m = arg;
+    const bool filters = call->first.conn->minor >= MINOR_OF_DELETED_FILTERS && m->first == 0;
+    m->has_if_ids = filters && m->if_ids.len > 0;
+    m->has_recent = filters && m->recent > 0;
     if (call->first.conn->minor >= MINOR_OF_UNDELETE) {
         return ERR_OK;
     }
@@ -41,10 +44,19 @@ static enum err take_page(const Ringkeep__Reply *reply, uint64_t *first, struct 
 
 enum err named_deleted_read(const struct record_store *s, struct deleted_set *d)
 {
+    return named_deleted_read_some(s, (struct deleted_filter){ .recent = 0 }, d);
+}
+
+enum err named_deleted_read_some(const struct record_store *s,
+                                 struct deleted_filter filter,
+                                 struct deleted_set *d)
+{
     Ringkeep__Deleted m = RINGKEEP__DELETED__INIT;
+    m.if_ids = wire_data(filter.if_ids);
+    m.recent = filter.recent;
     for (bool more = true; more;) {
         struct client_request r = { CLIENT_REQUEST_AT(s->keyring_id, DELETED, m),
-                                    .prepare = check_member };
+                                    .prepare = prepare_page, .arg = &m };
         enum err e = client_call_run(client_route(s->client, s->keyring_id), &r);
         if (e == ERR_OK) {
             more = r.reply->more;

@@ -8,6 +8,14 @@
 
 /* Reads all deleted objects into an empty set, and groups them. */
 enum err named_deleted_read(const struct record_store *s, struct deleted_set *d) MUST_USE;
+/* Lets a member omit what the caller does not need. It may still list everything. */
+struct deleted_filter {
+    struct bytes if_ids; /* nothing, unless a deleted object has one of these ids */
+    uint64_t recent;     /* only those among this many of the last creations and destructions */
+};
+enum err named_deleted_read_some(const struct record_store *s,
+                                 struct deleted_filter filter,
+                                 struct deleted_set *d) MUST_USE;
 /* Undeletes one object, and changes the attributes in `template`. */
 enum err named_deleted_return(const struct record_store *s,
                               const struct deleted_set *d,

@@ -37,7 +37,7 @@ static enum err discard_in(void *arg, const struct keyring_visit *k)
     if (policies.effective[POLICY_KEY_GRACE_DAYS] == 0) {
         return ERR_OK;
     }
-    TRY(named_deleted_read(s, &d));
+    TRY(named_deleted_read_some(s, (struct deleted_filter){ .recent = LIMIT_DELETED_GROUP }, &d));
     DELETED_EACH (&d, item) {
         if (is_discarded(ids, item)) {
             TRY(named_deleted_purge(s, &d, item));

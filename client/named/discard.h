@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Frees the space that a refused creation would keep using during the keyring's grace period. */
+/* Erases the remains of a refused creation, which would be listed among the deleted keys. */
 #ifndef RINGKEEP_CLIENT_NAMED_DISCARD_H
 #define RINGKEEP_CLIENT_NAMED_DISCARD_H
 

@@ -115,7 +115,13 @@ static enum err check_next_not_deleted(const struct record_store *s, const struc
     if (ringkeep_login_role(s->client, s->keyring_id) != RINGKEEP_ROLE_KRCO) {
         return check_next_not_destroyed(s, k);
     }
-    TRY(named_deleted_read(s, &d));
+    /* A key that was adopted twice has two instances, which share only version 1. */
+    uint8_t ids[2][ID_SIZE];
+    const bool shares_first = k->oldest <= 1 && !bytes_all_zero(bytes_of(k->adopted, ID_SIZE));
+    key_part_derive_id(k->instance, k->shown.latest_version + 1, KEY_PART_KEY, ids[0]);
+    memcpy(ids[1], first.key_id, ID_SIZE);
+    const struct deleted_filter filter = { bytes_of(ids, shares_first ? sizeof ids : ID_SIZE), 0 };
+    TRY(named_deleted_read_some(s, filter, &d));
     DELETED_EACH (&d, item) {
         struct key_state deleted;
         uint8_t id[ID_SIZE];

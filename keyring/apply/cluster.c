@@ -226,6 +226,7 @@ enum err apply_cluster_raise(struct apply *a, const struct Ringkeep__Command *c)
         raise->version >= COMMAND_WITH_REVOKED) {
         TRY(apply_tombstone_index(a));
     }
+    TRY(apply_deleted_spaces(a, &row));
     TRY(apply_uses_raise(a, raise->version));
     TRY(store_txn_follow_version(a->t, (uint32_t)row.cluster_version));
     TRY(raise_pair(a, &row));

@@ -130,17 +130,23 @@ enum err apply_tombstone_absent(struct apply *a,
                                 struct bytes record,
                                 const struct key_state *k) MUST_USE;
 /* Keeps an object that is being destroyed for its grace period, or else releases its space. This
- * and apply_deleted_remove change *k, which the caller then writes. Neither refuses. */
+ * and apply_deleted_remove change *k, which the caller then writes. ERR_FULL: only
+ * keys with an approval rule could make room for it. */
 struct Ringkeep__ObjectDestroy;
 enum err apply_deleted_dispose(struct apply *a,
                                struct Ringkeep__KeyringRow *k,
                                const struct Ringkeep__ObjectDestroy *m,
                                const struct Ringkeep__ObjectRow *object) MUST_USE;
-/* Removes a deleted object's row. The caller accounts for its space. */
+/* Removes a deleted object's row. The caller accounts for apply_deleted_charged. */
 enum err apply_deleted_remove(struct apply *a,
                               struct Ringkeep__KeyringRow *k,
                               uint64_t number,
-                              const struct Ringkeep__ObjectRow *object) MUST_USE;
+                              const struct Ringkeep__DeletedObjectRow *row) MUST_USE;
+/* What counts toward the quotas: a keyring's objects, and the bytes of a deleted one. */
+uint64_t apply_objects_charged(const struct apply *a, const struct Ringkeep__KeyringRow *k);
+uint64_t apply_deleted_charged(const struct apply *a, const struct Ringkeep__DeletedObjectRow *row);
+/* Moves all deleted objects into their spaces, if these begin with the cluster's `next` row. */
+enum err apply_deleted_spaces(struct apply *a, const struct Ringkeep__ClusterRow *next) MUST_USE;
 /* Whether a STORE_PURGING row stands for staged objects that await their keyring's row
  * (KeyringStage). */
 bool apply_restore_is_staged(const struct apply *a, struct bytes purging);

@@ -8,6 +8,7 @@
 
 #include "base/mutant.h"
 #include "command.pb-c.h"
+#include "keyring/limits.h"
 #include "keyring/store/deleted.h"
 #include "keyring/store/changes.h"
 #include "keyring/store/command.h"
@@ -21,7 +22,8 @@
 
 #define SWEEP_ROWS 32u
 /* An upper bound. */
-#define RESET_ROWS (LIMIT_RESET_OBJECTS * (TAGS_ROWS + STORE_TABLES) + DESTROYERS_ROWS)
+#define RESET_ROWS                                                                                 \
+    ((LIMIT_RESET_OBJECTS + LIMIT_RESET_DELETED) * (TAGS_ROWS + STORE_TABLES) + DESTROYERS_ROWS)
 #define ROLE_FIRST ROLE_KRSO
 #define ROLE_LAST ROLE_CU
 #define MAX_FAIL_LIMIT 255u
@@ -397,7 +399,9 @@ static enum err check_reset(const struct apply *a,
     if (strcmp(reset->label, old->label) != 0) {
         TRY(check_absent(a, STORE_LABELS, bytes_of_text(reset->label)));
     }
-    REQUIRE(deleted_and_live(old) <= LIMIT_RESET_OBJECTS, ERR_TOO_LARGE);
+    REQUIRE(apply_objects_charged(a, old) <= LIMIT_RESET_OBJECTS &&
+                old->deleted_count <= LIMIT_RESET_DELETED,
+            ERR_TOO_LARGE);
     return query_check_unprotected(a->v, wire_bytes(reset->keyring_id), UINT64_MAX);
 }
 

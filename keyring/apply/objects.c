@@ -179,7 +179,8 @@ static enum err check_create(struct apply *a,
         }
     }
     TRY(check_claim(a, create));
-    REQUIRE(deleted_and_live(keyring) + create->n_objects <= LIMIT_OBJECTS_PER_KEYRING, ERR_FULL);
+    REQUIRE(apply_objects_charged(a, keyring) + create->n_objects <= LIMIT_OBJECTS_PER_KEYRING,
+            ERR_FULL);
     return ERR_OK;
 }
 
@@ -340,7 +341,7 @@ enum err apply_objects_insert(struct apply *a, const struct Ringkeep__Command *c
         TRY(apply_partition_charge(keyring, m->objects[i]->blob.len, 0));
         added[count++] = m->objects[i];
     }
-    if (deleted_and_live(keyring) + count > LIMIT_OBJECTS_PER_KEYRING) {
+    if (apply_objects_charged(a, keyring) + count > LIMIT_OBJECTS_PER_KEYRING) {
         return ERR_FULL;
     }
     a->out->number = count == m->n_objects ? keyring->next_handle : 0;
@@ -396,7 +397,7 @@ enum err apply_object_restore(struct apply *a, const struct Ringkeep__Command *c
     TRY(get_active_keyring(a, m->keyring_id, &keyring));
     TRY(check_returning(a, keyring, m->object));
     const struct rows_key key = object_key(m->keyring_id, m->object->object_id);
-    if (deleted_and_live(keyring) >= LIMIT_OBJECTS_PER_KEYRING) {
+    if (apply_objects_charged(a, keyring) >= LIMIT_OBJECTS_PER_KEYRING) {
         return ERR_FULL;
     }
     TRY(apply_partition_charge(keyring, m->object->blob.len, 0));
@@ -429,13 +430,14 @@ enum err apply_object_undelete(struct apply *a, const struct Ringkeep__Command *
     TRY(get_active_keyring(a, m->keyring_id, &keyring));
     TRY(deleted_get(a->v, m->keyring_id.data, m->number, &deleted));
     TRY(check_returning(a, keyring, m->object));
-    TRY(apply_partition_charge(keyring, m->object->blob.len, deleted->object->blob.len));
+    REQUIRE(keyring->object_count < LIMIT_OBJECTS_PER_KEYRING, ERR_FULL);
+    TRY(apply_partition_charge(keyring, m->object->blob.len, apply_deleted_charged(a, deleted)));
     const bool keeps = keeps_handle(deleted->object, m->object);
     const uint64_t handle = keeps ? deleted->object->handle : keyring->next_handle;
     const uint64_t returned = keeps ? keyring->next_handle : 0;
     const struct rows_key key = object_key(m->keyring_id, m->object->object_id);
     a->out->number = handle;
-    TRY(apply_deleted_remove(a, keyring, m->number, deleted->object));
+    TRY(apply_deleted_remove(a, keyring, m->number, deleted));
     if (!keeps) {
         TRY(apply_uses_forget(a, wire_bytes(m->keyring_id), deleted->object->handle));
     }

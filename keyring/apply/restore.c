@@ -190,6 +190,7 @@ enum err apply_restore_rows(struct apply *a, const struct Ringkeep__Command *c)
     Ringkeep__ClusterRow row = *a->cluster;
     row.has_restoring = 0;
     TRY(apply_uses_lost(a));
+    TRY(apply_deleted_spaces(a, &row));
     if (row.cluster_version >= COMMAND_WITH_REVOKED) {
         TRY(apply_tombstone_index(a));
     }

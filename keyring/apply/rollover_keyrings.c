@@ -262,7 +262,8 @@ static enum err check_objects(const struct apply *a, const Ringkeep__SmkObjects 
 {
     struct bytes rest = wire_bytes(m->objects), blob;
     struct blob_header h;
-    for (unsigned count = 0; rest.size > 0; count++) {
+    unsigned count = 0;
+    for (; rest.size > 0; count++) {
         TRY(blob_take(&rest, SEARCH_TAGS, &blob));
         TRY(blob_parse(blob, &h));
         if (count == LIMIT_RESEAL_BATCH || !apply_is_id(m->keyring_id, h.keyring_id)) {
@@ -270,6 +271,7 @@ static enum err check_objects(const struct apply *a, const Ringkeep__SmkObjects 
         }
         TRY(apply_rollover_sealed(a, h.smk_id));
     }
+    REQUIRE(m->n_deleted_numbers == 0 || m->n_deleted_numbers == count, ERR_MALFORMED);
     REQUIRE(rollover_of(a->cluster)->has_previous, ERR_NO_ROLLOVER);
     return ERR_OK;
 }
@@ -342,8 +344,10 @@ enum err apply_smk_objects(struct apply *a, const struct Ringkeep__Command *c)
     struct bytes rest = wire_bytes(m->objects), blob;
     TRY(check_objects(a, m));
     TRY(rollover_keyring_get(a->v, wire_bytes(m->keyring_id), &k));
-    while (blob_take(&rest, SEARCH_TAGS, &blob) == ERR_OK) {
-        if (m->has_deleted) {
+    for (size_t i = 0; blob_take(&rest, SEARCH_TAGS, &blob) == ERR_OK; i++) {
+        if (m->n_deleted_numbers > 0) {
+            TRY(replace_deleted(a, k.row, m->deleted_numbers[i], blob));
+        } else if (m->has_deleted) {
             TRY(replace_deleted(a, k.row, m->deleted, blob));
         } else {
             TRY(replace_object(a, k.row, m->next_handle, blob));

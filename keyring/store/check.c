@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "command.pb-c.h"
+#include "keyring/store/deleted_space.h"
 #include "keyring/store/rows.h"
 #include "keyring/store/tags.h"
 #include "proto/account.h"
@@ -157,6 +158,11 @@ static enum err check_count(struct walk *w, struct bytes key, const Ringkeep__Ke
         deleted != row->deleted_count) {
         return problem_at(w, STORE_KEYRINGS, key, "the count of objects is wrong");
     }
+    const enum err e = deleted_space_check(w->v, key);
+    if (e == ERR_CORRUPT) {
+        return problem_at(w, STORE_DELETED_SPACE, key, "disagrees with the deleted objects");
+    }
+    TRY(e);
     return need_absent(w, STORE_PURGING, key, "is destroyed but still present");
 }
 

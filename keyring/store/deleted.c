@@ -22,6 +22,13 @@ uint64_t deleted_order_of(const struct Ringkeep__ObjectRow *object)
     return object->has_returned ? object->returned : object->handle;
 }
 
+struct rows_key deleted_key_after(const uint8_t keyring_id[ID_SIZE])
+{
+    struct rows_key key = rows_key_number(bytes_of(keyring_id, ID_SIZE), UINT64_MAX);
+    key.data[key.size++] = 0;
+    return key;
+}
+
 enum err deleted_get(const struct store_view *v,
                      const uint8_t keyring_id[ID_SIZE],
                      uint64_t number,

@@ -17,6 +17,8 @@ uint32_t deleted_grace_days(const struct Ringkeep__KeyringRow *k, uint64_t clust
 /* When the object was created or undeleted, by the keyring's counter. Compare this and not the
  * handle to learn what came first, because an undeleted object has its old handle. */
 uint64_t deleted_order_of(const struct Ringkeep__ObjectRow *object);
+/* A key that follows all deleted objects of this keyring. */
+struct rows_key deleted_key_after(const uint8_t keyring_id[ID_SIZE]);
 enum err deleted_get(const struct store_view *v,
                      const uint8_t keyring_id[ID_SIZE],
                      uint64_t number,

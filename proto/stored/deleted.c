@@ -31,7 +31,7 @@ enum err deleted_set_add(struct deleted_set *d, struct deleted_object o, struct 
     (void)!template_get_bool(attributes, CKA_MODIFIABLE, &modifiable);
     (void)!template_get_bool(attributes, CKA_RINGKEEP_ASSIGNED, &assigned);
     o.fixed = assigned || !modifiable;
-    TRY(buf_append(&d->objects, bytes_of(&o, sizeof o), sizeof o * LIMIT_OBJECTS_PER_KEYRING));
+    TRY(buf_append(&d->objects, bytes_of(&o, sizeof o), sizeof o * INVENTORY_MAX));
     TRY(inventory_add(&d->v, id.data, attributes));
     struct inventory_item *item = &d->v.item[d->v.count - 1];
     if (inventory_is_key(item)) {
@@ -99,7 +99,7 @@ static enum err index_make(const struct deleted_set *d,
     DELETED_EACH (d, item) {
         struct entry e = { .item = item };
         if ((!only_keys || (inventory_is_key(item) && !is_hmac(item))) && hash(item, e.key)) {
-            TRY(buf_append(index, bytes_of(&e, sizeof e), sizeof e * LIMIT_OBJECTS_PER_KEYRING));
+            TRY(buf_append(index, bytes_of(&e, sizeof e), sizeof e * INVENTORY_MAX));
         }
     }
     if (index->size > 0) {

@@ -17,4 +17,15 @@ enum destroys {
 };
 enum destroys destroys_of(enum stored_kind kind);
 
+/* The section `ties` of DESTROY_CHECK, which ends after the last tie that the object has. A tie is
+ * a keyed hash of a key's name or CKA_ID, and so is common to its versions, halves and
+ * certificates.
+ */
+#define DESTROY_TIE 16u
+#define DESTROY_TIES 2u
+struct destroy_ties {
+    uint8_t spared; /* 1 if the object has an approval rule */
+    uint8_t tie[DESTROY_TIES][DESTROY_TIE];
+};
+
 #endif

@@ -88,8 +88,7 @@ static enum err append(struct inventory *v,
                        const struct inventory_item *blank,
                        struct stored_name n)
 {
-    TRY(buf_append(&v->storage, bytes_of(blank, sizeof *blank),
-                   sizeof *blank * LIMIT_OBJECTS_PER_KEYRING));
+    TRY(buf_append(&v->storage, bytes_of(blank, sizeof *blank), sizeof *blank * INVENTORY_MAX));
     v->item = (void *)v->storage.data;
     struct inventory_item *item = &v->item[v->count++];
     item->name = string_copy(n.name.data, n.name.size);
@@ -141,7 +140,7 @@ static enum err index_add(struct buf *index, const uint8_t key[ID_SIZE], size_t 
 {
     struct entry e = { .item = item };
     memcpy(e.key, key, ID_SIZE);
-    return buf_append(index, bytes_of(&e, sizeof e), sizeof e * LIMIT_OBJECTS_PER_KEYRING);
+    return buf_append(index, bytes_of(&e, sizeof e), sizeof e * INVENTORY_MAX);
 }
 
 static void index_sort(struct buf *index)

@@ -55,7 +55,9 @@ struct inventory {
 void inventory_drop(struct inventory *v);
 #define INVENTORY_SCOPED __attribute__((cleanup(inventory_drop))) struct inventory
 
-/* Appends an item for an object. Returns ERR_TOO_LARGE beyond LIMIT_OBJECTS_PER_KEYRING. */
+/* A keyring's deleted objects: its space, the last key, and those of cluster version 10. */
+#define INVENTORY_MAX (2 * (size_t)LIMIT_OBJECTS_PER_KEYRING + LIMIT_DELETED_GROUP)
+/* Appends an item for an object. Returns ERR_TOO_LARGE beyond INVENTORY_MAX. */
 enum err inventory_add(struct inventory *v,
                        const uint8_t id[ID_SIZE],
                        struct bytes attributes) MUST_USE;

@@ -175,11 +175,10 @@ t "its KRCO changes the password" client keyring password small --pin-file first
 t "it gets a grace period" grant_grace
 for n in {10..40}; do key create --type aes:256 --label "k$n" &>/dev/null || break; done
 t "a full partition allows a destruction" key destroy k10
-t "the deleted key keeps its space" refused_text 1 'key purge' key create --type aes:256 --label k99
-t "a deleted key returns to a full partition" key undelete k10
-for k in k10 k11; do t "key $k is destroyed" key destroy $k; done
-t "one key is purged" key purge k10 --confirm k10
 t "that frees its space" key create --type aes:256 --label k99
+t "a full partition refuses an undeletion" refused_text 1 'partition is full' key undelete k10
+t "another key is destroyed" key destroy k11
+t "the first one returns" key undelete k10
 
 # -- password change, rollover and backup ---------------------------------------------------------
 R=lone

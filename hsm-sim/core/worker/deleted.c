@@ -1,18 +1,74 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Describes, undeletes and purges the objects that a keyring keeps for their grace period. */
+#include "hsm-sim/core/worker/deleted.h"
+
 #include <string.h>
 
+#include "hsm-sim/core/worker/approval.h"
 #include "hsm-sim/core/worker/policy.h"
 #include "hsm-sim/core/worker/reseal.h"
 #include "hsm-sim/core/worker/restrict.h"
 #include "proto/key/container.h"
 #include "proto/key/pkcs11_numbers.h"
+#include "proto/key/search.h"
 #include "proto/key/template.h"
+#include "proto/stored/destroys.h"
+#include "proto/stored/key_rule.h"
 #include "proto/stored/key_state.h"
 
 static enum stored_kind kind_of(const struct key_use *use)
 {
     return stored_kind_of(use->opened.header.object_id, use->opened.a, NULL);
+}
+
+static enum err find_rule(const struct key_use *use, uint8_t *found)
+{
+    BUF_SCOPED rules = { 0 };
+    struct approval_target target = { .operation = APPROVAL_KEY };
+    struct approval_rule rule;
+    if (!worker_approval_applies(use->keys) ||
+        (use->info->class != SEAL_CLASS_PRIVATE && use->info->class != SEAL_CLASS_SECRET)) {
+        return ERR_OK;
+    }
+    memcpy(target.keyring_id, use->keys->session_info.keyring_id, ID_SIZE);
+    memcpy(target.object_id, use->opened.header.object_id, ID_SIZE);
+    approval_aliases_of(use->opened.a, &target.aliases);
+    TRY(worker_approval_rules(use->worker, use->keys->handle, &rules));
+    const enum err e = approval_rule_find(buf_bytes(&rules), &target, &rule);
+    REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
+    *found = e == ERR_OK;
+    return ERR_OK;
+}
+
+/* Ties span public and private objects, so the key of the former hashes them. Their types are
+ * those of no attribute, or a KRSO could guess private labels with a search. */
+enum err worker_deleted_ties(const struct key_use *use, struct answer *a)
+{
+    static const uint32_t types[DESTROY_TIES] = { ~(uint32_t)CKA_LABEL, ~(uint32_t)CKA_ID };
+    const struct seal_ring *ring = &use->keys->ring;
+    const struct seal_key *key = ring->key;
+    struct destroy_ties ties = { 0 };
+    struct stored_name name;
+    size_t count = 0;
+    TRY(find_rule(use, &ties.spared));
+    while (key < ring->key + ring->count && (key->role != SEAL_PUBLIC_KEY || key->retired != 0)) {
+        key++;
+    }
+    const enum stored_kind kind =
+        stored_kind_of(use->opened.header.object_id, use->opened.a, &name);
+    const bool is_part = stored_row(kind)->owner == STORED_OWNER_KEY &&
+                         (kind == STORED_KEY_STATE || !stored_is_record(kind));
+    const struct bytes values[DESTROY_TIES] = { key_label_parse(name.name).name,
+                                                search_value(use->opened.a, SEARCH_ID) };
+    for (unsigned i = 0; i < DESTROY_TIES && is_part && key < ring->key + ring->count; i++) {
+        if (values[i].size > 0) {
+            TRY(seal_tag(key, types[i], values[i], ties.tie[count++]));
+        }
+    }
+    while (a->sections < CORE_OUT(DESTROY_CHECK, ties)) {
+        answer_add(a, 0);
+    }
+    return answer_copy(a, bytes_of(&ties, sizeof ties.spared + count * DESTROY_TIE));
 }
 
 static enum err add_attributes(

@@ -6,6 +6,7 @@
 
 #include "hsm-sim/core/object/bounds.h"
 #include "hsm-sim/core/worker/crypto_user.h"
+#include "hsm-sim/core/worker/deleted.h"
 #include "hsm-sim/core/worker/events.h"
 #include "hsm-sim/core/worker/policy.h"
 #include "hsm-sim/core/worker/internal.h"
@@ -416,6 +417,7 @@ enum err worker_destroy_check(struct worker *w, const struct core_request *r, st
                             &w->denial));
     a->reply->number = destroys_of(stored_kind_of(use.opened.header.object_id, use.opened.a, NULL));
     TRY(worker_copy_destroyer(&use, a));
+    TRY(worker_deleted_ties(&use, a));
     if (!limited || use.info->class < SEAL_CLASS_PRIVATE) {
         return ERR_OK;
     }

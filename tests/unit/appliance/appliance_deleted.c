@@ -80,6 +80,27 @@ Test(deleted, a_wall_clock_jump_does_not_shorten_the_grace_period)
     cr_expect_eq(pass(60), 1);
 }
 
+static void with_one_day(void *op)
+{
+    sample_with_key_grace(op);
+    ((Ringkeep__KeyringPut *)op)->key_grace_days = 1;
+}
+
+Test(deleted, a_pass_skips_young_objects_but_finds_one_with_a_shorter_period)
+{
+    DO(cluster_raise, COMMAND_VERSION, 1);
+    for (unsigned object = 3; object < 3 + LIMIT_PURGE_BATCH; object++) {
+        DO(objects_create, 1, object, 1);
+        DO(object_destroy_as, 1, object, DESTROYS_OBJECT);
+    }
+    cr_expect_eq(pass(DAY_S), 0);
+    cr_expect_eq(expiry.cursor.size, 0); /* the pass has ended in one step */
+    f.sample.edit = with_one_day;
+    DO(keyring_activate, 1, 4, 1);
+    DO(object_destroy_as, 1, 2, DESTROYS_OBJECT);
+    cr_expect_eq(pass(DAY_S) + pass(0), 1);
+}
+
 Test(deleted, the_measured_time_survives_a_restart)
 {
     cr_expect_eq(pass(6 * DAY_S), 0);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "command.pb-c.h"
+#include "keyring/store/deleted_space.h"
 #include "keyring/store/export.h"
 #include "keyring/store/lifecycle.h"
 #include "keyring/store/tombstones.h"
@@ -93,6 +94,9 @@ static void fill(void)
     DO(approval_open, 1, 1, 1);
     DO(transfer_lease, 3, LIMIT_LEASE_S, 1000);
     add_account();
+    cr_assert_eq(rows_put(source.txn, STORE_DROPS, DROPS_OF_CLUSTER,
+                          &(Ringkeep__DropsRow)RINGKEEP__DROPS_ROW__INIT),
+                 ERR_OK);
     DO(findings_mark, "mtk", false, "alice");
     sample_request(&source.sample, 1, 1, source.index);
     DO(affinity_put, "north");
@@ -290,7 +294,7 @@ Test(keyring_lifecycle, an_imported_keyring_has_the_tables_of_its_objects)
     EACH_TABLE(t)
     {
         /* Deleted objects stay behind, where a purge reaches them. Logins do not move either. */
-        if (t == STORE_DELETED_OBJECTS || t == STORE_DESTROYERS) {
+        if (t == STORE_DELETED_OBJECTS || t == STORE_DELETED_SPACE || t == STORE_DESTROYERS) {
             cr_expect_eq(rows_with(&target, t, 0, 0), 0);
             continue;
         }

@@ -615,6 +615,41 @@ static void backup_setting(struct buf *o, struct sample *s, uint32_t every_h, ui
 ENTRY(schedule_widened, backup_setting(o, s, 5, 3))
 ENTRY(schedule_edited, backup_setting(o, s, 0, 3))
 
+static void edit_small(void *op)
+{
+    static Ringkeep__PartitionLimits limits = RINGKEEP__PARTITION_LIMITS__INIT;
+    limits.has_quota = 1;
+    limits.quota = LIMIT_PARTITION_MIN;
+    sample_with_key_grace(op);
+    ((Ringkeep__KeyringPut *)op)->partition = &limits;
+}
+static void edit_large(void *op)
+{
+    static struct buf blob;
+    sample_blob(&blob, BLOB_TOKEN, 110, 1, 1, 800);
+    ((Ringkeep__ObjectsCreate *)op)->objects[0]->blob =
+        (ProtobufCBinaryData){ blob.size, blob.data };
+}
+static void edit_tied(void *op)
+{
+    static uint8_t tie[DESTROY_TIE] = { 1 };
+    Ringkeep__ObjectDestroy *m = op;
+    m->has_destroys = m->has_spared = m->has_ties = 1;
+    m->ties = (ProtobufCBinaryData){ sizeof tie, tie };
+}
+static void sample_drops_audited(struct buf *o, struct sample *s)
+{
+    Ringkeep__DropsAudited m = RINGKEEP__DROPS_AUDITED__INIT;
+    uint8_t id[ID_SIZE];
+    sample_id(id, 'K', 110);
+    m.keyring_id = (ProtobufCBinaryData){ ID_SIZE, id };
+    sample_command(o, s, RINGKEEP__COMMAND__OP_DROPS_AUDITED, &m);
+}
+ENTRY(space_keyring, RECOVERED(EDIT(edit_small, sample_keyring_put(o, s, 110, "space", 1, 1))))
+ENTRY(space_job, RECOVERED(EDIT(edit_large, sample_objects_create(o, s, 110, 1, 1))))
+ENTRY(space_job_done, RECOVERED(EDIT(edit_tied, sample_object_destroy(o, s, 110, 1))))
+ENTRY(drops_audited, RECOVERED(sample_drops_audited(o, s)))
+
 static void (*const more[])(struct buf *, struct sample *) = {
 #include "tests/unit/keyring/keyring_log.def"
 };
