@@ -65,6 +65,7 @@ t "the file is decrypted after approval" approved user decrypt demo orders --in 
 t "the decrypted file matches the original" cmp file back
 t "an STC client encrypts after approval" approved secure encrypt demo orders --in file --out out
 
+t "a module is built" build_modules probe
 t "modules are enabled by policy 50" set_policy_50 1
 t "the module is loaded" po m1 module load demo --in probe.rkm --publisher publisher.pub --password-pin-file "$(pin demo)"
 t "one key version is bound to the module" user module bind demo probe bound@1 --confirm bound@1

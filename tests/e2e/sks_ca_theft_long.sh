@@ -38,7 +38,9 @@ t "the members renew their certificates" members_renew m1 m2
 t "a rotation for cause issues no link certificate" holds m1/tls/server.crt 1
 t "clients do not adopt the new CA automatically after a rotation for cause" refused_text 3 'client trust' as idle slots
 cp m1/tls/ca.crt stale/
-t "a client certificate from the old CA is refused" refused_text 4 'not known here' as stale slots
+without_writes() (trap '' XFSZ && ulimit -f 0 && "$@") # the client cannot store a new certificate
+t "a client certificate from the old CA is refused" refused_text 4 certificate without_writes as stale slots
+t "a client that has the new CA replaces that certificate" eval 'as stale slots && openssl verify -CAfile m1/tls/ca.crt stale/client.crt'
 t "a client is revoked" po m1 client revoke revoked
 t "a revoked client gets no new certificate" refused_text 4 'register this client again' as revoked client trust "$(ca_field ca_fingerprint)"
 for c in client idle; do t "$c trusts the new CA by its fingerprint" as $c client trust "$(ca_field ca_fingerprint)"; done
