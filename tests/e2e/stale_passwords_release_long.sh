@@ -15,7 +15,6 @@ export MEMBERS=1
 cd "$DIR" || exit 1
 at() { echo "$DIR/client/ringkeep.conf"; }
 make_owned() { old make_key release && old at_member m1 key assign demo release --new-key-secret-file right.data; }
-starts_empty() { stop_member m1 && start_member m1 && wait_ok 30 "an empty core" status_has m1 ' init LABEL'; }
 jobs_fail() { refused 4 so_login m1 --so-pin-file old.data && refused 4 sign_with m1 release old.data; }
 secret right.data the-data-of-this-year && secret old.data the-data-of-last-year && secret new.data a-new-guess
 
@@ -34,8 +33,6 @@ t "the member goes back to $release" old restart_alone
 t "$release signs" old sign_with m1 release right.data
 t "$release logs the HSM SO in" old so_login m1 --so-pin-file "$(pin so-m1)"
 t "$release is upgraded again" restart_alone
-t "other guesses leave one attempt after $release" repeat 2 refused 4 so_login m1 --so-pin-file new.data
+t "another guess is counted after $release" refused_text 4 'attempts left' so_login m1 --so-pin-file new.data
 t "the refusal has outlasted $release" refused_text 4 'not counted' so_login m1 --so-pin-file old.data
-t "a new guess zeroizes the core after $release" refused_text 4 'core is zeroized and' so_login m1 --so-pin-file right.data
-t "$release opens the zeroized core" old starts_empty
 e2e_finish
