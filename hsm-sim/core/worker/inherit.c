@@ -58,7 +58,7 @@ static enum err find_adopted(struct inheritance *x, const struct key_use *record
     return ERR_OK;
 }
 
-/* Finds the source: a key inherits from its predecessor, and an HMAC secret from its key.
+/* Finds the source: the latest version, or version 1 for the HMAC secret that it lacks.
  * ERR_NOTFOUND if the object is not the named key's record, next version or HMAC secret. */
 static enum err find_source(struct inheritance *x, const uint8_t id[ID_SIZE])
 {
@@ -95,8 +95,8 @@ static enum err find_source(struct inheritance *x, const uint8_t id[ID_SIZE])
     x->version = version;
     memcpy(text, name.name.data, name.name.size);
     key_part_label(text, version, x->part, x->label);
-    /* In a first rotation, the record may have no state yet, and version 2 may be only staged. */
-    x->source_version = is_key || x->state.latest == 1 ? x->state.latest : version;
+    /* The next version's key is no source for its HMAC secret, because it may be only staged. */
+    x->source_version = version == 1 ? 1 : x->state.latest;
     REQUIRE(key_part_id(&x->state, x->source_version, KEY_PART_KEY, x->source_id), ERR_NOTFOUND);
     return ERR_OK;
 }
