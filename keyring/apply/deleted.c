@@ -297,8 +297,9 @@ static enum err create_space(struct apply *a, struct bytes id)
     TRY(deleted_each(a->v, id.data, &x.number, index_object, &x));
     TRY(deleted_space_get(a->v, id, &space));
     space.limit = space.bytes;
+    space.released = MIN(space.released, k.row->used);
+    k.row->used -= space.released;
     TRY(deleted_space_put(a->t, id, &space));
-    TRY(apply_partition_recount(a, k.row));
     if (k.deleted != NULL) {
         return rows_put(a->t, STORE_SOFT_DELETED, id, k.deleted);
     }

@@ -25,7 +25,8 @@ static const struct bytes empty;
 
 bool deleted_space_exists(const Ringkeep__ClusterRow *cluster)
 {
-    return cluster->cluster_version >= COMMAND_WITH_DELETED_SPACE && !cluster->restoring;
+    return cluster->cluster_version >= COMMAND_WITH_DELETED_SPACE &&
+           !(cluster->has_restoring && cluster->restoring);
 }
 
 /* -- keys and values -- */
@@ -282,6 +283,8 @@ enum err deleted_space_add(struct store_txn *t,
     TRY(put(t, id_key(keyring_id, number, row), NULL, 0));
     if (row->has_group) {
         TRY(join_group(t, keyring_id, number, row, &space));
+    } else {
+        space.released += row->object->blob.len;
     }
     return deleted_space_put(t, keyring_id, &space);
 }
@@ -297,6 +300,8 @@ enum err deleted_space_remove(struct store_txn *t,
     TRY(erase(t, id_key(keyring_id, number, row)));
     if (row->has_group) {
         TRY(leave_group(t, keyring_id, number, row, &space));
+    } else {
+        space.released -= MIN(space.released, row->object->blob.len);
     }
     return deleted_space_put(t, keyring_id, &space);
 }

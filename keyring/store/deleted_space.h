@@ -11,7 +11,8 @@
  *   keyring || 't' || tie                  the latest group with this tie (struct destroy_ties)
  *
  * An object that was destroyed below cluster version 11 has no group. It takes no space and is
- * never dropped, because it may have an approval rule. Backups omit the index. */
+ * never dropped, because it may have an approval rule. Backups omit the index, and count such
+ * objects in `used`, so that a restored backup of any release is exported unchanged. */
 #ifndef RINGKEEP_KEYRING_STORE_DELETED_SPACE_H
 #define RINGKEEP_KEYRING_STORE_DELETED_SPACE_H
 
@@ -32,7 +33,8 @@ struct deleted_space {
     uint64_t indexed;                      /* objects, also those without a group */
     uint64_t period_s;                     /* no object has a shorter grace period */
     uint64_t limit;                        /* the bytes that a partition was last allowed */
-    uint64_t dropped;                      /* objects, since the space was created */
+    uint64_t released; /* bytes of the objects without a group, which left the partition's `used` */
+    uint64_t dropped;  /* objects, since the space was created */
 };
 
 /* Whether the cluster has these spaces. Otherwise deleted objects count toward the quotas. */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "command.pb-c.h"
+#include "keyring/store/deleted_space.h"
 #include "keyring/store/query.h"
 #include "keyring/store/rows.h"
 #include "proto/frame.h"
@@ -118,13 +119,22 @@ static enum err emit_deleted_object(struct walk *w, struct bytes key, const void
     return emit(w, EXPORT_DELETED_OBJECT, key, message);
 }
 
+static enum err filter_keyring(const struct walk *w, struct bytes id, Ringkeep__KeyringRow *row)
+{
+    struct deleted_space space;
+    TRY(deleted_space_get(w->v, id, &space));
+    row->used += space.released;
+    row->changed_index = 0;
+    row->census = NULL;
+    return ERR_OK;
+}
+
 static enum err emit_soft_deleted(struct walk *w, struct bytes key, const void *message)
 {
     const Ringkeep__SoftDeletedRow *old = message;
     Ringkeep__SoftDeletedRow row = *old;
     Ringkeep__KeyringRow keyring = *old->keyring;
-    keyring.changed_index = 0;
-    keyring.census = NULL;
+    TRY(filter_keyring(w, key, &keyring));
     row.keyring = &keyring;
     return emit(w, EXPORT_SOFT_DELETED, key, &row);
 }
@@ -133,8 +143,7 @@ static enum err emit_keyring(struct walk *w, struct bytes key, const void *messa
 {
     const Ringkeep__KeyringRow *old = message;
     Ringkeep__KeyringRow row = *old;
-    row.changed_index = 0;
-    row.census = NULL;
+    TRY(filter_keyring(w, key, &row));
     return emit(w, EXPORT_KEYRING, key, &row);
 }
 

@@ -28,7 +28,7 @@ guarded() {
     key create --type aes:256 --label "$1" &&
         po m1 approval rule key 2 alice.pub,bob.pub small "$(key list --json | jq -r ".rows[] | select(.label == \"$1\") | .object")"
 }
-rotate_old() { key rotate old && key config old --deletion allow && parts=$(shown objects); }
+rotate_old() { key rotate old && key config old --deletion allow; }
 has_aged() { [ "$SECONDS" -ge $((created + 6)) ]; }
 t "the member serves metrics" monitor m1
 t "a small partition is created" small_partition
@@ -38,6 +38,7 @@ t "a short-lived key gets an approval rule" guarded brief
 t "that key is destroyed" approved key destroy brief
 t "the pair grows older than any job" wait_ok 10 "six seconds" has_aged
 t "it gets a version and a record, which are young" rotate_old
+parts=$(shown objects)
 RINGKEEP_TEST_TRANSACTION_WRITES=0 t "its objects are destroyed one by one" key destroy old
 t "jobs that hold one key at a time never fill the partition" many_jobs
 t "they displace only each other" is "$(deleted 'select(.label != "job") | .label' | tr ' ' '\n' | sort | paste -sd ' ')" "brief old"

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "command.pb-c.h"
 #include "keyring/store/deleted_space.h"
+#include "keyring/store/export.h"
 #include "proto/stored/destroys.h"
 #include "proto/version.h"
 #include "tests/lib/command_samples_change.h"
@@ -235,4 +236,23 @@ Test(deleted_space, deleted_objects_do_not_prevent_a_reinitialization)
     run_jobs(LIMIT_RESET_OBJECTS + 1, 0);
     DO(keyring_reset, RING, "two", 2, 2);
     cr_expect_eq(space().indexed, 0);
+}
+
+static enum err take_used(void *arg, unsigned table, struct bytes key, struct bytes value)
+{
+    ROW_SCOPED Ringkeep__KeyringRow *k = NULL;
+    if (table == EXPORT_KEYRING && id_equal(key.data, id)) {
+        TRY(rows_unpack(STORE_KEYRINGS, value, &k));
+        *(uint64_t *)arg = k->used;
+    }
+    return ERR_OK;
+}
+
+/* A restore compares the export of its store with the backup. */
+Test(deleted_space, the_export_of_a_partition_is_that_of_the_last_release)
+{
+    STORE_VIEW_SCOPED *view = fixture_view(&f);
+    uint64_t exported = 0;
+    cr_assert_eq(export_rows(view, take_used, &exported), ERR_OK);
+    cr_expect_eq(exported, object_size);
 }

@@ -275,6 +275,8 @@ Test(keyring_lifecycle, a_restored_cluster_has_the_tables_of_the_backup)
                   store_table_name(t));
     }
     cr_expect(has_returned(&target, 2) && !has_returned(&target, 3));
+    cr_expect_eq(rows_with(&target, STORE_DELETED_SPACE, 0, 0),
+                 rows_with(&source, STORE_DELETED_SPACE, 0, 0));
     fixture_close(&target);
 }
 
