@@ -19,7 +19,8 @@ struct search {
     /* Unless isolate_clients is stated, the search covers all objects, and this is the client. */
     const char *client;
     bool by_name;
-    bool may_be_shared; /* it matched another's object that the client may rely on */
+    bool omitted;       /* it matched another's object */
+    bool may_be_shared; /* the client may rely on that object */
 };
 
 static void search_drop(struct search *s)
@@ -90,6 +91,7 @@ static enum err keep_if_matching(void *arg, const struct kmip_object *o, uint64_
         return ERR_OK;
     }
     if (s->client != NULL && !kmip_is_user(o, s->client)) {
+        s->omitted = true;
         s->may_be_shared = s->may_be_shared || s->by_name || !kmip_is_user(o, KMIP_NEVER_SHARED);
         return ERR_OK;
     }
@@ -149,6 +151,15 @@ static enum err search_owned(struct kmip_call *c, const char *owner, struct sear
     return kmip_index_each(c, buf_bytes(&s->filters.buf), keep_if_settled, s);
 }
 
+/* Clients that may have shared an earlier object may also count on each other's new ones. */
+static enum err note_if_shareable(void *arg, const struct kmip_object *o, uint64_t order)
+{
+    struct search *s = arg;
+    (void)order;
+    s->may_be_shared = s->may_be_shared || !kmip_is_user(o, KMIP_NEVER_SHARED);
+    return ERR_OK;
+}
+
 /* A client that finds nothing creates a new key. An empty result therefore needs a majority, and
  * must not hide an object that has yet to be assigned to its client. No result may omit an object
  * that the clients shared, unless the administrator has chosen so. */
@@ -163,6 +174,9 @@ static enum err search(struct kmip_call *c, struct search *s)
         TRY(kmip_check_majority(c));
         TRY(kmip_catch_up(c, true));
         TRY(search_owned(c, c->owner, s));
+    }
+    if (s->found.size == 0 && s->omitted && !s->may_be_shared) {
+        TRY(kmip_index_each(c, bytes_of(NULL, 0), note_if_shareable, s));
     }
     if (s->may_be_shared) {
         return KMIP_FAIL(c, KMIP_DENIED,

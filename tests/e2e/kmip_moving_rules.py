@@ -109,11 +109,14 @@ def unstated():
           ([mine], [theirs], DENIED, DENIED))
     check("another client's name is refused, not missing", other.ask("locate", attribute=named("first")), DENIED)
     check("owners that were always isolated need no choice", command(SECOND, "check")[0], 0)
+    later = own.create(group("later"))
+    check("a client that was always isolated finds nothing of another's", other.locate(group("later")), [])
     earlier = shared.create(group("new"))
+    check("where clients may have shared a key, a new one is not missing either", other.ask("locate", attribute=group("later")), DENIED)
     check("the owner of a key from a sharing gateway finds it", earlier in own.locate(group("new")), True)
     check("another client gets no result that omits that key",
           (other.ask("locate", attribute=group("new")), "isolate_clients" in other.last["result_message"][0]), (DENIED, True))
-    for uid in mine, theirs, earlier:
+    for uid in mine, theirs, earlier, later:
         shared.ask("destroy", uid)
 
 

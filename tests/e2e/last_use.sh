@@ -34,6 +34,7 @@ search() { admin m1 audit search "$@"; }
 by_name() { search keyring=demo "$@" --config client/ringkeep.conf --pin-file "$(pin demo)"; }
 auditor() { admin m1 "$@" --auditor-pin-file "$(pin po)"; }
 t "an empty search says that uses were not recorded" refused_text 0 'key uses were not being recorded: .*ringkeep key show gives a key' by_name key=root class=usage
+t "it says what the class first covers" refused_text 0 "class first has at most a client's first use" search class=first before=2020-01-01
 t "a search without a login says what it needs" refused_text 4 'only a keyring login can look up' search key=orders
 t "it still finds a named key's changes" refused_text 4 '"key rotated"' search object=orders
 t "an unknown name is an error" refused_text 5 'the keyring has no key named' by_name key=absent

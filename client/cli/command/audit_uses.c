@@ -194,7 +194,8 @@ void audit_coverage_explain(struct cli *s, const struct audit_coverage *c, const
     }
     (void)snprintf(text, sizeof text,
                    "As far as the log shows, key uses were not being recorded%s%s: that needs the "
-                   "audit classes usage and success.",
+                   "audit classes usage and success. The class first has at most a client's first "
+                   "use, at the member that served it.",
                    when, time);
     (void)fprintf(s->err,
                   "ringkeep: no record matches. %s ringkeep key show gives a key's last use.\n",

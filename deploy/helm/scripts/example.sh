@@ -19,7 +19,7 @@ sign() {
 while true; do
     password=$(</password/pin)
     sign
-    if [ $? = 4 ]; then # more attempts would lock the keyring
+    if [ $? = 4 ]; then # more attempts would delay the keyring's logins
         echo "the login was refused; correct the password or restart this pod"
         while [ "$(</password/pin)" = "$password" ]; do pause; done
     fi
