@@ -132,7 +132,8 @@ static void undeleted(struct admin_request *r)
     struct restore *x = restore_of(r);
     (void)snprintf(x->text, sizeof x->text,
                    "keyring %s was recovered from its grace period as it was when deleted, with "
-                   "its clients; to get the state of the backup, destroy it and restore again",
+                   "its clients; to get the state of the backup, run ringkeep keyring delete with "
+                   "'delete' and then with 'destroy', and restore again",
                    label_of(x));
     restore_detach_request(x);
     restore_end(x, ERR_OK, NULL);

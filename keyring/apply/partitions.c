@@ -27,18 +27,12 @@ static enum err add_object(void *arg, const uint8_t id[ID_SIZE], uint64_t handle
     return ERR_OK;
 }
 
+/* The store must have the partition's row, without which its objects are invisible. */
 enum err apply_partition_recount(const struct apply *a, Ringkeep__KeyringRow *row)
 {
     row->used = 0;
-    enum err e = ERR_OK;
-    if (row->has_quota) {
-        e = query_objects_by_handle(a->v, row->keyring_id.data, 0, LIMIT_OBJECTS_PER_KEYRING,
-                                    add_object, row);
-    }
-    if (e == ERR_NOTFOUND) {
-        return ERR_OK;
-    }
-    return e;
+    return query_objects_by_handle(a->v, row->keyring_id.data, 0, LIMIT_OBJECTS_PER_KEYRING,
+                                   add_object, row);
 }
 
 struct allotted {

@@ -304,9 +304,13 @@ enum err apply_keyring_restore(struct apply *a, const struct Ringkeep__Command *
     if (cluster.backups != NULL && !cluster.restoring) {
         apply_secrets_count(&cluster, &backups); /* the recovery kit may lack its passwords */
     }
-    row.has_deleted_count = 0;             /* they may have been purged since, so none are staged */
-    TRY(apply_partition_recount(a, &row)); /* destroyed objects may have been left out */
+    row.has_deleted_count = 0; /* they may have been purged since, so none are staged */
+    row.used = 0;              /* below the version of the recount, as at a member of 1.0.0 */
     TRY(write_keyring(a, &row));
+    if (row.has_quota && cluster.cluster_version >= COMMAND_WITH_DELETED_SPACE) {
+        TRY(apply_partition_recount(a, &row)); /* destroyed objects may have been left out */
+        TRY(write_keyring(a, &row));
+    }
     TRY(apply_tombstone_cancel_restored(a, id));
     TRY(apply_uses_restored(a, id));
     if (c->keyring_restore->reassign) {

@@ -77,7 +77,7 @@ t "--key is refused for a soft-deleted keyring" refused_text 5 'adds keys to a l
 t "--with-destroyed is refused for a soft-deleted keyring" refused_text 6 'is in its grace period' restore --keyring demo --with-destroyed
 file=$DIR/grace.rkbackup
 t "a backup is made during the grace period" admin m1 backup create --out "$file"
-t "a restore undeletes a soft-deleted keyring" refused_text 0 'recovered from its grace period' restore --keyring demo
+t "a restore undeletes a soft-deleted keyring" refused_text 0 "recovered from its grace period.*'delete' and then with 'destroy'" restore --keyring demo
 t "a key is destroyed after the grace-period backup" destroy demo two
 t "the keyring is deleted again" admin m1 keyring delete demo delete "${co[@]}"
 t "the soft-deleted keyring is destroyed" admin m1 keyring delete demo destroy --confirm demo "${co[@]}"

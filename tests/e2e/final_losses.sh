@@ -71,7 +71,8 @@ t "it creates no masking key" refused_text 0 'masking key: none' owner keyring r
 t "it leaves no file" test ! -e s.blob
 json_warnings() { "$@" --json 2>errors | jq -r '.warnings[]' >listed && test -s listed && sed -n 's/^ringkeep: warning: //p' errors | cmp - listed; }
 t "the JSON of an extraction has the printed warnings" json_warnings owner key extract fresh s --out s.blob --destroy --confirm s
-t "a script is refused for the blob's location" refused_text 1 'the blob may be the only copy' moving keys extract k --out k.blob --destroy
+t "the keyring gets a grace period" owner policy set --keyring blobs --policy key_grace_days=7
+t "a script is still refused for the blob's location" refused_text 1 'the blob may be the only copy' moving keys extract k --out k.blob --destroy
 t "the key's name confirms it" moving keys extract k --out k.blob --destroy --confirm k
 t "its key has moved into the blob" eval 'refused 5 moving sign_by k && moving keys insert k.blob && moving sign_by k'
 

@@ -23,6 +23,13 @@ used=$(figure shop used_bytes)
 t "a second key is generated" as_user key create shop --label spare
 t "the second key is destroyed" as_user key destroy shop spare
 t "destroying a key frees its space" is "$(figure shop used_bytes)" "${used:-none}"
+restore_shop() {
+    admin m1 backup key 1 alice --out shares --po-pin-file "$(pin po)" && admin m1 backup create --out shop.rkbackup &&
+        erase_keyring shop && admin m1 backup restore shop.rkbackup --keyring shop --share shares/share-1.txt \
+        --so-pin-file "$(pin so-m1)" --co-pin-file "$(pin co)"
+}
+t "the partition is erased, and restored from a backup" restore_shop
+t "its live keys take the same space" is "$(figure shop used_bytes)" "${used:-none}"
 t "a full partition returns CKR_DEVICE_MEMORY" application shop fill
 t "the CLI reports that the partition is full" refused_text 1 'partition is full' as_user key create shop --label more
 t "a partition cannot shrink below its used size" refused_text 1 'need more than this size' partition resize shop --size 1K

@@ -32,7 +32,7 @@ t "an unsupported HSM policy is refused" refused_text 1 "not supported" so m1 --
 t "an out-of-range policy value is refused with the valid range" refused_text 1 "1..35000" so m1 --policy 33=0
 t "an unknown policy is refused" refused_text 2 "is not a policy" so m1 --policy noise=1
 t "policy set refuses a wrong HSM SO password" refused 4 admin m1 policy set --so-pin-file "$(pin po)" --policy 33=5
-t "a member refuses a destructive HSM policy change" refused_text 1 "first remove this member" so m3 --policy 15=1 --confirm 00000000
+t "a member refuses a destructive HSM policy change" refused_text 1 "first remove this member.*restore a backup on a new member with this policy$" so m3 --policy 15=1 --confirm 00000000
 t "the refused change leaves the policy unchanged" is "$(value_of value 15 admin m3 policy list)" 0
 
 # -- keyring policies --

@@ -74,7 +74,8 @@ record_partition() {
 }
 record_blob() {
     key_pair shop extracted
-    as_user key extract shop extracted --out "$made/blob" --destroy
+    as_user key extract shop extracted --out "$made/blob"
+    as_user key destroy shop extracted
 }
 use_blob() { as_user key insert shop "$made/blob" && signs_as shop extracted "$made/extracted.pem"; }
 record_archive() {

@@ -45,9 +45,9 @@ void policy_text_reason(enum policy_scope scope,
         (void)snprintf(out, LIMIT_NAME + 64,
                        "the keyring's blobs would be lost; create a keyring with this policy");
     } else if (v->error == ERR_WRONG_STATE) {
-        (void)snprintf(
-            out, LIMIT_NAME + 64,
-            "that needs a core without the SMK; first remove this member from its cluster");
+        (void)snprintf(out, LIMIT_NAME + 64,
+                       "first remove this member from its cluster; if it has no other, restore a "
+                       "backup on a new member with this policy");
     } else if (v->number == POLICY_PIN_MIN || v->number == POLICY_PIN_MAX) {
         (void)snprintf(out, LIMIT_NAME + 64, "the minimum length would exceed the maximum");
     } else {

@@ -117,7 +117,9 @@ static bool extraction_proceeds(const struct key_copy *k, const struct inventory
         if (named_selected_ids(v, &ids) == ERR_OK) {
             key_signs_add(&loss, &k->x.from, buf_bytes(&ids));
         }
-        key_signs_add_grace(&loss, &k->x.from);
+        if (risk == NULL) { /* nobody misses a lost blob until the grace period has ended */
+            key_signs_add_grace(&loss, &k->x.from);
+        }
     }
     return loss_proceeds(s, &loss, e, "extract %zu object%s into %s%s", k->x.objects,
                          k->x.objects == 1 ? "" : "s", s->options.out,
