@@ -10,10 +10,15 @@
 
 #include <command.pb-c.h>
 
+static bool only_delays(const struct admin_request *r)
+{
+    return r->role != ROLE_AUDITOR && core_port_status(r->a->port)->luna_lockout == 0;
+}
+
 /* Describes what happens after the role's last failed attempt, to warn the user in time. */
 static const char *lockout_warning(const struct admin_request *r)
 {
-    if (r->role != ROLE_AUDITOR && core_port_status(r->a->port)->luna_lockout == 0) {
+    if (only_delays(r)) {
         return "then further attempts are delayed";
     }
     switch (r->role) {
@@ -62,6 +67,8 @@ void admin_fail_password(struct admin_request *r, enum err e, uint64_t number)
                        "cluster's keys; other members keep theirs, so do not try this password "
                        "there; for the way back, run: ringkeep status",
                        mismatch);
+    } else if (n == 0 && only_delays(r)) {
+        (void)snprintf(text, sizeof text, "%s; further attempts are delayed%s", mismatch, advice);
     } else if (n == 0) {
         (void)snprintf(text, sizeof text, "%s; that was the last attempt: see ringkeep hsm roles%s",
                        mismatch, advice);

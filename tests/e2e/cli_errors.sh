@@ -166,8 +166,9 @@ cases <<'EOF'
 4|that was the last attempt|auditor status --auditor-pin-file $DIR/new.pin
 4|: [0-9]+ seconds|auditor status --auditor-pin-file $DIR/new.pin
 1|this is the only member that can vote|member demote m1 --po-pin-file $(pin po)
-1|all other members are non-voting: promote one first|--socket $socket member remove m1 --po-pin-file $(pin po)
 EOF
+t "the only voter cannot be removed" refused_text 1 'all other members are non-voting: promote one first' \
+    at_m2 member remove m1 --po-pin-file "$(pin po)"
 t "m2 votes again" po member promote m2
 t "both vote" wait_ok 20 "two voters" voters m1 2
 if [ "$(id -u)" -eq 0 ]; then

@@ -38,7 +38,7 @@ t "the KRSO creates the KRCO" client role set two krco --pin-file "$(pin so2)" -
 t "the KRCO must change its first password" is "$(field two krco state)" "must change its password"
 t "the KRCO changes its first password" client keyring password two --pin-file "$(pin first)" --new-pin-file "$(pin co2)"
 t "the KRCO makes a key" client key create two --pin-file "$(pin co2)" --type ec:P-256 --label k --id 01
-t "the KRSO cannot generate keys" refused 1 as krso so2 key create two --type ec:P-256 --label k --id 02
+t "the KRSO cannot generate keys" refused 1 as krso so2 key create two --type ec:P-256 --label s --id 02
 t "the KRSO cannot reset the KRCO while HSM policy 15 is off" refused 1 client role set two krco --pin-file "$(pin so2)" --new-pin-file "$(pin first)"
 for role in lco cu; do
     t "the KRCO creates the $role" client role set two "$role" --pin-file "$(pin co2)" --new-pin-file "$(pin first)"

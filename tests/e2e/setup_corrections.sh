@@ -53,7 +53,7 @@ rk m1 --json member invite "${kit[@]}" >invited
 token=$(json 'd["token"]' <invited)
 install -m 600 <(printf 'so = the password of another cluster\ndomain = the secret of another cluster\n') other.secrets
 t "the secrets of another cluster are refused" refused_text 1 'the cluster secret .* is wrong' set_up m2 "$token" --secrets other.secrets
-read -ra advice < <(json 'd["next"].split("run: ringkeep setup ")[1].split(";")[0]' <invited | sed "s/NAME/m2/; s/TOKEN/$token/; s/HOST/127.0.0.1/")
+read -ra advice < <(json 'd["next"].split("run: ringkeep setup ")[1].split(";")[0]' <invited | sed "s/NAME/m2/; s/TOKEN/$token/; s/ --address HOST//")
 t "the advised command joins with the right secrets" set_up "${advice[@]}" "${kit[@]}"
 t "the core with the wrong password is replaced" grep 'another password, so a new core takes its place' m2.out
 t "the member serves" member_is m2 authorized

@@ -82,6 +82,7 @@ t "the delay ends although a job repeats its data" wait_ok 60 "the delay" refuse
 t "the right data works" sign_with m1 release right.data
 
 so_guess() { secret guess.pin "guess-number-$1" && so_login m3 --so-pin-file guess.pin; }
+t "the last free guess announces the delay" until_refused 'password; further attempts are delayed' so_guess
 t "different guesses delay the HSM SO" until_refused ': [0-9]+ seconds' so_guess
 t "the core keeps its keys" sign_with m3 release right.data
 so_may_try() { admin m3 --json hsm roles | jq -e '.rows[] | select(.role == "hsm-so") | .wait_s == 0'; }

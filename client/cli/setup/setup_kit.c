@@ -14,7 +14,6 @@
 #include "client/cli/setup/setup.h"
 #include "proto/version.h"
 
-
 static const char *const purposes[] = { "so", "po", "co", "domain", "auditor" };
 #define PURPOSES (sizeof purposes / sizeof purposes[0])
 
