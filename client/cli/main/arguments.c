@@ -68,9 +68,14 @@ static void insert_keyring(struct cli *s,
     while (at < count && strcmp(argument[at].name, "keyring") != 0) {
         at++;
     }
-    if (at == count || at > given ||
-        given >= (argument[count - 1].repeats ? CLI_ARGUMENTS : count) ||
-        (given >= required && at < given && strcmp(s->argument[at], s->options.keyring) == 0)) {
+    if (at == count || at > given) {
+        return;
+    }
+    if (given >= required && at < given && strcmp(s->argument[at], s->options.keyring) == 0) {
+        s->options.keyring = NULL;
+        return;
+    }
+    if (given >= (argument[count - 1].repeats ? CLI_ARGUMENTS : count)) {
         return;
     }
     memmove(&s->argument[at + 1], &s->argument[at], (given - at) * sizeof(s->argument[0]));

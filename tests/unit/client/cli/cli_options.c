@@ -72,7 +72,7 @@ Test(options, commands_declare_only_options_that_exist)
     }
 }
 
-Test(options, an_inapplicable_option_fails_a_write_command_and_warns_on_a_read_command)
+Test(options, an_inapplicable_option_fails_every_command)
 {
     size_t n = 0;
     for (const struct cli_command *v; (v = next(&n)) != NULL;) {
@@ -87,8 +87,7 @@ Test(options, an_inapplicable_option_fails_a_write_command_and_warns_on_a_read_c
                 continue;
             }
             (void)snprintf(more, sizeof more, "--%s%s", o->name, o->valued ? " 1" : "");
-            cr_assert_eq(parse(v, more), v->effect == ANSWER_READS ? ERR_OK : ERR_USAGE, "%s %s",
-                         v->name, more);
+            cr_assert_eq(parse(v, more), ERR_USAGE, "%s %s", v->name, more);
             cr_assert_not_null(strstr(stderr_text, o->name), "%s %s: %s", v->name, more,
                                stderr_text);
         }

@@ -34,6 +34,28 @@ TestSuite(cli_outputs, .init = begin, .fini = remove_directory, .timeout = 120);
 
 static char line[LIMIT_SHELL_LINE];
 
+/* The tests append options to a command's example, which then loses its own value of each. */
+static void drop_overridden(struct line_words *w)
+{
+    static const char *const single[] = {
+#define OPTION(name, ...) "--" name,
+#define FLAG(...)
+#define LIST(...)
+#include "client/cli/options.def"
+    };
+    for (size_t n = 0; n < sizeof single / sizeof single[0]; n++) {
+        bool later = false;
+        for (size_t i = w->count; i-- > 0;) {
+            const bool found = strcmp(w->word[i], single[n]) == 0;
+            if (found && later) {
+                w->count -= 2;
+                memmove(&w->word[i], &w->word[i + 2], (w->count - i) * sizeof w->word[0]);
+            }
+            later |= found;
+        }
+    }
+}
+
 /* Parses the line and checks its outputs. The command need not be complete. */
 __attribute__((format(printf, 1, 2))) static enum err check(const char *format, ...)
 {
@@ -46,6 +68,7 @@ __attribute__((format(printf, 1, 2))) static enum err check(const char *format, 
     (void)vsnprintf(line, sizeof line, format, arguments);
     va_end(arguments);
     cr_assert_eq(line_split(line, &words, &why), ERR_OK, "%s: %s", line, why);
+    drop_overridden(&words);
     memcpy(argv + 1, words.word, words.count * sizeof argv[0]);
     struct cli s = { .out = fopen("/dev/null", "we"), .err = fopen("/dev/null", "we") };
     enum err e = options_parse(&s, (int)words.count + 1, argv);

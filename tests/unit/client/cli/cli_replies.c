@@ -383,7 +383,7 @@ static int run_error(const char *line)
 {
     static char words[80][160], copy[256];
     char *argv[160] = { text("ringkeep"), text("--socket"), member.path }, *rest = copy;
-    int argc = 3;
+    int argc = strstr(line, "--socket") != NULL ? 1 : 3;
     FILE *out = tmpfile(), *err = tmpfile();
     (void)snprintf(copy, sizeof copy, "%s", line);
     while (rest != NULL) {

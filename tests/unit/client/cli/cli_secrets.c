@@ -288,7 +288,9 @@ Test(secrets, the_domain_secret_is_discarded_if_no_cluster_was_created)
     behavior = REFUSES;
     cr_expect_eq(ask(CREATE " --domain-out @/domain"), 4);
     cr_expect(!file_exists("domain"), "refused");
-    cr_expect_eq(ask(CREATE " --domain-out @/domain --socket @/nobody"), 3);
+    cr_assert_eq(rename(member.path, in_directory("moved")), 0);
+    cr_expect_eq(ask(CREATE " --domain-out @/domain"), 3);
+    cr_assert_eq(rename(in_directory("moved"), member.path), 0);
     cr_expect(!file_exists("domain"), "never asked");
     cr_expect_null(strstr(captured_err, "may have been created"), "%s", captured_err);
     cr_expect_eq(ask(CREATE), 4);
