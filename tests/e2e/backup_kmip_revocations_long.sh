@@ -19,7 +19,7 @@ states=({stolen,worse,kept}:COMPROMISED retired:DEACTIVATED edited:ACTIVE {stole
 t "keys are created" kmip {stolen,retired,edited,kept}:create worse:create,retire
 t "a backup is taken" backup first
 t "keys are revoked and destroyed" kmip {stolen,worse}:compromise,destroy retired:retire,destroy kept:compromise edited:edit
-t "a key that was only edited is destroyed" key destroy edited
+t "a key that was only edited is destroyed" key destroy edited --confirm edited
 t "the destroyed keys leave no records" is "$(objects_of demo | grep -c ringkeep/kmip)" 2
 t "a copy of the keyring reports the revocations" refused_text 0 'stay so: 4' restore first --label copy --with-destroyed
 t "the copy gets a client" admin m1 keyring assign copy demo-client --po-pin-file "$(pin po)"

@@ -105,8 +105,9 @@ run "key attest"
 run "key verify-attestation" tls.attestation --core "$(member_field m1 fingerprint)"
 run "key create" web --label data --id 01 --type aes:256 --extractable
 each "key create" "key list" "key show" "key rotate" "key rotate" "key config" "key trim" encrypt decrypt hmac sign verify random \
-    "key export-public" "cert request" "cert issue" "key import" "cert import" "key wrap" "key destroy" "key unwrap" "key set-id" \
-    "key extract" "key insert" "domain create"
+    "key export-public" "cert request" "cert issue" "key import" "cert import" "key wrap" "key destroy" "key unwrap" "key set-id"
+MORE="--confirm alice" run "key extract"
+each "key insert" "domain create"
 cp ca.crt draft.pem
 run "cert issue" web tls --self-signed --profile server --subject /CN=example.com --out tls.crt
 run "cert import" web tls.crt
@@ -219,7 +220,7 @@ run "stm transport" --dir m2 --out transport.txt
 MORE="--dir m2" each "stm recover" "tamper signal"
 t "the member is locked" prints locked admin m2 tamper show
 AT=m2 each "tamper show" "tamper clear" "cluster unseal" "hsm password"
-run "hsm decommission" decommission --dir m2
+run "hsm decommission" decommission --dir m2 --confirm m2
 t "m2 stops" stop_member m2
 cannot "hsm tpm" "" remove --dir m2
 

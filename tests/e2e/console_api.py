@@ -315,7 +315,8 @@ def ca_rotation():
         check(answer["ok"], f"the console's client works {when}", answer)
     cli("ca", "rotate", "start", *PO)
     works("during a CA rotation")
-    for step in (["end", "--force"], ["start"], ["end", "--force"]):
+    end = ["end", "--force", "--confirm", "demo-cluster"]
+    for step in (end, ["start"], end):
         cli("ca", "rotate", *step, *PO)
         time.sleep(3)  # the member rewrites its TLS files
     works("after a CA rotation that it missed")

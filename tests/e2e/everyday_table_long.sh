@@ -29,7 +29,7 @@ follows_rules() { # follows_rules COMMAND ARGUMENT...: the arguments that follow
     local name login=wants_file rest=("${@:2}" --target-pin-file web/pin)
     read -ra name <<<"$1"
     [[ $1 != *trust ]] || login=withheld # these log in as the KRSO
-    [ "$1" != "key extract" ] || rest+=(--out new.blob)
+    [ "$1" != "key extract" ] || rest=("${rest[@]/alice.blob/new.blob}")
     "$login" "${name[@]}" web "${rest[@]}" && "$login" "${name[@]}" --keyring web "${rest[@]}" &&
         withheld "${name[@]}" demo "${rest[@]}" && withheld "${name[@]}" web "${rest[@]}" --role lco &&
         withheld "${name[@]}" web "${rest[@]}" --config manager/ringkeep.conf &&
