@@ -33,7 +33,7 @@ t "a bundle with an overlong subject stores nothing" cu_refused 'nothing was sto
 t "a file with a weak second public key stores nothing" cu_refused 'nothing was stored' key import weak.pem
 for name in spare root; do openssl pkey -in $name.key -pubout; done >two.pem
 t "a key takes the label of a file's second public key" make_key two-2
-t "that file stores nothing" cu_refused 'another key has this label' key import two.pem
+t "that file stores nothing" stores_nothing 6 "a key with the label 'two-2'" ring key import two.pem --role cu
 t "the CU imports it under free labels" ring key import two.pem --label free --role cu
 openssl req -x509 -key web-ca.key -subj /CN=web-ca -CA root.crt -CAkey root.key -addext basicConstraints=CA:FALSE -out demoted.crt
 t "the CU cannot replace an intermediate with a leaf" cu_refused 'use --role krco' cert import demoted.crt --replace
@@ -102,7 +102,7 @@ else
 fi
 
 wraps() {
-    renew_demo private_wrap=1 || return
+    renew_demo private_wrap=1 && admin m1 keyring delete demo destroy --confirm demo "${co[@]}" || return
     ring key create --type aes:256 --usage wrap --label kek && ring key create --type ec:P-256 --extractable --label original &&
         ring key wrap original --with kek --out wrapped
 }
@@ -140,11 +140,10 @@ new_entry slow
 t "another client takes the key under another label" refused_text 6 'is kept for it' overtaken 5 renamed import slow.pem
 t "that key keeps its public key and chain" is "$(classes slow),$(classes slow-ca)" 'certificate,public key,certificate'
 same_key() { ring key "$@"; }
-other_key() { ring key create --type ec:P-256 --label "${*: -1}"; }
-for rival in same_key other_key; do
-    t "$rival overtakes an unwrapping" refused_text 6 'already contains' overtaken 3 $rival "${unwrap[@]}" --label $rival
-    t "only the pair of $rival is left" is_pair $rival
-done
+other_key() { refused_text 6 'already contains' ring key create --type ec:P-256 --label "${*: -1}"; }
+t "the same key overtakes an unwrapping" refused_text 6 'already contains' overtaken 3 same_key "${unwrap[@]}" --label same_key
+t "another key cannot take an unwrapping's label" overtaken 3 other_key "${unwrap[@]}" --label other_key
+for rival in same_key other_key; do t "only one pair is left after $rival" is_pair $rival; done
 
 # -- an unwrapping key that needs approval --
 new_approver alice
