@@ -35,7 +35,7 @@ application_begin
 for m in $(members); do step "$m is upgraded" replace "$m"; done
 t "the held cluster has no grace period" grace_is 0
 t "it has no backup schedule" status_lacks m1 '^backup_every_hours'
-t "its audit classes are unchanged" refused 1 records_first_use
+t "its audit classes are unchanged" prints_no '\bfirst\b' admin m1 audit status
 t "a key is destroyed" destroys held
 t "three wrong HSM SO passwords are refused" guesses_so
 t "their core keeps its keys" member_is m2 authorized
