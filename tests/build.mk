@@ -132,14 +132,9 @@ $(BUILD)/tests/stc/bin/ringkeepd: $(BUILD)/appliance/ringkeepd_main.o $(BUILD)/t
 	$(CC) $(LDFLAGS) -Wl,--wrap=core_rings_core,--wrap=server_send -o $@ $(filter %.o,$^) $(call group,$(DAEMON_LIBS)) $(LIBS_DAEMON)
 	@ln -sf ../../quick/ringkeep-hsm $(@D)/ringkeep-hsm
 
-# Daemons that act as older releases: of the previous command version, of versions 9 (0.7.0), 8 (0.6.0) and 6 (0.4.0), and of
-# version 4, which lacks peer queries.
-OLDER := $(patsubst %,$(BUILD)/tests/%/ringkeepd,older version9 version8 version6 version4)
+# A daemon that knows only the previous command version.
+OLDER := $(BUILD)/tests/older/ringkeepd
 OLDER_VERSION = $(shell awk '/^.define COMMAND_VERSION/ { print $$3 - 1 }' keyring/store/store.h)
-$(BUILD)/tests/version4/old_store.o: OLDER_VERSION = 4
-$(BUILD)/tests/version6/old_store.o: OLDER_VERSION = 6
-$(BUILD)/tests/version8/old_store.o: OLDER_VERSION = 8
-$(BUILD)/tests/version9/old_store.o: OLDER_VERSION = 9
 $(OLDER:ringkeepd=old_store.o): keyring/store/store.c $(BUILD)/compile.flags | $(MADE)
 	@mkdir -p $(@D)
 	$(CC) $(CFLAGS) -DCOMMAND_VERSION=$(OLDER_VERSION)u -c $< -o $@

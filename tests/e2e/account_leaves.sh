@@ -13,11 +13,10 @@ by() { # by ACCOUNT ROUTE [FIELDS]: sends a command of the PO over REST
     po m1 seal member invite | jq ". + {${3:-}}" | curl -s --fail-with-body --noproxy '*' --cacert client/ca.crt --data-binary @- \
         -H "Authorization: Bearer $(<"$1.token")" -H 'Content-Type: application/json' "https://127.0.0.1:$((8443 + BASE))/api/v1/$2"
 }
-records_creators() { [ "$(member_field m1 cluster_version)" -ge 8 ]; }
 prepare() {
     local name spki
     printf '[rest]\nlisten = 127.0.0.1:%s\n' $((8443 + BASE)) >>m1/ringkeepd.conf
-    restart m1 sealed && admin m1 cluster unseal --co-pin-file "$(pin co)" && wait_ok 30 "version 8" records_creators || return
+    restart m1 sealed && admin m1 cluster unseal --co-pin-file "$(pin co)" || return
     for name in alice bob; do
         new_approver $name && po m1 account create $name admin && po m1 account add-key $name "$(<$name.pub)" &&
             po m1 --json account add-token $name | jq -r .token >$name.token && by $name member/invite >$name.invite || return

@@ -5,13 +5,11 @@
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/app.sh
 . "$here/tests/lib/app.sh"
-records_roles() { [ "$(admin m1 --json status | jq .cluster_version)" -ge 9 ]; }
 assign() { admin m1 keyring assign web "$@" "${po[@]}"; }
 as_officer() { "$BUILD/ringkeep" --config "$1/ringkeep.conf" --pin-file web.officer.pin --role krco "${@:2}"; }
 names() { is "$(rotate "${@:2}" --json | jq -r '"\(.shared_with)/\(.role_unclear // "")"')" "$1"; }
 ends_officers() { signs manager web && wait_ok 20 "the report" shown manager old_password_users '' && rotate manager --role krco --end-old; }
 MEMBERS=1 t "a member is up" up
-t "it records roles" wait_ok 30 "cluster version 9" records_roles
 t "an application runs as the CU" add web --key tls
 t "another runs as the officer" add manager --keyring web --role krco
 t "both roles are recorded" is "$(admin m1 --json keyring clients web | jq -c '[.rows[] | .name + "=" + .role] | sort')" '["manager=krco","web=cu"]'

@@ -7,7 +7,6 @@
 . "$here/tests/lib/approval.sh"
 cd "$DIR" || exit 1
 MEMBERS=1 t "a cluster starts" up
-t "the cluster reaches command version 6" wait_ok 30 "version 6" has_annex
 new_approver alice && new_approver bob ecdsa && new_approver carol && new_approver mallory
 sed 's/$/\r/' carol.pub | iconv -t UTF-16 >windows.txt
 three=alice.pub,bob.pub,carol=windows.txt

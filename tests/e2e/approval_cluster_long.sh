@@ -7,7 +7,6 @@
 . "$here/tests/lib/approval.sh"
 cd "$DIR" || exit 1
 t "a cluster starts" up
-t "the cluster reaches command version 6" wait_ok 30 "version 6" has_annex
 new_approver alice && new_approver bob rsa -b 2048 && new_approver carol ecdsa -b 521 && new_approver dave ecdsa -b 384
 three=alice.pub,bob.pub,carol.pub
 co() { admin "$@" --co-pin-file "$(pin co)"; }

@@ -9,7 +9,6 @@ cd "$DIR" || exit 1
 # shellcheck source=tests/lib/blobs.sh
 . "$here/tests/lib/blobs.sh"
 MEMBERS=1 t "a cluster starts" up
-t "the cluster reaches command version 6" wait_ok 30 "version 6" has_annex
 new_approver alice && new_approver bob
 rule() { po m1 approval rule "$1" 2 alice.pub,bob.pub "${@:2}"; }
 clone() { user key clone users "$1" --to standby --target-pin-file "$(pin demo)"; }

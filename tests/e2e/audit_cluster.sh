@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Reading the audit logs of a cluster: every log is checked against its head, in any order of files;
 # proofs; searches by name; encrypted exports; members that are down or removed.
-# FULL=1 adds a real rsyslog relay and a member of the previous command version.
+# FULL=1 adds a real rsyslog relay.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 t "three members are up" up
@@ -172,11 +172,4 @@ t "truncation of a removed member's log is detected" refused_text 1 '(the log is
 t "verify --all-members lists the removed member as not verified" refused_text 0 '^m3, .*NOT verified.*was removed' admin m1 audit verify --all-members
 mv "$DIR/m2/audit" "$DIR/m2/moved" && touch "$DIR/m2/audit"
 t "verify names a member whose log files are missing" refused_text 3 'm2: this member has no such audit log file' admin m1 audit verify --all-members
-
-if [ -n "${FULL:-}" ]; then
-    t "the cluster stops" "$here/deploy/down.sh"
-    rm -rf "${DIR:?}"/*
-    t "members of command version 4 are up" eval "BIN='$BUILD/tests/version4' MEMBERS=2 up"
-    t "a version 4 member cannot read another member's log" refused_text 3 'its release serves the audit log only locally' admin m1 audit verify --all-members
-    t "a version 4 member verifies its own log" admin m2 audit verify
-fi
+e2e_finish

@@ -9,7 +9,6 @@ cd "$DIR" || exit
 MEMBERS=1 t "a member is up" up
 new_pin auditor
 t "the Auditor is created" auditor m1 auditor init
-t "the cluster supports encryption" wait_ok 60 "version 7" has_version m1 7
 t "a dry run describes the change" refused_text 0 'would encrypt' admin m1 audit encryption on --out first.key --dry-run
 t "a dry run creates no key" test ! -e first.key
 t "a malformed public key is refused" refused_text 2 'an X25519 public key of 64 hex digits' encryption m1 on abc

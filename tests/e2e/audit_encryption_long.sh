@@ -8,7 +8,7 @@
 # shellcheck source=tests/lib/rollover.sh
 . "$here/tests/lib/rollover.sh"
 cd "$DIR" || exit
-BIN=$BUILD/tests/version6 MEMBERS=2 t "two members of command version 6 are up" up
+BIN=$BUILD/tests/older MEMBERS=2 t "two members of the previous version are up" up
 new_pin auditor && new_pin changed && new_pin other
 restart() { stop_member "$1" && start_member "$1" && wait_ok 60 "$1 to unseal" member_is "$1" authorized; }
 rest() {
@@ -19,13 +19,12 @@ metric_is() { curl -sS --noproxy '*' --max-time 60 "http://127.0.0.1:$((BASE + 9
 for m in m1 m2; do t "the Auditor is created on $m" auditor $m auditor init; done
 printf '[rest]\nlisten = 127.0.0.1:%s\n[monitoring]\nlisten = 127.0.0.1:%s\n' $((BASE + 98)) $((BASE + 97)) >>m1/ringkeepd.conf
 t "m1 is upgraded" restart m1
-t "a mixed cluster refuses encryption" refused_text 1 release encryption m1 on --out first.key
 t "the metric shows no encryption" wait_ok 30 "the metric" metric_is 0
 t "m2 is upgraded" restart m2
-t "the cluster version rises" wait_ok 60 "version 7" has_version m1 7
 
 t "an audit account is created" admin m1 account create ada audit "${po[@]}"
 token=$(admin m1 --json account add-token ada "${po[@]}" | json 'd["token"]')
+openssl genpkey -algorithm X25519 -out first.key
 on_by_rest() {
     rest challenge >challenges &&
         offline --pins rest.pins --challenges challenges seal audit encryption on --encrypt-to first.key --auditor-pin-file "$(pin auditor)" >body &&

@@ -22,7 +22,7 @@ take_scheduled() { # take_scheduled DAY
         admin m1 cluster unseal --co-pin-file "$(pin co)" && wait_ok 10 "a scheduled backup" has_new "$last"
 }
 drill_programs
-t "the cluster has its version" wait_ok 30 "the version" admin m1 backup schedule 24 1 --all-members
+t "one daily backup is kept" admin m1 backup schedule 24 1 --all-members
 t "the first key replaces nothing" prints_no replace issue old
 t "a backup is scheduled" wait_ok 10 "a scheduled backup" has_new ""
 first=$(newest)

@@ -134,7 +134,7 @@ t "a backup is taken" admin m1 backup create --out last.rkbackup
 t "the schedule is turned off" admin m2 backup schedule 0
 t "the fix turns it on" fixes backup-schedule
 
-# -- an older member, and a restore --
+# -- a restore --
 empty_members() { rsyslog_end; "$here/deploy/down.sh" && rm -rf m2 m3 m1/{store,raft,core,tls,backup,audit,ctl} secrets/cores; }
 restore() {
     empty_members && start_member m1 && init_core m1 &&
@@ -144,13 +144,4 @@ t "the cluster is restored" restore
 t "acceptances are restored" is "$(check_field hosts accepted_by reason)" "alice one rack"
 t "the lapse is still reported" reports m1 "automatic unsealing is not set up on m1, so this protection has lapsed"
 t "one member is too few" finds members
-older_cluster() { "$here/deploy/down.sh" && find "$DIR" -mindepth 1 -delete && BIN=$BUILD/tests/version8 up && po m1 cluster hold; }
-t "a cluster of the previous version is up and held" older_cluster
-t "m1 is upgraded" restart m1
-t "older members are a finding" refused_text 8 "m2 runs an older release" admin m1 status --production
-t "what needs their answers does not pass" result_is hsm-policies unchecked
-t "m2 is upgraded" restart m2
-t "m3 is upgraded" restart m3
-t "nothing is accepted during the hold" refused_text 1 "cluster finalize" po m1 status --accept mtk
-t "the fix ends the hold" fixes unchecked "${as_po[@]}"
 e2e_finish

@@ -9,7 +9,6 @@
 . "$here/tests/lib/rollover.sh"
 cd "$DIR" || exit
 t "three members are up" up
-t "the cluster has its version" wait_ok 30 "version 9" has_version m1 9
 new_pin auditor && new_pin changed && new_pin other && new_pin same
 chosen=access,manage,usage,external,logmanage,failure,success
 audit_is() { is "$(admin "$1" --json audit status | json "d['$2']")" "$3"; }

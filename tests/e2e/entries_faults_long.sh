@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Imports that are refused, killed, or overtaken by another client and an SMK rollover. The cluster starts at version 8,
-# where each object is a write of its own.
+# Imports that are refused, killed, or overtaken by another client and an SMK rollover. At first the limit of a transaction is
+# lowered, so that each object is a write of its own, as in a large file.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/entries.sh
@@ -10,16 +10,14 @@
 . "$here/tests/lib/rollover.sh"
 # shellcheck source=tests/lib/approval.sh
 . "$here/tests/lib/approval.sh"
-# shellcheck source=tests/lib/version_hold.sh
-. "$here/tests/lib/version_hold.sh"
-BIN=$BUILD/tests/version8 MEMBERS=1 t "a member is up" up
-t "it has version 8" wait_ok 30 "version 8" version_is "8 no"
+MEMBERS=1 t "a member is up" up
 cd "$DIR" || exit 1
 umask 077
 printf changeit >pass
 entry='certificate,private key,public key'
 new_entry() { issue "$1-ca" 9 root && issue "$1" 5 "$1-ca" && cat "$1.key" "$1.crt" "$1-ca.crt" >"$1.pem"; }
 issue root 900
+export RINGKEEP_TEST_TRANSACTION_WRITES=0
 
 # -- the Crypto User --
 cu_refused() { stores_nothing 1 "$1" ring "${@:2}" --role cu; }
@@ -52,10 +50,14 @@ if ! command -v gdb >/dev/null; then
     e2e_finish
     exit
 fi
-# stopped N ACTION VERB ARGUMENTS...: runs `key VERB`, and a gdb command before its Nth request for a new object.
+# stopped N ACTION VERB ARGUMENTS...: runs `key VERB`, and a gdb command before its Nth request for a new object. Single writes are
+# counted from the end of the transaction that proves too large.
 stopped() {
-    ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 gdb -nx -batch -readnever -return-child-result -iex 'set debuginfod enabled off' \
-        -ex 'handle SIGPIPE nostop' -ex 'break client_ops_begin_write' -ex "ignore 1 $(($1 - 1))" -ex run -ex "$2" -ex delete -ex continue \
+    local start=main
+    [ -z "${RINGKEEP_TEST_TRANSACTION_WRITES:-}" ] || start=client_staging_end
+    ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 gdb -nx -batch -readnever -return-child-result \
+        -iex 'set debuginfod enabled off' -ex 'handle SIGPIPE nostop' -ex "tbreak $start" -ex run \
+        -ex 'break client_ops_begin_write' -ex "ignore 2 $(($1 - 1))" -ex continue -ex "$2" -ex delete -ex continue \
         --args "$BUILD/ringkeep" key "$3" demo "${@:4}" --pin-file "$(pin demo)" 2>&1
 }
 killed() { stopped "$1" kill "${@:2}" >gdb.out; cat gdb.out; grep -q 'killed]' gdb.out; }
@@ -158,8 +160,7 @@ t "repeating it adds the public key" refused_text 6 'added the missing public ke
 t "the pair is complete" is_pair cut
 
 # -- transactions --
-t "the member is upgraded" restart_alone
-t "it has this build's version" wait_ok 30 "the version" version_is "$(member_field m1 knows_version) no"
+unset RINGKEEP_TEST_TRANSACTION_WRITES
 echo another-first-password >initial
 t "the CU is created again" ring role set cu --new-pin-file initial
 t "it changes its password" client keyring password demo --role cu --pin-file initial --new-pin-file "$(pin demo)"

@@ -18,10 +18,9 @@ back_up() {
     tar -xJf "$release/data.tar.xz" && chmod 711 . || return
     [ "$(id -u)" -ne 0 ] || { chown -R ringkeep: m1/{store,raft,tls} && chown -R ringkeep-core: m1/core; } || return
     start_member m1 && wait_ok 30 "the member" member_is m1 sealed && admin m1 cluster unseal --co-pin-file "$(pin co)" &&
-        wait_ok 60 "the cluster version" has_this_version && admin m1 backup key 2 alice,bob,carol --out "$made/shares" "${po[@]}" &&
+        wait_ok 60 "the member" member_is m1 authorized && admin m1 backup key 2 alice,bob,carol --out "$made/shares" "${po[@]}" &&
         admin m1 backup create --out "$made/all.rkbackup" && stop_member m1
 }
-has_this_version() { [ "$(member_field m1 cluster_version)" -ge 9 ]; }
 rsa_works() {
     unwrap "$keys" '.label == "rsa"' >key.der && openssl dgst -sha256 -keyform DER -sign key.der "$made/data" | cmp - "$made/rsa.sig" &&
         openssl pkeyutl -decrypt -keyform DER -inkey key.der -in "$made/rsa.enc" | cmp - "$made/short"

@@ -42,7 +42,7 @@ t "setup does not change that keyring's policy" refused_text 1 'readable_derived
     kmip_setup gateway 1 --kmip-keyring demo --kmip-pin-file "$(pin demo)"
 t "that keyring keeps its key" refused_text 0 precious client key list demo --pin-file "$(pin demo)"
 t "setup turns on KMIP at the running gateway" refused_text 0 'serves KMIP' kmip_setup gateway 1 --kit kit
-t "the file that 0.7.0 reads is unchanged" is "$(cksum <gateway/gateway.conf)" "$before"
+t "gateway.conf is unchanged" is "$(cksum <gateway/gateway.conf)" "$before"
 pid=$(gateway_pid gateway)
 t "a repeated setup does not restart the gateway" is "$(kmip_setup gateway 1 --kit kit >/dev/null && gateway_pid gateway)" "$pid"
 t "setup refuses another keyring for KMIP" refused_text 2 'omit --kmip-keyring' kmip_setup gateway 1 --kmip-keyring other

@@ -11,7 +11,6 @@
 . "$here/tests/lib/ha.sh"
 trap 'ha_end; e2e_end' EXIT
 t "two clusters start" two_clusters
-t "both have version 9" both wait_ok 30 "version 9" has_version 9
 t "the HA group is created" make_group
 t "the library that stops writes is built" build_stopper
 echo data >plain

@@ -7,7 +7,7 @@
 . "$here/tests/lib/key_returns.sh"
 cd "$DIR" && umask 077 || exit
 ordinary_key() { key create --label orders --type aes:256 && key extract orders --out blob; }
-t "a cluster is up" returns_up 9
+t "a cluster is up" returns_up
 t "an ordinary key is extracted" ordinary_key
 t "it is rotated, and version 1 is trimmed" eval 'key rotate orders && trim_key orders 2'
 t "the key is protected" key config orders --deletion protect

@@ -14,8 +14,6 @@
 . "$here/tests/lib/stc.sh"
 cd "$DIR" || exit 1
 t "a cluster starts" up
-is_current() { [ "$(admin m1 --json status | json 'd["cluster_version"]')" -ge 7 ]; }
-t "the cluster reaches command version 7" wait_ok 30 "version 7" is_current
 new_approver alice && new_approver bob && echo text >file && echo more >other
 rule() { po m1 approval rule "$1" 2 alice.pub,bob.pub "${@:2}"; }
 rotated() { user key create demo "$1" && user key rotate demo "$1"; }

@@ -6,7 +6,7 @@
 # shellcheck source=tests/lib/key_returns.sh
 . "$here/tests/lib/key_returns.sh"
 cd "$DIR" && umask 077 || exit
-t "a cluster is up" returns_up 9
+t "a cluster is up" returns_up
 t "an application is logged in" application_up
 t "a key has a retired version" retired_key origin orders
 t "it is cloned whole" beside_calls slowly key clone origin orders --to demo --target-pin-file "$(pin demo)"

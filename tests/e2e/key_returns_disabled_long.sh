@@ -6,7 +6,7 @@
 # shellcheck source=tests/lib/key_returns.sh
 . "$here/tests/lib/key_returns.sh"
 cd "$DIR" && umask 077 || exit
-t "a cluster is up" returns_up 9
+t "a cluster is up" returns_up
 t "a key has three versions" three_versions demo orders
 t "its state has been set" eval 'state demo orders disabled && state demo orders enabled --deletion allow'
 t "a blob has it enabled" key extract orders --out blob

@@ -10,7 +10,7 @@
 # shellcheck source=tests/lib/stopper.sh
 . "$here/tests/lib/stopper.sh"
 cd "$DIR" && umask 077 || exit
-t "a cluster is up" returns_up 9
+t "a cluster is up" returns_up
 new_approver alice && new_approver bob
 guard() { po m1 approval rule key 2 alice.pub,bob.pub "$@"; }
 state_is() { refused_text 0 "^state +$3" as_user key show "$1" "$2"; } # KEYRING KEY STATE

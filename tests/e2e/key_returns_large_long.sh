@@ -6,7 +6,7 @@
 # shellcheck source=tests/lib/key_arrivals.sh
 . "$here/tests/lib/key_arrivals.sh"
 cd "$DIR" && umask 077 || exit
-t "a cluster is up" returns_up 9
+t "a cluster is up" returns_up
 t "commands can be interrupted" build_stopper
 t "a key with 300 versions is copied while it is enabled" large_key
 t "its HMAC secrets work" usable_are 300

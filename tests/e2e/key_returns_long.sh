@@ -1,24 +1,22 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Keys that return in single writes, because the cluster is older or the key too large.
+# Keys that return in single writes, because they exceed a transaction. A lowered limit lets small keys do that.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/key_returns.sh
 . "$here/tests/lib/key_returns.sh"
 cd "$DIR" && umask 077 || exit
-# shellcheck source=tests/lib/version_hold.sh
-. "$here/tests/lib/version_hold.sh"
 # shellcheck source=tests/lib/stopper.sh
 . "$here/tests/lib/stopper.sh"
 trap 'ha_end; e2e_end' EXIT
-BIN=$BUILD/tests/version8 t "a cluster of version 8 is up" returns_up 8
+t "a cluster is up" returns_up
 t "an application is logged in" application_up
 t "a key has a retired version" retired_key origin orders
 cloning=(key clone origin orders --to demo --target-pin-file "$(pin demo)")
-t "a clone exposes no retired version" beside_calls slowly "${cloning[@]}"
+t "a clone exposes no retired version" beside_calls limited 0 slowly "${cloning[@]}"
 t "a backup is made" backup "$DIR/all.rkbackup"
 t "the key is extracted and destroyed" key extract orders --out blob --destroy --confirm orders
-t "an undeletion exposes none" beside_calls slowly key undelete demo orders
+t "an undeletion exposes none" beside_calls limited 0 slowly key undelete demo orders
 t "nothing stays deleted" refused_text 0 'no deleted keys' key deleted
 t "the key is erased" erase orders
 t "a restore exposes none" beside_calls restore "$DIR/all.rkbackup" --key orders
@@ -45,36 +43,31 @@ killed_everywhere() { # UNFINISHED ARGUMENT...: kills the command at each messag
     done
     is $unfinished "$1"
 }
-t "a killed undeletion can be repeated" killed_everywhere yes key undelete demo orders
-t "a killed insertion can be repeated" killed_everywhere yes key insert demo blob
+t "a killed undeletion can be repeated" limited 0 killed_everywhere yes key undelete demo orders
+t "a killed insertion can be repeated" limited 0 killed_everywhere yes key insert demo blob
 give_up() { # interrupts an insertion once its objects are stored, and follows the advice
     local writes
     build_stopper && erase orders && writes=$(count_writes key insert demo blob) && erase orders &&
         killed_at_write "$writes" key insert demo blob || return
     key destroy "$(key create orders 2>&1 | grep -oP 'destroying object \K\w+')" && is "$(objects_of demo | grep -c orders)" 6
 }
-t "giving up an unfinished key destroys no version" give_up
-t "the key can still be completed" beside_calls key insert blob
+t "giving up an unfinished key destroys no version" limited 0 give_up
+t "the key can still be completed" beside_calls limited 0 key insert blob
 t "a keyring of the domain forbids cloning" new_keyring closed
 t "it joins the domain" add_domain closed "$DIR/europe"
-t "it refuses the key" refused 1 clone origin closed orders
+t "it refuses the key" limited 0 refused 1 clone origin closed orders
 t "no marker is left there" prints_nothing objects_of closed
 
 # -- a key with a sealed state --
-newer_up() { share_secrets && second start_cluster && wait_ok 30 "version 9" second has_version 9 && cp europe second && second domain_keyring newer; }
-t "a cluster of version 9 is up" newer_up
-t "it has a key" second three_versions newer kept
-t "that key is protected" second as_user key config newer kept --deletion protect
-t "the key is extracted" second as_user key extract newer kept --out kept.blob
-t "it shares its masking key" second clone newer origin --masking-key --target-config client/ringkeep.conf
-t "the older cluster refuses its clone" refused_text 8 'kept.*cluster version 9' second clone newer origin kept --target-config client/ringkeep.conf
-t "it refuses its blob" refused_text 8 'kept.*cluster version 9' as_user key insert origin kept.blob
-t "no part has arrived" prints_no kept objects_of origin
+other_up() { share_secrets && second start_cluster && cp europe second && second domain_keyring other; }
+t "a second cluster is up" other_up
+t "it has a key" second three_versions other kept
+t "that key is protected" second as_user key config other kept --deletion protect
+t "the key is extracted" second as_user key extract other kept --out kept.blob
+t "it shares its masking key" second clone other origin --masking-key --target-config client/ringkeep.conf
+t "the first cluster takes the protected key" as_user key insert origin kept.blob
 
-# -- after the upgrade --
-t "the member is upgraded" restart_alone
-t "its version rises" wait_ok 30 "version 9" has_version 9
-t "it takes the protected key" as_user key insert origin kept.blob
+# -- with the real limit --
 t "a killed undeletion leaves nothing" killed_everywhere no key undelete demo orders
 t "a killed clone leaves nothing" killed_everywhere no "${cloning[@]}"
 

@@ -8,7 +8,7 @@
 # shellcheck source=tests/lib/stc.sh
 . "$here/tests/lib/stc.sh"
 cd "$DIR" && umask 077 || exit
-t "a cluster is up" returns_up 9
+t "a cluster is up" returns_up
 t "a client has a Secure Trusted Channel" register_secure
 mkdir archives
 saved() { # KEY: creates it, and copies it in every way

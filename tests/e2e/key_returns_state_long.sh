@@ -6,7 +6,7 @@
 # shellcheck source=tests/lib/key_returns.sh
 . "$here/tests/lib/key_returns.sh"
 cd "$DIR" && umask 077 || exit
-t "a cluster is up" returns_up 9
+t "a cluster is up" returns_up
 t "a key has three versions" three_versions demo orders
 t "it may be deleted" key config orders --deletion allow
 t "it is cloned" clone demo origin orders

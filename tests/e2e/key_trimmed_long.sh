@@ -8,7 +8,7 @@
 # shellcheck source=deploy/gateway_lib.sh
 . "$here/deploy/gateway_lib.sh"
 cd "$DIR" && umask 077 || exit
-t "a cluster is up" returns_up 9
+t "a cluster is up" returns_up
 rotate() { "$BUILD/tests/standalone/stored_client" client/ringkeep.conf "$(pin demo)" demo rotate "$@"; } # KEY TIMES
 
 t "a gateway is up" "$here/deploy/gateway.sh"

@@ -205,7 +205,6 @@ rm -rf "$DIR"/m1/{store,raft,core,tls,backup,log,ctl,run.pid} "$DIR/secrets/core
 start_member m1
 t "an empty core is initialized" init_core m1
 t "the cluster is restored" restore
-t "it reaches its version" wait_ok 30 "command version 8" keeps_keys
 t "the key is undeleted there" key undelete ca
 t "it signs as before" signs_as lone ca ca.pub
 e2e_finish

@@ -9,7 +9,6 @@
 cd "$DIR" || exit 1
 stay_within_hour 90
 MEMBERS=1 t "a member is up" up
-t "the cluster keeps uses" wait_ok 30 "version 9" keeps_uses
 t "keys are created" eval 'make_key root && make_key idle && keys create orders --type ecdsa-p256 && keys rotate orders'
 t "creating, rotating and showing a key does not use it" eval 'keys show orders && use_is orders never'
 t "an old version signs" sign_by orders@1

@@ -10,7 +10,6 @@
 cd "$DIR" || exit 1
 stay_within_hour 180
 t "three members are up" up
-t "the cluster keeps uses" wait_ok 30 "version 9" keeps_uses
 clients_at m3
 worker app "$(at m3)"
 for name in first alone cut lost idle; do t "the key $name is created" ask app make "$name"; done

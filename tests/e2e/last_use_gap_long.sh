@@ -12,7 +12,6 @@ chmod 711 "$DIR"
 cd "$DIR" || exit 1
 answer_is() { is "$(keys list --json --unused "$1" | json "$2")" "$3"; } # PERIOD EXPRESSION VALUE
 MEMBERS=1 t "a member is up" up
-t "the cluster bounds gaps" wait_ok 30 "version 10" keeps_refusals
 t "two keys are created" eval 'make_key busy && make_key idle'
 stop_member m1 && clock_shift $((10 * 86400))
 t "ten days pass" restart_only_member

@@ -11,7 +11,6 @@ index() { member_field m1 applied; }
 memory_kb() { awk '/^RssAnon/ { print $2 }' "/proc/$(daemon_pid m1)/status"; }
 is_quiet() { local was; was=$(index) && nap 12 && is "$(index)" "$was"; }
 MEMBERS=1 t "a member is up" up
-t "the cluster keeps uses" wait_ok 30 "version 9" keeps_uses
 t "$KEYS key pairs are created" driver fill "$KEYS"
 t "a listing fills the member's caches" driver each 0
 first=$(index) memory=$(memory_kb) began=$EPOCHSECONDS

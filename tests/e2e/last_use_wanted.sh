@@ -30,7 +30,6 @@ stay_within_hour 90
 MEMBERS=1 t "a member is up" up
 t "the default keyring is deleted to free its label" erase_keyring demo
 t "a keyring allows readable keys" new_keyring demo readable_derived=1
-t "the cluster keeps refusals" wait_ok 30 "version 10" keeps_refusals
 t "a gateway starts" both_up gateway $((8200 + BASE)) "export_keys = yes"
 
 # -- the core refuses --
@@ -46,7 +45,7 @@ t "both may be deleted" eval 'keys config job --deletion allow && keys config id
 t "key destroy warns" refused_text 0 "still asked for: its state refused client 'demo-client' at 20" keys destroy job --dry-run
 t "it does not warn of the other key" prints_no warning with_errors keys destroy idle --dry-run
 t "keyring delete warns" refused_text 0 'asked for recently' admin m1 keyring delete demo delete --dry-run
-t "a disabled key is to be wrapped" eval 'keys generate --label kek --type aes:256 --usage wrap && keys generate --label dek --type aes:256 --extractable && disable kek'
+t "a disabled key is to be wrapped" eval 'keys create --label kek --type aes:256 --usage wrap && keys create --label dek --type aes:256 --extractable && disable kek'
 t "the wrapping is refused" refused_text 1 disabled keys wrap dek --with kek --out wrapped
 t "only the disabled key has the attempt" all_are last_refused_client demo-client "job kek"
 t "an application's key is disabled" eval 'make_key tls && disable tls'

@@ -13,7 +13,6 @@ trap 'ha_end; e2e_end' EXIT
 cd "$DIR" || exit 1
 stay_within_hour 180
 t "two clusters start" two_clusters
-t "both keep uses" wait_ok 30 "version 9" both keeps_uses
 t "two keys are cloned into an HA group" eval 'make_key far && make_key idle && make_group'
 in_group() { CONF=$HA_CONF KEYRING=demo-ha "$@"; }
 t "cloning is no use of the original" use_is idle never
@@ -27,8 +26,8 @@ CONF=$HA_CONF t "it names the group" refused_text 0 "in one keyring of an HA gro
 t "a queue signs through the group" driver "$HA_CONF" demo-ha "$HA_PIN" each 1
 t "that use is recorded" in_group use_is idle used
 
-t "a wrapping key and an extractable key are created" eval 'keys generate --label kek --type aes:256 --usage wrap &&
-    keys generate --label dek --type aes:256 --extractable && keys generate --label spare --type aes:256'
+t "a wrapping key and an extractable key are created" eval 'keys create --label kek --type aes:256 --usage wrap &&
+    keys create --label dek --type aes:256 --extractable && keys create --label spare --type aes:256'
 t "wrapping uses both" eval 'keys wrap dek --with kek --out wrapped && use_is kek used && use_is dek used'
 
 t "a gateway starts" "$here/deploy/gateway.sh"

@@ -9,8 +9,6 @@ CORE=shipped
 . "$here/tests/lib/release_upgrade.sh"
 # shellcheck source=tests/lib/version_hold.sh
 . "$here/tests/lib/version_hold.sh"
-# shellcheck source=tests/lib/put_back.sh
-. "$here/tests/lib/put_back.sh"
 newest=$(command_version "$here")
 
 every() { local m; for m in $(members); do "$@" "$m" || return; done; }

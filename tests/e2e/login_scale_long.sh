@@ -6,7 +6,6 @@
 few() { DIR=$DIR/few BASE=$((BASE + 50)) "$@"; }
 trap 'few "$here/deploy/down.sh" &>/dev/null; e2e_end' EXIT
 logins() { foreign python3 -B "$here/tests/lib/many_logins.py" "$BUILD/libringkeep-pkcs11.so" "$@"; }
-records_logins() { [ "$(admin m1 --json status | jq .cluster_version)" -ge 8 ]; }
 assign_all() {
     local file pid pids=()
     for file in "$DIR"/names.*; do
@@ -16,7 +15,7 @@ assign_all() {
     for pid in "${pids[@]}"; do wait "$pid" || return; done
 }
 fill() { # COUNT, which includes the client of `up`
-    MEMBERS=1 up && wait_ok 30 "command version 8" records_logins && umask 077 && mkdir "$DIR/hosts" &&
+    MEMBERS=1 up && umask 077 && mkdir "$DIR/hosts" &&
         cp "$DIR"/client/client.{key,crt} "$DIR/hosts" && seq -f host-%g $(($1 - 1)) | split -l 1000 - "$DIR/names." &&
         admin m1 po delegate root --for 1h --out "$DIR/token" --po-pin-file "$(pin po)" &&
         /usr/bin/python3 "$here/tests/lib/register_clients.py" "$DIR/m1/ctl/admin.sock" "$DIR/token" $(($1 - 1)) "$DIR/hosts" &&

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Tests the keyring limit before and after an upgrade, lists of many pages, and a core state that has a journal.
+# Tests the keyring limit, lists of many pages, and a core state that has a journal.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 label=a-tenant-with-a-long-label-
@@ -25,23 +25,18 @@ has_journal() {
     return 1
 }
 
-MEMBERS=1 BIN=$BUILD/tests/version6 t "a member of command version 6 is up" up
-t "it stops at 3,500 keyrings, and names the limit" refused_text 1 "3,500 until every member.*delete one; or a member" create $label --count 3600
+MEMBERS=1 t "a member is up" up
+t "the HSM SO limits the keyrings" set_limit 3601
+t "most of them are created" create $label --count 3499
 t "they are all listed" lists 3499 $label
-t "a policy that the previous release cannot read is refused" refused_text 1 release set_limit 3601
 t "the core sees 300 keyrings" present
-has_no_journal() { ! has_journal; }
-t "its state stays readable for the previous release" has_no_journal
-t "the member stops" stop_member m1
-MEMBERS=1 t "it is upgraded" up
-t "the policy is now accepted" retry_ok 60 "the new cluster version" set_limit 3601
 t "the remaining keyrings are created" create $label --count 3600
 t "the policy refuses one more" refused_text 1 "policy 33" create extra
 t "a page of keyrings is deleted" delete_first_page
 t "live and deleted keyrings are listed once each" lists 3600 $label
 t "the deleted ones are marked" lists 520 deleted
 t "the logins went into a journal" has_journal
-t "the member stops again" stop_member m1
+t "the member stops" stop_member m1
 t "the offline check accepts its files" "$BUILD/ringkeep" check "$DIR/m1"
 MEMBERS=1 t "it starts with them" up
 e2e_finish

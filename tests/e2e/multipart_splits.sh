@@ -19,7 +19,6 @@ permissive_keyring() {
 guard() { stored store "$1" && po m1 approval rule key 2 alice.pub,bob.pub demo "$(object_id "$1" secret)"; }
 
 MEMBERS=1 t "a cluster starts" up
-t "the cluster reaches version 6" wait_ok 30 "version 6" has_annex
 t "a keyring allows raw RSA and signing with SHA-1" permissive_keyring
 t "every split gives OpenSSL's result with seed ${SEED:=1}" splits all "$SEED" "${ROUNDS:-5}"
 new_approver alice && new_approver bob

@@ -21,7 +21,6 @@ t_output 1 "exists only in a cluster" admin m1 ped holders po
 t "a domain secret is split before there is a cluster" enroll domain --out domain.quorum
 t "the HSM SO is enrolled before there is a cluster" enroll so "${so[@]}"
 t "the HSM SO and domain quorums create a cluster" both cluster create prod --ped so --ped domain=domain.quorum --po-pin-file other.pin --co-pin-file holder.pin
-t "the cluster reaches version 6 or later" wait_ok 20 "the version" refused_text 0 '"cluster_version": ([6-9]|[1-9][0-9])' admin m1 --json status
 t "the PO is enrolled" enroll po --pin-file other.pin
 t "the CO is enrolled" enroll co --pin-file holder.pin --out co.quorum
 t "a keyring is created" both keyring create demo --ped co --policy private_cloning=1 --policy secret_cloning=1 --password-pin-file holder.pin

@@ -72,7 +72,7 @@ def under_load():
 
 
 def attempts_left():
-    return {min(row["tries_left"] for row in json.loads(ringkeep("--json", "role", "list", k))["rows"]) for k in KEYRINGS}
+    return {min(row["tries_left"] for row in json.loads(ringkeep("--json", "keyring", "roles", k))["rows"]) for k in KEYRINGS}
 
 
 def new_password(request):

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Tests session copies with this module and the last release's, directly, over a Secure Trusted Channel and in an HA group: across
-# an upgrade, an SMK rollover with a new login 13 hours later, and the loss of a keyring and of a member.
+# an SMK rollover with a new login 13 hours later, and the loss of a keyring and of a member.
 # shellcheck source=tests/lib/clock_shift.sh
 . "$(dirname "$0")/../lib/clock_shift.sh"
 # shellcheck source=tests/lib/e2e.sh
@@ -12,8 +12,6 @@
 . "$here/tests/lib/rollover.sh"
 # shellcheck source=tests/lib/release_build.sh
 . "$here/tests/lib/release_build.sh"
-# shellcheck source=tests/lib/version_hold.sh
-. "$here/tests/lib/version_hold.sh"
 clock_shift_begin && shifts=yes
 applications=({new,old}-{client,secure}-{keys,pair})
 run() { # run MODULE-CLIENT-TOKEN SCENARIO...
@@ -39,7 +37,7 @@ across() { # across SCENARIO WHAT COMMAND...: runs COMMAND while all application
     done
 }
 restart() { stop_member "$1" && start_member "$1" && wait_ok 60 "$1" member_is "$1" authorized && wait_ok 60 "health" admin "$1" status --check; }
-upgrade_held() { po m1 cluster hold && restart m1 && restart m2 && restart m3 && version_is "8 yes"; }
+po() { admin "$@" --po-pin-file "$(pin po)"; }
 admit() { po m1 keyring assign "$1" secure && as_user stc register "$1" secure "$DIR/secure/client.crt"; }
 prepare() {
     strict_keyrings keys && make_pair && po m1 client register secure --out "$DIR/secure" --stc --keyring keys "${krco[@]}" &&
@@ -47,10 +45,8 @@ prepare() {
         sed -i '/^\[client]/a relogin = yes' "$DIR"/{client,secure}/ringkeep.conf
 }
 t "the last release's module is built" release_client "$LAST_RELEASE" "$DIR"
-BIN=$BUILD/tests/version8 t "a cluster of command version 8 is up" up
-t "its members are upgraded under a hold" upgrade_held
+t "a cluster is up" up
 t "keyrings and clients are created" prepare
-across held "the upgrade is finalized" po m1 cluster finalize
 for a in "${applications[@]}"; do t "the copies of $a follow their key" run "$a" basics forked; done
 t "a key is created" as_user key create keys --type aes:256 --label previewed
 t "it is extracted" as_user key extract keys previewed --out "$DIR/blob"

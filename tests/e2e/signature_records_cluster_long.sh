@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Recorded signatures on three members: after an upgrade, by every protocol, and while members are killed under load.
+# Recorded signatures on three members: by every protocol, and while members are killed under load.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/signatures.sh
@@ -9,19 +9,12 @@
 . "$here/tests/lib/kms_kmip.sh"
 # shellcheck source=tests/lib/release_build.sh
 . "$here/tests/lib/release_build.sh"
-# shellcheck source=tests/lib/version_hold.sh
-. "$here/tests/lib/version_hold.sh"
 cd "$DIR" && umask 077 || exit
-restart() { stop_member "$1" && start_member "$1" && is_back "$1"; }
+po() { admin "$@" --po-pin-file "$(pin po)"; }
 is_back() { wait_ok 60 "$1" member_is "$1" authorized && wait_ok 60 "all members" all_connected; }
-upgrade_held() { po m1 cluster hold && restart m1 && restart m2 && restart m3 && version_is "8 yes"; }
 t "the last release's module is built" release_client "$LAST_RELEASE" "$DIR"
-BIN=$BUILD/tests/version8 t "a cluster of command version 8 is up" up
-t "its members are upgraded under a hold" upgrade_held
-t "a new key is not marked yet" refused_text 1 'the key is stored, but still needs' as_user key create demo --label ca --type ec:P-256 --record-signatures on
-t "the mark waits for the upgrade" refused_text 1 'upgrade' record demo ca on
-t "the log claims no mark" is "$(in_cores started)" 0
-t "the upgrade is finalized" po m1 cluster finalize
+t "a cluster is up" up
+t "a key is created" as_user key create demo --label ca --type ec:P-256
 t "the key is marked" record demo ca on
 
 t "keyrings are created" eval 'strict_keyrings keys && make_pair'

@@ -12,7 +12,7 @@
 # shellcheck source=tests/lib/module.sh
 . "$here/tests/lib/module.sh"
 cd "$DIR" && umask 077 || exit
-t "a member is up" returns_up 9
+t "a member is up" returns_up
 t "a key is created" key create root --type ec:P-256
 t "a blob and a backup are older than its mark" eval "key config root --deletion allow && key extract root --out blob && backup $DIR/old.rkbackup"
 t "it is marked" record demo root on

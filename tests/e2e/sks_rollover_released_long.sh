@@ -37,7 +37,7 @@ t "the member starts" wait_ok 30 "the member" member_is m1 sealed
 t "the CO unseals the member" admin m1 cluster unseal "${co[@]}"
 t "the recorded key signs" retry_ok 30 "a signature" signs_as_then
 application_begin "$BUILD/libringkeep-pkcs11.so"
-t "a rollover starts" retry_ok 30 "cluster version 6" start
+t "a rollover starts" start
 demo_waits() { rollover status | grep '^ *demo '; }
 if [ -n "${own_disk:-}" ]; then
     t "the cluster switches to the new SMK" wait_ok 20 "the switch" demo_waits

@@ -29,7 +29,6 @@ two_at_once() {
 }
 
 MEMBERS=1 WORKERS=1 t "a cluster starts" up
-t "the cluster reaches version 6" wait_ok 30 "version 6" has_annex
 t "a key of 8,192 bits is written" write_largest_key
 t "a key of 4,608 bits is written" openssl genrsa -out 4608.pem 4608
 t "an unwrapping key is stored" slow store

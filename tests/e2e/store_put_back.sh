@@ -5,14 +5,17 @@
 . "$(dirname "$0")/../lib/recorded.sh"
 # shellcheck source=tests/lib/key_copies.sh
 . "$here/tests/lib/key_copies.sh"
-# shellcheck source=tests/lib/put_back.sh
-. "$here/tests/lib/put_back.sh"
+# shellcheck source=tests/lib/version_hold.sh
+. "$here/tests/lib/version_hold.sh"
 use_recording set-aside
-t "check names the cause and the steps" check_names_cause m1
+cause="an older release took this member's sound store for damaged"
+put_back() { touch "$DIR/$1/store/PUT_BACK" && stop_member "$1" && start_member "$1"; }
+has_no_leftovers() { prints_nothing find "$DIR"/m?/store -name 'damaged.*' -o -name PUT_BACK -o -name LAST_DAMAGE; }
+t "check names the cause" refused_text 1 "$cause" "$BUILD/ringkeep" check "$DIR/m1"
+t "it names the steps" refused_text 1 "create the empty file $DIR/m1/store/PUT_BACK" "$BUILD/ringkeep" check "$DIR/m1"
 for m in m1 m2 m3; do start_member "$m"; done
-t "status names them too, and blames no disk" status_names_cause m1
-t "status claims no recovery key, since none was made" prints_no 'Recovery key: +created' admin m1 status
-t "status --check fails" refused_text 8 "an older release has set this member's store aside" admin m1 status --check
+for m in m1 m2 m3; do t "the log of $m names them too" logs "$m" "$cause.*create the empty file .*/PUT_BACK"; done
+t "status --check fails" wait_ok 30 "its answer" refused 8 admin m1 status --check
 
 t "m3 stops" stop_member m3
 truncate -s 8192 "$DIR/m3/store/damaged.1/data.mdb" && touch "$DIR/m3/store/PUT_BACK"

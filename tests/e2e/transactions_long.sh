@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Transactions on an HA group, at a frozen member, on a cluster of the previous version, in a strict keyring, across
-# an SMK rollover, and with an approval.
+# Transactions on an HA group, at a frozen member, in a strict keyring, across an SMK rollover, and with an approval.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/ha.sh
@@ -68,10 +67,6 @@ t "both keyrings have all 13 versions" is "$(raced) $(second raced)" "13 13"
 t "both keyrings have the same key" is "$(echo data | as_user encrypt demo raced --in - --out - | second as_user decrypt demo --in - --out -)" data
 
 t "the second cluster stops" second kill_cluster
-rm -rf "$DIR/second"
-BIN=$BUILD/tests/version8 MEMBERS=1 t "a member of command version 8 is up" second up
-t "there the key is marked, and written singly" refused_text 0 'version=1 marks=1 builds=1' second transact old rotate
-t "that member stops" second kill_cluster
 
 # -- an SMK rollover between staging and commit --
 roll_over() { start && wait_ok 60 "the resealing" field_is phase "ready to end" && end; }

@@ -6,7 +6,7 @@
 # shellcheck source=tests/lib/whole_changes.sh
 . "$here/tests/lib/whole_changes.sh"
 MEMBERS=1 t "a member is up" up
-t "its keyrings are ready" prepare_changes 9
+t "its keyrings are ready" prepare_changes
 changes whole demo count:nothing:create count:pairs:{rotate,destroy} kill:{new,deleted,elsewhere,file}:'*' kill:rotated:destroy \
     pair:new:rotate-first:rotate-first pair:entry:destroy:undelete
 refused_imports

@@ -6,6 +6,6 @@
 # shellcheck source=tests/lib/whole_changes.sh
 . "$here/tests/lib/whole_changes.sh"
 MEMBERS=1 t "a member is up" up
-t "its keyrings are ready" prepare_changes 9
+t "its keyrings are ready" prepare_changes
 changes single demo phases:large-file:import-large:destroy:undelete
 e2e_finish

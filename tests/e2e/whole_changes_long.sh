@@ -6,7 +6,7 @@
 # shellcheck source=tests/lib/whole_changes.sh
 . "$here/tests/lib/whole_changes.sh"
 MEMBERS=1 t "a member is up" up
-t "its keyrings are ready" prepare_changes 9
+t "its keyrings are ready" prepare_changes
 t "two KMIP gateways are configured" prepare_gateways
 t "blobs and backups are possible" prepare_restores
 changes whole demo count:{nothing,rotated,file,kmip-nothing,kmip}:'*' {count,kill}:transit-backup:'*'

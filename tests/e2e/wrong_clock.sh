@@ -12,7 +12,7 @@ days() { clock_shift $(($1 * 86400)); }
 signs() { client sign demo k --in "$0" --out "$DIR/signature" --pin-file "$(pin demo)"; }
 officer() { admin m1 "$@" --co-pin-file "$(pin co)"; }
 remedy() { admin m1 hsm clock --so-pin-file "$(pin so-m1)" && officer cluster clock; }
-# Verifies the chain including all validity dates, as curl or an older client would.
+# Verifies the chain including all validity dates, as curl would.
 chain_holds() { openssl verify -CAfile "$DIR/m1/tls/ca.crt" "$DIR/m1/tls/server.crt" "$@"; }
 healthy() { admin m1 status --check; }
 
@@ -59,7 +59,6 @@ wait_ok 30 "m1" member_is m1 authorized
 days 0
 t "hsm clock and cluster clock succeed after the restore" remedy
 t "the existing client accepts the login key from the future" retry_ok 30 "a signature" signs
-t "status --check reports that older clients refuse the future-dated login key" wait_ok 20 "the report" refused_text 8 'clients cannot log in: the login key .* older than 0.3.0' healthy
 
 # -- made while the clock was far behind ----------------------------------------------------------
 if [ -n "${FULL:-}" ]; then

@@ -5,7 +5,6 @@ unset SSH_AUTH_SOCK
 po() { admin "$@" --po-pin-file "$(pin po)"; }
 user() { client "$@" --pin-file "$(pin demo)"; }
 new_approver() { ssh-keygen -q -N '' -f "$1" -t "${2:-ed25519}" "${@:3}"; }
-has_annex() { [ "$(admin m1 --json status | json 'd["cluster_version"]')" -ge 6 ]; }
 request() { cat request.id; }
 # asks COMMAND...: the command must be refused for lack of approvals. Saves the approval request's id in request.id.
 asks() {

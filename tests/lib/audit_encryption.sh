@@ -4,7 +4,6 @@
 new_pin() { (umask 077 && echo "the-password-of-$1" >"$(pin "$1")"); }
 auditor() { admin "$@" --auditor-pin-file "$(pin "${PIN:-auditor}")"; }
 encryption() { auditor "$1" audit encryption "${@:2}"; }
-has_version() { [ "$(member_field "$1" cluster_version)" -ge "$2" ]; }
 mode_is() { admin "$1" --json audit status | grep -q "\"encryption\": *\"$2\""; }
 offline() { "$BUILD/ringkeep" --socket "$DIR/no-member" "$@"; }
 # hides MEMBER TEXT [KEY]: a new note can be read with the key, and is in none of the member's files.

@@ -10,7 +10,6 @@
 declare -A arrival=([clone]="key clone origin --to demo --target-pin-file $(pin demo) orders" [blob]="key insert demo blob"
     [archive]="partition archive restore demo archives/enabled" [undeletion]="key undelete demo orders"
     [versions]="key undelete demo orders@")
-limited() { RINGKEEP_TEST_TRANSACTION_WRITES=$1 "${@:2}"; } # WRITES COMMAND...
 
 save_enabled() { mkdir archives && clone demo origin orders && as_user partition archive backup demo archives/enabled; }
 small_key() { # three versions, each with a private key and an HMAC secret

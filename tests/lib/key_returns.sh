@@ -8,11 +8,10 @@
 # shellcheck source=tests/lib/ha.sh
 . "$here/tests/lib/ha.sh"
 
-has_version() { [ "$(member_field m1 cluster_version)" -ge "$1" ]; }
-returns_up() { # VERSION: demo and origin share a domain, and demo has a grace period
-    backups_up && wait_ok 30 "version $1" has_version "$1" && domain_keyring origin &&
-        destroy_keyring && domain_keyring demo key_grace_days=7
+returns_up() { # demo and origin share a domain, and demo has a grace period
+    backups_up && domain_keyring origin && destroy_keyring && domain_keyring demo key_grace_days=7
 }
+limited() { RINGKEEP_TEST_TRANSACTION_WRITES=$1 "${@:2}"; } # WRITES COMMAND...
 retired_key() { three_versions "$@" && as_user key config "$@" --min-decryption 2 --min-encryption 3 --deletion allow; }
 erase() { key destroy "$1" && key purge --all-objects --confirm "${KEYRING:-demo}"; }
 traced() { # INJECTION ARGUMENT...: runs the command line, and disturbs each message that it sends

@@ -15,8 +15,6 @@ left_out() { # left_out REASON COUNT PERIOD: no key is listed, and the answer sa
     keys list --json --unused "$3" >unused.json
     is "$? $(json '[d["rows"], d["complete"], d["unknown_reasons"]]' <unused.json)" "8 [[], False, {'$1': $2}]"
 }
-keeps_uses() { [ "$(member_field m1 cluster_version)" -ge 9 ]; }
-keeps_refusals() { [ "$(member_field m1 cluster_version)" -ge 10 ]; }
 with_errors() { "$@" 2>&1; }
 restart_only_member() {
     stop_member m1 && start_member m1 && wait_ok 60 m1 member_is m1 sealed &&

@@ -13,8 +13,7 @@ fresh_member() { # fresh_member NUMBER [OPTION OF INIT...]
     start_member "$m" && wait_ok 20 "the core of $m" member_is "$m" uninitialised &&
         admin "$m" init "$m" --so-pin-file "$(pin "so-$m")" "${@:2}"
 }
-has_version_9() { [ "$(member_field m1 cluster_version)" -ge 9 ]; }
-resets_up() { fresh_member 1 --policy so_reset=1 && MEMBERS=1 up && wait_ok 30 "version 9" has_version_9; }
+resets_up() { fresh_member 1 --policy so_reset=1 && MEMBERS=1 up; }
 allow() { po m1 po allow-reset "$1"; }
 allowed_at() { is "$(admin "$1" --json hsm roles | jq -r 'select(.rows).po_reset // "no"')" "$2"; }
 new_shares() { po m1 backup key 2 alice,bob,carol --out "$1"; }

@@ -3,9 +3,8 @@
 # Helpers for tests that restore keys of the keyring demo, or of KEYRING. Source it after e2e.sh. They work in $DIR.
 krco() { client "$@" --pin-file "$(pin demo)"; }
 key() { krco key "$1" "${KEYRING:-demo}" "${@:2}"; }
-has_version_7() { [ "$(member_field m1 cluster_version)" -ge 7 ]; }
 backups_up() {
-    echo "some text" >short && MEMBERS=1 up && wait_ok 30 "version 7" has_version_7 &&
+    echo "some text" >short && MEMBERS=1 up &&
         krso --policy key_grace_days=0 && # only a backup brings a key back
         admin m1 backup key 1 alice --out shares --po-pin-file "$(pin po)"
 }

@@ -7,8 +7,7 @@ deleted() { key deleted --json | jq -r ".rows[] | $1" | paste -sd ' '; }
 deleted_are() { is "$(deleted .label)" "$*"; }
 contents() { key list --linearizable --json | jq -c '[.rows[] | del(.handle)] | sort'; }
 contents_are() { is "$(contents)" "$(<"$1")"; }
-keeps_keys() { [ "$(admin m1 --json status | jq .cluster_version)" -ge 8 ]; }
-grant_grace() { wait_ok 30 "command version 8" keeps_keys && as_user policy set --keyring "$R" --policy key_grace_days --value 7; }
+grant_grace() { as_user policy set --keyring "$R" --policy key_grace_days --value 7; }
 keeps_handles() {
     RINGKEEP_CONF=$DIR/client/ringkeep.conf foreign python3 -B "${here:?}/tests/lib/undeleted_handles.py" "$BUILD/libringkeep-pkcs11.so" "$R" "$(pin demo)"
 }

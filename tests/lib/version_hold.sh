@@ -12,3 +12,9 @@ restart_alone() { # restarts the only member with the programs in BIN
     stop_member m1 && start_member m1 && wait_ok 60 m1 member_is m1 sealed &&
         admin m1 cluster unseal --co-pin-file "$(pin co)" && wait_ok 60 "a healthy member" admin m1 status --check
 }
+# After all members were down at once, one needs the CO's password, and unseals the others.
+all_serve() {
+    local m
+    wait_ok 60 m1 member_is m1 sealed && await_role leader && admin m1 cluster unseal --co-pin-file "$(pin co)" || return
+    for m in $(members); do wait_ok 60 "a healthy $m" admin "$m" status --check || return; done
+}

@@ -9,23 +9,21 @@
 . "$here/tests/lib/stopper.sh"
 cd "$DIR" && umask 077 || exit 1
 
-has_version() { [ "$(member_field m1 cluster_version)" -ge "$1" ]; }
 allow_changes() { # KEYRING
     as_user policy set --keyring "$1" --policy private_cloning=1 --policy secret_cloning=1 --policy key_grace_days=7
 }
-# prepare_changes VERSION: gives `demo` a grace period, and adds the keyring `source`, from which keys are cloned.
+# Gives `demo` a grace period, and adds the keyring `source`, from which keys are cloned.
 prepare_changes() {
     local domain=${HA_DOMAIN:-$DIR/domain}
-    wait_ok 30 "version $1" has_version "$1" && build_stopper || return
+    build_stopper || return
     [ -e "$domain" ] || { "$BUILD/ringkeep" domain create --out "$domain" && add_domain demo "$domain"; } || return
     new_keyring source && add_domain source "$domain" && allow_changes source && allow_changes demo
 }
 prepare_group() { # needs ha.sh; do not call inside t
     trap 'ha_end; e2e_end' EXIT
     t "two clusters start" two_clusters
-    t "the first one's keyrings are ready" prepare_changes 9
-    t "the second one has the same version" second wait_ok 30 "version 9" has_version 9
-    t "its keyring is ready" second allow_changes demo
+    t "the first one's keyrings are ready" prepare_changes
+    t "the second one's keyring is ready" second allow_changes demo
     t "the HA group is created" make_group
 }
 # The test starts and kills these gateways itself.

@@ -24,10 +24,6 @@ PROGRAMS = {
     "tests/conformance/conformance": ["tests/conformance/conformance"],
     "tests/stc/bin": ["tests/stc/bin/ringkeepd"],
     "tests/older": ["tests/older/ringkeepd"],
-    "tests/version4": ["tests/version4/ringkeepd"],
-    "tests/version6": ["tests/version6/ringkeepd"],
-    "tests/version8": ["tests/version8/ringkeepd"],
-    "tests/version9": ["tests/version9/ringkeepd"],
 }
 
 

@@ -169,19 +169,7 @@ def last_use():
     assert shown["last_used"] >= began, f"a copy's use at {began} is missing from {shown}"
 
 
-def held():
-    """Starts at cluster version 8, and waits until the upgrade is final."""
-    early, gone = Copied(), Copied()
-    Copied().is_kept()
-    gone.command("destroy")
-    gone.check("as in 0.6.0")
-    wait()
-    early.check("after the upgrade")
-    early.is_kept()
-    Copied().ends()
-
-
 for scenario in sys.argv[3:]:
-    {"basics": basics, "api": api, "forked": forked, "rollover": rollover, "outage": outage, "held": held,
+    {"basics": basics, "api": api, "forked": forked, "rollover": rollover, "outage": outage,
      "last_use": last_use, "unlocked": unlocked}[scenario]()
 print("passed", flush=True)
