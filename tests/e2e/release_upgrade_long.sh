@@ -49,7 +49,7 @@ requests() { # NAME
 commands() { # NAME
     user key create busy "$1" && user encrypt busy "$1" --in "$DIR/plain" --out "$DIR/$1" && user key rotate busy "$1" &&
         user decrypt busy --in "$DIR/$1" | cmp - "$DIR/plain" && user key config busy "$1" --deletion allow &&
-        user key list busy --keys && user key destroy busy "$1" --confirm "$1" && rm "$DIR/$1"
+        user key list busy --keys && user key destroy busy "$1" && rm "$DIR/$1"
 }
 repeat() { # FUNCTION: calls it while the application runs, and logs its latest round
     local n=0
