@@ -83,7 +83,7 @@ t "the application from the shell signs" signs typed
 t "sshd runs" ssh_users_sshd $((BASE + 99)) alice
 admit() {
     admin m1 account create alice operator "${po[@]}" && admin m1 account add-key alice "$(cat own/alice.pub)" "${po[@]}" &&
-        wait_ok 20 "her key" grep -q '^key ssh-ed25519 ' m1/ctl/people && ssh_users_users
+        wait_ok 20 "her account" ssh_users_noted alice && ssh_users_users
 }
 t "an operator has an SSH key" admit
 t "she adds an application from her own machine" ssh_users_desk alice app add far --key tls "${po[@]}" "${co[@]}"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Release 0.6.0 gave an application the officer's password. The steps of
-# docs/reference/upgrade-from-older-releases.md find and undo that.
+# docs/operations/old-data.md find and undo that.
 # shellcheck source=tests/lib/recorded.sh
 . "$(dirname "$0")/../lib/recorded.sh"
 # shellcheck source=tests/lib/app.sh

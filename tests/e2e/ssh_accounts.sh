@@ -29,8 +29,7 @@ t "sshd runs" ssh_users_sshd $((BASE + 99)) alice carol laptop signed
 t "an account is made" po m1 account create alice monitor
 t "an SSH key is added to the account" po m1 account add-key alice "$(cat "$DIR/own/alice.pub")"
 t "account add-key refuses a private key" refused_text 2 'private key' po m1 account add-key alice "$(cat "$DIR/own/alice")"
-noted_key() { ssh_users_noted alice && grep -q '^key ssh-ed25519 ' "$DIR/m1/ctl/people"; }
-wait_ok 20 "the daemon has written it down" noted_key
+wait_ok 20 "the daemon has written it down" ssh_users_noted alice
 as_user() { setpriv --reuid "$1" --regid "$2" --clear-groups "$DIR/own/bin/ringkeep-shell" -c whoami; }
 t "the account's uid is refused before SSH users are set up" refused_text 4 'this user has no account' as_user 80000 79999
 t "ringkeep-people creates a Unix user for the account" ssh_users_users
@@ -174,7 +173,7 @@ t "sshd refuses the deleted account" refused 255 by_ssh alice@127.0.0.1 member l
 # -- another account of the same name -------------------------------------------------------------------
 again() { po m1 account create alice operator && po m1 account add-key alice "$(cat "$DIR/own/alice.pub")"; }
 t "a new account reuses the deleted name" again
-wait_ok 20 "the daemon has written it down" noted_key
+wait_ok 20 "the daemon has written it down" ssh_users_noted alice
 ssh_users_users
 t "the deleted account's open connection cannot act as the new account" refused 4 held alice whoami
 kill "$holder"
@@ -194,9 +193,11 @@ hostile() { # TEXT: runs ringkeep-people on this user list
     "$BUILD/ringkeep-people" "$DIR/own/people" /bin/false
 }
 for text in 'account root 1' 'account a:b 1' 'account mallory 99999999' 'account mallory -1' 'account x 1\naccount y 1' \
-    "account x 1\nkey command=\"id\" $(cat "$DIR/own/carol.pub")" 'key ssh-ed25519 AAAA' 'account x 1\nmallory::0:0::/root:/bin/sh'; do
-    t "ringkeep-people refuses: ${text%% AAAA*}" refused 1 hostile "$text"
+    'account x 1\nmallory::0:0::/root:/bin/sh'; do
+    t "ringkeep-people refuses: $text" refused 1 hostile "$text"
 done
+t "ringkeep-people skips the key lines of the last release" hostile "account x 1\nkey command=\"id\" $(cat "$DIR/own/carol.pub")"
+t "no key line reaches the users" no_match ssh-ed25519 /var/lib/extrausers/passwd
 t "ringkeep-people accepts a list that names an existing system user" hostile 'account daemon 1\naccount carol 2'
 is_carol() { is "$(getent passwd 80002)" 'carol:*:80002:79999:Ringkeep account:/:/bin/false' && is "$(id -u daemon)" 1; }
 t "the system user is unchanged, and the other account is created" is_carol
