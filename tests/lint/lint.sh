@@ -94,6 +94,7 @@ check executables tests/lint/executables.py
 check retries tests/lint/retries.py
 check paths tests/lint/paths.py
 check versions tests/lint/versions.py
+check releases tests/lint/releases.py
 check policy-page tests/lint/policy_page.py
 check checklist-page tests/lint/checklist_page.py
 check loss-page tests/lint/loss_page.py

@@ -46,7 +46,7 @@ TASK_AND_REFERENCE = {
     "restore a key": ("operations/backup-and-restore", "reference/restores"),
     "disaster recovery": ("operations/disaster-recovery", "reference/recovery"),
     "replace a member": ("operations/members", "reference/members"),
-    "upgrade": ("operations/upgrade", "reference/upgrade-from-older-releases"),
+    "upgrade": ("operations/upgrade", "operations/old-data"),
 }
 # Lists the elements that hide a part of their contents, or reach beyond the window.
 CUT_OFF = """[...document.querySelectorAll('html, article pre, article table')]
