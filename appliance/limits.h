@@ -36,6 +36,12 @@
 #define LIMIT_FIND_IN_FLIGHT 32u  /* concurrent core calls for the attributes of one FIND */
 #define LIMIT_FIND_SCAN 2048u     /* rows scanned per loop iteration */
 
+/* Clients whose protocol version is too old (appliance/state/refused_clients.h) */
+#define LIMIT_REFUSED_CLIENTS 64u        /* that a member remembers */
+#define LIMIT_REFUSED_SHOWN_MS 86400000u /* how long `status` names one after its last attempt */
+#define LIMIT_REFUSED_LOG_MS 600000u     /* between two log lines about one of them */
+#define LIMIT_REFUSED_UNLISTED_MS 1000u  /* between two log lines about all further ones */
+
 /* Searching and resealing */
 #define LIMIT_SEARCH_TURN_US 100u    /* time for all searches per loop iteration */
 #define LIMIT_SEARCHES_WAITING 4096u /* queued per client; 1/n of it if n clients wait */

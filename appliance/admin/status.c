@@ -16,6 +16,7 @@
 #include "appliance/client_listener/listener.h"
 #include "appliance/state/catalogue.h"
 #include "appliance/state/logins.h"
+#include "appliance/state/refused_clients.h"
 #include "appliance/state/sessions.h"
 #include "appliance/state/tamper.h"
 #include "appliance/task/core_port.h"
@@ -218,6 +219,15 @@ static void put_reload(struct admin_request *r)
     }
 }
 
+static void put_refused_clients(struct admin_request *r)
+{
+    char text[REFUSED_CLIENTS_TEXT];
+    if (r->a->clients != NULL && refused_clients_advice(client_listener_refused(r->a->clients),
+                                                        clock_boot_ms(r->a->clock), text)) {
+        admin_text(r, "next", text);
+    }
+}
+
 static void put_fields(struct admin_request *r, struct status_tally *t)
 {
     char text[LAUNCHER_REPORT_TEXT];
@@ -239,6 +249,7 @@ static void put_fields(struct admin_request *r, struct status_tally *t)
     put_counters(r);
     admin_text(r, "restarting", launcher_restarting_text(launcher_report_read().restarting, text));
     put_reload(r);
+    put_refused_clients(r);
 }
 
 static void keep_first(void *arg, const char *problem, const char *detail, bool critical)

@@ -17,7 +17,6 @@
 #include "proto/approval.h"
 #include "proto/stored/key_state.h"
 #include "proto/stored/key_rule.h"
-#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>
@@ -270,11 +269,6 @@ static bool check_key(struct admin_request *r,
     const bool named = rule->key_name[0] != '\0';
     uint8_t record_id[ID_SIZE];
     struct blob_header h;
-    if (named && cluster_version(r->a->cluster) < COMMAND_WITH_KEY_GUARDS) {
-        admin_fail(r, ERR_RELEASE,
-                   "a rule for a key's name needs cluster version 7: upgrade every member");
-        return false;
-    }
     stored_record_id(bytes_of_text(stored_row(STORED_KEY_STATE)->space),
                      key_label_parse(bytes_of_text(rule->key_name)).name, record_id);
     if (query_object(view, rule->target.keyring_id, named ? record_id : rule->target.object_id,

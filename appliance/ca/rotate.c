@@ -9,7 +9,6 @@
 #include "appliance/command/preview.h"
 #include "appliance/periodic/certificate.h"
 #include "appliance/rollover/rollover.h"
-#include "proto/version.h"
 
 #include <command.pb-c.h>
 
@@ -112,10 +111,7 @@ static void start(struct admin_request *r)
                                     .handle = r->handle,
                                     .number = phase_wanted(r),
                                     .section = { wire_bytes(o->cluster->cluster_record) } };
-    if (cluster_version(r->a->cluster) < COMMAND_WITH_ANNEX) {
-        admin_fail(r, ERR_RELEASE,
-                   "rotating the CA requires cluster version 6: upgrade every member first");
-    } else if (rollover_of(o->cluster)->begin != NULL) {
+    if (rollover_of(o->cluster)->begin != NULL) {
         admin_fail(r, ERR_ROLLOVER,
                    "the members are still fetching the new SMK: try again in a few seconds, or see "
                    "ringkeep smk rollover status");

@@ -27,6 +27,7 @@ void client_listener_share(struct client_listener *d, struct client *c)
     c->sessions.share = c->share;
     c->ahead = &d->ahead;
     c->searches = d->searches;
+    c->refused = &d->refused;
 }
 
 static enum err on_ready(void *arg, struct server_conn *conn)
@@ -193,6 +194,11 @@ bool client_listener_listening(const struct client_listener *d)
 unsigned client_listener_connections(const struct client_listener *d)
 {
     return server_connections(d->server);
+}
+
+const struct refused_clients *client_listener_refused(const struct client_listener *d)
+{
+    return &d->refused;
 }
 
 struct visit {

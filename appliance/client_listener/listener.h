@@ -15,6 +15,7 @@ void client_listener_close(struct client_listener *d); /* NULL is fine */
 enum err client_listener_reload(struct client_listener *d) MUST_USE;
 bool client_listener_listening(const struct client_listener *d);
 unsigned client_listener_connections(const struct client_listener *d);
+const struct refused_clients *client_listener_refused(const struct client_listener *d);
 /* Calls `each` for every connection of a registered client. */
 void client_listener_each(const struct client_listener *d,
                           void (*each)(void *arg, const struct client *c),
@@ -26,7 +27,8 @@ void client_listener_check(struct client_listener *d);
 /* Logs how many of each client's log entries were suppressed. Call once a second. Also ends idle
  * transactions. */
 void client_listener_maintain(struct client_listener *d);
-/* Sets up the client's fair scheduling share from c->spki_hash. */
+/* Sets up the client's fair scheduling share from c->spki_hash, and lends it the state that all
+ * connections share. */
 void client_listener_share(struct client_listener *d, struct client *c);
 
 #endif

@@ -8,8 +8,8 @@
     "the PO has key holders, whom the recovery shares never replace: see ringkeep ped holders po"
 #define SAME_PASSWORD "the new password must differ from the current one"
 #define KEYRINGS_FULL                                                                              \
-    "the cluster has its limit of 35,000 keyrings (3,500 until every member runs release 0.5.0): " \
-    "delete one; or a member's disk is full: see ringkeep status"
+    "the cluster has its limit of 35,000 keyrings: delete one; or a member's disk is full: "       \
+    "see ringkeep status"
 
 static const struct {
     const char *command;

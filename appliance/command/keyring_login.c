@@ -106,7 +106,7 @@ static void put_record(struct admin_request *r, const struct core_reply *core)
         return;
     }
     new_record_put(&l->record, &m);
-    new_record_put_password(cluster_version(r->a->cluster), &m);
+    m.has_new_password = m.new_password = 1;
     l->new_mark = (uint32_t)(core->number >> KEYMGR_MARK_SHIFT);
     m.has_active = 1;
     m.active = (core->number & CORE_ACTIVE) != 0;
@@ -159,7 +159,7 @@ static void compare(void *arg, enum err e, uint64_t index)
         e = query_keyring(view, l->keyring_id, &row);
     }
     if (e == ERR_OK) {
-        e = exemption_read(&l->exemption, r->a, view, row, &l->reserved);
+        e = exemption_read(&l->exemption, view, row, &l->reserved);
         q.number |= l->exemption.flags;
     }
     if (e == ERR_OK) {
@@ -298,7 +298,7 @@ void admin_keyring_login(struct admin_request *r, unsigned role, admin_cb next)
     m.role = role;
     m.attempt_id = wire_array(l->reserved.attempt_id, ID_SIZE);
     m.member_id = wire_array(member, ID_SIZE);
-    exemption_reserve(r->a, &l->exemption, &m);
+    exemption_reserve(&l->exemption, &m);
     task_extend(&r->task, LIMIT_CALL_MS);
     task_propose(&r->task, NULL, RINGKEEP__COMMAND__OP_LOGIN_RESERVE, &m, on_reserved);
 }

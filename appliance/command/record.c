@@ -215,7 +215,7 @@ static void on_admitted(void *arg, enum err e, const struct core_reply *reply)
     struct command_record *c = arg;
     (void)reply;
     c->admitted = e == ERR_OK;
-    c->cb(c->task.owner, e == ERR_UNSUPPORTED ? ERR_OK : e); /* older cores lack this operation */
+    c->cb(c->task.owner, e);
 }
 
 void command_record_admit(struct admin_request *r, command_record_cb cb)
@@ -240,9 +240,6 @@ static void on_recorded(void *arg, enum err e, const struct core_reply *reply)
 {
     struct command_record *c = arg;
     (void)reply;
-    if (e == ERR_UNSUPPORTED) {
-        e = ERR_OK;
-    }
     if (e != ERR_OK && e != ERR_CANCELLED && c->admitted && !task_expired(&c->task) &&
         appliance_later(c->task.a, LIMIT_AUDIT_RETRY_MS, send_outcome, c) == ERR_OK) {
         return;

@@ -4,7 +4,6 @@
 
 #include "appliance/state/record_edit.h"
 #include "keyring/store/backups.h"
-#include "proto/version.h"
 
 #include <command.pb-c.h>
 
@@ -57,8 +56,7 @@ static void on_edited(struct admin_request *r, const struct core_reply *core)
         Ringkeep__ClusterRecordPut m = RINGKEEP__CLUSTER_RECORD_PUT__INIT;
         m.record = wire_data(buf_bytes(&n->sealed));
         m.version = n->header.version;
-        m.has_new_password = m.new_password =
-            r->edit->new_password && cluster_version(r->a->cluster) >= COMMAND_WITH_BACKUP_NOTES;
+        m.has_new_password = m.new_password = r->edit->new_password;
         admin_propose(r, RINGKEEP__COMMAND__OP_CLUSTER_RECORD_PUT, &m, "saving the cluster record",
                       on_put);
     }

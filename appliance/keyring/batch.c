@@ -114,7 +114,7 @@ static enum err propose(struct item *i, const struct core_reply *core)
     TRY(new_record_take(&record, core, 0));
     new_record_put(&record, &m);
     new_record_put_no_grace(b->policies.changes, cluster_version(i->r->a->cluster), &m);
-    admin_keyring_fill(i->r, core->number, b->identity == KEYMGR_IDENTITY_SINGLE, i->label, &m);
+    admin_keyring_fill(core->number, b->identity == KEYMGR_IDENTITY_SINGLE, i->label, &m);
     const enum err e =
         task_send(&i->r->task, NULL, RINGKEEP__COMMAND__OP_KEYRING_PUT, &m, on_put, i);
     new_record_drop(&record);
@@ -237,9 +237,5 @@ void admin_keyring_batch(struct admin_request *r)
         return;
     }
     (void)admin_argument_data(r, "policies", &b->policies.changes);
-    if (cluster_version(r->a->cluster) < policy_changes_version(b->policies.changes)) {
-        admin_fail(r, ERR_RELEASE, NULL);
-        return;
-    }
     admin_act(r, "co", ROLE_CO, check_and_begin);
 }

@@ -19,7 +19,6 @@
 #include "keyring/store/command.h"
 #include "keyring/store/last_use.h"
 #include "proto/loss.h"
-#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>
@@ -117,11 +116,8 @@ bool admin_deletion_is_pending(const struct admin_request *r, const struct store
 
 /* -- delete ----------------------------------------------------------------------------------- */
 
-static uint32_t days_of(const struct admin_request *r, const Ringkeep__KeyringRow *row)
+static uint32_t days_of(const Ringkeep__KeyringRow *row)
 {
-    if (cluster_version(r->a->cluster) < COMMAND_WITH_SOFT_DELETED) {
-        return 0;
-    }
     if (!row->has_grace_days) {
         return LIMIT_GRACE_DAYS;
     }
@@ -171,7 +167,7 @@ static bool find_live(struct admin_request *r, const struct store_view *view, st
     d->objects = row->object_count;
     d->recoverable = row->deleted_count;
     d->partition = row->has_quota;
-    d->days = days_of(r, row);
+    d->days = days_of(row);
     return true;
 }
 
@@ -260,8 +256,7 @@ static void propose_delete(struct admin_request *r, const struct core_reply *cor
     Ringkeep__KeyringEnd end = RINGKEEP__KEYRING_END__INIT;
     (void)core;
     gone.keyring_id = soft_delete.keyring_id = end.keyring_id = wire_array(d->keyring_id, ID_SIZE);
-    gone.keep_slots = cluster_version(r->a->cluster) >= COMMAND_WITH_KEY_RESTORE;
-    gone.has_keep_slots = end.has_keep_slots = end.keep_slots = gone.keep_slots;
+    gone.has_keep_slots = gone.keep_slots = end.has_keep_slots = end.keep_slots = 1;
     end.has_now = 1;
     end.now = 1;
     if (d->soft_deleted) {

@@ -7,7 +7,6 @@
 #include "base/parse.h"
 #include "keyring/store/query.h"
 #include "proto/policy.h"
-#include "proto/version.h"
 
 #include <command.pb-c.h>
 
@@ -44,15 +43,7 @@ static void save(struct admin_request *r)
 
 void admin_cluster_key_grace(struct admin_request *r)
 {
-    char text[256];
-    if (cluster_version(r->a->cluster) < COMMAND_WITH_KEY_GRACE) {
-        (void)snprintf(text, sizeof text,
-                       "this setting needs cluster version %u: upgrade every member, and end a "
-                       "hold with 'ringkeep cluster finalize'. Until then, create each keyring "
-                       "with --policy key_grace_days=DAYS",
-                       (unsigned)COMMAND_WITH_KEY_GRACE);
-        admin_fail(r, ERR_RELEASE, text);
-    } else if (admin_state(r, sizeof(uint64_t), NULL) != NULL) {
+    if (admin_state(r, sizeof(uint64_t), NULL) != NULL) {
         admin_act(r, "co", ROLE_CO, save);
     }
 }
@@ -71,8 +62,7 @@ bool admin_keyring_add_grace(struct admin_request *r,
     }
     const uint32_t days = cluster->key_grace_days != 0 ? cluster->key_grace_days : LIMIT_GRACE_DAYS;
     out->changes = given; /* the core refuses them if they are malformed */
-    if (cluster_version(r->a->cluster) >= GRACE_SINCE &&
-        policy_change_decode(given, &changes) == ERR_OK &&
+    if (policy_change_decode(given, &changes) == ERR_OK &&
         policy_change_add(&changes, POLICY_KEY_GRACE_DAYS, days) == ERR_OK) {
         out->changes = bytes_of(out->storage, policy_change_encode(&changes, out->storage));
     }

@@ -83,15 +83,11 @@ static void on_keyring_put(struct admin_request *r, const struct outcome *outcom
     admin_visible(r, outcome->index, keyring_made);
 }
 
-void admin_keyring_fill(const struct admin_request *r,
-                        uint64_t number,
-                        bool single,
-                        const char *label,
-                        void *keyring_put)
+void admin_keyring_fill(uint64_t number, bool single, const char *label, void *keyring_put)
 {
     Ringkeep__KeyringPut *m = keyring_put;
     m->label = wire_text(label);
-    new_record_put_policies(number, cluster_version(r->a->cluster), m);
+    new_record_put_policies(number, m);
     m->has_active = 1;
     m->active = (number & CORE_ACTIVE) != 0;
     m->has_one_counter = 1;
@@ -109,7 +105,7 @@ static void on_record(struct admin_request *r, const struct core_reply *core)
     new_record_put(&record, &m);
     m.partition = c->limits;
     new_record_put_no_grace(c->first.changes, cluster_version(r->a->cluster), &m);
-    admin_keyring_fill(r, core->number, c->identity == KEYMGR_IDENTITY_SINGLE,
+    admin_keyring_fill(core->number, c->identity == KEYMGR_IDENTITY_SINGLE,
                        admin_argument(r, "label"), &m);
     admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_PUT, &m, "saving the keyring", on_keyring_put);
     new_record_drop(&record);
@@ -133,10 +129,6 @@ static void make_record(struct admin_request *r)
                               .handle = r->handle,
                               .number = c->identity };
     uint8_t total[8];
-    if (cluster_version(r->a->cluster) < policy_changes_version(c->policies)) {
-        admin_fail(r, ERR_RELEASE, NULL);
-        return;
-    }
     if (!count_keyrings(r, total) || !admin_keyring_add_grace(r, c->policies, &c->first)) {
         return;
     }

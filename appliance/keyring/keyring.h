@@ -31,11 +31,7 @@ void admin_keyring_make(struct admin_request *r);
 bool admin_keyring_identity(const struct admin_request *r, unsigned *identity);
 /* Fills the Ringkeep__KeyringPut of a new keyring from the number in the core's reply.
  * new_record_put adds the record itself. label is borrowed. */
-void admin_keyring_fill(const struct admin_request *r,
-                        uint64_t number,
-                        bool single,
-                        const char *label,
-                        void *keyring_put);
+void admin_keyring_fill(uint64_t number, bool single, const char *label, void *keyring_put);
 
 /* Whether the label has 1 to LIMIT_LABEL bytes and no control characters. */
 bool admin_keyring_is_label(const char *label);

@@ -13,7 +13,6 @@
 #include "appliance/state/sessions.h"
 #include "keyring/store/query.h"
 #include "proto/module.h"
-#include "proto/version.h"
 
 #include <command.pb-c.h>
 
@@ -334,8 +333,6 @@ void admin_module_load(struct admin_request *r)
     const char *why = module_file_verify(op->encoded, &op->file);
     if (why != NULL) {
         refuse(r, bytes_of_text(why));
-    } else if (cluster_version(r->a->cluster) < COMMAND_WITH_ANNEX) {
-        admin_fail(r, ERR_RELEASE, NULL);
     } else {
         admin_act(r, "po", ROLE_PO, begin_load);
     }

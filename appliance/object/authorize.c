@@ -176,7 +176,7 @@ static void note_refusal(struct request *r, enum err e, uint64_t number)
     op->not_compared = op->not_compared || op->spared;
     if (e == ERR_PIN_WAIT) {
         op->wait_s = number & CORE_WRONG_VALUE;
-    } else if (cluster_version(r->a->cluster) >= COMMAND_WITH_KEY_REFUSALS) {
+    } else {
         op->reserved.refused = number & CORE_WRONG_VALUE;
     }
 }

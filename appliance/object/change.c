@@ -3,7 +3,6 @@
  * the blob. Loop thread. */
 #include <string.h>
 
-#include "appliance/object/session_copy.h"
 #include "appliance/request/condition.h"
 #include "appliance/request/create.h"
 #include "appliance/request/destroy_check.h"
@@ -60,10 +59,9 @@ static void on_resealed(struct request *r, enum err e, const struct core_reply *
     m.blob = wire_data(buf_bytes(&op->object[0].blob));
     m.generation = h.generation;
     if (r->type == FRAME_KEY_ASSIGN) {
-        m.has_forget_refused = m.forget_refused =
-            cluster_version(r->a->cluster) >= COMMAND_WITH_KEY_REFUSALS;
+        m.has_forget_refused = m.forget_refused = 1;
     }
-    m.has_tags = op_create_tagged(r, &op->object[0]);
+    m.has_tags = op->object[0].has_tags;
     m.tags = wire_array(op->object[0].tags, SEARCH_TAGS);
     request_propose(r, &op->origin, RINGKEEP__COMMAND__OP_OBJECT_UPDATE, &m, op_create_outcome);
 }
@@ -94,9 +92,7 @@ static enum err parse(struct request *r, struct create_op *op)
         return ERR_MALFORMED;
     }
     REQUIRE(r->session.role != ROLE_CU, ERR_ROLE); /* it changes only session objects */
-    if (r->type == FRAME_RESTRICT) {
-        REQUIRE(cluster_version(r->a->cluster) >= COMMAND_WITH_RESTRICTIONS, ERR_RELEASE);
-    } else {
+    if (r->type != FRAME_RESTRICT) {
         TRY(template_check(wire_bytes(m->template_)));
     }
     TRY(wire_copy(m->object_id, op->object[0].object_id, ID_SIZE));
@@ -164,9 +160,6 @@ void op_restrict(struct request *r)
         return;
     }
     q.section[CORE_IN(RESTRICT, change)] = wire_bytes(m->template_);
-    if (cluster_version(r->a->cluster) < COMMAND_WITH_VALUE_STATES) {
-        q.section[CORE_IN(RESTRICT, keys_only)] = bytes_of("", 1);
-    }
     if (!op_create_remembered(r)) {
         reseal(r, &q);
     }
@@ -239,9 +232,11 @@ static void propose_destroy(struct request *r, const struct core_reply *check)
         condition.handle = op->handle;
         m.condition = &condition;
     }
-    if (check != NULL && cluster_version(r->a->cluster) >= COMMAND_WITH_REVOKED) {
+    if (check != NULL) {
         m.has_destroys = 1;
         m.destroys = (uint32_t)check->number;
+        m.destroyer = wire_data(check->section[CORE_OUT(DESTROY_CHECK, destroyer)]);
+        m.has_destroyer = m.destroyer.len > 0;
     }
     if (check != NULL && cluster_version(r->a->cluster) >= COMMAND_WITH_DELETED_SPACE) {
         const struct bytes ties = check->section[CORE_OUT(DESTROY_CHECK, ties)];
@@ -251,10 +246,6 @@ static void propose_destroy(struct request *r, const struct core_reply *check)
         if (m.has_ties) {
             m.ties = wire_array(ties.data + 1, ties.size - 1);
         }
-    }
-    if (check != NULL && op_copies_follow(r)) {
-        m.destroyer = wire_data(check->section[CORE_OUT(DESTROY_CHECK, destroyer)]);
-        m.has_destroyer = m.destroyer.len > 0;
     }
     request_propose(r, &op->origin, RINGKEEP__COMMAND__OP_OBJECT_DESTROY, &m, on_destroyed);
 }
@@ -320,7 +311,6 @@ static enum err check_superseded(struct request *r, struct destroy_op *op)
     OP_REF_SCOPED successor = { 0 };
     const struct bytes chunk = wire_bytes(m->object_id);
     REQUIRE(m->successor_id.len == ID_SIZE, ERR_MALFORMED);
-    REQUIRE(cluster_version(r->a->cluster) >= COMMAND_WITH_CLAIMS, ERR_RELEASE);
     TRY(wire_copy(m->object_id, op->object_id, ID_SIZE));
     TRY(op_create_origin(r, m->write, &chunk, 1, &op->origin));
     TRY(query_object(r->view, r->session.keyring_id, op->object_id, &old));

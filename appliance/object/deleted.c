@@ -5,11 +5,9 @@
 #include <sys/param.h>
 
 #include "appliance/limits.h"
-#include "appliance/object/arrival.h"
 #include "appliance/request/create.h"
 #include "proto/key/container.h"
 #include "proto/transaction.h"
-#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>
@@ -47,6 +45,7 @@ static enum err add_row(void *arg, const Ringkeep__DeletedObjectRow *row)
     info->deleted_s = row->deleted_s;
     info->until_s = row->until_s;
     info->together = row->together;
+    info->has_together = row->together != 0;
     return container_list_add(&p->blobs, blob);
 }
 
@@ -56,9 +55,6 @@ static void on_described(struct request *r, enum err e, const struct core_reply 
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
     if (!request_require(r, e)) {
         return;
-    }
-    for (size_t i = 0; i < p->count && r->client->minor >= MINOR_OF_TRANSACTIONS; i++) {
-        p->info[i].has_together = p->info[i].together != 0;
     }
     reply.n_deleted = p->count;
     reply.deleted = p->pointer;
@@ -156,14 +152,9 @@ static void on_resealed(struct request *r, enum err e, const struct core_reply *
         !request_require(r, op_create_check_abilities(r, op->needs))) {
         return;
     }
-    if (blob_mark(buf_bytes(&op->object[0].blob)) != BLOB_UNMARKED &&
-        cluster_version(r->a->cluster) < COMMAND_WITH_RESTRICTIONS) {
-        request_fail(r, ERR_RELEASE);
-        return;
-    }
     object.object_id = wire_array(op->object[0].object_id, ID_SIZE);
     object.blob = wire_data(buf_bytes(&op->object[0].blob));
-    object.has_tags = op_create_tagged(r, &op->object[0]);
+    object.has_tags = op->object[0].has_tags;
     object.tags = wire_array(op->object[0].tags, SEARCH_TAGS);
     m.keyring_id = wire_array(r->session.keyring_id, ID_SIZE);
     m.number = ((const Ringkeep__Undelete *)r->message)->number;
@@ -179,15 +170,8 @@ void op_undelete(struct request *r)
     if (op == NULL || !request_require(r, wire_copy(m->new_id, op->object[0].object_id, ID_SIZE))) {
         return;
     }
-    uint8_t encoded[RESTRICTION_CHANGE_SIZE];
-    struct bytes min_state = wire_bytes(m->min_state);
-    const struct restriction remembered = arrival_min_for_older(r, op->object[0].object_id);
-    if (remembered.flags != 0) {
-        restriction_min_encode(remembered, encoded);
-        min_state = bytes_of(encoded, sizeof encoded);
-    }
     op->count = 1;
-    q.section[CORE_IN(UNDELETE, min_state)] = min_state;
+    q.section[CORE_IN(UNDELETE, min_state)] = wire_bytes(m->min_state);
     q.section[CORE_IN(UNDELETE, template)] = wire_bytes(m->template_);
     ask_core(r, (struct target){ m->number, wire_bytes(m->object_id), m->write }, q, on_resealed);
 }

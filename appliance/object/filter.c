@@ -4,7 +4,6 @@
 
 #include "keyring/store/query.h"
 #include "proto/key/template.h"
-#include "proto/version.h"
 
 #include <client.pb-c.h>
 #include <command.pb-c.h>
@@ -58,7 +57,7 @@ enum err find_filter_indexed(const struct request *r, bool *out)
 {
     unsigned backlog = 0;
     TRY(tags_backlog(r->view, r->session.keyring_id, LIMIT_SEARCH_BACKLOG + 1, &backlog));
-    *out = cluster_version(r->a->cluster) >= COMMAND_WITH_TAGS && backlog <= LIMIT_SEARCH_BACKLOG;
+    *out = backlog <= LIMIT_SEARCH_BACKLOG;
     return ERR_OK;
 }
 

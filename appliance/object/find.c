@@ -22,7 +22,6 @@
 #include "keyring/store/tombstones.h"
 #include "proto/key/template.h"
 #include "proto/module.h"
-#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>
@@ -566,8 +565,7 @@ static enum err add_returned(struct request *r, const struct store_view *view)
 {
     ROW_SCOPED Ringkeep__ObjectRow *object = NULL;
     struct find_op *op = r->state;
-    if (op->filter.kind != FILTER_OBJECT_ID || op->count == 0 || op->row[0].generation == 1 ||
-        r->client->minor < MINOR_OF_RETURNED) {
+    if (op->filter.kind != FILTER_OBJECT_ID || op->count == 0 || op->row[0].generation == 1) {
         return ERR_OK;
     }
     TRY(query_object(view, r->session.keyring_id, op->row[0].object_id, &object));

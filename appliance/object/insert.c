@@ -4,13 +4,13 @@
  * the client reads the objects as they are stored. */
 #include <sys/param.h>
 
-#include "appliance/object/arrival.h"
 #include "appliance/object/transfer.h"
 #include "appliance/request/create.h"
 #include "appliance/request/staging.h"
 #include "keyring/store/rows.h"
+#include "keyring/store/tombstones.h"
 #include "proto/key/container.h"
-#include "proto/version.h"
+#include "proto/stored/use_tombstone.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>
@@ -101,34 +101,35 @@ static enum err parse_objects(struct insertion *x,
     return ERR_OK;
 }
 
-/* Refuses a sealed state that the cluster cannot store, and a copy that would give a disabled key
- * more use, under its own id or a new one. A client of 0.7.0 gives the key its state in a later
- * step of its transaction. A clone's state may be the newer one, which clients from 0.7.0 on
- * decide. */
-static enum err check_state(const struct request *r,
-                            const struct store_view *v,
+struct keyring_view {
+    const struct store_view *view;
+    struct bytes id;
+};
+
+/* A tombstone that cannot be read counts, so that the key does not become usable. */
+static bool has_tombstone(const void *arg, const uint8_t id[ID_SIZE])
+{
+    const struct keyring_view *k = arg;
+    const struct rows_key key = rows_key_pair(k->id, bytes_of(id, ID_SIZE));
+    struct tombstone_index index;
+    return tombstones_find(k->view, rows_key_bytes(&key), &index) != ERR_OK || index.position != 0;
+}
+
+/* Refuses a copy that would give a disabled key more use, under its own id or a new one. */
+static enum err check_state(const struct keyring_view *k,
                             struct bytes blob,
                             const uint8_t *former_id)
 {
     struct blob_header h;
     TRY(blob_parse(blob, &h));
-    REQUIRE(h.mark == BLOB_UNMARKED || cluster_version(r->a->cluster) >= COMMAND_WITH_RESTRICTIONS,
-            ERR_RELEASE);
     const bool is_renamed = !id_equal(former_id, h.object_id);
-    if (r->type != FRAME_BLOB && (!is_renamed || r->client->minor >= MINOR_OF_RESTRICTIONS)) {
-        return ERR_OK;
-    }
-    const struct rows_key key =
-        rows_key_pair(bytes_of(r->session.keyring_id, ID_SIZE), bytes_of(h.object_id, ID_SIZE));
-    const uint32_t own = arrival_last_use(r, v, h.object_id);
-    const uint32_t former = is_renamed ? arrival_last_use(r, v, former_id) : 0;
-    const uint32_t last = restriction_stricter(own, former);
-    if (restriction_covers(h.use, last) ||
-        rows_exist(v, STORE_OBJECTS, rows_key_bytes(&key)) == ERR_OK) {
-        return ERR_OK;
-    }
-    REQUIRE(r->transaction != 0, ERR_KEY_DISABLED);
-    return staging_require_use(r, v, h.object_id, last);
+    const struct rows_key key = rows_key_pair(k->id, bytes_of(h.object_id, ID_SIZE));
+    const uint32_t own = use_tombstone_find(h.object_id, has_tombstone, k);
+    const uint32_t former = is_renamed ? use_tombstone_find(former_id, has_tombstone, k) : 0;
+    REQUIRE(restriction_covers(h.use, restriction_stricter(own, former)) ||
+                rows_exist(k->view, STORE_OBJECTS, rows_key_bytes(&key)) == ERR_OK,
+            ERR_KEY_DISABLED);
+    return ERR_OK;
 }
 
 static enum err check_states(const struct request *r,
@@ -139,11 +140,12 @@ static enum err check_states(const struct request *r,
     const struct insertion *x = r->state;
     const bool renames = tags.size == x->count * (SEARCH_TAGS + ID_SIZE);
     TRY(store_view_open(r->a->store, &view));
+    const struct keyring_view k = { view, bytes_of(r->session.keyring_id, ID_SIZE) };
     for (size_t i = 0, row = 0; i < x->count && row < x->stored; i++) {
         const uint8_t *former_id =
             renames ? tags.data + x->count * SEARCH_TAGS + i * ID_SIZE : x->id[i];
         if (x->carried[i].len == 0) {
-            TRY(check_state(r, view, wire_bytes(rows[row++].blob), former_id));
+            TRY(check_state(&k, wire_bytes(rows[row++].blob), former_id));
         }
     }
     return ERR_OK;
@@ -164,7 +166,10 @@ static enum err insert(struct request *r, const struct core_reply *core)
     if (request->write == NULL) {
         return ERR_PROHIBITED;
     }
-    TRY(check_states(r, rows, core->section[CORE_OUT(BLOB_INSERT, tags)]));
+    if (r->type ==
+        FRAME_BLOB) { /* a clone's state may be the newer one, which the client decides */
+        TRY(check_states(r, rows, core->section[CORE_OUT(BLOB_INSERT, tags)]));
+    }
     const struct bytes ids = bytes_of(x->id, x->count * ID_SIZE);
     TRY(op_create_origin(r, request->write, &ids, 1, &x->origin));
     for (size_t i = 0; i < x->stored; i++) {

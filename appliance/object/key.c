@@ -3,7 +3,6 @@
  * core seals the blobs, and one command stores those of token objects. Loop thread. */
 #include <string.h>
 
-#include "appliance/object/session_copy.h"
 #include "appliance/request/condition.h"
 #include "appliance/request/create.h"
 #include "appliance/object/ref.h"
@@ -16,7 +15,6 @@
 #include "proto/key/template.h"
 #include "proto/slow.h"
 #include "proto/stored/kind.h"
-#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>
@@ -67,22 +65,6 @@ static unsigned needs_of(const struct core_request *q)
     return pqc_needs(type);
 }
 
-/* Members of an earlier release could not use a ChaCha20 key. */
-static bool is_too_new(const struct request *r, const struct core_request *q)
-{
-    size_t at;
-    if (q->command == CORE_IMPORT) {
-        at = CORE_IN(IMPORT, template);
-    } else {
-        at = CORE_IN(DERIVE, template);
-    }
-    uint64_t type = 0;
-    return cluster_version(r->a->cluster) < COMMAND_WITH_CONDITIONS &&
-           (q->mechanism == CKM_CHACHA20_KEY_GEN ||
-            (template_get_u64(q->section[at], CKA_KEY_TYPE, &type) == ERR_OK &&
-             type == CKK_CHACHA20));
-}
-
 /* Slow requests run one at a time, so the deadline includes the wait for earlier ones. */
 static void extend_deadline(struct request *r, const struct core_request *q)
 {
@@ -103,11 +85,7 @@ static void make(struct request *r, const struct core_request *q, bool token)
     if (token && op_create_remembered(r)) {
         return;
     }
-    enum err e = ERR_RELEASE;
-    if (!is_too_new(r, q)) {
-        e = op_create_check_abilities(r, needs_of(q));
-    }
-    if (!request_require(r, e)) {
+    if (!request_require(r, op_create_check_abilities(r, needs_of(q)))) {
         return;
     }
     if (r->session.stc) { /* a secure channel hides the result's attributes from the daemon */
@@ -425,8 +403,6 @@ void op_copy(struct request *r)
                                 .write = m->write };
     struct core_request q = { .command = CORE_COPY };
     q.section[CORE_IN(COPY, object_id)] = f.object_id;
-    if (op_copies_follow(r)) {
-        q.section[CORE_IN(COPY, follow)] = bytes_of_text("1");
-    }
+    q.section[CORE_IN(COPY, follow)] = bytes_of_text("1");
     make_from(r, &f, &q);
 }

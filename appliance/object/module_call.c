@@ -11,7 +11,6 @@
 #include "appliance/request/ops.h"
 #include "keyring/store/query.h"
 #include "proto/module.h"
-#include "proto/version.h"
 
 #include <client.pb-c.h>
 #include <command.pb-c.h>
@@ -181,12 +180,6 @@ static enum err write_state(struct request *r, const struct core_reply *core)
 {
     struct call_op *op = r->state;
     const struct bytes state = core->section[CORE_OUT(MODULE_CALL, state)];
-    if ((core->number & MODULE_LARGE_STATE) != 0 &&
-        cluster_version(r->a->cluster) < MODULE_LARGE_STATE_SINCE) {
-        r->advice = strdup(
-            "a module state above 1024 bytes requires cluster version 8: upgrade every member");
-        return ERR_RELEASE;
-    }
     TRY(buf_append(&op->tags, core->section[CORE_OUT(MODULE_CALL, tags)], LIMIT_MODULE_STATE_BLOB));
     if ((core->number & MODULE_CACHED_STATE) != 0) {
         const struct core_request q = { .command = CORE_MODULE_COLLECT,

@@ -9,7 +9,6 @@
 #include "keyring/store/query.h"
 #include "proto/approval.h"
 #include "proto/key/restriction.h"
-#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>
@@ -211,14 +210,11 @@ void op_related_propose(struct request *r)
 {
     const struct create_op *op = r->state;
     Ringkeep__ObjectCondition condition;
-    const bool enabled = cluster_version(r->a->cluster) >= COMMAND_WITH_KEY_GUARDS;
-    const bool adds_key = r->type == FRAME_GENERATE || r->type == FRAME_UNWRAP ||
-                          cluster_version(r->a->cluster) >= COMMAND_WITH_RESTRICTIONS;
-    if (enabled && adds_key && op_condition_of(r, &condition) != NULL &&
+    if (op_condition_of(r, &condition) != NULL &&
         (!id_equal(condition.object_id.data, op->object[0].object_id) ||
          replaces_stateless(r, &condition))) {
         request_visible(r, op->origin.base_index, on_record_visible);
-    } else if (enabled && r->type == FRAME_CREATE_PUBLIC && r->session.role == ROLE_CU) {
+    } else if (r->type == FRAME_CREATE_PUBLIC && r->session.role == ROLE_CU) {
         ask_public(r, bytes_of(NULL, 0), on_tags);
     } else {
         op_condition_propose(r);

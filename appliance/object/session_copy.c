@@ -11,17 +11,11 @@
 #include "keyring/store/query.h"
 #include "proto/blob_offsets.h"
 #include "proto/key/container.h"
-#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>
 
 #include "proto/wire.h"
-
-bool op_copies_follow(const struct request *r)
-{
-    return cluster_version(r->a->cluster) >= COMMAND_WITH_SESSION_COPIES;
-}
 
 static enum err append_without_sections(struct buf *out, const struct session_copy *copy)
 {
@@ -94,10 +88,10 @@ enum err op_copy_find_cloned(const struct request *r, struct bytes transfer, str
 {
     struct container_header h;
     const size_t front = hybrid_lead(transfer) + CONTAINER_TRANSFER_HEAD;
-    if (op_copies_follow(r) && transfer.size == 0) {
+    if (transfer.size == 0) {
         out->blob = bytes_of_text(COPY_STORED_UNKNOWN);
     }
-    if (!op_copies_follow(r) || transfer.size < front ||
+    if (transfer.size < front ||
         container_parse(bytes_of(transfer.data + front, transfer.size - front), &h) != ERR_OK ||
         h.count != 1) {
         return ERR_OK;

@@ -6,7 +6,6 @@
 
 #include "appliance/object/ref.h"
 
-bool op_copies_follow(const struct request *r);
 /* Resolves a client's copy. out->row is its stored key, if that exists. */
 enum err op_copy_resolve(struct request *r, struct bytes blob, struct op_ref *out) MUST_USE;
 /* Resolves an application's blob that is used as a key. The stored key may have a newer state. */

@@ -26,7 +26,6 @@ static enum err read_rules(struct request *r, uint64_t *out)
 static enum err begin(struct request *r)
 {
     struct open_transaction t = staging_blank(r);
-    REQUIRE(cluster_version(r->a->cluster) >= COMMAND_WITH_TRANSACTIONS, ERR_UNSUPPORTED);
     REQUIRE(t.number != 0, ERR_MALFORMED);
     REQUIRE(transactions_find(r->a, r->client, t.number) == NULL, ERR_EXISTS);
     t.connection = r->client;
@@ -137,7 +136,6 @@ static enum err commit(struct request *r, struct commit *op)
     }
     TRY(read_rules(r, &rules));
     REQUIRE(rules == op->held->rules, ERR_CANCELLED);
-    TRY(staging_check_uses(op->held));
     TRY(message_unpack(&ringkeep__objects_change__descriptor, buf_bytes(&op->held->command), &arena,
                        &change));
     transactions_hold(op->held);

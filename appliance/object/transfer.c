@@ -2,7 +2,6 @@
 /* Handles BLOB and CLONE. Each step is one call of the core, which enforces roles and policies. */
 #include "appliance/object/transfer.h"
 
-#include "appliance/object/arrival.h"
 #include "appliance/object/ref.h"
 #include "appliance/object/session_copy.h"
 #include "appliance/request/dispatch.h"
@@ -10,7 +9,6 @@
 #include "appliance/request/strict.h"
 #include "keyring/store/query.h"
 #include "proto/transfer.h"
-#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>
@@ -92,9 +90,6 @@ static void call_core(struct request *r, const struct transfer_step *step)
         e = op_copy_resolve_masked(r, data, &stored);
         data = stored.blob;
     }
-    if (step->effect == TRANSFER_UNPACKS && !op_copies_follow(r)) {
-        q.mechanism = 1; /* an older member could not open a key that follows a stored one */
-    }
     if (!request_require(r, e)) {
         return;
     }
@@ -108,10 +103,6 @@ static void call_core(struct request *r, const struct transfer_step *step)
     if (m->has_envelope) {
         q.section[CORE_IN(BLOB_INSERT, challenge)] = wire_bytes(m->challenge);
         q.section[CORE_IN(BLOB_INSERT, envelope)] = wire_bytes(m->envelope);
-    }
-    if (m->step == CONTAINER_RECEIVE && container_is_archive(data) &&
-        arrival_unpack_for_older(r, &q)) {
-        return;
     }
     if (step->effect == TRANSFER_EDITS) {
         request_record_edit(r, m->write, &q, request_reply_empty);
@@ -127,8 +118,6 @@ void op_transfer(struct request *r)
     const struct transfer_step *step = transfer_step_find(m->step);
     if (step == NULL || step->frame != r->type) {
         request_fail(r, ERR_MALFORMED);
-    } else if (cluster_version(r->a->cluster) < COMMAND_WITH_ANNEX) {
-        request_fail(r, ERR_RELEASE);
     } else if (step->confirmed && !r->confirmed) {
         dispatch_confirm(r);
     } else if (transfer_core_is_current(r)) {

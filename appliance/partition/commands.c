@@ -16,7 +16,6 @@
 #include <command.pb-c.h>
 
 #include "proto/state.h"
-#include "proto/version.h"
 #include "proto/wire.h"
 
 struct partition {
@@ -250,8 +249,6 @@ void admin_partition_create(struct admin_request *r)
     } else if (!take_version(r, p)) {
         admin_fail(r, ERR_USAGE,
                    "the version must be 0 or 1, and agree with policy 41 if that is given");
-    } else if (cluster_version(r->a->cluster) < COMMAND_WITH_ANNEX) {
-        admin_fail(r, ERR_RELEASE, NULL);
     } else {
         admin_core(r, &q, "reading the HSM policies", create);
     }

@@ -8,7 +8,6 @@
 #include "keyring/store/deleted.h"
 #include "keyring/store/command.h"
 #include "proto/ped/quorum.h"
-#include "proto/version.h"
 
 #include <command.pb-c.h>
 
@@ -191,9 +190,6 @@ static void send_change(struct admin_request *r)
     }
     if (t->role >= ROLE_PO) {
         admin_record_edit(r, keyring != NULL ? t->keyring_id : NULL, &q, NULL, t->done);
-    } else if (cluster_is_member(r->a->cluster) &&
-               cluster_version(r->a->cluster) < COMMAND_WITH_ANNEX) {
-        admin_fail(r, ERR_RELEASE, NULL);
     } else {
         admin_core(r, &q, NULL, t->done);
     }

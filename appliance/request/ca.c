@@ -8,7 +8,6 @@
 #include "base/clock.h"
 #include "base/crypt/x509_chain.h"
 #include "proto/envelope.h"
-#include "proto/version.h"
 
 #include <client.pb-c.h>
 #include <command.pb-c.h>
@@ -159,7 +158,7 @@ static void answer_with_trust(struct request *r)
     const Ringkeep__Hello *hello = r->message;
     const bool rotating =
         x->has_news && (!is_installed(x) || ca_of(x->cluster)->phase == CA_OVERLAP);
-    if (hello->trust || (rotating && r->client->minor >= MINOR_OF_TRUST)) {
+    if (hello->trust || rotating) {
         request_core(r, &q, on_identities);
     } else {
         send_answer(r, NULL);
@@ -194,7 +193,7 @@ void request_ca_hello(struct request *r, request_ca_cb answer)
 {
     const Ringkeep__Hello *hello = r->message;
     const bool rotated = r->a->ca_stage != 0 || r->client->ca_retired;
-    if (r->client->minor < MINOR_OF_CA || (!rotated && !hello->trust)) {
+    if (!rotated && !hello->trust) {
         answer(r, NULL, NULL);
         return;
     }

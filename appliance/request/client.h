@@ -17,16 +17,17 @@ struct client {
     char name[LIMIT_NAME + 1];        /* empty if the client is not registered */
     uint8_t address[16];              /* from server_peer_address */
     uint64_t share;      /* identifies this key for fair scheduling of the core and searches */
-    struct ahead *ahead; /* owned by the listener, like `searches` */
+    struct ahead *ahead; /* owned by the listener, like the next two */
     struct searches *searches; /* the scheduler for searches (searches.h) */
-    uint32_t minor;            /* protocol minor version from the hello; 0 before it */
-    uint32_t ca_generation;    /* its CA's generation if current at the handshake, else 0 */
-    bool ca_retired;           /* its CA is retired, so it may send only a hello */
-    enum err standing;         /* cached result of client_check */
-    uint64_t checked_index;    /* 1 + the log index of that check; 0 if never checked */
-    struct store_view *view;   /* shared by requests that arrived together, or NULL */
-    uint64_t shown;            /* the visible log index just before `view` was opened */
-    struct {                   /* cached lookups in `view` for the keyring last used */
+    struct refused_clients *refused;
+    bool too_old;            /* its hello was refused, and the connection is ending */
+    uint32_t ca_generation;  /* its CA's generation if current at the handshake, else 0 */
+    bool ca_retired;         /* its CA is retired, so it may send only a hello */
+    enum err standing;       /* cached result of client_check */
+    uint64_t checked_index;  /* 1 + the log index of that check; 0 if never checked */
+    struct store_view *view; /* shared by requests that arrived together, or NULL */
+    uint64_t shown;          /* the visible log index just before `view` was opened */
+    struct {                 /* cached lookups in `view` for the keyring last used */
         uint8_t keyring_id[ID_SIZE];
         bool assigned, has_uses;
         struct query_uses uses;

@@ -8,7 +8,6 @@
 #include "keyring/store/query.h"
 #include "keyring/store/rollover.h"
 #include "proto/stored/destroys.h"
-#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>
@@ -58,7 +57,6 @@ enum err op_condition_check(const struct request *r, const struct Ringkeep__Writ
         REQUIRE(r->session.role != ROLE_CU, ERR_ROLE);
         REQUIRE(!id_equal(w->condition->object_id.data, op->object[0].object_id), ERR_MALFORMED);
     }
-    REQUIRE(cluster_version(r->a->cluster) >= COMMAND_WITH_CONDITIONS, ERR_RELEASE);
     return ERR_OK;
 }
 
@@ -80,8 +78,7 @@ struct Ringkeep__ObjectClaim *op_condition_claim(const struct request *r,
 {
     const Ringkeep__Write *w = write_of(r);
     const struct create_op *op = r->state;
-    if (w == NULL || w->claim == NULL || !op->object[0].has_tags ||
-        cluster_version(r->a->cluster) < COMMAND_WITH_CLAIMS) {
+    if (w == NULL || w->claim == NULL || !op->object[0].has_tags) {
         return NULL;
     }
     ringkeep__object_claim__init(out);
@@ -116,8 +113,7 @@ static void on_checked(struct request *r, enum err e, const struct core_reply *c
     if (!request_require(r, e)) {
         return;
     }
-    op->revokes =
-        core->number == DESTROYS_LOGIN && cluster_version(r->a->cluster) >= COMMAND_WITH_REVOKED;
+    op->revokes = core->number == DESTROYS_LOGIN;
     op_create_propose(r);
 }
 

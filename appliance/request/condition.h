@@ -7,8 +7,8 @@
  *
  * Creating the condition's own object replaces it under a new handle. The core must first allow
  * the old object's destruction. A replacement waits for strict leases as a destruction does, but
- * leaves no tombstone. From protocol minor 5, `Unwrap` and `CreatePublic` requests take a
- * condition too, but cannot replace. */
+ * leaves no tombstone. `Unwrap` and `CreatePublic` requests take a condition too, but cannot
+ * replace. */
 #ifndef RINGKEEP_APPLIANCE_REQUEST_CONDITION_H
 #define RINGKEEP_APPLIANCE_REQUEST_CONDITION_H
 
@@ -19,12 +19,12 @@ struct Ringkeep__ObjectCondition;
 struct Ringkeep__ObjectRow;
 struct Ringkeep__Write;
 
-/* Refuses a condition that this request or this cluster version cannot honor. */
+/* Refuses a condition that this request cannot honor. */
 enum err op_condition_check(const struct request *r, const struct Ringkeep__Write *w) MUST_USE;
 /* Returns the request's condition, built in *out for its command, or NULL if it has none. */
 struct Ringkeep__ObjectCondition *op_condition_of(const struct request *r,
                                                   struct Ringkeep__ObjectCondition *out);
-/* The same for its claim (client/claim.h), which is NULL until every member can check it. */
+/* The same for its claim (client/claim.h). */
 struct Ringkeep__ObjectClaim *op_condition_claim(const struct request *r,
                                                  struct Ringkeep__ObjectClaim *out);
 /* Returns the blob that an import replaces, for the audit log: empty if there is none, and one byte

@@ -16,7 +16,6 @@
 #include "proto/key/pqc.h"
 #include "proto/stored/key_lineage.h"
 #include "proto/transaction.h"
-#include "proto/version.h"
 #include "sks/attributes.h"
 #include "sks/blob.h"
 
@@ -117,11 +116,6 @@ enum err op_create_take(struct create_op *op, const struct core_reply *core)
         }
     }
     return ERR_OK;
-}
-
-bool op_create_tagged(const struct request *r, const struct create_object *o)
-{
-    return o->has_tags && cluster_version(r->a->cluster) >= COMMAND_WITH_TAGS;
 }
 
 /* -- replies -- */
@@ -348,7 +342,7 @@ void op_create_propose(struct request *r)
         ringkeep__new_object__init(&rows[i]);
         rows[i].object_id = wire_array(op->object[i].object_id, ID_SIZE);
         rows[i].blob = wire_data(buf_bytes(&op->object[i].blob));
-        rows[i].has_tags = op_create_tagged(r, &op->object[i]);
+        rows[i].has_tags = op->object[i].has_tags;
         rows[i].tags = wire_array(op->object[i].tags, SEARCH_TAGS);
         pointers[i] = &rows[i];
     }

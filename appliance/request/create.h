@@ -56,8 +56,6 @@ enum err op_create_find(const struct request *r,
 enum err op_create_check_abilities(struct request *r, unsigned needs) MUST_USE;
 /* Copies the objects from a core reply, which has op->count blobs followed by their attributes. */
 enum err op_create_take(struct create_op *op, const struct core_reply *core) MUST_USE;
-/* Whether the object has search tags and the cluster version allows them in a command. */
-bool op_create_tagged(const struct request *r, const struct create_object *o);
 /* Proposes an ObjectsCreate command for the request's objects. */
 void op_create_propose(struct request *r);
 /* Handles the outcome of a command that created or changed the request's objects, and replies. */

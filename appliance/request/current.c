@@ -4,7 +4,6 @@
 #include "appliance/request/current.h"
 
 #include "appliance/request/dispatch.h"
-#include "proto/version.h"
 
 bool current_serves(const struct appliance *a)
 {
@@ -32,11 +31,8 @@ enum err current_check(const struct request *r)
 /* Decides whether a request that no majority has confirmed is answered from the local state. */
 static enum err check_unconfirmed(const struct request *r)
 {
-    const enum cluster_currency currency = cluster_currency(r->a->cluster);
     TRY(current_check(r));
-    REQUIRE(currency != CLUSTER_CURRENT, ERR_LAGGING);
-    /* An older client cannot say that it has tried the other members. */
-    REQUIRE(currency != CLUSTER_BEHIND || r->client->minor >= PROTOCOL_MINOR_OF_FLAGS, ERR_LAGGING);
+    REQUIRE(cluster_currency(r->a->cluster) != CLUSTER_CURRENT, ERR_LAGGING);
     return ERR_OK;
 }
 

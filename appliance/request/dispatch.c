@@ -15,6 +15,7 @@
 #include "appliance/request/strict.h"
 #include "appliance/request/trust.h"
 #include "appliance/state/counts.h"
+#include "appliance/state/refused_clients.h"
 #include "appliance/state/stopping.h"
 #include "keyring/store/query.h"
 
@@ -109,6 +110,10 @@ static uint64_t required_index(const struct request *r)
                          r->type == FRAME_PURGE || r->type == FRAME_SUPERSEDE ||
                          r->type == FRAME_RESTRICT;
     const Ringkeep__Write *write = NULL;
+    if (r->type == FRAME_HELLO &&
+        ((const Ringkeep__Hello *)r->message)->minor < PROTOCOL_MINOR_FLOOR) {
+        return 0; /* its refusal must not wait, or the requests behind it would be served */
+    }
     if (changes || r->transaction != 0) {
         write = write_of(r);
     }
@@ -219,16 +224,21 @@ enum err op_view(struct request *r, const uint8_t keyring_id[ID_SIZE], struct st
     return ERR_OK;
 }
 
+void dispatch_refuse(struct request *r, enum err e)
+{
+    struct server_conn *conn = r->client->conn;
+    server_hold(conn);
+    request_fail(r, e);
+    server_end(conn);
+    server_release(conn);
+}
+
 static void refuse_identity(struct request *r)
 {
     if (r->client->standing == ERR_IDENTITY) { /* tells the client which states are outdated */
         r->index = r->client->checked_index - 1;
     }
-    struct server_conn *conn = r->client->conn;
-    server_hold(conn);
-    request_fail(r, ERR_IDENTITY);
-    server_end(conn);
-    server_release(conn);
+    dispatch_refuse(r, ERR_IDENTITY);
 }
 
 static enum err check_view(struct request *r, const struct store_view *view)

@@ -40,4 +40,7 @@ enum err dispatch_uses(const struct request *r,
                        const struct store_view *view,
                        struct query_uses *out) MUST_USE;
 
+/* Fails the request, and ends its connection without reading further requests. */
+void dispatch_refuse(struct request *r, enum err e);
+
 #endif

@@ -324,7 +324,7 @@ static void put_record(struct request *r)
     const struct login_op *op = r->state;
     Ringkeep__KeyringPut m = RINGKEEP__KEYRING_PUT__INIT;
     new_record_put(&op->record, &m);
-    new_record_put_password(cluster_version(r->a->cluster), &m);
+    m.has_new_password = m.new_password = 1;
     m.has_active = 1;
     m.active = op->active;
     request_propose(r, &op->put, RINGKEEP__COMMAND__OP_KEYRING_PUT, &m, on_put);
@@ -414,7 +414,7 @@ static enum err compare(struct request *r, const struct store_view *view)
     struct core_request q = { .command = op->change ? CORE_PASSWORD : CORE_LOGIN,
                               .number = op->turn.role };
     TRY(query_keyring(view, op->turn.keyring_id, &keyring));
-    TRY(exemption_read(&op->exemption, r->a, view, keyring, &op->reserved));
+    TRY(exemption_read(&op->exemption, view, keyring, &op->reserved));
     q.number |= op->exemption.flags;
     if (op->change) {
         if (m->end_sessions) {
@@ -541,7 +541,7 @@ static void reserve(struct request *r)
     m.role = op->turn.role;
     m.attempt_id = wire_array(op->reserved.attempt_id, ID_SIZE);
     m.member_id = wire_array(member, ID_SIZE);
-    exemption_reserve(r->a, &op->exemption, &m);
+    exemption_reserve(&op->exemption, &m);
     request_propose(r, NULL, RINGKEEP__COMMAND__OP_LOGIN_RESERVE, &m, on_reserved);
 }
 

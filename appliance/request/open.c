@@ -5,7 +5,6 @@
 #include "appliance/request/ops.h"
 #include "appliance/rollover/rollover.h"
 #include "keyring/store/query.h"
-#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>
@@ -109,9 +108,6 @@ static void on_opened(struct request *r, enum err e, const struct core_reply *co
         request_await_confirmed(r, cluster_barrier, 0, on_seen);
         return;
     }
-    if (e == ERR_PED_INACTIVE && r->client->minor < MINOR_OF_FAILOVER) {
-        e = ERR_TICKET_EXPIRED;
-    }
     if (request_require(r, e == ERR_OK ? opening_end(r, &op->opening, core, &reply) : e)) {
         request_reply(r, &reply);
     }
@@ -140,10 +136,6 @@ void op_open(struct request *r)
     const Ringkeep__Open *open = r->message;
     if (open->has_ticket && open->ticket.len != BLOB_TICKET_SIZE) {
         request_fail(r, ERR_MALFORMED);
-        return;
-    }
-    if (open->has_stc && cluster_version(r->a->cluster) < COMMAND_WITH_ANNEX) {
-        request_fail(r, ERR_RELEASE);
         return;
     }
     struct open_op *op = request_state(r, sizeof *op, NULL);

@@ -152,11 +152,10 @@ static void propose_put(struct request *r)
     uint32_t roles[] = { ROLE_KRSO, ROLE_KRCO, ROLE_LCO, ROLE_CU };
     const Ringkeep__PolicySet *set = r->message;
     const struct policy_op *op = r->state;
-    const uint32_t version = cluster_version(r->a->cluster);
     Ringkeep__KeyringPut m = RINGKEEP__KEYRING_PUT__INIT;
     new_record_put(&op->record, &m);
-    new_record_put_policies(op->number, version, &m);
-    new_record_put_no_grace(wire_bytes(set->changes), version, &m);
+    new_record_put_policies(op->number, &m);
+    new_record_put_no_grace(wire_bytes(set->changes), cluster_version(r->a->cluster), &m);
     if ((op->number & CORE_DESTROYS) != 0) {
         m.has_active = 1;
         m.n_clear_roles = sizeof roles / sizeof roles[0];
@@ -209,8 +208,6 @@ static enum err parse(struct request *r, struct policy_op *op)
     struct policy_changes changes;
     const struct bytes chunks[] = { wire_bytes(m->changes) };
     TRY(policy_change_decode(wire_bytes(m->changes), &changes));
-    REQUIRE(cluster_version(r->a->cluster) >= policy_changes_version(wire_bytes(m->changes)),
-            ERR_RELEASE);
     for (unsigned i = 0; i < changes.count; i++) {
         op->becomes_strict = op->becomes_strict ||
                              (changes.row[i].number == POLICY_STRICT && changes.row[i].value != 0);

@@ -174,43 +174,13 @@ static void fill(struct request *r, Ringkeep__Reply *reply)
     }
 }
 
-/* Maps newer error codes to older ones. An old client treats an unknown code as a faulty member. */
-static enum err compatible_error(const struct client *c, enum err e)
-{
-    if (c->minor < MINOR_WITH_APPROVALS && e >= ERR_PED_PENDING && e <= ERR_PED_SCOPE) {
-        if (e == ERR_PED_INACTIVE) {
-            return ERR_PIN_LOCKED;
-        }
-        return ERR_REFUSED;
-    }
-    if (c->minor < MINOR_WITH_APPROVALS && e >= ERR_APPROVAL && e <= ERR_APPROVAL_ELSEWHERE) {
-        return ERR_POLICY;
-    }
-    if (c->minor < MINOR_WITH_APPROVALS && (e == ERR_KEY_BOUND || e == ERR_MODULE_ABSENT)) {
-        return ERR_KEY_USAGE;
-    }
-    if (c->minor < MINOR_WITH_APPROVALS && e == ERR_SUITE) {
-        return ERR_POLICY;
-    }
-    if (c->minor < MINOR_OF_RESTRICTIONS && e == ERR_KEY_DISABLED) {
-        return ERR_KEY_USAGE;
-    }
-    if (c->minor < MINOR_OF_RESTRICTIONS && e == ERR_KEY_PROTECTED) {
-        return ERR_PROHIBITED;
-    }
-    if (c->minor < MINOR_OF_ALGORITHMS && (e == ERR_ALGORITHM || e == ERR_ABILITY)) {
-        return ERR_MECHANISM;
-    }
-    return e;
-}
-
 #define PARTITION_FULL                                                                             \
     "the partition is full: destroy objects, or ask the CO to run ringkeep partition resize"
 
 static enum err send_failure(struct request *r, enum err e)
 {
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
-    reply.error = (uint32_t)compatible_error(r->client, e);
+    reply.error = (uint32_t)e;
     char denial[LIMIT_ERROR_TEXT];
     const bool named = policy_may_cause(e) && policy_denial_text(r->denial, denial);
     reply.text = wire_text(named ? denial : appliance_advice(e));
@@ -238,9 +208,6 @@ void request_fail(struct request *r, enum err e)
         return;
     }
     note(r, e);
-    if (e == ERR_PIN_OLD && r->client->minor < MINOR_OF_PIN_OLD) {
-        e = ERR_ROLE;
-    }
     if (send_failure(r, e) != ERR_OK) {
         server_drop(r->client->conn);
     }
@@ -323,7 +290,7 @@ static void on_approval(void *arg, enum err e, const char *text)
 static void on_core(void *arg, enum err e, const struct core_reply *reply)
 {
     struct request *r = arg;
-    if (e == ERR_APPROVAL && reply != NULL && r->client->minor >= MINOR_WITH_APPROVALS) {
+    if (e == ERR_APPROVAL && reply != NULL) {
         approval_obtain(&r->task, reply->number,
                         bytes_of(r->client->spki_hash, sizeof r->client->spki_hash), on_approval);
         return;

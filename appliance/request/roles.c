@@ -64,7 +64,7 @@ static void put_record(struct request *r)
     Ringkeep__KeyringPut m = RINGKEEP__KEYRING_PUT__INIT;
     new_record_put(&op->record, &m);
     if (op->command == CORE_KEYRING_ROLE_SET) {
-        new_record_put_password(cluster_version(r->a->cluster), &m);
+        m.has_new_password = m.new_password = 1;
     }
     m.n_clear_roles = op->role != ROLE_PUBLIC ? 1 : 0;
     m.clear_roles = &op->role;

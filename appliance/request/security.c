@@ -113,6 +113,9 @@ static bool changes_keys(const struct request *r, enum err e)
 
 void security_note(const struct request *r, enum err e)
 {
+    if (r->client->too_old) {
+        return; /* refused_clients_add limits its lines across connections */
+    }
     const bool login = r->type == FRAME_LOGIN || r->type == FRAME_PASSWORD;
     if (login || err_is_refusal(e) || changes_keys(r, e)) {
         security_log(r, frame_name(r->type), e);

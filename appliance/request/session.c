@@ -6,10 +6,11 @@
 
 #include "appliance/request/ca.h"
 #include "appliance/request/current.h"
+#include "appliance/request/dispatch.h"
 #include "appliance/request/ops.h"
+#include "appliance/state/refused_clients.h"
 #include "appliance/task/membership.h"
 #include "keyring/store/query.h"
-#include "proto/service.h"
 #include "proto/suite.h"
 #include "proto/version.h"
 
@@ -119,24 +120,6 @@ static void fill_map(const struct cluster_member *members,
     }
 }
 
-/* A client before 0.7.0 does not ask for a current member, but it avoids sealed ones. A member that
- * is cut off therefore presents itself as sealed, and the members that it misses as unsealed. */
-static void steer_older_client(const struct request *r,
-                               const struct cluster_member *members,
-                               unsigned count,
-                               Ringkeep__MapMember *rows)
-{
-    const bool current = cluster_currency(r->a->cluster) == CLUSTER_CURRENT;
-    for (unsigned i = 0; i < count; i++) {
-        const struct cluster_member *m = &members[i];
-        if (m->self ? !current : m->service == SERVICE_BEHIND) {
-            rows[i].authorized = false;
-        } else if (!current && !m->alive) {
-            rows[i].authorized = true;
-        }
-    }
-}
-
 /* Finds the client's affinity group, which the caller frees. *out stays NULL if it has none. */
 static enum err find_affinity(struct request *r, Ringkeep__AffinityRow **out)
 {
@@ -200,9 +183,6 @@ static void answer_hello(struct request *r, Ringkeep__CaNews *news, Ringkeep__Li
     map.epoch = current_map_epoch(r->a); /* read first, so never newer than the list */
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
     fill_map(members, count, rows, pointers);
-    if (r->client->minor < PROTOCOL_MINOR_OF_FLAGS) {
-        steer_older_client(r, members, count, rows);
-    }
     map.n_members = count;
     map.members = pointers;
     static char software[] = RINGKEEP_VERSION;
@@ -250,6 +230,18 @@ static void on_fresh(struct request *r, enum err e, uint64_t index)
     }
 }
 
+static void refuse_too_old(struct request *r)
+{
+    const Ringkeep__Hello *hello = r->message;
+    struct client *c = r->client;
+    refused_clients_add(c->refused, c->name, hello->minor, hello->software,
+                        clock_boot_ms(r->a->clock));
+    c->too_old = true;
+    r->advice = strdup("the cluster refuses releases before " RELEASE_FLOOR
+                       ": move this client or gateway to " RELEASE_FLOOR " or later");
+    dispatch_refuse(r, ERR_UNSUPPORTED);
+}
+
 /* An application that has seen no state yet starts after a barrier, so it sees an assignment or
  * password change that was just made through another member. */
 void op_hello(struct request *r)
@@ -259,12 +251,16 @@ void op_hello(struct request *r)
         request_fail(r, ERR_UNSUPPORTED);
         return;
     }
-    r->client->minor = hello->minor;
+    if (hello->minor < PROTOCOL_MINOR_FLOOR) {
+        refuse_too_old(r);
+        return;
+    }
     if (hello->ping) {
         Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
         request_reply(r, &reply);
         return;
     }
+    refused_clients_clear(r->client->refused, r->client->name);
     if (hello->has_min_index || !cluster_is_member(r->a->cluster)) {
         request_ca_hello(r, answer_hello);
         return;
@@ -302,7 +298,7 @@ static void on_challenge(struct request *r, enum err e, const struct core_reply 
     const Ringkeep__Challenge *m = r->message;
     const struct bytes offer = core->section[CORE_OUT(CHALLENGE, offer)];
     if (!m->has_probe && suite_offer_level(offer) == SUITE_REQUIRED) {
-        request_fail(r, ERR_SUITE); /* stop an old client from sealing a password in suite 1 */
+        request_fail(r, ERR_SUITE); /* a client without ML-KEM would seal in suite 1 */
         return;
     }
     reply.has_suite_offer = m->has_probe && offer.size > 0;

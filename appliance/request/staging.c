@@ -7,7 +7,6 @@
 #include "appliance/request/dispatch.h"
 #include "keyring/apply/revocation.h"
 #include "keyring/store/deleted.h"
-#include "proto/key/restriction.h"
 #include "proto/key/search.h"
 #include "proto/stored/destroys.h"
 #include "proto/version.h"
@@ -149,32 +148,6 @@ bool staging_has(const struct request *r, const uint8_t id[ID_SIZE])
     }
     const struct staged_object *o = find_object(t, id);
     return o != NULL && o->written;
-}
-
-enum err staging_require_use(const struct request *r,
-                             const struct store_view *v,
-                             const uint8_t id[ID_SIZE],
-                             uint32_t use)
-{
-    struct open_transaction *t = NULL;
-    struct staged_object *o = NULL;
-    TRY(staging_find(r, &t));
-    TRY(staging_guard(t, v, bytes_of(id, ID_SIZE), &o));
-    o->use = (uint8_t)restriction_stricter(o->use, use);
-    return ERR_OK;
-}
-
-enum err staging_check_uses(const struct open_transaction *t)
-{
-    const struct staged_object *all = (const void *)t->objects.data;
-    for (size_t i = 0; i < t->objects.size / sizeof *all; i++) {
-        struct blob_header h;
-        if (all[i].use != 0 && all[i].written && all[i].size > 0) {
-            TRY(blob_parse(bytes_of(t->command.data + all[i].at, all[i].size), &h));
-            REQUIRE(restriction_covers(h.use, all[i].use), ERR_KEY_DISABLED);
-        }
-    }
-    return ERR_OK;
 }
 
 /* -- steps -- */

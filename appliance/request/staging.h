@@ -36,13 +36,6 @@ enum err staging_claim(struct open_transaction *t,
 /* Guards an object in r->view, and sets *blob if it is staged. ERR_NOTFOUND if it is then absent.
  */
 enum err staging_read(const struct request *r, struct bytes id, struct bytes *blob) MUST_USE;
-/* Makes staging_check_uses return ERR_KEY_DISABLED while the object is staged with a milder flag of
- * RESTRICTION_LASTING than this. */
-enum err staging_require_use(const struct request *r,
-                             const struct store_view *v,
-                             const uint8_t id[ID_SIZE],
-                             uint32_t use) MUST_USE;
-enum err staging_check_uses(const struct open_transaction *t) MUST_USE;
 /* Whether the transaction has written the object. */
 bool staging_has(const struct request *r, const uint8_t id[ID_SIZE]);
 

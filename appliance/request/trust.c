@@ -6,7 +6,6 @@
 
 #include "appliance/request/dispatch.h"
 #include "appliance/state/record_edit.h"
-#include "proto/version.h"
 
 #include <command.pb-c.h>
 
@@ -90,8 +89,7 @@ static void on_listed(struct request *r, enum err e, const struct core_reply *co
 bool trust_passes(struct request *r, const struct store_view *view)
 {
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
-    if ((ROLES_GENERATORS & UINT32_C(1) << r->session.role) == 0 || !dispatch_writes(r) ||
-        cluster_version(r->a->cluster) < COMMAND_WITH_BOUND_TRUST) {
+    if ((ROLES_GENERATORS & UINT32_C(1) << r->session.role) == 0 || !dispatch_writes(r)) {
         return true;
     }
     if (!request_require(r, query_keyring(view, r->session.keyring_id, &row))) {

@@ -7,7 +7,6 @@
 #include "appliance/task/core_port.h"
 #include "keyring/limits.h"
 #include "keyring/store/query.h"
-#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>
@@ -177,8 +176,7 @@ static enum err ask_for_switch(struct rollover *s, const Ringkeep__RolloverRow *
 {
     const Ringkeep__ClusterRow *c = s->cluster;
     BUF_SCOPED invites = { 0 };
-    if ((r->flags & ROLLOVER_FOR_CAUSE) == 0 &&
-        c->cluster_version >= COMMAND_WITH_LASTING_INVITES) {
+    if ((r->flags & ROLLOVER_FOR_CAUSE) == 0) {
         TRY(query_each_invite(s->view, bytes_of(NULL, 0), take_invite, &invites));
     }
     const struct core_request q = {

@@ -6,14 +6,11 @@
 
 #include <command.pb-c.h>
 
-#include "proto/version.h"
 #include "proto/wire.h"
 
-void exemption_reserve(const struct appliance *a,
-                       const struct exemption *x,
-                       Ringkeep__LoginReserve *m)
+void exemption_reserve(const struct exemption *x, Ringkeep__LoginReserve *m)
 {
-    if (x->client != NULL && cluster_version(a->cluster) >= COMMAND_WITH_ROTATION) {
+    if (x->client != NULL) {
         m->has_client = 1;
         m->client = wire_array(x->client, DIGEST_SIZE);
     }
@@ -39,13 +36,11 @@ static void read_counter(struct exemption *x,
 }
 
 enum err exemption_read(struct exemption *x,
-                        const struct appliance *a,
                         const struct store_view *view,
                         const Ringkeep__KeyringRow *keyring,
                         const struct reservation *v)
 {
     ROW_SCOPED Ringkeep__LoginRow *row = NULL;
-    x->supported = cluster_version(a->cluster) >= COMMAND_WITH_ROTATION;
     if (x->client == NULL) {
         return ERR_OK;
     }
@@ -66,9 +61,8 @@ enum err exemption_compared(struct exemption *x,
                             const struct core_reply *core,
                             struct reservation *v)
 {
-    x->keeps =
-        x->supported && e == ERR_OK && core != NULL && (core->number & CORE_KEEPS_FAILURES) != 0;
-    x->wrong = v->wrong = x->supported && e == ERR_PIN_INCORRECT;
+    x->keeps = e == ERR_OK && core != NULL && (core->number & CORE_KEEPS_FAILURES) != 0;
+    x->wrong = v->wrong = e == ERR_PIN_INCORRECT;
     if (x->wrong && x->client != NULL) {
         memcpy(v->wrong_client, x->client, DIGEST_SIZE);
         x->last.mark = 0;
@@ -80,7 +74,7 @@ enum err exemption_compared(struct exemption *x,
 
 void exemption_earn(struct exemption *x, struct bytes password)
 {
-    if (x->supported && password.size == CORE_PASSWORD_SIZE) {
+    if (password.size == CORE_PASSWORD_SIZE) {
         const uint32_t mark = get_u32(password.data);
         const uint32_t rotation = get_u16(password.data + sizeof mark);
         x->changed = mark != x->last.mark || rotation != x->last.rotation;

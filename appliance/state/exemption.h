@@ -14,7 +14,6 @@ struct Ringkeep__LoginNote;
 /* One attempt. The caller sets `client`, and the rest starts as zero. */
 struct exemption {
     const uint8_t *client; /* its key hash, or NULL if the attempt is nobody's */
-    bool supported;        /* by the cluster's version */
     struct last_login last;
     uint64_t flags;    /* for the core's request: KEYMGR_EXEMPTION */
     bool has_failures; /* the role had some before the comparison */
@@ -25,12 +24,9 @@ struct exemption {
     bool changed; /* `last` must be stored */
 };
 
-void exemption_reserve(const struct appliance *a,
-                       const struct exemption *x,
-                       struct Ringkeep__LoginReserve *m);
+void exemption_reserve(const struct exemption *x, struct Ringkeep__LoginReserve *m);
 /* Before the comparison, with a view that shows the reservation. */
 enum err exemption_read(struct exemption *x,
-                        const struct appliance *a,
                         const struct store_view *view,
                         const struct Ringkeep__KeyringRow *keyring,
                         const struct reservation *v) MUST_USE;

@@ -48,13 +48,7 @@ void new_record_reset(const struct new_record *n, struct Ringkeep__KeyringReset 
     FILL(n, out);
 }
 
-void new_record_put_password(uint32_t version, struct Ringkeep__KeyringPut *out)
-{
-    out->has_new_password = out->new_password = version >= COMMAND_WITH_BACKUP_NOTES;
-}
-
-/* Non-default values are always sent, so that an old cluster refuses instead of ignoring them. */
-void new_record_put_policies(uint64_t number, uint32_t version, struct Ringkeep__KeyringPut *out)
+void new_record_put_policies(uint64_t number, struct Ringkeep__KeyringPut *out)
 {
     out->has_max_fail = 1;
     out->max_fail = core_max_fail(number);
@@ -65,12 +59,11 @@ void new_record_put_policies(uint64_t number, uint32_t version, struct Ringkeep_
     out->max_stale = core_max_stale(number);
     out->has_max_stale = out->max_stale != 0;
     out->grace_days = core_grace_days(number);
-    out->has_grace_days =
-        version >= COMMAND_WITH_SOFT_DELETED || out->grace_days != LIMIT_GRACE_DAYS;
+    out->has_grace_days = 1;
     out->key_grace_days = core_key_grace_days(number);
-    out->has_key_grace_days = version >= COMMAND_WITH_UNDELETE || out->key_grace_days != 0;
+    out->has_key_grace_days = 1;
     out->count_uses = (number & CORE_COUNTS_USES) != 0;
-    out->has_count_uses = version >= COMMAND_WITH_SOFT_DELETED || out->count_uses;
+    out->has_count_uses = 1;
 }
 
 void new_record_put_no_grace(struct bytes changes,

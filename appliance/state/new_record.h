@@ -23,12 +23,11 @@ enum err new_record_take(struct new_record *n, const struct core_reply *core, un
 /* These fill in a command's record fields, which then point into n. */
 void new_record_put(const struct new_record *n, struct Ringkeep__KeyringPut *out);
 void new_record_reset(const struct new_record *n, struct Ringkeep__KeyringReset *out);
-/* Marks the command as a change of password, if the cluster version allows that. */
-void new_record_put_password(uint32_t version, struct Ringkeep__KeyringPut *out);
 /* Fill in the keyring policies that members enforce themselves. `number` is the core's (CORE_DELAYS
- * and so on). `version` is the cluster version, which may be too old for newer policies. */
-void new_record_put_policies(uint64_t number, uint32_t version, struct Ringkeep__KeyringPut *out);
-/* Records that the requested policies turn the grace period of keys off, if they do. */
+ * and so on). */
+void new_record_put_policies(uint64_t number, struct Ringkeep__KeyringPut *out);
+/* Records that the requested policies turn the grace period of keys off, if they do.
+ * `version` is the cluster version. */
 void new_record_put_no_grace(struct bytes changes,
                              uint32_t version,
                              struct Ringkeep__KeyringPut *out);

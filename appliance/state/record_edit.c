@@ -6,7 +6,6 @@
 
 #include "keyring/store/command.h"
 #include "keyring/store/query.h"
-#include "proto/version.h"
 
 #include <command.pb-c.h>
 
@@ -33,9 +32,6 @@ enum err record_edit_begin(const struct appliance *a,
                            struct core_request *q,
                            struct record_edit **out)
 {
-    if (cluster_version(a->cluster) < COMMAND_WITH_ANNEX) {
-        return ERR_RELEASE;
-    }
     struct record_edit *x = calloc(1, sizeof *x);
     if (x == NULL) {
         return ERR_NOMEM;

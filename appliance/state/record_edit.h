@@ -21,7 +21,7 @@ struct record_edit {
     void (*done)(void);      /* the caller's callback, cast to a generic type */
 };
 /* Puts the keyring's record, or the cluster record if keyring_id is NULL, into q, which borrows it
- * from *out. ERR_RELEASE if the cluster version is too old. The caller always frees *out. */
+ * from *out. The caller always frees *out. */
 enum err record_edit_begin(const struct appliance *a,
                            const uint8_t *keyring_id,
                            struct core_request *q,

@@ -14,7 +14,6 @@ struct staged_object {
     uint64_t handle; /* as first seen in the store; 0 if absent */
     bool written;    /* by a step */
     bool freed;      /* a step has destroyed the stored object */
-    uint8_t use;     /* the mildest flags of RESTRICTION_LASTING with which it may be written */
     size_t size;     /* of its blob after the steps so far; 0 if it is then absent */
     size_t at;       /* where a staged blob is in `command` */
     bool has_tags;

@@ -117,7 +117,6 @@ static void start(void)
                                             .handlers = { on_ready, on_frame, on_close, on_free,
                                                           NULL, NULL } };
     fixture_start(&fixture);
-    fixture.version = COMMAND_VERSION;
     sample_client_put(&fixture.f.command, &fixture.f.sample, 2, "second");
     fixture_apply_command(&fixture);
     sample_assign(&fixture.f.command, &fixture.f.sample, 1, 2);

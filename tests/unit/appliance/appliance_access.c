@@ -399,9 +399,7 @@ static void try_password(struct appliance_fixture *k,
     k->calls[CORE_LOGIN_CORE] = 0;
     k->calls[CORE_ROLE_PASSWORD] = 0;
     const unsigned proposals = k->proposals;
-    k->version = COMMAND_VERSION;
     const enum err e = ask_admin(k, &a);
-    k->version = 0;
     cr_expect_gt(
         k->calls[CORE_LOGIN_CORE] + k->calls[CORE_ROLE_PASSWORD] + k->calls[CORE_PED_CHANGE], 0,
         "%s by %s never asked for a password: %s", row->command, role_name(role), err_name(e));

@@ -492,8 +492,7 @@ Test(admin, objects_are_listed_a_page_at_a_time, .timeout = 60)
 Test(admin, a_client_frame_on_the_admin_socket_gets_no_reply, .timeout = 60)
 {
     FIXTURE;
-    Ringkeep__Hello hello = RINGKEEP__HELLO__INIT;
-    hello.major = PROTOCOL_MAJOR;
+    Ringkeep__Hello hello = fixture_hello();
     fixture_send(k, FRAME_HELLO, &hello);
     cr_expect_null(fixture_receive(k, &ringkeep__admin_reply__descriptor, 20));
 }

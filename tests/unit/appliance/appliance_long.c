@@ -272,7 +272,6 @@ static const Ringkeep__Reply *ask_label(struct appliance_fixture *k,
 Test(op_find, a_label_search_unseals_and_caches_only_matching_objects, .timeout = 60)
 {
     FIXTURE;
-    k->version = 5;
     create_labelled(k, 1, 100, 'a');
     create_labelled(k, 101, 2, 'b');
     create_labelled(k, 103, 100, 'c');
@@ -301,9 +300,6 @@ Test(op_find, without_a_search_index_the_client_must_list_everything, .timeout =
     FIXTURE;
     create(k, 1, LIMIT_SEARCH_BACKLOG);
     const Ringkeep__Find find = find_of(open_session(k, true));
-    k->version = 4;
-    cr_expect_not(ask_label(k, find, "a")->has_changed_index);
-    k->version = 5;
     cr_expect_eq(ask_label(k, find, "a")->n_objects, LIMIT_SEARCH_BACKLOG, "any of them may match");
     create(k, LIMIT_SEARCH_BACKLOG + 1, 1);
     const Ringkeep__Reply *reply = ask_label(k, find, "a");

@@ -46,8 +46,7 @@ Test(op, hello_returns_the_member_map_log_index_and_recovery_epoch, .timeout = 6
 {
     FIXTURE;
     uint8_t recovery_epoch[ID_SIZE];
-    Ringkeep__Hello m = RINGKEEP__HELLO__INIT;
-    m.major = PROTOCOL_MAJOR;
+    Ringkeep__Hello m = fixture_hello();
     sample_id(recovery_epoch, 'I', 1);
     const Ringkeep__Reply *reply = fixture_ask(k, FRAME_HELLO, &m);
     cr_assert_eq(reply->error, ERR_OK);

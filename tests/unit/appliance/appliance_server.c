@@ -108,8 +108,7 @@ Test(server, a_bad_frame_does_not_affect_other_connections, .timeout = 60)
 {
     FIXTURE;
     uint8_t h[FRAME_HEAD];
-    Ringkeep__Hello hello = RINGKEEP__HELLO__INIT;
-    hello.major = PROTOCOL_MAJOR;
+    Ringkeep__Hello hello = fixture_hello();
     fixture_connect(k, true);
     const int fd = k->fd;
     struct tls_conn *conn = k->conn;
@@ -124,28 +123,11 @@ Test(server, a_bad_frame_does_not_affect_other_connections, .timeout = 60)
     cr_expect_eq(fixture_ask(k, FRAME_HELLO, &hello)->error, ERR_OK);
 }
 
-Test(server, an_older_client_gets_an_error_code_that_it_knows, .timeout = 60)
-{
-    FIXTURE;
-    Ringkeep__Random random = RINGKEEP__RANDOM__INIT;
-    Ringkeep__Hello hello = RINGKEEP__HELLO__INIT;
-    random.size = 8;
-    hello.major = PROTOCOL_MAJOR;
-    k->answer[CORE_RANDOM] = ERR_ALGORITHM;
-    fixture_connect(k, true);
-    for (hello.minor = 1; hello.minor <= 2; hello.minor++) {
-        cr_assert_eq(fixture_ask(k, FRAME_HELLO, &hello)->error, ERR_OK);
-        cr_expect_eq(fixture_ask(k, FRAME_RANDOM, &random)->error,
-                     hello.minor < 2 ? ERR_MECHANISM : ERR_ALGORITHM);
-    }
-}
-
 Test(server, a_frame_may_come_byte_by_byte_and_many_at_once, .timeout = 60)
 {
     FIXTURE;
     BUF_SCOPED out = { 0 };
-    Ringkeep__Hello hello = RINGKEEP__HELLO__INIT;
-    hello.major = PROTOCOL_MAJOR;
+    Ringkeep__Hello hello = fixture_hello();
     fixture_connect(k, true);
     for (unsigned i = 1; i <= 20; i++) {
         cr_assert_eq(message_append(&out, FRAME_HELLO, i, &hello, 4096), ERR_OK);
@@ -169,8 +151,7 @@ Test(server, an_unregistered_client_gets_a_reason_and_a_small_frame_limit, .time
 {
     FIXTURE;
     uint8_t h[FRAME_HEAD];
-    Ringkeep__Hello hello = RINGKEEP__HELLO__INIT;
-    hello.major = PROTOCOL_MAJOR;
+    Ringkeep__Hello hello = fixture_hello();
     fixture_connect(k, false);
     fixture_send(k, FRAME_HELLO, &hello);
     const Ringkeep__Reply *reply = fixture_receive(k, &ringkeep__reply__descriptor, 30);
@@ -188,8 +169,7 @@ Test(server, an_unregistered_client_gets_a_reason_and_a_small_frame_limit, .time
 Test(server, a_client_registered_after_connecting_is_served, .timeout = 60)
 {
     FIXTURE;
-    Ringkeep__Hello hello = RINGKEEP__HELLO__INIT;
-    hello.major = PROTOCOL_MAJOR;
+    Ringkeep__Hello hello = fixture_hello();
     fixture_connect(k, false);
     fixture_register(k, "late");
     cr_expect_eq(fixture_ask(k, FRAME_HELLO, &hello)->error, ERR_OK);
@@ -268,8 +248,7 @@ Test(server, a_partial_frame_times_out, .timeout = 60)
 {
     FIXTURE;
     BUF_SCOPED frame = { 0 };
-    Ringkeep__Hello hello = RINGKEEP__HELLO__INIT;
-    hello.major = PROTOCOL_MAJOR;
+    Ringkeep__Hello hello = fixture_hello();
     cr_assert_eq(message_append(&frame, FRAME_HELLO, 1, &hello, 4096), ERR_OK);
     fixture_connect(k, true);
     send_raw(k, frame.data, 1);
@@ -304,8 +283,7 @@ Test(server, a_partial_tls_record_times_out, .timeout = 60)
 Test(server, a_client_may_idle_between_frames_indefinitely, .timeout = 60)
 {
     FIXTURE;
-    Ringkeep__Hello hello = RINGKEEP__HELLO__INIT;
-    hello.major = PROTOCOL_MAJOR;
+    Ringkeep__Hello hello = fixture_hello();
     fixture_connect(k, true);
     for (unsigned i = 0; i < 2; i++) {
         cr_expect_eq(fixture_ask(k, FRAME_HELLO, &hello)->error, ERR_OK);
@@ -331,8 +309,7 @@ static void allow_few_files(void)
 Test(server, one_client_cannot_take_all_connection_slots, .timeout = 60)
 {
     struct aside greedy[SHARE];
-    Ringkeep__Hello hello = RINGKEEP__HELLO__INIT;
-    hello.major = PROTOCOL_MAJOR;
+    Ringkeep__Hello hello = fixture_hello();
     allow_few_files();
     FIXTURE;
     for (unsigned i = 0; i < SHARE; i++) {
@@ -369,12 +346,11 @@ Test(server, scheduling_is_fair_per_client_not_per_connection, .timeout = 60)
     struct aside greedy[CONNECTIONS];
     Ringkeep__Random random = { .base = PROTOBUF_C_MESSAGE_INIT(&ringkeep__random__descriptor),
                                 .size = 16 };
-    Ringkeep__Hello hello = RINGKEEP__HELLO__INIT;
+    Ringkeep__Hello hello = fixture_hello();
     Ringkeep__Challenge challenge = RINGKEEP__CHALLENGE__INIT;
     uint8_t keyring[ID_SIZE];
     sample_id(keyring, 'K', 1);
     challenge.keyring_id = fixture_data(keyring, sizeof keyring);
-    hello.major = PROTOCOL_MAJOR;
     FIXTURE;
     for (unsigned i = 0; i < CONNECTIONS; i++) {
         fixture_connect(k, i == 0);
@@ -415,8 +391,7 @@ Test(server, scheduling_is_fair_per_client_not_per_connection, .timeout = 60)
 
 static struct aside connect_aside(struct appliance_fixture *k, const char *name)
 {
-    Ringkeep__Hello hello = RINGKEEP__HELLO__INIT;
-    hello.major = PROTOCOL_MAJOR;
+    Ringkeep__Hello hello = fixture_hello();
     fixture_connect(k, false);
     if (name != NULL) {
         fixture_register(k, name);
@@ -498,8 +473,7 @@ Test(server, one_client_cannot_take_all_index_waiter_slots, .timeout = 60)
 Test(server, unidentified_connections_evict_each_other_but_not_clients, .timeout = 60)
 {
     struct aside strangers[2 * SHARE];
-    Ringkeep__Hello hello = RINGKEEP__HELLO__INIT;
-    hello.major = PROTOCOL_MAJOR;
+    Ringkeep__Hello hello = fixture_hello();
     allow_few_files();
     FIXTURE;
     fixture_connect(k, true);

@@ -16,7 +16,6 @@ static void start(void)
     Ringkeep__Open m = RINGKEEP__OPEN__INIT;
     uint8_t keyring[ID_SIZE];
     fixture_start(&k);
-    k.version = COMMAND_WITH_TRANSACTIONS;
     fixture_connect(&k, true);
     sample_objects_create(&k.f.command, &k.f.sample, 1, 1, 2);
     fixture_apply_command(&k);
@@ -139,10 +138,4 @@ Test(transactions, a_client_has_its_share_and_idle_ones_end)
     cr_expect_null(k.a.transactions);
     cr_expect_eq(destroy(1), ERR_CANCELLED);
     expect(2, 2);
-}
-
-Test(transactions, an_older_cluster_has_none)
-{
-    k.version--;
-    cr_expect_eq(step(TRANSACTION_BEGIN, 1)->error, ERR_UNSUPPORTED);
 }
