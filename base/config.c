@@ -86,15 +86,6 @@ static bool same_section(const char *row, const char *section)
     return strcasecmp(row == NULL ? "" : row, section) == 0;
 }
 
-/* A renamed section is still accepted under its former name. */
-static const char *current_section(const char *name)
-{
-    if (strcasecmp(name, "watch") == 0) {
-        return "monitoring";
-    }
-    return name;
-}
-
 static enum err set_number(struct reader *r, const struct config_key *k, const char *value)
 {
     uint64_t number = 0;
@@ -237,8 +228,7 @@ static enum err read_pair(struct reader *r, char *text)
         return pass_line(r, key, value);
     }
     for (size_t i = 0; i < r->count; i++) {
-        if (same_section(r->keys[i].section, current_section(r->section)) &&
-            strcasecmp(r->keys[i].key, key) == 0) {
+        if (same_section(r->keys[i].section, r->section) && strcasecmp(r->keys[i].key, key) == 0) {
             return set_key(r, i, value);
         }
     }
@@ -258,7 +248,7 @@ static enum err read_section(struct reader *r, char *text)
         return pass_line(r, NULL, name);
     }
     for (size_t i = 0; i < r->count; i++) {
-        if (*name != '\0' && same_section(r->keys[i].section, current_section(name))) {
+        if (*name != '\0' && same_section(r->keys[i].section, name)) {
             (void)snprintf(r->section, sizeof(r->section), "%s", name);
             return ERR_OK;
         }

@@ -189,8 +189,7 @@ struct ringkeep_keygen_params { /* arguments of ringkeep_generate */
     size_t public_template_size;
     bool token;
 };
-#define ringkeep_recipe ringkeep_keygen_params /* alias for source compatibility */
-struct ringkeep_material {                     /* arguments of ringkeep_import */
+struct ringkeep_material { /* arguments of ringkeep_import */
     const void *template_tlv;
     size_t template_size;
     const void *material;

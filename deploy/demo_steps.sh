@@ -63,8 +63,8 @@ make_certificates() {
     choose_adapter
     write_openssl_conf
     echo "1. keys $ca and $server in the keyring"
-    ringkeep key generate "$DEMO_TOKEN" --type ec:P-256 --label "$ca" --pin-file "$PIN_FILE" >/dev/null
-    ringkeep key generate "$DEMO_TOKEN" --type ec:P-256 --label "$server" --pin-file "$PIN_FILE" >/dev/null
+    ringkeep key create "$DEMO_TOKEN" --type ec:P-256 --label "$ca" --pin-file "$PIN_FILE" >/dev/null
+    ringkeep key create "$DEMO_TOKEN" --type ec:P-256 --label "$server" --pin-file "$PIN_FILE" >/dev/null
     echo "2. a CA certificate, by openssl req and its PKCS#11 $adapter"
     quietly ssl req -new -x509 "${key_options[@]}" -key "$(uri "$ca")" -subj "/CN=$ca" -days 30 -extensions ca -out "$work/ca.pem"
     echo "3. a server certificate, signed by it"

@@ -9,7 +9,7 @@ grouped() { "$BUILD/ringkeep" --config "$HA_CONF" --pin-file "$HA_PIN" "$@"; }
 share_secrets() { # must run before the second cluster is created
     mkdir -p "$DIR/second/secrets"
     cp -p "$HA_PIN" "$DIR/second/secrets/demo.pin"
-    [ -s "$HA_DOMAIN" ] || "$BUILD/ringkeep" domain new "$HA_DOMAIN" >/dev/null
+    [ -s "$HA_DOMAIN" ] || "$BUILD/ringkeep" domain create --out "$HA_DOMAIN" >/dev/null
 }
 allow_cloning() { # applies to the cluster in the current DIR
     [[ $(admin m1 domain list demo) == *demo-domain* ]] ||

@@ -36,12 +36,9 @@ bool command_is_available(const struct cli_command *v);
 /* Another name of a command (aliases.def). */
 struct command_alias {
     const char *typed, *name;
-    bool former;
 };
 /* Returns alias n, or NULL past the end. */
 const struct command_alias *command_alias_at(size_t n);
-/* Returns the documented name for an alias, and any other text unchanged. */
-const char *command_current_name(const char *name);
 /* Whether v, which may be NULL, is the command with this name. */
 bool command_is(const struct cli_command *v, const char *name);
 /* Returns the command with this name, or NULL. */
@@ -191,5 +188,7 @@ int cli_exit_code(enum err e);
 enum err cli_app_transit(struct cli *s);  /* any `app` command with --transit */
 enum err cli_app_kmip(struct cli *s);     /* any `app` command with --kmip */
 enum err cli_keyring_many(struct cli *s); /* `keyring create --count` */
+/* `keyring roles` without an admin socket. */
+enum err cli_keyring_roles_as_client(struct cli *s);
 
 #endif

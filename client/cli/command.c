@@ -29,8 +29,7 @@ static struct cli_command admin_commands[] = {
 };
 
 static const struct command_alias aliases[] = {
-#define FORMER(typed, name) { typed, name, true },
-#define FAMILIAR(typed, name) { typed, name, false },
+#define FAMILIAR(typed, name) { typed, name },
 #include "client/cli/aliases.def"
 };
 
@@ -88,7 +87,7 @@ const struct cli_command *command_admin(const char *name)
     return find_admin(answer_public_name(name));
 }
 
-/* A client answers `keyring roles` with the handler of its former name, `role list`. */
+/* A client can answer `keyring roles` without a member's admin socket. */
 bool command_is_available(const struct cli_command *v)
 {
     return cli_administers || v->client || command_is(v, "keyring roles");
@@ -114,16 +113,6 @@ const struct command_alias *command_alias_at(size_t n)
         return NULL;
     }
     return &aliases[n];
-}
-
-const char *command_current_name(const char *name)
-{
-    for (size_t i = 0; i < ALIAS_COUNT; i++) {
-        if (strcmp(aliases[i].typed, name) == 0) {
-            return aliases[i].name;
-        }
-    }
-    return name;
 }
 
 /* The number of words that match the name, or 0 if they name another command. */

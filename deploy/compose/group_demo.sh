@@ -26,7 +26,7 @@ each_container kill
 sleep "$PAUSE"
 late=$(printf %016x "$(date +%s)") # a CKA_ID, because a label needs every cluster
 now "creating the key $late without it"
-grouped key generate demo-ha --id "$late" >/dev/null
+grouped key create demo-ha --id "$late" >/dev/null
 grouped hagroup list
 now "starting the first cluster again"
 each_container start

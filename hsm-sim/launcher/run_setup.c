@@ -324,13 +324,10 @@ static bool apply_choices(struct run_setup *s, const struct choices *c)
 static void read_arguments(struct run_setup *s, int argc, char **argv)
 {
     static const struct option options[] = {
-        { "dir", 1, NULL, 0 },         { "bin", 1, NULL, 1 },
-        { "user", 1, NULL, 2 },        { "core-user", 1, NULL, 3 },
-        { "mtk", 1, NULL, 4 },         { "log", 1, NULL, 5 },
-        { "workers", 1, NULL, 6 },     { "multi-buffer", 1, NULL, 7 },
-        { "lanes", 1, NULL, 7 }, /* the former name of --multi-buffer */
-        { "only", 1, NULL, 8 },        { "link", 1, NULL, 9 },
-        { "on-failure", 1, NULL, 10 }, { "allow-swap", 0, NULL, 's' },
+        { "dir", 1, NULL, 0 },       { "bin", 1, NULL, 1 },          { "user", 1, NULL, 2 },
+        { "core-user", 1, NULL, 3 }, { "mtk", 1, NULL, 4 },          { "log", 1, NULL, 5 },
+        { "workers", 1, NULL, 6 },   { "multi-buffer", 1, NULL, 7 }, { "only", 1, NULL, 8 },
+        { "link", 1, NULL, 9 },      { "on-failure", 1, NULL, 10 },  { "allow-swap", 0, NULL, 's' },
         { NULL, 0, NULL, 0 },
     };
     struct choices c = { .workers = "2", .on_failure = "stay" };

@@ -17,9 +17,8 @@ const struct cli_command *command_at(size_t n)
 
 const struct command_alias *command_alias_at(size_t n)
 {
-    static const struct command_alias aliases[] = {
-        { "key ls", "key list", false }, { "keyring generate", "keyring create", true }
-    };
+    static const struct command_alias aliases[] = { { "key ls", "key list" },
+                                                    { "keyring add", "keyring create" } };
     return n < sizeof(aliases) / sizeof(aliases[0]) ? &aliases[n] : NULL;
 }
 

@@ -14,12 +14,12 @@ import admin_table  # noqa: E402
 
 
 def commands() -> set[str]:
-    """The commands that a user can type, under their current names."""
+    """The commands that a user can type, under the names that help shows."""
     admin = [name for name, command in admin_table.COMMANDS.items() if not command.internal]
     local = re.findall(r'^(?:LOCAL|CLIENT)\("([^"]+)",[^"]*"[^"]', Path("client/cli/local.def").read_text(), re.M)
-    renamed = dict(re.findall(r'^FORMER\("(.*)", "(.*)"', Path("client/cli/aliases.def").read_text(), re.M))
+    public = dict(re.findall(r'\{ "(\w+ \w+)", "(.*)" }', Path("proto/answer.c").read_text()))
     gateway = re.findall(r"ringkeep-gateway \[--config FILE] ([a-z-]+)", Path("gateway/gateway_main.c").read_text())
-    return {renamed.get(name, name) for name in admin + local} | {f"ringkeep-gateway {name}" for name in gateway}
+    return {public.get(name, name) for name in admin + local} | {f"ringkeep-gateway {name}" for name in gateway}
 
 
 def ci_code(name: str) -> str:

@@ -14,7 +14,7 @@ const COMMAND = /'(ringkeep [^']+)'|(: )(ringkeep (?:(?: |\\')'[^']*'|[^;])+)/;
  * @type {{command: string, text: string, view: string, pattern?: RegExp}[]}
  */
 const LINKS = [
-  { command: "cluster authorize", text: "Unseal this member", view: "overview", pattern: /run: ringkeep cluster (unseal|authorize)$/ },
+  { command: "cluster authorize", text: "Unseal this member", view: "overview", pattern: /run: ringkeep cluster unseal$/ },
   { command: "member invite", text: "Invite a member", view: "members", pattern: /^add a third member/ },
   { command: "invite cancel", text: "Show the invites", view: "members" },
   { command: "member delete", text: "Remove a member", view: "members", pattern: /run: ringkeep member delete/ },

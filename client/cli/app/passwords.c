@@ -96,8 +96,8 @@ static enum err find_officer(struct app *app, const json_t *roles)
     if (roles != NULL && k->initial_pin_file == NULL) {
         return cli_error(
             app->s, ERR_USAGE,
-            "keyring %s still has its initial password. Change it with keyring passwd, or give it "
-            "to app add with --password-pin-file; if app add was interrupted, give it the same "
+            "keyring %s still has its initial password. Change it with keyring password, or give "
+            "it to app add with --password-pin-file; if app add was interrupted, give it the same "
             "--officer-file again",
             k->label);
     }

@@ -76,7 +76,7 @@ enum err operation_change_password(struct cli *s,
     return ERR_OK;
 }
 
-enum err cli_keyring_passwd(struct cli *s)
+enum err cli_keyring_password(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
     PASSWORD_SCOPED before = { .size = 0 };
@@ -237,7 +237,7 @@ static json_t *row_json(const struct ringkeep_role *r)
                      (json_int_t)r->wait_s);
 }
 
-enum err cli_role_list(struct cli *s)
+enum err cli_keyring_roles_as_client(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
     struct ringkeep_role row[ROLE_ROWS];

@@ -7,5 +7,5 @@ enum err cli_keyring_roles(struct cli *s)
     if (admin_socket_answers(s, true)) {
         return admin_command_run(s);
     }
-    return cli_role_list(s);
+    return cli_keyring_roles_as_client(s);
 }

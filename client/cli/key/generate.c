@@ -111,7 +111,7 @@ enum err key_generate(struct cli *s, struct key_generation *g)
     return key_recording_start(s, &recording, 1);
 }
 
-enum err cli_key_generate(struct cli *s)
+enum err key_generate_and_list(struct cli *s)
 {
     struct key_listing listing = { .s = s, .rows = s->options.json ? json_array() : NULL };
     struct key_generation g = { .each = key_listing_object, .arg = &listing };

@@ -14,5 +14,7 @@ struct key_generation {
 /* Logs in to the keyring of the first argument, and generates the key that the options describe.
  * Reports errors, and prints nothing else. */
 enum err key_generate(struct cli *s, struct key_generation *g) MUST_USE;
+/* Generates the key like key_generate, and lists its objects. */
+enum err key_generate_and_list(struct cli *s) MUST_USE;
 
 #endif

@@ -5,6 +5,7 @@
 #include "base/parse.h"
 #include "base/shell_word.h"
 #include "client/cli/key/deleted.h"
+#include "client/cli/key/generate.h"
 #include "client/cli/key/kmip_config.h"
 #include "client/cli/key/named.h"
 #include "client/cli/key/recording.h"
@@ -170,7 +171,7 @@ enum err cli_key_create(struct cli *s)
     if (named) {
         return create_named(s);
     }
-    return cli_key_generate(s);
+    return key_generate_and_list(s);
 }
 
 static enum err rotate_all(struct cli *s)

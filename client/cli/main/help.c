@@ -219,7 +219,6 @@ enum err cli_help(struct cli *s)
     const bool general = s->argument_count == 0 || help_is_page(word);
     if (v != NULL) {
         REQUIRE(command_is_available(v), options_unavailable(s, v->name));
-        v = command_named(command_current_name(v->name));
     }
     if (v == NULL && !general &&
         help_group(s->argument, s->argument_count, group) != s->argument_count) {

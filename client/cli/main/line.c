@@ -141,16 +141,14 @@ static void list(char (*found)[LIMIT_NAME], size_t count, char *text, size_t tex
     }
 }
 
-/* Looks for an alias that consists of `first` and `second`; a former name may be abbreviated.
- * Stores its second word and returns 1, or returns 0. */
+/* Looks for an alias that consists of `first` and `second`. Stores its second word and returns 1,
+ * or returns 0. */
 static size_t find_alias(
     const char *first, const char *second, line_may_cb may, const void *arg, char out[LIMIT_NAME])
 {
     size_t n = 0;
     for (const struct command_alias *a; (a = command_alias_at(n++)) != NULL;) {
-        const char *runs = command_named(a->typed) != NULL ? a->typed : a->name;
-        if (may(arg, runs) && word_of(a->typed, 1, first, out) &&
-            strncasecmp(out, second, a->former ? strlen(second) : LIMIT_NAME) == 0) {
+        if (may(arg, a->name) && word_of(a->typed, 1, first, out) && strcasecmp(out, second) == 0) {
             return 1;
         }
     }

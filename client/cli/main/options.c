@@ -19,17 +19,10 @@ enum {
     OPTION_SOURCE = 2000 /* plus twice the purpose's index, plus 1 for a -pin-fd option */
 };
 
-static const struct option former[] = {
-#define FORMER_OPTION(typed, field, valued)                                                        \
-    { typed, (valued) ? required_argument : no_argument, NULL, OPTION_##field },
-#include "client/cli/aliases.def"
-};
-
 #define NAME_SIZE 40u
-#define ALIAS_COUNT (sizeof(former) / sizeof(former[0]))
 #define SUGGESTIONS 3u
 #define PLAIN_COUNT ((size_t)(OPTION_END - OPTION_FIRST))
-#define TABLE_SIZE (PLAIN_COUNT + ALIAS_COUNT + (size_t)2 * CLI_SOURCES + 1)
+#define TABLE_SIZE (PLAIN_COUNT + (size_t)2 * CLI_SOURCES + 1)
 
 struct table {
     struct option option[TABLE_SIZE];
@@ -88,10 +81,6 @@ static void make_table(struct table *t)
 #define LIST(name, field, scope, help) add(t, name, true, OPTION_##field);
 #include "client/cli/options.def"
     add_purposes(t);
-    /* Former names come last, and are never suggested. */
-    for (size_t i = 0; i < ALIAS_COUNT; i++) {
-        add(t, former[i].name, former[i].has_arg == required_argument, former[i].val);
-    }
 }
 
 static enum err add_source(struct cli *s, const struct table *t, unsigned which, const char *value)
@@ -218,7 +207,7 @@ static enum err refuse_option(struct cli *s, const struct table *t, const char *
     }
     given += strspn(given, "-");
     (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(given, "="), given);
-    for (size_t i = 0; i + ALIAS_COUNT < t->count; i++) {
+    for (size_t i = 0; i < t->count; i++) {
         if (!suggest_is_harmless(t->option[i].name)) {
             continue;
         }

@@ -13,7 +13,7 @@ static const struct {
     const char *name;
     cli_command_cb run;
 } handlers[] = {
-    { "keyring roles", cli_role_list },
+    { "keyring roles", cli_keyring_roles_as_client },
 #define CLIENT(name, handler, ...) { name, handler },
 #define LOCAL(...)
 #define WRAP(...)

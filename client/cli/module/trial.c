@@ -119,8 +119,7 @@ static enum err install(void *arg)
     TRY(module_sign_code(as(t, "module sign", "1", NULL), buf_bytes(&t->code), &file));
     TRY(make_cluster(t));
     TRY(module_load_signed(as(t, "module load", NULL, NULL), buf_bytes(&file), &r));
-    return key_generate(as(t, "key generate", NULL, NULL),
-                        &(struct key_generation){ .each = NULL });
+    return key_generate(as(t, "key create", NULL, NULL), &(struct key_generation){ .each = NULL });
 }
 
 static enum err call_module(void *arg)

@@ -8,7 +8,7 @@ keyring() { ringkeep "$@" --pin-file /password/pin; }
 
 sign() {
     if [ ! -s public.pem ]; then
-        keyring key generate example --label clock --if-absent &&
+        keyring key create example --label clock --if-absent &&
             keyring key export-public example clock --out public.pem || return
     fi
     date -u +%FT%TZ >message

@@ -134,7 +134,7 @@ spec:
         {{- if $members.unseal }}
         - name: unseal
           {{- include "ringkeep.container" (list . 990) | nindent 10 }}
-          command: [ringkeep, cluster, authorize, --watch, --co-pin-file, /password/co]
+          command: [ringkeep, cluster, unseal, --watch, --co-pin-file, /password/co]
           env:
             - {name: HOME, value: /pins}
           resources: {{ toJson $members.resources.unseal }}

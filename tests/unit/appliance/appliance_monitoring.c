@@ -343,9 +343,7 @@ Test(monitoring_settings, a_non_loopback_listener_requires_authentication, .time
         { "listen = 192.0.2.1:9410\nclients = ca.crt\n", ERR_OK },
         { "listen = localhost:9410\n", ERR_CONFIG },
         { "listen = 9410\n", ERR_CONFIG },
-        /* [watch] is the former name of the same section. */
-        { "listen = 192.0.2.1:9410\n[watch]\ntoken = t\n", ERR_OK },
-        { "token = t\n[watch]\ntoken = u\n", ERR_CONFIG },
+        { "listen = 127.0.0.1:9410\n[watch]\ntoken = t\n", ERR_CONFIG },
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct settings s;

@@ -70,7 +70,7 @@ Test(help, a_command_shows_its_own_options_and_an_example)
                       "%s:%s", v->name, at);
         }
     }
-    (void)run_screen("key generate --help");
+    (void)run_screen("key create --help");
     cr_expect(shows("--type TYPE") && shows("--pin-file FILE") && !shows("--out"), "%s", out_text);
     (void)run_screen("help sign");
     cr_expect(shows("Write the signature here"), "%s", out_text);
@@ -250,8 +250,7 @@ Test(help, the_shell_of_an_account_never_acts_as_a_client)
     cr_expect_eq(run_confined("policy set --keyring web --policy strict=1"), 2);
     cr_expect_not_null(strstr(captured_err, "not allowed in this shell"), "%s", captured_err);
     permitted = "keyring roles";
-    static const char *const lines[] = { "role list web", "key delete web tls", "doctor",
-                                         "keyring passwd web" };
+    static const char *const lines[] = { "key delete web tls", "doctor", "keyring password web" };
     for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
         cr_expect_eq(run_confined(lines[i]), 2);
         cr_expect_not_null(strstr(captured_err, LINE_UNKNOWN), "%s", captured_err);

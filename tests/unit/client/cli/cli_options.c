@@ -79,7 +79,7 @@ Test(options, an_inapplicable_option_fails_every_command)
         for (size_t i = 0; option_at(i) != NULL && !command_is(v, "seal"); i++) {
             const struct option_row *o = option_at(i);
             char more[80];
-            /* cli_renamed.c tests --keyring where it can stand for the argument. */
+            /* cli_aliases.c tests --keyring where it can stand for the argument. */
             const bool stands_in = strcmp(o->name, "keyring") == 0 &&
                                    strstr(v->arguments, "<keyring>") != NULL &&
                                    strchr(v->arguments, '[') != NULL;

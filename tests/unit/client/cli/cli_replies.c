@@ -482,7 +482,7 @@ Test(replies, a_missing_user_directory_and_a_full_stdout_are_reported)
     begin_errors();
     open_member(has_core);
     cr_assert_eq(unsetenv("HOME"), 0);
-    expect_error("cluster authorize --co-pin-file @/pin", 2, "no home directory: give --pins FILE");
+    expect_error("cluster unseal --co-pin-file @/pin", 2, "no home directory: give --pins FILE");
     cr_assert(full != NULL && err != NULL);
     cr_expect_eq(cli_main(2, argv, full, err), 1);
     read_back(err, captured_err, sizeof captured_err);

@@ -29,7 +29,7 @@
 
 - name: Authorize a member that was off for long
   ansible.builtin.command:
-    argv: "{{ ['ringkeep'] + ringkeep_socket + ['cluster', 'authorize', '--co-pin-fd', '0'] }}"
+    argv: "{{ ['ringkeep'] + ringkeep_socket + ['cluster', 'unseal', '--co-pin-fd', '0'] }}"
     stdin: "{{ lookup('ansible.builtin.password', ringkeep_secrets + '/co.pin', length=32) }}"
   when: ringkeep_state == "sealed"
   changed_when: true

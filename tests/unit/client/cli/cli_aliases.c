@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests the renames in docs/reference/renamed.md: both names work, and members receive the old
- * one. */
+/* Tests the other names of commands, arguments and policies: those of aliases.def, of the wire and
+ * of JSON. */
 #include "client/cli/command/policy_text.h"
 #include "client/cli/main/help.h"
-#include "client/ringkeep.h"
 #include "tests/unit/client/cli/cli_member.h"
 
-TestSuite(renamed, .timeout = 60);
+TestSuite(aliases, .timeout = 60);
 
 static void echo_command(const Ringkeep__AdminRequest *request, struct reply *r)
 {
@@ -14,12 +13,12 @@ static void echo_command(const Ringkeep__AdminRequest *request, struct reply *r)
     add_field(r, "state", r->text[0], 0);
 }
 
-Test(renamed, a_member_receives_the_former_name)
+Test(aliases, a_member_receives_the_wire_name)
 {
     open_member(echo_command);
     cr_expect_eq(run("cluster unseal-from-peer"), 0, "%s", captured_err);
     cr_expect_not_null(strstr(out_text, "cluster inherit"), "%s", out_text);
-    cr_expect_eq(run("cluster inherit --json"), 0, "%s", captured_err);
+    cr_expect_eq(run("cluster unseal-from-peer --json"), 0, "%s", captured_err);
     cr_expect_not_null(strstr(out_text, "\"state\": \"cluster inherit\""), "%s", out_text);
     cr_expect_eq(run("seal cluster unseal-from-peer"), 0, "%s", captured_err);
     cr_expect_eq(member.asked, 2, "seal sends nothing");
@@ -34,35 +33,25 @@ static bool all(const void *arg, const char *command)
     return true;
 }
 
-Test(renamed, both_names_find_one_command_also_in_the_shell)
+Test(aliases, a_wire_name_is_no_command)
 {
     static const char *const names[][2] = { { "po lend", "po delegate" },
                                             { "co lend", "co delegate" },
+                                            { "cluster authorize", "cluster unseal" },
                                             { "cluster inherit", "cluster unseal-from-peer" } };
-    for (size_t i = 0; i < 6; i++) {
-        struct line_words w;
-        const char *why = NULL, *const *words = (const char *const *)w.word;
-        char error[256] = "";
-        size_t used = 0;
-        cr_assert_eq(line_split(names[i / 2][i % 2], &w, &why), ERR_OK);
-        const struct cli_command *v = command_find(words, w.count, &used);
-        cr_assert_not_null(v);
-        cr_expect_str_eq(v->name, names[i / 2][1]);
-        cr_expect_str_eq(answer_wire_name(v->name), names[i / 2][0]);
-        cr_expect_eq(line_expand(&w, all, NULL, error, sizeof error), ERR_OK, "%s", error);
-        cr_expect_eq(command_find(words, w.count, &used), v);
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        cr_expect_str_eq(answer_wire_name(names[i][1]), names[i][0]);
+        cr_expect_not_null(command_named(names[i][1]));
+        cr_expect_eq(run(names[i][0]), 2);
+        cr_expect(strstr(captured_err, "has no subcommand") != NULL ||
+                      strstr(captured_err, "unknown command") != NULL,
+                  "%s", captured_err);
     }
 }
 
-Test(renamed, every_alias_works_in_the_shell_and_stays_out_of_the_reference)
+Test(aliases, every_alias_works_in_the_shell_and_in_help)
 {
-    static char reference[sizeof out_text], renamed[sizeof out_text];
-    FILE *page = fopen("docs/reference/renamed.md", "r");
     size_t n = 0;
-    cr_assert_not_null(page);
-    read_back(page, renamed, sizeof renamed);
-    cr_assert_eq(run("manual cli"), 0);
-    memcpy(reference, out_text, sizeof reference);
     for (const struct command_alias *a; (a = command_alias_at(n++)) != NULL;) {
         struct line_words w;
         const char *why = NULL;
@@ -72,11 +61,8 @@ Test(renamed, every_alias_works_in_the_shell_and_stays_out_of_the_reference)
         cr_assert_eq(line_expand(&w, all, NULL, line, sizeof line), ERR_OK, "%s", line);
         const struct cli_command *v = command_find((const char *const *)w.word, w.count, &used);
         cr_assert_not_null(v, "%s", a->typed);
-        cr_expect_str_eq(command_current_name(v->name), a->name);
+        cr_expect_str_eq(v->name, a->name);
         cr_expect_null(help_next_command(a->typed, &at), "%s is a command", a->typed);
-        cr_expect(!a->former ||
-                      (strstr(renamed, a->typed) != NULL && strstr(reference, a->typed) == NULL),
-                  "%s", a->typed);
         (void)snprintf(line, sizeof line, "help %s", a->typed);
         cr_expect_eq(run(line), 0);
         (void)snprintf(line, sizeof line, "Usage: ringkeep %s ", a->name);
@@ -101,13 +87,13 @@ static void resolve(const char *line, char out[256])
     (void)fclose(words);
 }
 
-Test(renamed, an_option_gives_the_same_arguments_as_the_released_form)
+Test(aliases, an_option_gives_the_argument_that_it_stands_for)
 {
     static const char *const forms[][2] = {
         { "approval rule key 1 a --key k --keyring web", "approval rule key 1 a web k" },
         { "approval remove-rule key web --key k", "approval remove-rule key web k" },
         { "co password --end-sessions", "co password end" },
-        { "domain new --out f", "domain create f" },
+        { "domain create --out f", "domain create f" },
         { "keyring undelete --keyring web --label w", "keyring undelete web w" },
         { "ped holders krco --keyring web", "ped holders krco web" },
         { "decrypt web --keyring web", "decrypt web" },
@@ -119,7 +105,7 @@ Test(renamed, an_option_gives_the_same_arguments_as_the_released_form)
     }
 }
 
-Test(renamed, every_required_keyring_may_be_an_option_and_every_optional_one_is)
+Test(aliases, every_required_keyring_may_be_an_option_and_every_optional_one_is)
 {
     size_t n = 0;
     for (const struct cli_command *v; (v = help_next_command(NULL, &n)) != NULL;) {
@@ -143,19 +129,7 @@ Test(renamed, every_required_keyring_may_be_an_option_and_every_optional_one_is)
     }
 }
 
-Test(renamed, both_options_make_a_member_non_voting)
-{
-    static const char *const options[] = { "--reader", "--non-voting" };
-    for (size_t i = 0; i < 2; i++) {
-        struct cli s = { .out = stdout, .err = stderr };
-        char *argv[] = { text("ringkeep"), text("member"), text("join"), text("T"),
-                         text(options[i]) };
-        cr_expect_eq(options_parse(&s, 5, argv), ERR_OK);
-        cr_expect(s.options.non_voting, "%s", options[i]);
-    }
-}
-
-Test(renamed, both_policy_names_work_and_json_keeps_the_former)
+Test(aliases, a_policy_is_also_accepted_under_its_json_name)
 {
     static const char *const given[] = { "shared_lanes=0", "shared_batches=0", "model_lockout=0",
                                          "luna_lockout=0" };
@@ -170,6 +144,3 @@ Test(renamed, both_policy_names_work_and_json_keeps_the_former)
     cr_expect_str_eq(policy_text_json_name("shared_batches"), "shared_lanes");
     cr_expect_str_eq(policy_text_json_name("luna_lockout"), "model_lockout");
 }
-
-_Static_assert(__builtin_types_compatible_p(struct ringkeep_recipe, struct ringkeep_keygen_params),
-               "applications that use the former type name compile");
