@@ -71,7 +71,6 @@ beside_softhsm session_cycle
 beside_softhsm find_sign
 beside_softhsm find_nothing
 beside_softhsm find_nothing 16
-grep -q discovery "$module" || { echo "skip round trips: clients before 0.5.0 cannot be confined to a relay"; exit 0; }
 certify root
 certify issuer root
 make_pair bench

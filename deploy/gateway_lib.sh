@@ -51,7 +51,7 @@ gateway_write_token() { gateway "$1" root-token --ttl 0 >"$DIR/$1/token" 2>>"$DI
 # Writes NAME/env, and NAME/token with a root token that never expires.
 gateway_write_env() (
     umask 077
-    [ -s "$DIR/$1/token" ] || (wait_for 10 "a token, which needs cluster version 6" gateway_write_token "$1") ||
+    [ -s "$DIR/$1/token" ] || (wait_for 10 "a token" gateway_write_token "$1") ||
         fail "cannot issue a token: $(tail -n 1 "$DIR/$1/gateway.log")"
     printf 'export %s=%s\n' VAULT_ADDR "$(quoted "https://$(sed -n '/^\[transit/,/^\[/s/^listen *= *//p' "$DIR/$1/gateway.conf")")" \
         VAULT_CACERT "$(quoted "$DIR/$1/ca.crt")" VAULT_TOKEN_FILE "$(quoted "$DIR/$1/token")" \

@@ -64,9 +64,6 @@ const char *loss_from_reply(const struct cli_reply *r, struct loss *l)
 {
     if (text_of(r, "warning") != NULL) {
         loss_add_sign(l, "%s", text_of(r, "warning"));
-    } else if (text_of(r, "protected_keys") != NULL) {
-        /* Earlier releases have these words in the description, and name no target. */
-        loss_add_sign(l, "protected from deletion");
     }
     l->recoverable = text_of(r, "target") == NULL;
     l->name = text_of(r, l->recoverable ? "confirm" : "target");

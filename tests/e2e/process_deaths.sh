@@ -72,6 +72,4 @@ test_with_crash() {
         e2e_finish' "$here"
 }
 t "a crash fails a test even if the test deleted the logs" refused_text 1 "ringkeep-run .* died of SIGABRT" test_with_crash
-printf '1 started ringkeepd 7\n2 died by signal ringkeepd 11\n' >"$DIR/released.log"
-t "a crash is detected in an earlier release's log format" refused_text 0 "ringkeepd \(pid 7\) died of SIGSEGV" awk -f "$deaths_awk" "$DIR/released.log"
 e2e_finish

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Checks `helm upgrade` from the chart of 0.6.0. It needs no containers: the Jobs' scripts run with a fake curl."""
-import copy
+"""Checks `helm upgrade` from the chart of the last release. It needs no containers: the Job's script runs with a fake curl."""
 import json
 import os
 import re
@@ -11,7 +10,8 @@ import unittest
 from pathlib import Path
 
 REPO = Path(__file__).resolve().parents[2]
-CHART, RENDER, RELEASED = REPO / "deploy/helm", REPO / "build/go/render", "fb4f5ef4"
+CHART, RENDER = REPO / "deploy/helm", REPO / "build/go/render"
+RELEASED, RELEASE = re.findall(r"^LAST_RELEASE=(\w+) # (.*)", (REPO / "tests/lib/release_build.sh").read_text(), re.M)[0]
 VALUES = {"image": {"repository": "localhost/ringkeep"}, "example": {"enabled": True}}
 IMMUTABLE = {"StatefulSet": ["selector", "serviceName", "podManagementPolicy", "volumeClaimTemplates"], "Deployment": ["selector"],
              "Service": ["clusterIP", "ipFamilies"], "Job": ["template", "podFailurePolicy"]}
@@ -29,12 +29,12 @@ CURL = r"""curl() {
 """
 
 
-def output(*command, given=None, **env):
-    return subprocess.check_output(command, input=json.dumps(given).encode(), env={**os.environ, **env})
+def output(*command, given=None):
+    return subprocess.check_output(command, input=json.dumps(given).encode())
 
 
-def render(chart, revision, live=None, **more):
-    text = output(RENDER, chart, "hsm", "ringkeep", str(revision), given={**VALUES, **more}, INSTALLED=json.dumps(live) if live else "")
+def render(chart, revision, **more):
+    text = output(RENDER, chart, "hsm", "ringkeep", str(revision), given={**VALUES, **more})
     return {(o["kind"], o["metadata"]["name"]): o for o in json.loads(text)}
 
 
@@ -43,9 +43,7 @@ class Upgrade(unittest.TestCase):
         self.work = Path(self.enterContext(tempfile.TemporaryDirectory()))
         subprocess.run(["tar", "-xC", self.work], input=output("git", "-C", REPO, "archive", RELEASED, "deploy/helm"), check=True)
         self.old = render(self.work / "deploy/helm", 1)
-        self.live = copy.deepcopy(self.old[SET])
-        self.live["spec"]["updateStrategy"] = {"type": "RollingUpdate", "rollingUpdate": {"partition": 0}}  # Kubernetes' default
-        self.new = render(CHART, 2, self.live)
+        self.new = render(CHART, 2)
 
     def run_job(self, script, **answers):
         files = next(o["data"] for o in self.new.values() if script in o.get("data", {}))
@@ -55,34 +53,12 @@ class Upgrade(unittest.TestCase):
                "KUBERNETES_SERVICE_HOST": "api.invalid", "KUBERNETES_SERVICE_PORT": "443"}
         return subprocess.run(["bash", "-c", f"{CURL}. ./{script}"], cwd=self.work, env=env, capture_output=True, text=True, timeout=120)
 
-    def strategies(self):
-        sets = json.loads(output(RENDER, "upgrade", given={"Old": self.old[SET], "Live": self.live, "New": self.new[SET]}))
-        return {side: result["spec"]["updateStrategy"] for side, result in sets.items()}
-
     def test_no_immutable_field_changes(self):
         for key in self.old.keys() & self.new.keys():
             self.assertEqual(self.old[key].get("roleRef"), self.new[key].get("roleRef"))
             for field in IMMUTABLE.get(key[0], []):
                 self.assertEqual(self.old[key]["spec"].get(field), self.new[key]["spec"].get(field), (key, field))
         self.assertEqual({name[:12] for _, name in self.old.keys() - self.new.keys()}, {"hsm-setup-1-"})
-
-    def test_the_hook_removes_the_default_that_a_server_side_apply_keeps(self):
-        valid = {"type": "OnDelete"}
-        self.assertEqual(self.strategies(), {"client": valid, "server": {**valid, "rollingUpdate": {"partition": 0}}})
-        self.run_job("strategy.sh", set="{}").check_returncode()
-        call = (self.work / "calls").read_text().splitlines()
-        self.assertLessEqual({"PATCH", "Content-Type: application/merge-patch+json"}, set(call))
-        merged = self.live["spec"]["updateStrategy"] | json.loads(call[-2])["spec"]["updateStrategy"]
-        self.live["spec"]["updateStrategy"] = {field: value for field, value in merged.items() if value is not None}
-        self.assertEqual(self.strategies(), {"client": valid, "server": valid})
-        for live in self.live, None:
-            self.assertNotIn(("Job", "hsm-strategy"), render(CHART, 3, live))
-
-    def test_the_hook_runs_after_what_it_needs(self):
-        hooks = {kind: o["metadata"]["annotations"] for (kind, name), o in self.new.items() if name == "hsm-strategy"}
-        self.assertEqual({hook["helm.sh/hook"] for hook in hooks.values()}, {"pre-upgrade"})
-        self.assertEqual({kind: int(hook.get("helm.sh/hook-weight", 0)) for kind, hook in hooks.items()},
-                         {"ConfigMap": 0, "ServiceAccount": 0, "Role": 0, "RoleBinding": 1, "Job": 2})
 
     def test_the_old_values_can_be_reused(self):
         chart = shutil.copytree(CHART, self.work / "reused")
@@ -97,12 +73,11 @@ class Upgrade(unittest.TestCase):
     def test_a_held_cluster_gets_the_old_image_with_its_old_settings(self):
         def settings(objects):
             return sorted((name, text) for o in objects.values() for name, text in o.get("data", {}).items() if not name.endswith(".sh"))
-        back = render(CHART, 3, image={**VALUES["image"], "tag": "0.6.0"})
+        back = render(CHART, 3, image={**VALUES["image"], "tag": RELEASE})
         self.assertEqual(settings(back), settings(self.old))
-        for container in back[SET]["spec"]["template"]["spec"]["containers"]:
-            for added in {"name": "RINGKEEP_DAEMON_USER", "value": "990"}, {"name": "RINGKEEP_CORE_USER", "value": "991"}:
-                if added in container.get("env", []):  # these are the defaults of 0.6.0
-                    container["env"].remove(added)
+        for container in self.old[SET]["spec"]["template"]["spec"]["containers"]:  # 1.0.0 has both names of this command
+            if container["name"] == "unseal":
+                container["command"][2] = "unseal"
         self.assertEqual(back[SET]["spec"]["template"]["spec"], self.old[SET]["spec"]["template"]["spec"])
         metrics = output("git", "-C", REPO, "show", f"{RELEASED}:appliance/monitoring/metric.def").decode()
         for metric in re.findall(r"ringkeep_\w+", (CHART / "scripts/rollout.sh").read_text()):

@@ -17,7 +17,7 @@ def commands() -> set[str]:
     """The commands that a user can type, under the names that help shows."""
     admin = [name for name, command in admin_table.COMMANDS.items() if not command.internal]
     local = re.findall(r'^(?:LOCAL|CLIENT)\("([^"]+)",[^"]*"[^"]', Path("client/cli/local.def").read_text(), re.M)
-    public = dict(re.findall(r'\{ "(\w+ \w+)", "(.*)" }', Path("proto/answer.c").read_text()))
+    public = dict(re.findall(r'"(.*)", "(.*)"', Path("proto/answer.c").read_text().split("renamed[] =")[1].split(";")[0]))
     gateway = re.findall(r"ringkeep-gateway \[--config FILE] ([a-z-]+)", Path("gateway/gateway_main.c").read_text())
     return {public.get(name, name) for name in admin + local} | {f"ringkeep-gateway {name}" for name in gateway}
 

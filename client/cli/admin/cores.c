@@ -247,7 +247,7 @@ enum err admin_cores_replace(struct admin_link *link, const struct known_core *c
     return put_entry(link, core, socket);
 }
 
-/* The pin is one more line of the same form, so older releases still read the file. */
+/* The pin is one more line of the same form. */
 enum err admin_cores_suite(struct admin_link *link,
                            const struct known_core *core,
                            bool pin,

@@ -113,7 +113,7 @@ static enum err send_all(struct admin_link *link, int fd, struct bytes data)
     return ERR_OK;
 }
 
-/* Sends one "origin" frame. Older members expect exactly one argument per frame. */
+/* Sends one "origin" frame. A member expects exactly one argument per frame. */
 static enum err send_origin_field(struct admin_link *link, int fd, char *name, char *text)
 {
     static char command[] = "origin";
@@ -327,16 +327,11 @@ static enum err keep_via(struct admin_link *link)
     return admin_link_open(link, &kept.relay);
 }
 
-/* Members of release 0.7.0 or earlier do not say which of several passwords was wrong. */
-static void name_refused(const struct admin_link *link,
-                         const Ringkeep__AdminRequest *request,
-                         const struct cli_reply *r)
+static void name_refused(const struct admin_link *link, const struct cli_reply *r)
 {
     const Ringkeep__AdminField *f = admin_socket_field(r, "refused");
     if (f != NULL && f->text != NULL) {
         link->refused(f->text);
-    } else if (request->n_envelopes == 1) {
-        link->refused(request->envelopes[0]->purpose);
     }
 }
 
@@ -350,7 +345,7 @@ enum err admin_link_ask_at(struct admin_link *link,
     TRY(ask_listener(link, fd, request, r));
     const enum err e = err_from_wire(r->reply->error);
     if ((e == ERR_PIN_INCORRECT || e == ERR_PIN_WAIT) && link->refused != NULL) {
-        name_refused(link, request, r);
+        name_refused(link, r);
     }
     if (e != ERR_OK) {
         return failure_set(&link->failure, e, "%s: %s", answer_public_name(request->command),

@@ -129,11 +129,6 @@ static enum err add(struct cli *s, json_t *request, json_t **reply)
         (void)rmdir(directory);
     }
     TRY(e);
-    if (writes && o->derived && !json_is_true(json_object_get(*reply, "derived"))) {
-        return cli_error(s, ERR_RELEASE,
-                         "ringkeep-gateway is older than 1.0.0 and has ignored --derived; upgrade "
-                         "it, remove the application, and add it with another --key");
-    }
     if (handed_over && (json_array_size(json_object_get(*reply, "rows")) > 0 ||
                         (o->kubernetes != NULL && access(o->kubernetes, F_OK) != 0))) {
         return cli_error(s, ERR_EXISTS,

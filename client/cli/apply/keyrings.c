@@ -5,7 +5,6 @@
 #include "base/shell_word.h"
 #include "client/cli/apply/step.h"
 #include "client/cli/command/operations.h"
-#include "proto/version.h"
 
 #define REPORT_MS 3000u /* members report their applied index once a second */
 
@@ -90,37 +89,6 @@ static enum err send_creation(struct step *x)
     return admin_command_ask(&x->cli, &ask, &r);
 }
 
-/* Unless it is held, the version of a new or just upgraded cluster rises by itself. Returns
- * ERR_RELEASE if it is still too low for a grace period. */
-static enum err await_grace(struct apply *a, json_t **status)
-{
-    uint64_t since_ms = 0;
-    while (json_integer_value(json_object_get(*status, "cluster_version")) <
-           COMMAND_WITH_KEY_GRACE) {
-        REQUIRE(!step_is(*status, "version_held", "yes"), ERR_RELEASE);
-        if (a->planning) {
-            return ERR_OK;
-        }
-        REQUIRE(step_pause(&since_ms, a->wait_ms), ERR_RELEASE);
-        TRY(step_read(a, a->serving, "status", NULL, status));
-    }
-    return ERR_OK;
-}
-
-/* A new cluster refuses a keyring's own grace period until its version has risen. */
-static enum err await_own_grace(struct apply *a, const struct policy_changes *c)
-{
-    json_auto_t *status = NULL;
-    for (unsigned i = 0; i < c->count && !a->planning; i++) {
-        if (c->row[i].number == POLICY_KEY_GRACE_DAYS) {
-            TRY(step_read(a, a->serving, "status", NULL, &status));
-            const enum err e = await_grace(a, &status);
-            return e == ERR_RELEASE ? ERR_OK : e; /* the member decides */
-        }
-    }
-    return ERR_OK;
-}
-
 static enum err create(struct keyring_work *w)
 {
     PASSWORD_SCOPED initial = { .size = 0 };
@@ -132,7 +100,6 @@ static enum err create(struct keyring_work *w)
                          "initial_pin_file to its section",
                          k->label);
     }
-    TRY(await_own_grace(w->a, &k->policies.values));
     step_begin(&x, w->a, w->a->serving, "keyring create", k->label, NULL);
     TRY(step_policies(&x, k->label, false, &k->policies.values));
     TRY(give_initial(w, &x, "password", &initial));
@@ -143,16 +110,6 @@ static enum err create(struct keyring_work *w)
     x.run = send_creation;
     const char *with = x.policies[0] != '\0' ? " with " : "";
     return step_take(&x, "%s%s%s", k->label, with, x.policies);
-}
-
-static enum err add_role(struct step *x, const char *role)
-{
-    json_auto_t *status = NULL;
-    TRY(step_read(x->a, x->at, "status", NULL, &status));
-    if (json_integer_value(json_object_get(status, "cluster_version")) >= ROLES_SINCE) {
-        x->ask.extra[x->ask.extra_count++] = (struct cli_extra){ .name = "role", .text = role };
-    }
-    return ERR_OK;
 }
 
 static enum err assign(struct keyring_work *w,
@@ -185,7 +142,7 @@ static enum err assign(struct keyring_work *w,
                           c->name, role_name(recorded), w->k->label));
     }
     if (role != NULL && !w->a->planning) {
-        TRY(add_role(&x, role));
+        x.ask.extra[x.ask.extra_count++] = (struct cli_extra){ .name = "role", .text = role };
     }
     return step_take(&x, "%s to %s", w->k->label, c->name);
 }
@@ -426,13 +383,6 @@ enum err apply_key_grace(struct apply *a)
         decimal_or(days, LIMIT_GRACE_DAYS_MAX, 0)) {
         return ERR_OK;
     }
-    const enum err e = await_grace(a, &status);
-    REQUIRE(e != ERR_RELEASE,
-            cli_error(a->s, ERR_RELEASE,
-                      "the grace period of new keyrings needs cluster version %u; upgrade every "
-                      "member and end a hold with 'ringkeep cluster finalize', or omit the setting",
-                      (unsigned)COMMAND_WITH_KEY_GRACE));
-    TRY(e);
     step_begin(&x, a, a->serving, "cluster key-grace", days, NULL);
     return step_take(&x, "%s", days);
 }

@@ -205,9 +205,6 @@ static enum err check_tamper(struct apply *a, const struct declared_member *m)
 {
     json_auto_t *reply = NULL;
     uint64_t since_ms = 0;
-    if (state_tamper_of(format_field(status_of(a, m), "tamper")) == STATE_TAMPER_ABSENT) {
-        return ERR_OK; /* a release without tamper events */
-    }
     do {
         TRY(step_read(a, m, "tamper show", NULL, &reply));
         if (state_tamper_of(format_field(reply, "tamper")) != STATE_TAMPER_NONE) {
@@ -346,15 +343,6 @@ static enum err join(struct apply *a, const struct declared_member *m)
     return await_unsealed(a, m);
 }
 
-/* `vote` lags behind a demotion or promotion, but earlier releases report nothing else. */
-static bool is_set_non_voting(const json_t *row)
-{
-    if (step_is(row, "may_vote", "")) {
-        return state_raft_of(format_field(row, "vote")) == STATE_RAFT_NON_VOTING;
-    }
-    return step_is(row, "may_vote", "no");
-}
-
 static enum err set_voting(struct apply *a, const struct declared_member *m)
 {
     json_auto_t *members = NULL;
@@ -363,7 +351,8 @@ static enum err set_voting(struct apply *a, const struct declared_member *m)
         TRY(apply_list(a, "member list", NULL, &members));
     }
     const json_t *row = step_row(members, "name", m->name);
-    if (row == NULL || is_set_non_voting(row) == is_non_voting(m)) {
+    /* The column `vote` lags behind a demotion or promotion. */
+    if (row == NULL || step_is(row, "may_vote", "no") == is_non_voting(m)) {
         return ERR_OK;
     }
     step_begin(&x, a, a->serving, is_non_voting(m) ? "member demote" : "member promote", m->name,

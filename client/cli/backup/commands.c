@@ -113,7 +113,7 @@ static enum err fetch_to_file(struct cli *s, int fd, const char *name, char path
 _Static_assert(BACKUP_OUT == PATH_MAX, "backup.h");
 
 /* Deletes the member's copy. ERR_ROLE only causes a notice, because an account may not be allowed
- * to delete an exported keyring or, at an older member, the backup that it has just created. */
+ * to delete an exported keyring. */
 static enum err delete_member_copy(struct cli *s, int fd, const char *name)
 {
     REPLY_SCOPED r = { 0 };

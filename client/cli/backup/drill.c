@@ -168,22 +168,12 @@ static enum err record_drill(struct cli *s, struct result *x, bool ok)
     cli_request_text(&l, "objects", objects);
     cli_request_data(&l, "cluster_id", bytes_of(x->cluster_id, ID_SIZE));
     struct admin_link link = cli_link(s);
-    const size_t released_arguments = l.m.n_arguments;
     if (x->kit.tried) {
         cli_request_text(&l, "secrets_version", version);
         cli_request_text(&l, "kit", is_incomplete(&x->kit) ? NULL : "yes");
     }
-    const size_t kit_arguments = l.m.n_arguments;
     cli_request_text(&l, "recovery_version", key);
-    enum err e = admin_link_ask(&link, &l.m, &r);
-    if (e == ERR_USAGE) { /* a member of release 0.7.0 or earlier */
-        l.m.n_arguments = kit_arguments;
-        e = admin_link_ask(&link, &l.m, &r);
-    }
-    if (e == ERR_USAGE) { /* a member of release 0.6.0 or earlier */
-        l.m.n_arguments = released_arguments;
-        e = admin_link_ask(&link, &l.m, &r);
-    }
+    const enum err e = admin_link_ask(&link, &l.m, &r);
     x->recorded = e == ERR_OK;
     if (e != ERR_OK) {
         char why[256];

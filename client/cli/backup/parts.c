@@ -163,7 +163,7 @@ enum err backup_follow(struct cli *s, int fd, struct cli_reply *r)
     char id[64];
     (void)snprintf(id, sizeof(id), "%s", backup_field(r, "job_id"));
     TRY(cli_request_begin(s, &l, "backup progress"));
-    cli_request_text(&l, "job_id", id[0] != '\0' ? id : NULL); /* older members have no job ids */
+    cli_request_text(&l, "job_id", id);
     for (;;) {
         TRY(admin_socket_ask_at(s, fd, &l.m, r));
         const bool over = state_job_of(backup_field(r, "state")) != STATE_JOB_RUNNING;

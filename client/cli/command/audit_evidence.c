@@ -305,7 +305,7 @@ static enum err read_all(struct reading *r)
         const struct audit_known_head *h = &r->heads->row[i];
         struct log *l = NULL;
         if (envelope_is_recovery(h->core)) {
-            continue; /* earlier releases list recovery keys, which have no log */
+            continue; /* a saved file of heads may list recovery keys, which have no log */
         }
         TRY(log_of(r, h->core, h->log, &l));
         if (l->head == NULL || audit_head_is_current(h)) {

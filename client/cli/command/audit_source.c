@@ -236,7 +236,7 @@ static enum err ask_chunk(struct audit_source *from,
     const Ringkeep__AdminField *name = admin_socket_field(r, "member");
     if (name != NULL && name->text != NULL) {
         (void)snprintf(from->answered, sizeof from->answered, "%s", name->text);
-    } else if (from->member != NULL) { /* an older release ignores the argument */
+    } else if (from->member != NULL) {
         return admin_socket_lacks(from->s, "member");
     }
     return ERR_OK;

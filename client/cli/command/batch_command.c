@@ -244,13 +244,7 @@ static enum err ask_part(struct batch *b, unsigned count)
     request.arguments = b->argument_at;
     request.n_envelopes = b->envelopes;
     request.envelopes = b->envelope_at;
-    const enum err e = admin_socket_ask(b->s, &request, &r);
-    if (e == ERR_UNSUPPORTED) {
-        return cli_error(b->s, e,
-                         "keyring create: this member's release does not support --count; upgrade "
-                         "it, or omit --count");
-    }
-    TRY(e);
+    TRY(admin_socket_ask(b->s, &request, &r));
     return take_part(b, &r, count);
 }
 

@@ -55,8 +55,7 @@ static enum err write_pins(struct cli *s, const struct cli_challenge *c, const c
     if (e != ERR_OK) {
         return cli_report(s, admin_challenge_too_early(&link), &link.failure);
     }
-    /* Pin suite 2 only once it is required, because until then the client may run a release that
-     * cannot read this pin. */
+    /* Pin suite 2 only once it is required, because until then the client's host may lack it. */
     if (suite_offer_level(buf_bytes(&c->suite_offer)) == SUITE_REQUIRED) {
         pins.suite = SUITE_REQUIRED;
     }

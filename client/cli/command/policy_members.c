@@ -42,7 +42,7 @@ static enum err find_targets(struct admin_link *link, struct cli_reply *list, st
     return ERR_OK;
 }
 
-/* The challenge proves that the other member answers: an earlier release would answer for it. */
+/* The challenge proves that the other member answers, and not the one that relays. */
 static enum err read_policies(struct admin_link *link, struct policy_set *out)
 {
     CHALLENGE_SCOPED c = { 0 };

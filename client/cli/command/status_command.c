@@ -249,11 +249,8 @@ static void show_step(struct cli *s, unsigned number, const char *step)
     char *there = strstr(text, RUN_THERE);
     char *run = there != NULL ? there : strstr(text, RUN);
     if (run != NULL) {
-        /* Earlier releases put a remark in parentheses after the command. */
-        char *remark = there != NULL ? NULL : strstr(run, " (");
-        const size_t size = remark == NULL ? strlen(run) : (size_t)(remark - run);
-        (void)snprintf(command, sizeof(command), "%.*s", (int)size, run);
-        memmove(run, run + size, strlen(run + size) + 1);
+        (void)snprintf(command, sizeof(command), "%s", run);
+        *run = '\0';
     }
     if (text[0] != '\0') {
         print_wrapped(s, prefix, indent, text);

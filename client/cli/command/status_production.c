@@ -56,16 +56,13 @@ static void show_check(struct cli *s, const Ringkeep__AdminRow *row)
     const char *what = status_row_text(row, "problem");
     const char *account = status_row_text(row, "accepted_by");
     const char *reason = status_row_text(row, "reason");
-    const char *examined = status_row_text(row, "examined");
     char text[TEXT];
     if (*what == '\0') {
         what = status_row_text(row, "requirement");
     }
     show_text(s, status_row_text(row, "check"), what);
-    if (*examined != '\0') { /* a member of 0.7.0 does not say */
-        (void)snprintf(text, sizeof text, "(%s)", examined);
-        show_text(s, NULL, text);
-    }
+    (void)snprintf(text, sizeof text, "(%s)", status_row_text(row, "examined"));
+    show_text(s, NULL, text);
     if (*account != '\0') {
         (void)snprintf(text, sizeof text, "accepted by %s%s%s", account,
                        *reason == '\0' ? "" : ": ", reason);

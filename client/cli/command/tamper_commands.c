@@ -136,10 +136,9 @@ static enum err show_state(struct cli *s, const char *state, const char *next)
     return cli_fields_show(s, &a);
 }
 
-/* An older launcher repeats a tamper event's reason in the reply's text. */
-static enum err show_decommissioned(struct cli *s, const struct control *reply, const char *reason)
+static enum err show_decommissioned(struct cli *s, const struct control *reply)
 {
-    if (reply->text[0] != '\0' && strcmp(reply->text, reason) != 0) {
+    if (reply->text[0] != '\0') {
         (void)fprintf(s->err, "ringkeep: warning: %s. If no member needs the file, shred it\n",
                       reply->text);
     }
@@ -176,7 +175,7 @@ enum err cli_tamper_signal(struct cli *s)
     }
     TRY(explain(s, e, &m));
     if (m.op == CONTROL_DECOMMISSION) {
-        return show_decommissioned(s, &m, event.text);
+        return show_decommissioned(s, &m);
     }
     return show_state(s, "locked",
                       "inspect the machine, then have the HSM SO use 'ringkeep tamper clear'");
@@ -226,7 +225,7 @@ enum err cli_hsm_decommission(struct cli *s)
         return e;
     }
     TRY(explain(s, ask(directory, &m), &m));
-    return show_decommissioned(s, &m, "");
+    return show_decommissioned(s, &m);
 }
 
 /* -- secure transport mode -------------------------------------------------------------------- */

@@ -238,7 +238,7 @@ static enum err compare(const struct record_store *store,
         struct buf *own = replaces ? &x->own : NULL;
         TRY(survey_key(store, m, NULL, own, &v));
     }
-    /* For an unprotected key, 'allow' and 'deny' need no KRCO, approval or cluster version 9. */
+    /* For an unprotected key, 'allow' and 'deny' need neither the KRCO nor an approval. */
     if (x->protection == RINGKEEP_PROTECTION_OFF && (v.any & RESTRICTION_PROTECTED) == 0) {
         x->protection = RINGKEEP_PROTECTION_UNCHANGED;
     }

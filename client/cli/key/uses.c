@@ -65,9 +65,6 @@ const char *key_usage_state(const struct key_usage *k)
 static enum key_idle why_unknown(const struct key_usage *k, uint64_t period_s)
 {
     const struct client_uses *u = k->all;
-    if (u->since_s == CLIENT_USES_NOT_KEPT) {
-        return KEY_IDLE_NOT_KEPT;
-    }
     if (u->silent > 0) {
         return KEY_IDLE_SILENT;
     }
@@ -105,7 +102,6 @@ enum key_idle key_usage_idle(const struct key_usage *k, uint64_t period_s)
 static const struct {
     const char *name, *text;
 } reasons[KEY_IDLE_KINDS] = {
-    [KEY_IDLE_NOT_KEPT] = { "not_kept", "the cluster keeps uses only once its upgrade is final" },
     [KEY_IDLE_SILENT] = { "member_silent", "a member that did not answer may know of a use" },
     [KEY_IDLE_GROUP] = { "ha_group", "the HA group's other keyrings were not asked" },
     [KEY_IDLE_LATE] = { "records_too_short", "their records begin later than the period" },
@@ -220,11 +216,6 @@ void key_usage_text(const json_t *row, char out[KEY_USAGE_TEXT])
 
 void key_uses_warn(struct cli *s, const struct client_uses *u)
 {
-    if (u->since_s == CLIENT_USES_NOT_KEPT) {
-        (void)fprintf(s->err,
-                      "ringkeep: warning: until its upgrade is final, this cluster knows at "
-                      "most the key uses since its members started\n");
-    }
     if (u->silent > 0) {
         (void)fprintf(s->err,
                       "ringkeep: warning: key uses may be missing, because %u of the members "

@@ -31,7 +31,6 @@ enum key_idle {
     KEY_IDLE_NO,
     KEY_IDLE_YES,
     /* The others say why it is unknown. */
-    KEY_IDLE_NOT_KEPT,
     KEY_IDLE_SILENT,
     KEY_IDLE_GROUP,
     KEY_IDLE_LATE,

@@ -62,7 +62,7 @@ enum err rights_check(struct cli *s)
         return ERR_OK;
     }
     if (s->rights == NULL && admin_call(&link, &whoami, &asked) != ERR_OK) {
-        return ERR_OK; /* an older release, or an error that the command will report */
+        return ERR_OK; /* the command will report the error */
     }
     if (rights_have(rights, row->name)) {
         return ERR_OK;

@@ -12,7 +12,6 @@
 #include "client/cli/kit.h"
 #include "client/cli/secrets_file.h"
 #include "client/cli/setup/setup.h"
-#include "proto/version.h"
 
 static const char *const purposes[] = { "so", "po", "co", "domain", "auditor" };
 #define PURPOSES (sizeof purposes / sizeof purposes[0])
@@ -98,17 +97,6 @@ enum err setup_kit_secrets(struct setup *x, bool new_core)
 }
 
 /* -- the steps in the new cluster -- */
-
-/* A new cluster takes a moment to raise its version. If it does not, the next step says why. */
-static enum err await_version(struct apply *a)
-{
-    uint64_t since_ms = 0;
-    while (json_integer_value(json_object_get(a->status[0], "cluster_version")) < SETTINGS_SINCE &&
-           step_pause(&since_ms, a->wait_ms)) {
-        TRY(step_read(a, NULL, "status", NULL, &a->status[0]));
-    }
-    return ERR_OK;
-}
 
 static enum err send_for_cluster(struct apply *a,
                                  const char *command,
@@ -199,7 +187,6 @@ static enum err write_instructions(struct setup *x, const json_t *status)
 
 enum err setup_kit_finish(struct setup *x, struct apply *a)
 {
-    TRY(await_version(a));
     TRY(send_for_cluster(a, "auditor init", NULL, NULL));
     TRY(setup_shares_issue(x, a));
     if (x->resets) {

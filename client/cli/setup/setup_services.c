@@ -238,7 +238,7 @@ static enum err write_token(struct cli *s, const char *path)
     return e;
 }
 
-/* Every release refuses to listen beyond loopback without `token` or `clients`. Scrapers use an
+/* The daemon refuses to listen beyond loopback without `token` or `clients`. Scrapers use an
  * account's token instead of this one, which differs on each member. */
 static enum err require_token(struct setup *x)
 {

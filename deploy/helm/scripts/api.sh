@@ -8,11 +8,9 @@ fail() { echo "error: $*, then repeat helm upgrade" >&2; exit 1; }
 
 # request METHOD API RESOURCE [CURL OPTIONS]: prints the HTTP status, and writes the response to the file `response`.
 request() {
-    local type=json
-    [ "$1" != PATCH ] || type=merge-patch+json
     echo "Authorization: Bearer $(<"$account/token")" >headers
     curl -sSg --max-time 30 --retry 5 --retry-connrefused --cacert "$account/ca.crt" -H @headers \
-        -H "Content-Type: application/$type" -o response -w '%{http_code}' -X "$1" "${@:4}" \
+        -H "Content-Type: application/json" -o response -w '%{http_code}' -X "$1" "${@:4}" \
         "https://$host:${KUBERNETES_SERVICE_PORT:?}/$2/namespaces/${NAMESPACE:?}/$3" ||
         fail "cannot reach the Kubernetes API; allow this pod's egress to it"
 }

@@ -31,7 +31,7 @@ spec:
   serviceName: {{ .Release.Name }}-members
   podManagementPolicy: Parallel # at a cold start, members need each other to become ready
   # A rolling update would delete one pod while another is down, so the rollout Job replaces them.
-  updateStrategy: {type: OnDelete, rollingUpdate: null}
+  updateStrategy: {type: OnDelete}
   selector:
     matchLabels: {{- include "ringkeep.selector" $self | nindent 6 }}
   volumeClaimTemplates:

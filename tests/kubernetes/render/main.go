@@ -2,7 +2,6 @@
 
 // `render CHART RELEASE NAMESPACE REVISION <VALUES` prints a chart's objects as a JSON array. It fails if an object has an
 // unknown, repeated or mistyped field, or if a pod violates the "restricted" Pod Security Standard.
-// INSTALLED may hold the live StatefulSet. For `render upgrade`, see upgrade.go.
 package main
 
 import (
@@ -64,10 +63,6 @@ func requireRestricted(object runtime.Object) {
 
 func main() {
 	log.SetFlags(0)
-	if len(os.Args) == 2 && os.Args[1] == "upgrade" {
-		printUpgraded()
-		return
-	}
 	if len(os.Args) != 5 {
 		log.Fatal("usage: render CHART RELEASE NAMESPACE REVISION <VALUES")
 	}
@@ -75,7 +70,7 @@ func main() {
 	revision := must(strconv.Atoi(os.Args[4]))
 	release := common.ReleaseOptions{Name: os.Args[2], Namespace: os.Args[3], Revision: revision, IsInstall: revision == 1, IsUpgrade: revision > 1}
 	values := must(common.ReadValues(must(io.ReadAll(os.Stdin))))
-	files := must(engine.RenderWithClientProvider(chart, must(util.ToRenderValues(chart, values, release, nil)), installed(os.Getenv("INSTALLED"))))
+	files := must(engine.Render(chart, must(util.ToRenderValues(chart, values, release, nil))))
 
 	must(0, monitoring.AddToScheme(scheme.Scheme))
 	decoder := serializer.NewCodecFactory(scheme.Scheme, serializer.EnableStrict).UniversalDeserializer()

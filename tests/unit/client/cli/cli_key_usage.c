@@ -47,10 +47,6 @@ Test(cli_key_usage, only_a_fully_known_period_makes_a_key_unused)
         all.silent = 1;
         cr_expect_str_neq(key_usage_state(&k), "never", "row %zu", i);
         cr_expect_neq(key_usage_idle(&k, 30 * DAY), KEY_IDLE_YES, "row %zu", i);
-        all.since_s = CLIENT_USES_NOT_KEPT;
-        if (rows[i].idle != KEY_IDLE_NO) {
-            cr_expect_eq(key_usage_idle(&k, 30 * DAY), KEY_IDLE_NOT_KEPT, "row %zu", i);
-        }
     }
 }
 

@@ -47,7 +47,7 @@ static void answer_status(const Ringkeep__AdminRequest *request, struct reply *r
     add_field(r, "last_drill", "2026-12-22 09:00 UTC: well, 2 of 4 objects opened", 0);
     add_field(r, "recovery_key", "there is one", 0);
     add_field(r, "smk_backup", "none by itself: whole backups have it", 0);
-    add_field(r, "next", "run: ringkeep cluster authorize (a remark of an earlier release)", 0);
+    add_field(r, "next", "run: ringkeep cluster unseal", 0);
     add_field(
         r, "next",
         "a step that is so long that it does not fit into one line of eighty columns and must be "
@@ -102,7 +102,7 @@ Test(status, the_summary_fits_a_screen_and_claims_nothing_about_silent_members)
         "m4         non-voting  serving  now        consistent\n",
         "2026-12-21 17:10 UTC on this member; schedule off\n",
         "09:00 UTC: succeeded, 2 of 4 objects opened\n",
-        "' cluster authorize\n  2. a step",
+        "' cluster unseal\n  2. a step",
     };
     unsigned lines = 0;
     members = "oxnr";
