@@ -66,5 +66,5 @@ repetition() { echo "make compat-test FROM=${1%%-*} ONLY='^${1#*-}\$'"; }
 parallel_open
 for name in "${tests[@]}"; do parallel_run released_script "$name"; done
 parallel_wait
-grep -h '^# difference: ' "$out"/*.log | cut -c3-
+grep -h '^# difference: ' "$out"/*.log | cut -c3- | sort -u
 parallel_close repetition

@@ -22,11 +22,12 @@ sys.path.insert(0, str(HERE.parent / "run"))
 import needs  # noqa: E402
 
 DIFFERENCES = pathlib.Path(os.environ.get("DIFFERENCES", HERE / "differences.txt"))
-REPLACEMENT = re.compile(r"(\S+): (.+) => (.+)")
+REPLACEMENT = re.compile(r"(\S+): (.+) => ?(.*)")
 
 
 def cells(table: pathlib.Path, line: str, columns: int) -> list[str]:
-    row = [cell.strip() for cell in line.split(" | ", columns - 1)]
+    first, _, rest = line.partition(" | ")
+    row = [cell.strip() for cell in [first, *rest.rsplit(" | ", columns - 2)]]  # a replaced text may have a pipe
     if len(row) != columns or not all(row):
         sys.exit(f"error: {table}: the row for '{row[0]}' needs {columns} columns, of which the last is the reason")
     return row
@@ -78,10 +79,14 @@ def helpers(sources: str, names: list[str]) -> None:
         print(f"build/dev/{target}")
 
 
+def unescape(text: str) -> str:
+    return re.sub(r"\\([\\n])", lambda escape: escape[1].replace("n", "\n"), text)
+
+
 def amend(release: str, copy: str) -> None:
     for _, check, _ in rows(DIFFERENCES, 3, release):
         if found := REPLACEMENT.fullmatch(check):
-            name, released, today = (part.replace(r"\n", "\n") for part in found.groups())
+            name, released, today = (unescape(part) for part in found.groups())
             file = pathlib.Path(copy, name)
             text = file.read_text() if file.is_file() else ""
             if text.count(released) != 1:

@@ -10,7 +10,7 @@ cd "$here" || exit 1
 # shellcheck source=tests/lib/release_build.sh
 . tests/lib/release_build.sh
 tables_fit() { # RELEASE COMMIT
-    mkdir "$DIR/$1" && git archive "$2" tests docs | tar -x -C "$DIR/$1" &&
+    mkdir "$DIR/$1" && git archive "$2" tests docs deploy | tar -x -C "$DIR/$1" &&
         tests/compat/tables.py select "$1" "$DIR/$1" '' | grep -qx smoke && tests/compat/tables.py amend "$1" "$DIR/$1"
 }
 has_last_product() { git diff --exit-code --stat "$LAST_RELEASE" "$1" -- . ':!tests' ':!bench'; } # COMMIT
@@ -43,6 +43,8 @@ t "only the listed assertion is replaced" is "$(amended 'wraps 400; exports 400'
 t "a missing assertion is refused" refused_text 1 'exactly once' amended 'exports 400'
 t "an ambiguous assertion is refused" refused_text 1 'exactly once' amended 'wraps 400; rewraps 400'
 t "a replaced assertion excuses no check" is "$(failures old 1 'not ok wraps')" wraps
+printf '%s\n' 'old | checks: a | b\nc\\n => | the command is gone' >"$DIFFERENCES"
+t "a removed text may have a pipe, a line end and a backslash" is "$(amended $'(a | b\nc\\n)')" '()'
 echo 'old | signs' >"$DIFFERENCES"
 t "a difference without a reason is refused" refused_text 1 'the last is the reason' failures old 1 'not ok signs'
 
