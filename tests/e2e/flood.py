@@ -20,7 +20,7 @@ DIR, BASE, FILES = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
 PORTS = [1792 + BASE + 10 * i for i in range(3)]
 SHARE = FILES // 2 // 5  # client_listener/listener.c: half of few descriptors, a fifth of that for one client
 BYTE_EVERY, LONGEST = 5, 300
-HELLO = struct.pack("<IHHQ", 16, 1, 0, 1) + b"\x08\x01\x10\x00"
+HELLO = struct.pack("<IHHQ", 16, 1, 0, 1) + b"\x08\x01\x10\x0a"
 failed = False
 
 

@@ -63,7 +63,7 @@ def field(number, value):
 HELLO, PEER_HELLO, CLONE_BEGIN = 1, 96, 100
 ID = bytes(range(16))
 GOOD = {
-    HELLO: field(1, 1) + field(2, 0) + field(4, 1),
+    HELLO: field(1, 1) + field(2, 10) + field(4, 1),
     PEER_HELLO: field(1, 1) + field(2, 0) + field(3, ID) + field(4, ID) + field(5, ID) + field(6, 2) + field(7, ID)
                 + b"".join(field(n, 1) for n in range(8, 12)) + field(12, 0),
     CLONE_BEGIN: field(1, 2) + field(2, bytes(100)),
@@ -171,7 +171,7 @@ def records(name, port, cert, key):
            "a record that is not encrypted": struct.pack(">BHH", 23, 0x0303, 64) + bytes(64),
            "a malformed ChangeCipherSpec": struct.pack(">BHH", 20, 0x0303, 2) + b"\x01\x01"}
     with tls(port, cert, key) as sock:
-        sock.sendall(frame(16, payload=b"\x08\x01\x10\x00"))
+        sock.sendall(frame(16, payload=b"\x08\x01\x10\x0a"))
         sock.settimeout(TIMEOUT)
         report(struct.unpack("<H", sock.recv(4096)[4:6])[0] == 0x8001, name, "TLS 1.3, and a hello is answered")
     for what, data in bad.items():

@@ -14,7 +14,7 @@ import struct
 import sys
 
 DIR, PORTS = sys.argv[1], [int(p) for p in sys.argv[2:]]
-HELLO = struct.pack("<IHHQ", 16, 1, 0, 1) + bytes([0x08, 1, 0x10, 0])
+HELLO = struct.pack("<IHHQ", 16, 1, 0, 1) + bytes([0x08, 1, 0x10, 10])
 
 context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 context.check_hostname = False

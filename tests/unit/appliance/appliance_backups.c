@@ -251,6 +251,21 @@ Test(backups, a_list_does_not_wait_for_the_backup_that_is_being_made, .timeout =
     uv_sem_destroy(&made);
 }
 
+static void schedule_hourly(struct appliance_fixture *k)
+{
+    Ringkeep__BackupNote note = RINGKEEP__BACKUP_NOTE__INIT;
+    Ringkeep__BackupSchedule schedule = RINGKEEP__BACKUP_SCHEDULE__INIT;
+    uint32_t version = 0;
+    schedule.every_h = schedule.keep = 1;
+    note.schedule = &schedule;
+    buf_clear(&k->f.command);
+    cr_assert_eq(
+        command_build(&k->f.command, &k->f.sample.origin, RINGKEEP__COMMAND__OP_BACKUP_NOTE, &note),
+        ERR_OK);
+    cr_assert_eq(command_stamp(&k->f.command, k->f.sample.stamp_s, &version), ERR_OK);
+    fixture_apply_command(k);
+}
+
 /* The loop keeps running while the schedule scans the directory. The backup starts after the
  * scan. */
 Test(backups, a_hung_directory_delays_a_scheduled_backup_but_not_the_loop, .timeout = 60)
@@ -258,7 +273,7 @@ Test(backups, a_hung_directory_delays_a_scheduled_backup_but_not_the_loop, .time
     FIXTURE;
     char path[128];
     int fd = -1;
-    k->settings.backup_every_h = 1;
+    schedule_hourly(k);
     hang(k, path);
     while (fd < 0) { /* until the scan has opened the FIFO */
         fixture_spin(k);

@@ -45,15 +45,20 @@ static unsigned logged(const char *part)
     return count;
 }
 
-/* Gives the registered client a new connection. */
-static void reconnect(void)
+/* Closes the connection, but keeps the client's identity. */
+static void hang_up(void)
 {
     struct tls_context *context = k.tls_context;
-    bool done = false;
     k.tls_context = NULL;
     fixture_disconnect(&k);
     k.tls_context = context;
-    cr_assert_eq(tls_conn_open(context, &k.conn), ERR_OK);
+}
+
+static void reconnect(void)
+{
+    bool done = false;
+    hang_up();
+    cr_assert_eq(tls_conn_open(k.tls_context, &k.conn), ERR_OK);
     fixture_pair(&k, k.a.clients->server);
     for (unsigned i = 0; i < 20 && !done; i++) {
         cr_assert_eq(tls_handshake(k.conn, &done), ERR_OK);
@@ -74,11 +79,8 @@ static const Ringkeep__Reply *greet(uint32_t minor, const char *software)
 static const char *named(void)
 {
     Ringkeep__AdminRequest m = RINGKEEP__ADMIN_REQUEST__INIT;
-    struct tls_context *context = k.tls_context;
     m.command = wire_text("status");
-    k.tls_context = NULL;
-    fixture_disconnect(&k);
-    k.tls_context = context;
+    hang_up();
     fixture_pair(&k, k.a.admins->root);
     fixture_send(&k, FRAME_ADMIN, &m);
     const Ringkeep__AdminReply *reply = fixture_receive(&k, &ringkeep__admin_reply__descriptor, 60);
@@ -138,7 +140,8 @@ Test(refused, new_connections_add_no_log_lines_and_the_name_goes_a_day_after_the
 
 Test(refused, a_client_that_is_not_registered_is_not_listed)
 {
-    fixture_disconnect(&k);
+    fixture_stop(&k);
+    fixture_start(&k);
     fixture_connect(&k, false);
     cr_expect_eq(greet(9, NULL)->error, ERR_IDENTITY);
     cr_expect_str_empty(named());
