@@ -64,7 +64,7 @@ HELLO, PEER_HELLO, CLONE_BEGIN = 1, 96, 100
 ID = bytes(range(16))
 GOOD = {
     HELLO: field(1, 1) + field(2, 10) + field(4, 1),
-    PEER_HELLO: field(1, 1) + field(2, 0) + field(3, ID) + field(4, ID) + field(5, ID) + field(6, 2) + field(7, ID)
+    PEER_HELLO: field(1, 1) + field(2, 10) + field(3, ID) + field(4, ID) + field(5, ID) + field(6, 2) + field(7, ID)
                 + b"".join(field(n, 1) for n in range(8, 12)) + field(12, 0),
     CLONE_BEGIN: field(1, 2) + field(2, bytes(100)),
 }
