@@ -58,7 +58,7 @@ class Upgrade(unittest.TestCase):
             self.assertEqual(self.old[key].get("roleRef"), self.new[key].get("roleRef"))
             for field in IMMUTABLE.get(key[0], []):
                 self.assertEqual(self.old[key]["spec"].get(field), self.new[key]["spec"].get(field), (key, field))
-        self.assertEqual({name[:12] for _, name in self.old.keys() - self.new.keys()}, {"hsm-setup-1-"})
+        self.assertEqual({name[:12] for _, name in self.old.keys() - self.new.keys()}, {"hsm-setup-1-", "hsm-rollout-"})
 
     def test_the_old_values_can_be_reused(self):
         chart = shutil.copytree(CHART, self.work / "reused")
