@@ -116,7 +116,7 @@
       "a message of the secure trusted channel was altered or replayed")                           \
     X(131, STC_PRIVATE, CALLER, STOP, "the request failed; only its client can read the cause")    \
     X(158, SUITE, CALLER, STOP,                                                                    \
-      "suite 2 is required: both sides need release 0.4.0 and OpenSSL 3.5 (Debian 13), and "       \
+      "suite 2 is required: both sides need OpenSSL 3.5 (Debian 13), and "                         \
       "another cluster needs ringkeep cluster suite 2")                                            \
     X(159, DOWNGRADE, CALLER, STOP,                                                                \
       "the member did not prove its suite 2 key, so no secret was sent; check its OpenSSL with "   \

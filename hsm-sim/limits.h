@@ -25,7 +25,6 @@
 #define LIMIT_CHALLENGE_S 60u
 #define LIMIT_SCRYPT_QUEUE 64u
 #define LIMIT_KEYRING_FLOORS 40960u
-#define LIMIT_FEW_FLOORS 4096u        /* the most that a core before command version 7 can read */
 #define LIMIT_EXEMPT_FAILURES 20u     /* per role and core, of all exempt clients together */
 #define LIMIT_ANNEX_CACHE 33554432u   /* bytes of keyring annexes in the key manager */
 #define LIMIT_GRANTS 4096u            /* authorized keys per core; the oldest is evicted */

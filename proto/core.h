@@ -172,7 +172,7 @@ enum core_rotation { CORE_ROTATION_BEGIN = 1, CORE_ROTATION_END = 2, CORE_ROTATI
 /* For the HSM SO's LOGIN_CORE: another member has passed the request on. */
 #define KEYMGR_RELAYED 0x2000u
 /* Flags in the mechanism field of BACKUP_BEGIN. */
-enum keymgr_backup_flag { KEYMGR_BACKUP_UNCONFIRMED = 1, KEYMGR_BACKUP_POLICIES = 2 };
+enum keymgr_backup_flag { KEYMGR_BACKUP_UNCONFIRMED = 1 };
 
 /* RESTORE_OPEN's number to get only the key that decrypts the backup's rows. */
 #define KEYMGR_ROWS_ONLY 1u

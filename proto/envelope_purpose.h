@@ -8,8 +8,7 @@
 #include "proto/envelope.h"
 
 /* Further values of enum envelope_command, for keyring passwords; each uses the field `pin`.
- * Release 1 clients send ENVELOPE_LOGIN for the first three, which lets the daemon choose the
- * purpose. The keyring policy unnamed_passwords (57) controls whether that is accepted. */
+ * The core refuses ENVELOPE_LOGIN in their place, which would let the daemon choose the purpose. */
 enum envelope_purpose {
     ENVELOPE_ENTER = 4,      /* a keyring login */
     ENVELOPE_USE = 5,        /* one use of the key whose id is in new_pin */

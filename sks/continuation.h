@@ -39,8 +39,7 @@
  * checked against the key's rules and authorization. The state is u8 tag size, u8 core-generated
  * IV, 6 zero, IV 12, 4 zero, first counter block 16, GHASH or CBC-MAC 16, u64 sizes of
  * additional, processed and total data, running digest 32, secret 32, fingerprint 16, message id
- * 16, u64 start and end of the segment, 24 zero. Older cores write zeros after the secret, and a
- * zero fingerprint is accepted.
+ * 16, u64 start and end of the segment, 24 zero.
  *
  * - Encryption declares the digest of all chunks up front (the secret), and yields a tag only
  *   for those. Otherwise a replayed state would give two tags under one IV, revealing the
@@ -53,8 +52,7 @@
  * The join requires all segments of one random message id, finished and in order, and combines
  * their GHASH values with powers of H. The digest is the first segment's, extended by the digest
  * of each other one. It is omitted if the caller chose the IV, since that caller can repeat an
- * IV anyway; the join checks that the policies still allow the choice. If an older core refuses
- * a segment, the client starts again without segments.
+ * IV anyway; the join checks that the policies still allow the choice.
  *
  *   First chunk
  *       `stream`: u64 total; to encrypt, the digest

@@ -41,14 +41,14 @@ struct ring_shared {
     _Atomic uint32_t worker_defers; /* replies are queued whose wakeup is deferred */
     _Atomic uint64_t worker_end;    /* set by the launcher: epoch << 32 | enum ring_end */
     alignas(LINE) _Atomic uint32_t worker_sleeps;
-    _Atomic uint32_t daemon_defers; /* a wakeup for requests is deferred; older daemons leave 0 */
-    _Atomic uint32_t contended; /* the worker finds the processors busy; an older one leaves 0 */
+    _Atomic uint32_t daemon_defers; /* a wakeup for requests is deferred */
+    _Atomic uint32_t contended;     /* the worker finds the processors busy */
     alignas(LINE) _Atomic uint32_t daemon_sleeps;
     struct ring_queue submission, completion;
     alignas(LINE) _Atomic uint32_t size[SLOTS];
-    _Atomic uint32_t cost[SLOTS]; /* ns that the reply took; an older worker leaves 0 */
-    _Atomic uint8_t mark[SLOTS];  /* enum ring_mark; an older worker leaves 0 */
-    _Atomic uint32_t multibuf;    /* the worker's batch size; an older worker leaves 0 */
+    _Atomic uint32_t cost[SLOTS]; /* ns that the reply took */
+    _Atomic uint8_t mark[SLOTS];  /* enum ring_mark */
+    _Atomic uint32_t multibuf;    /* the worker's batch size */
     alignas(4096) struct ring_small small[LIMIT_RING_SMALL_SLOTS];
     struct ring_large large[LIMIT_RING_LARGE_SLOTS];
 };

@@ -9,6 +9,7 @@
 #include "client.pb-c.h"
 #include "proto/wire.h"
 #include "client/login.h"
+#include "proto/envelope_purpose.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "tests/lib/classical_envelope.h"
@@ -137,7 +138,7 @@ static void seal(const struct ringkeep_client *c,
     static const uint8_t zero_iv[12];
     struct envelope_context context = { .role = (uint8_t)g->role };
     uint8_t plain[PLAIN] = {
-        ENVELOPE_LOGIN, (uint8_t)(g->pin.size > LIMIT_PASSWORD ? LIMIT_PASSWORD : g->pin.size)
+        ENVELOPE_ENTER, (uint8_t)(g->pin.size > LIMIT_PASSWORD ? LIMIT_PASSWORD : g->pin.size)
     };
     uint8_t own[32], shared[32], salt[64], key[CRYPT_KEY], aad[3 + ENVELOPE_PIN_CONTEXT] = "pin";
     memcpy(context.cluster_id, c->config.cluster_id, ID_SIZE);

@@ -134,7 +134,6 @@ static void state(struct bytes b)
     if (keymgr_state_decode(b, &s) == ERR_OK) {
         fuzz_must(keymgr_state_encode(&s, &back) == ERR_OK, "a state that decodes encodes");
     }
-    s.form = KEYMGR_FORM_2;
     (void)!keymgr_entry_apply(b, 0, &s);
     fuzz_must(smk_slot_of_file(b).size <= b.size, "a slot lies within its file");
     keymgr_floors_clear(&s.floors);

@@ -602,7 +602,6 @@ enum err audit_log_begin(struct audit_log *l, const uint8_t core[ID_SIZE], uint6
     assert(l->waiting == 0);
     if (audit_log_belongs_to(l, core)) {
         before.raised = s->raised;
-        before.stores_shared = s->stores_shared;
         before.shared = s->shared;
     } else {
         before.choice |= AUDIT_KEYMANAGE; /* even after zeroize: a new cluster may follow */
@@ -669,16 +668,7 @@ enum err audit_log_set_shared(struct audit_log *l, const struct audit_shared *sh
 {
     assert(l->waiting == 0);
     l->slot.shared = *shared;
-    if (!l->slot.stores_shared) {
-        return ERR_OK;
-    }
     return store_slot(l);
-}
-
-void audit_log_allow_shared(struct audit_log *l)
-{
-    l->settled = l->settled && l->slot.stores_shared;
-    l->slot.stores_shared = true;
 }
 
 /* Exporting the log */

@@ -53,10 +53,8 @@ bool audit_log_set_raised(struct audit_log *l, bool raised);
 const uint8_t *audit_log_recipient(const struct audit_log *l);
 void audit_log_set_recipient(struct audit_log *l, const uint8_t public_key[32]);
 const struct audit_shared *audit_log_shared(const struct audit_log *l);
-/* Replaces the cluster-wide settings; no record may be pending. They stay in memory until
- * audit_log_allow_shared, because earlier releases cannot read the slot format that holds them. */
+/* Replaces and stores the cluster-wide settings; no record may be pending. */
 enum err audit_log_set_shared(struct audit_log *l, const struct audit_shared *shared) MUST_USE;
-void audit_log_allow_shared(struct audit_log *l);
 bool audit_log_has_space(const struct audit_log *l, enum audit_priority priority);
 /* Whether the log accepts a report of that many signatures. The answer is the same for every count
  * up to LIMIT_AUDIT_BATCH. */

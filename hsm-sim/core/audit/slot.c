@@ -2,11 +2,11 @@
 /* Seals and opens the audit log's metadata slots. They use the frame of the core's state, under
  * another key.
  *
- * Body, little-endian: u32 form 1, u32 choice, log id 16, key 32, u64 from, u64 to, u64 seals, u64
+ * Body, little-endian: u32 form 2, u32 choice, log id 16, key 32, u64 from, u64 to, u64 seals, u64
  * sealed, u64 lost, u32 size and SHA-256 of the last batch, root of the last seal 32, u32 heads,
  * then the tree of all records and one tree from each head on: u64 from, u64 count, u8 nodes, nodes
- * {u8 level, hash 32}. Form 2 appends u64 generation and the auditor key 32 (struct
- * audit_shared). The highest bit of the choice is `raised`. */
+ * {u8 level, hash 32}, and last u64 generation and the auditor key 32 (struct audit_shared). Form
+ * 1, which is only read, lacks those two. The highest bit of the choice is `raised`. */
 #include "hsm-sim/core/audit/slot.h"
 
 #include <assert.h>
@@ -60,7 +60,7 @@ static enum err read_tree(struct byte_reader *in, struct audit_tree *out)
 static size_t encode(const struct audit_slot *s, uint8_t *out)
 {
     struct byte_writer w = writer_of(out, AUDIT_SLOT);
-    write_u32(&w, s->stores_shared ? FORM_SHARED : FORM);
+    write_u32(&w, FORM_SHARED);
     write_u32(&w, s->choice | (s->raised ? RAISED : 0));
     write_bytes(&w, s->log, sizeof s->log);
     write_bytes(&w, s->key, sizeof s->key);
@@ -77,10 +77,8 @@ static size_t encode(const struct audit_slot *s, uint8_t *out)
     for (unsigned i = 0; i < s->heads; i++) {
         write_tree(&w, &s->since[i]);
     }
-    if (s->stores_shared) {
-        write_u64(&w, s->shared.generation);
-        write_bytes(&w, s->shared.auditor_key, sizeof s->shared.auditor_key);
-    }
+    write_u64(&w, s->shared.generation);
+    write_bytes(&w, s->shared.auditor_key, sizeof s->shared.auditor_key);
     return AUDIT_SLOT - w.left;
 }
 
@@ -110,8 +108,7 @@ static enum err decode(struct bytes b, struct audit_slot *s)
     for (unsigned i = 0; i < s->heads; i++) {
         TRY(read_tree(&in, &s->since[i]));
     }
-    s->stores_shared = form == FORM_SHARED;
-    if (s->stores_shared) {
+    if (form == FORM_SHARED) {
         s->shared.generation = read_u64(&in);
         read_bytes(&in, s->shared.auditor_key, sizeof s->shared.auditor_key);
     }

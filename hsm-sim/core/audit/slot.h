@@ -26,7 +26,6 @@ struct audit_slot {
     uint64_t lost;          /* records dropped since the log filled up */
     uint32_t choice;        /* the Auditor's class selection */
     bool raised;            /* the defaults of COMMAND_WITH_FIRST_USES were considered */
-    bool stores_shared;     /* use form 2, which the cluster version must allow */
     struct audit_shared shared;
     uint32_t last_size; /* size of the last batch; 0 if there is none to check */
     uint8_t last_hash[AUDIT_HASH];

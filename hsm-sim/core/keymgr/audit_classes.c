@@ -94,7 +94,6 @@ enum err keymgr_audit_classes_seen(struct keymgr_call *call, struct keymgr_out *
     TRY(keymgr_events_commit(k));
     struct audit_shared shared = *audit_log_shared(k->acts.log);
     shared.generation = out->number;
-    audit_log_allow_shared(k->acts.log); /* a setting proves that the cluster version allows it */
     const enum err e = audit_log_set_shared(k->acts.log, &shared);
     bytes_wipe(&shared, sizeof shared);
     return keymgr_events_written(k, e);

@@ -66,22 +66,8 @@ static enum err normalize_new_pin(struct envelope_pin *pin)
 }
 
 /* Checks that the client sealed the password for this operation and not for another. */
-static enum err check_purpose(struct keymgr *k,
-                              const struct keymgr_envelope *e,
-                              const struct envelope_pin *pin)
+static enum err check_purpose(const struct keymgr_envelope *e, const struct envelope_pin *pin)
 {
-    if (pin->command == ENVELOPE_LOGIN && e->command >= ENVELOPE_ENTER) {
-        if (!e->unnamed) {
-            keymgr_note(k, "login",
-                        "keyring policy 57 (unnamed_passwords): this client does not state the "
-                        "password's purpose",
-                        ERR_POLICY);
-        }
-        if (e->unnamed) {
-            return ERR_OK;
-        }
-        return keymgr_deny(k, POLICY_OF_KEYRING, POLICY_UNNAMED_PASSWORDS);
-    }
     if (pin->command == ENVELOPE_ENTER_STC && e->command == ENVELOPE_ENTER) {
         return ERR_OK;
     }
@@ -107,7 +93,7 @@ static enum err open_for_purpose(struct keymgr *k,
         return ERR_LAGGING;
     }
     TRY(opened);
-    return check_purpose(k, e, out);
+    return check_purpose(e, out);
 }
 
 enum err keymgr_envelope_open(struct keymgr *k,
@@ -134,9 +120,6 @@ enum err keymgr_envelope_open(struct keymgr *k,
     }
     if (cause == ERR_LAGGING) { /* the client retries with the new login key */
         keymgr_note(k, "login", "envelope not accepted, not counted", cause);
-        return cause;
-    }
-    if (cause == ERR_POLICY) {
         return cause;
     }
     if (cause == ERR_OK && envelope_sets_password(out->command) && e->role != 0) {

@@ -19,7 +19,6 @@ enum err keymgr_challenge_spend(struct keymgr *k, const uint8_t c[ID_SIZE]) MUST
 struct keymgr_envelope {
     struct bytes challenge, envelope;
     uint8_t command; /* the expected enum envelope_command */
-    bool unnamed;    /* also accept ENVELOPE_LOGIN, which otherwise gives ERR_POLICY */
     uint8_t role;
     bool by_lk;                 /* sealed to the cluster's LK, not this core's AK */
     const uint8_t *kr_id;       /* NULL means all zeros */

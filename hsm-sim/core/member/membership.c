@@ -48,31 +48,6 @@ enum err keymgr_membership_peer_key(struct keymgr_call *call, struct keymgr_out 
                         keymgr_out_space(out, HISTORY_PEER_KEY_SIGNATURE));
 }
 
-/* Enables newer state formats once the cluster version rules out a downgrade to a core that cannot
- * read them. */
-static enum err upgrade_formats(struct keymgr *k, uint64_t cluster_version)
-{
-    if (cluster_version >= AUDIT_SETTING_VERSION && k->acts.log != NULL) {
-        audit_log_allow_shared(k->acts.log);
-    }
-    if (cluster_version >= COMMAND_WITH_FIRST_USES) {
-        TRY(keymgr_first_uses_begin(k));
-    }
-    if (cluster_version >= PED_CLUSTER_VERSION) {
-        TRY(ped_keep_voided(k));
-    }
-    if (cluster_version >= CLUSTER_MANY_FLOORS &&
-        keymgr_section_get(&k->state, KEYMGR_SECTION_MANY_FLOORS).size == 0) {
-        keymgr_section_set(&k->state, KEYMGR_SECTION_MANY_FLOORS, bytes_of("\1", 1));
-        TRY(keymgr_store(k));
-    }
-    if (cluster_version < CLUSTER_2 || k->state.form != KEYMGR_FORM_1) {
-        return ERR_OK;
-    }
-    k->state.form = KEYMGR_FORM_2;
-    return keymgr_store(k);
-}
-
 /* Login key versions below this number are counters; from it on they are times (2004 and later). */
 #define FIRST_DATED_VERSION (UINT64_C(1) << 30)
 
@@ -130,7 +105,10 @@ enum err keymgr_membership_seen(struct keymgr_call *call, struct keymgr_out *out
 {
     struct keymgr *k = call->k;
     struct membership membership;
-    TRY(upgrade_formats(k, call->request->number));
+    if (call->request->number >= COMMAND_WITH_FIRST_USES) {
+        TRY(keymgr_first_uses_begin(k));
+    }
+    TRY(ped_keep_voided(k));
     const enum err e = keymgr_membership_see(
         k, call->request->section[CORE_IN(MEMBERSHIP_SEEN, membership)], &membership);
     const bool left = e == ERR_SEALED && k->state.state == CORE_INITIALISED;

@@ -194,9 +194,7 @@ enum err keymgr_backup_begin(struct keymgr_call *call, struct keymgr_out *out)
                                                             &k->state.cluster_record, recovery) };
     head.hybrid = to.kem != NULL;
     REQUIRE(head.hybrid || keymgr_suite(k) != SUITE_REQUIRED, ERR_SUITE_RECOVERY);
-    if ((q->mechanism & KEYMGR_BACKUP_POLICIES) != 0) {
-        box.policies_size = policy_change_encode_chosen(&k->state.policy, box.policies);
-    }
+    box.policies_size = policy_change_encode_chosen(&k->state.policy, box.policies);
     enum err e = fill_box(k, q->section[CORE_IN(BACKUP_BEGIN, rows_key)], &box);
     const size_t clear = BACKUP_HEAD + q->section[CORE_IN(BACKUP_BEGIN, share_manifest)].size;
     head.box_size = (uint32_t)recovery_box_size(&box, head.hybrid);

@@ -54,7 +54,7 @@ enum err ped_may_set_role(const struct keymgr *k,
 void ped_deactivate_all(struct record *r);
 /* Called at startup. A long downtime or a tamper event voids all earlier activations. */
 void ped_started(struct keymgr *k, uint64_t last_alive_s);
-/* Stores the cutoff time for activations. Requires the cluster version PED_CLUSTER_VERSION. */
+/* Stores the cutoff time for activations. */
 enum err ped_keep_voided(struct keymgr *k) MUST_USE;
 
 #endif

@@ -170,7 +170,6 @@ static enum err update_log(struct keymgr *k, const struct setting *s)
     if (!has_password_of(k, s)) {
         bytes_wipe(shared.auditor_key, sizeof shared.auditor_key);
     }
-    audit_log_allow_shared(k->acts.log);
     const enum err e = audit_log_set_shared(k->acts.log, &shared);
     bytes_wipe(&shared, sizeof shared);
     return keymgr_events_written(k, e);

@@ -7,8 +7,7 @@
 
 #include "base/checksum.h"
 
-_Static_assert(LIMIT_KEYRING_FLOORS > LIMIT_KEYRINGS && LIMIT_FEW_FLOORS > LIMIT_FEW_KEYRINGS,
-               "every keyring has a floor");
+_Static_assert(LIMIT_KEYRING_FLOORS > LIMIT_KEYRINGS, "every keyring has a floor");
 _Static_assert(LIMIT_KEYRING_FLOORS % KEYMGR_FLOOR_CHUNK == 0, "the last chunk is complete");
 
 /* Mixes the whole id, because the caller of `keyring create` chooses it. */
@@ -70,7 +69,7 @@ static bool evicts_before(const struct keymgr_floor *a, const struct keymgr_floo
     return a->used < b->used;
 }
 
-/* Empties a floor for reuse, or returns NULL if the table should grow instead. */
+/* Empties a floor for reuse. */
 static struct keymgr_floor *evict(struct keymgr_floors *t)
 {
     struct keymgr_floor *f = NULL;
@@ -81,9 +80,6 @@ static struct keymgr_floor *evict(struct keymgr_floors *t)
         }
     }
     assert(f != NULL); /* LIMIT_SCRYPT_QUEUE bounds the busy ones */
-    if (is_worth_keeping(f) && t->count < LIMIT_KEYRING_FLOORS) {
-        return NULL;
-    }
     struct keymgr_floor **link = &t->bucket[bucket_of(f->keyring_id)];
     while (*link != f) {
         link = &(*link)->next;
@@ -105,23 +101,13 @@ static struct keymgr_floor *grow(struct keymgr_floors *t)
     return keymgr_floors_at(t, t->count - 1);
 }
 
-struct keymgr_floor *keymgr_floors_get(struct keymgr_floors *t,
-                                       const uint8_t id[ID_SIZE],
-                                       unsigned preferred)
+struct keymgr_floor *keymgr_floors_get(struct keymgr_floors *t, const uint8_t id[ID_SIZE])
 {
     struct keymgr_floor *f = keymgr_floors_find(t, id);
     if (f != NULL) {
         return f;
     }
-    assert(preferred <= LIMIT_KEYRING_FLOORS);
-    if (t->count >= preferred) {
-        f = evict(t);
-    } else {
-        f = NULL;
-    }
-    if (f == NULL) {
-        f = grow(t);
-    }
+    f = t->count < LIMIT_KEYRING_FLOORS ? grow(t) : evict(t);
     if (f != NULL) {
         memcpy(f->keyring_id, id, ID_SIZE);
         f->next = t->bucket[bucket_of(id)];

@@ -47,12 +47,10 @@ struct keymgr_floors {
 
 struct keymgr_floor *keymgr_floors_at(const struct keymgr_floors *t, unsigned index);
 struct keymgr_floor *keymgr_floors_find(const struct keymgr_floors *t, const uint8_t id[ID_SIZE]);
-/* Finds or adds a floor, or returns NULL if memory has run out. From `preferred` floors on, a new
- * one replaces the least recently used floor that has no failed logins or shares. Others are
- * replaced only at LIMIT_KEYRING_FLOORS, and never during a password check. */
-struct keymgr_floor *keymgr_floors_get(struct keymgr_floors *t,
-                                       const uint8_t id[ID_SIZE],
-                                       unsigned preferred);
+/* Finds or adds a floor, or returns NULL if memory has run out. At LIMIT_KEYRING_FLOORS, a new one
+ * replaces the least recently used, preferably one without failed logins or shares, and never one
+ * with a password check in progress. */
+struct keymgr_floor *keymgr_floors_get(struct keymgr_floors *t, const uint8_t id[ID_SIZE]);
 /* Clears both counters of the role at this index, except for comparisons in progress. */
 void keymgr_floor_clear_failures(struct keymgr_floor *f, unsigned at);
 void keymgr_floors_drop_annex(struct keymgr_floors *t, struct keymgr_floor *f);

@@ -127,14 +127,12 @@ static enum err reset(struct keymgr *k, bool keep_policies, enum core_erasure ca
         now_s = clock_wall_s(k->clock);
     }
     const struct policy_set policies = k->state.policy;
-    const uint8_t form = k->state.form;
     /* A failing audit log does not prevent the erasure. The next key manager begins the new log. */
     k->broken = k->broken || keymgr_events_end(k) != ERR_OK;
     end_all(k);
     bytes_wipe(k->challenge, sizeof k->challenge);
     keymgr_floors_clear(&k->state.floors);
     bytes_wipe(&k->state, sizeof k->state);
-    k->state.form = form;
     k->state.erasure = (uint8_t)cause;
     k->state.erased_s = now_s;
     policy_set_initial(POLICY_OF_HSM, &k->state.policy);

@@ -36,18 +36,12 @@ uint64_t keymgr_policies_for_daemon(const struct policy_set *set)
            (set->value[POLICY_COUNT_USES] != 0 ? CORE_COUNTS_USES : 0);
 }
 
-bool keymgr_policies_unnamed(const struct record *r, unsigned command)
-{
-    struct policy_set set;
-    keymgr_policies_of(r, &set);
-    return set.value[POLICY_UNNAMED_PASSWORDS] >= (command == ENVELOPE_ENTER ? 1u : 2u);
-}
-
 uint64_t keymgr_policies_hash(const struct keymgr *k)
 {
     uint8_t values[POLICY_VALUES], hash[DIGEST_SIZE];
     struct policy_set set = k->state.policy;
-    /* These defaults were 0 up to 0.3.0, and unchanged cores of both releases must agree. */
+    /* Members compare this hash, so it must equal that of release 1.0.0, which inverts these
+     * policies and swaps two values of the keyring limit. */
     set.value[POLICY_HSM_MASKING] ^= 1;
     set.value[POLICY_HSM_OFFBOARD] ^= 1;
     set.value[POLICY_HSM_UNMASKING] ^= 1;
@@ -55,7 +49,6 @@ uint64_t keymgr_policies_hash(const struct keymgr *k)
     set.value[POLICY_HSM_REMOTE_PED] ^= 1;
     set.value[POLICY_HSM_M_OF_N] ^= 1;
     set.value[POLICY_HSM_BROWSER_PASSWORDS] ^= 1;
-    /* Likewise, the present and the earlier default of the keyring limit change places. */
     uint32_t *keyrings = &set.value[POLICY_HSM_KEYRINGS];
     if (*keyrings == LIMIT_KEYRINGS || *keyrings == LIMIT_FEW_KEYRINGS) {
         *keyrings = LIMIT_KEYRINGS + LIMIT_FEW_KEYRINGS - *keyrings;

@@ -15,9 +15,6 @@ void keymgr_policies_of(const struct record *r, struct policy_set *out);
 uint64_t keymgr_policies_bits(const struct record *r);
 /* Packs the policies that the daemon enforces into one reply number (see CORE_DELAYS). */
 uint64_t keymgr_policies_for_daemon(const struct policy_set *set);
-/* True if the keyring accepts, for this envelope command, release 1 password envelopes, which do
- * not name their purpose. */
-bool keymgr_policies_unnamed(const struct record *r, unsigned command);
 /* Returns a nonzero hash of the HSM policies, by which members are compared. */
 uint64_t keymgr_policies_hash(const struct keymgr *k);
 /* Checks that the SMK may be cloned in or out: HSM policies 7 (cloning) and 16 (network

@@ -346,10 +346,10 @@ enum err keymgr_slots_store(struct keymgr_slots *slots, const struct keymgr_stat
     return ERR_OK;
 }
 
-static bool may_append(const struct keymgr_slots *slots, const struct keymgr_state *s)
+static bool may_append(const struct keymgr_slots *slots)
 {
-    return slots->mirrored && keymgr_section_get(s, KEYMGR_SECTION_MANY_FLOORS).size != 0 &&
-           slots->size >= SMK_SLOT_LARGE && slots->entries < slots->size / SECTOR;
+    return slots->mirrored && slots->size >= SMK_SLOT_LARGE &&
+           slots->entries < slots->size / SECTOR;
 }
 
 static enum err append(struct keymgr_slots *slots,
@@ -371,7 +371,7 @@ enum err keymgr_slots_append(struct keymgr_slots *slots,
                              const struct keymgr_state *s,
                              const struct keymgr_floor *f)
 {
-    if (may_append(slots, s) && append(slots, s, f) == ERR_OK) {
+    if (may_append(slots) && append(slots, s, f) == ERR_OK) {
         return ERR_OK;
     }
     return keymgr_slots_store(slots, s);

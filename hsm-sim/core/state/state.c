@@ -2,9 +2,8 @@
 /* The core's persistent state: the formats of its body and journal entries, and invitations.
  * Key manager thread only.
  *
- * Version 3, that of release 1, lacks the renewal member id and the digests and salts in the
- * floors. A state that was read in version 3 is written in version 3 until no release 1 member is
- * left, so that a member can be downgraded.
+ * Version 3 is only read. It lacks the renewal member id and the digests and salts in the floors,
+ * which then are zero.
  *
  * Body, little-endian, in order:
  *   u32 version, u8 state, u8 label size, label 32, core id 16, ID 32, AK 32,
@@ -19,7 +18,8 @@
  *   salts 8 (4)}
  *   in version 5: u32 sections (at least 1) {number u8, ascending; u32 size, not 0; content}
  * Notes follow the invites, and count among them. They have the form of an invite that expired in
- * 1970, so that an earlier release ignores them, whereas a section would prevent a rollback:
+ * 1970, so that a release that does not know a kind ignores it, whereas it refuses an unknown
+ * section:
  *   {content 16, u64 1, u8 1, u8 kind}
  *   kind 255: the tag of a wrong HSM SO password; 254: u64 time of an erasure, u8 cause, 7 zero
  * Cluster record:
@@ -288,13 +288,7 @@ static void read_cluster_record(struct byte_reader *r,
 
 static uint32_t form_of(const struct keymgr_state *s)
 {
-    if (count_sections(s) != 0) {
-        return KEYMGR_FORM_SECTIONS;
-    }
-    if (s->form == 0) {
-        return KEYMGR_FORM_2;
-    }
-    return s->form;
+    return count_sections(s) != 0 ? KEYMGR_FORM_SECTIONS : KEYMGR_FORM_2;
 }
 
 static void write_member(struct byte_writer *w, const struct keymgr_state *s)
@@ -306,12 +300,10 @@ static void write_member(struct byte_writer *w, const struct keymgr_state *s)
     write_cluster_record(w, &s->cluster_record);
     write_u32(w, (uint32_t)s->membership_size);
     write_bytes(w, s->membership, s->membership_size);
-    if (form_of(s) >= KEYMGR_FORM_2) {
-        write_bytes(w, s->renew_for, sizeof s->renew_for);
-    }
+    write_bytes(w, s->renew_for, sizeof s->renew_for);
 }
 
-static void read_member(struct byte_reader *r, struct keymgr_state *out)
+static void read_member(struct byte_reader *r, uint32_t form, struct keymgr_state *out)
 {
     struct membership membership;
     read_bytes(r, out->cluster_id, ID_SIZE);
@@ -321,15 +313,13 @@ static void read_member(struct byte_reader *r, struct keymgr_state *out)
     read_cluster_record(r, out->cluster_id, &out->cluster_record);
     out->membership_size = read_count(r, LIMIT_MEMBERSHIP);
     read_bytes(r, out->membership, out->membership_size);
-    if (out->form >= KEYMGR_FORM_2) {
+    if (form >= KEYMGR_FORM_2) {
         read_bytes(r, out->renew_for, sizeof out->renew_for);
     }
     r->bad = r->bad || keymgr_state_membership(out, &membership) != ERR_OK;
 }
 
-static void write_floor(struct byte_writer *w,
-                        const struct keymgr_state *s,
-                        const struct keymgr_floor *f)
+static void write_floor(struct byte_writer *w, const struct keymgr_floor *f)
 {
     write_bytes(w, f->keyring_id, ID_SIZE);
     write_u64(w, f->version);
@@ -339,10 +329,8 @@ static void write_floor(struct byte_writer *w,
     for (unsigned i = 0; i < KEYMGR_KEYRING_ROLES; i++) {
         write_u64(w, (f->wait_until[i] & WAIT_MASK) | (uint64_t)f->exempt.failures[i] << WAIT_BITS);
     }
-    if (form_of(s) >= KEYMGR_FORM_2) {
-        write_bytes(w, f->digest, sizeof f->digest);
-        write_bytes(w, f->salt, sizeof f->salt);
-    }
+    write_bytes(w, f->digest, sizeof f->digest);
+    write_bytes(w, f->salt, sizeof f->salt);
 }
 
 static void read_waits(struct byte_reader *r, uint64_t latest_s, struct keymgr_floor *f)
@@ -358,11 +346,11 @@ static void read_waits(struct byte_reader *r, uint64_t latest_s, struct keymgr_f
     }
 }
 
-static enum err read_floor(struct byte_reader *r, struct keymgr_state *out)
+static enum err read_floor(struct byte_reader *r, uint32_t form, struct keymgr_state *out)
 {
     uint8_t id[ID_SIZE] = { 0 };
     read_bytes(r, id, ID_SIZE);
-    struct keymgr_floor *f = keymgr_floors_get(&out->floors, id, LIMIT_KEYRING_FLOORS);
+    struct keymgr_floor *f = keymgr_floors_get(&out->floors, id);
     if (f == NULL) {
         return ERR_NOMEM;
     }
@@ -371,7 +359,7 @@ static enum err read_floor(struct byte_reader *r, struct keymgr_state *out)
     f->used = read_u64(r);
     read_bytes(r, f->failures, sizeof f->failures);
     read_waits(r, out->latest_s, f);
-    if (out->form >= KEYMGR_FORM_2) {
+    if (form >= KEYMGR_FORM_2) {
         read_bytes(r, f->digest, sizeof f->digest);
         read_bytes(r, f->salt, sizeof f->salt);
     }
@@ -477,11 +465,11 @@ static void write_lists(struct byte_writer *w, const struct keymgr_state *s)
     write_invites(w, s);
     write_u32(w, s->floors.count);
     for (unsigned i = 0; i < s->floors.count; i++) {
-        write_floor(w, s, keymgr_floors_at(&s->floors, i));
+        write_floor(w, keymgr_floors_at(&s->floors, i));
     }
 }
 
-static enum err read_lists(struct byte_reader *r, struct keymgr_state *out)
+static enum err read_lists(struct byte_reader *r, uint32_t form, struct keymgr_state *out)
 {
     uint32_t n = read_count(r, KEYMGR_INVITES);
     out->so_refusals.count = 0;
@@ -499,7 +487,7 @@ static enum err read_lists(struct byte_reader *r, struct keymgr_state *out)
     }
     n = read_count(r, LIMIT_KEYRING_FLOORS);
     for (uint32_t i = 0; !r->bad && i < n; i++) {
-        TRY(read_floor(r, out));
+        TRY(read_floor(r, form, out));
     }
     return ERR_OK;
 }
@@ -554,7 +542,7 @@ enum err keymgr_state_decode(struct bytes body, struct keymgr_state *out)
     struct byte_reader r = reader_of(body);
     const uint32_t form = read_u32(&r);
     bool ok = form >= KEYMGR_FORM_1 && form <= KEYMGR_FORM_SECTIONS;
-    out->form = form == KEYMGR_FORM_1 ? KEYMGR_FORM_1 : KEYMGR_FORM_2;
+    out->predates_log = form == KEYMGR_FORM_1;
     out->state = read_u8(&r);
     out->label_size = read_u8(&r);
     ok = ok && out->state <= CORE_MEMBER && out->label_size <= LIMIT_LABEL;
@@ -574,10 +562,10 @@ enum err keymgr_state_decode(struct bytes body, struct keymgr_state *out)
     out->latest_s = read_u64(&r);
     out->uses = read_u64(&r);
     if (ok && out->state >= CORE_MEMBER) {
-        read_member(&r, out);
+        read_member(&r, form, out);
     }
     keymgr_floors_clear(&out->floors);
-    TRY(read_lists(&r, out));
+    TRY(read_lists(&r, form, out));
     bytes_wipe(&out->sections, sizeof out->sections);
     if (form == KEYMGR_FORM_SECTIONS) {
         read_sections(&r, out);
@@ -600,7 +588,7 @@ void keymgr_entry_encode(const struct keymgr_state *s,
     write_u64(&w, s->latest_s);
     write_u64(&w, s->uses);
     if (f != NULL) {
-        write_floor(&w, s, f);
+        write_floor(&w, f);
     } else {
         write_zeros(&w, FLOOR_SIZE);
     }
@@ -620,7 +608,7 @@ enum err keymgr_entry_apply(struct bytes entry, uint32_t index, struct keymgr_st
     if (bytes_all_zero(bytes_of(r.at, r.left))) {
         return ERR_OK;
     }
-    TRY(read_floor(&r, s));
+    TRY(read_floor(&r, KEYMGR_FORM_2, s));
     REQUIRE(reader_done(&r), ERR_CORRUPT);
     return ERR_OK;
 }
@@ -634,9 +622,7 @@ struct keymgr_floor *keymgr_floor_find(struct keymgr_state *s, const uint8_t key
 
 struct keymgr_floor *keymgr_floor_use(struct keymgr_state *s, const uint8_t keyring_id[ID_SIZE])
 {
-    const bool many = keymgr_section_get(s, KEYMGR_SECTION_MANY_FLOORS).size != 0;
-    struct keymgr_floor *f =
-        keymgr_floors_get(&s->floors, keyring_id, many ? LIMIT_KEYRING_FLOORS : LIMIT_FEW_FLOORS);
+    struct keymgr_floor *f = keymgr_floors_get(&s->floors, keyring_id);
     if (f != NULL) {
         f->used = ++s->uses;
     }

@@ -37,9 +37,8 @@ struct keymgr_refusals {
     uint8_t tag[CORE_REFUSALS][ID_SIZE];
 };
 
-/* Versions of the body format. Cores of release 1 read only the first. The third is written
- * only while a section has content, so that an older core refuses the state instead of ignoring
- * the section. */
+/* Versions of the body format. The first is only read. The third is written while a section has
+ * content. */
 enum keymgr_form { KEYMGR_FORM_1 = 3, KEYMGR_FORM_2 = 4, KEYMGR_FORM_SECTIONS = 5 };
 
 enum keymgr_section {
@@ -57,8 +56,8 @@ struct keymgr_sections {
 };
 
 struct keymgr_state {
-    uint8_t form;  /* enum keymgr_form to write if there are no sections; 0 means FORM_2 */
-    uint8_t state; /* enum core_state, except AUTHORIZED, which is never stored */
+    bool predates_log; /* it was read in KEYMGR_FORM_1, whose cores may have no audit log */
+    uint8_t state;     /* enum core_state, except AUTHORIZED, which is never stored */
     uint8_t core_id[ID_SIZE], id_private[32], ak_private[32];
     uint8_t label_size;
     uint8_t label[LIMIT_LABEL];
@@ -86,10 +85,10 @@ struct keymgr_state {
     struct keymgr_sections sections;
 };
 
-/* Whether the core must have begun an audit log. One of release 1 may have none. */
+/* Whether the core must have begun an audit log. */
 static inline bool keymgr_state_has_log(const struct keymgr_state *s)
 {
-    return s->state != CORE_UNINITIALISED && s->form != KEYMGR_FORM_1;
+    return s->state != CORE_UNINITIALISED && !s->predates_log;
 }
 
 /* Returns the section, or no bytes if it is absent. Valid until the section is set again. */

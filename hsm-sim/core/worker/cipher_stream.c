@@ -125,8 +125,7 @@ static enum err unseal(const struct step *x, struct bytes sealed, struct state *
     } else {
         s->end = s->cipher.total;
     }
-    const struct bytes key = bytes_of(plain + AT_KEY, ID_SIZE); /* an older core leaves zeros */
-    const bool same = bytes_all_zero(key) || secret_equal(key, bytes_of(x->key, ID_SIZE));
+    const bool same = secret_equal(bytes_of(plain + AT_KEY, ID_SIZE), bytes_of(x->key, ID_SIZE));
     bytes_wipe(plain, sizeof plain);
     REQUIRE(same, ERR_CONTINUATION);
     return ERR_OK;

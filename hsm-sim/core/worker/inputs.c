@@ -224,7 +224,7 @@ static enum err prepare_keys(struct run *x)
         return worker_keys_get(x->worker, r->handle, &x->use->keys);
     }
     TRY(key_use_open_for(x->use, x->worker, r, x->act.op));
-    /* The request fails as one, because older clients do not know this error in a result. */
+    /* The key's state refuses every input, so the request fails as one. */
     if ((x->use->info->flags & SEAL_RESTRICTED) != 0) {
         TRY(restrict_check_use(x->use->info, &x->act));
     }

@@ -143,7 +143,6 @@ enum err worker_restrict(struct worker *w, const struct core_request *r, struct 
     if (is_key_record(&use)) {
         o->header.generation = 0;
     } else if (o->header.kind == BLOB_TOKEN && kmip_is_value(o->a)) {
-        REQUIRE(r->section[CORE_IN(RESTRICT, keys_only)].size == 0, ERR_RELEASE);
         /* Whoever has read a private key signs without the core. */
         REQUIRE((change.state.flags & RESTRICTION_RECORDED) == 0, ERR_KEY_TYPE);
     } else {

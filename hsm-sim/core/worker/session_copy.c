@@ -157,16 +157,8 @@ enum err worker_copy_adopt(struct key_use *u,
     return ERR_OK;
 }
 
-bool worker_copy_unpacks(unsigned command)
-{
-    return command == CORE_BLOB_INSERT || command == CORE_DOMAIN_RECEIVE;
-}
-
 enum err worker_copy_preview(struct key_use *u, const struct seal_opened *key)
 {
-    if (u->worker->request->mechanism != 0) {
-        return ERR_OK;
-    }
     return follow(u, key->header.object_id, key->info.material, previewed);
 }
 

@@ -21,9 +21,6 @@ enum err worker_copy_adopt(struct key_use *u,
                            const struct container_header *from) MUST_USE;
 /* Does the same for a key that a preview unpacks, whether or not the keyring has that key. */
 enum err worker_copy_preview(struct key_use *u, const struct seal_opened *key) MUST_USE;
-/* Whether the command unpacks a container. It has no mechanism, so the daemon sets that field to 1
- * for a preview whose keys cannot follow yet, because of the cluster version. */
-bool worker_copy_unpacks(unsigned command);
 /* Completes a blob of *size bytes that was just sealed with `follows`, and updates *size. */
 enum err worker_copy_link(const struct session_keys *keys,
                           const struct copy_origin *origin,

@@ -8,7 +8,6 @@
 #include "base/crypt/fresh.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/worker/internal.h"
-#include "hsm-sim/core/worker/session_copy.h"
 #include "proto/inputs.h"
 #include "proto/policy.h"
 #include "sks/annex.h"
@@ -125,7 +124,6 @@ static bool is_from_store(unsigned command, unsigned section)
     return (command == CORE_IMPORT && section == CORE_IN(IMPORT, replaced)) ||
            (command == CORE_KEY_AUTH && section == CORE_IN(KEY_AUTH, refused)) ||
            (command == CORE_COPY && section == CORE_IN(COPY, follow)) ||
-           (command == CORE_RESTRICT && section == CORE_IN(RESTRICT, keys_only)) ||
            (command == CORE_DOMAIN_RECEIVE && section == CORE_IN(DOMAIN_RECEIVE, stored));
 }
 
@@ -143,7 +141,7 @@ static enum err take_request(const struct session_keys *k,
     }
     /* These commands have no mechanism, and carry a fact about the cluster in its place. */
     if (r->command != CORE_KEY_AUTH && r->command != CORE_POLICIES &&
-        r->command != CORE_POLICY_KEYRING && !worker_copy_unpacks(r->command)) {
+        r->command != CORE_POLICY_KEYRING) {
         r->mechanism = inner->mechanism;
     }
     /* The daemon limits and counts the inputs that the client has announced to it. */
@@ -266,7 +264,7 @@ static bool is_private_error(const struct stc_exchange *x, enum err e)
         return false;
     }
     if (e == ERR_KEY_DISABLED || e == ERR_KEY_PROTECTED) {
-        return false; /* the daemon translates them for older clients */
+        return false; /* the daemon adds its advice to these */
     }
     const struct core_command_row *row = core_command_find(command);
     return e != ERR_OK && e != ERR_APPROVAL && err_class_of(e) == ERR_CLASS_CALLER &&

@@ -9,7 +9,6 @@
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/worker/internal.h"
 #include "hsm-sim/core/worker/key_cache.h"
-#include "hsm-sim/core/worker/session_copy.h"
 
 #define EVERY_NS (UINT64_C(1000000) * LIMIT_AUDIT_MS)
 #define KNOWN_NS (UINT64_C(1000000) * LIMIT_AUDIT_FIRSTS_MS)
@@ -44,7 +43,7 @@ void worker_uses_describe(const struct core_request *r,
                                .role = (uint8_t)session_info->role,
                                .result = e,
                                .times = 1,
-                               .mechanism = worker_copy_unpacks(r->command) ? 0 : r->mechanism,
+                               .mechanism = r->mechanism,
                                .operation = r->origin.operation };
     memcpy(out->address, r->origin.address, sizeof out->address);
     memcpy(out->client, session_info->client_spki, sizeof out->client);

@@ -206,22 +206,14 @@ Test(keymgr_audit_commands, a_setting_from_an_auditor_with_another_password_only
     fixture_drop(&b);
 }
 
-/* The audit slot keeps its old format until the cluster version rises, so that cores of the
- * previous release can read it. The selected classes must survive in that format. */
-Test(keymgr_audit_commands, the_old_audit_slot_format_is_kept_and_preserves_the_classes)
+Test(keymgr_audit_commands, the_selected_classes_survive_a_restart)
 {
     struct fixture a, b;
-    uint8_t setting[AUDIT_SETTING], sealed[AUDIT_SLOT];
-    struct audit_slot slot;
+    uint8_t setting[AUDIT_SETTING];
     make_pair(&a, &b);
     issue(&a, AUDIT_INITIAL & ~(unsigned)AUDIT_KEYMANAGE, 0, setting);
     cr_assert_eq(fixture_restart(&a), ERR_OK);
     cr_expect_eq(status_of(&a).choice, AUDIT_INITIAL & ~(unsigned)AUDIT_KEYMANAGE);
-    for (off_t at = 0; at < (off_t)AUDIT_SLOTS; at += AUDIT_SLOT) {
-        cr_assert_eq(pread(a.audit_fd, sealed, sizeof sealed, at), (ssize_t)sizeof sealed);
-        cr_assert_eq(audit_slot_open(sealed, a.mtk, &slot), ERR_OK);
-        cr_expect_not(slot.stores_shared);
-    }
     fixture_drop(&a);
     fixture_drop(&b);
 }

@@ -39,11 +39,12 @@ static enum err context(struct world *w,
                         uint8_t grant[16])
 {
     const struct fixture_pin p = { .by_lk = true,
-                                   .command = 1,
+                                   .command = ENVELOPE_USE,
                                    .role = role,
                                    .kr_id = w->kr.id,
                                    .client_spki = fixture_spki,
                                    .pin = pin,
+                                   .new_pin = (const char *)object,
                                    .ts = fixture_ts };
     struct fixture_envelope e;
     struct fixture_reply r;
@@ -212,7 +213,7 @@ Test(keymgr_authorizations, trusting_a_key_fails_if_the_supplied_record_ends_the
 static enum err login_with(struct world *w, const uint8_t challenge[16])
 {
     const struct fixture_pin p = { .by_lk = true,
-                                   .command = 1,
+                                   .command = ENVELOPE_ENTER,
                                    .role = 6,
                                    .kr_id = w->kr.id,
                                    .client_spki = fixture_spki,

@@ -10,6 +10,7 @@ TestSuite(keymgr_floors, .timeout = 120);
 
 #define FIRST "first-password"
 #define OWN "password-of-owner"
+#define JOURNALED 4096u /* floors that make a state large enough for a journal */
 
 struct world {
     struct fixture c;
@@ -29,11 +30,7 @@ static void open_world(struct world *w)
 static void add_keyrings(struct world *w, unsigned count, size_t annex_size)
 {
     static struct record r;
-    struct fixture_reply reply;
     struct keymgr *k = w->c.keymgr;
-    const struct bytes membership = bytes_of(w->c.membership, w->c.membership_size);
-    fixture_ask(&w->c, CORE_MEMBERSHIP_SEEN, 0, 7, &membership, 1, &reply);
-    cr_assert_eq(reply.error, ERR_OK);
     r.annex.size = annex_size;
     for (unsigned i = 1; i <= count; i++) {
         put_u32(r.owner_id, i);
@@ -47,7 +44,7 @@ Test(keymgr_floors, failures_and_record_versions_survive_a_restart_in_the_journa
     struct core_role role;
     uint64_t handle = 0;
     open_world(&w);
-    add_keyrings(&w, LIMIT_FEW_FLOORS, 0);
+    add_keyrings(&w, JOURNALED, 0);
     const struct keymgr_fixture_keyring before = w.kr;
     cr_assert_eq(fixture_password(&w.c, &w.kr, 6, OWN, "another-password", 0), ERR_OK);
     const uint64_t sequence = w.c.keymgr->slots.sequence;
@@ -56,7 +53,7 @@ Test(keymgr_floors, failures_and_record_versions_survive_a_restart_in_the_journa
     cr_expect_eq(w.c.keymgr->slots.sequence, sequence, "no login wrote the whole state");
     cr_assert_eq(fixture_restart(&w.c), ERR_OK);
     cr_assert_eq(fixture_login_core(&w.c, RECORD_CO, FIXTURE_CO, &handle), ERR_OK);
-    cr_expect_eq(w.c.keymgr->state.floors.count, LIMIT_FEW_FLOORS + 1);
+    cr_expect_eq(w.c.keymgr->state.floors.count, JOURNALED + 1);
     cr_expect_eq(fixture_login(&w.c, &before, 6, OWN, w.ticket), ERR_REFUSED);
     cr_assert_eq(fixture_role(&w.c, &w.kr, 6, &role), ERR_OK);
     cr_expect_eq(role.failures, 1);

@@ -365,7 +365,8 @@ Test(keymgr_login, a_mismatched_envelope_is_refused_without_counting_an_attempt)
             uint8_t start[8];
             const uint8_t other[32] = { 7 };
             const struct fixture_pin p = { .by_lk = true,
-                                           .command = t->command ? 2 : 1,
+                                           .command = t->command ? (unsigned)ENVELOPE_CHANGE
+                                                                 : ENVELOPE_ENTER,
                                            .role = t->role ? 5 : 6,
                                            .kr_id = t->keyring ? other : w.kr.id,
                                            .client_spki = t->client ? other : fixture_spki,
@@ -401,7 +402,7 @@ Test(keymgr_login, a_login_with_an_expired_attempt_reservation_times_out)
         struct fixture_envelope e;
         uint8_t start[8];
         const struct fixture_pin p = { .by_lk = true,
-                                       .command = 1,
+                                       .command = ENVELOPE_ENTER,
                                        .role = 6,
                                        .kr_id = w.kr.id,
                                        .client_spki = fixture_spki,

@@ -180,44 +180,6 @@ Test(keymgr_members, a_conflicting_cluster_record_of_the_same_version_is_refused
     fixture_drop(&c);
 }
 
-/* Loads the core's state from its slot files. The caller frees the result. */
-static struct keymgr_state *load_state(struct fixture *c, struct keymgr_slots *slots)
-{
-    struct keymgr_state *s = calloc(1, sizeof *s);
-    *slots = (struct keymgr_slots){ .fd = { c->fd[0], c->fd[1] } };
-    memcpy(slots->mtk, c->mtk, sizeof slots->mtk);
-    cr_assert_not_null(s);
-    cr_assert_eq(keymgr_slots_load(slots, s), ERR_OK);
-    return s;
-}
-
-Test(keymgr_members, the_state_keeps_format_1_until_the_cluster_version_rises)
-{
-    struct fixture c;
-    struct fixture_reply r;
-    struct keymgr_slots slots;
-    uint64_t co = 0;
-    fixture_must_found(&c);
-    struct keymgr_state *s = load_state(&c, &slots);
-    cr_expect_eq(s->form, KEYMGR_FORM_2, "a new core has no release to go back to");
-    s->form = KEYMGR_FORM_1;
-    for (unsigned i = 0; i < 2; i++) {
-        cr_assert_eq(keymgr_slots_store(&slots, s), ERR_OK);
-    }
-    free(s);
-    const struct bytes membership = bytes_of(c.membership, c.membership_size);
-    for (unsigned version = 1; version <= 2; version++) {
-        cr_assert_eq(fixture_restart(&c), ERR_OK);
-        cr_assert_eq(fixture_login_core(&c, 4, FIXTURE_CO, &co), ERR_OK);
-        fixture_ask(&c, CORE_MEMBERSHIP_SEEN, 0, version, &membership, 1, &r);
-        cr_assert_eq(r.error, ERR_OK);
-        s = load_state(&c, &slots);
-        cr_expect_eq(s->form, version == 1 ? KEYMGR_FORM_1 : KEYMGR_FORM_2);
-        free(s);
-    }
-    fixture_drop(&c);
-}
-
 /* -- removal for cause -- */
 
 /* Runs a peer unseal without restarting `j`. This is how an authorized core fetches newer keys. */
@@ -332,7 +294,8 @@ Test(keymgr_members, a_login_that_crosses_a_removal_for_cause_can_be_retried_at_
     must_join(&core[0], &thief);
     fixture_must_keyring(&core[0], KEYMGR_IDENTITY_SINGLE, FIRST, &kr);
     cr_assert_eq(fixture_password(&core[0], &kr, 6, FIRST, OLD, 0), ERR_OK);
-    const struct fixture_pin pin = { true, 1, 6, kr.id, fixture_spki, OLD, NULL, fixture_ts };
+    const struct fixture_pin pin = { true, ENVELOPE_ENTER, 6,         kr.id, fixture_spki,
+                                     OLD,  NULL,           fixture_ts };
     cr_assert_eq(removal_with(&core[0], thief.status.core_id, KEYMGR_RENEW, &core[0]), ERR_OK);
     for (unsigned i = 0; i < 2; i++) {
         fixture_seal(&core[i], &pin, &early[i]);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Checks that a password entered for one purpose authorizes no other, whatever the daemon claims.
- * Also tests how far keyring policy 57 (POLICY_UNNAMED_PASSWORDS) accepts passwords from release 1,
- * which name no purpose. */
+ * A password that names no purpose authorizes nothing. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -95,24 +94,20 @@ Test(keymgr_purpose, a_password_sealed_for_one_purpose_is_refused_for_the_others
     fixture_drop(&w.c);
 }
 
-Test(keymgr_purpose, policy_57_restricts_passwords_that_name_no_purpose)
+Test(keymgr_purpose, a_password_without_a_purpose_is_refused_whatever_policy_57_says)
 {
-    static const struct {
-        uint32_t value;
-        enum err login, use, token;
-    } cases[] = { { 0, ERR_POLICY, ERR_POLICY, ERR_POLICY },
-                  { 1, ERR_OK, ERR_POLICY, ERR_POLICY },
-                  { 2, ERR_OK, ERR_OK, ERR_OK } };
     struct world w;
     open_world(&w);
-    cr_expect_eq(ask(&w, ENVELOPE_LOGIN, NULL, CORE_CONTEXT), ERR_OK, "as it begins");
-    for (unsigned i = 0; i < 3; i++) {
-        fixture_must_policy(&w.c, &w.kr, POLICY_UNNAMED_PASSWORDS, cases[i].value);
-        cr_expect_eq(ask(&w, ENVELOPE_LOGIN, NULL, CORE_LOGIN), cases[i].login);
-        cr_expect_eq(ask(&w, ENVELOPE_LOGIN, NULL, CORE_CONTEXT), cases[i].use);
+    for (uint32_t value = 0; value <= 2; value++) {
+        fixture_must_policy(&w.c, &w.kr, POLICY_UNNAMED_PASSWORDS, value);
+        const unsigned before = w.c.scrypts;
+        cr_expect_eq(ask(&w, ENVELOPE_LOGIN, NULL, CORE_LOGIN), ERR_REFUSED);
+        cr_expect_eq(ask(&w, ENVELOPE_LOGIN, NULL, CORE_CONTEXT), ERR_REFUSED);
+        cr_expect_eq(ask(&w, ENVELOPE_LOGIN, NULL, CORE_KEYRING_INIT_TOKEN), ERR_REFUSED);
+        cr_expect_eq(w.c.scrypts, before, "nothing is compared or counted");
         cr_expect_eq(ask(&w, ENVELOPE_ENTER, NULL, CORE_LOGIN), ERR_OK);
         cr_expect_eq(ask(&w, ENVELOPE_USE, KEY, CORE_CONTEXT), ERR_OK);
-        cr_expect_eq(ask(&w, ENVELOPE_LOGIN, NULL, CORE_KEYRING_INIT_TOKEN), cases[i].token);
     }
+    cr_expect_eq(ask(&w, ENVELOPE_INIT_TOKEN, NULL, CORE_KEYRING_INIT_TOKEN), ERR_OK);
     fixture_drop(&w.c);
 }

@@ -54,11 +54,11 @@ static const struct password_op {
     { CORE_LOGIN_CORE, 0, ENVELOPE_LOGIN, ROLE_CO, FIXTURE_CO, NULL, false },
     { CORE_ROLE_PASSWORD, 0, ENVELOPE_CHANGE, ROLE_CO, FIXTURE_CO, NEXT, false },
     { CORE_ROLE_RESET, ROLE_PO, ENVELOPE_SET, ROLE_CO, NULL, NEXT, false },
-    { CORE_LOGIN, 0, ENVELOPE_LOGIN, ROLE_KRCO, PIN, NULL, true },
+    { CORE_LOGIN, 0, ENVELOPE_ENTER, ROLE_KRCO, PIN, NULL, true },
     { CORE_PASSWORD, 0, ENVELOPE_CHANGE, ROLE_KRCO, PIN, NEXT, true },
-    { CORE_CONTEXT, ROLE_KRCO, ENVELOPE_LOGIN, ROLE_KRCO, PIN, NULL, true },
+    { CORE_CONTEXT, ROLE_KRCO, ENVELOPE_USE, ROLE_KRCO, PIN, NULL, true },
     { CORE_KEYRING_ROLE_SET, ROLE_KRCO, ENVELOPE_SET, ROLE_CU, NULL, NEXT, true },
-    { CORE_KEYRING_INIT_TOKEN, ROLE_KRSO, ENVELOPE_LOGIN, ROLE_KRSO, PIN, NULL, true },
+    { CORE_KEYRING_INIT_TOKEN, ROLE_KRSO, ENVELOPE_INIT_TOKEN, ROLE_KRSO, PIN, NULL, true },
 };
 
 static const struct password_op *password_op_of(unsigned command)
@@ -96,7 +96,8 @@ static enum err ask(struct world *w, const struct core_command_row *row, struct 
                                          .kr_id = a->by_lk ? w->kr.id : w->c.status.cluster_id,
                                          .client_spki = a->by_lk ? fixture_spki : NULL,
                                          .pin = a->pin,
-                                         .new_pin = a->new_pin,
+                                         .new_pin = a->act == ENVELOPE_USE ? (const char *)w->kr.id
+                                                                           : a->new_pin,
                                          .ts = fixture_ts };
         fixture_seal(&w->c, &pin, &e);
     }

@@ -23,11 +23,6 @@ static struct record_row make_row(unsigned role)
     return row;
 }
 
-static void allow_many(struct keymgr_state *s)
-{
-    keymgr_section_set(s, KEYMGR_SECTION_MANY_FLOORS, bytes_of("\1", 1));
-}
-
 static void drop_state(struct keymgr_state *s)
 {
     keymgr_floors_clear(&s->floors);
@@ -80,9 +75,6 @@ static struct keymgr_state *make_state(unsigned floors, unsigned invites)
     cr_assert_eq(
         membership_seal_with(&membership, &opener, nonce, s->membership, &s->membership_size),
         ERR_OK);
-    if (floors > LIMIT_FEW_FLOORS) {
-        allow_many(s);
-    }
     for (unsigned i = 0; i < floors; i++) {
         memset(id, 0, sizeof id);
         put_u32(id, i + 1);
@@ -128,28 +120,48 @@ Test(keymgr_state, the_core_state_survives_an_encoding_round_trip)
     round_trip(LIMIT_KEYRING_FLOORS, KEYMGR_INVITES);
 }
 
-/* `released` is the SHA-256 of the encoding that release 1 writes for this state. */
-Test(keymgr_state, a_release_1_state_decodes_and_reencodes_unchanged)
+/* Rewrites the body of a member without sections in KEYMGR_FORM_1. */
+static void to_form_1(const struct keymgr_state *s, unsigned invites, struct buf *out)
+{
+    enum { INVITE = 26, FLOOR = 140, OLD_FLOOR = 76 };
+    SECRET_SCOPED body = { 0 };
+    cr_assert_eq(keymgr_state_encode(s, &body), ERR_OK);
+    put_u32(body.data, KEYMGR_FORM_1);
+    const size_t floors = body.size - (size_t)s->floors.count * FLOOR;
+    const size_t lists = floors - 4 - (size_t)invites * INVITE - 4;
+    cr_assert_eq(buf_append(out, bytes_of(body.data, lists - ID_SIZE), body.size), ERR_OK);
+    cr_assert_eq(buf_append(out, bytes_of(body.data + lists, floors - lists), body.size), ERR_OK);
+    for (size_t at = floors; at < body.size; at += FLOOR) {
+        cr_assert_eq(buf_append(out, bytes_of(body.data + at, OLD_FLOOR), body.size), ERR_OK);
+    }
+}
+
+/* `released` is the SHA-256 of the encoding that release 0.1.0 writes for this state. */
+Test(keymgr_state, a_state_of_the_first_form_is_converted_with_its_failed_logins)
 {
     static const char released[] =
         "2b6eeaa6758e0986a840004de465c4b3d110182964071a22cb91888176f98f87";
     struct keymgr_state *s = make_state(3, 2);
     struct keymgr_state *back = calloc(1, sizeof *back);
-    SECRET_SCOPED body = { 0 };
+    BUF_SCOPED body = { 0 };
     SECRET_SCOPED again = { 0 };
     uint8_t hash[DIGEST_SIZE];
     char hex[2 * DIGEST_SIZE + 1];
     memset(keymgr_floors_at(&s->floors, 0)->digest, 9, DIGEST_SIZE);
-    s->form = KEYMGR_FORM_1;
-    cr_assert_eq(keymgr_state_encode(s, &body), ERR_OK);
-    const struct bytes written = secret_bytes(&body);
+    to_form_1(s, 2, &body);
+    const struct bytes written = buf_bytes(&body);
     digest_sha256(&written, 1, hash);
     cr_expect_str_eq(hex_from(bytes_of(hash, sizeof hash), hex), released);
     cr_assert_eq(keymgr_state_decode(written, back), ERR_OK);
+    cr_expect_not(keymgr_state_has_log(back));
+    cr_assert_eq(keymgr_state_encode(back, &again), ERR_OK);
+    cr_expect_eq(get_u32(again.data), KEYMGR_FORM_2);
+    cr_assert_eq(keymgr_state_decode(secret_bytes(&again), back), ERR_OK);
     cr_expect(bytes_all_zero(bytes_of(keymgr_floors_at(&back->floors, 0)->digest, DIGEST_SIZE)));
     cr_expect_eq(keymgr_floors_at(&back->floors, 1)->version, 1u);
-    cr_assert_eq(keymgr_state_encode(back, &again), ERR_OK);
-    cr_expect(bytes_equal(secret_bytes(&again), written), "a member can go back to its release");
+    cr_expect_eq(keymgr_floors_at(&back->floors, 2)->failures[1], 2);
+    cr_expect_arr_eq(back->failures, s->failures, sizeof s->failures);
+    cr_expect_arr_eq(back->wait_until, s->wait_until, sizeof s->wait_until);
     drop_state(s);
     drop_state(back);
 }
@@ -264,19 +276,6 @@ static struct keymgr_floor *use_floor(struct keymgr_state *s, unsigned number)
     return keymgr_floor_use(s, id);
 }
 
-Test(keymgr_state, before_version_7_the_table_outgrows_older_cores_only_to_keep_failures)
-{
-    struct keymgr_state *s = make_state(LIMIT_FEW_FLOORS, 0);
-    cr_assert_not_null(use_floor(s, 100000));
-    cr_expect_eq(s->floors.count, LIMIT_FEW_FLOORS);
-    for (unsigned i = 0; i < s->floors.count; i++) {
-        keymgr_floors_at(&s->floors, i)->failures[0] = 1;
-    }
-    cr_assert_not_null(use_floor(s, 100001));
-    cr_expect_eq(s->floors.count, LIMIT_FEW_FLOORS + 1);
-    drop_state(s);
-}
-
 /* -- the journal -- */
 
 enum { LARGE = 300, SECTOR = 512, SEALED = SMK_SLOT_OVERHEAD + KEYMGR_ENTRY };
@@ -285,7 +284,6 @@ static struct keymgr_slots begin_journal(struct keymgr_state *s)
 {
     struct keymgr_slots slots = { .fd = { memfd_create("0", MFD_ALLOW_SEALING),
                                           memfd_create("1", MFD_ALLOW_SEALING) } };
-    allow_many(s);
     cr_assert_eq(keymgr_slots_store(&slots, s), ERR_OK);
     cr_assert_eq(slots.sequence, 2, "both slots are written before a journal begins");
     return slots;
@@ -342,17 +340,6 @@ Test(keymgr_state, a_count_writes_one_sector_with_the_most_keyrings)
     cr_expect_eq(lseek(slots.fd[0], 0, SEEK_END) - before, SECTOR);
     cr_expect_eq(slots.sequence, 2);
     expect_stored(&slots, s);
-    drop_state(s);
-}
-
-Test(keymgr_state, there_is_no_journal_while_an_older_core_may_read_the_state)
-{
-    struct keymgr_state *s = make_state(LARGE, 0);
-    struct keymgr_slots slots = begin_journal(s);
-    keymgr_sections_leave(s);
-    fail_login(&slots, s, 1);
-    fail_login(&slots, s, 1);
-    cr_expect_eq(slots.sequence, 6);
     drop_state(s);
 }
 
@@ -473,7 +460,7 @@ Test(keymgr_state, refusals_take_the_place_of_expired_invites_only)
         memset(s->so_refusals.tag[i], 0xa0 + (int)i, ID_SIZE);
     }
     cr_assert_eq(keymgr_state_encode(s, &body), ERR_OK);
-    cr_expect_eq(get_u32(body.data), KEYMGR_FORM_2, "earlier releases read this form");
+    cr_expect_eq(get_u32(body.data), KEYMGR_FORM_2, "notes need no section");
     cr_assert_eq(keymgr_state_decode(secret_bytes(&body), back), ERR_OK);
     for (unsigned i = 2; i < KEYMGR_INVITES; i++) {
         cr_expect_not_null(keymgr_invite_find(back, s->invite[i].invite_id));
