@@ -19,7 +19,6 @@
 #include "base/utc.h"
 #include "keyring/store/query.h"
 #include "keyring/store/version_hold.h"
-#include "proto/version.h"
 
 #include <command.pb-c.h>
 
@@ -106,7 +105,7 @@ static void put_account(struct admin_request *r, bool create)
     Ringkeep__AccountPut m = RINGKEEP__ACCOUNT_PUT__INIT;
     uint8_t instance[ACCOUNT_INSTANCE];
     if (may_grant(r) && role_exists(r)) {
-        if (create && cluster_version(r->a->cluster) >= ACCOUNT_INSTANCE_SINCE) {
+        if (create) {
             random_fill(random_system(), instance, sizeof instance);
             m.has_instance = 1;
             m.instance = wire_array(instance, sizeof instance);
@@ -246,8 +245,6 @@ static void add_identity(struct admin_request *r, struct new_credential *p, cons
         admin_fail(r, ERR_USAGE,
                    "write an OpenID Connect identity as oidc:ISSUER#SUBJECT, such as "
                    "oidc:https://id.example.com#1234");
-    } else if (cluster_version(r->a->cluster) < ACCOUNT_OIDC_SINCE) {
-        admin_fail(r, ERR_RELEASE, NULL);
     } else {
         p->kind = ACCOUNT_OIDC;
         digest_sha256(&hash_input, 1, p->id);

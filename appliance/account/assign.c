@@ -7,7 +7,6 @@
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "keyring/store/passwords.h"
-#include "proto/version.h"
 
 #include <command.pb-c.h>
 
@@ -183,9 +182,7 @@ void admin_keyring_assign(struct admin_request *r)
     if (m == NULL || !admin_find_app_role(r, &m->role)) {
         return;
     }
-    if (m->role != 0 && cluster_version(r->a->cluster) < COMMAND_WITH_APP_ROLES) {
-        admin_fail(r, ERR_RELEASE, NULL);
-    } else if (clients == NULL) {
+    if (clients == NULL) {
         admin_act(r, "po", ROLE_PO, assign_one);
     } else if (admin_argument(r, "client") != NULL) {
         admin_fail(r, ERR_USAGE, "give either 'client' or 'clients', not both");

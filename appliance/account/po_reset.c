@@ -5,7 +5,6 @@
 #include "appliance/command/handlers.h"
 #include "appliance/command/record_edit.h"
 #include "keyring/store/rollover.h"
-#include "proto/version.h"
 
 #include <command.pb-c.h>
 
@@ -42,8 +41,6 @@ void admin_po_allow_reset(struct admin_request *r)
 {
     if (!setting_is(r, "on") && !setting_is(r, "off")) {
         admin_fail(r, ERR_USAGE, "give 'on' to let the recovery shares reset the PO, or 'off'");
-    } else if (setting_is(r, "on") && cluster_version(r->a->cluster) < PO_RESET_VERSION) {
-        admin_fail(r, ERR_RELEASE, NULL);
     } else {
         admin_act(r, "po", ROLE_PO, allow);
     }

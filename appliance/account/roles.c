@@ -14,7 +14,6 @@
 #include "appliance/state/attempts.h"
 #include "keyring/store/backups.h"
 #include "keyring/store/query.h"
-#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>
@@ -215,8 +214,7 @@ static void on_record(struct admin_request *r, const struct core_reply *core)
     }
     m.record = wire_data(core->section[CORE_OUT(ROLE_PASSWORD, cluster_record)]);
     m.version = h.version;
-    m.has_new_password = m.new_password =
-        cluster_version(r->a->cluster) >= COMMAND_WITH_BACKUP_NOTES;
+    m.has_new_password = m.new_password = 1;
     admin_propose(r, RINGKEEP__COMMAND__OP_CLUSTER_RECORD_PUT, &m, "saving the new cluster record",
                   on_committed);
 }

@@ -5,8 +5,6 @@
 
 #include <stdio.h>
 
-#include "proto/version.h"
-
 static void fail(struct admin_request *r, enum err e)
 {
     const struct admin_keyring_login *l = r->state;
@@ -96,10 +94,6 @@ bool app_overlap_prepare(struct admin_request *r, enum core_rotation step)
     if (target < ROLE_KRCO || target > ROLE_CU || (by != target && by != ROLE_KRCO)) {
         admin_fail(r, ERR_USAGE,
                    "give the role krco, lco or cu, and its own password or the KRCO's");
-        return false;
-    }
-    if (cluster_version(r->a->cluster) < COMMAND_WITH_ROTATION) {
-        admin_fail(r, ERR_RELEASE, NULL);
         return false;
     }
     *l = (struct admin_keyring_login){ .role = by, .step = step, .target = target, .fail = fail };

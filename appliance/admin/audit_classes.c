@@ -12,7 +12,6 @@
 #include "appliance/task/core_port.h"
 #include "keyring/store/query.h"
 #include "proto/audit/classes.h"
-#include "proto/version.h"
 
 #include <command.pb-c.h>
 
@@ -164,24 +163,9 @@ static void issue(struct admin_request *r)
 
 /* -- this core -------------------------------------------------------------------------------- */
 
-/* Returns why this member cannot set the classes cluster-wide, or NULL if it can. */
-static const char *local_only_reason(const struct admin_request *r)
-{
-    if (appliance_state_check(r->a, CORE_AUTHORIZED) != ERR_OK) {
-        return "only this member has the classes, because it is not authorized: repeat the "
-               "command at an authorized member";
-    }
-    if (cluster_version(r->a->cluster) < AUDIT_SETTING_VERSION) {
-        return "only this member has the classes, because not all members have this release: "
-               "repeat the command at each member";
-    }
-    return NULL;
-}
-
 static void on_chosen(struct admin_request *r, const struct core_reply *core)
 {
     const struct classes *c = r->state;
-    const char *reason = local_only_reason(r);
     (void)core;
     core_port_set_audit_classes(r->a->port, c->choice | AUDIT_LOGMANAGE | admin_audit_marks(r));
     if (r->a->audit != NULL) {
@@ -189,8 +173,10 @@ static void on_chosen(struct admin_request *r, const struct core_reply *core)
     }
     if (admin_argument(r, "scope") != NULL || !cluster_is_member(r->a->cluster)) {
         answer(r, "member");
-    } else if (reason != NULL) {
-        admin_text(r, "next", reason);
+    } else if (appliance_state_check(r->a, CORE_AUTHORIZED) != ERR_OK) {
+        admin_text(r, "next",
+                   "only this member has the classes, because it is not authorized: repeat the "
+                   "command at an authorized member");
         answer(r, "member");
     } else {
         admin_read_barrier(r, issue);

@@ -12,7 +12,6 @@
 #include "appliance/task/core_port.h"
 #include "base/parse.h"
 #include "proto/audit/cipher.h"
-#include "proto/version.h"
 
 struct encryption {
     bool on;
@@ -140,11 +139,7 @@ static const struct encryption *prepare(struct admin_request *r)
     if (x->on) {
         audit_key_id(x->public_key, x->key_id);
     }
-    const bool supported = cluster_version(r->a->cluster) >= AUDIT_ENCRYPTION_VERSION;
-    if (admin_require(r, supported ? ERR_OK : ERR_RELEASE)) {
-        return x;
-    }
-    return NULL;
+    return x;
 }
 
 void admin_audit_encryption(struct admin_request *r)

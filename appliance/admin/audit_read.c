@@ -137,9 +137,6 @@ static const char *read_error_text(enum err e)
     if (e == ERR_IO) {
         return "cannot read an audit log file";
     }
-    if (e == ERR_RELEASE) {
-        return "its release serves the audit log only locally: read it there";
-    }
     return "not responding: start it, or read its files with --in";
 }
 

@@ -10,7 +10,6 @@
 #include "keyring/store/query.h"
 #include "proto/audit/audit.h"
 #include "proto/role.h"
-#include "proto/version.h"
 
 static bool is_shared(uint32_t classes)
 {
@@ -105,9 +104,7 @@ static void create_for_cluster(struct admin_request *r)
 {
     struct core_request q = { .command = CORE_AUDITOR_INIT, .number = KEYMGR_ALL_MEMBERS };
     ROW_SCOPED struct Ringkeep__ClusterRow *row = NULL;
-    if (cluster_version(r->a->cluster) < AUDIT_CLUSTER_AUDITOR_VERSION) {
-        admin_fail(r, ERR_RELEASE, NULL);
-    } else if (admin_cluster_record(r, &q, &row)) {
+    if (admin_cluster_record(r, &q, &row)) {
         create(r, &q, on_login);
     }
 }

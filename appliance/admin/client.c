@@ -13,7 +13,6 @@
 #include "keyring/store/ca.h"
 #include "keyring/store/command.h"
 #include "keyring/store/passwords.h"
-#include "proto/version.h"
 
 #include <command.pb-c.h>
 
@@ -156,7 +155,7 @@ void registration_save(struct admin_request *r)
     m.affinity = g->affinity;
     m.has_ca_generation = g->ca_generation != 0;
     m.ca_generation = g->ca_generation;
-    if (!admin_is_root(r->who) && cluster_version(r->a->cluster) >= COMMAND_WITH_CREATORS) {
+    if (!admin_is_root(r->who)) {
         m.creator = wire_text(r->who->account);
     }
     admin_propose(r, RINGKEEP__COMMAND__OP_CLIENT_PUT, &m, "saving the registration",
@@ -220,7 +219,7 @@ void registration_issue(struct admin_request *r)
 void registration_set_role(struct admin_request *r, unsigned role)
 {
     struct registration *g = r->state;
-    if (role != 0 && cluster_version(r->a->cluster) >= COMMAND_WITH_APP_ROLES) {
+    if (role != 0) {
         g->assigns = true;
         g->role = role;
     }

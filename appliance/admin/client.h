@@ -22,7 +22,7 @@ struct registration {
 
 /* Makes a registration the request's state, and logs the PO in unless this is a dry run. */
 void registration_begin(struct admin_request *r, bool needs_key, admin_cb act);
-/* Has the application's role recorded too, if the cluster version allows that. */
+/* Has the application's role recorded too, unless it is 0. */
 void registration_set_role(struct admin_request *r, unsigned role);
 /* Obtains the certificate, and calls `issued`. It changes nothing. */
 void registration_issue(struct admin_request *r);

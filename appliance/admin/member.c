@@ -17,7 +17,6 @@
 #include <command.pb-c.h>
 
 #include "proto/state.h"
-#include "proto/version.h"
 #include "proto/wire.h"
 
 #define TOKEN_IDS 80u
@@ -123,9 +122,7 @@ static void on_invite(struct admin_request *r, const struct core_reply *core)
     m.invite_id = wire_array(i->token.invite_id, ID_SIZE);
     m.sealed = wire_data(buf_bytes(&i->sealed));
     m.expiry = i->expiry;
-    if (cluster_version(r->a->cluster) >= COMMAND_WITH_CREATORS) {
-        m.creator = wire_text(r->who->account);
-    }
+    m.creator = wire_text(r->who->account);
     admin_propose(r, RINGKEEP__COMMAND__OP_INVITE_PUT, &m, "saving the invite", on_invite_put);
 }
 
@@ -149,27 +146,10 @@ static void on_invite_policies(struct admin_request *r, const struct core_reply 
     create_invite(r);
 }
 
-/* Whether an invite may carry policies: if any member runs an older release, the joiner may too.
- * The members' own versions count, because a new cluster invites before its version has risen. */
-static bool all_read_policies(const struct admin_request *r)
-{
-    struct cluster_member members[LIMIT_MEMBERS];
-    const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
-    bool all = true;
-    for (unsigned i = 0; i < count; i++) {
-        all = all && (members[i].self || members[i].max_version >= INVITE_POLICIES_SINCE);
-    }
-    return all || cluster_version(r->a->cluster) >= INVITE_POLICIES_SINCE;
-}
-
 static void invite_with_quorum(struct admin_request *r)
 {
     const struct core_request q = { .command = CORE_POLICIES };
-    if (all_read_policies(r)) {
-        admin_core(r, &q, "reading the HSM policies", on_invite_policies);
-    } else {
-        create_invite(r);
-    }
+    admin_core(r, &q, "reading the HSM policies", on_invite_policies);
 }
 
 void admin_invite(struct admin_request *r)

@@ -10,7 +10,6 @@
 #include "keyring/store/query.h"
 #include "proto/policy.h"
 #include "proto/role.h"
-#include "proto/version.h"
 
 #include <command.pb-c.h>
 
@@ -124,41 +123,15 @@ static bool sets(const struct policy_changes *c, unsigned number, uint32_t value
     return false;
 }
 
-/* A core does not store a policy's default value, so that one is safe with every release. */
-static bool needs_many_keyrings(const struct policy_changes *c)
-{
-    for (unsigned i = 0; i < c->count; i++) {
-        const uint32_t value = c->row[i].value;
-        const bool stored = (c->row[i].number == POLICY_HSM_KEYRINGS && value < LIMIT_KEYRINGS) ||
-                            (c->row[i].number == POLICY_HSM_PARTITIONS && value <= LIMIT_KEYRINGS);
-        if (stored && value > LIMIT_FEW_KEYRINGS) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Checks what the core cannot know: that no member can be downgraded to a release that rejects
- * these values, and that decommissioning on tamper would not erase the only copy of the keys. */
+/* Checks what the core cannot know: that decommissioning on tamper would not erase the only copy of
+ * the keys. */
 static enum err check_with_cluster(const struct appliance *a, struct bytes encoded)
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     struct policy_changes c;
-    if (!cluster_is_member(a->cluster) || policy_change_decode(encoded, &c) != ERR_OK) {
-        return ERR_OK;
-    }
-    const bool erases = sets(&c, POLICY_HSM_DECOMMISSION, 1);
-    if ((erases || sets(&c, POLICY_HSM_NO_DECOMMISSION, 0) || sets(&c, POLICY_HSM_QUORUM_AUTH, 0) ||
-         sets(&c, POLICY_HSM_REMOTE_PED, 0) || sets(&c, POLICY_HSM_M_OF_N, 0) ||
-         sets(&c, POLICY_HSM_TAMPER_RECOVERY, 0)) &&
-        cluster_version(a->cluster) < COMMAND_WITH_TAMPER) {
-        return ERR_RELEASE;
-    }
-    if (needs_many_keyrings(&c) && cluster_version(a->cluster) < COMMAND_WITH_MANY_KEYRINGS) {
-        return ERR_RELEASE;
-    }
-    if (!erases) {
+    if (!cluster_is_member(a->cluster) || policy_change_decode(encoded, &c) != ERR_OK ||
+        !sets(&c, POLICY_HSM_DECOMMISSION, 1)) {
         return ERR_OK;
     }
     TRY(store_view_open(a->store, &view));

@@ -7,13 +7,7 @@
 
 #include "appliance/periodic/service.h"
 #include "appliance/task/core_port.h"
-#include "cluster/link/dns_names.h"
-#include "command.pb-c.h"
-#include "keyring/store/query.h"
-#include "proto/envelope.h"
 #include "proto/state.h"
-#include "proto/version.h"
-#include "sks/blob.h"
 
 #define TEXT 768u
 
@@ -37,48 +31,11 @@ static bool tls_problem(const struct appliance *a, char out[TEXT])
     return false;
 }
 
-/* Whether a member was ever removed, as a restore also does. Only then can the login key change. */
-static bool has_removed_members(const struct appliance *a)
-{
-    STORE_VIEW_SCOPED *view = NULL;
-    ROW_SCOPED Ringkeep__ClusterRow *cluster = NULL;
-    struct blob_membership_header head;
-    struct blob_membership_row row = { .state = BLOB_MEMBERSHIP_ACTIVE };
-    if (store_view_open(a->store, &view) != ERR_OK || query_cluster(view, &cluster) != ERR_OK) {
-        return false;
-    }
-    const struct bytes list = bytes_of(cluster->membership.data, cluster->membership.len);
-    unsigned count = 0;
-    if (blob_membership_parse(list, &head) == ERR_OK) {
-        count = head.count;
-    }
-    for (unsigned i = 0; i < count && row.state != BLOB_MEMBERSHIP_REMOVED; i++) {
-        blob_membership_row(list, i, &row);
-    }
-    return row.state == BLOB_MEMBERSHIP_REMOVED;
-}
-
-/* Clients before 0.3.0 refuse a new login key whose version, read as a time, is in the future. */
-static bool login_key_problem(const struct appliance *a, char out[TEXT])
-{
-    const struct core_status *s = core_port_status(a->port);
-    const uint64_t limit = s->wall_s + ENVELOPE_LOGIN_KEY_AHEAD_S;
-    if (!core_port_answering(a->port) || s->lk_version <= limit || !has_removed_members(a)) {
-        return false;
-    }
-    (void)snprintf(out, TEXT,
-                   "the login key was generated while a clock was ahead, and clients older than "
-                   "0.3.0 refuse it for another %llu seconds: upgrade them, or register them again "
-                   "(ringkeep client register)",
-                   (unsigned long long)(s->lk_version - limit));
-    return true;
-}
-
 static bool login_problem(const struct appliance *a, char out[TEXT])
 {
     const struct core_status *s = core_port_status(a->port);
     if (!core_port_answering(a->port) || s->clock_ahead_s == 0) {
-        return login_key_problem(a, out);
+        return false;
     }
     (void)snprintf(
         out, TEXT,
@@ -122,21 +79,6 @@ static void put_next_name(struct admin_request *r)
     }
 }
 
-static void put_next_dns_name(struct admin_request *r)
-{
-    struct cluster_member members[LIMIT_MEMBERS];
-    const struct settings *s = r->a->settings;
-    bool old = false;
-    const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
-    for (unsigned i = 0; i < count; i++) {
-        old = old || members[i].max_version < DNS_NAMES_SINCE;
-    }
-    if (old && cluster_version(r->a->cluster) < DNS_NAMES_SINCE &&
-        dns_names_in(s->peer, s->admin)) {
-        admin_text(r, "next", DNS_NAMES_UNUSABLE);
-    }
-}
-
 void admin_access_put_next(struct admin_request *r)
 {
     char text[TEXT];
@@ -158,5 +100,4 @@ void admin_access_put_next(struct admin_request *r)
         admin_text(r, "next", text);
     }
     put_next_name(r);
-    put_next_dns_name(r);
 }

@@ -4,7 +4,6 @@
 
 #include "appliance/command/find.h"
 #include "appliance/periodic/audit_query.h"
-#include "proto/version.h"
 
 #include <admin.pb-c.h>
 #include <peer.pb-c.h>
@@ -87,10 +86,6 @@ static void ask(struct admin_request *r)
 
 static void begin(struct admin_request *r, uint64_t raft_id)
 {
-    if (cluster_version(r->a->cluster) < RELAY_SINCE) {
-        admin_fail(r, ERR_RELEASE, NULL);
-        return;
-    }
     if (r->who->browser) { /* the other core may forbid passwords from a browser */
         admin_fail(r, ERR_ROLE, NULL);
         return;

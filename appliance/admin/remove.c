@@ -14,7 +14,6 @@
 #include "keyring/store/query.h"
 #include "cluster/health/tolerance.h"
 #include "proto/history.h"
-#include "proto/version.h"
 
 #include <command.pb-c.h>
 
@@ -29,7 +28,6 @@ struct removal {
     struct cluster_member member;
     bool orderly;
     bool for_cause; /* compromised, so it is removed without being contacted */
-    bool renews;    /* the cores generate new ticket and login keys */
     void (*next)(struct admin_request *r); /* the removal or its preview */
     unsigned waited_ms;
     uint64_t version;
@@ -71,25 +69,16 @@ static const char *next_text(const struct removal *m)
                "the PO, the CO and the keyrings used there, "
                "end their sessions, and replace the keys that must stay secret";
     }
-    if (m->renews) {
-        return "every listener now rejects it, and the cores generate new ticket and login keys "
-               "within seconds: its copies of those keys become useless, and all existing logins "
-               "and activations end. Its copy of the SMK still decrypts everything stored so "
-               "far, including the "
-               "keys of keyrings that were used there. Stop the machine, run ringkeep smk "
-               "rollover start --for-cause and "
-               "ringkeep ca rotate start --for-cause, change the passwords of "
-               "the PO, the CO and the keyrings used there, and replace the keys that must stay "
-               "secret. Run ringkeep client trust on a client that does not trust the new login "
-               "key";
-    }
-    return "every listener now rejects it, and it cannot obtain the SMK again. Its copy of "
-           "the SMK and its tickets still decrypt everything stored so far, including the "
-           "keys of keyrings that were used there. Not every member runs this release, so "
-           "the ticket and login keys that it knows stay in use. Stop the machine, change "
-           "the passwords of the PO, the CO and the keyrings used there, end their sessions, "
-           "and replace the keys that must stay secret. The cluster's SMK does not change: "
-           "keep later backups and member disks away from whoever holds that copy";
+    return "every listener now rejects it, and the cores generate new ticket and login keys "
+           "within seconds: its copies of those keys become useless, and all existing logins "
+           "and activations end. Its copy of the SMK still decrypts everything stored so "
+           "far, including the "
+           "keys of keyrings that were used there. Stop the machine, run ringkeep smk "
+           "rollover start --for-cause and "
+           "ringkeep ca rotate start --for-cause, change the passwords of "
+           "the PO, the CO and the keyrings used there, and replace the keys that must stay "
+           "secret. Run ringkeep client trust on a client that does not trust the new login "
+           "key";
 }
 
 static void reply_removed(struct admin_request *r)
@@ -218,7 +207,6 @@ static void make_membership(struct admin_request *r)
     struct removal *m = r->state;
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
-    m->renews = m->for_cause && cluster_version(r->a->cluster) >= RENEWS_FROM;
     if (store_view_open(r->a->store, &view) != ERR_OK || query_cluster(view, &row) != ERR_OK) {
         admin_fail(r, ERR_IO,
                    "cannot read this member's store: stop the member and run ringkeep check on its "
@@ -227,7 +215,7 @@ static void make_membership(struct admin_request *r)
     }
     const struct core_request q = { .command = CORE_MEMBER_REMOVE,
                                     .handle = r->handle,
-                                    .number = m->renews ? KEYMGR_RENEW : 0,
+                                    .number = m->for_cause ? KEYMGR_RENEW : 0,
                                     .section = { bytes_of(m->member.member_id, ID_SIZE),
                                                  wire_bytes(row->membership) } };
     admin_core(r, &q, "removing the member from the membership list", on_membership);
@@ -301,7 +289,7 @@ static bool awaits_signature(const struct admin_request *r, const struct removal
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     return m->orderly && m->member.authorized && m->waited_ms < SIGNATURE_TIMEOUT_MS &&
-           cluster_version(r->a->cluster) >= COMMAND_WITH_HISTORY &&
+
            store_view_open(r->a->store, &view) == ERR_OK && query_cluster(view, &row) == ERR_OK &&
            history_lacks(wire_bytes(row->history), row->membership_version, m->member.member_id);
 }

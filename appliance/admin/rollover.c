@@ -11,7 +11,6 @@
 #include "appliance/command/preview.h"
 #include "appliance/rollover/rollover.h"
 #include "appliance/state/sessions.h"
-#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>
@@ -51,11 +50,6 @@ static void on_co(struct admin_request *r)
     const uint64_t po = get_u64(o->co_handle);
     put_u64(o->co_handle, r->handle);
     r->handle = po;
-    if (cluster_version(r->a->cluster) < COMMAND_WITH_ROLLOVER) {
-        admin_fail(r, ERR_RELEASE,
-                   "an SMK rollover requires cluster version 6: upgrade every member first");
-        return;
-    }
     admin_quorum(r, o->act);
 }
 

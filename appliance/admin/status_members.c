@@ -187,7 +187,7 @@ static enum state_blocks blocks_state(const struct cluster_member *m)
     return STATE_BLOCKS_USE;
 }
 
-/* Older command lines do not read `network`, so `service` repeats it to make their check fail. */
+/* `service` repeats a fault in `network`, so that one field shows whether the member serves. */
 static void put_service(struct admin_request *r,
                         const struct cluster_member *m,
                         const struct cluster_member *all)
@@ -236,9 +236,6 @@ static void put_member(struct admin_request *r,
     admin_text(r, "restarting", launcher_restarting_text(m->restarting, restarting));
     admin_text(r, "audit_blocks", state_blocks_text(blocks_state(m)));
     put_service(r, m, all);
-    if (m->set_aside) {
-        admin_text(r, "set_aside", "yes");
-    }
 }
 
 static void note_versions(struct status_tally *t,
@@ -278,11 +275,7 @@ static void note_problem(struct status_tally *t, const struct cluster_member *m)
     if (!m->self && m->audit_blocks != AUDIT_BLOCKS_NOTHING) {
         add_name(t->audit_full, m->name, "");
     }
-    if (m->set_aside && m->self) {
-        t->own_set_aside = true;
-    } else if (m->set_aside) {
-        add_name(t->set_aside, m->name, "");
-    } else if (m->store != CLUSTER_STORE_SOUND) {
+    if (m->store != CLUSTER_STORE_SOUND) {
         add_name(t->damaged, m->name, "");
     } else if (m->differs) {
         add_name(t->differing, m->name, "");

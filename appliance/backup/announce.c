@@ -125,10 +125,10 @@ void backup_announce(struct backups *b)
     if (clock_boot_ms(b->a->clock) < b->schedule.announce_at_ms) {
         return;
     }
-    if (row->cluster_version >= COMMAND_WITH_BACKUP_NOTES && listed) {
+    if (listed) {
         announce_member(b, backups_of(row), self, &setting);
     }
-    if (row->cluster_version >= BACKUP_MADE_VERSION && seen_here(b) && !row->backed_up) {
+    if (seen_here(b) && !row->backed_up) {
         propose(b, RINGKEEP__COMMAND__OP_BACKUP_MADE, &made);
     }
 }

@@ -25,7 +25,6 @@
 #include <command.pb-c.h>
 
 #include "proto/state.h"
-#include "proto/version.h"
 #include "proto/wire.h"
 
 static bool require_backups(struct admin_request *r)
@@ -663,8 +662,7 @@ static void commit_drill(struct admin_request *r, const struct backups_known *re
     drill.kit = admin_argument(r, "kit") != NULL;
     note.drill = &drill;
     const uint64_t key = number_of(r, "recovery_version");
-    if (drill.succeeded && key != UINT64_MAX &&
-        cluster_version(r->a->cluster) >= COMMAND_WITH_PROVED_KEY) {
+    if (drill.succeeded && key != UINT64_MAX) {
         note.has_proved_key = 1;
         note.proved_key = key;
     }
@@ -691,8 +689,7 @@ void admin_backup_drilled(struct admin_request *r)
         .drill_opened = opened == UINT64_MAX ? 0 : opened,
         .drill_objects = objects == UINT64_MAX ? 0 : objects,
     };
-    if (cluster_is_member(r->a->cluster) &&
-        cluster_version(r->a->cluster) >= COMMAND_WITH_BACKUP_NOTES) {
+    if (cluster_is_member(r->a->cluster)) {
         commit_drill(r, &x->known);
     } else {
         run_job(x, run_drilled, on_drilled);

@@ -15,7 +15,6 @@
 #include "appliance/limits.h"
 #include "proto/wire.h"
 #include "proto/rollover.h"
-#include "proto/version.h"
 
 /* -- choosing the keyring -- */
 
@@ -174,11 +173,7 @@ static void open_shares(struct restore *x)
     const struct core_request q = { .command = CORE_ROLLOVER_BACKUP,
                                     .handle = x->request->handle,
                                     .section = { wire_bytes(x->keyring->record) } };
-    if (cluster_version(x->b->a->cluster) < COMMAND_WITH_ROLLOVER) {
-        restore_consent_begin(x);
-    } else {
-        admin_core(x->request, &q, "opening the keyring's record in the backup", on_shares);
-    }
+    admin_core(x->request, &q, "opening the keyring's record in the backup", on_shares);
 }
 
 static enum err refuse(struct restore *x, enum err e, const char *text)
@@ -217,11 +212,6 @@ static enum err check_live(struct restore *x, const Ringkeep__KeyringRow *live)
             x, ERR_REFUSED,
             "the keyring was reinitialized, or its password changed while it was empty, so it "
             "cannot open the backup's keys: destroy it, then restore the entire keyring");
-    }
-    if (!copy && cluster_version(r->a->cluster) < COMMAND_WITH_KEY_RESTORE) {
-        return refuse(x, ERR_RELEASE,
-                      "adding keys to a live keyring requires cluster version 5: upgrade every "
-                      "member, or restore a copy with --label");
     }
     if (admin_envelope(r, "password", &challenge, &envelope) != ERR_OK) {
         return refuse(x, ERR_EXISTS,

@@ -8,7 +8,6 @@
 #include "command.pb-c.h"
 #include "keyring/store/backups.h"
 #include "keyring/store/query.h"
-#include "proto/version.h"
 
 #define AUDIT_FILES "its audit files, unless they were forwarded or exported"
 
@@ -73,7 +72,6 @@ void backups_loss(const struct appliance *a,
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     struct comparison c = { .member_id = member_id };
     if (store_view_open(a->store, &view) != ERR_OK || query_cluster(view, &row) != ERR_OK ||
-        row->cluster_version < COMMAND_WITH_BACKUP_NOTES ||
         query_each_member(view, bytes_of(NULL, 0), add_member, &c) != ERR_OK) {
         (void)snprintf(
             out, BACKUPS_LOSS,

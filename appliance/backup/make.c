@@ -19,7 +19,6 @@
 #include <command.pb-c.h>
 
 #include "proto/state.h"
-#include "proto/version.h"
 #include "proto/wire.h"
 #include "keyring/store/rollover.h"
 
@@ -370,8 +369,7 @@ static enum err ask_core(struct make *m)
     const struct core_request q = {
         .command = CORE_BACKUP_BEGIN,
         .number = store_view_index(m->view),
-        .mechanism = (m->unconfirmed ? KEYMGR_BACKUP_UNCONFIRMED : 0u) |
-                     (row->cluster_version >= BACKUP_WITH_POLICIES ? KEYMGR_BACKUP_POLICIES : 0u),
+        .mechanism = m->unconfirmed ? KEYMGR_BACKUP_UNCONFIRMED : 0u,
         .section = { wire_bytes(row->membership), wire_bytes(row->cluster_record),
                      wire_bytes(row->recovery), secret_bytes(&m->key), bytes_of_text(row->label),
                      wire_bytes(rollover_of(row)->recovery_smk_id) }

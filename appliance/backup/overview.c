@@ -10,7 +10,6 @@
 #include "command.pb-c.h"
 #include "keyring/store/backups.h"
 #include "keyring/store/query.h"
-#include "proto/version.h"
 
 #define HOUR_S 3600u
 
@@ -95,8 +94,7 @@ void backups_overview(const struct appliance *a, struct backups_overview *out)
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     struct survey v = { .out = out, .now_s = clock_wall_s(a->clock), .shortest_h = UINT32_MAX };
     *out = (struct backups_overview){ .known = false };
-    if (store_view_open(a->store, &view) != ERR_OK || query_cluster(view, &row) != ERR_OK ||
-        row->cluster_version < COMMAND_WITH_BACKUP_NOTES) {
+    if (store_view_open(a->store, &view) != ERR_OK || query_cluster(view, &row) != ERR_OK) {
         return;
     }
     const Ringkeep__BackupsRow *backups = backups_of(row);

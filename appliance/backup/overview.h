@@ -18,7 +18,7 @@ enum backups_drill {
 };
 
 struct backups_overview {
-    bool known;                   /* false below cluster version 9, where all the rest is zero */
+    bool known;                   /* false if the store has no cluster, or cannot be read */
     uint64_t every_h, keep;       /* the cluster's schedule, or 0 */
     unsigned scheduled;           /* members that take backups, by either kind of schedule */
     char takers[BACKUPS_NAMES];   /* their names */

@@ -161,8 +161,6 @@ static void report_problem(struct restore_report *r, const struct copy_step *s)
                            name, s->own->name);
     } else if (s->report == COPY_DAMAGED) {
         restore_report_add(r, "left out object %s, which is damaged in the backup", id);
-    } else if (s->report == COPY_RESTRICTED) {
-        restore_report_add(r, "left out key '%.255s': " RESTRICTION_NEEDS_UPGRADE, name);
     } else if (s->report == COPY_PART_DAMAGED) {
         restore_report_add(r, "a part of '%s@%u' is damaged in the backup", name, s->number);
     } else if (s->report == COPY_STATE_DAMAGED) {

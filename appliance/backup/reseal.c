@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Restores keys into a live keyring under the KRCO's login. The core first describes the objects of
  * the backup and of the keyring, from which the plan is made. The keys are then resealed, and
- * written whole, several in one command. Below cluster version 9, and if a key exceeds a command, a
- * marker precedes its single writes. Repeating an interrupted restore completes it. Loop thread. */
+ * written whole, several in one command. If a key exceeds a command, a marker precedes its single
+ * writes. Repeating an interrupted restore completes it. Loop thread. */
 #include "appliance/backup/restore.h"
 
 #include <stdio.h>
@@ -427,7 +427,7 @@ static enum err begin_keys(struct restore *x)
         for (size_t i = r->end; i < end; i++) {
             size += size_of(x, r->writes.at[i].step);
         }
-        if (x->plan.copy.target_is_old || size > COMMAND_BYTES) {
+        if (size > COMMAND_BYTES) {
             r->singly = r->end == r->next;
             r->end = r->singly ? end : r->end;
             break;
@@ -476,7 +476,7 @@ static enum err require_marker(struct restore *x)
 {
     uint8_t id[ID_SIZE];
     const struct copy_step *s = x->reseal.marked;
-    if (s == NULL || s->marker == 0 || x->plan.copy.target_is_old) {
+    if (s == NULL || s->marker == 0) {
         return ERR_OK;
     }
     copy_step_id(s, id);

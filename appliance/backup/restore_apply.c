@@ -13,10 +13,8 @@
 #include "base/log.h"
 #include "keyring/store/backups.h"
 #include "keyring/store/deleted.h"
-#include "keyring/store/passwords.h"
 #include "keyring/store/query.h"
 #include "proto/epoch.h"
-#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>
@@ -48,13 +46,6 @@ static bool keeps_object(struct restore *x, const struct backup_row *row)
     x->error = rows_unpack(STORE_OBJECTS, row->value, &object);
     if (x->error != ERR_OK ||
         (x->kind == RESTORE_COPY && restore_copy_is_code(id, wire_bytes(object->blob)))) {
-        return false;
-    }
-    if (x->plan.copy.target_is_old && blob_mark(wire_bytes(object->blob)) != BLOB_UNMARKED) {
-        (void)snprintf(x->text, sizeof x->text,
-                       "nothing was restored because of key %s: " RESTRICTION_NEEDS_UPGRADE,
-                       hex_from(bytes_of(id, ID_SIZE), hex));
-        x->error = ERR_RELEASE;
         return false;
     }
     enum restore_omission why = OMIT_NOTHING;
@@ -706,15 +697,8 @@ void restore_put_keyring(void *restore)
     if (row.next_handle <= x->max_revoked_handle) { /* or a new credential would seem revoked */
         row.next_handle = x->max_revoked_handle + 1;
     }
-    const struct blob_rotations rotations = passwords_rotations(&row);
-    if (blob_rotations_exist(&rotations) &&
-        cluster_version(x->b->a->cluster) < COMMAND_WITH_ROTATION) {
-        restore_end(x, ERR_RELEASE, NULL);
-        return;
-    }
     m.keyring = &row;
-    m.has_reassign = m.reassign =
-        x->kind == RESTORE_KEYRING && cluster_version(x->b->a->cluster) >= COMMAND_WITH_KEY_RESTORE;
+    m.has_reassign = m.reassign = x->kind == RESTORE_KEYRING;
     task_extend(&x->b->task, LIMIT_CALL_MS);
     const enum err e =
         task_send(&x->b->task, NULL, RINGKEEP__COMMAND__OP_KEYRING_RESTORE, &m, on_restored, x);
@@ -777,7 +761,6 @@ enum err restore_take_record(struct restore *x, struct bytes record)
 
 enum err restore_feed(struct restore *x, const char *label)
 {
-    x->plan.copy.target_is_old = cluster_version(x->b->a->cluster) < COMMAND_WITH_RESTRICTIONS;
     x->with_destroyed = admin_argument(x->request, "with_destroyed") != NULL;
     if (x->kind != RESTORE_COPY) {
         memcpy(x->source_id, x->keyring->keyring_id.data, ID_SIZE);

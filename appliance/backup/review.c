@@ -12,7 +12,6 @@
 #include "keyring/store/backups.h"
 #include "keyring/store/query.h"
 #include "proto/role.h"
-#include "proto/version.h"
 
 #include <command.pb-c.h>
 
@@ -63,10 +62,6 @@ void backup_review_put_next(struct admin_request *r)
 static void confirm(struct admin_request *r)
 {
     Ringkeep__BackupNote note = RINGKEEP__BACKUP_NOTE__INIT;
-    if (cluster_version(r->a->cluster) < COMMAND_WITH_RESTORE_REVIEW) {
-        admin_done(r); /* no review can be due */
-        return;
-    }
     note.has_unreviewed_s = 1;
     admin_propose(r, RINGKEEP__COMMAND__OP_BACKUP_NOTE, &note, "saving the review",
                   admin_done_when_visible);

@@ -11,7 +11,6 @@
 #include "base/text.h"
 #include "keyring/limits.h"
 #include "proto/role.h"
-#include "proto/version.h"
 
 #include <command.pb-c.h>
 
@@ -85,12 +84,6 @@ static void begin(struct admin_request *r, bool accepts)
         }
         list += size;
     } while (*list++ == ',');
-    if (cluster_version(r->a->cluster) < CHECKLIST_VERSION) {
-        admin_fail(r, ERR_RELEASE,
-                   "accepting findings needs cluster version 9: upgrade all members, and end any "
-                   "hold with ringkeep cluster finalize");
-        return;
-    }
     admin_act(r, "po", ROLE_PO, propose);
 }
 

@@ -97,8 +97,8 @@ struct remarks {
     char *passed[CHECK_COUNT];
 };
 
-/* Release 0.7.0 reads only `passed`, and takes a missing name to mean that the protection is not
- * set up. Its advice can then do harm, such as stopping a member that has lost its MTK. */
+/* `passed` names each check that passes or whose protection is set up. A problem in its remark
+ * tells the two apart. */
 static void put_remarks(struct checklist *c, struct remarks *all, Ringkeep__MemberFacts *m)
 {
     m->passed = all->passed;
@@ -127,7 +127,6 @@ static void put_remarks(struct checklist *c, struct remarks *all, Ringkeep__Memb
 static void take_remarks(const Ringkeep__MemberFacts *m, struct facts *f)
 {
     memset(f->own, 0, sizeof f->own);
-    f->has_remarks = m->n_remarks > 0;
     for (size_t i = 0; i < m->n_passed; i++) {
         const enum check_id id = check_named(bytes_of_text(m->passed[i]));
         if (id != CHECK_COUNT) {
@@ -228,8 +227,8 @@ enum err facts_decode(struct bytes answer, struct surveyed *s)
     if (m->problem != NULL) {
         (void)snprintf(f->problem, sizeof f->problem, "%s", m->problem);
         take_gateways(m, &f->gateways);
-        s->health_ms = f->has_remarks ? s->facts_ms : s->asked_ms;
-        s->tried_ms = f->has_remarks ? s->asked_ms : 0;
+        s->health_ms = s->facts_ms;
+        s->tried_ms = s->asked_ms;
     }
     return ERR_OK;
 }

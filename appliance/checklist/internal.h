@@ -43,14 +43,13 @@ struct remark {
 };
 
 struct connected_gateways {
-    bool complete; /* not from a member of 0.7.0, or one with more gateways */
+    bool complete; /* false if the member has more gateways */
     unsigned count;
     uint8_t id[CHECKLIST_GATEWAYS][DIGEST_SIZE];
 };
 
 struct facts {
     struct remark own[CHECK_COUNT]; /* of the checks that each member judges itself */
-    bool has_remarks;               /* a member of 0.7.0 sends only whether it passes */
     struct policy_set policies;
     uint32_t classes;
     uint32_t mtk_location, backup_location; /* enum location; unknown unless it is volatile */
@@ -68,7 +67,7 @@ struct surveyed {
     uint64_t raft_id; /* 0 marks a free slot */
     bool asking;
     uint64_t asked_ms, asked_s;
-    uint64_t tried_ms;            /* of the last query for health that it answered with remarks */
+    uint64_t tried_ms;            /* of the last query for health that it answered */
     uint64_t facts_ms, health_ms; /* these are no older than this time; 0 if there are none */
     struct facts facts;
 };
@@ -251,8 +250,6 @@ enum err scrape_put_targets(struct admin_request *r,
 
 /* -- judge_members.c, judge_unsealing.c -- */
 
-/* Whether the member runs a release that reports no facts. */
-bool member_is_older(const struct cluster_member *m);
 void examine_auto_unseal(struct checklist *c, struct remark *r);
 
 /* -- lapses.c -- */

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The checks of the cluster's backups. Below cluster version 9, the members do not share what these
- * need. */
+/* The checks of the cluster's backups. */
 #include <stdio.h>
 #include <string.h>
 

@@ -29,9 +29,6 @@ static const char *stated_problem_of(const struct facts *f, enum check_id id)
 
 static const char *examined_of(const struct facts *f, enum check_id id)
 {
-    if (!f->has_remarks) {
-        return "an older release looked only at its configuration";
-    }
     return or_usual(f->own[id].examined, check_at(id)->examined);
 }
 

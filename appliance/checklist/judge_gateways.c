@@ -139,8 +139,8 @@ static void judge_keyring(const struct evidence *e,
     }
     if (count[PRESENT] + count[UNLISTED] >= GATEWAYS_WANTED) {
         if (count[PRESENT] < GATEWAYS_WANTED && v->examined[0] == '\0') {
-            verdict_examined(v, "looked only at the assignments of some gateways, because a member "
-                                "runs an older release or there are too many");
+            verdict_examined(v, "looked only at the assignments of some gateways, because there "
+                                "are too many");
         }
     } else if (k->gateways < GATEWAYS_WANTED) {
         verdict_problem(v, "keyring %s has only one gateway: add one on another member", label);

@@ -6,7 +6,6 @@
 #include "base/address.h"
 #include "cluster/health/tolerance.h"
 #include "proto/audit/audit.h"
-#include "proto/version.h"
 
 #define VOTERS_WANTED 3u
 #define CLOCKS_APART_S 5
@@ -74,29 +73,14 @@ void judge_cluster_auditor(const struct evidence *e, struct verdict *v)
     }
 }
 
-bool member_is_older(const struct cluster_member *m)
-{
-    return m->alive && m->max_version != 0 && m->max_version < CHECKLIST_VERSION;
-}
-
 void judge_answers(const struct evidence *e, struct verdict *v)
 {
-    bool all_older = true;
     for (unsigned i = 0; i < e->count; i++) {
         const struct cluster_member *m = &e->member[i];
         if (e->facts[i] == NULL) {
-            verdict_problem(v, "%s%s %s", v->found ? "; " : "", m->name,
-                            member_is_older(m) ? "runs an older release" : "does not answer");
+            verdict_problem(v, "%s%s does not answer", v->found ? "; " : "", m->name);
             verdict_member(v, m);
-            all_older = all_older && member_is_older(m);
         }
-    }
-    if (v->found && all_older) {
-        verdict_fix(v, "apt-get install ./ringkeep_*.deb ./ringkeep-client_*.deb");
-    }
-    if (!v->found && cluster_version(e->a->cluster) < CHECKLIST_VERSION) {
-        verdict_problem(v, "backups cannot be checked until the upgrade is final");
-        verdict_fix(v, "ringkeep cluster finalize");
     }
 }
 
@@ -173,7 +157,7 @@ void judge_hosts(const struct evidence *e, struct verdict *v)
 {
     for (unsigned i = 0; i < e->count; i++) {
         const struct facts *f = e->facts[i];
-        bool shares = f != NULL && f->has_remarks && !f->own[v->id].passes;
+        bool shares = f != NULL && !f->own[v->id].passes;
         for (unsigned k = 0; k < e->count && !shares; k++) {
             shares = k != i && share_host(e->member[i].peer_address, e->member[k].peer_address);
         }

@@ -87,8 +87,8 @@ void checklist_put_new_co_password(struct admin_request *r, bool is_reset)
 {
     STORE_VIEW_SCOPED *view = NULL;
     struct evidence e;
-    struct verdict known = { .found = false }, older = { .found = false };
-    char text[2 * CHECKLIST_NAMES + CHECKLIST_TEXT] = "";
+    struct verdict known = { .found = false };
+    char text[CHECKLIST_NAMES + CHECKLIST_TEXT] = "";
     if (store_view_open(r->a->store, &view) != ERR_OK) {
         return;
     }
@@ -96,19 +96,13 @@ void checklist_put_new_co_password(struct admin_request *r, bool is_reset)
     for (unsigned i = 0; i < e.count; i++) {
         if (is_set_up(&e, i)) {
             verdict_member(&known, &e.member[i]);
-        } else if (!e.member[i].self && member_is_older(&e.member[i])) {
-            verdict_member(&older, &e.member[i]);
         }
     }
-    if (!known.found && !older.found) {
+    if (!known.found) {
         return;
     }
     CHECK_APPEND(text, "automatic unsealing still has the previous CO password on %s",
                  known.members);
-    if (older.found) {
-        CHECK_APPEND(text, "%s%s, if it is set up there", known.found ? ", and on " : "",
-                     older.members);
-    }
     CHECK_APPEND(text, "; %son each such member run: " UNSEAL_FIX,
                  is_reset ? "once the CO has chosen a password with 'ringkeep co password', " : "");
     admin_notice(r, text);

@@ -6,7 +6,6 @@
 
 #include "appliance/checklist/internal.h"
 #include "appliance/command/request.h"
-#include "proto/version.h"
 
 #include <command.pb-c.h>
 
@@ -50,8 +49,7 @@ void lapses_remember(struct checklist *c, const struct facts *own)
     if (c->remembering || appliance_state(a) != CORE_AUTHORIZED) {
         return;
     }
-    if (cluster_version(a->cluster) < CHECKLIST_VERSION ||
-        store_view_open(a->store, &view) != ERR_OK) {
+    if (store_view_open(a->store, &view) != ERR_OK) {
         return;
     }
     for (enum check_id id = 0; id < CHECK_COUNT; id++) {

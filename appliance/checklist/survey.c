@@ -8,7 +8,6 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "proto/frame.h"
-#include "proto/version.h"
 
 #include <peer.pb-c.h>
 
@@ -26,7 +25,7 @@ static const struct surveyed *find(const struct checklist *c, uint64_t raft_id)
 
 static bool can_answer(const struct cluster_member *m)
 {
-    return m->self || (m->alive && m->max_version >= CHECKLIST_VERSION);
+    return m->self || (m->alive && m->max_version != 0);
 }
 
 static bool is_since(const struct surveyed *s, uint64_t since_ms)

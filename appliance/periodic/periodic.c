@@ -31,7 +31,6 @@
 #include "keyring/store/query.h"
 #include "proto/audit/classes.h"
 #include "proto/history.h"
-#include "proto/version.h"
 
 #include <command.pb-c.h>
 
@@ -301,8 +300,7 @@ static void report_cluster(struct periodic *d)
     }
     uint8_t member[ID_SIZE];
     cluster_member_id(d->a->cluster, member);
-    const bool lacks = version >= COMMAND_WITH_HISTORY &&
-                       history_lacks(wire_bytes(row->history), row->membership_version, member);
+    const bool lacks = history_lacks(wire_bytes(row->history), row->membership_version, member);
     d->unsigned_version = lacks ? row->membership_version : 0;
     sign_membership(d);
     d->ca_changed = ca_stage(row) != d->a->ca_stage;
@@ -444,7 +442,7 @@ static void end_deleted(struct periodic *d)
 {
     struct ended x = { .count = 0 };
     Ringkeep__KeyringEnd m = RINGKEEP__KEYRING_END__INIT;
-    m.has_keep_slots = m.keep_slots = cluster_version(d->a->cluster) >= COMMAND_WITH_KEY_RESTORE;
+    m.has_keep_slots = m.keep_slots = 1;
     grace_count(&d->grace, d->view, d->a->clock, take_ended, &x);
     if (x.count == 0 || !leads(d)) {
         return;
@@ -583,7 +581,7 @@ static void report_tamper(struct periodic *d)
     m.member_id = wire_array(member, sizeof member);
     m.was_s = t.mark_s;
     m.tamper_s = tamper_state_wanted(d->a, &t);
-    if (m.tamper_s != m.was_s && cluster_version(d->a->cluster) >= COMMAND_WITH_TAMPER) {
+    if (m.tamper_s != m.was_s) {
         (void)propose(d, RINGKEEP__COMMAND__OP_MEMBER_TAMPER, &m);
     }
 }

@@ -12,7 +12,6 @@
 #include "keyring/store/rollover.h"
 #include "keyring/store/tags.h"
 #include "proto/transaction.h"
-#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>
@@ -263,8 +262,7 @@ static void begin_batch(struct resealer *s,
 
 static bool may_begin(const struct resealer *s)
 {
-    return !s->busy && !cluster_is_damaged(s->a->cluster) &&
-           cluster_version(s->a->cluster) >= COMMAND_WITH_TAGS;
+    return !s->busy && !cluster_is_damaged(s->a->cluster);
 }
 
 struct choice {
@@ -352,7 +350,6 @@ static enum err review_records(struct review_pass *p)
     TRY(query_cluster(p->view, &cluster));
     TRY(query_keyring(p->view, p->keyring_id, &keyring));
     const Ringkeep__KeyringCensus *census = rollover_census(cluster, keyring);
-    REQUIRE(cluster->cluster_version >= COMMAND_WITH_TRANSACTIONS, ERR_RELEASE);
     REQUIRE(census != NULL ? !census->has_cursor && rollover_left(census) == 0
                            : rollover_of(cluster)->phase != ROLLOVER_RESEAL,
             ERR_BUSY);

@@ -13,7 +13,6 @@
 #include "base/syserr.h"
 #include "keyring/limits.h"
 #include "keyring/store/last_use.h"
-#include "proto/version.h"
 
 #include <command.pb-c.h>
 
@@ -39,23 +38,17 @@ struct use_reports {
 /* Returns false while the cluster cannot store uses. */
 static bool start_queue(struct use_reports *p)
 {
-    if (!cluster_is_member(p->a->cluster) ||
-        cluster_version(p->a->cluster) < COMMAND_WITH_LAST_USE) {
+    if (!cluster_is_member(p->a->cluster)) {
         return false;
     }
     uses_start_queue(p->a->uses);
-    if (cluster_version(p->a->cluster) >= COMMAND_WITH_REFUSED_USES) {
-        uses_queue_all_kinds(p->a->uses);
-    }
+    uses_queue_all_kinds(p->a->uses);
     return true;
 }
 
 uint64_t use_reports_reported(const struct use_reports *p)
 {
-    if (p == NULL || cluster_version(p->a->cluster) < COMMAND_WITH_USE_GAPS) {
-        return 0;
-    }
-    return p->reported_s;
+    return p != NULL ? p->reported_s : 0;
 }
 
 static void on_visible(void *arg, enum err e, uint64_t index)
@@ -108,12 +101,10 @@ static void send_report(struct use_reports *p)
     m.uses = p->pointer;
     m.lost = p->since_s != 0;
     p->covered_s = m.n_uses == uses_queued(p->a->uses) ? clock_wall_s(p->a->clock) : p->reported_s;
-    if (cluster_version(p->a->cluster) >= COMMAND_WITH_USE_GAPS) {
-        cluster_member_id(p->a->cluster, p->member_id);
-        m.has_member_id = m.has_reported_s = 1;
-        m.member_id = wire_array(p->member_id, ID_SIZE);
-        m.reported_s = p->covered_s;
-    }
+    cluster_member_id(p->a->cluster, p->member_id);
+    m.has_member_id = m.has_reported_s = 1;
+    m.member_id = wire_array(p->member_id, ID_SIZE);
+    m.reported_s = p->covered_s;
     task_begin(&p->task, p->a, LIMIT_REQUEST_MS, p);
     task_propose(&p->task, NULL, RINGKEEP__COMMAND__OP_USES_REPORT, &m, on_outcome);
 }

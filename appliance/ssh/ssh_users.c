@@ -10,14 +10,6 @@
 #define PASSWD_START "%s:*:%u:%u:" SSH_USERS_COMMENT ":/:" /* the shell follows */
 #define LINE (LIMIT_ACCOUNT_KEY + 64u)
 
-void ssh_users_drop(struct ssh_users *p)
-{
-    for (size_t i = 0; i < p->count; i++) {
-        buf_drop(&p->row[i].keys);
-    }
-    p->count = 0;
-}
-
 static enum err put_line(struct buf *out, struct bytes line)
 {
     TRY(buf_append(out, line, LIMIT_SSH_USERS_FILE));
@@ -60,17 +52,6 @@ static enum err take_account(struct ssh_users *p, char *rest)
     return ERR_OK;
 }
 
-/* The line for sshd is rebuilt from the parsed key, so it has no options or comment. */
-static enum err take_key(struct ssh_users *p, const char *rest)
-{
-    struct account_ssh_key key;
-    const char *why = NULL;
-    if (p->count == 0 || account_ssh_key_parse(rest, &key, &why) != ERR_OK) {
-        return ERR_DATA_INVALID;
-    }
-    return put_line(&p->row[p->count - 1].keys, bytes_of_text(key.text));
-}
-
 static enum err take_line(struct ssh_users *p, char *line)
 {
     static const char account[] = "account ", key[] = "key ";
@@ -78,7 +59,7 @@ static enum err take_line(struct ssh_users *p, char *line)
         return take_account(p, line + sizeof account - 1);
     }
     REQUIRE(strncmp(line, key, sizeof key - 1) == 0, ERR_DATA_INVALID);
-    return take_key(p, line + sizeof key - 1);
+    return ERR_OK;
 }
 
 /* Copies the next line without its newline. False if it is too long, unterminated or has a NUL. */
@@ -115,7 +96,7 @@ enum err ssh_users_read(struct bytes text, struct ssh_users *p, unsigned *line)
         }
     }
     if (e != ERR_OK) {
-        ssh_users_drop(p);
+        p->count = 0;
     }
     return e;
 }

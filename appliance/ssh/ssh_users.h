@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Maps accounts to local users so that they can log in through OpenSSH. The daemon writes the list
  * (struct ssh_users_notes). `ringkeep-people`, run by root, treats it as untrusted input and
- * generates users for libnss-extrausers and key files for sshd.
+ * generates users for libnss-extrausers.
  *
  * A compromised daemon can thus create users, but each can only run an account's shell on this
  * machine (docs/internals/threats.md). It cannot name an existing user, or choose a uid, group,
  * home or shell.
  *
- * File format: the line `ringkeep-people 1`, then `account NAME NUMBER` for each account, followed
- * by `key TYPE BASE64` for each of its SSH keys. */
+ * File format: the line `ringkeep-people 1`, then `account NAME NUMBER` for each account. The
+ * reader skips lines that begin with `key`, which a daemon of release 1.0.0 writes. */
 #ifndef RINGKEEP_APPLIANCE_SSH_SSH_USERS_H
 #define RINGKEEP_APPLIANCE_SSH_SSH_USERS_H
 
@@ -23,13 +23,11 @@
 struct ssh_users_row {
     char name[LIMIT_ACCOUNT + 1];
     unsigned number;
-    struct buf keys; /* lines in authorized_keys format */
 };
 struct ssh_users {
     struct ssh_users_row row[LIMIT_ACCOUNTS];
     size_t count;
 };
-void ssh_users_drop(struct ssh_users *p);
 /* Parses the list. On ERR_DATA_INVALID, *line is the number of the invalid line and p is empty. */
 enum err ssh_users_read(struct bytes text, struct ssh_users *p, unsigned *line) MUST_USE;
 

@@ -1,11 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ringkeep-people creates local users from the list that the daemon writes (ssh_users.h). Root runs
- * it on each change (ringkeep-people.path). It writes two root-owned locations:
- * /var/lib/extrausers/passwd and /run/ringkeep-people/keys/NAME. Only the sshd snippet of release
- * 0.2.0 reads the second; the current one queries the member (client/cli/main/ssh_key.c).
+ * it on each change (ringkeep-people.path). It writes /var/lib/extrausers/passwd. For an account's
+ * keys, sshd queries the member (client/cli/main/ssh_key.c).
  *
  * Exit codes: 0 success, 1 read or write error, 2 usage error. */
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
@@ -21,7 +19,6 @@
 #include "base/file.h"
 
 #define USERS SSH_USERS_USERS
-#define KEYS "/run/ringkeep-people/keys"
 #define GROUP "ringkeep-people"
 
 static struct ssh_users ssh_users;
@@ -51,16 +48,6 @@ static int read_file(const char *path, struct buf *out)
     }
     (void)close(fd);
     return code;
-}
-
-static int write_file(const char *directory, const char *name, struct bytes content)
-{
-    char path[PATH_MAX];
-    (void)snprintf(path, sizeof path, "%s/%s", directory, name);
-    if (file_save(path, content, 0644, FILE_UNNAMED) == ERR_OK) {
-        return 0;
-    }
-    return fail("cannot write", name);
 }
 
 /* -- conflicts with existing users -- */
@@ -94,7 +81,7 @@ static bool taken(const void *arg, const char *name, unsigned uid)
     return false;
 }
 
-/* -- writing the passwd and key files -- */
+/* -- writing the passwd file -- */
 
 static int write_users(const struct ssh_users_how *how)
 {
@@ -108,40 +95,10 @@ static int write_users(const struct ssh_users_how *how)
         errno = ENOMEM;
         code = fail("cannot create", "passwd");
     }
-    if (code == 0 && !bytes_equal(buf_bytes(&before), buf_bytes(&after))) {
-        code = write_file(USERS, "passwd", buf_bytes(&after));
+    if (code == 0 && !bytes_equal(buf_bytes(&before), buf_bytes(&after)) &&
+        file_save(USERS "/passwd", buf_bytes(&after), 0644, FILE_UNNAMED) != ERR_OK) {
+        code = fail("cannot write", "passwd");
     }
-    return code;
-}
-
-static bool is_known(const char *name)
-{
-    for (size_t i = 0; i < ssh_users.count; i++) {
-        if (strcmp(ssh_users.row[i].name, name) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Removes the key files of deleted accounts, and then writes those of the current accounts. */
-static int write_keys(void)
-{
-    DIR *list = opendir(KEYS);
-    int code = 0;
-    if (list == NULL) {
-        return fail("cannot open", KEYS);
-    }
-    for (const struct dirent *d = readdir(list); d != NULL; d = readdir(list)) {
-        if (account_name_valid(d->d_name) && !is_known(d->d_name) &&
-            unlinkat(dirfd(list), d->d_name, 0) != 0) {
-            code = fail("cannot remove", d->d_name);
-        }
-    }
-    for (size_t i = 0; i < ssh_users.count && code == 0; i++) {
-        code = write_file(KEYS, ssh_users.row[i].name, buf_bytes(&ssh_users.row[i].keys));
-    }
-    (void)closedir(list);
     return code;
 }
 
@@ -153,10 +110,7 @@ static int publish(const char *path, struct bytes text, const struct ssh_users_h
                       path, line);
         return 1;
     }
-    const int code = write_keys();
-    const int users = write_users(how);
-    ssh_users_drop(&ssh_users);
-    return code != 0 ? code : users;
+    return write_users(how);
 }
 
 /* systemd does not start this program again for a change that happens while it runs, so it repeats

@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -18,29 +17,12 @@
 
 #include <command.pb-c.h>
 
-__attribute__((format(printf, 2, 3))) static enum err put_line(struct buf *out,
-                                                               const char *format,
-                                                               ...)
-{
-    char line[LIMIT_ACCOUNT_KEY + 64];
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(line, sizeof line, format, arguments);
-    va_end(arguments);
-    return buf_append(out, bytes_of_text(line), LIMIT_SSH_USERS_FILE);
-}
-
 static enum err put_account(void *arg, struct bytes name, const Ringkeep__AccountRow *row)
 {
-    struct buf *out = arg;
-    TRY(put_line(out, "account %.*s %u\n", (int)name.size, (const char *)name.data, row->number));
-    for (size_t i = 0; i < row->n_keys; i++) {
-        const bool ssh = row->keys[i]->kind == ACCOUNT_SSH && row->keys[i]->text != NULL;
-        if (ssh) {
-            TRY(put_line(out, "key %s\n", row->keys[i]->text));
-        }
-    }
-    return ERR_OK;
+    char line[LIMIT_ACCOUNT + 32];
+    (void)snprintf(line, sizeof line, "account %.*s %u\n", (int)name.size, (const char *)name.data,
+                   row->number);
+    return buf_append(arg, bytes_of_text(line), LIMIT_SSH_USERS_FILE);
 }
 
 static enum err make(const struct appliance *a, uint64_t *index, struct buf *out)

@@ -62,7 +62,7 @@ for one in $team; do
 done
 does EXISTS "a name that is in use is refused" line account create ada admin "${po[@]}"
 does NOTFOUND "an account with an unknown role is refused" line account create eve emperor "${po[@]}"
-all_noted() { for one in $team; do ssh_users_keyed "${one%:*}" || return 1; done; }
+all_noted() { for one in $team; do ssh_users_noted "${one%:*}" || return 1; done; }
 wait_ok 20 "the daemon to write them down" all_noted
 t "the accounts become Unix users" ssh_users_users
 

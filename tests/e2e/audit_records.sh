@@ -53,7 +53,7 @@ t "every changing command over the socket leaves one record" table socket root
 t "every changing command over REST leaves one record" table rest mona
 ssh_ready() {
     ssh_users_sshd $((BASE + 99)) mona && admin m1 account add-key mona "$(cat "$DIR/own/mona.pub")" "${po[@]}" &&
-        wait_ok 20 "the daemon to write her down" ssh_users_keyed mona && ssh_users_users
+        wait_ok 20 "the daemon to write her down" ssh_users_noted mona && ssh_users_users
 }
 if [ -z "$no_ssh" ]; then
     t "sshd lets the monitor in" ssh_ready

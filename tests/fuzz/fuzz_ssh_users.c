@@ -38,7 +38,6 @@ static void file(struct bytes text)
                       !ssh_users_passwd_has(buf_bytes(&out), p.row[i].name, uid, 0),
                   "a user is found with its gid alone");
     }
-    ssh_users_drop(&p);
 }
 
 static void key(struct bytes b)

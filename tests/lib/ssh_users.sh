@@ -30,11 +30,10 @@ ssh_users_machine() {
         mount --bind "$DIR/own/nsswitch.conf" /etc/nsswitch.conf && mount --bind "$DIR/own/group" /etc/group &&
         mount --bind "$DIR/own/users" /var/lib/extrausers && mount -t tmpfs -o mode=755 tmpfs /run &&
         install -D -m 755 "$BUILD/ringkeep" /run/libexec/ringkeep/ringkeep-shell && # sshd runs nothing below /tmp
-        mkdir -p /run/sshd /run/ringkeep /run/ringkeep-people/keys && ln -s "$DIR/m1/ctl/people.sock" /run/ringkeep/people.sock &&
+        mkdir -p /run/sshd /run/ringkeep && ln -s "$DIR/m1/ctl/people.sock" /run/ringkeep/people.sock &&
         chmod 755 "$DIR/own/users"
 }
 ssh_users_noted() { grep -q "^account $1 " "$DIR/m1/ctl/people"; } # the daemon's user list has this account
-ssh_users_keyed() { grep -A 1 "^account $1 " "$DIR/m1/ctl/people" | grep -q '^key '; }
 ssh_users_users() { "$BUILD/ringkeep-people" "$DIR/m1/ctl/people" "$DIR/own/bin/ringkeep-shell"; }
 ssh_users_sshd() { # PORT NAME...: generates a key for each NAME, and starts sshd
     local who port=$1

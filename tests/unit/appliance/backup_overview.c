@@ -16,7 +16,7 @@
     APPLIANCE_FIXTURE_SCOPED fixture;                                                              \
     struct appliance_fixture *k = &fixture;                                                        \
     fixture_start(k);                                                                              \
-    raise_version(k, COMMAND_WITH_BACKUP_NOTES)
+    raise_version(k, 10)
 
 static void commit(struct appliance_fixture *k, unsigned field, const void *message)
 {
