@@ -45,6 +45,7 @@ Test(keymgr_floors, failures_and_record_versions_survive_a_restart_in_the_journa
     uint64_t handle = 0;
     open_world(&w);
     add_keyrings(&w, JOURNALED, 0);
+    cr_assert_eq(keymgr_store(w.c.keymgr), ERR_OK);
     const struct keymgr_fixture_keyring before = w.kr;
     cr_assert_eq(fixture_password(&w.c, &w.kr, 6, OWN, "another-password", 0), ERR_OK);
     const uint64_t sequence = w.c.keymgr->slots.sequence;
