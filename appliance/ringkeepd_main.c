@@ -517,7 +517,8 @@ static int start_cluster(struct daemon *d)
     }
     const enum err web_error = web_open(&d->a, &d->a.web, text, sizeof text);
     if (web_error != ERR_OK) {
-        return fail(web_error == ERR_CONFIG ? EXIT_CONFIG : EXIT_RESTART, "watch", web_error, text);
+        return fail(web_error == ERR_CONFIG ? EXIT_CONFIG : EXIT_RESTART, "monitoring", web_error,
+                    text);
     }
     /* This comes last, so that a failed start keeps the uses that the last daemon has saved. */
     if (use_reports_open(&d->a, &d->a.use_reports) != ERR_OK) {

@@ -94,7 +94,6 @@ void module_state_id(struct bytes name, struct bytes key_id, uint8_t out[ID_SIZE
 
 /* Bits in the reply number of MODULE_CALL. */
 #define MODULE_READ_STATE 1u   /* the result depends on the state that the daemon supplied */
-#define MODULE_LARGE_STATE 2u  /* the new state requires MODULE_LARGE_STATE_SINCE */
 #define MODULE_CACHED_STATE 4u /* the section `state` holds only a hash for MODULE_COLLECT */
 
 /* Whether a call's reply gets a large ring slot. `state` is the sealed state before the call. */

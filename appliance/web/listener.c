@@ -10,7 +10,7 @@
 #include "base/syserr.h"
 
 static const char *const names[] = {
-    [WEB_MONITORING] = "watch", [WEB_REST] = "rest", [WEB_CONSOLE] = "console"
+    [WEB_MONITORING] = "monitoring", [WEB_REST] = "rest", [WEB_CONSOLE] = "console"
 };
 
 /* Browser security headers, sent with every response. */

@@ -126,9 +126,6 @@ enum err module_state_seal(struct worker *w,
     struct seal_draft draft = { .kind = BLOB_TOKEN, .info = &info };
     TRY(state_id(c, draft.object_id));
     TRY(seal_data(keys, &draft, &attributes, a));
-    if (info.material.size > LIMIT_MODULE_SMALL_STATE) {
-        a->reply->number |= MODULE_LARGE_STATE;
-    }
     if (a->reply->section[CORE_OUT(MODULE_CALL, state)].size <= LIMIT_MODULE_SMALL_BLOB ||
         module_reply_is_large(c->request.number, c->request.section[CORE_IN(MODULE_CALL, state)])) {
         return ERR_OK;

@@ -15,8 +15,7 @@
 #define FIXTURE                                                                                    \
     APPLIANCE_FIXTURE_SCOPED fixture;                                                              \
     struct appliance_fixture *k = &fixture;                                                        \
-    fixture_start(k);                                                                              \
-    raise_version(k, 10)
+    fixture_start_at(k, COMMAND_WITH_ONE_SCHEDULE - 1)
 
 static void commit(struct appliance_fixture *k, unsigned field, const void *message)
 {
@@ -25,17 +24,6 @@ static void commit(struct appliance_fixture *k, unsigned field, const void *mess
     cr_assert_eq(command_build(&k->f.command, &k->f.sample.origin, field, message), ERR_OK);
     cr_assert_eq(command_stamp(&k->f.command, k->f.sample.stamp_s, &version), ERR_OK);
     fixture_apply_command(k);
-}
-
-static void raise_version(struct appliance_fixture *k, uint32_t version)
-{
-    Ringkeep__ClusterRaise m = RINGKEEP__CLUSTER_RAISE__INIT;
-    m.version = version;
-    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
-    STORE_VIEW_SCOPED *view = fixture_view(&k->f);
-    cr_assert_eq(query_cluster(view, &row), ERR_OK);
-    m.membership_version = row->membership_version;
-    commit(k, RINGKEEP__COMMAND__OP_CLUSTER_RAISE, &m);
 }
 
 static void note_daily(struct appliance_fixture *k, uint64_t made_s)
@@ -88,7 +76,7 @@ Test(backup_overview, a_first_setting_widens_the_schedule_in_time, .timeout = 60
         struct backups_overview o;
         uint8_t id[ID_SIZE];
         note_daily(k, 0);
-        raise_version(k, COMMAND_WITH_ONE_SCHEDULE);
+        fixture_raise(k, COMMAND_WITH_ONE_SCHEDULE);
         sample_id(id, 'M', 1);
         setting.has_every_h = note.has_member_id = 1;
         setting.every_h = rows[i][0];
