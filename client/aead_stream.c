@@ -219,11 +219,7 @@ static enum err send_all(struct stream *x)
 {
     put_u64(x->header, x->data.size);
     if (x->use->mechanism == CKM_AES_GCM && chunk_count(x) >= SEGMENTS) {
-        const enum err e = send_segments(x);
-        if (e != ERR_USAGE &&
-            e != ERR_CONTINUATION) { /* older members refuse segments with these */
-            return e;
-        }
+        return send_segments(x);
     }
     divide(x, 1);
     if (x->encrypts) {
@@ -262,10 +258,7 @@ static enum err decrypt(struct stream *x)
 {
     BUF_SCOPED tags = { 0 };
     if (x->use->mechanism == CKM_AES_GCM && x->data.size <= LIMIT_DATA) {
-        const enum err e = decrypt_at_once(x);
-        if (e != ERR_TOO_LARGE) { /* members before 0.4.0 count the tag against the limit */
-            return e;
-        }
+        return decrypt_at_once(x);
     }
     TRY(buf_reserve(&tags, chunk_count(x) * CRYPT_TAG, SIZE_MAX, &x->chunk_tags));
     enum err e = send_all(x);

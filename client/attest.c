@@ -22,7 +22,5 @@ enum err client_attest(struct ringkeep_client *c,
     TRY(client_ops_ref(&(struct ringkeep_key){ .object_id = object_id }, &ref));
     m.key = &ref;
     m.nonce = wire_array(nonce.data, nonce.size);
-    const enum err e = client_ops_fetch(client_route(c, keyring_id), &r, out, size);
-    REQUIRE(e != ERR_UNSUPPORTED, ERR_RELEASE);
-    return e;
+    return client_ops_fetch(client_route(c, keyring_id), &r, out, size);
 }

@@ -374,9 +374,6 @@ enum err client_login_challenge(struct client_call *call,
     }
     TRY(choose_suite(pins.suite, probe_private.data, wire_bytes(reply->suite_offer), out));
     out->list_trusted = login && list_is_trusted(call, keyring_id, &pins, reply);
-    /* With STC, never send an unnamed purpose: a daemon could relay it as a login without STC. */
-    out->has_purposes = call->client->config.stc ||
-                        (reply->has_data && reply->data.len == ENVELOPE_IDENTITIES_SIGNATURE);
     memcpy(out->challenge, reply->challenge.data, ID_SIZE);
     buf_clear(&out->identities);
     return buf_append(&out->identities, wire_bytes(reply->identities), ENVELOPE_IDENTITIES_MAX);

@@ -2,22 +2,18 @@
 /* Creates a stored object under a claim: the caller lists the objects that it knows to have the new
  * object's label or CKA_ID, and the cluster answers ERR_CONFLICT if there is another. Thus a search
  * and the creation that depends on it are one step. In an HA group, the member that creates the
- * object decides. A cluster with members of an older release checks nothing. */
+ * object decides. */
 #ifndef RINGKEEP_CLIENT_CLAIM_H
 #define RINGKEEP_CLIENT_CLAIM_H
 
 #include "base/bytes.h"
 #include "client/ringkeep.h"
 
-struct client_call;
 struct client_claim {
     struct Ringkeep__WriteClaim *message; /* NULL claims nothing */
     ringkeep_object_cb cb;                /* receives the new objects */
     void *arg;
 };
-
-/* A request's `prepare` step, which adds the message to its write if the member accepts claims. */
-enum err client_claim_prepare(struct client_call *call, void *message) MUST_USE;
 
 /* Each is like the public function of its name. */
 int client_generate(struct ringkeep_client *c,

@@ -64,7 +64,6 @@ static enum err ask_source(struct round *x)
 static enum err attempt(struct client_call *call, void *arg)
 {
     struct round *x = arg;
-    TRY(client_transfer_check_member(call, x->chosen != NULL));
     TRY(client_transfer_begin(&x->target, x->to.client, x->to.id, CONTAINER_OFFER,
                               bytes_of(NULL, 0)));
     client_transfer_since(&x->target, x->target_index);
@@ -84,7 +83,6 @@ static enum err attempt(struct client_call *call, void *arg)
         TRY(key_choices_add(&x->choices, x->chosen[i]));
     }
     client_transfer_choose(&x->target, buf_bytes(&x->choices));
-    TRY(client_transfer_adapt(&x->target, call));
     return client_call_ask(call, &x->target.request);
 }
 

@@ -11,7 +11,6 @@
 #include "client/route.h"
 #include "client/link/session.h"
 #include "client/link/internal.h"
-#include "proto/version.h"
 
 /* -- find --------------------------------------------------------------------------- */
 
@@ -178,21 +177,20 @@ static enum err read_pages(struct client_call *call,
     return client_catalogue_apply(f->cached, &f->changes, f->fresh);
 }
 
-/* Runs the search at one member. After a failover the search resumes, unless the login has changed
- * or the new member is too old to send changes. */
+/* Runs the search at one member. After a failover the search resumes, unless the login has changed.
+ */
 static enum err attempt_find(struct client_call *call, void *arg)
 {
     struct finding *f = arg;
     Ringkeep__Find m = RINGKEEP__FIND__INIT;
     struct client_request r = { CLIENT_REQUEST_AT(f->keyring_id, FIND, m) };
     const uint64_t serial = client_session_serial(call->client, f->keyring_id);
-    const bool sends_changes = call->first.conn->minor >= MINOR_OF_CHANGES;
     if (f->cached != NULL && f->cached->serial != serial) {
         client_catalogue_drop(f->cached);
         f->cached = NULL;
     }
-    if (f->fresh == NULL || f->fresh->serial != serial || (f->incremental && !sends_changes)) {
-        restart(f, sends_changes);
+    if (f->fresh == NULL || f->fresh->serial != serial) {
+        restart(f, true);
         TRY(make_fresh(f, serial));
     }
     const enum err e = read_pages(call, &r, &m, f);

@@ -17,7 +17,6 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 #include "proto/stored/key_rule.h"
-#include "proto/version.h"
 
 #define TEXT_SIZE 512u
 
@@ -28,19 +27,12 @@ void client_guards_drop(struct client_guards *g)
     buf_drop(&g->rules);
 }
 
-static enum err check_member(struct client_call *call, void *arg)
-{
-    (void)arg;
-    REQUIRE(call->first.conn->minor >= MINOR_OF_GUARDS, ERR_UNSUPPORTED);
-    return ERR_OK;
-}
-
 enum err client_guards_read(struct ringkeep_client *c,
                             const uint8_t keyring_id[ID_SIZE],
                             struct client_guards *out)
 {
     Ringkeep__Guards m = RINGKEEP__GUARDS__INIT;
-    struct client_request r = { CLIENT_REQUEST(keyring_id, GUARDS, m), .prepare = check_member };
+    struct client_request r = { CLIENT_REQUEST(keyring_id, GUARDS, m) };
     memcpy(out->keyring_id, keyring_id, ID_SIZE);
     buf_clear(&out->rules);
     if (ringkeep_login_role(c, keyring_id) == 0) {
@@ -54,9 +46,6 @@ enum err client_guards_read(struct ringkeep_client *c,
         e = buf_append(&out->rules, wire_bytes(r.reply->data), LIMIT_ANNEX_SECTION);
     }
     message_drop(&r.arena);
-    if (e == ERR_UNSUPPORTED) {
-        return ERR_OK;
-    }
     return e;
 }
 
@@ -200,7 +189,6 @@ static enum err send_ids(struct client_call *call, void *arg)
     if (p->error == ERR_APPROVAL && call->kept == ERR_APPROVAL_ELSEWHERE) {
         return ERR_EXISTS; /* this rule has approved, but the command cannot run yet */
     }
-    REQUIRE(check_member(call, NULL) == ERR_OK, ERR_APPROVAL_ELSEWHERE);
     for (size_t at = 0; at < p->ids.size; at += LIMIT_APPROVAL_CHUNK) {
         Ringkeep__ApprovalGrant m = RINGKEEP__APPROVAL_GRANT__INIT;
         struct client_request r = { CLIENT_REQUEST(p->grant->keyring_id, APPROVAL_GRANT, m) };

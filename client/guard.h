@@ -15,8 +15,7 @@ struct client_guards {
 };
 void client_guards_drop(struct client_guards *g);
 #define CLIENT_GUARDS_SCOPED __attribute__((cleanup(client_guards_drop))) struct client_guards
-/* Fetches the keyring's approval rules. The result is empty without a login, or if the member runs
- * release 0.4.0 or older. */
+/* Fetches the keyring's approval rules. The result is empty without a login. */
 enum err client_guards_read(struct ringkeep_client *c,
                             const uint8_t keyring_id[ID_SIZE],
                             struct client_guards *out) MUST_USE;

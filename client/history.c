@@ -7,7 +7,6 @@
 #include "client.pb-c.h"
 #include "client/link/session.h"
 #include "client/route.h"
-#include "proto/version.h"
 
 #define RECORD_ATTEMPTS 3u
 
@@ -22,11 +21,10 @@ struct page {
 static enum err take_changes(struct page *p, const Ringkeep__Reply *reply)
 {
     const struct client_history *h = p->history;
-    const bool has_ids = reply->gone_ids.len == reply->n_gone * ID_SIZE;
     REQUIRE(reply->has_changes_until, ERR_TOO_OLD);
+    REQUIRE(reply->gone_ids.len == reply->n_gone * ID_SIZE, ERR_PROTOCOL);
     for (size_t i = 0; i < reply->n_gone; i++) {
-        const uint8_t *id = has_ids ? reply->gone_ids.data + i * ID_SIZE : NULL;
-        TRY(h->destroyed(h->arg, id));
+        TRY(h->destroyed(h->arg, reply->gone_ids.data + i * ID_SIZE));
     }
     for (size_t i = 0; i < reply->n_objects; i++) {
         struct ringkeep_object o;
@@ -47,7 +45,7 @@ static enum err attempt(struct client_call *call, void *arg)
     Ringkeep__Find m = p->message;
     struct client_request r = { CLIENT_REQUEST_AT(p->history->keyring_id, FIND, m) };
     m.has_linearizable = m.linearizable = p->history->linearizable;
-    m.has_with_ids = m.with_ids = call->first.conn->minor >= MINOR_OF_IDS;
+    m.has_with_ids = m.with_ids = true;
     const enum err e = client_call_ask(call, &r);
     if (e == ERR_OK) {
         if (r.reply->recovery_epoch.len == ID_SIZE) {

@@ -15,8 +15,7 @@ struct client_history {
     struct ringkeep_client *client; /* the client for the keyring's cluster */
     const uint8_t *keyring_id;
     bool linearizable;
-    /* An object can be reported more than once. `id` is NULL if the member runs release 0.4.0 or
-     * older. */
+    /* An object can be reported more than once. */
     enum err (*changed)(void *arg, const struct ringkeep_object *o);
     enum err (*destroyed)(void *arg, const uint8_t *id);
     void *arg;

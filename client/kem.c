@@ -4,25 +4,10 @@
 
 #include "client.pb-c.h"
 #include "proto/wire.h"
-#include "client/base/text.h"
 #include "client/ops.h"
 #include "client/route.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
-#include "proto/version.h"
-
-/* Checks the member's protocol version, because an older member would close the connection on these
- * requests. */
-static enum err check_member(struct client_call *call, void *arg)
-{
-    (void)arg;
-    if (call->first.conn->minor >= MINOR_OF_KEM) {
-        return ERR_OK;
-    }
-    client_text_set("the member at %s runs an older release without encapsulation: upgrade it",
-                    call->first.conn->address);
-    return ERR_RELEASE;
-}
 
 /* -- encapsulate ------------------------------------------------------------------------------ */
 
@@ -52,8 +37,7 @@ static enum err encapsulate(struct ringkeep_client *c,
     Ringkeep__Write unused;
     Ringkeep__KeyRef key;
     struct client_ids ids;
-    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, ENCAPSULATE, m),
-                                .prepare = check_member };
+    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, ENCAPSULATE, m) };
     TRY(client_ops_ref(&with->base, &key));
     client_ops_begin_write(c, &ids, &unused);
     m.key = &key;
@@ -141,7 +125,7 @@ int ringkeep_decapsulate(struct ringkeep_client *c,
     Ringkeep__KeyRef key;
     struct client_ids ids;
     struct client_request r = { CLIENT_REQUEST_AT(keyring_id, DECAPSULATE, m),
-                                .write = with->token ? &write : NULL, .prepare = check_member };
+                                .write = with->token ? &write : NULL };
     if (with->template_size > LIMIT_TEMPLATE) {
         return ERR_TOO_LARGE;
     }

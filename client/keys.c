@@ -111,10 +111,7 @@ int client_unwrap(struct ringkeep_client *c,
     m.token = with->token;
     m.write = r.write;
     m.authorization = authorization_of(&with->by, &m.has_authorization);
-    if (claim.message != NULL) {
-        r.prepare = client_claim_prepare;
-        r.arg = claim.message;
-    }
+    k.write.claim = claim.message;
     return (int)client_ops_make(c, &r, 1, k.ids.object, claim.cb, claim.arg);
 }
 

@@ -21,7 +21,6 @@
 #include "proto/envelope_purpose.h"
 #include "proto/password.h"
 #include "proto/policy.h"
-#include "proto/version.h"
 
 /* -- login and change ----------------------------------------------------------------- */
 
@@ -33,14 +32,14 @@ struct attempt {
     const uint8_t *object_id; /* the key to authorize, or NULL for a login */
     bool change;
     bool end_sessions;
-    bool hybrid;                   /* result of client_login_probe */
-    bool outcome_unknown;          /* an earlier attempt may have changed the password */
-    bool logged_out;               /* the change ended the existing logins */
-    uint64_t serial;               /* of the new login; 0 until it has succeeded */
-    uint64_t repeats;              /* id of the login that this one repeats or completes, or 0 */
-    const uint8_t *ts;             /* that login's secret, or NULL */
-    bool spare;                    /* a spare challenge is allowed; afterwards, one was used */
-    bool has_verdict, may_relogin; /* from the reply; members before 0.6.0 give no verdict */
+    bool hybrid;          /* result of client_login_probe */
+    bool outcome_unknown; /* an earlier attempt may have changed the password */
+    bool logged_out;      /* the change ended the existing logins */
+    uint64_t serial;      /* of the new login; 0 until it has succeeded */
+    uint64_t repeats;     /* id of the login that this one repeats or completes, or 0 */
+    const uint8_t *ts;    /* that login's secret, or NULL */
+    bool spare;           /* a spare challenge is allowed; afterwards, one was used */
+    bool may_relogin;     /* the reply allows the client to keep the password */
 };
 
 /* The secrets and buffers of one password exchange, grouped so that they are wiped together. */
@@ -53,21 +52,19 @@ struct sealed {
 WIPE_FUNCTION(sealed_wipe, struct sealed)
 #define SEALED_SCOPED __attribute__((cleanup(sealed_wipe))) struct sealed
 
-/* Fills in the envelope's plaintext with the password and its purpose. Cores of release 1 do not
- * distinguish logins from key authorizations, and get ENVELOPE_LOGIN for both. */
-static enum err fill_pin(const struct attempt *a,
-                         const struct client_challenge *ch,
-                         struct envelope_pin *out)
+/* Fills in the envelope's plaintext with the password and its purpose. Nothing that the daemon says
+ * affects the purpose, so it cannot spend the password on another. */
+static enum err fill_pin(const struct attempt *a, bool stc, struct envelope_pin *out)
 {
     if (a->change) {
         return envelope_pin_fill(ENVELOPE_CHANGE, a->password, a->new_password, NULL, out);
     }
-    if (a->object_id != NULL && ch->has_purposes) {
+    if (a->object_id != NULL) {
         return envelope_pin_fill(ENVELOPE_USE, a->password, bytes_of(a->object_id, ID_SIZE), NULL,
                                  out);
     }
-    return envelope_pin_fill(ch->has_purposes ? (unsigned)ENVELOPE_ENTER : (unsigned)ENVELOPE_LOGIN,
-                             a->password, bytes_of(NULL, 0), a->ts, out);
+    return envelope_pin_fill(stc ? ENVELOPE_ENTER_STC : ENVELOPE_ENTER, a->password,
+                             bytes_of(NULL, 0), a->ts, out);
 }
 
 static enum err seal_password(const struct client_call *call,
@@ -84,16 +81,7 @@ static enum err seal_password(const struct client_call *call,
     context.role = (uint8_t)a->role;
     envelope_pin_context(&context, packed);
     random_fill(random_system(), s->request_id, ID_SIZE);
-    TRY(fill_pin(a, ch, &s->pin));
-    if (call->client->config.stc && !a->change) {
-        if (call->first.conn->minor < MINOR_OF_STC) {
-            client_text_set("stc = yes requires release 0.4.0 or later on every member");
-            return ERR_RELEASE;
-        }
-        if (a->object_id == NULL) {
-            s->pin.command = (uint8_t)ENVELOPE_ENTER_STC;
-        }
-    }
+    TRY(fill_pin(a, call->client->config.stc, &s->pin));
     return envelope_pin_seal_to(client_challenge_key(ch), packed, &s->pin, s->envelope);
 }
 
@@ -113,15 +101,6 @@ static void begin_login(struct ringkeep_client *c,
     client_relogin_keep(&login->relogin, a->password);
 }
 
-/* Without a verdict, a repeated login loses its session keys, which only an HA group accepts. */
-static bool may_keep(const struct attempt *a)
-{
-    if (a->has_verdict) {
-        return a->may_relogin;
-    }
-    return a->repeats != 0 || a->source.kind == SOURCE_SHARED;
-}
-
 /* With the lock: exchanges *ticket for the login's old one. */
 static enum err install_ticket(struct ringkeep_client *c,
                                struct attempt *a,
@@ -135,7 +114,7 @@ static enum err install_ticket(struct ringkeep_client *c,
     }
     /* A repetition must not undo a logout that another thread has made meanwhile. */
     REQUIRE(a->repeats == 0 || a->repeats == k->login.relogin.id, ERR_LOGIN_REQUIRED);
-    TRY(client_relogin_accept(c, k, may_keep(a)));
+    TRY(client_relogin_accept(c, k, a->may_relogin));
     const struct buf old = k->login.ticket;
     k->login.ticket = *ticket;
     *ticket = old;
@@ -202,7 +181,6 @@ static enum err take_reply(struct client_call *call,
     if (a->change) {
         return ERR_OK;
     }
-    a->has_verdict = reply->has_may_relogin;
     a->may_relogin = reply->may_relogin;
     return keep_ticket(call->client, a, wire_bytes(reply->ticket), s->pin.ts);
 }
@@ -231,8 +209,7 @@ static enum err exchange_password(struct client_call *call, struct attempt *a)
     m.has_end_sessions = a->change && a->end_sessions;
     m.end_sessions = m.has_end_sessions;
     /* An STC session needs a handshake that includes the ticket. */
-    m.has_open = m.open = !a->change && !call->client->config.stc &&
-                          call->first.conn->minor >= CLIENT_MINOR_OF_SHORTCUTS;
+    m.has_open = m.open = !a->change && !call->client->config.stc;
     const unsigned frame = a->change ? FRAME_PASSWORD : FRAME_LOGIN;
     TRY(client_call_exchange(call, frame, &m, &arena, &reply));
     a->logged_out = reply->has_logged_out && reply->logged_out;

@@ -12,7 +12,6 @@ struct client_challenge {
     struct envelope_chosen key;
     struct buf identities; /* the encoded list of member identities, as received */
     bool list_trusted;     /* pinned members signed the list, so it may be pinned */
-    bool has_purposes;     /* the core accepts envelopes that name the password's purpose */
     bool hybrid;           /* use suite 2: also seal to the ML-KEM key in `offer` */
     struct suite_offer offer;
     bool may_be_spare; /* set by the caller, to accept a challenge that was requested in advance */

@@ -16,7 +16,6 @@
 #include "proto/key/mechanism.h"
 #include "proto/key/pqc.h"
 #include "proto/slow.h"
-#include "proto/version.h"
 
 #define RANDOM_CHUNK 65536u
 
@@ -47,14 +46,6 @@ void client_ops_begin_write(struct ringkeep_client *c,
     share_id_prefix(c, ids);
     out->base_index = c->index;
     client_unlock(c);
-}
-
-enum err client_claim_prepare(struct client_call *call, void *message)
-{
-    if (message != NULL) {
-        call->request->write->claim = call->first.conn->minor >= MINOR_OF_CLAIMS ? message : NULL;
-    }
-    return ERR_OK;
 }
 
 static bool deliver_object(const Ringkeep__ObjectInfo *o,
@@ -164,10 +155,7 @@ int client_generate(struct ringkeep_client *c,
     struct client_request r = { .keyring_id = keyring_id };
     client_ops_begin_write(c, &ids, &write);
     TRY(client_ops_generate(with, &ids, &write, &m, &r));
-    if (claim.message != NULL) {
-        r.prepare = client_claim_prepare;
-        r.arg = claim.message;
-    }
+    write.claim = claim.message;
     return (int)client_ops_make(c, &r, m.has_public_template ? 2 : 1, ids.object, claim.cb,
                                 claim.arg);
 }
@@ -205,7 +193,6 @@ struct importing {
     const uint8_t *keyring_id;
     struct bytes template_list, material;
     Ringkeep__Import *message;
-    Ringkeep__WriteClaim *claim;
     uint8_t challenge[ID_SIZE];
     struct buf envelope;
 };
@@ -243,7 +230,7 @@ static enum err prepare_import(struct client_call *call, void *arg)
                             &im->envelope));
     im->message->challenge = wire_array(im->challenge, ID_SIZE);
     im->message->envelope = wire_array(im->envelope.data, im->envelope.size);
-    return client_claim_prepare(call, im->claim);
+    return ERR_OK;
 }
 
 int client_import(struct ringkeep_client *c,
@@ -260,8 +247,7 @@ int client_import(struct ringkeep_client *c,
     struct importing im = { .keyring_id = keyring_id,
                             .template_list = bytes_of(with->template_tlv, with->template_size),
                             .material = bytes_of(with->material, with->material_size),
-                            .message = &m,
-                            .claim = claim.message };
+                            .message = &m };
     struct client_request r = { CLIENT_REQUEST(keyring_id, IMPORT, m),
                                 .write = with->token ? &write : NULL, .prepare = prepare_import,
                                 .arg = &im };
@@ -273,6 +259,7 @@ int client_import(struct ringkeep_client *c,
     m.object_id = wire_array(ids.object, ID_SIZE);
     m.token = with->token;
     m.write = r.write;
+    write.claim = claim.message;
     if (slow_import(im.template_list, im.material.size)) {
         r.min_timeout_ms = LIMIT_KEYGEN_TOTAL_MS;
     } else {
@@ -329,10 +316,7 @@ int client_create_public(struct ringkeep_client *c,
     m.template_ = wire_data(list);
     m.object_id = wire_array(ids.object, ID_SIZE);
     m.write = &write;
-    if (claim.message != NULL) {
-        r.prepare = client_claim_prepare;
-        r.arg = claim.message;
-    }
+    write.claim = claim.message;
     return (int)client_ops_make(c, &r, 1, ids.object, claim.cb, claim.arg);
 }
 
@@ -347,13 +331,6 @@ int ringkeep_create_public(struct ringkeep_client *c,
                                 (struct client_claim){ NULL, cb, arg });
 }
 
-static enum err check_supersedes(struct client_call *call, void *arg)
-{
-    (void)arg;
-    REQUIRE(call->first.conn->minor >= MINOR_OF_CLAIMS, ERR_RELEASE);
-    return ERR_OK;
-}
-
 enum err client_supersede(struct ringkeep_client *c,
                           const uint8_t keyring_id[ID_SIZE],
                           const uint8_t object_id[ID_SIZE],
@@ -362,8 +339,7 @@ enum err client_supersede(struct ringkeep_client *c,
     Ringkeep__Supersede m = RINGKEEP__SUPERSEDE__INIT;
     Ringkeep__Write write = RINGKEEP__WRITE__INIT;
     struct client_ids ids;
-    struct client_request r = { CLIENT_REQUEST(keyring_id, SUPERSEDE, m), .write = &write,
-                                .prepare = check_supersedes };
+    struct client_request r = { CLIENT_REQUEST(keyring_id, SUPERSEDE, m), .write = &write };
     REQUIRE(!client_is_virtual(c, keyring_id), ERR_ROLE);
     client_ops_begin_write(client_route(c, keyring_id), &ids, &write);
     m.successor_id = wire_array(successor_id, ID_SIZE);

@@ -7,7 +7,6 @@
 #include "proto/wire.h"
 #include "client/ops.h"
 #include "client/route.h"
-#include "client/stream.h"
 #include "client/link/internal.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -58,7 +57,7 @@ static enum err send_part(struct ringkeep_client *c,
     m->continuation = wire_array(state->state, state->size);
     r.repeatable = true;
     const size_t size = m->mechanism == CKM_ML_DSA_EXTERNAL_MU ? PQC_MU : RINGKEEP_PARTS_MAX;
-    return client_stream_explain(m->mechanism, take_state(c, &r, size, state));
+    return take_state(c, &r, size, state);
 }
 
 int ringkeep_part(struct ringkeep_client *c,
@@ -114,8 +113,7 @@ int ringkeep_finish(struct ringkeep_client *c,
     TRY(client_ops_operate(use, &ref, &m, &r));
     m.has_continuation = state->size > 0;
     m.continuation = wire_array(state->state, state->size);
-    const enum err e = client_ops_fetch(c, &r, out, out_size == NULL ? &nothing : out_size);
-    return (int)(m.has_continuation ? client_stream_explain(use->mechanism, e) : e);
+    return (int)client_ops_fetch(c, &r, out, out_size == NULL ? &nothing : out_size);
 }
 
 /* -- digest ------------------------------------------------------------------------- */

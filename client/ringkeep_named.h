@@ -5,7 +5,7 @@
 
 /* Records: private values with unique names, changed by compare-and-set. A record is a private data
  * object whose value travels sealed between the library and a core. Every role except the KRSO
- * reads records, and the KRCO and LCO write them. Writing requires cluster version 6.
+ * reads records, and the KRCO and LCO write them.
  *
  * space (1 to 32 bytes) separates applications; "key" is reserved. name has 1 to 255 bytes. Each
  * write gives the record a higher revision. */
@@ -137,7 +137,7 @@ RINGKEEP_API int ringkeep_named_configure(struct ringkeep_client *c,
                                           const struct ringkeep_named_settings *settings,
                                           struct ringkeep_named **out);
 /* The state and the protection are sealed into a key, and the core enforces them for every client.
- * Only the KRCO changes them, from cluster version 9 on. */
+ * Only the KRCO changes them. */
 #define RINGKEEP_ERR_KEY_DISABLED 170
 #define RINGKEEP_ERR_KEY_PROTECTED 171
 enum ringkeep_key_state {

@@ -12,7 +12,6 @@
 #include "client/link/internal.h"
 #include "client/link/session.h"
 #include "proto/envelope_purpose.h"
-#include "proto/version.h"
 
 /* A password that accompanies the message, sealed again for each attempt. */
 struct sealed_password {
@@ -42,15 +41,12 @@ static enum err copy_ticket_secret(struct ringkeep_client *c,
 
 static enum err fill_pin(struct ringkeep_client *c,
                          const struct sealed_password *s,
-                         const struct client_challenge *ch,
                          struct envelope_pin *pin)
 {
     const struct bytes none = bytes_of(NULL, 0);
     uint8_t ts[ENVELOPE_TS];
     if (s->command == ENVELOPE_INIT_TOKEN) {
-        const unsigned command =
-            ch->has_purposes ? s->command : ENVELOPE_LOGIN; /* for older cores */
-        return envelope_pin_fill(command, s->password, none, NULL, pin);
+        return envelope_pin_fill(s->command, s->password, none, NULL, pin);
     }
     TRY(copy_ticket_secret(c, s->keyring_id, ts));
     const enum err e = envelope_pin_fill(ENVELOPE_SET, none, s->password, ts, pin);
@@ -70,7 +66,7 @@ static enum err seal_set(struct client_call *call,
     memcpy(context.kr_id, s->keyring_id, ID_SIZE);
     memcpy(context.client_spki, call->client->spki_hash, X509_SPKI_HASH);
     envelope_pin_context(&context, packed);
-    enum err e = fill_pin(call->client, s, ch, &pin);
+    enum err e = fill_pin(call->client, s, &pin);
     if (e == ERR_OK) {
         e = envelope_pin_seal_to(client_challenge_key(ch), packed, &pin, s->envelope);
     }
@@ -175,7 +171,7 @@ int ringkeep_roles(struct ringkeep_client *c,
 }
 
 /* Reads the password length limits and the quota from the reply. Uses the default limits if they
- * are invalid, or missing because the member is older. */
+ * are invalid or missing. */
 static void take_bounds(const Ringkeep__Reply *reply, struct ringkeep_pin_bounds *out)
 {
     const bool valid = reply->has_pin_min && reply->has_pin_max && reply->pin_min > 0 &&
@@ -194,8 +190,7 @@ static enum err attempt_roles(struct client_call *call, void *arg)
     Ringkeep__KeyringRoles direct = RINGKEEP__KEYRING_ROLES__INIT;
     struct client_request r = { CLIENT_REQUEST_AT(outer->keyring_id, ROLES, m) };
     (void)arg;
-    if (call->first.conn->minor >= CLIENT_MINOR_OF_SHORTCUTS &&
-        client_session_serial(call->client, outer->keyring_id) == 0) {
+    if (client_session_serial(call->client, outer->keyring_id) == 0) {
         direct.keyring_id = wire_array(outer->keyring_id, ID_SIZE);
         r = (struct client_request){ .type = FRAME_KEYRING_ROLES,
                                      .message = &direct,

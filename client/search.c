@@ -15,7 +15,6 @@
 #include "client/route.h"
 #include "proto/key/search.h"
 #include "proto/key/template.h"
-#include "proto/version.h"
 
 /* -- pages ----------------------------------------------------------------------------------- */
 
@@ -33,14 +32,14 @@ struct pager {
     enum err verdict; /* an error that ends the search without a failover */
 };
 
-static void fill_request(const struct pager *p, bool supports_filters, Ringkeep__Find *m)
+static void fill_request(const struct pager *p, Ringkeep__Find *m)
 {
     const struct ringkeep_filter *f = p->filter;
     m->has_after_handle = p->last != 0;
     m->after_handle = p->last;
     m->has_linearizable = m->linearizable = p->last == 0 && p->linearizable;
     if (f == NULL) {
-        m->has_uncached = m->uncached = supports_filters;
+        m->has_uncached = m->uncached = true;
     } else if (f->object_id != NULL) {
         m->has_object_id = 1;
         m->object_id = wire_array(f->object_id, ID_SIZE);
@@ -122,16 +121,15 @@ static enum err attempt_page(struct client_call *call, void *arg)
     struct pager *p = arg;
     Ringkeep__Find m = RINGKEEP__FIND__INIT;
     struct client_request r = { CLIENT_REQUEST_AT(p->keyring_id, FIND, m), .flags = flags_of(p) };
-    const bool supports_filters = call->first.conn->minor >= MINOR_OF_FILTERS;
     /* Before a login there is no channel, and the template would show a label to the daemon. */
     const bool exposed = call->client->config.stc && p->filter != NULL &&
                          p->filter->attributes_size > 0 &&
                          client_session_serial(call->client, p->keyring_id) == 0;
-    if ((p->filter != NULL && !supports_filters) || exposed) {
+    if (exposed) {
         p->verdict = ERR_UNSUPPORTED;
         return ERR_OK;
     }
-    fill_request(p, supports_filters, &m);
+    fill_request(p, &m);
     enum err e = client_call_ask(call, &r);
     if (e == ERR_OK && !is_valid_page(p, r.reply)) {
         client_text_set("a member returned a malformed object list");
@@ -139,8 +137,7 @@ static enum err attempt_page(struct client_call *call, void *arg)
         e = ERR_PROTOCOL;
     }
     if (e == ERR_OK) {
-        p->into->confirmed = call->first.conn->minor < PROTOCOL_MINOR_OF_FLAGS ||
-                             (r.flags == 0 && r.reply->n_objects == 0);
+        p->into->confirmed = r.flags == 0 && r.reply->n_objects == 0;
         p->verdict = evaluate_page(p, &r);
         if (p->verdict == ERR_OK) {
             p->verdict = take_page(p, r.reply);

@@ -7,7 +7,6 @@
 
 #include "client.pb-c.h"
 #include "proto/wire.h"
-#include "client/base/text.h"
 #include "client/external_mu.h"
 #include "client/link/internal.h"
 #include "client/route.h"
@@ -38,19 +37,6 @@ bool client_stream_takes(const struct ringkeep_use *use)
     return use->data_size > LIMIT_DATA &&
            (is_cipher(use) ? mechanism_max_stream(use->mechanism, false) > LIMIT_DATA
                            : mechanism_continues(use->mechanism));
-}
-
-enum err client_stream_explain(uint64_t mechanism, enum err e)
-{
-    const bool recent = mechanism_is_cmac(mechanism) || mechanism == CKM_AES_CCM ||
-                        mechanism == CKM_AES_XTS || mechanism == CKM_ML_DSA_EXTERNAL_MU;
-    if (!recent || (e != ERR_MECHANISM && e != ERR_MALFORMED)) {
-        return e;
-    }
-    client_text_set("a member refused %s for this much data; if the key allows the mechanism, "
-                    "upgrade every member: older releases stop at 64 KiB",
-                    mechanism_find(mechanism)->name);
-    return ERR_MECHANISM;
 }
 
 /* -- CTR, XTS ----------------------------------------------------------------------- */
@@ -166,14 +152,10 @@ static int run(struct ringkeep_client *c,
         return in_parts(c, keyring_id, use, out, size);
     }
     c = client_route(c, keyring_id);
-    const bool tagged = use->mechanism == CKM_AES_GCM || use->mechanism == CKM_AES_CCM;
-    enum err e;
-    if (tagged) {
-        e = client_aead_stream(c, keyring_id, use, out, size);
-    } else {
-        e = stateless(c, keyring_id, use, out, size);
+    if (use->mechanism == CKM_AES_GCM || use->mechanism == CKM_AES_CCM) {
+        return (int)client_aead_stream(c, keyring_id, use, out, size);
     }
-    return (int)client_stream_explain(use->mechanism, e);
+    return (int)stateless(c, keyring_id, use, out, size);
 }
 
 static bool overlaps(const struct ringkeep_use *use, const void *out, size_t size)
@@ -199,7 +181,7 @@ int client_stream(struct ringkeep_client *c,
         return ERR_DATA_LENGTH;
     }
     /* Copy an input that the output would overwrite, because the operation may restart in another
-     * cluster or without segments. */
+     * cluster. */
     if (is_cipher(use) && overlaps(use, out, *size)) {
         TRY(buf_append(&copy, bytes_of(use->data, use->data_size), SIZE_MAX));
         with.data = copy.data;

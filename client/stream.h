@@ -21,8 +21,5 @@ enum err client_aead_stream(struct ringkeep_client *c,
                             const struct ringkeep_use *use,
                             void *out,
                             size_t *size) MUST_USE;
-/* Explains the refusal of a member whose release cannot stream this mechanism, as ERR_MECHANISM.
- * Other errors are returned unchanged. */
-enum err client_stream_explain(uint64_t mechanism, enum err e) MUST_USE;
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Runs a transaction: again at another member if its own fails, or write by write if it must. */
+/* Runs a transaction: again at another member if its own fails, or write by write if it is large.
+ */
 #include "client/transaction_attempt.h"
 
 #include <time.h>
@@ -59,6 +60,7 @@ enum err transaction_begin_part(struct transaction_attempt *x,
     part->client = client_route(store.client, store.keyring_id);
     part->keyring_id = store.keyring_id;
     part->failed = absent;
+    part->may_be_large = x->transaction->if_large != TRANSACTION_REFUSE;
     return client_staging_begin(part);
 }
 
@@ -74,7 +76,6 @@ static const struct client_staging *failed_part(const struct transaction_attempt
 
 enum err transaction_build(struct transaction_attempt *x)
 {
-    x->built = true;
     const enum err e = x->transaction->build(x->transaction->arg);
     const struct client_staging *part = failed_part(x);
     return part != NULL ? part->failed : e;
@@ -106,19 +107,16 @@ static enum err attempt(struct transaction_attempt *x)
     return transaction_decide(x, x->part, t->record != NULL ? &t->record->revision : NULL);
 }
 
-enum sequel { FINISHED, AGAIN, SINGLY };
+enum sequel { FINISHED, AGAIN, TOO_LARGE };
 
 static enum sequel sequel_of(const struct transaction_attempt *x, enum err e)
 {
     const struct client_staging *part = failed_part(x);
-    if (!x->built && e == ERR_UNSUPPORTED) {
-        return SINGLY;
-    }
     if (x->decided || part == NULL) {
         return FINISHED;
     }
-    if (e == ERR_TOO_LARGE && !x->transaction->divisible) {
-        return SINGLY;
+    if (e == ERR_TOO_LARGE) {
+        return TOO_LARGE;
     }
     /* Waiting does not change what every member has refused. */
     const bool exhausted = part->repeats_member && err_failover_of(e) == FAILOVER_OTHER;
@@ -143,6 +141,17 @@ static enum err run_singly(const struct transaction *t)
     return e;
 }
 
+static enum err run_large(const struct transaction *t)
+{
+    if (t->if_large == TRANSACTION_SINGLY) {
+        return run_singly(t);
+    }
+    if (t->if_large == TRANSACTION_REFUSE) {
+        client_text_set("the change is too large for one transaction, so none of it was stored");
+    }
+    return ERR_TOO_LARGE;
+}
+
 enum err transaction_run(const struct transaction *t)
 {
     struct transaction_attempt x = { .transaction = t };
@@ -151,18 +160,16 @@ enum err transaction_run(const struct transaction *t)
         return t->build(t->arg);
     }
     if (t->objects > LIMIT_TRANSACTION_OBJECTS) {
-        REQUIRE(!t->divisible, ERR_TOO_LARGE);
-        return run_singly(t);
+        return run_large(t);
     }
     for (uint64_t pause_ms = 1;; pause_ms = minimum(4 * pause_ms, LIMIT_TRANSACTION_PAUSE_MS)) {
-        x.built = false;
         const enum err e = attempt(&x);
         const enum sequel sequel = sequel_of(&x, e);
         while (x.count > 0) {
             client_staging_end(&x.part[--x.count]);
         }
-        if (sequel == SINGLY) {
-            return run_singly(t);
+        if (sequel == TOO_LARGE) {
+            return run_large(t);
         }
         if (sequel == FINISHED || client_now_ms() >= deadline_ms) {
             return e;

@@ -16,12 +16,20 @@
  *   staged writes, and all other reads and uses see only what is stored.
  * - A new version inherits guards only through a key record that is already stored.
  *
- * Below cluster version 9, and if the writes exceed one command, `mark` runs and then `build`,
- * whose writes take effect one by one. Their order must be safe for that case too. */
+ * Writes that exceed one command fail with ERR_TOO_LARGE, unless `if_large` says otherwise. */
 #ifndef RINGKEEP_CLIENT_TRANSACTION_H
 #define RINGKEEP_CLIENT_TRANSACTION_H
 
 #include "client/named/record.h"
+
+enum transaction_excess {
+    TRANSACTION_REFUSE,
+    TRANSACTION_DIVIDE, /* also ERR_TOO_LARGE, but the caller then makes smaller changes */
+    /* `mark` runs and then `build`, whose writes take effect one by one. Their order must be safe
+     * for that. It is only for imports, copies, undeletions, trims, destructions and changes of
+     * state, which grow with the number of a key's objects. */
+    TRANSACTION_SINGLY
+};
 
 struct transaction {
     struct record_store store;
@@ -30,13 +38,13 @@ struct transaction {
      * conflicts.
      */
     enum err (*build)(void *arg);
-    /* Optional, and only for single writes. `mark` records that the key is unfinished. `undo`
+    /* Optional, and only for TRANSACTION_SINGLY. `mark` records that the key is unfinished. `undo`
      * cleans up after `build` was refused, unless by a conflict; the refusal's text is kept. */
     enum err (*mark)(void *arg);
     enum err (*undo)(void *arg);
     void *arg;
-    bool divisible; /* too many writes are ERR_TOO_LARGE, and the caller divides them */
-    size_t objects; /* how many it writes, if known; saves a hopeless attempt */
+    enum transaction_excess if_large;
+    size_t objects;                 /* how many it writes, if known; saves a hopeless attempt */
     struct ringkeep_record *record; /* optional: the one that `build` passes to a put, and whose
                                      * revision is wanted afterwards */
 };

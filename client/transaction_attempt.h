@@ -11,7 +11,6 @@ struct transaction_attempt {
     const struct transaction *transaction;
     struct client_staging part[RINGKEEP_HA_MEMBERS]; /* one for each real keyring */
     unsigned count;
-    bool built;   /* `build` has run */
     bool decided; /* a part has committed, or may have, so that no attempt can follow */
 };
 

@@ -12,7 +12,6 @@
 #include "client/base/text.h"
 #include "client/named/restrict.h"
 #include "client/route.h"
-#include "proto/version.h"
 
 struct transfer_wire {
     Ringkeep__Transfer message;
@@ -22,8 +21,6 @@ struct transfer_wire {
     uint8_t wanted[LIMIT_CONTAINER_OBJECTS][CONTAINER_WANTED]; /* filled in only for STC */
     uint8_t challenge[ID_SIZE];
     struct buf envelope;
-    struct bytes choices;
-    struct buf older_choices; /* without their minimum states */
 };
 
 void client_transfer_drop(struct client_transfer *t)
@@ -31,7 +28,6 @@ void client_transfer_drop(struct client_transfer *t)
     message_drop(&t->request.arena);
     if (t->wire != NULL) {
         buf_drop(&t->wire->envelope);
-        buf_drop(&t->wire->older_choices);
     }
     free(t->wire);
     t->wire = NULL;
@@ -103,47 +99,15 @@ enum err client_transfer_objects(struct client_transfer *t,
 void client_transfer_choose(struct client_transfer *t, struct bytes choices)
 {
     t->wire->message.has_choices = choices.size > 0;
-    t->wire->choices = choices;
+    t->wire->message.choices = wire_data(choices);
     for (struct bytes one; container_list_next(&choices, &one);) {
         t->chosen++;
     }
 }
 
-enum err client_transfer_check_member(const struct client_call *call, bool chooses)
-{
-    if (call->first.conn->minor >= (chooses ? MINOR_OF_CHOICES : MINOR_OF_TRANSFERS)) {
-        return ERR_OK;
-    }
-    client_text_set("the member at %s runs an older release without %s: upgrade it",
-                    call->first.conn->address,
-                    chooses ? "the merging of keys" : "blobs and cloning");
-    return ERR_RELEASE;
-}
-
-enum err client_transfer_adapt(struct client_transfer *t, const struct client_call *call)
-{
-    struct transfer_wire *w = t->wire;
-    w->message.choices = wire_array(w->choices.data, w->choices.size);
-    if (call->first.conn->minor >= MINOR_OF_MIN_STATES) {
-        return ERR_OK;
-    }
-    buf_clear(&w->older_choices);
-    for (struct bytes rest = w->choices; rest.size > 0;) {
-        struct key_choice choice;
-        TRY(key_choices_next(&rest, &choice));
-        choice.min_state.flags = 0;
-        TRY(key_choices_add(&w->older_choices, choice));
-    }
-    w->message.choices = wire_array(w->older_choices.data, w->older_choices.size);
-    return ERR_OK;
-}
-
 static enum err prepare(struct client_call *call, void *arg)
 {
     struct client_transfer *t = arg;
-    TRY(client_transfer_check_member(call,
-                                     t->chosen > 0 || container_is_preview(t->wire->message.step)));
-    TRY(client_transfer_adapt(t, call));
     if (t->passwords.size == 0) {
         return ERR_OK;
     }

@@ -37,12 +37,6 @@ enum err client_transfer_objects(struct client_transfer *t,
                                  size_t count) MUST_USE;
 /* Unpacks only these objects (key_choices_add). `choices` is borrowed. */
 void client_transfer_choose(struct client_transfer *t, struct bytes choices);
-/* Returns ERR_RELEASE if the attempt's member is too old for transfers or, with `chooses`, for
- * selecting objects. */
-enum err client_transfer_check_member(const struct client_call *call, bool chooses) MUST_USE;
-/* Puts the choices into the request, without the minimum states if the attempt's member is too old
- * for them. client_transfer_run does this itself. */
-enum err client_transfer_adapt(struct client_transfer *t, const struct client_call *call) MUST_USE;
 enum err client_transfer_run(struct client_transfer *t) MUST_USE;
 struct bytes client_transfer_result(const struct client_transfer *t);
 /* Passes the reply's objects to *cb, and clears *cb once it returns false. `count` is the number of

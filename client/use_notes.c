@@ -12,7 +12,6 @@
 #include "client/base/text.h"
 #include "client/link/call.h"
 #include "client/link/virtual.h"
-#include "proto/version.h"
 #include "proto/wire.h"
 
 #define NOTED_KEYS 1024u
@@ -40,19 +39,11 @@ static bool take(struct note *n, const uint8_t *keyring_id, const uint8_t *objec
     return atomic_exchange(&noted[hash % NOTED_KEYS], mark) != mark;
 }
 
-static enum err check_member(struct client_call *call, void *arg)
-{
-    const struct note *n = arg;
-    const unsigned needed = n->kind == USE_NOTE_USED ? MINOR_OF_LAST_USES : MINOR_OF_REFUSED_USES;
-    REQUIRE(call->first.conn->minor >= needed, ERR_UNSUPPORTED);
-    return ERR_OK;
-}
-
 static enum err send_to(void *arg, const struct keyring_visit *k)
 {
-    struct note *n = arg;
+    const struct note *n = arg;
     Ringkeep__Uses m = RINGKEEP__USES__INIT;
-    struct client_request r = { CLIENT_REQUEST(k->id, USES, m), .prepare = check_member, .arg = n,
+    struct client_request r = { CLIENT_REQUEST(k->id, USES, m),
                                 .timeout_ms = LIMIT_READ_BARRIER_MS };
     m.has_used = n->kind == USE_NOTE_USED;
     m.has_refused = n->kind == USE_NOTE_REFUSED;

@@ -13,7 +13,6 @@
 #include "client/link/call.h"
 #include "client/link/virtual.h"
 #include "client/route.h"
-#include "proto/version.h"
 #include "proto/wire.h"
 
 #define IDS_AT_ONCE ((size_t)240 * ID_SIZE) /* with the other fields, below 4,096 bytes */
@@ -123,16 +122,8 @@ struct survey {
     uint64_t heard; /* a bit for each member, since two endpoints may lead to the same one */
 };
 
-/* An older member has only counts. */
-static enum err adapt(struct client_call *call, void *arg)
-{
-    Ringkeep__Uses *m = arg;
-    m->has_last_uses = m->last_uses = call->first.conn->minor >= MINOR_OF_LAST_USES;
-    REQUIRE(m->last_uses || !(m->has_object_ids || m->has_stored_after), ERR_UNSUPPORTED);
-    return ERR_OK;
-}
-
-/* Before cluster version 10, a member knows no refusals, and no bounds of a loss. */
+/* A member of 1.0.0 whose cluster is held below version 10 knows no refusals, and no bounds of a
+ * loss. */
 static enum err take_gaps(struct client_uses *u, const Ringkeep__UsesKnown *known)
 {
     raise_to(&u->refusals_s, known->has_refusals_s ? known->refusals_s : CLIENT_USES_NOT_KEPT);
@@ -147,13 +138,9 @@ static enum err take_gaps(struct client_uses *u, const Ringkeep__UsesKnown *know
 static enum err take_reply(struct survey *s, unsigned member, const Ringkeep__Reply *reply)
 {
     const Ringkeep__UsesKnown *known = reply->uses_known;
+    REQUIRE(known != NULL, ERR_PROTOCOL);
     for (size_t i = 0; i < reply->n_uses; i++) {
         TRY(add_row(s->out, reply->uses[i]));
-    }
-    if (known == NULL) {
-        s->out->counted = true;
-        s->out->since_s = CLIENT_USES_NOT_KEPT;
-        return ERR_OK;
     }
     TRY(take_gaps(s->out, known));
     s->out->counted = s->out->counted || known->counted;
@@ -174,7 +161,7 @@ static enum err take_reply(struct survey *s, unsigned member, const Ringkeep__Re
 /* Returns false unless the reply's cursor advances. */
 static bool turn_page(Ringkeep__Uses *m, const Ringkeep__Reply *reply)
 {
-    if (reply->uses_known != NULL && reply->uses_known->stored_after > m->stored_after) {
+    if (reply->uses_known->stored_after > m->stored_after) {
         m->stored_after = reply->uses_known->stored_after;
         return true;
     }
@@ -185,17 +172,18 @@ static bool turn_page(Ringkeep__Uses *m, const Ringkeep__Reply *reply)
 
 static enum err read_pages(struct survey *s, unsigned member, Ringkeep__Uses m)
 {
+    m.has_last_uses = m.last_uses = 1;
     for (bool more = true; more;) {
-        struct client_request r = { CLIENT_REQUEST(s->keyring_id, USES, m), .prepare = adapt,
-                                    .arg = &m, .timeout_ms = LIMIT_READ_BARRIER_MS,
+        struct client_request r = { CLIENT_REQUEST(s->keyring_id, USES, m),
+                                    .timeout_ms = LIMIT_READ_BARRIER_MS,
                                     .excluded = ~(UINT64_C(1) << member) };
         enum err e = client_call_run(s->c, &r);
         if (e == ERR_OK) {
             e = take_reply(s, member, r.reply);
-            more = turn_page(&m, r.reply);
         }
+        more = e == ERR_OK && turn_page(&m, r.reply);
         message_drop(&r.arena);
-        if (e == ERR_POLICY || e == ERR_UNSUPPORTED) {
+        if (e == ERR_POLICY) {
             s->out->since_s = CLIENT_USES_NOT_KEPT;
             return ERR_OK;
         }
@@ -291,9 +279,9 @@ static enum err created_in(void *arg, const struct keyring_visit *k)
 {
     struct client_use *use = arg;
     Ringkeep__Uses m = RINGKEEP__USES__INIT;
-    struct client_request r = { CLIENT_REQUEST(k->id, USES, m), .prepare = adapt, .arg = &m,
+    struct client_request r = { CLIENT_REQUEST(k->id, USES, m),
                                 .timeout_ms = LIMIT_READ_BARRIER_MS };
-    m.has_object_ids = 1;
+    m.has_last_uses = m.last_uses = m.has_object_ids = 1;
     m.object_ids = wire_array(use->object_id, ID_SIZE);
     const enum err e = client_call_run(k->client, &r);
     for (size_t i = 0; e == ERR_OK && i < r.reply->n_uses; i++) {

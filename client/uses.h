@@ -24,7 +24,7 @@ struct client_use {
 struct client_uses {
     struct client_use *row; /* sorted by object id */
     size_t count, capacity;
-    uint64_t since_s;     /* no later use was lost; CLIENT_USES_NOT_KEPT before cluster version 9 */
+    uint64_t since_s;     /* no later use was lost, or CLIENT_USES_NOT_KEPT */
     uint64_t begun_s;     /* from then until since_s, members have lost only unreported uses */
     struct use_gaps gaps; /* when those can have been */
     uint64_t refusals_s;  /* since when refused attempts are kept, or CLIENT_USES_NOT_KEPT */

@@ -38,8 +38,8 @@ struct answer_name {
 
 /* A command's effect, from the column `does` of admin.def. */
 enum answer_effect { ANSWER_READS, ANSWER_ACTS, ANSWER_DESTROYS };
-/* The CLI prefixes this to the command's name for a dry run. A member of an older release then
- * refuses the command, where it would otherwise ignore the argument dry_run and execute it. */
+/* The CLI prefixes this to the command's name for a dry run, so that no member can overlook the
+ * argument dry_run and execute the command. */
 #define ANSWER_DRY_RUN "dry-run "
 
 /* One password of a command. A list of them ends with a NULL purpose. */

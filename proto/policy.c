@@ -9,7 +9,6 @@
 
 #include "base/codec.h"
 #include "proto/key/narrowing.h"
-#include "proto/version.h"
 
 #define ACTS true
 #define NONE false
@@ -69,8 +68,7 @@ bool policy_denial_text(uint64_t denial, char out[LIMIT_ERROR_TEXT])
         return narrowing_denial_text(denial, out);
     }
     if (!is_hsm && number == POLICY_FORCE_STC) {
-        (void)snprintf(detail, sizeof detail,
-                       ": log in with stc = yes, from release 0.4.0 or later");
+        (void)snprintf(detail, sizeof detail, ": log in with stc = yes");
     }
     if (!is_hsm && (number == POLICY_KEY_GRACE_DAYS || number == POLICY_CU_UNWRAP ||
                     number == POLICY_KEY_EXCHANGE)) {
@@ -287,22 +285,6 @@ bool policy_changes_end_grace(struct bytes changes)
         ends = ends || (c.row[i].number == POLICY_KEY_GRACE_DAYS && c.row[i].value == 0);
     }
     return ends;
-}
-
-unsigned policy_changes_version(struct bytes changes)
-{
-    struct policy_changes c;
-    if (policy_change_decode(changes, &c) != ERR_OK) {
-        return 0; /* the core refuses them */
-    }
-    for (unsigned i = 0; i < c.count; i++) {
-        const unsigned number = c.row[i].number;
-        if (c.row[i].value != 0 && (number == POLICY_CU_UNWRAP || number == POLICY_KEY_EXCHANGE)) {
-            return COMMAND_WITH_EXCHANGE;
-        }
-    }
-    /* A new cluster would forget this choice a moment later, when its version rises. */
-    return policy_changes_end_grace(changes) ? COMMAND_WITH_UNDELETE : 0;
 }
 
 /* -- evaluating changes -- */

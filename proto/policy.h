@@ -115,8 +115,6 @@ size_t policy_change_encode_chosen(const struct policy_set *hsm,
                                    uint8_t out[POLICY_CHANGE * POLICY_NUMBERS]);
 /* Returns ERR_MALFORMED for a wrong size, or numbers that are out of range or out of order. */
 enum err policy_change_decode(struct bytes b, struct policy_changes *out) MUST_USE;
-/* The command version from which all members enforce these encoded keyring policies, or 0. */
-unsigned policy_changes_version(struct bytes changes);
 
 /* A core's verdict on one change. */
 struct policy_verdict {

@@ -313,8 +313,7 @@ struct quorum {
     bool diverged;
 };
 
-/* From release 0.7.0 on, a member states the tolerance, for which it also knows who reaches whom.
- */
+/* A member states the tolerance, for which it also knows who reaches whom. */
 static void take_tolerance(const Ringkeep__AdminReply *reply, struct quorum *q)
 {
     for (size_t i = 0; i < reply->n_fields; i++) {

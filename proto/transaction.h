@@ -11,7 +11,7 @@
 #define TRANSACTION_AUDIT_COMMAND "key change" /* reports a staged write that was not committed */
 
 enum transaction_step {
-    TRANSACTION_BEGIN,  /* ERR_UNSUPPORTED below COMMAND_WITH_TRANSACTIONS */
+    TRANSACTION_BEGIN,
     TRANSACTION_GUARD,  /* the commit requires that an object stays as it is now, or stays absent */
     TRANSACTION_COMMIT, /* proposes the staged writes as one command, and ends the transaction */
     TRANSACTION_ABORT,

@@ -8,8 +8,5 @@
 enum err client_narrowing_add(struct buf *list, uint32_t type, enum narrowing_cause cause) MUST_USE;
 /* Whether the member explained this thread's last failure with a narrowed template. */
 bool client_narrowing_explains(void);
-/* Takes a member's minor protocol version. A release before 0.5.0 refuses a template with a note,
- * so a process that has met one adds none. */
-void client_narrowing_meet(uint32_t minor);
 
 #endif

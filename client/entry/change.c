@@ -117,9 +117,12 @@ static void read_handles(const struct entry_view *v)
 enum err entry_change_run(const struct entry_store *s, const struct entry_change *change)
 {
     struct run r = { .change = change, .store = *s };
-    const struct transaction t = {
-        .store = store_of(s), .build = build, .undo = undo, .arg = &r, .objects = change->objects
-    };
+    const struct transaction t = { .store = store_of(s),
+                                   .build = build,
+                                   .undo = undo,
+                                   .arg = &r,
+                                   .objects = change->objects,
+                                   .if_large = TRANSACTION_SINGLY };
     r.store.note = keep_note;
     r.store.note_arg = &r.notes;
     enum err e = transaction_run(&t);

@@ -179,12 +179,7 @@ static enum err rehearse(struct entry_plan *p, struct entry_object *o)
         const struct entry_creation c = creation_of(p, o);
         return entry_create(&p->view, &c); /* the member refuses it, and gives the reason */
     }
-    const enum err e = entry_rehearse(s, o, &result);
-    if (crypto_user && e == ERR_ROLE) { /* older members give a CU no session objects */
-        client_text_clear();
-        return ERR_OK;
-    }
-    return e;
+    return entry_rehearse(s, o, &result);
 }
 
 static enum err name_failure(const struct entry_plan *p, const struct entry_object *o, enum err e)

@@ -152,7 +152,7 @@ static bool renews(const struct entry_object *successor, const struct entry_obje
            x509_renews(entry_value(successor, CKA_VALUE), entry_value(o, CKA_VALUE));
 }
 
-/* A CU cannot undo a creation, so it first asks whether the cluster knows the request. */
+/* A CU cannot undo a creation, so it first asks whether the cluster allows the request. */
 static enum err check_crypto_user(const struct entry_store *s,
                                   const struct entry_object *o,
                                   const struct entry_object *successor)
@@ -163,10 +163,9 @@ static enum err check_crypto_user(const struct entry_store *s,
     if (renews(successor, o)) {
         e = client_supersede(s->client, s->keyring_id, nothing, nothing);
     }
-    if (e == ERR_ROLE || e == ERR_RELEASE) {
-        client_text_set("a Crypto User cannot replace certificate '%s'%s; use --role krco",
-                        entry_label(o, label),
-                        e == ERR_RELEASE ? " until the cluster's upgrade is final" : "");
+    if (e == ERR_ROLE) {
+        client_text_set("a Crypto User cannot replace certificate '%s'; use --role krco",
+                        entry_label(o, label));
     }
     REQUIRE(e == ERR_NOTFOUND || e == ERR_CONFLICT, e);
     return ERR_OK;

@@ -45,10 +45,6 @@ static enum err take_destruction(void *arg, const uint8_t *id)
     struct ha_difference row = { .seen = (uint16_t)c->reading };
     c->baseline->reads++;
     c->saw_destruction = true;
-    if (id == NULL) {
-        c->baseline->partial = true;
-        return ERR_OK;
-    }
     memcpy(row.id, id, ID_SIZE);
     return ha_baseline_add(c->baseline, &row);
 }
@@ -121,7 +117,7 @@ static enum err read_changes(struct comparison *c)
     }
     REQUIRE(known, ERR_TOO_OLD);
     TRY(read_members(c));
-    bool exact = !b->partial;
+    bool exact = true;
     for (size_t i = 0; i < ha_row_count(b); i++) {
         if (needs_look_up(c, &ha_rows(b)[i])) {
             look_ups++;
@@ -142,7 +138,6 @@ static enum err compare_members(struct comparison *c)
         if (!is_alone(c)) {
             b->rows.size = 0;
         }
-        b->partial = false;
         c->listed = true;
         (void)client_set_group_timeout(c->depth < HA_EXACT ? LIMIT_REQUEST_MS : LIMIT_CALL_MS);
         e = read_members(c);

@@ -8,9 +8,7 @@
 #include "base/limits.h"
 
 #define FORMAT 1u
-#define PARTIAL 1u
-#define WITH_RESTRICTIONS                                                                          \
-    2u /* a client of 0.6.0 overlooks copies that differ in their sealed state */
+#define COMPLETE 2u /* with other flags, the comparison may have overlooked differences */
 #define POSITION_SIZE ((size_t)32)
 #define HEAD_SIZE (2 + RINGKEEP_HA_MEMBERS * POSITION_SIZE)
 #define ROW_SIZE ((size_t)28)
@@ -81,8 +79,7 @@ struct ha_difference *ha_baseline_find(const struct ha_baseline *b, const uint8_
 
 enum err ha_baseline_encode(const struct ha_baseline *b, struct buf *out)
 {
-    uint8_t head[HEAD_SIZE] = { FORMAT, WITH_RESTRICTIONS | (b->partial ? PARTIAL : 0) },
-            row[ROW_SIZE];
+    uint8_t head[HEAD_SIZE] = { FORMAT, COMPLETE }, row[ROW_SIZE];
     for (size_t i = 0; i < RINGKEEP_HA_MEMBERS; i++) {
         uint8_t *at = head + 2 + i * POSITION_SIZE;
         memcpy(at, b->position[i].recovery_epoch, ID_SIZE);
@@ -114,10 +111,9 @@ enum err ha_baseline_encode(const struct ha_baseline *b, struct buf *out)
 enum err ha_baseline_decode(struct bytes value, struct ha_baseline *out)
 {
     if (value.size < HEAD_SIZE || (value.size - HEAD_SIZE) % ROW_SIZE != 0 ||
-        value.data[0] != FORMAT || (value.data[1] & WITH_RESTRICTIONS) == 0) {
+        value.data[0] != FORMAT || value.data[1] != COMPLETE) {
         return ERR_BAD_CONTENT;
     }
-    out->partial = (value.data[1] & PARTIAL) != 0;
     for (size_t i = 0; i < RINGKEEP_HA_MEMBERS; i++) {
         const uint8_t *at = value.data + 2 + i * POSITION_SIZE;
         memcpy(out->position[i].recovery_epoch, at, ID_SIZE);

@@ -7,8 +7,8 @@
  * processes. It is valid only if the members' copies are equal.
  *
  *   Bytes    Checkpoint field, little-endian
- *   2        Format 1; bit 0 if a cluster of 0.4.0 destroyed objects, which makes `list` and
- *            `synchronize` read all objects, and bit 1 always, from 0.7.0 on
+ *   2        Format 1, and the flags 2. A checkpoint with other flags may lack differences, so
+ *            the members are listed instead
  *   10 x 32  Recovery epoch, u64 index, u64 version of the keyring's record
  *   28 each  Object id; u16 member masks: object, tombstone, forged tombstone, behind, unusable;
  *            0 object, 1 record, 2 key settings; flags from bit 0: destroyed, differs, conflict
@@ -59,7 +59,6 @@ static inline bool ha_is_kmip_name(const struct ha_difference *r)
 struct ha_baseline {
     unsigned members;
     struct client_position position[RINGKEEP_HA_MEMBERS];
-    bool partial;    /* a 0.4.0 member reported destructions without object ids */
     size_t reads;    /* objects read since the last checkpoint */
     struct buf rows; /* array of struct ha_difference, sorted by id */
 };

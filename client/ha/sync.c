@@ -325,7 +325,6 @@ static enum err destroy_parts(void *arg)
 {
     struct key_destruction *d = arg;
     d->count = 0;
-    REQUIRE(transaction_is_staging(&d->store), ERR_RELEASE);
     TRY(named_destroy_items(&d->store, d->parts, destroy_part, d));
     REQUIRE(d->count > 0, ERR_NOTFOUND);
     return ERR_OK;
@@ -347,8 +346,11 @@ static enum err destroy_named(struct ha_sync *s,
     REQUIRE(record_name_of(&o, CKA_APPLICATION, name), ERR_BAD_CONTENT);
     TRY(named_gather_key(&d.store, name, 0, &parts));
     TRY(named_check_deletions(&d.store, &parts));
-    TRY(transaction_run(&(struct transaction){
-        .store = d.store, .build = destroy_parts, .arg = &d, .objects = parts.count }));
+    TRY(transaction_run(&(struct transaction){ .store = d.store,
+                                               .build = destroy_parts,
+                                               .arg = &d,
+                                               .objects = parts.count,
+                                               .if_large = TRANSACTION_DIVIDE }));
     s->report->destroyed += d.count;
     return ERR_OK;
 }
@@ -403,7 +405,6 @@ static enum err destroy_heads(void *arg)
 {
     struct key_destruction *d = arg;
     d->count = 0;
-    REQUIRE(transaction_is_staging(&d->store), ERR_RELEASE);
     for (const struct inventory_item *item = d->first; item < d->end; item++) {
         if (item->head == item) {
             TRY(destroy_head(d, item));
@@ -419,7 +420,7 @@ static enum err destroy_range(struct key_destruction *d, size_t first, size_t co
     TRY(transaction_run(&(struct transaction){ .store = d->store,
                                                .build = destroy_heads,
                                                .arg = d,
-                                               .divisible = true,
+                                               .if_large = TRANSACTION_DIVIDE,
                                                .objects = count }));
     d->sync->report->destroyed += d->count;
     return ERR_OK;
@@ -489,7 +490,7 @@ static enum err destroy_others(struct ha_sync *s, struct ha_member *m)
     };
     TRY(gather_destroyed(s, m, false, &parts));
     enum err e = destroy_range(&d, 0, parts.count);
-    const bool divides = e != ERR_OK && e != ERR_RELEASE;
+    const bool divides = e != ERR_OK;
     for (size_t i = 0; divides && i < parts.count && !ha_failed(s->group, m, e); i++) {
         if (parts.item[i].head == &parts.item[i] && parts.item[i].next != NULL) {
             e = destroy_range(&d, i, 1);

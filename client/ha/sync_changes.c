@@ -223,8 +223,6 @@ static enum err build_change(void *arg)
     struct ha_sync trial = *x->sync; /* its counts and failures end with this attempt */
     x->tally = *trial.report;
     trial.report = &x->tally;
-    REQUIRE(transaction_is_staging(&(struct record_store){ x->target->client, x->target->id }),
-            ERR_RELEASE);
     TRY(stage_rows(x, &trial, false));
     return stage_rows(x, &trial, true);
 }
@@ -275,7 +273,7 @@ static enum err apply_change(struct missed_change *x)
     const enum err e = transaction_run(&(struct transaction){ .store = { m->client, m->id },
                                                               .build = build_change,
                                                               .arg = x,
-                                                              .divisible = true,
+                                                              .if_large = TRANSACTION_DIVIDE,
                                                               .objects = ha_row_count(&x->rows) });
     if (e == ERR_OK) {
         *x->sync->report = x->tally;
@@ -295,12 +293,11 @@ enum err ha_sync_changes(struct ha_sync *s, struct ha_member *m)
 {
     MISSED_CHANGE_SCOPED x = { .sync = s, .target = m };
     struct ha_difference *rows = ha_rows(&s->found);
-    enum err e = ERR_OK;
     for (size_t i = 0; i < ha_row_count(&s->found); i++) {
         rows[i].flags &= (uint8_t)~HA_VISITED;
     }
     TRY(gather_keys(&x));
-    for (size_t i = 0; i < ha_row_count(&s->found) && e != ERR_RELEASE; i++) {
+    for (size_t i = 0; i < ha_row_count(&s->found); i++) {
         buf_clear(&x.rows.rows);
         if (is_outdated(&x, &rows[i])) {
             TRY(visit(&x, rows[i].id));
@@ -309,7 +306,7 @@ enum err ha_sync_changes(struct ha_sync *s, struct ha_member *m)
             TRY(follow(&x, ha_rows(&x.rows)[next]));
         }
         if (ha_row_count(&x.rows) > 1) {
-            e = apply_change(&x);
+            const enum err e = apply_change(&x);
             REQUIRE(!ha_copy_failed(s->group, m, e), ha_result(s->group, m, e));
         }
     }

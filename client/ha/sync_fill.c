@@ -91,10 +91,6 @@ static enum err add_object(const struct filling *f,
                            struct buf *objects)
 {
     const struct ringkeep_key key = { .object_id = item->id };
-    const struct record_store to = { f->target->client, f->target->id };
-    if (restriction_is_set(item->restriction) && !transaction_is_staging(&to)) {
-        TRY(named_check_restrictions(to));
-    }
     return buf_append(objects, bytes_of(&key, sizeof key), f->objects * sizeof key);
 }
 
@@ -138,7 +134,6 @@ static enum err clone_missing(struct filling *f)
 {
     struct transaction t = { .store = { f->target->client, f->target->id },
                              .build = build,
-
                              .arg = f };
     size_t limit = LIMIT_COPY_WRITES, max = limit;
     while (f->first < f->missing.count) {
@@ -148,7 +143,7 @@ static enum err clone_missing(struct filling *f)
             continue;
         }
         select_keys(f, limit);
-        t.divisible = f->keys > 1;
+        t.if_large = f->keys > 1 ? TRANSACTION_DIVIDE : TRANSACTION_SINGLY;
         const enum err e = transaction_run(&t);
         if (e == ERR_OK) {
             f->sync->report->copied += f->objects;
@@ -198,7 +193,6 @@ static enum err build_renewal(void *arg)
     struct filling *f = x->filling;
     const struct ringkeep_keyring from = { f->source->client, f->source->id },
                                   to = { f->target->client, f->target->id };
-    REQUIRE(transaction_is_staging(&(struct record_store){ to.client, to.id }), ERR_RELEASE);
     x->removed = 0;
     for (size_t i = 0; i < x->destroyed->count; i++) {
         const struct inventory_item *old = &x->destroyed->item[i];
@@ -234,7 +228,7 @@ static enum err renew(struct filling *f, const struct inventory *destroyed, cons
     TRY(transaction_run(&(struct transaction){ .store = { f->target->client, f->target->id },
                                                .build = build_renewal,
                                                .arg = &x,
-                                               .divisible = true,
+                                               .if_large = TRANSACTION_DIVIDE,
                                                .objects = f->objects }));
     f->sync->report->destroyed += x.removed;
     f->sync->report->copied += f->objects;
@@ -265,7 +259,7 @@ static void renew_all(struct filling *f, const struct inventory *destroyed)
     if (!has_conflict(&f->sync->found)) {
         e = renew(f, destroyed, NULL);
     }
-    const bool divides = e != ERR_OK && e != ERR_RELEASE;
+    const bool divides = e != ERR_OK;
     for (size_t i = 0;
          divides && i < destroyed->count && !ha_copy_failed(f->sync->group, f->target, e); i++) {
         if (is_renewed(&destroyed->item[i], NULL)) {

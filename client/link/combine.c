@@ -14,7 +14,6 @@
 #include "proto/inputs.h"
 #include "proto/key/mechanism.h"
 #include "proto/policy.h"
-#include "proto/version.h"
 #include "proto/wire.h"
 
 /* Keys are mixed while a member declines at most one input in so many. */
@@ -179,11 +178,7 @@ static void lead(struct client_call *call)
     if (!call->first.sent || call->second.begun) {
         return;
     }
-    if (call->combining.mixes && conn->minor < MINOR_OF_MIXED) {
-        set_limit(call, 1);
-        choose_row(call);
-    }
-    if (conn->minor >= MINOR_OF_INPUTS && limit_of(call) > 1) {
+    if (limit_of(call) > 1) {
         row_of(call)->leader = call;
         call->combining.leads = true;
         call->combining.next = NULL;
@@ -280,12 +275,6 @@ unsigned client_combine_count(const struct client_call *call)
         return 1;
     }
     return call->combining.combined->count;
-}
-
-bool client_combine_suits(const struct client_call *call, const struct client_conn *conn)
-{
-    const struct client_combined *x = call->combining.combined;
-    return x == NULL || conn->minor >= (x->mixed ? MINOR_OF_MIXED : MINOR_OF_INPUTS);
 }
 
 /* -- handing out the results -- */

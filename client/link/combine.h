@@ -46,8 +46,6 @@ enum err client_combine_step(struct client_call *call,
 void client_combine_close(struct client_conn *conn);
 /* Returns how many calls the call's request carries. */
 unsigned client_combine_count(const struct client_call *call);
-/* Returns false if the call's request is combined, and the member is too old for that. */
-bool client_combine_suits(const struct client_call *call, const struct client_conn *conn);
 /* Separates the call's leader from all of its followers, which must be cancelled too. */
 void client_combine_cancel(struct client_call *call);
 

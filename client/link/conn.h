@@ -102,6 +102,7 @@ struct client_conn {
     enum err read_error;         /* socket error to report after those frames */
     bool ready;                  /* hello answered and identity verified */
     uint32_t minor;              /* the member's minor protocol version */
+    bool too_old;                /* that version is below PROTOCOL_MINOR_FLOOR */
     enum err error;              /* why it is broken */
     uint64_t trust;              /* client_trust.swaps when it was dialed */
     uint8_t member_id[ID_SIZE];  /* from the hello reply */

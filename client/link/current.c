@@ -5,7 +5,6 @@
 #include "client.pb-c.h"
 #include "client/base/limits.h"
 #include "client/link/call.h"
-#include "proto/version.h"
 #include "proto/wire.h"
 
 /* The library has no thread, so only this many calls, this close together, complete a probe. */
@@ -40,12 +39,10 @@ void client_current_begin(struct client_call *call)
     call->retryable = call->tried != 0;
 }
 
-unsigned client_current_flags(const struct client_call *call,
-                              const struct client_conn *conn,
-                              unsigned type)
+unsigned client_current_flags(const struct client_call *call, unsigned type)
 {
     /* These two release what only this member holds. */
-    if (conn->minor < PROTOCOL_MINOR_OF_FLAGS || type == FRAME_CLOSE || type == FRAME_KEY_RELEASE) {
+    if (type == FRAME_CLOSE || type == FRAME_KEY_RELEASE) {
         return 0;
     }
     const unsigned flags = type == call->request->type ? call->request->flags : 0;
@@ -85,7 +82,7 @@ void client_current_note(struct ringkeep_client *c, const struct client_slot *sl
     const Ringkeep__Reply *reply = slot->reply;
     struct client_member *m = &c->members[slot->conn->member];
     if (!reply->has_current && (slot->flags & FRAME_IF_CURRENT) == 0) {
-        return; /* a release before 0.7.0 */
+        return; /* the refusal of an unknown request says nothing about the member */
     }
     slot->conn->behind = reply->has_current && !reply->current;
     if (slot->conn->behind) {

@@ -35,9 +35,7 @@ struct client_seeking {
 bool client_current_is_lacking(const struct ringkeep_client *c);
 void client_current_begin(struct client_call *call);
 /* Returns the frame flags for a request that the call sends now. */
-unsigned client_current_flags(const struct client_call *call,
-                              const struct client_conn *conn,
-                              unsigned type);
+unsigned client_current_flags(const struct client_call *call, unsigned type);
 /* Learns from a reply whether its member is current. */
 void client_current_note(struct ringkeep_client *c, const struct client_slot *slot);
 /* Notes that a member has answered the call with ERR_BEHIND. */

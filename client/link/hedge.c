@@ -112,7 +112,7 @@ enum err client_try_ask(struct client_call *call,
     if (slot->conn == NULL) {
         slot->waiter = &call->waiter;
         slot->session = t->session.number;
-        slot->flags = client_current_flags(call, t->conn, type);
+        slot->flags = client_current_flags(call, type);
         TRY(client_mux_send(call->client, t->conn, type, message, slot));
         if (call->op == 0) {
             call->op = slot->number;
@@ -250,7 +250,6 @@ static enum err advance(struct client_call *call, struct client_try *t)
     struct client_request *r = call->request;
     if (!t->sent) {
         TRY(client_try_connect(call, t));
-        REQUIRE(client_combine_suits(call, t->conn), ERR_TOO_LARGE);
         if (r->keyring_id != NULL) {
             TRY(client_session_enter(call, t));
         }
@@ -346,12 +345,6 @@ static void advance_hedge(struct client_call *call)
             return;
         }
         advance_if_active(call, &call->second);
-        if (two->finished && two->connected && !client_combine_suits(call, two->conn) &&
-            !one->finished) {
-            /* The inputs can go there only singly. Failing over has them sent that way. */
-            call->first.finished = true;
-            call->first.error = ERR_TIMEOUT;
-        }
         if (!two->finished || one->finished || is_final(two)) {
             return;
         }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sends a connection's hello request, and checks the cluster identity in the reply. */
+/* Sends a connection's hello request, and checks the reply's cluster and protocol version. */
 #include "client/link/hello.h"
 
 #include <stdio.h>
@@ -7,14 +7,12 @@
 
 #include "base/clock.h"
 #include "client.pb-c.h"
-#include "client/base/narrowing.h"
 #include "proto/wire.h"
 #include "client/link/call.h"
 #include "client/link/mux.h"
 #include "client/link/pool.h"
 #include "client/link/recovered.h"
 #include "proto/epoch.h"
-#include "proto/version.h"
 
 void client_hello_init(Ringkeep__Hello *hello)
 {
@@ -30,7 +28,7 @@ enum err client_hello_ping(struct ringkeep_client *c, struct client_conn *conn)
 {
     Ringkeep__Hello hello;
     client_hello_init(&hello);
-    hello.has_ping = hello.ping = conn->minor >= CLIENT_MINOR_OF_TRUST;
+    hello.has_ping = hello.ping = true;
     return client_mux_send_detached(c, conn, FRAME_HELLO, &hello, NULL);
 }
 
@@ -109,8 +107,6 @@ static enum err take(struct ringkeep_client *c,
         !conn->ready) {
         c->renewal.skew_s = (int64_t)(reply->wall_s - clock_wall_s(clock_system()));
     }
-    conn->minor = reply->has_minor ? reply->minor : 0;
-    client_narrowing_meet(conn->minor);
     client_call_note(c, conn->member, reply);
     learn(c, conn, reply);
     if (reply->ca == NULL) {
@@ -153,11 +149,29 @@ static enum err follow_epoch(struct ringkeep_client *c,
     return ERR_OK;
 }
 
+/* Nothing in such a member's reply counts, not even its recovery epoch. The first protocol version
+ * states no number. */
+static enum err check_protocol(struct client_conn *conn, const Ringkeep__Reply *reply)
+{
+    conn->minor = reply->minor;
+    conn->too_old =
+        reply->minor < PROTOCOL_MINOR_FLOOR && (reply->has_minor || reply->error == ERR_OK);
+    if (!conn->too_old) {
+        return ERR_OK;
+    }
+    (void)snprintf(conn->why, sizeof(conn->why),
+                   "%s: the member runs a release before 1.0.0 (protocol version %u): upgrade it, "
+                   "or use a client of 1.0.0 until then",
+                   conn->address, (unsigned)reply->minor);
+    return ERR_PROTOCOL;
+}
+
 enum err client_hello_take(struct ringkeep_client *c, struct client_conn *conn)
 {
     const Ringkeep__Reply *reply = conn->greeting.reply;
     enum err e = conn->greeting.error;
     if (e == ERR_OK && !is_other_cluster(c, reply)) {
+        TRY(check_protocol(conn, reply));
         /* A refusal does not name its cluster, so its epoch counts only if it is related. */
         const struct bytes epoch = wire_bytes(reply->recovery_epoch);
         const bool ours =

@@ -6,16 +6,12 @@
 #include "proto/wire.h"
 #include "client/link/hello.h"
 #include "client/link/pins.h"
-#include "proto/version.h"
 
 enum err client_lineage_fetch(struct client_call *call,
                               struct message_arena **arena,
                               Ringkeep__Reply **out)
 {
     Ringkeep__Hello m;
-    if (call->first.conn->minor < CLIENT_MINOR_OF_TRUST) {
-        return ERR_NOTFOUND;
-    }
     client_hello_init(&m);
     m.has_trust = m.trust = 1;
     TRY(client_call_exchange(call, FRAME_HELLO, &m, arena, out));

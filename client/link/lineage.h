@@ -10,7 +10,7 @@
     "run ringkeep client trust with the trust_fingerprint of ringkeep ca rotate status"
 
 /* Requests Reply.trust from the attempt's member, without the lock. Returns ERR_NOTFOUND if the
- * member is sealed or runs an earlier release. */
+ * member is sealed. */
 enum err client_lineage_fetch(struct client_call *call,
                               struct message_arena **arena,
                               struct Ringkeep__Reply **out) MUST_USE;

@@ -205,7 +205,7 @@ static bool take_next(struct ringkeep_client *c, struct client_conn *conn)
     if (e == ERR_NOTFOUND) {
         e = conn->read_error;
     }
-    if (e == ERR_IDENTITY) {
+    if (e == ERR_IDENTITY || conn->too_old) {
         fail_all(c, conn, e); /* client/link/hello.c has set conn->why */
     } else if (e != ERR_OK) {
         end_conn(c, conn, e);

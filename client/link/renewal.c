@@ -16,7 +16,6 @@
 #include "client/base/text.h"
 #include "client/link/call.h"
 #include "client/link/virtual.h"
-#include "proto/version.h"
 #include "proto/wire.h"
 
 void client_renewal_tick(struct client_renewal *n, uint64_t now_s)
@@ -93,7 +92,7 @@ static void report_stuck(struct ringkeep_client *c)
     m.has_stuck = 1;
     m.stuck = wire_data(buf_bytes(&c->trust.certificate));
     for (struct client_conn *conn = c->mux.all; conn != NULL; conn = conn->next_all) {
-        if (conn->ready && !conn->broken && !conn->retired && conn->minor >= MINOR_OF_STUCK &&
+        if (conn->ready && !conn->broken && !conn->retired &&
             (best == NULL || conn->heard_ms > best->heard_ms)) {
             best = conn;
         }

@@ -11,7 +11,6 @@
 #include "client/base/text.h"
 #include "client/link/approval.h"
 #include "proto/transfer.h"
-#include "proto/version.h"
 #include "proto/wire.h"
 
 #define WRITTEN_MAX (4 * (size_t)LIMIT_COMMAND)
@@ -134,10 +133,12 @@ static enum err note_written(struct client_staging *s, const struct client_reque
     return ERR_OK;
 }
 
-/* Tests lower the limit, so that small keys take the single writes of large ones. */
+/* Tests lower the limit, so that small keys take the single writes of large ones. A change that
+ * would be refused instead has its own limit. */
 static enum err check_test_limit(const struct client_staging *s)
 {
-    const char *given = secure_getenv("RINGKEEP_TEST_TRANSACTION_WRITES");
+    const char *given = secure_getenv(s->may_be_large ? "RINGKEEP_TEST_TRANSACTION_WRITES"
+                                                      : "RINGKEEP_TEST_SMALL_TRANSACTION_WRITES");
     struct written w;
     uint64_t count = 0;
     if (given == NULL) {
@@ -267,7 +268,6 @@ static enum err hold_connection(struct client_call *call, void *arg)
     struct client_staging *s = arg;
     Ringkeep__Transaction *m = (void *)(uintptr_t)call->request->message;
     release(s, false);
-    REQUIRE(call->first.conn->minor >= MINOR_OF_TRANSACTIONS, ERR_UNSUPPORTED);
     m->number = s->number = random_u64(random_system()) | 1;
     client_lock(s->client);
     s->conn = call->first.conn;
@@ -287,6 +287,11 @@ enum err client_staging_begin(struct client_staging *s)
     innermost = s;
     TRY(s->failed);
     s->failed = client_call_run_discard(s->client, &r);
+    if (s->failed == ERR_UNSUPPORTED) { /* a member of 1.0.0 serves at any cluster version */
+        client_text_set("the cluster's version is too low for transactions: finish its upgrade "
+                        "with 'ringkeep cluster finalize'");
+        s->failed = ERR_RELEASE;
+    }
     if (s->failed != ERR_OK) {
         release(s, false);
         return s->failed;

@@ -14,6 +14,7 @@ struct client_staging {
     unsigned rank;           /* in an HA group, the highest commits first */
     uint64_t avoid;          /* members that have failed an earlier attempt */
     bool repeats_member;     /* this attempt is at one of those */
+    bool may_be_large;       /* its caller copes with ERR_TOO_LARGE */
     enum err failed;         /* once set, it is the result of every write and of the commit */
 
     struct client_staging *outer;
@@ -22,8 +23,8 @@ struct client_staging {
     struct buf written; /* the staged objects, with their attributes */
 };
 
-/* Needs `client` and `keyring_id`. ERR_UNSUPPORTED if the cluster has no transactions. Whatever the
- * result, writes are diverted until client_staging_end. Sends nothing if s->failed is set. */
+/* Needs `client` and `keyring_id`. Whatever the result, writes are diverted until
+ * client_staging_end. Sends nothing if s->failed is set. */
 enum err client_staging_begin(struct client_staging *s) MUST_USE;
 /* Requires at the commit that the object is unchanged. `claim` may be NULL. */
 struct Ringkeep__WriteClaim;

@@ -20,7 +20,6 @@
 #include "client/base/text.h"
 #include "client/link/hello.h"
 #include "client/link/lineage.h"
-#include "proto/version.h"
 
 static uint64_t stamp(const struct client_config *f)
 {
@@ -207,12 +206,8 @@ static enum err report(struct ringkeep_client *c,
 {
     Ringkeep__Renew m = RINGKEEP__RENEW__INIT;
     const bool installed = hello->ca->installed;
-    bool ready;
-    if (hello->trust != NULL) {
-        ready = client_lineage_holds(c, hello, !installed);
-    } else {
-        ready = installed || conn->minor < CLIENT_MINOR_OF_TRUST;
-    }
+    const bool ready =
+        hello->trust != NULL ? client_lineage_holds(c, hello, !installed) : installed;
     m.has_installed = 1;
     m.installed = wire_array(certificate.data, ready ? certificate.size : 0);
     if (ready == installed) {

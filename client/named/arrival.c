@@ -148,12 +148,14 @@ enum err arrival_store_parts(struct arrival_parts *p)
     size_t limit = is_staged ? p->count : LIMIT_CONTAINER_OBJECTS;
     for (p->first = 0; p->first < p->count;) {
         p->end = MIN(p->count, p->first + limit);
+        const bool divides = !is_staged && p->end - p->first > 1;
         const struct transaction t = { .store = p->to,
                                        .build = build_part,
                                        .arg = p,
-                                       .divisible = !is_staged && p->end - p->first > 1 };
+                                       .if_large =
+                                           divides ? TRANSACTION_DIVIDE : TRANSACTION_SINGLY };
         const enum err e = transaction_run(&t);
-        if (e == ERR_TOO_LARGE && t.divisible) {
+        if (e == ERR_TOO_LARGE && divides) {
             limit = (p->end - p->first) / 2;
         } else {
             TRY(e);

@@ -9,7 +9,7 @@
 #include "proto/key/restriction.h"
 
 /* Merges the state into a stored or staged object, unless it has that state. An object that has
- * just arrived lacks it only at a member before 1.0.0, or if another caller stored it first. */
+ * just arrived lacks it only if another caller stored it first. */
 enum err arrival_ensure_state(const struct record_store *s,
                               const uint8_t id[ID_SIZE],
                               struct restriction state) MUST_USE;
@@ -26,8 +26,8 @@ enum err arrival_require_record(const struct record_store *s,
                                 uint64_t revision) MUST_USE;
 
 /* Calls `store` for consecutive parts of a key's objects. If the key exceeds one transaction, each
- * part takes its own. That lets it require the key's record, and keeps an older member's second
- * write together with the first. As with `build`, a call may be repeated. */
+ * part takes its own. That lets it require the key's record. As with `build`, a call may be
+ * repeated. */
 struct arrival_parts {
     struct record_store to;
     enum err (*store)(const struct arrival_parts *part);

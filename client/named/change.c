@@ -49,8 +49,8 @@ enum err named_complete_adoption(const struct named_change *x, struct named_key 
     return ERR_OK;
 }
 
-/* Keeps the refusal's explanation. The record stays if anyone has changed it since, or if single
- * writes have stored a key that only the record accounts for. */
+/* Keeps the refusal's explanation. The record stays if anyone has changed it since, or if an HA
+ * group has stored a key that only the record accounts for. */
 static void withdraw_adoption(const struct named_change *x, const struct named_key *k)
 {
     const struct ringkeep_record record = { RECORD_SPACE_KEYS, x->name, x->adopted_revision };
@@ -94,7 +94,7 @@ static enum err run_mark(void *arg)
 static enum err run_build(void *arg)
 {
     const struct commit *c = arg;
-    if (c->in_turn && transaction_is_staging(&c->change->store)) {
+    if (c->in_turn) {
         TRY(run_step(c, c->writes->mark));
     }
     TRY(run_step(c, c->writes->build));
@@ -123,6 +123,7 @@ static enum err commit(struct named_change *x,
                                    .undo = run_undo,
                                    .arg = &c,
                                    .objects = writes->objects,
+                                   .if_large = writes->if_large,
                                    .record = &x->record };
     x->record.revision = k->shown.revision;
     TRY(transaction_run(&t));

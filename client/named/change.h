@@ -7,6 +7,7 @@
 
 #include "client/named/destroy.h"
 #include "client/named/key.h"
+#include "client/transaction.h"
 
 struct named_change {
     struct record_store store;
@@ -32,8 +33,9 @@ enum err named_change_run(struct named_change *x,
 struct named_writes {
     named_step_cb mark, build, undo;
     size_t objects;
+    enum transaction_excess if_large;
     /* Optional. It continues `build` by saving the record that lists a new version. In an HA group
-     * it is a second transaction, and `mark` is part of the first. */
+     * it is a second transaction, and `mark` is part of the first. It excludes single writes. */
     named_step_cb publish;
 };
 /* On success, *k is the key as `build` left it. */

@@ -151,7 +151,8 @@ static enum err try_configuration(struct named_change *x, struct named_key *k)
         const struct named_writes writes = { .mark = save_settings,
                                              .build = trim,
                                              .undo = withdraw_trim,
-                                             .objects = x->selected.count };
+                                             .objects = x->selected.count,
+                                             .if_large = TRANSACTION_SINGLY };
         return named_change_commit(x, k, &writes);
     }
     TRY(named_change_adopt(x, k));

@@ -6,14 +6,10 @@
 
 #include "base/limits.h"
 #include "base/random.h"
-#include "client/base/text.h"
 #include "client/named/merges.h"
 #include "client/named/target.h"
-#include "client/transaction.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
-#include "proto/transaction.h"
-#include "proto/version.h"
 
 #define ATTEMPTS 8u /* plans of one copy, while other writers change the target's records */
 
@@ -102,22 +98,6 @@ enum err named_marker_put(const struct record_store *s,
     TRY(key_state_mark_returning(value, &marked));
     return (enum err)ringkeep_record_put(s->client, s->keyring_id, record, marked.data,
                                          marked.size);
-}
-
-static enum err note_staging(void *arg)
-{
-    return transaction_is_staging(arg) ? ERR_OK : ERR_RELEASE;
-}
-
-enum err named_check_restrictions(struct record_store s)
-{
-    _Static_assert(COMMAND_WITH_RESTRICTIONS == COMMAND_WITH_TRANSACTIONS, "one implies the other");
-    const enum err e =
-        transaction_run(&(struct transaction){ .store = s, .build = note_staging, .arg = &s });
-    if (e == ERR_RELEASE) {
-        client_text_set(RESTRICTION_NEEDS_UPGRADE);
-    }
-    return e;
 }
 
 /* Objects have handles only once their transaction has taken effect. */

@@ -38,7 +38,7 @@ struct named_copy {
 enum err named_copy_filter(struct named_copy *x, struct inventory *v) MUST_USE;
 /* Passes all ids to `send`, which sets *sent to how many of them it took. If the core refuses a key
  * as guarded, smaller batches isolate that key, which is then reported and deselected. That happens
- * at a member of 0.4.0, which does not list its rules. */
+ * if the key has got its rule since the rules were read. */
 typedef enum err (*named_send_cb)(void *arg,
                                   const struct ringkeep_key *objects,
                                   size_t count,
@@ -48,12 +48,10 @@ enum err named_send_unguarded(struct named_copy *x,
                               struct bytes ids,
                               named_send_cb send,
                               void *arg) MUST_USE;
-/* ERR_RELEASE, with advice, if the keyring's cluster stores no sealed states. Writes nothing. */
-enum err named_check_restrictions(struct record_store s) MUST_USE;
 /* Copies the selected items. A conflict is reported and counted in x->problems, not returned. */
 enum err named_copy(struct named_copy *x, struct inventory *v) MUST_USE;
 
-/* -- sealed.c: a member too old to preview a container stores its objects unmerged -- */
+/* -- sealed.c -- */
 struct ringkeep_insertion;
 enum err named_copy_blob(struct named_copy *x, const struct ringkeep_insertion *blob) MUST_USE;
 /* Copies the objects in an archive's list of transfers. The masking key is not restored here. */

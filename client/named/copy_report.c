@@ -74,9 +74,6 @@ static void report_left_out(struct named_copy *x, const struct copy_step *s)
                      item->name, id,
                      item->kind == STORED_BOUND_KEY ? "bound to a module"
                                                     : "guarded by an approval rule");
-    } else if (s->report == COPY_RESTRICTED) {
-        named_report(x, s->problem, "left out key '%.255s': " RESTRICTION_NEEDS_UPGRADE,
-                     item->name);
     } else if (s->report == COPY_OTHER_NAME) {
         named_report(x, s->problem,
                      "left out key '%s', which has the name '%s' in the target; use that name, or "

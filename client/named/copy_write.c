@@ -210,8 +210,7 @@ static enum err rename_objects(struct group *g, struct copy_alias *alias)
         }
     }
     const enum err e = load_send(g, &l);
-    if (e != ERR_EXISTS && e != ERR_KEY_GUARDED && e != ERR_PROHIBITED && e != ERR_POLICY &&
-        e != ERR_RELEASE) {
+    if (e != ERR_EXISTS && e != ERR_KEY_GUARDED && e != ERR_PROHIBITED && e != ERR_POLICY) {
         return e;
     }
     alias->refusal = e;
@@ -399,14 +398,16 @@ enum err named_write_plan(struct named_copy *x, struct copy_plan *p, bool again)
     for (size_t first = 0; first < all.count;) {
         const size_t end = group_end(&all, first, limit);
         struct group g = { x, p, again, all.at + first, all.at + end, false, false };
+        const bool divides = all.at[first].head != all.at[end - 1].head;
         const struct transaction t = { .store = x->to,
                                        .build = build,
                                        .mark = mark,
                                        .undo = unmark,
                                        .arg = &g,
-                                       .divisible = all.at[first].head != all.at[end - 1].head };
+                                       .if_large =
+                                           divides ? TRANSACTION_DIVIDE : TRANSACTION_SINGLY };
         const enum err e = transaction_run(&t);
-        if (e == ERR_TOO_LARGE && t.divisible) {
+        if (e == ERR_TOO_LARGE && divides) {
             limit = (end - first) / 2;
         } else if (!g.refused_alias) {
             TRY(e);

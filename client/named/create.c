@@ -35,12 +35,6 @@ static enum err describe_new(const struct named_change *x, struct named_key *k)
     return named_set_type(k, c->params);
 }
 
-static enum err discard_new(struct named_change *x, struct named_key *k)
-{
-    TRY(named_remove_unfinished(x, k));
-    return named_discard(&x->store, bytes_of(x->instance, ID_SIZE));
-}
-
 /* A conflict can also mean that a public object occupies the record's id. */
 static enum err commit_new(struct named_change *x,
                            struct named_key *k,
@@ -57,15 +51,6 @@ static enum err commit_new(struct named_change *x,
 
 /* -- generating -- */
 
-static enum err reserve_name(struct named_change *x, struct named_key *k)
-{
-    /* In an HA group, an interrupted caller may have reserved it in only some keyrings. */
-    if (k->shown.revision != 0 && !transaction_is_staging(&x->store)) {
-        return ERR_OK;
-    }
-    return named_change_save(x, k);
-}
-
 static enum err generate_first(struct named_change *x, struct named_key *k)
 {
     TRY(named_add_version(k, named_now_s()));
@@ -75,10 +60,11 @@ static enum err generate_first(struct named_change *x, struct named_key *k)
 
 static enum err try_creation(struct named_change *x, struct named_key *k)
 {
-    static const struct named_writes writes = { .mark = reserve_name,
+    /* In an HA group, `mark` reserves the name, even if an interrupted caller has: that may have
+     * reached only some keyrings. */
+    static const struct named_writes writes = { .mark = named_change_save,
                                                 .build = generate_first,
-                                                .publish = named_change_save,
-                                                .undo = discard_new };
+                                                .publish = named_change_save };
     const bool importing = named_has(&k->shown, KEY_IMPORTING);
     TRY(named_check_not_returning(k));
     if (importing && !k->deleting && named_now_s() < k->rotated_s + LIMIT_NAMED_IMPORT_S) {
@@ -134,6 +120,12 @@ static enum err mark_importing(struct named_change *x, struct named_key *k)
     return ERR_OK;
 }
 
+static enum err discard_new(struct named_change *x, struct named_key *k)
+{
+    TRY(named_remove_unfinished(x, k));
+    return named_discard(&x->store, bytes_of(x->instance, ID_SIZE));
+}
+
 /* A chain that is refused must not cost the key, so the import then starts again without them. */
 static enum err stage_chains(struct named_change *x, const struct named_key *k)
 {
@@ -154,8 +146,7 @@ static enum err store_versions(struct named_change *x, struct named_key *k)
         const struct named_material *m = &im->versions[version - k->oldest];
         const struct record_object object = { .material = buf_bytes(&m->key),
                                               .wrapping = im->wrapping };
-        bool stored = false;
-        const enum err e = named_store_key(&x->store, k, version, object, &stored);
+        const enum err e = named_store_key(&x->store, k, version, object);
         if (im->wrapping == NULL &&
             (e == ERR_TEMPLATE || e == ERR_ATTRIBUTE || e == ERR_KEY_SIZE)) {
             client_text_set("version %u is not a valid %s key, so nothing was imported", version,
@@ -200,7 +191,8 @@ static enum err try_import(struct named_change *x, struct named_key *k)
     const struct named_writes writes = { .mark = mark_importing,
                                          .build = store_versions,
                                          .undo = discard_new,
-                                         .objects = parts * im->count + 1 };
+                                         .objects = parts * im->count + 1,
+                                         .if_large = TRANSACTION_SINGLY };
     return commit_new(x, k, &writes);
 }
 

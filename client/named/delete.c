@@ -43,7 +43,9 @@ enum err named_remove_unfinished(struct named_change *x, struct named_key *k)
         TRY(named_change_save(x, k));
     }
     TRY(named_select_versions(x, UINT32_MAX));
-    const struct named_writes writes = { .build = destroy_key, .objects = x->selected.count };
+    const struct named_writes writes = { .build = destroy_key,
+                                         .objects = x->selected.count,
+                                         .if_large = TRANSACTION_SINGLY };
     return named_change_commit(x, k, &writes);
 }
 
@@ -68,7 +70,7 @@ static enum err destroy_usable(struct named_change *x, struct named_key *k)
         TRY(named_select_versions(x, UINT32_MAX)); /* now that the mark stops other writers */
         return destroy_key(x, k);
     }
-    /* A client that rotates with single writes stores the version before it changes the record. */
+    /* A rotation in an HA group stores the version before it changes the record. */
     const struct ringkeep_named_version next = named_version(k, k->shown.latest_version + 1);
     const uint8_t *const parts[] = { next.key_id, next.hmac_id };
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
@@ -100,7 +102,8 @@ static enum err try_deletion(struct named_change *x, struct named_key *k)
     const struct named_writes writes = { .mark = mark_deleting,
                                          .build = destroy_usable,
                                          .undo = named_change_save,
-                                         .objects = x->selected.count };
+                                         .objects = x->selected.count,
+                                         .if_large = TRANSACTION_SINGLY };
     return named_change_commit(x, k, &writes);
 }
 

@@ -3,7 +3,6 @@
 #include "client/named/deleted.h"
 
 #include "client.pb-c.h"
-#include "client/base/text.h"
 #include "client/ops.h"
 #include "client/route.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -17,11 +16,7 @@ static enum err prepare_page(struct client_call *call, void *arg)
     const bool filters = call->first.conn->minor >= MINOR_OF_DELETED_FILTERS && m->first == 0;
     m->has_if_ids = filters && m->if_ids.len > 0;
     m->has_recent = filters && m->recent > 0;
-    if (call->first.conn->minor >= MINOR_OF_UNDELETE) {
-        return ERR_OK;
-    }
-    client_text_set("a grace period for keys needs release 0.6.0: upgrade every member");
-    return ERR_RELEASE;
+    return ERR_OK;
 }
 
 static enum err take_page(const Ringkeep__Reply *reply, uint64_t *first, struct deleted_set *d)
@@ -76,44 +71,29 @@ static enum err run_write(const struct record_store *s, struct client_request r)
     return client_call_run_discard(c, &r);
 }
 
-struct undeleting {
-    Ringkeep__Undelete message;
-    bool tightens;
-    uint8_t min_state[RESTRICTION_CHANGE_SIZE];
-};
-
-static enum err add_min_state(struct client_call *call, void *arg)
-{
-    struct undeleting *x = arg;
-    const bool is_sent = x->tightens && call->first.conn->minor >= MINOR_OF_MIN_STATES;
-    x->message.has_min_state = is_sent;
-    x->message.min_state = wire_array(x->min_state, is_sent ? sizeof x->min_state : 0);
-    return ERR_OK;
-}
-
 enum err named_deleted_return(const struct record_store *s,
                               const struct deleted_set *d,
                               const struct inventory_item *item,
                               struct bytes template)
 {
     const struct deleted_object *o = deleted_of(d, item);
-    struct undeleting x = { RINGKEEP__UNDELETE__INIT, .tightens = o->min_state.flags != 0 };
-    Ringkeep__Undelete *m = &x.message;
+    Ringkeep__Undelete m = RINGKEEP__UNDELETE__INIT;
     Ringkeep__Write write = RINGKEEP__WRITE__INIT;
-    uint8_t renamed[ID_SIZE];
+    uint8_t renamed[ID_SIZE], min_state[RESTRICTION_CHANGE_SIZE];
     struct bytes name;
-    restriction_min_encode(o->min_state, x.min_state);
-    m->number = o->number;
-    m->object_id = m->new_id = wire_array(item->id, ID_SIZE);
-    m->template_ = wire_data(template);
-    m->write = &write;
+    restriction_min_encode(o->min_state, min_state);
+    m.has_min_state = o->min_state.flags != 0;
+    m.min_state = wire_array(min_state, sizeof min_state);
+    m.number = o->number;
+    m.object_id = m.new_id = wire_array(item->id, ID_SIZE);
+    m.template_ = wire_data(template);
+    m.write = &write;
     if (item->kind == STORED_KEY_STATE && template_get(template, CKA_LABEL, &name) == ERR_OK) {
         stored_record_id(bytes_of_text(item->space), name, renamed);
-        m->new_id = wire_array(renamed, ID_SIZE);
+        m.new_id = wire_array(renamed, ID_SIZE);
     }
-    return run_write(s, (struct client_request){ CLIENT_REQUEST(s->keyring_id, UNDELETE, x.message),
-                                                 .write = &write, .prepare = add_min_state,
-                                                 .arg = &x });
+    return run_write(
+        s, (struct client_request){ CLIENT_REQUEST(s->keyring_id, UNDELETE, m), .write = &write });
 }
 
 enum err named_deleted_purge(const struct record_store *s,

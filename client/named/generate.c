@@ -429,8 +429,7 @@ static enum err store_public(const struct record_store *s,
 enum err named_store_key(const struct record_store *s,
                          struct named_key *k,
                          uint32_t version,
-                         struct record_object object,
-                         bool *stored)
+                         struct record_object object)
 {
     BUF_SCOPED own = { 0 };
     BUF_SCOPED public_part = { 0 };
@@ -451,7 +450,6 @@ enum err named_store_key(const struct record_store *s,
     }
     object.list = buf_bytes(&own);
     TRY(record_create(s, &guard, &object, v.key_id));
-    *stored = true;
     const enum err e = record_find(s, v.key_id, 0, &own, &o);
     /* another caller is removing the key */
     REQUIRE(e != ERR_NOTFOUND, ERR_CONFLICT);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The state of a named key, and the parts that maintain it.
  *
- * Each change is one transaction (client/named/change.h). Older clients, and a transaction that
- * falls back to single writes, can leave these unfinished states:
+ * Each change is one transaction (client/named/change.h). The single writes of a large change, the
+ * two transactions of an HA group, and earlier releases can leave these unfinished states:
  *
  * - Creation: the record's latest version is 0.
  * - Import: the record has the flag "being imported". Another import or a deletion removes the key,
@@ -107,12 +107,11 @@ enum err named_generate_hmac(const struct record_store *s,
                              const struct named_key *k,
                              uint32_t version) MUST_USE;
 /* Stores a version's key and its public key from object->material. ERR_EXISTS if the version has a
- * key already. *stored is set once the key is stored, even if a later step fails. */
+ * key already. */
 enum err named_store_key(const struct record_store *s,
                          struct named_key *k,
                          uint32_t version,
-                         struct record_object object,
-                         bool *stored) MUST_USE;
+                         struct record_object object) MUST_USE;
 /* Checks the key that a concurrent or interrupted caller stored, and adds its public key. */
 enum err named_accept_key(const struct record_store *s,
                           const struct named_key *k,

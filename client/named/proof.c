@@ -128,7 +128,7 @@ enum err named_prove(struct named_copy *x,
     if (e == ERR_OK) {
         incoming->marks |= INVENTORY_HAS_PROOF;
         own->marks |= INVENTORY_HAS_PROOF;
-    } else if (e == ERR_RELEASE || err_class_of(e) == ERR_CLASS_CALLER) {
+    } else if (err_class_of(e) == ERR_CLASS_CALLER) {
         incoming->marks |= INVENTORY_UNPROVABLE;
     } else {
         return e;

@@ -27,7 +27,6 @@
 #include "proto/key/template.h"
 #include "proto/slow.h"
 #include "proto/stored/kind.h"
-#include "proto/version.h"
 
 #define STORED_MAX (ID_SIZE + RINGKEEP_RECORD_MAX)
 
@@ -233,16 +232,6 @@ static enum err begin(const struct record_store *s,
     return ERR_OK;
 }
 
-static enum err check_member(struct client_call *call, void *arg)
-{
-    (void)arg;
-    if (call->first.conn->minor >= MINOR_OF_CONDITIONS) {
-        return ERR_OK;
-    }
-    client_text_set("named keys and records need release 0.4.0: upgrade every member");
-    return ERR_RELEASE;
-}
-
 static enum err write_virtual(const struct record_store *s,
                               struct ringkeep_record guard,
                               struct virtual_call call)
@@ -260,7 +249,7 @@ enum err record_generate(const struct record_store *s,
 {
     Ringkeep__Generate m;
     struct guarded g = { 0 };
-    struct client_request r = { .keyring_id = s->keyring_id, .prepare = check_member };
+    struct client_request r = { .keyring_id = s->keyring_id };
     TRY(begin(s, guard, &g));
     if (client_is_virtual(s->client, s->keyring_id)) {
         const struct ringkeep_key key = { .object_id = id }, other = { .object_id = public_id };
@@ -281,8 +270,7 @@ enum err record_destroy(const struct record_store *s,
 {
     Ringkeep__Destroy m = RINGKEEP__DESTROY__INIT;
     struct guarded g = { 0 };
-    struct client_request r = { CLIENT_REQUEST(s->keyring_id, DESTROY, m), .write = &g.write,
-                                .prepare = check_member };
+    struct client_request r = { CLIENT_REQUEST(s->keyring_id, DESTROY, m), .write = &g.write };
     TRY(begin(s, guard, &g));
     if (client_is_virtual(s->client, s->keyring_id)) {
         const struct ringkeep_key key = { .object_id = id };
@@ -338,7 +326,6 @@ static void put_request_drop(struct put_request *p)
 static enum err seal_value(struct client_call *call, void *arg)
 {
     struct put_request *p = arg;
-    TRY(check_member(call, NULL));
     TRY(client_ops_envelope(call, p->keyring_id, buf_bytes(&p->list), buf_bytes(&p->value),
                             p->challenge, &p->envelope));
     p->message.challenge = wire_array(p->challenge, ID_SIZE);
@@ -408,23 +395,9 @@ int ringkeep_record_delete(struct ringkeep_client *c,
 
 /* -- keys from elsewhere --------------------------------------------------------------------- */
 
-/* `arg` is the put_request of an import, or NULL. */
-static enum err prepare_creation(struct client_call *call, void *arg)
-{
-    if (call->first.conn->minor < MINOR_OF_IMPORTS) {
-        client_text_set("importing a named key needs release 0.5.0: upgrade every member");
-        return ERR_RELEASE;
-    }
-    if (arg == NULL) {
-        return ERR_OK;
-    }
-    return seal_value(call, arg);
-}
-
 static enum err run_creation(struct guarded *g, struct client_request r)
 {
     r.write = &g->write;
-    r.prepare = prepare_creation;
     return client_call_run_discard(g->client, &r);
 }
 
@@ -433,7 +406,8 @@ static enum err create_imported(const struct record_store *s,
                                 struct guarded *g)
 {
     PUT_REQUEST_SCOPED p = { .keyring_id = s->keyring_id, .message = RINGKEEP__IMPORT__INIT };
-    struct client_request r = { CLIENT_REQUEST(s->keyring_id, IMPORT, p.message), .arg = &p };
+    struct client_request r = { CLIENT_REQUEST(s->keyring_id, IMPORT, p.message),
+                                .prepare = seal_value, .arg = &p };
     TRY(buf_append(&p.list, o->list, LIMIT_TEMPLATE));
     TRY(buf_append(&p.value, o->material, LIMIT_IMPORT_MATERIAL));
     p.message.template_ = wire_data(o->list);

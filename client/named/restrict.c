@@ -13,7 +13,6 @@
 #include "client/route.h"
 #include "client/transaction.h"
 #include "proto/key/way.h"
-#include "proto/version.h"
 #include "proto/wire.h"
 
 _Static_assert(RINGKEEP_ERR_KEY_DISABLED == ERR_KEY_DISABLED &&
@@ -69,16 +68,6 @@ enum err named_restriction(const struct record_store *s,
 
 /* -- one object -- */
 
-static enum err check_member(struct client_call *call, void *arg)
-{
-    (void)arg;
-    if (call->first.conn->minor < MINOR_OF_RESTRICTIONS) {
-        client_text_set("disabling or protecting a key needs release 0.7.0: upgrade every member");
-        return ERR_RELEASE;
-    }
-    return ERR_OK;
-}
-
 /* *revision is that of a record, and 0 for a key. */
 static enum err send_at(const struct record_store *s,
                         const uint8_t id[ID_SIZE],
@@ -89,8 +78,7 @@ static enum err send_at(const struct record_store *s,
     Ringkeep__SetAttributes m = RINGKEEP__SET_ATTRIBUTES__INIT;
     Ringkeep__WriteCondition condition = RINGKEEP__WRITE_CONDITION__INIT;
     Ringkeep__Write write = RINGKEEP__WRITE__INIT;
-    struct client_request r = { CLIENT_REQUEST(s->keyring_id, RESTRICT, m), .write = &write,
-                                .prepare = check_member };
+    struct client_request r = { CLIENT_REQUEST(s->keyring_id, RESTRICT, m), .write = &write };
     struct client_ids ids;
     uint8_t encoded[RESTRICTION_CHANGE_SIZE];
     client_ops_begin_write(c, &ids, &write);
@@ -217,8 +205,11 @@ static enum err attempt(struct named_change *x, struct named_key *k)
 {
     PLAN_SCOPED p = { .store = &x->store, .request = x->arg, .key = k };
     TRY(list_parts(&p));
-    return transaction_run(&(struct transaction){
-        .store = x->store, .build = build, .arg = &p, .objects = p.ids.size / ID_SIZE + 1 });
+    return transaction_run(&(struct transaction){ .store = x->store,
+                                                  .build = build,
+                                                  .arg = &p,
+                                                  .objects = p.ids.size / ID_SIZE + 1,
+                                                  .if_large = TRANSACTION_SINGLY });
 }
 
 enum err restrict_run(const struct record_store *s, const struct restrict_request *q)

@@ -10,7 +10,6 @@
 #include "client/route.h"
 #include "client/transfer.h"
 #include "proto/policy.h"
-#include "proto/version.h"
 #include "proto/wire.h"
 
 enum err named_mark_revocation(const struct record_store *s,
@@ -45,9 +44,6 @@ static enum err ask_tombstone(struct client_call *call, void *arg)
     struct tombstone_query *q = arg;
     Ringkeep__Find m = RINGKEEP__FIND__INIT;
     struct client_request r = { CLIENT_REQUEST_AT(q->keyring_id, FIND, m) };
-    if (call->first.conn->minor < MINOR_OF_TOMBSTONES) {
-        return ERR_OK;
-    }
     m.has_with_ids = m.with_ids = m.has_object_id = true;
     m.object_id = wire_array(q->object_id, ID_SIZE);
     const enum err e = client_call_ask(call, &r);

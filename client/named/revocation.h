@@ -10,7 +10,7 @@
 enum err named_mark_revocation(const struct record_store *s,
                                const uint8_t state_id[ID_SIZE],
                                enum kmip_revocation revocation) MUST_USE;
-/* Whether a real keyring has a tombstone of this id. Members before 0.6.0 report none. */
+/* Whether a real keyring has a tombstone of this id. */
 enum err named_has_tombstone(const struct record_store *s,
                              const uint8_t id[ID_SIZE],
                              bool *out) MUST_USE;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Adds a generated or imported version to a named key. Single writes need no mark here: a version
+/* Adds a generated or imported version to a named key. An HA group needs no mark here: a version
  * exists once the record lists it, and objects that a caller left become the next version. */
 #include <stdio.h>
 #include <string.h>
@@ -276,15 +276,10 @@ static enum err store_key(struct named_change *x,
                           struct named_key *k,
                           const struct named_material *m)
 {
-    struct rotation *r = x->arg;
+    const struct rotation *r = x->arg;
     const struct record_object object = { .material = buf_bytes(&m->key),
                                           .wrapping = r->import->wrapping };
-    bool stored = false;
-    const enum err e = named_store_key(&x->store, k, k->shown.latest_version, object, &stored);
-    if (stored && !transaction_is_staging(&x->store)) {
-        note_stored(r, k);
-    }
-    return e;
+    return named_store_key(&x->store, k, k->shown.latest_version, object);
 }
 
 static enum err import_version(struct named_change *x, struct named_key *k)

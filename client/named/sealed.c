@@ -127,34 +127,13 @@ static enum err unlock(struct named_copy *x, const struct inventory_item *key, s
                                               .choices = buf_bytes(&choices),
                                               .cb = named_take_blob,
                                               .arg = blob }));
-    REQUIRE(blob->size > 0, ERR_RELEASE); /* the previews of 0.5.0 unpack only records */
+    REQUIRE(blob->size > 0, ERR_NOMEM);
     return ERR_OK;
-}
-
-static bool on_stored_unchecked(void *arg, const struct ringkeep_object *o)
-{
-    struct named_copy *x = arg;
-    struct stored_name n;
-    const enum stored_kind kind =
-        stored_kind_of(o->object_id, bytes_of(o->attributes, o->attributes_size), &n);
-    x->objects++;
-    if (kind == STORED_KEY_STATE || stored_row(kind)->owner == STORED_OWNER_GATEWAY) {
-        named_report(
-            x, true,
-            "check %s '%.*s': a member of release 0.4.0 adds missing records and updates none",
-            stored_row(kind)->noun, (int)n.name.size, (const char *)n.name.data);
-    }
-    return x->stored == NULL || x->stored(x->arg, o);
 }
 
 static enum err copy(struct sealed *s)
 {
-    const enum err e =
-        unpack_all(s, &(struct client_unpacking){ .preview = true, .cb = on_previewed, .arg = s });
-    if (e == ERR_RELEASE) {
-        return unpack_all(s, &(struct client_unpacking){ .cb = on_stored_unchecked, .arg = s->x });
-    }
-    TRY(e);
+    TRY(unpack_all(s, &(struct client_unpacking){ .preview = true, .cb = on_previewed, .arg = s }));
     TRY(inventory_group(&s->v));
     s->x->carry = carry;
     s->x->unlock = unlock;

@@ -15,7 +15,6 @@
 #include "client/transaction.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/search.h"
-#include "proto/version.h"
 #include "proto/wire.h"
 
 #define IDS_AT_ONCE ((size_t)SEARCH_CLAIM_IDS * ID_SIZE)
@@ -84,13 +83,6 @@ static enum err may_be_former_name(const struct record_store *s, const char *lab
 
 /* -- the index -- */
 
-static enum err check_member(struct client_call *call, void *arg)
-{
-    (void)arg;
-    REQUIRE(call->first.conn->minor >= MINOR_OF_TRANSACTIONS, ERR_UNSUPPORTED);
-    return ERR_OK;
-}
-
 /* Appends the ids of the records whose version 1 is among these objects. */
 static enum err find_records(const struct record_store *s,
                              struct selection *x,
@@ -101,7 +93,6 @@ static enum err find_records(const struct record_store *s,
     Ringkeep__Transaction m = RINGKEEP__TRANSACTION__INIT;
     Ringkeep__WriteClaim claim = RINGKEEP__WRITE_CLAIM__INIT;
     struct client_request r = { CLIENT_REQUEST_AT(s->keyring_id, TRANSACTION, m),
-                                .prepare = check_member,
                                 .staging = client_staging_of(c, s->keyring_id) };
     claim.attribute = SEARCH_ID;
     claim.known = wire_data(ids);
@@ -207,7 +198,7 @@ enum err named_check_unshared(const struct record_store *s,
     } else {
         const enum err e = check_index(s, &x);
         if (!client_is_virtual(s->client, s->keyring_id)) { /* a group can do without a member */
-            REQUIRE(e == ERR_OK || e == ERR_UNSUPPORTED || e == ERR_TOO_LARGE, e);
+            REQUIRE(e == ERR_OK || e == ERR_TOO_LARGE, e);
         }
         x.incomplete = x.incomplete || e != ERR_OK;
     }

@@ -181,20 +181,6 @@ static enum err make_plan(const struct named_copy *x, struct copy_plan *p)
     return e;
 }
 
-/* The target's cluster version matters only for sealed states, which a KMIP revocation may add. */
-static enum err check_age(const struct named_copy *x, struct copy_plan *p)
-{
-    for (size_t i = 0; i < p->source->count; i++) {
-        const struct inventory_item *item = &p->source->item[i];
-        if (restriction_is_set(item->restriction) || item->kind == STORED_KMIP_STATE) {
-            const enum err e = named_check_restrictions(x->to);
-            p->target_is_old = e == ERR_RELEASE;
-            return p->target_is_old ? ERR_OK : e;
-        }
-    }
-    return ERR_OK;
-}
-
 /* Starts with a linearizable read of the target, so that all later reads are at least as recent. */
 enum err named_plan(struct named_copy *x, struct copy_plan *p)
 {
@@ -205,7 +191,6 @@ enum err named_plan(struct named_copy *x, struct copy_plan *p)
         TRY(look_up(x, p->target, p->source->item->id, RINGKEEP_LINEARIZABLE));
         TRY(inventory_group(p->target));
     }
-    TRY(check_age(x, p));
     for (unsigned round = 0; round < ROUNDS; round++) {
         TRY(make_plan(x, p));
         if (p->needs.size == 0) {

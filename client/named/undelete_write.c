@@ -245,9 +245,12 @@ static enum err check_companion(struct undeletion *u, const struct inventory_ite
 
 enum err undeletion_run(struct undeletion *u)
 {
-    struct transaction t = {
-        .store = u->store, .build = build, .mark = mark, .undo = unmark, .arg = u
-    };
+    struct transaction t = { .store = u->store,
+                             .build = build,
+                             .mark = mark,
+                             .undo = unmark,
+                             .arg = u,
+                             .if_large = TRANSACTION_SINGLY };
     if (u->purges) {
         return each_selected(u, purge_item);
     }

@@ -109,7 +109,7 @@ enum err route_resolve(struct call *c) MUST_USE;
 
 /* Adds a warning to a response that is not written yet. Repetitions are dropped. */
 void call_warn(struct call *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* Like call_warn, but a 204 stays, because programs written for 0.5.0 expect that status. The
+/* Like call_warn, but a 204 stays, because existing programs expect that status. The
  * warning then goes to the log, and a header says so. */
 void call_remark(struct call *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Replaces the response with an error. Returns ERR_REFUSED. */

@@ -2,8 +2,8 @@
 /* Tokens, policies and login methods. They are JSON documents in private records of one keyring, so
  * all gateways share them. Functions that take a mount or a call block, and run on a pool's thread.
  *
- * Each document has `"format": 1`. Format 2 marks restrictions that 0.4.0 would overlook, and
- * format 3 those that 0.5.0 would. Another format is refused. These are the record spaces:
+ * Each document is written with `"format": 3`. The formats 1 and 2 are read too, and another is
+ * refused. These are the record spaces:
  *
  *   `gateway/token`
  *       Name: Accessor

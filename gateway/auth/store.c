@@ -7,6 +7,7 @@
 #include "gateway/limits.h"
 
 #define PREFIX "rk."
+#define FORMAT 3u /* documents of the formats 1 and 2 only lack some of its fields */
 #define SECRET_SIZE 32u
 #define OWNER_SLOTS 16384u
 
@@ -24,7 +25,7 @@ enum err store_read(struct gateway_mount *m,
     TRY((enum err)ringkeep_record_get(m->client, m->keyring_id, r, flags, &value));
     json_auto_t *stored = json_loadb((const char *)value.data, value.size, 0, NULL);
     /* A later release's document may have restrictions that this one would overlook. */
-    if (number_of(stored, "format") < 1 || number_of(stored, "format") > 3) {
+    if (number_of(stored, "format") < 1 || number_of(stored, "format") > FORMAT) {
         return ERR_VERSION;
     }
     (void)json_object_del(stored, "format");
@@ -33,40 +34,10 @@ enum err store_read(struct gateway_mount *m,
     return ERR_OK;
 }
 
-/* A format keeps older gateways from using a document whose restrictions they would overlook. */
-static unsigned format_of(const json_t *value)
-{
-    static const char *const marks_3[] = { "allowed_names",
-                                           "bound_cidrs",
-                                           "cidr_list",
-                                           "clock_skew_leeway",
-                                           "groups_claim",
-                                           "not_before_leeway",
-                                           "num_uses",
-                                           "secret_id_bound_cidrs",
-                                           "token_bound_cidrs",
-                                           "token_num_uses",
-                                           "token_strictly_bind_ip",
-                                           NULL };
-    for (const char *const *name = marks_3; *name != NULL; name++) {
-        if (is_set(value, *name) || number_of(value, *name) != 0 || flag_of(value, *name)) {
-            return 3;
-        }
-    }
-    if (token_is_batch(value)) {
-        return 3;
-    }
-    if (is_set(value, "scope") || is_set(value, "jwt_supported_algs") ||
-        is_set(value, "token_reviewer_jwt") || is_set(value, "kubernetes_ca_cert")) {
-        return 2;
-    }
-    return 1;
-}
-
 enum err store_write(struct gateway_mount *m, struct ringkeep_record *r, json_t *value)
 {
     struct writer w = { 0 };
-    TRY(set_number(value, "format", format_of(value)));
+    TRY(set_number(value, "format", FORMAT));
     writer_json(&w, json_incref(value));
     int e = ERR_NOMEM;
     if (!w.failed) {

@@ -17,8 +17,7 @@
 #define GATEWAY_URL (LIMIT_ADDRESS + 24u)
 #define GATEWAY_USUAL_MOUNT "transit" /* which Vault's clients assume */
 #define GATEWAY_CA_FILE "ca.crt"      /* beside the configuration: what applications must trust */
-/* Follows the configuration's path in that of the settings for KMIP applications. Release 0.7.0
- * does not read that file, so it starts without KMIP instead of admitting the wrong clients. */
+/* Follows the configuration's path in that of the settings for KMIP applications. */
 #define GATEWAY_KMIP_SUFFIX ".kmip"
 #define GATEWAY_KMIP_MOUNT "kmip" /* the name of that file's own mount, and its usual keyring */
 

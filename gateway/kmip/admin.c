@@ -316,7 +316,8 @@ static enum err import_items(struct kmip_call *c, struct import *im)
                                    .build = store_items,
                                    .undo = erase_items,
                                    .arg = im,
-                                   .objects = 4 * im->count };
+                                   .objects = 4 * im->count,
+                                   .if_large = TRANSACTION_SINGLY };
     im->call = c;
     for (im->at = 0; im->at < im->count; im->at++) {
         TRY(check_item(c, im, &im->items[im->at]));

@@ -29,18 +29,7 @@ static enum err change(struct kmip_call *c, kmip_edit *edit)
 struct renaming {
     struct kmip_call *call;
     kmip_edit *edit;
-    struct kmip_attribute name;
 };
-
-/* With single writes, a destruction can miss the claim of the new name. */
-static void release_if_destroyed(const struct renaming *r, struct kmip_object *before)
-{
-    char name[RINGKEEP_NAME_MAX + 1];
-    if (!kmip_is_staging(r->call) && kmip_unique_name(&r->name, name)) {
-        kmip_attribute_put(&before->list, &r->name);
-        kmip_release(r->call, before, bytes_of(NULL, 0)); /* keeps the names of a live object */
-    }
-}
 
 static enum err change_name(void *arg)
 {
@@ -51,11 +40,7 @@ static enum err change_name(void *arg)
     TRY(load_own(c, &o));
     bytes_copy(before.id, bytes_of(o.id, ID_SIZE));
     TRY(buf_append(&before.list.buf, buf_bytes(&o.list.buf), LIMIT_KMIP_RESPONSE));
-    const enum err e = kmip_update(c, &o, r->edit);
-    if (e == ERR_OK || err_class_of(e) == ERR_CLASS_CALLER) {
-        release_if_destroyed(r, &before);
-    }
-    TRY(e);
+    TRY(kmip_update(c, &o, r->edit));
     kmip_release(c, &before, buf_bytes(&o.list.buf));
     if (o.class == CKO_SECRET_KEY && kmip_native(&o, CKA_LABEL).size == 0 &&
         kmip_unreadable_check_rules(c, &o) == ERR_OK) {
@@ -66,26 +51,20 @@ static enum err change_name(void *arg)
 
 static enum err change_attribute(struct kmip_call *c, struct ttlv given, kmip_edit *edit)
 {
-    struct renaming r = { c, edit, kmip_attribute_of(given) };
-    if (r.name.kind != ATTR_NAME) {
+    struct renaming r = { c, edit };
+    if (kmip_attribute_of(given).kind != ATTR_NAME) {
         return change(c, edit);
     }
     return kmip_transact(c, (struct transaction){ .build = change_name, .arg = &r });
 }
 
-/* Claims a new Name before the edit that shows it. A claim needs support in the saved attributes,
- * so single writes first save the name in an internal one. */
+/* Claims a new Name in the transaction of the edit that shows it. That also ends a reservation
+ * which an interrupted rename of an earlier release has left. */
 static enum err reserve(struct kmip_call *c, struct kmip_object *o, const struct kmip_attribute *a)
 {
     char name[RINGKEEP_NAME_MAX + 1];
     if (!kmip_unique_name(a, name)) {
         return ERR_OK;
-    }
-    if (!kmip_is_staging(c)) {
-        TRY(kmip_check_name(c, name, o));
-        kmip_set(&o->list, ATTR_NEXT_NAME, a->value.value);
-        REQUIRE(o->list.buf.size <= LIMIT_KMIP_VALUE, ERR_TOO_LARGE);
-        TRY(kmip_save(c, o));
     }
     kmip_unset(&o->list, ATTR_NEXT_NAME);
     return kmip_claim(c, name, o, o);
@@ -155,7 +134,7 @@ enum err kmip_revoke(struct kmip_call *c)
                          "the key is revoked, but other protocols can still use it; the KRCO must "
                          "run 'ringkeep key config' with --state decrypt-only");
     }
-    if (e != ERR_OK && e != ERR_RELEASE) {
+    if (e != ERR_OK) {
         return KMIP_FAIL(
             c, KMIP_GENERAL_FAILURE,
             "the key is revoked, but other protocols can still use it; repeat the request: %s %s",

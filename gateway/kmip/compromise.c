@@ -150,7 +150,7 @@ enum err kmip_compromise_sweep(struct kmip_call *c)
         if (e != ERR_OK) {
             retry_at_ms = now_ms + LIMIT_GATEWAY_UPKEEP_MS;
         }
-        if (e == ERR_RELEASE || err_class_of(e) != ERR_CLASS_CALLER) {
+        if (err_class_of(e) != ERR_CLASS_CALLER) {
             break; /* every other key would fail too */
         }
     }

@@ -20,9 +20,7 @@ enum err kmip_guards_read(struct kmip_call *c, const struct kmip_object *old, ui
 {
     KMIP_OBJECT_SCOPED now = { 0 };
     char text[RESTRICTION_TEXT];
-    if (kmip_is_staging(c)) {
-        TRY(transaction_claim(&(struct record_store){ c->client, c->keyring }, old->id, NULL));
-    }
+    TRY(transaction_claim(&(struct record_store){ c->client, c->keyring }, old->id, NULL));
     TRY(kmip_load(c, old->id, RINGKEEP_LINEARIZABLE, &now));
     *out = inherited_from(&now);
     if (*out == 0) {
@@ -32,12 +30,6 @@ enum err kmip_guards_read(struct kmip_call *c, const struct kmip_object *old, ui
         return KMIP_FAIL(c, KMIP_DENIED,
                          "the key is %s, and only a gateway that logs in as the KRCO can pass that "
                          "on to a new key",
-                         restriction_text(*out, *out, text));
-    }
-    if (!kmip_is_staging(c)) {
-        return KMIP_FAIL(c, KMIP_DENIED,
-                         "the key is %s, and has too many names and attributes for a new key to "
-                         "get that in the same step: delete some",
                          restriction_text(*out, *out, text));
     }
     return ERR_OK;

@@ -6,8 +6,8 @@
 #include "gateway/kmip/object.h"
 
 /* For a transaction's `build`, before it stores the new key or moves a name. Reads the guards that
- * the new key must get, and makes the transaction conflict with a change of them. Fails if the key
- * could not get them in the same step. */
+ * the new key must get, and makes the transaction conflict with a change of them. Fails if the
+ * gateway's role cannot give them. */
 enum err kmip_guards_read(struct kmip_call *c,
                           const struct kmip_object *old,
                           uint32_t *out) MUST_USE;

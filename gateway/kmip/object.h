@@ -139,7 +139,8 @@ enum err kmip_check_owner(struct kmip_call *c, const struct kmip_object *o) MUST
 /* Loads the object that the request names, if the client may use it. A miss is confirmed with a
  * linearizable read. */
 enum err kmip_target(struct kmip_call *c, unsigned flags, struct kmip_object *o) MUST_USE;
-/* Runs a transaction on the call's keyring, and repeats it after a conflict. */
+/* Runs a transaction on the call's keyring, and repeats it after a conflict. One that exceeds a
+ * command is ERR_TOO_LARGE, and stores nothing. */
 enum err kmip_transact(struct kmip_call *c, struct transaction t) MUST_USE;
 bool kmip_is_staging(const struct kmip_call *c);
 /* Writes the object's record. Returns ERR_CONFLICT if it has changed since it was loaded. */
@@ -152,7 +153,7 @@ bool kmip_mark_revocation(struct kmip_call *c, const struct kmip_object *o);
 /* Destroys an object. Its state stays if an older copy could otherwise undo a revocation.
  * Returns ERR_CONFLICT if the object has changed since it was loaded. */
 enum err kmip_destroy_object(struct kmip_call *c, const struct kmip_object *o) MUST_USE;
-/* Undoes the single writes of an object's creation. */
+/* Removes, in single writes, an object that a refused import or creation has already stored. */
 enum err kmip_erase(struct kmip_call *c, const struct kmip_object *o) MUST_USE;
 
 /* Finds an object by name. Public keys have a separate namespace, so a pair can share a name. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The writes that create KMIP objects, in an order that is also safe for single writes. */
+/* The writes that create KMIP objects: one transaction, or two in an HA group. */
 #include "gateway/kmip/publish.h"
 
 #include <string.h>
@@ -23,8 +23,6 @@ struct publication {
     bool in_turn;         /* the objects get a transaction of their own, ahead of their names */
     bool resumed;         /* an interrupted call has stored them, and moved a name */
     bool stored;          /* ahead of their names, by this call or by an interrupted one */
-    bool staged;          /* the last attempt at its names was all or nothing */
-    bool visible;         /* single writes have given it a name, so a client may already use it */
 };
 
 void kmip_draft_drop(struct kmip_draft *d)
@@ -94,10 +92,6 @@ static enum err save_new(struct kmip_call *c, struct kmip_object *o)
                 kmip_attribute_make(ATTR_OWNER, bytes_of_text(KMIP_NEVER_SHARED));
             TRY(kmip_attribute_add(c, &o->list, &mark));
         }
-    }
-    if (!kmip_is_staging(c) && (kmip_value(&o->list, ATTR_NAME).tag != 0 ||
-                                kmip_value(&o->list, ATTR_IMPORTED_ID).tag != 0)) {
-        kmip_set_number(&o->list, ATTR_PENDING, true);
     }
     return kmip_save(c, o);
 }
@@ -179,12 +173,11 @@ static enum err load_objects(const struct publication *p)
 }
 
 /* The first name that moves decides a race. */
-static enum err move_names(struct publication *p)
+static enum err move_names(const struct publication *p)
 {
     struct bytes rest = buf_bytes(&p->replaced->list.buf);
     for (char name[RINGKEEP_NAME_MAX + 1]; kmip_next_name(&rest, name);) {
         TRY(kmip_claim(p->call, name, p->made[0], p->replaced));
-        p->visible = !kmip_is_staging(p->call);
     }
     return ERR_OK;
 }
@@ -212,8 +205,7 @@ static enum err retire_replaced(const struct publication *p)
     KMIP_OBJECT_SCOPED now = { 0 };
     struct kmip_call *c = p->call;
     TRY(kmip_load(c, p->replaced->id, RINGKEEP_LINEARIZABLE, &now));
-    if (kmip_is_staging(c) && !p->resumed &&
-        !(has_names_of(&now, p->replaced) && has_names_of(p->replaced, &now))) {
+    if (!p->resumed && !(has_names_of(&now, p->replaced) && has_names_of(p->replaced, &now))) {
         return KMIP_FAIL(c, KMIP_INVALID_FIELD,
                          "another request has just replaced or renamed the key: locate it again");
     }
@@ -231,7 +223,6 @@ static enum err obtain_objects(struct publication *p, uint32_t *guards)
         TRY(load_objects(p));
     } else {
         TRY(store_objects(p));
-        p->stored = !kmip_is_staging(c);
     }
     return kmip_guards_give(c, p->made[0], *guards);
 }
@@ -241,7 +232,6 @@ static enum err build(void *arg)
     struct publication *p = arg;
     struct kmip_call *c = p->call;
     uint32_t guards = 0;
-    p->staged = kmip_is_staging(c);
     TRY(obtain_objects(p, &guards));
     memcpy(c->placeholder, p->made[0]->uid, KMIP_UID);
     for (size_t i = 0; i < p->count; i++) {
@@ -253,7 +243,6 @@ static enum err build(void *arg)
         REQUIRE(e != ERR_KEY_PROTECTED || (guards & RESTRICTION_PROTECTED) != 0, ERR_CONFLICT);
         TRY(e);
     }
-    p->visible = !kmip_is_staging(c);
     for (size_t i = 0; i < p->count; i++) {
         TRY(kmip_settle(c, p->made[i]));
     }
@@ -261,23 +250,6 @@ static enum err build(void *arg)
         TRY(retire_replaced(p));
     }
     kmip_label(c, p->made, p->count);
-    return ERR_OK;
-}
-
-static enum err undo(void *arg)
-{
-    const struct publication *p = arg;
-    const struct record_store store = { p->call->client, p->call->keyring };
-    if (p->visible || p->resumed) {
-        return ERR_OK;
-    }
-    for (size_t i = 0; i < p->count && p->made[i]->uid[0] != '\0'; i++) {
-        if ((p->protected_ahead && kmip_guards_withdraw(p->call, p->made[i]) != ERR_OK) ||
-            kmip_erase(p->call, p->made[i]) != ERR_OK ||
-            named_discard(&store, bytes_of(p->made[i]->id, ID_SIZE)) != ERR_OK) {
-            log_warn("kmip: a failed creation may have left object %s behind", p->made[i]->uid);
-        }
-    }
     return ERR_OK;
 }
 
@@ -319,26 +291,26 @@ static enum err store_pending(void *arg)
 {
     struct publication *p = arg;
     uint32_t guards = 0;
-    p->stored = false;
     TRY(check_nameable(p));
     TRY(obtain_objects(p, &guards));
     p->protected_ahead = (guards & RESTRICTION_PROTECTED) != 0;
     return ERR_OK;
 }
 
-static enum err abandon(struct publication *p, enum err failure)
+/* Removes the objects that were stored ahead of their names. No client has seen them. */
+static enum err abandon(const struct publication *p, enum err failure)
 {
+    const struct record_store store = { p->call->client, p->call->keyring };
     const struct client_text text = client_text_save();
-    (void)undo(p);
+    for (size_t i = 0; i < p->count && p->made[i]->uid[0] != '\0'; i++) {
+        if ((p->protected_ahead && kmip_guards_withdraw(p->call, p->made[i]) != ERR_OK) ||
+            kmip_erase(p->call, p->made[i]) != ERR_OK ||
+            named_discard(&store, bytes_of(p->made[i]->id, ID_SIZE)) != ERR_OK) {
+            log_warn("kmip: a failed creation may have left object %s behind", p->made[i]->uid);
+        }
+    }
     client_text_restore(&text);
     return failure;
-}
-
-/* Whether the step that shows the objects to clients is known to have had no effect. */
-static bool is_refusal(const struct publication *p, enum err e)
-{
-    return e != ERR_OK && e != ERR_UNKNOWN_OUTCOME &&
-           (p->staged || e == ERR_UNREACHABLE || err_class_of(e) == ERR_CLASS_CALLER);
 }
 
 static enum err publish(struct publication *p)
@@ -347,16 +319,15 @@ static enum err publish(struct publication *p)
     p->in_turn =
         !p->resumed && transaction_commits_in_turn(&(struct record_store){ c->client, c->keyring });
     if (!p->in_turn) {
-        return kmip_transact(c, (struct transaction){ .build = build, .undo = undo, .arg = p });
+        return kmip_transact(c, (struct transaction){ .build = build, .arg = p });
     }
-    enum err e =
-        kmip_transact(c, (struct transaction){ .build = store_pending, .undo = undo, .arg = p });
+    enum err e = kmip_transact(c, (struct transaction){ .build = store_pending, .arg = p });
     if (e != ERR_OK) { /* whatever it has stored is pending, so no client has it */
         return e == ERR_UNKNOWN_OUTCOME ? abandon(p, e) : e;
     }
     p->stored = true;
     e = kmip_transact(c, (struct transaction){ .build = build, .arg = p });
-    return is_refusal(p, e) ? abandon(p, e) : e;
+    return e != ERR_OK && e != ERR_UNKNOWN_OUTCOME ? abandon(p, e) : e;
 }
 
 enum err kmip_publish(struct kmip_call *c, struct kmip_draft *d, struct kmip_draft *public_key)

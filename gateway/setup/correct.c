@@ -37,8 +37,7 @@ static const char *locate(void *arg, unsigned line, const char *key, const char 
     struct correction *x = arg;
     for (struct edit *e = x->edits; e < x->edits + x->count; e++) {
         if (key == NULL) {
-            e->inside =
-                strcasecmp(strcasecmp(value, "watch") == 0 ? "monitoring" : value, e->section) == 0;
+            e->inside = strcasecmp(value, e->section) == 0;
             e->header = e->inside ? line : e->header;
         } else if (e->inside && strcasecmp(key, e->key) == 0) {
             e->line = line;

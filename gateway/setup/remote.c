@@ -250,8 +250,7 @@ enum err setup_over_ssh(const struct setup_options *o)
                      o->ssh);
         return ERR_OK;
     }
-    log_error("setup has not finished on %s; correct the problem above, or upgrade a " SERVICE_NAME
-              " there that is older than 1.0.0, and repeat this command",
+    log_error("setup has not finished on %s; correct the problem above and repeat this command",
               o->ssh);
     return WIFEXITED(status) && WEXITSTATUS(status) == EXIT_CONFIG ? ERR_CONFIG : ERR_REFUSED;
 }

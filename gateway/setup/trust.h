@@ -7,8 +7,7 @@
 #include "base/bytes.h"
 #include "gateway/common/config.h"
 
-/* Beside the configuration: the URLs that setup has given this gateway and the kit's others. It is
- * a file of its own, because an earlier release refuses unknown settings. */
+/* Beside the configuration: the URLs that setup has given this gateway and the kit's others. */
 #define SETUP_KNOWN "gateway.known"
 
 struct setup_known {

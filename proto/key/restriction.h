@@ -44,11 +44,8 @@ static inline bool restriction_covers(uint32_t own, uint32_t other)
 {
     return restriction_stricter(own, other) == own;
 }
-/* Whether the state was ever changed. Only then does an object need COMMAND_WITH_RESTRICTIONS. */
+/* Whether the state was ever changed. */
 bool restriction_is_set(struct restriction state);
-#define RESTRICTION_NEEDS_UPGRADE                                                                  \
-    "a key that has ever been disabled or protected needs cluster version 9; finish the upgrade "  \
-    "of the target cluster"
 /* Whether merging `other` would change `own`. Two states can each be behind the other. */
 bool restriction_is_behind(struct restriction own, struct restriction other);
 /* The state of a whole named key: in each part its record's, or else its latest version's. */

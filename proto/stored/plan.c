@@ -363,7 +363,6 @@ enum err copy_plan_make(struct copy_plan *p)
 {
     TRY(copy_plan_filter(p));
     filter_damaged(p);
-    planner_filter_restricted(p);
     for (size_t i = 0; i < p->source->count; i++) {
         if (copy_includes(&p->source->item[i])) {
             (void)planner_own(p, p->source->item[i].id);

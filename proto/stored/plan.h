@@ -47,7 +47,6 @@ enum copy_report {
     /* Things that are left out. */
     COPY_KIND_LEFT_OUT, /* `number` things of the item's kind */
     COPY_GUARDED,
-    COPY_RESTRICTED, /* the target could not enforce the key's sealed state */
     COPY_DAMAGED,
     COPY_PART_DAMAGED,  /* of version `number` */
     COPY_STATE_DAMAGED, /* without its KMIP state, a revoked key would be active */
@@ -107,7 +106,6 @@ struct copy_plan {
     struct inventory *source, *target; /* both grouped */
     bool target_is_listed;             /* its inventory has all of its objects */
     bool keys_are_listed;              /* it has at least the records of all named keys */
-    bool target_is_old;                /* its cluster version stores no restrictions */
     bool keeps_labels_unique;          /* an ordinary key stays out if another has its label */
     /* Optional: whether the target has destroyed this object. */
     bool (*was_destroyed)(const void *arg, const uint8_t id[ID_SIZE]);

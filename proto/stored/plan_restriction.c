@@ -29,21 +29,10 @@ static bool is_selected(const struct inventory_item *item)
 void planner_restrict(struct copy_plan *p, struct copy_step step, struct restriction state)
 {
     step.action = COPY_RESTRICT;
-    step.restricts = !p->target_is_old && restriction_is_behind(step.own->restriction, state);
+    step.restricts = restriction_is_behind(step.own->restriction, state);
     step.restriction = state;
     if (step.restricts) {
         planner_add(p, step);
-    }
-}
-
-void planner_filter_restricted(struct copy_plan *p)
-{
-    for (size_t i = 0; p->target_is_old && i < p->source->count; i++) {
-        const struct inventory_item *item = &p->source->item[i];
-        if (copy_includes(item) && restriction_is_set(item->restriction)) {
-            planner_problem(p, COPY_RESTRICTED, item->head, 0);
-            planner_omit_key(item->head);
-        }
     }
 }
 
@@ -420,9 +409,6 @@ const char *copy_first_version_text(const struct copy_step *s, char out[COPY_FIR
 
 void planner_restrictions(struct copy_plan *p)
 {
-    if (p->target_is_old) {
-        return;
-    }
     COPY_EACH_STEP (p, s) {
         mark_compromised(p, s);
     }

@@ -67,8 +67,7 @@ void planner_reset(struct copy_plan *p)
     p->joins = false;
     p->error = ERR_OK;
     use_tombstone_any_id(any);
-    p->has_use_tombstones =
-        !p->target_is_old && p->operation != STORED_SYNCHRONIZE && planner_was_destroyed(p, any);
+    p->has_use_tombstones = p->operation != STORED_SYNCHRONIZE && planner_was_destroyed(p, any);
     for (size_t i = 0; i < p->source->count; i++) {
         p->source->item[i].marks &= ~(unsigned)(INVENTORY_OMITTED | INVENTORY_COMPROMISED);
     }

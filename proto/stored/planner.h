@@ -72,8 +72,6 @@ struct restriction planner_record_restriction(struct copy_plan *p, const struct 
 void planner_restrict_renamed(struct copy_plan *p,
                               struct inventory_item *head,
                               const struct inventory_item *record);
-/* Leaves out the keys whose state the target cannot enforce. */
-void planner_filter_restricted(struct copy_plan *p);
 /* Once all other steps are planned: merges the states of what arrives and what the target has. */
 void planner_restrictions(struct copy_plan *p);
 

@@ -14,7 +14,7 @@ t "a gateway starts" both_up gateway $((8200 + BASE)) {export_keys,export_privat
 serve() { sed -i "s/^keyring *=.*/keyring = $1/" gateway/gateway.conf && gateway_stop gateway && gateway_start gateway; }
 t "it serves the first keyring" serve one
 export STORED=$BUILD/tests/standalone/stored_client
-for part in states rekey replaced records values secrets copies; do KEYRING=one foreign rules kmip_guard $part gateway gateway; done
+for part in states rekey replaced records values secrets copies largest; do KEYRING=one foreign rules kmip_guard $part gateway gateway; done
 
 add() { "$BUILD/ringkeep" app add "$1" --transit --gateway gateway/gateway.conf "${@:2}"; }
 api() { curl -sS -m 30 --fail-with-body --cacert gateway/ca.crt -H "@$1/header" -d "$3" "https://127.0.0.1:$((8200 + BASE))/v1/transit/$2/$1"; }
@@ -34,6 +34,15 @@ t "the command can be repeated" refused_text 0 'nothing to change' add tenants -
 t "an existing key does not pass for a derived one" refused_text 6 'is not derived' add late --key plain --derived
 t "a type that cannot be derived is refused with the reason" refused_text 2 'arguments: only AES' add curve --derived --type ec:P-256
 t "the option needs --transit" refused_text 2 'transit' "$BUILD/ringkeep" app add other --derived
+
+RINGKEEP_TEST_SMALL_TRANSACTION_WRITES=4 t "the gateway restarts with small transactions" serve two
+KEYRING=two rules kmip_guard oversized gateway gateway
+tiny() { RINGKEEP_TEST_SMALL_TRANSACTION_WRITES=1 refused_text 1 'none of it was stored' as_user "$@"; }
+t "a named key is created" as_user key create two whole
+objects=$(as_user key list two --objects)
+t "a creation that exceeds one transaction is refused" tiny key create two partial
+t "so is a rotation" tiny key rotate two whole
+t "they store nothing" is "$(as_user key list two --objects)" "$objects"
 
 t "two keyrings form a group" as_user hagroup create both two three
 t "the gateway serves the group" serve both

@@ -257,6 +257,30 @@ def copies():
     check("an older blob does not enable it", (guards("copied"), r.ask("get", uid)), (("disabled", False), DENIED))
 
 
+def pair_named(names):
+    given = {"attribute": [named(name) for name in names]}
+    common = [attribute("Cryptographic Algorithm", RSA), attribute("Cryptographic Length", 2048)]
+    return r.ask("create_key_pair", common_template_attribute={"attribute": common}, private_key_template_attribute=given,
+                 public_key_template_attribute=given)
+
+
+def oversized():
+    """The gateway's transactions hold four writes."""
+    def stored():
+        return [json.loads(key(*words, "--json")[0])["rows"] for words in (("list", "--objects"), ("deleted",))]
+
+    uid, before = r.create(named("small")), stored()
+    refusal = "INVALID_FIELD", ["the size limit is exceeded: the change is too large for one transaction, so none of it was stored"]
+    check("a creation that exceeds one transaction is refused", (pair_named(["large"]), r.last.get("result_message")), refusal)
+    check("so is a ReKey", (r.ask("rekey", uid), r.last.get("result_message")), refusal)
+    check("they store nothing, and leave no deleted key", (stored(), r.locate(named("large")), r.locate(named("small"))), (before, [], [uid]))
+
+
+def largest():
+    pair_named(f"{n}-".ljust(255, "n") for n in range(98))
+    check("a pair with as many long names as it can hold fits one transaction", r.last.get("result_message"), None)
+
+
 def group():
     _, second = replace_guarded("shared")
     check("each keyring has the new key with its guards", [guards(second, k) for k in ("two", "three")], [("decrypt-only", True)] * 2)
@@ -268,5 +292,5 @@ def group():
 
 
 {"states": states, "rekey": rekey_and_configure, "records": records, "values": values, "copies": copies, "group": group,
- "replaced": replaced, "secrets": secrets, "outage": outage}[sys.argv[1]]()
+ "replaced": replaced, "secrets": secrets, "outage": outage, "oversized": oversized, "largest": largest}[sys.argv[1]]()
 sys.exit(1 if failed else 0)

@@ -155,13 +155,7 @@ def inherited(m: Model, source: Key, version: int) -> Key:
 
 def rekey(w: World, s: Step, _: Model) -> None:
     m, source = w.model, w.model.at(s.ring, s.key)[0]
-    try:
-        w.ids["second"] = KMIP[s.ring][s.single]("rekey", w.ids[s.key])["unique_identifier"][0]
-    except Refused as refusal:  # only a transaction can create a key together with its guards
-        is_guarded = any(values(source.versions[1] | source.protected | source.recorded))
-        if s.single and s.ring != GROUP and is_guarded and "too many names and attributes" in str(refusal):
-            return
-        raise
+    w.ids["second"] = KMIP[s.ring][s.single]("rekey", w.ids[s.key])["unique_identifier"][0]
     m.add(s.ring, "second", inherited(m, source, 1))
     w.answers["name is certain", s.ring] = not m.files and "other" not in w.rings
 

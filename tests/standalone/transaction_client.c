@@ -97,7 +97,7 @@ static enum err relabel(const struct record_store *s, uint8_t version)
 struct rotation {
     const struct record_store *store;
     enum err (*then)(struct rotation *r); /* runs at the end of the first build */
-    bool divisible;
+    enum transaction_excess if_large;
     struct ringkeep_record record;
     uint8_t version;
     unsigned builds, marks;
@@ -142,7 +142,7 @@ static enum err rotate(struct rotation *r)
                                                .mark = mark,
                                                .arg = r,
                                                .record = &r->record,
-                                               .divisible = r->divisible }));
+                                               .if_large = r->if_large }));
     EXPECT(newest(r->store, &stored), r->version);
     MUST(stored.revision != r->record.revision);
     return find(r->store, r->version);
@@ -235,13 +235,16 @@ static enum err stop_listening(struct rotation *r)
 
 static void check_rules(void)
 {
-    struct rotation large = { .store = &own, .then = overflow };
+    struct rotation large = { .store = &own, .then = overflow, .if_large = TRANSACTION_SINGLY };
     MUST(ROTATE(&own, .then = look));
     EXPECT(ROTATE(&own, .then = give_up), ERR_USAGE);
     EXPECT(find(&other, 2), ERR_NOTFOUND);
     EXPECT(ROTATE(&own, .then = lose_race), ERR_CONFLICT);
     EXPECT(ROTATE(&own, .then = depend), ERR_CONFLICT);
-    EXPECT(ROTATE(&own, .then = overflow, .divisible = true), ERR_TOO_LARGE);
+    EXPECT(ROTATE(&own, .then = overflow, .if_large = TRANSACTION_DIVIDE), ERR_TOO_LARGE);
+    EXPECT(ROTATE(&own, .then = overflow), ERR_TOO_LARGE);
+    MUST(strstr(ringkeep_last_text(), "none of it was stored") == NULL);
+    EXPECT(find(&other, 3), ERR_NOTFOUND);
     MUST(find(&other, 1));
     MUST(ROTATE(&own, .then = trim));
     EXPECT(find(&other, 1), ERR_NOTFOUND);

@@ -135,9 +135,11 @@ enum err key_destroy_selected(struct cli *s,
                               bool repeats)
 {
     struct destruction d = { .s = s, .store = store, .v = v };
-    const struct transaction t = {
-        .store = *store, .build = destroy_all, .arg = &d, .objects = v->count
-    };
+    const struct transaction t = { .store = *store,
+                                   .build = destroy_all,
+                                   .arg = &d,
+                                   .objects = v->count,
+                                   .if_large = TRANSACTION_SINGLY };
     enum err e = named_spare_revocations(store, v);
     if (e == ERR_OK) {
         e = transaction_run(&t);

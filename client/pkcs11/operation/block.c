@@ -186,12 +186,9 @@ static CK_RV decrypt_deferred(struct p11_session *s, struct p11_work *w, struct 
 CK_RV p11_blocks_process_all(struct p11_session *s, struct p11_work *w, struct bytes data)
 {
     /* Data encrypted in one request must be decrypted in one, because an approval covers only one.
-     * Members before 0.4.0 count the padding against the size limit and refuse, so fall back. */
+     */
     if (holds_back(w) && data.size == LIMIT_DATA + BLOCK) {
-        const CK_RV rv = p11_work_send(s, w, data);
-        if (rv != CKR_DEVICE_ERROR) {
-            return rv;
-        }
+        return p11_work_send(s, w, data);
     }
     if (p11_blocks_deferred(w)) {
         return decrypt_deferred(s, w, data);

@@ -23,6 +23,7 @@
 #include "base/crypt/tls.h"
 #include "admin.pb-c.h"
 #include "client.pb-c.h"
+#include "client/ringkeep.h"
 #include "proto/wire.h"
 #include "peer.pb-c.h"
 #include "client/link/pins.h"
@@ -89,8 +90,8 @@ static void on_hello(struct fake_member *m, struct answer *a)
     a->map.n_members = c->in_map;
     a->map.members = a->map_pointer;
     a->reply.map = &a->map;
-    a->reply.has_minor = c->minor != 0;
-    a->reply.minor = c->minor;
+    a->reply.has_minor = m->minor != 0;
+    a->reply.minor = m->minor;
     set(&a->reply.has_cluster_id, &a->reply.cluster_id, c->cluster_id, ID_SIZE);
     set(&a->reply.has_member_id, &a->reply.member_id, m->member_id, ID_SIZE);
 }
@@ -103,7 +104,12 @@ static void on_challenge(struct fake_member *m, struct answer *a)
     set(&a->reply.has_challenge, &a->reply.challenge, a->challenge, ID_SIZE);
     set(&a->reply.has_login_key, &a->reply.login_key, a->l, sizeof(a->l));
     set(&a->reply.has_identities, &a->reply.identities, a->i, identities(m->cluster, a->i));
-    fake_member_sign(m, &a->reply, a->data);
+    if (!m->cluster->signs_nothing) {
+        const enum err e = envelope_identities_sign(wire_bytes(a->reply.identities),
+                                                    m->cluster->cluster_id, m->id_private, a->data);
+        assert(e == ERR_OK);
+        set(&a->reply.has_data, &a->reply.data, a->data, ENVELOPE_IDENTITIES_SIGNATURE);
+    }
 }
 
 static enum err on_login(struct fake_member *m,
@@ -122,7 +128,8 @@ static enum err on_login(struct fake_member *m,
     context.role = (uint8_t)q->role;
     envelope_pin_context(&context, packed);
     TRY(envelope_pin_open(wire_bytes(q->envelope), c->lk_private, packed, &pin));
-    if (pin.command != (change ? (unsigned)ENVELOPE_CHANGE : fake_cluster_login_command(c))) {
+    c->purpose = pin.command;
+    if (pin.command != (change ? (unsigned)ENVELOPE_CHANGE : (unsigned)ENVELOPE_ENTER)) {
         return ERR_REFUSED;
     }
     if (!bytes_equal(bytes_of(pin.pin, pin.pin_size), bytes_of_text(c->password))) {
@@ -136,8 +143,8 @@ static enum err on_login(struct fake_member *m,
     } else {
         random_fill(random_system(), c->ticket, sizeof(c->ticket));
         c->ticket_good = true;
-        a->reply.has_session = q->open;
-        a->reply.session = q->open ? ++c->next_session * 2 + 1 : 0;
+        a->reply.has_session = q->open && !c->only_tickets;
+        a->reply.session = a->reply.has_session ? ++c->next_session * 2 + 1 : 0;
         set(&a->reply.has_ticket, &a->reply.ticket, c->ticket, sizeof(c->ticket));
     }
     c->logins++;
@@ -146,6 +153,17 @@ static enum err on_login(struct fake_member *m,
     TRY(envelope_login_reply_seal(pin.ts, q->request_id.data, a->l, known, a->login_reply));
     set(&a->reply.has_login_reply, &a->reply.login_reply, a->login_reply, sizeof(a->login_reply));
     return ERR_OK;
+}
+
+/* Only notes the password's purpose, and refuses. */
+static enum err on_init_token(struct fake_member *m, const Ringkeep__InitToken *q, struct answer *a)
+{
+    Ringkeep__Login login = RINGKEEP__LOGIN__INIT;
+    login.keyring_id = wire_array(m->cluster->keyring_id, ID_SIZE);
+    login.role = RINGKEEP_ROLE_KRSO;
+    login.challenge = q->challenge;
+    login.envelope = q->envelope;
+    return on_login(m, &login, false, a);
 }
 
 static enum err on_open(struct fake_cluster *c, const Ringkeep__Open *q, struct answer *a)
@@ -330,8 +348,10 @@ static enum err handle(struct fake_member *m, unsigned type, const void *q, stru
         case FRAME_HELLO: on_hello(m, a); return ERR_OK;
         case FRAME_SLOTS: on_slots(c, a); return ERR_OK;
         case FRAME_CHALLENGE: on_challenge(m, a); return ERR_OK;
+        case FRAME_CONTEXT:
         case FRAME_LOGIN: return on_login(m, q, false, a);
         case FRAME_PASSWORD: return on_login(m, q, true, a);
+        case FRAME_INIT_TOKEN: return on_init_token(m, q, a);
         case FRAME_OPEN: return on_open(c, q, a);
         case FRAME_FIND: on_find(c, q, a); return ERR_OK;
         case FRAME_SIGN:
@@ -704,6 +724,9 @@ void fake_cluster_open(struct fake_cluster *c, unsigned count, unsigned seeds)
     const char *made = mkdtemp(c->directory);
     assert(made != NULL && count <= FAKE_MEMBERS);
     (void)pthread_mutex_init(&c->mutex, NULL);
+    for (unsigned n = 0; n < FAKE_MEMBERS; n++) {
+        c->member[n].minor = PROTOCOL_MINOR;
+    }
     enum err e = crypt_init();
     assert(e == ERR_OK);
     fake_cluster_issue(c, "ca", NULL, NULL);

@@ -60,6 +60,7 @@ struct fake_member {
     int fds[64]; /* open connections; unused slots are -1 */
     /* The fields below are guarded by the cluster's mutex. */
     struct fake_script script[FAKE_TYPES];
+    unsigned minor; /* the protocol version that it reports */
     unsigned seen[FAKE_TYPES], answered[FAKE_TYPES], connections, open;
 };
 
@@ -83,10 +84,11 @@ struct fake_cluster {
     char password[64];
     uint8_t ticket[264];
     bool ticket_good;
-    bool release_1; /* cores sign no membership list and know only one password purpose */
-    bool key_again; /* a password change invalidates earlier logins */
-    unsigned minor; /* the protocol version that members report */
+    bool signs_nothing; /* challenges lack the signature of the membership list */
+    bool only_tickets;  /* logins fail to open their session */
+    bool key_again;     /* a password change invalidates earlier logins */
     unsigned logins;
+    unsigned purpose; /* the command in the last password envelope */
     uint64_t next_session;
     struct fake_object object[FAKE_OBJECTS];
     unsigned object_count;
@@ -138,9 +140,5 @@ const char *fake_cluster_path(struct fake_cluster *c, const char *name);
 /* Writes the client's pins, trusting the first `members` members and the current login key. */
 void fake_cluster_pin(struct fake_cluster *c, unsigned members);
 void fake_cluster_rotate(struct fake_cluster *c); /* replaces the login key */
-/* Defined in fake_list.c. fake_member_sign signs the membership list in a challenge reply, storing
- * the signature in `buffer`. The other returns the command that a login envelope must contain. */
-void fake_member_sign(struct fake_member *m, struct Ringkeep__Reply *reply, uint8_t *buffer);
-unsigned fake_cluster_login_command(const struct fake_cluster *c);
 
 #endif

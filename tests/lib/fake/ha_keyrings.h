@@ -65,7 +65,6 @@ static struct fake_keyring {
     void (*before_clone)(void); /* called once, before a clone into this keyring */
     uint64_t history_start;
     bool confirmed; /* the last comparison was linearizable */
-    bool hides_ids; /* the history omits destroyed objects' ids, as in 0.4.0 */
     size_t count;
     struct fake_object object[FAKE_OBJECTS];
 } keyrings[FAKE_KEYRINGS];
@@ -191,8 +190,7 @@ enum err fake_history_read(const struct client_history *h, struct client_positio
         const struct ringkeep_object view = fake_view(o);
         if (o->changed > position->index) {
             fake_reads++;
-            TRY(o->revision != 0 ? h->changed(h->arg, &view)
-                                 : h->destroyed(h->arg, k->hides_ids ? NULL : o->id));
+            TRY(o->revision != 0 ? h->changed(h->arg, &view) : h->destroyed(h->arg, o->id));
         }
     }
     return fake_history_position(h, position);
@@ -274,8 +272,10 @@ bool fake_is_staging(const struct record_store *s)
     return false;
 }
 
+/* Nothing is staged here, so a change that is valid only as a whole counts as too large. */
 enum err fake_transaction_run(const struct transaction *t)
 {
+    REQUIRE(t->if_large != TRANSACTION_DIVIDE || t->objects == 0, ERR_TOO_LARGE);
     return t->build(t->arg);
 }
 

@@ -120,7 +120,7 @@ Test(client_call, a_connection_serves_many_requests, .timeout = 60)
     ringkeep_counters(c, &counters);
     cr_expect_eq(counters.connections, 1);
     cr_expect_eq(counters.failovers, 0);
-    cr_expect_eq(fake_cluster_seen(&f, 0, FRAME_OPEN), 1);
+    cr_expect_eq(fake_cluster_seen(&f, 0, FRAME_OPEN), 0, "the login has opened the session");
     close_all();
 }
 
@@ -415,6 +415,7 @@ Test(client_call, a_stalled_session_open_does_not_delay_a_signature, .timeout = 
     struct in_time t = { .limit_ms = 1000 };
     do {
         open_all(3, 3);
+        f.only_tickets = true;
         cr_assert_eq(login(), ERR_OK);
         fake_cluster_script_first(&f, FRAME_OPEN, FAKE_SILENT);
         timed_sign(&t);
@@ -430,6 +431,7 @@ static unsigned sign_past_a_slow_member(void)
     for (unsigned attempts = 0; attempts < 10; attempts++) {
         retried_if(attempts > 0, "the client waited for the slow member");
         open_all(3, 3);
+        f.only_tickets = true;
         cr_assert_eq(login(), ERR_OK);
         fake_cluster_script_first(&f, FRAME_OPEN, FAKE_SLOW);
         cr_expect_eq(sign(), ERR_OK);
@@ -672,7 +674,7 @@ Test(client_call, a_forgotten_session_is_opened_again, .timeout = 60)
     cr_assert_eq(sign(), ERR_OK);
     fake_cluster_script_all(&f, FRAME_SIGN, FAKE_ERROR, ERR_LOGIN_REQUIRED, 1);
     cr_expect_eq(sign(), ERR_OK);
-    cr_expect_eq(fake_cluster_seen(&f, 0, FRAME_OPEN), 2);
+    cr_expect_eq(fake_cluster_seen(&f, 0, FRAME_OPEN), 1);
     close_all();
 }
 

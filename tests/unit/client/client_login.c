@@ -60,6 +60,60 @@ Test(client_login, a_wrong_password_is_tried_once, .timeout = 60)
     close_all();
 }
 
+/* A daemon that withholds the signature must not get a password that serves any purpose. */
+Test(client_login, a_challenge_without_a_signature_still_yields_a_named_purpose, .timeout = 60)
+{
+    static const uint8_t key[ID_SIZE] = { 1 };
+    uint8_t authorization[ID_SIZE];
+    open_all(1);
+    f.signs_nothing = true;
+    cr_assert_eq(login_with(f.password), ERR_OK, "%s", ringkeep_last_text());
+    cr_expect_eq(f.purpose, ENVELOPE_ENTER);
+    cr_expect_eq(
+        ringkeep_context_login(c, f.keyring_id, key, f.password, strlen(f.password), authorization),
+        ERR_REFUSED, "the fake core only logs in");
+    cr_expect_eq(f.purpose, ENVELOPE_USE);
+    cr_expect_eq(ringkeep_init_token(c, f.keyring_id, f.password, strlen(f.password), "label"),
+                 ERR_REFUSED);
+    cr_expect_eq(f.purpose, ENVELOPE_INIT_TOKEN);
+    close_all();
+}
+
+/* -- members of earlier releases -- */
+
+Test(client_login, a_member_before_1_0_0_is_refused_and_named, .timeout = 60)
+{
+    static const unsigned minors[] = { 0, PROTOCOL_MINOR_FLOOR - 1 };
+    for (size_t i = 0; i < sizeof minors / sizeof minors[0]; i++) {
+        open_all(1);
+        f.member[0].minor = minors[i];
+        cr_expect_eq(login_with(f.password), ERR_PROTOCOL);
+        const char *text = ringkeep_last_text();
+        cr_expect(strstr(text, f.member[0].address) != NULL &&
+                      strstr(text, "runs a release before 1.0.0") != NULL,
+                  "%s", text);
+        cr_expect_eq(fake_cluster_seen_all(&f, FRAME_CHALLENGE), 0);
+        cr_expect_not(c->have_recovery_epoch || c->have_map, "its reply was believed");
+        close_all();
+    }
+}
+
+Test(client_login, a_member_of_1_0_0_serves_in_place_of_earlier_ones, .timeout = 60)
+{
+    for (unsigned serving = 0; serving < 3; serving++) {
+        open_all(3);
+        for (unsigned i = 0; i < 3; i++) {
+            f.member[i].minor = PROTOCOL_MINOR_FLOOR - (i != serving);
+        }
+        cr_expect_eq(login_with(f.password), ERR_OK, "%s", ringkeep_last_text());
+        cr_expect_eq(fake_cluster_seen(&f, serving, FRAME_CHALLENGE),
+                     fake_cluster_seen_all(&f, FRAME_CHALLENGE));
+        close_all();
+    }
+}
+
+/* -- repeated logins -- */
+
 static void log_in_repeatedly(void)
 {
     const unsigned before = fake_cluster_seen_all(&f, FRAME_CHALLENGE);
@@ -274,12 +328,11 @@ Test(client_login, a_list_of_members_that_nobody_signed_changes_no_pins, .timeou
 {
     open_all(3);
     const uint64_t before = f.membership_version;
-    f.release_1 = true;
+    f.signs_nothing = true;
     f.membership_version = before + 1000;
-    cr_assert_eq(login_with(f.password), ERR_OK, "a member of release 1 serves: %s",
-                 ringkeep_last_text());
+    cr_assert_eq(login_with(f.password), ERR_OK, "%s", ringkeep_last_text());
     cr_expect_eq(pinned_membership(), before);
-    f.release_1 = false;
+    f.signs_nothing = false;
     f.membership_version = before + 1;
     cr_assert_eq(login_with(f.password), ERR_OK, "nobody was locked out: %s", ringkeep_last_text());
     cr_expect_eq(pinned_membership(), before + 1, "two known members signed this one");

@@ -14,11 +14,10 @@
 static struct fake_cluster f;
 static struct ringkeep_client *c;
 
-static void open_all(unsigned members, unsigned minor)
+static void open_all(unsigned members)
 {
     const char *text = "";
     fake_cluster_open(&f, members, members);
-    f.minor = minor;
     cr_assert_eq(ringkeep_open(fake_cluster_path(&f, "ringkeep.conf"), &c, &text), ERR_OK, "%s",
                  text);
 }
@@ -54,10 +53,10 @@ static void cycle(void)
 }
 
 /* A stalled machine can delay a confirmation until the client disconnects, so it may start over. */
-static void cycle_on_one_connection(unsigned minor)
+static void cycle_on_one_connection(void)
 {
     for (unsigned attempt = 1;; attempt++) {
-        open_all(1, minor);
+        open_all(1);
         for (unsigned i = 0; i < CYCLES; i++) {
             cycle();
         }
@@ -73,21 +72,15 @@ static void cycle_on_one_connection(unsigned minor)
 
 Test(client_logout, a_login_opens_the_session_and_a_logout_closes_it)
 {
-    cycle_on_one_connection(PROTOCOL_MINOR);
+    cycle_on_one_connection();
     cr_expect_eq(fake_cluster_seen_all(&f, FRAME_OPEN), 0);
     cr_expect_eq(sign(), ERR_LOGIN_REQUIRED);
-}
-
-Test(client_logout, an_older_member_gets_a_separate_open)
-{
-    cycle_on_one_connection(4);
-    cr_expect_eq(fake_cluster_seen_all(&f, FRAME_OPEN), CYCLES);
 }
 
 Test(client_logout, a_logout_that_is_not_confirmed_closes_the_connection)
 {
     static const enum fake_fault faults[] = { FAKE_ERROR, FAKE_SILENT, FAKE_GARBAGE, FAKE_CLOSE };
-    open_all(1, PROTOCOL_MINOR);
+    open_all(1);
     for (size_t i = 0; i < sizeof faults / sizeof faults[0]; i++) {
         fake_cluster_script(&f, 0, FRAME_CLOSE, faults[i], ERR_BUSY, 0);
         cycle();
@@ -99,7 +92,7 @@ Test(client_logout, a_logout_that_is_not_confirmed_closes_the_connection)
 
 Test(client_logout, a_logout_reaches_every_member_with_a_session)
 {
-    open_all(2, PROTOCOL_MINOR);
+    open_all(2);
     cr_assert_eq(login(), ERR_OK);
     fake_cluster_script_all(&f, FRAME_SIGN, FAKE_ERROR, ERR_BUSY, 1);
     cr_assert_eq(sign(), ERR_OK);
@@ -113,7 +106,7 @@ Test(client_logout, a_logout_reaches_every_member_with_a_session)
 
 Test(client_logout, the_session_of_a_rejected_login_reply_is_closed)
 {
-    open_all(1, PROTOCOL_MINOR);
+    open_all(1);
     fake_cluster_script(&f, 0, FRAME_LOGIN, FAKE_TAMPER, ERR_OK, 0);
     cr_assert_eq(login(), ERR_IDENTITY);
     cr_expect(fake_cluster_await(&f, 0, FRAME_CLOSE, fake_cluster_seen_all(&f, FRAME_LOGIN)));
@@ -122,7 +115,7 @@ Test(client_logout, the_session_of_a_rejected_login_reply_is_closed)
 
 Test(client_logout, a_second_login_closes_the_session_of_the_first)
 {
-    open_all(1, PROTOCOL_MINOR);
+    open_all(1);
     cr_assert_eq(login(), ERR_OK);
     cr_assert_eq(login(), ERR_OK);
     cr_expect(fake_cluster_await(&f, 0, FRAME_CLOSE, 1));
@@ -130,7 +123,7 @@ Test(client_logout, a_second_login_closes_the_session_of_the_first)
 
 Test(client_logout, calls_without_a_login_leave_no_public_sessions)
 {
-    open_all(1, PROTOCOL_MINOR);
+    open_all(1);
     for (unsigned i = 0; i < CYCLES; i++) {
         cr_assert_eq(sign(), ERR_LOGIN_REQUIRED);
     }

@@ -269,7 +269,7 @@ Test(client_queue, a_session_that_is_gone_is_opened_again, .timeout = 60)
     fake_cluster_script_all(&f, FRAME_SIGN, FAKE_ERROR, ERR_LOGIN_REQUIRED, 1);
     sign_all();
     cr_expect_eq(good, CALLS);
-    cr_expect_geq(fake_cluster_seen(&f, 0, FRAME_OPEN), 2);
+    cr_expect_geq(fake_cluster_seen(&f, 0, FRAME_OPEN), 1);
     close_all();
 }
 
@@ -395,7 +395,7 @@ Test(client_queue, a_queue_shares_connection_and_session_with_synchronous_calls,
     sign_all();
     cr_expect_eq(sign(), ERR_OK);
     cr_expect_eq(connections(), 1);
-    cr_expect_eq(fake_cluster_seen(&f, 0, FRAME_OPEN), 1, "and their session");
+    cr_expect_eq(fake_cluster_seen(&f, 0, FRAME_OPEN), 0, "and the login's session");
     close_all();
 }
 
@@ -624,7 +624,6 @@ Test(client_queue, each_failed_input_of_a_combined_request_has_its_own_text, .ti
                                       .mechanism = 1 };
     const char *text = "";
     fake_cluster_open(&f, 1, 1);
-    f.minor = 7;
     f.twist = deny_inputs;
     cr_assert_eq(ringkeep_open(fake_cluster_path(&f, "ringkeep.conf"), &c, &text), ERR_OK);
     cr_assert_eq(ringkeep_queue_open(c, f.keyring_id, DENIED, 0, &q), ERR_OK);
@@ -701,11 +700,10 @@ static void expect_mixed(unsigned requests, unsigned singles)
     cr_expect(wrong == singles && good == MIXED - singles, "%u single, %u mixed", wrong, good);
 }
 
-static void open_mixed(unsigned minor)
+static void open_mixed(void)
 {
     const char *text = "";
     fake_cluster_open(&f, 1, 1);
-    f.minor = minor;
     f.twist = answer_mixed;
     cr_assert_eq(ringkeep_open(fake_cluster_path(&f, "ringkeep.conf"), &c, &text), ERR_OK);
     cr_assert_eq(ringkeep_queue_open(c, f.keyring_id, MIXED, 0, &q), ERR_OK);
@@ -713,19 +711,12 @@ static void open_mixed(unsigned minor)
 
 Test(client_queue, keys_share_a_request_until_a_member_declines_many_inputs, .timeout = 60)
 {
-    open_mixed(PROTOCOL_MINOR);
+    open_mixed();
     expect_mixed(1, 0);
     declined = 1;
     expect_mixed(2, 1);
     declined = 2;
     expect_mixed(3, 2);
-    expect_mixed(MIXED, MIXED);
-    close_all();
-}
-
-Test(client_queue, an_older_member_gets_no_request_with_several_keys, .timeout = 60)
-{
-    open_mixed(7);
     expect_mixed(MIXED, MIXED);
     close_all();
 }

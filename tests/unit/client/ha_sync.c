@@ -419,16 +419,6 @@ Test(ha_sync, a_checkpoint_is_void_after_a_restore_or_under_another_secret)
     cr_expect_eq(compare(HA_ROUTINE), A | B);
 }
 
-Test(ha_sync, a_lost_key_is_found_by_a_full_listing_if_the_cluster_reports_no_deleted_ids)
-{
-    create_many();
-    keyring(C)->hides_ids = true;
-    cr_assert_eq(fake_destroy(NULL, member(C)->id, id_of(7)), ERR_OK);
-    (void)compare(HA_ROUTINE);
-    cr_expect_lt(fake_reads, 10);
-    cr_expect_eq(compare(HA_EXACT), C);
-}
-
 Test(ha_sync, a_marker_without_a_difference_excludes_no_member)
 {
     create(ALL, 1);
