@@ -77,22 +77,21 @@
 #define LIMIT_AUDIT_MS 1000u /* key uses are buffered, so a crash may lose this much */
 
 /* Functionality modules. */
-#define LIMIT_MODULE_PROCESS_MIB 160u  /* address space, including the interpreter */
-#define LIMIT_MODULE_DEPTH 1000u       /* depth of nested calls */
-#define LIMIT_MODULE_LOCALS 1024u      /* local variables per function */
-#define LIMIT_MODULE_TABLE 4096u       /* entries in the function table */
-#define LIMIT_MODULE_STATE 16384u      /* bytes of state per module and key */
-#define LIMIT_MODULE_SMALL_STATE 1024u /* the same before command version 8 */
-#define LIMIT_MODULE_REQUESTS 64u      /* requests to the core per module call */
-#define LIMIT_MODULE_IDLE_MS 60000u    /* an idle process is stopped after this time */
-#define LIMIT_MODULE_PROCESSES 16u     /* module processes per worker */
-#define LIMIT_MODULE_CALLS 160u        /* calls in progress per worker */
-#define LIMIT_MODULE_CLIENT_CALLS 64u  /* calls in progress per worker and client */
-#define LIMIT_MODULE_LARGE_CALLS 3u    /* calls per worker in large ring slots */
-#define LIMIT_MODULE_BATCH 32u         /* calls per wakeup of a process */
-#define LIMIT_MODULE_BATCH_MS 3u       /* a batch starts no more calls after this time */
-#define LIMIT_MODULE_PAUSE_US 100u     /* minimum time for the ring between module rounds */
-#define LIMIT_MODULE_NICE 4            /* added to the niceness of a module process */
+#define LIMIT_MODULE_PROCESS_MIB 160u /* address space, including the interpreter */
+#define LIMIT_MODULE_DEPTH 1000u      /* depth of nested calls */
+#define LIMIT_MODULE_LOCALS 1024u     /* local variables per function */
+#define LIMIT_MODULE_TABLE 4096u      /* entries in the function table */
+#define LIMIT_MODULE_STATE 16384u     /* bytes of state per module and key */
+#define LIMIT_MODULE_REQUESTS 64u     /* requests to the core per module call */
+#define LIMIT_MODULE_IDLE_MS 60000u   /* an idle process is stopped after this time */
+#define LIMIT_MODULE_PROCESSES 16u    /* module processes per worker */
+#define LIMIT_MODULE_CALLS 160u       /* calls in progress per worker */
+#define LIMIT_MODULE_CLIENT_CALLS 64u /* calls in progress per worker and client */
+#define LIMIT_MODULE_LARGE_CALLS 3u   /* calls per worker in large ring slots */
+#define LIMIT_MODULE_BATCH 32u        /* calls per wakeup of a process */
+#define LIMIT_MODULE_BATCH_MS 3u      /* a batch starts no more calls after this time */
+#define LIMIT_MODULE_PAUSE_US 100u    /* minimum time for the ring between module rounds */
+#define LIMIT_MODULE_NICE 4           /* added to the niceness of a module process */
 #define LIMIT_MODULE_PACKET 131072u
 #define LIMIT_MODULE_LOOKUPS 256u /* manifests that a worker caches */
 #define LIMIT_MODULE_CACHE 128u   /* chunks that the key manager caches */
