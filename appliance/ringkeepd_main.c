@@ -448,7 +448,6 @@ static void on_applied(void *arg, uint64_t index)
 static enum err open_cluster(struct daemon *d)
 {
     const struct settings *s = &d->settings;
-    const unsigned set_aside = d->verdict.misjudged != 0 ? store_generation(d->a.store) : 0;
     const struct cluster_options options = { .loop = &d->consensus,
                                              .callers = d->a.loop,
                                              .clock = d->a.clock,
@@ -470,7 +469,6 @@ static enum err open_cluster(struct daemon *d)
                                              .snapshot_trailing = (unsigned)s->snapshot_trailing,
                                              .transfer_rate = s->transfer_rate,
                                              .disk_floor = s->disk_floor,
-                                             .set_aside_generation = set_aside,
                                              .fatal = fatal,
                                              .stay_down = stay_down,
                                              .on_authorized = on_authorized,

@@ -146,7 +146,7 @@ enum err cluster_wait_visible(struct cluster *c,
                               void *arg) MUST_USE;
 
 /* Sends a query to another member's on_query. Calls cb once, unless it returns an error.
- * cb gets ERR_UNREACHABLE if the member is silent and ERR_RELEASE if its release is too old. */
+ * cb gets ERR_UNREACHABLE if the member is silent. */
 enum err cluster_query(struct cluster *c,
                        uint64_t raft_id,
                        struct bytes query,

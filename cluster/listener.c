@@ -147,8 +147,9 @@ static void on_hello(struct guest *g, const struct frame *f)
     bool raft_stream = false;
     const enum err e = greet_answer(g->c, g->link, f, &g->row, &raft_stream, why);
     if (e != ERR_OK) {
-        /* duplicates_admit logs a duplicate once, and not at each attempt. */
-        const bool quiet = e == ERR_EXISTS || e == ERR_BUSY || e == ERR_WRONG_STATE;
+        /* A duplicate and an outdated release are logged once, and not at each attempt. */
+        const bool quiet = e == ERR_EXISTS || e == ERR_BUSY || e == ERR_WRONG_STATE ||
+                           greet_is_too_old(peer_find(g->c, g->row.raft_id));
         link_end(g->link, quiet ? ERR_CANCELLED : e, why);
         return;
     }

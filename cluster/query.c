@@ -6,7 +6,6 @@
 #include <stdlib.h>
 
 #include "cluster/outside.h"
-#include "proto/version.h"
 #include "peer.pb-c.h"
 
 struct query {
@@ -149,13 +148,7 @@ static void on_reply(void *arg, enum err e, const void *reply)
 static enum err send_query(struct query *q)
 {
     Ringkeep__PeerQuery m = RINGKEEP__PEER_QUERY__INIT;
-    const uint32_t peer_version = peer_max_version(q->c, q->raft_id);
-    if (peer_version < QUERY_SINCE) { /* an older member would close the link */
-        if (peer_version == 0) {
-            return ERR_UNREACHABLE;
-        }
-        return ERR_RELEASE;
-    }
+    REQUIRE(peer_is_alive(peer_find(q->c, q->raft_id)), ERR_UNREACHABLE);
     m.query = (ProtobufCBinaryData){ q->query.size, q->query.data };
     return peer_call(q->c, q->raft_id, FRAME_PEER_QUERY, &m, q->timeout_ms, on_reply, q);
 }

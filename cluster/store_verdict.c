@@ -12,7 +12,6 @@
 #include "keyring/store/format.h"
 #include "keyring/store/replace.h"
 #include "keyring/store/scan.h"
-#include "proto/version.h"
 #include "proto/wire.h"
 #include "raft-glue/log_names.h"
 #include "raft-glue/snapshot_floor.h"
@@ -310,14 +309,13 @@ static bool is_new(const struct trial *t, enum err current)
     return v->stores.count == 0 || log_find_file(t->dirs.raft, name) == ERR_NOTFOUND;
 }
 
-/* Release 0.6.0 takes the tables that it does not know for damage, unless the format number keeps
- * it away. The trial runs on a copy of the verdict, since nothing of it may take effect. */
+/* The trial runs on a copy of the verdict, since nothing of it may take effect. */
 static bool is_misjudged(const struct trial *from, unsigned number)
 {
     struct store_verdict v = *from->v;
     struct trial t = { .v = &v, .dirs = from->dirs, .snapshot = from->snapshot };
-    return try_store(&t, number, false) == ERR_OK && t.version >= COMMAND_WITH_LAST_USE &&
-           t.version < COMMAND_WITH_FORMAT && try_store(&t, number, true) == ERR_OK && !t.flawed;
+    return try_store(&t, number, false) == ERR_OK && store_format_misleads(t.version) &&
+           try_store(&t, number, true) == ERR_OK && !t.flawed;
 }
 
 static unsigned find_misjudged(const struct trial *t)

@@ -12,7 +12,6 @@
 #define PROTOCOL_MAJOR 1u
 /* The minor version in a hello says what the sender accepts (proto/table/version.def). */
 #define PROTOCOL_MINOR 11u
-#define PROTOCOL_MINOR_FLOOR 10u /* of release 1.0.0; a hello with a lower one is refused */
 
 /* How current the answer must be (docs/internals/replication.md 29 and 30). Without a flag, any
  * member answers, and asks a majority only before it reports something as missing. */

@@ -92,21 +92,6 @@ static enum state_member own_state(const Ringkeep__AdminReply *reply)
     return state_member_of(status_text(reply, "state"));
 }
 
-bool status_is_set_aside(const Ringkeep__AdminRow *row)
-{
-    return status_row_is(row, "set_aside", "yes");
-}
-
-static const char *own_data_problem(const Ringkeep__AdminReply *reply)
-{
-    for (size_t i = 0; i < reply->n_rows; i++) {
-        if (status_is_self(reply, reply->rows[i]) && status_is_set_aside(reply->rows[i])) {
-            return "an older release has set this member's store aside";
-        }
-    }
-    return "this member's data is damaged";
-}
-
 /* Describes the problem with the replying member's state, or returns NULL if it is unsealed. */
 static const char *state_problem(const Ringkeep__AdminReply *reply)
 {
@@ -119,7 +104,7 @@ static const char *state_problem(const Ringkeep__AdminReply *reply)
         case STATE_MEMBER_SILENT: return "this member's core does not answer";
         case STATE_MEMBER_WITHOUT_SMK: return "this member lacks the master key (SMK)";
         case STATE_MEMBER_RESTORING: return "this member is restoring a backup";
-        case STATE_MEMBER_DAMAGED: return own_data_problem(reply);
+        case STATE_MEMBER_DAMAGED: return "this member's data is damaged";
         case STATE_MEMBER_SEALED: return "this member is sealed";
         case STATE_MEMBER_UNREACHED:
         case STATE_MEMBER_OTHER: break;
@@ -136,7 +121,6 @@ static const char *member_problem(const Ringkeep__AdminRow *row)
         const char *problem;
     } each[] = {
         { is_bad(status_row_text(row, "alive"), "yes"), "does not answer" },
-        { status_is_set_aside(row), "lacks its store, which an older release has set aside" },
         { status_lacks_core(row), service_fault_text(SERVICE_CORE) },
         { m.state == STATE_MEMBER_SEALED, "is sealed" },
         { m.state == STATE_MEMBER_DAMAGED, "has damaged data" },

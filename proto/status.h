@@ -23,8 +23,6 @@ bool status_is_self(const struct Ringkeep__AdminReply *reply, const struct Ringk
 bool status_serves(const struct Ringkeep__AdminReply *reply, const struct Ringkeep__AdminRow *row);
 /* Whether the member reports that no majority confirms its data (cluster_currency). */
 bool status_is_unconfirmed(const struct Ringkeep__AdminRow *row);
-/* Whether an older release has set the member's sound store aside. */
-bool status_is_set_aside(const struct Ringkeep__AdminRow *row);
 /* Whether the row says "sealed" for a core that has failed or was erased, which no unseal helps. */
 bool status_lacks_core(const struct Ringkeep__AdminRow *row);
 

@@ -20,9 +20,8 @@ struct status_tally {
     uint32_t newest;            /* the highest cluster version that a member supports */
     char old[STATUS_NAMES];     /* members that do not support `newest` */
     char away[STATUS_NAMES], sealed[STATUS_NAMES], differing[STATUS_NAMES];
-    char damaged[STATUS_NAMES];   /* members that know of damage in their stores */
-    char set_aside[STATUS_NAMES]; /* other members whose sound stores an older release set aside */
-    bool own_set_aside;
+    char too_old[STATUS_NAMES];    /* members that are refused for their release */
+    char damaged[STATUS_NAMES];    /* members that know of damage in their stores */
     unsigned sound;                /* live members that know of none */
     char audit_full[STATUS_NAMES]; /* other members whose full audit log refuses work */
     uint32_t service;              /* this member's enum service_fault */
@@ -48,8 +47,6 @@ void status_put_network(struct admin_request *r, const struct cluster_member *al
 void status_put_repairs(struct admin_request *r);
 /* Adds a field `next` for each member that has repaired itself within LIMIT_REPAIR_SHOWN_S. */
 void status_put_next_repairs(struct admin_request *r);
-/* Adds the field `next` that says how to put back a store that an older release set aside. */
-void status_put_next_set_aside(struct admin_request *r);
 /* Adds a field `next` for each thing to do, the most urgent first. A step that one command
  * resolves ends in "run: ringkeep ...", which the command line shows on a line of its own. */
 void status_put_next(struct admin_request *r, const struct status_tally *t);

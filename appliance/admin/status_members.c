@@ -261,7 +261,7 @@ static void note_problem(struct status_tally *t, const struct cluster_member *m)
         add_name(t->restarting, m->name, "");
     }
     if (!m->self && !m->alive) {
-        add_name(t->away, m->name, "");
+        add_name(m->too_old ? t->too_old : t->away, m->name, "");
         return;
     }
     if (m->space != CLUSTER_SPACE_ENOUGH) {

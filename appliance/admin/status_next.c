@@ -11,6 +11,7 @@
 #include "appliance/admin/status.h"
 #include "appliance/backup/backup.h"
 #include "appliance/checklist/checklist.h"
+#include "appliance/command/floor.h"
 #include "appliance/periodic/periodic.h"
 #include "appliance/periodic/stored_certs.h"
 #include "appliance/periodic/service.h"
@@ -30,6 +31,7 @@
 #include "keyring/store/version_hold.h"
 #include "proto/epoch.h"
 #include "proto/role.h"
+#include "proto/version.h"
 
 #include <command.pb-c.h>
 
@@ -42,7 +44,7 @@ static const char *damage_advice(const struct status_tally *t)
 {
     if (t->sound > 0) {
         return ": each fetches a verified copy in turn, so keep the other members running; if "
-               "this lasts, start those that are down, and finish any upgrade";
+               "this lasts, start those that are down";
     }
     return ", and no member that answers has a sound one: do not restart these members or delete "
            "their files; start any member that is down, or else see 'No sound store is left' in "
@@ -188,6 +190,10 @@ static void put_next_members(struct admin_request *r, const struct status_tally 
     const struct {
         const char *names, *before, *after;
     } rows[] = {
+        { t->too_old,
+          "upgrade the members that are refused because they run a release before " RELEASE_FLOOR
+          ": ",
+          "" },
         { t->away, away_advice(r),
           has_quorum
               ? "; if they are running, check the network, and whether their disks hang; if one "
@@ -203,13 +209,11 @@ static void put_next_members(struct admin_request *r, const struct status_tally 
         { t->restarting, "a process keeps restarting on ", ": read the logs there" },
         { t->audit_full, "the audit log is full on ",
           ": run 'ringkeep status' there for the remedy" },
-        { t->sealed, "unseal ",
+        { appliance_is_below_floor(r->a) ? "" : t->sealed, "unseal ",
           " with 'ringkeep cluster unseal' there, unless a peer does so "
           "within a few seconds" },
         { t->full, "free disk space on ", ": the disk is full and accepts no log entries" },
         { t->low, "free disk space on ", ": the disk is nearly full" },
-        { t->set_aside, "an older release has set the sound store aside on ",
-          ": run 'ringkeep status' there for the remedy" },
         { t->damaged, "the store is damaged on ", damage_advice(t) },
         { t->differing, "the data on ",
           " has diverged from the majority's: stop the member and examine its data directory "
@@ -479,6 +483,17 @@ static void put_next_tpm(struct admin_request *r, enum tpm_binding binding)
     }
 }
 
+/* Names only what stands between this member and the rise. */
+static void put_next_below_floor(struct admin_request *r, const struct status_tally *t)
+{
+    char text[LIMIT_ERROR_TEXT];
+    floor_advice(r->a, text, sizeof text);
+    admin_text(r, "next", text);
+    put_next_quorum(r, t);
+    put_next_members(r, t);
+    put_next_data(r);
+}
+
 void status_put_next(struct admin_request *r, const struct status_tally *t)
 {
     if (t->is_copy) {
@@ -493,11 +508,11 @@ void status_put_next(struct admin_request *r, const struct status_tally *t)
         admin_text(r, "next", only);
         return;
     }
-    if (t->own_set_aside) {
-        status_put_next_set_aside(r);
+    if (put_next_without_keys(r)) {
         return;
     }
-    if (put_next_without_keys(r)) {
+    if (appliance_is_below_floor(r->a)) {
+        put_next_below_floor(r, t);
         return;
     }
     if (appliance_state(r->a) != CORE_AUTHORIZED) {

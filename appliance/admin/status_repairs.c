@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What `status` says about the damage that members have repaired by themselves. Loop thread. */
-#include <limits.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "appliance/admin/status.h"
 #include "appliance/limits.h"
 #include "base/repair.h"
 #include "base/utc.h"
-#include "cluster/store_verdict.h"
 
 #define REPAIR_TEXT (REPAIR_CAUSE + 64u)
 
@@ -29,16 +26,6 @@ void status_put_repairs(struct admin_request *r)
     for (unsigned i = h.count; i-- > 0;) {
         admin_text(r, "repair", describe(&h.latest[i], text));
     }
-}
-
-void status_put_next_set_aside(struct admin_request *r)
-{
-    char path[PATH_MAX],
-        text[sizeof REPAIR_OLDER_RELEASE + sizeof STORE_REMEDY_PUT_BACK + PATH_MAX];
-    const char *dir = r->a->settings->store;
-    (void)snprintf(text, sizeof text, REPAIR_OLDER_RELEASE ": " STORE_REMEDY_PUT_BACK,
-                   realpath(dir, path) != NULL ? path : dir);
-    admin_text(r, "next", text);
 }
 
 static bool is_recent(const struct admin_request *r, uint64_t time_s)

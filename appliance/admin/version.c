@@ -10,6 +10,7 @@
 
 #include <command.pb-c.h>
 
+#include "proto/version.h"
 #include "proto/wire.h"
 
 #define POLL_MS 100u
@@ -60,12 +61,17 @@ void admin_cluster_hold(struct admin_request *r)
 /* -- cluster finalize -- */
 
 /* Fails the request and returns false unless all members support the same version. Otherwise the
- * version would rise later, at a time that nobody has chosen. */
+ * version would rise later, at a time that nobody has chosen. The rise to the floor needs only a
+ * majority. */
 static bool find_common_version(struct admin_request *r, uint32_t *out)
 {
     struct cluster_member members[LIMIT_MEMBERS];
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
     char text[LIMIT_NAME + 128];
+    if (appliance_is_below_floor(r->a)) {
+        *out = CLUSTER_VERSION_FLOOR;
+        return true;
+    }
     *out = 0;
     for (unsigned i = 0; i < count; i++) {
         if (members[i].max_version > *out) {
@@ -125,9 +131,15 @@ static void finalize(struct admin_request *r)
                   on_released);
 }
 
+/* Below the floor the core is sealed and cannot check a password, so floor_check admits only root.
+ */
 void admin_cluster_finalize(struct admin_request *r)
 {
-    admin_act(r, "po", ROLE_PO, finalize);
+    if (appliance_is_below_floor(r->a)) {
+        admin_quorum(r, finalize);
+    } else {
+        admin_act(r, "po", ROLE_PO, finalize);
+    }
 }
 
 void admin_cluster_finalize_preview(struct admin_request *r)
@@ -137,7 +149,12 @@ void admin_cluster_finalize_preview(struct admin_request *r)
     if (!find_common_version(r, &common)) {
         return;
     }
-    if (common > version) {
+    if (appliance_is_below_floor(r->a)) {
+        admin_preview(r,
+                      "end the hold, so that the cluster version rises from %u to %u now, and "
+                      "again once every member has this release; each rise rules out a rollback",
+                      version, common);
+    } else if (common > version) {
         admin_preview(r, "raise the cluster version from %u to %u, which rules out a rollback",
                       version, common);
     } else {

@@ -106,7 +106,8 @@ void backup_announce(struct backups *b)
     ROW_SCOPED Ringkeep__MemberRow *self = NULL;
     const Ringkeep__BackupMade made = RINGKEEP__BACKUP_MADE__INIT;
     if (b->drill || b->a->restoring || !cluster_is_member(b->a->cluster) ||
-        store_view_open(b->a->store, &view) != ERR_OK || query_cluster(view, &row) != ERR_OK) {
+        appliance_is_below_floor(b->a) || store_view_open(b->a->store, &view) != ERR_OK ||
+        query_cluster(view, &row) != ERR_OK) {
         return;
     }
     uint8_t member_id[ID_SIZE];

@@ -27,7 +27,8 @@ static const struct {
       "see ringkeep status" },
     { "cluster finalize", ERR_REFUSED,
       "an account has the reserved role cluster-version-hold: give it another with ringkeep "
-      "account role" },
+      "account role, on an unsealed member, which below cluster version 10 must run release "
+      "1.0.0" },
     { "audit encryption", ERR_IDENTITY,
       "an Auditor with another password turned encryption on: run the command at that Auditor's "
       "member" },

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "appliance/command/access.h"
+#include "appliance/command/floor.h"
 #include "appliance/command/ped.h"
 #include "appliance/command/wrong_password.h"
 #include "appliance/state/approval_obtain.h"
@@ -35,7 +36,7 @@
 
 #include "proto/wire.h"
 
-#define SWITCH_POLL_MS 50u
+#define ADMIT_POLL_MS 50u
 
 /* -- completion -- */
 
@@ -321,6 +322,9 @@ static enum err check_allowed(struct admin_request *r, char *text, size_t text_s
     const enum err e = access_check(r->a->store, r->who, r->row, text, text_size);
     REQUIRE(e == ERR_OK || (e == ERR_ROLE && deletes_own_backup(r)), e);
     TRY(check_arguments(r, text, text_size));
+    if (floor_concerns(r)) {
+        return floor_check(r, text, text_size);
+    }
     return appliance_state_check(r->a, r->row->state);
 }
 
@@ -352,10 +356,14 @@ static bool avoids_switch(const struct admin_request *r)
 
 static void admit(struct admin_request *r)
 {
-    char text[256] = "";
+    char text[LIMIT_ERROR_TEXT] = "";
+    if (floor_delays(r)) {
+        admin_later(r, ADMIT_POLL_MS, admit);
+        return;
+    }
     if (avoids_switch(r)) {
         if (rollover_pauses_commands(r->a)) {
-            admin_later(r, SWITCH_POLL_MS, admit);
+            admin_later(r, ADMIT_POLL_MS, admit);
             return;
         }
         r->delays_switch = true;

@@ -663,7 +663,7 @@ void periodic_run(struct periodic *d)
         d->held++;
     }
     audit_export_round(d->a->audit);
-    if (cluster_is_member(d->a->cluster)) {
+    if (cluster_is_member(d->a->cluster) && !appliance_is_below_floor(d->a)) {
         as_member(d);
     }
     (void)service_check(d->a);

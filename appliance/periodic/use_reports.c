@@ -38,7 +38,7 @@ struct use_reports {
 /* Returns false while the cluster cannot store uses. */
 static bool start_queue(struct use_reports *p)
 {
-    if (!cluster_is_member(p->a->cluster)) {
+    if (!cluster_is_member(p->a->cluster) || appliance_is_below_floor(p->a)) {
         return false;
     }
     uses_start_queue(p->a->uses);

@@ -24,6 +24,7 @@
 #include <peer.pb-c.h>
 
 #include "proto/wire.h"
+#include "proto/version.h"
 
 static const ProtobufCMessageDescriptor *const descriptors[] = {
 #define FRAME(number, name, message) [number] = &ringkeep__##message##__descriptor,

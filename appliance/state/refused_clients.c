@@ -7,6 +7,7 @@
 
 #include "base/log.h"
 #include "base/text.h"
+#include "proto/version.h"
 
 #define NAMES_TEXT 700u /* leaves space for the rest of the advice */
 #define SOFTWARE_TEXT 64u

@@ -9,10 +9,6 @@
 #include <stdint.h>
 
 #include "appliance/limits.h"
-#include "proto/version.h"
-
-#define PROTOCOL_MINOR_FLOOR 10u
-#define RELEASE_FLOOR "1.0.0"
 
 #define REFUSED_CLIENTS_TEXT 1000u /* the command line cuts a step at 1,023 bytes */
 

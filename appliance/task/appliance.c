@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "appliance/task/core_port.h"
+#include "proto/version.h"
 
 static enum core_state state_of(const struct appliance *a)
 {
@@ -18,12 +19,20 @@ static enum core_state state_of(const struct appliance *a)
     return (enum core_state)core_port_status(a->port)->state;
 }
 
+bool appliance_is_below_floor(const struct appliance *a)
+{
+    return version_is_below_floor(cluster_version(a->cluster));
+}
+
 enum core_state appliance_state(const struct appliance *a)
 {
     assert(a->port != NULL);
     const enum core_state state = state_of(a);
     if (state > CORE_INITIALISED && a->restoring) {
         return CORE_INITIALISED;
+    }
+    if (state > CORE_MEMBER && appliance_is_below_floor(a)) {
+        return CORE_MEMBER;
     }
     return state;
 }
@@ -143,8 +152,8 @@ static const struct advice advices[] = {
     { ERR_PED_SCOPE, "ask them again with a new credential" },
     { ERR_TAMPERED, "inspect its machine, then have the HSM SO run ringkeep tamper clear" },
     { ERR_ONLY_COPY, "first add a member, or create a recovery key and a backup" },
-    { ERR_SUITE, "suite 2 is required: use release 0.4.0 with OpenSSL 3.5 (Debian 13) and log in "
-                 "again; another cluster needs ringkeep cluster suite 2" },
+    { ERR_SUITE, "suite 2 is required: use OpenSSL 3.5 (Debian 13) and log in again; another "
+                 "cluster needs ringkeep cluster suite 2" },
     { ERR_STC_REQUIRED, "set stc = yes in the client's configuration" },
     { ERR_STC_IDENTITY, "ask the KRSO to run ringkeep stc register" },
     { ERR_STC_CHANNEL, "if this repeats, treat the member's daemon as compromised" },
@@ -159,8 +168,6 @@ static const struct advice advices[] = {
     { ERR_EXISTS, "choose another name" },
     { ERR_KEY_DATE, "keyring policy 39 (key_dates) enforces them" },
     { ERR_POLICY, "see ringkeep policy list" },
-    { ERR_APPROVAL,
-      "an approval rule guards this operation, which needs a client of release 0.4.0 or later" },
     { ERR_APPROVAL_EXPIRED, "repeat the operation to open a new request" },
     { ERR_APPROVAL_USED, "repeat the operation to open a new request" },
     { ERR_KEY_DISABLED,

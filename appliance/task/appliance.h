@@ -115,6 +115,8 @@ struct appliance {
 
 /* Returns this member's state: the core's, but lower if the core is down or during a restore. */
 enum core_state appliance_state(const struct appliance *a);
+/* Whether the cluster version is too low to serve. The member then counts as sealed. */
+bool appliance_is_below_floor(const struct appliance *a);
 /* Returns ERR_OK if this member has reached the `required` state, or else an error that says why
  * not, such as ERR_SEALED. */
 enum err appliance_state_check(const struct appliance *a, enum core_state required) MUST_USE;

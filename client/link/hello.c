@@ -13,6 +13,7 @@
 #include "client/link/pool.h"
 #include "client/link/recovered.h"
 #include "proto/epoch.h"
+#include "proto/version.h"
 
 void client_hello_init(Ringkeep__Hello *hello)
 {

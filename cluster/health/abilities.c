@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Records the capabilities of this member's core (proto/key/pqc.h) in its row. The other members
  * then know them while it is down, and create no key that it cannot use
- * (docs/internals/replication.md 26). The member proposes the update once the cluster version
- * allows it and whenever its core changes. Loop thread. */
+ * (docs/internals/replication.md 26). The member proposes the update whenever its core changes.
+ * Loop thread. */
 #include "base/log.h"
 #include "cluster/health/internal.h"
 #include "proto/version.h"
@@ -34,7 +34,7 @@ void abilities_tick(struct cluster *c, uint64_t now_ms)
     a->next_ms = now_ms + POLL_MS;
     const struct directory_row *row = directory_by_raft_id(&c->directory, c->self.raft_id);
     m.abilities = core->abilities(core->impl);
-    if (!c->directory.complete || row == NULL || c->directory.version < SINCE_VERSION ||
+    if (!c->directory.complete || row == NULL || version_is_below_floor(c->directory.version) ||
         m.abilities == UINT32_MAX || m.abilities == row->abilities) {
         return;
     }

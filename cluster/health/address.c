@@ -4,9 +4,9 @@
  * (stream.c). Loop thread. */
 #include <string.h>
 
+#include "base/address.h"
 #include "base/log.h"
 #include "cluster/health/internal.h"
-#include "cluster/link/dns_names.h"
 #include "command.pb-c.h"
 #include "keyring/store/command.h"
 #include "peer.pb-c.h"
@@ -103,24 +103,6 @@ static enum err announce(struct cluster *c, const struct directory_row *row)
                            on_announced, c);
 }
 
-/* Whether announcing the configured addresses would cut this member off from older members. */
-static bool must_wait_for_upgrade(struct cluster *c, const struct directory_row *row)
-{
-    struct moving *m = &c->health->moving;
-    const bool fit =
-        dns_names_fit(c->directory.version, c->client_address, c->peer_address, c->join_address);
-    if (fit && (!dns_names_in(c->peer_address, c->join_address) ||
-                dns_names_in(row->peer_address, row->join_address) || dns_names_usable(c))) {
-        return false;
-    }
-    if (!m->warned_of_name) {
-        log_warn("the cluster keeps this member's address %s: %s", row->peer_address,
-                 fit ? DNS_NAMES_UNUSABLE : DNS_NAMES_TOO_LONG);
-    }
-    m->warned_of_name = true;
-    return true;
-}
-
 void moving_tick(struct cluster *c, uint64_t now_ms)
 {
     struct moving *m = &c->health->moving;
@@ -137,9 +119,6 @@ void moving_tick(struct cluster *c, uint64_t now_ms)
                       c->peer_address, other->row.name);
             m->warned = true;
         }
-        return;
-    }
-    if (must_wait_for_upgrade(c, row)) {
         return;
     }
     m->busy = true;
@@ -215,8 +194,7 @@ void moving_heard(struct cluster *c, const struct peer *p)
         strcmp(c->peer_address, peer_address) == 0 || find_occupant(c, peer_address) != NULL) {
         return;
     }
-    if (address_is_valid(peer_address) && (!dns_names_has(peer_address) || dns_names_usable(c)) &&
-        set_override(c, p->row.raft_id, peer_address) == ERR_OK) {
+    if (address_is_valid(peer_address) && set_override(c, p->row.raft_id, peer_address) == ERR_OK) {
         log_debug("member %s reports a new address", p->row.name);
     }
 }

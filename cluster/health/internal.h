@@ -32,11 +32,7 @@ void compare_give_up_state(struct cluster *c, unsigned generation, const char *w
 
 /* -- the quorum for a repair: others.c -- */
 
-enum others_task {
-    OTHERS_REPLACE_STORE,
-    OTHERS_TRUST_UNVERIFIED, /* the same, with sources of release 0.6.0, which make no offers */
-    OTHERS_REPLACE_LOG
-};
+enum others_task { OTHERS_REPLACE_STORE, OTHERS_REPLACE_LOG };
 bool others_is_sound(const struct peer *p); /* alive, with no known damage; false for NULL */
 /* Only members that have applied the command at `applied` count; 0 counts all. */
 bool others_suffice(struct cluster *c, enum others_task task, uint64_t applied);
@@ -50,7 +46,6 @@ struct turns {
     enum cluster_store announced;
 };
 enum cluster_store turns_own_store(const struct cluster *c);
-bool turns_own_store_is_set_aside(const struct cluster *c);
 /* Whether it is this member's turn, and a sound peer has applied the command at `applied`. Call it
  * before each turns_tick, which otherwise withdraws the request. */
 bool turns_may_replace(struct cluster *c, uint64_t applied);
@@ -210,7 +205,7 @@ void abilities_tick(struct cluster *c, uint64_t now_ms);
 /* -- address changes: address.c -- */
 
 struct moving {
-    bool busy, warned, warned_of_name;
+    bool busy, warned;
     unsigned next_peer; /* next peer to receive the announcement */
     uint64_t next_ms;
     struct {

@@ -6,6 +6,7 @@
 #include "base/stall.h"
 #include "base/syserr.h"
 #include "cluster/health/internal.h"
+#include "proto/version.h"
 #include "proto/service.h"
 #include "cluster/limits.h"
 
@@ -18,7 +19,7 @@ bool leadership_core_is_healthy(const struct cluster *c)
     if (store_is_damaged(c->o.store)) {
         return false; /* a core cannot serve clients without a valid store */
     }
-    if (stall_now() != STALL_NONE) {
+    if (stall_now() != STALL_NONE || version_is_below_floor(c->directory.version)) {
         return false;
     }
     if (core->service != NULL && core->service(core->impl) == SERVICE_SMK) {
@@ -108,8 +109,8 @@ static enum err hand_over(struct cluster *c, bool any, const char *why)
 }
 
 /* Hands over to a voter that has a link to p, if p keeps refusing our hellos. A member that was
- * down when we joined, and runs release 0.6.0 or has a damaged store, learns our key only from the
- * log, so it needs a leader that it knows. */
+ * down when we joined, and has a damaged store, learns our key only from the log, so it needs a
+ * leader that it knows. */
 static void hand_over_if_unknown(struct cluster *c, struct peer *p)
 {
     uint64_t ids[LIMIT_MEMBERS];

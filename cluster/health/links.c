@@ -59,7 +59,7 @@ void links_fill_member(struct cluster *c, struct cluster_member *m)
         if (m->self) {
             m->groups[i] = own_group(c, other);
         } else if (other == c->self.raft_id) {
-            m->groups[i] = own_group(c, m->raft_id); /* older releases report no groups */
+            m->groups[i] = own_group(c, m->raft_id); /* our own observation is the newer one */
         } else {
             m->groups[i] = reported_group(p, other);
         }

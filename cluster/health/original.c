@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A member that starts at a new address first dials its recorded one. If another process has its
- * key there, it is a copy, and stays away from the peers, since those of release 0.6.0 would admit
- * it (docs/internals/replication.md 33). Loop thread. */
+ * key there, it is a copy, and stays away from the peers
+ * (docs/internals/replication.md 33). Loop thread. */
 #include <string.h>
 
 #include "base/log.h"
@@ -72,7 +72,7 @@ static void on_frame(void *arg, struct link *l, const struct frame *f)
     }
 }
 
-/* An original of release 0.6.0 closes the connection without a reply. */
+/* A process that has our key is the original even if it closes the connection without a reply. */
 static void on_closed(void *arg, struct link *l, enum err e, const char *why)
 {
     struct cluster *c = arg;

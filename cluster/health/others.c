@@ -19,9 +19,6 @@ static bool can_help(const struct peer *p, enum others_task task, uint64_t appli
     if (!peer_is_alive(p) || p->damaged || p->differs || p->applied_index < applied) {
         return false;
     }
-    if (task == OTHERS_TRUST_UNVERIFIED) {
-        return !p->turn.takes_part;
-    }
     return p->up && p->authorized && p->rollback != REPLICA_ROLLBACK_BEHIND;
 }
 

@@ -5,11 +5,9 @@
 #include <sys/param.h>
 
 #include "cluster/health/internal.h"
-#include "proto/version.h"
 #include "peer.pb-c.h"
 
-/* Release 0.6.0 ignores PeerStatus.paths. For a service fault that it does not know, it fails
- * `status --check` and refers the operator to the sender's status. */
+/* Release 1.0.0 repeats the faults of PeerStatus.paths as this service fault. */
 #define PATHS_SERVICE 940u
 #define CUT ((1u << CLUSTER_BLOCK_PEER) | PATH_INBOUND)
 
@@ -52,8 +50,8 @@ static void accumulate(unsigned *held_ms, bool holds, unsigned step_ms)
 static bool ping(struct peer *p, uint64_t now_ms)
 {
     const Ringkeep__PeerTerm term = RINGKEEP__PEER_TERM__INIT;
-    if (!p->up || p->greeting.max_version < PINGS_SINCE) {
-        return p->up;
+    if (!p->up) {
+        return false;
     }
     if (now_ms >= p->paths.ping_ms && link_send(p->link, FRAME_PEER_TERM, 0, &term) == ERR_OK) {
         p->paths.ping_ms = now_ms + LIMIT_PING_MS;
@@ -74,28 +72,10 @@ static void observe(struct peer *p, uint64_t now_ms, unsigned step_ms)
         probe_tick(&p->peer_port, now_ms);
         probe_tick(&p->transfer_port, now_ms);
     }
-    accumulate(&w->running, peer_is_alive(p), step_ms);
     accumulate(&w->inbound, running && is_quiet(p), step_ms);
     accumulate(&w->outbound[CLUSTER_BLOCK_PEER], running && !answers, step_ms);
     accumulate(&w->outbound[CLUSTER_BLOCK_CONNECT], running && p->peer_port.failed, step_ms);
     accumulate(&w->outbound[CLUSTER_BLOCK_TRANSFER], running && p->transfer_port.failed, step_ms);
-}
-
-/* Whether the peer reports only its links, as release 0.6.0 does, and has had time to open them. */
-static bool reports_only_links(const struct peer *p)
-{
-    return p != NULL && p->paths.count == 0 && p->paths.running >= LIMIT_BLOCKED_MS &&
-           p->link_count > 0;
-}
-
-static void observe_links(struct peer *p, unsigned step_ms)
-{
-    for (unsigned i = 0; i < p->c->directory.count; i++) {
-        const uint64_t to = p->c->directory.row[i].raft_id;
-        const bool missing = reports_only_links(p) && to != p->row.raft_id &&
-                             reports_only_links(peer_find(p->c, to)) && !peer_has_link(p, to);
-        accumulate(&p->paths.unlinked[i], missing, step_ms);
-    }
 }
 
 static void observe_log(struct peer_paths *w,
@@ -123,7 +103,6 @@ void paths_tick(struct cluster *c, uint64_t now_ms)
     for (unsigned i = 0; i < c->peer_count; i++) {
         struct peer *p = c->peers[i];
         observe(p, now_ms, step_ms);
-        observe_links(p, step_ms);
         observe_log(&p->paths, p->last_index, peer_is_alive(p) ? committed : 0, step_ms);
     }
 }
@@ -170,10 +149,6 @@ void paths_fill_status(struct cluster *c, void *status)
             path->has_run = 1;
             path->run = p->run;
         }
-        if (s->service == 0 && (faults_of(p) != 0 || path->duplicate != NULL)) {
-            s->has_service = 1;
-            s->service = PATHS_SERVICE;
-        }
     }
 }
 
@@ -206,10 +181,8 @@ static uint32_t seen_by(struct cluster *c, uint64_t observer, uint64_t raft_id)
 /* Returns the ways in which `from` cannot reach `to`, by the evidence of either. */
 static uint32_t blocks_between(struct cluster *c, uint64_t from, const struct directory_row *to)
 {
-    const struct peer *p = peer_find(c, from);
     uint32_t flags = seen_by(c, from, to->raft_id);
-    if ((seen_by(c, to->raft_id, from) & PATH_INBOUND) != 0 ||
-        (p != NULL && p->paths.unlinked[to - c->directory.row] >= LIMIT_QUIET_MS)) {
+    if ((seen_by(c, to->raft_id, from) & PATH_INBOUND) != 0) {
         flags |= 1u << CLUSTER_BLOCK_PEER;
     }
     if ((flags & (1u << CLUSTER_BLOCK_PEER)) != 0) {

@@ -1,12 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* On the leader, raises the cluster version once every member supports a higher one, unless the
- * operator holds it (docs/internals/replication.md 8). Members announce their version in the hello,
- * so an unreachable member delays the raise. If a member joins at the same moment, the conflict is
- * refused when the command is applied. Loop thread. */
+/* Raises the cluster version, unless the operator holds it (docs/internals/replication.md 8). The
+ * leader does so once every member supports a higher one. Members announce their version in the
+ * hello, so an unreachable member delays the raise. If a member joins at the same moment, the
+ * conflict is refused when the command is applied.
+ *
+ * The rise to the floor waits for nobody, because a member that knows less is refused anyway, and
+ * deleting a lost member needs an unsealed one. Followers propose it too, since a leader of release
+ * 1.0.0 would wait. Loop thread. */
 #include "base/log.h"
 #include "cluster/health/internal.h"
 #include "command.pb-c.h"
 #include "keyring/store/version_hold.h"
+#include "proto/version.h"
 
 #define POLL_MS 1000u
 
@@ -31,7 +36,8 @@ static void on_raised(void *arg, enum err e, const struct outcome *outcome)
         e = outcome->error;
     }
     if (e == ERR_OK) {
-        log_info("all members are upgraded: the cluster version is now %llu",
+        log_info("%sthe cluster version is now %llu",
+                 outcome->number > CLUSTER_VERSION_FLOOR ? "all members are upgraded: " : "",
                  (unsigned long long)outcome->number);
     } else if (!c->stopped) {
         log_info("cannot raise the cluster version yet: %s", err_text(e));
@@ -39,18 +45,28 @@ static void on_raised(void *arg, enum err e, const struct outcome *outcome)
     cluster_release(c);
 }
 
-static bool is_due(struct cluster *c)
+/* Returns the version that is due, or 0. */
+static uint32_t due_version(struct cluster *c, bool leads)
 {
     cluster_refresh(c);
-    return c->directory.complete && common_version(c) > c->directory.version &&
-           !c->health->membership.busy && membership_is_settled(c) &&
-           version_hold_is(c->o.store, false);
+    if (!c->directory.complete || !version_hold_is(c->o.store, false)) {
+        return 0;
+    }
+    if (version_is_below_floor(c->directory.version)) {
+        return CLUSTER_VERSION_FLOOR;
+    }
+    const uint32_t common = common_version(c);
+    const bool settled = !c->health->membership.busy && membership_is_settled(c);
+    return leads && settled && common > c->directory.version ? common : 0;
 }
 
 static enum err propose(struct cluster *c)
 {
     Ringkeep__ClusterRaise m = RINGKEEP__CLUSTER_RAISE__INIT;
-    m.version = common_version(c);
+    struct replica_status s;
+    cluster_raft_status(c, &s);
+    m.version = due_version(c, s.leader_ready);
+    REQUIRE(m.version != 0, ERR_REFUSED);
     m.membership_version = c->directory.membership_version;
     return forward_command(c, RINGKEEP__COMMAND__OP_CLUSTER_RAISE, &m, LIMIT_REQUEST_MS, on_raised,
                            c);
@@ -60,24 +76,24 @@ static void on_visible(void *arg, enum err e, uint64_t index)
 {
     struct cluster *c = arg;
     (void)index;
-    if (e != ERR_OK || c->stopped || !is_due(c) || propose(c) != ERR_OK) {
+    if (e != ERR_OK || c->stopped || propose(c) != ERR_OK) {
         c->health->raising.busy = false;
         cluster_release(c);
     }
 }
 
 /* The log may contain a hold that the store does not show yet. The raise would then be refused, but
- * an older release stops even at a refused one. */
+ * a member that does not know the version stops even at a refused one. */
 void raise_tick(struct cluster *c, uint64_t now_ms)
 {
     struct raising *r = &c->health->raising;
     struct replica_status s;
     cluster_raft_status(c, &s);
-    if (r->busy || now_ms < r->next_ms || !s.leader_ready) {
+    if (r->busy || now_ms < r->next_ms || s.leader_id == 0 || c->phase != CLUSTER_MEMBER) {
         return;
     }
     r->next_ms = now_ms + POLL_MS;
-    if (!is_due(c)) {
+    if (due_version(c, s.leader_ready) == 0) {
         return;
     }
     r->busy = true;

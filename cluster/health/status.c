@@ -251,7 +251,6 @@ static void fill_self(const struct cluster *c,
     m->service = own_service(c);
     m->restarting = own_restarting(c);
     m->store = turns_own_store(c);
-    m->set_aside = turns_own_store_is_set_aside(c);
     m->damaged = m->store >= CLUSTER_STORE_UNUSABLE;
     m->stale_s = contact_stale_s(&c->log->contact, c->o.clock);
     status_read_store(c, m);
@@ -263,6 +262,7 @@ static void fill_peer(struct cluster *c, struct cluster_member *m)
     m->heard_ms_ago = UINT64_MAX;
     m->stale_s = UINT64_MAX;
     m->restarting = p != NULL ? p->restarting : 0;
+    m->too_old = greet_is_too_old(p);
     if (p == NULL || !p->heard) {
         if (p != NULL && p->heard_ms != 0) { /* it reported earlier, but has disconnected */
             m->heard_ms_ago = cluster_now_ms(c) - p->heard_ms;
@@ -281,7 +281,6 @@ static void fill_peer(struct cluster *c, struct cluster_member *m)
     m->audit_blocks = p->audit_blocks;
     m->service = p->service;
     m->repaired_s = p->repaired_s;
-    m->set_aside = p->set_aside;
     m->stale_s = p->stale_s;
     m->space = p->space;
     if (m->rollback == REPLICA_ROLLBACK_NONE) {
@@ -374,7 +373,7 @@ static void digest_map(struct cluster *c, uint8_t out[DIGEST_SIZE])
         m->rollback_until = 0;
         m->max_version = 0;
         m->store = CLUSTER_STORE_SOUND;
-        m->set_aside = false;
+        m->too_old = false;
         memset(m->groups, 0, sizeof m->groups);
         m->damaged = m->differs = false; /* `authorized` and `alive` already reflect damage */
         memset(m->digest, 0, sizeof m->digest);

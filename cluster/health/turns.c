@@ -2,6 +2,8 @@
 /* Decides when a running member gives up its damaged store (docs/internals/replication.md 34). It
  * announces a request, which each sound peer answers with an offer after it has reread its own
  * store. Members with a request go one at a time, lowest Raft id first. Loop thread. */
+#include <sys/param.h>
+
 #include "base/log.h"
 #include "cluster/health/internal.h"
 #include "cluster/limits.h"
@@ -22,11 +24,6 @@ enum cluster_store turns_own_store(const struct cluster *c)
     return scrub_found_damage(&s->last) ? CLUSTER_STORE_FLAWED : CLUSTER_STORE_SOUND;
 }
 
-bool turns_own_store_is_set_aside(const struct cluster *c)
-{
-    return store_generation(c->o.store) == c->o.set_aside_generation;
-}
-
 static void announce(struct cluster *c)
 {
     c->health->status.next_ms = 0;
@@ -43,7 +40,7 @@ static bool could_be_source(const struct peer *p, uint64_t applied)
 static bool can_ask(const struct cluster *c, uint64_t applied)
 {
     for (unsigned i = 0; i < c->peer_count; i++) {
-        if (c->peers[i]->turn.takes_part && could_be_source(c->peers[i], applied)) {
+        if (could_be_source(c->peers[i], applied)) {
             return true;
         }
     }
@@ -62,11 +59,10 @@ static const struct peer *find_offer(const struct cluster *c)
     return NULL;
 }
 
-/* A peer that falls silent during its request is probably restarting for the repair. One of release
- * 0.6.0 has no turn, because it may be waiting for this member. */
+/* A peer that falls silent during its request is probably restarting for the repair. */
 static bool goes_first(const struct peer *p)
 {
-    const bool replacing = p->turn.takes_part && p->store == CLUSTER_STORE_REPLACING;
+    const bool replacing = p->store == CLUSTER_STORE_REPLACING;
     if (!peer_is_alive(p)) {
         return (replacing || p->turn.request != 0) &&
                cluster_is_recent(p->c, p->heard_ms, LIMIT_TURN_RESTART_MS);
@@ -109,8 +105,7 @@ static void ask(struct cluster *c)
 bool turns_may_replace(struct cluster *c, uint64_t applied)
 {
     struct turns *t = &c->health->turns;
-    const bool verifies = can_ask(c, applied);
-    if ((!verifies && !others_suffice(c, OTHERS_TRUST_UNVERIFIED, applied)) || !has_turn(c)) {
+    if (!can_ask(c, applied) || !has_turn(c)) {
         return false;
     }
     t->wanted = true;
@@ -124,7 +119,7 @@ bool turns_may_replace(struct cluster *c, uint64_t applied)
     if (source != NULL) {
         log_info("%s has verified its store, and offers a copy", source->row.name);
     }
-    return source != NULL || !verifies;
+    return source != NULL;
 }
 
 void turns_tick(struct cluster *c)
@@ -173,8 +168,7 @@ void turns_fill_status(struct cluster *c, void *status)
     Ringkeep__PeerStatus *m = status;
     m->has_store = m->has_damaged = 1;
     m->store = turns_own_store(c);
-    m->damaged = m->store != CLUSTER_STORE_SOUND; /* so that release 0.6.0 does not rely on it */
-    m->has_set_aside = m->set_aside = turns_own_store_is_set_aside(c);
+    m->damaged = m->store != CLUSTER_STORE_SOUND; /* release 1.0.0 reads it */
     m->repair_request = c->health->turns.request;
     m->has_repair_request = m->repair_request != 0;
     m->repair_offers = offers;
@@ -189,13 +183,8 @@ void turns_fill_status(struct cluster *c, void *status)
 void turns_heard(struct peer *p, const void *status)
 {
     const Ringkeep__PeerStatus *m = status;
-    p->store = m->damaged ? CLUSTER_STORE_REPLACING : CLUSTER_STORE_SOUND;
-    if (m->has_store && m->store <= CLUSTER_STORE_REPLACING) {
-        p->store = (enum cluster_store)m->store;
-    }
+    p->store = (enum cluster_store)MIN(m->store, (uint32_t)CLUSTER_STORE_REPLACING);
     p->damaged = p->store >= CLUSTER_STORE_UNUSABLE;
-    p->set_aside = m->set_aside != 0;
-    p->turn.takes_part = m->has_store != 0;
     p->turn.request = m->repair_request;
     p->turn.offer = 0;
     for (size_t i = 0; i < m->n_repair_offers; i++) {

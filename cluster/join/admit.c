@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "cluster/limits.h"
-#include "cluster/link/dns_names.h"
 #include "proto/version.h"
 #include "command.pb-c.h"
 #include "peer.pb-c.h"
@@ -65,25 +64,6 @@ static enum err check_free(struct cluster *c, const struct directory_row *row, c
 const char admit_too_old[] = "the cluster requires a newer release: install that release on the "
                              "new member first (make install)";
 
-static enum err check_dns_names(struct cluster *c, const struct applicant *a, const char **text)
-{
-    *text = DNS_NAMES_TOO_LONG;
-    if (!dns_names_fit(c->directory.version, a->member.client_address, a->member.peer_address,
-                       a->member.join_address)) {
-        return ERR_RELEASE;
-    }
-    *text = DNS_NAMES_UNUSABLE;
-    if (dns_names_in(a->member.peer_address, a->member.join_address) && !dns_names_usable(c)) {
-        return ERR_RELEASE;
-    }
-    for (unsigned i = 0; i < c->directory.count && a->max_version < DNS_NAMES_SINCE; i++) {
-        if (dns_names_in(c->directory.row[i].peer_address, c->directory.row[i].join_address)) {
-            return ERR_RELEASE;
-        }
-    }
-    return ERR_OK;
-}
-
 static enum err check_join(struct cluster *c,
                            struct link *l,
                            const Ringkeep__CloneBegin *b,
@@ -115,12 +95,11 @@ static enum err check_join(struct cluster *c,
         return ERR_LAGGING;
     }
     cluster_refresh(c);
-    a->max_version = b->member->has_knows ? b->member->knows : 1;
+    a->max_version = b->member->knows;
     if (a->max_version < c->directory.version) {
         *text = admit_too_old;
         return ERR_RELEASE;
     }
-    TRY(check_dns_names(c, a, text));
     return check_free(c, &a->member, text);
 }
 

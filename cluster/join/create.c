@@ -24,28 +24,35 @@ static void finish(struct create *k, enum err e, const char *text)
     void *arg = k->arg;
     char hex[CLUSTER_HEX];
     log_security("cluster", cluster_hex(c->self.member_id, hex), text, err_name(e));
-    c->phase = e == ERR_OK ? CLUSTER_MEMBER : CLUSTER_CREATING;
     free(k);
     cb(arg, e, text);
     cluster_release(c);
 }
 
+/* The member stays one after a failed raise, which health/raise.c repeats. */
 static void on_raised_visible(void *arg, enum err e, uint64_t index)
 {
     struct create *k = arg;
-    (void)e;
     (void)index;
-    cluster_refresh(k->c); /* the caller's next command may need the new version */
-    finish(k, ERR_OK, "cluster created");
+    cluster_refresh(k->c); /* the caller's next command needs the new version */
+    k->c->phase = CLUSTER_MEMBER;
+    finish(k, e,
+           e == ERR_OK
+               ? "cluster created"
+               : "the cluster was created, but its version has not risen yet: see ringkeep status");
 }
 
-/* A failed raise does not fail the creation, because health/raise.c retries it soon. */
 static void on_raised(void *arg, enum err e, const struct outcome *outcome)
 {
     struct create *k = arg;
-    if (e != ERR_OK ||
-        visible_wait(k->c, outcome->index, LIMIT_REQUEST_MS, on_raised_visible, k) != ERR_OK) {
-        finish(k, ERR_OK, "cluster created");
+    if (e == ERR_OK) {
+        e = outcome->error;
+    }
+    if (e == ERR_OK) {
+        e = visible_wait(k->c, outcome->index, CREATE_MS, on_raised_visible, k);
+    }
+    if (e != ERR_OK) {
+        on_raised_visible(k, e, 0);
     }
 }
 
@@ -64,10 +71,9 @@ static void on_visible(void *arg, enum err e, uint64_t index)
     cluster_refresh(c);
     m.version = store_max_version(c->o.store);
     m.membership_version = c->directory.membership_version;
-    if (m.version <= c->directory.version ||
-        forward_command(c, RINGKEEP__COMMAND__OP_CLUSTER_RAISE, &m, LIMIT_REQUEST_MS, on_raised,
-                        k) != ERR_OK) {
-        finish(k, ERR_OK, "cluster created");
+    e = forward_command(c, RINGKEEP__COMMAND__OP_CLUSTER_RAISE, &m, CREATE_MS, on_raised, k);
+    if (e != ERR_OK) {
+        on_raised_visible(k, e, 0);
     }
 }
 

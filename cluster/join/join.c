@@ -11,7 +11,6 @@
 
 #include "base/log.h"
 #include "base/syserr.h"
-#include "cluster/link/dns_names.h"
 #include "proto/core.h"
 #include "cluster/join/internal.h"
 #include "command.pb-c.h"
@@ -285,9 +284,6 @@ static void finish_late(struct join *j)
     } else if (t.text[0] != '\0') {
         (void)snprintf(text, sizeof text,
                        "joined, but the state transfer failed and is being retried: %s", t.text);
-    } else if (dns_names_in(j->c->peer_address, j->c->join_address) && !dns_names_usable(j->c)) {
-        /* A donor of an earlier release admits a name that its leader cannot dial. */
-        (void)snprintf(text, sizeof text, "joined, but no state has arrived; " DNS_NAMES_UNUSABLE);
     }
     finish(j, ERR_LAGGING, text);
 }

@@ -8,6 +8,7 @@
 
 #include "base/log.h"
 #include "proto/core.h"
+#include "proto/version.h"
 #include "cluster/join/internal.h"
 #include "command.pb-c.h"
 #include "keyring/store/query.h"
@@ -215,7 +216,7 @@ void peer_unseal_now(void *cluster)
 
 void peer_unseal_tick(struct cluster *c, uint64_t now_ms)
 {
-    if (c->phase != CLUSTER_MEMBER) {
+    if (c->phase != CLUSTER_MEMBER || version_is_below_floor(c->directory.version)) {
         return;
     }
     try_peer_unseal(c, now_ms);

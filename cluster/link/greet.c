@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The hello exchange between members. It verifies the cluster id, the recovery epoch, and that the
- * holder of the TLS key is the member it claims to be. The accepting side sends its own hello and
- * then the reply, or only an error reply. This file keeps no state. */
+ * holder of the TLS key is the member it claims to be and has a supported release. The accepting
+ * side sends its own hello and then the reply, or only an error reply. */
 #include <stdio.h>
 #include <string.h>
 
@@ -9,9 +9,11 @@
 #include "cluster/limits.h"
 #include "cluster/link/internal.h"
 #include "peer.pb-c.h"
+#include "proto/version.h"
 #include "proto/wire.h"
 
 #define SKEW_WARN_S LIMIT_JOIN_SKEW_S
+#define TOO_OLD_MS 10000u /* several of the longest pauses between two dials */
 
 void greet_fill(struct cluster *c, bool raft_stream, void *hello)
 {
@@ -56,6 +58,37 @@ static void check_skew(struct cluster *c,
     }
 }
 
+/* Between members, the minor version is the highest cluster version that the sender knows. */
+static uint32_t max_version(const Ringkeep__PeerHello *h)
+{
+    return h->minor;
+}
+
+bool greet_is_too_old(const struct peer *p)
+{
+    return p != NULL && cluster_is_recent(p->c, p->too_old_ms, TOO_OLD_MS);
+}
+
+static enum err check_release(struct cluster *c,
+                              const Ringkeep__PeerHello *h,
+                              const struct directory_row *row,
+                              char *why)
+{
+    const bool too_old = max_version(h) < CLUSTER_VERSION_FLOOR;
+    struct peer *p = peer_find(c, row->raft_id);
+    if (too_old && !greet_is_too_old(p)) {
+        log_warn("member %s: it runs a release before " RELEASE_FLOOR
+                 ", and is refused: upgrade it",
+                 row->name);
+    }
+    if (p != NULL) {
+        p->too_old_ms = too_old ? cluster_now_ms(c) : 0;
+    }
+    REQUIRE(!too_old, with_reason(why, ERR_UNSUPPORTED,
+                                  "every member needs release " RELEASE_FLOOR " or later"));
+    return ERR_OK;
+}
+
 enum err greet_check(struct cluster *c,
                      const void *hello,
                      const struct directory_row *row,
@@ -81,7 +114,7 @@ enum err greet_check(struct cluster *c,
             why, ERR_IDENTITY,
             "this member id is known with another data directory: it must join again");
     }
-    return ERR_OK;
+    return check_release(c, h, row, why);
 }
 
 static enum err accept_hello(struct cluster *c,
@@ -139,7 +172,7 @@ static enum err handle_hello(struct greeting *g, const struct frame *f, char *wh
     }
     TRY(message_unpack_lenient(&ringkeep__peer_hello__descriptor, f->payload, &arena, &message));
     g->hello_received = true;
-    g->max_version = ((const Ringkeep__PeerHello *)message)->minor;
+    g->max_version = max_version(message);
     return accept_hello(g->c, message, &g->expected, NULL, why);
 }
 

@@ -49,17 +49,19 @@ enum err greet_answer(struct cluster *c,
                       bool *raft_stream,
                       char *why) MUST_USE;
 
-/* greet_check verifies the identity in a Ringkeep__PeerHello, ignoring its clock and rollback
- * detection data. greet_fill builds our own hello. */
+/* greet_check verifies the identity and the release in a Ringkeep__PeerHello, ignoring its clock
+ * and rollback detection data. greet_fill builds our own hello. */
 enum err greet_check(struct cluster *c,
                      const void *hello,
                      const struct directory_row *row,
                      char *why) MUST_USE;
 void greet_fill(struct cluster *c, bool raft_stream, void *hello);
+/* Whether the peer runs, and is refused for its release. False for NULL. */
+struct peer;
+bool greet_is_too_old(const struct peer *p);
 
 /* -- rollback detection: rollback_sync.c, rollback_sync_file.c -- */
 
-struct peer;
 /* These take a Ringkeep__PeerHello or Ringkeep__PeerStatus. Filled-in data is valid until the next
  * call. */
 void rollback_sync_fill_hello(struct cluster *c, uint64_t to_raft_id, void *hello);
@@ -103,7 +105,6 @@ struct peer_group {
 };
 /* Requests to replace a store, by their numbers; 0 is none (health/turns.c). */
 struct peer_turn {
-    bool takes_part;            /* it runs release 0.7.0 or later */
     uint64_t request, offer;    /* its own request, and ours if it has answered that */
     uint64_t checking, checked; /* its request when our current and our last check began */
 };
@@ -117,7 +118,8 @@ struct peer {
     uint64_t retry_at_ms;
     unsigned backoff_ms;
     unsigned unanswered_hellos;
-    bool lacks_us; /* it answered our last hello by asking for an introduction */
+    uint64_t too_old_ms; /* when its hello was last refused for its release, or 0 */
+    bool lacks_us;       /* it answered our last hello by asking for an introduction */
     char hello_address[LIMIT_ADDRESS]; /* from its hello; may be newer than its row */
     struct call *first, **end;
     unsigned calls;
@@ -129,7 +131,6 @@ struct peer {
     uint8_t digest[DIGEST_SIZE];
     enum cluster_store store;
     struct peer_turn turn;
-    bool set_aside;
     bool damaged;                             /* its state cannot be used */
     struct store_mark marks[LIMIT_MARKS + 1]; /* digests, including the current one */
     unsigned mark_count;

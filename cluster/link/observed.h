@@ -16,13 +16,12 @@ enum path_flag {
 struct peer_paths {
     uint64_t ping_ms; /* time of the next ping */
     /* For how many milliseconds each condition has held. */
-    unsigned running, inbound, stuck, outbound[CLUSTER_BLOCKS];
-    unsigned unlinked[LIMIT_MEMBERS]; /* it reports no link to the ith listed member */
+    unsigned inbound, stuck, outbound[CLUSTER_BLOCKS];
     uint64_t last_index;
     struct peer_path {
         uint64_t raft_id, run;
         uint32_t flags;
-    } reported[LIMIT_MEMBERS]; /* from its last status; none before release 0.7.0 */
+    } reported[LIMIT_MEMBERS]; /* from its last status */
     unsigned count;
 };
 

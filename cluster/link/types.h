@@ -60,8 +60,6 @@ struct cluster_options {
     uint64_t lease_entries; /* log entries kept per transfer; 0: LIMIT_LEASE_ENTRIES */
     size_t log_bytes;       /* size limit of the Raft log; 0: LIMIT_LOG_BYTES */
     unsigned lease_s;       /* duration of a transfer lease; 0: LIMIT_LEASE_S */
-    /* The generation of the placeholder for a sound store that an older release set aside, or 0. */
-    unsigned set_aside_generation;
     void (*fatal)(void *arg, const char *reason); /* may be called on any thread */
     /* Like `fatal`, for failures that a restart would not fix. */
     void (*stay_down)(void *arg, const char *reason);
@@ -152,10 +150,10 @@ struct cluster_member {
     enum replica_rollback rollback;
     uint64_t rollback_until;
     enum cluster_store store;
-    bool set_aside;                 /* its store is sound, but an older release has set it aside */
     bool damaged, differs;          /* its state cannot be used; differs from the majority's */
     unsigned groups[LIMIT_MEMBERS]; /* TLS group of its link to each listed member, or 0 */
     uint32_t max_version;           /* its highest command version; 0 if unreachable */
+    bool too_old;                   /* it runs, but is refused for its release */
     uint32_t abilities;             /* its core's algorithms, from its row (proto/key/pqc.h) */
     struct cluster_network network;
 };

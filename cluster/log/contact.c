@@ -66,7 +66,6 @@ static void on_index(void *arg, enum err e, uint64_t index)
 {
     struct cluster *c = arg;
     if (e == ERR_OK) {
-        c->log->contact.index_ms = c->log->contact.asked_ms;
         e = visible_wait(c, index, PEER_CURRENT_MS, on_confirmed, c);
     }
     if (e != ERR_OK) {
@@ -89,17 +88,13 @@ static bool is_isolated(struct cluster *c, uint64_t leader_id)
     return connected * 2 <= voters && !peer_is_up(c, leader_id);
 }
 
-/* A peer reports the age of its state in whole seconds. Before 0.7.0, it checked only once a
- * minute, so a leader also counts while it names indexes that this member does not reach. */
-static bool knows_current_peer(const struct cluster *c, uint64_t leader_id, uint64_t now_ms)
+/* A peer reports the age of its state in whole seconds. */
+static bool knows_current_peer(const struct cluster *c, uint64_t now_ms)
 {
-    const struct contact *t = &c->log->contact;
-    const bool led =
-        t->index_ms > t->boot_ms && clock_boot_ms(c->o.clock) < t->index_ms + CLUSTER_CURRENT_MS;
     for (unsigned i = 0; i < c->peer_count; i++) {
         const struct peer *p = c->peers[i];
         const bool recent = p->stale_s == 0 && now_ms + 1000u < p->heard_ms + PEER_CURRENT_MS;
-        if (p->heard && p->authorized && (recent || (led && p->row.raft_id == leader_id))) {
+        if (p->heard && p->authorized && recent) {
             return true;
         }
     }
@@ -112,7 +107,7 @@ void contact_tick(struct cluster *c, uint64_t now_ms)
     struct replica_status s;
     cluster_raft_status(c, &s);
     t->isolated = is_isolated(c, s.leader_id);
-    t->peer_current = knows_current_peer(c, s.leader_id, now_ms);
+    t->peer_current = knows_current_peer(c, now_ms);
     if (t->asking || now_ms < t->next_ms || c->phase != CLUSTER_MEMBER) {
         return;
     }

@@ -92,9 +92,8 @@ struct contact {
     uint64_t next_ms, asked_ms, boot_ms; /* boot_ms: when the last confirmed request was made */
     uint64_t wall_s;                     /* wall time of the last confirmation, or 0; persisted */
     uint64_t save_ms;                    /* when wall_s is saved next */
-    uint64_t index_ms; /* boot time of the last request that the leader answered */
-    bool isolated;     /* connected neither to a leader nor to a majority */
-    bool peer_current; /* an unsealed peer is known to be current */
+    bool isolated;                       /* connected neither to a leader nor to a majority */
+    bool peer_current;                   /* an unsealed peer is known to be current */
 };
 void contact_open(struct cluster *c);
 void contact_tick(struct cluster *c, uint64_t now_ms);

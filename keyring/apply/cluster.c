@@ -197,7 +197,7 @@ static enum err raise_pair(struct apply *a, Ringkeep__ClusterRow *row)
         return ERR_OK;
     }
     TRY(query_each_member(a->v, bytes_of(NULL, 0), count_eligible, &eligible));
-    const bool is_new = from < ARCHIVE_SINCE; /* no running cluster is at so low a version */
+    const bool is_new = from < ARCHIVE_SINCE; /* an old cluster first rises to the floor */
     if (eligible != 2 || is_new) {
         row->has_pair = row->pair = 1;
     }

@@ -19,6 +19,11 @@ bool store_format_is_valid(uint32_t format)
     return store_format_of(format) == format;
 }
 
+bool store_format_misleads(uint32_t cluster_version)
+{
+    return cluster_version >= COMMAND_WITH_LAST_USE && cluster_version < COMMAND_WITH_FORMAT;
+}
+
 uint32_t store_view_format(const struct store_view *v)
 {
     struct bytes value;

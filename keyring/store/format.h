@@ -12,6 +12,9 @@
 uint32_t store_format_of(uint32_t cluster_version);
 /* Whether any release writes this number. Another one is damage. */
 bool store_format_is_valid(uint32_t format);
+/* Whether a store of this cluster version has tables that release 0.6.0 does not know, under a
+ * format number that it accepts. That release sets such a store aside as damaged. */
+bool store_format_misleads(uint32_t cluster_version);
 /* Returns the store's format, or 0 if that is unreadable. */
 uint32_t store_view_format(const struct store_view *v);
 /* Call in the transaction that stores this cluster version. */

@@ -33,6 +33,6 @@ t "the member goes back to $release" old restart_alone
 t "$release signs" old sign_with m1 release right.data
 t "$release logs the HSM SO in" old so_login m1 --so-pin-file "$(pin so-m1)"
 t "$release is upgraded again" restart_alone
-t "another guess is counted after $release" refused_text 4 'attempts left' so_login m1 --so-pin-file new.data
+t "other guesses leave one attempt after $release" repeat 2 refused 4 so_login m1 --so-pin-file new.data
 t "the refusal has outlasted $release" refused_text 4 'not counted' so_login m1 --so-pin-file old.data
 e2e_finish

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Keeps proto/table/version.def the only place that says which cluster or protocol version a feature needs.
+A version up to the floor is checked only in keyring/, which replays old logs, and in the floor's own code.
 
 versions.py          fails if the product decides that elsewhere, a row is wrong, or the manual's page is out of date
 versions.py --write  updates the page first; text outside the "generated" markers is kept
@@ -30,6 +31,14 @@ VERSION = {
 OTHER_PROTOCOLS = ("gateway/kmip/", "client/pkcs11/")
 # What a version may also be compared with: "unknown", and the newest that this build knows.
 NO_FEATURE = {"CLUSTER": ("0", "COMMAND_VERSION"), "PROTOCOL": ("0", "PROTOCOL_MINOR")}
+# The code that enforces each floor. Elsewhere every version is at least that.
+FLOOR_NAMES = {"CLUSTER": "CLUSTER_VERSION_FLOOR", "PROTOCOL": "PROTOCOL_MINOR_FLOOR"}
+FLOOR_USE = re.compile(r"\b(?:%s|\w+_below_floor)\b" % "|".join(FLOOR_NAMES.values()))
+FLOOR_CODE = ("proto/version.h", "cluster/health/abilities.c", "cluster/health/leadership.c", "cluster/health/raise.c",
+              "cluster/join/peer_unseal.c", "cluster/link/greet.c", "appliance/admin/status_next.c", "appliance/admin/version.c",
+              "appliance/command/floor.c", "appliance/backup/announce.c", "appliance/periodic/periodic.c",
+              "appliance/periodic/use_reports.c", "appliance/request/dispatch.c", "appliance/request/session.c", "appliance/task/appliance.c",
+              "appliance/task/appliance.h", "client/cli/command/setup_commands.c", "client/link/hello.c")
 COMPARES, FIXED = r"\s*(?:[<>=!]=|<|(?<!-)>)\s*", r"\b(\d+u?|[A-Z][A-Z0-9_]+)\b(?!\()"
 
 Row = namedtuple("Row", "name kind number release reader feature below")
@@ -52,6 +61,8 @@ def source_problems(path: str, code: str, kinds: dict[str, str]) -> Iterator[tup
     """Yields each problem with its offset in the code."""
     for match in CONSTANT.finditer(code):
         yield match.start(), f"{match[1]} belongs in {TABLE}"
+    for match in FLOOR_USE.finditer("" if path in FLOOR_CODE else code):
+        yield match.start(), f"{match[0]} is only for the floor's own code: a serving member is never below the floor"
     for function in re.finditer(r"(?s).+?(?:\n}\n|\Z)", code):
         for kind, version in VERSION.items():
             if (kind == "PROTOCOL" and path.startswith(OTHER_PROTOCOLS)) or not re.search(version, function[0]):
@@ -64,16 +75,21 @@ def source_problems(path: str, code: str, kinds: dict[str, str]) -> Iterator[tup
 def self_test() -> Iterator[str]:
     """The patterns must find each of these faults, and accept the rest."""
     kinds = {"NEW": "CLUSTER", "NEW_MINOR": "PROTOCOL"}
+    old = [Row("OLD", "CLUSTER", "10", "1.0.0", "APPLIER", "", "")]
+    for path in ("keyring/apply/cluster.c", "cluster/query.c"):
+        if any(row_problems(old, {"keyring/apply/apply.c": "OLD", path: "OLD"}, {"CLUSTER": 10})) == path.startswith("keyring/"):
+            yield f"{sys.argv[0]} misjudges an old row in {path}"
     faults = ("#define COMMAND_WITH_X 9u", "enum { X_SINCE = 9 };", "a->cluster->cluster_version < 5", "4u <= conn->minor",
               "cluster_version(r->a->cluster) >=\n LOCAL", "c->minor < NEW", "uint32_t v = cluster_version(c);\n if (v > 8)",
-              'json_integer_value(json_object_get(s, "cluster_version")) >= 9')
+              'json_integer_value(json_object_get(s, "cluster_version")) >= 9', "appliance_is_below_floor(a)",
+              "version == CLUSTER_VERSION_FLOOR")
     correct = ("cluster_version(c) < NEW", "m->max_version != 0", "conn->minor >= NEW_MINOR", "key->version > 1", "/* minor < 2 */")
     for sample in faults + correct:
         if any(source_problems("", code_of(sample), kinds)) != (sample in faults):
             yield f"{sys.argv[0]} misjudges {sample!r}"
 
 
-def row_problems(rows: list[Row], sources: dict[str, str]) -> Iterator[str]:
+def row_problems(rows: list[Row], sources: dict[str, str], floors: dict[str, int]) -> Iterator[str]:
     words = {path: set(re.findall(r"\b[A-Z]\w+", code)) for path, code in sources.items()}
     for row in rows:
         readers = [path for path in words if row.name in words[path]]
@@ -82,6 +98,9 @@ def row_problems(rows: list[Row], sources: dict[str, str]) -> Iterator[str]:
             yield f"{TABLE}: nothing reads {row.name}"
         elif row.reader != reader:
             yield f"{TABLE}: the reader of {row.name} is {reader}"
+        for path in readers:
+            if int(row.number) <= floors[row.kind] and not path.startswith("keyring/"):
+                yield f"{path}: delete the check of {row.name}, since no version below {floors[row.kind]} is served"
     for before, row in zip(rows, rows[1:]):
         if (row.kind, int(row.number)) < (before.kind, int(before.number)):
             yield f"{TABLE}: {row.name} is out of order"
@@ -114,14 +133,15 @@ def problems() -> Iterator[str]:
         yield f"{TABLE}: a row does not have the columns that the opening comment describes"
     paths = subprocess.check_output(["git", "ls-files", "-co", "--exclude-standard", "*.c", "*.h", ":!tests"], text=True).splitlines()
     sources = {path: code_of(Path(path).read_text()) for path in paths if os.path.exists(path)}
-    kinds = {row.name: row.kind for row in rows}
+    kinds = {row.name: row.kind for row in rows} | {name: kind for kind, name in FLOOR_NAMES.items()}
+    floors = {kind: int(re.findall(rf"#define {name} (\d+)u", sources["proto/version.h"])[0]) for kind, name in FLOOR_NAMES.items()}
     for path, code in sources.items():
-        if re.search("_version|directory.version|minor|MINOR_|_SINCE|COMMAND_WITH", code):
+        if re.search("_version|directory.version|minor|MINOR_|_SINCE|COMMAND_WITH|_floor|_FLOOR", code):
             for offset, problem in source_problems(path, code, kinds):
                 yield f"{path}:{len(code[:offset + 1].splitlines())}: {problem}"
     yield from self_test()
-    yield from row_problems(rows, sources)
-    yield from page_problems(rows)
+    yield from row_problems(rows, sources, floors)
+    yield from page_problems([row for row in rows if int(row.number) > floors[row.kind]])
 
 
 os.chdir(Path(__file__).resolve().parents[2])

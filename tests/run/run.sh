@@ -106,7 +106,7 @@ if [ -n "$ONLY" ] || [ "$SUITE" = quick ]; then
     mapfile -t targets < <(tests/run/needs.py "$BUILD" "${all[@]}")
 fi
 # A build that runs beside the tests would delay them.
-if is_one_of rolling_upgrade "${all[@]}"; then targets+=(last-release); fi
+if is_one_of rolling_upgrade "${all[@]}" || is_one_of released_clusters "${all[@]}"; then targets+=(last-release); fi
 echo "building the tests ($MODE)"
 if ! PATH=$build_path make -s -j"$(nproc)" MODE="$MODE" "${targets[@]}" >"$out/build.log" 2>&1; then
     tail -n 40 "$out/build.log"

@@ -13,6 +13,9 @@
 #include "client/cli/command/unseal_service.h"
 #include "client/cli/command/policy_warning.h"
 #include "proto/role.h"
+#include "proto/state.h"
+#include "proto/status.h"
+#include "proto/version.h"
 
 static struct cli_ask ask_of(const struct cli *s)
 {
@@ -279,6 +282,32 @@ enum err cli_keyring_create(struct cli *s)
         /* In dual identity, the initial password belongs to the KRSO, who creates the KRCO
          * later. */
         ask.set_role = strcmp(s->options.identity, "dual") == 0 ? ROLE_KRSO : 0;
+    }
+    TRY(admin_command_ask(s, &ask, &r));
+    return output_reply(s, &r);
+}
+
+/* -- cluster finalize -- */
+
+static bool is_sealed_below_floor(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    struct admin_link link = cli_link(s);
+    const struct admin_call call = { .command = "status" };
+    return !s->seals && admin_call(&link, &call, &r) == ERR_OK &&
+           state_member_of(status_text(r.reply, "state")) == STATE_MEMBER_SEALED &&
+           version_is_below_floor(admin_socket_number(&r, "cluster_version"));
+}
+
+/* Sends no password to a member that cannot check it, and admits root instead. */
+enum err cli_cluster_finalize(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    struct cli_ask ask = ask_of(s);
+    struct cli_command by_root = *ask.command;
+    by_root.logins = ANSWER_LOGINS(PIN_NONE);
+    if (is_sealed_below_floor(s)) {
+        ask.command = &by_root;
     }
     TRY(admin_command_ask(s, &ask, &r));
     return output_reply(s, &r);

@@ -65,7 +65,7 @@ static const char *data_text(const Ringkeep__AdminRow *row)
         case STATE_COPY_CONSISTENT:
             return status_is_unconfirmed(row) ? "may be stale" : "consistent";
         case STATE_COPY_WAITING:
-        case STATE_COPY_DAMAGED: return status_is_set_aside(row) ? "set aside" : "damaged";
+        case STATE_COPY_DAMAGED: return "damaged";
         case STATE_COPY_DIFFERS:
         case STATE_COPY_NO_MAJORITY: return "diverged";
         case STATE_COPY_ABSENT:

@@ -13,6 +13,7 @@
 #include "client/link/internal.h"
 #include "proto/epoch.h"
 #include "proto/frame.h"
+#include "proto/version.h"
 #include "tests/lib/fake/fake_cluster.h"
 
 static struct fake_cluster f;

@@ -4,10 +4,9 @@
  * longer join. */
 #include <criterion/criterion.h>
 
-#include <stdio.h>
-#include <stdlib.h>
-
 #include "command.pb-c.h"
+#include "keyring/store/internal.h"
+#include "proto/version.h"
 #include "tests/lib/fixture/cluster.h"
 
 TestSuite(cluster_version, .timeout = 120);
@@ -64,7 +63,7 @@ static void three(struct cluster_fixture *k)
 {
     cluster_fixture_open(k);
     for (unsigned i = 0; i < 3; i++) {
-        k->member[i].knows = 1;
+        k->member[i].knows = CLUSTER_VERSION_FLOOR;
     }
     cluster_fixture_must_be_three(k);
 }
@@ -87,7 +86,7 @@ Test(cluster_version, the_cluster_version_rises_only_after_the_last_member_upgra
     three(&k);
     for (unsigned i = 0; i < 3; i++) {
         cr_expect_eq(try_next(&k, i), ERR_RELEASE, "%u are updated", i);
-        cr_expect_eq(cluster_version(k.member[i].cluster), 1u);
+        cr_expect_eq(cluster_version(k.member[i].cluster), CLUSTER_VERSION_FLOOR);
         update(&k, i);
     }
     for (unsigned i = 0; i < 3; i++) {
@@ -111,7 +110,7 @@ Test(cluster_version, a_stopped_member_holds_back_the_cluster_version)
     struct expected away = { &k, 0, 2, 0 }, next = { &k, 0, 0, NEXT };
     cr_assert(cluster_fixture_until(&k, is_known, &away, 20000));
     cluster_fixture_run(&k, 3000); /* several of the leader's version checks */
-    cr_expect_eq(cluster_version(k.member[0].cluster), 1u);
+    cr_expect_eq(cluster_version(k.member[0].cluster), CLUSTER_VERSION_FLOOR);
     k.member[2].knows = NEXT;
     cluster_fixture_up(&k, 2);
     cr_expect(cluster_fixture_until(&k, has_version, &next, 30000));
@@ -130,7 +129,7 @@ Test(cluster_version, an_older_joiner_is_refused_with_upgrade_advice)
     cluster_fixture_must_create(&k, 0);
     struct expected x = { &k, 0, 0, NEXT };
     cr_assert(cluster_fixture_until(&k, has_version, &x, 20000), "alone it rises at once");
-    k.member[1].knows = 1;
+    k.member[1].knows = CLUSTER_VERSION_FLOOR;
     cluster_fixture_up(&k, 1);
     cluster_fixture_must_invite(&k, 0, &v);
     memcpy(listener[0], k.member[0].join, sizeof listener[0]);
@@ -140,44 +139,33 @@ Test(cluster_version, an_older_joiner_is_refused_with_upgrade_advice)
     cluster_fixture_close(&k);
 }
 
-static void use_dns_name(struct cluster_fixture_member *m)
-{
-    const unsigned long port = strtoul(strrchr(m->peer, ':') + 1, NULL, 10);
-    (void)snprintf(m->peer_bind, sizeof m->peer_bind, "127.0.0.1:%lu", port);
-    (void)snprintf(m->peer, sizeof m->peer, "localhost:%lu", port);
-}
-
-static bool has_announced_its_name(void *arg)
+static bool refuses_third(void *arg)
 {
     const struct cluster_fixture *k = arg;
     struct cluster_member member[LIMIT_MEMBERS];
-    const unsigned n = cluster_members(k->member[1].cluster, member, LIMIT_MEMBERS);
-    bool found = false;
+    const unsigned n = cluster_members(k->member[0].cluster, member, LIMIT_MEMBERS);
+    bool refused = false;
     for (unsigned i = 0; i < n; i++) {
-        found = found || strcmp(member[i].peer_address, k->member[0].peer) == 0;
+        cr_assert(!member[i].too_old || strcmp(member[i].name, k->member[2].name) == 0);
+        refused = refused || (member[i].too_old && !member[i].alive);
     }
-    return found;
+    return refused;
 }
 
-Test(cluster_version, dns_names_wait_until_every_member_resolves_them)
+static bool admits_third(void *arg)
+{
+    return !refuses_third(arg);
+}
+
+Test(cluster_version, a_peer_below_the_floor_is_refused_and_named_until_it_is_upgraded)
 {
     static struct cluster_fixture k;
-    struct cluster_fixture_invite v;
-    struct cluster_fixture_answer a;
-    char listener[1][LIMIT_ADDRESS];
     three(&k);
-    use_dns_name(&k.member[0]);
-    update(&k, 0);
-    update(&k, 1);
-    cr_expect_not(cluster_fixture_until(&k, has_announced_its_name, &k, 2000));
-    use_dns_name(&k.member[3]);
-    cluster_fixture_up(&k, 3);
-    cluster_fixture_must_invite(&k, 2, &v);
-    memcpy(listener[0], k.member[2].join, sizeof listener[0]);
-    cluster_fixture_join(&k, 3, &v, (const char(*)[LIMIT_ADDRESS])listener, 1, &a);
-    cr_expect_eq(a.error, ERR_RELEASE, "%s", err_name(a.error));
-    cr_expect_not_null(strstr(a.text, "cannot connect to a DNS name"), "%s", a.text);
+    cluster_fixture_down(&k, 2);
+    cluster_fixture_up(&k, 2);
+    k.member[2].store->max_version = CLUSTER_VERSION_FLOOR - 1; /* it could not open its store */
+    cr_expect(cluster_fixture_until(&k, refuses_third, &k, 20000));
     update(&k, 2);
-    cr_expect(cluster_fixture_until(&k, has_announced_its_name, &k, 30000));
+    cr_expect(cluster_fixture_until(&k, admits_third, &k, 1000));
     cluster_fixture_close(&k);
 }

@@ -94,7 +94,7 @@ Test(attempts, a_key_keeps_the_tags_that_were_refused_last, .timeout = 60)
     ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
     uint8_t keyring[ID_SIZE], object[ID_SIZE];
     open_with_key(&f);
-    sample_cluster_raise(&f.command, &f.sample, COMMAND_WITH_KEY_REFUSALS, 1);
+    sample_cluster_raise(&f.command, &f.sample, CLUSTER_VERSION_FLOOR, 1);
     EXPECT_APPLY(ERR_OK);
     for (unsigned i = 1; i <= 4 * CORE_REFUSALS; i++) {
         DO(key_reserve, 1, 1, i, 1);

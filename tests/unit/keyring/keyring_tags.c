@@ -210,7 +210,7 @@ Test(keyring_tags, only_commands_of_version_5_write_the_index)
     cr_expect_eq(store_count(store_txn_view(f.txn), STORE_TAGS), 0);
     for (unsigned i = 0; i < 2; i++) {
         write_object(2, true);
-        cr_expect_eq(version_of_command(), COMMAND_WITH_TAGS);
+        cr_expect_eq(version_of_command(), 5);
     }
 }
 
