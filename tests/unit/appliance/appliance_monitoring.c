@@ -120,10 +120,9 @@ Test(metrics, answered_requests_are_counted_by_kind_and_result, .timeout = 60)
     APPLIANCE_FIXTURE_SCOPED fixture;
     struct monitoring *w = NULL;
     static struct monitoring_snapshot f;
-    Ringkeep__Hello hello = RINGKEEP__HELLO__INIT;
+    Ringkeep__Hello hello = fixture_hello();
     begin(&fixture, &w);
     fixture_connect(&fixture, true);
-    hello.major = PROTOCOL_MAJOR;
     cr_assert_eq(fixture_ask(&fixture, FRAME_HELLO, &hello)->error, ERR_OK);
     cr_assert_eq(fixture_ask(&fixture, FRAME_HELLO, &hello)->error, ERR_OK);
     hello.major = PROTOCOL_MAJOR + 1;
