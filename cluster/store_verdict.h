@@ -56,7 +56,8 @@ bool store_verdict_has_others(const struct store_verdict *v);
 #define STORE_REMEDY_PUT_BACK                                                                      \
     "if another member serves, this one fetches a current copy from it; if none does, create the " \
     "empty file %s/" STORE_PUT_BACK_NAME " and restart this member, and do the same on each "      \
-    "member that reports this (docs/operations/upgrade.md, 'After a late rollback')"
+    "member that reports this (docs/operations/old-data.md, 'Put back a store that 0.6.0 set "     \
+    "aside')"
 #define STORE_REMEDY_KEY "put tls/member.key back from a copy, or " STORE_REMEDY_REJOIN
 #define STORE_REMEDY_RESTORE                                                                       \
     "move store/, raft/ and core/ away, start the member, and run 'ringkeep init' and 'ringkeep "  \
