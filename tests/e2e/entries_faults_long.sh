@@ -148,6 +148,7 @@ t "another key cannot take an unwrapping's label" overtaken 3 other_key "${unwra
 for rival in same_key other_key; do t "only one pair is left after $rival" is_pair $rival; done
 
 # -- an unwrapping key that needs approval --
+unset RINGKEEP_TEST_TRANSACTION_WRITES
 new_approver alice
 t "the unwrapping key gets a rule" po m1 approval rule key 1 alice.pub demo "$(object_id kek secret)"
 approve() { asks ring key "${unwrap[@]}" --label "$1" && has "$1" '' && vote approve alice; }
@@ -155,12 +156,12 @@ t "an unwrapping is approved" approve agreed
 t "one approval is enough" ring key "${unwrap[@]}" --label agreed
 t "it has stored a pair" is_pair agreed
 t "another unwrapping is approved" approve cut
-t "it is killed before the public key" killed 2 "${unwrap[@]}" --label cut
+loses_public_key() { ring key "${unwrap[@]}" --label cut && ring key destroy "$(object_id cut public)" && has cut 'private key'; }
+t "its public key is lost" loses_public_key
 t "repeating it adds the public key" refused_text 6 'added the missing public key' ring key "${unwrap[@]}" --label cut
 t "the pair is complete" is_pair cut
 
 # -- transactions --
-unset RINGKEEP_TEST_TRANSACTION_WRITES
 echo another-first-password >initial
 t "the CU is created again" ring role set cu --new-pin-file initial
 t "it changes its password" client keyring password demo --role cu --pin-file initial --new-pin-file "$(pin demo)"
