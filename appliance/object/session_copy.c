@@ -88,9 +88,8 @@ enum err op_copy_find_cloned(const struct request *r, struct bytes transfer, str
 {
     struct container_header h;
     const size_t front = hybrid_lead(transfer) + CONTAINER_TRANSFER_HEAD;
-    if (transfer.size == 0) {
-        out->blob = bytes_of_text(COPY_STORED_UNKNOWN);
-    }
+    /* A copy that a Secure Trusted Channel hides from this look-up would follow no key. */
+    REQUIRE(transfer.size > 0, ERR_BLOB_INVALID);
     if (transfer.size < front ||
         container_parse(bytes_of(transfer.data + front, transfer.size - front), &h) != ERR_OK ||
         h.count != 1) {

@@ -3,7 +3,7 @@
  * tickets from the lost part of the history are useless. A marker file holds the recovery epoch. It
  * is written before the local state names that epoch, and deleted once the core has renewed the
  * key. There is one beside the log and one beside the store, and either makes the renewal due, as
- * does an unreadable one. Release 0.5.0 knows only the first. */
+ * does an unreadable one. Release 0.5.0 wrote only the first. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

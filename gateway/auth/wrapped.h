@@ -2,8 +2,8 @@
 /* Stores wrapped responses. Functions block.
  *
  * A wrapping token is a credential for one use, so its record is `wrapped/ACCESSOR` among the
- * secret ids. Members and clients of every release therefore keep it out of clones, archives and
- * synchronization, and older gateways overlook the nested name. A restore of the entire cluster
+ * secret ids. Members and clients therefore keep it out of clones, archives and
+ * synchronization. A restore of the entire cluster
  * cannot know which tokens were used, so a record is valid only in its recovery `epoch`.
  *
  * The other fields are `hash`, `owner`, `created`, `ttl`, `expires`, `path`, `status` and

@@ -17,9 +17,6 @@
 #include "base/bytes.h"
 #include "base/limits.h"
 
-/* Stands for the stored key when an older client hides a cloned copy from the daemon. */
-#define COPY_STORED_UNKNOWN "?"
-
 struct copy_origin {
     uint8_t object_id[ID_SIZE], fingerprint[ID_SIZE], stamp[ID_SIZE];
 };

@@ -117,7 +117,7 @@ bool workarounds_ignores(struct workarounds *f, const struct raft_message *m)
     return true;
 }
 
-/* Members of release 0.5.0 have B25, so any higher term that is known counts as well. */
+/* Any higher term that is known counts as well, since B25 can have left one on a disk. */
 bool workarounds_confirm(struct workarounds *f, raft_term term, raft_index committed)
 {
     struct rollback *p = &f->rollback;

@@ -7,6 +7,7 @@
 
 #include "command.pb-c.h"
 #include "keyring/store/query.h"
+#include "proto/version.h"
 #include "tests/lib/command_samples.h"
 
 static struct {
@@ -16,7 +17,7 @@ static struct {
 
 uint32_t sim_update_release(void)
 {
-    return update.begun || sim_rolls_over() ? SAMPLE_NEXT : 1;
+    return update.begun || sim_rolls_over() ? SAMPLE_NEXT : CLUSTER_VERSION_FLOOR;
 }
 
 bool sim_update_is_done(void)

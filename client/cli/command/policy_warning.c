@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Warns of risky and one-way policy changes. It uses the CLI's own policy table, so it also works
- * with members of earlier releases. */
+/* Warns of risky and one-way policy changes. */
 #include "client/cli/command/policy_warning.h"
 
 #include <bsd/readpassphrase.h>

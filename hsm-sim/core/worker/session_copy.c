@@ -11,8 +11,6 @@
 
 #define LINK_AAD (BLOB_HEADER + COPY_LINK_NONCE)
 
-/* The stamp of a cloned copy whose stored key may never have been in this keyring. */
-static const uint8_t unconfirmed[ID_SIZE] = { 1 };
 /* The stamp of a previewed key. Like its container, it outlasts the stored key. */
 static const uint8_t previewed[ID_SIZE] = { 2 };
 
@@ -146,9 +144,6 @@ enum err worker_copy_adopt(struct key_use *u,
         id_equal(from->object_id, clone->header.object_id)) {
         return ERR_OK;
     }
-    if (bytes_equal(stored, bytes_of_text(COPY_STORED_UNKNOWN))) {
-        return follow(u, from->object_id, clone->info.material, unconfirmed);
-    }
     TRY(worker_blob_error(open_stored(u, stored)));
     u->follows = u->follows && secret_equal(u->opened.info.material, clone->info.material);
     if (!restriction_equal(restriction_of(u->opened.a), restriction_of(clone->a))) {
@@ -214,12 +209,9 @@ static enum err open_destroyed(struct key_use *u,
         if (restriction_is_behind(own, last)) {
             TRY(open_with_state(u, copy->own, source, restriction_merge(own, last)));
         }
-    } else if (was_destroyed) {
-        REQUIRE(id_equal(d->family, source->family), ERR_NOTFOUND);
-        TRY(open_with_state(u, copy->own, source, last));
     } else {
-        REQUIRE(id_equal(copy->origin->stamp, unconfirmed), ERR_NOTFOUND);
-        TRY(unseal(u, copy->own, source, SEAL_A | SEAL_K));
+        REQUIRE(was_destroyed && id_equal(d->family, source->family), ERR_NOTFOUND);
+        TRY(open_with_state(u, copy->own, source, last));
     }
     u->opened.header.mark = BLOB_UNMARKED;
     return ERR_OK;
