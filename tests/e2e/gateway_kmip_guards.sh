@@ -41,8 +41,8 @@ tiny() { RINGKEEP_TEST_SMALL_TRANSACTION_WRITES=1 refused_text 1 'none of it was
 t "a named key is created" as_user key create two whole
 objects=$(as_user key list two --objects)
 t "a creation that exceeds one transaction is refused" tiny key create two partial
-t "so is a rotation" tiny key rotate two whole
-t "they store nothing" is "$(as_user key list two --objects)" "$objects"
+t "a rotation that exceeds one transaction is refused" tiny key rotate two whole
+t "the refused changes store nothing" is "$(as_user key list two --objects)" "$objects"
 
 t "two keyrings form a group" as_user hagroup create both two three
 t "the gateway serves the group" serve both

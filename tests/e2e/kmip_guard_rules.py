@@ -272,8 +272,8 @@ def oversized():
     uid, before = r.create(named("small")), stored()
     refusal = "INVALID_FIELD", ["the size limit is exceeded: the change is too large for one transaction, so none of it was stored"]
     check("a creation that exceeds one transaction is refused", (pair_named(["large"]), r.last.get("result_message")), refusal)
-    check("so is a ReKey", (r.ask("rekey", uid), r.last.get("result_message")), refusal)
-    check("they store nothing, and leave no deleted key", (stored(), r.locate(named("large")), r.locate(named("small"))), (before, [], [uid]))
+    check("a ReKey that exceeds one transaction is refused", (r.ask("rekey", uid), r.last.get("result_message")), refusal)
+    check("the refused requests store nothing, and leave no deleted key", (stored(), r.locate(named("large")), r.locate(named("small"))), (before, [], [uid]))
 
 
 def largest():

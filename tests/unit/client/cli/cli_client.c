@@ -32,8 +32,7 @@ static struct {
 };
 #define OBJECTS (sizeof(objects) / sizeof(objects[0]))
 
-/* Rewrites the fake member's replies to carry each object's attributes and the current protocol
- * version. */
+/* Rewrites the fake member's replies to carry each object's attributes. */
 static void rewrite_reply(const struct frame *request, struct buf *out)
 {
     MESSAGE_SCOPED *arena = NULL;
@@ -44,8 +43,6 @@ static void rewrite_reply(const struct frame *request, struct buf *out)
     cr_assert_eq(message_unpack(&ringkeep__reply__descriptor, answer.payload, &arena, &message),
                  ERR_OK);
     Ringkeep__Reply *reply = message;
-    reply->has_minor = request->type == FRAME_HELLO;
-    reply->minor = PROTOCOL_MINOR;
     for (size_t i = 0; request->type == FRAME_FIND && i < reply->n_objects; i++) {
         const struct buf *own = &objects[reply->objects[i]->handle - 1].attributes;
         reply->objects[i]->attributes = wire_array(own->data, own->size);
