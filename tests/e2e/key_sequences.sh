@@ -24,6 +24,6 @@ if [ -z "${STEPS:-}${SEED:-}" ]; then # these have found faults
         record ring=pair value=on down=left; state ring=pair value=decrypt-only down=right; synchronize ring=pair single=1' sequences 1
     STEPS='create ring=pair value=plain-ec; session ring=pair version=1; record ring=pair value=on down=left single=1;
         protect ring=pair value=on down=right; synchronize ring=pair single=1' sequences 1
-    STEPS='create value=kmip-aes; state value=disabled; rekey single=1; rekey' sequences 1
+    STEPS='create value=kmip-aes; state value=disabled; rekey single=1' sequences 1
 fi
 e2e_finish

@@ -176,6 +176,7 @@ static void hello_of(struct cluster_fixture *k, unsigned i, Ringkeep__PeerHello 
     const unsigned n = cluster_members(k->member[0].cluster, member, LIMIT_MEMBERS);
     ringkeep__peer_hello__init(h);
     h->major = PROTOCOL_MAJOR;
+    h->minor = COMMAND_VERSION;
     h->cluster_id.data = k->cluster_id;
     h->recovery_epoch.data = k->recovery_epoch;
     h->member_id.data = member_id;
