@@ -56,6 +56,7 @@ static void statement(struct fake_member *m, uint8_t out[ENVELOPE_LOGIN_KEY])
 struct answer {
     Ringkeep__Reply reply;
     Ringkeep__Map map;
+    Ringkeep__UsesKnown uses;
     Ringkeep__MapMember map_member[FAKE_MEMBERS], *map_pointer[FAKE_MEMBERS];
     char name[8];
     Ringkeep__SlotRow slot, *slot_pointer[1];
@@ -320,6 +321,17 @@ static enum err on_operate(const Ringkeep__Operate *q, unsigned type, struct ans
     return ERR_OK;
 }
 
+/* No key has ever been used. */
+static void on_uses(const struct fake_member *m, struct answer *a)
+{
+    ringkeep__uses_known__init(&a->uses);
+    a->uses.since_s = 1;
+    a->uses.now_s = clock_wall_s(clock_system());
+    a->uses.member = m->number;
+    a->uses.members = m->cluster->count;
+    a->reply.uses_known = &a->uses;
+}
+
 static enum err on_random(const Ringkeep__Random *q, struct answer *a)
 {
     memset(a->data, 0xa5, q->size);
@@ -360,6 +372,7 @@ static enum err handle(struct fake_member *m, unsigned type, const void *q, stru
         case FRAME_DECRYPT: return on_operate(q, type, a);
         case FRAME_GENERATE: return on_generate(c, q, a);
         case FRAME_IMPORT: return on_import(c, q, a);
+        case FRAME_USES: on_uses(m, a); return ERR_OK;
         case FRAME_RANDOM: return on_random(q, a);
         case FRAME_REFRESH:
             set(&a->reply.has_ticket, &a->reply.ticket, c->ticket, sizeof(c->ticket));
