@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "appliance/command/find.h"
+#include "appliance/command/floor.h"
 #include "appliance/command/handlers.h"
 #include "appliance/command/invites.h"
 #include "appliance/admin/preflight.h"
@@ -177,15 +178,14 @@ static void drop_join(void *state)
 static void put_joined(struct admin_request *r)
 {
     const struct cluster *c = r->a->cluster;
-    const struct cluster_core *core = core_port_cluster(r->a->port);
     uint8_t id[ID_SIZE];
     cluster_id(c, id);
     admin_hex(r, "cluster_id", bytes_of(id, sizeof id));
     cluster_member_id(c, id);
     admin_hex(r, "member_id", bytes_of(id, sizeof id));
     admin_text(r, "state",
-               state_member_text(core->authorized(core->impl) ? STATE_MEMBER_AUTHORIZED
-                                                              : STATE_MEMBER_SEALED));
+               state_member_text(appliance_state(r->a) == CORE_AUTHORIZED ? STATE_MEMBER_AUTHORIZED
+                                                                          : STATE_MEMBER_SEALED));
     if (!cluster_has_state(c)) {
         struct cluster_transfer t;
         cluster_transfer_status(c, &t);
@@ -197,17 +197,23 @@ static void put_joined(struct admin_request *r)
 
 void admin_arrival(struct admin_request *r)
 {
+    char advice[LIMIT_ERROR_TEXT - 16], text[LIMIT_ERROR_TEXT];
+    if (cluster_has_state(r->a->cluster) && floor_is_held(r->a)) {
+        floor_advice(r->a, advice, sizeof advice);
+        (void)snprintf(text, sizeof text, "joined, but %s", advice);
+        admin_fail(r, ERR_SEALED, text);
+        return;
+    }
     put_joined(r);
     admin_done(r);
 }
 
 static void joined(struct admin_request *r)
 {
-    put_joined(r);
     if (r->a->periodic != NULL) {
         periodic_run(r->a->periodic);
     }
-    admin_done(r);
+    admin_arrival(r);
 }
 
 static void on_joined(void *arg, enum err e, const char *text)

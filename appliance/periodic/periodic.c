@@ -542,7 +542,7 @@ static void resolve_orphans(struct periodic *d)
 static bool note_authorized(struct periodic *d)
 {
     const struct cluster_core *core = core_port_cluster(d->a->port);
-    const bool is = core->authorized(core->impl);
+    const bool is = core->authorized(core->impl) && !appliance_is_below_floor(d->a);
     const bool just_unsealed = is && !d->was_authorized;
     d->was_authorized = is;
     if (just_unsealed) {
@@ -586,6 +586,20 @@ static void report_tamper(struct periodic *d)
     }
 }
 
+/* Ends whatever has had its time, which needs no unsealed core. */
+static void end_expired(struct periodic *d)
+{
+    old_passwords_report(renewed_task(d), d->view, on_ignored);
+    old_passwords_scan(&d->old_passwords, d->view);
+    if (d->rounds % EXPIRE_ROUNDS == 0) {
+        expire(d);
+        end_deleted(d);
+        object_expiry_round(&d->object_expiry, renewed_task(d), d->view, leads(d));
+        resolve_orphans(d);
+    }
+    sweep(d);
+}
+
 static void as_member(struct periodic *d)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -608,15 +622,9 @@ static void as_member(struct periodic *d)
         stored_certs_round(d->a->stored_certs);
     }
     report_tamper(d);
-    old_passwords_report(renewed_task(d), view, on_ignored);
-    old_passwords_scan(&d->old_passwords, view);
-    if (d->rounds % EXPIRE_ROUNDS == 0) {
-        expire(d);
-        end_deleted(d);
-        object_expiry_round(&d->object_expiry, renewed_task(d), d->view, leads(d));
-        resolve_orphans(d);
+    if (!appliance_is_below_floor(d->a)) {
+        end_expired(d);
     }
-    sweep(d);
     d->view = NULL;
     const bool no_listener = d->a->clients != NULL && !client_listener_listening(d->a->clients);
     if (just_unsealed || stepped || d->ca_changed || d->rounds % CERTIFICATE_ROUNDS == 0 ||
@@ -663,7 +671,7 @@ void periodic_run(struct periodic *d)
         d->held++;
     }
     audit_export_round(d->a->audit);
-    if (cluster_is_member(d->a->cluster) && !appliance_is_below_floor(d->a)) {
+    if (cluster_is_member(d->a->cluster)) {
         as_member(d);
     }
     (void)service_check(d->a);

@@ -52,6 +52,7 @@ lose "$gone"
 read -r first second < <(members | xargs)
 t "lost: one member starts" start_sealed "$first"
 t "lost: status says what it waits for" refused_text 0 'stays sealed until the cluster version has risen from 7 to 10' admin "$first" --json status
+t "lost: it tells clients that it is sealed" wait_ok 30 "the client port" refused_text 7 sealed user key list demo
 t "lost: it cannot be unsealed" refused_text 7 'once a majority of the members run' unseal "$first"
 t "lost: with a majority, it can" eval "start_sealed $second && unseal $first && every is_authorized"
 t "lost: the version stays at the floor" version_stays "10 no"
@@ -97,12 +98,22 @@ t "held: the cluster version rises" version_rises
 application_end
 for age in early late; do t "held: the $age keys give their recorded results" use_recorded_keys $age; done
 
+join_fourth() {
+    local token
+    mkdir m4 && sed -E 's/^name = m1/name = m4/; s/:599([2-5])$/:602\1/' m1/ringkeepd.conf >m4/ringkeepd.conf &&
+        cp "$(pin so-m1)" "$(pin so-m4)" && start_member m4 && init_core m4 && token=$(old po m2 --json member invite | jq -r .token) &&
+        admin m4 member join "$token" --non-voting --so-pin-file "$(pin so-m4)" --domain-pin-file "$(pin domain)"
+}
 # The leader, of release 1.0.0, would wait for the absent member.
 use_recording held
 lose m3
 step "absent: two members of 1.0.0 start" old start_recorded
 t "absent: m1 is upgraded" restart_sealed m1
 t "absent: m2 leads" wait_ok 60 "m2 to lead" eval '[ "$(leader)" = m2 ]'
+t "absent: a new member is told that it stays sealed" refused_text 7 'joined, but .*held at 9' join_fourth
+t "absent: it has a tamper event" "$BUILD/ringkeep" tamper signal lid --dir "$DIR/m4"
+t "absent: it refuses to finalize" wait_ok 30 "the core of m4" refused_text 1 'end the hold on another member' admin m4 cluster finalize --dry-run
+t "absent: the new member is deleted" eval 'stop_member m4 && lose m4 && old delete m2 m4'
 t "absent: root finalizes on m1" admin m1 cluster finalize
 t "absent: a peer unseals m1" is_authorized m1
 serves absent
