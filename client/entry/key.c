@@ -82,6 +82,14 @@ static bool is_same_pair(struct entry_object *key, struct entry_object *o)
     return entry_value(key, CKA_ID).size > 0 && entry_same(key, o, CKA_ID);
 }
 
+static bool has_secret(const struct entry_link *at)
+{
+    while (at != NULL && at->object->class == CKO_PUBLIC_KEY) {
+        at = at->next;
+    }
+    return at != NULL;
+}
+
 /* Sets *has_half if the key's other half has the label of `named`. The member refuses a CU's public
  * key under the label of a private or secret key. */
 static enum err check_holders(struct entry_view *v,
@@ -90,16 +98,15 @@ static enum err check_holders(struct entry_view *v,
                               bool *has_half)
 {
     TRY(entry_search(v, named, CKA_LABEL));
-    for (const struct entry_link *at = entry_peers(&v->keys, named, CKA_LABEL); at != NULL;
-         at = at->next) {
+    const struct entry_link *holders = entry_peers(&v->keys, named, CKA_LABEL);
+    if (key->class == CKO_PUBLIC_KEY && has_secret(holders) && entry_is_crypto_user(v->store)) {
+        *has_half = true;
+        return ERR_OK;
+    }
+    for (const struct entry_link *at = holders; at != NULL; at = at->next) {
         struct entry_object *o = at->object;
         const struct entry_object of_pair = { .list = o->list, .class = CKO_PUBLIC_KEY };
         struct entry_object *shown = entry_twin(v, &of_pair, CKA_ID);
-        if (key->class == CKO_PUBLIC_KEY && o->class != CKO_PUBLIC_KEY &&
-            entry_is_crypto_user(v->store)) {
-            *has_half = true;
-            return ERR_OK;
-        }
         if (key->class != CKO_PUBLIC_KEY || entry_public(o).size > 0 || shown == NULL) {
             shown = o;
         }

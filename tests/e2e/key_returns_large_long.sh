@@ -18,5 +18,4 @@ for way in archive clone; do
 done
 t "versions are trimmed" lose_trimmed 300
 t "none works during their undeletion" arrives_disabled versions 100
-t "none works during their undeletion" arrives_disabled versions 100
 e2e_finish
