@@ -143,7 +143,7 @@ for event in undeleted purged; do t "the audit log has 'object $event'" wait_ok 
 
 # -- HA groups ------------------------------------------------------------------------------------
 for k in east west; do t "keyring $k has a grace period" domain_keyring $k key_grace_days=7; done
-t "keyring north has none" domain_keyring north
+t "keyring north has none" domain_keyring north key_grace_days=0
 t "two keyrings form a group" as_user hagroup create group east west
 R=group
 t "an application of the group keeps its handles" keeps_handles
