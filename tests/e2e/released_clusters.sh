@@ -112,7 +112,7 @@ t "absent: m1 is upgraded" restart_sealed m1
 t "absent: m2 leads" wait_ok 60 "m2 to lead" eval '[ "$(leader)" = m2 ]'
 t "absent: a new member is told that it stays sealed" refused_text 7 'joined, but .*held at 9' join_fourth
 t "absent: it has a tamper event" "$BUILD/ringkeep" tamper signal lid --dir "$DIR/m4"
-t "absent: it refuses to finalize" wait_ok 30 "the core of m4" refused_text 1 'end the hold on another member' admin m4 cluster finalize --dry-run
+t "absent: it refuses to finalize" wait_ok 30 "the core of m4" refused_text 7 'end the hold on another member' admin m4 cluster finalize --dry-run
 t "absent: the new member is deleted" eval 'stop_member m4 && lose m4 && old delete m2 m4'
 t "absent: root finalizes on m1" admin m1 cluster finalize
 t "absent: a peer unseals m1" is_authorized m1
