@@ -617,7 +617,7 @@ static void wait_for_turn(struct request *r)
 static void scan_chunk(struct request *r, const struct store_view *view)
 {
     struct find_op *op = r->state;
-    enum err e = ERR_TOO_OLD;
+    enum err e = ERR_OK;
     op->scanned = 0;
     op->paused = false;
     if (op->index == 0) {
@@ -629,7 +629,7 @@ static void scan_chunk(struct request *r, const struct store_view *view)
     if (e == ERR_TOO_OLD && op->count + op->gone_count > 0) {
         op->more = true; /* changes were pruned mid-page; the next request detects that */
         e = ERR_OK;
-    } else if (e == ERR_TOO_OLD && op->by_change) {
+    } else if (e == ERR_TOO_OLD) {
         op->by_change = false;
         op->last = 0;
     }

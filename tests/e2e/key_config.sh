@@ -123,10 +123,14 @@ t "that key is protected and disabled" config kept --deletion protect --state di
 t "one command enables and adopts it" refused_text 0 'state +enabled' config kept --state enabled --rotate-every 90d
 t "its new record is protected" keeps_record kept
 
-reads() { RINGKEEP_DEBUG=1 config kept --state enabled 2>&1 | grep -ci ' find at '; }
+# In a keyring of its own, each search for copies has one page.
+t "a key is alone in its keyring" eval 'new_keyring alone && as_user key create alone counted --type aes:256'
+t "it has several versions" as_user key rotate alone counted
+reads() { RINGKEEP_DEBUG=1 as_user key config alone counted --state enabled 2>&1 | grep -c ' FIND at '; }
+rotate_ten_times() { for _ in {1..10}; do as_user key rotate alone counted || return; done; }
 before=$(reads)
-t "the key gets ten more versions" api 'transit/keys/kept/rotate?n=[1-10]' '{}'
-t "a version is read once before a change, and once after it" is $((($(reads) - before + 5) / 10)) 2
+t "the key gets ten more versions" rotate_ten_times
+t "a version is read once before a change, and once after it" is $(($(reads) - before)) 20
 t "a further ordinary key is protected" eval 'as_user key create demo --type aes:256 --label leaked && config leaked --deletion protect'
 t "a state for its version adopts it" config leaked --state disabled --key-version 1
 t "its new HMAC secret is protected" undeletable secrkey leaked@1/hmac
