@@ -36,7 +36,7 @@ t "ids that a CU takes over STC block no creation or rotation" named_client secu
 new_public_key() { openssl genpkey -algorithm ec -pkeyopt ec_paramgen_curve:P-256 | openssl pkey -pubout -out foreign.pem; }
 import_as_cu() { new_public_key && secure key import demo foreign.pem --label "$1" --role cu; }
 signs() { user sign demo "$1" --in short --out signature && user verify demo "$1" --in short --signature signature; }
-t "a CU cannot reuse a named key's label over STC" refused_text 6 "a key with the label 'claimed'" import_as_cu claimed
+t "a CU cannot reuse a key's label over STC" refused_text 1 'another key has this label' import_as_cu claimed
 for name in named ordinary; do t "a CU takes the unused label $name" import_as_cu $name; done
 t "the named key is still created" key create named --type ecdsa-p256
 t "an ordinary key does not share the label" refused_text 6 "a key with the label 'ordinary'" key create --label ordinary --type ec:P-256

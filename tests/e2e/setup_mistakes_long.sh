@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # The ways out of a backup disk that is too small and of a wrong CO password, and the printed commands as a user runs them.
 if [ -z "${OWN_MOUNTS:-}" ]; then
-    if [ "$(id -u)" -ne 0 ] || ! unshare -m true 2>/dev/null; then
-        echo "skip setup mistakes: a small disk of its own takes root and a mount namespace"
+    if [ "$(id -u)" -ne 0 ] || ! unshare -m true 2>/dev/null || ! losetup -f >/dev/null 2>&1; then
+        echo "skip setup mistakes: a small disk of its own takes root, a mount namespace and a loop device"
         exit 0
     fi
     OWN_MOUNTS=1 exec unshare -m --propagation private bash "$0" "$@"
@@ -17,13 +17,14 @@ secrets=(--secrets "$kit/cluster.secrets")
 host=(--backup-dir "$DIR/backups" --monitoring "[::1]:$((BASE + 5))")
 
 # -- a small backup disk --
-mkdir backups && mount -t tmpfs -o size=20m,mode=755 none backups || exit 1
+truncate -s 600M image && mkfs.ext4 -q -m 0 -E lazy_journal_init=1 image && mkdir backups && mount -o loop image backups || exit 1
+fallocate -l "$(($(df -k --output=avail backups | tail -n 1) - 20 * 1024))K" backups/lost+found/filler || exit 1
 under=(timeout 25)
 create() { set_up m1 --kit "$kit" --resets yes --invites 1 "${host[@]}"; }
 t "setup reports the small disk without waiting" refused_text 1 'are needed: free up space' create
 t "a repeated setup reports the small disk" refused_text 1 'are needed: free up space' create
-mount -o remount,size=600m backups
-t "it finishes once the disk is larger" create
+rm backups/lost+found/filler
+t "it finishes once the disk has room" create
 t "the schedule works" wait_ok 20 "its backup" eval 'is "$(field m1 backup_schedule status)" on'
 t "a backup is taken" rk m1 backup create --out latest
 under=()

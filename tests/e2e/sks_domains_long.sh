@@ -63,7 +63,8 @@ t "the target opens the blob with the cloned masking key" there as_user key inse
 t "the source starts a masking key rollover" as_user keyring rollover start ab
 t "the masking key is cloned again during the rollover" clone bc --masking-key
 t "source and target report the same masking keys" is "$(there as_user keyring rollover status bc)" "$(as_user keyring rollover status ab)"
-for step in end start; do t "the target runs its own keyring rollover $step" there as_user keyring rollover $step bc; done
+t "the target runs its own keyring rollover end" there as_user keyring rollover end bc --confirm bc
+t "the target runs its own keyring rollover start" there as_user keyring rollover start bc
 t "cloning does not overwrite a different masking key" refused_text 6 'different masking key' clone bc --masking-key
 
 t "a third domain is added" add_domain ab "$DIR/D"
