@@ -52,7 +52,7 @@ check:
 	@deploy/install.sh build run
 	@SUITE=quick tests/run/run.sh
 LONG_PACKAGES = build run test fuzz clients shells $(FEATURES)
-test-long: transit-clients kms-kmip-clients
+test-long: transit-clients kms-kmip-clients x509-verifier
 	@deploy/install.sh $(LONG_PACKAGES)
 	@SUITE=long FULL=1 tests/run/run.sh
 test-changed:
@@ -71,6 +71,8 @@ test-full:
 gateway-test: kms-kmip-clients
 kms-kmip-clients:
 	@tests/clients/kms_kmip/build.sh
+x509-verifier:
+	@tests/clients/x509/build.sh
 # The long forms of one feature's tests: the row @FEATURE of tests/run/areas.txt.
 FEATURES := sks gateway ha quorum module console
 FEATURE_TESTS := $(addsuffix -test,$(FEATURES))
@@ -115,11 +117,10 @@ workarounds:
 models:
 	@deploy/install.sh test
 	@WIDE=1 tests/e2e/spin_models.sh
-# Only the history checker needs Go. Without it everything else runs, and the exit status is 3.
+# Only the history checker needs Go. If that cannot be had, everything else runs, and the exit status is 3.
 chaos:
 	@deploy/install.sh build run test
 	@$(MAKE) -s -j$$(nproc) $(CHAOS) $(BUILD)/ringkeep $(BUILD)/ringkeep-run $(BUILD)/libringkeep-pkcs11.so
-	@command -v go >/dev/null || deploy/install.sh chaos || true
 	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) CHAOS_SECONDS=$(or $(SECONDS),60) $(if $(SEED),SEED=$(SEED)) tests/chaos/run.sh
 soak:
 	@deploy/install.sh build run test
@@ -203,4 +204,4 @@ kubernetes-test:
 .PHONY: compat-test test test-changed check test-long release-check quick-start-test test-full gateway-test kms-kmip-clients transit-clients \
   dist-test test-release test-arm64 test-busy sim record-log mutants workarounds models chaos soak lifecycle damage asan tsan \
   fuzz attacks clients conformance conformance32 oracles attacks-broken test-asan backup-test lint \
-  windows-test service-test admin-test kubernetes-test $(FEATURE_TESTS)
+  x509-verifier windows-test service-test admin-test kubernetes-test $(FEATURE_TESTS)

@@ -28,6 +28,10 @@ for client in "${clients[@]}"; do
         break
     fi
 done
+with_kills() { [ -z "$SHORT" ] && [[ kills == *$ONLY* ]]; }
+if [ -z "${CLIENTS_ISOLATED:-}" ] && { [[ " ${clients[*]} " == *" go "* ]] || with_kills; }; then
+    "$HERE/go/build.sh" || exit 1
+fi
 # Run in a private network namespace, so that the applications' ports cannot conflict with others.
 if [ "$(id -u)" -eq 0 ] && [ -z "${CLIENTS_ISOLATED:-}" ]; then
     CLIENTS_ISOLATED=1 exec unshare -n -- bash -c 'ip link set lo up; exec "$0"' "$PWD/tests/clients/run.sh"
@@ -36,8 +40,7 @@ fi
 . tests/lib/e2e.sh
 # shellcheck source=tests/clients/sides.sh
 . tests/clients/sides.sh
-CACHE=$DIR/cache
-export HERE CACHE
+export HERE
 # one SIDE CLIENT PORT: runs the client's script against a fresh token on that side.
 one() {
     local side=$1 client=$2 code root=()
@@ -80,7 +83,7 @@ for client in "${clients[@]}"; do
     python3 "$HERE/evaluate.py" "$DIR" "$client" | tee -a "$DIR/verdicts"
 done
 # shellcheck source=tests/clients/kills.sh
-if [ -z "$SHORT" ] && [[ kills == *$ONLY* ]]; then . "$HERE/kills.sh"; kills | tee -a "$DIR/verdicts"; fi
+if with_kills; then . "$HERE/kills.sh"; kills | tee -a "$DIR/verdicts"; fi
 passed=$(grep -c '^ok ' "$DIR/verdicts")
 failed=$(grep -c '^not ok ' "$DIR/verdicts")
 skipped=$(grep -c '^skip ' "$DIR/verdicts")

@@ -8,6 +8,8 @@
 . "$(dirname "$0")/../../deploy/lib.sh"
 # shellcheck source=tests/lib/release_build.sh
 . "$repo/tests/lib/release_build.sh"
+# shellcheck source=tests/lib/go.sh
+. "$repo/tests/lib/go.sh"
 cd "$repo"
 only=${ONLY:-} today=$BUILD out=build/compat/results
 releases=$(tests/compat/tables.py releases "${FROM:-}")
@@ -27,7 +29,8 @@ prepare() {
     mapfile -t helpers < <(tests/compat/tables.py helpers "$sources" "${names[@]}")
     release_build "$2" "${helpers[@]}" >/dev/null
     # The Go clients are other projects' code, so this checkout's serve all releases.
-    if (cd "$sources/tests/e2e" && grep -q build/go "${names[@]/%/.sh}"); then make -s transit-clients kms-kmip-clients; fi
+    if (cd "$sources/tests/e2e" && grep -q build/go "${names[@]/%/.sh}"); then make -s transit-clients kms-kmip-clients x509-verifier; fi
+    if (cd "$sources/tests/e2e" && grep -q ' go run ' "${names[@]/%/.sh}"); then runs_go=yes; fi
 
     mkdir -p "$copy/build/dev/tests"
     tar -C "$sources" --exclude=./build -cf - . | tar -C "$copy" -xf -
@@ -41,14 +44,15 @@ prepare() {
     ln -s "$repo/build/go" "$copy/build"
     for helper in "${helpers[@]}"; do install -D "$sources/$helper" "$copy/$helper"; done
 }
-tests=()
+tests=() runs_go=
 rm -rf build/compat
 mkdir -p "$out"
 for release in $releases; do prepare "${release%=*}" "${release#*=}"; done
 [ ${#tests[@]} -gt 0 ] || fail "no public script of these releases has '$only' in its name; see tests/compat/private.txt"
 
-set +e
 export PATH=/usr/bin:$PATH
+[ -z "$runs_go" ] || use_go
+set +e
 # shellcheck disable=SC2034 # tests/run/one_test.sh reads it
 deadline_factor=${DEADLINE_FACTOR:-1}
 # shellcheck source=tests/run/parallel.sh

@@ -37,7 +37,7 @@ for type in "${types[@]}"; do
     t "$type: OpenSSL accepts it" by_openssl "k${type#*:}"
 done
 common=(k2048 kP-256 kP-384 kP-521 kEd25519) # Go has no Ed448
-t "Go accepts them" env GOCACHE="$BUILD/go-cache" GOPROXY=off go run "$here/tests/clients/x509/verify.go" "${common[@]}"
+t "Go accepts them" "$here/build/go/x509_verify" "${common[@]}"
 t "Java accepts them" java "$here/tests/clients/x509/Verify.java" "${common[@]}" kEd448
 long_list() {
     draft_list "$1" {100000..150000} && cert sign "$1" --in crl.draft --issuer "$1.crt" --out long.crl &&

@@ -107,7 +107,7 @@ openssl x509 -in first/root.crt -noout -text | grep -q 'Version: 1' && cas+=(fir
 [ -z "${OTHER_CA:-}" ] || { cp -r "$OTHER_CA" other; cas+=(other); }
 for name in "${cas[@]}"; do t "$name: both levels are renewed, and OpenSSL verifies the old leaf" renews "$name"; done
 mapfile -t chains <chains
-t "Go verifies them" env GOCACHE="$BUILD/go-cache" GOPROXY=off go run "$here/tests/clients/x509/verify.go" "${chains[@]}"
+t "Go verifies them" "$here/build/go/x509_verify" "${chains[@]}"
 t "Java verifies them" java "$here/tests/clients/x509/Verify.java" "${chains[@]}"
 [ ! -e first.pem ] || t "a root of version 1 can get extensions" changes "$USUAL|version|basicConstraints|keyUsage|nsComment" first/root.crt \
     issue first --self-signed --profile ca --from first/root.crt --extension nsComment=a

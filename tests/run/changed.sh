@@ -20,7 +20,8 @@ for name in "${names[@]}"; do
 done
 if [ "${#scripts[@]}" -gt 0 ]; then
     deploy/install.sh "$@"
-    if grep -q build/go "${scripts[@]}"; then make -s transit-clients kms-kmip-clients; fi
+    # run.sh builds the verifier of certificates itself.
+    if grep -qP 'build/go(?!/x509_verify)' "${scripts[@]}"; then make -s transit-clients kms-kmip-clients; fi
 fi
 only=$(printf '^%s$,' "${names[@]}")
 # The variables of make's command line would otherwise reach the tests, and override ONLY in their calls of make.

@@ -49,7 +49,8 @@ def script_needs(build: str, script: pathlib.Path) -> list[str]:
     needs = ["tests/quick/ringkeep-hsm", *programs_in(text)]
     workarounds = ["workarounds-build"] if "tests/workarounds" in text else []
     replay = ["replay-build"] if "tests/replay" in text else []
-    return ["programs"] + workarounds + replay + [f"{build}/{target}" for target in needs]
+    verifier = ["x509-verifier"] if "build/go/x509_verify" in text else []
+    return ["programs"] + workarounds + replay + verifier + [f"{build}/{target}" for target in needs]
 
 
 def needs_of(build: str, name: str) -> list[str]:

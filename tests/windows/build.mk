@@ -13,10 +13,8 @@ $(BUILD)/signer-linux: tests/windows/signer.c tests/conformance/system.c | $(BUI
 $(BUILD)/go/bcryptprimitives.dll: $(OBJ)/tests/windows/process_prng.o
 	@mkdir -p $(@D)
 	$(CC) $(LDFLAGS) -shared -o $@ $^ -lbcrypt
-# Debian builds miekg/pkcs11 with the PKCS#11 headers of NSS, whose libraries it does not need.
-$(BUILD)/go/signer.exe: tests/clients/go/signer.go
-	PKG_CONFIG=true CGO_CFLAGS="$$(pkg-config --cflags nss)" \
-	  GOOS=windows GOARCH=amd64 CGO_ENABLED=1 CC=$(HOST)-gcc GO111MODULE=off GOPATH=/usr/share/gocode GOPROXY=off go build -o $@ $<
+$(BUILD)/go/signer.exe: $(addprefix tests/clients/go/,signer.go go.mod go.sum build.sh)
+	GOOS=windows GOARCH=amd64 CC=$(HOST)-gcc tests/clients/go/build.sh $@
 
 .PHONY: windows-tests-build
 windows-tests-build: $(addprefix $(BUILD)/,conformance.exe signer.exe round_trips.exe imitated.exe signer-linux go/signer.exe go/bcryptprimitives.dll)

@@ -75,17 +75,13 @@ func publicKey(s pkcs11.SessionHandle, o pkcs11.ObjectHandle) (*ecdsa.PublicKey,
 	if _, err := asn1.Unmarshal(a[0].Value, &point); err != nil {
 		return nil, err
 	}
-	x, y := elliptic.Unmarshal(elliptic.P256(), point)
-	if x == nil {
-		return nil, errors.New("no point of the curve")
-	}
-	return &ecdsa.PublicKey{Curve: elliptic.P256(), X: x, Y: y}, nil
+	return ecdsa.ParseUncompressedPublicKey(elliptic.P256(), point)
 }
 
 // sign signs a random digest and verifies the signature with Go's crypto/ecdsa.
 func sign(s pkcs11.SessionHandle, key pkcs11.ObjectHandle, public *ecdsa.PublicKey) error {
 	digest := make([]byte, sha256.Size)
-	_, _ = rand.Read(digest)
+	rand.Read(digest)
 	if err := p.SignInit(s, []*pkcs11.Mechanism{pkcs11.NewMechanism(pkcs11.CKM_ECDSA, nil)}, key); err != nil {
 		return err
 	}
@@ -109,7 +105,7 @@ func aes(s pkcs11.SessionHandle) (pkcs11.ObjectHandle, error) {
 func gcm(s pkcs11.SessionHandle, key pkcs11.ObjectHandle) error {
 	text := []byte("a text of some length, which comes back")
 	iv := make([]byte, 12)
-	_, _ = rand.Read(iv)
+	rand.Read(iv)
 	params := func() []*pkcs11.Mechanism {
 		return []*pkcs11.Mechanism{pkcs11.NewMechanism(pkcs11.CKM_AES_GCM, pkcs11.NewGCMParams(iv, []byte("header"), 128))}
 	}
@@ -158,7 +154,7 @@ func search(s pkcs11.SessionHandle, label string, want int) error {
 
 func threads(slot uint, key pkcs11.ObjectHandle, public *ecdsa.PublicKey) error {
 	result := make(chan error, 16)
-	for i := 0; i < 16; i++ {
+	for range 16 {
 		go func() {
 			s, err := p.OpenSession(slot, pkcs11.CKF_SERIAL_SESSION)
 			for j := 0; err == nil && j < 20; j++ {
@@ -171,7 +167,7 @@ func threads(slot uint, key pkcs11.ObjectHandle, public *ecdsa.PublicKey) error 
 		}()
 	}
 	var first error
-	for i := 0; i < 16; i++ {
+	for range 16 {
 		if err := <-result; err != nil && first == nil {
 			first = err
 		}
@@ -231,9 +227,7 @@ func (c *counts) add(what *int, began time.Time, err error) {
 	} else {
 		*what++
 	}
-	if took := time.Since(began); took > c.longest {
-		c.longest = took
-	}
+	c.longest = max(c.longest, time.Since(began))
 }
 
 func work(slot uint, key pkcs11.ObjectHandle, public *ecdsa.PublicKey, end time.Time, c *counts, makes bool) {
@@ -280,12 +274,8 @@ func loop(slot uint, s pkcs11.SessionHandle, seconds int) {
 	var c counts
 	var all sync.WaitGroup
 	end := time.Now().Add(time.Duration(seconds) * time.Second)
-	for i := 0; i < 4; i++ {
-		all.Add(1)
-		go func(makes bool) {
-			defer all.Done()
-			work(slot, private, judge, end, &c, makes)
-		}(i == 0)
+	for i := range 4 {
+		all.Go(func() { work(slot, private, judge, end, &c, i == 0) })
 	}
 	all.Wait()
 	fmt.Printf("signatures=%d keys=%d errors=%d longest_ms=%d\n", c.signatures, c.keys, c.errors, c.longest.Milliseconds())

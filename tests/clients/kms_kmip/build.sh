@@ -4,6 +4,7 @@
 # The first run downloads Go modules, which the tests' private networks cannot.
 # shellcheck source=tests/lib/go.sh
 . "$(dirname "$0")/../../lib/go.sh"
+use_go
 cd "$(dirname "$0")"
 out=../../../build/go
 build() {

@@ -3,6 +3,7 @@
 # Builds the Go clients of tests/e2e/gateway_clients_long.sh into build/go. It needs the network, which tests lack.
 # shellcheck source=tests/lib/go.sh
 . "$(dirname "$0")/../../lib/go.sh"
+use_go
 cd "$(dirname "$0")"
 GOBIN=$(cd ../../.. && pwd)/build/go
 export GOBIN CGO_ENABLED=0

@@ -58,8 +58,8 @@ func main() {
 			must(certificate(name + leaf).Verify(options))
 		}
 		must(certificate(name + "-self").Verify(x509.VerifyOptions{Roots: pool(name + "-self"), DNSName: "host.example"}))
-		revoked := list(name + "-sub").RevokedCertificates[0].SerialNumber
-		if len(list(name).RevokedCertificates) != 0 || revoked.Cmp(certificate(name+"-revoked").SerialNumber) != 0 {
+		revoked := list(name + "-sub").RevokedCertificateEntries[0].SerialNumber
+		if len(list(name).RevokedCertificateEntries) != 0 || revoked.Cmp(certificate(name+"-revoked").SerialNumber) != 0 {
 			panic(name + ": the lists have other entries")
 		}
 	}
