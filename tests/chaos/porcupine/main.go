@@ -10,9 +10,10 @@ import (
 	"bufio"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math"
 	"os"
-	"sort"
+	"slices"
 	"time"
 
 	"github.com/anishathalye/porcupine"
@@ -47,7 +48,7 @@ func effect(o object, c call) object {
 	return o
 }
 
-func step(state, input, _ interface{}) (bool, interface{}) {
+func step(state, input, _ any) (bool, any) {
 	o, c := state.(object), input.(call)
 	switch c.Outcome {
 	case "maybe":
@@ -99,12 +100,8 @@ func main() {
 		fmt.Fprintln(os.Stderr, "error:", err)
 		os.Exit(2)
 	}
-	model := porcupine.Model{Init: func() interface{} { return object{} }, Step: step}
-	names := make([]string, 0, len(objects))
-	for name := range objects {
-		names = append(names, name)
-	}
-	sort.Strings(names)
+	model := porcupine.Model{Init: func() any { return object{} }, Step: step}
+	names := slices.Sorted(maps.Keys(objects))
 	wrong := 0
 	for _, name := range names {
 		switch porcupine.CheckOperationsTimeout(model, objects[name], timeout) {

@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime/debug"
 	"strings"
 
 	"github.com/openbao/openbao/sdk/v2/helper/keysutil"
@@ -94,6 +95,18 @@ func record(name string, kind keysutil.KeyType, versions int) map[string]any {
 	return map[string]any{"type": kind.String(), "backup": must(p.Backup(ctx, storage)), "versions": all}
 }
 
+// sdkVersion returns the release of OpenBao's SDK that is linked into this program.
+func sdkVersion() string {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, module := range info.Deps {
+			if module.Path == "github.com/openbao/openbao/sdk/v2" {
+				return strings.TrimPrefix(module.Version, "v")
+			}
+		}
+	}
+	panic("the build information does not name OpenBao's SDK")
+}
+
 func recordAll() {
 	keys := map[string]any{}
 	add := func(kind keysutil.KeyType, versions int, names ...string) {
@@ -116,7 +129,7 @@ func recordAll() {
 	add(keysutil.KeyType_RSA3072, 1, "rsa3072")
 	add(keysutil.KeyType_RSA4096, 1, "rsa4096")
 	fmt.Println(string(must(json.MarshalIndent(map[string]any{
-		"credit": "Test keys and answers computed by helper/keysutil of the OpenBao SDK 2.5.1 (MPL-2.0), through tests/clients/keysutil.",
+		"credit": "Test keys and answers computed by helper/keysutil of the OpenBao SDK " + sdkVersion() + " (MPL-2.0), through tests/clients/keysutil.",
 		"input":  text, "context": tenant, "keys": keys}, "", " "))))
 }
 

@@ -33,8 +33,7 @@ func check(name string, good bool) {
 }
 
 func status(_ *api.Secret, err error) int {
-	var response *api.ResponseError
-	if errors.As(err, &response) && len(response.Errors) > 0 {
+	if response, ok := errors.AsType[*api.ResponseError](err); ok && len(response.Errors) > 0 {
 		return response.StatusCode
 	}
 	return 0

@@ -66,8 +66,8 @@ func terraformMounts(sys *api.Sys) {
 }
 
 func terraform(root *api.Client) {
-	client, renewable, none := must(root.Clone()), false, []string{}
-	request := api.TokenCreateRequest{DisplayName: "terraform", TTL: "1200s", ExplicitMaxTTL: "1200s", Renewable: &renewable}
+	client, none := must(root.Clone()), []string{}
+	request := api.TokenCreateRequest{DisplayName: "terraform", TTL: "1200s", ExplicitMaxTTL: "1200s", Renewable: new(false)}
 	client.SetToken(must(root.Auth().Token().Create(&request)).Auth.ClientToken)
 	terraformMounts(client.Sys())
 	logical := client.Logical()

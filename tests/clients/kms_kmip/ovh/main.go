@@ -82,7 +82,7 @@ func rsaPairs(c *kmipclient.Client) {
 			register := c.Register().WithKeyFormat(f)
 			private := register.RsaPrivateKey(key, signs).WithAttribute(kmip.AttributeNameSensitive, sensitive).MustExec().UniqueIdentifier
 			public := register.RsaPublicKey(&key.PublicKey, verifies).MustExec().UniqueIdentifier
-			expect(bytes.Equal(sign(c, private, public, kmip.DigitalSignatureAlgorithmSHA_256WithRSAEncryptionPKCS_1v1_5), want), "Go's signature")
+			expect(bytes.Equal(sign(c, private, public, kmip.DigitalSignatureAlgorithmSHA_256WithRSAEncryption), want), "Go's signature")
 			_, err := c.Get(private).Exec()
 			expect((err != nil) == sensitive, "Get to refuse only a sensitive key")
 		}
