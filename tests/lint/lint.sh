@@ -78,6 +78,11 @@ shell_check() {
 }
 scripts() { tests/lint/outlines.py build/lint/outlines && check_changed shellcheck shell_check shell_inputs '*.sh' .ci/run; }
 runnable() { ! git ls-files -s 'tests/e2e/*.sh' | grep -v '^100755'; }
+go_formatted() { # GOROOT
+    local files
+    files=$(git ls-files -z '*.go' | xargs -0 "$1/bin/gofmt" -l) || return 1
+    [ -z "$files" ] || { printf '%s\n' "$files" "run gofmt -w on these files"; return 1; }
+}
 python_check() { git ls-files -z '*.py' export/ringkeep-export | xargs -0 pyflakes3; }
 python_types() { /usr/bin/mypy --strict --cache-dir build/lint/mypy export/ringkeep_export export/ringkeep-export deploy/sbom.py tests/dist/sbom_schema.py; }
 check includes tests/lint/includes.py
@@ -109,6 +114,10 @@ check attacks tests/attacks/catalogue.py
 check test-areas tests/run/changed.py check
 check runnable-scripts runnable
 if command -v pyflakes3 >/dev/null; then check python python_check; else echo "skip lint python: it needs pyflakes3"; fi
+# Lint downloads no Go, and an older gofmt may format differently.
+if go_root=$(. tests/lib/go.sh && find_go "$GO_MINOR"); then check go-format go_formatted "$go_root"; else
+    echo "skip lint go-format: it needs the Go of tests/lib/go.sh on the PATH"
+fi
 [ "${ANALYZERS:-yes}" != yes ] || check shell scripts
 [ "${ANALYZERS:-yes}" != yes ] || check python-types python_types
 if [ -x /usr/bin/eslint ] && [ -x /usr/bin/tsc ]; then check console tests/lint/console.sh; else echo "skip lint console: it needs eslint and node-typescript"; fi
