@@ -3,7 +3,6 @@
  * the whole cluster, proposes one command. The next round retries a failure. Loop thread. */
 #include "appliance/periodic/periodic.h"
 
-#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,6 +12,7 @@
 #include "appliance/periodic/heads.h"
 #include "appliance/periodic/repairs.h"
 #include "appliance/periodic/resealer.h"
+#include "appliance/periodic/reservations.h"
 #include "appliance/periodic/service.h"
 #include "appliance/periodic/stored_certs.h"
 #include "appliance/periodic/use_reports.h"
@@ -367,60 +367,11 @@ static void forget_reported(void *arg, struct session_keyring *k)
 
 /* -- cleanup by the leader -- */
 
-struct expired {
-    struct periodic *d;
-    unsigned count;
-    struct {
-        uint8_t keyring_id[ID_SIZE];
-        unsigned role;
-    } row[EXPIRE_BATCH];
-};
-
-static enum err take_expired(void *arg, struct bytes key, const Ringkeep__LoginRow *row)
-{
-    struct expired *x = arg;
-    const uint64_t now = clock_wall_s(x->d->a->clock);
-    bool old = false;
-    for (size_t i = 0; i < row->n_pending; i++) {
-        old = old || row->pending[i]->stamp_s + LIMIT_RESERVATION_S < now;
-    }
-    if (!old) {
-        return ERR_OK;
-    }
-    if (x->count == EXPIRE_BATCH) {
-        return ERR_NOTFOUND;
-    }
-    assert(key.size == ID_SIZE + 1);
-    memcpy(x->row[x->count].keyring_id, key.data, ID_SIZE);
-    x->row[x->count].role = key.data[ID_SIZE];
-    x->count++;
-    return ERR_OK;
-}
-
 static bool leads(const struct periodic *d)
 {
     struct replica_status raft = { 0 };
     cluster_replica_status(d->a->cluster, &raft);
     return raft.role == REPLICA_LEADER && raft.leader_ready;
-}
-
-static void expire(struct periodic *d)
-{
-    struct expired x = { .d = d };
-    if (!leads(d)) {
-        return;
-    }
-    if (query_each_login(d->view, bytes_of(NULL, 0), take_expired, &x) != ERR_OK) {
-        return;
-    }
-    for (unsigned i = 0; i < x.count; i++) {
-        Ringkeep__LoginExpire m = RINGKEEP__LOGIN_EXPIRE__INIT;
-        m.keyring_id = wire_array(x.row[i].keyring_id, ID_SIZE);
-        m.role = x.row[i].role;
-        if (propose(d, RINGKEEP__COMMAND__OP_LOGIN_EXPIRE, &m) != ERR_OK) {
-            return;
-        }
-    }
 }
 
 struct ended {
@@ -471,66 +422,6 @@ static void sweep(struct periodic *d)
     m.keyring_id = wire_array(no_keyring, ID_SIZE);
     for (unsigned i = 0; i < LIMIT_SWEEP_COMMANDS; i++) {
         if (propose(d, RINGKEEP__COMMAND__OP_KEYRING_DELETE, &m) != ERR_OK) {
-            return;
-        }
-    }
-}
-
-/* -- orphaned login reservations -- */
-
-struct orphans {
-    struct periodic *d;
-    uint8_t member_id[ID_SIZE];
-    bool leads;
-    unsigned count;
-    struct {
-        uint8_t keyring_id[ID_SIZE], attempt_id[ID_SIZE];
-        unsigned role;
-    } row[EXPIRE_BATCH];
-};
-
-/* Whether an earlier run of this daemon, or a removed member, made the reservation. */
-static bool is_orphan(const struct orphans *x, const Ringkeep__Reservation *r)
-{
-    ROW_SCOPED Ringkeep__MemberRow *member = NULL;
-    if (r->member_id.len != ID_SIZE || r->attempt_id.len != ID_SIZE) {
-        return false;
-    }
-    if (memcmp(r->member_id.data, x->member_id, ID_SIZE) == 0) {
-        return memcmp(r->attempt_id.data, x->d->a->run, APPLIANCE_RUN) != 0;
-    }
-    return x->leads && query_member(x->d->view, r->member_id.data, &member) == ERR_NOTFOUND;
-}
-
-static enum err take_orphans(void *arg, struct bytes key, const Ringkeep__LoginRow *row)
-{
-    struct orphans *x = arg;
-    assert(key.size == ID_SIZE + 1);
-    for (size_t i = 0; i < row->n_pending && x->count < EXPIRE_BATCH; i++) {
-        if (is_orphan(x, row->pending[i])) {
-            memcpy(x->row[x->count].keyring_id, key.data, ID_SIZE);
-            memcpy(x->row[x->count].attempt_id, row->pending[i]->attempt_id.data, ID_SIZE);
-            x->row[x->count].role = key.data[ID_SIZE];
-            x->count++;
-        }
-    }
-    REQUIRE(x->count < EXPIRE_BATCH, ERR_FULL);
-    return ERR_OK;
-}
-
-/* Resolves orphaned reservations, which would otherwise block their role for LIMIT_RESERVATION_S.
- * They count as failures, because the password may have been compared and the result leaked. */
-static void resolve_orphans(struct periodic *d)
-{
-    struct orphans x = { .d = d, .leads = leads(d) };
-    cluster_member_id(d->a->cluster, x.member_id);
-    const enum err e = query_each_login(d->view, bytes_of(NULL, 0), take_orphans, &x);
-    for (unsigned i = 0; (e == ERR_OK || e == ERR_FULL) && i < x.count; i++) {
-        Ringkeep__LoginResolve m = RINGKEEP__LOGIN_RESOLVE__INIT;
-        m.keyring_id = wire_array(x.row[i].keyring_id, ID_SIZE);
-        m.role = x.row[i].role;
-        m.attempt_id = wire_array(x.row[i].attempt_id, ID_SIZE);
-        if (propose(d, RINGKEEP__COMMAND__OP_LOGIN_RESOLVE, &m) != ERR_OK) {
             return;
         }
     }
@@ -592,10 +483,9 @@ static void end_expired(struct periodic *d)
     old_passwords_report(renewed_task(d), d->view, on_ignored);
     old_passwords_scan(&d->old_passwords, d->view);
     if (d->rounds % EXPIRE_ROUNDS == 0) {
-        expire(d);
+        reservations_round(renewed_task(d), d->view, leads(d), on_ignored);
         end_deleted(d);
         object_expiry_round(&d->object_expiry, renewed_task(d), d->view, leads(d));
-        resolve_orphans(d);
     }
     sweep(d);
 }
