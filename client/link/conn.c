@@ -349,6 +349,15 @@ static enum err try_next(struct client_conn *c, enum err e)
     return dial_next(c);
 }
 
+/* The member's time runs from the client's last step. A client that is short of processor time
+ * would otherwise blame the member, and fall further behind by repeating its handshakes. */
+static void enter_phase(struct client_conn *c, enum client_conn_phase phase)
+{
+    c->phase = phase;
+    c->heard_ms = client_now_ms();
+    c->ready_by_ms = c->heard_ms + (LIMIT_CONNECT_MS << c->timeouts);
+}
+
 static enum err dialed(struct client_conn *c)
 {
     const int failure = os_socket_error(c->fd);
@@ -356,8 +365,7 @@ static enum err dialed(struct client_conn *c)
         /* A request to a member that lost its network then fails before its own deadline. This
          * is not set earlier, because a lost SYN is retransmitted only after a second. */
         os_socket_limit_silence(c->fd, LIMIT_SILENCE_MS);
-        c->phase = CLIENT_CONN_HANDSHAKING;
-        c->ready_by_ms = c->dialed_ms + (LIMIT_CONNECT_MS << c->timeouts);
+        enter_phase(c, CLIENT_CONN_HANDSHAKING);
         return ERR_OK;
     }
     (void)snprintf(c->why, sizeof(c->why), "%s: %s", c->address, client_text_errno(failure));
@@ -375,7 +383,7 @@ static enum err handshake(struct client_conn *c)
         return e;
     }
     if (done) {
-        c->phase = CLIENT_CONN_OPEN;
+        enter_phase(c, CLIENT_CONN_OPEN);
         return pushed;
     }
     (void)snprintf(c->why, sizeof(c->why), "%s: the connection closed during the TLS handshake",

@@ -95,18 +95,18 @@ struct client_conn {
     struct client_late late[LIMIT_REQUESTS_PER_CONNECTION];
     unsigned late_count;
     struct client_slot greeting; /* the hello request */
-    uint64_t ready_by_ms;        /* deadline for the hello's reply */
+    uint64_t ready_by_ms;        /* deadline for the member's next step in connecting */
     unsigned timeouts;           /* of earlier handshakes; each doubles the time for this one */
-    uint64_t heard_ms;           /* time of the last reply, or of the first request after idling */
-    bool unread;                 /* has unprocessed frames */
-    enum err read_error;         /* socket error to report after those frames */
-    bool ready;                  /* hello answered and identity verified */
-    uint32_t minor;              /* the member's minor protocol version */
-    bool too_old;                /* that version is below PROTOCOL_MINOR_FLOOR */
-    enum err error;              /* why it is broken */
-    uint64_t trust;              /* client_trust.swaps when it was dialed */
-    uint8_t member_id[ID_SIZE];  /* from the hello reply */
-    uint64_t pinged_ms;          /* time of the unanswered ping, or 0 (client/link/silence.h) */
+    uint64_t heard_ms;          /* of the last reply, step in connecting, or request after idling */
+    bool unread;                /* has unprocessed frames */
+    enum err read_error;        /* socket error to report after those frames */
+    bool ready;                 /* hello answered and identity verified */
+    uint32_t minor;             /* the member's minor protocol version */
+    bool too_old;               /* that version is below PROTOCOL_MINOR_FLOOR */
+    enum err error;             /* why it is broken */
+    uint64_t trust;             /* client_trust.swaps when it was dialed */
+    uint8_t member_id[ID_SIZE]; /* from the hello reply */
+    uint64_t pinged_ms;         /* time of the unanswered ping, or 0 (client/link/silence.h) */
     bool replaced; /* closed in favor of a newer connection, so the address is not down */
     struct client_call *leaders; /* calls in `out` that take followers (client/link/combine.h) */
     struct client_call **leaders_end;

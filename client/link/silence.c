@@ -81,13 +81,9 @@ static bool check(struct ringkeep_client *c, struct client_conn *conn)
     }
     /* After the handshake, a first hello may be waiting for the leader. */
     const bool greeting = !conn->ready && conn->phase == CLIENT_CONN_OPEN &&
-                          c->now_ms < conn->dialed_ms + LIMIT_PING_TIMEOUT_MS;
-    uint64_t last_ms;
-    if (s.dialed_ms > conn->pinged_ms) {
-        last_ms = s.dialed_ms;
-    } else {
-        last_ms = conn->pinged_ms;
-    }
+                          c->now_ms < conn->heard_ms + LIMIT_PING_TIMEOUT_MS;
+    const uint64_t asked_ms = conn->ready ? conn->pinged_ms : conn->heard_ms;
+    const uint64_t last_ms = s.dialed_ms > asked_ms ? s.dialed_ms : asked_ms;
     return !greeting && s.count < MAX_CONNS &&
            c->now_ms >= last_ms + dial_pause_ms(c, conn->member) &&
            c->now_ms >= c->members[conn->member].failed_at_ms + LIMIT_PING_MS;

@@ -59,6 +59,26 @@ Test(client_second, members_that_answer_no_handshake_get_few_connections, .timeo
     fake_cluster_close(&f);
 }
 
+Test(client_second, a_client_that_was_held_up_while_connecting_keeps_its_connection, .timeout = 60)
+{
+    const char *text = "";
+    uint8_t out[4];
+    fake_cluster_open(&f, 1, 1);
+    cr_assert_eq(ringkeep_open(fake_cluster_path(&f, "ringkeep.conf"), &c, &text), ERR_OK, "%s",
+                 text);
+    client_lock(c);
+    client_mux_probe(c, 0);
+    client_unlock(c);
+    struct client_conn *first = c->mux.all;
+    cr_assert_eq(first->phase, CLIENT_CONN_DIALING);
+    first->dialed_ms -= 2 * LIMIT_CONNECT_MS; /* as if the client had not run since */
+    first->ready_by_ms -= 2 * LIMIT_CONNECT_MS;
+    cr_expect_eq(ringkeep_random(c, out, sizeof(out)), ERR_OK);
+    cr_expect_eq(c->members[0].failed_at_ms, 0, "the member was blamed");
+    ringkeep_close(c);
+    fake_cluster_close(&f);
+}
+
 Test(client_second, a_call_succeeds_although_two_connections_break_during_hedging, .timeout = 60)
 {
     const char *text = "";
