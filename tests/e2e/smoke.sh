@@ -79,9 +79,6 @@ t "the core is pinned under the relay command" pinned
 t "a --via command that exits at once is reported as unreachable" refused 3 "$BUILD/ringkeep" --via false status
 t "a relay through a relay is a usage error" refused 2 "$BUILD/ringkeep" --via false relay
 
-# This check belongs here because CORE=shipped hashes passwords at full cost.
-t "200 applications log in at once, as after a recovery" "$BUILD/tests/standalone/login_storm" "$RINGKEEP_CONF" demo "$(pin demo)" 200
-
 # -- invalid input --
 PIN=wrong-password-x
 wrong_pin() { tool --login --pin env:PIN --list-objects 2>&1 | grep -q CKR_PIN_INCORRECT; }

@@ -62,7 +62,7 @@ lint() { lines lint 1800 tests/lint/lint.sh; }
 # -- selecting and ordering the tests --
 
 # Timing tests run one at a time, after all other tests.
-alone=(login_scale_long oracle_compare oracle_decrypt oracle_field oracle_keyrings oracle_nonce oracle_timing)
+alone=(login_scale_long login_wave oracle_compare oracle_decrypt oracle_field oracle_keyrings oracle_nonce oracle_timing)
 # These tests need the host's network, for the container engine, the Debian mirror or the history checker's Go module.
 host=(other_debian hybrid_cluster_long docker_compose two_containers_long chaos_short)
 # The longest tests start first, so that none of them prolongs the end of the run.
