@@ -12,21 +12,21 @@
 
 /* -- status -- */
 
-static void put_core(struct admin_request *r, const struct audit_export_status *f)
+static void put_core(struct admin_request *r, const struct audit_status *s)
 {
     char classes[AUDIT_CHOICE_TEXT];
-    audit_choice_text(f->core.choice, classes);
+    audit_choice_text(s->choice, classes);
     admin_text(r, "classes", classes);
-    admin_number(r, "records", f->core.records);
-    admin_hex(r, "log", bytes_of(f->core.log, ID_SIZE));
-    admin_number(r, "kept_bytes", f->core.to - f->core.from);
-    admin_number(r, "room_bytes", f->core.size);
-    admin_number(r, "full_percent", f->percent);
-    admin_number(r, "lost", f->core.lost);
-    admin_text(r, "cluster_auditor", (f->core.choice & AUDIT_CLUSTER_AUDITOR) != 0 ? "yes" : "no");
-    admin_text(r, "encryption", audit_key_mark(f->core.key_id) != 0 ? "on" : "off");
-    if (audit_key_mark(f->core.key_id) != 0) {
-        admin_hex(r, "key_id", bytes_of(f->core.key_id, AUDIT_KEY_ID));
+    admin_number(r, "records", s->records);
+    admin_hex(r, "log", bytes_of(s->log, ID_SIZE));
+    admin_number(r, "kept_bytes", s->to - s->from);
+    admin_number(r, "room_bytes", s->size);
+    admin_number(r, "full_percent", audit_export_percent(s));
+    admin_number(r, "lost", s->lost);
+    admin_text(r, "cluster_auditor", (s->choice & AUDIT_CLUSTER_AUDITOR) != 0 ? "yes" : "no");
+    admin_text(r, "encryption", audit_key_mark(s->key_id) != 0 ? "on" : "off");
+    if (audit_key_mark(s->key_id) != 0) {
+        admin_hex(r, "key_id", bytes_of(s->key_id, AUDIT_KEY_ID));
     }
 }
 
@@ -48,18 +48,16 @@ static void put_space(struct admin_request *r, const struct audit_export_status 
     admin_text(r, "retention", text);
 }
 
-void admin_audit_status(struct admin_request *r)
+static void on_status(struct admin_request *r, const struct core_reply *core)
 {
-    const struct audit_export_status *f = NULL;
-    if (r->a->audit != NULL) {
-        f = audit_export_status(r->a->audit);
-    }
-    if (f == NULL || !f->known) {
-        admin_fail(r, ERR_BUSY,
-                   "the core has not reported its audit log status yet: try again in a second");
+    const struct audit_export_status *f = audit_export_status(r->a->audit);
+    struct audit_status s;
+    const enum err e = audit_status_decode(core->section[CORE_OUT(AUDIT_STATUS, status)], &s);
+    if (e != ERR_OK) {
+        admin_fail(r, e, NULL);
         return;
     }
-    put_core(r, f);
+    put_core(r, &s);
     admin_text(r, "file", f->file);
     put_space(r, f);
     if (f->interrupted[0] != '\0') {
@@ -70,6 +68,18 @@ void admin_audit_status(struct admin_request *r)
                    ? "goes on"
                    : "STOPS: the file cannot be written, or its disk is nearly full");
     admin_done(r);
+}
+
+/* Asks the core, because the export's copy of its status is up to a round old. */
+void admin_audit_status(struct admin_request *r)
+{
+    const struct core_request q = { .command = CORE_AUDIT_STATUS };
+    if (r->a->audit == NULL || !audit_export_status(r->a->audit)->known) {
+        admin_fail(r, ERR_BUSY,
+                   "the core has not reported its audit log status yet: try again in a second");
+        return;
+    }
+    admin_core(r, &q, "reading the audit log's status", on_status);
 }
 
 void admin_audit_put(struct admin_request *r)

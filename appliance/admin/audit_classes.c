@@ -169,7 +169,7 @@ static void on_chosen(struct admin_request *r, const struct core_reply *core)
     (void)core;
     core_port_set_audit_classes(r->a->port, c->choice | AUDIT_LOGMANAGE | admin_audit_marks(r));
     if (r->a->audit != NULL) {
-        audit_export_round(r->a->audit); /* so that `audit status` shows the new classes */
+        audit_export_round(r->a->audit); /* so that `status` sees the new classes */
     }
     if (admin_argument(r, "scope") != NULL || !cluster_is_member(r->a->cluster)) {
         answer(r, "member");

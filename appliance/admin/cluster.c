@@ -225,8 +225,10 @@ static void created(struct admin_request *r)
 /* Ignores errors: the cluster already exists, and periodic.c retries the certificate. */
 static void on_certificate(void *arg, enum err e)
 {
+    struct admin_request *r = arg;
     (void)e;
-    created(arg);
+    periodic_run(r->a->periodic);
+    created(r);
 }
 
 static void make_certificate(struct admin_request *r)
@@ -354,7 +356,7 @@ static void authorized(struct admin_request *r)
     admin_text(r, "state",
                state_member_text(is_authorized ? STATE_MEMBER_AUTHORIZED : STATE_MEMBER_SEALED));
     admin_put_fingerprint(r);
-    if (is_authorized && r->a->periodic != NULL) {
+    if (is_authorized) {
         periodic_run(r->a->periodic);
     }
     admin_done(r);

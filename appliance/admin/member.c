@@ -204,16 +204,11 @@ void admin_arrival(struct admin_request *r)
         admin_fail(r, ERR_SEALED, text);
         return;
     }
-    put_joined(r);
-    admin_done(r);
-}
-
-static void joined(struct admin_request *r)
-{
-    if (r->a->periodic != NULL) {
+    if (cluster_has_state(r->a->cluster)) {
         periodic_run(r->a->periodic);
     }
-    admin_arrival(r);
+    put_joined(r);
+    admin_done(r);
 }
 
 static void on_joined(void *arg, enum err e, const char *text)
@@ -225,7 +220,7 @@ static void on_joined(void *arg, enum err e, const char *text)
         admin_fail(r, e, text != NULL && text[0] != '\0' ? text : NULL);
         return;
     }
-    admin_refresh(r, joined);
+    admin_refresh(r, admin_arrival);
 }
 
 static void on_request(struct admin_request *r, const struct core_reply *core)

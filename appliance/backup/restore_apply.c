@@ -344,8 +344,10 @@ static enum err begin_feeding(struct restore *x)
 
 static void on_certificate(void *arg, enum err e)
 {
+    struct restore *x = arg;
     (void)e; /* periodic.c tries again */
-    restore_end(arg, ERR_OK,
+    periodic_run(x->b->a->periodic);
+    restore_end(x, ERR_OK,
                 "restored: this member is now the cluster's only member; add the others with "
                 "ringkeep member invite; " BACKUP_CHANGES_UNDONE "; " REPORT_GUARDS_OF_FILE
                 "; " REPORT_LATER_VERSIONS "; " BACKUP_REVOCATIONS_UNKNOWN);

@@ -31,9 +31,7 @@ static void drop_file(void *state)
  * from now on learn to trust the backup's successor key. */
 static void give_file(struct admin_request *r)
 {
-    if (r->a->periodic != NULL) {
-        periodic_run(r->a->periodic);
-    }
+    periodic_run(r->a->periodic);
     admin_data(r, "file", buf_bytes(r->state));
     admin_done(r);
 }
@@ -186,9 +184,7 @@ static void restored(struct admin_request *r)
                "applications must log in again; run ringkeep client trust on a client "
                "if it has not logged in since the backup was created. Join the other members again "
                "with empty directories: ringkeep member invite");
-    if (r->a->periodic != NULL) {
-        periodic_run(r->a->periodic);
-    }
+    periodic_run(r->a->periodic);
     admin_done(r);
 }
 

@@ -329,7 +329,7 @@ static void on_status(void *arg, enum err e, const struct core_reply *reply)
     }
     note_repairs(x, (unsigned)reply->number);
     const unsigned before = f->percent;
-    f->percent = (unsigned)(100 * (f->core.to - f->core.from) / f->core.size);
+    f->percent = audit_export_percent(&f->core);
     warn(x, before);
     core_port_set_audit_classes(x->a->port, f->core.choice | audit_key_mark(f->core.key_id));
     core_port_set_audit_blocks(x->a->port, f->core.blocks);

@@ -35,6 +35,10 @@ struct audit_export_status {
     char interrupted[288]; /* time and cause of the last loss of a file, or empty */
 };
 const struct audit_export_status *audit_export_status(const struct audit_export *x);
+static inline unsigned audit_export_percent(const struct audit_status *core)
+{
+    return (unsigned)(100 * (core->to - core->from) / core->size);
+}
 
 /* Lists the exported log files, sorted by name. The caller frees each name and the list. */
 enum err audit_export_list(const char *directory, char ***names, size_t *count) MUST_USE;

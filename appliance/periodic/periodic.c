@@ -543,7 +543,7 @@ static void on_repair_audited(void *owner)
 
 void periodic_run(struct periodic *d)
 {
-    if (d->closing) {
+    if (d == NULL || d->closing) {
         return;
     }
     d->rounds++;

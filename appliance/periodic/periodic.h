@@ -16,7 +16,9 @@ enum err periodic_open(struct appliance *a, struct periodic **out) MUST_USE;
 void periodic_applied(struct periodic *d);
 /* Stops the timers. Frees d once they have closed and the core has replied. Accepts NULL. */
 void periodic_close(struct periodic *d);
-/* Runs one round now. The timer calls this every second, and others may call it after a change. */
+/* Runs one round now. The timer calls this every second. So does a command that brings the member
+ * into service, so that the core learns the cluster's version before any key is used. Accepts NULL.
+ */
 void periodic_run(struct periodic *d);
 struct certificate *periodic_certificate(struct periodic *d);
 const struct expiry_found *periodic_expiry(const struct periodic *d);

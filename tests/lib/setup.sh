@@ -30,8 +30,7 @@ set_up() { # set_up MEMBER ARGUMENT..: starts the member when setup asks for tha
 lose() { stop_member "$1" && rm -rf "${DIR:?}/$1" "$DIR/home/.config"; } # with the machine's pinned cores
 invite() { grep -o 'rk1-[^ ]*' m1.out | head -n 1; }
 field() { rk "$1" --json "${@:3}" | json "d['$2']"; } # field MEMBER NAME COMMAND..
-audits_key_use() { field "$1" classes audit status | grep first; }
-is_protected() { # a core gets the class `first` when it learns the cluster's version
+is_protected() {
     is "$(field "$1" cluster_backup_every_hours status)" 24 && is "$(field "$1" cluster_auditor audit status)" yes &&
-        wait_ok 20 "the class first" audits_key_use "$1"
+        field "$1" classes audit status | grep first
 }
