@@ -27,8 +27,8 @@ struct entry_store {
  * turns DERIVE off in such a template if the keyring's `multipurpose` is off. */
 enum err entry_fit_usages(const struct entry_store *s, struct buf *list) MUST_USE;
 
-/* Returns ERR_EXISTS if a key has the template's label, and ERR_UNREACHABLE if a keyring of an HA
- * group cannot be searched for it. Every call below that stores a key refuses it in these cases. */
+/* Returns ERR_EXISTS if the template's label or CKA_ID is taken, and ERR_UNREACHABLE if an HA group
+ * cannot be searched whole for the label. Every call below that stores a key refuses these too. */
 enum err entry_check_new_label(const struct entry_store *s, struct bytes list) MUST_USE;
 
 enum err entry_generate(const struct entry_store *s,

@@ -6,6 +6,7 @@
 #include "client/link/virtual.h"
 #include "client/named/record.h"
 #include "proto/policy.h"
+#include "proto/stored/key_state.h"
 #include "proto/stored/kind.h"
 
 #define SHOWN_ID 64u /* bytes */
@@ -116,19 +117,42 @@ static enum err check_holders(struct entry_view *v,
     return ERR_OK;
 }
 
-/* A named key keeps its name after the version with that label is trimmed. */
+static enum err is_named_key(const struct entry_store *s, struct bytes label, bool *out)
+{
+    char name[STORED_NAME_MAX + 1] = "";
+    struct ringkeep_record record = { RECORD_SPACE_KEYS, name, 0 };
+    *out = false;
+    if (label.size > STORED_NAME_MAX) {
+        return ERR_OK;
+    }
+    bytes_copy(name, label);
+    const enum err e = (enum err)ringkeep_record_get(s->client, s->keyring_id, &record, 0, NULL);
+    REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
+    *out = e == ERR_OK;
+    return ERR_OK;
+}
+
+/* A named key keeps the labels of its trimmed versions, and needs those of its future ones. The
+ * member refuses the latter to a CU. */
 static enum err check_name(const struct entry_store *s,
                            const struct entry_object *key,
                            const char *name)
 {
-    struct ringkeep_record record = { RECORD_SPACE_KEYS, name, 0 };
-    if (strlen(name) > STORED_NAME_MAX) {
+    char label[KEYFILE_NAME];
+    const struct key_label parsed = key_label_parse(bytes_of_text(name));
+    bool is_taken = false;
+    TRY(is_named_key(s, bytes_of_text(name), &is_taken));
+    REQUIRE(!is_taken, refuse_label(key));
+    if (parsed.name.size < strlen(name) && !entry_is_crypto_user(s)) {
+        TRY(is_named_key(s, parsed.name, &is_taken));
+    }
+    if (!is_taken) {
         return ERR_OK;
     }
-    const enum err e = (enum err)ringkeep_record_get(s->client, s->keyring_id, &record, 0, NULL);
-    REQUIRE(e != ERR_OK, refuse_label(key));
-    REQUIRE(e == ERR_NOTFOUND, e);
-    return ERR_OK;
+    client_text_set("the label '%s' is reserved for a version of a named key; choose another, or "
+                    "add a version with 'ringkeep key rotate'",
+                    entry_label(key, label));
+    return ERR_EXISTS;
 }
 
 static enum err search_label(struct entry_view *v, struct entry_object *key)
@@ -183,11 +207,34 @@ static enum err plan(struct bytes list, struct entry_object *key)
     return buf_append(&key->list, list, LIMIT_TEMPLATE);
 }
 
+/* A key that has yet to be made is the half of no stored key, so it needs a CKA_ID of its own. */
+static enum err decide_fresh(struct entry_view *v, const struct entry_creation *c, bool *needed)
+{
+    char label[KEYFILE_NAME];
+    *needed = true;
+    TRY(entry_search(v, c->planned, CKA_ID));
+    const struct entry_link *at = entry_peers(&v->keys, c->planned, CKA_ID);
+    while (at != NULL &&
+           (at->object->class == CKO_SECRET_KEY) != (c->planned->class == CKO_SECRET_KEY)) {
+        at = at->next;
+    }
+    if (at == NULL) {
+        return ERR_OK;
+    }
+    TRY(entry_check_label(v, c->labeled));
+    client_text_set("the key '%s' already has this CKA_ID; give a different key another one",
+                    entry_label(at->object, label));
+    return ERR_EXISTS;
+}
+
 enum err entry_check_new_label(const struct entry_store *s, struct bytes list)
 {
     ENTRY_VIEW_SCOPED v = { .store = s };
     ENTRY_OBJECT_SCOPED key = { .class = 0 };
+    const struct entry_creation c = { .planned = &key, .labeled = &key };
+    bool needed = true;
     TRY(plan(list, &key));
+    TRY(decide_fresh(&v, &c, &needed));
     return entry_check_label(&v, &key);
 }
 
@@ -204,9 +251,12 @@ enum err entry_generate(const struct entry_store *s, const struct ringkeep_keyge
     fitted.template_size = key.list.size;
     /* No stored key is the half of one that has yet to be generated, whatever its CKA_ID. */
     struct entry_object unpaired = { .list = key.list, .class = CKO_SECRET_KEY };
-    const struct entry_creation c = {
-        .planned = &key, .generate = &fitted, .labeled = &unpaired, .claimed = CKA_LABEL
-    };
+    const bool has_label = entry_value(&key, CKA_LABEL).size > 0;
+    const struct entry_creation c = { .planned = &key,
+                                      .generate = &fitted,
+                                      .labeled = &unpaired,
+                                      .claimed = has_label ? CKA_LABEL : CKA_ID,
+                                      .decide = decide_fresh };
     TRY(entry_create(&v, &c));
     if (v.created == 2) { /* the public key came last */
         entry_deliver(&v, key.made->next);
@@ -243,6 +293,7 @@ static enum err store_agreed(const struct entry_store *s,
     struct agreed a = { .creation = c, .view.store = s };
     TRY(plan(list, &key));
     a.creation.planned = a.creation.labeled = &key;
+    a.creation.decide = decide_fresh;
     const enum err e =
         entry_change_run(s, &(struct entry_change){ build_agreed, keeps_agreed, &a, &a.view, 1 });
     if (e == ERR_OK) {

@@ -25,6 +25,7 @@ load_end
 t "stored and session keys keep signing under the same handles" load_says 'second=[1-9]'
 t "a command takes no label during the outage" refused_text 3 'demo@0: .*may already have a key with this label' grouped key create demo-ha --label late
 t "--if-absent still finds a key" refused_text 0 'no key was generated' grouped key create demo-ha --label old --if-absent
+t "a key with only a CKA_ID is created during the outage" grouped key create demo-ha --id 0a
 CONF=$HA_CONF t "an application creates a key during the outage" application_key demo-ha late
 t "a key is destroyed during the outage" grouped key destroy demo-ha doomed
 tombstones_match() { # computes the tombstones' ids independently
@@ -43,7 +44,7 @@ t "the cluster returns" start_cluster
 t "hagroup list reports the returned cluster as behind" refused_text 8 'demo@0: behind' grouped hagroup list demo-ha --check
 t "the returned cluster still holds the destroyed key" holds doomed
 t "the group does not list the destroyed key" is "$(grouped key list demo-ha | grep -owE 'doomed|late' | sort -u)" late
-t "hagroup recover applies the missed creation and destruction" refused_text 0 '2 copied, 0 changed, 2 destroyed' grouped hagroup recover demo-ha
+t "hagroup recover applies the missed creations and destruction" refused_text 0 '4 copied, 0 changed, 2 destroyed' grouped hagroup recover demo-ha
 t "the destroyed key is gone everywhere" both lacks doomed
 t "the new public key is exported" second as_user key export-public demo late --out "$DIR/late.pem"
 t "the returned cluster signs with its copy" signs_as demo late "$DIR/late.pem"

@@ -50,6 +50,7 @@ for type in rsa:2048 ec:P-384 ed25519; do
 done
 t "a certificate is not imported twice" refused 6 client cert import demo ed25519.crt --pin-file "$(pin demo)"
 t "a named key is created" key create named --type ec:P-256
+t "a plain key cannot take the label of its next version" refused_text 6 'reserved for a version' key create --label named@2
 t "a certificate takes the id of its named key" gives named 3 certify named
 t "a generated secret key has its own id" gives kek 1 key create --type aes:256 --usage wrap --label kek
 t "an imported secret key has its own id" gives secret 1 key import secret.hex --type aes:256
@@ -66,6 +67,7 @@ if openssl_has_ml_kem; then
     t "an ML-KEM pair has its own id" gives kem 2 key create --type ml-kem:512 --label kem
     t "an encapsulated key has its own id" gives sent 1 key encapsulate kem --out capsule --label sent
     t "a decapsulated key has its own id" gives received 1 key decapsulate kem --in capsule --label received
+    t "a decapsulated key cannot take an id" refused 6 key decapsulate kem --in capsule --label again --id "$(field id sent 'secret key')"
 else
     skip "ids of encapsulated keys" "this OpenSSL has no ML-KEM"
 fi
@@ -85,6 +87,12 @@ t "the certificate has kept its id" is "$(field id old certificate)" "$known"
 t "OpenSSH signs with the repaired keys" ssh_signs old older
 t "set-id accepts an explicit id" gives old 3 key set-id old --id 0a
 t "the key has the given id" is "$(field id old 'private key')" 0a
+t "a new pair cannot take that id" refused_text 6 "'old' already has this CKA_ID" key create --label newer --id 0a
+t "--if-absent does not excuse a taken id" refused_text 6 'another key has this name or CKA_ID' key create --label newer --id 0a --if-absent
+t "set-id cannot take that id" refused_text 6 'already has this CKA_ID' key set-id older --id 0a
+t "the id still selects one pair" paired old 3
+race() { for _ in 1 2 3 4; do (key create --id 0c >/dev/null 2>&1 && echo 0 || echo $?) & done | sort | xargs; }
+t "one of four concurrent commands takes an id" is "$(race)" '0 6 6 6'
 
 t "the KRSO forbids changes of attributes" krso --policy change_attributes=0
 t "a new pair gets an id although attributes cannot be changed" gives late 2 make_key late

@@ -17,6 +17,7 @@
 struct label_check {
     struct cli *s;
     struct bytes wanted; /* the template with the requested type and size */
+    bool is_held;        /* some key has the label */
     unsigned usable;     /* the private or secret keys with the label that match --type and --id */
     const struct entry_store *store;
 };
@@ -48,6 +49,7 @@ static bool agrees(const struct label_check *x, const struct ringkeep_object *o)
 static bool note_object(void *arg, const struct ringkeep_object *o)
 {
     struct label_check *x = arg;
+    x->is_held = x->is_held || is_key(o);
     if (is_key(o) && class_of(o) != CKO_PUBLIC_KEY && agrees(x, o)) {
         x->usable++;
     }
@@ -96,6 +98,10 @@ enum err key_generate(struct cli *s, struct key_generation *g)
     enum err e = entry_generate(&store, &params);
     if (e == ERR_EXISTS && s->options.if_absent) {
         e = each_with_label(c, id, note_object, &x);
+        REQUIRE(e != ERR_OK || x.is_held,
+                cli_error(s, ERR_EXISTS,
+                          "%s: another key has this name or CKA_ID; see 'ringkeep key list %s'",
+                          s->command->name, SHELL_WORD(s->argument[0], "KEYRING")));
         REQUIRE(e != ERR_OK || x.usable > 0,
                 cli_error(s, ERR_EXISTS,
                           "%s: key '%s' exists with a different type, size or CKA_ID; see "

@@ -136,6 +136,43 @@ static enum err choose_id(const struct family *f, struct buf *change)
     return client_key_id_default(change, NULL);
 }
 
+struct rival {
+    const struct family *f;
+    bool exists;
+};
+
+/* Another class may be the other half of a key that does not show its public key. */
+static bool note_rival(void *arg, const struct ringkeep_object *o)
+{
+    struct rival *r = arg;
+    r->exists = class_of(bytes_of(o->attributes, o->attributes_size)) ==
+                class_of(buf_bytes(&r->f->key.attributes));
+    for (size_t i = 0; i < r->f->count; i++) {
+        r->exists = r->exists && memcmp(o->object_id, r->f->partner[i].object_id, ID_SIZE) != 0;
+    }
+    return !r->exists;
+}
+
+static enum err check_id(struct cli *s,
+                         struct ringkeep_client *c,
+                         const uint8_t keyring_id[ID_SIZE],
+                         const struct family *f,
+                         struct bytes change)
+{
+    struct rival r = { .f = f };
+    if (bytes_equal(client_key_id(change), client_key_id(buf_bytes(&f->key.attributes)))) {
+        return ERR_OK;
+    }
+    const enum err e =
+        (enum err)ringkeep_find_matching(c, keyring_id, change.data, change.size, note_rival, &r);
+    REQUIRE(e == ERR_OK, client_use_fail(s, e, "key set-id"));
+    REQUIRE(
+        !r.exists,
+        cli_error(s, ERR_EXISTS,
+                  "key set-id: another key already has this CKA_ID; give a free one with --id"));
+    return ERR_OK;
+}
+
 /* Changes the key first, so that a refusal changes nothing and a rerun can finish the rest. */
 static enum err change_all(struct ringkeep_client *c,
                            const uint8_t keyring_id[ID_SIZE],
@@ -174,6 +211,7 @@ enum err cli_key_set_id(struct cli *s)
             "key set-id: this public key has a private key; name that one to change both");
     }
     TRY(choose_id(&f, &change));
+    TRY(check_id(s, c, keyring_id, &f, buf_bytes(&change)));
     struct key_owned k = { .key = { .object_id = f.key.found[0] } };
     TRY(key_owner_authorize(s, c, keyring_id, &k));
     struct key_listing l = { .s = s, .rows = s->options.json ? json_array() : NULL };
