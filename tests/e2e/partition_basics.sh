@@ -69,4 +69,8 @@ fill_token() {
 t "a SoftHSM token has a key" fill_token
 t "the keyring adopts the token" as_user keyring adopt shop --module "$softhsm" --source-pin-file "$(pin tenant)"
 t "the adopted key signs" signs_as shop old "$DIR/old.pem"
+adopt() { as_user keyring adopt demo --module "$softhsm" --source-pin-file "$(pin tenant)"; }
+t "another keyring has its own key under that label" as_user key create demo --label old
+t "an adopted key does not take the label" refused_text 8 "cannot move.*'old'.*has its label" adopt
+t "the label still selects one key" as_user sign demo old --in "$DIR/old.pem" --out "$DIR/signature"
 e2e_finish

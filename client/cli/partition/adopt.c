@@ -73,7 +73,6 @@ static bool on_candidate(void *arg, const struct ringkeep_object *found)
 {
     struct search *x = arg;
     struct adopt_object *o = x->o;
-    const struct buf *claimed = &x->a->claimed;
     if (!bytes_equal(value_of(found, CKA_LABEL), adopt_get(&o->template, CKA_LABEL)) ||
         !bytes_equal(value_of(found, CKA_ID), adopt_get(&o->template, CKA_ID))) {
         return true;
@@ -96,8 +95,7 @@ static bool on_candidate(void *arg, const struct ringkeep_object *found)
         o->present = want.size > 0 && has.size >= want.size &&
                      bytes_equal(bytes_of(has.data + has.size - want.size, want.size), want);
     }
-    o->present = o->present && (claimed->size == 0 || memmem(claimed->data, claimed->size,
-                                                             found->object_id, ID_SIZE) == NULL);
+    o->present = o->present && !adopt_has_matched(x->a, found->object_id);
     if (o->present) {
         return claim(x, found);
     }
@@ -154,7 +152,11 @@ static enum err adopt_one(struct adoption *a, struct adopt_object *o)
         TRY(adopt_try_key(a, o));
     }
     TRY(look_up(&x));
-    if (!o->present && !a->s->options.dry_run) {
+    if (o->present) {
+        return ERR_OK;
+    }
+    TRY(adopt_check_names(a, o));
+    if (!a->s->options.dry_run) {
         TRY(store(&x));
     }
     return x.error;
@@ -211,21 +213,28 @@ static void show(const struct adoption *a,
     }
 }
 
+/* An object whose name is taken goes to the end of the list once, because the holder may be one
+ * that an interrupted run has copied, and that this run has yet to match. */
 static enum err adopt_all(struct adoption *a, json_t *rows, int count[RESULTS])
 {
     PROGRESS_SCOPED bar = { .s = a->s,
                             .what = "Adopting",
                             .unit = "objects",
                             .total = a->handles.size / sizeof(CK_OBJECT_HANDLE) };
-    for (size_t i = 0; i < bar.total; i++) {
+    for (size_t i = 0; i < a->handles.size / sizeof(CK_OBJECT_HANDLE); i++) {
         __attribute__((cleanup(object_drop))) struct adopt_object o = { 0 };
         memcpy(&o.handle, a->handles.data + i * sizeof o.handle, sizeof o.handle);
         /* the last row erased the bar */
         if (!a->s->options.json) {
             bar.drawn_ms = 0;
         }
-        (void)progress_show(&bar, i);
+        (void)progress_show(&bar, (size_t)(count[COPIED] + count[PRESENT] + count[LEFT]));
         const enum err e = adopt_one(a, &o);
+        if (o.displaces && i < bar.total) {
+            TRY(buf_append(&a->handles, bytes_of(&o.handle, sizeof o.handle),
+                           2 * bar.total * sizeof o.handle));
+            continue;
+        }
         if (e != ERR_OK && (e == ERR_FULL || e == ERR_ROLE || !err_is_refusal(e) ||
                             err_class_of(e) != ERR_CLASS_CALLER)) {
             return client_use_fail(a->s, e, "keyring adopt stopped; run it again to resume");

@@ -5,6 +5,8 @@
 #ifndef RINGKEEP_CLIENT_CLI_PARTITION_ADOPT_H
 #define RINGKEEP_CLIENT_CLI_PARTITION_ADOPT_H
 
+#include <string.h>
+
 #include <p11-kit/pkcs11.h>
 
 #include "client/cli/key/match.h"
@@ -43,6 +45,7 @@ struct adopt_object {
     char trust[256]; /* the trust that the source gives a certificate or key, or "" */
     bool narrowed;   /* the copy lacks a usage of the original */
     bool present;    /* the keyring already has the object */
+    bool displaces;  /* an unmatched key of the keyring has its label or CKA_ID */
 };
 #define ADOPT_COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
@@ -50,6 +53,12 @@ static inline bool adopt_is_hmac(const struct adopt_object *o)
 {
     return o->class == CKO_SECRET_KEY &&
            (o->type == CKK_GENERIC_SECRET || hash_find(HASH_BY_KEY, o->type) != HASH_NONE);
+}
+
+static inline bool adopt_has_matched(const struct adoption *a, const uint8_t object_id[ID_SIZE])
+{
+    return a->claimed.size > 0 &&
+           memmem(a->claimed.data, a->claimed.size, object_id, ID_SIZE) != NULL;
 }
 
 /* -- the source (adopt_source.c) -- */
@@ -74,6 +83,10 @@ enum err adopt_describe(struct adoption *a, struct adopt_object *o) MUST_USE;
 #define ADOPT_NSS_TRUST 0xce534353UL /* CKO_NSS_TRUST, the class of NSS's trust records */
 /* Fills in o->trust from CKA_TRUSTED, p11-kit's distrust flag and NSS's trust record. */
 enum err adopt_read_trust(struct adoption *a, struct adopt_object *o) MUST_USE;
+
+/* -- labels and CKA_IDs (adopt_names.c) -- */
+/* Sets o->displaces, and refuses the object, if storing it would take a name from another key. */
+enum err adopt_check_names(struct adoption *a, struct adopt_object *o) MUST_USE;
 
 /* -- private and secret keys (adopt_keys.c) -- */
 /* Wraps the key, unwraps it as the session key o->copy, and tests that against the original. */
