@@ -111,6 +111,7 @@ enum err restore_plan_make(struct restore_plan *p)
     p->copy.source = backup;
     p->copy.target = &p->live.inventory;
     p->copy.target_is_listed = true;
+    p->copy.keeps_labels_unique = true;
     TRY(copy_plan_make(&p->copy));
     COPY_EACH_STEP (&p->copy, s) {
         p->effective |= names_of(p, s);
@@ -173,6 +174,12 @@ static void report_problem(struct restore_report *r, const struct copy_step *s)
             "conflict: left out key '%.255s', because object %s now has another value: restore "
             "a copy of the keyring with --label and --with-destroyed",
             name, id);
+    } else if (s->report == COPY_LABEL_TAKEN) {
+        restore_report_add(
+            r,
+            "conflict: left out key '%.255s', because another key now has its label: "
+            "restore a copy of the keyring with --label and --with-destroyed",
+            name);
     } else if (s->report == COPY_RECORD_KEPT && inventory_subject(s->item, subject)) {
         restore_report_add(r,
                            "conflict: the KMIP name '%s' now belongs to another object, so use the "

@@ -98,8 +98,16 @@ bool copy_needs_free_label(const struct copy_plan *p, const struct inventory_ite
     return inventory_find(p->source, state_id) == NULL;
 }
 
+static const struct inventory_item *named_key_of_label(struct copy_plan *p,
+                                                       const struct inventory_item *key)
+{
+    uint8_t id[ID_SIZE];
+    planner_record_id(STORED_KEY_STATE, key->name, id);
+    return planner_own_record(p, id);
+}
+
 /* A key stays out as a whole if the target has another under the id of either half, or under a
- * label that must stay unique. */
+ * label that must stay unique. A restored key can be version 1 of the named key with its label. */
 static void plan_ordinary_key(struct copy_plan *p, struct inventory_item *head)
 {
     for (const struct inventory_item *i = head; i != NULL; i = i->next) {
@@ -115,7 +123,8 @@ static void plan_ordinary_key(struct copy_plan *p, struct inventory_item *head)
         }
     }
     if (copy_needs_free_label(p, head) && planner_own(p, head->id) == NULL &&
-        planner_label_taken(p, head, head->id)) {
+        planner_label_taken(p, head, head->id) &&
+        !(restores(p) && named_key_of_label(p, head) != NULL)) {
         planner_problem(p, COPY_LABEL_TAKEN, head, 0);
         planner_omit_key(head);
     }
@@ -133,7 +142,7 @@ static void plan_label(struct copy_plan *p, struct inventory_item *key, bool is_
         return;
     }
     planner_record_id(STORED_KEY_STATE, key->name, id);
-    const struct inventory_item *named = planner_own_record(p, id);
+    const struct inventory_item *named = named_key_of_label(p, key);
     if ((restores(p) && planner_adopted_key(p, key, named)) || !is_new) {
         return;
     }

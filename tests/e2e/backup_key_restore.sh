@@ -43,6 +43,11 @@ t "a wrong password in a restore uses up a login attempt" is "$(tries)" $((befor
 t "a restore fails if any named key was not destroyed" refused_text 5 "no destroyed object with the label or id 'kept'" restore --keyring demo --key one --key kept "${krco[@]}"
 t "--key cannot be combined with --label" refused_text 2 'cannot be used with --label' restore --keyring demo --key one --label copy "${krco[@]}"
 t "refused restores change no keys" is "$(labels demo)" "kept kept later later"
+t "another key takes the destroyed key's label" client key create demo --label one "${krco[@]}"
+namesake=$(ids demo one)
+t "a key is not restored under a taken label" refused_text 1 "left out key 'one', because another key now has its label" restore --keyring demo --key one "${krco[@]}"
+t "the label still names the present key alone" is "$(ids demo one)" "$namesake"
+t "that key is destroyed" destroy demo one
 t "a key pair is restored by label" refused_text 0 'restored into keyring demo: 2' restore --keyring demo --key one "${krco[@]}"
 t "the restored pair keeps its object ids" is "$(ids demo one)" "$one"
 t "only the selected pair is restored" is "$(labels demo)" "kept kept later later one one"
