@@ -150,13 +150,17 @@ static enum err follow_epoch(struct ringkeep_client *c,
     return ERR_OK;
 }
 
-/* Nothing in such a member's reply counts, not even its recovery epoch. The first protocol version
- * states no number. */
+/* The first protocol version states no number. */
+bool client_hello_is_too_old(const Ringkeep__Reply *reply)
+{
+    return reply->minor < PROTOCOL_MINOR_FLOOR && (reply->has_minor || reply->error == ERR_OK);
+}
+
+/* Nothing in such a member's reply counts, not even its recovery epoch. */
 static enum err check_protocol(struct client_conn *conn, const Ringkeep__Reply *reply)
 {
     conn->minor = reply->minor;
-    conn->too_old =
-        reply->minor < PROTOCOL_MINOR_FLOOR && (reply->has_minor || reply->error == ERR_OK);
+    conn->too_old = client_hello_is_too_old(reply);
     if (!conn->too_old) {
         return ERR_OK;
     }

@@ -11,6 +11,8 @@
 #include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/link/conn.h"
+#include "client/link/hello.h"
+#include "proto/version.h"
 
 #define SKEW_WARN_S 5u /* the same tolerance as for a joining member */
 #define SKEW_FAIL_S 30u
@@ -179,7 +181,11 @@ static void send_hello(struct visit *v, struct client_conn *conn, const char *ad
     }
     v->reached++;
     e = err_from_wire(reply->error);
-    if (e == ERR_IDENTITY) {
+    if (client_hello_is_too_old(reply)) {
+        doctor_add_finding(v->d, DOCTOR_FAIL, ERR_PROTOCOL, address,
+                           "upgrade that member, or use a client of " RELEASE_FLOOR " until then",
+                           "runs a release before %s, which this client refuses", RELEASE_FLOOR);
+    } else if (e == ERR_IDENTITY) {
         doctor_add_finding(
             v->d, DOCTOR_FAIL, e, address,
             "register this client, on a member: ringkeep client register NAME --out DIR; or, if "

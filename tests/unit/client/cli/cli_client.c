@@ -11,6 +11,7 @@
 #include "client/cli/setup/setup.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
+#include "proto/version.h"
 #include "tests/lib/fake/fake_cluster.h"
 #include "tests/unit/client/cli/cli_run.h"
 
@@ -313,4 +314,17 @@ Test(shell_client,
     cr_expect_eq(strncmp(own, "-> run: ringkeep client renew\n", 30), 0, "%s", out_text);
     cr_expect_eq(strncmp(ca, "-> ask the PO to replace the CA before that day", 47), 0, "%s",
                  out_text);
+}
+
+Test(shell_client,
+     doctor_fails_a_member_that_the_client_refuses_for_its_release,
+     .init = open_cluster,
+     .fini = close_cluster,
+     .timeout = 60)
+{
+    f.member[0].minor = PROTOCOL_MINOR_FLOOR - 1;
+    cr_expect_neq(run_at("client doctor"), 0);
+    cr_expect_not_null(strstr(out_text, "1.0.0, which this client refuses"), "%s", out_text);
+    cr_expect_not_null(strstr(out_text, "-> upgrade that member"), "%s", out_text);
+    cr_expect_null(strstr(out_text, " responds"), "%s", out_text);
 }
