@@ -460,13 +460,6 @@ void admin_account_delete_role(struct admin_request *r)
     }
 }
 
-static enum err refuse_holder(void *role, struct bytes key, const Ringkeep__AccountRow *row)
-{
-    (void)key;
-    REQUIRE(strcmp(row->role, role) != 0, ERR_REFUSED);
-    return ERR_OK;
-}
-
 void admin_account_delete_role_preview(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -475,7 +468,7 @@ void admin_account_delete_role_preview(struct admin_request *r)
     if (!is_ordinary_role(r) || !admin_view(r, &view, NULL)) {
         return;
     }
-    enum err e = query_each_account(view, bytes_of(NULL, 0), refuse_holder, wire_text(role));
+    enum err e = custom_role_check_unused(view, role);
     if (e == ERR_OK) {
         e = query_account_role(view, role, &row);
     }

@@ -221,3 +221,15 @@ void custom_role_put_next(struct admin_request *r)
         admin_text(r, "next", "the stored roles cannot be read; run: ringkeep account roles");
     }
 }
+
+static enum err refuse_holder(void *role, struct bytes key, const Ringkeep__AccountRow *row)
+{
+    (void)key;
+    REQUIRE(strcmp(row->role, role) != 0, ERR_REFUSED);
+    return ERR_OK;
+}
+
+enum err custom_role_check_unused(const struct store_view *v, const char *role)
+{
+    return query_each_account(v, bytes_of(NULL, 0), refuse_holder, wire_text(role));
+}

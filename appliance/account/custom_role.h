@@ -28,5 +28,7 @@ const char *custom_role_stored_text(const struct store_view *view,
 /* Adds a `next` line to the status for each role whose groups an earlier release expanded
  * differently. */
 void custom_role_put_next(struct admin_request *r);
+/* ERR_REFUSED if an account has the role, which then cannot be deleted. */
+enum err custom_role_check_unused(const struct store_view *v, const char *role) MUST_USE;
 
 #endif

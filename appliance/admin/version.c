@@ -3,6 +3,7 @@
  * version. The leader raises the version (cluster/health/raise.c). Loop thread. */
 #include <stdio.h>
 
+#include "appliance/account/custom_role.h"
 #include "appliance/command/handlers.h"
 #include "appliance/command/preview.h"
 #include "keyring/store/query.h"
@@ -144,9 +145,11 @@ void admin_cluster_finalize(struct admin_request *r)
 
 void admin_cluster_finalize_preview(struct admin_request *r)
 {
+    STORE_VIEW_SCOPED *view = NULL;
     const uint32_t version = cluster_version(r->a->cluster);
     uint32_t common = 0;
-    if (!find_common_version(r, &common)) {
+    if (!find_common_version(r, &common) || !admin_view(r, &view, NULL) ||
+        !admin_require(r, custom_role_check_unused(view, VERSION_HOLD_ROLE))) {
         return;
     }
     if (appliance_is_below_floor(r->a)) {

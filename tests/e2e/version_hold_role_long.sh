@@ -12,6 +12,7 @@ use_recording hold-role
 t "the member starts" eval 'start_member m1 && wait_ok 60 m1 member_is m1 sealed'
 t "its version is held" version_stays "8 yes"
 t "finalize names the mistake and the way out" refused_text 1 'an account has the reserved role.*release 1.0.0' admin m1 cluster finalize
+t "a dry run of finalize names the mistake too" refused_text 1 'an account has the reserved role.*release 1.0.0' admin m1 cluster finalize --dry-run
 t "that release starts" old restart_alone
 t "a key is used" old eval 'user key create demo files && user encrypt demo files --in plain --out sealed'
 t "the account gets another role" old po m1 account role rita monitor
