@@ -86,8 +86,8 @@ static void get(const Ringkeep__PeerRollback *from, struct rollback_claim *to)
                                    .truncation = { from->cut_term, from->cut_index } };
 }
 
-/* Processes a member's claim about its own log. `rollback` is NULL if it sent none, as older
- * releases do. */
+/* Processes a member's claim about its own log. `rollback` is NULL if its Raft has not started
+ * yet. */
 static void handle_claim(struct cluster *c,
                          const struct directory_row *row,
                          const Ringkeep__PeerRollback *rollback)
