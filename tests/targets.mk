@@ -68,7 +68,6 @@ quick-start-test:
 test-full:
 	@deploy/install.sh build run test
 	@FULL=1 ONLY=$$(grep -l '{FULL' tests/e2e/*.sh | xargs basename -s .sh | paste -sd,) tests/run/run.sh
-gateway-test: kms-kmip-clients
 kms-kmip-clients:
 	@tests/clients/kms_kmip/build.sh
 x509-verifier:
@@ -79,7 +78,6 @@ FEATURE_TESTS := $(addsuffix -test,$(FEATURES))
 $(FEATURE_TESTS): %-test:
 	@deploy/install.sh build run test $*
 	@only=$$(tests/run/changed.py feature $*) && FULL=1 ONLY=$$only tests/run/run.sh
-gateway-test: transit-clients
 transit-clients:
 	@deploy/install.sh gateway
 	@tests/clients/transit/build.sh

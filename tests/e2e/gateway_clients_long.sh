@@ -7,7 +7,7 @@
 # shellcheck source=tests/lib/gateway.sh
 . "$here/tests/lib/gateway.sh"
 export PATH=$here/build/go:/usr/bin:$PATH HOME=$DIR
-t "the Go clients are built" ls "$here"/build/go/{transit,sops}
+t "the Go clients are built" ls "$here/build/go/transit" "$here/build/go/sops"
 gateways_up
 eval "$("$here/tests/lib/docs_block.py" 'vault_api()')"
 export -f vault_api

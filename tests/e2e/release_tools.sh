@@ -110,6 +110,11 @@ t "a target outside the runner is recommended" after 'echo >>web/c.c' refused_te
 t "the selected tests run in full" after 'echo >>web/c.c' refused_text 0 '^runs FULL=1 \^lint\$,\^web\$,$' run_make test-changed
 t "short tests do not install the long tests' packages" after 'echo >>web/c.c' prints_no 'installs.* clients' run_make test-changed
 t "long tests do" after 'echo >>store/a.c' refused_text 0 'installs.* clients .*sks' run_make test-changed
+builds_for() { (cd "$here" && tests/run/needs.py build "$1" | grep -E -e '-(clients|verifier)$'); }
+for pair in certificates_long:x509-verifier gateway_{clients,import}_long:transit-clients gateway_{,kms_}kmip_long:kms-kmip-clients \
+    release_tools: debian_packages:; do
+    t "the runner builds just the Go programs of ${pair%:*}" is "$(builds_for "${pair%:*}")" "${pair#*:}"
+done
 t "a feature target takes its prefixes from the table" refused_text 0 '^runs FULL=1 \^sks_$' run_make sks-test
 t "lint accepts the table" tests/run/changed.py check
 while IFS='|' read -r change problem; do

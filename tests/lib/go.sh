@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# Decides which Go builds the tests' programs. Every script that runs Go calls use_go first.
+# Decides which Go builds the tests' programs, and with which flags. Every script that runs Go calls use_go first.
 # shellcheck source=deploy/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../deploy/lib.sh"
 # shellcheck source=deploy/debian.sh
@@ -50,4 +50,13 @@ use_go() {
             fail "cannot download $GO_DOWNLOAD; allow access to Go modules, or put Go 1.$GO_MINOR on the PATH"
     fi
     export PATH=$root/bin:$PATH GOTOOLCHAIN=local
+}
+
+# For programs with large libraries, which take far longer to optimize than to test.
+# shellcheck disable=SC2034 # the build scripts read it
+GO_UNOPTIMIZED=(-gcflags=all='-N -l' -ldflags='-s -w')
+# go_build DIRECTORY PROGRAM [FLAG...]: builds a directory of the checkout at an absolute path. CGO=1 allows C.
+go_build() {
+    CGO_ENABLED=${CGO:-0} go build -C "$repo/$1" -mod=readonly -buildvcs=false "${@:3}" -o "$2" . ||
+        fail "cannot build $1: it needs ${CGO:+a C compiler and }access to Go modules"
 }

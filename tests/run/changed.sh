@@ -14,15 +14,12 @@ case ${LIST:-0} in 0 | no) ;; *) echo "$selection" && exit 0 ;; esac
 mapfile -t names < <(cut -d' ' -f1 <<<"$selection")
 
 deploy/install.sh build run
-scripts=()
 for name in "${names[@]}"; do
-    if in_long_suite "$name" || is_long "$name"; then scripts+=("tests/e2e/$name.sh"); fi
+    if in_long_suite "$name" || is_long "$name"; then
+        deploy/install.sh "$@"
+        break
+    fi
 done
-if [ "${#scripts[@]}" -gt 0 ]; then
-    deploy/install.sh "$@"
-    # run.sh builds the verifier of certificates itself.
-    if grep -qP 'build/go(?!/x509_verify)' "${scripts[@]}"; then make -s transit-clients kms-kmip-clients; fi
-fi
 only=$(printf '^%s$,' "${names[@]}")
 # The variables of make's command line would otherwise reach the tests, and override ONLY in their calls of make.
 exec env -u SINCE -u LIST -u MAKEFLAGS FULL=1 ONLY="$only" tests/run/run.sh

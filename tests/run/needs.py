@@ -25,6 +25,16 @@ PROGRAMS = {
     "tests/stc/bin": ["tests/stc/bin/ringkeepd"],
     "tests/older": ["tests/older/ringkeepd"],
 }
+# Text in a script, and the make target that it stands for.
+TARGETS = {
+    "tests/workarounds": "workarounds-build",
+    "tests/replay": "replay-build",
+    "build/go/x509_verify": "x509-verifier",
+    "build/go/transit": "transit-clients",
+    "build/go/keysutil": "transit-clients",
+    "build/go/kmip_go": "kms-kmip-clients",
+    "build/go/kms_kmip": "kms-kmip-clients",
+}
 
 
 def text_of(script: pathlib.Path, seen: set[pathlib.Path]) -> str:
@@ -45,12 +55,10 @@ def programs_in(text: str) -> list[str]:
 
 
 def script_needs(build: str, script: pathlib.Path) -> list[str]:
-    text = text_of(script, set())
+    text = text_of(script, {pathlib.Path("tests/run/needs.py")})  # the tables here name everything
     needs = ["tests/quick/ringkeep-hsm", *programs_in(text)]
-    workarounds = ["workarounds-build"] if "tests/workarounds" in text else []
-    replay = ["replay-build"] if "tests/replay" in text else []
-    verifier = ["x509-verifier"] if "build/go/x509_verify" in text else []
-    return ["programs"] + workarounds + replay + verifier + [f"{build}/{target}" for target in needs]
+    named = [target for mention, target in TARGETS.items() if mention in text]
+    return ["programs", *named, *(f"{build}/{target}" for target in needs)]
 
 
 def needs_of(build: str, name: str) -> list[str]:

@@ -4,5 +4,5 @@
 # shellcheck source=tests/lib/go.sh
 . "$(dirname "$0")/../../lib/go.sh"
 use_go
-CGO_ENABLED=0 go build -C "$(dirname "$0")" -mod=readonly -buildvcs=false -o "$1" .
+go_build tests/chaos/porcupine "$1"
 touch "$1" # Go may leave a current program as it is, and the caller compares dates

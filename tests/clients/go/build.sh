@@ -5,6 +5,4 @@
 # shellcheck source=tests/lib/go.sh
 . "$(dirname "$0")/../../lib/go.sh"
 use_go
-program=$(realpath -m "${1:-$repo/build/go/signer}")
-CGO_ENABLED=1 go build -C "$(dirname "$0")" -mod=readonly -buildvcs=false -o "$program" . ||
-    fail "cannot build the Go signer: it needs a C compiler and access to Go modules"
+CGO=1 go_build tests/clients/go "$(realpath -m "${1:-$repo/build/go/signer}")"

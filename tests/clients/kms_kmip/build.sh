@@ -5,12 +5,8 @@
 # shellcheck source=tests/lib/go.sh
 . "$(dirname "$0")/../../lib/go.sh"
 use_go
-cd "$(dirname "$0")"
-out=../../../build/go
-build() {
-    CGO_ENABLED=0 go build -mod=readonly -buildvcs=false -gcflags=all='-N -l' -ldflags='-s -w' -o "$out/$1" "$2" ||
-        { echo "cannot build the KMS and KMIP clients: they need access to Go modules" >&2 && exit 1; }
-}
-build kmip_go ./ovh
-install -D -m 644 -t "$out/oasis" "$(go list -m -f '{{.Dir}}' github.com/ovh/kmip-go)"/kmiptest/testdata/v1.4/*-M-*-14.xml
-build kms_kmip .
+out=$repo/build/go
+go_build tests/clients/kms_kmip/ovh "$out/kmip_go" "${GO_UNOPTIMIZED[@]}"
+library=$(go list -C "$repo/tests/clients/kms_kmip" -m -f '{{.Dir}}' github.com/ovh/kmip-go)
+install -D -m 644 -t "$out/oasis" "$library"/kmiptest/testdata/v1.4/*-M-*-14.xml
+go_build tests/clients/kms_kmip "$out/kms_kmip" "${GO_UNOPTIMIZED[@]}"

@@ -4,11 +4,6 @@
 # shellcheck source=tests/lib/go.sh
 . "$(dirname "$0")/../../lib/go.sh"
 use_go
-cd "$(dirname "$0")"
-GOBIN=$(cd ../../.. && pwd)/build/go
-export GOBIN CGO_ENABLED=0
-quick=(-gcflags=all='-N -l') # no optimization: compiling takes far longer than the tests
-go build "${quick[@]}" -mod=readonly -o "$GOBIN/transit" . ||
-    { echo "error: the clients need access to Go modules" >&2; exit 1; }
-(cd ../keysutil && go build "${quick[@]}" -mod=readonly -o "$GOBIN/keysutil" .)
-[ -x "$GOBIN/sops" ] || go install "${quick[@]}" github.com/getsops/sops/v3/cmd/sops@v3.13.3
+out=$repo/build/go
+for program in transit keysutil; do go_build "tests/clients/$program" "$out/$program" "${GO_UNOPTIMIZED[@]}"; done
+[ -x "$out/sops" ] || GOBIN=$out CGO_ENABLED=0 go install "${GO_UNOPTIMIZED[@]}" github.com/getsops/sops/v3/cmd/sops@v3.13.3

@@ -4,4 +4,4 @@
 # shellcheck source=tests/lib/go.sh
 . "$(dirname "$0")/../../lib/go.sh"
 use_go
-CGO_ENABLED=0 go build -C "$(dirname "$0")" -mod=readonly -buildvcs=false -o "$repo/build/go/x509_verify" .
+go_build tests/clients/x509 "$repo/build/go/x509_verify"

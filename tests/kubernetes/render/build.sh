@@ -4,6 +4,4 @@
 # shellcheck source=tests/lib/go.sh
 . "$(dirname "$0")/../../lib/go.sh"
 use_go
-cd "$(dirname "$0")"
-CGO_ENABLED=0 go build -mod=readonly -buildvcs=false -gcflags=all='-N -l' -ldflags='-s -w' -o ../../../build/go/render . ||
-    fail "cannot build the chart renderer: it needs access to Go modules"
+go_build tests/kubernetes/render "$repo/build/go/render" "${GO_UNOPTIMIZED[@]}"
