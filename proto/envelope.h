@@ -280,8 +280,7 @@ struct envelope_token {
     unsigned count; /* number of addresses, 1..ENVELOPE_TOKEN_ADDRESSES */
     char address[ENVELOPE_TOKEN_ADDRESSES][LIMIT_ADDRESS]; /* "host:port" */
     /* The inviting core's HSM policies that differ from their initial values, as
-     * policy_change_encode writes them. Tokens of release 0.2.0 do not have them. */
-    bool has_policies;
+     * policy_change_encode writes them. */
     uint16_t policies_size;
     uint8_t policies[LIMIT_POLICY_CHANGES];
 };

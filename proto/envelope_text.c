@@ -10,9 +10,8 @@
 
 #define TOKEN_PREFIX "rk1-"
 #define TOKEN_PREFIX_SIZE 4u
-#define TOKEN_FIXED 81u /* three ids, secret, count */
-#define TOKEN_POLICIES                                                                             \
-    0x80u /* flag in the count byte, so that cutting off the policies is detected */
+#define TOKEN_FIXED 81u      /* three ids, secret, count */
+#define TOKEN_POLICIES 0x80u /* set in the count byte: the policies follow the addresses */
 #define TOKEN_ADDRESS_BYTES ((size_t)ENVELOPE_TOKEN_ADDRESSES * LIMIT_SHORT_ADDRESS)
 #define TOKEN_LONG 255u /* after this size byte, another holds the rest of the size */
 #define TOKEN_BYTES (TOKEN_FIXED + TOKEN_ADDRESS_BYTES + 1u + LIMIT_POLICY_CHANGES)
@@ -169,10 +168,8 @@ static bool are_valid_policies(const uint8_t *at, size_t size)
 
 static void encode_policies(struct byte_writer *w, const struct envelope_token *t)
 {
-    if (t->has_policies) {
-        write_u8(w, (uint8_t)(t->policies_size / POLICY_CHANGE));
-        write_bytes(w, t->policies, t->policies_size);
-    }
+    write_u8(w, (uint8_t)(t->policies_size / POLICY_CHANGE));
+    write_bytes(w, t->policies, t->policies_size);
 }
 
 enum err envelope_token_encode(const struct envelope_token *t, char out[ENVELOPE_TOKEN_TEXT])
@@ -187,7 +184,7 @@ enum err envelope_token_encode(const struct envelope_token *t, char out[ENVELOPE
     write_bytes(&w, t->domain_id, sizeof t->domain_id);
     write_bytes(&w, t->invite_id, sizeof t->invite_id);
     write_bytes(&w, t->secret, sizeof t->secret);
-    write_u8(&w, (uint8_t)(t->count | (t->has_policies ? TOKEN_POLICIES : 0)));
+    write_u8(&w, (uint8_t)(t->count | TOKEN_POLICIES));
     const bool valid = encode_addresses(&w, t);
     if (valid) {
         encode_policies(&w, t);
@@ -234,12 +231,10 @@ static enum err decode_token(const uint8_t *plain, size_t size, struct envelope_
     read_bytes(&in, t->secret, sizeof t->secret);
     const unsigned count_and_flag = read_u8(&in);
     t->count = count_and_flag & ~TOKEN_POLICIES;
-    t->has_policies = (count_and_flag & TOKEN_POLICIES) != 0;
+    REQUIRE((count_and_flag & TOKEN_POLICIES) != 0, ERR_TOKEN);
     REQUIRE(t->count > 0 && t->count <= ENVELOPE_TOKEN_ADDRESSES, ERR_TOKEN);
     TRY(decode_addresses(&in, t));
-    if (t->has_policies) {
-        TRY(decode_policies(&in, t));
-    }
+    TRY(decode_policies(&in, t));
     REQUIRE(reader_done(&in), ERR_TOKEN);
     return ERR_OK;
 }

@@ -13,7 +13,6 @@ static const struct policy_row *settable(unsigned number)
 
 void invite_policies_put(struct envelope_token *t, const struct policy_set *core)
 {
-    t->has_policies = true;
     t->policies_size = (uint16_t)policy_change_encode_chosen(core, t->policies);
 }
 
@@ -21,8 +20,7 @@ bool invite_policies_get(const struct envelope_token *t, struct policy_set *out)
 {
     struct policy_changes changes = { .count = 0 };
     const struct bytes encoded = bytes_of(t->policies, t->policies_size);
-    if (!t->has_policies ||
-        (encoded.size > 0 && policy_change_decode(encoded, &changes) != ERR_OK)) {
+    if (encoded.size > 0 && policy_change_decode(encoded, &changes) != ERR_OK) {
         return false;
     }
     policy_set_initial(POLICY_OF_HSM, out);

@@ -10,7 +10,7 @@
 #define INVITE_POLICIES_TEXT (POLICY_NUMBERS * sizeof "63=4294967295")
 
 void invite_policies_put(struct envelope_token *t, const struct policy_set *core);
-/* Reads the inviting core's policies from a token. Returns false if the token has none. */
+/* Reads the inviting core's policies from a token. Returns false if they are malformed. */
 bool invite_policies_get(const struct envelope_token *t, struct policy_set *out);
 
 /* Formats the values of `wanted` that differ from `have` as an argument of --policy, such as

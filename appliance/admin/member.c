@@ -307,12 +307,8 @@ static void join_checked(struct admin_request *r)
         return;
     }
     memcpy(j->member_id, core_port_status(r->a->port)->core_id, ID_SIZE);
-    if (j->token.has_policies) {
-        const struct core_request q = { .command = CORE_POLICIES };
-        admin_core(r, &q, "reading the HSM policies", on_join_policies);
-        return;
-    }
-    admin_login(r, "so", ROLE_HSM_SO, join_logged_in);
+    const struct core_request q = { .command = CORE_POLICIES };
+    admin_core(r, &q, "reading the HSM policies", on_join_policies);
 }
 
 void admin_join(struct admin_request *r)

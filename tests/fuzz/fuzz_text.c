@@ -186,7 +186,6 @@ void fuzz_seeds(void)
     char text[1 + ENVELOPE_TOKEN_TEXT] = { 0 };
     fuzz_must(envelope_token_encode(&t, text + 1) == ERR_OK, "a token");
     fuzz_seed("token", bytes_of((uint8_t *)text, 1 + strlen(text + 1)));
-    t.has_policies = true;
     t.policies_size = 5;
     t.policies[0] = 15;
     fuzz_must(envelope_token_encode(&t, text + 1) == ERR_OK, "a token with policies");

@@ -223,15 +223,13 @@ enum err setup_join_policies(struct setup *x)
 {
     __attribute__((cleanup(envelope_token_wipe))) struct envelope_token token = { .count = 0 };
     struct policy_set cluster;
-    if (envelope_token_decode(x->token, &token) != ERR_OK) {
+    if (envelope_token_decode(x->token, &token) != ERR_OK ||
+        !invite_policies_get(&token, &cluster)) {
         return cli_error(
             x->s, ERR_TOKEN,
             "setup: the token is incomplete or mistyped; copy all of it, starting with rk1-");
     }
-    if (invite_policies_get(&token, &cluster)) {
-        return adopt_policies(x->s, &cluster);
-    }
-    return ask_policy(x);
+    return adopt_policies(x->s, &cluster);
 }
 
 static enum err ask_invites(struct setup *x)

@@ -5,21 +5,15 @@
 
 #include "proto/invite_policies.h"
 
-/* An invite token in the format of release 4db5461. */
+/* An invite token that is complete but for the policies. */
 #define OLD_TOKEN                                                                                  \
     "rk1-aaaqeayeaudaocajbifqydiob4ibceqtcqkrmfyydenbwha5dypsaijcemsckjrhfausukzmfuxc"             \
     "6mbrgiztinjwg44dsor3hq6t4p2aifbegrcfizduqskkjnge2tspaehdcmrxfyyc4mboge5dcnzzgu"
 
-Test(invite_policies, an_invite_token_of_the_older_format_decodes_without_policies)
+Test(invite_policies, a_token_without_policies_is_refused)
 {
     struct envelope_token t;
-    struct policy_set set;
-    char text[ENVELOPE_TOKEN_TEXT];
-    cr_assert_eq(envelope_token_decode(OLD_TOKEN, &t), ERR_OK);
-    cr_expect_str_eq(t.address[0], "127.0.0.1:1795");
-    cr_expect_not(invite_policies_get(&t, &set));
-    cr_assert_eq(envelope_token_encode(&t, text), ERR_OK);
-    cr_expect_str_eq(text, OLD_TOKEN);
+    cr_expect_eq(envelope_token_decode(OLD_TOKEN, &t), ERR_TOKEN);
 }
 
 Test(invite_policies, policies_round_trip_in_a_token_and_truncated_tokens_are_refused)
