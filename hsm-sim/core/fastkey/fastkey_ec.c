@@ -105,6 +105,17 @@ static enum curve find(unsigned number)
     return (enum curve)i;
 }
 
+/* Both s and its negative are valid, but the usual verifiers of secp256k1 accept only the lower.
+ * The signature is public, so this needs no constant time. */
+static bool put_lower_s(const EC_GROUP *group, const BIGNUM *s, uint8_t *out, int size)
+{
+    BN_SCOPED *negative = BN_new();
+    if (negative == NULL || BN_sub(negative, EC_GROUP_get0_order(group), s) != 1) {
+        return false;
+    }
+    return BN_bn2binpad(BN_cmp(negative, s) < 0 ? negative : s, out, size) == size;
+}
+
 enum err fastkey_ec_sign(
     struct fastkey_ec *f, unsigned curve, struct bytes scalar, struct bytes digest, uint8_t *out)
 {
@@ -126,6 +137,10 @@ enum err fastkey_ec_sign(
     if (sig == NULL || BN_bn2binpad(ECDSA_SIG_get0_r(sig), out, (int)n) != (int)n ||
         BN_bn2binpad(ECDSA_SIG_get0_s(sig), out + n, (int)n) != (int)n) {
         return ERR_CRYPTO;
+    }
+    if (c == SECP256K1) {
+        REQUIRE(put_lower_s(f->template[c].group, ECDSA_SIG_get0_s(sig), out + n, (int)n),
+                ERR_CRYPTO);
     }
     return ERR_OK;
 }

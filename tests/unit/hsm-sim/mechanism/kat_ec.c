@@ -221,6 +221,28 @@ Test(kat_ec, libcrypto_verifies_our_ecdsa_signatures)
     }
 }
 
+Test(kat_ec, secp256k1_signatures_have_the_lower_s)
+{
+    static const uint8_t half_order[32] = { 0x7f, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff,
+                                            0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff,
+                                            0x5d, 0x57, 0x6e, 0x73, 0x57, 0xa4, 0x50, 0x1d,
+                                            0xdf, 0xe9, 0x2f, 0x46, 0x68, 0x1b, 0x20, 0xa0 };
+    const struct bytes text = bytes_of_text("what is to be signed");
+    uint8_t material[FASTKEY_EC_MATERIAL];
+    cr_assert_eq(fastkey_ec_generate(m.ec, SEAL_CURVE_SECP256K1, material), ERR_OK);
+    BUF_SCOPED key = private_blob(SEAL_KEY_EC, SEAL_CURVE_SECP256K1, bytes_of(material, 97));
+    EVP_PKEY *other = libcrypto_key(SEAL_CURVE_SECP256K1, bytes_of(material + 32, 65));
+    for (unsigned i = 0; i < 64; i++) {
+        cr_assert_eq(
+            worker_fixture_operate(&fixture, CORE_SIGN, CKM_ECDSA_SHA256, &key, none, text, none),
+            ERR_OK);
+        BUF_SCOPED sig = worker_fixture_take(&fixture, 0);
+        cr_assert_leq(memcmp(sig.data + 32, half_order, sizeof half_order), 0);
+        cr_assert(libcrypto_verifies(other, "SHA256", text, buf_bytes(&sig)));
+    }
+    EVP_PKEY_free(other);
+}
+
 /* With policy 54 on, the core verifies each signature before returning it. */
 Test(kat_ec, ecdsa_signing_works_with_verify_after_sign)
 {
