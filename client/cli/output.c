@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "admin.pb-c.h"
+#include "base/minimum.h"
 #include "base/os/command.h"
 #include "base/shell_word.h"
 #include "base/utc.h"
@@ -40,6 +41,27 @@ const char *format_field(const json_t *object, const char *field)
 {
     const char *text = json_string_value(json_object_get(object, field));
     return text == NULL ? "" : text;
+}
+
+const char *format_label(struct bytes label)
+{
+    static char text[LIMIT_TEMPLATE + 1];
+    label.size = minimum(label.size, LIMIT_TEMPLATE); /* which no attribute exceeds */
+    while (label.size > 0 && label.data[label.size - 1] == '\0') {
+        label.size--; /* C applications often store the terminator */
+    }
+    for (size_t i = 0; i < label.size; i++) {
+        text[i] = label.data[i] == '\0' ? '?' : (char)label.data[i];
+    }
+    text[label.size] = '\0';
+    output_clean(text);
+    return text;
+}
+
+const char *format_key_id(struct bytes id)
+{
+    static char text[2 * LIMIT_TEMPLATE + 1];
+    return hex_from(bytes_of(id.data, minimum(id.size, LIMIT_TEMPLATE)), text);
 }
 
 void output_json(struct cli *s, json_t *object)

@@ -126,11 +126,14 @@ head -c 32 /dev/urandom >bytes && hex <bytes >hex
 t "a secret key is imported from raw bytes" hmac bytes mac1
 t "a secret key is imported from hex" hmac hex mac2
 t "the HMAC of a large file matches openssl's" hmac_of mac1 big
+printf '\xef\xbb\xbf00112233445566778899AABBCCDDEEFF\r\n' >marked.hex
+t "hex digits are read after a byte order mark" import marked.hex --type aes:128
 t "a secret key's length must match --type" refused_text 1 'requires exactly 16 bytes' import bytes --type aes:128
 
 # -- invalid input --
 head -c 32 hex >half
-t "hex of half the length gives a warning" refused_text 0 'is taken as raw bytes' import half --type aes:256
+t "hex of half the length is refused" refused_text 1 'ambiguous.*128-bit key in hex.*od -An -v -tx1 half' import half --type aes:256
+t "the advised form of that text is a key" eval 'od -An -v -tx1 half >text.hex && import text.hex --type aes:256'
 printf '\xef\xbb\xbffile-pass-1\r\n' >windows
 for source in pass windows; do
     fresh_ec plain.pem && openssl pkcs8 -topk8 -in plain.pem -passout file:$source -out locked.p8

@@ -3,6 +3,8 @@
 # Every new key gets its own CKA_ID, which its public key and certificates share. `key set-id` repairs keys without one.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/application_key.sh
+. "$here/tests/lib/application_key.sh"
 MEMBERS=1 t "a cluster is up" up
 cd "$DIR" || exit 1
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf
@@ -54,6 +56,14 @@ t "a plain key cannot take the label of its next version" refused_text 6 'reserv
 t "a certificate takes the id of its named key" gives named 3 certify named
 t "a generated secret key has its own id" gives kek 1 key create --type aes:256 --usage wrap --label kek
 t "an imported secret key has its own id" gives secret 1 key import secret.hex --type aes:256
+long=$(printf 'l%.0s' {1..1024})
+is_whole() { # LABEL
+    key create --type aes:256 --label "$1" && paired "$1" 1 && key list | grep -F " $1 " && key show "$1" | grep -F "$1" &&
+        key destroy "$1" && key deleted --json | grep -F "\"$1\""
+}
+for label in "${long:0:200}-"{a,b} "$long"; do t "a label of ${#label} bytes is printed whole (${label: -1})" is_whole "$label"; done
+t "an application gives a key a long id" application_secret demo wide --id "$(printf 'ab%.0s' {1..80})"
+t "that id is printed whole" is "$(field id wide 'secret key')" "$(printf 'ab%.0s' {1..80})"
 t "a private key is wrapped" key wrap ec:P-384 --with kek --out wrapped
 t "an unwrapped key and its public key have their own id" gives copy 2 key unwrap --with kek --in wrapped --type ec:P-384 --label copy
 t "a key is not unwrapped twice" refused 6 key unwrap --with kek --in wrapped --type ec:P-384 --label copy

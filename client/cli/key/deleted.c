@@ -7,6 +7,7 @@
 
 #include "base/shell_word.h"
 #include "base/utc.h"
+#include "client/cli/format.h"
 #include "client/cli/key/selection.h"
 #include "client/cli/key/signs.h"
 #include "client/cli/key/template.h"
@@ -111,9 +112,7 @@ static enum err add_row(const struct ha_undeletion *x,
             }
         }
     }
-    char label[KEY_LABEL_SIZE];
-    (void)snprintf(label, sizeof label, "%s", head->name);
-    output_clean(label);
+    const char *label = format_label(bytes_of_text(head->name));
     deleted_shown_id(head, id);
     json_t *row =
         json_pack("{so?sssssisososs*}", "label", json_string(label), "kind",

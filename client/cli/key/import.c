@@ -12,6 +12,7 @@
 
 #include "base/crypt/x509_keyfile.h"
 #include "base/file.h"
+#include "base/shell_word.h"
 #include "base/text.h"
 #include "client/base/limits.h"
 #include "client/base/public_key.h"
@@ -131,51 +132,50 @@ static struct bytes file_name(const char *path)
 
 /* -- secret keys -------------------------------------------------------------------------- */
 
-/* Decodes hex text in place, ignoring white space. It must yield exactly `size` bytes. */
-static bool from_hex(struct secret *text, size_t size)
+/* Whether the file is text of hex digits and white space. *digits then has the digits and a NUL. */
+static bool is_hex_text(struct bytes file, struct buf *digits)
 {
-    size_t digits = 0;
-    for (size_t i = 0; i < text->size; i++) {
-        if (!isspace(text->data[i])) {
-            text->data[digits++] = text->data[i];
-        }
-    }
-    SECRET_SCOPED copy = { 0 };
-    if (digits != 2 * size || secret_alloc(&copy, digits + 1) != ERR_OK) {
+    const char *why = NULL;
+    size_t count = 0;
+    if (buf_append(digits, file, LIMIT_KEY_FILE) != ERR_OK ||
+        text_clean(digits, LIMIT_KEY_FILE, &why) != ERR_OK) {
         return false;
     }
-    assert(text->data != NULL);
-    memcpy(copy.data, text->data, digits);
-    text->size = size;
-    return hex_to((const char *)copy.data, text->data, size) == ERR_OK;
-}
-
-static bool is_hex(struct bytes text)
-{
-    for (size_t i = 0; i < text.size; i++) {
-        if (!isxdigit(text.data[i])) {
+    for (size_t i = 0; i < digits->size; i++) {
+        if (isxdigit(digits->data[i])) {
+            digits->data[count++] = digits->data[i];
+        } else if (!isspace(digits->data[i])) {
             return false;
         }
     }
-    return true;
+    digits->data[count] = '\0';
+    digits->size = count;
+    return count > 0;
 }
 
 /* Reads a key file of exactly `size` bytes, raw or in hex. */
 static enum err read_sized(struct import *im, size_t size)
 {
+    BUF_SCOPED digits = { 0 };
     struct cli *s = im->s;
-    TRY(key_file_read(s, s->argument[1], &im->file));
-    if (im->file.size == size && is_hex(secret_bytes(&im->file))) {
-        (void)fprintf(s->err,
-                      "ringkeep: warning: %s is taken as raw bytes, but looks like a %zu-bit key "
-                      "in hex; check --type\n",
-                      s->argument[1], 4 * size);
+    const char *path = s->argument[1];
+    TRY(key_file_read(s, path, &im->file));
+    const bool is_hex = is_hex_text(secret_bytes(&im->file), &digits);
+    if (is_hex && digits.size == 2 * size) {
+        im->file.size = size;
+        return hex_to((const char *)digits.data, im->file.data, size);
     }
-    if (im->file.size != size && !from_hex(&im->file, size)) {
+    if (im->file.size != size) {
         return cli_error(s, ERR_DATA_INVALID,
-                         "cannot import %s: --type requires exactly %zu bytes, raw or in hex",
-                         s->argument[1], size);
+                         "cannot import %s: --type requires exactly %zu bytes, raw or in hex", path,
+                         size);
     }
+    REQUIRE(!is_hex, cli_error(s, ERR_DATA_INVALID,
+                               "cannot import %s: it is ambiguous, because its %zu bytes are also "
+                               "a %zu-bit key in hex; "
+                               "correct --type or, if that text itself is the key, import the "
+                               "output of: od -An -v -tx1 %s",
+                               path, size, 4 * digits.size, SHELL_WORD(path, "FILE")));
     return ERR_OK;
 }
 

@@ -30,27 +30,11 @@ const char *key_class_name(uint64_t class)
     }
 }
 
-static void text_attribute(struct bytes list, uint32_t type, char out[128])
+static const char *label_of(struct bytes list)
 {
     struct bytes value = { NULL, 0 };
-    out[0] = '\0';
-    if (template_get(list, type, &value) == ERR_OK) {
-        size_t size = value.size < 127 ? value.size : 127;
-        while (size > 0 && size < value.size && (value.data[size] & 0xc0) == 0x80) {
-            size--; /* do not cut a character in two */
-        }
-        (void)snprintf(out, 128, "%.*s", (int)size, (const char *)value.data);
-        output_clean(out);
-    }
-}
-
-static void hex_attribute(struct bytes list, uint32_t type, char out[129])
-{
-    struct bytes value = { NULL, 0 };
-    out[0] = '\0';
-    if (template_get(list, type, &value) == ERR_OK && value.size <= 64) {
-        (void)hex_from(value, out);
-    }
+    (void)!template_get(list, CKA_LABEL, &value);
+    return format_label(value);
 }
 
 static struct key_usage usage_of(const struct key_listing *l, const struct ringkeep_object *o)
@@ -193,12 +177,11 @@ bool key_listing_object(void *arg, const struct ringkeep_object *o)
 {
     struct key_listing *l = arg;
     const struct bytes list = bytes_of(o->attributes, o->attributes_size);
-    char object_id[2 * ID_SIZE + 1], label[128], id[129];
+    const char *label = label_of(list), *id = format_key_id(client_key_id(list));
+    char object_id[2 * ID_SIZE + 1];
     uint64_t class = UINT64_MAX;
     (void)!template_get_u64(list, CKA_CLASS, &class);
     (void)hex_from(bytes_of(o->object_id, ID_SIZE), object_id);
-    text_attribute(list, CKA_LABEL, label);
-    hex_attribute(list, CKA_ID, id);
     if (l->rows == NULL) {
         begin_layout(l);
     }
@@ -317,8 +300,7 @@ static bool take_if_wanted(void *arg, const struct ringkeep_object *o)
 static bool take_if_displayed_label(void *arg, const struct ringkeep_object *o)
 {
     const struct key_match *m = arg;
-    char label[128];
-    text_attribute(bytes_of(o->attributes, o->attributes_size), CKA_LABEL, label);
+    const char *label = label_of(bytes_of(o->attributes, o->attributes_size));
     return strcmp(m->name, label) != 0 || take_if_wanted(arg, o);
 }
 
@@ -386,8 +368,8 @@ static enum err look_up(const struct lookup *l)
     if (capitals && l->m->count == 0) {
         TRY(by_hex(l, &is_object_id));
     }
-    /* `key list` shortens labels and masks control characters. Only a scan finds that form. */
-    if (l->m->count == 0 && (size == 127 || strchr(name, '?') != NULL)) {
+    /* `key list` masks control characters. Only a scan finds that form. */
+    if (l->m->count == 0 && strchr(name, '?') != NULL) {
         return (enum err)ringkeep_list(l->c, l->keyring_id, false, take_if_displayed_label, l->m);
     }
     return ERR_OK;

@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "client/cli/format.h"
 #include "client/cli/progress.h"
 
 static void adoption_drop(struct adoption *a)
@@ -191,14 +192,8 @@ static void show(const struct adoption *a,
     } else {
         note = "the copy cannot wrap or unwrap";
     }
-    const struct bytes name = adopt_get(&o->template, CKA_LABEL),
-                       id = adopt_get(&o->template, CKA_ID);
-    char label[256] = "", hex[129] = "";
-    if (name.size > 0) {
-        memcpy(label, name.data, name.size < sizeof label ? name.size : sizeof label - 1);
-    }
-    output_clean(label);
-    (void)hex_from(bytes_of(id.data, id.size < 64 ? id.size : 64), hex);
+    const struct bytes id = adopt_get(&o->template, CKA_ID);
+    const char *label = format_label(adopt_get(&o->template, CKA_LABEL)), *hex = format_key_id(id);
     if (a->s->options.json) {
         (void)json_array_append_new(
             rows, json_pack("{ssssso?ssssss}", "result", results[result], "class", class, "label",
