@@ -499,7 +499,7 @@ static void prepare_ecdh(struct run *r)
 
 static enum err parameter_of(const struct work *w, struct buf *out)
 {
-    static const uint8_t iv[12];
+    static const uint8_t iv[12] = { [11] = 1 }; /* a counter replaces the first bytes */
     const struct mechanism_gcm gcm = { 128, bytes_of(iv, sizeof(iv)), { NULL, 0 } };
     const struct mechanism_oaep oaep = { CKM_SHA256, CKG_MGF1_SHA256, { NULL, 0 } };
     switch (w->mechanism) {

@@ -63,12 +63,17 @@ bool policy_denial_text(uint64_t denial, char out[LIMIT_ERROR_TEXT])
     const unsigned number = denial & 0xff;
     const bool is_hsm = denial == policy_denial(POLICY_OF_HSM, (enum policy)number);
     const struct policy_row *row = policy_find(is_hsm ? POLICY_OF_HSM : POLICY_OF_KEYRING, number);
-    char name[LIMIT_NAME], detail[2 * LIMIT_NAME] = "";
+    char name[LIMIT_NAME], detail[3 * LIMIT_NAME] = "";
     if (row == NULL || denial != policy_denial(row->scope, (enum policy)number)) {
         return narrowing_denial_text(denial, out);
     }
     if (!is_hsm && number == POLICY_FORCE_STC) {
         (void)snprintf(detail, sizeof detail, ": log in with stc = yes");
+    }
+    if (!is_hsm && number == POLICY_ZERO_GCM_IV) {
+        (void)snprintf(detail, sizeof detail,
+                       ": the core does not fill in an IV of zeros. Pass a random IV, or an empty "
+                       "one, for which the core appends its own to the result");
     }
     if (!is_hsm && (number == POLICY_KEY_GRACE_DAYS || number == POLICY_CU_UNWRAP ||
                     number == POLICY_KEY_EXCHANGE)) {

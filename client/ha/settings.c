@@ -10,13 +10,14 @@
 #define ROLES_MAX 8u
 
 /* The policies that restrict the use of an existing key. */
-static const enum policy use_policies[] = {
-    POLICY_PRIVATE_WRAP,   POLICY_SECRET_WRAP,      POLICY_DIGEST_KEY,
-    POLICY_NON_LOCAL_SIGN, POLICY_RAW_RSA,          POLICY_SIGN_UNCONFIRMED,
-    POLICY_RSA_PKCS,       POLICY_KEY_DATES,        POLICY_REQUIRE_KEY_AUTH,
-    POLICY_NON_FIPS,       POLICY_READABLE_DERIVED, POLICY_CORE_GCM_IV,
-    POLICY_SHA1_SIGN,      POLICY_CU_UNWRAP,        POLICY_KEY_EXCHANGE
-};
+static const enum policy use_policies[] = { POLICY_PRIVATE_WRAP,     POLICY_SECRET_WRAP,
+                                            POLICY_DIGEST_KEY,       POLICY_NON_LOCAL_SIGN,
+                                            POLICY_RAW_RSA,          POLICY_SIGN_UNCONFIRMED,
+                                            POLICY_RSA_PKCS,         POLICY_KEY_DATES,
+                                            POLICY_REQUIRE_KEY_AUTH, POLICY_NON_FIPS,
+                                            POLICY_READABLE_DERIVED, POLICY_CORE_GCM_IV,
+                                            POLICY_SHA1_SIGN,        POLICY_CU_UNWRAP,
+                                            POLICY_KEY_EXCHANGE,     POLICY_ZERO_GCM_IV };
 
 static unsigned count_permissive(const struct ringkeep_policies *p)
 {

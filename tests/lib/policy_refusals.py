@@ -14,7 +14,7 @@ from p11_keys import (AES, AES_GEN, CLASS, DERIVE, DIGEST, EC_GEN, EC_PARAMS, EC
 
 RSA_PKCS, RAW_RSA, SHA1_RSA, PSS, SHA1_ECDSA, CHACHA = 1, 3, 6, 0xD, 0x1042, 0x4021
 END_DATE, READABLE = 0x111, {SENSITIVE: NO, EXTRACTABLE: YES}
-OWN_IV = mechanism(0x1087, *sized(bytes(12)), 96, 0, 0, 128)
+OWN_IV, ZERO_IV = (mechanism(0x1087, *sized(iv), 96, 0, 0, 128) for iv in (bytes(11) + b"\1", bytes(12)))
 SECP256K1, X25519 = ({EC_PARAMS: bytes.fromhex(oid)} for oid in ("06052b8104000a", "06032b656e"))
 failures = []
 
@@ -58,6 +58,11 @@ def vendor(function: str, *arguments) -> None:
     assert ctypes.CDLL(sys.argv[1])["CA_" + function](session, *values) == 0
 
 
+def encrypt(how, key: c_ulong, size: int) -> None:
+    must("EncryptInit", session, how, key)
+    must("Encrypt", session, bytes(size), ctypes.create_string_buffer(size + 16), words(size + 16))
+
+
 def defaults() -> None:
     for number in (SHA1_RSA, SHA1_ECDSA):
         init("sha1_sign", number, "Sign")
@@ -75,6 +80,10 @@ def defaults() -> None:
     must("DigestInit", session, mechanism(0x250))
     names("digest_key", must, "DigestKey", session, base)
     names("private_wrap", output, "WrapKey", KWP, kek, pair(EC_GEN, P256, {EXTRACTABLE: YES}))
+    for size in (32, 3000000):
+        names("zero_gcm_iv", encrypt, ZERO_IV, key, size)
+        encrypt(OWN_IV, key, size)
+        encrypt(ZERO_IV, aes({}), size)
     names("key_exchange", make, "CreateObject", AES | {VALUE: DIGEST, TOKEN: YES, WRAP: YES})
     names("key_dates", use, "Encrypt", ECB, aes({END_DATE: b"20010101"}))
     names("key_dates", output, "WrapKey", KWP, aes({END_DATE: b"20010101", WRAP: YES}), key)

@@ -151,7 +151,7 @@ static int encrypt(const uint8_t id[ID_SIZE], uint64_t number)
 {
     static const uint8_t plain[64] = "to be encrypted";
     const struct ringkeep_key key = { .object_id = id };
-    uint8_t iv[12] = { 0 }, out[128];
+    uint8_t iv[12] = { [11] = 1 }, out[128];
     const struct mechanism_gcm gcm = { .gcm_tag_bits = 128, .iv = bytes_of(iv, sizeof iv) };
     size_t size = sizeof out;
     BUF_SCOPED parameter = { 0 };

@@ -305,11 +305,14 @@ bool mech_approved_use(const struct mech_row *row,
            !is_ed25519ctx(key, parameter);
 }
 
-bool mech_caller_supplies_iv(const struct mech_row *row, enum mech_op op, struct bytes parameter)
+struct bytes mech_callers_iv(const struct mech_row *row, enum mech_op op, struct bytes parameter)
 {
     struct mechanism_gcm p;
-    return (row->number == CKM_AES_GCM || row->number == CKM_CHACHA20_POLY1305) &&
-           op == MECH_ENCRYPT && mechanism_gcm_parse(parameter, &p) == ERR_OK && p.iv.size > 0;
+    if ((row->number == CKM_AES_GCM || row->number == CKM_CHACHA20_POLY1305) &&
+        op == MECH_ENCRYPT && mechanism_gcm_parse(parameter, &p) == ERR_OK) {
+        return p.iv;
+    }
+    return bytes_of(NULL, 0);
 }
 
 enum err mech_run(struct mech *m, enum mech_op op, struct mech_call *c)

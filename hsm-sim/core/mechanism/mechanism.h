@@ -176,8 +176,8 @@ bool mech_approved_use(const struct mech_row *row,
                        enum mech_op op,
                        const struct key_info *key,
                        struct bytes parameter);
-/* True for an encryption whose IV the caller supplies although the core could generate it. */
-bool mech_caller_supplies_iv(const struct mech_row *row, enum mech_op op, struct bytes parameter);
+/* The IV that the caller supplies for an encryption although the core could generate it, if any. */
+struct bytes mech_callers_iv(const struct mech_row *row, enum mech_op op, struct bytes parameter);
 
 /* Hashes the data into `buffer`, which has MECH_DIGEST_MAX bytes. If the mechanism has no hash,
  * returns the data itself, which must then have 1 to `limit` bytes (ERR_DATA_LENGTH). */

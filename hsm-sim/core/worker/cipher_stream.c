@@ -290,9 +290,10 @@ static enum err join_next(const struct step *x, struct bytes sealed, struct stat
 /* Rechecks that the policies allow a caller's IV, since they may have changed since the split. */
 static enum err may_choose_iv(const struct step *x, const struct state *s)
 {
+    static const uint8_t any_iv[12] = { 1 }; /* the continuation does not keep the caller's */
     BUF_SCOPED parameter = { 0 };
     const struct mechanism_gcm p = { .gcm_tag_bits = 8u * s->cipher.tag,
-                                     .iv = bytes_of(s->cipher.iv, sizeof s->cipher.iv) };
+                                     .iv = bytes_of(any_iv, sizeof any_iv) };
     TRY(mechanism_gcm_append(&parameter, &p));
     const struct key_act act = { .op = MECH_ENCRYPT,
                                  .mechanism = CKM_AES_GCM,

@@ -126,6 +126,12 @@ static bool own_iv(const struct worker_policy_query *a, uint64_t now_s)
     return a->own_iv;
 }
 
+static bool zero_iv(const struct worker_policy_query *a, uint64_t now_s)
+{
+    (void)now_s;
+    return a->zero_iv;
+}
+
 static bool by_crypto_user(const struct worker_policy_query *a, uint64_t now_s)
 {
     (void)now_s;
@@ -173,6 +179,7 @@ static const struct rule {
     { POLICY_READABLE_DERIVED, OFF, ACT(READ), ERR_POLICY, always },
     { POLICY_SHA1_SIGN, OFF, ACT(SIGN), ERR_POLICY, over_sha1 },
     { POLICY_CORE_GCM_IV, ON, ACT(ENCRYPT) | ACT(WRAP), ERR_POLICY, own_iv },
+    { POLICY_ZERO_GCM_IV, OFF, ACT(ENCRYPT), ERR_POLICY, zero_iv },
     { POLICY_CU_UNWRAP, OFF, ACT(UNWRAP), ERR_POLICY, by_crypto_user },
 };
 #define RULES (sizeof rules / sizeof rules[0])

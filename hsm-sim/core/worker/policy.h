@@ -31,6 +31,7 @@ struct worker_policy_query {
     uint64_t mechanism; /* CKM_, or WORKER_NO_MECHANISM */
     bool not_approved;  /* FIPS does not approve this mechanism, act and size */
     bool own_iv;        /* AES-GCM encryption with an IV chosen by the caller */
+    bool zero_iv;       /* that IV is all zeros, and the key outlasts the session */
     bool by_crypto_user;
     bool exchanges;               /* the wrapping key is one that only key_exchange allows */
     const struct key_info *key;   /* the key in use, or NULL */

@@ -312,11 +312,14 @@ enum err key_use_rules(struct key_use *u, const struct key_act *act)
     if (signing_is_recorded(u->info)) {
         TRY(signing_check_use(act));
     }
-    const bool own_iv = mech_caller_supplies_iv(act->row, act->op, act->parameter);
+    const struct bytes iv = mech_callers_iv(act->row, act->op, act->parameter);
+    const bool own_iv = iv.size > 0;
     const struct worker_policy_query asked = {
         .act = operations[act->op].act,
         .mechanism = act->mechanism,
         .own_iv = own_iv,
+        .zero_iv = own_iv && act->mechanism == CKM_AES_GCM &&
+                   u->opened.header.kind != BLOB_SESSION && bytes_all_zero(iv),
         .not_approved = !policy_on(policies, POLICY_NON_FIPS) &&
                         (own_iv || !mech_approved_use(act->row, act->op, u->info, act->parameter)),
         .by_crypto_user = crypto_user_is(u->keys),

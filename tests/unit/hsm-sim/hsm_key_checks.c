@@ -339,6 +339,35 @@ Test(hsm_key_checks, fips_mode_refuses_unapproved_curves_and_mechanisms)
                  ERR_POLICY);
 }
 
+Test(hsm_key_checks, a_stored_key_encrypts_under_a_gcm_iv_of_zeros_only_with_the_policy)
+{
+    static const uint8_t key[32] = { 1 }, zeros[16];
+    const struct key_info info = { .class = SEAL_CLASS_SECRET,
+                                   .type = SEAL_KEY_AES,
+                                   .bits = 256,
+                                   .usage = SEAL_ENCRYPT | SEAL_DECRYPT,
+                                   .material = bytes_of(key, 32) };
+    const struct bytes text = bytes_of_text("x");
+    BUF_SCOPED sealed = worker_fixture_seal(&fixture, &info);
+    for (size_t size = 12; size <= sizeof zeros; size += 4) {
+        BUF_SCOPED p = { 0 };
+        const struct mechanism_gcm gcm = { 128, bytes_of(zeros, size), none };
+        cr_assert_eq(mechanism_gcm_append(&p, &gcm), ERR_OK);
+        worker_fixture_policy(&fixture, POLICY_ZERO_GCM_IV, 1);
+        cr_assert_eq(worker_fixture_operate(&fixture, CORE_ENCRYPT, CKM_AES_GCM, &sealed,
+                                            buf_bytes(&p), text, none),
+                     ERR_OK);
+        BUF_SCOPED cipher = worker_fixture_take(&fixture, 0);
+        worker_fixture_policy(&fixture, POLICY_ZERO_GCM_IV, 0);
+        cr_expect_eq(worker_fixture_operate(&fixture, CORE_ENCRYPT, CKM_AES_GCM, &sealed,
+                                            buf_bytes(&p), text, none),
+                     ERR_POLICY);
+        cr_expect_eq(worker_fixture_operate(&fixture, CORE_DECRYPT, CKM_AES_GCM, &sealed,
+                                            buf_bytes(&p), buf_bytes(&cipher), none),
+                     ERR_OK);
+    }
+}
+
 /* In FIPS mode or with POLICY_CORE_GCM_IV, GCM encryption refuses an IV from the caller. */
 Test(hsm_key_checks, fips_mode_requires_a_core_generated_gcm_iv)
 {

@@ -330,15 +330,25 @@ static void need_aes(void)
     cr_assert_eq(make_aes(both, 2, &key), ERR_OK);
 }
 
-static enum err encrypt_gcm(void)
+static enum err encrypt_gcm_under(uint8_t first)
 {
-    static const uint8_t iv[12] = { 1 };
+    const uint8_t iv[12] = { first };
     struct buf p = { 0 };
     const struct mechanism_gcm gcm = { .gcm_tag_bits = 128, .iv = bytes_of(iv, sizeof iv) };
     cr_assert_eq(mechanism_gcm_append(&p, &gcm), ERR_OK);
     const enum err e = operate(CORE_ENCRYPT, CKM_AES_GCM, buf_bytes(&p), "text");
     buf_drop(&p);
     return e;
+}
+
+static enum err encrypt_gcm(void)
+{
+    return encrypt_gcm_under(1);
+}
+
+static enum err encrypt_gcm_zero_iv(void)
+{
+    return encrypt_gcm_under(0);
 }
 
 static enum err encrypt_gcm_core_iv(void)
@@ -413,6 +423,7 @@ static const struct row {
     { POLICY_READABLE_DERIVED, 1, ERR_POLICY, need_readable, check_read, NULL },
     { POLICY_SHA1_SIGN, 1, ERR_POLICY, need_rsa, sign_sha1_pkcs, sign_sha256_pkcs },
     { POLICY_CORE_GCM_IV, 0, ERR_POLICY, need_aes, encrypt_gcm, encrypt_gcm_core_iv },
+    { POLICY_ZERO_GCM_IV, 1, ERR_POLICY, need_aes, encrypt_gcm_zero_iv, encrypt_gcm },
 };
 #define ROWS (sizeof table / sizeof table[0])
 
