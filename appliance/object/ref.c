@@ -24,10 +24,24 @@ void op_ref_drop(struct op_ref *ref)
     memset(ref, 0, sizeof *ref);
 }
 
+/* Sets *rolled_over if the object is not under the keyring's SMK. The reply then asks the client to
+ * have it resealed. */
+static enum err compare_smk(struct request *r, const struct blob_header *h, bool *rolled_over)
+{
+    struct bytes record;
+    TRY(query_keyring_record(r->view, r->session.keyring_id, &record));
+    REQUIRE(record.size >= BLOB_RECORD_HEADER, ERR_CORRUPT);
+    memcpy(r->smk_id, blob_smk_id(record), ID_SIZE);
+    *rolled_over = !id_equal(h->smk_id, r->smk_id);
+    r->asks_reseal = r->asks_reseal || *rolled_over;
+    return ERR_OK;
+}
+
 /* Checks a key sent in the request: an inline public key, an extracted blob or a session object. */
 static enum err open_supplied(struct request *r, struct bytes blob, struct op_ref *out)
 {
     struct blob_header h;
+    bool rolled_over = false;
     if (inline_key_is(blob) &&
         (r->type == FRAME_VERIFY || r->type == FRAME_ENCRYPT || r->type == FRAME_PART)) {
         out->blob = blob;
@@ -53,8 +67,9 @@ static enum err open_supplied(struct request *r, struct bytes blob, struct op_re
     if (h.kind != BLOB_SESSION || memcmp(h.keyring_id, r->session.keyring_id, ID_SIZE) != 0) {
         return ERR_REFUSED;
     }
+    TRY(compare_smk(r, &h, &rolled_over));
     if (h.mark == BLOB_MARK_FOLLOWS) {
-        return op_copy_resolve(r, blob, out);
+        return op_copy_resolve(r, blob, rolled_over, out);
     }
     out->blob = blob;
     return ERR_OK;

@@ -49,15 +49,12 @@ static enum err join(const struct request *r,
     return ERR_OK;
 }
 
-enum err op_copy_resolve(struct request *r, struct bytes blob, struct op_ref *out)
+enum err op_copy_resolve(struct request *r, struct bytes blob, bool rolled_over, struct op_ref *out)
 {
-    ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
     struct session_copy copy;
     REQUIRE(session_copy_parse(blob, &copy) && copy.destroyer == NULL, ERR_MALFORMED);
     const enum err e = op_ref_stored(r, bytes_of(copy.origin->object_id, ID_SIZE), out);
     REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
-    TRY(query_keyring(r->view, r->session.keyring_id, &keyring));
-    const bool rolled_over = !id_equal(blob_smk_id(blob), blob_smk_id(wire_bytes(keyring->record)));
     if (e != ERR_OK || rolled_over ||
         !id_equal(out->blob.data + BLOB_AT_NONCE, copy.origin->stamp)) {
         return join(r, &copy, rolled_over, out);

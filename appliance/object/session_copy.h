@@ -7,7 +7,10 @@
 #include "appliance/object/ref.h"
 
 /* Resolves a client's copy. out->row is its stored key, if that exists. */
-enum err op_copy_resolve(struct request *r, struct bytes blob, struct op_ref *out) MUST_USE;
+enum err op_copy_resolve(struct request *r,
+                         struct bytes blob,
+                         bool rolled_over,
+                         struct op_ref *out) MUST_USE;
 /* Resolves an application's blob that is used as a key. The stored key may have a newer state. */
 enum err op_copy_resolve_masked(struct request *r, struct bytes blob, struct op_ref *out) MUST_USE;
 /* Finds the stored key that the one object of a cloning transfer may be a copy of. Leaves `out`

@@ -168,6 +168,10 @@ static void fill(struct request *r, Ringkeep__Reply *reply)
         reply->has_stc = 1;
         reply->stc = wire_data(buf_bytes(&r->sealed_reply));
     }
+    if (r->asks_reseal) {
+        reply->has_reseal_under = 1;
+        reply->reseal_under = wire_array(r->smk_id, ID_SIZE);
+    }
     if (r->index > 0) {
         reply->has_index = 1;
         reply->index = r->index;

@@ -64,6 +64,8 @@ struct request {
     uint64_t transaction; /* stages its command in this one (staging.h), unless 0 */
     uint64_t transaction_serial;
     uint8_t recovery_epoch[ID_SIZE]; /* storage for the reply's field */
+    bool asks_reseal;                /* one of its session objects is not under this SMK: */
+    uint8_t smk_id[ID_SIZE];
     /* The stored objects that it has looked up. Set key_count to 0 if that was no use of them. */
     struct request_key {
         uint8_t object_id[ID_SIZE];

@@ -59,8 +59,9 @@ enum err query_keyring(const struct store_view *v,
     return rows_get_keyring(v, id_of(keyring_id), out);
 }
 
-/* -- reading numeric fields without unpacking the row -- */
+/* -- reading fields without unpacking the row -- */
 
+#define RECORD_FIELD 3u   /* KeyringRow.record */
 #define STRICT_FIELD 60u  /* KeyringRow.strict */
 #define STALE_FIELD 85u   /* KeyringRow.max_stale */
 #define COUNT_FIELD 451u  /* KeyringRow.count_uses */
@@ -105,6 +106,22 @@ static enum err take_field(struct bytes *row, uint64_t *field, uint64_t *value)
     }
     *field = tag >> 3;
     REQUIRE((tag & 7) == 0 ? take_varint(row, value) : skip_bytes(row), ERR_CORRUPT);
+    return ERR_OK;
+}
+
+enum err query_keyring_record(const struct store_view *v,
+                              const uint8_t keyring_id[ID_SIZE],
+                              struct bytes *out)
+{
+    struct bytes row;
+    uint64_t field = 0, value = 0;
+    TRY(store_get(v, STORE_KEYRINGS, id_of(keyring_id), &row));
+    while (field != RECORD_FIELD) {
+        *out = row;
+        TRY(take_field(&row, &field, &value));
+    }
+    out->size -= row.size;
+    REQUIRE(take_varint(out, &field) && take_varint(out, &value), ERR_CORRUPT); /* tag and size */
     return ERR_OK;
 }
 

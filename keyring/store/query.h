@@ -19,6 +19,10 @@ enum err query_abilities(const struct store_view *v, unsigned *out) MUST_USE;
 enum err query_keyring(const struct store_view *v,
                        const uint8_t keyring_id[ID_SIZE],
                        struct Ringkeep__KeyringRow **out) MUST_USE;
+/* Borrows the keyring's sealed record from the view, without unpacking the row. */
+enum err query_keyring_record(const struct store_view *v,
+                              const uint8_t keyring_id[ID_SIZE],
+                              struct bytes *out) MUST_USE;
 /* The keyring policies that apply to each use of a key, such as those that restrict a lagging
  * member. They are read on every use, so query_uses does not unpack the row. */
 struct query_uses {

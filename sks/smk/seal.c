@@ -126,6 +126,23 @@ static enum err find_sealer(const struct seal_ring *r, unsigned kind, const stru
 
 /* ---- Opening ---- */
 
+static bool opens_session_objects(const struct seal_key *key, uint64_t now)
+{
+    return key->retired == 0 || smk_share_needed(false, false, key->retired, now);
+}
+
+bool seal_has_lapsed(const struct seal_ring *ring,
+                     const struct blob_header *h,
+                     const struct seal_source *source)
+{
+    const struct seal_key *key = NULL;
+    if (h->kind != BLOB_SESSION || !id_equal(h->keyring_id, ring->owner_id) ||
+        !id_equal(h->kk_id, ring->kk_id) || !id_equal(h->bind, source->family)) {
+        return false;
+    }
+    return seal_ring_find(ring, h, &key) != ERR_OK || !opens_session_objects(key, source->now);
+}
+
 static enum err seal_source_check(const struct blob_header *h,
                                   const struct seal_key *key,
                                   const struct seal_source *source)
@@ -136,8 +153,7 @@ static enum err seal_source_check(const struct blob_header *h,
     if (h->kind == BLOB_SESSION && !id_equal(h->bind, source->family)) {
         return ERR_REFUSED;
     }
-    if (h->kind == BLOB_SESSION && key->retired != 0 &&
-        !smk_share_needed(false, false, key->retired, source->now)) {
+    if (h->kind == BLOB_SESSION && !opens_session_objects(key, source->now)) {
         return ERR_REFUSED;
     }
     if (h->kind == BLOB_OFFBOARD && (!source->offboard_allowed || source->tombstone)) {

@@ -250,6 +250,12 @@ struct seal_source {
     uint64_t now; /* Unix seconds */
 };
 
+/* Whether the header is that of a session object of this ring and family, whose SMK no longer opens
+ * it. The header is not authenticated, so this only explains why seal_open has failed. */
+bool seal_has_lapsed(const struct seal_ring *ring,
+                     const struct blob_header *h,
+                     const struct seal_source *source);
+
 enum seal_section { SEAL_A = 1, SEAL_K = 2 };
 struct seal_opened {
     struct blob_header header;

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "hsm-sim/core/quorum/text.h"
+#include "hsm-sim/core/worker/reseal.h"
 #include "hsm-sim/core/worker/restrict.h"
-#include "hsm-sim/core/worker/session_copy.h"
 #include "proto/inputs.h"
 #include "proto/envelope.h"
 #include "proto/key/container.h"

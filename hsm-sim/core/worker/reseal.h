@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Changes an opened object and seals it again (use.c, restore.c). */
+/* Changes an opened object and seals it again (use.c, restore.c, rollover.c). */
 #ifndef RINGKEEP_HSM_SIM_CORE_WORKER_RESEAL_H
 #define RINGKEEP_HSM_SIM_CORE_WORKER_RESEAL_H
 
 #include "hsm-sim/core/worker/internal.h"
 #include "proto/stored/kind.h"
 
+/* Whether this SET_ATTRIBUTES only seals a session object again, which no rule forbids. */
+bool worker_only_reseals(const struct core_request *r);
 /* Applies a template if the object's rules allow it. The object then borrows from *changed. */
 enum err key_use_change(struct key_use *use,
                         struct bytes template,

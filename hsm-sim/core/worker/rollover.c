@@ -1,9 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reseals a batch of stored objects under the primary SMK. Each keeps its generation, so caches
- * stay valid and an application's concurrent change is not refused. */
+ * stay valid and an application's concurrent change is not refused. Clients have their session
+ * objects resealed one by one. */
 
 #include "hsm-sim/core/worker/internal.h"
+#include "hsm-sim/core/worker/reseal.h"
 #include "proto/key/search.h"
+
+/* The kind is authenticated when the blob is opened. */
+bool worker_only_reseals(const struct core_request *r)
+{
+    struct blob_header h;
+    return r->section[CORE_IN(SET_ATTRIBUTES, template)].size == 0 &&
+           blob_parse(r->section[CORE_IN(SET_ATTRIBUTES, blob)], &h) == ERR_OK &&
+           h.kind == BLOB_SESSION;
+}
 
 /* Writes the resealed blob, which keeps its size, followed by its search tags. */
 static enum err reseal(struct worker *w,

@@ -62,12 +62,6 @@ static enum err open_link(const struct session_keys *keys,
                             attributes->data);
 }
 
-bool worker_copy_is_reseal(const struct core_request *r)
-{
-    return r->section[CORE_IN(SET_ATTRIBUTES, template)].size == 0 &&
-           session_copy_origin(r->section[CORE_IN(SET_ATTRIBUTES, blob)]) != NULL;
-}
-
 /* -- the stored key -- */
 
 static enum err follow(struct key_use *u,

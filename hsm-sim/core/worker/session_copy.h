@@ -28,8 +28,6 @@ enum err worker_copy_link(const struct session_keys *keys,
                           uint8_t *blob,
                           size_t capacity,
                           size_t *size) MUST_USE;
-/* Whether this SET_ATTRIBUTES only seals a copy again, which no rule forbids. */
-bool worker_copy_is_reseal(const struct core_request *r);
 /* Adds a struct copy_destroyer to the reply, if copies can follow this object. */
 enum err worker_copy_destroyer(struct key_use *u, struct answer *a) MUST_USE;
 

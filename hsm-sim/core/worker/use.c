@@ -208,6 +208,7 @@ enum err key_use_open(
                           w->plain.size, &u->opened);
         }
     }
+    REQUIRE(e == ERR_OK || !seal_has_lapsed(&u->keys->ring, &header, &source), ERR_NOTFOUND);
     TRY(worker_blob_error(e));
     u->info = &u->opened.info;
     TRY(module_binding_gate(u));
@@ -502,7 +503,7 @@ enum err worker_set_attributes(struct worker *w, const struct core_request *r, s
     TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(SET_ATTRIBUTES, blob)],
                      SEAL_A | SEAL_K));
     TRY(worker_may_make(use.keys));
-    if (worker_copy_is_reseal(r)) {
+    if (worker_only_reseals(r)) {
         TRY(buf_append(&changed, use.opened.a, LIMIT_BLOB));
     } else {
         TRY(key_use_change(&use, r->section[CORE_IN(SET_ATTRIBUTES, template)],

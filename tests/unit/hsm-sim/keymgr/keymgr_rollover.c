@@ -187,6 +187,7 @@ Test(keymgr_rollover, resealing_refuses_stale_records_and_session_keys_last_twel
     static struct keymgr_fixture_keyring kr, old, sibling;
     BUF_SCOPED size = { 0 };
     BUF_SCOPED key = { 0 };
+    BUF_SCOPED resealed = { 0 };
     struct core_request q = { .command = CORE_GENERATE_KEY,
                               .mechanism = CKM_AES_KEY_GEN,
                               .number = BLOB_SESSION };
@@ -214,9 +215,15 @@ Test(keymgr_rollover, resealing_refuses_stale_records_and_session_keys_last_twel
     a.wall_s += SMK_SHARE_S - 60;
     fixture_ask(&a, CORE_REFRESH, q.handle, 0, NULL, 0, &r);
     cr_expect_eq(work(&use, NULL), ERR_OK);
+    struct core_request again = use;
+    again.command = CORE_SET_ATTRIBUTES;
+    cr_assert_eq(work(&again, &resealed), ERR_OK);
     cr_expect(reseal(&kr) == ERR_OK && r.section[1].size == 0);
     a.wall_s += 120;
-    cr_expect_eq(work(&use, NULL), ERR_REFUSED);
+    cr_expect_eq(work(&use, NULL), ERR_NOTFOUND);
+    cr_expect_eq(work(&again, NULL), ERR_NOTFOUND, "a lapsed key does not return");
+    again.section[0] = buf_bytes(&resealed);
+    cr_expect_eq(work(&again, NULL), ERR_OK);
     cr_expect(reseal(&kr) == ERR_OK && r.section[1].size == ID_SIZE);
 }
 
