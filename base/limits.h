@@ -139,6 +139,7 @@
 #define LIMIT_ATTESTATION_CLAIMS 8192u
 #define LIMIT_KEYMGR_FRAME 40960u
 #define LIMIT_GRANT_S 3600u     /* how long a key stays authorized */
+#define LIMIT_GRANT_ONCE_S 60u  /* time between a context login and its one use */
 #define LIMIT_KEY_SECRET_MIN 8u /* bytes of a key's own authorization data */
 #define LIMIT_KEY_SECRET 255u
 #define LIMIT_CLONE_S 30u

@@ -8,6 +8,7 @@
  * The child's handler closes the inherited descriptors. By the time of ringkeep_forked, a daemon
  * may have closed them itself and reused their numbers for its own files. */
 #include "client/batch.h"
+#include "client/link/authorization.h"
 
 #include <pthread.h>
 
@@ -67,6 +68,7 @@ static void on_fork_end_in_child(void)
     for (struct ringkeep_client *c = open_clients; c != NULL; c = c->next_open) {
         for (struct client_keyring *k = c->keyrings; k != NULL; k = k->next) {
             secret_drop(&k->login.relogin.password);
+            client_authorizations_drop(&k->login);
         }
     }
 }

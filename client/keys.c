@@ -1,17 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Wraps, unwraps, derives and copies keys, reveals readable values, and manages trusted keys and
  * per-key authorization data. */
+#include <p11-kit/pkcs11.h>
 #include <string.h>
 
 #include "base/random.h"
 #include "client.pb-c.h"
 #include "proto/wire.h"
 #include "client/claim.h"
+#include "client/link/internal.h"
+#include "client/login.h"
 #include "client/ops.h"
 #include "client/reveal.h"
 #include "client/route.h"
 #include "client/base/limits.h"
 #include "proto/envelope.h"
+#include "proto/key/template.h"
 #include "proto/slow.h"
 
 /* -- wrap --------------------------------------------------------------------------- */
@@ -382,7 +386,61 @@ int ringkeep_key_assign(struct ringkeep_client *c,
     m.write = &write;
     const enum err e = client_call_run_discard(c, &r);
     buf_drop(&s.envelope);
+    if (e == ERR_OK) { /* the old data would count as a failure */
+        client_authorization_forget_key(c, keyring_id, key->object_id);
+    }
     return (int)e;
+}
+
+static enum err present_data(struct ringkeep_client *c, struct client_authorizing *g)
+{
+    Ringkeep__KeyAuthorize m = RINGKEEP__KEY_AUTHORIZE__INIT;
+    struct sealing s = { .keyring_id = g->keyring_id, .data = g->secret };
+    struct client_request r = { CLIENT_REQUEST_AT(g->keyring_id, KEY_AUTHORIZE, m),
+                                .prepare = prepare_sealing,
+                                .arg = &s,
+                                .timeout_ms = g->timeout_ms,
+                                .excluded = g->excluded,
+                                .avoid = g->avoid };
+    envelope_key_purpose(ENVELOPE_KEY_USE, g->object_id, s.list);
+    s.to_challenge = &m.challenge;
+    s.to_envelope = &m.envelope;
+    m.object_id = wire_array(g->object_id, ID_SIZE);
+    enum err e = client_call_run(c, &r);
+    if (e == ERR_OK && (!r.reply->has_data || r.reply->data.len != ID_SIZE)) {
+        e = ERR_PROTOCOL;
+    }
+    if (e == ERR_OK) {
+        memcpy(g->id, r.reply->data.data, ID_SIZE);
+    }
+    g->member = r.member;
+    g->serial = r.serial;
+    message_drop(&r.arena);
+    buf_drop(&s.envelope);
+    return e;
+}
+
+struct uses {
+    bool known, once;
+};
+
+static bool take_uses(void *arg, const struct ringkeep_object *o)
+{
+    struct uses *u = arg;
+    const enum err e = template_get_bool(bytes_of(o->attributes, o->attributes_size),
+                                         CKA_ALWAYS_AUTHENTICATE, &u->once);
+    u->known = e == ERR_OK || e == ERR_NOTFOUND;
+    return false;
+}
+
+/* Only the key's attributes tell how many uses an authorization covers. */
+static void hold_data(struct ringkeep_client *c, const struct client_authorizing *g)
+{
+    const struct ringkeep_filter filter = { .object_id = g->object_id, .local = true };
+    struct uses u = { 0 };
+    if (ringkeep_find_filtered(c, g->keyring_id, &filter, take_uses, &u) == ERR_OK && u.known) {
+        client_authorization_hold(c, g, u.once);
+    }
 }
 
 int ringkeep_key_authorize(struct ringkeep_client *c,
@@ -395,33 +453,37 @@ int ringkeep_key_authorize(struct ringkeep_client *c,
     RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_KEY_AUTHORIZE,
                       .authorize = { object_id, bytes_of(data, size), authorization });
     c = client_route(c, keyring_id);
-    Ringkeep__KeyAuthorize m = RINGKEEP__KEY_AUTHORIZE__INIT;
-    struct sealing s = { .keyring_id = keyring_id, .data = bytes_of(data, size) };
-    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, KEY_AUTHORIZE, m),
-                                .prepare = prepare_sealing, .arg = &s };
-    if (size == 0 || size > LIMIT_KEY_SECRET) {
-        return ERR_PIN_LENGTH;
-    }
-    envelope_key_purpose(ENVELOPE_KEY_USE, object_id, s.list);
-    s.to_challenge = &m.challenge;
-    s.to_envelope = &m.envelope;
-    m.object_id = wire_array(object_id, ID_SIZE);
-    enum err e = client_call_run(c, &r);
-    if (e == ERR_OK && (!r.reply->has_data || r.reply->data.len != ID_SIZE)) {
-        e = ERR_PROTOCOL;
-    }
-    if (e == ERR_OK) {
-        memcpy(authorization, r.reply->data.data, ID_SIZE);
-    }
-    message_drop(&r.arena);
-    buf_drop(&s.envelope);
-    return (int)e;
+    struct client_authorizing g = { .present = present_data,
+                                    .keyring_id = keyring_id,
+                                    .object_id = object_id,
+                                    .secret = bytes_of(data, size) };
+    REQUIRE(size >= 1 && size <= LIMIT_KEY_SECRET, ERR_PIN_LENGTH);
+    TRY(present_data(c, &g));
+    hold_data(c, &g);
+    memcpy(authorization, g.id, ID_SIZE);
+    return ERR_OK;
+}
+
+static enum err forget_secret(void *authorization, const struct keyring_visit *k)
+{
+    client_authorization_forget(k->client, k->id, authorization);
+    return ERR_OK;
+}
+
+void client_key_forget_secret(struct ringkeep_client *c,
+                              const uint8_t keyring_id[ID_SIZE],
+                              const uint8_t authorization[ID_SIZE])
+{
+    uint8_t handle[ID_SIZE];
+    memcpy(handle, authorization, ID_SIZE);
+    (void)!client_each_keyring(c, keyring_id, KEYRINGS_ALL, forget_secret, handle);
 }
 
 int ringkeep_key_release(struct ringkeep_client *c,
                          const uint8_t keyring_id[16],
                          const uint8_t authorization[16])
 {
+    client_key_forget_secret(c, keyring_id, authorization);
     RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_KEY_RELEASE, .authorization = authorization);
     c = client_route(c, keyring_id);
     Ringkeep__KeyRelease m = RINGKEEP__KEY_RELEASE__INIT;

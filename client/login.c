@@ -354,6 +354,38 @@ static enum err take_context(struct ringkeep_client *c,
     return ERR_OK;
 }
 
+static enum err present_password(struct ringkeep_client *c, struct client_authorizing *g)
+{
+    Ringkeep__Login m = RINGKEEP__LOGIN__INIT;
+    CONTEXT_SCOPED x = { .message = &m };
+    struct client_request r = { CLIENT_REQUEST_AT(g->keyring_id, CONTEXT, m),
+                                .prepare = prepare_context,
+                                .arg = &x,
+                                .timeout_ms = g->timeout_ms,
+                                .excluded = g->excluded,
+                                .avoid = g->avoid };
+    x.attempt.keyring_id = g->keyring_id;
+    x.attempt.role = ringkeep_login_role(c, g->keyring_id);
+    x.attempt.password = g->secret;
+    x.attempt.object_id = g->object_id;
+    m.keyring_id = wire_array(g->keyring_id, ID_SIZE);
+    m.role = x.attempt.role;
+    m.has_session = 1;
+    m.has_object_id = 1;
+    m.object_id = wire_array(g->object_id, ID_SIZE);
+    enum err e = ERR_LOGIN_REQUIRED;
+    if (x.attempt.role != 0) {
+        e = client_call_run(c, &r);
+    }
+    if (e == ERR_OK) {
+        e = take_context(c, &x, r.reply, g->id);
+    }
+    g->member = r.member;
+    g->serial = r.serial;
+    message_drop(&r.arena);
+    return e;
+}
+
 int ringkeep_context_login(struct ringkeep_client *c,
                            const uint8_t keyring_id[16],
                            const uint8_t object_id[16],
@@ -364,31 +396,15 @@ int ringkeep_context_login(struct ringkeep_client *c,
     RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_CONTEXT_LOGIN,
                       .authorize = { object_id, bytes_of(password, size), authorization });
     c = client_route(c, keyring_id);
-    Ringkeep__Login m = RINGKEEP__LOGIN__INIT;
-    CONTEXT_SCOPED x = { .message = &m };
-    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, CONTEXT, m),
-                                .prepare = prepare_context, .arg = &x };
-    if (size < 1 || size > LIMIT_PASSWORD) {
-        return ERR_PIN_LENGTH;
-    }
-    x.attempt.keyring_id = keyring_id;
-    x.attempt.role = ringkeep_login_role(c, keyring_id);
-    x.attempt.password = bytes_of(password, size);
-    x.attempt.object_id = object_id;
-    m.keyring_id = wire_array(keyring_id, ID_SIZE);
-    m.role = x.attempt.role;
-    m.has_session = 1;
-    m.has_object_id = 1;
-    m.object_id = wire_array(object_id, ID_SIZE);
-    enum err e = ERR_LOGIN_REQUIRED;
-    if (x.attempt.role != 0) {
-        e = client_call_run(c, &r);
-    }
-    if (e == ERR_OK) {
-        e = take_context(c, &x, r.reply, authorization);
-    }
-    message_drop(&r.arena);
-    return (int)e;
+    struct client_authorizing g = { .present = present_password,
+                                    .keyring_id = keyring_id,
+                                    .object_id = object_id,
+                                    .secret = bytes_of(password, size) };
+    REQUIRE(size >= 1 && size <= LIMIT_PASSWORD, ERR_PIN_LENGTH);
+    TRY(present_password(c, &g));
+    client_authorization_hold(c, &g, true);
+    memcpy(authorization, g.id, ID_SIZE);
+    return ERR_OK;
 }
 
 void client_login_new_wipe(struct client_new_password *p)

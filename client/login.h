@@ -97,4 +97,10 @@ void client_login_new_wipe(struct client_new_password *p);
     __attribute__((cleanup(client_login_new_wipe))) struct client_new_password
 enum err client_login_new(const void *given, size_t size, struct client_new_password *out) MUST_USE;
 
+/* Wipes the secret that is held for a key's authorization, also in an HA group. It sends nothing.
+ * (client/keys.c) */
+void client_key_forget_secret(struct ringkeep_client *c,
+                              const uint8_t keyring_id[ID_SIZE],
+                              const uint8_t authorization[ID_SIZE]);
+
 #endif

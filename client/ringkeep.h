@@ -654,8 +654,8 @@ RINGKEEP_API int ringkeep_key_assign(struct ringkeep_client *c,
                                      const void *data,
                                      size_t size);
 /* Checks a key's authorization data; failures are counted cluster-wide. The authorization is valid
- * on the member that checked it, for an hour or until ringkeep_key_release. For an
- * always-authenticate key it is valid for one use. */
+ * for an hour or until ringkeep_key_release. For an always-authenticate key it is valid for one use
+ * within a minute. The library holds the data for as long, and presents it again in a failover. */
 RINGKEEP_API int ringkeep_key_authorize(struct ringkeep_client *c,
                                         const uint8_t keyring_id[16],
                                         const uint8_t object_id[16],
@@ -665,7 +665,8 @@ RINGKEEP_API int ringkeep_key_authorize(struct ringkeep_client *c,
 RINGKEEP_API int ringkeep_key_release(struct ringkeep_client *c,
                                       const uint8_t keyring_id[16],
                                       const uint8_t authorization[16]);
-/* Checks the login's password again, to authorize one use of an always-authenticate key. */
+/* Checks the login's password again, to authorize one use of an always-authenticate key. The
+ * password is held in the same way. */
 RINGKEEP_API int ringkeep_context_login(struct ringkeep_client *c,
                                         const uint8_t keyring_id[16],
                                         const uint8_t object_id[16],

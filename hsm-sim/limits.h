@@ -28,7 +28,6 @@
 #define LIMIT_EXEMPT_FAILURES 20u     /* per role and core, of all exempt clients together */
 #define LIMIT_ANNEX_CACHE 33554432u   /* bytes of keyring annexes in the key manager */
 #define LIMIT_GRANTS 4096u            /* authorized keys per core; the oldest is evicted */
-#define LIMIT_GRANT_ONCE_S 60u        /* time between a context login and its one use */
 #define LIMIT_KEY_ATTEMPTS 4096u      /* keys whose failed attempts a core counts locally */
 #define LIMIT_GUESSES 16u             /* failures per login and worker before throttling */
 #define LIMIT_GUESS_FIRST_MS 2500u    /* first delay; doubles every eight more failures */

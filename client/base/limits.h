@@ -103,6 +103,14 @@
 #define LIMIT_RENEW_CHECK_S 3600u    /* interval between checks of that age */
 #define LIMIT_RENEW_MS 2000u         /* longest delay of a call by a renewal */
 
+/* Authorizations and session keys of one login */
+#define LIMIT_HELD_AUTHORIZATIONS 4096u /* that fail over; the least recently used goes */
+#define LIMIT_REAUTHORIZATIONS 4u       /* presentations of a held secret for one call */
+#define LIMIT_RESEALED_BYTES 134217728u /* of resealed keys; the least recently used goes */
+#define LIMIT_RESEAL_MS 1000u           /* longest delay of a call by resealing one key */
+#define LIMIT_RESEAL_PAUSE_MS 200u      /* before a key is tried again; it doubles each time */
+#define LIMIT_RESEAL_PAUSE_MAX_MS 60000u
+
 /* HA groups */
 #define LIMIT_HA_GROUPS 16u /* HA groups per client */
 #define LIMIT_HA_FILE 65536u

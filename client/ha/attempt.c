@@ -4,6 +4,7 @@
 
 #include "client/claim.h"
 #include "client/ha/group.h"
+#include "client/link/authorization.h"
 #include "client/login.h"
 #include "client/named/restrict.h"
 #include "proto/key/mechanism.h"
@@ -285,6 +286,17 @@ static enum err require_login(struct ha_member *m, const struct virtual_call *ca
     return e == ERR_OK || login_is_refusal(e) ? ERR_UNREACHABLE : e;
 }
 
+/* An authorization leaves a keyring only when that has failed, so a wrong secret costs one attempt.
+ */
+static void take_over_authorization(const struct ha_member *m, const uint8_t *authorization)
+{
+    HA_EACH (m->group, other) {
+        if (other != m && other->error != 0) {
+            client_authorization_move(other->client, other->id, m->client, m->id, authorization);
+        }
+    }
+}
+
 enum err ha_attempt(struct ha_member *m, const struct virtual_call *call, uint64_t ms)
 {
     struct ringkeep_key key = { 0 }, other = { 0 };
@@ -302,6 +314,9 @@ enum err ha_attempt(struct ha_member *m, const struct virtual_call *call, uint64
     const bool slow = ha_is_slow(call);
     if (slow) {
         TRY(ha_ping(m, ms));
+    }
+    if (key.authorization != NULL) {
+        take_over_authorization(m, key.authorization);
     }
     GROUP_TIMEOUT(slow ? LIMIT_CALL_MS : ms);
     m->busy++;

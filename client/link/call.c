@@ -451,6 +451,9 @@ static enum err step_alone(struct client_call *call)
         if (call->login.ended_ms != 0) {
             TRY(client_relogin_step(call));
         }
+        if (!call->first.begun && call->authorization.field != NULL) {
+            TRY(client_authorization_step(call));
+        }
         if (!call->first.begun) {
             TRY(choose_member(call));
         }
@@ -458,7 +461,9 @@ static enum err step_alone(struct client_call *call)
         if (e == CLIENT_WAITS) {
             return e;
         }
-        if (!end_attempt(call, e) || (e == ERR_LOGIN_REQUIRED && client_relogin_begin(call))) {
+        const bool ends = end_attempt(call, e);
+        if ((call->authorization.field != NULL && client_authorization_is_lost(call, e)) || !ends ||
+            (e == ERR_LOGIN_REQUIRED && client_relogin_begin(call))) {
             continue;
         }
         REQUIRE(call->request->staging == NULL || !call->outcome_unknown, ERR_UNKNOWN_OUTCOME);
@@ -470,10 +475,19 @@ static enum err step_alone(struct client_call *call)
 
 enum err client_call_step(struct client_call *call)
 {
+    enum err e = ERR_OK;
     if (call->request->combinable != NULL) {
-        return client_combine_step(call, step_alone);
+        e = client_combine_step(call, step_alone);
+    } else if (call->reseal.running == NULL) {
+        e = step_alone(call);
     }
-    return step_alone(call);
+    if (e != CLIENT_WAITS && call->authorization.field != NULL) {
+        e = client_authorization_end(call, e);
+    }
+    if (e != CLIENT_WAITS && call->reseal.asked) {
+        e = client_reseal_step(call, e, step_alone);
+    }
+    return e;
 }
 
 enum err client_call_poll(struct client_call *call)
@@ -503,6 +517,8 @@ void client_call_begin(struct client_call *call,
     call->inactive_login = 0;
     call->combining = (struct client_combining){ .wanted = true };
     call->login = (struct client_login_use){ 0 };
+    call->reseal = (struct client_reseal_use){ 0 };
+    client_authorization_begin(call);
     call->kept_cause = call->unanswered = false;
     call->packed = call->retryable = call->epoch_changed = call->lost = call->outcome_unknown =
         false;
@@ -524,6 +540,10 @@ void client_call_cancel(struct client_call *call)
     if (call->first.begun) {
         client_try_end(call, &call->first);
     }
+    if (call->authorization.field != NULL) {
+        (void)client_authorization_end(call, ERR_CANCELLED);
+    }
+    client_reseal_cancel(call);
 }
 
 /* -- blocking calls -- */

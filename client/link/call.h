@@ -11,6 +11,8 @@
 
 #include <protobuf-c/protobuf-c.h>
 
+#include "client/link/authorization.h"
+#include "client/link/reseal.h"
 #include "client/link/state.h"
 #include "client/stc/plan.h"
 
@@ -33,6 +35,7 @@ struct client_request {
     struct Ringkeep__Operate *combinable; /* `message`, if it may travel with other calls */
     struct bytes result;                  /* replaces `reply` for such a request */
     uint64_t serial;                      /* login serial of the last attempt; 0 without a login */
+    unsigned member;                      /* of the last attempt */
     struct Ringkeep__Write *write;        /* write header, kept across retries; NULL for reads */
 
     uint64_t *session;
@@ -95,6 +98,8 @@ struct client_call {
     struct client_seeking seeking;
     struct client_combining combining;
     struct client_login_use login;
+    struct client_authorization_use authorization;
+    struct client_reseal_use reseal;
     struct client_try first;
     uint64_t second_at_ms;    /* when to hedge; UINT64_MAX disables hedging */
     struct client_try second; /* the hedged attempt */

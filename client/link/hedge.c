@@ -245,6 +245,16 @@ static void fill(struct client_call *call, struct client_try *t, struct client_r
     }
 }
 
+static enum err ask(struct client_call *call, struct client_try *t)
+{
+    const struct client_request *r = call->request;
+    /* A refresh carries only a sealed ticket, and never uses the channel. */
+    if (call->client->config.stc && r->keyring_id != NULL && r->type != FRAME_REFRESH) {
+        return client_stc_ask(call, t);
+    }
+    return client_try_ask(call, t, r->type, r->message);
+}
+
 static enum err advance(struct client_call *call, struct client_try *t)
 {
     struct client_request *r = call->request;
@@ -259,12 +269,11 @@ static enum err advance(struct client_call *call, struct client_try *t)
         }
         fill(call, t, r);
     }
-    /* A refresh carries only a sealed ticket, and never uses the channel. */
     enum err e;
-    if (call->client->config.stc && r->keyring_id != NULL && r->type != FRAME_REFRESH) {
-        e = client_stc_ask(call, t);
+    if (!t->sent && call->client->has_reseals) {
+        e = client_reseal_send(call, t, ask);
     } else {
-        e = client_try_ask(call, t, r->type, r->message);
+        e = ask(call, t);
     }
     t->sent = t->slot.conn != NULL;
     return e;
@@ -400,9 +409,13 @@ static enum err take_winner(struct client_call *call)
     call->lost = call->has_abandoned || !answered;
     drop_reply(r); /* from an earlier attempt */
     r->serial = one->session.serial;
+    r->member = one->member;
     r->arena = one->slot.arena;
     r->reply = one->slot.reply;
     one->slot.arena = NULL;
+    if (answered && r->reply != NULL && r->reply->has_reseal_under) {
+        client_reseal_note(call, one->error);
+    }
     return one->error;
 }
 

@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "client/link/authorization.h"
+#include "client/link/reseal.h"
 
 #define BOOT_CHECK_MS 1000u
 
@@ -18,6 +20,7 @@ void client_update_clock(struct ringkeep_client *c)
         c->boot_check_ms = c->now_ms + BOOT_CHECK_MS;
         c->boot_ahead_ms = clock_boot_ms(clock) - c->now_ms;
         client_renewal_tick(&c->renewal, clock_wall_s(clock));
+        client_authorizations_expire(c);
     }
 }
 
@@ -49,6 +52,8 @@ void client_login_forget(struct client_login *l)
     buf_drop(&l->ticket);
     secret_drop(&l->relogin.password);
     stc_known_drop(&l->known);
+    client_authorizations_drop(l);
+    client_reseals_drop(l->reseals);
     bytes_wipe(l, sizeof(*l));
 }
 

@@ -70,6 +70,9 @@ struct client_login {
     } view;
     struct stc_known known;
     struct client_relogin relogin;
+    struct client_held *held; /* key authorizations, the most recently used first */
+    unsigned held_count;
+    struct client_reseals *reseals; /* session keys after an SMK rollover, or NULL */
 };
 
 struct client_keyring {
@@ -140,6 +143,7 @@ struct ringkeep_client {
     struct client_slots slots;
     struct client_batch *batches; /* cached for reuse (client/batch.c) */
     struct client_keyring *keyrings;
+    bool has_held, has_reseals; /* some login may have these, so requests are searched */
     uint64_t next_serial;
     struct ringkeep_counters counters;
 };

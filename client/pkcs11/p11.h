@@ -131,6 +131,7 @@ struct p11_work {
     bool always_authenticate; /* CKA_ALWAYS_AUTHENTICATE */
     bool authorized;          /* `authorization` is valid */
     uint8_t authorization[ID_SIZE];
+    uint8_t keyring_id[ID_SIZE];
     struct buf blob;
     size_t output;     /* result size if the key determines it, else 0 */
     bool parts;        /* Update was called */
@@ -329,6 +330,8 @@ CK_RV p11_local_prepare(struct p11_session *s, struct p11_object *copy, bool nee
 struct ringkeep_key p11_key_of(const struct p11_object *o);
 
 void p11_work_reset(struct p11_work *w);
+/* Wipes the secret behind an authorization that covers only this operation. */
+void p11_work_forget_secret(const struct p11_work *w);
 void p11_digest_reset(struct p11_digest *d);
 /* Implements the Init call of every operation that uses a key. */
 CK_RV p11_work_init(CK_SESSION_HANDLE session,

@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "client/login.h"
 #include "client/pkcs11/object/narrowing.h"
 #include "client/pkcs11/refusal.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -458,6 +459,13 @@ static void cache_authorization(struct p11_session *s, const struct p11_work *w)
     p11_unlock();
 }
 
+void p11_work_forget_secret(const struct p11_work *w)
+{
+    if (w->authorized && w->always_authenticate && p11_client() != NULL) {
+        client_key_forget_secret(p11_client(), w->keyring_id, w->authorization);
+    }
+}
+
 CK_RV p11_context_login(struct p11_session *s, const void *pin, CK_ULONG size)
 {
     struct p11_work *w = awaiting_login(s);
@@ -472,6 +480,7 @@ CK_RV p11_context_login(struct p11_session *s, const void *pin, CK_ULONG size)
         return CKR_PIN_INCORRECT;
     }
     int error;
+    p11_work_forget_secret(w); /* of an earlier call for this operation */
     if (w->assigned) {
         error = ringkeep_key_authorize(p11_client(), keyring, w->object_id, pin, size,
                                        w->authorization);

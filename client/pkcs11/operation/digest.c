@@ -49,7 +49,11 @@ static CK_RV digest_in_core(struct p11_session *s,
         p11_reason_set(error);
         return CKR_KEY_INDIGESTIBLE;
     }
-    return p11_session_rv(s, error);
+    const CK_RV rv = p11_session_rv(s, error);
+    if (rv == CKR_OBJECT_HANDLE_INVALID) {
+        return CKR_KEY_HANDLE_INVALID;
+    }
+    return rv;
 }
 
 static CK_RV update(struct p11_session *s, struct bytes chunk)

@@ -40,6 +40,7 @@ static const struct {
 
 void p11_work_reset(struct p11_work *w)
 {
+    p11_work_forget_secret(w);
     buf_drop(&w->parameter);
     buf_drop(&w->blob);
     buf_drop(&w->data);
@@ -133,6 +134,7 @@ static CK_RV begin(struct p11_session *s,
         w->always_authenticate =
             p11_attr_bool(buf_bytes(&o.attributes), CKA_ALWAYS_AUTHENTICATE, false);
         w->authorized = o.authorized;
+        memcpy(w->keyring_id, s->slot->info.keyring_id, ID_SIZE);
         memcpy(w->authorization, o.authorization, ID_SIZE);
         w->blob = o.blob;
         memset(&o.blob, 0, sizeof(o.blob));
