@@ -192,6 +192,21 @@ void admin_app_replace_preview(struct admin_request *r)
 
 /* -- the end of the old ones -- */
 
+static void await_revocation(struct admin_request *r)
+{
+    const struct registration *g = r->state;
+    if (!revocation_waits(r, &g->revoked, await_revocation)) {
+        admin_done(r);
+    }
+}
+
+static void on_revoked(struct admin_request *r, const struct outcome *outcome)
+{
+    struct registration *g = r->state;
+    revocation_wait_begin(r, &g->revoked, outcome->index);
+    admin_visible(r, outcome->index, await_revocation);
+}
+
 static void revoke_previous(struct admin_request *r)
 {
     const struct registration *g = r->state;
@@ -214,8 +229,7 @@ static void revoke_previous(struct admin_request *r)
     }
     m.spki_hash = client->previous;
     admin_hex(r, "revoked", wire_bytes(client->previous));
-    admin_propose(r, RINGKEEP__COMMAND__OP_CLIENT_REVOKE, &m, "saving the revocation",
-                  admin_done_when_visible);
+    admin_propose(r, RINGKEEP__COMMAND__OP_CLIENT_REVOKE, &m, "saving the revocation", on_revoked);
 }
 
 static void end_old(struct admin_request *r)

@@ -82,9 +82,20 @@ static void registered(struct admin_request *r)
     admin_finish(r, put_members(r, view));
 }
 
+static void await_revocation(struct admin_request *r)
+{
+    const struct registration *g = r->state;
+    const bool revokes = g->succeeds && !g->keeps_previous;
+    if (!revokes || !revocation_waits(r, &g->revoked, await_revocation)) {
+        registered(r);
+    }
+}
+
 static void on_saved(struct admin_request *r, const struct outcome *outcome)
 {
-    admin_visible(r, outcome->index, registered);
+    struct registration *g = r->state;
+    revocation_wait_begin(r, &g->revoked, outcome->index);
+    admin_visible(r, outcome->index, await_revocation);
 }
 
 /* A replacement counts as the new client's first login, so that the neighbors that have lost the

@@ -4,6 +4,7 @@
 #ifndef RINGKEEP_APPLIANCE_ADMIN_CLIENT_H
 #define RINGKEEP_APPLIANCE_ADMIN_CLIENT_H
 
+#include "appliance/admin/revoke.h"
 #include "appliance/command/keyring_login.h"
 #include "base/crypt/x509.h"
 
@@ -15,9 +16,10 @@ struct registration {
     uint64_t affinity;              /* id of the affinity group, or 0 */
     uint32_t ca_generation;
     bool assigns;
-    unsigned role;                 /* to record in the assignment, or 0 */
-    bool succeeds, keeps_previous; /* see ClientPut in command.proto */
-    admin_cb issued;               /* initially registration_save */
+    unsigned role;                  /* to record in the assignment, or 0 */
+    bool succeeds, keeps_previous;  /* see ClientPut in command.proto */
+    admin_cb issued;                /* initially registration_save */
+    struct revocation_wait revoked; /* of the key that this one succeeds */
 };
 
 /* Makes a registration the request's state, and logs the PO in unless this is a dry run. */

@@ -2,7 +2,10 @@
 /* Handles `client revoke`. Each member refuses the client's key once it has applied the revocation.
  * The reply lists those members, and says how long the others may keep serving the client
  * (docs/internals/replication.md 14). Loop thread. */
+#include "appliance/admin/revoke.h"
+
 #include <stdio.h>
+#include <string.h>
 
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
@@ -15,14 +18,15 @@
 #include "proto/wire.h"
 
 #define POLL_MS 100u
-#define CONFIRM_MS 3000u /* members report their applied index once a second */
+#define CONFIRM_MS 3000u      /* members report their applied index once a second */
+#define CONFIRM_SLOW_MS 8000u /* for a member that reports, and has space for the revocation */
 
 struct revocation {
     uint8_t spki_hash[X509_SPKI_HASH];
     const struct store_view *view; /* valid only inside read_client */
     bool again;                    /* the client was already revoked */
     uint32_t max_stale_h;          /* the highest staleness limit of its keyrings */
-    uint64_t index, begun_ms;
+    struct revocation_wait wait;
     uint64_t done_s; /* wall time at which the revocation was acknowledged */
 };
 
@@ -76,6 +80,47 @@ static enum err read_client(struct revocation *v, const struct store_view *view)
     return e;
 }
 
+/* -- the members' confirmations -- */
+
+void revocation_wait_begin(struct admin_request *r, struct revocation_wait *w, uint64_t index)
+{
+    *w = (struct revocation_wait){ index, clock_mono_ms(r->a->clock) };
+}
+
+static bool waits_for(struct admin_request *r,
+                      const struct revocation_wait *w,
+                      const struct cluster_member *members,
+                      unsigned count,
+                      admin_cb again)
+{
+    char names[LIMIT_MEMBERS * (LIMIT_NAME + 2)] = "";
+    const uint64_t waited_ms = clock_mono_ms(r->a->clock) - w->begun_ms;
+    for (unsigned i = 0; i < count; i++) {
+        const struct cluster_member *m = &members[i];
+        const size_t used = strlen(names);
+        if (m->applied_index >= w->index) {
+            continue;
+        }
+        if (waited_ms <
+            (m->alive && m->space != CLUSTER_SPACE_SHORT ? CONFIRM_SLOW_MS : CONFIRM_MS)) {
+            admin_later(r, POLL_MS, again);
+            return true;
+        }
+        (void)snprintf(names + used, sizeof names - used, "%s%s", used > 0 ? ", " : "", m->name);
+    }
+    if (names[0] != '\0') {
+        admin_text(r, "unconfirmed", names);
+    }
+    return false;
+}
+
+bool revocation_waits(struct admin_request *r, const struct revocation_wait *w, admin_cb again)
+{
+    struct cluster_member members[LIMIT_MEMBERS];
+    const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
+    return waits_for(r, w, members, count, again);
+}
+
 /* -- the reply -------------------------------------------------------------------------------- */
 
 static void put_end(struct admin_request *r, const struct revocation *v)
@@ -95,7 +140,7 @@ static void answer(struct admin_request *r, const struct cluster_member *members
     const struct revocation *v = r->state;
     unsigned confirmed = 0;
     for (unsigned i = 0; i < count; i++) {
-        const bool has_it = members[i].applied_index >= v->index;
+        const bool has_it = members[i].applied_index >= v->wait.index;
         if (has_it) {
             confirmed++;
         }
@@ -125,15 +170,9 @@ static void await_confirmations(struct admin_request *r)
     const struct revocation *v = r->state;
     struct cluster_member members[LIMIT_MEMBERS];
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
-    bool all = true;
-    for (unsigned i = 0; i < count; i++) {
-        all = all && members[i].applied_index >= v->index;
-    }
-    if (all || clock_mono_ms(r->a->clock) - v->begun_ms >= CONFIRM_MS) {
+    if (!waits_for(r, &v->wait, members, count, await_confirmations)) {
         answer(r, members, count);
-        return;
     }
-    admin_later(r, POLL_MS, await_confirmations);
 }
 
 /* -- the revocation -- */
@@ -141,8 +180,7 @@ static void await_confirmations(struct admin_request *r)
 static void on_revoked(struct admin_request *r, const struct outcome *outcome)
 {
     struct revocation *v = r->state;
-    v->index = outcome->index;
-    v->begun_ms = clock_mono_ms(r->a->clock);
+    revocation_wait_begin(r, &v->wait, outcome->index);
     v->done_s = clock_wall_s(r->a->clock);
     admin_visible(r, outcome->index, await_confirmations);
 }

@@ -159,6 +159,22 @@ static enum err announce_and_collect(struct collection c,
     return run_collection(&c);
 }
 
+/* A member of release 1.0.0 only counts the confirmations. */
+static void check_revocation(struct cli *s, const struct cli_reply *r)
+{
+    if (admin_socket_field(r, "unconfirmed") == NULL &&
+        (admin_socket_field(r, "confirmed") == NULL ||
+         admin_socket_number(r, "confirmed") == admin_socket_number(r, "members"))) {
+        return;
+    }
+    s->problem = true;
+    (void)fputs(
+        "ringkeep: warning: the client is revoked, but a member has not confirmed that, and "
+        "may serve it while cut off; reconnect, repair or remove the member that 'ringkeep "
+        "status' names\n",
+        s->err);
+}
+
 enum err admin_command_ask(struct cli *s, const struct cli_ask *ask, struct cli_reply *r)
 {
     ADMIN_PASSWORDS_SCOPED passwords = { .count = 0 };
@@ -173,7 +189,9 @@ enum err admin_command_ask(struct cli *s, const struct cli_ask *ask, struct cli_
     while (ped_repeats(s, &e)) {
         e = send_call(s, &call, r);
     }
-    return e;
+    TRY(e);
+    check_revocation(s, r);
+    return ERR_OK;
 }
 
 static void remind_of_secrets_file(const struct cli *s)

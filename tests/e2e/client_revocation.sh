@@ -55,9 +55,9 @@ t "the client resumes its TLS sessions before the revocation" resume '^[0-9]+ re
 
 # -- one member is cut off -------------------------------------------------------------------------
 t "m3 stops" stop_member m3
-revoked() { admin m1 --json client revoke thief --po-pin-file "$(pin po)" | tee "$DIR/revoked"; }
+revoked() { admin m1 --json client revoke thief --po-pin-file "$(pin po)" >"$DIR/revoked"; }
 reply_field() { json "[r['$2'] for r in d['rows'] if r['member'] == '$1'][0]" <"$DIR/revoked"; }
-t "the client is revoked" revoked
+t "the client is revoked, and the command exits with 8" refused_text 8 'a member has not confirmed' revoked
 t "m1 confirms the revocation" is "$(reply_field m1 revocation)" confirmed
 t "m2 confirms the revocation" is "$(reply_field m2 revocation)" confirmed
 t "the stopped m3 is listed as not confirmed" is "$(reply_field m3 revocation)" "not confirmed"
@@ -66,6 +66,12 @@ tomorrow() { # keyring policy 53 defaults to 24 hours
     end=$(date -u -d "$(reply_field m3 stops | cut -d' ' -f1)" +%s) && [ $((end - $(date +%s))) -gt 80000 ] && [ $((end - $(date +%s))) -le 86400 ]
 }
 t "the reply says that m3 stops serving the client within a day" tomorrow
+app() { admin m1 --json app "$1" web --out "$DIR/web" --po-pin-file "$(pin po)" "${@:2}"; }
+officer=(--keyring demo --officer-file "$(pin demo)")
+t "an application is added" app add "${officer[@]}"
+t "its replacement exits with 8 too" refused_text 8 '"unconfirmed": ?"m3"' app replace "${officer[@]}"
+t "it has its new files all the same" app rotate --new-key
+t "the end of its old key exits with 8" refused_text 8 '"unconfirmed": ?"m3"' app rotate --end-old --force
 closed_at() {
     local line=
     port_of "$1" >&8 && read -r -t 90 line <&7 && is "$line" closed &&
@@ -90,6 +96,8 @@ no_more() { asked m3 '^error 52 '; }
 t "m3 refuses the client once it learns of the revocation" wait_ok 120 "a refusal" no_more
 for m in m1 m2 m3; do t "$m is authorized" wait_ok 60 "$m" member_is "$m" authorized; done
 t "every member refuses the revoked client's TLS sessions" resume '^[0-9]+ [a-z]+ (52|closed)$'
+t "a repeated revocation exits with 0 once all have confirmed it" \
+    admin m1 client revoke "$(json 'd["client"]' <"$DIR/revoked")" --po-pin-file "$(pin po)"
 t "the other client still lists keys" client --json key list demo --pin-file "$(pin demo)"
 t "a revoked key cannot be registered again" refused_text 1 "refused" admin m1 client register thief "$(openssl pkey -in "$THIEF/client.key" -pubout -outform DER | hex)" --po-pin-file "$(pin po)"
 t "all members have the same state digest" digests_agree

@@ -39,7 +39,7 @@ if nft list ruleset >/dev/null 2>&1; then
     t "m3 reports that it is not current" wait_ok 10 "its status" service_is_limited
     t "the idle application's first call cannot use the destroyed key" says idle False signs b1
     t "m3 stays ready, because it knows of no current member" responds 200 m3 ready
-    t "the client is revoked" refused_text 0 'm3 *not confirmed' as_po client revoke at-m3
+    t "the client is revoked" refused_text 8 'm3 *not confirmed' as_po client revoke at-m3
     t "m3 does not overrule the revocation" says reader False signs b2
     t "it does not at the next call either" says reader False signs b2
     t "m3 is reconnected" reconnect

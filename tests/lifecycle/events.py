@@ -584,7 +584,7 @@ def revoke_client(w):
     w.register(name, "demo")
     w.settle()
     w.user("key list demo", config=f"{name}/ringkeep.conf")
-    w.admin(f"client revoke {name} {w.po}")
+    w.revoke(f"client revoke {name} {w.po}")
     w.revoked_clients.append(name)
 
 
@@ -596,9 +596,9 @@ def administrator_leaves(w):
     cancelled, forgotten = (fields(w.admin(f"--json member invite {w.po}")) for _ in range(2))
     w.settle()
     advice = w.admin(f"account delete {name} {w.po}").stderr
-    for command in (f"client revoke {name}-laptop", f"invite cancel {cancelled['invite']}"):
+    for act, command in ((w.revoke, f"client revoke {name}-laptop"), (w.admin, f"invite cancel {cancelled['invite']}")):
         require(command in advice, f"the deletion does not name '{command}': {advice}")
-        w.admin(f"{command} {w.po}")
+        act(f"{command} {w.po}")
     w.revoked_clients.append(f"{name}-laptop")
     stranger = Member(w.unique("m"), w.new_host())
     stranger.admin(f"member join {cancelled['token']} {SO} {DOMAIN}", codes=(4,))
@@ -642,7 +642,7 @@ def app_replace(w):
     pins = filter(None, (site.save_pin(), site.old_pin))
     w.revoked_clients.append(w.unique("stolen"))
     run(f"mv site {w.revoked_clients[-1]}")
-    w.admin(f"app replace site --officer-file {OFFICER_PIN} {w.po}")
+    w.revoke(f"app replace site --officer-file {OFFICER_PIN} {w.po}")
     w.back_up()
     site.restart().close()
     site.old_pin = None

@@ -72,6 +72,10 @@ class World:
     def admin(self, command, **options):
         return self.random.choice(self.serving).admin(command, **options)
 
+    def revoke(self, command):
+        """A stopped member cannot confirm a revocation."""
+        return self.admin(command, codes=(0 if all(m.process for m in self.members) else 8,))
+
     def user(self, command, pin=None, config=OPERATOR, **options):
         return run(f"ringkeep --config {config} {command} --pin-file {pin or self.state.krco}", **options)
 

@@ -209,6 +209,7 @@ static enum err send_request(void *arg)
     options_set_source(&s.options, "new", NULL, &c->passwords.next);
     const enum err e = admin_command_ask(&s, &ask, x->reply);
     c->app.s->sealed = s.sealed;
+    c->app.s->problem = s.problem;
     return e;
 }
 

@@ -152,12 +152,13 @@ enum err change_report(const struct change *c, const json_t *reply)
         print_result(c, reply, lines);
         return ERR_OK;
     }
-    output_json(s, json_pack("{sb,ss,ss,ss,ss,ss*,ss,sO*,sO*,sO*,sO*}", "ok", 1, "name", app->name,
-                             "keyring", c->label, "role", role_name(app->role), "directory",
-                             app->directory, "secret", s->options.kubernetes, "shared_with",
-                             format_field(reply, "shared_with"), "client",
+    output_json(s, json_pack("{sb,ss,ss,ss,ss,ss*,ss,sO*,sO*,sO*,sO*,sO*}", "ok", 1, "name",
+                             app->name, "keyring", c->label, "role", role_name(app->role),
+                             "directory", app->directory, "secret", s->options.kubernetes,
+                             "shared_with", format_field(reply, "shared_with"), "client",
                              json_object_get(reply, "client"), "revoked",
-                             json_object_get(reply, "revoked"), "role_unclear",
+                             json_object_get(reply, "revoked"), "unconfirmed",
+                             json_object_get(reply, "unconfirmed"), "role_unclear",
                              json_object_get(reply, "role_unclear"), "lines", lines));
     return ERR_OK;
 }

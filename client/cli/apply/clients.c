@@ -203,6 +203,7 @@ static enum err send_replacement(struct step *x)
     }
     ask.extra[ask.extra_count++] = (struct cli_extra){ .name = "spki", .data = spki };
     TRY(admin_command_ask(&x->cli, &ask, &r));
+    x->a->s->problem = x->a->s->problem || x->cli.problem;
     if (c->directory != NULL) {
         TRY(client_setup_directory(&x->cli, c->directory, &r));
     }

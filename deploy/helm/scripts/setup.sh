@@ -94,6 +94,7 @@ inputs() { { echo "${RUN:?}" && cat setup/tls.key /passwords/* && { [ ! -e setup
 for ((attempt = 1; ; attempt++)); do
     code=0
     ringkeep apply cluster.conf --pins setup/cores || code=$?
+    [ "$code" != 8 ] || code=0 # a member has yet to confirm that a lost key is revoked; the new keys must be saved
     [ "$code" != 0 ] || echo yes >setup/created
     if [ "$code" = 4 ]; then inputs; else echo no; fi >setup/refused
     save setup

@@ -366,7 +366,7 @@ static const char *when_it_stops(struct appliance_fixture *k)
     fixture_send(k, FRAME_ADMIN, &a.m);
     cr_expect_null(fixture_receive(k, &ringkeep__admin_reply__descriptor, 60),
                    "they are waited for");
-    k->now_ms += 3000;
+    k->now_ms += 8000;
     for (unsigned i = 0; i < 500 && reply == NULL; i++) {
         (void)usleep(10000);
         reply = fixture_receive(k, &ringkeep__admin_reply__descriptor, 3);

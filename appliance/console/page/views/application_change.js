@@ -57,9 +57,10 @@ function deliverPassword(name, password) {
 }
 
 /** @param {string} name @param {Json} reply @param {string} password @param {string} pem */
-const delivery = (name, { files, shared_with: others }, password, pem) => [
+const delivery = (name, { files, shared_with: others, unconfirmed }, password, pem) => [
   files ? deliver(name, pem, [...files, { name: "pin", mode: 0o600, data: toHex(utf8(password)) }]) : deliverPassword(name, password),
   others && notice("warning", `These applications share the password, and need the new file “pin” and a restart: ${others}.`),
+  unconfirmed && notice("warning", `These members have not confirmed the old key's revocation: ${unconfirmed}.`),
 ];
 
 /** @param {string} name */
