@@ -77,7 +77,7 @@ static void on_tick(uv_timer_t *timer)
         original_tick(c, now_ms);
         paths_tick(c, now_ms);
         moving_tick(c, now_ms);
-        contact_tick(c, now_ms);
+        contact_tick(c, leadership_stores_writes(c), now_ms);
         retire_tick(c, now_ms);
         leadership_tick(c, now_ms);
         introduce_tick(c, now_ms);

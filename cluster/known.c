@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cluster/log_damage.h"
+#include "cluster/majority.h"
 #include "cluster/outside.h"
 
 #define REST_MS 20u /* interval between routine updates of known_rest */
@@ -207,6 +208,17 @@ bool cluster_has_state(const struct cluster *c)
 enum cluster_currency cluster_currency(const struct cluster *c)
 {
     return contact_currency(&known_now(c)->contact, clock_boot_ms(c->o.clock));
+}
+
+bool cluster_lacks_majority(const struct cluster *c)
+{
+    const struct known_now *n = known_now(c);
+    return !n->member || contact_lacks_majority(&n->contact, clock_boot_ms(c->o.clock));
+}
+
+bool cluster_is_starting(const struct cluster *c)
+{
+    return known_now(c)->contact.start_left_ms > 0;
 }
 
 unsigned cluster_current_for_ms(const struct cluster *c)

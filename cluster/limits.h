@@ -41,6 +41,12 @@
 #define LIMIT_CONTACT_MS 500u        /* between a member's checks of its state's age */
 #define LIMIT_CONTACT_SAVE_MS 60000u /* between writes of that age to the disk */
 
+/* A member that no majority confirms (docs/internals/replication.md 29, 30) */
+#define LIMIT_STARTING_MS 3000u     /* a member that has started waits for its peers' reports */
+#define LIMIT_BEHIND_MS 5000u       /* it stays behind, through late reports and elections */
+#define LIMIT_UNCONFIRMED_MS 10000u /* it expects a silent majority to answer again */
+#define LIMIT_ISOLATED_MS 3000u     /* it expects closed connections to open again */
+
 /* A damaged Raft log (docs/internals/replication.md 27) */
 #define LIMIT_LOG_SCRUB_MS 5000u      /* shortest pause between two passes over the log */
 #define LIMIT_LOG_SCRUB_SHARE 200u    /* the pause is this many times as long as the pass */

@@ -3,6 +3,7 @@
  * at once while there is none (docs/internals/replication.md 30). Loop thread. */
 #include "appliance/command/access.h"
 #include "appliance/command/request.h"
+#include "cluster/majority.h"
 #include "keyring/store/query.h"
 
 #include <admin.pb-c.h>
@@ -12,14 +13,14 @@ static void on_caught_up(void *arg, enum err e, uint64_t index)
 {
     struct admin_request *r = arg;
     (void)index;
-    r->outdated = e != ERR_OK && cluster_currency(r->a->cluster) != CLUSTER_UNCONFIRMED;
+    r->outdated = e != ERR_OK && !cluster_lacks_majority(r->a->cluster);
     r->next(r);
 }
 
-static void confirm(struct admin_request *r, admin_cb next, replica_index_cb cb)
+static void confirm(struct admin_request *r, bool asks, admin_cb next, replica_index_cb cb)
 {
     r->next = next;
-    if (cluster_currency(r->a->cluster) == CLUSTER_CURRENT) {
+    if (asks) {
         task_await_confirmed(&r->task, cluster_read_index, 0, LIMIT_READ_BARRIER_MS, cb);
     } else {
         cb(r, ERR_NO_QUORUM, 0);
@@ -64,7 +65,9 @@ void admin_catch_up(struct admin_request *r, admin_cb next)
         admin_fail(r, e, NULL);
     } else if ((r->row->state >= CORE_MEMBER && m->n_arguments > 0) ||
                access_check(r->a->store, r->who, r->row, text, sizeof text) != ERR_OK) {
-        confirm(r, next, on_caught_up);
+        const bool in_vain = cluster_currency(r->a->cluster) == CLUSTER_BEHIND ||
+                             cluster_lacks_majority(r->a->cluster);
+        confirm(r, !in_vain, next, on_caught_up);
     } else {
         next(r);
     }
@@ -90,10 +93,6 @@ static void on_seen(void *arg, enum err e, uint64_t index)
 /* A member that has just started gets the time for its first confirmation. */
 void admin_read_barrier(struct admin_request *r, admin_cb next)
 {
-    if (cluster_is_confirmed(r->a->cluster)) {
-        confirm(r, next, on_seen);
-        return;
-    }
-    r->next = next;
-    task_await_confirmed(&r->task, cluster_read_index, 0, LIMIT_READ_BARRIER_MS, on_seen);
+    const struct cluster *c = r->a->cluster;
+    confirm(r, cluster_currency(c) == CLUSTER_CURRENT || !cluster_is_confirmed(c), next, on_seen);
 }

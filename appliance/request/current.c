@@ -3,7 +3,11 @@
  */
 #include "appliance/request/current.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "appliance/request/dispatch.h"
+#include "cluster/majority.h"
 
 bool current_serves(const struct appliance *a)
 {
@@ -20,19 +24,39 @@ uint64_t current_map_epoch(struct appliance *a)
     return cluster_map_epoch(a->cluster) + a->ca_stage + a->currency_changes;
 }
 
-enum err current_check(const struct request *r)
+/* ERR_BEHIND would tell the client that it may have a stale answer, so it would ask again at once.
+ */
+static enum err refuse_as_behind(struct request *r)
 {
-    REQUIRE((r->flags & FRAME_IF_CURRENT) == 0 ||
-                cluster_currency(r->a->cluster) == CLUSTER_CURRENT,
-            ERR_BEHIND);
+    free(r->advice);
+    r->advice = strdup("this member may lack the cluster's latest changes, so it uses no keys: use "
+                       "another member, and run ringkeep status to find the cause");
+    return ERR_LAGGING;
+}
+
+enum err current_check(struct request *r)
+{
+    const struct cluster *c = r->a->cluster;
+    const enum cluster_currency currency = cluster_currency(c);
+    if (currency == CLUSTER_CURRENT) {
+        return ERR_OK;
+    }
+    REQUIRE((r->flags & FRAME_IF_CURRENT) == 0, ERR_BEHIND);
+    const bool reaches_keys = r->row->state == CORE_AUTHORIZED && r->type != FRAME_KEY_RELEASE;
+    if (reaches_keys && (currency == CLUSTER_BEHIND || cluster_is_starting(c))) {
+        return refuse_as_behind(r);
+    }
     return ERR_OK;
 }
 
 /* Decides whether a request that no majority has confirmed is answered from the local state. */
-static enum err check_unconfirmed(const struct request *r)
+static enum err check_unconfirmed(struct request *r)
 {
+    const enum cluster_currency currency = cluster_currency(r->a->cluster);
     TRY(current_check(r));
-    REQUIRE(cluster_currency(r->a->cluster) != CLUSTER_CURRENT, ERR_LAGGING);
+    REQUIRE(currency != CLUSTER_CURRENT, ERR_LAGGING);
+    REQUIRE(currency != CLUSTER_BEHIND, refuse_as_behind(r));
+    REQUIRE(cluster_lacks_majority(r->a->cluster), ERR_NO_QUORUM);
     return ERR_OK;
 }
 
@@ -57,12 +81,16 @@ bool current_confirms(struct request *r, request_cb again)
         return false;
     }
     r->flags |= FRAME_LOCAL; /* a request asks only once */
-    if (cluster_currency(r->a->cluster) != CLUSTER_CURRENT) {
+    const enum cluster_currency currency = cluster_currency(r->a->cluster);
+    if (currency == CLUSTER_BEHIND || cluster_lacks_majority(r->a->cluster)) {
         return !request_require(r, check_unconfirmed(r));
     }
+    /* A member that is not current soon lets its client look for one that is. */
+    const unsigned wait_ms =
+        currency == CLUSTER_CURRENT ? CLUSTER_CURRENT_MS : LIMIT_READ_BARRIER_MS;
     if (request_require(r, ahead_begin(r->client->ahead, r->client->share))) {
         r->later_cb = again;
-        request_read_within(r, CLUSTER_CURRENT_MS, on_confirmed);
+        request_read_within(r, wait_ms, on_confirmed);
     }
     return true;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Keeps clients from being answered from the past (docs/internals/replication.md 29 and 30). A
- * member that is not current sends them to another, and a current one asks a majority before it
- * reports something as missing. Loop thread. */
+ * member that is not current sends them to another, one that is behind uses no keys, and each asks
+ * a majority before it reports something as missing. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_REQUEST_CURRENT_H
 #define RINGKEEP_APPLIANCE_REQUEST_CURRENT_H
 
@@ -11,11 +11,12 @@
 bool current_serves(const struct appliance *a);
 /* The epoch of the cluster map. It also rises when this member stops or resumes being current. */
 uint64_t current_map_epoch(struct appliance *a);
-/* Returns ERR_BEHIND if the request asks for a current member, and this one is not. */
-enum err current_check(const struct request *r) MUST_USE;
-/* Returns false if the request's view may answer as it is: it was confirmed, or there is no
- * majority to ask. Otherwise this is a tail call, which fails the request or calls `again` once new
- * views have every write that was acknowledged before the request. */
+/* Returns ERR_BEHIND if the request asks for a current member, and this one is not. A member that
+ * is behind refuses even a client that would accept a stale answer. */
+enum err current_check(struct request *r) MUST_USE;
+/* Returns false if the request's view may answer as it is: it was confirmed, or this member
+ * has given up on a majority. Otherwise this is a tail call, which fails the request or calls
+ * `again` once new views have every write that was acknowledged before the request. */
 bool current_confirms(struct request *r, request_cb again) MUST_USE;
 /* Like current_confirms, for a request that is about to fail with e. If a newer state may avoid
  * that error, the request is dispatched again. */

@@ -7,6 +7,7 @@
 #include <sys/queue.h>
 
 #include "appliance/task/task.h"
+#include "cluster/majority.h"
 
 #define POLL_MS 5u /* also the shortest interval between two read indexes */
 #define HOLD_MS LIMIT_REQUEST_MS
@@ -40,7 +41,7 @@ static void on_confirmed(void *arg, enum err e, uint64_t index)
         free(s);
         return;
     }
-    if (e == ERR_OK || cluster_currency(s->a->cluster) == CLUSTER_UNCONFIRMED) {
+    if (e == ERR_OK || cluster_lacks_majority(s->a->cluster)) {
         s->confirmed = s->confirming;
     }
     s->answered = s->confirming;
@@ -54,7 +55,8 @@ static void on_wakeup(uv_async_t *wakeup)
         return;
     }
     s->confirming = s->asked;
-    if (cluster_currency(s->a->cluster) != CLUSTER_CURRENT) {
+    if (cluster_currency(s->a->cluster) == CLUSTER_BEHIND ||
+        cluster_lacks_majority(s->a->cluster)) {
         on_confirmed(s, ERR_NO_QUORUM, 0);
         return;
     }

@@ -90,6 +90,8 @@ bool leadership_core_is_healthy(const struct cluster *c);
 bool leadership_clock_fits(void *cluster, uint64_t wall_s); /* replica_options.clock_fits */
 /* Transfers leadership. Fails with ERR_NOT_LEADER, ERR_BUSY, or ERR_NOTFOUND without a target. */
 enum err leadership_hand_over(struct cluster *c, const char *why);
+/* False while the disk is full or stalled, or the store is unusable. */
+bool leadership_stores_writes(const struct cluster *c);
 void leadership_tick(struct cluster *c, uint64_t now_ms);
 void leadership_leave(void *cluster);
 bool leadership_has_left(const struct cluster *c);

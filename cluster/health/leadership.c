@@ -31,6 +31,12 @@ bool leadership_core_is_healthy(const struct cluster *c)
     return core->authorized(core->impl);
 }
 
+bool leadership_stores_writes(const struct cluster *c)
+{
+    return c->health->leadership.space != CLUSTER_SPACE_SHORT && stall_now() == STALL_NONE &&
+           turns_own_store(c) < CLUSTER_STORE_UNUSABLE;
+}
+
 /* Whether a peer is alive, reachable and undamaged, has a working disk with space, and has the
  * given `authorized` state. */
 static bool is_eligible(struct cluster *c, uint64_t raft_id, bool authorized)

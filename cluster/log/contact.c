@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/log.h"
 #include "base/time_file.h"
@@ -15,6 +16,12 @@
 /* Shorter than CLUSTER_CURRENT_MS, so that members that lose their majority together do not take
  * each other for current. */
 #define PEER_CURRENT_MS (CLUSTER_CURRENT_MS - LIMIT_CONTACT_MS - CLUSTER_TICK_MS)
+
+static void expect_majority(struct contact *t)
+{
+    t->majority_left_ms = LIMIT_UNCONFIRMED_MS;
+    t->links_left_ms = LIMIT_ISOLATED_MS;
+}
 
 static void path_of(const struct cluster *c, const char *name, char out[CLUSTER_PATH + 16])
 {
@@ -37,6 +44,8 @@ static void save_contact_time(struct cluster *c)
 void contact_open(struct cluster *c)
 {
     char path[CLUSTER_PATH + 16];
+    c->log->contact.start_left_ms = LIMIT_STARTING_MS;
+    expect_majority(&c->log->contact);
     path_of(c, "confirmed", path);
     if (time_file_read(path, &c->log->contact.wall_s) == ERR_CORRUPT) {
         log_warn("%s is damaged: the state counts as stale until a majority confirms it", path);
@@ -54,6 +63,8 @@ static void on_confirmed(void *arg, enum err e, uint64_t index)
         t->boot_ms = t->asked_ms;
         t->wall_s = clock_wall_s(c->o.clock);
         t->isolated = false;
+        t->start_left_ms = t->behind_left_ms = 0;
+        expect_majority(t);
         if (t->boot_ms >= t->save_ms) {
             t->save_ms = t->boot_ms + LIMIT_CONTACT_SAVE_MS;
             save_contact_time(c);
@@ -89,25 +100,64 @@ static bool is_isolated(struct cluster *c, uint64_t leader_id)
 }
 
 /* A peer reports the age of its state in whole seconds. */
-static bool knows_current_peer(const struct cluster *c, uint64_t now_ms)
+static bool is_current(const struct peer *p, uint64_t now_ms)
+{
+    return p->heard && p->stale_s == 0 && now_ms + 1000u < p->heard_ms + PEER_CURRENT_MS;
+}
+
+/* A member that cannot store writes will not catch up, and may be the reason why no peer is
+ * current. It therefore also gives way to a peer that has applied more. The unsealed member that
+ * has applied most keeps serving, even if all disks have failed. */
+static bool knows_better_peer(const struct cluster *c,
+                              bool stores,
+                              uint64_t visible_index,
+                              uint64_t now_ms)
 {
     for (unsigned i = 0; i < c->peer_count; i++) {
         const struct peer *p = c->peers[i];
-        const bool recent = p->stale_s == 0 && now_ms + 1000u < p->heard_ms + PEER_CURRENT_MS;
-        if (p->heard && p->authorized && recent) {
+        const bool current = is_current(p, now_ms);
+        const bool ahead = peer_is_alive(p) && !p->damaged && p->applied_index > visible_index;
+        if ((current && p->authorized) || (!stores && ahead && (current || p->authorized))) {
             return true;
         }
     }
     return false;
 }
 
-void contact_tick(struct cluster *c, uint64_t now_ms)
+static void count_down(unsigned *left_ms, unsigned passed_ms)
+{
+    *left_ms -= MIN(*left_ms, passed_ms);
+}
+
+static void observe(struct cluster *c, bool stores, uint64_t now_ms)
 {
     struct contact *t = &c->log->contact;
     struct replica_status s;
+    const unsigned passed_ms = (unsigned)MIN(now_ms - t->ticked_ms, LIMIT_OBSERVED_MS);
     cluster_raft_status(c, &s);
+    t->ticked_ms = now_ms;
+    count_down(&t->start_left_ms, passed_ms);
+    count_down(&t->behind_left_ms, passed_ms);
+    count_down(&t->majority_left_ms, passed_ms);
+    count_down(&t->links_left_ms, passed_ms);
     t->isolated = is_isolated(c, s.leader_id);
-    t->peer_current = knows_current_peer(c, now_ms);
+    if (!t->isolated) {
+        t->links_left_ms = LIMIT_ISOLATED_MS;
+    }
+    if (s.leader_id != 0 && s.leader_id != t->leader_id) { /* writes may resume at any moment */
+        expect_majority(t);
+    }
+    t->leader_id = s.leader_id;
+    t->better_peer = knows_better_peer(c, stores, s.visible_index, now_ms);
+    if (t->better_peer && contact_current_for_ms(t, clock_boot_ms(c->o.clock)) == 0) {
+        t->behind_left_ms = LIMIT_BEHIND_MS;
+    }
+}
+
+void contact_tick(struct cluster *c, bool stores, uint64_t now_ms)
+{
+    struct contact *t = &c->log->contact;
+    observe(c, stores, now_ms);
     if (t->asking || now_ms < t->next_ms || c->phase != CLUSTER_MEMBER) {
         return;
     }
@@ -133,7 +183,13 @@ enum cluster_currency contact_currency(const struct contact *t, uint64_t boot_ms
         /* Closed connections prove the loss of the majority sooner than any peer's report. */
         return t->isolated ? CLUSTER_UNCONFIRMED : CLUSTER_CURRENT;
     }
-    return t->peer_current ? CLUSTER_BEHIND : CLUSTER_UNCONFIRMED;
+    return t->better_peer || t->behind_left_ms > 0 ? CLUSTER_BEHIND : CLUSTER_UNCONFIRMED;
+}
+
+bool contact_lacks_majority(const struct contact *t, uint64_t boot_ms)
+{
+    return contact_currency(t, boot_ms) == CLUSTER_UNCONFIRMED &&
+           (t->majority_left_ms == 0 || t->links_left_ms == 0);
 }
 
 uint64_t contact_stale_s(const struct contact *t, const struct clock *clock)

@@ -93,12 +93,20 @@ struct contact {
     uint64_t wall_s;                     /* wall time of the last confirmation, or 0; persisted */
     uint64_t save_ms;                    /* when wall_s is saved next */
     bool isolated;                       /* connected neither to a leader nor to a majority */
-    bool peer_current;                   /* an unsealed peer is known to be current */
+    uint64_t ticked_ms, leader_id;       /* as of the last tick */
+    bool better_peer;                    /* its clients would be better off at a peer */
+    /* These run only while this member does, so that a pause does not count as an attempt. */
+    unsigned start_left_ms;    /* until its peers have had the time to report */
+    unsigned behind_left_ms;   /* until it forgets that it has heard of a better peer */
+    unsigned majority_left_ms; /* until it gives up on a confirmation */
+    unsigned links_left_ms;    /* the same, while it is isolated */
 };
 void contact_open(struct cluster *c);
-void contact_tick(struct cluster *c, uint64_t now_ms);
+/* `stores`: this member's disk and store accept writes. */
+void contact_tick(struct cluster *c, bool stores, uint64_t now_ms);
 unsigned contact_current_for_ms(const struct contact *t, uint64_t boot_ms);
 enum cluster_currency contact_currency(const struct contact *t, uint64_t boot_ms);
+bool contact_lacks_majority(const struct contact *t, uint64_t boot_ms);
 /* Seconds since a majority last confirmed our state, or UINT64_MAX if none ever has. */
 uint64_t contact_stale_s(const struct contact *t, const struct clock *clock);
 

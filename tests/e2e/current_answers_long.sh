@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # A member with a full disk sends away applications, gateways and REST callers, also behind a load balancer.
-# It serves a client that reaches no other member, and so does a member whose peers are paused.
+# It refuses a client that reaches no other member. A member whose peers are paused serves.
 if [ -z "${OWN_MOUNTS:-}" ]; then
     unshare -m true 2>/dev/null || { echo "skip a full member: its disk needs a mount namespace"; exit 0; }
     OWN_MOUNTS=1 exec unshare -m --propagation private bash "$0" "$@"
@@ -64,7 +64,7 @@ for name in near balanced; do
     t "$name: the first call cannot use the destroyed key" says "$name" False signs gone
     t "$name: the new key is found" says "$name" True find new
 done
-t "an application that reaches only m3 is served" says alone 0 slow_rounds kept 4
+t "an application that reaches only m3 is refused" says alone False signs gone
 VAULT_TOKEN=$child t "the second gateway refuses the revoked token" second_responds 403 auth/token/lookup-self
 t "m3 is not ready" responds 503 m3 ready
 t "m1 is ready" responds 200 m1 ready
@@ -77,9 +77,20 @@ t "m3 still shows its status to a local operator" status_has m3 'its data may be
 t "it does not call a new token unknown" responds 503 m3 api/v1/status "$(new_token mia)"
 t "a keyring is created" admin m1 keyring create other --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)"
 t "m3 does not call it missing" refused_text 3 'use another member' admin m3 keyring show other
+t "a client is registered" as_po client register stolen --out "$DIR/stolen"
+t "its revocation exits with 8" refused_text 8 'm3 *not confirmed' as_po client revoke stolen
+# The next leader can commit nothing with m3 alone, so no member is current.
+leading=m1
+[ "$(member_field m1 role)" = leader ] || leading=m2
+t "the leader is paused" kill -STOP "$(daemon_pid $leading)"
+t "m3 still refuses, because its peer has applied more" says alone False signs gone
+t "other applications are served by that peer" says near True signs kept
+t "it does not use the destroyed key" says near False signs gone
+t "the leader resumes" kill -CONT "$(daemon_pid $leading)"
 rm "$DIR/m3/filler"
 t "m3 is ready once it has space" wait_ok 30 "m3" responds 200 m3 ready
 t "its application finds the new key" says alone True find new
+t "the cluster is healthy" wait_ok 30 "its status" admin m3 status --check
 
 signal_peers() { kill "-$1" "$(daemon_pid m1)" "$(daemon_pid m2)"; }
 t "m1 and m2 are paused" signal_peers STOP
