@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # What is created at m1 exists at once for running processes at m3, although the store of m3 lags: modules, slots, roles,
-# console accounts, KMIP objects and KMS keys. Without a majority, their misses do not wait.
+# console accounts, KMIP objects and KMS keys. A store that stalls for longer serves no destroyed key.
+# Without a majority, misses do not wait.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/current.sh
@@ -55,6 +56,12 @@ for row in plain:probe stc:ascii; do
     t "$name: a module that was not loaded is absent" says "$name" False has_module "$module"
     t "$name: a new module is found" lagging load_module says "$name" True has_module "$module"
 done
+
+worker officer "$(at m1)"
+shared() { ask officer make doomed && says plain True find doomed && says plain True signs doomed; }
+t "an application at m3 uses a key" shared
+destroy() { says officer True destroy doomed && sleep 5; } # the promised time
+LAG=1.5 t "m3 does not use that key once it is destroyed, although its store has stalled" lagging destroy says plain False signs doomed
 
 t "a keyring is created" admin m1 keyring create other --co-pin-file "$(pin co)" --password-pin-file "$(pin demo)"
 assign() { po keyring assign other at-m3; }
