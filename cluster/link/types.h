@@ -91,7 +91,7 @@ struct cluster_joining {
 /* Whether a member has what the cluster has committed (docs/internals/replication.md 29). */
 enum cluster_currency {
     CLUSTER_UNCONFIRMED, /* no majority confirms its state, and it knows of no better member */
-    CLUSTER_BEHIND,      /* it is not current, and knows of an unsealed member that is */
+    CLUSTER_BEHIND,      /* it is not current, and knows of a better member */
     CLUSTER_CURRENT
 };
 #define CLUSTER_CURRENT_MS 3000u /* how long one confirmation keeps a member current */
