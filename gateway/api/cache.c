@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "client/base/text.h"
 #include "gateway/limits.h"
 
 struct cache_entry {
@@ -20,6 +21,7 @@ struct cache_entry {
         uint64_t serial, begun_ms; /* serial is 0 while no read is running */
         bool outdated;
         enum err error;
+        char *text; /* the library's details of the error, or NULL */
         struct cached *value;
     } read;
     char name[];
@@ -67,6 +69,7 @@ static void run_read(void *arg)
     entry->read.value = NULL;
     entry->read.begun_ms = clock_boot_ms(clock_system());
     entry->read.error = entry->cache->load(entry->cache->mount, entry->name, &entry->read.value);
+    entry->read.text = entry->read.error == ERR_OK ? NULL : strdup(client_text_get());
 }
 
 static void look_up(struct cache *c, const char *name, struct cache_waiter *w);
@@ -78,8 +81,9 @@ static void on_read(void *arg)
     struct cache_waiter *waiters = entry->waiters;
     struct cached *value = entry->read.value;
     const enum err e = entry->read.error;
+    char *text = entry->read.text;
     const uint64_t serial = entry->read.serial;
-    const bool suits_all = !entry->read.outdated && e != ERR_NOTFOUND;
+    const bool suits_all = !c->keeps_nothing && !entry->read.outdated && e != ERR_NOTFOUND;
     char name[RINGKEEP_NAME_MAX + 1];
     memcpy(name, entry->name, strlen(entry->name) + 1);
     entry->waiters = NULL;
@@ -93,18 +97,23 @@ static void on_read(void *arg)
     } else if (value != NULL) {
         value->references = 1;
     }
-    if (e == ERR_NOTFOUND || entry->value == NULL || c->count > LIMIT_GATEWAY_CACHE) {
+    if (c->keeps_nothing || e == ERR_NOTFOUND || entry->value == NULL ||
+        c->count > LIMIT_GATEWAY_CACHE) {
         remove_entry(slot_of(c, name), entry);
     }
     while (waiters != NULL) {
         struct cache_waiter *w = waiters;
         waiters = w->next;
         if (suits_all || w->serial < serial) {
+            if (e != ERR_OK) { /* the waiter finds the details as after a call of its own */
+                client_text_set("%s", text == NULL ? "" : text);
+            }
             deliver(w, e, value);
         } else {
             look_up(c, name, w);
         }
     }
+    free(text);
     cached_release(value);
 }
 

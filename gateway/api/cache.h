@@ -30,6 +30,7 @@ struct cache {
     struct gateway_mount *mount;
     cache_load_cb load;
     struct gateway_pool *first_pool, *refresh_pool;
+    bool keeps_nothing; /* each waiter gets a read that began after it arrived */
     struct cache_entry *buckets[CACHE_BUCKETS];
     size_t count;
     uint64_t serial;

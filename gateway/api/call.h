@@ -20,6 +20,7 @@
 
 struct api_mount {
     struct cache keys;
+    struct cache latest_keys; /* shares the reads of concurrent rewraps */
     struct scheduler *scheduler;
 };
 

@@ -445,6 +445,10 @@ static enum err open_api(struct gateway *g, void **out)
                                               .load = transit_key_load,
                                               .first_pool = g->bulk,
                                               .refresh_pool = g->lookups };
+        api->mounts[i].latest_keys = (struct cache){ .mount = &g->mounts[i],
+                                                     .load = transit_key_load_latest,
+                                                     .first_pool = g->bulk,
+                                                     .keeps_nothing = true };
         TRY(scheduler_open(g->loop, &g->mounts[i], &api->mounts[i].scheduler));
     }
     TRY(open_server(api, fd));

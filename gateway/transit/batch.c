@@ -2,6 +2,7 @@
 /* The steps of a batch on the loop: read it, find its key, and run it. */
 #include "gateway/transit/batch.h"
 
+#include "client/base/text.h"
 #include "gateway/auth/acl.h"
 #include "gateway/limits.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -38,6 +39,7 @@ void batch_finish(struct batch *b)
     bytes_wipe(b->data_key, sizeof(b->data_key));
     ringkeep_named_free(b->fresh.named);
     cached_release(b->cached);
+    free(b->unconfirmed_text);
     free(b);
     if (gone && !c->repeated) { /* another gateway has trimmed or replaced the key */
         c->repeated = true;
@@ -87,11 +89,24 @@ static void read_request(void *arg)
     }
 }
 
+static enum err check_confirmed(const struct batch *b)
+{
+    for (size_t i = 0; b->unconfirmed != ERR_OK && i < b->count; i++) {
+        if (b->items[i].wanted_version == 0) {
+            call_conclude(b->call, b->unconfirmed,
+                          b->unconfirmed_text == NULL ? "" : b->unconfirmed_text);
+            return b->unconfirmed;
+        }
+    }
+    return ERR_OK;
+}
+
 static enum err start(struct batch *b)
 {
     const bool large =
         b->use == USE_SIGN && b->key != NULL && b->key->named->key_type == CKK_ML_DSA;
     REQUIRE(b->call->status == 0, ERR_REFUSED);
+    TRY(check_confirmed(b));
     const size_t memory = b->count * (large ? ML_DSA_MEMORY : ITEM_MEMORY);
     TRY(call_charge(b->call, memory));
     if (b->key != NULL) {
@@ -141,6 +156,21 @@ static void on_key(struct cache_waiter *waiter, enum err e, struct cached *value
     finish_if_failed(b, accept_key(b, e));
 }
 
+/* After a rewrap, the caller retires the older versions, so a cached key would lose data. It serves
+ * only a request that names its versions. */
+static void on_latest_key(struct cache_waiter *waiter, enum err e, struct cached *value)
+{
+    struct call *c = (struct call *)waiter;
+    if (e == ERR_OK || e == ERR_NOTFOUND) {
+        on_key(waiter, e, value);
+        return;
+    }
+    c->batch->unconfirmed = e;
+    c->batch->unconfirmed_text = strdup(client_text_get());
+    waiter->done = on_key;
+    cache_get(&c->served->keys, c->argument[0], waiter);
+}
+
 enum err transit_use(struct call *c)
 {
     c->batch = calloc(1, sizeof(*c->batch));
@@ -149,8 +179,14 @@ enum err transit_use(struct call *c)
     }
     c->batch->call = c;
     c->batch->use = (enum transit_use)c->route->variant;
-    c->waiter.done = on_key;
-    cache_get(&c->served->keys, c->argument[0], &c->waiter);
+    if (c->batch->use == USE_REWRAP) {
+        client_text_clear();
+        c->waiter.done = on_latest_key;
+        cache_get(&c->served->latest_keys, c->argument[0], &c->waiter);
+    } else {
+        c->waiter.done = on_key;
+        cache_get(&c->served->keys, c->argument[0], &c->waiter);
+    }
     return ERR_OK;
 }
 

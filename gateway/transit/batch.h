@@ -61,6 +61,8 @@ struct batch {
     const struct transit_key *key; /* cached or fresh; NULL if it does not exist */
     struct cached *cached;
     struct transit_key fresh;
+    enum err unconfirmed; /* why a rewrap has only the cached key, which may lack a version */
+    char *unconfirmed_text;
     bool listed;      /* the request has batch_input */
     bool returned;    /* the queue could not run some items, which blocking.c continues */
     bool has_context; /* an item gives one */

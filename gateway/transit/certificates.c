@@ -35,7 +35,8 @@ static enum err read_call(struct call *c,
     }
     TRY(call_check_fields(c));
     const struct record_store store = { c->mount->client, c->mount->keyring_id };
-    const enum err e = named_get_with_version(&store, c->argument[0], number, 0, &x->key);
+    const unsigned flags = number == 0 ? RECORD_CONFIRM : 0; /* 0 means the latest version */
+    const enum err e = named_get_with_version(&store, c->argument[0], number, flags, &x->key);
     REQUIRE(e != ERR_NOTFOUND, call_fail(c, 400, "key not found: %s", c->argument[0]));
     TRY(e);
     if (!x->key->signs || x->key->derived || !((const struct named_key *)x->key)->pair) {

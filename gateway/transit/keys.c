@@ -3,6 +3,7 @@
 #include "base/crypt/base64.h"
 #include "client/base/public_key.h"
 #include "client/certificate/version_chain.h"
+#include "client/named/latest.h"
 #include "client/named/restrict.h"
 #include "client/search.h"
 #include "client/uses.h"
@@ -70,15 +71,13 @@ enum err transit_derive(struct gateway_mount *m,
     return client_public_key(buf_bytes(&attributes), public_key);
 }
 
-enum err transit_key_get(struct gateway_mount *m,
-                         const char *name,
-                         unsigned flags,
-                         struct transit_key *key)
+/* The key takes ownership of `named`, even after a failure. */
+static enum err take_named(struct gateway_mount *m,
+                           struct ringkeep_named *named,
+                           struct transit_key *key)
 {
     PUBLIC_PARTS_SCOPED parts = { 0 };
     struct ringkeep_named_version latest;
-    struct ringkeep_named *named = NULL;
-    TRY((enum err)ringkeep_named_get(m->client, m->keyring_id, name, flags, &named));
     ringkeep_named_free(key->named);
     key->named = named;
     if (named->key_type != CKK_RSA && named->key_type != CKK_EC) {
@@ -102,13 +101,23 @@ enum err transit_key_get(struct gateway_mount *m,
     return ERR_OK;
 }
 
+enum err transit_key_get(struct gateway_mount *m,
+                         const char *name,
+                         unsigned flags,
+                         struct transit_key *key)
+{
+    struct ringkeep_named *named = NULL;
+    TRY((enum err)ringkeep_named_get(m->client, m->keyring_id, name, flags, &named));
+    return take_named(m, named, key);
+}
+
 static void drop_key(struct cached *value)
 {
     ringkeep_named_free(((struct transit_key *)value)->named);
     free(value);
 }
 
-enum err transit_key_load(struct gateway_mount *m, const char *name, struct cached **out)
+static enum err new_key(struct cached **out)
 {
     struct transit_key *key = calloc(1, sizeof(*key));
     if (key == NULL) {
@@ -116,7 +125,21 @@ enum err transit_key_load(struct gateway_mount *m, const char *name, struct cach
     }
     key->cached.drop = drop_key;
     *out = &key->cached;
-    return transit_key_get(m, name, 0, key);
+    return ERR_OK;
+}
+
+enum err transit_key_load(struct gateway_mount *m, const char *name, struct cached **out)
+{
+    TRY(new_key(out));
+    return transit_key_get(m, name, 0, (struct transit_key *)*out);
+}
+
+enum err transit_key_load_latest(struct gateway_mount *m, const char *name, struct cached **out)
+{
+    struct ringkeep_named *named = NULL;
+    TRY(new_key(out));
+    TRY(named_get_latest(&(struct record_store){ m->client, m->keyring_id }, name, &named));
+    return take_named(m, named, (struct transit_key *)*out);
 }
 
 /* -- describing a key ------------------------------------------------------------------- */

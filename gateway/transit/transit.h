@@ -54,8 +54,12 @@ struct transit_key {
     size_t bits;      /* size of the RSA modulus or the curve */
     bool lost_public; /* RSA: the latest version's public key was destroyed or replaced */
 };
-/* The next four functions block, so they must run on a pool thread. */
+/* The functions up to transit_derive block, so they must run on a pool thread. */
 enum err transit_key_load(struct gateway_mount *m, const char *name, struct cached **out) MUST_USE;
+/* Like transit_key_load, but misses no acknowledged rotation (named_get_latest). */
+enum err transit_key_load_latest(struct gateway_mount *m,
+                                 const char *name,
+                                 struct cached **out) MUST_USE;
 /* Replaces the contents of *key. `flags` are those of ringkeep_named_get. */
 enum err transit_key_get(struct gateway_mount *m,
                          const char *name,

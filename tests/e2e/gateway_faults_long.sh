@@ -50,4 +50,6 @@ stop_member "${rest[1]}"
 t "the gateway's health check returns 503 when all members are down" wait_ok 30 "status 503" answers 503 "$VAULT_ADDR" sys/health
 t "the cluster returns" up
 t "the gateway recovers by itself" retry_ok 30 "an encryption" encrypts 200 "$VAULT_ADDR"
+sealed=$(jq -c '.data | {ciphertext}' "$DIR/answer")
+t "it rewraps again" retry_ok 30 "a rewrap" answers 200 "$VAULT_ADDR" transit/rewrap/aes256-gcm96 -d "$sealed"
 e2e_finish

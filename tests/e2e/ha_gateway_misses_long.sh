@@ -36,6 +36,8 @@ t "the first cluster is healthy" wait_ok 30 "its status" admin m1 status --check
 t "m2 stops" stop_member m2
 t "m3 stops" stop_member m3
 t "keys work without the first cluster's majority" encrypts 200 kept
+t "a rewrap is refused at once, because that cluster may have a newer version" \
+    says caller 503 promptly status transit/rewrap/kept '{"ciphertext":"vault:v1:YQ=="}'
 t "the second cluster confirms that a key is missing" says caller 404 promptly status transit/keys/absent
 t "it confirms an empty Locate" says caller 0 promptly locate group absent
 t "it cannot confirm that a token is unknown" says caller 503 promptly unknown_token

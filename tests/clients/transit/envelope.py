@@ -149,7 +149,8 @@ def data_keys_survive(api, disturb):
 
     def rewrap():  # with two contexts in turn, items find keys that others have derived
         own, texts = Api(), [{"plaintext": b64(b"%d" % n), "context": CONTEXTS[n // 3 % 2]} for n in range(120)]
-        items = [{"ciphertext": r["ciphertext"], "context": t["context"]} for t, r in zip(texts, batch(own, "encrypt/tenants", texts))]
+        items = [{"ciphertext": r["ciphertext"], "context": t["context"], "key_version": r["key_version"]}  # the latest needs every keyring
+                 for t, r in zip(texts, batch(own, "encrypt/tenants", texts))]
         while not stop.is_set():
             results = batch(own, "rewrap/tenants", items)
             assert not {r["error"] for r in results if r.get("error")}

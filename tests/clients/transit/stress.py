@@ -78,6 +78,8 @@ def check_keys_work_without_a_majority(api):
     sealed = api.put("transit/encrypt/steady", plaintext="AAAA")
     assert api.put("transit/decrypt/steady", **sealed)["plaintext"] == "AAAA"
     api.refuses(503, "", "transit/keys/steady/rotate")
+    api.refuses(503, "", "transit/rewrap/steady", ciphertext=sealed["ciphertext"])  # the others may have rotated the key
+    assert api.put("transit/rewrap/steady", **sealed)["key_version"] == sealed["key_version"]
 
 
 run(globals())
