@@ -61,6 +61,8 @@ static void on_policies(struct request *r, enum err e, const struct core_reply *
     reply.policies = wire_data(buf_bytes(&all));
     reply.has_abilities = 1;
     reply.abilities = abilities;
+    reply.has_cluster_version = 1;
+    reply.cluster_version = cluster_version(r->a->cluster);
     request_reply(r, &reply);
 }
 

@@ -6,11 +6,13 @@
 #include "base/random.h"
 #include "client/base/limits.h"
 #include "client/base/text.h"
+#include "client/cluster_version.h"
 #include "client/named/change.h"
 #include "client/named/discard.h"
 #include "client/named/import.h"
 #include "client/transaction.h"
 #include "proto/key/pkcs11_numbers.h"
+#include "proto/version.h"
 
 struct creation {
     const struct ringkeep_named_params *params;
@@ -58,6 +60,19 @@ static enum err generate_first(struct named_change *x, struct named_key *k)
     return named_generate_hmac(&x->store, k, 1);
 }
 
+/* A gateway of release 1.0.0 refuses a key that binds the context, so none is made while the
+ * cluster can return to that release. The creation itself reports an absent keyring. */
+static enum err choose_binding(const struct record_store *s, struct named_key *k)
+{
+    uint64_t version = 0;
+    if (k->shown.derived) {
+        return ERR_OK;
+    }
+    TRY(client_cluster_version(s->client, s->keyring_id, KEYRINGS_REACHABLE, &version));
+    k->context_since = version >= COMMAND_WITH_BOUND_CONTEXT ? 1 : 0;
+    return ERR_OK;
+}
+
 static enum err try_creation(struct named_change *x, struct named_key *k)
 {
     /* In an HA group, `mark` reserves the name, even if an interrupted caller has: that may have
@@ -80,6 +95,7 @@ static enum err try_creation(struct named_change *x, struct named_key *k)
     if (k->shown.latest_version == 0) {
         if (k->shown.revision == 0) {
             TRY(describe_new(x, k));
+            TRY(choose_binding(&x->store, k));
         }
         TRY(commit_new(x, k, &writes));
     }

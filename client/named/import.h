@@ -18,6 +18,7 @@ struct named_import {
     struct ringkeep_named_params params;
     struct ringkeep_named_settings settings; /* min_available_version, or 1, is the first version */
     unsigned traits;                         /* as in struct named_key */
+    bool binds_context;                      /* only for named_import_version */
     struct named_material *versions;
     uint32_t count;
     const struct ringkeep_unwrapping *wrapping; /* NULL unless the keys are wrapped */

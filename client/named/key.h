@@ -26,6 +26,7 @@ struct named_key {
     uint8_t adopted[ID_SIZE], adopted_public[ID_SIZE]; /* ids of an adopted version 1, or zero */
     uint32_t key_size;                                 /* bytes of a secret key */
     uint32_t oldest;                                   /* older versions are destroyed */
+    uint32_t context_since;                            /* see struct key_state */
     uint64_t rotated_s;                                /* start of the rotation period */
     uint64_t configured;                               /* see struct key_state */
     unsigned traits;                                   /* the key_flag bits from KEY_IMPORTING on */
@@ -39,6 +40,11 @@ void named_key_drop(struct named_key *k);
 static inline bool named_has(const struct ringkeep_named *key, enum key_flag trait)
 {
     return (((const struct named_key *)key)->traits & trait) != 0;
+}
+
+static inline uint32_t named_context_since(const struct ringkeep_named *key)
+{
+    return ((const struct named_key *)key)->context_since;
 }
 
 /* -- state.c: no I/O -- */
@@ -128,6 +134,11 @@ enum err named_rotate(const struct record_store *s,
                       unsigned flags,
                       const uint32_t *if_version,
                       struct ringkeep_named **out) MUST_USE;
+
+/* Adds a version from which on the key binds transit's context, unless it does so or is derived. */
+enum err named_bind_context(const struct record_store *s,
+                            const char *name,
+                            struct ringkeep_named **out) MUST_USE;
 
 /* -- derive.c -- */
 /* Like ringkeep_named_derive. `attributes` may be NULL; an Ed25519 key's contain its public key. */

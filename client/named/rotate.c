@@ -6,6 +6,7 @@
 #include <sys/param.h>
 
 #include "client/base/text.h"
+#include "client/cluster_version.h"
 #include "client/link/virtual.h"
 #include "client/named/change.h"
 #include "client/named/deleted.h"
@@ -16,6 +17,7 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 #include "proto/policy.h"
+#include "proto/version.h"
 
 #define TEXT_SIZE 512u
 
@@ -27,6 +29,7 @@ struct rotation {
     uint32_t stored_version;   /* the version whose key this call has imported and stored */
     uint8_t instance[ID_SIZE]; /* of the key that got it */
     bool foreign;              /* the last attempt completed another caller's version */
+    bool binds_context;        /* from this call's version on */
     bool rotated;
 };
 
@@ -36,6 +39,25 @@ enum err named_check_rotates(const struct named_key *k)
         client_text_set("the key was imported without allow_rotation: add versions with transit's "
                         "import_version");
         return ERR_USAGE;
+    }
+    return ERR_OK;
+}
+
+static bool starts_binding(const struct rotation *r, const struct named_key *k)
+{
+    return r->binds_context && k->context_since == 0 && !k->shown.derived;
+}
+
+static enum err check_may_bind(const struct record_store *s)
+{
+    uint64_t version = 0;
+    TRY(client_cluster_version(s->client, s->keyring_id, KEYRINGS_PROBED, &version));
+    if (version < COMMAND_WITH_BOUND_CONTEXT) {
+        client_text_set(
+            "binding the context needs cluster version %u: upgrade all members, and end "
+            "any hold with 'ringkeep cluster finalize'",
+            (unsigned)COMMAND_WITH_BOUND_CONTEXT);
+        return ERR_WRONG_STATE;
     }
     return ERR_OK;
 }
@@ -73,6 +95,7 @@ static enum err pass_on_state(const struct record_store *s,
  * have missed a later one, which arrived from another keyring. */
 static enum err publish_version(struct named_change *x, struct named_key *k)
 {
+    const struct rotation *r = x->arg;
     const struct key_state key = named_state(k);
     struct restriction state = { 0 };
     uint8_t id[ID_SIZE];
@@ -83,6 +106,9 @@ static enum err publish_version(struct named_change *x, struct named_key *k)
         if (key_part_id(&key, key.latest, part, id)) {
             TRY(pass_on_state(&x->store, id, state));
         }
+    }
+    if (starts_binding(r, k) && !r->foreign) {
+        k->context_since = k->shown.latest_version;
     }
     return named_change_save(x, k);
 }
@@ -158,6 +184,9 @@ static enum err check_next_is_free(void *key, const struct keyring_visit *k)
 static enum err add_version(struct named_change *x, struct named_key *k, named_step_cb build)
 {
     struct rotation *r = x->arg;
+    if (starts_binding(r, k)) {
+        TRY(check_may_bind(&x->store));
+    }
     TRY(client_each_keyring(x->store.client, x->store.keyring_id, KEYRINGS_REACHABLE,
                             check_next_is_free, k));
     TRY(named_change_adopt(x, k));
@@ -207,6 +236,31 @@ enum err named_rotate(const struct record_store *s,
     struct rotation r = { .flags = flags, .if_version = if_version };
     struct named_change x = { .store = *s, .name = name, .arg = &r };
     return named_change_run(&x, try_rotation, out);
+}
+
+/* The binding begins with a new version, so the old ciphertexts keep their meaning, as do those of
+ * a gateway that has yet to see the change. */
+static enum err try_binding(struct named_change *x, struct named_key *k)
+{
+    REQUIRE(named_is_usable(k), ERR_NOTFOUND);
+    if (!starts_binding(x->arg, k)) {
+        return ERR_OK;
+    }
+    if (named_has(&k->shown, KEY_NO_ROTATION)) {
+        client_text_set("binding the context adds a version, but the key was imported without "
+                        "allow_rotation: send bind_context with transit's import_version");
+        return ERR_USAGE;
+    }
+    return add_version(x, k, generate_version);
+}
+
+enum err named_bind_context(const struct record_store *s,
+                            const char *name,
+                            struct ringkeep_named **out)
+{
+    struct rotation r = { .binds_context = true };
+    struct named_change x = { .store = *s, .name = name, .arg = &r };
+    return named_change_run(&x, try_binding, out);
 }
 
 int ringkeep_named_rotate(struct ringkeep_client *c,
@@ -303,6 +357,12 @@ static enum err try_import_version(struct named_change *x, struct named_key *k)
         return ERR_NOTFOUND;
     }
     if (r->stored_version != 0 && r->stored_version <= k->shown.latest_version) {
+        if (starts_binding(r, k)) {
+            client_text_set("another caller completed version %u without binding the context: "
+                            "import a further version",
+                            r->stored_version);
+            return ERR_WRONG_STATE;
+        }
         return ERR_OK; /* committed by an earlier attempt or by another caller */
     }
     if (!k->shown.imported || named_has(&k->shown, KEY_CONVERGENT)) {
@@ -321,7 +381,7 @@ enum err named_import_version(const struct record_store *s,
                               const char *name,
                               const struct named_import *import)
 {
-    struct rotation r = { .import = import };
+    struct rotation r = { .import = import, .binds_context = import->binds_context };
     struct named_change x = { .store = *s, .name = name, .arg = &r };
     return named_change_run(&x, try_import_version, NULL);
 }
@@ -365,6 +425,13 @@ static enum err try_import_next(struct named_change *x, struct named_key *k)
     REQUIRE(named_is_usable(k) && k->shown.revision != 0, ERR_NOTFOUND);
     if (r->next_version <= k->shown.latest_version) {
         return ERR_OK;
+    }
+    if (k->context_since != 0) {
+        client_text_set(
+            "the key binds the context here, so it would not decrypt what Vault has "
+            "encrypted with version %u; copy Vault's with 'ringkeep key import --label'",
+            r->next_version);
+        return ERR_WRONG_STATE;
     }
     return commit_version(x, k, import_next);
 }

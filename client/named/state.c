@@ -51,6 +51,7 @@ struct key_state named_state(const struct named_key *k)
     state.key_type = (uint32_t)k->shown.key_type;
     state.key_size = k->key_size;
     state.oldest = k->oldest;
+    state.context_since = k->context_since;
     state.rotated_s = k->rotated_s;
     state.configured = k->configured;
     state.created = buf_bytes(&k->created);
@@ -88,6 +89,7 @@ enum err named_decode(struct bytes value, struct named_key *k)
     k->shown.latest_version = state.latest;
     k->key_size = state.key_size;
     k->oldest = state.oldest;
+    k->context_since = state.context_since;
     k->rotated_s = state.rotated_s;
     k->configured = state.configured;
     memcpy(k->instance, state.instance, ID_SIZE);

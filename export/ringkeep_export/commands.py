@@ -27,10 +27,12 @@ class Counts:
     public: int = 0
     left_out: int = 0
     derived: int = 0
+    bound: int = 0
     deleted: int = 0
 
     def add(self, entry: Entry) -> None:
         self.derived += "context" in entry.fields
+        self.bound += "context_as" in entry.fields and "left_out" not in entry.fields
         if "left_out" in entry.fields:
             self.left_out += 1
         elif entry.secret:
@@ -148,6 +150,9 @@ def _export(source: Source, options: Options, name: str, output: Output | None) 
         output.finish(counts.wrapped, counts.left_out)
     if counts.deleted:
         note(f"deleted objects that were omitted: {counts.deleted}; --with-deleted exports them")
+    if counts.bound:
+        note(f"key versions that authenticate the transit API's context: {counts.bound}; to decrypt elsewhere, give any context "
+             "as associated_data (see 'Contexts' in the manual's page on leaving)")
     if index.gateway_records and not options.key:
         note("the gateway's tokens, roles and policies are not exported")
     summary = f"{counts.wrapped} wrapped, {counts.public} only in the manifest, {counts.left_out} left out"

@@ -12,6 +12,8 @@ from .errors import NEWER, require
 
 PREFIX = b"ringkeep/"
 KEY_SPACE, KMIP_SPACE = b"key", b"kmip"
+BOUND_FROM_CREATION = (2, 3)
+AEAD_TYPES = (0x1F, 0x33)  # CKK_AES, CKK_CHACHA20
 DERIVED, BEING_DELETED, CONVERGENT, COUNTER_KDF, DERIVES_PAIRS = 1 << 1, 1 << 7, 1 << 11, 1 << 13, 1 << 14
 PARTS = {"key": b"k", "public": b"p", "hmac": b"h"}
 
@@ -43,14 +45,15 @@ def record_value(stored: Object) -> bytes:
 class NamedKey:
     def __init__(self, name: bytes, value: bytes) -> None:
         reader = Reader(value)
-        require(reader.number(2) == 1, NEWER)
+        require(reader.number(2) in (1, 2), NEWER)
         self.name, self.flags = text(name), reader.number(2)
         self.key_type, self._key_size, self.latest, self.oldest = (reader.number(4) for _ in range(4))
         self._min_decryption, self._min_encryption, _ = (reader.number(4) for _ in range(3))
         self._period, _ = reader.number(8), reader.number(8)
         self._instance = reader.take(16)
         self._adopted = {"key": reader.take(16), "public": reader.take(16)}
-        self._type, _ = text(reader.take(18)), reader.take(14)
+        self._type, origin, _ = text(reader.take(18)), reader.number(1), reader.take(9)
+        self._context_since = reader.number(4) or int(origin in BOUND_FROM_CREATION)
         self._created = reader.rest()
         require(self.oldest >= 1 and len(self._created) == 8 * (self.latest + 1 - self.oldest) <= 8 * limits.VERSIONS)
 
@@ -74,7 +77,11 @@ class NamedKey:
         return {"type": self._type, "latest_version": self.latest, "oldest_version": self.oldest,
                 "min_decryption_version": self._min_decryption, "min_encryption_version": self._min_encryption,
                 "rotate_every_s": self._period, "derived": kdf if self.flags & DERIVED else False,
-                "convergent": bool(self.flags & CONVERGENT)}
+                "convergent": bool(self.flags & CONVERGENT), "context_since_version": self._context_since}
+
+    def authenticates_context(self, version: int) -> bool:
+        """Whether the version's ciphertexts have the transit API's context as their associated data."""
+        return self.key_type in AEAD_TYPES and 0 < self._context_since <= version
 
     def import_type(self) -> str | None:
         """A derived key is stored as a generic secret. The transit API can import it only to derive secret keys by the counter KDF."""
@@ -101,5 +108,6 @@ class Version(NamedTuple):
 
     def fields(self) -> dict[str, object]:
         created = self.key.created(self.number)
-        return {"name": self.key.name, "version": self.number, "part": self.part,
+        bound = {"context_as": "associated_data"} if self.part == "key" and self.key.authenticates_context(self.number) else {}
+        return {"name": self.key.name, "version": self.number, "part": self.part, **bound,
                 "created": date(created) if created else None, "named_key": self.key.settings()}

@@ -37,7 +37,7 @@ struct item {
     struct buf data;        /* the input, and then the result */
     struct buf context, associated, signature;
     uint32_t wanted_version, given_version; /* to encrypt or sign with; from the input's prefix */
-    bool is_hmac, decrypted, valid;
+    bool is_hmac, has_context, decrypted, valid;
     bool derived_again;        /* a core has refused its first derived key */
     bool pkcs1;                /* the request names PKCS#1 v1.5 padding */
     bool not_oaep;             /* the ciphertext has failed to decrypt as OAEP */
@@ -63,9 +63,9 @@ struct batch {
     struct transit_key fresh;
     enum err unconfirmed; /* why a rewrap has only the cached key, which may lack a version */
     char *unconfirmed_text;
-    bool listed;      /* the request has batch_input */
-    bool returned;    /* the queue could not run some items, which blocking.c continues */
-    bool has_context; /* an item gives one */
+    bool listed;          /* the request has batch_input */
+    bool returned;        /* the queue could not run some items, which blocking.c continues */
+    bool ignores_context; /* an item has given one to a version that does not bind it */
     bool prehashed, pss, jws;
     bool unhashed;               /* the hash algorithm is `none` */
     const struct hash_row *hash; /* NULL if the hash name is unknown */
@@ -104,6 +104,15 @@ enum err item_use_nonce(struct item *item) MUST_USE;
 bool item_complete(struct item *item, enum err e, struct bytes result);
 /* A core needs the exact salt length, so the gateway verifies PSS if any length is accepted. */
 bool item_verifies_locally(const struct item *item);
+
+/* Returns why the item's version refuses its context, or NULL. */
+const char *context_check(struct item *item);
+/* Gets what the item's cipher authenticates. *out points into the item or into *scratch. */
+enum err context_associated_data(const struct item *item,
+                                 struct buf *scratch,
+                                 struct bytes *out) MUST_USE;
+/* Warns the client, and at times the log, that the batch has ignored a context. */
+void context_warn(const struct batch *b);
 
 /* An item's next call. It stays valid until step_complete, but may be copied. */
 struct step {

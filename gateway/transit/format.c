@@ -104,7 +104,7 @@ static void read_item(struct item *item, struct fields *f, uint32_t version)
     }
     item->wanted_version = read_version(b, f, version);
     item->is_hmac = b->use == USE_HMAC || fields_has(f, FIELD_HMAC);
-    item->batch->has_context = b->has_context || fields_has(f, FIELD_CONTEXT);
+    item->has_context = fields_has(f, FIELD_CONTEXT);
     item->pkcs1 = fields_choice(f, FIELD_PADDING) == 1;
     if (b->use == USE_DECRYPT || b->use == USE_REWRAP) {
         allocate_exactly(&item->data, f->value[FIELD_CIPHERTEXT].size / 4 * 3 + DATA_MORE);
@@ -279,8 +279,8 @@ void batch_write(struct batch *b)
             failures++;
         }
     }
-    if (b->has_context && b->key != NULL && !b->key->named->derived) {
-        transit_warn_of_context(c);
+    if (b->ignores_context) {
+        context_warn(b);
     }
     allocate_exactly(&w->text, size);
     call_begin_data(c);

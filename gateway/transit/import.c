@@ -176,6 +176,7 @@ enum err transit_import_version(struct call *c)
 {
     ARRIVAL_SCOPED a = { .import.count = 0 };
     const struct record_store store = { c->mount->client, c->mount->keyring_id };
+    a.import.binds_context = transit_asks_to_bind(c);
     TRY(read_arrival(c, &a));
     return explain(c, named_import_version(&store, c->argument[0], &a.import));
 }

@@ -94,12 +94,14 @@ static enum err prepare_oaep(struct item *item)
 
 static enum err set_nonce(struct item *item, struct bytes nonce)
 {
-    const struct buf *aad = &item->associated;
+    BUF_SCOPED scratch = { 0 };
+    struct bytes aad;
+    TRY(context_associated_data(item, &scratch, &aad));
     return (enum err)(type_of(item) == CKK_AES
                           ? ringkeep_parameter_gcm(&item->parameter, nonce.data, nonce.size,
-                                                   aad->data, aad->size, 8 * TAG_SIZE)
+                                                   aad.data, aad.size, 8 * TAG_SIZE)
                           : ringkeep_parameter_chacha(&item->parameter, nonce.data, nonce.size,
-                                                      aad->data, aad->size));
+                                                      aad.data, aad.size));
 }
 
 enum err item_use_nonce(struct item *item)
@@ -314,6 +316,10 @@ static enum err prepare(struct item *item)
         (item->context.size == 0 || item->context.size > LIMIT_NAMED_CONTEXT)) {
         return refuse(item, "context",
                       "of 1 to 32768 bytes is required, because the key is derived");
+    }
+    const char *problem = context_check(item);
+    if (problem != NULL) {
+        return refuse(item, "context", problem);
     }
     item->use =
         (struct ringkeep_use){ .operation = operation, .key.object_id = item->version.key_id };

@@ -251,6 +251,9 @@ static void write_traits(struct writer *w, const struct ringkeep_named *key)
     if (key->imported) {
         write_flag(w, "imported_key_allow_rotation", !named_has(key, KEY_NO_ROTATION));
     }
+    if (named_context_since(key) != 0) {
+        writer_format(w, "\"context_since_version\":%u,", named_context_since(key));
+    }
     if (key->derived) {
         writer_format(w, "\"kdf\":\"%s\",",
                       named_has(key, KEY_COUNTER_KDF) ? "hmac-sha256-counter" : "hkdf_sha256");
@@ -489,6 +492,19 @@ static enum err configure(struct call *c,
     return describe(c, key);
 }
 
+static enum err bind_context(struct call *c, bool alone)
+{
+    NAMED_SCOPED *key = NULL;
+    const struct record_store store = { c->mount->client, c->mount->keyring_id };
+    if (!alone) {
+        fields_refuse(&c->fields, FIELD_BIND_CONTEXT,
+                      "adds a version: send it without other settings");
+    }
+    TRY(call_check_fields(c));
+    TRY(check_found(c, named_bind_context(&store, c->argument[0], &key)));
+    return describe(c, key);
+}
+
 enum err transit_key_configure(struct call *c)
 {
     struct fields *f = &c->fields;
@@ -504,6 +520,9 @@ enum err transit_key_configure(struct call *c)
         (fields_has(f, FIELD_MIN_ENCRYPTION) ? RINGKEEP_SET_MIN_ENCRYPTION : 0) |
         (fields_has(f, FIELD_ROTATE_PERIOD) ? RINGKEEP_SET_ROTATE_PERIOD : 0) |
         (fields_has(f, FIELD_DELETION_ALLOWED) ? RINGKEEP_SET_DELETION_ALLOWED : 0);
+    if (transit_asks_to_bind(c)) {
+        return bind_context(c, which == 0);
+    }
     if (oldest == 0 && fields_has(f, FIELD_MIN_DECRYPTION)) {
         call_warn(c, "min_decryption_version was set to 1, the first version");
     }

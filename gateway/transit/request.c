@@ -1,10 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads a request by its route's table, and tells the caller about fields that have no effect, or
  * another effect than in OpenBao. */
-#include <stdatomic.h>
-
-#include "base/clock.h"
-#include "base/log.h"
 #include "gateway/auth/acl.h"
 #include "gateway/transit/transit.h"
 #include "proto/key/mechanism.h"
@@ -87,21 +83,13 @@ bool transit_honors(struct call *c, const struct transit_key *key, const char *w
     return true;
 }
 
-void transit_warn_of_context(struct call *c)
+bool transit_asks_to_bind(struct call *c)
 {
-    static _Atomic uint64_t next_ms, unlogged;
-    const uint64_t now_ms = clock_mono_ms(clock_system());
-    uint64_t due_ms = next_ms;
-    call_warn(c, "context was ignored, because the key is not derived, so any other context works "
-                 "too: use a key that was created with derived=true");
-    if (now_ms < due_ms ||
-        !atomic_compare_exchange_strong(&next_ms, &due_ms, now_ms + LIMIT_GATEWAY_CONTEXT_MS)) {
-        unlogged++;
-        return;
+    const bool asks = fields_flag(&c->fields, FIELD_BIND_CONTEXT);
+    if (!asks && fields_has(&c->fields, FIELD_BIND_CONTEXT)) {
+        fields_refuse(&c->fields, FIELD_BIND_CONTEXT, "cannot be turned off: omit it");
     }
-    log_warn("transit: key %s of mount %s is not derived, so a request's context was ignored and "
-             "separates no data: use a derived key (%" PRIu64 " such requests were not logged)",
-             c->argument[0], c->mount->config->name, atomic_exchange(&unlogged, 0));
+    return asks;
 }
 
 const struct hash_row *transit_hash_named(const char *name)

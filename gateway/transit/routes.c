@@ -148,6 +148,7 @@ static const struct field_rule config_fields[] = {
     { FIELD_MIN_DECRYPTION, AS_NUMBER, IN_BODY, NO_DEFAULT },
     { FIELD_MIN_ENCRYPTION, AS_NUMBER, IN_BODY, NO_DEFAULT },
     { FIELD_DELETION_ALLOWED, AS_FLAG, IN_BODY, NO_DEFAULT },
+    { FIELD_BIND_CONTEXT, AS_FLAG, IN_BODY, NO_DEFAULT },
     { FIELD_ROTATE_PERIOD, AS_DURATION, IN_BODY, NO_DEFAULT },
     { FIELD_CONVERGENT, AS_FLAG, IN_BODY, .refusal = "can be chosen only when the key is created" },
     NO_EXPORT,
@@ -172,6 +173,7 @@ static const struct field_rule import_fields[] = {
 };
 static const struct field_rule import_version_fields[] = {
     WRAPPED_KEY,
+    { FIELD_BIND_CONTEXT, AS_FLAG, IN_BODY, NO_DEFAULT },
     { FIELD_VERSION, AS_NUMBER, IN_BODY, .refusal = "cannot be updated: omit it to add a version" },
     { 0 },
 };

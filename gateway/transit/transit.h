@@ -103,8 +103,8 @@ bool transit_query(const struct call *c, enum field which, char *out, size_t siz
 /* Decides about a field that OpenBao ignores and release 0.5.0 honored, and warns either way. Call
  * it only if the field changes the result. `key` may be NULL. */
 bool transit_honors(struct call *c, const struct transit_key *key, const char *what);
-/* Warns the client, and at times the log, that its key is not derived and so ignores `context`. */
-void transit_warn_of_context(struct call *c);
+/* Reads `bind_context`, and refuses the value false. */
+bool transit_asks_to_bind(struct call *c);
 /* Returns the hash named in the path or else the body. `proper` is the field that OpenBao reads.
  * `key` is NULL if the path names none. */
 const char *transit_hash_name(struct call *c,

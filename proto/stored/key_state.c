@@ -8,6 +8,7 @@
 #include "base/crypt/digest.h"
 
 #define FORMAT 1u
+#define FORMAT_BOUND_LATER 2u
 #define TIMES_MAX (sizeof(uint64_t) * KEY_VERSIONS_MAX)
 
 enum {
@@ -26,12 +27,48 @@ enum {
     AT_ADOPTED = 64,
     AT_ADOPTED_PUBLIC = 80,
     AT_TYPE = 96,
-    AT_FROM_VAULT = 114, /* release 0.5.0 preserves this byte as padding of `type` */
+    AT_ORIGIN = 114,     /* release 0.5.0 preserves this byte as padding of `type` */
     AT_CONFIGURED = 116, /* release 0.4.0 preserves these bytes as padding of `type` */
-    AT_ZERO = 124,
+    AT_BOUND_FROM = 124,
     HEAD = 128
 };
+enum origin { ORIGIN_VAULT = 1, ORIGIN_BOUND, ORIGIN_BOUND_CIPHER };
 _Static_assert(HEAD + TIMES_MAX <= STORED_VALUE_MAX, "a key's state fits a record");
+
+static void put_origin(const struct key_state *k, uint8_t head[HEAD])
+{
+    const bool from_vault = (k->flags & KEY_FROM_VAULT) != 0;
+    if (from_vault) {
+        head[AT_ORIGIN] = ORIGIN_VAULT;
+    }
+    if (k->context_since == 1 && !from_vault) {
+        head[AT_ORIGIN] = (k->flags & KEY_ENCRYPTS) != 0 ? ORIGIN_BOUND_CIPHER : ORIGIN_BOUND;
+        put_u16(head + AT_FLAGS, (uint16_t)(k->flags & ~(unsigned)KEY_ENCRYPTS));
+    } else if (k->context_since != 0) {
+        put_u16(head + AT_FORMAT, FORMAT_BOUND_LATER);
+        put_u32(head + AT_BOUND_FROM, k->context_since);
+    }
+}
+
+static enum err take_origin(const uint8_t head[HEAD], struct key_state *k)
+{
+    const bool later = get_u16(head + AT_FORMAT) == FORMAT_BOUND_LATER;
+    const uint8_t origin = head[AT_ORIGIN];
+    k->context_since = get_u32(head + AT_BOUND_FROM);
+    REQUIRE(later == (k->context_since != 0), ERR_BAD_CONTENT);
+    if (origin == ORIGIN_VAULT) {
+        k->flags |= KEY_FROM_VAULT;
+    } else if (origin == ORIGIN_BOUND || origin == ORIGIN_BOUND_CIPHER) {
+        REQUIRE(!later && (k->flags & KEY_ENCRYPTS) == 0, ERR_BAD_CONTENT);
+        k->flags |= origin == ORIGIN_BOUND_CIPHER ? KEY_ENCRYPTS : 0;
+        k->context_since = 1;
+    } else if (origin != 0) {
+        return ERR_UNSUPPORTED;
+    }
+    REQUIRE(!later || k->context_since > 1 || origin == ORIGIN_VAULT, ERR_BAD_CONTENT);
+    k->type[AT_ORIGIN - AT_TYPE] = '\0';
+    return ERR_OK;
+}
 
 enum err key_state_encode(const struct key_state *k, struct buf *out)
 {
@@ -51,9 +88,7 @@ enum err key_state_encode(const struct key_state *k, struct buf *out)
     memcpy(head + AT_ADOPTED, k->adopted, ID_SIZE);
     memcpy(head + AT_ADOPTED_PUBLIC, k->adopted_public, ID_SIZE);
     memcpy(head + AT_TYPE, k->type, sizeof k->type);
-    if ((k->flags & KEY_FROM_VAULT) != 0) {
-        head[AT_FROM_VAULT] = 1;
-    }
+    put_origin(k, head);
     put_u64(head + AT_CONFIGURED, k->configured);
     TRY(buf_append(out, bytes_of(head, HEAD), STORED_VALUE_MAX));
     return buf_append(out, k->created, STORED_VALUE_MAX);
@@ -73,7 +108,8 @@ enum err key_state_decode(struct bytes value, struct key_state *out)
     if (value.size < HEAD) {
         return ERR_BAD_CONTENT;
     }
-    if (get_u16(head + AT_FORMAT) != FORMAT ||
+    const uint16_t format = get_u16(head + AT_FORMAT);
+    if ((format != FORMAT && format != FORMAT_BOUND_LATER) ||
         (get_u16(head + AT_FLAGS) & (KEY_IMPORTING | KEY_RETURNING)) == KEY_RETURNING) {
         return ERR_UNSUPPORTED;
     }
@@ -93,11 +129,8 @@ enum err key_state_decode(struct bytes value, struct key_state *out)
     memcpy(out->adopted, head + AT_ADOPTED, ID_SIZE);
     memcpy(out->adopted_public, head + AT_ADOPTED_PUBLIC, ID_SIZE);
     memcpy(out->type, head + AT_TYPE, sizeof out->type);
-    if (head[AT_FROM_VAULT] == 1) {
-        out->flags |= KEY_FROM_VAULT;
-        out->type[AT_FROM_VAULT - AT_TYPE] = '\0';
-    }
-    REQUIRE(get_u32(head + AT_ZERO) == 0 && is_consistent(out), ERR_BAD_CONTENT);
+    REQUIRE(is_consistent(out), ERR_BAD_CONTENT);
+    TRY(take_origin(head, out));
     return ERR_OK;
 }
 

@@ -5,7 +5,7 @@
  * record in the space `key`:
  *
  *   Offset  Field
- *   0       u16 format, 1
+ *   0       u16 format: 1, or 2 if offset 124 is not zero
  *   2       u16 flags from bit 0: deletion allowed, derived, imported, exportable, encrypts,
  *           signs, pair, being deleted, version 1 lacks its HMAC secret; from bit 9, which 0.4.0
  *           refuses: being imported, no rotation, convergent, decrypts only, counter KDF,
@@ -17,9 +17,15 @@
  *   48      16 random bytes, the instance
  *   64      Object ids of an existing key and its public key that became version 1, or zeros
  *   96      Type name, padded with zeros to 18 bytes
- *   114     u8 1 if the key came from Vault, else 0; u8 zero
- *   116     u64 that rises with each change of the settings, to at least the Unix time; u32 zero
+ *   114     u8 1 if the key came from Vault, 2 or 3 if it has bound the context from its creation
+ *           on, else 0; u8 zero. With 3 the key encrypts, although that flag is clear
+ *   116     u64 that rises with each change of the settings, to at least the Unix time
+ *   124     u32 first version that binds the context, if the key began to do so later, else 0
  *   128     u64 creation time of each version from the oldest on
+ *
+ * Release 1.0.0 would ignore the context. It preserves offset 114 as padding, and only its transit
+ * routes need the flag "encrypts", so they refuse a new key that its other programs can use. It
+ * refuses format 2 entirely, because its merge with an earlier copy would drop offset 124.
  *
  * A version's objects have the ids `id("ringkeep/1/named-version" 00 instance u32(version)
  * part)`, where part is `k` for the key, `p` for its public key and `h` for the HMAC secret.
@@ -64,6 +70,7 @@ struct key_state {
     uint32_t key_type, key_size;
     uint32_t latest, oldest; /* latest is 0 while the key is being created */
     uint32_t min_decryption, min_encryption, min_available;
+    uint32_t context_since; /* the first version that binds transit's context, or 0 */
     uint64_t period_s, rotated_s;
     uint64_t configured; /* orders settings changes; at least the last one's Unix time, or 0 */
     uint8_t instance[ID_SIZE];
@@ -81,6 +88,11 @@ enum err key_state_mark_returning(struct bytes value, struct buf *out) MUST_USE;
 const char *key_state_problem(const struct key_state *k);
 /* False while the key is being created, imported or deleted. */
 bool key_state_is_usable(const struct key_state *k);
+/* Whether this version authenticates transit's context, or refuses it if its type cannot. */
+static inline bool key_binds_context(uint32_t context_since, uint32_t version)
+{
+    return context_since != 0 && version >= context_since;
+}
 /* Returns a version's creation time, or 0 if it is unknown. */
 uint64_t key_state_created(const struct key_state *k, uint32_t version);
 

@@ -35,6 +35,9 @@ void key_state_narrow(struct key_state *k, uint32_t first, uint32_t last)
     }
     k->oldest = first;
     k->latest = last;
+    if (k->context_since > last) {
+        k->context_since = 0;
+    }
     fit_minimums(k);
 }
 
@@ -97,6 +100,9 @@ enum err key_state_merge(const struct key_state *own,
     k.flags &= incoming->flags | ~(unsigned)KEY_LACKS_HMAC;
     k.flags &= ~(unsigned)(KEY_DELETING | KEY_IMPORTING | KEY_RETURNING);
     k.latest = MAX(own->latest, incoming->latest);
+    if (k.context_since == 0) { /* no setting: it belongs to the versions, and arrives with them */
+        k.context_since = incoming->context_since;
+    }
     k.rotated_s = MAX(own->rotated_s, incoming->rotated_s);
     merge_settings(&k, incoming, operation);
     fit_minimums(&k);

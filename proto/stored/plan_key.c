@@ -290,8 +290,8 @@ static bool may_be_equal(const struct named *k, const struct key_state *own)
     const unsigned may_differ = KEY_DELETION_ALLOWED | KEY_FROM_VAULT;
     return key_state_is_usable(own) && key_state_is_usable(other) &&
            ((own->flags ^ other->flags) & ~may_differ) == 0 && own->key_type == other->key_type &&
-           own->key_size == other->key_size && strcmp(own->type, other->type) == 0 &&
-           bytes_all_zero(bytes_of(own->adopted, ID_SIZE)) &&
+           own->context_since == other->context_since && own->key_size == other->key_size &&
+           strcmp(own->type, other->type) == 0 && bytes_all_zero(bytes_of(own->adopted, ID_SIZE)) &&
            bytes_all_zero(bytes_of(other->adopted, ID_SIZE)) &&
            (k->operation != STORED_SYNCHRONIZE ||
             MAX(own->min_available, 1) == MAX(other->min_available, 1));
@@ -481,6 +481,28 @@ static const struct inventory_item *first_difference(const struct named *k)
     return NULL;
 }
 
+/* If two keyrings have rotated apart, and one has begun to bind the context, no single record suits
+ * the ciphertexts of both, even if the versions that differ stay behind. */
+static const struct inventory_item *other_binding(const struct named *k)
+{
+    struct key_state own;
+    if (k->own == NULL || key_state_decode(buf_bytes(&k->own->value), &own) != ERR_OK) {
+        return NULL;
+    }
+    const uint32_t shared = MIN(own.latest, k->incoming.latest);
+    if (own.context_since == k->incoming.context_since ||
+        (!key_binds_context(own.context_since, shared) &&
+         !key_binds_context(k->incoming.context_since, shared))) {
+        return NULL;
+    }
+    for (const struct inventory_item *i = k->head->next; i != NULL; i = i->next) {
+        if (travels(k, i) && i->part == KEY_PART_KEY) {
+            return i;
+        }
+    }
+    return NULL;
+}
+
 static void leave_out(const struct named *k, enum err cause)
 {
     planner_omit_key(k->head);
@@ -556,6 +578,9 @@ static void plan_versions(const struct named *k)
     uint8_t first_id[ID_SIZE];
     const enum err e = merge_state(k->own, &k->incoming, k->operation, &value);
     const struct inventory_item *different = first_difference(k), *renamed = find_renamed(k);
+    if (different == NULL) {
+        different = other_binding(k);
+    }
     (void)key_part_id(&k->incoming, 1, KEY_PART_KEY, first_id);
     if (e == ERR_CONFLICT) {
         plan_other_key(k);

@@ -17,7 +17,7 @@ t "two gateways are up" both_gateways
 # shellcheck source=/dev/null
 . gateway/env
 checks imports.py backups vault_variants terraform_reads_back_its_keys convergent_encryption
-checks imports.py large_keys interrupted_import wrapped_keys bad_wrapped_keys_import_nothing concurrent_versions
+checks imports.py large_keys interrupted_import wrapped_keys an_imported_version_can_bind_the_context bad_wrapped_keys_import_nothing concurrent_versions
 
 # Stands in for Vault's command line with OpenBao's recorded keys.
 vault() {

@@ -21,7 +21,10 @@ api() { curl -sS -m 30 --fail-with-body --cacert gateway/ca.crt -H "@$1/header" 
 sealed() { api "$1" encrypt '{"plaintext": "YQ==", "context": "b25l"}' | json 'd["data"]["ciphertext"]'; }
 open_as() { api "$1" decrypt "{\"ciphertext\": \"$(sealed "$1")\", \"context\": \"$2\"}"; }
 ignored='"warnings": *\[ *"context was ignored'
-t "an application gets an ordinary key" add plain
+t "an application gets a new key" add bound
+t "another context does not decrypt its data" refused_text 22 'context' open_as bound dHdv
+t "an ordinary key exists" as_user key create one --type aes:256 --label plain
+t "an application gets that key" add plain --key plain
 t "a request without a context gets no warning" refused_text 0 '"warnings":null' api plain encrypt '{"plaintext": "YQ==", "context": ""}'
 t "another context decrypts, with a warning" refused_text 0 "YQ==.*$ignored" open_as plain dHdv
 t "one item's context gives its batch the warning" refused_text 0 "$ignored" api plain encrypt \

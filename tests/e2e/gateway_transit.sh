@@ -7,6 +7,7 @@
 . "$here/tests/lib/gateway.sh"
 MEMBERS=1 gateways_up
 checks routes.py
+checks contexts.py
 checks chains.py
 checks logins.py
 STORED=$BUILD/tests/standalone/stored_client checks policies.py

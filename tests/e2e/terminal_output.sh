@@ -146,7 +146,7 @@ t "a pipe has every column of app list" header "name keyrings certificate_ends c
 t "a pipe has one row for an application" piped "^demo-client +[-a-z]+ and others +$day +[0-9a-f]{64}$" admin m1 app list
 t "a pipe has the complete id of a client" piped '^demo-client +[0-9a-f]{64} ' admin m1 client list
 t "a pipe has the fields of a new named key" is "$(key create piped | cut -d' ' -f1 | xargs)" \
-    "name type latest_version min_decryption_version min_encryption_version min_available_version rotate_period_s next_rotation deletion_allowed derived"
+    "name type latest_version min_decryption_version min_encryption_version min_available_version rotate_period_s next_rotation deletion_allowed derived context_since_version"
 t "a pipe keeps the guard's name" refused_text 0 'orders +secret key +AES +256 +1-2 .* no deletion' key list --keys
 t "JSON keeps the guard's name on a terminal" shows '"guards": \["no deletion"\]' key list demo --keys --json "${user[@]}"
 t "JSON has the guard that the console shows" on_screen '"effective_guards": \["deletable by PKCS#11"\]'

@@ -27,6 +27,10 @@ make_transit_keys() {
         transit keys/stream type=chacha20-poly1305 && three_versions stream encrypt &&
         transit keys/trimmed && three_versions trimmed encrypt && sed -i 1d trimmed.results &&
         transit keys/trimmed/config min_decryption_version=2 min_encryption_version=2 && transit keys/trimmed/trim min_available_version=2 &&
+        transit keys/customers && three_versions customers encrypt "context=$CONTEXT" &&
+        transit keys/rows && three_versions rows encrypt "context=$CONTEXT" "associated_data=$TEXT" &&
+        client key create demo --type aes:256 --label later --pin-file "$(pin demo)" && use_version later encrypt "context=$CONTEXT" &&
+        transit keys/later/config bind_context=true && use_version later encrypt "context=$CONTEXT" &&
         transit keys/tenants derived=true && three_versions tenants encrypt "context=$CONTEXT" &&
         transit keys/equal derived=true convergent_encryption=true && three_versions equal encrypt "context=$CONTEXT" &&
         transit keys/signers type=ed25519 derived=true && three_versions signers sign "context=$CONTEXT" || return
@@ -57,6 +61,14 @@ moves_with_a_gap() { # as if a guard had kept version 2 of the context's key in
 moved_context() {
     wrap_web "contexts-$1" --key "$1" --context "$CONTEXT" && to_openbao "contexts-$1" "$1" "$1" derived "$CONTEXT" && "${@:2}"
 }
+page_decrypts() { # the page's command, with the last ciphertext of the key `customers`
+    is "$(ciphertext=$(tail -n 1 customers.results) context=$CONTEXT follows 'bao write -field=plaintext transit/decrypt/customers')" "$TEXT"
+}
+later_decrypts() {
+    is "$(bao write -field=plaintext transit/decrypt/later "ciphertext=$(head -n 1 later.results)")" "$TEXT" &&
+        is "$(bao write -field=plaintext transit/decrypt/later "ciphertext=$(tail -n 1 later.results)" "associated_data=$CONTEXT")" "$TEXT"
+}
+marked() { jq -c --arg name "$1" '[.objects[] | select(.name == $name and .context_as == "associated_data") | .version] | sort' for-openbao/manifest.json; }
 # Needs the files that the page names. Do not call it inside t.
 check_transit_recipe() {
     local name
@@ -68,6 +80,13 @@ check_transit_recipe() {
     t "the function refuses an export of only one version" refused_text 5 'may lack versions' moves_one_version
     t "the function follows the export's hash" moves_with_sha512
     t "a ChaCha20 key decrypts a ciphertext of every version" moved stream decrypts stream stream
+    t "the manifest marks the versions that authenticate the context" is "$(marked customers) $(marked later) $(marked tenants) $(marked rsa-2048)" '[1,2,3] [2] [] []'
+    t "the export says how to decrypt their data" refused_text 0 'context: 3; .* as associated_data' wrap_web noted --key customers
+    t "a context decrypts as associated data" moved customers decrypts customers customers "associated_data=$CONTEXT"
+    t "the page's command does that" page_decrypts
+    eval "$(page 'both() {')"
+    t "the page's function combines it with associated data" moved rows decrypts rows rows "associated_data=$(both "$CONTEXT" "$TEXT")"
+    t "a key that was bound later needs it only from that version on" moved later later_decrypts
     t "a trimmed key keeps its version numbers" moved trimmed decrypts trimmed trimmed
     t "the place of a trimmed version is not usable" is "$(bao read -field=min_decryption_version transit/keys/trimmed)" 2
     for name in ecdsa-p256 ed25519 rsa-2048; do

@@ -323,6 +323,22 @@ static enum err configure_all(struct cli *s,
     return e;
 }
 
+static enum err bind_context(struct cli *s)
+{
+    CLIENT_SCOPED *c = NULL;
+    const struct cli_options *o = &s->options;
+    struct ringkeep_named found = { .revision = 0 }, *key = NULL;
+    uint8_t id[ID_SIZE];
+    if (reach_of(o) != 0 || o->rotate_every != NULL || o->key_version != NULL) {
+        return cli_error(
+            s, ERR_USAGE,
+            "key config: --bind-context adds a version; give it without other settings");
+    }
+    TRY(find_name(s, &c, id, &found));
+    const enum err e = named_bind_context(&(struct record_store){ c, id }, found.name, &key);
+    return finish(s, (int)e, key);
+}
+
 enum err cli_key_config(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
@@ -339,6 +355,9 @@ enum err cli_key_config(struct cli *s)
                       (o->rotate_every != NULL ? RINGKEEP_SET_ROTATE_PERIOD : 0) |
                       (o->deletion != NULL ? RINGKEEP_SET_DELETION_ALLOWED : 0);
     uint8_t id[ID_SIZE];
+    if (o->bind_context) {
+        return bind_context(s);
+    }
     TRY(key_named_settings(s, &set));
     TRY(key_restriction_parse(s, &wanted));
     TRY(key_use_keyring(s, &c, id));

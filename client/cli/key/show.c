@@ -63,6 +63,9 @@ static void put_settings(const struct cli *s, json_t *to, const struct ringkeep_
     put_time(s, to, "next_rotation", key->rotate_at_s);
     (void)json_object_set_new(to, "deletion_allowed", json_boolean(key->settings.deletion_allowed));
     (void)json_object_set_new(to, "derived", json_boolean(key->derived));
+    if (named_context_since(key) != 0) {
+        put_number(to, "context_since_version", named_context_since(key));
+    }
     if (key->derived) {
         (void)json_object_set_new(to, "convergent", json_boolean(named_has(key, KEY_CONVERGENT)));
     }

@@ -140,6 +140,10 @@ static void add_versions(struct lines *l)
     if (encrypts > 1) {
         add(l, "encrypt, sign", json_sprintf("from version %lld", encrypts));
     }
+    const long long binds = take_number(l, "context_since_version");
+    if (binds > 1) {
+        add(l, "context", json_sprintf("bound from version %lld", binds));
+    }
     if (take_number(l, "derived") != 0) {
         add(l, "derivation",
             json_sprintf("a key for each context%s",

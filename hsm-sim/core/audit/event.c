@@ -101,6 +101,11 @@ void audit_note_subject(const struct audit_subject *s, char out[LIMIT_AUDIT_TEXT
                        "rotate_period_s=%" PRIu64 " deletion=%s ",
                        k.latest, k.oldest, k.min_decryption, k.min_encryption, k.period_s,
                        (k.flags & KEY_DELETION_ALLOWED) != 0 ? "allow" : "deny");
+        if (k.context_since > 1) {
+            const size_t used = strlen(settings);
+            (void)snprintf(settings + used, sizeof settings - used, "context_since=%u ",
+                           k.context_since);
+        }
     }
     if (snprintf(out, LIMIT_AUDIT_TEXT, "%s%s=%.*s", settings,
                  is_credential(s->kind) ? "accessor" : "name", (int)s->name.size,

@@ -135,6 +135,7 @@ static bool is_same_key(const struct key_state *a, const struct key_state *b)
            id_equal(a->adopted_public, b->adopted_public) &&
            (a->flags | variable) == (b->flags | variable) && a->key_type == b->key_type &&
            a->key_size == b->key_size && a->period_s == b->period_s &&
+           (a->context_since == 0 || a->context_since == b->context_since) &&
            strcmp(a->type, b->type) == 0;
 }
 

@@ -103,6 +103,15 @@ def echo_hashicorp_fields(server):
         server.sent.append(("PUT " + path, fields))
 
 
+def refuse_unbinding(server):
+    """OpenBao lacks `bind_context`, whose effect tests/clients/transit checks. Both routes must read it."""
+    for route in ("config", "import_version"):
+        line, body = "PUT transit/keys/aes256/" + route, {"bind_context": False}
+        status, answer = server.send(line, body)[:2]
+        assert status == 400 and "cannot be turned off" in json.dumps(answer), (line, answer)
+        server.sent.append((line, body))
+
+
 def replay(recorded, importer):
     for name in SHARED:
         subprocess.run(importer, input=KEYS[name]["backup"], text=True, check=True, stdout=subprocess.DEVNULL)
@@ -110,6 +119,7 @@ def replay(recorded, importer):
         observed = observations(server, recorded["schema"], known={})
         server.connection.close()  # it was idle while other threads ran the cases
         echo_hashicorp_fields(server)
+        refuse_unbinding(server)
         return observed, server.sent
 
 

@@ -386,6 +386,16 @@ def check_wrapped_keys(api):
     assert not [name for name in api.call("LIST", "transit/keys")["keys"] if "wrapping" in name]
 
 
+def check_an_imported_version_can_bind_the_context(api):
+    secret = os.urandom(32)
+    api.put("transit/keys/w-bound/import", ciphertext=wrapped(api, os.urandom(32)))
+    api.refuses(400, "import_version", "transit/keys/w-bound/config", bind_context=True)
+    api.put("transit/keys/w-bound/import_version", ciphertext=wrapped(api, secret), bind_context=True)
+    assert api.get("transit/keys/w-bound")["context_since_version"] == 2
+    sealed = payload(api.put("transit/encrypt/w-bound", plaintext=DATA, context=CONTEXT)["ciphertext"])
+    assert AESGCM(secret).decrypt(sealed[:12], sealed[12:], base64.b64decode(CONTEXT)) == TEXT
+
+
 def check_bad_wrapped_keys_import_nothing(api):
     api.put("transit/keys/generated")
     before, good = objects(), wrapped(api, bytes(32))

@@ -75,7 +75,7 @@ def check_ciphers_and_derived_keys(api):
             api.refuses(400, "authentication failed", "transit/decrypt/" + name, ciphertext=sealed, context=extra["context"])
             for context in (DATA, None):
                 status, _ = api.send("PUT", "transit/decrypt/" + name, {**extra, "ciphertext": sealed, "context": context})
-                assert status == (400 if derived else 200)
+                assert status == 400
 
 
 def check_data_keys_as_opentofu_and_ceph_request_them(api):

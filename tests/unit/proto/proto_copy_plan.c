@@ -367,6 +367,34 @@ Test(copy_plan, a_named_key_is_added_merged_or_kept_beside_another)
     }
 }
 
+static void bind_context(const struct inventory *v, uint32_t since)
+{
+    BUF_SCOPED value = { 0 };
+    struct key_state k;
+    OK(key_state_decode(buf_bytes(&last(v)->value), &k));
+    k.context_since = since;
+    OK(key_state_encode(&k, &value));
+    buf_clear(&last(v)->value);
+    OK(buf_append(&last(v)->value, buf_bytes(&value), LIMIT_BLOB));
+}
+
+Test(copy_plan, a_version_that_binds_the_context_on_one_side_only_is_a_conflict)
+{
+    EACH_OPERATION (op) {
+        WORLD w = { 0 };
+        NAMED(&w.source, 1, 11, 12);
+        bind_context(&w.source, 2);
+        NAMED(&w.target, 1, 11);
+        EXPECT(&w, op, .stored = 1, .merged = 1, .report = NO_REPORT);
+        for (uint8_t instance = 1; instance <= 2; instance++) {
+            inventory_drop(&w.target);
+            NAMED(&w.target, instance, 11, 12);
+            EXPECT(&w, op, .renamed = 2, .merged = 1, .problems = 1, .report = COPY_CONFLICT);
+            cr_expect_eq(w.plan.aliases->key.state.context_since, 2);
+        }
+    }
+}
+
 Test(copy_plan, equal_keys_are_no_conflict)
 {
     EACH_OPERATION (op) {

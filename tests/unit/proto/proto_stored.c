@@ -88,6 +88,50 @@ Test(stored, the_mark_of_a_key_from_vault_fits_every_type_and_survives_every_mer
     }
 }
 
+Test(stored, the_binding_of_the_context_arrives_with_its_versions)
+{
+    static const uint64_t times[3];
+    const struct key_state before = { .flags = KEY_ENCRYPTS | KEY_FROM_VAULT,
+                                      .latest = 1,
+                                      .oldest = 1,
+                                      .min_decryption = 1,
+                                      .created = bytes_of(times, sizeof times[0]) };
+    struct key_state bound = before, result;
+    bound.latest = 3;
+    bound.context_since = 2;
+    bound.created = bytes_of(times, sizeof times);
+    for (unsigned n = 0; n < 2 * STORED_OPERATIONS; n++) {
+        BUF_SCOPED value = { 0 };
+        cr_assert(
+            merged(n % 2 ? &before : &bound, n % 2 ? &bound : &before, n / 2, &value, &result));
+        cr_expect_eq(result.context_since, 2);
+        cr_expect_eq(result.flags, before.flags);
+        cr_expect_eq(get_u16(value.data), 2, "release 1.0.0 must refuse the format");
+    }
+    key_state_narrow(&bound, 1, 2);
+    cr_expect_eq(bound.context_since, 2);
+    key_state_narrow(&bound, 1, 1);
+    cr_expect_eq(bound.context_since, 0);
+}
+
+Test(stored, a_new_key_that_binds_the_context_does_not_encrypt_for_the_last_release)
+{
+    for (unsigned flags = 0; flags <= KEY_ENCRYPTS; flags += KEY_ENCRYPTS) {
+        BUF_SCOPED value = { 0 };
+        struct key_state k, result;
+        cr_assert(candidate(0, &k));
+        k.flags = flags;
+        k.context_since = 1;
+        cr_assert(merged(&k, &k, STORED_CLONE, &value, &result));
+        cr_expect(result.flags == flags && result.context_since == 1);
+        /* the format, the flags and the zeros, as release 1.0.0 reads them */
+        cr_expect(get_u16(value.data) == 1 && get_u16(value.data + 2) == 0);
+        cr_expect(value.data[115] == 0 && get_u32(value.data + 124) == 0);
+        put_u32(value.data + 124, 2);
+        cr_expect_eq(key_state_decode(buf_bytes(&value), &result), ERR_BAD_CONTENT);
+    }
+}
+
 Test(stored, a_key_state_merge_is_valid_idempotent_and_loses_no_version)
 {
     struct key_state a, b;
