@@ -3,6 +3,7 @@
 #include "client/named/latest.h"
 
 #include "base/limits.h"
+#include "client/base/limits.h"
 #include "client/base/text.h"
 #include "client/link/virtual.h"
 
@@ -34,14 +35,15 @@ static enum err note_version(void *arg, const struct keyring_visit *at)
     NAMED_KEY_SCOPED k = { .oldest = 0 };
     struct newest *n = arg;
     struct ringkeep_policies policies;
-    GROUP_TIMEOUT(LIMIT_CALL_MS);
-    REQUIRE(at->outage == ERR_OK, refuse_absent(at->outage));
+    /* A keyring that the group holds to be down may only have been slow, and gets a short try. */
+    GROUP_TIMEOUT(at->outage == ERR_OK ? LIMIT_CALL_MS : LIMIT_HA_SILENCE_MS);
     enum err e = load_confirmed(&(struct record_store){ at->client, at->id }, n->name, &k);
     if (e == ERR_NOTFOUND) { /* either the key, or a keyring that is no longer assigned */
         e = (enum err)ringkeep_policies(at->client, at->id, &policies);
         REQUIRE(e == ERR_OK, refuse_absent(e));
         return ERR_OK;
     }
+    REQUIRE(e == ERR_OK || at->outage == ERR_OK, refuse_absent(e));
     TRY(e);
     if (k.shown.latest_version > n->version) {
         n->version = k.shown.latest_version;
