@@ -77,6 +77,7 @@ static const struct {
     { KEYRING, 40, "hsm_policies" },
     { KEYRING, 41, "keymgr_policies" },
     { KEYRING, 43, "hsm_policies" },
+    { KEYRING, 47, "hsm_policies" },
     { KEYRING, 48, "hsm_policies" },
     { KEYRING, 49, "hsm_policies" },
     { KEYRING, 50, "keymgr_roles" },
