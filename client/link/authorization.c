@@ -12,19 +12,6 @@
 #include "client/link/call.h"
 #include "client/link/pool.h"
 
-struct client_held {
-    struct client_held *next;
-    enum err (*present)(struct ringkeep_client *c, struct client_authorizing *g);
-    uint8_t handle[ID_SIZE], object_id[ID_SIZE];
-    uint8_t id[ID_SIZE]; /* the latest authorization */
-    uint64_t generation; /* counts the changes of `id`, `member` and `moved` */
-    unsigned member;     /* that granted `id`; CLIENT_NO_MEMBER after a move here or a refusal */
-    uint64_t until_ms;   /* on the boot clock */
-    struct secret secret;
-    bool once, claimed, renewing;
-    bool moved; /* to another keyring */
-};
-
 /* -- the entries -- */
 
 static uint64_t boot_ms(const struct ringkeep_client *c)

@@ -29,6 +29,20 @@ struct client_authorizing {
     uint64_t serial; /* of the login */
 };
 
+/* An entry of the login's list, which begins with the one that was used last. */
+struct client_held {
+    struct client_held *next;
+    enum err (*present)(struct ringkeep_client *c, struct client_authorizing *g);
+    uint8_t handle[ID_SIZE], object_id[ID_SIZE];
+    uint8_t id[ID_SIZE]; /* the latest authorization */
+    uint64_t generation; /* counts the changes of `id`, `member` and `moved` */
+    unsigned member;     /* that granted `id`; CLIENT_NO_MEMBER after a move here or a refusal */
+    uint64_t until_ms;   /* on the boot clock */
+    struct secret secret;
+    bool once, claimed, renewing;
+    bool moved; /* to another keyring */
+};
+
 /* What a call knows of the held authorization in its request. */
 struct client_authorization_use {
     struct ProtobufCBinaryData *field; /* of the message; NULL if the login holds none for it */

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/random.h"
 #include "client/link/authorization.h"
@@ -17,8 +18,10 @@
 #include "client/search.h"
 #include "tests/lib/fixture/client.h"
 #include "tests/lib/fixture/token.h"
+#include "tests/lib/retried.h"
 
 #define SECRET 24u
+#define GRANT_TRIES 100u
 #define QUEUED 32u
 #define LARGE 300000u /* takes several requests */
 
@@ -212,11 +215,34 @@ static void make_assigned(struct assigned *a, bool once)
     OK(client_each_keyring(own.client, own.keyring_id, KEYRINGS_ALL, assign_in, a));
 }
 
+/* A busy member is passed over, and what another has granted would outlast the scripts' faults. */
+static bool is_granted_by_preferred(void)
+{
+    if (client_is_virtual(own.client, own.keyring_id)) {
+        return true;
+    }
+    struct ringkeep_client *c = client_route(own.client, own.keyring_id);
+    client_lock(c);
+    const struct client_held *last = client_keyring_find(c, own.keyring_id, false)->login.held;
+    const bool is = c->members[last->member].preferred;
+    client_unlock(c);
+    return is;
+}
+
 static void authorize_in_api(struct assigned *a)
 {
     SECRET_SCOPED data = data_of(a);
-    OK(ringkeep_key_authorize(own.client, own.keyring_id, a->key.object_id, data.data, data.size,
-                              a->authorization));
+    for (unsigned tries = 1;; tries++) {
+        OK(ringkeep_key_authorize(own.client, own.keyring_id, a->key.object_id, data.data,
+                                  data.size, a->authorization));
+        if (is_granted_by_preferred()) {
+            break;
+        }
+        OK(tries == GRANT_TRIES);
+        retried("another member than the preferred one granted an authorization");
+        OK(ringkeep_key_release(own.client, own.keyring_id, a->authorization));
+        (void)usleep(1000 * LIMIT_PING_MS);
+    }
     a->key.authorization = a->authorization;
 }
 
