@@ -164,6 +164,7 @@ static void one(struct cluster_fixture *k)
 static void two(struct cluster_fixture *k)
 {
     one(k);
+    k->member[1].non_voting = true; /* so that the first can write without it */
     cluster_fixture_up(k, 1);
     cluster_fixture_must_join(k, 1, 0);
     cluster_fixture_down(k, 1);
