@@ -271,6 +271,7 @@ static unsigned gcm_file(const char *path, bool decrypt)
 
 Test(kat_aes, gcm)
 {
+    worker_fixture_policy(&fixture, POLICY_ZERO_GCM_IV, 1); /* some vectors have such an IV */
     for (unsigned s = 0; s < 3; s++) {
         char path[128];
         (void)snprintf(path, sizeof path, "ciphers/AES/GCM/gcmDecrypt%u.rsp", bits[s]);
