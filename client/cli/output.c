@@ -50,8 +50,11 @@ const char *format_label(struct bytes label)
     while (label.size > 0 && label.data[label.size - 1] == '\0') {
         label.size--; /* C applications often store the terminator */
     }
+    bytes_copy(text, label);
     for (size_t i = 0; i < label.size; i++) {
-        text[i] = label.data[i] == '\0' ? '?' : (char)label.data[i];
+        if (text[i] == '\0') {
+            text[i] = '?';
+        }
     }
     text[label.size] = '\0';
     output_clean(text);

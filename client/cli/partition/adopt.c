@@ -223,7 +223,8 @@ static enum err adopt_all(struct adoption *a, json_t *rows, int count[RESULTS])
         if (!a->s->options.json) {
             bar.drawn_ms = 0;
         }
-        (void)progress_show(&bar, (size_t)(count[COPIED] + count[PRESENT] + count[LEFT]));
+        const int done = count[COPIED] + count[PRESENT] + count[LEFT];
+        (void)progress_show(&bar, (size_t)done);
         const enum err e = adopt_one(a, &o);
         if (o.displaces && i < bar.total) {
             TRY(buf_append(&a->handles, bytes_of(&o.handle, sizeof o.handle),
