@@ -12,5 +12,11 @@ enum err client_cluster_version(struct ringkeep_client *c,
                                 const uint8_t keyring_id[ID_SIZE],
                                 enum keyrings_rule rule,
                                 uint64_t *out) MUST_USE;
+/* When the keyring's cluster, or the last of an HA group's reachable ones, began to enforce the
+ * rules of keys (COMMAND_WITH_KEY_RULES); 0 if one has not. Only that answer takes a request each
+ * time. */
+enum err client_rules_since(struct ringkeep_client *c,
+                            const uint8_t keyring_id[ID_SIZE],
+                            uint64_t *out_s) MUST_USE;
 
 #endif

@@ -409,13 +409,25 @@ int ringkeep_destroy(struct ringkeep_client *c,
     return ringkeep_destroy_key(c, keyring_id, &key);
 }
 
-int ringkeep_destroy_key(struct ringkeep_client *c,
-                         const uint8_t keyring_id[16],
-                         const struct ringkeep_key *key)
+static _Thread_local bool by_settings;
+
+bool client_ops_by_settings_begin(void)
 {
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_DESTROY, .key = key, .token = true);
-    struct ringkeep_client *root = c;
-    c = client_route(c, keyring_id);
+    const bool before = by_settings;
+    by_settings = true;
+    return before;
+}
+
+void client_ops_by_settings_end(const bool *before)
+{
+    by_settings = *before;
+}
+
+static enum err destroy_once(struct ringkeep_client *root,
+                             const uint8_t keyring_id[ID_SIZE],
+                             const struct ringkeep_key *key)
+{
+    struct ringkeep_client *c = client_route(root, keyring_id);
     Ringkeep__Destroy m = RINGKEEP__DESTROY__INIT;
     Ringkeep__Write write = RINGKEEP__WRITE__INIT;
     struct client_ids ids;
@@ -424,9 +436,24 @@ int ringkeep_destroy_key(struct ringkeep_client *c,
     m.object_id = wire_array(key->object_id, ID_SIZE);
     m.has_authorization = key->authorization != NULL;
     m.authorization = wire_array(key->authorization, m.has_authorization ? ID_SIZE : 0);
+    m.has_by_settings = m.by_settings = by_settings;
     m.write = &write;
-    return (int)(root->groups != NULL ? root->groups->destroy(root, &r, key->object_id)
-                                      : client_call_run_discard(c, &r));
+    if (root->groups != NULL) {
+        return root->groups->destroy(root, &r, key->object_id);
+    }
+    return client_call_run_discard(c, &r);
+}
+
+int ringkeep_destroy_key(struct ringkeep_client *c,
+                         const uint8_t keyring_id[16],
+                         const struct ringkeep_key *key)
+{
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_DESTROY, .key = key, .token = true);
+    enum err e = ERR_CONFLICT; /* the key's state changed after the core had checked it */
+    for (unsigned i = 0; i < LIMIT_DESTROY_ATTEMPTS && e == ERR_CONFLICT; i++) {
+        e = destroy_once(c, keyring_id, key);
+    }
+    return (int)e;
 }
 
 /* -- use ---------------------------------------------------------------------------------- */

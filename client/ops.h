@@ -18,6 +18,14 @@ struct client_ids {
     uint8_t request[ID_SIZE], object[ID_SIZE], public_object[ID_SIZE];
 };
 
+/* Until the end of the block, this thread's destructions are ones that the settings of their named
+ * key allow, such as a trim. The core then does not refuse them for `--deletion deny`. */
+#define DESTROYING_BY_SETTINGS()                                                                   \
+    __attribute__((cleanup(client_ops_by_settings_end), unused)) const bool was_by_settings =      \
+        client_ops_by_settings_begin()
+bool client_ops_by_settings_begin(void);
+void client_ops_by_settings_end(const bool *before);
+
 /* Generates the ids of a write and fills in *out. Its base index is the highest log index that the
  * client has seen. */
 void client_ops_begin_write(struct ringkeep_client *c,

@@ -124,7 +124,8 @@ RINGKEEP_API int ringkeep_named_rotate(struct ringkeep_client *c,
                                        unsigned flags,
                                        struct ringkeep_named **out);
 /* Changes the settings that `fields` selects. Trimming requires that both other minimums are at
- * least min_available_version. */
+ * least min_available_version. The core enforces the minimums and deletion_allowed of a new key,
+ * and of any other once they have been set. */
 #define RINGKEEP_SET_MIN_DECRYPTION 1u
 #define RINGKEEP_SET_MIN_ENCRYPTION 2u
 #define RINGKEEP_SET_MIN_AVAILABLE 4u

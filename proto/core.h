@@ -22,7 +22,10 @@
 #include "proto/role.h"
 
 #define CORE_SECTIONS 8u
-#define CORE_DESTROY_REPLACES 1u /* DESTROY_CHECK's number if the object is being replaced */
+#define CORE_DESTROY_REPLACES 1u    /* DESTROY_CHECK's number if the object is being replaced */
+#define CORE_DESTROY_BY_SETTINGS 2u /* or if the caller has checked the named key's settings */
+/* In the number of a reply with unpacked objects, beside their abilities: one has SEAL_LIMITED. */
+#define CORE_NEEDS_KEY_RULES 0x80000000u
 #define CORE_REQUEST_HEAD 144u
 #define CORE_REPLY_HEAD 64u
 #define CORE_FRAME_HEAD 12u

@@ -14,7 +14,7 @@
 
 #include "proto/wire.h"
 
-#define RESTRICTION_GROWTH (RESTRICTION_SIZE + 16u) /* the attribute, and longer lengths */
+#define RESTRICTION_GROWTH (2 * (RESTRICTION_SIZE + 16u)) /* the attributes, and longer lengths */
 
 bool restore_copy_is_code(const uint8_t id[ID_SIZE], struct bytes blob)
 {

@@ -11,6 +11,7 @@
 #include "appliance/limits.h"
 #include "keyring/store/query.h"
 #include "proto/transaction.h"
+#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>
@@ -92,8 +93,7 @@ enum err restore_restrict(struct restore *x,
                           core_reply_cb cb)
 {
     struct core_request q = { .command = CORE_RESTRICT, .handle = handle };
-    restriction_change_encode(&(struct restriction_change){ .state = state }, x->reseal.change);
-    q.section[CORE_IN(RESTRICT, change)] = bytes_of(x->reseal.change, sizeof x->reseal.change);
+    q.section[CORE_IN(RESTRICT, change)] = restriction_min_encode(state, x->reseal.change);
     return restore_ask(x, q, cb);
 }
 
@@ -181,6 +181,7 @@ static enum err find_changed(struct restore *x)
     p->copy.was_destroyed = restore_has_tombstone;
     p->copy.now_s = clock_wall_s(x->b->a->clock);
     p->copy.arg = x;
+    p->copy.holds_only_guards = cluster_version(x->b->a->cluster) < COMMAND_WITH_KEY_RULES;
     TRY(restore_plan_make(p));
     x->reseal.pass = p->copy.aliases != NULL ? PASS_TRY_COPIES : PASS_WRITE;
     TRY(copy_writes_make(&p->copy, &x->reseal.writes));

@@ -159,6 +159,10 @@ void op_restrict(struct request *r)
     if (op == NULL || !request_require(r, parse(r, op))) {
         return;
     }
+    if (m->template_.len == RESTRICTION_CHANGE_SIZE &&
+        !request_require(r, op_require_key_rules(r))) {
+        return;
+    }
     q.section[CORE_IN(RESTRICT, change)] = wire_bytes(m->template_);
     if (!op_create_remembered(r)) {
         reseal(r, &q);
@@ -199,7 +203,8 @@ void op_key_assign(struct request *r)
 
 struct destroy_op {
     uint8_t object_id[ID_SIZE];
-    uint64_t handle; /* unless 0, no other object that takes the id meanwhile is destroyed */
+    uint64_t handle;     /* unless 0, no other object that takes the id meanwhile is destroyed */
+    uint64_t generation; /* unless 0, that of the blob which the core has checked */
     struct command_origin origin;
 };
 
@@ -247,6 +252,9 @@ static void propose_destroy(struct request *r, const struct core_reply *check)
             m.ties = wire_array(ties.data + 1, ties.size - 1);
         }
     }
+    m.generation = op->generation;
+    m.has_generation =
+        m.generation != 0 && cluster_version(r->a->cluster) >= COMMAND_WITH_KEY_RULES;
     request_propose(r, &op->origin, RINGKEEP__COMMAND__OP_OBJECT_DESTROY, &m, on_destroyed);
 }
 
@@ -300,6 +308,13 @@ void op_destroy(struct request *r)
     struct core_request q = { .command = CORE_DESTROY_CHECK,
                               .handle = r->session.handle,
                               .section = { wire_bytes(row->blob) } };
+    struct blob_header h;
+    r->has_state = blob_mark(wire_bytes(row->blob)) != BLOB_UNMARKED;
+    if (m->by_settings) {
+        q.number = CORE_DESTROY_BY_SETTINGS;
+    } else if (blob_parse(wire_bytes(row->blob), &h) == ERR_OK) {
+        op->generation = h.generation;
+    }
     q.section[CORE_IN(DESTROY_CHECK, authorization)] = wire_bytes(m->authorization);
     request_destroy_check(r, &q, bytes_of(NULL, 0), on_checked);
 }

@@ -157,9 +157,13 @@ static enum err insert(struct request *r, const struct core_reply *core)
     struct insertion *x = r->state;
     Ringkeep__NewObject rows[MAX_OBJECTS] = { 0 }, *list[MAX_OBJECTS];
     Ringkeep__ObjectsCreate m = RINGKEEP__OBJECTS_CREATE__INIT;
+    const uint32_t needs = (uint32_t)core->number & ~CORE_NEEDS_KEY_RULES;
     TRY(parse_objects(x, core, rows));
+    if (needs != core->number) {
+        TRY(op_require_key_rules(r));
+    }
     if (x->stored == 0) {
-        TRY(op_create_check_abilities(r, (unsigned)core->number));
+        TRY(op_create_check_abilities(r, needs));
         answer(r, 0);
         return ERR_OK;
     }
@@ -178,8 +182,8 @@ static enum err insert(struct request *r, const struct core_reply *core)
     m.keyring_id = wire_array(r->session.keyring_id, ID_SIZE);
     m.n_objects = x->stored;
     m.objects = list;
-    m.has_needs = core->number != 0;
-    m.needs = (uint32_t)core->number;
+    m.has_needs = needs != 0;
+    m.needs = needs;
     request_propose(r, &x->origin, RINGKEEP__COMMAND__OP_OBJECTS_INSERT, &m, on_outcome);
     return ERR_OK;
 }

@@ -189,6 +189,7 @@ static void import(struct request *r, struct bytes replaced)
                                     .section = { wire_bytes(m->template_), wire_bytes(m->challenge),
                                                  wire_bytes(m->envelope), wire_bytes(m->object_id),
                                                  replaced } };
+    r->has_state = blob_mark(replaced) != BLOB_UNMARKED;
     make(r, &q, m->token);
 }
 

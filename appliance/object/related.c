@@ -202,8 +202,10 @@ static void on_tags(struct request *r, enum err e, const struct core_reply *core
 static bool replaces_stateless(const struct request *r, const Ringkeep__ObjectCondition *condition)
 {
     const struct create_op *op = r->state;
+    struct blob_header h;
     return r->type == FRAME_IMPORT && condition->handle != 0 &&
-           blob_mark(buf_bytes(&op->object[0].blob)) == BLOB_UNMARKED;
+           blob_parse(buf_bytes(&op->object[0].blob), &h) == ERR_OK && h.mark != BLOB_PROTECTED &&
+           h.use == 0;
 }
 
 void op_related_propose(struct request *r)

@@ -5,6 +5,7 @@
 #include "appliance/request/create.h"
 
 #include <assert.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "appliance/request/condition.h"
@@ -16,6 +17,7 @@
 #include "proto/key/pqc.h"
 #include "proto/stored/key_lineage.h"
 #include "proto/transaction.h"
+#include "proto/version.h"
 #include "sks/attributes.h"
 #include "sks/blob.h"
 
@@ -48,6 +50,17 @@ enum err op_create_check_abilities(struct request *r, unsigned needs)
     TRY(query_abilities(view, &all));
     REQUIRE((needs & ~all) == 0, ERR_ABILITY);
     return ERR_OK;
+}
+
+enum err op_require_key_rules(struct request *r)
+{
+    if (cluster_version(r->a->cluster) >= COMMAND_WITH_KEY_RULES) {
+        return ERR_OK;
+    }
+    free(r->advice);
+    r->advice = strdup("this cluster cannot enforce the key's rules yet: upgrade all members, and "
+                       "end any hold with 'ringkeep cluster finalize'");
+    return ERR_WRONG_STATE;
 }
 
 /* Returns the post-quantum algorithms that a core needs to use a key with these attributes. */

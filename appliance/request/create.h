@@ -54,6 +54,8 @@ enum err op_create_find(const struct request *r,
                         bool *found) MUST_USE;
 /* Returns ERR_ABILITY unless every member supports the algorithms in `needs`. */
 enum err op_create_check_abilities(struct request *r, unsigned needs) MUST_USE;
+/* ERR_WRONG_STATE, with advice, while a member of release 1.0.0 could not enforce a key's rules. */
+enum err op_require_key_rules(struct request *r) MUST_USE;
 /* Copies the objects from a core reply, which has op->count blobs followed by their attributes. */
 enum err op_create_take(struct create_op *op, const struct core_reply *core) MUST_USE;
 /* Proposes an ObjectsCreate command for the request's objects. */

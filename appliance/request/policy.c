@@ -35,21 +35,29 @@ static void drop_policy(void *state)
 
 /* -- list ---------------------------------------------------------------------------- */
 
-/* Finds the optional algorithms that all members support, which limit the mechanism list. */
-static enum err abilities_now(const struct request *r, unsigned *out)
+/* The optional algorithms that all members support limit the mechanism list. */
+static enum err describe_cluster(const struct request *r, Ringkeep__Reply *reply)
 {
     STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *cluster = NULL;
+    unsigned abilities = 0;
     TRY(store_view_open(r->a->store, &view));
-    return query_abilities(view, out);
+    TRY(query_abilities(view, &abilities));
+    TRY(query_cluster(view, &cluster));
+    reply->has_abilities = reply->has_cluster_version = 1;
+    reply->abilities = abilities;
+    reply->cluster_version = cluster_version(r->a->cluster);
+    reply->has_rules_since_s = cluster->has_rules_since_s;
+    reply->rules_since_s = cluster->rules_since_s;
+    return ERR_OK;
 }
 
 static void on_policies(struct request *r, enum err e, const struct core_reply *core)
 {
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
     BUF_SCOPED all = { 0 };
-    unsigned abilities = 0;
     if (e == ERR_OK) {
-        e = abilities_now(r, &abilities);
+        e = describe_cluster(r, &reply);
     }
     for (unsigned i = 0; e == ERR_OK && i < 3; i++) {
         e = buf_append(&all, core->section[i], 3 * POLICY_VALUES);
@@ -59,10 +67,6 @@ static void on_policies(struct request *r, enum err e, const struct core_reply *
     }
     reply.has_policies = 1;
     reply.policies = wire_data(buf_bytes(&all));
-    reply.has_abilities = 1;
-    reply.abilities = abilities;
-    reply.has_cluster_version = 1;
-    reply.cluster_version = cluster_version(r->a->cluster);
     request_reply(r, &reply);
 }
 

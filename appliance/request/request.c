@@ -181,13 +181,34 @@ static void fill(struct request *r, Ringkeep__Reply *reply)
 #define PARTITION_FULL                                                                             \
     "the partition is full: destroy objects, or ask the CO to run ringkeep partition resize"
 
+/* The core refuses with one code whatever a key's rules forbid. */
+static const char *advice_of(const struct request *r, enum err e)
+{
+    if (e != ERR_PROHIBITED) {
+        return appliance_advice(e);
+    }
+    if (r->type == FRAME_DESTROY && r->has_state) {
+        return "if this is part of a named key, first allow its deletion with 'ringkeep key config "
+               "--deletion allow'; a client of 1.0.0 cannot trim it before that";
+    }
+    if (r->type == FRAME_RESTRICT) {
+        return "this version has a stricter state of its own: change that with --key-version of "
+               "'ringkeep key config', in release 2.0.0 or later";
+    }
+    if (r->type == FRAME_IMPORT && r->has_state) {
+        return "the cluster enforces this key's deletion setting or minimum versions, so change "
+               "them with a client or gateway of release 2.0.0 or later";
+    }
+    return appliance_advice(e);
+}
+
 static enum err send_failure(struct request *r, enum err e)
 {
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
     reply.error = (uint32_t)e;
     char denial[LIMIT_ERROR_TEXT];
     const bool named = policy_may_cause(e) && policy_denial_text(r->denial, denial);
-    reply.text = wire_text(named ? denial : appliance_advice(e));
+    reply.text = wire_text(named ? denial : advice_of(r, e));
     if (e == ERR_FULL && r->only_destroys) {
         reply.text =
             wire_text("keys with an approval rule fill the space for deleted keys: erase "

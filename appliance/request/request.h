@@ -58,6 +58,7 @@ struct request {
     bool is_attempt;      /* included in appliance.attempts */
     bool counts_uses;     /* the keyring has policy 63 (count_uses) */
     bool in_partition;    /* already charged to its partition's rate limit */
+    bool has_state;       /* the object that it destroys or replaces has a sealed state */
     bool only_destroys;   /* the applier has judged a command that frees space */
     uint64_t partition;   /* the row of rates.h that counts a combined request's inputs */
     uint32_t strict;      /* policy 52 of the session's keyring when the checks were made */

@@ -171,8 +171,8 @@ static const struct advice advices[] = {
     { ERR_APPROVAL_EXPIRED, "repeat the operation to open a new request" },
     { ERR_APPROVAL_USED, "repeat the operation to open a new request" },
     { ERR_KEY_DISABLED,
-      "'ringkeep key show' tells whether the key is disabled or decrypt-only, and "
-      "the KRCO can change that with 'ringkeep key config --state enabled'" },
+      "'ringkeep key show' tells whether the key is disabled, decrypt-only or below a minimum "
+      "version, and the KRCO can change that with 'ringkeep key config'" },
     { ERR_KEY_PROTECTED,
       "the KRCO must first lift the key's protection with 'ringkeep key config --deletion allow'" },
     { ERR_KEY_GUARDED, "a guarded key cannot be copied, wrapped, exported or used in several "

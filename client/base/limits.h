@@ -35,8 +35,10 @@
 #define LIMIT_SEND_LOOP_US 100u      /* calls closer together than this look like a loop */
 #define LIMIT_SEND_LOOP_CALLS 32u    /* such calls after which a thread counts as looping */
 #define LIMIT_CLIENT_CATALOGUE (UINT64_C(2) << 30) /* bytes of object cache per keyring */
-#define LIMIT_NAMED_ATTEMPTS 1000u      /* attempts to change a named key despite conflicts */
-#define LIMIT_NAMED_PAUSE_MS 10u        /* longest pause between those attempts */
+#define LIMIT_NAMED_ATTEMPTS 1000u /* attempts to change a named key despite conflicts */
+#define LIMIT_DESTROY_ATTEMPTS 4u  /* while the state of the key keeps changing */
+#define LIMIT_STATE_GRANTS 64u     /* different states that one command gives to guarded keys */
+#define LIMIT_NAMED_PAUSE_MS 10u   /* longest pause between those attempts */
 #define LIMIT_TRANSACTION_PAUSE_MS 400u /* longest pause before a transaction starts again */
 #define LIMIT_HA_COMMIT_MS 500u    /* wait for another caller's commit at the remaining members */
 #define LIMIT_NAMED_IMPORT_S 3600u /* how long an unfinished import keeps its name */

@@ -119,7 +119,8 @@ static int list_records(const struct ha_member *m, const struct virtual_call *v)
 
 static int put_record(const struct ha_member *m, const struct virtual_call *v)
 {
-    return ringkeep_record_put(m->client, m->id, v->record, v->value.data, v->value.size);
+    return (int)record_put(&(struct record_store){ m->client, m->id }, v->record, v->value,
+                           *v->rules);
 }
 
 static int generate_part(const struct ha_member *m, const struct virtual_call *v)

@@ -57,7 +57,7 @@ static struct bytes value_of(struct bytes list, uint32_t type)
 
 uint64_t ha_attributes_digest(struct bytes attributes)
 {
-    struct bytes parts[RULES + 3];
+    struct bytes parts[RULES + 4];
     uint8_t hash[DIGEST_SIZE], sizes[RULES][4], fingerprint[STORED_FINGERPRINT];
     for (size_t i = 0; i < RULES; i++) {
         parts[i] = value_of(attributes, merge_rules[i].type);
@@ -67,7 +67,8 @@ uint64_t ha_attributes_digest(struct bytes attributes)
     parts[RULES] = bytes_of(sizes, sizeof sizes);
     parts[RULES + 1] = bytes_of(fingerprint, sizeof fingerprint);
     parts[RULES + 2] = value_of(attributes, RESTRICTION_ATTRIBUTE);
-    digest_sha256(parts, RULES + 3, hash);
+    parts[RULES + 3] = value_of(attributes, RESTRICTION_MORE_ATTRIBUTE);
+    digest_sha256(parts, RULES + 4, hash);
     return get_u64(hash);
 }
 
@@ -105,17 +106,27 @@ struct restriction ha_merged_restriction(const struct ha_copies *x)
     return merged;
 }
 
+bool ha_restriction_missed(const struct ha_copies *x, unsigned index, struct restriction *out)
+{
+    *out = ha_merged_restriction(x);
+    if ((x->outdated & 1u << index) != 0) {
+        *out = restriction_as_guards(*out);
+    }
+    return restriction_is_behind(restriction_of(buf_bytes(&x->of[index])), *out);
+}
+
 enum err ha_attributes_missed(const struct ha_copies *x,
                               unsigned index,
                               struct buf *changes,
                               bool *weaker)
 {
     const struct bytes own = buf_bytes(&x->of[index]);
-    const struct restriction state = restriction_of(own), merged = ha_merged_restriction(x);
-    if (!restriction_equal(state, merged)) {
+    const struct restriction state = restriction_of(own);
+    struct restriction merged;
+    if (ha_restriction_missed(x, index, &merged)) {
         TRY(restriction_put(changes, merged));
     }
-    *weaker = state.flags != merged.flags;
+    *weaker = state.flags != restriction_merge(state, merged).flags;
     for (size_t i = 0; i < RULES; i++) {
         const bool restricts = merge_rules[i].winner != LATER_WINS;
         const struct bytes winner =

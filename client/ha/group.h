@@ -281,8 +281,11 @@ struct ha_copies {
     struct buf of[RINGKEEP_HA_MEMBERS];
     unsigned holders;
     unsigned preferred; /* index of the first holder without a marker */
+    unsigned outdated;  /* holders whose cluster can hold only the guards of these states */
 };
 uint64_t ha_attributes_digest(struct bytes attributes);
+/* Whether copy `index` lacks some of the merged state. *out is the state that it must adopt. */
+bool ha_restriction_missed(const struct ha_copies *x, unsigned index, struct restriction *out);
 /* Collects the attribute changes that copy `index` needs. Sets *weaker if one is a restriction. */
 enum err ha_attributes_missed(const struct ha_copies *x,
                               unsigned index,

@@ -247,7 +247,15 @@ static enum err copy_once(const struct access *a, const struct ha_member *m)
         return ERR_OK;
     }
     TRY(copy_overwrite_value(a->kind, buf_bytes(&value), buf_bytes(&own), &result));
-    return (enum err)ringkeep_record_put(m->client, m->id, &target, result.data, result.size);
+    struct restriction rules = *a->call.rules;
+    if (a->kind == STORED_KEY_STATE &&
+        !ha_is_staging(a->group)) { /* its value may be a later one */
+        TRY(record_read_state(&(struct record_store){ a->primary->client, a->primary->id }, a->id,
+                              &rules));
+        rules = restriction_merge(rules, *a->call.rules);
+    }
+    return record_put(&(struct record_store){ m->client, m->id }, &target, buf_bytes(&result),
+                      rules);
 }
 
 static enum err stage_copies(const struct access *a)

@@ -8,6 +8,7 @@
 #include "client/named/destroy.h"
 #include "client/named/revocation.h"
 #include "client/named/restrict.h"
+#include "client/ops.h"
 #include "client/transaction.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -150,6 +151,7 @@ enum err ha_sync_destroy(struct ha_sync *s,
         return update_record(s, m, *r);
     }
     TRY(check_destruction(s, m, r));
+    DESTROYING_BY_SETTINGS();
     return (enum err)ringkeep_destroy(m->client, m->id, r->id);
 }
 
@@ -207,7 +209,7 @@ static enum err adopt_changes(struct ha_sync *s,
     const bool protects = (change.state.flags & RESTRICTION_PROTECTED) != 0;
     enum err e = ERR_OK;
     if (restriction_is_set(change.state)) {
-        TRY(template_remove(changes, RESTRICTION_ATTRIBUTE));
+        TRY(restriction_put(changes, (struct restriction){ 0 }));
         if (!protects) {
             TRY(count_change(s, m, client_restrict(m->client, m->id, id, &change)));
         }

@@ -59,8 +59,8 @@ static enum err gather_keys(struct missed_change *x)
         }
         TRY(ha_copies_read(s->group, s->present, r, &copies));
         const struct bytes own = buf_bytes(&copies.of[ha_index(x->target)]);
-        const struct restriction merged = ha_merged_restriction(&copies);
-        if (own.size > 0 && !restriction_equal(restriction_of(own), merged)) {
+        struct restriction merged;
+        if (own.size > 0 && ha_restriction_missed(&copies, ha_index(x->target), &merged)) {
             TRY(inventory_add(&x->keys, r->id, own));
             x->keys.item[x->keys.count - 1].restriction = merged;
         }
@@ -248,7 +248,8 @@ static enum err approve_states(const struct missed_change *x, struct state_merge
         if (key != NULL && inventory_is_key(key)) {
             id = key->id;
             TRY(ha_fetch(x->target, id, &attributes));
-            TRY(state_merges_add(merges, id, buf_bytes(&attributes), key->restriction));
+            TRY(state_merges_add(merges, id, buf_bytes(&attributes),
+                                 &(struct restriction_change){ .state = key->restriction }));
         }
     }
     const enum err e = state_merges_check(merges, &store);

@@ -61,8 +61,7 @@ enum err ha_sync_check_deletion(struct ha_sync *s,
         }
     }
     client_text_set(
-        "another member has destroyed it, but its key is protected from deletion; clone it back "
-        "and bind PKCS#11 programs with --deletion protect, "
+        "another member has destroyed it, but its key is protected from deletion; clone it back, "
         "or run 'ringkeep key config' with --deletion allow on that keyring");
     return ERR_PROHIBITED;
 }

@@ -2,6 +2,7 @@
 /* Decides which members are behind on one object or record, and which must not use their copy. */
 #include <sys/param.h>
 
+#include "client/cluster_version.h"
 #include "client/ha/group.h"
 #include "proto/stored/kmip_state.h"
 #include "proto/stored/plan.h"
@@ -20,6 +21,17 @@ void ha_copies_drop(struct ha_copies *x)
     for (unsigned i = 0; i < RINGKEEP_HA_MEMBERS; i++) {
         buf_drop(&x->of[i]);
     }
+}
+
+static enum err find_outdated(struct ha_group *g, struct ha_copies *x)
+{
+    const struct restriction merged = ha_merged_restriction(x);
+    HA_EACH_OF (g, restriction_equal(merged, restriction_as_guards(merged)) ? 0 : x->holders, m) {
+        uint64_t since_s = 0;
+        TRY(ha_result(g, m, client_rules_since(m->client, m->id, &since_s)));
+        x->outdated |= since_s == 0 ? m->bit : 0;
+    }
+    return ERR_OK;
 }
 
 enum err ha_copies_read(struct ha_group *g,
@@ -44,6 +56,9 @@ enum err ha_copies_read(struct ha_group *g,
         if (e != ERR_NOTFOUND) {
             out->holders |= m->bit;
         }
+    }
+    if (!stored_is_record(r->kind)) {
+        TRY(find_outdated(g, out));
     }
     const unsigned unmarked = out->holders & ~ha_marked(g);
     if (out->holders == 0) {
@@ -314,9 +329,9 @@ static enum err judge_key_restriction(struct ha_group *g, unsigned present, stru
     struct ha_difference as_object = *r;
     as_object.kind = STORED_DATA;
     TRY(ha_copies_read(g, present, &as_object, &x));
-    const struct restriction merged = ha_merged_restriction(&x);
     HA_EACH_OF (g, x.holders, m) {
-        if (restriction_is_behind(restriction_of(copy_of(&x, m->bit)), merged)) {
+        struct restriction merged;
+        if (ha_restriction_missed(&x, ha_index(m), &merged)) {
             r->flags |= HA_DIFFERS;
             r->behind |= (uint16_t)m->bit;
         }

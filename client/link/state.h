@@ -107,6 +107,8 @@ struct ringkeep_client {
     unsigned index_of_cluster;
     bool debugs; /* caches client_debugs, which is too slow to call per request */
 
+    _Atomic uint64_t rules_since_s; /* 0 until the cluster is known to have reached them */
+
     pthread_mutex_t mutex;
     uint64_t now_ms, now_us; /* the time as last read under the lock */
     uint64_t boot_ahead_ms;  /* offset of CLOCK_BOOTTIME from now_ms, refreshed every second */

@@ -27,7 +27,8 @@ struct virtual_call {
     bool optional; /* the caller has a fallback, so each member is asked only once */
     bool partial;  /* a record's write goes ahead although a member is down */
     struct Ringkeep__WriteClaim *claim;
-    ringkeep_object_cb cb; /* receives the objects of a write */
+    const struct restriction *rules; /* RECORD_PUT: see record_put */
+    ringkeep_object_cb cb;           /* receives the objects of a write */
     void *arg;
     union {
         struct {

@@ -44,7 +44,7 @@ static enum err tighten_first(const struct record_store *s,
 {
     BUF_SCOPED attributes = { 0 };
     struct ringkeep_object o;
-    state.flags &= RESTRICTION_LASTING;
+    state.flags &= RESTRICTION_KEY_LASTING;
     if (*revision == 0 || state.flags == 0 || transaction_is_staging(s)) {
         return ERR_OK;
     }
@@ -67,7 +67,7 @@ enum err arrival_put_record(const struct record_store *s,
     uint8_t id[ID_SIZE];
     stored_record_id(bytes_of_text(record->space), bytes_of_text(record->name), id);
     TRY(tighten_first(s, id, &record->revision, state));
-    TRY((enum err)ringkeep_record_put(s->client, s->keyring_id, record, value.data, value.size));
+    TRY(record_put(s, record, value, state));
     return arrival_ensure_state(s, id, state);
 }
 

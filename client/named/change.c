@@ -16,13 +16,19 @@ uint64_t named_now_s(void)
     return clock_wall_s(clock_system());
 }
 
+uint64_t named_now_us(void)
+{
+    struct timespec now = { 0 };
+    (void)clock_gettime(CLOCK_REALTIME, &now);
+    return (uint64_t)now.tv_sec * 1000000u + (uint64_t)now.tv_nsec / 1000u;
+}
+
 enum err named_change_save(struct named_change *x, struct named_key *k)
 {
     BUF_SCOPED value = { 0 };
     x->record.revision = k->shown.revision;
     TRY(named_encode(k, &value));
-    TRY((enum err)ringkeep_record_put(x->store.client, x->store.keyring_id, &x->record, value.data,
-                                      value.size));
+    TRY(record_put(&x->store, &x->record, buf_bytes(&value), k->rules));
     k->shown.revision = x->record.revision;
     return ERR_OK;
 }

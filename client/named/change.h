@@ -50,6 +50,7 @@ enum err named_change_adopt(struct named_change *x, struct named_key *k) MUST_US
 /* Gives an adopted key the HMAC secret of version 1, unless it has one. */
 enum err named_complete_adoption(const struct named_change *x, struct named_key *k) MUST_USE;
 uint64_t named_now_s(void);
+uint64_t named_now_us(void);
 
 /* -- configure.c -- */
 enum err named_check_settings(const struct named_key *k,

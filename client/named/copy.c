@@ -129,7 +129,8 @@ static enum err add_merge(const struct named_copy *x,
         TRY(template_put_u64(&attributes, CKA_CLASS, CKO_SECRET_KEY));
         TRY(template_put(&attributes, CKA_LABEL, bytes_of_text(s->item->name)));
     }
-    return state_merges_add(merges, id, buf_bytes(&attributes), s->restriction);
+    return state_merges_add(merges, id, buf_bytes(&attributes),
+                            &(struct restriction_change){ .state = s->restriction });
 }
 
 /* A guarded key is never renamed, so that needs no approval. */

@@ -259,9 +259,9 @@ static enum err write_record(const struct named_copy *x, struct copy_step *s)
 {
     char name[STORED_NAME_MAX + 1];
     struct ringkeep_record record = record_of(s, name);
-    const struct restriction none = { 0 };
+    const struct restriction rules = restriction_only(s->restriction, RESTRICTION_RULES);
     const enum err e = arrival_put_record(&x->to, &record, buf_bytes(&s->value),
-                                          s->restricts ? s->restriction : none);
+                                          s->restricts ? s->restriction : rules);
     if (e == ERR_OK) {
         s->marker = 0;
     }

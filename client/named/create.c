@@ -37,6 +37,18 @@ static enum err describe_new(const struct named_change *x, struct named_key *k)
     return named_set_type(k, c->params);
 }
 
+/* A new key is bound by its rules, unless the cluster can still return to release 1.0.0. The
+ * creation itself reports an absent keyring. */
+static enum err bind_rules(const struct record_store *s, struct named_key *k)
+{
+    uint64_t since_s = 0;
+    TRY(client_rules_since(s->client, s->keyring_id, &since_s));
+    if (since_s != 0) {
+        k->rules.retirement_counter = k->rules.deletion_counter = named_now_us();
+    }
+    return ERR_OK;
+}
+
 /* A conflict can also mean that a public object occupies the record's id. */
 static enum err commit_new(struct named_change *x,
                            struct named_key *k,
@@ -60,19 +72,6 @@ static enum err generate_first(struct named_change *x, struct named_key *k)
     return named_generate_hmac(&x->store, k, 1);
 }
 
-/* A gateway of release 1.0.0 refuses a key that binds the context, so none is made while the
- * cluster can return to that release. The creation itself reports an absent keyring. */
-static enum err choose_binding(const struct record_store *s, struct named_key *k)
-{
-    uint64_t version = 0;
-    if (k->shown.derived) {
-        return ERR_OK;
-    }
-    TRY(client_cluster_version(s->client, s->keyring_id, KEYRINGS_REACHABLE, &version));
-    k->context_since = version >= COMMAND_WITH_BOUND_CONTEXT ? 1 : 0;
-    return ERR_OK;
-}
-
 static enum err try_creation(struct named_change *x, struct named_key *k)
 {
     /* In an HA group, `mark` reserves the name, even if an interrupted caller has: that may have
@@ -93,9 +92,11 @@ static enum err try_creation(struct named_change *x, struct named_key *k)
         return ERR_CONFLICT;
     }
     if (k->shown.latest_version == 0) {
+        TRY(bind_rules(&x->store, k));
         if (k->shown.revision == 0) {
+            _Static_assert(COMMAND_WITH_BOUND_CONTEXT == COMMAND_WITH_KEY_RULES, "one test serves");
             TRY(describe_new(x, k));
-            TRY(choose_binding(&x->store, k));
+            k->context_since = restriction_is_set(k->rules) && !k->shown.derived ? 1 : 0;
         }
         TRY(commit_new(x, k, &writes));
     }
@@ -203,6 +204,7 @@ static enum err try_import(struct named_change *x, struct named_key *k)
         TRY(named_add_version(k, created_s));
     }
     TRY(describe_new(x, k));
+    TRY(bind_rules(&x->store, k));
     const size_t parts = 1u + k->pair + (k->shown.key_type != CKK_GENERIC_SECRET);
     const struct named_writes writes = { .mark = mark_importing,
                                          .build = store_versions,

@@ -81,9 +81,8 @@ enum err named_deleted_return(const struct record_store *s,
     Ringkeep__Write write = RINGKEEP__WRITE__INIT;
     uint8_t renamed[ID_SIZE], min_state[RESTRICTION_CHANGE_SIZE];
     struct bytes name;
-    restriction_min_encode(o->min_state, min_state);
     m.has_min_state = o->min_state.flags != 0;
-    m.min_state = wire_array(min_state, sizeof min_state);
+    m.min_state = wire_data(restriction_min_encode(o->min_state, min_state));
     m.number = o->number;
     m.object_id = m.new_id = wire_array(item->id, ID_SIZE);
     m.template_ = wire_data(template);

@@ -9,6 +9,7 @@
 #include "client/base/text.h"
 #include "client/link/internal.h"
 #include "client/named/revocation.h"
+#include "client/ops.h"
 #include "client/transaction.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/search.h"
@@ -45,8 +46,7 @@ static enum err check_allowed(struct bytes name, struct bytes value)
         return e;
     }
     client_text_set("key '%.*s' is protected from deletion, so nothing was destroyed; first run "
-                    "'ringkeep key config' with --deletion allow (only --deletion protect also "
-                    "binds PKCS#11 programs)",
+                    "'ringkeep key config' with --deletion allow",
                     (int)name.size, (const char *)name.data);
     return ERR_PROHIBITED;
 }
@@ -284,6 +284,7 @@ enum err named_destroy_items(const struct record_store *s,
                              named_destroy_cb destroy,
                              void *arg)
 {
+    DESTROYING_BY_SETTINGS();
     for (size_t i = 0; i < v->count && transaction_is_staging(s); i++) {
         if (is_entire_pair(&v->item[i])) {
             const enum err e = claim_certificates(s, v, &v->item[i]);

@@ -14,6 +14,7 @@
 #include "proto/key/pqc.h"
 #include "proto/key/restriction.h"
 #include "proto/key/template.h"
+#include "proto/stored/key_limits.h"
 
 #define HMAC_SIZE 32u
 #define HMAC_SIZE_MAX 512u
@@ -175,24 +176,16 @@ static enum err first_template(const struct named_key *k, struct buf *out)
 static enum err inherit(const struct record_store *s, const uint8_t *id, struct buf *out)
 {
     static const uint32_t individual[] = {
-        CKA_UNIQUE_ID,
-        CKA_VALUE,
-        CKA_CHECK_VALUE,
-        CKA_MODULUS,
-        CKA_PUBLIC_EXPONENT,
-        CKA_EC_POINT,
-        PQC_PUBLIC_ATTRIBUTE,
-        CKA_LOCAL,
-        CKA_NEVER_EXTRACTABLE,
-        CKA_ALWAYS_SENSITIVE,
-        CKA_KEY_GEN_MECHANISM,
-        CKA_TRUSTED,
-        CKA_START_DATE,
-        CKA_END_DATE,
-        CKA_RINGKEEP_ASSIGNED,
-        CHANGE_TIMES_ATTRIBUTE,
-        RESTRICTION_ATTRIBUTE,
-        CKA_RINGKEEP_GUARD, /* the core applies these two to the new version itself */
+        CKA_UNIQUE_ID,         CKA_VALUE,
+        CKA_CHECK_VALUE,       CKA_MODULUS,
+        CKA_PUBLIC_EXPONENT,   CKA_EC_POINT,
+        PQC_PUBLIC_ATTRIBUTE,  CKA_LOCAL,
+        CKA_NEVER_EXTRACTABLE, CKA_ALWAYS_SENSITIVE,
+        CKA_KEY_GEN_MECHANISM, CKA_TRUSTED,
+        CKA_START_DATE,        CKA_END_DATE,
+        CKA_RINGKEEP_ASSIGNED, CHANGE_TIMES_ATTRIBUTE,
+        RESTRICTION_ATTRIBUTE, RESTRICTION_MORE_ATTRIBUTE,
+        CKA_RINGKEEP_GUARD, /* the core applies these three to the new version itself */
     };
     struct ringkeep_object o;
     TRY(record_find(s, id, 0, out, &o));
@@ -260,8 +253,16 @@ static enum err next_templates(const struct record_store *s,
 
 /* -- generating ------------------------------------------------------------------------------ */
 
-static enum err put_names(struct buf *list, const char *label, const uint8_t *id)
+/* The objects of a new key cannot inherit its rules, because its record is not stored yet. */
+static enum err put_identity(struct buf *list,
+                             const struct named_key *k,
+                             uint32_t version,
+                             const char *label,
+                             const uint8_t *id)
 {
+    const struct key_state state = named_state(k);
+    TRY(restriction_put(list,
+                        key_limits_apply((struct restriction){ 0 }, &state, k->rules, version)));
     TRY(template_put(list, CKA_LABEL, bytes_of_text(label)));
     return template_put(list, CKA_ID, bytes_of(id, ID_SIZE));
 }
@@ -339,14 +340,14 @@ static enum err templates(const struct record_store *s,
     } else {
         TRY(next_templates(s, k, version, own, public_part));
     }
-    TRY(put_names(own, label, v.key_id));
+    TRY(put_identity(own, k, version, label, v.key_id));
     if (!k->pair) {
         return ERR_OK;
     }
     if (public_part->size == 0) {
         TRY(public_template_of(buf_bytes(own), public_part));
     }
-    return put_names(public_part, label, v.key_id);
+    return put_identity(public_part, k, version, label, v.key_id);
 }
 
 enum err named_generate_key(const struct record_store *s,
@@ -378,7 +379,7 @@ enum err named_generate_hmac(const struct record_store *s,
     }
     (void)snprintf(label, sizeof label, "%s@%u/hmac", k->shown.name, version);
     TRY(secret_template(CKK_GENERIC_SECRET, HMAC_SIZE, &list));
-    TRY(put_names(&list, label, v.hmac_id));
+    TRY(put_identity(&list, k, version, label, v.hmac_id));
     return generate(s, k, buf_bytes(&list), bytes_of(NULL, 0), v.hmac_id, v.hmac_id);
 }
 
@@ -514,7 +515,7 @@ enum err named_store_hmac(const struct record_store *s,
     key_part_label(k->shown.name, version, KEY_PART_HMAC, label);
     TRY(template_put_u64(&list, CKA_CLASS, CKO_SECRET_KEY));
     TRY(secret_template(CKK_GENERIC_SECRET, (unsigned)secret.size, &list));
-    TRY(put_names(&list, label, v.hmac_id));
+    TRY(put_identity(&list, k, version, label, v.hmac_id));
     return record_create(s, &guard, &(struct record_object){ buf_bytes(&list), secret, NULL },
                          v.hmac_id);
 }

@@ -29,7 +29,8 @@ struct named_key {
     uint32_t context_since;                            /* see struct key_state */
     uint64_t rotated_s;                                /* start of the rotation period */
     uint64_t configured;                               /* see struct key_state */
-    unsigned traits;                                   /* the key_flag bits from KEY_IMPORTING on */
+    struct restriction rules; /* the times of the rules that the next save of the record sets */
+    unsigned traits;          /* the key_flag bits from KEY_IMPORTING on */
     bool pair, deleting;
     bool lacks_hmac;    /* the adopted key has no HMAC secret yet */
     struct buf created; /* u64 creation time of each version from `oldest` on */

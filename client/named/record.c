@@ -19,6 +19,7 @@
 #include "base/string_copy.h"
 #include "proto/wire.h"
 #include "client/base/text.h"
+#include "client/cluster_version.h"
 #include "client/link/internal.h"
 #include "client/link/staging.h"
 #include "client/ops.h"
@@ -133,6 +134,17 @@ enum err record_find(const struct record_store *s,
         return f.error;
     }
     return find(s, &filter, attributes, out);
+}
+
+enum err record_read_state(const struct record_store *s,
+                           const uint8_t id[ID_SIZE],
+                           struct restriction *out)
+{
+    BUF_SCOPED attributes = { 0 };
+    struct ringkeep_object o;
+    const enum err e = record_find(s, id, 0, &attributes, &o);
+    *out = restriction_of(buf_bytes(&attributes));
+    return e;
 }
 
 /* A record that cannot be opened is not absent, or the restrictions that it holds would lapse. */
@@ -271,6 +283,7 @@ enum err record_destroy(const struct record_store *s,
     Ringkeep__Destroy m = RINGKEEP__DESTROY__INIT;
     struct guarded g = { 0 };
     struct client_request r = { CLIENT_REQUEST(s->keyring_id, DESTROY, m), .write = &g.write };
+    DESTROYING_BY_SETTINGS();
     TRY(begin(s, guard, &g));
     if (client_is_virtual(s->client, s->keyring_id)) {
         const struct ringkeep_key key = { .object_id = id };
@@ -278,6 +291,7 @@ enum err record_destroy(const struct record_store *s,
                              (struct virtual_call){ .op = VIRTUAL_RECORD_DESTROY, .key = &key });
     }
     m.object_id = wire_array(id, ID_SIZE);
+    m.has_by_settings = m.by_settings = true;
     m.write = &g.write;
     if (s->client->groups != NULL) {
         return s->client->groups->destroy(s->client, &r, id);
@@ -300,6 +314,7 @@ enum err record_evict(const struct record_store *s, const uint8_t id[ID_SIZE])
     }
     begin_on(s, id, o.handle, &g);
     m.object_id = g.condition.object_id;
+    m.has_by_settings = m.by_settings = true;
     m.write = &g.write;
     const enum err e = client_call_run_discard(g.client, &r);
     /* another caller evicted it first */
@@ -341,26 +356,42 @@ bool record_take_revision(void *arg, const struct ringkeep_object *o)
     return true;
 }
 
-int ringkeep_record_put(struct ringkeep_client *c,
-                        const uint8_t keyring_id[16],
-                        struct ringkeep_record *record,
-                        const void *value,
-                        size_t size)
+static enum err add_rules(const struct record_store *s, struct restriction rules, struct buf *list)
 {
-    PUT_REQUEST_SCOPED p = { .keyring_id = keyring_id, .message = RINGKEEP__IMPORT__INIT };
-    const struct record_store s = { c, keyring_id };
+    uint64_t since_s = 0;
+    rules = restriction_only(rules, RESTRICTION_RULES);
+    rules.flags = 0;
+    if (restriction_is_set(rules)) {
+        TRY(client_rules_since(s->client, s->keyring_id, &since_s));
+    }
+    if (since_s == 0) {
+        return ERR_OK;
+    }
+    return restriction_put(list, rules);
+}
+
+enum err record_put(const struct record_store *s,
+                    struct ringkeep_record *record,
+                    struct bytes value,
+                    struct restriction rules)
+{
+    PUT_REQUEST_SCOPED p = { .keyring_id = s->keyring_id, .message = RINGKEEP__IMPORT__INIT };
     struct guarded g = { 0 };
-    struct client_request r = { CLIENT_REQUEST(keyring_id, IMPORT, p.message), .write = &g.write,
+    struct client_request r = { CLIENT_REQUEST(s->keyring_id, IMPORT, p.message), .write = &g.write,
                                 .prepare = seal_value, .arg = &p };
     client_text_clear();
-    TRY(begin(&s, record, &g));
-    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_RECORD_PUT, .record = record, .token = true,
-                      .value = bytes_of(value, size));
+    TRY(begin(s, record, &g));
+    if (client_is_virtual(s->client, s->keyring_id)) {
+        return (enum err)VIRTUAL_CALL(s->client, s->keyring_id, VIRTUAL_RECORD_PUT,
+                                      .record = record, .token = true, .rules = &rules,
+                                      .value = value);
+    }
     TRY(space_template(record->space, &p.list));
+    TRY(add_rules(s, rules, &p.list));
     TRY(template_put(&p.list, CKA_APPLICATION, bytes_of_text(record->name)));
     TRY(template_put_bool(&p.list, CKA_MODIFIABLE, false));
     TRY(buf_append(&p.value, bytes_of(g.record_id, ID_SIZE), STORED_MAX));
-    TRY(buf_append(&p.value, bytes_of(value, size), STORED_MAX));
+    TRY(buf_append(&p.value, value, STORED_MAX));
     p.message.template_ = wire_array(p.list.data, p.list.size);
     p.message.object_id = g.condition.object_id;
     p.message.token = true;
@@ -368,12 +399,22 @@ int ringkeep_record_put(struct ringkeep_client *c,
     struct client_request again = r;
     const enum err e =
         client_ops_make(g.client, &r, 1, g.record_id, record_take_revision, &record->revision);
-    if (e != ERR_CONFLICT || record->revision != 0 || record_evict(&s, g.record_id) != ERR_OK) {
-        return (int)e;
+    if (e != ERR_CONFLICT || record->revision != 0 || record_evict(s, g.record_id) != ERR_OK) {
+        return e;
     }
-    TRY(begin(&s, record, &g));
-    return (int)client_ops_make(g.client, &again, 1, g.record_id, record_take_revision,
-                                &record->revision);
+    TRY(begin(s, record, &g));
+    return client_ops_make(g.client, &again, 1, g.record_id, record_take_revision,
+                           &record->revision);
+}
+
+int ringkeep_record_put(struct ringkeep_client *c,
+                        const uint8_t keyring_id[16],
+                        struct ringkeep_record *record,
+                        const void *value,
+                        size_t size)
+{
+    return (int)record_put(&(struct record_store){ c, keyring_id }, record, bytes_of(value, size),
+                           (struct restriction){ 0 });
 }
 
 int ringkeep_record_delete(struct ringkeep_client *c,
@@ -382,6 +423,7 @@ int ringkeep_record_delete(struct ringkeep_client *c,
 {
     const struct record_store s = { c, keyring_id };
     uint8_t id[ID_SIZE];
+    DESTROYING_BY_SETTINGS();
     TRY(id_of(record, id));
     if (client_is_virtual(c, keyring_id)) {
         return (int)write_virtual(&s, *record,

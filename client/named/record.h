@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "client/ringkeep.h"
+#include "proto/key/restriction.h"
 #include "proto/stored/kind.h"
 
 #define RECORD_SPACE_KEYS "key"
@@ -38,6 +39,16 @@ enum err record_read_value(const struct record_store *s,
                            const uint8_t id[ID_SIZE],
                            struct bytes blob,
                            struct buf *out) MUST_USE;
+/* Like ringkeep_record_put. The record of a named key also gets the times of the RESTRICTION_RULES
+ * in `rules`, which a change of a bound rule needs (proto/stored/key_limits.h). */
+enum err record_put(const struct record_store *s,
+                    struct ringkeep_record *record,
+                    struct bytes value,
+                    struct restriction rules) MUST_USE;
+/* The state of an object or record. */
+enum err record_read_state(const struct record_store *s,
+                           const uint8_t id[ID_SIZE],
+                           struct restriction *out) MUST_USE;
 /* These writes take effect only while the record has guard->revision; otherwise ERR_CONFLICT. */
 enum err record_generate(const struct record_store *s,
                          const struct ringkeep_record *guard,

@@ -2,10 +2,9 @@
 /* Disables, enables and protects keys. */
 #include "client/named/restrict.h"
 
-#include <time.h>
-
 #include "client.pb-c.h"
 #include "client/base/text.h"
+#include "client/cluster_version.h"
 #include "client/guard.h"
 #include "client/link/internal.h"
 #include "client/named/change.h"
@@ -23,7 +22,8 @@ _Static_assert(RINGKEEP_ERR_KEY_DISABLED == ERR_KEY_DISABLED &&
 
 enum ringkeep_key_state ringkeep_state_of(const struct ringkeep_object *o)
 {
-    switch (restriction_of(bytes_of(o->attributes, o->attributes_size)).flags & RESTRICTION_USE) {
+    switch (restriction_shown(restriction_of(bytes_of(o->attributes, o->attributes_size))) &
+            RESTRICTION_USE) {
         case 0: return RINGKEEP_STATE_ENABLED;
         case RESTRICTION_DECRYPT_ONLY: return RINGKEEP_STATE_DECRYPT_ONLY;
         default: return RINGKEEP_STATE_DISABLED;
@@ -36,17 +36,6 @@ bool ringkeep_is_protected(const struct ringkeep_object *o)
     return (state.flags & RESTRICTION_PROTECTED) != 0;
 }
 
-static enum err read_object(const struct record_store *s,
-                            const uint8_t *id,
-                            struct restriction *out)
-{
-    BUF_SCOPED attributes = { 0 };
-    struct ringkeep_object o;
-    const enum err e = record_find(s, id, 0, &attributes, &o);
-    *out = restriction_of(buf_bytes(&attributes));
-    return e;
-}
-
 enum err named_restriction(const struct record_store *s,
                            const struct ringkeep_named *key,
                            uint32_t version,
@@ -56,17 +45,36 @@ enum err named_restriction(const struct record_store *s,
         named_version((const struct named_key *)key, version != 0 ? version : key->latest_version);
     struct restriction record;
     uint8_t id[ID_SIZE];
-    const enum err e = read_object(s, v.key_id, out);
+    const enum err e = record_read_state(s, v.key_id, out);
     if (version != 0 || key->revision == 0 || (e != ERR_OK && e != ERR_NOTFOUND)) {
+        *out = restriction_as_guards(*out);
         return e;
     }
     record_id_of_key(key->name, id);
-    TRY(read_object(s, id, &record));
+    TRY(record_read_state(s, id, &record));
     *out = restriction_of_key(record, *out);
     return ERR_OK;
 }
 
 /* -- one object -- */
+
+/* Reduces a change to what the keyring's cluster can enforce. */
+static enum err fit_change(const struct record_store *s, struct restriction_change *change)
+{
+    uint8_t encoded[RESTRICTION_CHANGE_SIZE];
+    uint64_t since_s = 1;
+    if (restriction_change_encode(change, encoded).size > RESTRICTION_CHANGE_SHORT) {
+        TRY(client_rules_since(s->client, s->keyring_id, &since_s));
+    }
+    if (since_s == 0 && change->parts == 0) {
+        change->state = restriction_as_guards(change->state);
+    } else if (since_s == 0) {
+        const uint32_t parts = change->parts & RESTRICTION_GUARDS;
+        *change = (struct restriction_change){ .parts = parts,
+                                               .state = restriction_only(change->state, parts) };
+    }
+    return ERR_OK;
+}
 
 /* *revision is that of a record, and 0 for a key. */
 static enum err send_at(const struct record_store *s,
@@ -81,11 +89,15 @@ static enum err send_at(const struct record_store *s,
     struct client_request r = { CLIENT_REQUEST(s->keyring_id, RESTRICT, m), .write = &write };
     struct client_ids ids;
     uint8_t encoded[RESTRICTION_CHANGE_SIZE];
+    struct restriction_change fitted = *change;
+    TRY(fit_change(s, &fitted));
+    if (fitted.parts == 0 && !restriction_is_set(fitted.state)) {
+        return ERR_OK;
+    }
     client_ops_begin_write(c, &ids, &write);
-    restriction_change_encode(change, encoded);
     m.has_object_id = true;
     m.object_id = condition.object_id = wire_array(id, ID_SIZE);
-    m.template_ = wire_array(encoded, sizeof encoded);
+    m.template_ = wire_data(restriction_change_encode(&fitted, encoded));
     m.write = &write;
     if (*revision == 0) {
         return client_call_run_discard(c, &r);
@@ -130,7 +142,8 @@ struct plan {
     const struct record_store *store;
     const struct restrict_request *request;
     const struct named_key *key;
-    struct buf ids; /* of the parts to change, newest first; some may not exist */
+    struct restriction_change change; /* for the versions */
+    struct buf ids;                   /* of the parts to change, newest first; some may not exist */
 };
 static void plan_drop(struct plan *p)
 {
@@ -190,7 +203,7 @@ static enum err build(void *arg)
     const struct plan *p = arg;
     TRY(change_record(p));
     for (size_t at = 0; at < p->ids.size; at += ID_SIZE) {
-        enum err e = send_change(p->store, p->ids.data + at, 0, &p->request->change);
+        enum err e = send_change(p->store, p->ids.data + at, 0, &p->change);
         if (e == ERR_NOTFOUND) {
             e = transaction_require(p->store, p->ids.data + at, false);
         }
@@ -201,10 +214,36 @@ static enum err build(void *arg)
     return ERR_OK;
 }
 
+/* A version has the stricter of its own state and the key's, so that neither lifts the other. */
+static enum err choose_scope(struct plan *p)
+{
+    const uint32_t version = p->request->version;
+    uint64_t since_s = 0;
+    p->change = p->request->change;
+    if ((p->change.parts & RESTRICTION_USE) != 0 && p->key->shown.revision != 0) {
+        TRY(client_rules_since(p->store->client, p->store->keyring_id, &since_s));
+    }
+    if (since_s == 0) {
+        return ERR_OK;
+    }
+    p->change.scope = version != 0 ? RESTRICTION_OF_VERSION : RESTRICTION_OF_KEY;
+    TRY(named_restriction(p->store, &p->key->shown, 0, &p->change.key));
+    if (version != 0 &&
+        (p->change.state.flags & RESTRICTION_USE) < (p->change.key.flags & RESTRICTION_USE)) {
+        client_text_set("the whole key is %s, so version %u cannot be %s: first restrict the other "
+                        "versions with --key-version, and then change the key's state",
+                        restriction_use_name(p->change.key.flags), version,
+                        restriction_use_name(p->change.state.flags));
+        return ERR_WRONG_STATE;
+    }
+    return ERR_OK;
+}
+
 static enum err attempt(struct named_change *x, struct named_key *k)
 {
     PLAN_SCOPED p = { .store = &x->store, .request = x->arg, .key = k };
     TRY(list_parts(&p));
+    TRY(choose_scope(&p));
     return transaction_run(&(struct transaction){ .store = x->store,
                                                   .build = build,
                                                   .arg = &p,
@@ -264,9 +303,7 @@ static enum err prepare_change(const struct record_store *s,
     }
     *out = named_restriction_change(*out, state, protection);
     if (client_is_virtual(s->client, s->keyring_id)) {
-        struct timespec now = { 0 };
-        (void)clock_gettime(CLOCK_REALTIME, &now);
-        out->state.use_counter = (uint64_t)now.tv_sec * 1000000u + (uint64_t)now.tv_nsec / 1000u;
+        out->state.use_counter = named_now_us();
         out->state.protection_counter = out->state.use_counter;
         out->state.recording_counter = out->state.use_counter;
     }
@@ -302,15 +339,28 @@ static enum err run_approved(const struct record_store *s,
 {
     CLIENT_GRANT_SCOPED grant = { 0 };
     uint8_t encoded[RESTRICTION_CHANGE_SIZE];
-    restriction_change_encode(&q->change, encoded);
     const struct client_intent intent = { .action = APPROVAL_TO_RESTRICT,
                                           .ids = ids,
-                                          .argument = bytes_of(encoded, sizeof encoded) };
+                                          .argument =
+                                              restriction_change_encode(&q->change, encoded) };
     TRY(client_grant_begin(&grant, s->client, s->keyring_id, &intent));
     if (q->adopts) {
         return run_adopted(s, *q);
     }
     return restrict_run(s, q);
+}
+
+enum err named_deactivate(const struct record_store *s, const uint8_t id[ID_SIZE])
+{
+    const struct restrict_request q = { .object_id = id,
+                                        .change = { .parts = RESTRICTION_DEACTIVATED,
+                                                    .state.flags = RESTRICTION_DEACTIVATED } };
+    uint64_t since_s = 0;
+    TRY(client_rules_since(s->client, s->keyring_id, &since_s));
+    if (since_s == 0) {
+        return ERR_OK;
+    }
+    return run_approved(s, &q, bytes_of(id, ID_SIZE));
 }
 
 int ringkeep_restrict(struct ringkeep_client *c,

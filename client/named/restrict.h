@@ -38,11 +38,13 @@ enum err named_restrict(const struct record_store *s,
                         struct restrict_request q,
                         enum ringkeep_key_state state,
                         enum ringkeep_protection protection) MUST_USE;
+/* Seals KMIP's deactivation into a key. It does nothing in a cluster that cannot enforce that. */
+enum err named_deactivate(const struct record_store *s, const uint8_t id[ID_SIZE]) MUST_USE;
 /* Carries out a request in a keyring, or in each member of an HA group. */
 enum err restrict_run(const struct record_store *s, const struct restrict_request *q) MUST_USE;
 
-/* Reads the state of a version, or with version 0 of the whole key. ERR_NOTFOUND if the version was
- * destroyed. */
+/* Reads the guards that a version shows, or with version 0 those of the whole key. ERR_NOTFOUND if
+ * the version was destroyed. */
 enum err named_restriction(const struct record_store *s,
                            const struct ringkeep_named *key,
                            uint32_t version,

@@ -76,15 +76,13 @@ static enum err pass_on_state(const struct record_store *s,
                               const uint8_t *id,
                               struct restriction state)
 {
-    BUF_SCOPED attributes = { 0 };
-    struct ringkeep_object o;
+    struct restriction own;
     const struct restrict_request q = { .object_id = id, .change.state = state };
-    const enum err e = record_find(s, id, 0, &attributes, &o);
+    const enum err e = record_read_state(s, id, &own);
     if (e == ERR_NOTFOUND) {
         return ERR_OK;
     }
     TRY(e);
-    const struct restriction own = restriction_of(buf_bytes(&attributes));
     if (restriction_merge(own, state).flags == own.flags) {
         return ERR_OK;
     }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "client/cluster_version.h"
 #include "client/named/revocation.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -184,6 +185,9 @@ static enum err make_plan(const struct named_copy *x, struct copy_plan *p)
 /* Starts with a linearizable read of the target, so that all later reads are at least as recent. */
 enum err named_plan(struct named_copy *x, struct copy_plan *p)
 {
+    uint64_t since_s = 0;
+    TRY(client_rules_since(x->to.client, x->to.keyring_id, &since_s));
+    p->holds_only_guards = since_s == 0;
     p->target_is_listed = x->lists_target;
     if (x->lists_target) {
         TRY(named_gather_index(&x->to, p->target));

@@ -5,21 +5,18 @@
 #include "base/clock.h"
 #include "client/named/revocation.h"
 #include "client/named/undelete.h"
+#include "proto/stored/key_limits.h"
 #include "proto/stored/use_tombstone.h"
 
 /* The state of the live key or the marker that the objects join. */
 static enum err read_live(const struct undeletion *u, struct restriction *out)
 {
-    BUF_SCOPED attributes = { 0 };
-    struct ringkeep_object record;
     uint8_t id[ID_SIZE];
     if (u->revision == 0 || (u->first_version == 0 && u->head->kind != STORED_KEY_STATE)) {
         return ERR_OK;
     }
     record_id_of_key(u->name, id);
-    TRY(record_find(&u->store, id, 0, &attributes, &record));
-    *out = restriction_of(buf_bytes(&attributes));
-    return ERR_OK;
+    return record_read_state(&u->store, id, out);
 }
 
 /* A version that was already deleted when its key got a state has only a tombstone to show that. */
@@ -45,6 +42,9 @@ enum err undeletion_plan_states(struct undeletion *u)
 {
     struct restriction live = { 0 };
     const bool has_record = u->first_version != 0 || u->head->kind == STORED_KEY_STATE;
+    struct key_state k;
+    const bool joins_key =
+        u->first_version != 0 && key_state_decode(buf_bytes(&u->state), &k) == ERR_OK;
     TRY(read_live(u, &live));
     DELETED_EACH (&u->set, item) {
         struct deleted_object *o = deleted_of(&u->set, item);
@@ -55,8 +55,11 @@ enum err undeletion_plan_states(struct undeletion *u)
         if (!has_record) {
             TRY(read_inherited(u, item, &inherited));
         }
-        const struct restriction state =
+        struct restriction state =
             restriction_tighten(item->restriction, has_record ? live : inherited);
+        if (joins_key) {
+            state = key_limits_apply(state, &k, live, MAX(item->version, u->first_version));
+        }
         if (state.flags != item->restriction.flags) {
             o->min_state = state;
         }

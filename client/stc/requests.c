@@ -159,6 +159,7 @@ static void plan_supersede(struct stc_plan *p, void *message)
 static void plan_destroy(struct stc_plan *p, void *message)
 {
     const Ringkeep__Destroy *m = message;
+    p->request.number = m->by_settings ? CORE_DESTROY_BY_SETTINGS : 0;
     stc_stored(p, CORE_IN(DESTROY_CHECK, blob), m->object_id);
     stc_bind(p, CORE_IN(DESTROY_CHECK, authorization), m->authorization);
 }

@@ -12,6 +12,8 @@
 #include "gateway/limits.h"
 #include "http/limits.h"
 
+#define GATEWAY_CLIENT_PREFIX "gateway-" /* of the client that `setup` registers */
+
 #define GATEWAY_PATH 1024u
 #define GATEWAY_NAME 65u
 #define GATEWAY_URL (LIMIT_ADDRESS + 24u)

@@ -13,7 +13,7 @@
 #include "base/text.h"
 #include "client/link/virtual.h"
 #include "client/named/discard.h"
-#include "gateway/kmip/compromise.h"
+#include "gateway/kmip/revoked.h"
 #include "gateway/kmip/create.h"
 #include "gateway/kmip/import_file.h"
 #include "gateway/kmip/index.h"
@@ -549,7 +549,7 @@ unsigned kmip_admin_refresh(const struct gateway *g, const struct gateway_mount 
 {
     struct kmip_call c = { .current = c.outcomes };
     set_up(g, m, &c);
-    const enum err e = kmip_compromise_sweep(&c);
+    const enum err e = kmip_revoked_sweep(&c);
     if (e == ERR_OK && !client_is_virtual(c.client, c.keyring)) {
         return LIMIT_GATEWAY_CHECK_MS;
     }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Activate, Revoke, Destroy, and the operations that change attributes. */
-#include "gateway/kmip/compromise.h"
+#include "gateway/kmip/revoked.h"
 #include "gateway/kmip/publish.h"
 #include "gateway/kmip/state.h"
 #include "gateway/kmip/unreadable.h"
@@ -49,9 +49,37 @@ static enum err change_name(void *arg)
     return ERR_OK;
 }
 
+static enum err enforce(struct kmip_call *c, const uint8_t id[ID_SIZE])
+{
+    const enum err e = kmip_revoked_enforce(c, id);
+    if (e == ERR_KEY_PROTECTED) { /* an LCO cannot restrict it for good */
+        return KMIP_FAIL(c, KMIP_GENERAL_FAILURE,
+                         "the key is revoked, but other protocols can still use it; the KRCO must "
+                         "run 'ringkeep key config' with --enforce");
+    }
+    if (e != ERR_OK) {
+        return KMIP_FAIL(
+            c, KMIP_GENERAL_FAILURE,
+            "the key is revoked, but other protocols can still use it; repeat the request: %s %s",
+            err_text(e), ringkeep_last_text());
+    }
+    return ERR_OK;
+}
+
+static enum err change_deactivation(struct kmip_call *c, kmip_edit *edit)
+{
+    KMIP_OBJECT_SCOPED o = { 0 };
+    TRY(load_own(c, &o));
+    TRY(kmip_update(c, &o, edit));
+    return enforce(c, o.id);
+}
+
 static enum err change_attribute(struct kmip_call *c, struct ttlv given, kmip_edit *edit)
 {
     struct renaming r = { c, edit };
+    if (kmip_attribute_of(given).kind == ATTR_DEACTIVATION) {
+        return change_deactivation(c, edit);
+    }
     if (kmip_attribute_of(given).kind != ATTR_NAME) {
         return change(c, edit);
     }
@@ -128,19 +156,7 @@ enum err kmip_revoke(struct kmip_call *c)
     TRY(load_own(c, &o));
     TRY(kmip_update(c, &o, kmip_make_revoked));
     (void)kmip_mark_revocation(c, &o); /* the revocation itself is in force */
-    const enum err e = kmip_compromise_enforce(c, o.id);
-    if (e == ERR_KEY_PROTECTED) { /* an LCO cannot remove its usages */
-        return KMIP_FAIL(c, KMIP_GENERAL_FAILURE,
-                         "the key is revoked, but other protocols can still use it; the KRCO must "
-                         "run 'ringkeep key config' with --state decrypt-only");
-    }
-    if (e != ERR_OK) {
-        return KMIP_FAIL(
-            c, KMIP_GENERAL_FAILURE,
-            "the key is revoked, but other protocols can still use it; repeat the request: %s %s",
-            err_text(e), ringkeep_last_text());
-    }
-    return ERR_OK;
+    return enforce(c, o.id);
 }
 
 enum err kmip_add_attribute(struct kmip_call *c)

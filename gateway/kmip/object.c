@@ -80,7 +80,8 @@ bool kmip_take(void *arg, const struct ringkeep_object *found)
         o->list.error = ERR_NOMEM;
     }
     o->class = native_number(o, CKA_CLASS);
-    o->guards = restriction_of(buf_bytes(&o->native)).flags;
+    o->guards = restriction_effect(restriction_of(buf_bytes(&o->native)).flags &
+                                   (RESTRICTION_GUARDS | RESTRICTION_OWN));
     o->protects = false;
     for (const uint32_t *usage = kmip_protecting_usages; *usage != 0 && !o->protects; usage++) {
         o->protects =

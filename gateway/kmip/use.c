@@ -88,8 +88,7 @@ enum err kmip_may_use(struct kmip_call *c, const struct kmip_object *o, unsigned
     }
     /* An HMAC with a readable AES key uses a session key, whose origin the core cannot see. */
     const uint32_t forbidding = protects ? RESTRICTION_USE : RESTRICTION_DISABLED;
-    if (state != KMIP_COMPROMISED &&
-        (restriction_of(buf_bytes(&o->native)).flags & forbidding) != 0) {
+    if (state != KMIP_COMPROMISED && (o->guards & forbidding) != 0) {
         return KMIP_FAIL(c, KMIP_DENIED, "the key is disabled for %s: see 'ringkeep key show'",
                          use);
     }

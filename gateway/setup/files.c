@@ -602,7 +602,7 @@ enum err setup_files(const char *config_path,
                      const struct setup_options *o,
                      struct gateway_config *out)
 {
-    char host[HOST_NAME_MAX + 1] = "", name[LIMIT_LABEL + 1] = "gateway-";
+    char host[HOST_NAME_MAX + 1] = "", name[LIMIT_LABEL + 1] = GATEWAY_CLIENT_PREFIX;
     (void)gethostname(host, sizeof host - 1);
     host[strcspn(host, ".")] = '\0';
     memcpy(name + strlen(name), host, strnlen(host, LIMIT_LABEL - strlen(name)));

@@ -5,6 +5,7 @@
 #include "client/certificate/version_chain.h"
 #include "client/named/latest.h"
 #include "client/named/restrict.h"
+#include "client/named/stopped.h"
 #include "client/search.h"
 #include "client/uses.h"
 #include "gateway/transit/transit.h"
@@ -481,14 +482,32 @@ enum err transit_key_rotate(struct call *c)
     return describe(c, key);
 }
 
+/* Gateways have always obeyed the minimum versions, so only the other clients can be surprised. */
+static void warn_of_client(void *call,
+                           const struct named_stop *stop,
+                           const char *client,
+                           uint64_t last_s)
+{
+    char date[TIME_TEXT];
+    if (!bytes_start_with(bytes_of_text(client), GATEWAY_CLIENT_PREFIX)) {
+        call_warn(call, "version %u is now %s, and the Ringkeep client '%s' used it at %s",
+                  stop->version, restriction_use_name(stop->use), client, time_text(last_s, date));
+    }
+}
+
 static enum err configure(struct call *c,
                           unsigned which,
                           const struct ringkeep_named_settings *settings)
 {
     NAMED_SCOPED *key = NULL;
+    BUF_SCOPED stops = { 0 };
+    CLIENT_USES_SCOPED uses = { 0 };
+    const struct record_store store = { c->mount->client, c->mount->keyring_id };
+    struct named_configuration q = { which, settings, .stops = &stops };
     TRY(call_check_fields(c));
-    TRY(check_found(c, ringkeep_named_configure(c->mount->client, c->mount->keyring_id,
-                                                c->argument[0], which, settings, &key)));
+    TRY(check_found(c, named_configure(&store, c->argument[0], &q, &key)));
+    TRY(named_stopped_read(&store, buf_bytes(&stops), &uses));
+    named_stopped_each(&uses, buf_bytes(&stops), warn_of_client, c);
     return describe(c, key);
 }
 

@@ -60,6 +60,14 @@ static enum err check_init(struct apply *a, const Ringkeep__ClusterInit *init, u
     return ERR_OK;
 }
 
+static void note_rules_since(const struct apply *a, Ringkeep__ClusterRow *row)
+{
+    if (row->cluster_version >= COMMAND_WITH_KEY_RULES && !row->has_rules_since_s) {
+        row->has_rules_since_s = 1;
+        row->rules_since_s = a->stamp;
+    }
+}
+
 enum err apply_cluster_init(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__ClusterInit *init = c->cluster_init;
@@ -106,6 +114,7 @@ enum err apply_cluster_init(struct apply *a, const struct Ringkeep__Command *c)
         row.successors = from->successors;
     }
     row.has_pair = row.pair = row.cluster_version >= COMMAND_WITH_PAIR_DEFAULT;
+    note_rules_since(a, &row);
     Ringkeep__BackupsRow backups;
     if (row.backups != NULL && row.backups->has_replacing_key) {
         backups = *row.backups;
@@ -226,6 +235,7 @@ enum err apply_cluster_raise(struct apply *a, const struct Ringkeep__Command *c)
         raise->version >= COMMAND_WITH_REVOKED) {
         TRY(apply_tombstone_index(a));
     }
+    note_rules_since(a, &row);
     TRY(apply_deleted_spaces(a, &row));
     TRY(apply_uses_raise(a, raise->version));
     TRY(store_txn_follow_version(a->t, (uint32_t)row.cluster_version));

@@ -500,6 +500,15 @@ enum err apply_object_update(struct apply *a, const struct Ringkeep__Command *c)
     return write_keyring(a, keyring, keyring->object_count, 0);
 }
 
+/* A member that lags may have had the core check the object before its deletion was denied. */
+static bool has_unchecked_state(const Ringkeep__ObjectDestroy *destroy,
+                                const Ringkeep__ObjectRow *row)
+{
+    struct blob_header h;
+    return destroy->has_generation && blob_parse(wire_bytes(row->blob), &h) == ERR_OK &&
+           h.mark != BLOB_UNMARKED && h.generation != destroy->generation;
+}
+
 enum err apply_object_destroy(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__ObjectDestroy *destroy = c->object_destroy;
@@ -517,6 +526,7 @@ enum err apply_object_destroy(struct apply *a, const struct Ringkeep__Command *c
     REQUIRE(blob_mark(wire_bytes(old->blob)) != BLOB_PROTECTED ||
                 destroy->destroys == DESTROYS_DAMAGED,
             ERR_KEY_PROTECTED);
+    REQUIRE(!has_unchecked_state(destroy, old), ERR_CONFLICT);
     if (keyring->object_count == 0) {
         return ERR_CORRUPT;
     }

@@ -284,7 +284,7 @@ enum err apply_tombstone_use(struct apply *a, const struct blob_header *h)
     if (h->mark == BLOB_UNMARKED || (h->generation == 1 && !is_record)) {
         return ERR_OK;
     }
-    for (uint32_t use = RESTRICTION_DECRYPT_ONLY; use <= RESTRICTION_RECORDED; use *= 2) {
+    for (uint32_t use = RESTRICTION_DECRYPT_ONLY; use <= RESTRICTION_DEACTIVATED; use *= 2) {
         use_tombstone_id(is_record ? h->bind : h->object_id, use, id);
         TRY(renew(a, h->keyring_id, id, (h->use & use) != 0));
     }

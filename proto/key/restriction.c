@@ -9,95 +9,173 @@
 #include "proto/key/template.h"
 
 #define COUNTER_MAX (UINT64_C(1) << 62) /* a merged counter leaves space for later changes */
+#define MORE (RESTRICTION_ALL & ~(uint32_t)RESTRICTION_GUARDS)
+#define OWN_PER_USE (RESTRICTION_OWN_DISABLED / RESTRICTION_DISABLED)
 
-static bool read_state(struct byte_reader *in, struct restriction *out)
+/* In the order of the stored counters. RESTRICTION_DEACTIVATED has none, because nothing lifts it.
+ */
+static const struct {
+    uint32_t flags;
+    size_t counter;
+} all_parts[] = {
+    { RESTRICTION_USE, offsetof(struct restriction, use_counter) },
+    { RESTRICTION_PROTECTED, offsetof(struct restriction, protection_counter) },
+    { RESTRICTION_RECORDED, offsetof(struct restriction, recording_counter) },
+    { RESTRICTION_OWN, offsetof(struct restriction, own_counter) },
+    { RESTRICTION_RETIRED, offsetof(struct restriction, retirement_counter) },
+    { RESTRICTION_DENIED, offsetof(struct restriction, deletion_counter) },
+};
+#define PARTS (sizeof all_parts / sizeof all_parts[0])
+enum { USE_PART = 0, OWN_PART = 3, GUARD_PARTS = 3 };
+
+static uint64_t *counter_of(struct restriction *state, size_t part)
 {
-    out->flags = read_u32(in);
-    out->use_counter = read_u64(in);
-    out->protection_counter = read_u64(in);
-    out->recording_counter = read_u64(in);
-    return reader_done(in) && (out->flags & ~(uint32_t)RESTRICTION_ALL) == 0 &&
-           (out->flags & RESTRICTION_USE) != RESTRICTION_USE;
+    return (void *)((char *)state + all_parts[part].counter);
 }
 
-static void write_state(struct byte_writer *out, struct restriction state)
+static uint32_t flags_of(struct restriction state, size_t part)
 {
-    write_u32(out, state.flags);
-    write_u64(out, state.use_counter);
-    write_u64(out, state.protection_counter);
-    write_u64(out, state.recording_counter);
+    return state.flags & all_parts[part].flags;
 }
+
+static void set_part(struct restriction *state, size_t part, uint32_t flags, uint64_t counter)
+{
+    state->flags = (state->flags & ~all_parts[part].flags) | (flags & all_parts[part].flags);
+    *counter_of(state, part) = counter;
+}
+
+/* -- encoding -- */
+
+static void read_counters(struct byte_reader *in, size_t first, struct restriction *out)
+{
+    for (size_t i = first; i < first + GUARD_PARTS; i++) {
+        *counter_of(out, i) = read_u64(in);
+    }
+}
+
+static void write_counters(struct byte_writer *out, size_t first, struct restriction state)
+{
+    for (size_t i = first; i < first + GUARD_PARTS; i++) {
+        write_u64(out, *counter_of(&state, i));
+    }
+}
+
+static bool are_valid(uint32_t flags, uint32_t allowed)
+{
+    bool valid = (flags & ~allowed) == 0;
+    for (size_t i = 0; i < PARTS; i++) {
+        const uint32_t set = flags & all_parts[i].flags;
+        valid = valid && (set & (set - 1)) == 0;
+    }
+    return valid;
+}
+
+static const struct stored_half {
+    uint32_t attribute, flags;
+    size_t first;
+} halves[] = { { RESTRICTION_ATTRIBUTE, RESTRICTION_GUARDS, 0 },
+               { RESTRICTION_MORE_ATTRIBUTE, MORE, GUARD_PARTS } };
+#define EACH_HALF(h) for (const struct stored_half *h = halves; h < halves + 2; h++)
 
 struct restriction restriction_of(struct bytes attributes)
 {
     struct restriction state = { 0 };
-    struct bytes value;
-    if (template_get(attributes, RESTRICTION_ATTRIBUTE, &value) != ERR_OK) {
-        return state;
-    }
-    struct byte_reader in = reader_of(value);
-    if (!read_state(&in, &state)) {
-        return (struct restriction){ .flags = RESTRICTION_PROTECTED | RESTRICTION_DISABLED };
+    EACH_HALF(h)
+    {
+        struct bytes value;
+        if (template_get(attributes, h->attribute, &value) != ERR_OK) {
+            continue;
+        }
+        struct byte_reader in = reader_of(value);
+        const uint32_t flags = read_u32(&in);
+        read_counters(&in, h->first, &state);
+        if (!reader_done(&in) || !are_valid(flags, h->flags)) {
+            return (struct restriction){ .flags = RESTRICTION_PROTECTED | RESTRICTION_DISABLED };
+        }
+        state.flags |= flags;
     }
     return state;
 }
 
 enum err restriction_put(struct buf *attributes, struct restriction state)
 {
-    uint8_t value[RESTRICTION_SIZE];
-    struct byte_writer out = writer_of(value, sizeof value);
-    write_state(&out, state);
-    if (bytes_all_zero(bytes_of(value, sizeof value))) {
-        return template_remove(attributes, RESTRICTION_ATTRIBUTE);
+    EACH_HALF(h)
+    {
+        uint8_t value[RESTRICTION_SIZE];
+        struct byte_writer out = writer_of(value, sizeof value);
+        write_u32(&out, state.flags & h->flags);
+        write_counters(&out, h->first, state);
+        if (bytes_all_zero(bytes_of(value, sizeof value))) {
+            TRY(template_remove(attributes, h->attribute));
+        } else {
+            TRY(template_put(attributes, h->attribute, bytes_of(value, sizeof value)));
+        }
     }
-    return template_put(attributes, RESTRICTION_ATTRIBUTE, bytes_of(value, sizeof value));
+    return ERR_OK;
+}
+
+/* -- comparing and merging -- */
+
+uint32_t restriction_effect(uint32_t flags)
+{
+    const uint32_t others = flags & (RESTRICTION_PROTECTED | RESTRICTION_RECORDED);
+    if ((flags &
+         (RESTRICTION_DISABLED | RESTRICTION_OWN_DISABLED | RESTRICTION_BELOW_DECRYPTION)) != 0) {
+        return others | RESTRICTION_DISABLED;
+    }
+    if ((flags & (RESTRICTION_USE | RESTRICTION_LIMITS)) != 0) {
+        return others | RESTRICTION_DECRYPT_ONLY;
+    }
+    return others;
+}
+
+struct restriction restriction_only(struct restriction state, uint32_t parts)
+{
+    for (size_t i = 0; i < PARTS; i++) {
+        if ((parts & all_parts[i].flags) == 0) {
+            set_part(&state, i, 0, 0);
+        }
+    }
+    state.flags &= parts | ~(uint32_t)RESTRICTION_DEACTIVATED;
+    return state;
+}
+
+struct restriction restriction_as_guards(struct restriction state)
+{
+    const uint32_t shown = restriction_shown(state);
+    if ((shown & RESTRICTION_USE) != flags_of(state, USE_PART)) {
+        const uint64_t next = state.use_counter + 1;
+        set_part(&state, USE_PART, shown, next > state.own_counter ? next : state.own_counter);
+    }
+    return restriction_only(state, RESTRICTION_GUARDS);
 }
 
 bool restriction_equal(struct restriction a, struct restriction b)
 {
-    return a.flags == b.flags && a.use_counter == b.use_counter &&
-           a.protection_counter == b.protection_counter &&
-           a.recording_counter == b.recording_counter;
-}
-
-static const uint32_t all_parts[] = { RESTRICTION_USE, RESTRICTION_PROTECTED,
-                                      RESTRICTION_RECORDED };
-#define PARTS (sizeof all_parts / sizeof all_parts[0])
-
-static uint64_t *counter_of(struct restriction *state, uint32_t part)
-{
-    if (part == RESTRICTION_USE) {
-        return &state->use_counter;
+    bool equal = a.flags == b.flags;
+    for (size_t i = 0; i < PARTS; i++) {
+        equal = equal && *counter_of(&a, i) == *counter_of(&b, i);
     }
-    if (part == RESTRICTION_RECORDED) {
-        return &state->recording_counter;
-    }
-    return &state->protection_counter;
-}
-
-static void set_part(struct restriction *state, uint32_t part, uint32_t flags, uint64_t counter)
-{
-    state->flags = (state->flags & ~part) | (flags & part);
-    *counter_of(state, part) = counter;
+    return equal;
 }
 
 struct restriction restriction_merge(struct restriction a, struct restriction b)
 {
     for (size_t i = 0; i < PARTS; i++) {
-        const uint32_t part = all_parts[i];
-        const uint64_t own = *counter_of(&a, part), other = *counter_of(&b, part);
-        if (other > own || (other == own && (b.flags & part) > (a.flags & part))) {
-            set_part(&a, part, b.flags, other);
+        const uint64_t own = *counter_of(&a, i), other = *counter_of(&b, i);
+        if (other > own || (other == own && flags_of(b, i) > flags_of(a, i))) {
+            set_part(&a, i, b.flags, other);
         }
     }
+    a.flags |= b.flags & RESTRICTION_DEACTIVATED;
     return a;
 }
 
 struct restriction restriction_tighten(struct restriction own, struct restriction other)
 {
     for (size_t i = 0; i < PARTS; i++) {
-        if ((other.flags & all_parts[i]) <= (own.flags & all_parts[i])) {
-            set_part(&other, all_parts[i], 0, 0);
+        if (flags_of(other, i) <= flags_of(own, i)) {
+            set_part(&other, i, 0, 0);
         }
     }
     return restriction_merge(own, other);
@@ -121,12 +199,34 @@ bool restriction_is_behind(struct restriction own, struct restriction other)
 
 struct restriction restriction_of_key(struct restriction record, struct restriction latest)
 {
-    for (size_t i = 0; i < PARTS; i++) {
-        if (*counter_of(&record, all_parts[i]) == 0) {
-            set_part(&record, all_parts[i], latest.flags, *counter_of(&latest, all_parts[i]));
+    for (size_t i = 0; i < GUARD_PARTS; i++) {
+        if (*counter_of(&record, i) == 0) {
+            set_part(&record, i, latest.flags, *counter_of(&latest, i));
         }
     }
-    return record;
+    return restriction_only(record, RESTRICTION_GUARDS);
+}
+
+/* -- changing -- */
+
+static void raise_part(struct restriction *state, size_t part, uint32_t flags, uint64_t time_us)
+{
+    const uint64_t next = *counter_of(state, part) + 1;
+    set_part(state, part, flags, next > time_us ? next : time_us);
+}
+
+/* Moves a use that only this version has into its own part. */
+static struct restriction set_apart(struct restriction own, struct restriction key)
+{
+    const uint32_t use = flags_of(own, USE_PART);
+    if (use <= flags_of(key, USE_PART) || own.use_counter <= key.use_counter) {
+        return own;
+    }
+    if (use * OWN_PER_USE > flags_of(own, OWN_PART)) {
+        raise_part(&own, OWN_PART, use * OWN_PER_USE, own.use_counter);
+    }
+    raise_part(&own, USE_PART, key.flags, 0);
+    return own;
 }
 
 struct restriction restriction_apply(struct restriction own,
@@ -137,41 +237,79 @@ struct restriction restriction_apply(struct restriction own,
         return restriction_merge(own, change->state);
     }
     struct restriction wanted = change->state;
+    if (change->scope != RESTRICTION_OF_OBJECT) {
+        own = set_apart(own, change->key);
+    }
     for (size_t i = 0; i < PARTS; i++) {
-        const uint64_t next = *counter_of(&own, all_parts[i]) + 1;
-        const uint64_t given = *counter_of(&wanted, all_parts[i]);
-        const uint64_t time_us = given != 0 ? given : now_us;
-        if ((change->parts & all_parts[i]) != 0) {
-            set_part(&own, all_parts[i], wanted.flags, next > time_us ? next : time_us);
+        const uint64_t given = *counter_of(&wanted, i), time_us = given != 0 ? given : now_us;
+        if ((change->parts & all_parts[i].flags) == 0) {
+            continue;
+        }
+        if (i == USE_PART && change->scope == RESTRICTION_OF_VERSION) {
+            raise_part(&own, OWN_PART, flags_of(wanted, i) * OWN_PER_USE, time_us);
+        } else {
+            raise_part(&own, i, wanted.flags, time_us);
         }
     }
+    own.flags |= change->parts & wanted.flags & RESTRICTION_DEACTIVATED;
     return own;
 }
 
-void restriction_change_encode(const struct restriction_change *change,
-                               uint8_t out[RESTRICTION_CHANGE_SIZE])
+static size_t size_of(const struct restriction_change *change)
+{
+    const bool is_long = (change->parts & MORE) != 0 || change->scope != RESTRICTION_OF_OBJECT ||
+                         restriction_is_set(restriction_only(change->state, MORE));
+    return is_long ? RESTRICTION_CHANGE_SIZE : RESTRICTION_CHANGE_SHORT;
+}
+
+struct bytes restriction_change_encode(const struct restriction_change *change,
+                                       uint8_t out[RESTRICTION_CHANGE_SIZE])
 {
     struct byte_writer writer = writer_of(out, RESTRICTION_CHANGE_SIZE);
     write_u32(&writer, change->parts);
-    write_state(&writer, change->state);
+    write_u32(&writer, change->state.flags);
+    write_counters(&writer, 0, change->state);
+    write_counters(&writer, GUARD_PARTS, change->state);
+    write_u32(&writer, change->scope);
+    write_u32(&writer, flags_of(change->key, USE_PART));
+    write_u64(&writer, change->key.use_counter);
+    return bytes_of(out, size_of(change));
 }
 
 enum err restriction_change_decode(struct bytes in, struct restriction_change *out)
 {
     struct byte_reader reader = reader_of(in);
-    out->parts = read_u32(&reader);
-    const uint32_t use = out->parts & ~(uint32_t)(RESTRICTION_PROTECTED | RESTRICTION_RECORDED);
-    REQUIRE(read_state(&reader, &out->state), ERR_MALFORMED);
-    REQUIRE(use == 0 || use == RESTRICTION_USE, ERR_MALFORMED);
+    *out = (struct restriction_change){ .parts = read_u32(&reader) };
+    out->state.flags = read_u32(&reader);
+    read_counters(&reader, 0, &out->state);
+    if (in.size > RESTRICTION_CHANGE_SHORT) {
+        read_counters(&reader, GUARD_PARTS, &out->state);
+        const uint32_t scope = read_u32(&reader);
+        REQUIRE(scope == RESTRICTION_OF_OBJECT ||
+                    (scope <= RESTRICTION_OF_VERSION && (out->parts & RESTRICTION_USE) != 0),
+                ERR_MALFORMED);
+        out->scope = (enum restriction_scope)scope;
+        out->key.flags = read_u32(&reader);
+        out->key.use_counter = read_u64(&reader);
+    }
+    REQUIRE(reader_done(&reader) && in.size == size_of(out) &&
+                are_valid(out->state.flags, RESTRICTION_ALL) &&
+                are_valid(out->key.flags, RESTRICTION_USE) &&
+                (out->parts & ~(RESTRICTION_ALL & ~(uint32_t)RESTRICTION_OWN)) == 0,
+            ERR_MALFORMED);
     for (size_t i = 0; i < PARTS; i++) {
-        REQUIRE(*counter_of(&out->state, all_parts[i]) < COUNTER_MAX, ERR_MALFORMED);
+        const uint32_t named = out->parts & all_parts[i].flags;
+        REQUIRE((named == 0 || named == all_parts[i].flags) &&
+                    *counter_of(&out->state, i) < COUNTER_MAX,
+                ERR_MALFORMED);
     }
     return ERR_OK;
 }
 
-void restriction_min_encode(struct restriction min_state, uint8_t out[RESTRICTION_CHANGE_SIZE])
+struct bytes restriction_min_encode(struct restriction min_state,
+                                    uint8_t out[RESTRICTION_CHANGE_SIZE])
 {
-    restriction_change_encode(&(struct restriction_change){ .state = min_state }, out);
+    return restriction_change_encode(&(struct restriction_change){ .state = min_state }, out);
 }
 
 enum err restriction_min_decode(struct bytes in, struct restriction *out)
@@ -185,30 +323,48 @@ enum err restriction_min_decode(struct bytes in, struct restriction *out)
     return ERR_OK;
 }
 
+/* -- words -- */
+
 const char *restriction_use_name(uint32_t flags)
 {
-    if ((flags & RESTRICTION_DISABLED) != 0) {
-        return "disabled";
+    switch (restriction_shown((struct restriction){ .flags = flags }) & RESTRICTION_USE) {
+        case RESTRICTION_DISABLED: return "disabled";
+        case RESTRICTION_DECRYPT_ONLY: return "decrypt-only";
+        default: return "enabled";
     }
-    if ((flags & RESTRICTION_DECRYPT_ONLY) != 0) {
-        return "decrypt-only";
-    }
-    return "enabled";
 }
 
 const char *restriction_text(uint32_t parts, uint32_t flags, char out[RESTRICTION_TEXT])
 {
-    const char *const texts[PARTS] = {
-        restriction_use_name(flags),
-        (flags & RESTRICTION_PROTECTED) != 0 ? "protected" : "not protected",
-        (flags & RESTRICTION_RECORDED) != 0 ? "signatures recorded" : "signatures not recorded",
+    static const struct {
+        uint32_t part, flags;
+        const char *text;
+    } words[] = {
+        { RESTRICTION_USE, 0, "enabled" },
+        { RESTRICTION_USE, RESTRICTION_DECRYPT_ONLY, "decrypt-only" },
+        { RESTRICTION_USE, RESTRICTION_DISABLED, "disabled" },
+        { RESTRICTION_PROTECTED, 0, "not protected" },
+        { RESTRICTION_PROTECTED, RESTRICTION_PROTECTED, "protected" },
+        { RESTRICTION_RECORDED, 0, "signatures not recorded" },
+        { RESTRICTION_RECORDED, RESTRICTION_RECORDED, "signatures recorded" },
+        { RESTRICTION_OWN, RESTRICTION_OWN_DECRYPT_ONLY, "version decrypt-only" },
+        { RESTRICTION_OWN, RESTRICTION_OWN_DISABLED, "version disabled" },
+        { RESTRICTION_DEACTIVATED, RESTRICTION_DEACTIVATED, "deactivated" },
+        { RESTRICTION_RETIRED, 0, "not below a minimum version" },
+        { RESTRICTION_RETIRED, RESTRICTION_BELOW_ENCRYPTION,
+          "below the minimum encryption version" },
+        { RESTRICTION_RETIRED, RESTRICTION_BELOW_DECRYPTION,
+          "below the minimum decryption version" },
+        { RESTRICTION_DENIED, 0, "deletion allowed" },
+        { RESTRICTION_DENIED, RESTRICTION_DENIED, "deletion denied" },
     };
+    const uint32_t described = parts != 0 ? parts : RESTRICTION_GUARDS | flags;
     out[0] = '\0';
-    for (size_t i = 0; i < PARTS; i++) {
+    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
         const size_t used = strlen(out);
-        if (parts == 0 || (parts & all_parts[i]) != 0) {
+        if ((described & words[i].part) != 0 && (flags & words[i].part) == words[i].flags) {
             (void)snprintf(out + used, RESTRICTION_TEXT - used, "%s%s", used > 0 ? ", " : "",
-                           texts[i]);
+                           words[i].text);
         }
     }
     return out;

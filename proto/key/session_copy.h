@@ -25,7 +25,7 @@ enum { COPY_LINK_SIZE = 48, COPY_LINK_NONCE = 52, COPY_LINK_SEALED = 76, COPY_LI
 /* The login that destroyed a key, and whose copies of it therefore remain usable. */
 struct copy_destroyer {
     uint8_t fingerprint[ID_SIZE], family[ID_SIZE];
-    uint8_t use; /* the key's last RESTRICTION_LASTING bits */
+    uint8_t use; /* the key's last effect in RESTRICTION_KEY_LASTING */
 };
 
 struct session_copy {

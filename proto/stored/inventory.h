@@ -36,6 +36,7 @@ struct inventory_item {
     unsigned marks;
     uint64_t revision;
     uint8_t proof[ID_SIZE];
+    size_t step; /* the planner's: 1 + the index of the step that stores or restricts it, or 0 */
     /* Set by inventory_group. The head of a named key is its KEY_STATE, and that of an ordinary key
      * is the secret or private key. An object that belongs to no key is its own head. */
     struct inventory_item *head;

@@ -12,8 +12,7 @@
 #include "proto/key/template.h"
 #include "proto/module.h"
 
-/* Clamps the minimum decryption and encryption versions to the available versions. */
-static void fit_minimums(struct key_state *k)
+void key_state_fit_minimums(struct key_state *k)
 {
     k->min_decryption = MAX(k->min_decryption, k->min_available);
     k->min_decryption = MIN(k->min_decryption, k->latest);
@@ -38,7 +37,7 @@ void key_state_narrow(struct key_state *k, uint32_t first, uint32_t last)
     if (k->context_since > last) {
         k->context_since = 0;
     }
-    fit_minimums(k);
+    key_state_fit_minimums(k);
 }
 
 static void take_settings(struct key_state *k, const struct key_state *from)
@@ -105,7 +104,7 @@ enum err key_state_merge(const struct key_state *own,
     }
     k.rotated_s = MAX(own->rotated_s, incoming->rotated_s);
     merge_settings(&k, incoming, operation);
-    fit_minimums(&k);
+    key_state_fit_minimums(&k);
     const uint32_t available = MAX(k.min_available, 1);
     k.oldest = MIN(k.oldest, available);
     if (k.latest - k.oldest >= KEY_VERSIONS_MAX) {
@@ -205,8 +204,7 @@ enum err key_choices_add(struct buf *choices, struct key_choice choice)
         size += sizeof *choice.rename;
     }
     if (choice.min_state.flags != 0) {
-        restriction_min_encode(choice.min_state, item + size);
-        size += RESTRICTION_CHANGE_SIZE;
+        size += restriction_min_encode(choice.min_state, item + size).size;
     }
     return container_list_add(choices, bytes_of(item, size));
 }

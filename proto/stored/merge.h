@@ -14,6 +14,8 @@
 #include "proto/key/restriction.h"
 #include "proto/stored/key_state.h"
 
+/* Clamps the minimum decryption and encryption versions to the available versions. */
+void key_state_fit_minimums(struct key_state *k);
 /* Restricts a key's state to the versions first..last, which it must contain. */
 void key_state_narrow(struct key_state *k, uint32_t first, uint32_t last);
 

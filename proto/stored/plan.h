@@ -8,7 +8,8 @@
  * adds that and plans again, so that copying one key does not read a whole keyring.
  *
  * proto/table/stored.def says which kinds an operation copies. plan.c decides on single objects and
- * records, plan_key.c on named keys, and plan_restriction.c on their sealed state. */
+ * records, plan_key.c on named keys, plan_restriction.c on their sealed state, and plan_limits.c on
+ * the part of that state which follows from their settings. */
 #ifndef RINGKEEP_PROTO_STORED_PLAN_H
 #define RINGKEEP_PROTO_STORED_PLAN_H
 
@@ -107,6 +108,7 @@ struct copy_plan {
     bool target_is_listed;             /* its inventory has all of its objects */
     bool keys_are_listed;              /* it has at least the records of all named keys */
     bool keeps_labels_unique;          /* an ordinary key stays out if another has its label */
+    bool holds_only_guards;            /* its cluster is below COMMAND_WITH_KEY_RULES */
     /* Optional: whether the target has destroyed this object. */
     bool (*was_destroyed)(const void *arg, const uint8_t id[ID_SIZE]);
     const void *arg;
@@ -117,7 +119,7 @@ struct copy_plan {
     size_t objects; /* incoming objects that the target ends up with, apart from the aliases' */
     bool joins;     /* an equal key is involved, which takes a copy in each direction */
     /* Internal. */
-    struct buf labels, named_keys;
+    struct buf labels, named_keys, bound_keys;
     bool has_named_keys, has_use_tombstones;
     enum err error;
 };
@@ -147,8 +149,8 @@ static inline bool copy_step_stays_disabled(const struct copy_step *s)
 {
     return s->restricts && s->own == NULL && inventory_is_key(s->item) &&
            s->item->part != KEY_PART_HMAC && !copy_step_is_refused(s) &&
-           (s->restriction.flags & RESTRICTION_USE) >
-               (s->item->restriction.flags & RESTRICTION_USE);
+           (restriction_shown(s->restriction) & RESTRICTION_USE) >
+               (restriction_shown(s->item->restriction) & RESTRICTION_USE);
 }
 static inline bool copy_step_adds_object(const struct copy_step *s)
 {

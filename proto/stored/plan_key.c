@@ -25,6 +25,7 @@ struct named {
 /* ERR_CONFLICT for another key, and ERR_NOTFOUND if synchronizing would undo a deletion. */
 static enum err merge_state(const struct inventory_item *own,
                             const struct key_state *incoming,
+                            struct restriction incoming_record,
                             enum stored_operation operation,
                             struct buf *value)
 {
@@ -35,7 +36,7 @@ static enum err merge_state(const struct inventory_item *own,
     TRY(key_state_decode(buf_bytes(&own->value), &state));
     TRY(key_state_merge(&state, incoming, operation, value));
     REQUIRE(operation != STORED_SYNCHRONIZE || (state.flags & KEY_DELETING) == 0, ERR_NOTFOUND);
-    return ERR_OK;
+    return planner_merge_limits(own, incoming, incoming_record, operation, value);
 }
 
 static const struct inventory_item *own_named(struct copy_plan *p, const char *name)
@@ -57,7 +58,7 @@ bool planner_adopted_key(struct copy_plan *p,
     }
     state.min_available = 0;
     state.min_decryption = 1;
-    if (planner_ok(p, merge_state(own, &state, STORED_RESTORE, &value))) {
+    if (planner_ok(p, merge_state(own, &state, own->restriction, STORED_RESTORE, &value))) {
         planner_add_record(p, (struct copy_step){ .item = key, .own = own }, buf_bytes(&value));
     }
     return true;
@@ -240,7 +241,7 @@ static void store_as(const struct named *k, struct copy_alias *a, enum copy_repo
     BUF_SCOPED value = { 0 };
     struct key_state result;
     const struct inventory_item *own = own_named(k->p, a->key.name);
-    const enum err e = merge_state(own, &a->key.state, k->operation, &value);
+    const enum err e = merge_state(own, &a->key.state, k->head->restriction, k->operation, &value);
     if (e == ERR_CONFLICT) {
         a->refusal = ERR_EXISTS;
     } else {
@@ -315,6 +316,11 @@ static bool is_equal(const struct named *k, const struct key_state *state)
         if (planner_differs(i, own)) {
             return false;
         }
+        if (own != NULL &&
+            ((i->restriction.flags | own->restriction.flags) & RESTRICTION_RETIRED) != 0) {
+            continue; /* it gives no proof, so its check value must do, beside a later version's
+                         proof */
+        }
         if (own != NULL) {
             equal = planner_is_equal(k->p, i, own) && equal;
             shares = shares || i->part == KEY_PART_KEY;
@@ -337,7 +343,7 @@ static void keep_former(const struct named *k, const struct key_state *own)
     }
     key_former_init(k->head->name, own, &a->key);
     const struct inventory_item *record = own_named(k->p, a->key.name);
-    if (merge_state(record, &a->key.state, STORED_RESTORE, &value) != ERR_OK) {
+    if (merge_state(record, &a->key.state, k->own->restriction, STORED_RESTORE, &value) != ERR_OK) {
         return; /* the objects remain as ordinary keys */
     }
     planner_add_record(k->p, (struct copy_step){ .item = k->head, .own = record, .alias = a },
@@ -576,7 +582,8 @@ static void plan_versions(const struct named *k)
 {
     BUF_SCOPED value = { 0 };
     uint8_t first_id[ID_SIZE];
-    const enum err e = merge_state(k->own, &k->incoming, k->operation, &value);
+    const enum err e =
+        merge_state(k->own, &k->incoming, k->head->restriction, k->operation, &value);
     const struct inventory_item *different = first_difference(k), *renamed = find_renamed(k);
     if (different == NULL) {
         different = other_binding(k);

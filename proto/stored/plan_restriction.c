@@ -26,12 +26,21 @@ static bool is_selected(const struct inventory_item *item)
     return item != NULL && (item->marks & INVENTORY_UNSELECTED) == 0;
 }
 
+static struct restriction for_target(const struct copy_plan *p, struct restriction state)
+{
+    return p->holds_only_guards ? restriction_as_guards(state) : state;
+}
+
 void planner_restrict(struct copy_plan *p, struct copy_step step, struct restriction state)
 {
     step.action = COPY_RESTRICT;
-    step.restricts = restriction_is_behind(step.own->restriction, state);
-    step.restriction = state;
-    if (step.restricts) {
+    step.restriction = for_target(p, state);
+    step.restricts = restriction_is_behind(step.own->restriction, step.restriction);
+    if (step.restricts && step.own->step != 0) {
+        struct copy_step *planned =
+            (struct copy_step *)(void *)p->steps.data + (step.own->step - 1);
+        planned->restriction = restriction_merge(planned->restriction, step.restriction);
+    } else if (step.restricts) {
         planner_add(p, step);
     }
 }
@@ -77,7 +86,7 @@ static struct restriction within_ordinary_key(struct copy_plan *p,
     if (own == NULL || !inventory_is_key(own)) {
         return state;
     }
-    return restriction_tighten(state, own->restriction);
+    return restriction_tighten(state, restriction_only(own->restriction, RESTRICTION_GUARDS));
 }
 
 /* Tightens the state of an incoming object by that of the target's key, which may hold the same
@@ -101,7 +110,8 @@ static struct restriction within_key(struct copy_plan *p,
     if (item->part != KEY_PARTS && key_part_id(&k, item->version, item->part, id)) {
         const struct inventory_item *twin = planner_own(p, id);
         if (twin != NULL && !planner_differs(item, twin)) {
-            state = restriction_tighten(state, twin->restriction);
+            state = restriction_tighten(
+                state, restriction_only(twin->restriction, ~(uint32_t)RESTRICTION_RULES));
             related = true;
         }
     }
@@ -138,6 +148,9 @@ static uint32_t remembered_parts(const struct copy_plan *p, const struct invento
     }
     if (p->operation == STORED_CLONE && item->restriction.recording_counter > 0) {
         parts &= ~(uint32_t)RESTRICTION_RECORDED;
+    }
+    if (p->operation == STORED_CLONE && item->restriction.own_counter > 0) {
+        parts &= ~(uint32_t)RESTRICTION_OWN;
     }
     return parts;
 }
@@ -200,6 +213,7 @@ static struct restriction with_last_use(const struct copy_plan *p,
 {
     struct restriction last = use_tombstone_state(use, p->now_s);
     last.use_counter = MAX(last.use_counter, state.use_counter);
+    last.own_counter = MAX(last.own_counter, state.own_counter);
     last.recording_counter = MAX(last.recording_counter, state.recording_counter);
     return restriction_tighten(state, last);
 }
@@ -234,6 +248,9 @@ static void plan_arrival(struct copy_plan *p, struct copy_step *s)
 {
     const struct restriction incoming = s->item->restriction;
     struct restriction written = { 0 };
+    if (s->action == COPY_MERGE && s->item->kind != STORED_KEY_STATE && s->own != NULL) {
+        s->restriction = restriction_only(s->own->restriction, RESTRICTION_RULES);
+    }
     if (s->action == COPY_MERGE && s->item->kind == STORED_KEY_STATE) {
         if (s->own != NULL) {
             written = s->own->restriction;
@@ -248,6 +265,11 @@ static void plan_arrival(struct copy_plan *p, struct copy_step *s)
     WAY_ASSERT(RESTORE, LATER, INHERITED);
     s->restriction = with_last_use(p, within_key(p, s, incoming), last_use(p, s));
     detach_from_latest(p, s);
+    if (s->action == COPY_MERGE) { /* the times of its rules */
+        s->restriction =
+            restriction_merge(s->restriction, restriction_only(written, RESTRICTION_RULES));
+    }
+    s->restriction = for_target(p, s->restriction);
     s->restricts = restriction_is_behind(written, s->restriction);
 }
 
@@ -309,6 +331,7 @@ static void note_first_version(struct copy_plan *p, struct copy_step s, uint32_t
 {
     s.action = COPY_REPORT;
     s.report = COPY_FIRST_VERSION_ONLY;
+    parts &= RESTRICTION_GUARDS;
     s.number &= parts;
     s.wanted &= parts;
     if (s.number != s.wanted) {
@@ -344,7 +367,7 @@ static void plan_ordinary_arrival(struct copy_plan *p, struct inventory_item *ke
     }
     const struct restriction of_key = restriction_of_key(record->restriction, latest);
     const struct copy_step note = {
-        .item = key, .own = record, .number = of_key.flags, .wanted = first.flags
+        .item = key, .own = record, .number = of_key.flags, .wanted = restriction_shown(first)
     };
     note_first_version(
         p, note, differing_parts(of_key.flags, restriction_merge(of_key, key->restriction).flags));
@@ -375,7 +398,8 @@ static void plan_ordinary_tombstone(struct copy_plan *p, struct inventory_item *
                                state);
     const struct copy_step note = { .item = head,
                                     .number = state.flags,
-                                    .wanted = restriction_stricter(state.flags, use) };
+                                    .wanted = restriction_effect(
+                                        restriction_stricter(state.flags, use)) };
     note_first_version(p, note, differing_parts(note.number, note.wanted));
 }
 
@@ -424,4 +448,5 @@ void planner_restrictions(struct copy_plan *p)
         }
         plan_first_version(p, item);
     }
+    planner_limits(p);
 }

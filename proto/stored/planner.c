@@ -27,6 +27,7 @@ void copy_plan_drop(struct copy_plan *p)
     buf_drop(&p->needs);
     buf_drop(&p->labels);
     buf_drop(&p->named_keys);
+    planner_limits_drop(p);
     p->has_named_keys = false;
 }
 
@@ -70,9 +71,11 @@ void planner_reset(struct copy_plan *p)
     p->has_use_tombstones = p->operation != STORED_SYNCHRONIZE && planner_was_destroyed(p, any);
     for (size_t i = 0; i < p->source->count; i++) {
         p->source->item[i].marks &= ~(unsigned)(INVENTORY_OMITTED | INVENTORY_COMPROMISED);
+        p->source->item[i].step = 0;
     }
     for (size_t i = 0; p->target != NULL && i < p->target->count; i++) {
-        const struct inventory_item *item = &p->target->item[i];
+        struct inventory_item *item = &p->target->item[i];
+        item->step = 0;
         if (inventory_is_key(item)) {
             const bool in_source = inventory_find(p->source, item->id) != NULL;
             (void)append(p, &p->labels, &(struct label){ item->name, item->id, in_source },
@@ -91,6 +94,10 @@ void planner_add(struct copy_plan *p, struct copy_step step)
 {
     if (!append(p, &p->steps, &step, sizeof step)) {
         buf_drop(&step.value);
+    } else if (copy_step_adds_object(&step)) {
+        step.item->step = p->steps.size / sizeof step;
+    } else if (step.action == COPY_RESTRICT) {
+        p->target->item[step.own - p->target->item].step = p->steps.size / sizeof step;
     }
 }
 
@@ -98,6 +105,7 @@ void planner_add_record(struct copy_plan *p, struct copy_step step, struct bytes
 {
     const bool is_key = step.item->kind == STORED_KEY_STATE;
     step.action = COPY_MERGE;
+    planner_note_limits(p, &step, value);
     if (step.own != NULL && bytes_equal(buf_bytes(&step.own->value), value)) {
         if (is_key) {
             planner_restrict(p, step, planner_record_restriction(p, &step));

@@ -63,8 +63,21 @@ bool planner_adopted_key(struct copy_plan *p,
                          struct inventory_item *key,
                          const struct inventory_item *own);
 
+/* -- plan_limits.c -- */
+/* Corrects the merged `value` of a bound key's record by the times at which its rules were set. */
+enum err planner_merge_limits(const struct inventory_item *own,
+                              const struct key_state *incoming,
+                              struct restriction incoming_record,
+                              enum stored_operation operation,
+                              struct buf *value) MUST_USE;
+/* Remembers the value with which the step's named key ends up, if that key is bound. */
+void planner_note_limits(struct copy_plan *p, const struct copy_step *s, struct bytes value);
+/* Once the states are merged: gives the versions of those keys what their settings require. */
+void planner_limits(struct copy_plan *p);
+void planner_limits_drop(struct copy_plan *p);
+
 /* -- plan_restriction.c -- */
-/* Adds a RESTRICT step if merging this state would change step.own. */
+/* Has step.own merge this state if that would change it. An object gets at most one such step. */
 void planner_restrict(struct copy_plan *p, struct copy_step step, struct restriction state);
 /* The state of an incoming named key's record, tightened if the target lost that key restricted. */
 struct restriction planner_record_restriction(struct copy_plan *p, const struct copy_step *s);

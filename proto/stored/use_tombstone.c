@@ -31,11 +31,11 @@ uint32_t use_tombstone_find(const uint8_t object_id[ID_SIZE],
                             const void *arg)
 {
     uint32_t found = 0;
-    for (uint32_t use = RESTRICTION_DECRYPT_ONLY; use <= RESTRICTION_RECORDED; use *= 2) {
+    for (uint32_t use = RESTRICTION_DECRYPT_ONLY; use <= RESTRICTION_DEACTIVATED; use *= 2) {
         uint8_t own[ID_SIZE], inherited[ID_SIZE];
         use_tombstone_id(object_id, use, own);
         use_tombstone_id(object_id, use | USE_TOMBSTONE_INHERITED, inherited);
-        if (exists(arg, own) || exists(arg, inherited)) {
+        if (exists(arg, own) || ((use & RESTRICTION_KEY_LASTING) != 0 && exists(arg, inherited))) {
             found = restriction_stricter(found, use);
         }
     }
@@ -57,6 +57,7 @@ struct restriction use_tombstone_state(uint32_t use, uint64_t now_s)
     const uint64_t end_us = (now_s + 1) * US_PER_S;
     return (struct restriction){ .flags = use,
                                  .use_counter = (use & RESTRICTION_USE) != 0 ? end_us : 0,
+                                 .own_counter = (use & RESTRICTION_OWN) != 0 ? end_us : 0,
                                  .recording_counter =
                                      (use & RESTRICTION_RECORDED) != 0 ? end_us : 0 };
 }

@@ -27,10 +27,10 @@
  *   104 nonce 23   127 u8 mark
  *
  * In kinds 1 and 4, bits 0 and 1 of the mark are an enum blob_mark; a marked object also sets bit 2
- * if it is decrypt-only, or bit 3 if it is disabled, and bit 4 if its signatures are recorded.
- * In kind 2 the mark may be BLOB_MARK_FOLLOWS.
- * bind is the ticket family in kind 2, and the key_state_id in the marked record of a named key.
- * Otherwise both are zero.
+ * if it is decrypt-only, or bit 3 if it is disabled, and bit 4 if its signatures are recorded. Bits
+ * 5 and 6 are a version's own state likewise, and bit 7 is KMIP's deactivation. In kind 2 the mark
+ * may be BLOB_MARK_FOLLOWS. bind is the ticket family in kind 2, and the key_state_id in the marked
+ * record of a named key. Otherwise both are zero.
  *
  * A is XA(key, nonce||'A', header) and K is XA(key, nonce||'K', header), under BK, PUB (kind 4)
  * or SYS (kind 5). The shared nonce binds them together. An attribute change reseals both and
@@ -49,8 +49,9 @@
  * - Flags from bit 0: SENSITIVE, EXTRACTABLE, ALWAYS_SENSITIVE, NEVER_EXTRACTABLE, LOCAL,
  *   ALWAYS_AUTHENTICATE, TRUSTED, WRAP_WITH_TRUSTED, MODIFIABLE, COPYABLE, DESTROYABLE, has
  *   authorization data, has a template in A. Bit 14 belongs to modules (proto/module.h). Bit 15
- *   marks an imported AES wrapping key. Bits 16 to 19 repeat the flags of the key's state
- *   (proto/key/restriction.h), so that a use need not open A. Cores up to 0.6.0 refuse them.
+ *   marks an imported AES wrapping key. Bits 16 to 19 repeat the effect of the key's state
+ *   (proto/key/restriction.h), so that a use need not open A. Cores up to 0.6.0 refuse them, and
+ *   those up to 1.0.0 refuse bit 20, which marks a version's own state, retirement or deactivation.
  * - Offset 4 is the modulus or secret size, a curve's TLS number (proto/table/curve.def), or a
  *   CKP_ parameter set (proto/table/pqc.def).
  * - Dates are inclusive, through 23:59:59 UTC; 0 means none.
@@ -139,8 +140,10 @@ enum seal_flag {
     SEAL_DECRYPT_ONLY = 1 << 17,
     SEAL_DISABLED = 1 << 18,
     SEAL_RECORDED = 1 << 19,
+    SEAL_LIMITED = 1 << 20, /* it has a flag of RESTRICTION_LIMITS, so a core of 1.0.0 refuses it */
     SEAL_RESTRICTED = SEAL_DECRYPT_ONLY | SEAL_DISABLED,
-    SEAL_STATE = SEAL_PROTECTED | SEAL_RESTRICTED | SEAL_RECORDED,
+    SEAL_GUARDS = SEAL_PROTECTED | SEAL_RESTRICTED | SEAL_RECORDED,
+    SEAL_STATE = SEAL_GUARDS | SEAL_LIMITED,
     SEAL_FLAG_ALL = SEAL_STATE | ((1 << 13) - 1) | SEAL_MODULE | SEAL_IMPORTED_KEK
 };
 

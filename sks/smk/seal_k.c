@@ -275,8 +275,10 @@ static bool same_bits(struct bytes a, const struct key_info *k)
 
 uint32_t seal_state_flags(struct bytes a)
 {
-    _Static_assert(RESTRICTION_ALL << 16 == SEAL_STATE, "the same bits, in the same order");
-    return restriction_of(a).flags << 16;
+    _Static_assert(RESTRICTION_GUARDS << 16 == SEAL_GUARDS, "the same bits, in the same order");
+    const uint32_t flags = restriction_of(a).flags;
+    return restriction_effect(flags) << 16 |
+           ((flags & RESTRICTION_LIMITS) != 0 ? SEAL_LIMITED : 0u);
 }
 
 static enum err same_as_k(struct bytes a, uint64_t class, const struct key_info *k)

@@ -238,6 +238,14 @@ static enum err refuse_disabled(struct cli *s,
 {
     struct restriction state = { 0 };
     char option[sizeof " --key-version 4294967295"] = "";
+    if (record_read_state(store, m->version.key_id, &state) == ERR_OK &&
+        (state.flags & RESTRICTION_DEACTIVATED) != 0 &&
+        (restriction_shown(state) & RESTRICTION_DISABLED) == 0) {
+        return cli_error(s, ERR_KEY_DISABLED,
+                         "%s: a KMIP client has deactivated version %u of the key, so it only "
+                         "decrypts and verifies; use another key, or rotate this one",
+                         s->command->name, m->version.version);
+    }
     if (named_restriction(store, m->named, 0, &state) != ERR_OK ||
         (state.flags & RESTRICTION_USE) == 0) {
         (void)snprintf(option, sizeof option, " --key-version %u", m->version.version);

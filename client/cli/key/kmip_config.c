@@ -104,7 +104,7 @@ static enum err spare(struct cli *s,
                       unsigned *fields)
 {
     const struct cli_options *o = &s->options;
-    KEY_RESTRICTION_SCOPED use = { .state = x->state, .version = x->version };
+    struct key_restriction use = { .state = x->state, .version = x->version };
     const bool allows = o->deletion != NULL && strcmp(o->deletion, "allow") == 0;
     const bool denied =
         m->named != NULL && m->named->revision != 0 && !m->named->settings.deletion_allowed;
@@ -115,7 +115,6 @@ static enum err spare(struct cli *s,
     if (use.loosens) {
         warn_of_spared(s, m, x->version, "--state", o->state);
         x->state = RINGKEEP_STATE_UNCHANGED;
-        buf_clear(&x->own);
     }
     if (x->protection == RINGKEEP_PROTECTION_OFF || (allows && denied)) {
         warn_of_spared(s, m, 0, "--deletion", o->deletion);
@@ -190,7 +189,7 @@ static enum err configure(struct cli *s,
 {
     char hex[2 * ID_SIZE + 1];
     KEY_MATCH_SCOPED m = { .name = hex_from(bytes_of(id, ID_SIZE), hex) };
-    KEY_RESTRICTION_SCOPED x = { .version = 0 };
+    struct key_restriction x = { .version = 0 };
     TRY(key_restriction_parse(s, &x));
     x.noted = noted;
     TRY(key_version_take(s, store->client, store->keyring_id, id, &m));

@@ -5,6 +5,7 @@
 #include "base/parse.h"
 #include "base/shell_word.h"
 #include "client/cli/key/deleted.h"
+#include "client/cli/key/enforce.h"
 #include "client/cli/key/generate.h"
 #include "client/cli/key/kmip_config.h"
 #include "client/cli/key/named.h"
@@ -257,19 +258,21 @@ static enum err configure(struct cli *s,
                           bool partly,
                           struct key_match *m)
 {
+    BUF_SCOPED stops = { 0 };
+    struct named_configuration q = { fields | reach_of(&s->options), set, .stops = &stops };
     struct ringkeep_named *key = NULL;
     int error;
     if (fields == 0 && names_sealed_state(&s->options)) {
         error = ringkeep_named_get(store->client, store->keyring_id, m->named->name, 0, &key);
     } else {
-        error = ringkeep_named_configure(store->client, store->keyring_id, m->named->name,
-                                         fields | reach_of(&s->options), set, &key);
+        error = (int)named_configure(store, m->named->name, &q, &key);
     }
     if (error != 0) {
         return client_use_fail(
             s, (enum err)error,
             partly ? "key config set the state or protection, but not the settings" : "key config");
     }
+    key_warn_of_stopped(s, store, key, buf_bytes(&stops));
     ringkeep_named_free(m->named);
     m->named = key;
     m->any_version = true;
@@ -323,13 +326,17 @@ static enum err configure_all(struct cli *s,
     return e;
 }
 
+static bool has_settings(const struct cli_options *o)
+{
+    return reach_of(o) != 0 || o->rotate_every != NULL || o->key_version != NULL;
+}
+
 static enum err bind_context(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
-    const struct cli_options *o = &s->options;
     struct ringkeep_named found = { .revision = 0 }, *key = NULL;
     uint8_t id[ID_SIZE];
-    if (reach_of(o) != 0 || o->rotate_every != NULL || o->key_version != NULL) {
+    if (has_settings(&s->options)) {
         return cli_error(
             s, ERR_USAGE,
             "key config: --bind-context adds a version; give it without other settings");
@@ -339,7 +346,7 @@ static enum err bind_context(struct cli *s)
     return finish(s, (int)e, key);
 }
 
-enum err cli_key_config(struct cli *s)
+static enum err change_settings(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
     const struct cli_options *o = &s->options;
@@ -348,16 +355,13 @@ enum err cli_key_config(struct cli *s)
                            .or_kmip_name = true,
                            .follows_kmip = true };
     struct ringkeep_named_settings set = { 0 };
-    KEY_RESTRICTION_SCOPED wanted = { .version = 0 };
+    struct key_restriction wanted = { .version = 0 };
     unsigned noted = 0;
     unsigned fields = (o->min_decryption != NULL ? RINGKEEP_SET_MIN_DECRYPTION : 0) |
                       (o->min_encryption != NULL ? RINGKEEP_SET_MIN_ENCRYPTION : 0) |
                       (o->rotate_every != NULL ? RINGKEEP_SET_ROTATE_PERIOD : 0) |
                       (o->deletion != NULL ? RINGKEEP_SET_DELETION_ALLOWED : 0);
     uint8_t id[ID_SIZE];
-    if (o->bind_context) {
-        return bind_context(s);
-    }
     TRY(key_named_settings(s, &set));
     TRY(key_restriction_parse(s, &wanted));
     TRY(key_use_keyring(s, &c, id));
@@ -391,6 +395,22 @@ enum err cli_key_config(struct cli *s)
     }
     TRY(key_kmip_configure(s, &store, &m, &wanted));
     return key_show_configured(s, &store, &m);
+}
+
+enum err cli_key_config(struct cli *s)
+{
+    const struct cli_options *o = &s->options;
+    if (o->enforce) {
+        REQUIRE(!has_settings(o) && !o->bind_context,
+                cli_error(s, ERR_USAGE, "key config: --enforce changes no setting; give it alone"));
+        return key_enforce(s);
+    }
+    REQUIRE(s->argument_count > 1,
+            cli_error(s, ERR_USAGE, "key config requires a key, or --enforce for every key"));
+    if (o->bind_context) {
+        return bind_context(s);
+    }
+    return change_settings(s);
 }
 
 /* Refuses what the destruction would refuse, so that nobody confirms it in vain. */

@@ -11,11 +11,7 @@
 #include "client/cli/key/unreached.h"
 #include "client/cli/table.h"
 #include "client/named/restrict.h"
-
-void key_restriction_drop(struct key_restriction *x)
-{
-    buf_drop(&x->own);
-}
+#include "proto/stored/key_limits.h"
 
 enum err key_restriction_parse(struct cli *s, struct key_restriction *out)
 {
@@ -56,27 +52,18 @@ struct survey {
     uint32_t key;        /* the flags of the whole key */
     uint32_t any, every; /* the flags that some version has, and that all have */
     bool mixed;          /* a version's state differs from the key's */
-    uint32_t unbound;    /* a version that can do more than the minimum versions allow, or 0 */
+    bool unbound;        /* a version's sealed rules differ from the key's settings */
 };
 
-static bool exceeds_minimums(const struct ringkeep_named *key, uint32_t version, uint32_t flags)
-{
-    if (version < key->settings.min_decryption_version) {
-        return (flags & RESTRICTION_DISABLED) == 0;
-    }
-    return version < key->settings.min_encryption_version && (flags & RESTRICTION_USE) == 0;
-}
-
 /* Reads every version. If there are `rows`, whose last is the latest version's, each gets a state.
- * `own` may be NULL; see struct key_restriction. */
+ */
 static enum err survey_key(const struct record_store *store,
                            const struct key_match *m,
                            json_t *rows,
-                           struct buf *own,
                            struct survey *out)
 {
     const struct ringkeep_named *key = m->named;
-    struct restriction state = restriction_of(buf_bytes(&m->attributes));
+    struct restriction state = restriction_as_guards(restriction_of(buf_bytes(&m->attributes)));
     if (key != NULL) {
         TRY(named_restriction(store, key, 0, &state));
     }
@@ -84,50 +71,35 @@ static enum err survey_key(const struct record_store *store,
     if (key == NULL) {
         return ERR_OK;
     }
-    for (uint32_t n = ((const struct named_key *)key)->oldest; n <= key->latest_version; n++) {
+    const struct key_state settings = named_state((const struct named_key *)key);
+    for (uint32_t n = settings.oldest; n <= key->latest_version; n++) {
         json_t *row = json_array_get(rows, json_array_size(rows) - 1 - (key->latest_version - n));
-        const enum err e = named_restriction(store, key, n, &state);
-        const bool differs = ((state.flags ^ out->key) & RESTRICTION_USE) != 0;
-        const uint8_t use = (uint8_t)(differs ? state.flags & RESTRICTION_USE : 0);
-        if (own != NULL) {
-            TRY(buf_append(own, bytes_of(&use, 1), RINGKEEP_NAMED_VERSIONS));
-        }
+        const struct ringkeep_named_version v = named_version((const struct named_key *)key, n);
+        const enum err e = record_read_state(store, v.key_id, &state);
         if (e == ERR_NOTFOUND) {
             (void)json_object_set_new(row, "state", json_string("destroyed"));
             continue;
         }
         TRY(e);
         (void)json_object_set_new(row, "state", json_string(restriction_use_name(state.flags)));
-        out->any |= state.flags;
-        out->every &= state.flags;
-        out->mixed = out->mixed || differs;
-        if (exceeds_minimums(key, n, state.flags)) {
-            out->unbound = n;
-        }
+        const uint32_t shown = restriction_shown(state);
+        out->any |= shown;
+        out->every &= shown;
+        out->mixed = out->mixed || ((shown ^ out->key) & RESTRICTION_USE) != 0;
+        out->unbound = out->unbound || !key_limits_hold(state.flags, &settings, n);
     }
     return ERR_OK;
 }
 
-static void print_notes(struct cli *s, const struct ringkeep_named *key, const struct survey *v)
+static void advise_binding(struct cli *s, const struct ringkeep_named *key)
 {
     char name[sizeof key->name];
     memcpy(name, key->name, sizeof name);
     output_clean(name);
-    if (!key->settings.deletion_allowed && (v->every & RESTRICTION_PROTECTED) == 0) {
-        (void)fprintf(s->err,
-                      "ringkeep: note: PKCS#11 programs can destroy this key, because '--deletion "
-                      "deny' does not bind them.%sTo prevent its deletion:\n",
-                      output_is_brief(s) && os_is_terminal(fileno(s->err)) ? "\n" : " ");
-        key_config_advise(s, name, " --deletion protect");
-    }
-    if (v->unbound != 0) {
-        const bool decrypts = v->unbound >= key->settings.min_decryption_version;
-        (void)fprintf(s->err,
-                      "ringkeep: note: PKCS#11 programs are not bound by minimum versions. To bind "
-                      "them, for each version:\n");
-        key_config_advise(s, name, " --key-version %u --state %s", v->unbound,
-                          decrypts ? "decrypt-only" : "disabled");
-    }
+    (void)fprintf(
+        s->err,
+        "ringkeep: note: the cluster does not enforce this key's settings yet. To bind it:\n");
+    key_config_advise(s, name, " --enforce");
 }
 
 enum err key_restriction_describe(struct cli *s,
@@ -137,7 +109,7 @@ enum err key_restriction_describe(struct cli *s,
 {
     struct survey v;
     json_auto_t *rows = json_incref(json_object_get(fields, "versions"));
-    const enum err e = survey_key(store, m, rows, NULL, &v);
+    const enum err e = survey_key(store, m, rows, &v);
     if (e != ERR_OK) {
         return client_use_fail(s, e, "find");
     }
@@ -161,8 +133,10 @@ enum err key_restriction_describe(struct cli *s,
     if (json_object_del(fields, "versions") == 0) { /* the table comes last */
         (void)json_object_set(fields, "versions", rows);
     }
-    if (m->named != NULL && m->named->revision != 0 && !s->options.json) {
-        print_notes(s, m->named, &v);
+    if (m->named != NULL && m->named->revision != 0 && s->options.json) {
+        (void)json_object_set_new(fields, "enforced", json_boolean(!v.unbound));
+    } else if (m->named != NULL && m->named->revision != 0 && v.unbound) {
+        advise_binding(s, m->named);
     }
     return ERR_OK;
 }
@@ -180,8 +154,8 @@ void key_restriction_note_latest(struct cli *s,
     memcpy(name, key->name, sizeof name);
     output_clean(name);
     (void)fprintf(s->err,
-                  "ringkeep: note: the key is %s, and so is its new version %u. To enable all its "
-                  "versions:\n",
+                  "ringkeep: note: the key is %s, and so is its new version %u. To enable the "
+                  "key:\n",
                   restriction_use_name(state.flags), key->latest_version);
     key_config_advise(s, name, " --state enabled");
 }
@@ -235,8 +209,7 @@ static enum err compare(const struct record_store *store,
     struct survey v = { 0 };
     const bool replaces = x->version == 0 && x->state != RINGKEEP_STATE_UNCHANGED;
     if (replaces || x->protection == RINGKEEP_PROTECTION_OFF) {
-        struct buf *own = replaces ? &x->own : NULL;
-        TRY(survey_key(store, m, NULL, own, &v));
+        TRY(survey_key(store, m, NULL, &v));
     }
     /* For an unprotected key, 'allow' and 'deny' need neither the KRCO nor an approval. */
     if (x->protection == RINGKEEP_PROTECTION_OFF && (v.any & RESTRICTION_PROTECTED) == 0) {
@@ -290,30 +263,6 @@ enum err key_restriction_prepare(struct cli *s,
     return ERR_OK;
 }
 
-static void warn_of_own_states(struct cli *s,
-                               const struct ringkeep_named *key,
-                               struct bytes uses,
-                               enum ringkeep_key_state state)
-{
-    const char *when = state == RINGKEEP_STATE_ENABLED ? "" : " after you enable the key";
-    char name[sizeof key->name];
-    memcpy(name, key->name, sizeof name);
-    output_clean(name);
-    for (uint32_t i = 0; i < uses.size; i++) {
-        const uint32_t version = ((const struct named_key *)key)->oldest + i;
-        const char *was = restriction_use_name(uses.data[i]);
-        const bool is_looser =
-            state == RINGKEEP_STATE_DECRYPT_ONLY && uses.data[i] == RESTRICTION_DISABLED;
-        if (uses.data[i] != 0) {
-            (void)fprintf(s->err,
-                          "ringkeep: warning: version %u was %s, and now follows the whole key. To "
-                          "restore its state%s:\n",
-                          version, was, is_looser ? "" : when);
-            key_config_advise(s, name, " --key-version %u --state %s", version, was);
-        }
-    }
-}
-
 static struct key_changed changed_by(const struct key_restriction *x)
 {
     const struct restriction_change made =
@@ -336,9 +285,6 @@ enum err key_restriction_apply(struct cli *s,
     }
     if (key_restriction_changes(x)) {
         TRY(key_unreached_report(s, store, m, changed_by(x)));
-    }
-    if (m->named != NULL) {
-        warn_of_own_states(s, m->named, buf_bytes(&x->own), x->state);
     }
     return ERR_OK;
 }

@@ -14,11 +14,8 @@ struct key_restriction {
     uint32_t version;                    /* 0: the whole key */
     bool loosens;    /* it lifts the protection or the recording, or lets some version do more */
     bool adopts;     /* see struct restrict_request */
-    struct buf own;  /* the use flags of each version, oldest first, or 0 if they are the key's */
     unsigned *noted; /* see struct key_changed */
 };
-void key_restriction_drop(struct key_restriction *x);
-#define KEY_RESTRICTION_SCOPED __attribute__((cleanup(key_restriction_drop))) struct key_restriction
 static inline bool key_restriction_changes(const struct key_restriction *x)
 {
     return x->state != RINGKEEP_STATE_UNCHANGED || x->protection != RINGKEEP_PROTECTION_UNCHANGED ||
@@ -32,7 +29,7 @@ enum err key_restriction_prepare(struct cli *s,
                                  const struct record_store *store,
                                  const struct key_match *m,
                                  struct key_restriction *x) MUST_USE;
-/* Carries out a prepared request, and warns of versions that lose a state of their own. */
+/* Carries out a prepared request. */
 enum err key_restriction_apply(struct cli *s,
                                const struct record_store *store,
                                const struct key_match *m,
@@ -45,8 +42,8 @@ void key_restriction_note_latest(struct cli *s,
 enum err key_restriction_may_destroy(struct cli *s,
                                      const struct record_store *store,
                                      const struct ringkeep_named *key) MUST_USE;
-/* Adds the state to a key's fields and to their rows of versions. Notes on
- * standard error say which settings do not bind PKCS#11 programs. */
+/* Adds the state to a key's fields and to their rows of versions. A note on standard error says
+ * how to bind a key whose settings the core does not enforce. */
 enum err key_restriction_describe(struct cli *s,
                                   const struct record_store *store,
                                   const struct key_match *m,

@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/os/command.h"
 #include "client/cli/key/held.h"
@@ -12,6 +13,7 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/restriction.h"
 #include "proto/key/template.h"
+#include "proto/stored/key_limits.h"
 
 /* The attributes of one object that a row needs. */
 struct detail {
@@ -48,7 +50,7 @@ static bool take_object(void *arg, const struct ringkeep_object *o)
     (void)!template_get_u64(list, CKA_CLASS, &d.class);
     (void)!template_get_bool(list, CKA_RINGKEEP_ASSIGNED, &d.assigned);
     (void)!template_get_bool(list, CKA_DESTROYABLE, &d.destroyable);
-    d.restriction = restriction_of(list).flags;
+    d.restriction = restriction_shown(restriction_of(list));
     d.custody = key_custody_of(list);
     (void)client_guard_of(r->guards, o->object_id, list, &d.guard);
     if (template_get(list, CKA_END_DATE, &date) == ERR_OK && date.size == 8 && date.data[0] > '0') {
@@ -161,7 +163,7 @@ struct tally {
     struct client_guard guard;           /* guards of the newest version that has any */
     unsigned objects, certificates, versions;
     unsigned approved, bound, assigned, permanent; /* number of versions with each guard */
-    unsigned protected, decrypt_only, disabled, destroyable;
+    unsigned protected, decrypt_only, disabled, denied, unbound;
 };
 
 static const struct detail *detail_of(const struct key_summaries *k,
@@ -176,7 +178,6 @@ static void count_version(struct tally *t, const struct detail *d)
     t->protected += (d->restriction & RESTRICTION_PROTECTED) != 0;
     t->decrypt_only += (d->restriction & RESTRICTION_DECRYPT_ONLY) != 0;
     t->disabled += (d->restriction & RESTRICTION_DISABLED) != 0;
-    t->destroyable += d->destroyable && (d->restriction & RESTRICTION_PROTECTED) == 0;
     if (d->assigned) {
         t->assigned++;
     }
@@ -196,7 +197,7 @@ static void count_version(struct tally *t, const struct detail *d)
 
 static struct tally count_objects(const struct key_summaries *k,
                                   const struct inventory_item *head,
-                                  uint32_t latest)
+                                  const struct key_state *state)
 {
     struct tally t = { .newest = head };
     for (const struct inventory_item *item = head; item != NULL; item = item->next) {
@@ -207,7 +208,11 @@ static struct tally count_objects(const struct key_summaries *k,
         if (item != head && item->kind == STORED_CERTIFICATE) {
             t.certificates++;
         }
-        if (item == head || (item->part == KEY_PART_KEY && item->version <= latest)) {
+        if (item == head || (item->part == KEY_PART_KEY && item->version <= state->latest)) {
+            const uint32_t flags = item->restriction.flags;
+            t.denied +=
+                (flags & (RESTRICTION_DENIED | RESTRICTION_PROTECTED)) == RESTRICTION_DENIED;
+            t.unbound += state->latest > 0 && !key_limits_hold(flags, state, item->version);
             t.newest = item;
             count_version(&t, detail_of(k, item));
         }
@@ -235,8 +240,7 @@ static void put_number(json_t *row, const char *field, uint64_t number)
                               number == 0 ? json_null() : json_integer((json_int_t)number));
 }
 
-/* Denied deletion does not bind PKCS#11. Scripts know it as "no deletion"; a terminal and the web
- * console say what it means. */
+/* Scripts get the deletion setting. A terminal and the web console get what the core enforces. */
 static json_t *guards_of(const struct tally *t, bool deletion_denied, bool for_terminal)
 {
     const bool only_denied = deletion_denied && t->protected < t->versions;
@@ -252,8 +256,9 @@ static json_t *guards_of(const struct tally *t, bool deletion_denied, bool for_t
         { t->bound, "module ", t->guard.module },
         { t->assigned, "authorization data", "" },
         { t->protected, "protected", "" },
-        { only_denied && !for_terminal ? t->versions : t->permanent, "no deletion", "" },
-        { only_denied && for_terminal ? t->destroyable : 0, "deletable by PKCS#11", "" },
+        { only_denied && !for_terminal ? t->versions : MAX(t->denied, t->permanent), "no deletion",
+          "" },
+        { for_terminal ? t->unbound : 0, "settings not enforced", "" },
     };
     json_t *all = json_array();
     for (size_t i = 0; i < sizeof guards / sizeof guards[0]; i++) {
@@ -341,7 +346,7 @@ json_t *key_summaries_row(const struct key_summaries *k,
     if (!named || key_state_decode(buf_bytes(&head->value), &state) != ERR_OK) {
         state = (struct key_state){ 0 };
     }
-    const struct tally t = count_objects(k, head, state.latest);
+    const struct tally t = count_objects(k, head, &state);
     const struct detail *d = detail_of(k, t.newest);
     json_t *row = json_object();
     put_text(row, "label", head->name);

@@ -77,7 +77,7 @@ static void warn_of_copy(const struct report *r, const uint8_t id[ID_SIZE], stru
     char hex[2 * ID_SIZE + 1], text[RESTRICTION_TEXT], options[RESTRICTION_OPTIONS];
     char name[KEY_VERSION_LABEL];
     const bool is_secret = template_u64_or_zero(attributes, CKA_CLASS) == CKO_SECRET_KEY;
-    const uint32_t own = restriction_of(attributes).flags;
+    const uint32_t own = restriction_shown(restriction_of(attributes));
     uint32_t missed = missed_parts(r->change, own);
     const uint32_t shared = missed & ~(uint32_t)RESTRICTION_USE;
     (void)fprintf(r->s->err,
@@ -109,7 +109,7 @@ static bool on_candidate(void *arg, const struct ringkeep_object *o)
 {
     struct report *r = arg;
     const struct bytes attributes = bytes_of(o->attributes, o->attributes_size);
-    const uint32_t missed = missed_parts(r->change, restriction_of(attributes).flags);
+    const uint32_t missed = missed_parts(r->change, restriction_shown(restriction_of(attributes)));
     const size_t count = r->originals.size / sizeof(struct original);
     struct original own;
     struct bytes value;
@@ -162,7 +162,7 @@ static enum err find_copies(struct report *r)
 /* Raw decryption computes what signing does. The core refuses it if signatures are recorded. */
 static bool signs_by_decrypting(struct bytes attributes)
 {
-    const uint32_t guards = restriction_of(attributes).flags & RESTRICTION_LASTING;
+    const uint32_t guards = restriction_shown(restriction_of(attributes)) & RESTRICTION_LASTING;
     struct bytes allowed = { 0 };
     (void)!template_get(attributes, CKA_ALLOWED_MECHANISMS, &allowed);
     bool allows = allowed.size == 0;

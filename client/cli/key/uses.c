@@ -309,7 +309,8 @@ enum err key_uses_describe(struct cli *s,
     }
     TRY(read_usage(store, buf_bytes(&ids), &all, &k));
     put_time(fields, "created", created_s != 0 ? created_s : k.created_s, !s->options.json);
-    k.restricted = (restriction_of(buf_bytes(&m->attributes)).flags & RESTRICTION_USE) != 0;
+    k.restricted =
+        (restriction_shown(restriction_of(buf_bytes(&m->attributes))) & RESTRICTION_USE) != 0;
     k.held = key_holders_find(store, &all, buf_bytes(&ids)).held;
     key_usage_put(&k, fields);
     key_usage_put_holder(&k, fields);

@@ -310,15 +310,15 @@ static bool object_is_key(const struct p11_object *o)
            (class_number == CKO_PRIVATE_KEY || class_number == CKO_SECRET_KEY);
 }
 
-/* The list from which an application reads this attribute. A protected key reads as not
- * destroyable, but keeps its own value for when the protection is lifted. */
+/* The list from which an application reads this attribute. A key that is protected or denies its
+ * deletion reads as not destroyable, but keeps its own value for when that is lifted. */
 static struct bytes shown_list(const struct p11_object *o,
                                CK_ATTRIBUTE_TYPE type,
                                struct buf *scratch)
 {
     const struct bytes own = buf_bytes(&o->attributes);
     if (type != CKA_DESTROYABLE || o->session != 0 ||
-        (restriction_of(own).flags & RESTRICTION_PROTECTED) == 0) {
+        (restriction_of(own).flags & (RESTRICTION_PROTECTED | RESTRICTION_DENIED)) == 0) {
         return own;
     }
     if (template_put_bool(scratch, CKA_DESTROYABLE, false) != ERR_OK) {

@@ -120,7 +120,8 @@ enum err object_change(struct bytes template, struct buf *a, struct key_info *in
     (void)attributes_find_bool(buf_bytes(a), CKA_MODIFIABLE, &modifiable);
     REQUIRE(modifiable, ERR_ATTRIBUTE_READ_ONLY);
     struct bytes state;
-    REQUIRE(template_get(template, RESTRICTION_ATTRIBUTE, &state) != ERR_OK,
+    REQUIRE(template_get(template, RESTRICTION_ATTRIBUTE, &state) != ERR_OK &&
+                template_get(template, RESTRICTION_MORE_ATTRIBUTE, &state) != ERR_OK,
             ERR_ATTRIBUTE_READ_ONLY);
     return change_all(template, NULL, a, info);
 }
@@ -180,6 +181,13 @@ enum err object_copy(struct bytes template,
         return ERR_PROHIBITED;
     }
     TRY(change_all(template, &token, a, info));
+    if (token) { /* it is a key of its own, which no named key's settings could enable again */
+        const struct restriction state = restriction_of(buf_bytes(a));
+        struct restriction own = restriction_only(state, RESTRICTION_GUARDS);
+        own.flags = restriction_effect(state.flags);
+        own.use_counter += own.flags != (state.flags & RESTRICTION_GUARDS) ? 1 : 0;
+        TRY(object_restrict(own, a, info));
+    }
     return name_copy(id, token, a);
 }
 

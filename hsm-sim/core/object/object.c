@@ -17,6 +17,7 @@
 #include "proto/key/pqc.h"
 #include "proto/key/template.h"
 #include "proto/module.h"
+#include "proto/stored/kind.h"
 #include "sks/attributes.h"
 
 #define LAST_SECOND 86399u
@@ -169,10 +170,11 @@ enum err object_next(struct bytes template,
     uint32_t before = entry->type;
     bool first = *at == 0;
     enum err e = template_next(template, at, entry);
-    /* Skips what only the core sets, and older clients copy into a new key version's template. */
+    /* Skips the core's own attributes, which older clients copy into a new key version's template.
+     */
     while (e == ERR_OK &&
            (entry->type == CHANGE_TIMES_ATTRIBUTE || entry->type == RESTRICTION_ATTRIBUTE ||
-            entry->type == DERIVED_FROM_ATTRIBUTE)) {
+            entry->type == RESTRICTION_MORE_ATTRIBUTE || entry->type == DERIVED_FROM_ATTRIBUTE)) {
         e = template_next(template, at, entry);
     }
     if (e != ERR_OK) {
@@ -394,6 +396,25 @@ bool object_private_of(struct bytes template, unsigned class)
     return private;
 }
 
+/* A named key's record and first versions are made with their rules, which only restrict. */
+static enum err take_rules(struct object *o)
+{
+    struct restriction_change given = { .state = restriction_only(restriction_of(o->template),
+                                                                  RESTRICTION_RULES) };
+    uint8_t encoded[RESTRICTION_CHANGE_SIZE];
+    if (!restriction_is_set(given.state) || o->kind == BLOB_SESSION) {
+        return ERR_OK;
+    }
+    if (o->class < SEAL_CLASS_PUBLIC) {
+        REQUIRE(given.state.flags == 0 &&
+                    stored_kind_of(o->id, buf_bytes(&o->a), NULL) == STORED_KEY_STATE,
+                ERR_TEMPLATE);
+    }
+    REQUIRE(restriction_change_decode(restriction_change_encode(&given, encoded), &given) == ERR_OK,
+            ERR_TEMPLATE); /* which bounds the counters */
+    return restriction_put(&o->a, given.state);
+}
+
 enum err object_begin(struct object *o, struct bytes id)
 {
     assert(o->class <= SEAL_CLASS_SECRET && o->a.data == NULL);
@@ -413,6 +434,7 @@ enum err object_begin(struct object *o, struct bytes id)
         return ERR_TEMPLATE;
     }
     TRY(report(o));
+    TRY(take_rules(o));
     TRY(narrowing_add(&o->a, by_base));
     return narrowing_add(&o->a, narrowing_confirmed(narrowing_of(o->template), buf_bytes(&o->a)));
 }

@@ -339,6 +339,9 @@ static enum err seal_one(struct container_job *job,
     TRY(worker_tags_of(u->keys, bytes_of(at + 4, size), o->a,
                        u->tags + (size_t)job->count * SEARCH_TAGS));
     u->a->reply->number |= pqc_needs(o->info.type);
+    if (!preview && (seal_state_flags(o->a) & SEAL_LIMITED) != 0) {
+        u->a->reply->number |= CORE_NEEDS_KEY_RULES;
+    }
     count_object(job, o);
     return add_attributes(u, o, bytes_of(at + 4, size));
 }

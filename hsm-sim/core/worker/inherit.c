@@ -10,7 +10,7 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 #include "proto/key/way.h"
-#include "proto/stored/key_state.h"
+#include "proto/stored/key_limits.h"
 #include "proto/stored/key_rule.h"
 
 struct inheritance {
@@ -47,7 +47,9 @@ static enum err find_adopted(struct inheritance *x, const struct key_use *record
 {
     struct bytes value;
     struct key_state k;
-    if (stored_record_value(record->opened.header.object_id, record->info->material, &value) !=
+    if (restriction_is_set(
+            restriction_only(restriction_of(record->opened.a), RESTRICTION_GUARDS)) ||
+        stored_record_value(record->opened.header.object_id, record->info->material, &value) !=
             ERR_OK ||
         key_state_decode(value, &k) != ERR_OK || k.latest != 1 || !key_state_is_usable(&k) ||
         bytes_all_zero(bytes_of(k.adopted, ID_SIZE))) {
@@ -164,6 +166,21 @@ static enum err inherit_guards(const struct inheritance *x,
     return ERR_OK;
 }
 
+/* The HMAC secret that version 1 lacks shares that version's own state. */
+static struct restriction inherited_state(const struct inheritance *x, struct restriction own)
+{
+    const struct restriction source = restriction_of(buf_bytes(&x->source));
+    struct restriction guards = source;
+    if (x->source_version != x->version || x->source.size == 0) {
+        guards = restriction_of_key(x->restriction, source);
+    } else if (!x->is_record) {
+        own = restriction_merge(
+            own, restriction_only(source, RESTRICTION_OWN | RESTRICTION_DEACTIVATED));
+    }
+    own = restriction_merge(own, way_inherit(WAY_ROTATION, guards));
+    return key_limits_apply(own, &x->state, x->restriction, x->version);
+}
+
 /* Reseals the object with the inherited guards. It is not stored yet, so it keeps generation 1. */
 static enum err reseal(const struct inheritance *x, struct answer *a)
 {
@@ -181,12 +198,8 @@ static enum err reseal(const struct inheritance *x, struct answer *a)
         return ERR_REFUSED;
     }
     TRY(buf_append(&attributes, use.opened.a, LIMIT_BLOB));
-    struct restriction state = restriction_of(buf_bytes(&x->source));
-    if (x->source_version != x->version || x->source.size == 0) {
-        state = restriction_of_key(x->restriction, state);
-    }
-    state = restriction_merge(restriction_of(use.opened.a), way_inherit(WAY_ROTATION, state));
-    TRY(object_restrict(state, &attributes, &use.opened.info));
+    TRY(object_restrict(inherited_state(x, restriction_of(use.opened.a)), &attributes,
+                        &use.opened.info));
     if (!is_public && !x->is_record) {
         TRY(inherit_guards(x, &use, &attributes));
     }

@@ -7,7 +7,7 @@
 #include "hsm-sim/core/worker/approval.h"
 #include "hsm-sim/core/worker/events.h"
 #include "hsm-sim/core/worker/signing.h"
-#include "proto/stored/key_state.h"
+#include "proto/stored/key_limits.h"
 #include "proto/stored/kmip_state.h"
 
 static bool is_key_record(const struct key_use *use)
@@ -18,7 +18,7 @@ static bool is_key_record(const struct key_use *use)
 
 uint32_t restrict_guards(const struct key_info *key)
 {
-    return (key->flags & SEAL_STATE) / (SEAL_PROTECTED / RESTRICTION_PROTECTED);
+    return (key->flags & SEAL_GUARDS) / (SEAL_PROTECTED / RESTRICTION_PROTECTED);
 }
 
 enum err restrict_check_way(const struct key_info *key, enum way way)
@@ -47,19 +47,35 @@ enum err restrict_check_use(const struct key_info *key, const struct key_act *ac
     return ERR_OK;
 }
 
-/* The log replaces a record that has a state only with one that restrict_pass_to_record made. */
-enum err restrict_check_destroy(const struct key_use *use, const struct core_request *r)
-{
-    const bool rewrites = r->number == CORE_DESTROY_REPLACES && is_key_record(use);
-    REQUIRE(use->opened.header.mark != BLOB_PROTECTED || rewrites, ERR_KEY_PROTECTED);
-    return ERR_OK;
-}
-
 static bool read_record(const uint8_t id[ID_SIZE], struct bytes stored, struct key_state *out)
 {
     struct bytes value;
     return stored_record_value(id, stored, &value) == ERR_OK &&
            key_state_decode(value, out) == ERR_OK;
+}
+
+static bool denies_deletion(const struct key_use *use)
+{
+    const struct restriction state = restriction_of(use->opened.a);
+    struct key_state k;
+    if (state.deletion_counter == 0 || !is_key_record(use)) {
+        return (state.flags & RESTRICTION_DENIED) != 0;
+    }
+    return read_record(use->opened.header.object_id, use->info->material, &k) &&
+           key_state_is_usable(&k) && (k.flags & KEY_DELETION_ALLOWED) == 0;
+}
+
+/* The log replaces a record that has a state only with one that restrict_pass_to_record made.
+ * Whoever may destroy a key may also allow its deletion, so the caller's word on the settings
+ * suffices. */
+enum err restrict_check_destroy(const struct key_use *use, const struct core_request *r)
+{
+    if (r->number == CORE_DESTROY_REPLACES && is_key_record(use)) {
+        return ERR_OK;
+    }
+    REQUIRE(use->opened.header.mark != BLOB_PROTECTED, ERR_KEY_PROTECTED);
+    REQUIRE(r->number == CORE_DESTROY_BY_SETTINGS || !denies_deletion(use), ERR_PROHIBITED);
+    return ERR_OK;
 }
 
 static bool keeps_versions(const struct key_state *before, const struct key_state *after)
@@ -85,12 +101,26 @@ enum err restrict_pass_to_record(struct worker *w, struct object *o, struct byte
     REQUIRE(id_equal(use.opened.header.object_id, o->id) && is_key_record(&use) &&
                 stored_kind_of(o->id, buf_bytes(&o->a), NULL) == STORED_KEY_STATE,
             ERR_KEY_PROTECTED);
-    if (use.opened.header.mark == BLOB_PROTECTED &&
-        read_record(o->id, use.info->material, &before)) {
-        REQUIRE(read_record(o->id, value, &after) && keeps_versions(&before, &after),
+    const struct restriction stored = restriction_of(use.opened.a),
+                             given = restriction_of(buf_bytes(&o->a));
+    if (read_record(o->id, use.info->material, &before)) {
+        const bool is_valid = read_record(o->id, value, &after);
+        REQUIRE(use.opened.header.mark != BLOB_PROTECTED ||
+                    (is_valid && keeps_versions(&before, &after)),
                 ERR_KEY_PROTECTED);
+        /* A caller that gives no time for a rule would not seal its change into the versions. */
+        REQUIRE(!is_valid || (key_limits_changed(&before, &after) & key_limits_bound(stored) &
+                              ~key_limits_bound(given)) == 0,
+                ERR_PROHIBITED);
     }
-    return restriction_put(&o->a, restriction_of(use.opened.a));
+    return restriction_put(&o->a, restriction_merge(stored, given));
+}
+
+bool restrict_changes_only_deletion(const struct core_request *r)
+{
+    struct restriction_change change;
+    return restriction_change_decode(r->section[CORE_IN(RESTRICT, change)], &change) == ERR_OK &&
+           change.parts == RESTRICTION_DENIED;
 }
 
 /* Only a login at the admin socket has no client. */
@@ -122,10 +152,30 @@ static enum err set_state(struct key_use *use, struct restriction state, struct 
 
 static void note_state(struct worker *w, uint32_t flags)
 {
+    static const char *const retired[] = { "", " retired=encryption", " retired=decryption", "" };
     (void)snprintf(w->audit.event.note, sizeof w->audit.event.note,
-                   "state=%s protected=%s record_signatures=%s", restriction_use_name(flags),
+                   "state=%s protected=%s record_signatures=%s%s%s", restriction_use_name(flags),
                    (flags & RESTRICTION_PROTECTED) != 0 ? "yes" : "no",
-                   (flags & RESTRICTION_RECORDED) != 0 ? "yes" : "no");
+                   (flags & RESTRICTION_RECORDED) != 0 ? "yes" : "no",
+                   retired[(flags & RESTRICTION_RETIRED) / RESTRICTION_BELOW_ENCRYPTION],
+                   (flags & RESTRICTION_DENIED) != 0 ? " deletion=deny" : "");
+}
+
+/* The LCO configures named keys, and so seals their settings into the versions. It may deactivate a
+ * key whose usages it could remove. */
+static enum err check_change(const struct key_use *use, const struct restriction_change *change)
+{
+    const uint32_t own = restriction_of(use->opened.a).flags & RESTRICTION_OWN;
+    if (use->keys->session_info.role != ROLE_KRCO) {
+        REQUIRE(change->parts != 0 && (change->parts & RESTRICTION_GUARDS) == 0, ERR_ROLE);
+        REQUIRE((change->parts & RESTRICTION_DEACTIVATED) == 0 ||
+                    use->opened.header.mark != BLOB_PROTECTED,
+                ERR_KEY_PROTECTED);
+    }
+    REQUIRE((change->parts & RESTRICTION_USE) == 0 || change->scope != RESTRICTION_OF_OBJECT ||
+                restriction_effect(own) <= (change->state.flags & RESTRICTION_USE),
+            ERR_PROHIBITED);
+    return ERR_OK;
 }
 
 /* A record starts again at generation 1, and the daemon stores it as a new revision. */
@@ -140,7 +190,9 @@ enum err worker_restrict(struct worker *w, const struct core_request *r, struct 
     TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(RESTRICT, blob)], SEAL_A | SEAL_K));
     TRY(worker_may_make(use.keys));
     REQUIRE(o->header.kind == BLOB_TOKEN || o->header.kind == BLOB_PUBLIC, ERR_USAGE);
+    TRY(check_change(&use, &change));
     if (is_key_record(&use)) {
+        change.state.flags &= RESTRICTION_GUARDS;
         o->header.generation = 0;
     } else if (o->header.kind == BLOB_TOKEN && kmip_is_value(o->a)) {
         /* Whoever has read a private key signs without the core. */
@@ -170,8 +222,9 @@ static enum err set_approved_state(struct key_use *use,
                                    struct restriction state,
                                    struct buf *changed)
 {
+    const uint32_t added = state.flags ^ restriction_of(use->opened.a).flags;
     REQUIRE(use->keys->session_info.role == ROLE_KRCO, ERR_ROLE);
-    if (worker_approval_applies(use->keys)) {
+    if (added != RESTRICTION_DENIED && worker_approval_applies(use->keys)) {
         TRY(worker_approval_key(use, bytes_of(NULL, 0)));
     }
     return set_state(use, state, changed);
@@ -199,8 +252,7 @@ enum err restrict_arrival(struct worker *w,
     }
     REQUIRE(o->info.class >= SEAL_CLASS_PUBLIC || kmip_is_value(o->a), ERR_KEY_TYPE);
     TRY(worker_keys_get(w, r->handle, &use.keys));
-    restriction_min_encode(state, change);
-    q.section[CORE_IN(RESTRICT, change)] = bytes_of(change, sizeof change);
+    q.section[CORE_IN(RESTRICT, change)] = restriction_min_encode(state, change);
     use.opened = *o;
     w->request = &q;
     const enum err e = set_approved_state(&use, state, changed);

@@ -14,12 +14,15 @@ enum err restrict_check_way(const struct key_info *key, enum way way) MUST_USE;
 enum way restrict_way_of_derived(unsigned class);
 /* For a key with a SEAL_RESTRICTED flag. ERR_KEY_DISABLED unless its state allows the act. */
 enum err restrict_check_use(const struct key_info *key, const struct key_act *act) MUST_USE;
-/* ERR_KEY_PROTECTED unless the request may destroy or replace the opened object. */
+/* ERR_KEY_PROTECTED or ERR_PROHIBITED unless the request may destroy or replace the object. */
 enum err restrict_check_destroy(const struct key_use *use, const struct core_request *r) MUST_USE;
 /* Whether a RESTRICT request comes from a restore, and merges a state that loosens nothing. */
 bool restrict_is_restoring(const struct key_use *use, const struct core_request *r);
+/* Whether a RESTRICT request sets nothing but RESTRICTION_DENIED. */
+bool restrict_changes_only_deletion(const struct core_request *r);
 /* Gives a named key's new record the state of the record that IMPORT replaces. ERR_KEY_PROTECTED if
- * the new value would give up a version of a protected key. */
+ * the new value would give up a version of a protected key, and ERR_PROHIBITED if it changes a
+ * bound rule whose time the template does not give. */
 enum err restrict_pass_to_record(struct worker *w, struct object *o, struct bytes value) MUST_USE;
 
 /* -- an object that is unpacked or undeleted -- */

@@ -94,13 +94,18 @@ enum err worker_copy_begin(struct key_use *u)
     return follow(u, o->header.object_id, o->info.material, o->header.nonce);
 }
 
+static uint8_t lasting_use(const struct key_use *u)
+{
+    return restriction_effect(restriction_of(u->opened.a).flags) & RESTRICTION_KEY_LASTING;
+}
+
 enum err worker_copy_destroyer(struct key_use *u, struct answer *a)
 {
     TRY(worker_copy_begin(u));
     if (!u->follows) {
         return ERR_OK;
     }
-    struct copy_destroyer d = { .use = restriction_of(u->opened.a).flags & RESTRICTION_LASTING };
+    struct copy_destroyer d = { .use = lasting_use(u) };
     memcpy(d.fingerprint, u->origin.fingerprint, ID_SIZE);
     memcpy(d.family, u->keys->session_info.family, ID_SIZE);
     return answer_copy(a, bytes_of(&d, sizeof d));
@@ -194,12 +199,12 @@ static enum err open_destroyed(struct key_use *u,
 {
     const struct copy_destroyer *d = copy->destroyer;
     const bool was_destroyed = id_equal(d->fingerprint, copy->origin->fingerprint);
-    const struct restriction last = { .flags = was_destroyed ? d->use & RESTRICTION_LASTING : 0 };
+    const struct restriction last = { .flags =
+                                          was_destroyed ? d->use & RESTRICTION_KEY_LASTING : 0 };
     u->follows = false;
     if (id_equal(copy->origin->stamp, previewed)) {
         TRY(unseal(u, copy->own, source, SEAL_A | SEAL_K));
-        const struct restriction own = { .flags = restriction_of(u->opened.a).flags &
-                                                  RESTRICTION_LASTING };
+        const struct restriction own = { .flags = lasting_use(u) };
         if (restriction_is_behind(own, last)) {
             TRY(open_with_state(u, copy->own, source, restriction_merge(own, last)));
         }

@@ -17,7 +17,7 @@ const DAY_S = 86400;
 const UNSET = { rotate_period_s: 0, min_decryption_version: 1, min_encryption_version: 0 };
 
 const STATES = { enabled: "Enabled", "decrypt-only": "Only decrypts, verifies and unwraps", disabled: "Disabled" };
-const DELETIONS = { protect: "Protected in every protocol", deny: "Denied, except to PKCS#11 applications", allow: "Allowed" };
+const DELETIONS = { protect: "Protected, also from trimming", deny: "Denied", allow: "Allowed" };
 
 /** @param {Json} key @returns {keyof typeof DELETIONS} */
 function deletionOf(key) {
@@ -56,7 +56,7 @@ function configure(keys, key) {
     title: "Change settings",
     label: "Change",
     command: "console keys",
-    about: "PKCS#11 applications are not bound by the oldest versions. To bind them, change the state of a version.",
+    about: "A PKCS#11 application that finds the key by its plain label uses version 1.",
     fields,
     line: (values) => keyLine(keys, "key config", key.name, edited(values)),
     send: (values) => keys.call("config", { name: key.name, ...edited(values) }),
