@@ -136,7 +136,7 @@ def keys(page):
         "verify OK", "DNS:pay.example.com", "IP Address:192.0.2.1", public)
     page.inspect("full-keys")
     same("each key is one row", page.texts("tbody th"), ["orders", "tls"])
-    has("a key's row shows its type, versions and guards", page.texts("tbody tr")[0], "AES 256", "1–2", "deletable by PKCS#11")
+    has("a key's row shows its type, versions and guards", page.texts("tbody tr")[0], "AES 256", "1–2", "no deletion")
     page.press("Show objects")
     has("Show objects lists a key's objects", page.texts("tbody th"), "orders@2", "orders@2/hmac", "ringkeep/key")
     page.inspect("full-objects")

@@ -17,8 +17,7 @@ MEMBERS=1 t "a cluster is up" up
 t "a gateway is up" both_up gateway $((BASE + 1797))
 t "a key has three versions" three_versions demo orders
 
-t "deny says whom it does not bind" refused_text 0 "can destroy this key, because '--deletion deny'" config orders --deletion deny
-t "key show names the setting that binds" refused_text 0 'orders --deletion protect' as_user key show demo orders
+t "deny needs no note" prints_no note: with_errors config orders --deletion deny
 t "the list shows deny" is "$(guards demo orders)" "no deletion"
 t "a keyring's deletion has no protected key to mention" prints_no protected admin m1 keyring delete demo delete --dry-run
 t "the key is protected" config orders --deletion protect
@@ -39,11 +38,10 @@ t "transit says what lifts the protection" refused_text 22 'is protected.*--dele
 t "transit allows deletion, with a warning" refused_text 0 'no effect while the key is protected' api transit/keys/orders/config '{"deletion_allowed": true}'
 t "key show does not offer deletion" refused_text 0 'deletion_allowed +no' as_user key show demo orders
 t "that does not lift the protection" refused_text 1 'is protected' as_user key destroy demo orders
-t "minimum versions name the setting that binds" refused_text 0 'key-version 1 --state disabled' config orders --min-{de,en}cryption=2
-t "key show says whom they do not bind" refused_text 0 'not bound by minimum versions' as_user key show demo orders
+t "a protected key's version is retired" eval 'config orders --min-{de,en}cryption=2 && can none+kept orders'
 t "a preview of the trim is refused" refused_text 1 'is protected; the KRCO' as_user key trim demo orders 2 --dry-run
 t "the key cannot be trimmed" refused_text 1 'is protected' as_user key trim demo orders 2
-t "the minimum is lowered again" config orders --min-decryption 1
+t "the minimum is lowered again" config orders --min-decryption 1 --min-encryption 0
 
 t "the latest version is disabled" config orders --state disabled --key-version 4
 t "it does not encrypt" disabled seal demo orders refused
@@ -53,7 +51,7 @@ t "it offers only decryption" refused_text 0 'encryption":false,"supports_decryp
 t "a rotation gives a usable version" rotate_and_seal demo orders orders.5
 t "a version is named by its label" config orders@2 --state decrypt-only
 t "key show gives each state" is "$(states demo orders)" "enabled decrypt-only enabled disabled enabled"
-t "the whole key is disabled, with a warning" refused_text 0 'orders --key-version 4 --state disabled' config orders --state disabled
+t "the whole key is disabled" config orders --state disabled
 t "transit offers nothing" refused_text 0 'encryption":false,"supports_decryption":false' api transit/keys/orders
 t "it does not decrypt" disabled opens demo orders orders.1
 t "the advice is for the whole key" refused_text 1 'and --state enabled$' opens demo orders orders.1
@@ -66,7 +64,7 @@ t "its rotation mentions no state" prints_no 'and so is' with_errors as_user key
 t "all its data decrypts" opens demo orders orders.{1,2,3,5}
 t "a version still names an unprotected key" config orders@1 --deletion allow
 t "one version is limited" config orders@2 --state decrypt-only --key-version 2
-t "enabling the key warns of it" refused_text 0 'version 2 was decrypt-only, and now follows the whole key' config orders --state enabled
+t "enabling the key leaves the versions' own states" eval 'config orders --state enabled && can "all decrypt none" orders orders@{2,4}'
 t "it is destroyed" as_user key destroy demo orders --confirm orders
 
 t "transit creates a derived key" api transit/keys/derived '{"derived": true}'

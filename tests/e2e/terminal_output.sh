@@ -67,7 +67,7 @@ day='[0-9]{4}-[0-9]{2}-[0-9]{2}'
 t "a secret key is rotated" rotated orders --rotate-every 90d
 t "a key pair is rotated" rotated signer --type ec:P-256
 t "key list has a header" shows '^LABEL +CLASS +TYPE +BITS +VERSIONS +CREATED +ROTATED +NEXT ROTATION +LAST USE +CLIENT +GUARDS' key list demo --verbose "${user[@]}"
-t "key list shows versions, dates and guards" on_screen "^orders +secret key +AES +256 +1-2 +$day +$day +$day +never +- +deletable by PKCS#11"
+t "key list shows versions, dates and guards" on_screen "^orders +secret key +AES +256 +1-2 +$day +$day +$day +never +- +no deletion"
 t "key list shows one row per key" is "$(on_screen '^(orders|signer|as-RSA-2048|ringkeep/)' | cut -d' ' -f1 | xargs)" "as-RSA-2048 orders signer"
 signer() { key list --json "${@:2}" | json "sorted(($1) for r in d['rows'] if (r['label'] or '').startswith('signer'))"; }
 t "key list --json lists each object with its type and size" is "$(signer "r['type'] + '/' + str(r['bits'])" | tr -d "[]',")" \
@@ -76,7 +76,7 @@ t "key list --json --keys groups objects by key" is "$(signer "r['latest_version
 t "key show keeps the transit type" is "$(key show signer --json | json "d['type']")" ecdsa-p256
 ssh-keygen -q -N '' -t ed25519 -f "$DIR/alice"
 t "a key gets an approval rule" admin m1 approval rule key 1 "alice=$DIR/alice.pub" demo signer --po-pin-file "$(pin po)"
-t "key list shows the approval rule" shows '^signer +private key .* approval 1 of 1, deletable by PKCS#11' key list demo --verbose "${user[@]}"
+t "key list shows the approval rule" shows '^signer +private key .* approval 1 of 1, no deletion' key list demo --verbose "${user[@]}"
 t "key list --objects has a header" shows '^LABEL +CLASS +TYPE +BITS +OBJECT ID +USES +LAST USE +CLIENT +CKA_ID' key list demo --objects --verbose "${user[@]}"
 t "key list --objects shows type and size" on_screen '^as-RSA-2048 +private key +RSA +2048 '
 piped() { "${@:2}" >"$DIR/piped" && grep -E "$1" "$DIR/piped" && ! grep -E '^(LABEL|ROLE)' "$DIR/piped"; }
@@ -106,8 +106,7 @@ t "key create NAME prints a row" shows "^$long +AES 256 +1 +-$" key create demo 
 t "key create --label prints rows" shows '^plain +P-256 +private key +[0-9a-f]{32}$' key create demo --label plain "${user[@]}"
 t "key create --label fits with a long label" fits key create demo --label "$long-pair" "${user[@]}"
 t "key list fits" fits key list demo "${user[@]}"
-t "key list names what PKCS#11 can destroy" on_screen '^orders +AES 256 +1-2 .* deletable'
-t "it does not say no deletion" lacks 'no deletion'
+t "key list shows that deletion is denied" on_screen '^orders +AES 256 +1-2 .* no deletion'
 t "key show fits" fits key show demo orders "${user[@]}"
 t "it omits unused settings" lacks '^(decrypt, verify|derivation|trusted) '
 t "it has no field name of Vault" lacks '^[a-z]+_[a-z]'
@@ -149,7 +148,7 @@ t "a pipe has the fields of a new named key" is "$(key create piped | cut -d' ' 
     "name type latest_version min_decryption_version min_encryption_version min_available_version rotate_period_s next_rotation deletion_allowed derived context_since_version"
 t "a pipe keeps the guard's name" refused_text 0 'orders +secret key +AES +256 +1-2 .* no deletion' key list --keys
 t "JSON keeps the guard's name on a terminal" shows '"guards": \["no deletion"\]' key list demo --keys --json "${user[@]}"
-t "JSON has the guard that the console shows" on_screen '"effective_guards": \["deletable by PKCS#11"\]'
+t "JSON has the guard that the console shows" on_screen '"effective_guards": \["no deletion"\]'
 
 # -- labels that are wide, long, or control the terminal ----------------------------------------------
 t "a key has a Japanese label" key create --label 署名鍵 --type aes256

@@ -182,14 +182,15 @@ static void restriction(struct bytes in)
     BUF_SCOPED attributes = { 0 };
     struct restriction_change change;
     uint8_t again[RESTRICTION_CHANGE_SIZE];
-    const struct restriction own = { RESTRICTION_DECRYPT_ONLY, 1, 1, 1 };
-    fuzz_must((restriction_of(in).flags & ~(uint32_t)RESTRICTION_RECORDED) < RESTRICTION_USE,
+    const struct restriction own = { RESTRICTION_DECRYPT_ONLY, 1, 1, 1, 1, 1, 1 };
+    fuzz_must((restriction_of(in).flags & RESTRICTION_USE) != RESTRICTION_USE &&
+                  (restriction_of(in).flags & ~(uint32_t)RESTRICTION_ALL) == 0,
               "an object has one known state");
     if (restriction_change_decode(in, &change) != ERR_OK) {
         return;
     }
-    restriction_change_encode(&change, again);
-    fuzz_must(bytes_equal(in, bytes_of(again, sizeof again)), "a change has one encoding");
+    fuzz_must(bytes_equal(in, restriction_change_encode(&change, again)),
+              "a change has one encoding");
     const struct restriction next = restriction_apply(own, &change, 0);
     fuzz_must(!restriction_is_behind(next, own), "an earlier state never undoes a change");
     fuzz_must(restriction_put(&attributes, next) == ERR_OK &&
@@ -253,8 +254,10 @@ void fuzz_seeds(void)
     seed_deleted();
     fuzz_seed("lineage",
               bytes_of(&(struct key_lineage){ .latest = { 1 } }, sizeof(struct key_lineage)));
-    restriction_change_encode(&(struct restriction_change){ .parts = RESTRICTION_USE }, out);
-    fuzz_seed("restriction", bytes_of(out, RESTRICTION_CHANGE_SIZE));
+    struct restriction_change change = { .parts = RESTRICTION_USE };
+    fuzz_seed("restriction", restriction_change_encode(&change, out));
+    change.scope = RESTRICTION_OF_VERSION;
+    fuzz_seed("restriction-of-version", restriction_change_encode(&change, out));
     fuzz_seed("base64", bytes_of_text("{\"backup\":\"eyJwb2xpY3kiOnt9fQ==\"}"));
     fuzz_seed("subject", bytes_of_text("/O=a\\/b/CN=c@2"));
     fuzz_seed("address", bytes_of_text("IP:::1"));

@@ -20,3 +20,7 @@ changes_nothing() { # KEY COMMAND...
 pkcs11_sees() { # LABEL protected|unprotected
     RINGKEEP_CONF=$DIR/client/ringkeep.conf foreign python3 -B "${here:?}/tests/states/protected.py" "$BUILD/libringkeep-pkcs11.so" "$(pin demo)" "$@"
 }
+can() { # WORDS LABEL...: what PKCS#11 can do with these secret keys of demo, or of KEYRING (tests/states/abilities.py)
+    is "$(RINGKEEP_CONF=${CONF:-$DIR/client/ringkeep.conf} foreign python3 -B "$here/tests/states/abilities.py" \
+        "$BUILD/libringkeep-pkcs11.so" "$(pin demo)" "${KEYRING:-demo}" "${@:2}")" "$1"
+}

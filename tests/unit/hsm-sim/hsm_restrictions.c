@@ -38,12 +38,19 @@ static void keep_key(void)
     IS(buf_append(&key, k.reply.section[0], LIMIT_BLOB), ERR_OK);
 }
 
-static void change(uint32_t parts, struct restriction state)
+static enum err try_change(struct restriction_change wanted)
 {
     static uint8_t encoded[RESTRICTION_CHANGE_SIZE];
-    restriction_change_encode(&(struct restriction_change){ parts, state }, encoded);
-    IS(work(CORE_RESTRICT, 0, bytes_of(encoded, sizeof encoded)), ERR_OK);
-    keep_key();
+    const enum err e = work(CORE_RESTRICT, 0, restriction_change_encode(&wanted, encoded));
+    if (e == ERR_OK) {
+        keep_key();
+    }
+    return e;
+}
+
+static void change(uint32_t parts, struct restriction state)
+{
+    IS(try_change((struct restriction_change){ .parts = parts, .state = state }), ERR_OK);
 }
 
 static void set_up(void)
@@ -72,13 +79,13 @@ Test(hsm_restrictions, the_newer_state_wins_and_in_a_tie_the_stricter)
 {
     enum { P = RESTRICTION_PROTECTED, O = RESTRICTION_DECRYPT_ONLY, D = RESTRICTION_DISABLED };
     static const struct restriction rows[][3] = {
-        { { D | P, 1, 1, 0 }, { 0, 2, 2, 0 }, { 0, 2, 2, 0 } },
-        { { O | P, 2, 2, 0 }, { 0, 2, 2, 0 }, { O | P, 2, 2, 0 } },
-        { { O, 2, 0, 0 }, { D, 2, 0, 0 }, { D, 2, 0, 0 } },
-        { { D, 1, 0, 0 }, { P, 0, 9, 0 }, { D | P, 1, 9, 0 } },
-        { { RESTRICTION_RECORDED, 0, 0, 1 },
-          { D, 9, 9, 0 },
-          { D | RESTRICTION_RECORDED, 9, 9, 1 } },
+        { { D | P, 1, 1, 0, 0, 0, 0 }, { 0, 2, 2, 0, 0, 0, 0 }, { 0, 2, 2, 0, 0, 0, 0 } },
+        { { O | P, 2, 2, 0, 0, 0, 0 }, { 0, 2, 2, 0, 0, 0, 0 }, { O | P, 2, 2, 0, 0, 0, 0 } },
+        { { O, 2, 0, 0, 0, 0, 0 }, { D, 2, 0, 0, 0, 0, 0 }, { D, 2, 0, 0, 0, 0, 0 } },
+        { { D, 1, 0, 0, 0, 0, 0 }, { P, 0, 9, 0, 0, 0, 0 }, { D | P, 1, 9, 0, 0, 0, 0 } },
+        { { RESTRICTION_RECORDED, 0, 0, 1, 0, 0, 0 },
+          { D, 9, 9, 0, 0, 0, 0 },
+          { D | RESTRICTION_RECORDED, 9, 9, 1, 0, 0, 0 } },
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         cr_expect(restriction_equal(restriction_merge(rows[i][0], rows[i][1]), rows[i][2]));
@@ -99,12 +106,49 @@ Test(hsm_restrictions, only_a_newer_change_by_the_krco_enables_a_key)
     IS(work(CORE_SIGN, 0, none), ERR_OK);
 }
 
+Test(hsm_restrictions, lifting_one_part_lifts_no_other)
+{
+    const struct restriction_change version = { .parts = RESTRICTION_USE,
+                                                .scope = RESTRICTION_OF_VERSION };
+    struct restriction_change disable = version;
+    disable.state.flags = RESTRICTION_DISABLED;
+    IS(try_change(disable), ERR_OK);
+    change(RESTRICTION_RETIRED, (struct restriction){ .flags = RESTRICTION_BELOW_ENCRYPTION });
+    IS(try_change((struct restriction_change){ .parts = RESTRICTION_USE }), ERR_PROHIBITED);
+    IS(try_change(
+           (struct restriction_change){ .parts = RESTRICTION_USE, .scope = RESTRICTION_OF_KEY }),
+       ERR_OK);
+    change(RESTRICTION_RETIRED, (struct restriction){ .flags = 0 });
+    IS(work(CORE_SIGN, 0, none), ERR_KEY_DISABLED);
+    IS(try_change(version), ERR_OK);
+    IS(work(CORE_SIGN, 0, none), ERR_OK);
+    change(RESTRICTION_DEACTIVATED, (struct restriction){ .flags = RESTRICTION_DEACTIVATED });
+    change(RESTRICTION_DEACTIVATED | RESTRICTION_USE, (struct restriction){ .flags = 0 });
+    IS(work(CORE_SIGN, 0, none), ERR_KEY_DISABLED);
+}
+
+Test(hsm_restrictions, a_denied_version_goes_only_by_its_settings_and_its_copy_is_ordinary)
+{
+    change(RESTRICTION_RULES,
+           (struct restriction){ .flags = RESTRICTION_DENIED | RESTRICTION_BELOW_ENCRYPTION });
+    IS(work(CORE_DESTROY_CHECK, 0, none), ERR_PROHIBITED);
+    IS(work(CORE_DESTROY_CHECK, CORE_DESTROY_REPLACES, none), ERR_PROHIBITED);
+    IS(work(CORE_DESTROY_CHECK, CORE_DESTROY_BY_SETTINGS, none), ERR_OK);
+    IS(work(CORE_COPY, BLOB_TOKEN, none), ERR_OK);
+    keep_key();
+    IS(work(CORE_DESTROY_CHECK, 0, none), ERR_OK);
+    IS(work(CORE_SIGN, 0, none), ERR_KEY_DISABLED);
+    change(RESTRICTION_USE, (struct restriction){ .flags = 0 });
+    IS(work(CORE_SIGN, 0, none), ERR_OK);
+}
+
 Test(hsm_restrictions, no_template_sheds_the_state)
 {
     BUF_SCOPED list = { 0 };
-    change(RESTRICTION_ALL,
+    change(RESTRICTION_GUARDS,
            (struct restriction){ .flags = RESTRICTION_DECRYPT_ONLY | RESTRICTION_PROTECTED });
-    IS(restriction_put(&list, (struct restriction){ 0, UINT64_MAX, UINT64_MAX, UINT64_MAX }),
+    IS(restriction_put(&list,
+                       (struct restriction){ 0, UINT64_MAX, UINT64_MAX, UINT64_MAX, 0, 0, 0 }),
        ERR_OK);
     IS(work(CORE_SET_ATTRIBUTES, 0, buf_bytes(&list)), ERR_ATTRIBUTE_READ_ONLY);
     IS(work(CORE_COPY, BLOB_TOKEN, buf_bytes(&list)), ERR_OK);
