@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "keyring/store/tombstones.h"
 #include "proto/stored/destroys.h"
@@ -47,7 +48,7 @@ static enum err load_object(const struct store_view *view,
     struct tombstone_index index;
     TRY(tombstones_find(view, tombstones_object(key), &index));
     t->cancelled = index.returned && index.position == rows_get_be64(t->stamp);
-    t->unclassified = value.size != TOMBSTONE_VALUE || value.data[0] == DESTROYS_DAMAGED;
+    t->unclassified = value.size < TOMBSTONE_VALUE || value.data[0] == DESTROYS_DAMAGED;
     if (t->unclassified) {
         t->handle = UINT64_MAX;
     } else {
@@ -63,8 +64,8 @@ static enum err load_credential(struct restore *x, struct bytes value, struct to
     }
     t->kind = rows_get_be64(t->stamp) == 0 ? OF_SIZE : OF_CREDENTIAL;
     t->handle = get_u64(value.data);
-    if (t->kind == OF_CREDENTIAL && t->handle > x->max_revoked_handle) {
-        x->max_revoked_handle = t->handle;
+    if (t->kind == OF_CREDENTIAL && t->handle > x->max_used_handle) {
+        x->max_used_handle = t->handle;
     }
     return ERR_OK;
 }
@@ -80,6 +81,7 @@ static enum err load_table(struct restore *x, const struct store_view *view, enu
         if (parse(x, key, t)) {
             if (table == STORE_DESTROYED) {
                 e = load_object(view, key, value, t);
+                x->max_used_handle = MAX(x->max_used_handle, tombstones_decode(value).number);
             } else {
                 e = load_credential(x, value, t);
             }

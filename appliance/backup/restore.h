@@ -131,7 +131,7 @@ struct restore {
     struct tombstone *destroyed; /* the keyring's tombstones; NULL until loaded */
     size_t destroyed_count;
     uint64_t last_revocation; /* the highest position among the file's revoked credentials */
-    uint64_t max_revoked_handle;
+    uint64_t max_used_handle; /* the highest that a tombstone names */
     uint64_t reassigned; /* clients that got the keyring back */
     unsigned lost;       /* writes with an unknown outcome */
     char label[LIMIT_LABEL + 1];

@@ -696,8 +696,8 @@ void restore_put_keyring(void *restore)
     Ringkeep__KeyringRow row = *x->keyring;
     row.label = x->label;
     row.object_count = x->staged;
-    if (row.next_handle <= x->max_revoked_handle) { /* or a new credential would seem revoked */
-        row.next_handle = x->max_revoked_handle + 1;
+    if (row.next_handle <= x->max_used_handle) { /* or new records would seem older than these */
+        row.next_handle = x->max_used_handle + 1;
     }
     m.keyring = &row;
     m.has_reassign = m.reassign = x->kind == RESTORE_KEYRING;

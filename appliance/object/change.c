@@ -8,6 +8,7 @@
 #include "appliance/request/destroy_check.h"
 #include "appliance/object/ref.h"
 #include "appliance/request/dispatch.h"
+#include "base/os/os.h"
 #include "keyring/store/query.h"
 #include "proto/key/restriction.h"
 #include "proto/stored/destroys.h"
@@ -240,6 +241,8 @@ static void propose_destroy(struct request *r, const struct core_reply *check)
     }
     if (check != NULL && cluster_version(r->a->cluster) >= COMMAND_WITH_DELETED_SPACE) {
         const struct bytes ties = check->section[CORE_OUT(DESTROY_CHECK, ties)];
+        m.has_at_us = 1;
+        m.at_us = os_clock_ns(OS_CLOCK_WALL) / 1000u; /* the clock of the core's generations */
         m.has_spared = 1;
         m.spared = ties.size > 0 && ties.data[0] != 0;
         m.has_ties = ties.size > 1;

@@ -11,6 +11,7 @@
 
 #include "appliance/object/authorize.h"
 #include "appliance/object/filter.h"
+#include "appliance/object/find_tombstones.h"
 #include "appliance/state/catalogue.h"
 #include "appliance/request/current.h"
 #include "appliance/request/ops.h"
@@ -768,6 +769,10 @@ void op_find(struct request *r)
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
     struct find_filter filter = { .kind = FILTER_NONE };
     bool indexed = true;
+    if (((const Ringkeep__Find *)r->message)->has_tombstone_ids) {
+        find_tombstones(r);
+        return;
+    }
     enum err e = find_filter_parse(r, &filter);
     if (e == ERR_OK) {
         e = query_keyring(r->view, r->session.keyring_id, &row);

@@ -128,6 +128,22 @@ static enum err read_changes(struct comparison *c)
     return ERR_OK;
 }
 
+/* A checkpoint of release 1.0.0 shows an unrecorded destruction as a missing object, so whoever
+ * acts on the result asks for the carried rows too. */
+static enum err complete_rows(struct comparison *c)
+{
+    struct ha_difference *rows = ha_rows(c->baseline);
+    const size_t count = ha_row_count(c->baseline);
+    for (size_t i = 0; i < count; i++) {
+        if (needs_look_up(c, &rows[i])) {
+            rows[i].unrecorded &= (uint16_t)~c->present;
+            TRY(ha_verdict_look_up(c->group, c->present, &rows[i]));
+        }
+    }
+    const unsigned skip = c->depth < HA_EXACT ? HA_CARRIED : 0;
+    return ha_unrecorded_find(c->group, c->present, rows, count, skip);
+}
+
 static enum err compare_members(struct comparison *c)
 {
     struct ha_baseline *b = c->baseline;
@@ -143,11 +159,9 @@ static enum err compare_members(struct comparison *c)
         e = read_members(c);
     }
     TRY(e);
+    TRY(complete_rows(c));
     for (size_t i = 0; i < ha_row_count(b); i++) {
         struct ha_difference *r = &ha_rows(b)[i];
-        if (needs_look_up(c, r)) {
-            TRY(ha_verdict_look_up(c->group, c->present, r));
-        }
         if ((r->flags & HA_CARRIED) == 0) {
             TRY(ha_verdict(c->group, c->present, r));
         }

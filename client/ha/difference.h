@@ -48,6 +48,7 @@ struct ha_difference {
     uint16_t avoid;        /* members that must not use their copy */
     uint16_t settled; /* members where this synchronization has made the change whole, or awaits its
                          approval */
+    uint16_t unrecorded; /* of at[HA_TOMBSTONE], those where only the cluster has one */
     uint8_t kind, flags; /* enum stored_kind, enum ha_flag */
 };
 static inline bool ha_is_kmip_name(const struct ha_difference *r)

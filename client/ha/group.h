@@ -29,11 +29,16 @@
  *   `ha-behind`
  *       Name, with ids in hex: `checkpoint`
  *       Meaning: The result of a comparison.
+ *   `ha-behind`
+ *       Name, with ids in hex: `since`
+ *       Value: A handle (u64), or 2^64 - 1 in a keyring that has left its group
+ *       Meaning: Destructions without a tombstone count only after that handle (unrecorded.c).
  *
  * A tombstone precedes the destruction, and counts only where the object is gone. A named key's
  * record has none: it ends with its versions. An object with a higher handle than its member's
  * tombstone was brought back, and is kept but not copied. So is one whose member has no tombstone,
- * if its generation is later than the time in another member's.
+ * if its generation is later than the time in another member's. sync_unrecorded.c withdraws the
+ * tombstones where the clusters confirm that the return came last.
  *
  * A handle derives from the object id; on a collision, the process takes the next free number. A
  * session object's blob is a list with one entry per member: u16 member bit, `HA`, u32 size
@@ -50,6 +55,7 @@
 #include "client/link/virtual.h"
 #include "client/named/record.h"
 #include "proto/key/restriction.h"
+#include "proto/stored/destroys.h"
 
 struct ha_member {
     struct ha_group *group;
@@ -222,6 +228,12 @@ enum err ha_tombstone_guard(const struct ha_member *at, const uint8_t *object_id
 enum err ha_tombstone_put(const struct ha_group *g,
                           const struct ha_member *at,
                           const uint8_t *object_id) MUST_USE;
+/* Writes the tombstone of an earlier destruction. `fingerprint` may be empty. */
+enum err ha_tombstone_record(const struct ha_group *g,
+                             const struct ha_member *at,
+                             const uint8_t *object_id,
+                             struct bytes fingerprint,
+                             uint64_t destroyed_s) MUST_USE;
 /* Copies a tombstone with its fingerprint, without which it would match any key. */
 enum err ha_tombstone_copy(const struct ha_group *g,
                            const struct ha_member *from,
@@ -274,6 +286,27 @@ enum err ha_markers_read(struct ha_group *g, struct ha_member *at, struct ha_mar
 enum err ha_markers_clear(struct ha_member *at,
                           const struct ha_markers *seen,
                           unsigned members) MUST_USE;
+
+/* -- unrecorded.c -- */
+#define HA_SINCE "since"
+/* Adds to the rows the destructions that only a member's cluster has recorded. It skips the rows
+ * that have one of the flags in `skip`. */
+enum err ha_unrecorded_find(struct ha_group *g,
+                            unsigned present,
+                            struct ha_difference *rows,
+                            size_t count,
+                            unsigned skip) MUST_USE;
+enum err ha_destruction_read(struct ha_member *at,
+                             const uint8_t id[ID_SIZE],
+                             struct destruction *out) MUST_USE;
+/* Notes this moment in the member's history. *out is 0 if no destruction precedes it. */
+enum err ha_since_begin(const struct ha_member *at, uint64_t *out) MUST_USE;
+/* Makes the group ignore the unrecorded destructions before that moment. */
+enum err ha_since_advance(const struct ha_member *at, uint64_t moment) MUST_USE;
+/* A keyring's destructions count from when it joins until it leaves. */
+enum err ha_since_join(const struct ha_member *at) MUST_USE;
+enum err ha_since_leave(const struct ha_member *at) MUST_USE;
+bool ha_has_left(const struct ha_member *at);
 
 /* -- attributes.c -- */
 /* The attributes of an object, or the value of a record, by member. */
@@ -361,6 +394,9 @@ enum err ha_check(struct ha_group *g, unsigned members, uint64_t ms, enum ha_dep
 
 /* -- sync.c, sync_keys.c -- */
 enum err ha_synchronize(struct ha_group *g, struct ringkeep_ha_sync *report) MUST_USE;
+/* sync_unrecorded.c: gives every destruction so far its tombstone, so that deleting a tombstone
+ * withdraws it. It needs all members. */
+enum err ha_record_destructions(struct ha_group *g) MUST_USE;
 enum err ha_lacks_masking_key(struct ha_group *g,
                               struct ha_member *m,
                               struct ha_member *source,

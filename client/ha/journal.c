@@ -98,23 +98,33 @@ static enum err store_tombstone(const struct ha_group *g,
 static enum err create_tombstone(const struct ha_group *g,
                                  const struct ha_member *at,
                                  const uint8_t *object_id,
-                                 struct bytes fingerprint)
+                                 struct bytes fingerprint,
+                                 uint64_t destroyed_s)
 {
     uint8_t value[STORED_FINGERPRINT + TIME_SIZE];
     memcpy(value, fingerprint.data, fingerprint.size);
-    put_u64(value + fingerprint.size, clock_wall_s(clock_system()));
+    put_u64(value + fingerprint.size, destroyed_s);
     return store_tombstone(g, at, object_id, bytes_of(value, fingerprint.size + TIME_SIZE));
+}
+
+enum err ha_tombstone_record(const struct ha_group *g,
+                             const struct ha_member *at,
+                             const uint8_t *object_id,
+                             struct bytes fingerprint,
+                             uint64_t destroyed_s)
+{
+    const enum err e = create_tombstone(g, at, object_id, fingerprint, destroyed_s);
+    if (e == ERR_CONFLICT) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 enum err ha_tombstone_put(const struct ha_group *g,
                           const struct ha_member *at,
                           const uint8_t *object_id)
 {
-    const enum err e = create_tombstone(g, at, object_id, bytes_of("", 0));
-    if (e == ERR_CONFLICT) {
-        return ERR_OK;
-    }
-    return e;
+    return ha_tombstone_record(g, at, object_id, bytes_of("", 0), clock_wall_s(clock_system()));
 }
 
 enum err ha_tombstone_copy(const struct ha_group *g,
@@ -264,7 +274,8 @@ enum err ha_destruction_begin(struct ha_destruction *d)
     e = create_tombstone(d->group, d->at, d->object_id,
                          bytes_of(fingerprint, kind == STORED_KEY || kind == STORED_BOUND_KEY
                                                    ? sizeof fingerprint
-                                                   : 0));
+                                                   : 0),
+                         clock_wall_s(clock_system()));
     d->created = e == ERR_OK;
     REQUIRE(e == ERR_OK || e == ERR_CONFLICT, e);
     e = ha_last_state_put(d->at, d->object_id, restriction_of(buf_bytes(&attributes)));

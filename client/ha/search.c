@@ -112,7 +112,9 @@ static enum err translate_cached(struct search *s,
 
 static bool on_marker(void *arg, const struct ringkeep_record *marker)
 {
-    (void)marker;
+    if (strcmp(marker->name, HA_SINCE) == 0) {
+        return true;
+    }
     *(bool *)arg = true;
     return false;
 }

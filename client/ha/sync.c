@@ -569,6 +569,7 @@ static enum err finish_member(struct ha_sync *s, struct ha_member *m)
     }
     if (prune) {
         TRY(ha_last_states_prune(m));
+        TRY(ha_since_advance(m, s->moment[ha_index(m)]));
     }
     TRY(ha_markers_put(s->group, m, ha_marked(s->group) & ~s->present & ~m->ahead_of));
     return ha_markers_clear(m, &s->markers[ha_index(m)], s->present & ~(s->unsafe | s->full));
@@ -576,6 +577,10 @@ static enum err finish_member(struct ha_sync *s, struct ha_member *m)
 
 static enum err list_prunable(struct ha_sync *s, struct ha_member *m)
 {
+    const enum err e = ha_since_begin(m, &s->moment[ha_index(m)]);
+    if (e != ERR_FULL) { /* pruning makes the space for the next one */
+        TRY(ha_result(s->group, m, e));
+    }
     return ha_result(s->group, m, ha_tombstones_list(s->group, m, &s->prunable));
 }
 
@@ -606,10 +611,17 @@ static enum err second_pass(struct ha_sync *s)
     for (size_t i = 0; i < ha_row_count(&s->found); i++) {
         struct ha_difference *r = &ha_rows(&s->found)[i];
         const struct ha_difference *earlier = ha_baseline_find(&s->first, r->id);
-        if (earlier != NULL && (r->flags & ~earlier->flags & HA_DESTROYED) == 0) {
+        if (earlier == NULL) {
+            continue;
+        }
+        /* If the first pass has withdrawn a tombstone and then failed to clone, the cluster's own
+         * one is not news. */
+        if ((r->flags & ~earlier->flags & HA_DESTROYED) == 0 ||
+            (r->unrecorded & ~earlier->at[HA_OBJECT]) != 0) {
             r->flags |= HA_HANDLED;
         }
     }
+    TRY(ha_sync_unrecorded(s));
     TRY(change_keys(s));
     if (ha_row_count(&s->found) > 0) {
         return ha_compare(s->group, s->present, HA_LINEARIZABLE, &s->found);
@@ -629,6 +641,8 @@ static enum err run(struct ha_sync *s)
     }
     TRY(ha_compare(s->group, s->present, HA_LINEARIZABLE, &s->found));
     if (ha_row_count(&s->found) > 0) {
+        TRY(ha_sync_unrecorded(s));
+        TRY(each_present(s, ha_sync_returned));
         TRY(ha_sync_splits(s));
         TRY(each_present(s, ha_sync_protected));
         TRY(change_keys(s));

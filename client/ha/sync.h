@@ -17,6 +17,7 @@ struct ha_sync {
     struct ha_baseline first;    /* in the second pass, what the first one found */
     struct ha_baseline prunable; /* the tombstones from before the comparison */
     struct ha_markers markers[RINGKEEP_HA_MEMBERS];
+    uint64_t moment[RINGKEEP_HA_MEMBERS]; /* from ha_since_begin, before the comparison */
 };
 
 /* Returns the bit of the member to copy from: the first up-to-date holder, or else the first. */
@@ -61,6 +62,12 @@ void ha_sync_warn(const struct ha_sync *s, const struct ha_member *m, const char
 
 /* protection.c: withdraws the tombstones of the keys that are protected at m. */
 enum err ha_sync_protected(struct ha_sync *s, struct ha_member *m) MUST_USE;
+
+/* -- sync_unrecorded.c -- */
+/* Writes the tombstones that the destroying clients did not. */
+enum err ha_sync_unrecorded(struct ha_sync *s) MUST_USE;
+/* Withdraws the tombstones of what m has brought back since. */
+enum err ha_sync_returned(struct ha_sync *s, struct ha_member *m) MUST_USE;
 
 /* -- split.c -- */
 enum err ha_sync_splits(struct ha_sync *s) MUST_USE;

@@ -124,6 +124,16 @@ static size_t count_selected(const struct undeletion *u)
     return count;
 }
 
+static bool is_deleted_everywhere(const struct ha_undeletion *x)
+{
+    for (unsigned i = 0; i < x->count; i++) {
+        if (x->at[i].head == NULL || count_selected(&x->at[i]) != count_selected(x->at)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Clones the key to the members that have no grace period, or never had all of it. */
 static enum err fill_others(const struct ha_undeletion *x)
 {
@@ -150,9 +160,12 @@ static enum err fill_others(const struct ha_undeletion *x)
 enum err ha_undeletion_run(struct ha_undeletion *x)
 {
     const bool returns_to_group = x->group != NULL && !x->at->purges;
-    bool everywhere = true;
+    bool everywhere = is_deleted_everywhere(x);
     for (unsigned i = 0; i < x->count; i++) {
         TRY(result_at(x, i, undeletion_approve(&x->at[i])));
+    }
+    if (returns_to_group && !everywhere) {
+        TRY(ha_record_destructions(x->group));
     }
     if (returns_to_group) {
         TRY(stop_late_destructions(x));
@@ -170,8 +183,7 @@ enum err ha_undeletion_run(struct ha_undeletion *x)
         if (e != ERR_CONFLICT || !follows || x->at[i].is_piecemeal) {
             TRY(result_at(x, i, e));
         }
-        everywhere = everywhere && e == ERR_OK && x->at[i].head != NULL &&
-                     count_selected(&x->at[i]) == count_selected(x->at);
+        everywhere = everywhere && e == ERR_OK;
     }
     if (returns_to_group && !everywhere) {
         return fill_others(x);

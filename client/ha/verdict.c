@@ -85,6 +85,8 @@ enum err ha_verdict_look_up(struct ha_group *g, unsigned present, struct ha_diff
         struct ha_member *m = take_last(g, &left);
         TRY(ha_result(g, m, look_up_at(g, m, r)));
     }
+    r->unrecorded &= (uint16_t)~r->at[HA_OBJECT];
+    r->at[HA_TOMBSTONE] |= r->unrecorded;
     return ERR_OK;
 }
 
@@ -236,6 +238,7 @@ static enum err is_deleted_key(struct ha_group *g,
         struct ha_difference part = { .kind = STORED_KEY };
         (void)key_part_id(k, version, KEY_PART_KEY, part.id);
         TRY(ha_verdict_look_up(g, present, &part));
+        TRY(ha_unrecorded_find(g, present, &part, 1, 0));
         TRY(stays_destroyed(g, present, &part, out));
     }
     return ERR_OK;

@@ -101,9 +101,10 @@ enum apply_backups_cause { BACKUPS_NOTED, BACKUPS_KEY_CREATED, BACKUPS_VERSION_R
 enum err apply_backups_settle(struct apply *a, enum apply_backups_cause cause) MUST_USE;
 /* Resets the failed login counts of all of a keyring's roles. */
 enum err apply_keyrings_clear_logins(struct apply *a, struct bytes keyring_id) MUST_USE;
-/* Tombstones; `object` is keyring id || object id. If backups may exist, apply_tombstone_add writes
- * one for an object and apply_tombstone_revoke for a credential. Call apply_tombstone_cancel for
- * every object that is stored. */
+/* Tombstones; `object` is keyring id || object id. Where a backup or an HA group may need one,
+ * apply_tombstone_add writes one for an object and apply_tombstone_revoke for a credential. Call
+ * apply_tombstone_cancel for every object that is stored. */
+struct Ringkeep__ObjectDestroy;
 struct Ringkeep__ObjectRow;
 enum err apply_tombstone_add(struct apply *a,
                              const struct rows_key *object,
@@ -114,9 +115,14 @@ enum err apply_tombstone_revoke(struct apply *a,
 enum err apply_tombstone_cancel(struct apply *a,
                                 const struct rows_key *object,
                                 uint64_t generation) MUST_USE;
-enum err apply_tombstone_remove(struct apply *a,
-                                const struct rows_key *object,
-                                uint64_t position) MUST_USE;
+/* Writes the tombstone that suits the object's kind. `number` is as in struct destruction. */
+enum err apply_tombstone_destroy(struct apply *a,
+                                 const struct Ringkeep__ObjectDestroy *m,
+                                 const struct Ringkeep__ObjectRow *row,
+                                 uint64_t number) MUST_USE;
+enum err apply_tombstone_restore(struct apply *a,
+                                 const struct rows_key *object,
+                                 uint64_t position) MUST_USE;
 /* Cancels the tombstones of the destroyed objects that a restored keyring has brought back. */
 enum err apply_tombstone_cancel_restored(struct apply *a, struct bytes keyring_id) MUST_USE;
 /* Indexes the newest tombstones of an upgraded or restored cluster. */

@@ -14,7 +14,6 @@
 #include "keyring/store/query.h"
 #include "keyring/store/tags.h"
 #include "keyring/store/destroyers.h"
-#include "keyring/store/tombstones.h"
 #include "proto/stored/destroys.h"
 #include "proto/stored/key_lineage.h"
 #include "proto/transaction.h"
@@ -407,7 +406,7 @@ enum err apply_object_restore(struct apply *a, const struct Ringkeep__Command *c
         TRY(set_history(a, &key, m->failed, 0));
     }
     if (m->has_destroyed_s) {
-        TRY(apply_tombstone_remove(a, &key, m->destroyed_s));
+        TRY(apply_tombstone_restore(a, &key, m->destroyed_s));
     }
     return write_keyring(a, keyring, keyring->object_count + 1, 1);
 }
@@ -527,18 +526,12 @@ enum err apply_object_destroy(struct apply *a, const struct Ringkeep__Command *c
         h.kind = BLOB_TOKEN; /* a corrupt object must still be destroyable */
     }
     a->out->number = old->handle;
+    const uint64_t number = keyring->next_handle;
     TRY(apply_deleted_dispose(a, keyring, destroy, old));
     TRY(store_txn_delete(a->t, STORE_OBJECTS, rows_key_bytes(&key)));
     TRY(store_txn_delete(a->t, STORE_HANDLES, rows_key_bytes(&handle_key)));
     TRY(tags_remove(a->t, destroy->keyring_id.data, old->handle));
-    uint8_t value[TOMBSTONE_VALUE] = { (uint8_t)destroy->destroys };
-    put_u64(value + 1, deleted_order_of(old));
-    if (destroy->destroys >= DESTROYS_CREDENTIAL) {
-        TRY(apply_tombstone_revoke(a, &key, old));
-    } else {
-        const size_t value_size = destroy->has_destroys ? sizeof value : 0;
-        TRY(apply_tombstone_add(a, &key, bytes_of(value, value_size)));
-    }
+    TRY(apply_tombstone_destroy(a, destroy, old, number));
     if (destroy->has_destroyer) {
         TRY(destroyers_put(a->t, wire_bytes(destroy->keyring_id),
                            (const struct copy_destroyer *)destroy->destroyer.data));

@@ -14,9 +14,6 @@
 #include "proto/version.h"
 #include "sks/blob.h"
 
-/* An inserted, cloned or restored object has the time as its generation. */
-#define RETURNED_GENERATION_MIN 1000000000u
-
 /* Whether a tombstone has this position or a later one. */
 static enum err is_taken(const struct apply *a,
                          enum store_table table,
@@ -66,7 +63,12 @@ static enum err put_index(struct apply *a, struct bytes object, uint64_t positio
 
 /* -- objects ----------------------------------------------------------------------------------- */
 
-enum err apply_tombstone_remove(struct apply *a, const struct rows_key *object, uint64_t position)
+static bool serves_groups(const struct apply *a)
+{
+    return a->cluster->cluster_version >= COMMAND_WITH_DELETED_SPACE;
+}
+
+static enum err remove_at(struct apply *a, const struct rows_key *object, uint64_t position)
 {
     struct tombstone_index index;
     const struct rows_key key = rows_key_order(position, rows_key_bytes(object));
@@ -88,7 +90,7 @@ static enum err drop_oldest(struct apply *a)
     TRY(store_seek(a->v, STORE_DESTROYED, none, none, &key, &value));
     REQUIRE(key.size == TOMBSTONE_KEY, ERR_CORRUPT);
     const struct rows_key object = rows_key_pair(tombstones_object(key), none);
-    return apply_tombstone_remove(a, &object, rows_get_be64(key.data));
+    return remove_at(a, &object, rows_get_be64(key.data));
 }
 
 static enum err add(struct apply *a, const struct rows_key *object, struct bytes value)
@@ -99,7 +101,7 @@ static enum err add(struct apply *a, const struct rows_key *object, struct bytes
     TRY(next_position(a, STORE_DESTROYED, &position));
     TRY(tombstones_find(a->v, rows_key_bytes(object), &index));
     if (index.returned) {
-        TRY(apply_tombstone_remove(a, object, index.position));
+        TRY(remove_at(a, object, index.position));
     }
     if (store_count(a->v, STORE_DESTROYED) >= a->v->store->tombstones) {
         TRY(drop_oldest(a));
@@ -113,10 +115,48 @@ static enum err add(struct apply *a, const struct rows_key *object, struct bytes
 
 enum err apply_tombstone_add(struct apply *a, const struct rows_key *object, struct bytes value)
 {
-    if (!a->cluster->has_recovery) {
+    if (!a->cluster->has_recovery && !serves_groups(a)) {
         return ERR_OK; /* without a recovery key, no backup can exist */
     }
     return add(a, object, value);
+}
+
+enum err apply_tombstone_destroy(struct apply *a,
+                                 const Ringkeep__ObjectDestroy *m,
+                                 const Ringkeep__ObjectRow *row,
+                                 uint64_t number)
+{
+    const struct rows_key object =
+        rows_key_pair(wire_bytes(m->keyring_id), wire_bytes(m->object_id));
+    uint8_t value[TOMBSTONE_LONG_VALUE] = { (uint8_t)m->destroys };
+    struct blob_header h;
+    if (m->destroys >= DESTROYS_CREDENTIAL) {
+        return apply_tombstone_revoke(a, &object, row);
+    }
+    put_u64(value + 1, deleted_order_of(row));
+    /* A damaged object is destroyed so that a sound copy can replace it. */
+    if (!serves_groups(a) || !m->has_destroys || m->destroys == DESTROYS_DAMAGED ||
+        blob_parse(wire_bytes(row->blob), &h) != ERR_OK) {
+        const size_t size = m->has_destroys ? TOMBSTONE_VALUE : 0;
+        return apply_tombstone_add(a, &object, bytes_of(value, size));
+    }
+    struct destruction d = { .number = number,
+                             .at_us = m->has_at_us ? m->at_us : a->stamp * 1000000u };
+    d.flags |= h.generation < RETURNED_GENERATION_MIN ? DESTRUCTION_ORIGINAL : 0u;
+    d.flags |= h.mark != BLOB_UNMARKED ? DESTRUCTION_HAD_STATE : 0u;
+    tombstones_encode(&d, value);
+    return add(a, &object, bytes_of(value, sizeof value));
+}
+
+/* A canceled tombstone stops no restore, and shows a group that the object was brought back. */
+enum err apply_tombstone_restore(struct apply *a, const struct rows_key *object, uint64_t position)
+{
+    struct tombstone_index index;
+    TRY(tombstones_find(a->v, rows_key_bytes(object), &index));
+    if (serves_groups(a) && index.returned && index.position == position) {
+        return ERR_OK;
+    }
+    return remove_at(a, object, position);
 }
 
 /* Whether a stored object is the destroyed one returning, rather than a new key that reuses its id.
@@ -124,7 +164,7 @@ enum err apply_tombstone_add(struct apply *a, const struct rows_key *object, str
 static bool is_return(struct bytes tombstone, uint64_t generation)
 {
     return generation >= RETURNED_GENERATION_MIN ||
-           (tombstone.size == TOMBSTONE_VALUE && tombstone.data[0] == DESTROYS_RECORD);
+           (tombstone.size >= TOMBSTONE_VALUE && tombstone.data[0] == DESTROYS_RECORD);
 }
 
 enum err apply_tombstone_cancel(struct apply *a, const struct rows_key *object, uint64_t generation)
@@ -161,7 +201,7 @@ static enum err cancel_if_restored(struct apply *a, struct bytes object)
     TRY(e);
     TRY(rows_get_object(a->v, object, &row));
     const bool restored =
-        value.size == TOMBSTONE_VALUE && deleted_order_of(row) <= get_u64(value.data + 1);
+        value.size >= TOMBSTONE_VALUE && deleted_order_of(row) <= get_u64(value.data + 1);
     if (!restored) {
         return ERR_OK;
     }
@@ -238,7 +278,7 @@ static enum err renew(struct apply *a, const uint8_t *keyring_id, const uint8_t 
     if (index.position == 0) {
         return ERR_OK;
     }
-    return apply_tombstone_remove(a, &object, index.position);
+    return remove_at(a, &object, index.position);
 }
 
 static enum err inherit(struct apply *a,

@@ -28,4 +28,23 @@ struct destroy_ties {
     uint8_t tie[DESTROY_TIES][DESTROY_TIE];
 };
 
+/* What a keyring's tombstone tells an HA group (client/ha/unrecorded.c). */
+#define DESTRUCTIONS_ASKED 128u /* ids in one request */
+enum destruction_flag {         /* these bits are stored */
+                        DESTRUCTION_ORIGINAL =
+                            1
+                            << 0, /* the object was made in this keyring, and not copied into it */
+                        DESTRUCTION_HAD_STATE = 1 << 1
+};
+struct destruction {
+    /* The keyring's next handle at that moment. 0 if the object has returned, was damaged, or was
+     * destroyed below cluster version 11. */
+    uint64_t number;
+    uint64_t at_us; /* Unix time */
+    uint32_t flags;
+    uint64_t returned_us; /* when the keyring got the id again, if it has it now; otherwise 0 */
+};
+/* An inserted, cloned or restored object has the time as its generation. */
+#define RETURNED_GENERATION_MIN 1000000000u
+
 #endif

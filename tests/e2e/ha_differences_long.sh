@@ -50,9 +50,8 @@ t "the named key is destroyed" as_user key destroy both named
 for k in old named; do
     t "key $k is restored at one member" admin m1 backup restore "$DIR/backup" --keyring two --key $k --share shares/share-1.txt \
         --so-pin-file "$(pin so-m1)" --co-pin-file "$(pin co)" --pin-file "$HA_PIN"
-    t "synchronization keeps the restored key $k" refused_text 8 'brought back.*destroy it here' as_user hagroup synchronize both
-    t "the restored key $k is cloned to the other member" clone two one $k
-    t "the members agree on the restored key $k" repairs
+    t "synchronization spreads the restored key $k" repairs
+    t "the other member signs with the restored key $k" as_user sign one $k --in "$here/LICENSE" --out signature
     t "the group signs with the restored key $k" signs $k
 done
 t "the other named key may be deleted" as_user key config both unmarked --deletion allow
@@ -68,8 +67,9 @@ t "that key is cloned to the other member" clone two one unmarked
 t "the members agree on that key" repairs
 t "the group signs with that key" signs unmarked
 t "a key is destroyed at one member, bypassing the group" plain key destroy one new
-t "the missing key is detected from the member's change history" keeps_checkpoint differs 'one@0: 2 missing'
-t "synchronization copies the missing key back" repairs
+t "the destruction is detected from the member's change history" keeps_checkpoint differs 'two@0: 0 missing, 2 destroyed'
+t "the key is undeleted there" plain key undelete one new
+t "the members agree again" repairs
 
 t "a CKA_ID is changed at the second member" p11 plain two --type privkey --label new --set-id c0ffee
 t "synchronization succeeds after the CKA_ID change" repairs

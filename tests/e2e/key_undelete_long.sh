@@ -163,7 +163,7 @@ t "no member has it" deleted_are
 t "the group gets an ordinary key" key create --type aes:256 --label single
 t "that key is destroyed through the group" key destroy single
 t "one member undeletes it" as_user key undelete west single
-t "a synchronization keeps it, despite its older handle" refused_text 8 'brought back' as_user hagroup synchronize group
+t "a synchronization spreads it, despite its older handle" refused_text 0 ': 2 copied, 0 changed, 0 destroyed' as_user hagroup synchronize group
 
 # -- quotas --
 R=small

@@ -282,6 +282,18 @@ static void note_credentials(const struct edit *x, const struct ha_member *m)
     }
 }
 
+static void note_departure(const struct edit *x, const struct ha_member *m)
+{
+    if (ha_has_left(m)) {
+        screen_printf(
+            x->s->err,
+            "ringkeep: warning: another client has removed %s from its group, so keys that "
+            "are destroyed there can return; copy that client's group file, or remove "
+            "the keyring here and add it again\n",
+            m->name);
+    }
+}
+
 static enum err synchronize(struct edit *x)
 {
     struct cli *s = x->s;
@@ -296,6 +308,7 @@ static enum err synchronize(struct edit *x)
                                                              : ringkeep_error_text(m->error));
         } else {
             note_credentials(x, m);
+            note_departure(x, m);
         }
     }
     if (s->options.json) {
@@ -399,6 +412,9 @@ static enum err join(struct edit *x)
             TRY(result(x, ha_blame(m, e, "; nothing was changed")));
         }
     }
+    HA_EACH_OF (&x->group, ~0u << before, m) {
+        TRY(result(x, ha_result(&x->group, m, ha_since_join(m))));
+    }
     /* Mark the new members as behind first, so that they do not serve if the copying is
      * interrupted. */
     TRY(result(x,
@@ -453,6 +469,29 @@ enum err cli_hagroup_add(struct cli *s)
 
 /* -- settings -- */
 
+/* Logs in to the leaving keyring alone, because a group is often changed during an outage. */
+static enum err mark_departure(struct edit *x, unsigned index)
+{
+    PASSWORD_SCOPED p = { .size = 0 };
+    struct ha_definition alone = { .count = 1, .member = { x->d->member[index] } };
+    struct ha_group g = { 0 };
+    bool given = false;
+    TRY(password_is_given(x->s, "", &given));
+    REQUIRE(given, ERR_LOGIN_REQUIRED);
+    TRY(password_get(x->s, "", "keyring password", false, &p));
+    const struct client_credentials with = { .role = RINGKEEP_ROLE_KRCO,
+                                             .password = bytes_of(p.data, p.size) };
+    enum err e = ha_group_open(x->client, &alone, client_open_cluster, &g);
+    if (e == ERR_OK) {
+        e = ha_password_present(&g, &with, LIMIT_CONNECT_MS);
+    }
+    if (e == ERR_OK) {
+        e = ha_since_leave(g.member);
+    }
+    ha_group_close(&g, ringkeep_close);
+    return e;
+}
+
 enum err cli_hagroup_remove(struct cli *s)
 {
     EDIT_SCOPED x = { 0 };
@@ -462,6 +501,12 @@ enum err cli_hagroup_remove(struct cli *s)
     if (s->options.dry_run) {
         return output_preview(s, "remove keyring %s from group %s%s", s->argument[1], x.d->label,
                               x.d->count == 1 ? ", and delete the group" : "");
+    }
+    if (mark_departure(&x, i) != ERR_OK) {
+        (void)fprintf(s->err,
+                      "ringkeep: note: without the KRCO's login, the keyring has not learned "
+                      "of its removal; destroy no key in it until every client has "
+                      "restarted with the new group file\n");
     }
     x.d->count--;
     memmove(x.d->member + i, x.d->member + i + 1, (x.d->count - i) * sizeof x.d->member[0]);

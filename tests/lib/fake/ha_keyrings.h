@@ -5,6 +5,7 @@
 #ifndef RINGKEEP_TESTS_LIB_FAKE_HA_KEYRINGS_H
 #define RINGKEEP_TESTS_LIB_FAKE_HA_KEYRINGS_H
 
+#define client_destructions fake_destructions
 #define client_generation fake_generation
 #define client_guards_read fake_guards_read
 #define client_history_position fake_history_position
@@ -41,6 +42,8 @@
 #include "client/ha/sync_changes.c"
 #include "client/ha/sync_fill.c"
 #include "client/ha/sync_keys.c"
+#include "client/ha/sync_unrecorded.c"
+#include "client/ha/unrecorded.c"
 #include "client/ha/verdict.c"
 #include "client/named/gather.c"
 /* NOLINTEND(bugprone-suspicious-include) */
@@ -55,6 +58,7 @@ struct fake_object {
     const char *space; /* a record's namespace from stored.def, or NULL */
     uint64_t changed;  /* index of its last change */
     uint64_t generation;
+    struct destruction destruction; /* the cluster's tombstone, if it keeps one */
     struct buf attributes, value;
     enum err refusal; /* error for reading, cloning, changing or destroying it */
 };
@@ -69,6 +73,7 @@ static struct fake_keyring {
     struct fake_object object[FAKE_OBJECTS];
 } keyrings[FAKE_KEYRINGS];
 static uint64_t fake_revision;
+static size_t fake_queries; /* requests for the cluster's tombstones */
 static size_t fake_reads; /* objects that were listed or looked up */
 
 static struct fake_object *fake_find(const uint8_t *keyring, const uint8_t *id)
@@ -234,6 +239,31 @@ enum err fake_generation(struct ringkeep_client *c,
     struct fake_object *o = NULL;
     TRY(fake_open(c, keyring, id, &o));
     *out = (struct client_age){ .generation = o->generation };
+    return ERR_OK;
+}
+
+enum err fake_destructions(const struct record_store *s,
+                           struct bytes ids,
+                           struct destruction *out,
+                           bool *any)
+{
+    const struct fake_keyring *k = &keyrings[*s->keyring_id];
+    TRY(k->outage);
+    fake_queries++;
+    *any = false;
+    for (size_t i = 0; i < ids.size / ID_SIZE; i++) {
+        out[i] = (struct destruction){ 0 };
+    }
+    for (const struct fake_object *o = k->object; o < k->object + k->count; o++) {
+        *any = *any || o->destruction.number != 0;
+        for (size_t i = 0; o->destruction.number != 0 && i < ids.size / ID_SIZE; i++) {
+            const struct fake_object *live = fake_find(k->id, o->id);
+            if (id_equal(o->id, ids.data + i * ID_SIZE)) {
+                out[i] = live != NULL ? (struct destruction){ .returned_us = live->generation }
+                                      : o->destruction;
+            }
+        }
+    }
     return ERR_OK;
 }
 

@@ -506,6 +506,110 @@ Test(ha_sync, the_tombstone_of_an_absent_member_destroys_no_key)
     cr_expect_eq(holders(1), C);
 }
 
+/* -- destructions that only a cluster has recorded -- */
+
+#define SOME_TIME_US UINT64_C(1700000000000000)
+
+static void destroy_unaware(unsigned bit, uint32_t key, uint64_t at_us)
+{
+    copy_at(bit, key)->destruction =
+        (struct destruction){ .number = fake_revision + 1, .at_us = at_us };
+    cr_assert_eq(fake_destroy(NULL, member(bit)->id, id_of(key)), ERR_OK);
+}
+
+static void bring_back(unsigned bit, uint32_t key, uint64_t at_us)
+{
+    create(bit, key);
+    copy_at(bit, key)->generation = at_us;
+}
+
+Test(ha_sync, an_unrecorded_destruction_gets_a_tombstone_and_spreads)
+{
+    create(ALL, 1);
+    destroy_unaware(B, 1, SOME_TIME_US);
+    cr_expect_eq(compare(HA_ROUTINE), A | C);
+    cr_expect_eq(ha_difference_of(&group, id_of(1)).avoid, A | C);
+    keyring(C)->outage = ERR_UNREACHABLE;
+    synchronize();
+    cr_expect(holders(1) == C && tombstones(A) == 1 && tombstones(B) == 1);
+    keyring(C)->outage = ERR_OK;
+    keyring(B)->outage = ERR_UNREACHABLE;
+    synchronize();
+    cr_expect_eq(holders(1), 0);
+}
+
+Test(ha_sync, a_member_is_asked_once_for_a_batch_of_missing_objects)
+{
+    for (uint32_t key = 0; key < 2 * DESTRUCTIONS_ASKED + 1; key++) {
+        create(A, key);
+    }
+    create(A | B, 1000);
+    destroy_unaware(B, 1000, SOME_TIME_US);
+    cr_expect_eq(compare(HA_EXACT), ALL);
+    cr_expect_eq(fake_queries, 3 + 1 + 1, "three batches at B, one at C, and the holder");
+    synchronize();
+    cr_expect(holders(1000) == 0 && holders(0) == ALL && holders(2 * DESTRUCTIONS_ASKED) == ALL);
+}
+
+Test(ha_sync, a_checkpoint_that_shows_a_destroyed_key_as_missing_does_not_revive_it)
+{
+    create(ALL, 1);
+    struct fake_object *o = copy_at(B, 1);
+    cr_assert_eq(fake_destroy(NULL, member(B)->id, id_of(1)), ERR_OK);
+    group.baseline.reads = LIMIT_HA_CHECKPOINT_READS;
+    cr_assert_eq(compare(HA_ROUTINE), B);
+    o->destruction = (struct destruction){ .number = 1, .at_us = SOME_TIME_US };
+    restart_client();
+    synchronize();
+    cr_expect_eq(holders(1), 0);
+}
+
+Test(ha_sync, a_destruction_before_joining_or_pruning_does_not_count)
+{
+    create(A | B, 1);
+    destroy_unaware(B, 1, SOME_TIME_US);
+    cr_assert_eq(ha_since_join(member(B)), ERR_OK);
+    synchronize();
+    cr_expect_eq(holders(1), ALL);
+
+    create(ALL, 2);
+    destroy_unaware(B, 2, SOME_TIME_US);
+    synchronize();
+    report.prune = true;
+    synchronize();
+    cr_assert(holders(2) == 0 && tombstones(B) == 0);
+    create(A, 2);
+    synchronize();
+    cr_expect_eq(holders(2), ALL);
+}
+
+Test(ha_sync, the_later_of_a_destruction_and_a_return_wins)
+{
+    for (uint32_t key = 1; key <= 2; key++) {
+        create(A | B, key);
+        destroy_unaware(A, key, SOME_TIME_US);
+        bring_back(A, key, SOME_TIME_US + 2);
+    }
+    destroy_unaware(B, 1, SOME_TIME_US + 1);
+    destroy_unaware(B, 2, SOME_TIME_US + 3);
+    synchronize();
+    cr_expect(holders(1) == ALL && holders(2) == 0 && report.refused == 0);
+}
+
+Test(ha_sync, a_return_withdraws_the_tombstones_once_all_members_are_present)
+{
+    create(ALL, 1);
+    destroy_unaware(A, 1, SOME_TIME_US);
+    synchronize();
+    bring_back(A, 1, SOME_TIME_US + 1);
+    keyring(C)->outage = ERR_UNREACHABLE;
+    synchronize();
+    cr_expect(holders(1) == A && report.refused == 1);
+    keyring(C)->outage = ERR_OK;
+    synchronize();
+    cr_expect(holders(1) == ALL && tombstones(A) + tombstones(B) + tombstones(C) == 0);
+}
+
 static struct ringkeep_record entry = { "application", "entry", 0 };
 
 static void write_entry(unsigned bit, char value)

@@ -320,6 +320,30 @@ Test(keyring_lifecycle, only_an_inserted_object_or_a_record_cancels_its_tombston
     cr_expect(!has_returned(&source, 2) && has_returned(&source, 3));
 }
 
+static struct destruction last_destruction(unsigned object)
+{
+    STORE_VIEW_SCOPED *view = fixture_view(&source);
+    struct destruction d;
+    uint8_t key[2 * ID_SIZE];
+    sample_id(key, 'K', 1);
+    sample_id(key + ID_SIZE, 'O', object);
+    cr_assert_eq(tombstones_describe(view, bytes_of(key, sizeof key), &d), ERR_OK);
+    return d;
+}
+
+Test(keyring_lifecycle, a_group_learns_of_a_destruction_unless_the_object_was_damaged_or_is_back)
+{
+    DO(objects_create, 1, 10, 2);
+    DO(object_destroy_as, 1, 10, DESTROYS_OBJECT);
+    DO(object_destroy_as, 1, 11, DESTROYS_DAMAGED);
+    const struct destruction d = last_destruction(10);
+    cr_expect(d.number != 0 && d.at_us != 0 && d.returned_us == 0);
+    cr_expect_eq(d.flags, DESTRUCTION_ORIGINAL);
+    cr_expect_eq(last_destruction(11).number, 0);
+    DO(objects_create, 1, 10, 1);
+    cr_expect(last_destruction(10).number == 0 && last_destruction(10).returned_us > d.at_us);
+}
+
 Test(keyring_lifecycle, credentials_displace_no_tombstone_of_a_key)
 {
     for (unsigned object = 10; object < 10 + 4 * TOMBSTONES; object++) {
