@@ -66,6 +66,9 @@ enum err ha_sync_protected(struct ha_sync *s, struct ha_member *m) MUST_USE;
 /* -- sync_unrecorded.c -- */
 /* Writes the tombstones that the destroying clients did not. */
 enum err ha_sync_unrecorded(struct ha_sync *s) MUST_USE;
+/* Reports the objects of the versions that m has trimmed without a tombstone, and keeps them from
+ * being copied to it. A key's record shows such a trim even in a cluster of release 1.0.0. */
+enum err ha_sync_spare_trimmed(struct ha_sync *s, struct ha_member *m, const char *name) MUST_USE;
 /* Withdraws the tombstones of what m has brought back since. */
 enum err ha_sync_returned(struct ha_sync *s, struct ha_member *m) MUST_USE;
 

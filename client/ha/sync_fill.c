@@ -2,6 +2,7 @@
 /* Clones to a member the objects that it lacks. A key arrives in one transaction with its public
  * key, its certificates and its KMIP records, and a certificate with the destruction of the one
  * that it replaces. */
+#include <stdio.h>
 #include <sys/param.h>
 
 #include "client/ha/sync.h"
@@ -159,11 +160,33 @@ static enum err clone_missing(struct filling *f)
     return ERR_OK;
 }
 
+/* A version that is missing although its key's records agree may be a trimmed one. */
+static enum err omit_trimmed(struct filling *f)
+{
+    char name[STORED_NAME_MAX + 1] = "";
+    const size_t refused = f->sync->report->refused;
+    for (size_t i = 0; i < f->missing.count; i++) {
+        const struct key_label label = key_label_parse(bytes_of_text(f->missing.item[i].name));
+        if (inventory_is_key(&f->missing.item[i]) && label.version != 0 && label.name.size > 0 &&
+            !bytes_equal(label.name, bytes_of_text(name))) {
+            (void)snprintf(name, sizeof name, "%.*s", (int)label.name.size,
+                           (const char *)label.name.data);
+            TRY(ha_sync_spare_trimmed(f->sync, f->target, name));
+        }
+    }
+    if (f->sync->report->refused == refused) {
+        return ERR_OK;
+    }
+    inventory_drop(&f->missing);
+    return ha_result(f->sync->group, f->source, gather(f));
+}
+
 enum err ha_sync_fill(struct ha_sync *s, struct ha_member *m)
 {
     HA_EACH_OF (s->group, s->present & ~m->bit, source) {
         FILLING_SCOPED f = { .sync = s, .source = source, .target = m };
         TRY(ha_result(s->group, source, gather(&f)));
+        TRY(omit_trimmed(&f));
         if (f.missing.count > 0) {
             TRY(clone_missing(&f));
         }

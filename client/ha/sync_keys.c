@@ -195,6 +195,11 @@ static bool on_name(void *arg, const struct ringkeep_record *record)
     if (x->error == ERR_OK && x->joined) {
         x->error = exchange_key(x);
     }
+    HA_EACH_OF (x->sync->group, x->sync->present, m) {
+        if (x->error == ERR_OK) {
+            x->error = ha_sync_spare_trimmed(x->sync, m, x->name);
+        }
+    }
     return x->error == ERR_OK;
 }
 

@@ -163,6 +163,31 @@ enum err ha_record_destructions(struct ha_group *g)
     return e;
 }
 
+enum err ha_sync_spare_trimmed(struct ha_sync *s, struct ha_member *m, const char *name)
+{
+    HA_SETTINGS_SCOPED own = { .at = m, .name = name };
+    uint8_t id[ID_SIZE];
+    TRY(ha_result(s->group, m, ha_key_settings_read(&own)));
+    for (uint32_t version = 1; own.usable && version < own.k.min_available; version++) {
+        for (unsigned part = 0; part < KEY_PARTS; part++) {
+            struct ha_difference *r =
+                key_part_id(&own.k, version, part, id) ? ha_baseline_find(&s->found, id) : NULL;
+            if (r == NULL || (r->flags & HA_DESTROYED) != 0 ||
+                (r->at[HA_OBJECT] & s->present) == 0 ||
+                ((r->at[HA_OBJECT] | r->settled) & m->bit) != 0) {
+                continue;
+            }
+            r->settled |= (uint16_t)m->bit;
+            client_text_set("it has trimmed this version; to finish that, run 'ringkeep key trim' "
+                            "with %u on the group",
+                            own.k.min_available);
+            TRY(ha_refuse_object(s, m, ha_next(s->group, ha_sync_source(s, r), NULL), id,
+                                 ERR_REFUSED));
+        }
+    }
+    return ERR_OK;
+}
+
 /* -- returns -- */
 
 /* A late clone is newer than the tombstone beside it too, but its member has never destroyed it. */

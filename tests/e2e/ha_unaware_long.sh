@@ -12,6 +12,7 @@ group_up
 pairs() { local k; for k; do as_user key create both --type ec:P-256 --label "$k" || return; done; }
 no_grace() { as_user policy set --keyring "$1" --policy key_grace_days=0; }
 t "west has no grace period" no_grace west
+synchronizes() { as_user hagroup synchronize both && prints_no 'objects of|behind' as_user hagroup list both; } # the policies differ
 
 # -- a gateway on one keyring --
 port=$((BASE + 1797))
@@ -48,15 +49,15 @@ for k in east west; do t "$k makes its own version 4" rotate_and_seal $k parts $
 t "west destroys its own" plain_p11_destroy west secrkey parts@4
 t "the synchronization reports the other one" refused_text 8 'destroyed a different key' as_user hagroup synchronize both
 t "east has kept it" opens east parts east.4
-t "the key is destroyed in both" eval 'plain key destroy east parts && plain key destroy west parts && synchronizes'
+t "the key is destroyed in both" eval 'plain key destroy east parts && plain key destroy west parts --confirm parts && synchronizes'
 
 # -- protection --
 t "the group has more keys" pairs guarded lifted forgotten
 for k in lifted forgotten; do t "$k is protected everywhere" as_user key config both $k --deletion protect; done
 t "only east protects a key" plain key config east guarded --deletion protect
-t "west destroys its copy" plain key destroy west guarded
+t "west destroys its copy" plain key destroy west guarded --confirm guarded
 t "east lifts a protection and destroys the key" eval 'plain key config east lifted --deletion allow && plain key destroy east lifted'
-t "west does so without a grace period" eval 'plain key config west forgotten --deletion allow && plain key destroy west forgotten'
+t "west does so without a grace period" eval 'plain key config west forgotten --deletion allow && plain key destroy west forgotten --confirm forgotten'
 as_user hagroup synchronize both >synchronized 2>&1
 t "the synchronization reports the copies whose protection was lifted" is "$? $(grep -oP "refused '\K[^']+" synchronized | sort -u | xargs)" "8 forgotten lifted"
 t "neither has returned" eval 'prints_no lifted labels_in east && prints_no forgotten labels_in west'
@@ -67,8 +68,8 @@ t "those destructions then spread" eval 'synchronizes && nowhere "^(lifted|forgo
 # -- restores --
 restore() { admin m1 backup restore "$DIR/backup" --share shares/share-1.txt --so-pin-file "$(pin so-m1)" --co-pin-file "$(pin co)" "$@"; }
 t "the group has keys for a backup" pairs restored pruned
-t "a backup is made" eval 'po m1 backup key 1 ann --out shares && admin m1 backup create --out "$DIR/backup"'
-t "both are destroyed" eval 'plain key destroy west restored && plain key destroy west pruned && synchronizes'
+t "a backup is made" eval 'admin m1 backup key 1 ann --out shares --po-pin-file "$(pin po)" && admin m1 backup create --out "$DIR/backup"'
+t "both are destroyed" eval 'plain key destroy west restored --confirm restored && plain key destroy west pruned --confirm pruned && synchronizes'
 t "one is restored in east" restore --keyring east --key restored --pin-file "$(pin demo)"
 t "it comes back everywhere" eval 'synchronizes && signs_everywhere restored'
 t "the tombstones are pruned" as_user hagroup synchronize both --prune
@@ -82,7 +83,7 @@ t "its recovery is automatic" as_user hagroup recover both relogin
 driver client/ringkeep.conf both "$(pin demo)" sign stop >load.out 2>&1 &
 application=$!
 t "an application of the KRCO runs" wait_ok 20 "the load" test -s load.out
-t "the key is destroyed in one keyring" plain key destroy west automatic
+t "the key is destroyed in one keyring" plain key destroy west automatic --confirm automatic
 t "the application destroys it in the other" wait_ok 30 "the repair" nowhere ^automatic
 touch stop
 t "the application has had no error" wait "$application"
