@@ -150,12 +150,15 @@ $(LINKED)/ringkeep-people: $(BUILD)/appliance/ssh/ssh_users_main.o $(BUILD)/appl
 	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(call A,proto base)) -lcrypto -lpthread
 $(LINKED)/ringkeep-snmp: $(BUILD)/appliance/snmp/snmp_main.o $(call A,appliance/snmp base)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,appliance/snmp base)) -lnetsnmpagent -lnetsnmp -lcurl -lcrypto -lpthread
+# dlclose leaves both libraries loaded. Their OpenSSL context cannot be freed while threads that have used it still run,
+# so each reload would leak one, with a thread key.
+SHARED_LDFLAGS = $(filter-out -pie,$(LDFLAGS)) -shared -Wl,-z,nodelete
 $(LINKED)/libringkeep.so.0: $(call A,client common) client/export.map
-	$(CC) $(filter-out -pie,$(LDFLAGS)) -shared -Wl,-soname,libringkeep.so.0 -Wl,--version-script=client/export.map \
+	$(CC) $(SHARED_LDFLAGS) -Wl,-soname,libringkeep.so.0 -Wl,--version-script=client/export.map \
 	  -o $@ -Wl,--whole-archive $(call archive,client) -Wl,--no-whole-archive $(call A,common) $(LIBS_SHARED)
 # With -Bsymbolic, the module's references to its C_ functions cannot bind to another module's.
 $(LINKED)/libringkeep-pkcs11.so: $(call A,client/pkcs11 client common) client/pkcs11/export.map
-	$(CC) $(filter-out -pie,$(LDFLAGS)) -shared -Wl,-Bsymbolic,--version-script=client/pkcs11/export.map \
+	$(CC) $(SHARED_LDFLAGS) -Wl,-Bsymbolic,--version-script=client/pkcs11/export.map \
 	  -o $@ -Wl,--whole-archive $(call archive,client/pkcs11) -Wl,--no-whole-archive $(call A,client common) $(LIBS_SHARED)
 
 .PHONY: all programs client
