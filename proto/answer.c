@@ -173,6 +173,7 @@ static const struct {
     { "keyring show", "client" },     { "client show", "keyring" },
     { "app list", "client" },         { "app show", "keyring" },
     { "cert expiry", "position" },    { "app passwords", "client" },
+    { "backup list", "backup" },
 };
 
 const char *answer_page_key(const char *command)

@@ -243,6 +243,7 @@ struct job {
     char path[BACKUP_PATH];
     uint64_t offset;
     struct bytes data; /* the uploaded chunk; borrowed from the request */
+    const char *after; /* the last name of the previous page, or NULL; likewise */
     enum err error;
     char text[256];
     /* Results from the directory thread. */
@@ -299,11 +300,22 @@ static void end_change(struct job *x, const char *text)
     admin_done(x->r);
 }
 
+/* Collects one page and one more backup, which shows that another page follows. */
+static bool add_to_page(void *arg, struct backup_file *f)
+{
+    struct job *x = arg;
+    if ((x->after == NULL || strcmp(f->name, x->after) < 0) &&
+        backup_file_verify(x->r->a->settings, f)) {
+        x->files[x->count++] = *f;
+    }
+    return x->count <= ADMIN_ROWS;
+}
+
 static void run_list(void *arg)
 {
     struct job *x = arg;
     backup_owner_read(x->r->a, &x->owner);
-    x->count = backup_list(x->r->a->settings, &x->files);
+    backup_each(x->r->a->settings, add_to_page, x);
 }
 
 static const char *kind_of(const struct backup_file *f, const struct backup_owner *owner)
@@ -333,13 +345,21 @@ static void on_listed(void *arg)
         admin_text(r, "kind", kind_of(&x->files[i], &x->owner));
         admin_row_end(r);
     }
+    if (x->count > ADMIN_ROWS) {
+        admin_number(r, "more", 1);
+    }
     admin_done(r);
 }
 
 void admin_backup_list(struct admin_request *r)
 {
     struct job *x = begin_job(r);
-    if (x != NULL) {
+    if (x == NULL) {
+        return;
+    }
+    x->after = admin_argument(r, "after");
+    x->files = calloc(ADMIN_ROWS + 1, sizeof *x->files);
+    if (admin_require(r, x->files == NULL ? ERR_NOMEM : ERR_OK)) {
         run_job(x, run_list, on_listed);
     }
 }

@@ -6,6 +6,7 @@
 #include "client/cli/internal.h"
 #include "client/cli/loss.h"
 #include "client/cli/quorum.h"
+#include "proto/answer.h"
 
 #include "admin.pb-c.h"
 
@@ -221,6 +222,9 @@ static void remind_of_secrets_file(const struct cli *s)
 /* Sends the command unchanged and prints its reply. */
 enum err admin_command_run(struct cli *s)
 {
+    if (answer_page_key(s->command->name) != NULL) {
+        return cli_paged_list(s);
+    }
     REPLY_SCOPED r = { 0 };
     const struct cli_ask ask = { .command = s->command,
                                  .argument = s->argument,
