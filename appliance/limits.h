@@ -18,6 +18,7 @@
 
 /* Connections and queues */
 #define LIMIT_CLIENT_CONNECTIONS 4096u
+#define LIMIT_IDLE_MS 250u          /* of silence, before a connection may be closed to make room */
 #define LIMIT_OWN_FILES 512u        /* descriptors kept for store, log, core and peers */
 #define LIMIT_ADMIN_CONNECTIONS 32u /* each for root, SSH and HTTPS */
 #define LIMIT_ADMIN_SHARE 8u        /* admin connections per account */
@@ -41,6 +42,11 @@
 #define LIMIT_REFUSED_SHOWN_MS 86400000u /* how long `status` names one after its last attempt */
 #define LIMIT_REFUSED_LOG_MS 600000u     /* between two log lines about one of them */
 #define LIMIT_REFUSED_UNLISTED_MS 1000u  /* between two log lines about all further ones */
+
+/* Reports of limits (appliance/task/capacity.def) */
+#define LIMIT_NEAR_PERCENT 90u            /* of a counted limit, from which `status` warns */
+#define LIMIT_CAPACITY_SHOWN_MS 86400000u /* how long `status` reports any other */
+#define LIMIT_CAPACITY_LOG_MS 60000u      /* between two log lines about one */
 
 /* Searching and resealing */
 #define LIMIT_SEARCH_TURN_US 100u    /* time for all searches per loop iteration */

@@ -11,6 +11,7 @@
 
 /* The cluster */
 #define LIMIT_INVITES 64u
+#define LIMIT_CLIENT_KEYS 100000u     /* clients, including revoked ones; part of the log format */
 #define LIMIT_OUTCOME_WINDOW 1000000u /* indexes whose outcomes are remembered */
 #define LIMIT_RESERVATIONS 64u
 #define LIMIT_LOGIN_NOTES 64u     /* clients whose last login one command records */

@@ -483,6 +483,11 @@ static void put_next_tpm(struct admin_request *r, enum tpm_binding binding)
     }
 }
 
+static void put_next_limit(void *r, const char *text)
+{
+    admin_text(r, "next", text);
+}
+
 /* Names only what stands between this member and the rise. */
 static void put_next_below_floor(struct admin_request *r, const struct status_tally *t)
 {
@@ -537,6 +542,7 @@ void status_put_next(struct admin_request *r, const struct status_tally *t)
     if (r->who->by_console) {
         admin_text(r, "advice", "follows");
     }
+    capacity_each_finding(r->a, put_next_limit, r);
     status_put_next_repairs(r);
     put_next_tpm(r, (enum tpm_binding)launcher.tpm_binding);
     put_next_pair(r, t);

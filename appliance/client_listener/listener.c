@@ -46,7 +46,8 @@ static enum err on_ready(void *arg, struct server_conn *conn)
     STORE_VIEW_SCOPED *view = NULL;
     TRY(store_view_open(d->a->store, &view));
     TRY(request_ca_admit(c, view));
-    if (client_check(c, view) == ERR_OK && server_authenticate(conn) != ERR_OK) {
+    const char *why = NULL;
+    if (client_check(c, view) == ERR_OK && client_admit(d->a, c, &why) != ERR_OK) {
         log_debug("no free connection slot for client=%s", c->who);
     }
     return ERR_OK; /* an unregistered client gets its error at its first request */
@@ -58,6 +59,18 @@ static void on_frame(void *arg, struct server_conn *conn, const struct frame *fr
     struct client *c = server_user(conn);
     assert(c != NULL);
     dispatch_frame(d->a, c, frame);
+}
+
+/* The client library opens its sessions again on a new connection, but a transaction would have to
+ * start over. */
+static bool may_close(void *arg, struct server_conn *conn)
+{
+    const struct client_listener *d = arg;
+    const struct open_transaction *t = d->a->transactions;
+    while (t != NULL && t->connection != server_user(conn)) {
+        t = t->next;
+    }
+    return t == NULL;
 }
 
 static void on_close(void *arg, struct server_conn *conn)
@@ -123,7 +136,8 @@ enum err client_listener_open(struct appliance *a, struct client_listener **out)
                                             .frame_limit = LIMIT_FRAME_CLIENT,
                                             .handlers = { on_ready, on_frame, on_close, on_free,
                                                           on_end, d },
-                                            .on_frames_end = dispatch_frames_end };
+                                            .on_frames_end = dispatch_frames_end,
+                                            .may_close = may_close };
     enum err e = searches_open(a->loop, a->clock, &d->searches);
     if (e == ERR_OK) {
         e = server_open(&options, &d->server);

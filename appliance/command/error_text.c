@@ -7,9 +7,6 @@
 #define PO_HAS_HOLDERS                                                                             \
     "the PO has key holders, whom the recovery shares never replace: see ringkeep ped holders po"
 #define SAME_PASSWORD "the new password must differ from the current one"
-#define KEYRINGS_FULL                                                                              \
-    "the cluster has its limit of 35,000 keyrings: delete one; or a member's disk is full: "       \
-    "see ringkeep status"
 
 static const struct {
     const char *command;
@@ -22,9 +19,6 @@ static const struct {
     { "init", ERR_WRONG_STATE,
       "this core is already initialized: see ringkeep status, or erase it with ringkeep hsm "
       "zeroize" },
-    { "cluster hold", ERR_FULL,
-      "the hold takes the place of a custom account role: delete one; or a member's disk is full: "
-      "see ringkeep status" },
     { "cluster finalize", ERR_REFUSED,
       "an account has the reserved role cluster-version-hold: give it another with ringkeep "
       "account role, on an unsealed member, which below cluster version 10 must run release "
@@ -132,15 +126,6 @@ static const struct {
       "<label>)" },
     { "keyring rename", ERR_EXISTS, "another keyring has this label: choose a different one" },
     { "keyring assign", ERR_EXISTS, "the keyring is already assigned to this client" },
-    { "keyring assign", ERR_FULL,
-      "the client has its limit of 3,500 keyrings: unassign one, or register another client; or a "
-      "member's disk is full: see ringkeep status" },
-    { "keyring create", ERR_FULL, KEYRINGS_FULL },
-    { "keyring undelete", ERR_FULL, KEYRINGS_FULL },
-    { "partition create", ERR_FULL, KEYRINGS_FULL },
-    { "keyring delete", ERR_FULL,
-      "too many deleted keyrings are in their grace period: erase one with ringkeep keyring delete "
-      "KEYRING destroy; or a member's disk is full: see ringkeep status" },
     { "keyring unassign", ERR_NOTFOUND, "the keyring is not assigned to this client" },
     { "affinity create", ERR_EXISTS,
       "another affinity group has this name: see ringkeep affinity list" },
@@ -165,8 +150,6 @@ static const struct {
     { "cluster suite", ERR_NOTFOUND, "the cluster has no recovery key: omit --share" },
     { "smk backup", ERR_POLICY,
       "exporting the SMK is denied by HSM policy 7 (cloning) or 16 (network_replication)" },
-    { "smk backup", ERR_FULL,
-      "the cluster has reached its limit of 32 members, and an SMK backup counts as one" },
     { "affinity remove", ERR_NOTFOUND,
       "the member is not in this group: see ringkeep affinity list" },
 };

@@ -150,6 +150,14 @@ static const char *explain_io(enum err *e)
     return cause == err_text(ERR_IO) ? NULL : cause;
 }
 
+static const char *explain_limit(const struct admin_request *r)
+{
+    const char *client = admin_argument(r, "client");
+    return capacity_explain_command(r->a, r->row->command,
+                                    client != NULL ? client : admin_argument(r, "account"),
+                                    r->task.outcome.error == ERR_FULL);
+}
+
 static void send_failure(struct admin_request *r, enum err e, const char *advice)
 {
     log_act(r, "admin", e);
@@ -178,6 +186,9 @@ void admin_fail(struct admin_request *r, enum err e, const char *text)
     }
     if (cause != NULL && (text == NULL || e == ERR_FULL)) {
         text = cause;
+    }
+    if (text == NULL && e == ERR_FULL) {
+        text = explain_limit(r);
     }
     if (text == NULL) {
         text = admin_error_text(r->row->command, e);

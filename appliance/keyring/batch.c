@@ -53,7 +53,7 @@ static void reply_summary(struct admin_request *r)
     if (b->error != ERR_OK) {
         const char *advice;
         if (b->error == ERR_FULL) {
-            advice = admin_error_text("keyring create", ERR_FULL);
+            advice = capacity_explain_command(r->a, "keyring create", NULL, false);
         } else {
             advice = appliance_advice(b->error);
         }

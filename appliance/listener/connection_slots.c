@@ -61,24 +61,83 @@ void server_make_space(struct server *s)
     }
 }
 
+static bool is_idle(const struct server_conn *c, uint64_t now_ms)
+{
+    return c->held == 0 && !c->is_dirty && !c->is_later && c->partial_ms == 0 &&
+           now_ms - c->active_ms >= LIMIT_IDLE_MS;
+}
+
+/* The key with the most connections gives one up first, and then the one unused for longest. */
+static bool goes_before(const struct server_conn *c, const struct server_conn *other)
+{
+    if (other == NULL) {
+        return true;
+    }
+    if (c->share->connections != other->share->connections) {
+        return c->share->connections > other->share->connections;
+    }
+    return c->active_ms < other->active_ms;
+}
+
+/* Closes an idle connection of this share, or with NULL of any. Returns false if there is none. */
+static bool close_idle(struct server *s, const struct server_share *share)
+{
+    const uint64_t now_ms = clock_mono_ms(s->o.clock);
+    struct server_conn *found = NULL;
+    if (s->o.may_close == NULL) {
+        return false;
+    }
+    for (struct server_conn *c = s->lists[SLOT_KNOWN].oldest; c != NULL; c = c->newer) {
+        if (c->share != NULL && (share == NULL || c->share == share) && is_idle(c, now_ms) &&
+            goes_before(c, found) && s->o.may_close(s->o.handlers.arg, c)) {
+            found = c;
+        }
+    }
+    if (found != NULL) {
+        server_drop(found);
+    }
+    return found != NULL;
+}
+
+static enum err find_slot(struct server_conn *c)
+{
+    struct server *s = c->server;
+    const struct server_share *share = c->tls != NULL ? server_share_of(c) : NULL;
+    if (share != NULL && share->connections >= s->o.per_key) {
+        c->met = (struct server_limit){ s->o.per_key, true };
+    } else if (s->lists[SLOT_KNOWN].count >= s->o.connections) {
+        c->met = (struct server_limit){ s->o.connections, false };
+    } else {
+        return ERR_OK;
+    }
+    if (close_idle(s, c->met.of_key ? share : NULL)) {
+        return ERR_OK;
+    }
+    server_log(s, c->met.of_key ? "too many connections from one client" : "too many connections",
+               ERR_BUSY);
+    return ERR_BUSY;
+}
+
+struct server_limit server_limit_met(const struct server_conn *c)
+{
+    return c->met;
+}
+
 enum err server_authenticate(struct server_conn *c)
 {
     struct server *s = c->server;
+    c->met.connections = 0;
     if (c->slot != SLOT_UNKNOWN) {
         return ERR_OK;
     }
-    if (s->lists[SLOT_KNOWN].count >= s->o.connections) {
-        server_log(s, "too many connections", ERR_BUSY);
-        return ERR_BUSY;
-    }
     if (c->tls != NULL) {
         TRY(tls_peer_spki_hash(c->tls, c->spki_hash));
-        const enum err e = server_share_join(c);
-        if (e != ERR_OK) {
-            server_log(s, "too many connections from one client", e);
-            return e;
-        }
     }
+    TRY(find_slot(c));
+    if (c->tls != NULL) {
+        TRY(server_share_join(c));
+    }
+    c->active_ms = clock_mono_ms(s->o.clock);
     server_list_remove(c);
     server_list_add(c, SLOT_KNOWN);
     c->in.limit = s->o.frame_limit;

@@ -77,6 +77,8 @@ struct server_conn {
     struct buf sending;         /* data of the uv_write in progress */
     uv_write_t write;
     uint64_t since_ms;
+    uint64_t active_ms; /* when it was last sent something */
+    struct server_limit met;
     uint64_t partial_ms;               /* when the partial frame began, or 0 */
     uint64_t sending_ms;               /* when the write in progress began */
     uint8_t spki_hash[X509_SPKI_HASH]; /* the authenticated TLS client's key */
@@ -94,9 +96,11 @@ void server_sweep(struct server *s);
 /* Writes to the security log, at most LIMIT_REFUSALS_LOGGED lines per second. */
 void server_log(struct server *s, const char *what, enum err e);
 
-/* Counts the connection against its client key. Returns ERR_BUSY at the per-key limit. */
+/* Counts the connection against its client key. */
 enum err server_share_join(struct server_conn *c) MUST_USE;
 void server_share_leave(struct server_conn *c);
+/* Returns the share of the connection's key, or NULL if that has no authenticated connection. */
+const struct server_share *server_share_of(const struct server_conn *c);
 /* Charges one request to the client's quota for this loop iteration. False if none is left. */
 bool server_quota_take(struct server_conn *c);
 void server_defer_input(struct server_conn *c);

@@ -20,6 +20,11 @@ static struct server_share **find(struct server *s, const uint8_t spki_hash[X509
     return at;
 }
 
+const struct server_share *server_share_of(const struct server_conn *c)
+{
+    return *find(c->server, c->spki_hash);
+}
+
 enum err server_share_join(struct server_conn *c)
 {
     struct server_share **at = find(c->server, c->spki_hash);
@@ -29,9 +34,6 @@ enum err server_share_join(struct server_conn *c)
             return ERR_NOMEM;
         }
         memcpy((*at)->spki_hash, c->spki_hash, X509_SPKI_HASH);
-    }
-    if ((*at)->connections >= c->server->o.per_key) {
-        return ERR_BUSY;
     }
     c->share = *at;
     c->share->connections++;

@@ -7,7 +7,8 @@
  *
  * No client can exhaust the connection slots (docs/internals/load-balancing.md 7). Unauthenticated
  * connections have a separate pool, in which the newest evicts the oldest, and each key gets a
- * limited share of the remaining slots.
+ * limited share of the remaining slots. With `may_close`, an idle connection makes room for a new
+ * one.
  *
  * A connection is freed once it is closed and no longer held. Each request in progress holds its
  * connection; replies after the close are dropped. */
@@ -45,6 +46,9 @@ struct server_options {
     struct server_handlers handlers;
     /* Called after the last of the frames that arrived together. May be NULL. */
     void (*on_frames_end)(struct server_conn *c);
+    /* Whether a connection without requests holds nothing that its client would miss. It gets
+     * handlers.arg. If NULL, no connection is closed to make room. */
+    bool (*may_close)(void *arg, struct server_conn *c);
 };
 
 enum err server_open(const struct server_options *options, struct server **out) MUST_USE;
@@ -69,6 +73,12 @@ void server_each(struct server *s, void (*each)(void *arg, struct server_conn *c
 /* Marks the connection as authenticated: it may send larger frames, and only the frame timeout
  * applies. ERR_BUSY: all slots, or all for its key, are in use; it stays unauthenticated. */
 enum err server_authenticate(struct server_conn *c) MUST_USE;
+/* The limit that the connection met in its last such call, even if room was made for it. */
+struct server_limit {
+    unsigned connections; /* 0 if it met none */
+    bool of_key;
+};
+struct server_limit server_limit_met(const struct server_conn *c);
 /* Queues a message, and drops the connection if its queue exceeds LIMIT_SEND_QUEUE. Returns
  * ERR_TOO_LARGE, queuing nothing, if the message exceeds the frame limit. */
 enum err server_send(struct server_conn *c,

@@ -273,6 +273,7 @@ void server_stream_flush(struct server_conn *c)
     }
     enum err e = prepare_output(c, &pending);
     if (e == ERR_OK && pending.size > 0) {
+        c->active_ms = clock_mono_ms(c->server->o.clock);
         e = push(c, pending);
     }
     if (e != ERR_OK || (c->ending && !c->writing)) {

@@ -28,3 +28,15 @@ enum err client_check(struct client *c, const struct store_view *view)
     c->checked_index = index;
     return e;
 }
+
+enum err client_admit(struct appliance *a, struct client *c, const char **why)
+{
+    const enum err e = server_authenticate(c->conn);
+    const struct server_limit met = server_limit_met(c->conn);
+    if (met.connections != 0 && met.of_key) {
+        *why = capacity_reached(a, CAPACITY_CLIENT_CONNECTIONS, c->name, met.connections);
+    } else if (met.connections != 0) {
+        *why = capacity_reached(a, CAPACITY_CONNECTIONS, NULL, met.connections);
+    }
+    return e;
+}

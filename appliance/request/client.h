@@ -48,5 +48,8 @@ struct client {
 /* Returns ERR_IDENTITY unless the client is registered and not revoked in this view. The result is
  * cached for views with the same log index. */
 enum err client_check(struct client *c, const struct store_view *view) MUST_USE;
+/* Gives a registered client's connection a slot, and reports any limit that it meets. After
+ * ERR_BUSY, *why names that limit. */
+enum err client_admit(struct appliance *a, struct client *c, const char **why) MUST_USE;
 
 #endif

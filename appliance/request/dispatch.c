@@ -245,7 +245,12 @@ static void refuse_identity(struct request *r)
 static enum err check_view(struct request *r, const struct store_view *view)
 {
     TRY(client_check(r->client, view));
-    TRY(server_authenticate(r->client->conn));
+    const char *why = NULL;
+    const enum err e = client_admit(r->a, r->client, &why);
+    if (e == ERR_BUSY && r->advice == NULL) {
+        r->advice = strdup(why);
+    }
+    TRY(e);
     /* A client may close its session even if the keyring was deleted or unassigned. */
     if (r->type == FRAME_CLOSE) {
         return ERR_OK;

@@ -197,6 +197,8 @@ static enum err send_failure(struct request *r, enum err e)
             wire_text(cluster_version(r->a->cluster) >= COMMAND_WITH_DELETED_SPACE ? PARTITION_FULL
                                                                                    : PARTITION_FULL
                           "; deleted keys count until ringkeep key purge");
+    } else if (e == ERR_FULL && r->session.id != 0) {
+        reply.text = wire_text(capacity_explain_request(r->a, r->type, r->session.keyring_id));
     }
     if (r->advice != NULL) {
         reply.text = r->advice;

@@ -48,9 +48,7 @@ static void on_opened(void *arg, enum err e, const struct outcome *outcome)
     if (outcome != NULL && (e == ERR_OK || e == ERR_EXISTS)) { /* a peer may have opened it */
         task_visible(&o->task, outcome->index, UINT_MAX, on_current);
     } else if (outcome != NULL && e == ERR_FULL) {
-        finish(
-            o, ERR_APPROVAL,
-            "too many approval requests are open: finish some, or use 'ringkeep approval cancel'");
+        finish(o, ERR_APPROVAL, capacity_reached(o->task.a, CAPACITY_APPROVALS, NULL, 0));
     } else {
         finish(o, e == ERR_UNKNOWN_OUTCOME ? ERR_BUSY : e, NULL); /* the operation did not run */
     }

@@ -15,6 +15,7 @@
 #include "hsm-sim/driver/core_client.h"
 #include "keyring/store/store.h"
 
+#include "appliance/task/capacity.h"
 #include "appliance/task/poison.h"
 #include "appliance/task/settings.h"
 
@@ -64,6 +65,7 @@ struct appliance {
         uint64_t begun_ms, reserved_ms; /* reserved_ms: another member last had a reservation */
     } stopping;
     struct poison poison;
+    struct capacity capacity;
     struct client_listener *clients; /* NULL until opened */
     struct admin_listener *admins;
     /* relayed_serve while that listener is open, or NULL. */

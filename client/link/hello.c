@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/text.h"
 #include "client.pb-c.h"
 #include "proto/wire.h"
 #include "client/link/call.h"
@@ -195,7 +196,12 @@ enum err client_hello_take(struct ringkeep_client *c, struct client_conn *conn)
         }
     }
     if (e != ERR_OK) {
-        (void)snprintf(conn->why, sizeof(conn->why), "%s: %s", conn->address, err_text(e));
+        char cause[sizeof(conn->why) / 2] = "";
+        if (e == ERR_BUSY && reply != NULL && reply->text != NULL) { /* it names the limit */
+            (void)text_printable(bytes_of_text(reply->text), cause, sizeof(cause));
+        }
+        (void)snprintf(conn->why, sizeof(conn->why), "%.200s: %s", conn->address,
+                       cause[0] != '\0' ? cause : err_text(e));
         return e;
     }
     c->members[conn->member].map_reported = 0; /* map epochs restart when the member does */

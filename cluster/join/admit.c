@@ -39,11 +39,15 @@ static enum err check_skew(struct cluster *c, uint64_t wall_s, const char **text
     return ERR_OK;
 }
 
+_Static_assert(LIMIT_MEMBERS == 32 && LIMIT_MEMBERSHIP_ROWS == 32, "the text says so");
+const char admit_full[] = "the cluster has reached its limit of 32 members, counting the recovery "
+                          "key and the SMK backup: remove one with ringkeep member delete";
+
 static enum err check_free(struct cluster *c, const struct directory_row *row, const char **text)
 {
     const struct directory *dir = &c->directory;
     if (dir->count >= LIMIT_MEMBERS) {
-        *text = "the cluster has reached its member limit";
+        *text = admit_full;
         return ERR_FULL;
     }
     for (unsigned i = 0; i < dir->count; i++) {

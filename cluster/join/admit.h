@@ -35,5 +35,6 @@ enum err admit_welcome(struct cluster *c,
                        unsigned type,
                        uint64_t request) MUST_USE;
 extern const char admit_too_old[]; /* the text for ERR_RELEASE */
+extern const char admit_full[];    /* and for ERR_FULL */
 
 #endif

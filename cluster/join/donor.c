@@ -151,6 +151,12 @@ static enum err call_core(struct donor *d,
 static void on_m1(void *arg, enum err e, uint64_t run, const struct bytes *sections)
 {
     struct donor *d = arg;
+    if (e == ERR_FULL) {
+        if (resume(d)) {
+            refuse(d, e, admit_full);
+        }
+        return;
+    }
     if (!core_succeeded(d, e)) {
         return;
     }

@@ -8,6 +8,7 @@
 
 #include "command.pb-c.h"
 #include "proto/role.h"
+#include "proto/version.h"
 #include "keyring/limits.h"
 #include "keyring/store/query.h"
 
@@ -178,6 +179,18 @@ static enum err succeed(struct apply *a, const Ringkeep__ClientPut *put)
     return write_client(a, put, row);
 }
 
+/* A key that replaces another adds no client, so a stolen one can be replaced at the limit. */
+static enum err check_space(const struct apply *a, bool replaces)
+{
+    const uint64_t keys = store_count(a->v, STORE_CLIENTS);
+    if (a->cluster->cluster_version < COMMAND_WITH_REVOKED_APART) {
+        REQUIRE(keys < LIMIT_CLIENTS, ERR_FULL);
+    }
+    REQUIRE(keys < LIMIT_CLIENT_KEYS, ERR_FULL);
+    REQUIRE(replaces || store_count(a->v, STORE_NAMES) < LIMIT_CLIENTS, ERR_FULL);
+    return ERR_OK;
+}
+
 enum err apply_client_put(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__ClientPut *put = c->client_put;
@@ -201,8 +214,8 @@ enum err apply_client_put(struct apply *a, const struct Ringkeep__Command *c)
     if (!succeeds) {
         TRY(taken);
     }
-    if (old == NULL && store_count(a->v, STORE_CLIENTS) >= LIMIT_CLIENTS) {
-        return ERR_FULL;
+    if (old == NULL) {
+        TRY(check_space(a, succeeds && !put->keeps_previous));
     }
     if (succeeds) {
         return succeed(a, put);

@@ -318,7 +318,9 @@ Test(server, one_client_cannot_take_all_connection_slots, .timeout = 60)
         greedy[i] = put_aside(k);
     }
     fixture_connect(k, false);
-    cr_expect_eq(fixture_ask(k, FRAME_HELLO, &hello)->error, ERR_BUSY, "over the client's limit");
+    const Ringkeep__Reply *reply = fixture_ask(k, FRAME_HELLO, &hello);
+    cr_assert_eq(reply->error, ERR_BUSY, "over the client's limit, and none is idle");
+    cr_expect_not_null(strstr(reply->text, "has reached its limit of 10 connections"));
     fixture_disconnect(k);
     forget_key(k);
     fixture_connect(k, false);
@@ -328,6 +330,71 @@ Test(server, one_client_cannot_take_all_connection_slots, .timeout = 60)
     for (unsigned i = 0; i < SHARE; i++) {
         end_aside(&greedy[i]);
     }
+}
+
+static bool was_closed(struct appliance_fixture *k, const struct aside *a)
+{
+    take_back(k, a);
+    const bool ended = is_ended(k);
+    (void)put_aside(k);
+    return ended;
+}
+
+/* Opens connections of the present key, with enough time between them for each to become idle. */
+static void connect_idle(struct appliance_fixture *k, struct aside *out, unsigned count)
+{
+    Ringkeep__Hello hello = fixture_hello();
+    for (unsigned i = 0; i < count; i++) {
+        fixture_connect(k, false);
+        cr_assert_eq(fixture_ask(k, FRAME_HELLO, &hello)->error, ERR_OK, "connection %u", i);
+        out[i] = put_aside(k);
+        k->now_ms += LIMIT_IDLE_MS;
+    }
+}
+
+Test(server, a_client_at_its_limit_loses_the_connection_unused_for_longest, .timeout = 60)
+{
+    struct aside all[SHARE + 1];
+    Ringkeep__Hello hello = fixture_hello();
+    allow_few_files();
+    FIXTURE;
+    fixture_connect(k, true);
+    fixture_disconnect(k);
+    connect_idle(k, all, SHARE);
+    take_back(k, &all[0]);
+    cr_assert_eq(fixture_ask(k, FRAME_HELLO, &hello)->error, ERR_OK);
+    (void)put_aside(k);
+    k->now_ms += LIMIT_IDLE_MS;
+    connect_idle(k, &all[SHARE], 1);
+    for (unsigned i = 0; i <= SHARE; i++) {
+        cr_expect_eq(was_closed(k, &all[i]), i == 1, "connection %u", i);
+        end_aside(&all[i]);
+    }
+}
+
+Test(server, a_full_member_takes_a_connection_from_the_client_that_has_most, .timeout = 60)
+{
+    static const unsigned counts[] = { 9, 10, 9, 9, 3, 1 };
+    struct aside all[4 * SHARE + 1], *next = all;
+    allow_few_files();
+    FIXTURE;
+    struct rlimit files = { 0 }; /* the listener has chosen its limits; this test needs both ends */
+    cr_assert_eq(getrlimit(RLIMIT_NOFILE, &files), 0);
+    files.rlim_cur = files.rlim_max;
+    cr_assert_eq(setrlimit(RLIMIT_NOFILE, &files), 0);
+    for (unsigned i = 0; i < sizeof counts / sizeof counts[0]; next += counts[i++]) {
+        const char name[] = { 'c', (char)('0' + i), '\0' };
+        fixture_connect(k, false);
+        fixture_register(k, name);
+        fixture_disconnect(k);
+        connect_idle(k, next, counts[i]);
+        forget_key(k);
+    }
+    for (unsigned i = 0; i <= 4 * SHARE; i++) {
+        cr_expect_eq(was_closed(k, &all[i]), i == counts[0], "connection %u", i);
+        end_aside(&all[i]);
+    }
+    cr_expect_not_null(strstr(k->a.capacity.event[CAPACITY_CONNECTIONS].text, "limit of 40"));
 }
 
 /* Writes the pending TLS output to the socket without running the daemon's loop. */

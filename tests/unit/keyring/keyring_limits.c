@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests the limits on keyrings, which depend on the cluster version, and on a client's keyrings. */
+/* Tests the limits on keyrings and clients, which depend on the cluster version, and on a client's
+ * keyrings. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -54,4 +55,26 @@ Test(keyring_limits, deleting_and_undeleting_follow_the_same_limit)
     cr_expect_eq(APPLY(&f, keyring_return, 1, "one"), ERR_OK);
     cr_expect_eq(APPLY(&f, keyring_soft_delete, 1), ERR_OK);
     cr_expect_eq(APPLY(&f, keyring_soft_delete, 7000), ERR_OK);
+}
+
+static enum err add_client(struct keyring_fixture *f, unsigned number)
+{
+    char name[LIMIT_NAME];
+    (void)snprintf(name, sizeof name, "c%u", number);
+    return APPLY(f, client_put, number, name);
+}
+
+Test(keyring_limits, revoked_clients_stop_counting_with_the_cluster_version)
+{
+    FIXTURE_SCOPED f;
+    fixture_keyring(&f, 0);
+    for (unsigned number = 2; number <= LIMIT_CLIENTS; number++) {
+        cr_assert_eq(add_client(&f, number), ERR_OK);
+    }
+    cr_assert_eq(APPLY(&f, client_revoke, 2), ERR_OK);
+    cr_expect_eq(add_client(&f, LIMIT_CLIENTS + 1), ERR_FULL);
+    cr_assert_eq(APPLY(&f, cluster_raise, COMMAND_WITH_REVOKED_APART, 1), ERR_OK);
+    cr_expect_eq(add_client(&f, LIMIT_CLIENTS + 1), ERR_OK);
+    cr_expect_eq(add_client(&f, LIMIT_CLIENTS + 2), ERR_FULL);
+    cr_expect_eq(add_client(&f, 2), ERR_REFUSED, "a revoked key stays revoked");
 }
