@@ -22,6 +22,7 @@
 #include "gateway/limits.h"
 #include "gateway/services.h"
 #include "gateway/setup/application.h"
+#include "gateway/setup/limits_check.h"
 #include "gateway/setup/setup.h"
 #include "gateway/setup/trust.h"
 
@@ -59,7 +60,8 @@ static const char usage[] =
     "                 gateway. Repeat it to resume, or to correct an address\n"
     "  check          Check all that a start needs, log in to every mount, and list the\n"
     "                 registered KMIP keys that Get cannot return. Unless --startup is given,\n"
-    "                 also verify the certificates of the gateways as applications do\n"
+    "                 also verify the certificates of the gateways as applications do, and\n"
+    "                 warn of limits that are near or were reached\n"
     "  root-token     Print a new transit token that may do everything. It expires after\n"
     "                 DURATION (default 1h), or never if that is 0\n"
     "  revoke-tokens  Revoke every token and secret id, for example after a restore\n"
@@ -498,6 +500,7 @@ static enum err run(struct process *p, struct arguments *a)
         if (a->startup) {
             return ERR_OK;
         }
+        TRY(setup_limits_check(&p->gateway));
         return setup_trust_check(a->path, &p->config, gateway_is_running(&p->gateway));
     }
     return serve(p);

@@ -51,8 +51,8 @@ static void maintain(void *arg)
     t->pause_ms = LIMIT_GATEWAY_UPKEEP_MS;
     const int e = ringkeep_named_rotate_due(m->client, m->keyring_id, &rotated);
     if (e != RINGKEEP_OK) {
-        log_warn("mount %s: scheduled rotation failed: %s", m->config->name,
-                 ringkeep_error_text(e));
+        log_warn("mount %s: scheduled rotation failed: %s %s", m->config->name,
+                 ringkeep_error_text(e), ringkeep_last_text());
     }
     if (rotated > 0) {
         log_info("mount %s: rotated %u keys on schedule", m->config->name, rotated);

@@ -84,10 +84,13 @@ static void identify(struct net_stream *s)
     s->awaits_proxy = peers != NULL && proxy_list_has(&peers->proxies, s->address);
 }
 
-static bool evict(struct net_listener *l)
+static bool evict(struct net_listener *l, unsigned limit)
 {
     struct net_stream *found = NULL;
     unsigned max_count = 0;
+    if (l->o.peers != NULL && l->o.peers->crowded != NULL) {
+        l->o.peers->crowded(l->o.peers, limit);
+    }
     for (struct net_stream *s = LIST_FIRST(&l->streams); s != NULL; s = LIST_NEXT(s, link)) {
         const unsigned count = l->of_share[s->share];
         if (!s->paused &&
@@ -134,7 +137,7 @@ void net_adopt(struct net_listener *l, int fd)
     net_deadline(s, l->o.first_ms);
     net_watch(s);
     if (++l->count > l->o.connections) {
-        (void)evict(l);
+        (void)evict(l, l->o.connections);
     }
 }
 
@@ -147,7 +150,7 @@ static void on_connection(uv_poll_t *poll, int status, int events)
         if (fd < 0) {
             /* Only the first attempt is known to have a connection waiting. */
             const bool stuck = i == 0 && errno != EAGAIN && errno != ECONNABORTED;
-            if (stuck && !(errno == EMFILE && evict(l))) {
+            if (stuck && !(errno == EMFILE && evict(l, 0))) {
                 (void)uv_poll_stop(poll); /* avoid spinning; on_sweep restarts it */
             }
             return;

@@ -23,6 +23,8 @@ struct net_peers {
     struct proxy_list proxies;    /* must begin with a PROXY header */
     struct proxy_list forwarders; /* HTTP only: their X-Forwarded-For is believed */
     void (*refused)(struct net_peers *p, const uint8_t address[NET_ADDRESS], const char *why);
+    /* Optional; a connection came beyond this limit, or with 0 beyond that of open files. */
+    void (*crowded)(struct net_peers *p, unsigned connections);
 };
 
 struct net_options {

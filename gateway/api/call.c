@@ -255,15 +255,31 @@ enum err call_charge(struct call *c, size_t size)
                          c->api->share_limit >> 20);
     }
     if (*account_of(c) + body + size > c->api->share_limit) {
-        return ERR_BUSY;
+        return call_fail(c, 429, "%s",
+                         gateway_limit_reached(GATEWAY_CALLER_MEMORY, c->api->share_limit >> 20));
     }
     if (!http_charge(c->request, size + (body <= LIMIT_HTTP_SMALL ? body : 0))) {
-        return call_fail(c, 503, "the gateway's memory for requests is in use: retry shortly");
+        return call_fail(
+            c, 503, "%s",
+            gateway_limit_reached(GATEWAY_MEMORY, c->api->gateway->config->transit.memory_mib));
     }
     size += body;
     *account_of(c) += size;
     c->charged += size;
     return ERR_OK;
+}
+
+enum err call_post(struct call *c,
+                   struct gateway_pool *pool,
+                   executor_work_cb work,
+                   executor_done_cb done,
+                   void *arg)
+{
+    const enum err e = gateway_pool_post(pool, c->waiter.share, work, done, arg);
+    if (e == ERR_BUSY) {
+        return call_fail(c, 429, "%s", gateway_limit_text(GATEWAY_WAITING));
+    }
+    return e;
 }
 
 static void log_call(const struct call *c)

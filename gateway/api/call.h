@@ -144,6 +144,12 @@ bool call_collect_name(void *names, const struct ringkeep_record *record);
  * used up, 413 if the call alone exceeds it, and 503 if the gateway's memory is used up. Loop only.
  */
 enum err call_charge(struct call *c, size_t size) MUST_USE;
+/* gateway_pool_post in the caller's share. If too many jobs wait, it fails the call. */
+enum err call_post(struct call *c,
+                   struct gateway_pool *pool,
+                   executor_work_cb work,
+                   executor_done_cb done,
+                   void *arg) MUST_USE;
 /* Logs the call, sends its response and frees it. Loop only. */
 void call_finish(struct call *c);
 void call_free(struct call *c); /* without a response */

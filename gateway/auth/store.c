@@ -192,7 +192,10 @@ enum err credential_put(struct gateway_mount *m,
                         const char *name,
                         json_t *record)
 {
-    REQUIRE(issued[slot_of(record)] < LIMIT_GATEWAY_CREDENTIALS, ERR_FULL);
+    if (issued[slot_of(record)] >= LIMIT_GATEWAY_CREDENTIALS) {
+        (void)gateway_limit_reached(GATEWAY_CREDENTIALS, LIMIT_GATEWAY_CREDENTIALS);
+        return ERR_FULL;
+    }
     TRY(store_write(m, &(struct ringkeep_record){ space, name, 0 }, record));
     issued[slot_of(record)] += weight_of(record);
     return ERR_OK;

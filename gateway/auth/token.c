@@ -166,8 +166,10 @@ static enum err issue_and_answer(struct call *c, json_t *record, bool with_defau
     const enum err e = issue(c->api->store, record, &token);
     if (e == ERR_FULL) {
         TRY(call_fail(c, 429,
-                      "the role, parent or keyring has too many tokens: reuse them, or "
-                      "shorten their TTL"));
+                      "the role or parent has too many tokens (its limit is %u), or the keyring is "
+                      "full: reuse them, or "
+                      "shorten their TTL",
+                      LIMIT_GATEWAY_CREDENTIALS));
     } else {
         TRY(e);
     }

@@ -32,8 +32,10 @@ static enum err explain(struct call *c, enum err e)
     }
     if (e == ERR_FULL) {
         return call_fail(c, 429,
-                         "the caller or keyring has too many wrapped responses: unwrap them, or "
-                         "shorten their TTL");
+                         "the caller has too many wrapped responses (its limit is %u), or the "
+                         "keyring is full: unwrap them, or "
+                         "shorten their TTL",
+                         LIMIT_GATEWAY_CREDENTIALS);
     }
     if (e == ERR_NOTFOUND) {
         return call_fail(c, 400, "wrapping token is not valid or does not exist");

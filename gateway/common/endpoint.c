@@ -9,6 +9,7 @@
 #include <libgen.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -22,6 +23,7 @@
 #include "base/syserr.h"
 #include "base/parse.h"
 #include "gateway/gateway.h"
+#include "http/fetch.h"
 
 #define NO_GROUP ((gid_t)-1)
 
@@ -109,6 +111,17 @@ static void on_refused(struct net_peers *peers, const uint8_t address[NET_ADDRES
     p->unlogged = 0;
 }
 
+static void on_crowded(struct net_peers *peers, unsigned connections)
+{
+    struct rlimit files = { 0 };
+    if (connections != 0) {
+        (void)gateway_limit_reached(((struct gateway_endpoint *)peers)->connections, connections);
+        return;
+    }
+    (void)getrlimit(RLIMIT_NOFILE, &files);
+    (void)gateway_limit_reached(GATEWAY_OPEN_FILES, files.rlim_cur);
+}
+
 static enum err read_proxies(const char *section,
                              const char *key,
                              const struct gateway_proxy_config *c,
@@ -130,6 +143,7 @@ enum err gateway_endpoint_open(struct gateway_endpoint *p,
                                const struct gateway_proxy_config *forwarders)
 {
     p->peers.refused = on_refused;
+    p->peers.crowded = on_crowded;
     TRY(read_proxies(p->section, "proxy_protocol_from", proxies, &p->peers.proxies));
     TRY(read_proxies(p->section, "forwarded_for_from", forwarders, &p->peers.forwarders));
     REQUIRE(gateway_endpoint_tls(p) != NULL, ERR_CONFIG);
@@ -204,6 +218,21 @@ bool gateway_is_running(const struct gateway *g)
         }
     }
     return claim_path(g, c->kms.socket);
+}
+
+bool gateway_monitoring_url(const struct gateway_config *c,
+                            const char *path,
+                            char out[GATEWAY_MONITORING_URL])
+{
+    char address[LIMIT_ADDRESS], host[LIMIT_ADDRESS];
+    unsigned port = 0;
+    const char *at = gateway_numeric(c->monitoring, address);
+    if (address_split(at, host, sizeof host, &port) == ERR_OK && gateway_is_wildcard(host)) {
+        (void)snprintf(out, GATEWAY_MONITORING_URL, "http://localhost:%u%s", port, path);
+    } else {
+        (void)snprintf(out, GATEWAY_MONITORING_URL, "http://%s%s", at, path);
+    }
+    return fetch_accepts_url(out) && access(FETCH_PROGRAM, X_OK) == 0;
 }
 
 static enum err note_running(const char *address)

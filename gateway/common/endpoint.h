@@ -4,6 +4,7 @@
 #ifndef RINGKEEP_GATEWAY_COMMON_ENDPOINT_H
 #define RINGKEEP_GATEWAY_COMMON_ENDPOINT_H
 
+#include "gateway/common/capacity.h"
 #include "gateway/common/config.h"
 #include "http/stream.h"
 
@@ -12,6 +13,7 @@ struct gateway;
 struct gateway_endpoint {
     struct net_peers peers; /* must be the first member */
     const char *section;    /* NULL unless the listener is configured */
+    enum gateway_limit connections;
     struct tls_options options;
     struct tls_context *tls;
     uint64_t stamp;    /* ctimes and sizes of the TLS files when last read; 0 forces a reload */
@@ -23,7 +25,7 @@ struct gateway_endpoint {
     unsigned logged; /* refusals in this period */
 };
 
-/* Loads the TLS files and the proxies, once `section` and `options` are set. */
+/* Loads the TLS files and the proxies, once `section`, `connections` and `options` are set. */
 enum err gateway_endpoint_open(struct gateway_endpoint *p,
                                const struct gateway_proxy_config *proxies,
                                const struct gateway_proxy_config *forwarders) MUST_USE;
@@ -46,6 +48,12 @@ enum err gateway_listen_local(const struct gateway *g,
 bool gateway_overlap(const char *one, const char *other);
 /* Whether a gateway with this configuration file listens. Requires g->checking. */
 bool gateway_is_running(const struct gateway *g);
+/* Writes the URL of a path at the monitoring port. Returns false if this machine cannot fetch it.
+ */
+#define GATEWAY_MONITORING_URL (LIMIT_ADDRESS + 64u)
+bool gateway_monitoring_url(const struct gateway_config *c,
+                            const char *path,
+                            char out[GATEWAY_MONITORING_URL]);
 /* Tests whether the access log could be opened, without creating it. */
 enum err gateway_check_log(const char *path) MUST_USE;
 

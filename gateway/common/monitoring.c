@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The monitoring endpoint: /metrics, /live, /ready and /health over plain HTTP. */
+/* The monitoring endpoint: /metrics, /live, /ready, /health and /limits over plain HTTP. */
 #include <inttypes.h>
 
 #include "base/clock.h"
@@ -154,6 +154,12 @@ static void write_refusals(struct gateway *g, const char *name, struct writer *w
     writer_format(w, "%s{protocol=\"kmip\"} %" PRIu64 "\n", name, g->kmip_endpoint.refusals);
 }
 
+static void write_limits(struct gateway *g, const char *name, struct writer *w)
+{
+    (void)g;
+    gateway_limits_metrics(name, w);
+}
+
 static void write_requests(struct gateway *g, const char *name, struct writer *w)
 {
     access_log_metrics(g->log, name, false, w);
@@ -195,6 +201,9 @@ static void on_request(void *arg, struct http_request *r)
     } else if (strcmp(r->path, "/health") == 0) {
         response.status = gateway_is_healthy(g, &w) ? 200 : 503;
         writer_text(&w, response.status == 200 ? "healthy\n" : "");
+    } else if (strcmp(r->path, "/limits") == 0) {
+        response.type = "application/json";
+        gateway_limits_findings(&w);
     } else if (strcmp(r->path, "/live") != 0) {
         response.status = 404;
         writer_text(&w, "use /metrics, /live, /ready or /health\n");

@@ -6,6 +6,7 @@
 
 #include "base/mailbox.h"
 #include "client/base/text.h"
+#include "gateway/common/capacity.h"
 #include "gateway/limits.h"
 
 struct job {
@@ -125,6 +126,7 @@ enum err gateway_pool_post(
         }
     }
     if (p->pending + own >= LIMIT_GATEWAY_JOBS) { /* a share gets half of the unused capacity */
+        (void)gateway_limit_reached(GATEWAY_WAITING, LIMIT_GATEWAY_JOBS);
         return ERR_BUSY;
     }
     struct job *job = malloc(sizeof(*job));

@@ -14,19 +14,24 @@
 #include "gateway/kmip/registry.h"
 #include "gateway/limits.h"
 #include "gateway/services.h"
+#include "http/limits.h"
 #include "http/stream.h"
+
+/* Requests above LIMIT_HTTP_SMALL that may be in progress. Strangers get only the first half. */
+#define LARGE_REQUESTS 256u
 
 struct kmip {
     struct gateway *g;
     struct gateway_mount *mount;
     struct net_listener *listener;
+    unsigned large; /* requests in progress */
     bool stopping;
 };
 
 struct job {
     struct kmip *kmip;
     struct net_stream *stream; /* NULL once the connection has closed */
-    bool posted, valid;
+    bool posted, valid, is_large;
     struct buf request;
     struct ttlv_writer response;
     struct kmip_call call;
@@ -43,6 +48,9 @@ struct connection {
 
 static void free_job(struct job *j)
 {
+    if (j->is_large) {
+        j->kmip->large--;
+    }
     buf_drop(&j->request);
     ttlv_drop(&j->response);
     free(j);
@@ -188,12 +196,25 @@ static void submit(struct job *j, const char *defect)
         refuse(j, KMIP_GENERAL_FAILURE, "the gateway is not ready: see its log");
     } else if (gateway_pool_post(k->g->kmip, is_stranger(j->stream) ? 0 : get_u64(j->key), work,
                                  done, j) != ERR_OK) {
-        refuse(j, KMIP_GENERAL_FAILURE, "too many requests are waiting: retry shortly");
+        refuse(j, KMIP_GENERAL_FAILURE, gateway_limit_text(GATEWAY_WAITING));
     } else {
         j->posted = true;
         net_pause(j->stream);
         net_deadline(j->stream, LIMIT_HTTP_HANDLER_MS);
     }
+}
+
+/* Bounds the memory that all connections together can fill with unfinished requests. */
+static bool admit_size(struct job *j, size_t size)
+{
+    if (size <= LIMIT_HTTP_SMALL || j->is_large) {
+        return true;
+    }
+    j->is_large = j->kmip->large < (is_stranger(j->stream) ? LARGE_REQUESTS / 2 : LARGE_REQUESTS);
+    if (j->is_large) {
+        j->kmip->large++;
+    }
+    return j->is_large;
 }
 
 /* Moves input to the request until that has `size` bytes. */
@@ -232,6 +253,8 @@ static size_t on_data(struct net_stream *stream, struct bytes data)
         submit(c->job, "the request exceeds the size limit");
     } else if (head.value.size > LIMIT_KMIP_STRANGER && is_stranger(stream)) {
         submit(c->job, "the request is too large for an application that is not yet known: retry");
+    } else if (!admit_size(c->job, head.value.size)) {
+        submit(c->job, gateway_limit_reached(GATEWAY_KMIP_LARGE, c->job->kmip->large));
     } else if (fill(c->job, &data, TTLV_HEAD + head.value.size)) {
         submit(c->job, NULL);
     }
@@ -279,7 +302,7 @@ static enum err start(struct kmip *k, const struct gateway_kmip_config *c)
     struct gateway_endpoint *endpoint = &k->g->kmip_endpoint;
     struct net_options o = { .tls = context_of,
                              .peers = &endpoint->peers,
-                             .connections = LIMIT_KMIP_CONNECTIONS,
+                             .connections = LIMIT_GATEWAY_CONNECTIONS,
                              .first_ms = LIMIT_HTTP_MS,
                              .state_size = sizeof(struct connection),
                              .arg = k,
@@ -300,6 +323,7 @@ static enum err start(struct kmip *k, const struct gateway_kmip_config *c)
         }
     }
     endpoint->section = "kmip";
+    endpoint->connections = GATEWAY_KMIP_CONNECTIONS;
     endpoint->options =
         (struct tls_options){ .server = true,
                               .trust = c->applications ? TLS_TRUST_PINNED : TLS_TRUST_CA,

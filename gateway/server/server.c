@@ -79,7 +79,7 @@ static enum err dispatch(struct call *c)
                            strcmp(c->login_path, "cert") == 0;
         pool = local ? g->logins : g->issuers;
     }
-    return gateway_pool_post(pool, c->waiter.share, run_handler, on_handled, c);
+    return call_post(c, pool, run_handler, on_handled, c);
 }
 
 static void finish_if_failed(struct call *c, enum err e)
@@ -160,8 +160,7 @@ static enum err authorize(struct call *c)
     c->waiter.share = c->token->share;
     TRY(call_charge(c, LIMIT_GATEWAY_CALL));
     if (c->constraints != NULL && c->request->body_size > LIMIT_GATEWAY_SMALL_BODY) {
-        return gateway_pool_post(c->api->gateway->bulk, c->waiter.share, run_constraints,
-                                 on_constraints, c);
+        return call_post(c, c->api->gateway->bulk, run_constraints, on_constraints, c);
     }
     if (c->constraints != NULL) {
         TRY(enforce_constraints(c));
@@ -375,6 +374,7 @@ static enum err open_endpoint(struct gateway *g, int *fd)
     const struct gateway_config *c = g->config;
     struct gateway_endpoint *endpoint = &g->transit_endpoint;
     endpoint->section = "transit";
+    endpoint->connections = GATEWAY_TRANSIT_CONNECTIONS;
     endpoint->options = (struct tls_options){ .server = true,
                                               .trust = TLS_TRUST_NONE,
                                               .tls12 = true,

@@ -12,7 +12,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/address.h"
 #include "base/child.h"
 #include "base/clock.h"
 #include "base/file.h"
@@ -135,17 +134,10 @@ static enum err spawn(struct start *x)
  * suffice. */
 static bool is_ready(const struct start *x)
 {
-    char address[LIMIT_ADDRESS], host[LIMIT_ADDRESS], url[LIMIT_ADDRESS + 32];
-    const char *query = x->gateway.config->kmip.applications ? "?protocol=kmip" : "";
-    unsigned port = 0;
-    const char *at = gateway_numeric(x->gateway.config->monitoring, address);
-    if (address_split(at, host, sizeof host, &port) == ERR_OK && gateway_is_wildcard(host)) {
-        (void)snprintf(url, sizeof url, "http://localhost:%u/ready%s", port, query);
-    } else {
-        (void)snprintf(url, sizeof url, "http://%s/ready%s", at, query);
-    }
+    char url[GATEWAY_MONITORING_URL];
+    const struct gateway_config *c = x->gateway.config;
     struct fetch f = { .url = url, .ca_pem = "", .bearer = "" };
-    if (!fetch_accepts_url(url) || access(FETCH_PROGRAM, X_OK) != 0) {
+    if (!gateway_monitoring_url(c, c->kmip.applications ? "/ready?protocol=kmip" : "/ready", url)) {
         return gateway_is_running(&x->gateway);
     }
     json_decref(fetch_json(&f));

@@ -63,7 +63,7 @@ static void finish_if_failed(struct batch *b, enum err e)
 
 static enum err post(struct batch *b, executor_work_cb work, executor_done_cb done)
 {
-    return gateway_pool_post(b->call->api->gateway->bulk, b->call->waiter.share, work, done, b);
+    return call_post(b->call, b->call->api->gateway->bulk, work, done, b);
 }
 
 static void on_done(void *arg)
