@@ -180,26 +180,32 @@ static bool decrypt_with(void *arg, const struct ringkeep_named_version *version
 }
 
 /* Decrypts with the given version, and falls back to the key's conflict copies, which Kubernetes
- * cannot name. A version below the minimum is refused first. */
+ * cannot name. A version below the minimum is refused first. The request's key id only explains a
+ * failure, because the same key has another id once it is imported again. */
 static enum err decrypt(struct job *j, uint32_t version, struct bytes sealed)
 {
     const struct record_store store = { j->kms->mount->client, j->kms->mount->keyring_id };
     const struct bytes key_id = bytes_of(j->request->key_id.data, j->request->key_id.len);
     struct decryption d = { j, sealed, ERR_OK };
-    const bool exists = version <= j->key->latest_version;
-    if (exists) {
+    bool same_id = false;
+    if (version <= j->key->latest_version) {
         TRY(select_version(j, version, RINGKEEP_DECRYPT));
+        same_id = bytes_equal(key_id, bytes_of_text(j->key_id));
+        if (decrypt_with(&d, &j->version)) {
+            return ERR_OK;
+        }
     }
-    const bool same_id = exists && bytes_equal(key_id, bytes_of_text(j->key_id));
-    if (same_id && (decrypt_with(&d, &j->version) ||
-                    (d.error != ERR_BAD_TAG && d.error != ERR_DATA_INVALID))) {
-        return d.error;
-    }
-    if (named_try_conflict_copies(&store, j->key->name, version, decrypt_with, &d) || same_id) {
-        return d.error;
+    const enum err e = d.error;
+    const bool mismatch = e == ERR_BAD_TAG || e == ERR_DATA_INVALID;
+    REQUIRE(mismatch || !same_id, e);
+    if (named_try_conflict_copies(&store, j->key->name, version, decrypt_with, &d)) {
+        return ERR_OK;
     }
     TRY(select_version(j, version, RINGKEEP_DECRYPT));
-    return fail(j, ERR_NOTFOUND, "the key id belongs to another key: check [kms] key and mount");
+    if (mismatch && !same_id) {
+        return fail(j, ERR_NOTFOUND, "the data belongs to another key: check [kms] key and mount");
+    }
+    return e;
 }
 
 static enum err run_decrypt(struct job *j)

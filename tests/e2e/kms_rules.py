@@ -67,13 +67,16 @@ def calls():
     second = call("Status")[3]
     check("KMS: Encrypt uses the new key id once Status announces it", (second != first, call("Encrypt", seed)[2]), (True, second))
     check("KMS: the old version decrypts, with an annotation", call("Decrypt", text, b"", first, b"\n\1a"), [0, seed])
-    check("KMS: Decrypt refuses a mismatched key id", call("Decrypt", text, b"", second), [5])
+    earlier_id, other = b"0" * 32, AESGCM(bytes(32)).encrypt(bytes(12), seed, None)
+    check("KMS: the key decrypts what it encrypted under another id, before it was imported", call("Decrypt", text, b"", earlier_id), [0, seed])
+    check("KMS: another key's data is NOT_FOUND", call("Decrypt", text[:9] + base64.b64encode(bytes(12) + other), b"", earlier_id), [5])
     for what, bad, code in (("a damaged ciphertext", text[:9] + base64.b64encode(sealed[::-1]), 3), ("a short ciphertext", text[:13], 3),
                             ("bad base64", text + b"!", 3), ("version 0", b"vault:v0" + text[8:], 3), ("an empty ciphertext", b"", 3),
                             ("an unknown version", b"vault:v9" + text[8:], 9), ("version 2^32 + 1", b"vault:v4294967297" + text[8:], 3)):
         check("KMS: Decrypt refuses " + what, call("Decrypt", bad, b"", first), [code])
     G.transit("keys/etcd/config", min_decryption_version=2)
-    check("KMS: Decrypt enforces the minimum decryption version", call("Decrypt", text, b"", first), [9])
+    check("KMS: Decrypt enforces the minimum decryption version, whatever the key id",
+          call("Decrypt", text, b"", first) + call("Decrypt", text, b"", earlier_id), [9, 9])
     check("KMS: Encrypt refuses an empty or oversized seed", call("Encrypt", b"") + call("Encrypt", seed + b"x"), [3, 3])
     for what, body, code in (("no message", b"", 3), ("two messages", bytes(10), 3), ("bad protobuf", b"\0\0\0\0\1\xff", 3),
                              ("compression", b"\1\0\0\0\0", 12), ("70 KB", bytes(70000), 8)):
