@@ -8,10 +8,14 @@
 
 #include "base/crypt/crypt.h"
 #include "base/crypt/digest.h"
+#include "base/crypt/key_material.h"
 #include "base/crypt/ossl.h"
+#include "base/crypt/pkcs8.h"
 #include "base/crypt/scoped.h"
 #include "base/crypt/x509_keyparts.h"
 #include "base/limits.h"
+
+#define RSA_E 8u /* bytes of the exponent in a key's material */
 
 void key_der_drop(struct key_der *k)
 {
@@ -26,6 +30,32 @@ static enum err take_parts(struct key_der *k, bool is_private)
     REQUIRE(k->key != NULL && (EVP_PKEY_is_a(k->key, "RSA") || EVP_PKEY_is_a(k->key, "EC")),
             ERR_DATA_INVALID);
     return keyparts_key(k->key, is_private, &k->parts);
+}
+
+/* An RSA-PSS key becomes an RSA key for any padding, which alone has a PKCS#1 form. */
+static enum err from_rsa_pss(EVP_PKEY *key, struct key_der *out)
+{
+    KEY_MATERIAL_SCOPED parts = { 0 };
+    struct bytes numbers[KEY_DER_RSA_NUMBERS];
+    TRY(key_material_take(key, true, &parts));
+    const size_t k = parts.pub.modulus.size, half = (k + 1) / 2;
+    const size_t sizes[KEY_DER_RSA_NUMBERS] = { k, RSA_E, k, half, half, half, half, half };
+    for (size_t i = 0, at = 0; i < KEY_DER_RSA_NUMBERS; at += sizes[i++]) {
+        numbers[i] = bytes_of(parts.material.data + at, sizes[i]);
+    }
+    return key_der_from_rsa(numbers, KEY_DER_RSA_NUMBERS, out);
+}
+
+static enum err read_private(struct bytes der, struct key_der *out)
+{
+    PKCS8_SCOPED read = { 0 };
+    REQUIRE(pkcs8_read_any(der, &read) == ERR_OK, ERR_DATA_INVALID);
+    if (EVP_PKEY_is_a(read.key, "RSA-PSS")) {
+        return from_rsa_pss(read.key, out);
+    }
+    out->key = read.key;
+    read.key = NULL;
+    return take_parts(out, true);
 }
 
 enum err key_der_read(struct bytes der, enum keyfile_kind kind, struct key_der *out)
@@ -45,14 +75,14 @@ enum err key_der_read(struct bytes der, enum keyfile_kind kind, struct key_der *
             out->key = X509_get_pubkey(certificate);
         }
     } else if (kind == KEYFILE_PRIVATE) {
-        out->key = d2i_AutoPrivateKey_ex(NULL, &at, size, crypt_ossl_library(), NULL);
+        return read_private(der, out);
     } else {
         out->key = d2i_PUBKEY_ex(NULL, &at, size, crypt_ossl_library(), NULL);
         if (out->key == NULL) {
             out->key = d2i_PublicKey(EVP_PKEY_RSA, NULL, &der.data, size);
         }
     }
-    return take_parts(out, kind == KEYFILE_PRIVATE);
+    return take_parts(out, false);
 }
 
 enum err key_der_from_rsa(const struct bytes *numbers, size_t count, struct key_der *out)

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Recognizes the binary structures in a key file, and collects their keys and certificates. */
-#include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,11 +9,11 @@
 #include "base/crypt/crypt.h"
 #include "base/crypt/keyfile_reader.h"
 #include "base/crypt/ossl.h"
+#include "base/crypt/pkcs8.h"
 #include "base/crypt/scoped.h"
 #include "base/crypt/x509_keyparts.h"
 
 #define NOTE_SIZE 256u
-#define PKCS8_FIELDS 3 /* version, algorithm and key */
 
 /* -- results -- */
 
@@ -110,70 +109,16 @@ enum err keyfile_add_certificate(struct keyfile_reader *r, X509 *certificate)
 
 /* -- keys -- */
 
-/* Whether the first OID under NIST's arc 2.16.840.1.101.3.4 is post-quantum: a signature algorithm
- * numbered 17 (ML-DSA-44) or higher, or ML-KEM. */
-static bool has_pqc_oid(struct bytes der)
-{
-    static const uint8_t arc[] = { 0x06, 0x09, 0x60, 0x86, 0x48, 0x01, 0x65, 0x03, 0x04 };
-    const uint8_t *at = memmem(der.data, der.size, arc, sizeof(arc));
-    size_t left = 0;
-    if (at != NULL) {
-        left = der.size - (size_t)(at - der.data) - sizeof(arc);
-    }
-    return left >= 2 &&
-           ((at[sizeof(arc)] == 3 && at[sizeof(arc) + 1] >= 17) || at[sizeof(arc)] == 4);
-}
-
-static enum err read_private(struct keyfile_reader *r, struct bytes der)
-{
-    const uint8_t *at = der.data;
-    PKEY_SCOPED *key = d2i_AutoPrivateKey_ex(NULL, &at, (long)der.size, crypt_ossl_library(), NULL);
-    if (key != NULL) {
-        return keyfile_add_key(r, key, true);
-    }
-    REQUIRE(has_pqc_oid(der), ERR_NOTFOUND);
-    return keyfile_refuse(r, ERR_DATA_INVALID,
-                          "is an ML-KEM, ML-DSA or SLH-DSA key, which this machine's OpenSSL "
-                          "cannot read: " KEYFILE_PQC_HINT);
-}
-
-static void free_field(ASN1_TYPE *field)
-{
-    if (field->type == V_ASN1_OCTET_STRING) {
-        ASN1_STRING_clear_free(field->value.octet_string);
-        field->value.octet_string = NULL;
-    }
-    ASN1_TYPE_free(field);
-}
-
-static void free_fields(ASN1_SEQUENCE_ANY **fields)
-{
-    sk_ASN1_TYPE_pop_free(*fields, free_field);
-}
-
-/* PKCS#8 v2 (RFC 5958) appends the public key, which follows from the private one. OpenSSL 3.0
- * reads only v1, so the common fields are encoded again. */
 enum err keyfile_read_private(struct keyfile_reader *r, struct bytes der)
 {
-    const uint8_t *at = der.data;
-    uint8_t *v1 = NULL;
-    __attribute__((cleanup(free_fields))) ASN1_SEQUENCE_ANY *fields =
-        d2i_ASN1_SEQUENCE_ANY(NULL, &at, (long)der.size);
-    const ASN1_TYPE *version = sk_ASN1_TYPE_value(fields, 0);
-    if (sk_ASN1_TYPE_num(fields) < PKCS8_FIELDS || version->type != V_ASN1_INTEGER ||
-        ASN1_INTEGER_get(version->value.integer) != 1 ||
-        sk_ASN1_TYPE_value(fields, 1)->type != V_ASN1_SEQUENCE) {
-        return read_private(r, der);
-    }
-    while (sk_ASN1_TYPE_num(fields) > PKCS8_FIELDS) {
-        free_field(sk_ASN1_TYPE_pop(fields));
-    }
-    TRY(from_ossl(ASN1_INTEGER_set(version->value.integer, 0)));
-    const int size = i2d_ASN1_SEQUENCE_ANY(fields, &v1);
-    REQUIRE(size > 0, ERR_NOTFOUND);
-    const enum err e = read_private(r, bytes_of(v1, (size_t)size));
-    OPENSSL_clear_free(v1, (size_t)size);
-    return e;
+    PKCS8_SCOPED read = { 0 };
+    const enum err e = pkcs8_read_any(der, &read);
+    REQUIRE(e != ERR_ALGORITHM,
+            keyfile_refuse(r, ERR_DATA_INVALID,
+                           "is an ML-KEM, ML-DSA or SLH-DSA key, which this machine's OpenSSL "
+                           "cannot read: " KEYFILE_PQC_HINT));
+    TRY(e);
+    return keyfile_add_key(r, read.key, true);
 }
 
 static enum err read_key(struct keyfile_reader *r, struct bytes der)
@@ -284,9 +229,7 @@ enum err keyfile_read_der(struct keyfile_reader *r, struct bytes der)
                                at));
         TRY(e);
         at += next.size;
-        while (at < der.size && (der.data[at] == 0 || isspace(der.data[at]))) {
-            at++;
-        }
+        at += pkcs8_padding_size(bytes_of(der.data + at, der.size - at));
     }
     return ERR_OK;
 }

@@ -304,24 +304,6 @@ size_t x509_keyfile_count(const struct keyfile *f, enum keyfile_kind kind)
     return count;
 }
 
-void x509_keyfile_drop_public(struct keyfile_public *p)
-{
-    buf_drop(&p->modulus);
-    buf_drop(&p->exponent);
-    buf_drop(&p->params);
-    buf_drop(&p->point);
-}
-
-void x509_keyfile_drop_item(struct keyfile_item *item)
-{
-    x509_keyfile_drop_public(&item->pub);
-    secret_drop(&item->material);
-    buf_drop(&item->der);
-    buf_drop(&item->subject);
-    buf_drop(&item->issuer);
-    buf_drop(&item->serial);
-}
-
 void x509_keyfile_drop(struct keyfile *f)
 {
     for (size_t i = 0; i < f->count; i++) {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Converts between OpenSSL key objects and their numeric components. Thread-safe. */
+/* Describes keys and certificates, and builds OpenSSL key objects from components. Thread-safe. */
 #include "base/crypt/x509_keyparts.h"
 
 #include <string.h>
@@ -17,13 +17,13 @@
 #include "base/codec.h"
 #include "base/crypt/crypt.h"
 #include "base/crypt/digest.h"
+#include "base/crypt/key_material.h"
 #include "base/crypt/ossl.h"
 #include "base/crypt/scoped.h"
 #include "base/limits.h"
 #include "base/text.h"
 
 #define PART_MAX LIMIT_TEMPLATE
-#define RSA_E 8u
 
 /* Creates a key of OpenSSL's type `kind` from the parameters collected in `parts`. */
 static enum err build(const char *kind, OSSL_PARAM_BLD *parts, int selection, EVP_PKEY **out)
@@ -36,109 +36,6 @@ static enum err build(const char *kind, OSSL_PARAM_BLD *parts, int selection, EV
     return ERR_OK;
 }
 
-/* -- Edwards and Montgomery keys, which are raw byte strings -- */
-
-static const struct {
-    const char *name;
-    int nid;
-} raw_key_types[] = { { "ED25519", NID_ED25519 },
-                      { "ED448", NID_ED448 },
-                      { "X25519", NID_X25519 },
-                      { "X448", NID_X448 } };
-#define RAW_KEY_TYPES (sizeof(raw_key_types) / sizeof(raw_key_types[0]))
-
-static enum err put_oid(int nid, struct buf *out)
-{
-    uint8_t der[32], *at = der;
-    const ASN1_OBJECT *oid = OBJ_nid2obj(nid);
-    int size = 0;
-    if (oid != NULL && nid != NID_undef) {
-        size = i2d_ASN1_OBJECT(oid, NULL);
-    }
-    if (size <= 0 || size > (int)sizeof(der)) {
-        return ERR_CURVE;
-    }
-    (void)i2d_ASN1_OBJECT(oid, &at);
-    return buf_append(out, bytes_of(der, (size_t)size), PART_MAX);
-}
-
-static enum err take_raw_key(EVP_PKEY *key, bool private, int nid, struct keyfile_item *out)
-{
-    uint8_t *at = NULL;
-    size_t size = 0, private_size = 0;
-    TRY(put_oid(nid, &out->pub.params));
-    if (EVP_PKEY_get_raw_public_key(key, NULL, &size) != 1) {
-        return ERR_CRYPTO;
-    }
-    TRY(buf_reserve(&out->pub.point, size, PART_MAX, &at));
-    if (EVP_PKEY_get_raw_public_key(key, at, &size) != 1) {
-        return ERR_CRYPTO;
-    }
-    out->pub.point.size = size;
-    if (!private) {
-        return ERR_OK;
-    }
-    if (EVP_PKEY_get_raw_private_key(key, NULL, &private_size) != 1) {
-        return ERR_DATA_INVALID;
-    }
-    TRY(secret_alloc(&out->material, private_size + size));
-    memcpy(out->material.data + private_size, at, size);
-    REQUIRE(EVP_PKEY_get_raw_private_key(key, out->material.data, &private_size) == 1, ERR_CRYPTO);
-    return ERR_OK;
-}
-
-/* -- ML-KEM, ML-DSA, SLH-DSA: OpenSSL has them since 3.5 -------------------------------------- */
-
-#define SEED "seed"
-#define RAW_MAX 4096u
-
-static bool is_pqc_name(const char *name)
-{
-    return name != NULL && (strncmp(name, "ML-KEM-", 7) == 0 || strncmp(name, "ML-DSA-", 7) == 0 ||
-                            strncmp(name, "SLH-DSA-", 8) == 0);
-}
-
-/* Extracts the seed from which the key is derived. SLH-DSA has none, so its complete key is
- * used. */
-static enum err take_seed(EVP_PKEY *key, const char *name, struct bytes public, struct secret *out)
-{
-    SECRET_SCOPED buffer = { 0 };
-    size_t size = RAW_MAX;
-    TRY(secret_alloc(&buffer, RAW_MAX));
-    int got;
-    if (strncmp(name, "SLH-", 4) == 0) {
-        got = EVP_PKEY_get_raw_private_key(key, buffer.data, &size);
-    } else {
-        got = EVP_PKEY_get_octet_string_param(key, SEED, buffer.data, RAW_MAX, &size);
-    }
-    if (got != 1) {
-        return ERR_DATA_INVALID;
-    }
-    TRY(secret_alloc(out, size + public.size));
-    memcpy(out->data, buffer.data, size);
-    memcpy(out->data + size, public.data, public.size);
-    return ERR_OK;
-}
-
-static enum err take_pqc_key(EVP_PKEY *key,
-                             bool private,
-                             const char *name,
-                             struct keyfile_item *out)
-{
-    uint8_t *at = NULL;
-    size_t size = RAW_MAX;
-    TRY(put_oid(OBJ_txt2nid(name), &out->pub.params));
-    TRY(buf_reserve(&out->pub.point, size, PART_MAX, &at));
-    if (EVP_PKEY_get_raw_public_key(key, at, &size) != 1) {
-        return ERR_CRYPTO;
-    }
-    out->pub.point.size = size;
-    if (!private) {
-        return ERR_OK;
-    }
-    return take_seed(key, name, buf_bytes(&out->pub.point), &out->material);
-}
-
 enum err keyparts_seeded(const char *name, struct bytes seed, struct keyfile_item *out)
 {
     PKEY_SCOPED *key = NULL;
@@ -148,20 +45,13 @@ enum err keyparts_seeded(const char *name, struct bytes seed, struct keyfile_ite
     } else {
         BUILDER_SCOPED *parts = OSSL_PARAM_BLD_new();
         if (parts == NULL ||
-            OSSL_PARAM_BLD_push_octet_string(parts, SEED, seed.data, seed.size) != 1) {
+            OSSL_PARAM_BLD_push_octet_string(parts, KEY_MATERIAL_SEED, seed.data, seed.size) != 1) {
             return ERR_NOMEM;
         }
         (void)!build(name, parts, EVP_PKEY_KEYPAIR, &key);
     }
     REQUIRE(key != NULL, ERR_ALGORITHM);
     return keyparts_key(key, true, out);
-}
-
-/* Whether params is a post-quantum OID under NIST's arc, even one that this OpenSSL lacks. */
-static bool is_pqc_oid(struct bytes params)
-{
-    static const uint8_t arc[] = { 0x06, 0x09, 0x60, 0x86, 0x48, 0x01, 0x65, 0x03, 0x04 };
-    return params.size == sizeof(arc) + 2 && memcmp(params.data, arc, sizeof(arc)) == 0;
 }
 
 static enum err write_pqc_public(const struct keyfile_public *key, BIO *bio)
@@ -181,97 +71,6 @@ static enum err write_pqc_public(const struct keyfile_public *key, BIO *bio)
     X509_PUBKEY_free(info);
     REQUIRE(good, ERR_CRYPTO);
     return ERR_OK;
-}
-
-/* -- RSA and EC keys -- */
-
-/* Writes the named key component in big-endian order, zero-padded to `size` bytes. */
-static enum err take_number(EVP_PKEY *key, const char *name, uint8_t *out, size_t size)
-{
-    BN_SCOPED *n = NULL;
-    if (EVP_PKEY_get_bn_param(key, name, &n) != 1) {
-        return ERR_DATA_INVALID;
-    }
-    REQUIRE(BN_bn2binpad(n, out, (int)size) == (int)size, ERR_KEY_SIZE);
-    return ERR_OK;
-}
-
-static enum err take_unpadded_number(EVP_PKEY *key, const char *name, struct buf *out)
-{
-    BN_SCOPED *n = NULL;
-    uint8_t *at = NULL;
-    if (EVP_PKEY_get_bn_param(key, name, &n) != 1) {
-        return ERR_DATA_INVALID;
-    }
-    TRY(buf_reserve(out, (size_t)BN_num_bytes(n), PART_MAX, &at));
-    out->size = (size_t)BN_bn2bin(n, at);
-    return ERR_OK;
-}
-
-static enum err take_rsa(EVP_PKEY *key, bool private, struct keyfile_item *out)
-{
-    static const char *const halves[] = { OSSL_PKEY_PARAM_RSA_FACTOR1, OSSL_PKEY_PARAM_RSA_FACTOR2,
-                                          OSSL_PKEY_PARAM_RSA_EXPONENT1,
-                                          OSSL_PKEY_PARAM_RSA_EXPONENT2,
-                                          OSSL_PKEY_PARAM_RSA_COEFFICIENT1 };
-    TRY(take_unpadded_number(key, OSSL_PKEY_PARAM_RSA_N, &out->pub.modulus));
-    TRY(take_unpadded_number(key, OSSL_PKEY_PARAM_RSA_E, &out->pub.exponent));
-    if (!private) {
-        return ERR_OK;
-    }
-    const size_t k = out->pub.modulus.size, half = (k + 1) / 2;
-    TRY(secret_alloc(&out->material, 2 * k + RSA_E + 5 * half));
-    uint8_t *at = out->material.data;
-    TRY(take_number(key, OSSL_PKEY_PARAM_RSA_N, at, k));
-    TRY(take_number(key, OSSL_PKEY_PARAM_RSA_E, at + k, RSA_E));
-    TRY(take_number(key, OSSL_PKEY_PARAM_RSA_D, at + k + RSA_E, k));
-    at += 2 * k + RSA_E;
-    for (size_t i = 0; i < sizeof(halves) / sizeof(halves[0]); i++, at += half) {
-        TRY(take_number(key, halves[i], at, half));
-    }
-    return ERR_OK;
-}
-
-static enum err take_ec(EVP_PKEY *key, bool private, struct keyfile_item *out)
-{
-    char group[64];
-    uint8_t *at = NULL;
-    if (EVP_PKEY_get_group_name(key, group, sizeof(group), NULL) != 1) {
-        return ERR_CURVE;
-    }
-    TRY(put_oid(OBJ_sn2nid(group), &out->pub.params));
-    const size_t size = ((size_t)EVP_PKEY_get_bits(key) + 7) / 8;
-    TRY(buf_reserve(&out->pub.point, 1 + 2 * size, PART_MAX, &at));
-    at[0] = 4; /* always an uncompressed point, even if the file's is compressed */
-    TRY(take_number(key, OSSL_PKEY_PARAM_EC_PUB_X, at + 1, size));
-    TRY(take_number(key, OSSL_PKEY_PARAM_EC_PUB_Y, at + 1 + size, size));
-    out->pub.point.size = 1 + 2 * size;
-    if (!private) {
-        return ERR_OK;
-    }
-    TRY(secret_alloc(&out->material, 1 + 3 * size));
-    memcpy(out->material.data + size, at, 1 + 2 * size);
-    return take_number(key, OSSL_PKEY_PARAM_PRIV_KEY, out->material.data, size);
-}
-
-/* -- keys of any type -- */
-
-static enum err take_parts(EVP_PKEY *key, bool private, struct keyfile_item *out)
-{
-    if (EVP_PKEY_is_a(key, "RSA") || EVP_PKEY_is_a(key, "RSA-PSS")) {
-        return take_rsa(key, private, out);
-    }
-    if (EVP_PKEY_is_a(key, "EC")) {
-        return take_ec(key, private, out);
-    }
-    for (size_t i = 0; i < RAW_KEY_TYPES; i++) {
-        if (EVP_PKEY_is_a(key, raw_key_types[i].name)) {
-            return take_raw_key(key, private, raw_key_types[i].nid, out);
-        }
-    }
-    const char *name = EVP_PKEY_get0_type_name(key);
-    REQUIRE(is_pqc_name(name), ERR_KEY_TYPE);
-    return take_pqc_key(key, private, name, out);
 }
 
 /* Sets the key's id to the SHA-1 of its public point, or of its PKCS#1 encoding for RSA. */
@@ -300,8 +99,7 @@ static enum err make_id(EVP_PKEY *key, struct keyfile_item *out)
 
 enum err keyparts_key(EVP_PKEY *key, bool private, struct keyfile_item *out)
 {
-    out->kind = private ? KEYFILE_PRIVATE : KEYFILE_PUBLIC;
-    TRY(take_parts(key, private, out));
+    TRY(key_material_take(key, private, out));
     return make_id(key, out);
 }
 
@@ -415,13 +213,12 @@ enum err keyparts_public(const struct keyfile_public *key, EVP_PKEY **out)
         return build("RSA", parts, EVP_PKEY_PUBLIC_KEY, out);
     }
     const char *name = curve_name(buf_bytes(&key->params), &nid);
-    for (size_t i = 0; i < RAW_KEY_TYPES; i++) {
-        if (raw_key_types[i].nid == nid) {
-            *out = EVP_PKEY_new_raw_public_key_ex(crypt_ossl_library(), raw_key_types[i].name, NULL,
-                                                  key->point.data, key->point.size);
-            REQUIRE(*out != NULL, ERR_CRYPTO);
-            return ERR_OK;
-        }
+    const char *raw_type = key_material_raw_type(nid);
+    if (raw_type != NULL) {
+        *out = EVP_PKEY_new_raw_public_key_ex(crypt_ossl_library(), raw_type, NULL, key->point.data,
+                                              key->point.size);
+        REQUIRE(*out != NULL, ERR_CRYPTO);
+        return ERR_OK;
     }
     if (name == NULL) {
         return ERR_CURVE;
@@ -443,7 +240,7 @@ enum err x509_keyfile_public_pem(const struct keyfile_public *key, struct buf *o
     if (bio == NULL) {
         return ERR_NOMEM;
     }
-    if (is_pqc_oid(buf_bytes(&key->params))) {
+    if (key_material_is_pqc_oid(buf_bytes(&key->params))) {
         TRY(write_pqc_public(key, bio));
     } else {
         TRY(keyparts_public(key, &pkey));

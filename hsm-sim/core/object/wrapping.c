@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Encodes and decodes keys for wrapping. DER is written from the end backward, and read with every
- * length checked. */
+/* Encodes and decodes keys for wrapping. DER is written from the end backward. */
 #include "hsm-sim/core/object/wrapping.h"
 
 #include <string.h>
 
 #include "base/codec.h"
+#include "base/crypt/key_material.h"
+#include "base/crypt/pkcs8.h"
 #include "proto/key/curve.h"
 #include "proto/key/pqc.h"
 
@@ -16,9 +17,9 @@
 #define SEQUENCE 0x30u
 #define SET 0x31u
 #define ATTRIBUTES 0xa0u /* [0] of PrivateKeyInfo */
-#define PARAMETERS 0xa0u /* [0] of ECPrivateKey */
 #define PUBLIC_KEY 0xa1u /* [1] of ECPrivateKey */
 #define SEED 0x80u       /* [0] of ML-KEM-PrivateKey, ML-DSA-PrivateKey */
+#define OID_HEAD 2u
 #define RSA_NUMBERS 8u
 #define NATIVE_HEAD 8u
 #define WRAP_BLOCK 8u
@@ -224,251 +225,55 @@ enum err wrapping_encode(const struct key_info *key, uint8_t *out, size_t capaci
 
 /* -- reading ------------------------------------------------------------------------------ */
 
-/* Consumes one DER element with this tag from *in, and returns its content. */
-static enum err take(struct bytes *in, unsigned tag, struct bytes *out)
+static enum err find_type(const struct keyfile_public *key, struct wrapping_private *out)
 {
-    size_t head = 2, size;
-    if (in->size < 2 || in->data[0] != tag) {
-        return ERR_WRAPPED_KEY;
-    }
-    size = in->data[1];
-    if (size > 0x80) {
-        const size_t bytes = size & 0x7f;
-        if (bytes > 2 || in->size < 2 + bytes || in->data[2] == 0) {
-            return ERR_WRAPPED_KEY;
-        }
-        size = bytes == 1 ? in->data[2] : (size_t)in->data[2] << 8 | in->data[3];
-        head += bytes;
-        if (size < 0x80) {
-            return ERR_WRAPPED_KEY; /* DER requires the shortest length encoding */
-        }
-    }
-    if (in->data[1] == 0x80 || size > in->size - head) {
-        return ERR_WRAPPED_KEY;
-    }
-    *out = bytes_of(in->data + head, size);
-    *in = bytes_of(in->data + head + size, in->size - head - size);
-    return ERR_OK;
-}
-
-static enum err must_be(bool condition)
-{
-    REQUIRE(condition, ERR_WRAPPED_KEY);
-    return ERR_OK;
-}
-
-static bool is_oid(struct bytes value, const uint8_t *oid, size_t size)
-{
-    return bytes_equal(value, bytes_of(oid, size));
-}
-
-static enum err take_small(struct bytes *in, unsigned value)
-{
-    struct bytes number;
-    TRY(take(in, INTEGER, &number));
-    return must_be(number.size == 1 && number.data[0] == value);
-}
-
-/* Consumes a non-negative, minimally encoded INTEGER, and returns it without its sign byte. */
-static enum err take_number(struct bytes *in, struct bytes *out)
-{
-    TRY(take(in, INTEGER, out));
-    TRY(must_be(out->size > 0 && (out->data[0] & 0x80) == 0));
-    if (out->size > 1 && out->data[0] == 0) {
-        TRY(must_be((out->data[1] & 0x80) != 0));
-        *out = bytes_of(out->data + 1, out->size - 1);
-    }
-    return ERR_OK;
-}
-
-struct material {
-    uint8_t *out;
-    size_t capacity, size;
-};
-
-static enum err add_padded(struct material *m, struct bytes b, size_t size)
-{
-    if (b.size > size || m->capacity - m->size < size) {
-        return ERR_WRAPPED_KEY;
-    }
-    memset(m->out + m->size, 0, size - b.size);
-    memcpy(m->out + m->size + size - b.size, b.data, b.size);
-    m->size += size;
-    return ERR_OK;
-}
-
-static enum err take_rsa(struct bytes in, struct material *m)
-{
-    size_t sizes[RSA_NUMBERS];
-    struct bytes body, number;
-    TRY(take(&in, SEQUENCE, &body));
-    TRY(must_be(in.size == 0));
-    TRY(take_small(&body, 0));
-    for (unsigned i = 0; i < RSA_NUMBERS; i++) {
-        TRY(take_number(&body, &number));
-        if (i == 0) {
-            rsa_sizes(number.size, sizes);
-        }
-        TRY(add_padded(m, number, sizes[i]));
-    }
-    return must_be(body.size == 0);
-}
-
-static enum err take_ec(struct bytes in, unsigned curve, struct material *m)
-{
-    struct bytes body, scalar, ignored, tagged, point;
-    TRY(take(&in, SEQUENCE, &body));
-    TRY(must_be(in.size == 0));
-    TRY(take_small(&body, 1));
-    TRY(take(&body, OCTETS, &scalar));
-    TRY(must_be(scalar.size == seal_curve_private_size(curve)));
-    TRY(add_padded(m, scalar, scalar.size));
-    if (body.size > 0 && body.data[0] == PARAMETERS) {
-        TRY(take(&body, PARAMETERS, &ignored)); /* the algorithm names the curve */
-    }
-    if (body.size == 0) {
+    size_t count = 0;
+    const struct pqc_row *sets = pqc_rows(&count);
+    const struct bytes params = buf_bytes(&key->params);
+    if (key->modulus.size > 0) {
+        *out = (struct wrapping_private){ .type = SEAL_KEY_RSA };
         return ERR_OK;
     }
-    TRY(take(&body, PUBLIC_KEY, &tagged));
-    TRY(take(&tagged, BIT_STRING, &point));
-    TRY(must_be(body.size == 0 && tagged.size == 0 && point.size > 1 && point.data[0] == 0));
-    TRY(must_be(point.size - 1 == seal_curve_public_size(curve)));
-    return add_padded(m, bytes_of(point.data + 1, point.size - 1), point.size - 1);
-}
-
-static enum err take_raw_scalar(struct bytes in, unsigned curve, struct material *m)
-{
-    struct bytes scalar;
-    TRY(take(&in, OCTETS, &scalar));
-    TRY(must_be(in.size == 0 && scalar.size == seal_curve_private_size(curve)));
-    return add_padded(m, scalar, scalar.size);
-}
-
-/* Reads a post-quantum private key. An expanded key that follows the seed is ignored. */
-static enum err take_pqc(struct bytes in, const struct wrapping_private *p, struct material *m)
-{
-    const struct pqc_row *set = pqc_find(p->type, p->curve);
-    struct bytes seed = in, both, expanded;
-    if (p->type != SEAL_KEY_SLH_DSA && in.size > 0 && in.data[0] == SEQUENCE) {
-        TRY(take(&in, SEQUENCE, &both));
-        TRY(take(&both, OCTETS, &seed));
-        TRY(take(&both, OCTETS, &expanded));
-        TRY(must_be(both.size == 0 && in.size == 0));
-    } else if (p->type != SEAL_KEY_SLH_DSA) {
-        TRY(take(&in, SEED, &seed));
-        TRY(must_be(in.size == 0));
-    }
-    TRY(must_be(seed.size == set->private_size));
-    return add_padded(m, seed, seed.size);
-}
-
-static bool find_set(struct bytes oid, struct wrapping_private *out)
-{
-    size_t count = 0;
-    const struct pqc_row *rows = pqc_rows(&count);
     for (size_t i = 0; i < count; i++) {
-        if (is_oid(oid, rows[i].oid, sizeof rows[i].oid)) {
-            out->type = rows[i].key_type;
-            out->curve = rows[i].number;
-            return true;
-        }
-    }
-    return false;
-}
-
-static enum err find_oid(struct bytes oid, bool ec, struct wrapping_private *out)
-{
-    size_t count = 0;
-    const struct curve_row *rows = curve_rows(&count);
-    for (size_t i = 0; i < count; i++) {
-        if (is_oid(oid, rows[i].oid, rows[i].oid_size) && (rows[i].key_type == SEAL_KEY_EC) == ec) {
-            out->type = rows[i].key_type;
-            out->curve = rows[i].number;
+        if (bytes_equal(bytes_of(params.data + OID_HEAD, params.size - OID_HEAD),
+                        bytes_of(sets[i].oid, sizeof sets[i].oid))) {
+            *out = (struct wrapping_private){ .type = sets[i].key_type, .curve = sets[i].number };
             return ERR_OK;
         }
     }
-    return ERR_WRAPPED_KEY;
-}
-
-static enum err take_algorithm(struct bytes in, struct wrapping_private *out)
-{
-    struct bytes oid, curve;
-    TRY(take(&in, OID, &oid));
-    if (is_oid(oid, oid_rsa, sizeof oid_rsa)) {
-        out->type = SEAL_KEY_RSA;
-        return must_be(in.size == 2 && in.data[0] == 0x05 && in.data[1] == 0);
-    }
-    if (is_oid(oid, oid_ec, sizeof oid_ec)) {
-        TRY(take(&in, OID, &curve));
-        TRY(must_be(in.size == 0));
-        return find_oid(curve, true, out);
-    }
-    TRY(must_be(in.size == 0));
-    if (find_set(oid, out)) {
-        return ERR_OK;
-    }
-    return find_oid(oid, false, out);
-}
-
-/* Reads the keyUsage attribute, if present, and ignores all other attributes. */
-static enum err take_usage(struct bytes in, struct wrapping_private *out)
-{
-    struct bytes set, attribute, oid, values, bits;
-    TRY(take(&in, ATTRIBUTES, &set));
-    TRY(must_be(in.size == 0));
-    while (set.size > 0) {
-        TRY(take(&set, SEQUENCE, &attribute));
-        TRY(take(&attribute, OID, &oid));
-        TRY(take(&attribute, SET, &values));
-        TRY(must_be(attribute.size == 0));
-        if (!is_oid(oid, oid_usage, sizeof oid_usage)) {
-            continue;
-        }
-        TRY(take(&values, BIT_STRING, &bits));
-        TRY(must_be(values.size == 0 && bits.size >= 1 && !out->has_usage));
-        out->has_usage = true;
-        for (size_t i = 0; bits.size > 1 && i < sizeof usages / sizeof usages[0]; i++) {
-            if ((bits.data[1] & usages[i].bit) != 0) {
-                out->usage |= usages[i].usage;
-            }
-        }
-    }
-    /* keyEncipherment means DECAPSULATE for ML-KEM keys, and DECRYPT for all others. */
-    if (out->type == SEAL_KEY_ML_KEM) {
-        out->usage &= SEAL_DECAPSULATE;
-    } else {
-        out->usage &= ~(uint32_t)SEAL_DECAPSULATE;
-    }
+    const struct curve_row *curve = curve_of_params(params);
+    REQUIRE(curve != NULL, ERR_WRAPPED_KEY);
+    *out = (struct wrapping_private){ .type = curve->key_type, .curve = curve->number };
     return ERR_OK;
+}
+
+/* keyEncipherment means DECAPSULATE for ML-KEM keys, and DECRYPT for all others. */
+static uint32_t usage_of(uint8_t bits, unsigned type)
+{
+    uint32_t usage = 0;
+    for (size_t i = 0; i < sizeof usages / sizeof usages[0]; i++) {
+        if ((bits & usages[i].bit) != 0) {
+            usage |= usages[i].usage;
+        }
+    }
+    return usage & (type == SEAL_KEY_ML_KEM ? SEAL_DECAPSULATE : ~(uint32_t)SEAL_DECAPSULATE);
 }
 
 enum err wrapping_decode_private(
     struct bytes in, uint8_t *out, size_t capacity, size_t *size, struct wrapping_private *found)
 {
-    struct material m = { out, capacity, 0 };
-    struct wrapping_private p = { 0 };
-    struct bytes body, algorithm, key;
-    const bool aligned = in.size % WRAP_BLOCK == 0; /* SoftHSM2 zero-pads to 8 bytes */
-    TRY(take(&in, SEQUENCE, &body));
-    TRY(must_be(in.size == 0 || (aligned && in.size < WRAP_BLOCK && bytes_all_zero(in))));
-    TRY(take_small(&body, 0));
-    TRY(take(&body, SEQUENCE, &algorithm));
-    TRY(take_algorithm(algorithm, &p));
-    TRY(take(&body, OCTETS, &key));
-    if (body.size > 0) {
-        TRY(take_usage(body, &p));
-    }
-    if (p.type == SEAL_KEY_RSA) {
-        TRY(take_rsa(key, &m));
-    } else if (p.type == SEAL_KEY_EC) {
-        TRY(take_ec(key, p.curve, &m));
-    } else if (pqc_is_type(p.type)) {
-        TRY(take_pqc(key, &p, &m));
-    } else {
-        TRY(take_raw_scalar(key, p.curve, &m));
-    }
-    *size = m.size;
-    *found = p;
+    PKCS8_SCOPED read = { 0 };
+    KEY_MATERIAL_SCOPED parts = { 0 };
+    REQUIRE(pkcs8_read(in, &read) == ERR_OK, ERR_WRAPPED_KEY);
+    const struct bytes rest = bytes_of(in.data + read.size, in.size - read.size);
+    REQUIRE(pkcs8_padding_size(rest) == rest.size, ERR_WRAPPED_KEY); /* SoftHSM2 pads to 8 bytes */
+    REQUIRE(key_material_take(read.key, true, &parts) == ERR_OK, ERR_WRAPPED_KEY);
+    REQUIRE(parts.material.size <= capacity, ERR_WRAPPED_KEY);
+    TRY(find_type(&parts.pub, found));
+    found->has_usage = read.has_usage;
+    found->usage = usage_of(read.usage, found->type);
+    bytes_copy(out, secret_bytes(&parts.material));
+    *size = parts.material.size;
     return ERR_OK;
 }
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Encodes keys for wrapping: a secret key's value, a private key's PKCS#8 with its usage (RFC 5208,
  * 5915, 8017, 8410, 9881, 9909, 9935; RFC 5280 keyUsage as an attribute), or all of section K for
- * CKM_RINGKEEP_KEY_WRAP. Decoding is strict: canonical DER with no trailing bytes. Material is laid
- * out as for IMPORT. Pure; the caller wipes. */
+ * CKM_RINGKEEP_KEY_WRAP. PKCS#8 is decoded by base/crypt/pkcs8.h. Material is laid out as for
+ * IMPORT. The caller wipes. */
 #ifndef RINGKEEP_HSM_SIM_CORE_OBJECT_WRAPPING_H
 #define RINGKEEP_HSM_SIM_CORE_OBJECT_WRAPPING_H
 

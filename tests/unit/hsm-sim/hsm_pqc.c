@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests ML-KEM, ML-DSA and SLH-DSA keys in a worker: generation, compact sealing, use and wrapping.
  * Also tests the errors of a core that lacks these algorithms. */
+#include "base/crypt/scoped.h"
 #include "hsm-sim/core/mechanism/internal.h"
 #include "hsm-sim/core/object/bounds.h"
 #include "hsm-sim/core/object/wrapping.h"
@@ -214,33 +215,26 @@ Test(hsm_pqc, post_quantum_keys_survive_wrap_and_unwrap)
 /* By default, OpenSSL writes both the seed and the expanded key. */
 Test(hsm_pqc, the_seed_is_read_from_pkcs8_that_also_has_the_expanded_key)
 {
-    uint8_t der[160] = { 0x30, 0x81, 0x00, 2, 1,    0, 0x30, 0x0b, 6,  9,
-                         0x60, 0x86, 0x48, 1, 0x65, 3, 4,    3,    17, 4 };
-    uint8_t material[PQC_PRIVATE_MAX];
+    NEEDS_OPENSSL_3_5;
+    uint8_t material[PQC_PRIVATE_MAX + PQC_PUBLIC_MAX], seed[32], *der = NULL;
     struct wrapping_private found;
     size_t size = 0;
-    uint8_t *at = der + 20;
-    const uint8_t both[] = {
-        0x81, 0x82, 0x30, 0x80, 4, 32
-    }; /* tags and lengths, overwritten below */
-    memcpy(at, both, sizeof both);
-    at[1] = 0x2a + 4;
-    der[20] = 0x2e;
-    memmove(at + 1, (uint8_t[]){ 0x30, 0x2c, 4, 32 }, 4);
-    memset(at + 5, 7, 32);
-    memmove(at + 37, (uint8_t[]){ 4, 8, 1, 2, 3, 4, 5, 6, 7, 8 }, 10);
-    const size_t der_size = 20 + 1 + 0x2e;
-    memmove(der + 2, der + 3, der_size - 3);
-    der[1] = (uint8_t)(der_size - 3);
-    cr_assert_eq(wrapping_decode_private(bytes_of(der, der_size - 1), material, sizeof material,
-                                         &size, &found),
-                 ERR_OK);
-    cr_expect(found.type == SEAL_KEY_ML_DSA && found.curve == CKP_ML_DSA_44 && size == 32 &&
-              material[0] == 7);
-    der[der_size - 2 - 9 - 33] = 5; /* not an octet string */
-    cr_expect_eq(wrapping_decode_private(bytes_of(der, der_size - 1), material, sizeof material,
-                                         &size, &found),
+    PKEY_SCOPED *key = EVP_PKEY_Q_keygen(NULL, NULL, "ML-DSA-44");
+    cr_assert_eq(EVP_PKEY_get_octet_string_param(key, "seed", seed, sizeof seed, &size), 1);
+    PKCS8_PRIV_KEY_INFO *info = EVP_PKEY2PKCS8(key);
+    const int der_size = i2d_PKCS8_PRIV_KEY_INFO(info, &der);
+    const struct bytes both = bytes_of(der, (size_t)der_size);
+    cr_assert_gt(der_size, 2560, "it has the expanded key");
+    cr_assert_eq(wrapping_decode_private(both, material, sizeof material, &size, &found), ERR_OK);
+    cr_expect(found.type == SEAL_KEY_ML_DSA && found.curve == CKP_ML_DSA_44);
+    cr_expect_arr_eq(material, seed, sizeof seed);
+    uint8_t *stored = memmem(der, both.size, seed, sizeof seed);
+    cr_assert_not_null(stored);
+    stored[-2] = 5; /* not an octet string */
+    cr_expect_eq(wrapping_decode_private(both, material, sizeof material, &size, &found),
                  ERR_WRAPPED_KEY);
+    OPENSSL_free(der);
+    PKCS8_PRIV_KEY_INFO_free(info);
 }
 
 Test(hsm_pqc, invalid_post_quantum_templates_and_parameters_are_refused)
