@@ -325,14 +325,28 @@ static bool derives_secretly(struct bytes template)
            d.unextractable;
 }
 
-/* Accepts a raw secret key. It gets its type's default usages, or derives, so it can never wrap. */
+/* A foreign AES key may also have the MAC usages that its template asks for. They give nothing
+ * that its encryption could not compute. */
+static uint32_t foreign_mac_usage(const struct key_use *use, const struct arriving *v)
+{
+    bool signs = false, verifies = false;
+    if (unwraps_any(use) && v->object.type == SEAL_KEY_AES) {
+        (void)attributes_find_bool(buf_bytes(&v->template), CKA_SIGN, &signs);
+        (void)attributes_find_bool(buf_bytes(&v->template), CKA_VERIFY, &verifies);
+    }
+    return (signs ? SEAL_SIGN : 0u) | (verifies ? SEAL_VERIFY : 0u);
+}
+
+/* Accepts a raw secret key. It encrypts, computes MACs or derives, so it can never wrap. */
 static enum err decode_secret(struct worker *w,
                               const struct key_use *use,
                               struct bytes plain,
                               struct arriving *v)
 {
-    const bool derives = unwraps_any(use) && v->object.type == SEAL_KEY_GENERIC &&
-                         derives_secretly(buf_bytes(&v->template));
+    const bool can_derive = v->object.type == SEAL_KEY_GENERIC || v->object.type == SEAL_KEY_AES;
+    const bool derives =
+        unwraps_any(use) && can_derive && derives_secretly(buf_bytes(&v->template));
+    const uint32_t usage = default_usage(v->object.type) | foreign_mac_usage(use, v);
     const bool any_type = unwraps_any(use) || ((use->info->flags & SEAL_IMPORTED_KEK) != 0 &&
                                                !crypto_user_is(use->keys));
     if (!any_type && !is_type_of(use, ATTRIBUTES_UNWRAP_TEMPLATE, v->object.type)) {
@@ -343,8 +357,7 @@ static enum err decode_secret(struct worker *w,
     }
     memcpy(w->material.data, plain.data, plain.size);
     v->size = plain.size;
-    return restrict_usage(&v->template, v->object.class,
-                          derives ? (uint32_t)SEAL_DERIVE : default_usage(v->object.type));
+    return restrict_usage(&v->template, v->object.class, derives ? (uint32_t)SEAL_DERIVE : usage);
 }
 
 static enum err decode_private(struct worker *w, struct bytes plain, struct arriving *v)
