@@ -107,9 +107,10 @@ install-export:
 	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/ringkeep-export/ringkeep_export export/ringkeep_export/*.py
 	install -m 644 VERSION $(DESTDIR)$(PREFIX)/share/ringkeep-export
 	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/man/man1 deploy/package/ringkeep-export.1
-	install -m 755 examples/pkcs11_import.py $(DESTDIR)$(PREFIX)/share/ringkeep-export
+	install -m 755 examples/pkcs11_import.py examples/decrypt_exported.py $(DESTDIR)$(PREFIX)/share/ringkeep-export
 	install -d $(DESTDIR)$(DOCS)-export
-	sed -E 's/\[([^]]*)\]\([^)#][^)]*\)/\1/g' docs/operations/leaving.md >$(DESTDIR)$(DOCS)-export/leaving.md
+	for page in operations/leaving.md reference/ciphertexts.md; do \
+	  sed -E 's/\[([^]]*)\]\([^)#][^)]*\)/\1/g' docs/$$page >$(DESTDIR)$(DOCS)-export/$${page#*/} || exit; done
 deb:
 	@deploy/install.sh build run deb docs $(if $(SIGNING_KEY),repository)
 	@$(if $(SIGNING_KEY),deploy/package/repository.sh)

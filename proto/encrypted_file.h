@@ -1,27 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The file format of `ringkeep encrypt`: a header with a wrapped secret, then authenticated chunks.
- * No I/O.
- *
- * Numbers are little-endian, and docs/internals/formats.md defines HK.
- *
- *   Offset  Field
- *   0       `RKFILE`, u16 format, 1
- *   8       u16 method: 1 AES-GCM, 2 ChaCha20-Poly1305, 3 RSA-OAEP with SHA-256
- *   10      u16 n, at most 1,024
- *   12      u32 key version; 1 for an ordinary key
- *   16      Object id of the secret or private key
- *   32      n bytes: a random 32-byte secret, encrypted with `ringkeep/1/file` as additional
- *           data or label. Methods 1 and 2 store ciphertext, tag and nonce
- *   32 + n  32-byte check value
- *   64 + n  Chunks
- *
- * The chunk key and the check value are the two halves of HK(secret, no salt, `file`, SHA-256 of
- * the first 32 + n bytes, 64). The check value authenticates the header and commits the file to
- * one secret.
- *
- * Each chunk is AES-256-GCM of 65,536 bytes, followed by its 16-byte tag. The last chunk is
- * always shorter, and may be empty. The nonce is the chunk's u64 index from 0, then a u32 that
- * is 1 for the last chunk and otherwise 0.
+ * docs/reference/ciphertexts.md specifies it. The check value authenticates the header and commits
+ * the file to one secret. No I/O.
  *
  * tests/lib/encrypted_file.py is a second implementation, and tests/vectors/encrypted-file.txt a
  * known answer. */

@@ -30,17 +30,23 @@ class Attribute(enum.IntEnum):
     KEY_TYPE = 0x100
     SUBJECT = 0x101
     ID = 0x102
+    START_DATE = 0x110
+    END_DATE = 0x111
     MODULUS = 0x120
+    MODULUS_BITS = 0x121
     PUBLIC_EXPONENT = 0x122
+    VALUE_LEN = 0x161
     EC_PARAMS = 0x180
     EC_POINT = 0x181
     PARAMETER_SET = 0x61D
+    ALLOWED_MECHANISMS = 0x40000600
     INHERITED_RULE = 0xD24B0071
 
 
 class Flag(enum.IntEnum):
     SENSITIVE = 1 << 0
     EXTRACTABLE = 1 << 1
+    ALWAYS_AUTHENTICATE = 1 << 5
     AUTHORIZATION = 1 << 11
     MODULE = 1 << 14
     PROTECTED = 1 << 16

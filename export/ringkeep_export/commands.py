@@ -136,7 +136,8 @@ def _each_entry(index: Index, choices: Choices, options: Options, output: Output
 def _export(source: Source, options: Options, name: str, output: Output | None) -> Exit:
     backup = source.backup
     keyring = keyrings.find(source.rows("finding the keyring"), name, options.with_deleted)
-    choices = Choices(guards.Guards(source.approval_rules(), keyring.id), frozenset(options.allow), list(dict.fromkeys(options.context)), backup.time)
+    choices = Choices(guards.Guards(source.approval_rules(), keyring.id), frozenset(options.allow), list(dict.fromkeys(options.context)),
+                      backup.time, output.recipient.capacity if output else None)
     with contextlib.closing(Index(_unlock(source, keyring, options.pin_file), options.with_deleted)) as index:
         index.load(source.rows("reading the keyring"), keyring.id)
         index.select(options.key, Progress("selecting keys"))
@@ -164,9 +165,9 @@ def _export(source: Source, options: Options, name: str, output: Output | None) 
     return Exit.LEFT_OUT if counts.left_out else Exit.DONE
 
 
-def _recipient(path: str, hash_name: str) -> Recipient:
+def _recipient(path: str, options: Options) -> Recipient:
     try:
-        return Recipient(inputs.read_file("the recipient's key", path), hash_name)
+        return Recipient(inputs.read_file("the recipient's key", path), options.hash, options.mechanism)
     except Unreadable as problem:
         raise Failure(Exit.USAGE, f"cannot wrap keys for {path}: {problem}") from None
 
@@ -188,7 +189,7 @@ def _with_backup(options: Options, output: Output | None) -> Exit:
 
 def run(options: Options) -> Exit:
     """Checks the recipient, the output and the backup before anybody has to type a secret."""
-    output = Output(options.out, _recipient(options.to, options.hash)) if options.to and options.out else None
+    output = Output(options.out, _recipient(options.to, options)) if options.to and options.out else None
     try:
         return _with_backup(options, output)
     finally:

@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
-from . import der, keys, kmip, named
+from . import der, keys, kmip, named, rules
 from .blob import USAGES, Attribute, Class, Flag, KeySection, Object
-from .codec import date, text
+from .codec import text
 from .crypto import sha256
 from .errors import Unreadable, require
 from .guards import GUARDS, Guards
@@ -40,6 +40,7 @@ class Choices:
     allowed: frozenset[str]
     contexts: list[bytes]
     time: int  # of the backup
+    capacity: int | None = None  # the most bytes that the recipient's mechanism wraps
 
 
 def _identity(stored: Stored, now: int) -> dict[str, object]:
@@ -49,6 +50,9 @@ def _identity(stored: Stored, now: int) -> dict[str, object]:
         fields |= {"class": stored.opened.class_.name.lower().replace("_", " "), "label": text(label), "id": stored.opened.get(Attribute.ID).hex()}
         if text(label).encode() != label:
             fields["label_hex"] = label.hex()
+        if stored.label is not None:
+            fields |= {"label": stored.label, "former_label": text(label)}
+            fields.pop("label_hex", None)
     if stored.is_deleted:
         fields["deleted"] = True
     if stored.versions:
@@ -64,13 +68,6 @@ def _state(flags: int) -> str:
     if flags & Flag.DISABLED:
         return "disabled"
     return "decrypt-only" if flags & Flag.DECRYPT_ONLY else "enabled"
-
-
-def _rules(section: KeySection) -> dict[str, object]:
-    optional = {"not_before": section.not_before and date(section.not_before), "not_after": section.not_after and date(section.not_after),
-                "allowed_mechanisms": section.mechanisms}
-    return {"usages": section.usages, "sensitive": bool(section.flags & Flag.SENSITIVE),
-            "extractable": bool(section.flags & Flag.EXTRACTABLE), **{name: value for name, value in optional.items() if value}}
 
 
 def _public_key(entry: Entry, stored: Object) -> None:
@@ -89,17 +86,20 @@ def _public_key(entry: Entry, stored: Object) -> None:
             number = keys.curve_number(key_type, stored.get(Attribute.EC_PARAMS), stored.get(Attribute.EC_POINT))
             material = stored.get(Attribute.EC_POINT)[-keys.parameters(key_type, number).public_size:]
     entry.fields |= {"type": keys.pair_name(key_type, number), "key_type": key_type, "usages": usages,
-                     "public_key": der.pem("PUBLIC KEY", keys.public_key(key_type, number, material))}
+                     "public_key": der.pem("PUBLIC KEY", keys.public_key(key_type, number, material)),
+                     **keys.set_fields(key_type, number), **rules.of_public_key(stored)}
 
 
-def _kmip_value(entry: Entry, object_type: str, fields: bytes) -> None:
-    value = kmip.material(fields)
+def _kmip_value(entry: Entry, attributes: kmip.Attributes, fields: bytes) -> None:
+    value, object_type = kmip.material(fields), attributes.object_type
     if object_type == "certificate" and value.tag == kmip.CERTIFICATE_VALUE:
         entry.fields["certificate"] = der.pem("CERTIFICATE", value.value)
     elif object_type == "public key" and (public := kmip.public_key(value)):
         entry.fields["public_key"] = der.pem("PUBLIC KEY", public)
+        entry.fields |= attributes.key_fields(public)
     elif object_type == "private key" and (pair := kmip.private_key(value)):
         entry.hold_pair(pair)
+        entry.fields |= attributes.key_fields(pair.public)
     elif value.type == kmip.BYTES:
         entry.hold("raw", value.value)
     else:
@@ -113,15 +113,17 @@ def _data(entry: Entry, stored: Object, attributes: kmip.Attributes | None) -> N
         require(not named.is_internal(space), "it is a damaged record, so the manifest lacks the settings of its key")
         entry.hold("raw", named.record_value(stored))
     elif attributes and application == kmip.APPLICATION:
-        _kmip_value(entry, attributes.object_type, stored.value())
+        _kmip_value(entry, attributes, stored.value())
     else:
         entry.hold("raw", stored.value())
 
 
 def _key(entry: Entry, stored: Object, section: KeySection) -> None:
-    entry.fields |= _rules(section)
+    entry.fields |= {"usages": section.usages, "sensitive": bool(section.flags & Flag.SENSITIVE),
+                     "extractable": bool(section.flags & Flag.EXTRACTABLE), **rules.of_key(stored, section)}
     if stored.class_ == Class.PRIVATE_KEY:
         entry.fields |= keys.type_fields(section.key_type, keys.pair_name(section.key_type, section.size))
+        entry.fields |= keys.set_fields(section.key_type, section.size)
         entry.hold_pair(keys.private_key(section.key_type, section.size, section.material))
         return
     require(section.material and section.size == 8 * len(section.material))
@@ -131,7 +133,7 @@ def _key(entry: Entry, stored: Object, section: KeySection) -> None:
     entry.hold("raw", section.material)
 
 
-def _fill(entry: Entry, stored: Object, attributes: kmip.Attributes | None, choices: Choices) -> None:
+def _fill(entry: Entry, stored: Object, attributes: kmip.Attributes | None, is_derived: bool, choices: Choices) -> None:
     if stored.class_ == Class.CERTIFICATE:
         entry.fields["certificate"] = der.pem("CERTIFICATE", stored.value())
         return
@@ -143,7 +145,7 @@ def _fill(entry: Entry, stored: Object, attributes: kmip.Attributes | None, choi
         _data(entry, stored, attributes)
         return
     section = stored.key_section()
-    guards = choices.guards.of(stored, section.flags)
+    guards = choices.guards.of(stored, section, is_derived)
     entry.fields |= {"state": _state(section.flags), "protected": bool(section.flags & Flag.PROTECTED), "guards": guards}
     if stored.class_ == Class.DATA:
         _data(entry, stored, attributes)
@@ -180,12 +182,14 @@ def entries_of(stored: Stored, choices: Choices) -> Iterator[Entry]:
     try:
         if isinstance(stored.opened, Unreadable):
             raise stored.opened
-        _fill(entry, stored.opened, stored.kmip, choices)
+        _fill(entry, stored.opened, stored.kmip, any(version.key.flags & named.DERIVED for version in stored.versions), choices)
         for key, _, part in stored.versions[:1]:
             if entry.secret and part == "key" and key.flags & named.DERIVED:
                 entry.fields["transit_type"] = key.import_type()
                 derived = [_derived(entry, key, context) for context in choices.contexts]
     except Unreadable as problem:
         entry.leave_out(str(problem))
+    if choices.capacity is not None and len(entry.secret) > choices.capacity:
+        entry.leave_out(f"RSA_PKCS_OAEP wraps at most {choices.capacity} bytes for this recipient; to export it, omit --mechanism")
     yield entry
     yield from derived

@@ -3,9 +3,10 @@
 import re
 from typing import NamedTuple
 
-from .blob import Attribute, Flag, Object
+from .blob import Attribute, Flag, KeySection, Object
 from .codec import Reader
 from .crypto import sha256
+from .rules import limits_use
 
 # By their names in --allow.
 GUARDS = {
@@ -15,6 +16,7 @@ GUARDS = {
     "disabled": "it is disabled",
     "decrypt-only": "it is decrypt-only",
     "authorization": "it has its own authorization data",
+    "limits": "it has dates, allowed mechanisms or a template, or needs the PIN for each use",
 }
 FLAGS = {"module": Flag.MODULE, "recorded": Flag.RECORDED, "disabled": Flag.DISABLED, "decrypt-only": Flag.DECRYPT_ONLY,
          "authorization": Flag.AUTHORIZATION}
@@ -55,6 +57,7 @@ class Guards:
     def __init__(self, rules: list[Rule], keyring_id: bytes) -> None:
         self._guarded = {rule.target for rule in rules if rule.operation in OPERATIONS and rule.keyring_id in (ANY, keyring_id)}
 
-    def of(self, stored: Object, flags: int) -> list[str]:
+    def of(self, stored: Object, section: KeySection, is_derived: bool) -> list[str]:
         approval = ["approval"] if self._guarded and self._guarded & _targets(stored) else []
-        return approval + [name for name, flag in FLAGS.items() if flags & flag]
+        limits = ["limits"] if limits_use(stored, section, is_derived) else []
+        return approval + [name for name, flag in FLAGS.items() if section.flags & flag] + limits

@@ -44,6 +44,7 @@ class Stored(NamedTuple):
     opened: Object | Unreadable
     versions: list[named.Version]  # a key can have two names
     kmip: kmip.Attributes | None
+    label: str | None  # replaces a label that KMIP has outdated
 
     @property
     def is_deleted(self) -> bool:
@@ -56,7 +57,7 @@ class Stored(NamedTuple):
             ids.append(self.opened.get(Attribute.ID).hex())
             names.append(text(self.opened.get(Attribute.LABEL)))
         if self.kmip:
-            names += [*self.kmip.names, self.kmip.imported_id]
+            names += [*self.kmip.names, self.kmip.imported_id, self.label or ""]
         return selector in names or selector.lower() in ids
 
 
@@ -121,16 +122,36 @@ class Index:
                                (named.record_id(named.KMIP_SPACE, id.hex().encode()), deletion > 0)).fetchone()
         return kmip.Attributes(named.record_value(self._opener.open(row[0]))) if row else None
 
+    def _holder(self, name: str, object_type: str) -> bytes | None:
+        """The id of the object that KMIP's Locate finds by this name."""
+        space = named.KMIP_PUBLIC_NAMES if object_type == "public key" else named.KMIP_NAMES
+        row = self._db.execute("SELECT blob FROM objects WHERE id = ? AND internal AND NOT deleted", (named.record_id(space, name.encode()),)).fetchone()
+        id = named.record_value(self._opener.open(row[0])) if row else b""
+        exists = self._db.execute("SELECT 1 FROM objects WHERE id = ? AND NOT deleted", (id,)).fetchone()
+        attributes = self._kmip(id, 0) if exists else None
+        return id if attributes and name in attributes.names else None
+
+    def _label(self, stored: Object, attributes: kmip.Attributes) -> str | None:
+        """ReKey moves a name to a key without a label, and the old key keeps the label. Other stores know only labels."""
+        label = text(stored.get(Attribute.LABEL))
+        if label and self._holder(label, attributes.object_type) in (None, stored.id):
+            return None
+        own = next((name for name in attributes.names if self._holder(name, attributes.object_type) == stored.id), None)
+        return own or (f"{label}.replaced-{stored.id.hex()}" if label else None)
+
     def _stored(self, number: int) -> Stored:
         id, deletion, blob = self._db.execute("SELECT id, deleted, blob FROM objects WHERE number = ?", (number,)).fetchone()
         opened: Object | Unreadable
+        attributes, label = self._kmip(id, deletion), None
         try:
             opened = self._opener.open(blob)
             if opened.id != id:
                 opened = Unreadable("it is stored under another object's id")
+            elif attributes:
+                label = self._label(opened, attributes)
         except Unreadable as problem:
             opened = problem
-        return Stored(id, deletion, opened, self._versions(id, deletion), self._kmip(id, deletion))
+        return Stored(id, deletion, opened, self._versions(id, deletion), attributes, label)
 
     def select(self, selectors: list[str], progress: Callable[[int, int], None]) -> None:
         """Chooses everything if there are no selectors, and fails if one of them matches nothing."""

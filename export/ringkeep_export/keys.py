@@ -51,10 +51,11 @@ PARAMETERS = {
     **{(SLH_DSA, number + 1): _slh_dsa(number) for number in range(12)},
 }
 ED25519 = 0x0807
-# What the transit API calls the types that it can import. It takes a generic secret of any size as "hmac".
+# What the transit API calls the types that it can import.
 TRANSIT_TYPES = {"aes:128": "aes128-gcm96", "aes:256": "aes256-gcm96", "chacha20:256": "chacha20-poly1305", "ec:Ed25519": "ed25519",
                  "ec:P-256": "ecdsa-p256", "ec:P-384": "ecdsa-p384", "ec:P-521": "ecdsa-p521",
                  "rsa:2048": "rsa-2048", "rsa:3072": "rsa-3072", "rsa:4096": "rsa-4096"}
+TRANSIT_TYPES |= {f"hmac:{8 * size}": "hmac" for size in range(32, 513)}  # the sizes that OpenBao takes
 
 
 class Pair(NamedTuple):
@@ -84,7 +85,11 @@ def secret_name(key_type: int, size: int) -> str:
 
 
 def type_fields(key_type: int, name: str) -> dict[str, object]:
-    return {"type": name, "key_type": key_type, "transit_type": "hmac" if name.startswith("hmac:") else TRANSIT_TYPES.get(name)}
+    return {"type": name, "key_type": key_type, "transit_type": TRANSIT_TYPES.get(name)}
+
+
+def set_fields(key_type: int, number: int) -> dict[str, object]:
+    return {"parameter_set": number} if key_type in POST_QUANTUM else {}
 
 
 def rsa_public(n: bytes, e: bytes) -> bytes:

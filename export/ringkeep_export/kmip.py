@@ -16,6 +16,9 @@ KEY_BLOCK, KEY_VALUE, KEY_MATERIAL, KEY, OPAQUE_VALUE, CERTIFICATE_VALUE = 0x420
 RSA_NUMBERS = (0x420052, 0x42006C, 0x420063, 0x42005E, 0x420071, 0x420060, 0x420061, 0x420027)  # in PKCS#1's order
 OBJECT_TYPES = {1: "certificate", 2: "symmetric key", 3: "public key", 4: "private key", 7: "secret data", 8: "opaque object"}
 APPLICATION = b"kmip"
+ALGORITHM_END = 24  # a SubjectPublicKeyInfo has named its algorithm by this byte
+# The bits of the Cryptographic Usage Mask that give each usage of PKCS#11.
+USAGE_BITS = {"private key": {"decrypt": 0x8, "sign": 0x1, "derive": 0xA00}, "public key": {"encrypt": 0x4, "verify": 0x2}}
 
 
 class Item(NamedTuple):
@@ -77,6 +80,15 @@ class Attributes:
         if self._first("Revocation Reason").tag or (deactivation.tag and deactivation.number <= now):
             return "deactivated"
         return "active" if activation.tag and activation.number <= max(now, self._first("Last Change Date").number) else "pre-active"
+
+    def key_fields(self, public: bytes) -> dict[str, object]:
+        """Lets a token store an RSA or EC key that KMIP keeps as a data object."""
+        mask = self._first("Cryptographic Usage Mask").number
+        usages = [usage for usage, bits in USAGE_BITS[self.object_type].items() if mask & bits]
+        for key_type, algorithm in (keys.RSA, keys.RSA_ALGORITHM), (keys.EC, keys.EC_ALGORITHM):
+            if algorithm in public[:ALGORITHM_END]:
+                return {"key_type": key_type, "usages": usages}
+        return {}
 
     def fields(self, object_id: bytes, now: int) -> dict[str, object]:
         # The stored State is stale, and a Digest would let anyone test guesses at a secret.

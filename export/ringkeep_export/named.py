@@ -11,7 +11,7 @@ from .crypto import hkdf, sha256
 from .errors import NEWER, require
 
 PREFIX = b"ringkeep/"
-KEY_SPACE, KMIP_SPACE = b"key", b"kmip"
+KEY_SPACE, KMIP_SPACE, KMIP_NAMES, KMIP_PUBLIC_NAMES = b"key", b"kmip", b"kmip-name", b"kmip-public-name"
 BOUND_FROM_CREATION = (2, 3)
 AEAD_TYPES = (0x1F, 0x33)  # CKK_AES, CKK_CHACHA20
 DERIVED, BEING_DELETED, CONVERGENT, COUNTER_KDF, DERIVES_PAIRS = 1 << 1, 1 << 7, 1 << 11, 1 << 13, 1 << 14
@@ -33,7 +33,7 @@ def space_of(stored: Object) -> bytes | None:
 
 def is_internal(space: bytes) -> bool:
     """Whether such records are Ringkeep's own, and not an application's."""
-    return space in (KEY_SPACE, KMIP_SPACE, b"kmip-name", b"kmip-public-name", b"ha-destroyed", b"ha-behind") or space.startswith(b"gateway/")
+    return space in (KEY_SPACE, KMIP_SPACE, KMIP_NAMES, KMIP_PUBLIC_NAMES, b"ha-destroyed", b"ha-behind") or space.startswith(b"gateway/")
 
 
 def record_value(stored: Object) -> bytes:

@@ -6,7 +6,7 @@ import dataclasses
 from pathlib import Path
 
 from .guards import GUARDS
-from .recipient import HASHES
+from .recipient import HASHES, MECHANISMS, RSA_AES
 
 DESCRIPTION = """Wraps the keys of a Ringkeep backup for another key store, without a cluster. It needs enough recovery shares and
 the password of the keyring's KRCO, and asks for those that no option gives. No audit log records its use."""
@@ -33,6 +33,7 @@ class Options:
     allow_swap: bool
     to: str | None
     hash: str
+    mechanism: str
     out: str | None
 
 
@@ -62,6 +63,10 @@ def _context(value: str) -> bytes:
         raise argparse.ArgumentTypeError("give the context in Base64, as the transit API takes it") from None
 
 
+def _mechanism(value: str) -> str:
+    return value.upper().replace("-", "_").removeprefix("CKM_")
+
+
 def parse(arguments: list[str]) -> Options:
     parser = argparse.ArgumentParser("ringkeep-export", "%(prog)s list|wrap BACKUP [OPTION...]", DESCRIPTION, EPILOG,
                                      formatter_class=argparse.RawDescriptionHelpFormatter, allow_abbrev=False)
@@ -82,6 +87,8 @@ def parse(arguments: list[str]) -> Options:
     add("--allow-swap", action="store_true", help="run although swap is active")
     add("--to", metavar="FILE", help="wrap: the recipient's RSA public key or certificate")
     add("--hash", type=str.lower, choices=list(HASHES), default="sha256", help="wrap: the hash of RSA-OAEP (default: sha256)")
+    add("--mechanism", type=_mechanism, choices=MECHANISMS, default=RSA_AES,
+        help=f"wrap: the form of the files (default: {RSA_AES}); AWS KMS needs the other for AES and HMAC keys")
     add("--out", metavar="DIRECTORY", type=_not_empty, help="wrap: the new directory for the wrapped keys and their manifest")
     options = Options(**vars(parser.parse_args(arguments)))
     if options.command == "wrap" and not (options.keyring and options.to and options.out):

@@ -31,6 +31,15 @@ t "the allowed key signs for its old public key" signs_for some stopped "$made/s
 keeps_output() { cp some/manifest.json before && refused_text 6 'never overwritten' wrap some && cmp before some/manifest.json; }
 t "an earlier export is not overwritten" keeps_output
 
+t "a key that is too long for OAEP alone is left out" refused_text 8 "left out 'rsa'.*at most 190 bytes" wrap direct --key aes --key rsa --mechanism RSA_PKCS_OAEP
+under_oaep() { openssl pkeyutl -decrypt -inkey openssl.key -pkeyopt rsa_padding_mode:oaep -pkeyopt rsa_oaep_md:sha256 -in direct/keys/*; }
+t "an AES key leaves directly under OAEP, as AWS KMS needs it" is "$(under_oaep | hex)" "$(key_hex plain '.label == "aes"')"
+decrypt() { "$here/examples/decrypt_exported.py" plain openssl.key "${@:2}" <"$1"; }
+for file in files.v1 files.v2; do t "the example decrypts the recorded $file" cmp "$made/data" <(decrypt "$made/$file"); done
+t "the example decrypts the recorded transit ciphertext" cmp "$made/short" <(decrypt "$made/transit.enc" --key files)
+head -c -1 "$made/files.v1" >truncated
+t "the example refuses a truncated file" refused_text 1 'cannot decrypt' eval 'decrypt truncated >partial'
+
 t "a key that does not exist is refused" fails 5 "no key 'absent'" --key rsa --key absent
 t "a wrong password is refused" fails 4 'wrong password' --pin-file 3ff1b52/secrets/po.pin
 SHARE=$made/guided/shares/share-2.txt t "another cluster's share is named" fails 4 'share-2.txt does not belong'

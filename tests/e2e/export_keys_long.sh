@@ -80,6 +80,7 @@ t "a keyring has guarded keys" make_guards
 t "a KMIP client stores an object of each kind" make_kmip
 t "a gateway is up" gateway_up gateway $((BASE + 1797))
 t "transit keys of every kind are used and rotated" make_transit_keys
+t "keys of the other types encrypt, and files are encrypted" make_encrypted_data
 t "a backup is taken" admin m1 backup create --out latest.rkbackup
 cp "$(pin demo)" web.pin
 from=(--share alice.txt --share bob.txt --pin-file web.pin)
@@ -101,7 +102,7 @@ t "the manifest has each key's type, ID and usages" is "$(entry all '.label == "
 # -- SoftHSM --
 export SOFTHSM2_CONF=$DIR/softhsm.conf
 mkdir tokens && echo "directories.tokendir = $DIR/tokens" >softhsm.conf && echo 123456 >token.pin
-page() { "$here/tests/lib/docs_block.py" "$@" | sed "s|^/usr/share/|$DIR/root&|"; }
+page() { "$here/tests/lib/docs_block.py" "$@" | sed "s|/usr/share/ringkeep-export/|$DIR/root&|"; }
 import_all() { root/usr/share/ringkeep-export/pkcs11_import.py import "$1" --module /usr/lib/softhsm/libsofthsm2.so --token new --pin-file token.pin; }
 token_signs() { # TYPE [PEM [ID]]
     local mechanism=(--mechanism ECDSA --signature-format openssl -i digest)
@@ -153,8 +154,13 @@ for name in k-aes k-xts k-secret k-opaque k-private; do
     t "$name has the value that its client knows" cmp "kmip/$name" <(unwrap objects ".kmip.names == [\"$name\"]")
 done
 t "a registered public key is in the manifest" is "$(entry objects '.kmip.names == ["k-public"]' .public_key)" "$(<kmip/k-public)"
-t "the manifest has the KMIP states, and no digest" is "$(jq -r '[.objects[].kmip | select(.names[0] | test("aes|xts|secret")) | .state] | sort | join(" ")' objects/manifest.json
+t "the manifest has the KMIP states, and no digest" is "$(jq -r '[.objects[].kmip | select(.names[0] // "" | test("aes|xts|secret")) | .state] | sort | join(" ")' objects/manifest.json
     grep -c Digest objects/manifest.json)" $'active compromised pre-active\n0'
+t "after two ReKeys, the current key has the name" cmp kmip/k-master <(unwrap objects '.label == "k-master"')
+t "the key that had the name as its label has another" cmp kmip/k-first <(unwrap objects '.label == "k-master.replaced-\(.object)" and .former_label == "k-master"')
+TO=recipient.pub t "KMIP keys are exported for the token" wrap databases moved --key k-master --key k-private --key k-public --hash sha1
+t "the token takes them, also those that KMIP keeps as data" refused_text 0 'imported 4 of 4' import_all moved
+t "a registered private key signs in the token" token_signs rsa:2048 kmip/k-public "$(sha256sum <kmip/k-public | cut -c-32)"
 t "a KMIP name selects its object" refused_text 0 ' 1 wrapped, 0 only' wrap databases secret --key k-secret
 
 # -- shares with PINs, prompts, and the machine --
@@ -192,6 +198,9 @@ move_gateway() {
 }
 t "the transit keys' keyring is named web, and the gateway serves an empty one" move_gateway
 check_transit_recipe
+t "the page's command wraps a key for AWS KMS" follows 'ringkeep-export wrap latest.rkbackup --key orders@2'
+t "the function for OpenBao refuses that form" refused_text 5 'without --mechanism' to_openbao for-aws aws orders
+check_decryption_example
 t "a key with the counter KDF has its own type for an import" is "$(entry for-openbao '.label == "counter"' .transit_type)" aes256-gcm96
 t "a context is exported from a key with the counter KDF" moved_context counter decrypts counter counter
 

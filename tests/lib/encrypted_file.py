@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""A second implementation of the encrypted file format, from proto/encrypted_file.h.
+"""A second implementation of the encrypted file format, from docs/reference/ciphertexts.md.
 
 encrypted_file.py seal|open aes|chacha KEY-HEX  filters standard input; sealing is deterministic
 """

@@ -14,7 +14,7 @@ import tempfile
 from pathlib import Path
 
 import backup
-from ringkeep_export import box, der, guards, inputs, keys, named, process, report, shares
+from ringkeep_export import box, der, guards, inputs, keys, named, process, report, rules, shares
 from ringkeep_export.errors import Failure
 
 ROOT = Path(backup.__file__).resolve().parents[2]
@@ -33,6 +33,9 @@ def tables() -> None:
     for number, (name, oid, *sizes) in found.items():
         own = keys.PARAMETERS[number]
         assert (own.name.removeprefix("ec:").replace(":", "-").lower(), *own[1:]) == (name.lower(), der.item(der.OID, oid), *sizes), name
+    wrapping = re.findall(r"(?m)^MECHANISM\((\w+), \w+, \w*WRAPS, (\w+)", (ROOT / "proto/table/mechanism.def").read_text())
+    assert [len(rules.WRAPPING_MECHANISMS[number]) for number in (keys.RSA, 0x1F)] == [[row[1] for row in wrapping].count(name) for name in ("RSA", "AES")]
+    assert [keys.type_fields(0x10, keys.secret_name(0x10, size))["transit_type"] for size in (20, 31, 32, 512, 513)] == [None, None, "hmac", "hmac", None]
     for name, _, space, *_ in rows("stored.def", "STORED"):
         assert space == "NULL" or named.is_internal(space.encode()), f"ringkeep-export would take a {name} for an application's record"
     operations = {name: int(number) for number, _, name, _ in rows("approval.def", "OPERATION")}

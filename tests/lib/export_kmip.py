@@ -21,11 +21,16 @@ with ProxyKmipClient("127.0.0.1", int(port), cert=f"{gateway}/client.crt", key=f
         (out / name).write_bytes(kmip.get(uid).value)
         kmip.activate(uid)
     kmip.revoke(enums.RevocationReasonCode.KEY_COMPROMISE, uid, compromise_occurrence_date=1)
+    uid = kmip.create(AES, 256, name="k-master")
+    for name in "k-first", "k-second":
+        (out / name).write_bytes(kmip.get(uid).value)
+        uid = kmip.rekey(uid)
+    (out / "k-master").write_bytes(kmip.get(uid).value)
     private = key.private_bytes(Encoding.DER, PrivateFormat.TraditionalOpenSSL, NoEncryption())
     for stored, value in (
         (objects.SecretData(b"a passphrase", enums.SecretDataType.PASSWORD, name="k-secret"), b"a passphrase"),
         (objects.OpaqueObject(b"opaque", enums.OpaqueDataType.NONE, name="k-opaque"), b"opaque"),
-        (objects.PrivateKey(RSA, 2048, private, PKCS1, name="k-private"), key.private_bytes(Encoding.DER, PrivateFormat.PKCS8, NoEncryption())),
+        (objects.PrivateKey(RSA, 2048, private, PKCS1, [enums.CryptographicUsageMask.SIGN], "k-private"), key.private_bytes(Encoding.DER, PrivateFormat.PKCS8, NoEncryption())),
         (objects.PublicKey(RSA, 2048, key.public_key().public_bytes(Encoding.DER, PublicFormat.PKCS1), PKCS1, name="k-public"),
          key.public_key().public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo)),
     ):

@@ -101,3 +101,47 @@ check_transit_recipe() {
     t "a convergent key's context decrypts too" moved_context equal decrypts equal equal
     t "a derived Ed25519 key's context verifies its signatures" moved_context signers verifies signers signers.results signature
 }
+
+# -- the example that decrypts without Ringkeep --
+ENCRYPTING_TYPES=(aes{128,192,256}-gcm96 chacha20-poly1305)
+make_encrypted_data() {
+    local type as_user=(--pin-file "$(pin demo)")
+    head -c 131072 /dev/urandom >even && head -c 70000 /dev/urandom >uneven && : >empty || return
+    for type in "${ENCRYPTING_TYPES[@]}"; do
+        transit "keys/d-$type" "type=$type" derived=true && use_version "d-$type" encrypt "context=$CONTEXT" "associated_data=$TEXT" &&
+            transit "keys/e-$type" "type=$type" && use_version "e-$type" encrypt "associated_data=$TEXT" &&
+            client encrypt demo "e-$type" --in uneven --out "$type.rk" "${as_user[@]}" || return
+    done
+    transit keys/inbox type=rsa-2048 && three_versions inbox encrypt && client encrypt demo inbox --in empty --out inbox.rk "${as_user[@]}" &&
+        client encrypt demo orders --in even --out dump.sql.rk "${as_user[@]}" &&
+        client key import demo openssl.key --label legacy "${as_user[@]}" &&
+        echo "vault:v1:$(printf 'from before' | openssl pkeyutl -encrypt -inkey openssl.key | base64 -w0)" >legacy.results
+}
+example() { root/usr/share/ringkeep-export/decrypt_exported.py own own.key "$@"; }
+example_decrypts() { # NAME [OPTION...]
+    local line
+    [ -s "$1.results" ] || return
+    while read -r line; do is "$(example --key "$@" <<<"$line")" 'from before' || return; done <"$1.results"
+}
+page_decrypts_both() {
+    is "$(ciphertext=$(tail -n 1 customers.results) context=$CONTEXT follows '(umask 077 && openssl genpkey -algorithm RSA -pkeyopt rsa_keygen_bits:4096 -out own.key' |
+        tail -n 1)" 'from before' && cmp even dump.sql
+}
+check_decryption_example() { # do not call it inside t
+    local name
+    t "the page's commands decrypt a file and a ciphertext" page_decrypts_both
+    for name in "${ENCRYPTING_TYPES[@]}"; do
+        t "the example decrypts a file of $name" cmp uneven <(example <"$name.rk")
+        t "the example decrypts a ciphertext of $name" example_decrypts "e-$name" --associated-data "$TEXT"
+        t "the example decrypts a ciphertext of a derived $name" example_decrypts "d-$name" --context "$CONTEXT" --associated-data "$TEXT"
+    done
+    t "the example decrypts an empty file of an RSA key" prints_nothing eval 'example <inbox.rk'
+    for name in orders stream trimmed inbox; do t "the example decrypts every version of $name" example_decrypts "$name"; done
+    for name in customers later tenants equal counter; do
+        t "the example decrypts every version of $name, given its context" example_decrypts "$name" --context "$CONTEXT"
+    done
+    t "the example combines a context with associated data" example_decrypts rows --context "$CONTEXT" --associated-data "$TEXT"
+    t "the example decrypts PKCS#1 v1.5" example_decrypts legacy --pkcs1v15
+    t "the example refuses another context" refused_text 1 'cannot decrypt' eval 'head -n 1 customers.results | example --key customers'
+    t "the example refuses a file that ends after a whole chunk" refused_text 1 'cannot decrypt' eval 'head -c -16 dump.sql.rk | example >partial'
+}
