@@ -52,7 +52,11 @@ def read():
             else:
                 alerts.append(dict(zip(("name", "severity", "metric", "test", "bound", "seconds", "text"), fields), job=job))
     by_member = {m["name"] for _, metrics in groups for m in metrics if m["labels"] == ["member"]}
+    counters = {m["name"] for _, metrics in groups for m in metrics if m["kind"] == "COUNTER"}
     for alert in alerts:
+        # increase() takes any fall of a gauge for a restart, and a counter stays above a bound for good.
+        if (alert["test"] == "RISES") != (alert["metric"] in counters):
+            sys.exit(f"{alert['name']}: use RISES for a counter, and ABOVE or BELOW for a gauge")
         alert["by_member"] = alert["metric"] in by_member
     return [(heading, metrics) for heading, metrics in groups if metrics], sorted(alerts, key=lambda a: a["severity"] != "CRITICAL")
 

@@ -6,11 +6,18 @@ set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 # shellcheck source=tests/lib/tally.sh
 . tests/lib/tally.sh
-queries=$(mktemp)
-trap 'rm -f "$queries"' EXIT
+queries=$(mktemp) copy=$(mktemp -d)
+trap 'rm -rf "$queries" "$copy"' EXIT
 t "the generated alerts, dashboard, MIB and docs match the metrics table" deploy/monitoring/make.py --check
 t "the alert rules are well formed" promtool check rules deploy/monitoring/alerts.yml
 t "each alert fires when it should" promtool test rules deploy/monitoring/alerts_test.yml
+refuses_alert() { # refuses_alert METRIC TEST
+    cp --parents deploy/monitoring/make.py {appliance/monitoring,gateway/common}/metric.def "$copy" &&
+        echo "ALERT(Wrong, WARNING, $1, $2, 0, 0, \"Text\")" >>"$copy/gateway/common/metric.def" &&
+        refused_text 1 "Wrong: use RISES for a counter" "$copy/deploy/monitoring/make.py" --queries
+}
+t "no alert can apply increase() to a gauge" refuses_alert ringkeep_keyrings_locked RISES
+t "no alert can compare a counter with a bound" refuses_alert ringkeep_logins_refused_total ABOVE
 dashboard() { deploy/monitoring/make.py --queries >"$queries" && promtool check rules "$queries"; }
 t "the dashboard's queries are well formed" dashboard
 ietf=(/usr/lib/erlang/lib/snmp-*/mibs) # Debian's only free copy of SNMPv2-SMI, -TC and -CONF
