@@ -17,6 +17,17 @@ t "it cannot say both" refused_text 2 'give either --fetch-keys or' app add web 
 t "those refusals have written nothing" test ! -e web
 t "a program can imply the answer" refused_text 0 'fetch keys +yes' app add orders --program mysql
 t "a repeated add keeps it" refused_text 0 'fetch keys +yes' app add orders
+settings() { app add "${@:2}" --program "$1" --json | json '"\n".join(d["lines"])'; }
+mysql_verifies() { settings mysql orders | json 'd["tls_peer_verification"] is True and d["tls_hostname_verification"] is True'; }
+t "MySQL's lines are JSON, and make it verify the gateway" is "$(mysql_verifies)" True
+t "their file is named outside them" refused_text 0 '^For Percona Server for MySQL' app add orders
+openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout own.key -subj /CN=own -out own.csr 2>/dev/null
+t "pg_tde's remarks are SQL comments" is "$(settings pg_tde own own.csr | cut -d' ' -f1 | xargs)" "-- -- SELECT"
+suite() { openssl s_client -connect "127.0.0.1:$KMIP_PORT" -tls1_2 -cipher "$1" -cert db/client.crt -key db/client.key </dev/null 2>&1 | sed -n 's/^New.*Cipher is //p'; }
+for name in AES128-GCM-SHA256 AES256-GCM-SHA384 CHACHA20-POLY1305; do
+    t "TLS 1.2 has the manual's suite with $name" is "$(suite "ECDHE-ECDSA-$name")" "ECDHE-ECDSA-$name"
+done
+t "it has no other" is "$(suite 'ALL:!ECDHE+AESGCM:!ECDHE+CHACHA20')" "(NONE)"
 t "a second application is added" lines web.py add web --no-fetch-keys
 t "the second application finds no key of the first" pykmip web.py 'assert kmip.locate() == []'
 t "a refused Get names the option" refused_text 1 'app add web --kmip --fetch-keys' pykmip web.py 'kmip.get(create(kmip))'

@@ -104,9 +104,16 @@ static enum err print_list(struct cli *s, const json_t *reply)
     return ERR_OK;
 }
 
+static void print_paragraph(const struct cli *s, const json_t *lines)
+{
+    for (size_t i = 0; i < json_array_size(lines); i++) {
+        (void)fprintf(s->out, "%s%s\n", i == 0 ? "\n" : "",
+                      json_string_value(json_array_get(lines, i)));
+    }
+}
+
 static void print_changes(const struct cli *s, const json_t *reply, bool removes)
 {
-    const json_t *lines = json_object_get(reply, "lines");
     if (!app_print_steps(s, reply)) {
         return;
     }
@@ -122,10 +129,8 @@ static void print_changes(const struct cli *s, const json_t *reply, bool removes
                                                                      : "\n",
                 s->out);
     print_application(s, reply);
-    for (size_t i = 0; i < json_array_size(lines); i++) {
-        (void)fprintf(s->out, "%s%s\n", i == 0 ? "\n" : "",
-                      json_string_value(json_array_get(lines, i)));
-    }
+    print_paragraph(s, json_object_get(reply, "notes"));
+    print_paragraph(s, json_object_get(reply, "lines"));
 }
 
 enum err cli_app_kmip(struct cli *s)

@@ -14,7 +14,8 @@ enum err app_kmip_register(struct cli *s, json_t *request, json_t **reply) MUST_
 enum err app_kmip_lines_fetches(struct cli *s, const json_t *reply, bool *out) MUST_USE;
 /* Refuses an unknown program, and one that could not work with these files or rights. */
 enum err app_kmip_lines_check(struct cli *s, const json_t *reply, const char *directory) MUST_USE;
-/* The settings for the application's program, as an array of strings, or NULL without memory. */
-json_t *app_kmip_lines(const json_t *reply, const char *directory);
+/* Adds the program's settings to the reply as "lines", all in the program's syntax. If that has no
+ * comments, the remarks about them are in "notes". */
+enum err app_kmip_lines_add(json_t *reply, const char *directory) MUST_USE;
 
 #endif

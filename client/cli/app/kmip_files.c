@@ -382,7 +382,6 @@ enum err app_kmip_register(struct cli *s, json_t *request, json_t **reply)
         TRY(finish(&x, *reply));
     }
     TRY(app_put_text(s, *reply, "secret", o->kubernetes));
-    REQUIRE(json_object_set_new(*reply, "lines", app_kmip_lines(*reply, x.app.directory)) == 0,
-            ERR_NOMEM);
+    TRY(app_kmip_lines_add(*reply, x.app.directory));
     return app_put_text(s, *reply, "directory", x.app.directory);
 }

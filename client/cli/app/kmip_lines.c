@@ -13,28 +13,31 @@ enum fetching { MAY_FETCH, FETCHES, NEVER_FETCHES };
 
 /* In a text, @N is the application's name, @C its certificate, @K its key, @B the file with both,
  * and @T the CAs to trust. @A is the first gateway's address, @H its host and @P its port. @L lists
- * the hosts of all gateways with that port. */
+ * the hosts of all gateways with that port. `comment` begins a comment, and is NULL for a format
+ * without any. */
 static const struct program {
     const char *name;
     enum fetching fetching;
-    const char *text;
+    const char *comment, *heading, *text;
 } programs[] = {
-    { "pykmip", MAY_FETCH,
-      "# For PyKMIP; --program gives the lines for mysql, mongodb, pg_tde, ceph, barbican or "
-      "openbao:\n"
+    { "pykmip", MAY_FETCH, "# ",
+      "For PyKMIP; --program gives the lines for mysql, mongodb, pg_tde, ceph, barbican or "
+      "openbao:",
       "from kmip.pie.client import ProxyKmipClient\n"
       "kmip = ProxyKmipClient(\"@L\", @P, cert=\"@C\", key=\"@K\", ca=\"@T\")" },
-    { "mysql", FETCHES,
-      "# For Percona Server for MySQL, as component_keyring_kmip.cnf:\n"
+    { "mysql", FETCHES, NULL,
+      "For Percona Server for MySQL, as component_keyring_kmip.cnf. A component that lacks the "
+      "two tls_ options does not verify the gateway, and needs a trusted network.",
       "{\n"
       "  \"server_addr\": \"@H\",\n"
       "  \"server_port\": \"@P\",\n"
       "  \"client_ca\": \"@C\",\n"
       "  \"client_key\": \"@K\",\n"
-      "  \"server_ca\": \"@T\"\n"
+      "  \"server_ca\": \"@T\",\n"
+      "  \"tls_peer_verification\": true,\n"
+      "  \"tls_hostname_verification\": true\n"
       "}" },
-    { "mongodb", FETCHES,
-      "# For mongod.conf:\n"
+    { "mongodb", FETCHES, "# ", "For mongod.conf:",
       "security:\n"
       "  enableEncryption: true\n"
       "  kmip:\n"
@@ -42,22 +45,21 @@ static const struct program {
       "    port: @P\n"
       "    clientCertificateFile: \"@B\"\n"
       "    serverCAFile: \"@T\"" },
-    { "pg_tde", FETCHES,
-      "# For PostgreSQL with pg_tde:\n"
+    { "pg_tde", FETCHES, "-- ",
+      "For PostgreSQL with pg_tde, which does not verify the gateway, and needs a trusted network:",
       "SELECT pg_tde_add_global_key_provider_kmip(provider_name => '@N',\n"
       "    kmip_host => '@H', kmip_port => @P,\n"
       "    kmip_cert_path => '@C',\n"
       "    kmip_key_path => '@K',\n"
       "    kmip_ca_path => '@T');" },
-    { "ceph", FETCHES,
-      "# For the RGW's section of ceph.conf:\n"
+    { "ceph", FETCHES, "# ", "For the RGW's section of ceph.conf:",
       "rgw_crypt_s3_kms_backend = kmip\n"
       "rgw_crypt_kmip_addr = @A\n"
       "rgw_crypt_kmip_ca_path = @T\n"
       "rgw_crypt_kmip_client_cert = @C\n"
       "rgw_crypt_kmip_client_key = @K" },
-    { "barbican", FETCHES,
-      "# For barbican.conf; Barbican requires the mode 0400 for its keyfile:\n"
+    { "barbican", FETCHES, "# ",
+      "For barbican.conf; Barbican requires the mode 0400 for its keyfile:",
       "[secretstore]\n"
       "enabled_secretstore_plugins = kmip_plugin\n"
       "[kmip_plugin]\n"
@@ -66,8 +68,8 @@ static const struct program {
       "ca_certs = @T\n"
       "certfile = @C\n"
       "keyfile = @K" },
-    { "openbao", NEVER_FETCHES,
-      "# For OpenBao, with the identifier of an active AES key that this application has created:\n"
+    { "openbao", NEVER_FETCHES, "# ",
+      "For OpenBao, with the identifier of an active AES key that this application has created:",
       "seal \"kmip\" {\n"
       "  endpoint    = \"@A\"\n"
       "  kms_key_id  = \"IDENTIFIER\"\n"
@@ -167,53 +169,74 @@ static void put_field(FILE *out, const json_t *reply, const char *directory, cha
     }
 }
 
-static void put_omitted(FILE *out, const json_t *reply, const struct program *p)
+static void put_notes(FILE *out,
+                      const json_t *reply,
+                      const char *directory,
+                      const struct program *p)
 {
     struct server first = { .address = "" }, other;
+    const char *comment = p->comment != NULL ? p->comment : "";
+    char path[CLI_PATH];
     (void)server_at(reply, 0, &first);
     for (size_t i = 1; server_at(reply, i, &other); i++) {
         if (strstr(p->text, "@L") == NULL || other.port != first.port) {
             (void)fprintf(out,
-                          "# These lines cannot also name the gateway %s; to use both, give a "
+                          "%sThese lines cannot also name the gateway %s; to use both, give a "
                           "balancer's --address.\n",
-                          other.address);
+                          comment, other.address);
         }
-    }
-}
-
-json_t *app_kmip_lines(const json_t *reply, const char *directory)
-{
-    const struct program *p = program_of(reply);
-    json_auto_t *lines = json_array();
-    char *text = NULL, path[CLI_PATH];
-    size_t size = 0;
-    FILE *out = open_memstream(&text, &size);
-    if (out == NULL) {
-        return NULL;
-    }
-    if (p != NULL) {
-        put_omitted(out, reply, p);
     }
     if (app_has_file(directory, "client.crt", path) &&
         !app_has_file(directory, "client.key", path)) {
-        (void)fputs("# The application has its own key; name that in place of client.key, or with "
-                    "the certificate in place of client.pem.\n",
-                    out);
+        (void)fprintf(
+            out,
+            "%sThe application has its own key; name that in place of client.key, or with "
+            "the certificate in place of client.pem.\n",
+            comment);
     }
-    for (const char *c = p != NULL ? p->text : ""; *c != '\0'; c++) {
+    (void)fprintf(out, "%s%s\n", comment, p->heading);
+}
+
+static void put_text(FILE *out, const json_t *reply, const char *directory, const struct program *p)
+{
+    for (const char *c = p->text; *c != '\0'; c++) {
         if (*c == '@') {
             put_field(out, reply, directory, *++c);
         } else {
             (void)fputc(*c, out);
         }
     }
+    (void)fputc('\n', out);
+}
+
+/* Appends the lines that `put` writes to the reply's array of that name. */
+static enum err add_lines(json_t *reply,
+                          const char *name,
+                          const char *directory,
+                          void (*put)(FILE *, const json_t *, const char *, const struct program *))
+{
+    char *text = NULL;
+    size_t size = 0;
+    if (json_object_get(reply, name) == NULL) {
+        REQUIRE(json_object_set_new(reply, name, json_array()) == 0, ERR_NOMEM);
+    }
+    FILE *out = open_memstream(&text, &size);
+    REQUIRE(out != NULL, ERR_NOMEM);
+    put(out, reply, directory, program_of(reply));
     bool good = fclose(out) == 0;
-    for (char *rest = text; good && rest != NULL;) {
-        good = json_array_append_new(lines, json_string(strsep(&rest, "\n"))) == 0;
+    for (char *rest = text; good && rest != NULL && *rest != '\0';) {
+        json_t *line = json_string(strsep(&rest, "\n"));
+        good = json_array_append_new(json_object_get(reply, name), line) == 0;
     }
     free(text);
-    if (!good) {
-        return NULL;
-    }
-    return json_incref(lines);
+    return good ? ERR_OK : ERR_NOMEM;
+}
+
+enum err app_kmip_lines_add(json_t *reply, const char *directory)
+{
+    const struct program *p = program_of(reply);
+    REQUIRE(p != NULL, ERR_USAGE);
+    const char *notes = p->comment != NULL ? "lines" : "notes";
+    TRY(add_lines(reply, notes, directory, put_notes));
+    return add_lines(reply, "lines", directory, put_text);
 }
