@@ -3,6 +3,8 @@
  * verified the signature. */
 #include "http/jwt.h"
 
+#include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/crypt/base64.h"
@@ -59,7 +61,8 @@ void jwt_keys_drop(struct jwt_keys *keys)
 
 static enum err check_space(const struct jwt_keys *keys, const char **why)
 {
-    *why = "there are too many keys";
+    *why = "there are too many keys: the limit is 64";
+    _Static_assert(LIMIT_JWT_KEYS == 64, "the text names the limit");
     REQUIRE(keys->count < LIMIT_JWT_KEYS, ERR_FULL);
     return ERR_OK;
 }
@@ -126,13 +129,63 @@ enum err jwt_keys_add_jwks(struct jwt_keys *keys, struct bytes text, const char 
 
 /* -- tokens ----------------------------------------------------------------------------- */
 
+/* Returns the size of the string, number or other character that begins a text. */
+static size_t token_size(const char *text)
+{
+    size_t size = strspn(text, "+-.0123456789eE");
+    if (text[0] != '"') {
+        return size > 0 ? size : 1;
+    }
+    for (size = 1; text[size] != '\0' && text[size] != '"'; size++) {
+        if (text[size] == '\\' && text[size + 1] != '\0') {
+            size++;
+        }
+    }
+    return text[size] == '"' ? size + 1 : size;
+}
+
+/* Whether the token is a well-formed integer, in the place of a value, that jansson cannot hold. */
+static bool is_long_integer(const char *token, size_t size)
+{
+    const char *digits = token[0] == '-' ? token + 1 : token, *next = token + size;
+    char *end = NULL;
+    if (digits[0] < '1' || digits[0] > '9') {
+        return false;
+    }
+    errno = 0;
+    (void)strtoll(token, &end, 10);
+    return errno == ERANGE && end == next && next[strspn(next, " \t\r\n")] != ':';
+}
+
+/* Such an integer becomes a string of its digits, because a rounded one could match another's. */
+static json_t *load_with_long_integers(struct buf *text)
+{
+    BUF_SCOPED quoted = { 0 };
+    const size_t total = text->size;
+    enum err e = buf_append(text, bytes_of("", 1), LIMIT_JWT + 1);
+    for (size_t at = 0, size = 0; e == ERR_OK && at < total; at += size) {
+        const char *token = (const char *)text->data + at;
+        size = token_size(token);
+        const struct bytes quote = bytes_of("\"", is_long_integer(token, size) ? 1 : 0);
+        const struct bytes parts[] = { quote, bytes_of(token, size), quote };
+        for (size_t i = 0; e == ERR_OK && i < sizeof parts / sizeof parts[0]; i++) {
+            e = buf_append(&quoted, parts[i], (size_t)2 * LIMIT_JWT);
+        }
+    }
+    if (e != ERR_OK) {
+        return NULL;
+    }
+    return json_loadb((const char *)quoted.data, quoted.size, JSON_REJECT_DUPLICATES, NULL);
+}
+
 static json_t *decode_part(const char *from, const char *to)
 {
     BUF_SCOPED text = { 0 };
     if (base64url_to(from, (size_t)(to - from), &text, LIMIT_JWT) != ERR_OK) {
         return NULL;
     }
-    return json_loadb((const char *)text.data, text.size, JSON_REJECT_DUPLICATES, NULL);
+    json_t *part = json_loadb((const char *)text.data, text.size, JSON_REJECT_DUPLICATES, NULL);
+    return part != NULL ? part : load_with_long_integers(&text);
 }
 
 static const struct algorithm *algorithm_of(const json_t *header)

@@ -17,7 +17,8 @@
 
 /* JSON Web Tokens (docs/reference/transit-api.md) */
 #define LIMIT_JWT 16384u
-#define LIMIT_JWT_KEYS 32u
+#define LIMIT_JWT_KEYS 64u
+#define LIMIT_JWT_KEY_SET 36864u /* bytes of an issuer's stored keys, which share one record */
 #define LIMIT_JWT_SKEW_S 60u
 
 /* Requests to issuers (http/fetch.h) */

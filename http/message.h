@@ -32,6 +32,7 @@ struct http_message {
     struct buf head; /* NUL-terminated strings: the target, then header names and values */
     size_t fields;   /* offset of the first header name in head */
     size_t parsed, capacity, charged;
+    bool in_framing; /* the last header name is Content-Length or Transfer-Encoding */
     bool has_body, keeps_alive, expects_continue;
     unsigned status; /* HTTP status if the request is rejected, else 0 */
     const char *why;

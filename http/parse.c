@@ -2,13 +2,15 @@
 /* Collects a request's head and body from llhttp, which runs in its strict mode. */
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/text.h"
 #include "http/limits.h"
 #include "http/message.h"
 
 #define INITIAL_HEAD_CAPACITY 512u
-#define FRAMING 6u /* worst-case wire bytes per body byte, with one-byte chunks */
+#define FRAMING 6u       /* worst-case wire bytes per body byte, with one-byte chunks */
+#define TAB_SEARCH 4096u /* bytes at a time, since a large body may follow the head */
 #define TOO_LARGE "the body exceeds the request size limit"
 #define NO_MEMORY "too many large requests are in progress: retry shortly"
 
@@ -164,6 +166,19 @@ static int on_text_end(llhttp_t *p)
     return 0;
 }
 
+static int on_name_end(llhttp_t *p)
+{
+    struct http_message *m = p->data;
+    if (on_text_end(p) != 0) {
+        return -1;
+    }
+    const char *before =
+        m->stage == HTTP_IN_HEAD ? memrchr(m->head.data, '\0', m->head.size - 1) : NULL;
+    m->in_framing = before != NULL && (strcasecmp(before + 1, "content-length") == 0 ||
+                                       strcasecmp(before + 1, "transfer-encoding") == 0);
+    return 0;
+}
+
 static int on_head(llhttp_t *p)
 {
     struct http_message *m = p->data;
@@ -180,7 +195,7 @@ static const llhttp_settings_t callbacks = {
     .on_url = on_text,
     .on_url_complete = on_text_end,
     .on_header_field = on_text,
-    .on_header_field_complete = on_text_end,
+    .on_header_field_complete = on_name_end,
     .on_header_value = on_text,
     .on_header_value_complete = on_text_end,
     .on_headers_complete = on_head,
@@ -242,6 +257,29 @@ static const char *cause(llhttp_errno_t e)
     return "malformed HTTP/1.1 request";
 }
 
+/* Blanks around a value include tabs (RFC 9110, 5.5), but llhttp 9.2 takes only spaces around the
+ * two values that it interprets. It therefore gets a space for each such tab. */
+static llhttp_errno_t execute(struct http_message *m, const char *text, size_t size, size_t *used)
+{
+    llhttp_errno_t e = HPE_OK;
+    *used = 0;
+    do { /* also without input, which lets a paused parser complete its message */
+        const char *part = text + *used;
+        size_t count = size - *used;
+        if (m->stage == HTTP_IN_HEAD && count > 0 && part[0] == '\t') {
+            part = m->in_framing ? " " : part;
+            count = 1;
+        } else if (m->stage == HTTP_IN_HEAD && count > 0) {
+            count = count < TAB_SEARCH ? count : TAB_SEARCH;
+            const char *tab = memchr(part, '\t', count);
+            count = tab != NULL ? (size_t)(tab - part) : count;
+        }
+        e = llhttp_execute(&m->parser, part, count);
+        *used += e == HPE_PAUSED ? (size_t)(llhttp_get_error_pos(&m->parser) - part) : count;
+    } while (e == HPE_OK && *used < size);
+    return e;
+}
+
 size_t http_parse(struct http_message *m, struct bytes data)
 {
     const size_t method = parse_method(m, data);
@@ -249,10 +287,9 @@ size_t http_parse(struct http_message *m, struct bytes data)
         return method;
     }
     const char *text = (const char *)data.data + method;
-    size_t used = data.size - method;
-    const llhttp_errno_t e = llhttp_execute(&m->parser, text, used);
+    size_t used = 0;
+    const llhttp_errno_t e = execute(m, text, data.size - method, &used);
     if (e == HPE_PAUSED) {
-        used = (size_t)(llhttp_get_error_pos(&m->parser) - text);
         llhttp_resume(&m->parser);
     } else if (e != HPE_OK) {
         http_reject(m, 400, cause(e));

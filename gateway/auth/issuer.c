@@ -257,6 +257,9 @@ static enum err add_key(const json_t *published, json_t *keys)
 {
     static const char *const members[] = { "kty", "use", "n", "e", "crv", "x", "y", NULL };
     json_auto_t *key = json_object();
+    if (strcmp(text_of(published, "use"), "enc") == 0) {
+        return ERR_OK;
+    }
     for (size_t i = 0; members[i] != NULL; i++) {
         json_t *value = json_object_get(published, members[i]);
         if (value != NULL) {
@@ -265,6 +268,18 @@ static enum err add_key(const json_t *published, json_t *keys)
     }
     REQUIRE(json_array_append(keys, key) == 0, ERR_NOMEM);
     return ERR_OK;
+}
+
+static enum err check_size(const json_t *keys, struct key_set *s)
+{
+    const size_t count = json_array_size(keys), size = json_dumpb(keys, NULL, 0, JSON_COMPACT);
+    if (count <= LIMIT_JWT_KEYS && size <= LIMIT_JWT_KEY_SET) {
+        return ERR_OK;
+    }
+    (void)snprintf(s->problem, sizeof(s->problem),
+                   "the key set has too many keys: %zu in %zu bytes, and the limit is %u in %u",
+                   count, size, LIMIT_JWT_KEYS, LIMIT_JWT_KEY_SET);
+    return ERR_UNREACHABLE;
 }
 
 static enum err download(const struct issuer *from, struct key_set *s, json_t **out)
@@ -277,8 +292,8 @@ static enum err download(const struct issuer *from, struct key_set *s, json_t **
     const char *url = from->discovers ? text_of(provider, "jwks_uri") : from->url;
     TRY(get(from, url, s, &response));
     const json_t *published = json_object_get(response, "keys");
-    if (!json_is_array(published) || json_array_size(published) > LIMIT_JWT_KEYS) {
-        return fail(s, "the response is not a key set, or has too many keys");
+    if (!json_is_array(published)) {
+        return fail(s, "the response is not a key set");
     }
     *out = json_pack("{ss ss sI s[]}", "source", s->source, "issuer", text_of(provider, "issuer"),
                      "fetched", (json_int_t)clock_wall_s(clock_system()), "keys");
@@ -286,7 +301,7 @@ static enum err download(const struct issuer *from, struct key_set *s, json_t **
         TRY(add_key(json_array_get(published, i), json_object_get(*out, "keys")));
     }
     REQUIRE(*out != NULL, ERR_NOMEM);
-    return ERR_OK;
+    return check_size(json_object_get(*out, "keys"), s);
 }
 
 static enum err save(struct call *c, struct key_set *s, json_t *fresh)

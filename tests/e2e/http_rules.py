@@ -66,6 +66,7 @@ def heads():
                     ["Content-Length: +5"], ["Content-Length: 5, 5"], ["Content-Length:"], ["Content-Length: " + "9" * 30],
                     ["Content-Length: 5", CHUNKED], [CHUNKED, "Content-Length: 5"], [CHUNKED] * 2, [CHUNKED + ", gzip"],
                     ["Transfer-Encoding:", "Content-Length: 5"], ["Transfer-Encoding: identity"], ["Content-Length : 5"],
+                    ["Content-Length: 0\t5"], ["Content-Length\t: 5"], ["Content-Length: 5", "\t5"], ["Content-Length:\t"],
                     ["Host: h"], ["A: b", " folded"], ["A:", " folded"], ["A: b\nC: d"], ["A: b\rC: d"], ["A: \0"],
                     ["Authorization: a", "Authorization: b"]):
         refused(headers, request("GET /live", *headers, body=b"0\r\n\r\n"), 400)
@@ -131,6 +132,11 @@ def server(connections, transfer_ms=60000):
 
 def bodies():
     p = Peer()
+    for header, body in (("Content-Length: 3", b"x\tz"), (CHUNKED, b"3\r\nx\tz\r\n0\r\n\r\n")):
+        want = (p.ask(request("PUT /", header, "A: x\ty", body=body)), p.body)
+        check(f"tabs in a value and a body stay, with {header}", (want[0], want[1].count(b"\t")), (200, 2))
+        for tabs in (header.replace(" ", "\t"), header + "\t", header.replace(" ", "\t \t") + " \t "):
+            check(f"{tabs!r} is accepted", (p.ask(request("PUT /", tabs, "A: x\ty", body=body)), p.body), want)
     for byte in request("LIST /a%20b+?aa=0&a=1+%2B", "E:", "a:  x y ", "Cookie: aa=1; a=2", CHUNKED,
                         body=b"1;e=f\r\nx\r\n2\r\nyz\r\n0\r\n\r\n"):
         p.socket.sendall(bytes([byte]))

@@ -58,6 +58,19 @@ def check_false_tokens_do_not_flood_the_issuer(api):
         assert len(issuer.requests) <= 6 + (time.monotonic() - start) / 2
 
 
+def check_a_key_set_has_up_to_64_signing_keys(api):
+    with Issuer(FILES) as issuer:
+        old, config = issuer.key_set()["keys"][0], {"jwks_url": issuer.url + "/keys", "jwks_ca_pem": issuer.ca}
+        issuer.rotate()
+        keys = [{**old, "use": "enc"}] * 10 + [old] * 63 + issuer.key_set()["keys"][:1]
+        issuer.overrides = {"/keys": (200, {"keys": keys})}
+        jwt_method(api, "many", **config)
+        assert status("many", issuer.token()) == status("many", issuer.token(), SECOND) == 200
+        for more in (keys + [old], [{"kty": "RSA", "e": "AQAB", "n": "_" * 683}] * 60):
+            issuer.overrides = {"/keys": (200, {"keys": more})}
+            api.refuses(400, "the limit is 64", "auth/many/config", **config)
+
+
 def check_a_bad_configuration_names_its_cause_and_changes_nothing(api):
     with Issuer(FILES) as issuer:
         path, good = "auth/bad/config", {"oidc_discovery_url": issuer.url + "/", "oidc_discovery_ca_pem": issuer.ca.replace("\n", "\r\n")}

@@ -242,6 +242,24 @@ Test(http_jwt, a_weak_key_is_refused)
     cr_expect_eq(keys.count, 1);
 }
 
+Test(http_jwt, an_integer_beyond_63_bits_keeps_its_digits)
+{
+    json_auto_t *claims = NULL;
+    json_auto_t *wanted = json_pack("[s s I f s]", "9223372036854775808", "-99999999999999999999",
+                                    (json_int_t)INT64_MAX, 1e20, "\" 99999999999999999999");
+    sign("{'alg':'EdDSA'}",
+         "{'exp':9000000000,'ids':[9223372036854775808,-99999999999999999999,"
+         "9223372036854775807,100000000000000000000.0,'\\' 99999999999999999999']}",
+         NULL, false);
+    cr_assert_eq(jwt_verify(&keys, bytes_of_text(token), NULL, NOW, &claims, &why), ERR_OK);
+    cr_expect(json_equal(json_object_get(claims, "ids"), wanted));
+    cr_expect_eq(with_claims("{'iss':'me','exp':99999999999999999999}"), ERR_REFUSED);
+    cr_expect_eq(with_claims("{'iss':'me','exp':9000000000,99999999999999999999:1}"),
+                 ERR_MALFORMED);
+    cr_expect_eq(with_claims("{'iss':'me','exp':9000000000,'a':099999999999999999999}"),
+                 ERR_MALFORMED);
+}
+
 Test(http_jwt, the_size_of_a_token_and_the_number_of_keys_are_limited)
 {
     char padded[LIMIT_JWT];
