@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "appliance/checklist/internal.h"
 #include "appliance/periodic/export.h"
@@ -162,24 +163,63 @@ static bool leaves_records_unread(struct forwarding *f, const struct appliance *
     return f->unread_s != 0 && f->queue.at_s > f->unread_s + UNREAD_S;
 }
 
-static const char *problem_of_rsyslog(struct forwarding *f,
-                                      const struct appliance *a,
-                                      const char *statistics)
+struct problem {
+    const char *text; /* NULL if there is none */
+    bool needs_setup; /* a restart would change nothing */
+};
+
+static bool lacks_permission(const struct appliance *a, const struct rsyslog_config *c)
 {
+    struct rsyslog_ids ids;
+    return rsyslog_find_ids(&c->account, &ids) &&
+           (rsyslog_is_denied(&ids, a->settings->audit, R_OK | X_OK) ||
+            (a->audit != NULL &&
+             rsyslog_is_denied(&ids, audit_export_status(a->audit)->file, R_OK)));
+}
+
+static struct problem cause_of_unread(const struct rsyslog_config *c)
+{
+    if (!c->has_imfile) {
+        return (struct problem){ "rsyslog does not read the audit files, because none of its files "
+                                 "loads imfile",
+                                 true };
+    }
+    if (access(RSYSLOG_APPARMOR, X_OK) == 0 && access(RSYSLOG_APPARMOR_RULES, F_OK) != 0) {
+        return (struct problem){ "rsyslog does not read the audit files, for which its AppArmor "
+                                 "profile lacks Ringkeep's rules",
+                                 true };
+    }
+    return (struct problem){ "rsyslog does not read the audit files", false };
+}
+
+static struct problem problem_of_rsyslog(struct forwarding *f,
+                                         const struct appliance *a,
+                                         const struct rsyslog_config *c)
+{
+    if (lacks_permission(a, c)) {
+        return (struct problem){ "rsyslog gives up root, and its user has no permission to read "
+                                 "the audit files",
+                                 true };
+    }
     if (systemd_has_stopped_rsyslog()) {
-        return "rsyslog is not running";
+        return (struct problem){ "rsyslog is not running", false };
     }
-    if (statistics[0] == '\0') {
-        return NULL;
+    if (c->statistics[0] == '\0') {
+        return (struct problem){ NULL, false };
     }
-    read_queue(f, statistics, clock_wall_s(a->clock));
+    read_queue(f, c->statistics, clock_wall_s(a->clock));
     if (!rsyslog_queue_is_current(&f->queue, clock_wall_s(a->clock))) {
-        return "rsyslog is not running, or writes no statistics";
+        if (c->other_statistics) {
+            return (struct problem){ "rsyslog writes no statistics, because a second file loads "
+                                     "impstats",
+                                     true };
+        }
+        return (struct problem){ "rsyslog is not running, or writes no statistics", false };
     }
     if (f->queue.stuck) {
-        return "audit records wait unsent in rsyslog's queue";
+        return (struct problem){ "audit records wait unsent in rsyslog's queue", false };
     }
-    return leaves_records_unread(f, a) ? "rsyslog does not read the audit files" : NULL;
+    return leaves_records_unread(f, a) ? cause_of_unread(c) : (struct problem){ NULL, false };
 }
 
 /* -- the check -- */
@@ -218,15 +258,19 @@ void examine_audit_forwarding(struct checklist *c, struct remark *r)
         return;
     }
     advance_probe(f, &config.server, now_ms);
-    const char *problem = problem_of_rsyslog(f, a, config.statistics);
+    const struct problem problem = problem_of_rsyslog(f, a, &config);
     const bool known = is_same(&f->last.server, &config.server);
     put_examined(f, &config, r);
     if (known && f->last.fault != RSYSLOG_REACHED) {
         CHECK_APPEND(r->problem, "%s, which stops audit forwarding", f->last.why);
         put_setup(&config.server, f->last.fault, r);
-    } else if (problem != NULL) {
-        CHECK_APPEND(r->problem, "%s", problem);
-        CHECK_APPEND(r->fix, RESTART);
+    } else if (problem.text != NULL) {
+        CHECK_APPEND(r->problem, "%s", problem.text);
+        if (!problem.needs_setup) {
+            CHECK_APPEND(r->fix, RESTART);
+        } else if (config.server.trial == RSYSLOG_TRY_TLS) {
+            put_setup(&config.server, RSYSLOG_REACHED, r);
+        }
     } else if (!known || f->demanded) {
         r->unknown = !known || now_ms - f->demanded_ms >= TIMEOUT_MS;
         r->passes = !r->unknown;

@@ -91,6 +91,16 @@ static void name_file(struct export_file *f, const char *directory, uint64_t tim
                    (unsigned long long)f->begins);
 }
 
+/* A set-group-ID directory names the group that reads the logs, such as rsyslog's. The daemon's
+ * umask would exclude it. */
+static void share_with_group(int fd, const char *directory)
+{
+    struct stat st;
+    if (stat(directory, &st) == 0 && (st.st_mode & S_ISGID) != 0) {
+        (void)fchmod(fd, 0640);
+    }
+}
+
 enum err export_file_create(struct export_file *f,
                             const char *directory,
                             uint64_t begins,
@@ -110,6 +120,7 @@ enum err export_file_create(struct export_file *f,
     if (f->fd < 0) {
         return syserr("create %s", f->path);
     }
+    share_with_group(f->fd, directory);
     (void)!file_sync_directory(directory);
     return ERR_OK;
 }

@@ -173,7 +173,7 @@ static enum err set_trust(SSL_CTX *ctx, const struct tls_options *o)
         case TLS_TRUST_CA:
             assert(o->ca_path != NULL);
             SSL_CTX_set_verify(ctx, require_certificate, o->any_purpose ? NULL : check_purpose);
-            if (o->any_purpose) {
+            if (o->any_purpose && !o->needs_root) {
                 SSL_CTX_set_cert_verify_callback(ctx, verify_site, NULL);
             }
             REQUIRE(SSL_CTX_load_verify_file(ctx, o->ca_path) == 1, ERR_CONFIG);

@@ -42,7 +42,8 @@ struct tls_options {
     /* TLS_TRUST_CA with a site's CA: certificates need not name a purpose, and the CA need not be
      * a root. */
     bool any_purpose;
-    bool tls12; /* also TLS 1.2 with ECDHE and AEAD, for other vendors' clients */
+    bool needs_root; /* with any_purpose: the chain must still end at a root */
+    bool tls12;      /* also TLS 1.2 with ECDHE and AEAD, for other vendors' clients */
 };
 
 enum err tls_context_open(const struct tls_options *options, struct tls_context **out) MUST_USE;

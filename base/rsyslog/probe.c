@@ -109,13 +109,30 @@ static bool stays_open(struct probe *p)
     return e == ERR_TIMEOUT && !closed;
 }
 
-/* rsyslog also accepts the name as the subject's common name. */
-static bool has_name(const struct probe *p)
+/* rsyslog compares the name with the DNS names and the common name, and never with an IP address
+ * among the alternative names. */
+static enum rsyslog_fault check_name(const struct probe *p)
 {
     BUF_SCOPED der = { 0 };
-    return tls_peer_certificate(p->tls, &der) == ERR_OK &&
-           (x509_cert_names(buf_bytes(&der), p->server->name) ||
-            x509_cert_subject_names(buf_bytes(&der), p->server->name));
+    if (tls_peer_certificate(p->tls, &der) == ERR_OK &&
+        x509_cert_subject_names(buf_bytes(&der), p->server->name)) {
+        return RSYSLOG_REACHED;
+    }
+    if (der.size > 0 && x509_cert_names(buf_bytes(&der), p->server->name)) {
+        return fail(p, RSYSLOG_UNKNOWN_NAME, "needs a host name of its certificate",
+                    "rsyslog ignores a certificate's IP addresses");
+    }
+    return fail(p, RSYSLOG_UNKNOWN_NAME, "has a certificate for another name",
+                "rsyslog refuses it");
+}
+
+static const char *cause_of_refusal(const struct probe *p)
+{
+    const char *reason = tls_reason(p->tls), *last = strrchr(reason, ':');
+    if (strstr(reason, "unable to get issuer certificate") != NULL) {
+        return "the CA file has the issuing CA, but rsyslog also needs the root";
+    }
+    return last == NULL ? reason : last + 2;
 }
 
 static enum rsyslog_fault shake_hands(struct probe *p)
@@ -125,21 +142,19 @@ static enum rsyslog_fault shake_hands(struct probe *p)
     while ((e = tls_handshake(p->tls, &done)) == ERR_OK && !done && (e = exchange(p)) == ERR_OK) {
     }
     if (e == ERR_TLS) {
-        const char *reason = tls_reason(p->tls), *last = strrchr(reason, ':');
         flush(p);
-        return fail(p, RSYSLOG_UNTRUSTED, "fails the TLS handshake",
-                    last == NULL ? reason : last + 2);
+        return fail(p, RSYSLOG_UNTRUSTED, "fails the TLS handshake", cause_of_refusal(p));
     }
     if (e != ERR_OK) {
         return fail(p, RSYSLOG_UNREACHABLE, "does not finish the TLS handshake",
                     e == ERR_TIMEOUT ? "no answer" : "connection closed");
     }
-    const bool named = has_name(p), open = stays_open(p);
+    const enum rsyslog_fault fault = check_name(p);
+    const bool open = stays_open(p);
     tls_shutdown(p->tls);
     flush(p);
-    if (!named) {
-        return fail(p, RSYSLOG_UNKNOWN_NAME, "has a certificate for another name",
-                    "rsyslog refuses it");
+    if (fault != RSYSLOG_REACHED) {
+        return fault;
     }
     if (!open) {
         return fail(p, RSYSLOG_UNREACHABLE, "closes the connection at once",
@@ -150,9 +165,11 @@ static enum rsyslog_fault shake_hands(struct probe *p)
 
 static enum rsyslog_fault try_tls(struct probe *p)
 {
-    const struct tls_options o = {
-        .trust = TLS_TRUST_CA, .ca_path = p->server->ca, .any_purpose = true, .tls12 = true
-    };
+    const struct tls_options o = { .trust = TLS_TRUST_CA,
+                                   .ca_path = p->server->ca,
+                                   .any_purpose = true,
+                                   .needs_root = true,
+                                   .tls12 = true };
     struct tls_context *context = NULL;
     if (tls_context_open(&o, &context) != ERR_OK || tls_conn_open(context, &p->tls) != ERR_OK) {
         tls_context_close(context);

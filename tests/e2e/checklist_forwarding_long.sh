@@ -15,37 +15,20 @@ trap 'rsyslog_end; e2e_end' EXIT
 cd "$DIR" || exit
 CONF=/etc/rsyslog.d/ringkeep-audit.conf
 export WITHIN=60
-for path in /run /var/lib /var/log; do mount -t tmpfs -o mode=755 tmpfs "$path" || exit; done
-umask 022 && chmod a+x "$DIR" && mkdir -p bin /run/systemd/{system,units} /etc/rsyslog.d /etc/systemd/system/multi-user.target.wants
-rm -f /etc/rsyslog.d/*.conf /etc/rsyslog.conf && ln -s "$DIR/m1" /var/lib/ringkeep && ln -s "$BUILD/ringkeep" bin
-cat >bin/systemctl <<END
-#!/usr/bin/env bash
-$(declare -p SYSLOG && declare -f)
-case \$1 in
-enable) ln -sf /etc/passwd /etc/systemd/system/multi-user.target.wants/rsyslog.service ;;
-restart | stop) rsyslog_stop sender && rm -f /run/systemd/units/invocation:rsyslog.service || exit ;;
-esac
-[ "\$1" = stop ] || [ "\$2" = --quiet ] || { rsyslog_start sender $CONF && ln -sfn id /run/systemd/units/invocation:rsyslog.service; }
-END
-chmod +x bin/systemctl
-export PATH=$DIR/bin:$PATH
-paste_fix() { bash -c "$(check_field "$1" fix | sed "${FILL:-}")"; }
-set_up() { ringkeep setup --audit-to "$1:$SYSLOG_PORT" --audit-ca "$SYSLOG/server.crt"; }
-note() { admin m1 audit note "$1"; }
-arrives() { note "$1" && wait_ok 60 "the record" grep "$1" "$SYSLOG/received"; }
-examined() { check_field audit-forwarding examined | grep -- "$1"; }
+rsyslog_host "$CONF" || exit
 passes() { wait_ok 60 "a pass" result_is audit-forwarding passed; }
+examined() { check_field audit-forwarding examined | grep -- "$1"; }
 
 MEMBERS=1 t "a member is up" checklist_up
 t "the log server has a certificate" log_server_certificate localhost
 t "nothing is forwarded at first" finds audit-forwarding m1
-t "setup warns of a log server that is down" refused_text 0 "localhost cannot be reached.*rsyslog queues the audit log until" set_up localhost
+t "setup fails while the log server is down" refused_text 70 "localhost cannot be reached.*rsyslog queues the audit log until" audit_to localhost
 t "no record has arrived, so the check fails" says audit-forwarding "cannot be reached at port $SYSLOG_PORT"
 mkdir failing && ln -s /bin/false failing/systemctl
-PATH=$DIR/failing:$PATH t "setup fails if rsyslog does" refused_text 70 "rsyslog does not start" set_up localhost
+PATH=$DIR/failing:$PATH t "setup fails if rsyslog does" refused_text 70 "rsyslog does not start" audit_to localhost
 t "the log server starts" log_server
 t "the check passes" passes
-t "setup confirms that rsyslog sends" refused_text 0 "rsyslog sends the audit log to localhost" set_up localhost
+t "setup confirms that rsyslog sends" refused_text 0 "rsyslog sends the audit log to localhost" audit_to localhost
 t "its line names the evidence" examined "tried the log server and its certificate"
 t "a record arrives" arrives first-note
 t "the log server received only lines that verify" ringkeep audit verify --in "$SYSLOG/received"
@@ -56,13 +39,20 @@ same_as_example() {
 }
 t "setup writes what the shipped example has" same_as_example
 
-THEN=log_server t "the check notices a stopped log server without a new record" breaks audit-forwarding "cannot be reached" rsyslog_stop server
+# Setup, which is the fix, succeeds only once the server has been corrected.
+at_server() (
+    # shellcheck disable=SC2317 # `breaks` calls it
+    paste_fix() { log_server && bash -c "$(check_field "$1" fix)"; }
+    "$@"
+)
+t "the check notices a stopped log server without a new record" at_server breaks audit-forwarding "cannot be reached" rsyslog_stop server
 new_certificate() { log_server_certificate "$1" && log_server; }
 FILL="s|FILE|$SYSLOG/server.crt|" t "the check notices a certificate of another CA" \
     breaks audit-forwarding "fails the TLS handshake" new_certificate localhost
 t "records arrive again" arrives second-note
-FILL=s/HOST/localhost/ t "the check notices a name that the certificate lacks" breaks audit-forwarding "for another name" set_up 127.0.0.1
-mistype() { refused_text 0 "warning: the log server locahlost is unknown" set_up locahlost && note while-mistyped; }
+FILL=s/HOST/localhost/ t "the check notices a name that the certificate lacks" breaks audit-forwarding "for another name" \
+    refused_text 70 "for another name" audit_to 127.0.0.1
+mistype() { refused_text 70 "the log server locahlost is unknown" audit_to locahlost && note while-mistyped; }
 sed -i 's/^hosts:.*/hosts: files/' /etc/nsswitch.conf
 FILL=s/HOST/localhost/ t "setup and the check notice a mistyped name" breaks audit-forwarding "does not resolve" mistype
 t "the records of that time arrive" wait_ok 60 "the record" grep while-mistyped "$SYSLOG/received"
@@ -70,20 +60,49 @@ t "the check notices a stopped rsyslog" breaks audit-forwarding "rsyslog is not 
 t "the check notices a disabled rsyslog" breaks audit-forwarding "does not start at boot" rm /etc/systemd/system/multi-user.target.wants/rsyslog.service
 runs_with() { sed "$1" "$CONF" >other.conf && rsyslog_stop sender && rsyslog_start sender "$DIR/other.conf"; }
 sends_elsewhere() {
-    runs_with "s/$SYSLOG_PORT/$((BASE + 97))/" && note while-stuck && wait_ok 60 "the finding" says audit-forwarding "wait unsent" &&
-        refused_text 0 "rsyslog has not sent the audit log" set_up localhost
+    runs_with "s/$SYSLOG_PORT/$((BASE + 97))/" && note while-stuck && wait_ok 60 "the finding" says audit-forwarding "wait unsent"
 }
 t "the check notices records that stay in the queue" breaks audit-forwarding "wait unsent" sends_elsewhere
 t "they have arrived when it passes" wait_ok 10 "the record" grep while-stuck "$SYSLOG/received"
 reads_elsewhere() { runs_with 's|/audit/|/nothing/|' && wait_ok 60 "its statistics" examined "has read no record"; }
-is_unread() { reads_elsewhere && repeat_until 60 "the finding" 'says audit-forwarding "does not read"' note while-unread; }
-t "the check notices records that rsyslog does not read" breaks audit-forwarding "does not read the audit files" is_unread
-THEN=log_server t "the check notices a log server that demands a client certificate" \
-    breaks audit-forwarding "closes the connection" log_server x509/certvalid
+is_unread_because() { reads_elsewhere && repeat_until 60 "the finding" "says audit-forwarding '$1'" note while-unread; }
+t "the check notices records that rsyslog does not read" breaks audit-forwarding "does not read the audit files" is_unread_because "does not read"
+t "the check notices a log server that demands a client certificate" \
+    at_server breaks audit-forwarding "closes the connection" log_server x509/certvalid
+
+# -- setup believes only a receipt, whatever rsyslog's queue and its own trial say --
+restarts_with() { sed "$1" "$CONF" >other.conf && RSYSLOG_MAIN=$DIR/other.conf refused_text 70 "rsyslog has not sent the audit log" audit_to localhost; }
+t "setup fails if rsyslog reads nothing" restarts_with 's|/audit/|/nothing/|'
+t "setup fails if rsyslog refuses the server" restarts_with 's|Peers="localhost"|Peers="other"|'
+t "rsyslog stops with records in its queue" note while-refused
+t "setup succeeds with its own configuration" audit_to localhost
+t "the queued records arrive" wait_ok 60 "the record" grep while-refused "$SYSLOG/received"
+long_outage() {
+    local i
+    sed -i 's/queue.size="1000" queue.dequeueBatchSize="128"/queue.size="100" queue.dequeueBatchSize="8"/' "$CONF" &&
+        rsyslog_stop sender && rsyslog_stop server && systemctl start rsyslog || return
+    for i in $(seq 150); do note "outage-$i." >/dev/null || return; done
+    wait_ok 60 "the queue's file" compgen -G "$SYSLOG/sender/ringkeep-audit.0*" && systemctl restart rsyslog && log_server &&
+        wait_ok 90 "all records" has_outage
+}
+has_outage() { is "$(grep -o 'outage-[0-9]*\.' "$SYSLOG/received" | sort -u | wc -l)" 150; }
+t "an outage that fills the queue, with a restart, loses no record" long_outage
+sed -i '/load="imfile"/d' "$CONF"
+t "the check names a missing imfile" is_unread_because "none of its files loads imfile"
+t "its fix works" paste_fix audit-forwarding
+mkdir -p /etc/apparmor.d/rsyslog.d
+t "the check names missing rules for AppArmor" is_unread_because "AppArmor profile lacks"
+t "its fix works too" paste_fix audit-forwarding
+t "that adds the rules" grep -Fx "\"$DIR/m1/audit/*.log\" r," /etc/apparmor.d/rsyslog.d/ringkeep-audit
 
 # -- configurations without statistics --
+printf '#!/bin/sh\n[ "$1" != -v ] || exec echo "rsyslogd  8.2112.0 (aka 2021.12)"\nexec %s "$@"\n' "$(command -v rsyslogd)" >bin/rsyslogd
+chmod +x bin/rsyslogd
+t "setup works with an rsyslog that cannot limit a file's size" refused_text 0 "check yourself that the audit log arrives" audit_to localhost
+t "that rsyslog gets no such setting" no_match sizeLimit "$CONF"
+rm bin/rsyslogd && hash -r
 echo 'module(load="impstats")' >/etc/rsyslog.d/site.conf
-t "setup leaves impstats to a site that uses it" refused_text 0 "check yourself that the audit log arrives" set_up localhost
+t "setup leaves impstats to a site that uses it" refused_text 0 "check yourself that the audit log arrives" audit_to localhost
 t "that file does not load it again" no_match impstats "$CONF"
 t "the check passes without statistics" passes
 t "its line says what it left out" examined "not at whether it sends records"
@@ -91,4 +110,12 @@ ln -s id /run/systemd/units/invocation:ringkeep.service
 t "systemd shows that rsyslog has stopped" breaks audit-forwarding "rsyslog is not running on m1" systemctl stop rsyslog
 sed -i 's/protocol="tcp"/protocol="udp"/' "$CONF"
 t "over UDP the line says that the log server was not tried" examined "could not try the log server"
+
+# -- a member that records no notes --
+auditor() { admin m1 "$@" --auditor-pin-file "$(pin auditor)"; }
+without_notes() {
+    auditor auditor init && auditor audit classes access,manage,failure,success &&
+        RSYSLOG_MAIN=$DIR/other.conf refused_text 70 "the member refuses a note for it to send" audit_to localhost
+}
+t "setup says why it had no record to send" without_notes
 e2e_finish

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Fuzzes the readers of rsyslog's configuration and statistics, in a temporary directory. */
+/* Fuzzes the readers of rsyslog's configuration, statistics and receipts, in a temporary directory.
+ */
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -36,11 +38,25 @@ static void put(const char *name, struct bytes text)
     fuzz_must(file_write(fd, text) == ERR_OK && ftruncate(fd, (off_t)text.size) == 0, "a file");
 }
 
+/* An include with a directory would read the machine's own files. */
+static bool may_leave_root(const uint8_t *data, size_t size)
+{
+    for (size_t i = 0; i + 7 <= size; i++) {
+        if (strncasecmp((const char *)data + i, "include", 7) == 0) {
+            return memchr(data + i, '/', size - i) != NULL;
+        }
+    }
+    return false;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct rsyslog_config config;
     struct rsyslog_queue queue;
     char path[PATH_MAX];
+    if (may_leave_root(data, size)) {
+        return 0;
+    }
     put(WANTS "/rsyslog.service", bytes_of_text("[Unit]"));
     put("rsyslog.d/audit.conf", bytes_of(data, size));
     rsyslog_read_config(root, ".", &config);
@@ -50,6 +66,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
               "TLS has a CA");
     (void)snprintf(path, sizeof path, "%s/rsyslog.d/audit.conf", root);
     rsyslog_read_queue(path, &queue);
+    fuzz_must(!rsyslog_has_receipt(path, &config.server, 1) || memchr(data, '\n', size) != NULL,
+              "a receipt is a complete line");
     fuzz_must(queue.samples > 0 || !queue.stuck, "only a sample shows a queue");
     return 0;
 }
@@ -57,6 +75,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 void fuzz_seeds(void)
 {
     fuzz_seed("forwards", bytes_of_text("input(file=\"./*.log\") # all\naction(target=\"a\")\n"));
+    fuzz_seed("site", bytes_of_text(
+                          "/* a */ $ModLoad imfile\n$PrivDropToUser a\ninclude(file=\"none\")\n"));
     fuzz_seed("statistics", bytes_of_text("17 ringkeep-audit queue[DA]: size=0 enqueued=0\n"
                                           "17 ringkeep-audit queue: size=1 enqueued=3\n"));
 }

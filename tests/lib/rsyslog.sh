@@ -3,8 +3,8 @@
 # Real rsyslog processes in $DIR/syslog: a log server for `localhost`, and the senders of members. Call rsyslog_end at exit.
 SYSLOG=$DIR/syslog SYSLOG_PORT=$((BASE + 96))
 mkdir -m 755 "$SYSLOG"
-rsyslog_runs() { [ -s "$SYSLOG/$1.pid" ] && kill -0 "$(<"$SYSLOG/$1.pid")" 2>/dev/null; }
-rsyslog_has_ended() { [ ! -e "$SYSLOG/$1.pid" ]; }
+rsyslog_runs() { [ -s "$SYSLOG/$1.pid" ] && [ -e "/proc/$(<"$SYSLOG/$1.pid")/exe" ]; }
+rsyslog_has_ended() { ! rsyslog_runs "$1" && rm -f "$SYSLOG/$1.pid"; } # without root, it leaves that file
 rsyslog_start() { # rsyslog_start NAME CONFIGURATION_FILE: returns once it has opened its inputs
     rsyslog_runs "$1" && return
     mkdir -p "$SYSLOG/$1" && printf 'global(workDirectory="%s")\ninclude(file="%s")\n' "$SYSLOG/$1" "$2" >"$SYSLOG/$1.main" &&
@@ -15,8 +15,8 @@ rsyslog_end() {
     local file
     for file in "$SYSLOG"/*.pid; do [ ! -s "$file" ] || kill -KILL "$(<"$file")" 2>/dev/null; done
 }
-log_server_certificate() { # log_server_certificate NAME: a new self-signed one, in server.crt
-    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj "/CN=$1" -addext "subjectAltName=DNS:$1" \
+log_server_certificate() { # log_server_certificate NAME [ALTERNATIVE_NAME]: a new self-signed one, in server.crt
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj "/CN=$1" -addext "subjectAltName=${2:-DNS:$1}" \
         -keyout "$SYSLOG/server.key" -out "$SYSLOG/server.crt" 2>/dev/null && chmod 644 "$SYSLOG/server.crt"
 }
 log_server_listens() { ss -Hltn "sport = $SYSLOG_PORT" | grep -q .; }
@@ -36,3 +36,29 @@ forward_member() { # forward_member MEMBER: the shipped example in /etc/rsyslog.
          s/audit.example.com/localhost/; s/6514/$SYSLOG_PORT/" "${here:?}/deploy/package/rsyslog/audit.conf" >"/etc/rsyslog.d/$1.conf" &&
         rsyslog_start "$1" "/etc/rsyslog.d/$1.conf"
 }
+
+# rsyslog_host FILE: after clock_shift_begin, makes m1 the service of a machine with its own /run, /var/lib and /var/log. A stand-in
+# for systemctl runs the rsyslog `sender` with that configuration, or the one in RSYSLOG_MAIN.
+rsyslog_host() {
+    local path
+    for path in /run /var/lib /var/log; do mount -t tmpfs -o mode=755 tmpfs "$path" || return; done
+    umask 022 && chmod a+x "$DIR" && mkdir -p "$DIR/bin" /run/systemd/{system,units} /etc/rsyslog.d /etc/systemd/system/multi-user.target.wants
+    rm -rf /etc/rsyslog.d/*.conf /etc/rsyslog.conf /etc/apparmor.d/rsyslog.d && ln -s "$DIR/m1" /var/lib/ringkeep && ln -s "$BUILD/ringkeep" "$DIR/bin"
+    cat >"$DIR/bin/systemctl" <<END
+#!/usr/bin/env bash
+$(declare -p SYSLOG && declare -f)
+case \$1 in
+enable) ln -sf /etc/passwd /etc/systemd/system/multi-user.target.wants/rsyslog.service ;;
+restart | stop) rsyslog_stop sender && rm -f /run/systemd/units/invocation:rsyslog.service || exit ;;
+esac
+[ "\$1" = stop ] || [ "\$2" = --quiet ] ||
+    { rsyslog_start sender "\${RSYSLOG_MAIN:-$1}" && ln -sfn id /run/systemd/units/invocation:rsyslog.service; }
+END
+    chmod +x "$DIR/bin/systemctl"
+    export PATH=$DIR/bin:$PATH
+    # shellcheck disable=SC2317 # `breaks` calls it
+    paste_fix() { bash -c "$(check_field "$1" fix | sed "${FILL:-}")"; }
+}
+audit_to() { ringkeep setup --audit-to "$1:$SYSLOG_PORT" --audit-ca "${2:-$SYSLOG/server.crt}"; } # audit_to HOST [CA]
+note() { admin m1 audit note "$1"; }
+arrives() { note "$1" && wait_ok 60 "the record" grep "$1" "$SYSLOG/received"; }

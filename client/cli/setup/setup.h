@@ -170,7 +170,7 @@ enum err setup_unseal_store(struct cli *s, struct apply *a) MUST_USE;
 enum err setup_services_check(struct setup *x) MUST_USE;
 enum err setup_services_check_packages(struct setup *x) MUST_USE;
 enum err setup_services_configure(struct setup *x) MUST_USE;
-enum err setup_services_finish(struct setup *x) MUST_USE;
+enum err setup_services_finish(struct setup *x, struct apply *a) MUST_USE;
 
 /* -- setup_kit.c, in the order of the calls -- */
 enum err setup_kit_prepare(struct setup *x) MUST_USE;

@@ -153,9 +153,8 @@ enum err setup_host_configure(struct setup *x)
 
 enum err setup_host_finish(struct setup *x, struct apply *a)
 {
-    TRY(setup_services_finish(x));
     if (x->s->options.auto_unseal) {
         TRY(setup_unseal_store(x->s, a));
     }
-    return ERR_OK;
+    return setup_services_finish(x, a); /* last, because it depends on another machine */
 }

@@ -10,19 +10,15 @@
 #include "base/clock.h"
 #include "base/crypt/crypt.h"
 #include "base/file.h"
-#include "base/rsyslog/rsyslog.h"
 #include "base/syserr.h"
 #include "client/cli/command/machine.h"
-#include "client/cli/setup/setup.h"
+#include "client/cli/setup/setup_rsyslog.h"
 
 #define SYSLOG_TLS_PORT 6514u
 #define PEM_BEGIN "-----BEGIN CERTIFICATE-----"
-#define CA_FILE_MAX (1u << 20)
-#define FORWARDING "/etc/rsyslog.d/ringkeep-audit.conf"
-#define FORWARDING_CA "/etc/rsyslog.d/ringkeep-audit.crt"
-#define FORWARDING_MAX ((size_t)2 * PATH_MAX)
-#define STATISTICS "/var/log/ringkeep-audit.stats"
-#define SENDING_MS (UINT64_C(3000) * RSYSLOG_STATISTICS_S)
+#define NOTE "setup tests audit forwarding"
+#define SENDING_MS 30000u /* rsyslog may poll for files, and retry, every ten seconds */
+#define STATISTICS_MS (UINT64_C(2000) * RSYSLOG_STATISTICS_S)
 #define TOKEN_FILE "monitoring.token"
 #define TOKEN_BYTES 32u
 #define TLS_DRIVER "rsyslog/lmnsd_ossl.so"
@@ -57,7 +53,7 @@ static enum err check_receiver(struct setup *x)
                          "logs.example.com or logs.example.com:6514");
     }
     FD_SCOPED fd = open(ca, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    REQUIRE(fd >= 0 && buf_read(&pem, fd, CA_FILE_MAX) == ERR_OK && pem.size > 0 &&
+    REQUIRE(fd >= 0 && buf_read(&pem, fd, SETUP_CA_MAX) == ERR_OK && pem.size > 0 &&
                 memmem(pem.data, pem.size, PEM_BEGIN, strlen(PEM_BEGIN)) != NULL,
             cli_error(x->s, ERR_USAGE,
                       "setup: cannot read a certificate from %s; give --audit-ca the log server's "
@@ -94,133 +90,89 @@ enum err setup_services_check_packages(struct setup *x)
 
 /* -- the audit log -- */
 
-/* The same as deploy/package/rsyslog/audit.conf. */
-static void format_forwarding(const struct setup *x,
-                              const char *directory,
-                              bool with_statistics,
-                              char out[FORWARDING_MAX])
-{
-    static const char statistics[] =
-        "module(load=\"impstats\" interval=\"5\" ruleset=\"" RSYSLOG_STATISTICS "\")\n"
-        "template(name=\"" RSYSLOG_STATISTICS "\" type=\"string\" "
-        "string=\"%timegenerated:::date-unixtimestamp% %msg%\\n\")\n"
-        "ruleset(name=\"" RSYSLOG_STATISTICS "\") {\n"
-        "    if $msg startswith \"" RSYSLOG_ACTION " queue\" then\n"
-        "        action(name=\"" RSYSLOG_STATISTICS "\" type=\"omfile\" file=\"" STATISTICS "\" "
-        "fileCreateMode=\"0644\"\n"
-        "               template=\"" RSYSLOG_STATISTICS "\" rotation.sizeLimit=\"1000000\" "
-        "rotation.sizeLimitCommand=\"/bin/rm " STATISTICS "\")\n}\n";
-    (void)snprintf(
-        out, FORWARDING_MAX,
-        "# Written by 'ringkeep setup --audit-to', which replaces this file.\n"
-        "module(load=\"imfile\")\n"
-        "input(type=\"imfile\" file=\"%.4096s/*.log\" tag=\"ringkeep-audit\" "
-        "ruleset=\"ringkeep-audit\" addMetadata=\"off\")\n"
-        "template(name=\"ringkeep-audit\" type=\"string\" string=\"<110>1 "
-        "%%timereported:::date-rfc3339%% %%hostname%% ringkeep-audit - - - %%msg%%\\n\")\n"
-        "ruleset(name=\"ringkeep-audit\") {\n"
-        "    action(name=\"" RSYSLOG_ACTION "\" type=\"omfwd\" target=\"%s\" port=\"%u\" "
-        "protocol=\"tcp\" template=\"ringkeep-audit\"\n"
-        "           tcp_framing=\"octet-counted\" streamDriver=\"ossl\" streamDriverMode=\"1\" "
-        "streamDriverAuthMode=\"x509/name\"\n"
-        "           streamDriverPermittedPeers=\"%s\" streamDriver.CAFile=\"%s\"\n"
-        "           action.resumeInterval=\"5\" action.resumeIntervalMax=\"10\"\n"
-        "           action.resumeRetryCount=\"-1\" queue.type=\"LinkedList\" "
-        "queue.filename=\"ringkeep-audit\"\n"
-        "           queue.maxDiskSpace=\"1g\" queue.saveOnShutdown=\"on\")\n}\n%s",
-        directory, x->receiver, x->receiver_port, x->receiver,
-        x->s->options.audit_ca != NULL ? FORWARDING_CA : RSYSLOG_SYSTEM_CAS,
-        with_statistics ? statistics : "");
-}
-
-/* Without statistics, the next attempt knows that rsyslog has not taken the change yet. */
-static enum err replace_if_different(struct cli *s, const char *path, struct bytes content)
-{
-    BUF_SCOPED present = { 0 };
-    FD_SCOPED fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    if (fd < 0 || buf_read(&present, fd, CA_FILE_MAX) != ERR_OK ||
-        !bytes_equal(buf_bytes(&present), content)) {
-        (void)unlink(STATISTICS);
-    }
-    return cli_file_write(s, path, content, 0644, true);
-}
-
-/* Fills in *config from what it has written. */
-static enum err write_forwarding(struct setup *x, struct rsyslog_config *config)
-{
-    BUF_SCOPED ca = { 0 };
-    const char *given = x->s->options.audit_ca;
-    char folder[PATH_MAX] = "audit", below[CLI_PATH], text[FORWARDING_MAX];
-    TRY(setup_config_get(x, "audit", "folder", folder));
-    const char *directory = folder[0] == '/' ? folder : machine_path(x->s, folder, below);
-    if (given != NULL) {
-        TRY(cli_file_read(x->s, given, CA_FILE_MAX, &ca));
-        TRY(replace_if_different(x->s, FORWARDING_CA, buf_bytes(&ca)));
-    }
-    rsyslog_read_config("/etc", directory, config);
-    format_forwarding(x, directory, !config->other_statistics, text);
-    TRY(replace_if_different(x->s, FORWARDING, bytes_of_text(text)));
-    rsyslog_read_config("/etc", directory, config);
-    return ERR_OK;
-}
-
-static bool has_statistics(struct rsyslog_queue *q)
-{
-    rsyslog_read_queue(STATISTICS, q);
-    return rsyslog_queue_is_current(q, clock_wall_s(clock_system()));
-}
-
-static bool await_sending(void)
+static bool has_statistics(void)
 {
     struct rsyslog_queue q;
-    uint64_t since_ms = 0;
-    while (!has_statistics(&q) || q.stuck) {
-        if (!step_pause(&since_ms, SENDING_MS)) {
-            return false;
-        }
-    }
-    return true;
+    rsyslog_read_queue(SETUP_STATISTICS, &q);
+    return rsyslog_queue_is_current(&q, clock_wall_s(clock_system()));
 }
 
-static void try_forwarding(const struct setup *x, const struct rsyslog_config *config)
+static enum err run_rsyslog(struct setup *x, const char *verb)
 {
-    char why[RSYSLOG_WHY];
-    FILE *err = x->s->err;
-    const enum rsyslog_fault fault = rsyslog_probe(&config->server, why);
-    if (fault != RSYSLOG_REACHED) {
-        (void)fprintf(err,
-                      "ringkeep: warning: %s; rsyslog queues the audit log until you correct the "
-                      "server, or run 'ringkeep setup --audit-to' with %s\n",
-                      why,
-                      fault == RSYSLOG_UNTRUSTED ? "its CA in --audit-ca" : "the right address");
-    } else if (config->statistics[0] == '\0') {
-        (void)fprintf(err,
-                      "ringkeep: note: this machine uses rsyslog's statistics for something else, "
-                      "so check yourself that the audit log arrives at %s\n",
-                      x->receiver);
-    } else if (await_sending()) {
-        (void)fprintf(err, "ringkeep: note: rsyslog sends the audit log to %s\n", x->receiver);
-    } else {
-        (void)fprintf(err,
-                      "ringkeep: warning: rsyslog has not sent the audit log to %s yet; see "
-                      "'journalctl -u rsyslog'\n",
-                      x->receiver);
-    }
-}
-
-/* A restart during an outage can lose the records that rsyslog was sending, so it is avoided. */
-static enum err forward_audit_log(struct setup *x)
-{
-    struct rsyslog_config config;
-    struct rsyslog_queue q;
-    TRY(write_forwarding(x, &config));
-    const char *verb = has_statistics(&q) ? "start" : "restart";
     REQUIRE(setup_systemctl("enable", "--quiet", "rsyslog.service") &&
                 setup_systemctl(verb, "rsyslog.service", NULL),
             cli_error(x->s, ERR_IO,
                       "setup: rsyslog does not start; see 'journalctl -u rsyslog', and repeat the "
                       "command"));
-    try_forwarding(x, &config);
+    return ERR_OK;
+}
+
+/* rsyslog may have sent every earlier record, so a note gives it a new one. */
+static enum err await_receipt(struct setup *x,
+                              struct apply *a,
+                              const struct setup_rsyslog *r,
+                              uint64_t since_s)
+{
+    json_auto_t *reply = NULL;
+    struct failure failure = { 0 };
+    struct setup_wait wait = { .what = "rsyslog to send an audit record" };
+    const enum err noted = step_query(a, a->d->members, "audit note", NOTE, &reply, &failure);
+    bool sent = false;
+    do {
+        sent = rsyslog_has_receipt(SETUP_RECEIPT, &r->server, since_s);
+    } while (!sent && setup_wait_pause(x, &wait, SENDING_MS));
+    REQUIRE(
+        sent || noted == ERR_OK,
+        cli_error(
+            x->s, ERR_IO,
+            "setup: rsyslog has sent no record, and the member refuses a note for it to send; "
+            "have the Auditor enable the classes external and success, and repeat the command"));
+    REQUIRE(
+        sent,
+        cli_error(x->s, ERR_IO,
+                  "setup: rsyslog has not sent the audit log to %s; see 'journalctl -u rsyslog', "
+                  "and repeat the command",
+                  x->receiver));
+    (void)fprintf(x->s->err, "ringkeep: note: rsyslog sends the audit log to %s\n", x->receiver);
+    return ERR_OK;
+}
+
+/* The checklist would find fault with an rsyslog that has not written its first statistics yet. */
+static void await_statistics(const struct setup *x, const struct setup_rsyslog *r)
+{
+    uint64_t since_ms = 0;
+    while (r->has_statistics && !has_statistics() && step_pause(&since_ms, STATISTICS_MS)) {
+    }
+    if (!has_statistics()) {
+        (void)fprintf(x->s->err,
+                      "ringkeep: note: the checklist gets no statistics from this rsyslog, so from "
+                      "now on check yourself that the audit log arrives at %s\n",
+                      x->receiver);
+    }
+}
+
+/* Only a restart yields a new receipt. During an outage it can lose the records that rsyslog was
+ * sending, so it is then made only for changed files. */
+static enum err forward_audit_log(struct setup *x, struct apply *a)
+{
+    struct setup_rsyslog r;
+    char why[RSYSLOG_WHY];
+    TRY(setup_rsyslog_install(x, &r));
+    const enum rsyslog_fault fault = rsyslog_probe(&r.server, why);
+    if (fault != RSYSLOG_REACHED) {
+        const char *verb = r.changed ? "restart" : "start";
+        const char *option = fault == RSYSLOG_UNTRUSTED ? "--audit-ca" : "--audit-to";
+        TRY(run_rsyslog(x, verb));
+        return cli_error(x->s, ERR_IO,
+                         "setup: %s; rsyslog queues the audit log until you correct the server or "
+                         "%s; then repeat the command",
+                         why, option);
+    }
+    TRY(setup_rsyslog_clear_reports(&r));
+    const uint64_t since_s = clock_wall_s(clock_system());
+    TRY(run_rsyslog(x, "restart"));
+    TRY(await_receipt(x, a, &r, since_s));
+    await_statistics(x, &r);
     return ERR_OK;
 }
 
@@ -273,10 +225,10 @@ enum err setup_services_configure(struct setup *x)
     return setup_config_set(x, "monitoring", "listen", listen, &x->needs_reload);
 }
 
-enum err setup_services_finish(struct setup *x)
+enum err setup_services_finish(struct setup *x, struct apply *a)
 {
     if (x->s->options.audit_to != NULL) {
-        TRY(forward_audit_log(x));
+        TRY(forward_audit_log(x, a));
     }
     return ERR_OK;
 }

@@ -29,6 +29,9 @@ static void begin(void)
 static void end(void)
 {
     (void)unlink("rsyslog.d/a.conf");
+    (void)unlink("rsyslog.d/site.conf");
+    (void)unlink("rsyslog.d/" RSYSLOG_OWN_FILE);
+    (void)unlink("more");
     (void)unlink("rsyslog.conf");
     (void)unlink("stats");
     (void)rmdir("rsyslog.d");
@@ -66,6 +69,69 @@ Test(rsyslog, the_configuration_decides_how_the_server_is_tried, .init = begin, 
         cr_expect_eq(c.server.trial, rows[i].trial, "row %zu", i);
         cr_expect_not(c.enabled);
     }
+}
+
+#define IMFILE "module(load=\"imfile\")\n"
+#define DROP_INS "$IncludeConfig ./rsyslog.d/*.conf\n"
+
+Test(rsyslog, finds_where_the_site_loads_imfile, .init = begin, .fini = end)
+{
+    static const struct {
+        const char *main, *early, *late;
+        enum rsyslog_load load;
+    } rows[] = {
+        { DROP_INS, "", "", RSYSLOG_NOT_LOADED },
+        { "#" IMFILE "/*\n" IMFILE "*/\n" DROP_INS, INPUT, "", RSYSLOG_NOT_LOADED },
+        { IMFILE DROP_INS, "", "", RSYSLOG_LOADED_EARLY },
+        { "$ModLoad /lib/imfile.so # old\n" DROP_INS, "", "", RSYSLOG_LOADED_EARLY },
+        { "include(\n file=\"more\"\n)\n" DROP_INS, "", "", RSYSLOG_LOADED_EARLY },
+        { DROP_INS, "module(\n  load = \"imfile\"\n)\n", "", RSYSLOG_LOADED_EARLY },
+        { DROP_INS, "*.* /var/log/all\n/* a */" IMFILE, "", RSYSLOG_LOADED_EARLY },
+        { DROP_INS, "", IMFILE, RSYSLOG_LOADED_LATE },
+        { "$IncludeConfig ./rsyslog.d/\n", "", "$IncludeConfig more\n", RSYSLOG_LOADED_LATE },
+        { DROP_INS IMFILE, "", "", RSYSLOG_LOADED_LAST },
+        { "$IncludeConfig rsyslog.conf\n", "", "", RSYSLOG_NOT_LOADED },
+    };
+    static struct rsyslog_config c;
+    put("more", IMFILE);
+    put("rsyslog.d/" RSYSLOG_OWN_FILE, IMFILE);
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        put("rsyslog.conf", rows[i].main);
+        put("rsyslog.d/a.conf", rows[i].early);
+        put("rsyslog.d/site.conf", rows[i].late);
+        rsyslog_read_config(".", ".", &c);
+        cr_expect_eq(c.other_imfile, rows[i].load, "row %zu", i);
+        cr_expect(c.has_imfile && !c.other_statistics, "row %zu", i);
+    }
+}
+
+Test(rsyslog, finds_the_account_in_each_syntax, .init = begin, .fini = end)
+{
+    static const struct {
+        const char *text, *user, *group;
+    } rows[] = {
+        { "#$PrivDropToUser a\n$FileOwner a\n", "", "" },
+        { "$PrivDropToUser a\n$privdroptogroup\tb\n", "a", "b" },
+        { "$PrivDropToUserID 7\n$PrivDropToGroupID 8\n", "7", "8" },
+        { "global(privdrop.user.name=\"a\"\n privdrop.group.name=\"b\")\n", "a", "b" },
+        { "global(privdrop.user.id=\"7\" privdrop.group.id=\"8\")\n", "7", "8" },
+    };
+    static struct rsyslog_config c;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        put("rsyslog.conf", rows[i].text);
+        rsyslog_read_config(".", ".", &c);
+        cr_expect_str_eq(c.account.user, rows[i].user, "row %zu", i);
+        cr_expect_str_eq(c.account.group, rows[i].group, "row %zu", i);
+    }
+}
+
+Test(rsyslog, a_receipt_counts_only_if_new_and_for_the_server, .init = begin, .fini = end)
+{
+    static const struct rsyslog_server server = { .host = "logs", .port = "6514" };
+    cr_expect_not(rsyslog_has_receipt("stats", &server, 100));
+    put("stats", "99 logs 6514\n100 other 6514\n100 logs 65140\n100 logs 6514");
+    cr_expect_not(rsyslog_has_receipt("stats", &server, 100));
+    cr_expect(rsyslog_has_receipt("stats", &server, 99));
 }
 
 Test(rsyslog, a_busy_queue_is_not_a_stuck_one, .init = begin, .fini = end)
