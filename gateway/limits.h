@@ -88,7 +88,6 @@
 #define LIMIT_KMS_MESSAGE 65536u
 #define LIMIT_KMS_PLAINTEXT 720u /* so that the ciphertext stays below 1 KiB */
 #define LIMIT_KMS_IDLE_MS 3600000u
-#define LIMIT_KMIP_CONNECTIONS 256u
 #define LIMIT_KMIP_CLIENTS 256u       /* lines of [kmip] allow, and applications of a keyring */
 #define LIMIT_KMIP_CERTIFICATE 8192u  /* bytes of an application's certificate */
 #define LIMIT_KMIP_CONFIRMED_MS 3000u /* age of the list that may still admit an application */

@@ -28,7 +28,7 @@ static enum err read_any(const struct request *r, bool *out)
         store_seek(r->view, STORE_DESTROYED_IDS, bytes_of(r->session.keyring_id, ID_SIZE),
                    bytes_of(NULL, 0), &key, &value);
     REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
-    *out = e == ERR_OK && cluster->cluster_version >= COMMAND_WITH_DELETED_SPACE;
+    *out = e == ERR_OK && cluster->cluster_version >= COMMAND_WITH_ALL_TOMBSTONES;
     return ERR_OK;
 }
 

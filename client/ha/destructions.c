@@ -13,7 +13,7 @@
 static enum err prepare(struct client_call *call, void *message)
 {
     Ringkeep__Find *m = message;
-    m->has_tombstone_ids = call->first.conn->minor >= MINOR_OF_DELETED_FILTERS;
+    m->has_tombstone_ids = call->first.conn->minor >= MINOR_OF_TOMBSTONE_IDS;
     m->has_handle = true;
     m->handle = UINT64_MAX;
     return ERR_OK;

@@ -87,7 +87,7 @@ enum err ha_since_leave(const struct ha_member *at)
 {
     uint64_t version = 0;
     TRY(client_cluster_version(at->client, at->id, KEYRINGS_PROBED, &version));
-    if (version < COMMAND_WITH_DELETED_SPACE) {
+    if (version < COMMAND_WITH_ALL_TOMBSTONES) {
         return ERR_OK;
     }
     return ha_since_advance(at, SINCE_LEFT);

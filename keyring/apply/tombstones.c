@@ -65,7 +65,7 @@ static enum err put_index(struct apply *a, struct bytes object, uint64_t positio
 
 static bool serves_groups(const struct apply *a)
 {
-    return a->cluster->cluster_version >= COMMAND_WITH_DELETED_SPACE;
+    return a->cluster->cluster_version >= COMMAND_WITH_ALL_TOMBSTONES;
 }
 
 static enum err remove_at(struct apply *a, const struct rows_key *object, uint64_t position)
