@@ -41,6 +41,8 @@ class Attribute(enum.IntEnum):
     PARAMETER_SET = 0x61D
     ALLOWED_MECHANISMS = 0x40000600
     INHERITED_RULE = 0xD24B0071
+    STATE = 0xD24B0081
+    MORE_STATE = 0xD24B0083
 
 
 class Flag(enum.IntEnum):
@@ -53,9 +55,10 @@ class Flag(enum.IntEnum):
     DECRYPT_ONLY = 1 << 17
     DISABLED = 1 << 18
     RECORDED = 1 << 19
+    LIMITED = 1 << 20
 
 
-KNOWN_FLAGS = (1 << 20) - 1
+KNOWN_FLAGS = (1 << 21) - 1
 # In the order of section K's bits, each with its attribute.
 USAGES = {"encrypt": 0x104, "decrypt": 0x105, "wrap": 0x106, "unwrap": 0x107, "sign": 0x108, "sign_recover": 0x109,
           "verify": 0x10A, "verify_recover": 0x10B, "derive": 0x10C, "encapsulate": 0x633, "decapsulate": 0x634}
@@ -114,7 +117,12 @@ class Object:
 
     def key_section(self) -> KeySection:
         require(self.is_private)
-        return parse_key_section(self._open(b"K", self._sealed_k))
+        section = parse_key_section(self._open(b"K", self._sealed_k))
+        if not section.flags & Flag.LIMITED:
+            return section
+        # Minimum versions and KMIP's state leave with the key's settings. Only an officer's states are guards (proto/key/restriction.h).
+        use = max(self.number(Attribute.STATE) & 0b110, self.number(Attribute.MORE_STATE) >> 3 & 0b110)
+        return section._replace(flags=section.flags & ~(Flag.DECRYPT_ONLY | Flag.DISABLED) | use << 16)
 
     def value(self) -> bytes:
         """The content of a certificate or data object."""
