@@ -539,7 +539,8 @@ static enum err list_merges(struct undeletion *u)
         const struct deleted_object *o = deleted_of(&u->set, item);
         const struct restriction state = o->selected ? o->min_state : item->restriction;
         if (inventory_is_key(item) && (o->has_newer_state || o->min_state.flags != 0)) {
-            TRY(state_merges_add(&u->merges, item->id, buf_bytes(&o->attributes), state));
+            TRY(state_merges_add(&u->merges, item->id, buf_bytes(&o->attributes),
+                                 &(struct restriction_change){ .state = state }));
         }
     }
     return ERR_OK;
