@@ -104,8 +104,9 @@ enum err blob_parse(struct bytes blob, struct blob_header *out)
     if (at[AT_KIND] < BLOB_TOKEN || at[AT_KIND] > BLOB_SYSTEM) {
         return ERR_UNSUPPORTED;
     }
-    h.mark = at[BLOB_HEADER - 1] & (uint8_t) ~(RESTRICTION_LASTING << USE_SHIFT);
-    h.use = (at[BLOB_HEADER - 1] >> USE_SHIFT) & RESTRICTION_LASTING;
+    h.mark = at[BLOB_HEADER - 1];
+    h.use = h.mark == BLOB_MARK_FOLLOWS ? 0 : (h.mark >> USE_SHIFT) & RESTRICTION_LASTING;
+    h.mark &= (uint8_t) ~(h.use << USE_SHIFT);
     REQUIRE(h.use == 0 || h.mark == BLOB_HAS_STATE || h.mark == BLOB_PROTECTED, ERR_MALFORMED);
     const bool follows = h.mark == BLOB_MARK_FOLLOWS && session_copy_origin(blob) != NULL;
     if (!reserved_is_zero(at) || (h.mark > BLOB_PROTECTED && !follows)) {
