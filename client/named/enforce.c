@@ -11,7 +11,6 @@
 #include "client/named/restrict.h"
 #include "proto/stored/key_limits.h"
 
-#define US_PER_S 1000000u
 #define OBJECTS_MAX ((size_t)(KEY_VERSIONS_MAX + 1) * KEY_PARTS)
 
 struct object_change {
@@ -41,14 +40,10 @@ static enum err read_record(const struct record_store *s, const char *name, stru
     return ERR_OK;
 }
 
-/* Binding a rule does not set it, so it gets the time of the key's last configuration. Otherwise an
- * outdated keyring of an HA group would win against a newer one. */
 static uint64_t time_of(uint64_t stored_us, const struct named_key *k, bool is_set)
 {
-    if (is_set) {
-        return MAX(stored_us + 1, named_now_us());
-    }
-    return stored_us != 0 ? stored_us : k->configured * US_PER_S + 1;
+    const struct key_state state = named_state(k);
+    return is_set ? MAX(stored_us + 1, named_now_us()) : key_limits_time(stored_us, &state);
 }
 
 static enum err plan_object(struct enforcement *x,

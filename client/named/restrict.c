@@ -374,6 +374,19 @@ int ringkeep_restrict(struct ringkeep_client *c,
     return (int)named_restrict(&s, q, state, protection);
 }
 
+/* An adoption denies the key's deletion, which must not wait until after its protection is gone. */
+static enum err deny_instead(const struct record_store *s, struct restriction_change *change)
+{
+    uint64_t since_s = 0;
+    TRY(client_rules_since(s->client, s->keyring_id, &since_s));
+    if (since_s != 0) {
+        change->parts |= RESTRICTION_DENIED;
+        change->state.flags |= RESTRICTION_DENIED;
+        change->state.deletion_counter = change->state.protection_counter;
+    }
+    return ERR_OK;
+}
+
 enum err named_restrict(const struct record_store *s,
                         struct restrict_request q,
                         enum ringkeep_key_state state,
@@ -392,6 +405,9 @@ enum err named_restrict(const struct record_store *s,
     TRY(named_load(s, q.name, RINGKEEP_LINEARIZABLE, &k));
     /* A record that a later rotation created would pass one version's state on to every version. */
     q.adopts = k.shown.revision == 0 && (q.adopts || q.version != 0);
+    if (q.adopts && protection == RINGKEEP_PROTECTION_OFF) {
+        TRY(deny_instead(s, &q.change));
+    }
     TRY(list_parts(&p));
     const struct ringkeep_named_version v =
         named_version(&k, q.version != 0 ? q.version : k.shown.latest_version);

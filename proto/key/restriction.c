@@ -215,8 +215,7 @@ static void raise_part(struct restriction *state, size_t part, uint32_t flags, u
     set_part(state, part, flags, next > time_us ? next : time_us);
 }
 
-/* Moves a use that only this version has into its own part. */
-static struct restriction set_apart(struct restriction own, struct restriction key)
+struct restriction restriction_set_apart(struct restriction own, struct restriction key)
 {
     const uint32_t use = flags_of(own, USE_PART);
     if (use <= flags_of(key, USE_PART) || own.use_counter <= key.use_counter) {
@@ -238,7 +237,7 @@ struct restriction restriction_apply(struct restriction own,
     }
     struct restriction wanted = change->state;
     if (change->scope != RESTRICTION_OF_OBJECT) {
-        own = set_apart(own, change->key);
+        own = restriction_merge(restriction_set_apart(own, change->key), change->key);
     }
     for (size_t i = 0; i < PARTS; i++) {
         const uint64_t given = *counter_of(&wanted, i), time_us = given != 0 ? given : now_us;

@@ -83,6 +83,9 @@ bool restriction_is_set(struct restriction state);
 bool restriction_is_behind(struct restriction own, struct restriction other);
 /* The guards of a whole named key: in each part its record's, or else its latest version's. */
 struct restriction restriction_of_key(struct restriction record, struct restriction latest);
+/* Release 1.0.0 had one part for the use of a version and of its key. This moves a use that is
+ * stricter and newer than the key's into the version's own part. */
+struct restriction restriction_set_apart(struct restriction own, struct restriction key);
 /* "enabled", "decrypt-only" or "disabled", for the use that restriction_shown gives. */
 const char *restriction_use_name(uint32_t flags);
 
@@ -94,8 +97,7 @@ const char *restriction_use_name(uint32_t flags);
 struct restriction_change {
     uint32_t parts; /* never RESTRICTION_OWN, which `scope` selects */
     struct restriction state;
-    /* What the part RESTRICTION_USE means for a version of a named key. Release 1.0.0 had one part
-     * for both, so a use that is stricter and newer than the key's counts as the version's own. */
+    /* What the part RESTRICTION_USE means for a version of a named key. */
     enum restriction_scope {
         RESTRICTION_OF_OBJECT, /* refused if the object's own state is stricter */
         RESTRICTION_OF_KEY,

@@ -4,10 +4,17 @@
 
 #include <sys/param.h>
 
+#define US_PER_S UINT64_C(1000000)
+
 uint32_t key_limits_bound(struct restriction record)
 {
     return (record.retirement_counter != 0 ? RESTRICTION_RETIRED : 0u) |
            (record.deletion_counter != 0 ? RESTRICTION_DENIED : 0u);
+}
+
+uint64_t key_limits_time(uint64_t stored_us, const struct key_state *k)
+{
+    return stored_us != 0 ? stored_us : MIN(k->configured, UINT32_MAX) * US_PER_S + 1;
 }
 
 uint32_t key_limits_changed(const struct key_state *a, const struct key_state *b)

@@ -13,6 +13,10 @@
 
 /* The parts of RESTRICTION_RULES that bind the key with this record. */
 uint32_t key_limits_bound(struct restriction record);
+/* The time of a rule that becomes bound without being set: the stored one, or else that of the
+ * key's last configuration. With the present time, an outdated copy would win against a newer one.
+ */
+uint64_t key_limits_time(uint64_t stored_us, const struct key_state *k);
 /* The parts whose settings differ. */
 uint32_t key_limits_changed(const struct key_state *a, const struct key_state *b);
 /* The flags that the settings give a version. */

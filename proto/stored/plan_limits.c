@@ -108,23 +108,47 @@ void planner_limits_drop(struct copy_plan *p)
     buf_drop(&p->bound_keys);
 }
 
-void planner_note_limits(struct copy_plan *p, const struct copy_step *s, struct bytes value)
+/* A rule that keeps the target's value keeps its time, or it would later pass for the newer one.
+ * The keyrings of a group end with the same settings, and need the same times. */
+static struct restriction merge_times(const struct copy_plan *p,
+                                      const struct copy_step *s,
+                                      const struct key_state *before,
+                                      const struct key_state *after)
 {
-    struct bound_key key = { .head = s->item, .alias = s->alias };
+    struct key_state incoming;
+    struct restriction given = s->item->restriction;
+    if (s->item->kind != STORED_KEY_STATE ||
+        key_state_decode(buf_bytes(&s->item->value), &incoming) != ERR_OK) {
+        return s->own->restriction;
+    }
+    const uint32_t kept = p->operation == STORED_SYNCHRONIZE
+                              ? 0
+                              : key_limits_changed(&incoming, after) & key_limits_bound(given);
+    if ((kept & RESTRICTION_RETIRED) != 0) {
+        given.retirement_counter = key_limits_time(s->own->restriction.retirement_counter, before);
+    }
+    if ((kept & RESTRICTION_DENIED) != 0) {
+        given.deletion_counter = key_limits_time(s->own->restriction.deletion_counter, before);
+    }
+    return restriction_merge(s->own->restriction, given);
+}
+
+void planner_note_limits(struct copy_plan *p, struct copy_step *s, struct bytes value)
+{
+    struct bound_key key = { .head = s->item, .alias = s->alias, .record = s->item->restriction };
     struct key_state before, after;
     if ((s->own != NULL ? s->own : s->item)->kind != STORED_KEY_STATE || p->holds_only_guards ||
-        (s->alias != NULL && s->alias->kind == COPY_AS_FORMER) ||
         key_state_decode(value, &after) != ERR_OK) {
         return;
     }
-    if (s->item->kind == STORED_KEY_STATE) {
-        key.record = s->item->restriction;
-    }
-    if (s->own != NULL) {
-        key.record = restriction_merge(key.record, s->own->restriction);
-        key.changes = key_state_decode(buf_bytes(&s->own->value), &before) != ERR_OK ||
-                      key_limits_changed(&before, &after) != 0 ||
+    if (s->own != NULL && key_state_decode(buf_bytes(&s->own->value), &before) == ERR_OK) {
+        key.record = merge_times(p, s, &before, &after);
+        key.changes = key_limits_changed(&before, &after) != 0 ||
                       key_limits_bound(key.record) != key_limits_bound(s->own->restriction);
+    }
+    s->restriction = restriction_only(key.record, RESTRICTION_RULES);
+    if (s->alias != NULL && s->alias->kind == COPY_AS_FORMER) {
+        return; /* its versions stay as they are */
     }
     if (key_limits_bound(key.record) != 0 &&
         !(planner_ok(p, buf_append(&key.value, value, STORED_VALUE_MAX)) &&

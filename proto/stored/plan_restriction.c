@@ -218,10 +218,17 @@ static struct restriction with_last_use(const struct copy_plan *p,
     return restriction_tighten(state, last);
 }
 
+/* The step has the times of the record's rules already (planner_note_limits). */
+static struct restriction record_state(const struct copy_step *s)
+{
+    return restriction_merge(restriction_only(s->item->restriction, RESTRICTION_GUARDS),
+                             restriction_only(s->restriction, RESTRICTION_RULES));
+}
+
 struct restriction planner_record_restriction(struct copy_plan *p, const struct copy_step *s)
 {
     const uint32_t use = s->alias == NULL ? last_use_of_key(p, s->item) : 0;
-    return with_last_use(p, s->item->restriction, use);
+    return with_last_use(p, record_state(s), use);
 }
 
 /* A record without a state stands for that of its latest version. If the target has restricted only
@@ -246,12 +253,9 @@ static void detach_from_latest(const struct copy_plan *p, struct copy_step *s)
 /* An object brings its state along. A record that is written keeps that of the one it replaces. */
 static void plan_arrival(struct copy_plan *p, struct copy_step *s)
 {
-    const struct restriction incoming = s->item->restriction;
-    struct restriction written = { 0 };
-    if (s->action == COPY_MERGE && s->item->kind != STORED_KEY_STATE && s->own != NULL) {
-        s->restriction = restriction_only(s->own->restriction, RESTRICTION_RULES);
-    }
+    struct restriction incoming = s->item->restriction, written = { 0 };
     if (s->action == COPY_MERGE && s->item->kind == STORED_KEY_STATE) {
+        incoming = record_state(s);
         if (s->own != NULL) {
             written = s->own->restriction;
         }
@@ -265,10 +269,6 @@ static void plan_arrival(struct copy_plan *p, struct copy_step *s)
     WAY_ASSERT(RESTORE, LATER, INHERITED);
     s->restriction = with_last_use(p, within_key(p, s, incoming), last_use(p, s));
     detach_from_latest(p, s);
-    if (s->action == COPY_MERGE) { /* the times of its rules */
-        s->restriction =
-            restriction_merge(s->restriction, restriction_only(written, RESTRICTION_RULES));
-    }
     s->restriction = for_target(p, s->restriction);
     s->restricts = restriction_is_behind(written, s->restriction);
 }
@@ -293,19 +293,30 @@ static void plan_own_versions(struct copy_plan *p,
 {
     struct key_state k;
     uint8_t id[ID_SIZE];
-    if (head->restriction.flags == 0 || !read_state(record, &k) || !is_same_key(head, &k)) {
+    if (!read_state(record, &k) || !is_same_key(head, &k)) {
         return;
     }
     const struct restriction wide = restriction_merge(record->restriction, head->restriction);
+    const bool frees = !p->holds_only_guards && (wide.flags & RESTRICTION_USE) <
+                                                    (record->restriction.flags & RESTRICTION_USE);
+    if (head->restriction.flags == 0 && !frees) {
+        return;
+    }
     for (uint32_t version = k.oldest; version <= k.latest; version++) {
         for (enum key_part part = KEY_PART_KEY; part < KEY_PARTS; part++) {
             if (!key_part_id(&k, version, part, id) || is_selected(inventory_find(p->source, id))) {
                 continue;
             }
             const struct copy_step s = { .item = head, .own = planner_own(p, id) };
-            if (s.own != NULL && is_key_object(s.own)) {
-                planner_restrict(p, s, restriction_tighten(s.own->restriction, wide));
+            if (s.own == NULL || !is_key_object(s.own)) {
+                continue;
             }
+            struct restriction state = s.own->restriction;
+            if (frees) {
+                state = restriction_merge(restriction_set_apart(state, record->restriction),
+                                          restriction_only(wide, RESTRICTION_USE));
+            }
+            planner_restrict(p, s, restriction_tighten(state, wide));
         }
     }
 }
@@ -314,7 +325,8 @@ void planner_restrict_renamed(struct copy_plan *p,
                               struct inventory_item *head,
                               const struct inventory_item *record)
 {
-    planner_restrict(p, (struct copy_step){ .item = head, .own = record }, head->restriction);
+    planner_restrict(p, (struct copy_step){ .item = head, .own = record },
+                     restriction_only(head->restriction, RESTRICTION_GUARDS));
     plan_own_versions(p, head, record);
 }
 

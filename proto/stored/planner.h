@@ -70,8 +70,8 @@ enum err planner_merge_limits(const struct inventory_item *own,
                               struct restriction incoming_record,
                               enum stored_operation operation,
                               struct buf *value) MUST_USE;
-/* Remembers the value with which the step's named key ends up, if that key is bound. */
-void planner_note_limits(struct copy_plan *p, const struct copy_step *s, struct bytes value);
+/* Gives a record's step the times of its rules, and remembers the value if its key is bound. */
+void planner_note_limits(struct copy_plan *p, struct copy_step *s, struct bytes value);
 /* Once the states are merged: gives the versions of those keys what their settings require. */
 void planner_limits(struct copy_plan *p);
 void planner_limits_drop(struct copy_plan *p);
