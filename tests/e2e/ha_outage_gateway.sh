@@ -36,7 +36,7 @@ t "the data still decrypts" transit decrypt/orders "$sealed"
 t "the transit API refuses a setting, and names it" refused_text 0 'west@0.*503$' allows_deletion
 t "the setting is unchanged" shows east orders .deletion_allowed false
 t "KMIP revokes its key" kmip stolen:compromise,COMPROMISED
-t "the log names the keyring" grep 'keyring west@0 of the HA group can still use the compromised key' gateway/gateway.log
+t "the log names the keyring" grep 'keyring west@0 of the HA group can still use the revoked key' gateway/gateway.log
 t "west returns" back west
 t "the group is synchronized" synchronizes
 t "the gateway rewraps again" retry_ok 30 "a rewrap" rewraps_to 3
@@ -46,5 +46,5 @@ t "both keyrings have that binding" eval 'shows east older .context_since_versio
 t "the group has another ordinary key, which it rotates" eval 'as_user key create both --type aes:256 --label lone && as_user key rotate both lone'
 t "only east binds its context" as_user key config east lone --bind-context
 t "synchronization brings the binding with its version" eval 'synchronizes && shows west lone "[.latest_version, .context_since_version]" [3,3]'
-t "west no longer encrypts with that key" disabled seal west stolen refused
+t "west no longer encrypts with that key" refused_text 1 'KMIP client has deactivated' seal west stolen refused
 e2e_finish

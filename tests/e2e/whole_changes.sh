@@ -17,7 +17,7 @@ described() { # prints what transit says of the key `lost`
         jq -c '[.data.supports_encryption, .data.supports_decryption, (.data.keys, .warnings | length)]'
 }
 t "a gateway is up" gateway_up gateway $((BASE + 1797))
-t "a key is created" as_user key create demo lost
+t "a key is created whose deletion is allowed" eval 'as_user key create demo lost && as_user key config demo lost --deletion allow'
 t "transit describes it as usable" is "$(described)" '[true,true,1,0]'
 RINGKEEP_CONF=$DIR/client/ringkeep.conf t "PKCS#11 destroys its only version" foreign pkcs11-tool --module "$BUILD/libringkeep-pkcs11.so" \
     --token-label demo --pin "$(<"$(pin demo)")" --delete-object --type secrkey --label lost

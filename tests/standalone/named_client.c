@@ -333,7 +333,7 @@ static void swap_public(void)
     const struct ringkeep_record guard = { RECORD_SPACE_KEYS, "swapped", key->revision };
     const uint8_t id[ID_SIZE] = { 1, 2, 3 };
     OK(named_check_public(&store, &v));
-    OK(ringkeep_destroy(c, ring, v.public_id));
+    OK(record_destroy(&store, &guard, v.public_id));
     OK(template_put(&own, CKA_LABEL, bytes_of_text("foreign")));
     OK(template_put_bool(&own, CKA_SIGN, true));
     OK(template_put_bool(&own, CKA_DECRYPT, true));
@@ -378,6 +378,9 @@ static void occupy(const char *password)
     IS(store_under(v.key_id) && store_under(v.public_id) && store_under(v.hmac_id), true);
     OK(ringkeep_named_rotate(c, ring, "occupied", 0, NULL));
     OK(named_check_public(&(struct record_store){ c, ring }, &v));
+    OK(ringkeep_named_configure(c, ring, "occupied", RINGKEEP_SET_DELETION_ALLOWED,
+                                &(struct ringkeep_named_settings){ .deletion_allowed = true },
+                                NULL));
     OK(ringkeep_destroy(c, ring, v.public_id));
     ringkeep_logout(c, ring);
     OK(ringkeep_login(c, ring, RINGKEEP_ROLE_CU, password, strcspn(password, "\n")));

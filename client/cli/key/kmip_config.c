@@ -10,6 +10,7 @@
 #include "client/cli/key/recording.h"
 #include "client/cli/key/version.h"
 #include "client/named/key.h"
+#include "client/named/restrict.h"
 #include "proto/key/way.h"
 #include "proto/stored/kmip_state.h"
 
@@ -131,6 +132,19 @@ static enum err spare(struct cli *s,
     return ERR_OK;
 }
 
+/* Whether no single version can take the change. */
+static bool concerns_whole_key(const struct record_store *store,
+                               const struct ringkeep_named *key,
+                               const struct key_restriction *x)
+{
+    const struct restriction_change change =
+        named_restriction_change(x->recording, x->state, x->protection);
+    struct restriction whole;
+    return x->state == RINGKEEP_STATE_UNCHANGED ||
+           (x->version == 0 && named_restriction(store, key, 0, &whole) == ERR_OK &&
+            (change.state.flags & RESTRICTION_USE) < (whole.flags & RESTRICTION_USE));
+}
+
 enum err key_kmip_prepare(struct cli *s,
                           const struct record_store *store,
                           struct key_match *m,
@@ -142,7 +156,7 @@ enum err key_kmip_prepare(struct cli *s,
     enum err e = ERR_OK;
     /* An id selects one version of a named key. Without the name, it must stand for them all. */
     if (!m->any_version && m->named != NULL && m->named->revision != 0 &&
-        x->state == RINGKEEP_STATE_UNCHANGED && key_restriction_changes(x)) {
+        key_restriction_changes(x) && concerns_whole_key(store, m->named, x)) {
         e = has_lost_name(store, m, m->named->name, &by_id);
         REQUIRE(e == ERR_OK, client_use_fail(s, e, s->command->name));
         m->any_version = by_id;

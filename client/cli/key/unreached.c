@@ -71,7 +71,7 @@ static uint32_t missed_parts(struct key_changed change, uint32_t own)
     return (missed & RESTRICTION_USE) != 0 ? missed | RESTRICTION_USE : missed;
 }
 
-/* A version of a named key has a state of its own, but shares the other guards with that key. */
+/* A version of a named key shares that key's guards, and can only add a stricter state. */
 static void warn_of_copy(const struct report *r, const uint8_t id[ID_SIZE], struct bytes attributes)
 {
     char hex[2 * ID_SIZE + 1], text[RESTRICTION_TEXT], options[RESTRICTION_OPTIONS];
@@ -79,7 +79,10 @@ static void warn_of_copy(const struct report *r, const uint8_t id[ID_SIZE], stru
     const bool is_secret = template_u64_or_zero(attributes, CKA_CLASS) == CKO_SECRET_KEY;
     const uint32_t own = restriction_shown(restriction_of(attributes));
     uint32_t missed = missed_parts(r->change, own);
-    const uint32_t shared = missed & ~(uint32_t)RESTRICTION_USE;
+    const uint32_t flags = restriction_of(attributes).flags,
+                   use = r->change.flags & RESTRICTION_USE;
+    const uint32_t shared =
+        (flags & RESTRICTION_USE) > use ? missed : missed & ~(uint32_t)RESTRICTION_USE;
     (void)fprintf(r->s->err,
                   "ringkeep: warning: the keyring has another copy of this key%s, which the change "
                   "did not reach (%s). To change it too:\n",
@@ -87,7 +90,7 @@ static void warn_of_copy(const struct report *r, const uint8_t id[ID_SIZE], stru
                   restriction_text(missed, own, text));
     if (shared != 0 && key_version_owner(r->store, id, attributes, name)) {
         key_config_advise(r->s, name, "%s", restriction_options(shared, r->change.flags, options));
-        missed &= ~shared;
+        missed &= restriction_effect(flags & RESTRICTION_OWN) > use ? RESTRICTION_USE : ~shared;
     }
     if (missed != 0) {
         key_config_advise(r->s, hex_from(bytes_of(id, ID_SIZE), hex), "%s",
