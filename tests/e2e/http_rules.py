@@ -134,7 +134,7 @@ def bodies():
     p = Peer()
     for header, body in (("Content-Length: 3", b"x\tz"), (CHUNKED, b"3\r\nx\tz\r\n0\r\n\r\n")):
         want = (p.ask(request("PUT /", header, "A: x\ty", body=body)), p.body)
-        check(f"tabs in a value and a body stay, with {header}", (want[0], want[1].count(b"\t")), (200, 2))
+        check(f"tabs in a value and a body stay, with {header}", (*want, p.head["x-seen"].split("|")[3]), (200, b"x\tz", "x\ty"))
         for tabs in (header.replace(" ", "\t"), header + "\t", header.replace(" ", "\t \t") + " \t "):
             check(f"{tabs!r} is accepted", (p.ask(request("PUT /", tabs, "A: x\ty", body=body)), p.body), want)
     for byte in request("LIST /a%20b+?aa=0&a=1+%2B", "E:", "a:  x y ", "Cookie: aa=1; a=2", CHUNKED,
