@@ -73,8 +73,8 @@ t "the check notices a log server that demands a client certificate" \
 # -- setup believes only a receipt, whatever rsyslog's queue and its own trial say --
 restarts_with() { sed "$1" "$CONF" >other.conf && RSYSLOG_MAIN=$DIR/other.conf refused_text 70 "rsyslog has not sent the audit log" audit_to localhost; }
 t "setup fails if rsyslog reads nothing" restarts_with 's|/audit/|/nothing/|'
-t "setup fails if rsyslog refuses the server" restarts_with 's|Peers="localhost"|Peers="other"|'
-t "rsyslog stops with records in its queue" note while-refused
+t "setup fails if rsyslog reads but cannot send" restarts_with "s/port=.$SYSLOG_PORT./port=\"$((BASE + 97))\"/"
+t "a record joins rsyslog's queue" note while-refused
 t "setup succeeds with its own configuration" audit_to localhost
 t "the queued records arrive" wait_ok 60 "the record" grep while-refused "$SYSLOG/received"
 long_outage() {
