@@ -42,11 +42,11 @@ t "setup writes what the shipped example has" same_as_example
 # Setup, which is the fix, succeeds only once the server has been corrected.
 at_server() (
     # shellcheck disable=SC2317 # `breaks` calls it
-    paste_fix() { log_server && bash -c "$(check_field "$1" fix)"; }
+    paste_fix() { log_server anon && bash -c "$(check_field "$1" fix)"; }
     "$@"
 )
 t "the check notices a stopped log server without a new record" at_server breaks audit-forwarding "cannot be reached" rsyslog_stop server
-new_certificate() { log_server_certificate "$1" && log_server; }
+new_certificate() { log_server_certificate "$1" && log_server anon; }
 FILL="s|FILE|$SYSLOG/server.crt|" t "the check notices a certificate of another CA" \
     breaks audit-forwarding "fails the TLS handshake" new_certificate localhost
 t "records arrive again" arrives second-note
@@ -82,7 +82,7 @@ long_outage() {
     sed -i 's/queue.size="1000" queue.dequeueBatchSize="128"/queue.size="100" queue.dequeueBatchSize="8"/' "$CONF" &&
         rsyslog_stop sender && rsyslog_stop server && systemctl start rsyslog || return
     for i in $(seq 150); do note "outage-$i." >/dev/null || return; done
-    wait_ok 60 "the queue's file" compgen -G "$SYSLOG/sender/ringkeep-audit.0*" && systemctl restart rsyslog && log_server &&
+    wait_ok 60 "the queue's file" compgen -G "$SYSLOG/sender/ringkeep-audit.0*" && systemctl restart rsyslog && log_server anon &&
         wait_ok 90 "all records" has_outage
 }
 has_outage() { is "$(grep -o 'outage-[0-9]*\.' "$SYSLOG/received" | sort -u | wc -l)" 150; }
@@ -96,6 +96,7 @@ t "its fix works too" paste_fix audit-forwarding
 t "that adds the rules" grep -Fx "\"$DIR/m1/audit/*.log\" r," /etc/apparmor.d/rsyslog.d/ringkeep-audit
 
 # -- configurations without statistics --
+# shellcheck disable=SC2016 # the script expands it
 printf '#!/bin/sh\n[ "$1" != -v ] || exec echo "rsyslogd  8.2112.0 (aka 2021.12)"\nexec %s "$@"\n' "$(command -v rsyslogd)" >bin/rsyslogd
 chmod +x bin/rsyslogd
 t "setup works with an rsyslog that cannot limit a file's size" refused_text 0 "check yourself that the audit log arrives" audit_to localhost
