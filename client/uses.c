@@ -13,9 +13,11 @@
 #include "client/link/call.h"
 #include "client/link/virtual.h"
 #include "client/route.h"
+#include "proto/use_clients.h"
+#include "proto/version.h"
 #include "proto/wire.h"
 
-#define IDS_AT_ONCE ((size_t)240 * ID_SIZE) /* with the other fields, below 4,096 bytes */
+#define IDS_AT_ONCE 240u /* with the other fields, below 4,096 bytes */
 
 /* -- rows -- */
 
@@ -53,15 +55,26 @@ static int by_object(const void *a, const void *b)
     return memcmp(one->object_id, two->object_id, ID_SIZE);
 }
 
+static int by_client(const void *a, const void *b)
+{
+    const struct client_use *one = a, *two = b;
+    int order = by_object(a, b);
+    if (order == 0) {
+        order = (one->client[0] == '\0') - (two->client[0] == '\0');
+    }
+    return order != 0 ? order : strcmp(one->client, two->client);
+}
+
 static void merge_rows(struct client_uses *u)
 {
+    int (*const compare)(const void *, const void *) = u->by_client ? by_client : by_object;
     size_t last = 0;
     if (u->count == 0) {
         return;
     }
-    qsort(u->row, u->count, sizeof u->row[0], by_object);
+    qsort(u->row, u->count, sizeof u->row[0], compare);
     for (size_t i = 1; i < u->count; i++) {
-        if (by_object(&u->row[last], &u->row[i]) == 0) {
+        if (compare(&u->row[last], &u->row[i]) == 0) {
             client_use_merge(&u->row[last], &u->row[i]);
         } else {
             u->row[++last] = u->row[i];
@@ -70,7 +83,7 @@ static void merge_rows(struct client_uses *u)
     u->count = last + 1;
 }
 
-struct client_use client_uses_of(const struct client_uses *u, const uint8_t object_id[ID_SIZE])
+size_t client_uses_rows(const struct client_uses *u, const uint8_t object_id[ID_SIZE], size_t *end)
 {
     struct client_use wanted = { 0 };
     const struct client_use *found = NULL;
@@ -78,7 +91,26 @@ struct client_use client_uses_of(const struct client_uses *u, const uint8_t obje
     if (u->count != 0) {
         found = bsearch(&wanted, u->row, u->count, sizeof u->row[0], by_object);
     }
-    return found == NULL ? wanted : *found;
+    if (found == NULL) {
+        return *end = 0;
+    }
+    size_t first = (size_t)(found - u->row);
+    for (*end = first + 1; *end < u->count && by_object(found, &u->row[*end]) == 0;) {
+        ++*end;
+    }
+    while (first > 0 && by_object(found, &u->row[first - 1]) == 0) {
+        first--;
+    }
+    return first;
+}
+
+struct client_use client_uses_of(const struct client_uses *u, const uint8_t object_id[ID_SIZE])
+{
+    struct client_use none = { 0 };
+    size_t end = 0;
+    const size_t first = client_uses_rows(u, object_id, &end);
+    memcpy(none.object_id, object_id, ID_SIZE);
+    return first < end ? u->row[first] : none;
 }
 
 static enum err add_row(struct client_uses *u, const Ringkeep__UsesRow *row)
@@ -143,6 +175,9 @@ static enum err take_reply(struct survey *s, unsigned member, const Ringkeep__Re
         TRY(add_row(s->out, reply->uses[i]));
     }
     TRY(take_gaps(s->out, known));
+    if (known->caller != NULL) {
+        (void)snprintf(s->out->caller, sizeof s->out->caller, "%s", known->caller);
+    }
     s->out->counted = s->out->counted || known->counted;
     raise_to(&s->out->since_s, known->since_s);
     raise_to(&s->out->begun_s, known->has_begun_s ? known->begun_s : known->since_s);
@@ -170,13 +205,21 @@ static bool turn_page(Ringkeep__Uses *m, const Ringkeep__Reply *reply)
     return m->has_after;
 }
 
+static enum err prepare_page(struct client_call *call, void *arg)
+{
+    Ringkeep__Uses *m = arg;
+    m->has_by_client = m->by_client && call->first.conn->minor >= MINOR_OF_USE_CLIENTS;
+    return ERR_OK;
+}
+
 static enum err read_pages(struct survey *s, unsigned member, Ringkeep__Uses m)
 {
     m.has_last_uses = m.last_uses = 1;
+    m.by_client = s->out->by_client;
     for (bool more = true; more;) {
         struct client_request r = { CLIENT_REQUEST(s->keyring_id, USES, m),
-                                    .timeout_ms = LIMIT_READ_BARRIER_MS,
-                                    .excluded = ~(UINT64_C(1) << member) };
+                                    .timeout_ms = LIMIT_READ_BARRIER_MS, .prepare = prepare_page,
+                                    .arg = &m, .excluded = ~(UINT64_C(1) << member) };
         enum err e = client_call_run(s->c, &r);
         if (e == ERR_OK) {
             e = take_reply(s, member, r.reply);
@@ -199,9 +242,10 @@ static enum err read_member(struct survey *s, unsigned member, struct bytes ids)
         return read_pages(s, member, m);
     }
     m.has_object_ids = 1;
-    for (size_t at = 0; at < ids.size; at += IDS_AT_ONCE) {
+    const size_t step = (size_t)(s->out->by_client ? USE_CLIENTS_ASKED : IDS_AT_ONCE) * ID_SIZE;
+    for (size_t at = 0; at < ids.size; at += step) {
         const size_t left = ids.size - at;
-        m.object_ids = wire_array(ids.data + at, left < IDS_AT_ONCE ? left : IDS_AT_ONCE);
+        m.object_ids = wire_array(ids.data + at, left < step ? left : step);
         TRY(read_pages(s, member, m));
     }
     return ERR_OK;

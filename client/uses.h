@@ -24,7 +24,11 @@ struct client_use {
 struct client_uses {
     struct client_use *row; /* sorted by object id */
     size_t count, capacity;
-    uint64_t since_s;     /* no later use was lost, or CLIENT_USES_NOT_KEPT */
+    /* Set before reading, for a row for each known client of an object. A last row without a client
+     * has the latest use by those that the cluster has not kept. */
+    bool by_client;
+    char caller[LIMIT_NAME + 1]; /* with by_client: this client's name, if a member has told it */
+    uint64_t since_s;            /* no later use was lost, or CLIENT_USES_NOT_KEPT */
     uint64_t begun_s;     /* from then until since_s, members have lost only unreported uses */
     struct use_gaps gaps; /* when those can have been */
     uint64_t refusals_s;  /* since when refused attempts are kept, or CLIENT_USES_NOT_KEPT */
@@ -44,6 +48,8 @@ enum err client_uses_read(struct ringkeep_client *c,
                           struct client_uses *out) MUST_USE;
 /* Returns an empty row if nothing is known about the object. */
 struct client_use client_uses_of(const struct client_uses *u, const uint8_t object_id[ID_SIZE]);
+/* Returns the index of the object's first row, and sets *end to that after its last. */
+size_t client_uses_rows(const struct client_uses *u, const uint8_t object_id[ID_SIZE], size_t *end);
 /* Adds the counts, and keeps the later of each two times. */
 void client_use_merge(struct client_use *into, const struct client_use *other);
 /* Asks one member when the object was generated or imported. Returns 0 if that is unknown. */

@@ -19,9 +19,14 @@
 #include "proto/wire.h"
 
 #define ROWS 512u
+#define CLIENT_ROWS (USE_CLIENTS + 1) /* that may follow a row, with `by_client` */
+
+_Static_assert(USE_CLIENTS_ASKED * 2 * (1 + CLIENT_ROWS) <= ROWS, "the answer fits one reply");
 
 struct uses_op {
     const struct request *r;
+    bool by_client;
+    unsigned records; /* how many records of memory or the store fit the reply */
     Ringkeep__Reply reply;
     Ringkeep__UsesKnown known;
     uint8_t gaps[USE_GAPS * USE_GAP_SIZE];
@@ -80,10 +85,25 @@ static void put_event(
     }
 }
 
+static void add_clients(struct uses_op *op, const uint8_t *object_id, const struct use_clients *c)
+{
+    if (!op->by_client || c == NULL) {
+        return;
+    }
+    for (unsigned i = 0; i < c->count; i++) {
+        put_event(op, add_row(op, object_id), LAST_USE_SERVED, c->client[i].last_s,
+                  bytes_of(c->client[i].hash, DIGEST_SIZE));
+    }
+    if (c->more_s != 0) {
+        add_row(op, object_id)->row.last_s = c->more_s;
+    }
+}
+
 static void put_recent(struct uses_op *op, struct listed *l, const struct use *use)
 {
     l->row.count += use->count;
     put_event(op, l, use_kind_of(use->handle), use->last_s, bytes_of(use->client, DIGEST_SIZE));
+    add_clients(op, use->object_id, uses_clients(op->r->a->uses, use));
 }
 
 static enum err add_stored(struct uses_op *op, const uint8_t object_id[ID_SIZE], uint64_t handle)
@@ -91,6 +111,7 @@ static enum err add_stored(struct uses_op *op, const uint8_t object_id[ID_SIZE],
     ROW_SCOPED Ringkeep__LastUseRow *stored = NULL;
     TRY(last_use_get(op->r->view, op->r->session.keyring_id, handle, &stored));
     if (stored != NULL) {
+        struct use_clients clients = { 0 };
         struct listed *l = add_row(op, object_id);
         l->row.has_since_s = l->row.has_created = 1;
         l->row.since_s = stored->since_s;
@@ -98,6 +119,8 @@ static enum err add_stored(struct uses_op *op, const uint8_t object_id[ID_SIZE],
         put_event(op, l, LAST_USE_SERVED, stored->last_s, wire_bytes(stored->client));
         put_event(op, l, LAST_USE_REFUSED, stored->refused_s, wire_bytes(stored->refused_client));
         put_event(op, l, LAST_USE_FETCHED, stored->fetched_s, bytes_of(NULL, 0));
+        REQUIRE(use_clients_decode(wire_bytes(stored->clients), &clients), ERR_CORRUPT);
+        add_clients(op, object_id, &clients);
     }
     return ERR_OK;
 }
@@ -107,7 +130,7 @@ static enum err list_recent(struct uses_op *op, const Ringkeep__Uses *m)
 {
     const struct uses_filter filter = { op->r->session.keyring_id, !m->last_uses };
     unsigned from = m->after;
-    const unsigned count = uses_copy(op->r->a->uses, filter, op->use, ROWS, &from);
+    const unsigned count = uses_copy(op->r->a->uses, filter, op->use, op->records, &from);
     for (unsigned i = 0; i < count; i++) {
         const struct rows_key key =
             rows_key_number(bytes_of(filter.keyring_id, ID_SIZE), use_object_of(op->use[i].handle));
@@ -128,7 +151,7 @@ static enum err list_stored(struct uses_op *op, uint64_t after)
     const struct bytes keyring_id = bytes_of(op->r->session.keyring_id, ID_SIZE);
     const struct rows_key from = rows_key_number(keyring_id, after + 1);
     TRY(store_cursor_open(op->r->view, STORE_HANDLES, keyring_id, rows_key_bytes(&from), &cursor));
-    for (unsigned i = 0; i < ROWS; i++) {
+    for (unsigned i = 0; i < op->records; i++) {
         struct bytes key, object_id;
         const enum err e = store_cursor_next(cursor, &key, &object_id);
         if (e == ERR_NOTFOUND) {
@@ -172,7 +195,9 @@ static enum err add_deleted(void *arg, const Ringkeep__DeletedObjectRow *row)
 {
     struct absent_objects *a = arg;
     struct blob_header h;
-    REQUIRE(a->visited++ < LIMIT_DELETION_SURVEY && a->op->reply.n_uses + 2 <= ROWS, ERR_FULL);
+    REQUIRE(a->visited++ < LIMIT_DELETION_SURVEY &&
+                a->op->reply.n_uses + 2 * (ROWS / a->op->records) <= ROWS,
+            ERR_FULL);
     TRY(blob_parse(wire_bytes(row->object->blob), &h));
     for (unsigned i = 0; i < a->count; i++) {
         if (memcmp(a->id[i], h.object_id, ID_SIZE) == 0) {
@@ -188,7 +213,7 @@ static enum err list_chosen(struct uses_op *op, struct bytes ids)
     const uint8_t *keyring_id = op->r->session.keyring_id;
     struct absent_objects absent = { .op = op };
     uint64_t cursor = 0;
-    REQUIRE(ids.size % ID_SIZE == 0 && ids.size / ID_SIZE <= ROWS / 2, ERR_MALFORMED);
+    REQUIRE(ids.size % ID_SIZE == 0 && ids.size / ID_SIZE <= op->records / 2, ERR_MALFORMED);
     for (size_t at = 0; at < ids.size; at += ID_SIZE) {
         ROW_SCOPED Ringkeep__ObjectRow *object = NULL;
         const enum err e = query_object(op->r->view, keyring_id, ids.data + at, &object);
@@ -262,6 +287,7 @@ static enum err describe_known(struct uses_op *op)
     op->known.begun_s = stored.begun_s;
     op->known.now_s = clock_wall_s(r->a->clock);
     op->known.counted = r->counts_uses;
+    op->known.caller = op->by_client ? r->client->name : NULL;
     op->reply.uses_known = &op->known;
     /* The member's row of a keyring's loss stays after the store has it. */
     const uint64_t unstored_s = own_s > stored.begun_s ? own_s : 0;
@@ -273,6 +299,8 @@ static enum err list(struct uses_op *op, const Ringkeep__Uses *m)
 {
     ringkeep__reply__init(&op->reply);
     op->reply.uses = op->pointer;
+    op->by_client = m->last_uses && m->by_client;
+    op->records = op->by_client ? ROWS / (1 + CLIENT_ROWS) : ROWS;
     if (m->last_uses) {
         TRY(describe_known(op));
     }

@@ -13,12 +13,16 @@
 #include "base/syserr.h"
 #include "keyring/limits.h"
 #include "keyring/store/last_use.h"
+#include "proto/version.h"
 
 #include <command.pb-c.h>
 
 #include "proto/wire.h"
 
 #define BURST_MS ((uint64_t)LIMIT_USES_REPORT_BURST * LIMIT_USES_REPORT_MS)
+#define USE_SIZE (84u + USE_CLIENTS_SIZE) /* of an encoded ReportedUse, at most */
+
+_Static_assert(LIMIT_USES_REPORTED *USE_SIZE + 1024u <= LIMIT_COMMAND, "a report fits a command");
 
 struct use_reports {
     struct appliance *a;
@@ -33,6 +37,7 @@ struct use_reports {
     uint8_t member_id[ID_SIZE];
     uint64_t charged_ms; /* when the reports so far would have been sent without a burst */
     Ringkeep__ReportedUse use[LIMIT_USES_REPORTED], *pointer[LIMIT_USES_REPORTED];
+    uint8_t clients[LIMIT_USES_REPORTED][USE_CLIENTS_SIZE];
 };
 
 /* Returns false while the cluster cannot store uses. */
@@ -43,6 +48,7 @@ static bool start_queue(struct use_reports *p)
     }
     uses_start_queue(p->a->uses);
     uses_queue_all_kinds(p->a->uses);
+    uses_queue_clients(p->a->uses, cluster_version(p->a->cluster) >= COMMAND_WITH_USE_CLIENTS);
     return true;
 }
 
@@ -77,11 +83,10 @@ static void on_outcome(void *arg, enum err e, const struct outcome *outcome)
     task_visible(&p->task, outcome->index, LIMIT_REQUEST_MS, on_visible);
 }
 
-static void add_use(void *arg, const struct use *use)
+static void add_use(void *arg, const struct use *use, const struct use_clients *clients)
 {
     struct use_reports *p = arg;
     Ringkeep__ReportedUse *out = &p->use[p->count];
-    p->pointer[p->count++] = out;
     ringkeep__reported_use__init(out);
     out->keyring_id = wire_array(use->keyring_id, ID_SIZE);
     out->handle = use_object_of(use->handle);
@@ -89,6 +94,11 @@ static void add_use(void *arg, const struct use *use)
     out->has_kind = out->kind != LAST_USE_SERVED;
     out->last_s = use->last_s;
     out->client = wire_array(use->client, DIGEST_SIZE);
+    if (clients != NULL) {
+        out->has_clients = 1;
+        out->clients = wire_data(use_clients_encode(clients, p->clients[p->count]));
+    }
+    p->pointer[p->count++] = out;
 }
 
 static void send_report(struct use_reports *p)

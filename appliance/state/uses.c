@@ -25,6 +25,7 @@ struct row {
     TAILQ_ENTRY(row) order;
     enum list list;
     bool changed; /* it needs a newer report than that of the last uses_peek */
+    bool shared;  /* it has had several clients, which are in uses.clients */
 };
 SLIST_HEAD(bucket, row);
 TAILQ_HEAD(rows, row);
@@ -33,15 +34,16 @@ struct uses {
     pthread_mutex_t lock; /* for `taken` and each row's `use` */
     uint64_t factor;      /* random odd multiplier of the hash */
     uint64_t since_s;
-    bool queues, all_kinds;
+    bool queues, all_kinds, keeps_clients;
     unsigned taken, length[LISTS];
     struct rows list[LISTS];
     unsigned share[1u << SHARE_BITS]; /* queued rows, by the hash of their keyring */
     struct bucket bucket[1u << BUCKET_BITS];
     struct row row[LIMIT_USES];
+    struct use_clients clients[LIMIT_USES]; /* apart, so that only shared rows touch them */
 };
 
-_Static_assert(sizeof(struct uses) <= 16u << 20, "the manual states this limit");
+_Static_assert(sizeof(struct uses) <= 38u << 20, "the manual states this limit");
 
 enum err uses_open(const struct random_source *random, struct uses **out)
 {
@@ -150,6 +152,7 @@ static void insert(struct uses *u, const struct use *use)
     }
     row->use = *use;
     row->changed = true;
+    row->shared = false;
     SLIST_INSERT_HEAD(bucket_of(u, use->keyring_id, use->handle), row, chain);
     append(u, row);
 }
@@ -159,6 +162,42 @@ static bool needs_report(const struct use *known, const struct use *use)
     return known->last_s / LAST_USE_STEP_S != use->last_s / LAST_USE_STEP_S ||
            use->handle == LAST_USE_OF_KEYRING ||
            memcmp(known->object_id, use->object_id, ID_SIZE) != 0;
+}
+
+/* Returns true for the client's first use in this hour, unless the list has already overflowed in
+ * it. That bounds a key's reports, however many clients it has. */
+static bool note_client(struct uses *u, struct row *row, const struct use *use)
+{
+    struct use_clients *clients = &u->clients[row - u->row];
+    if (memcmp(row->use.object_id, use->object_id, ID_SIZE) != 0) {
+        row->shared = false;
+        return false;
+    }
+    if (!row->shared) {
+        if (memcmp(row->use.client, use->client, DIGEST_SIZE) == 0 ||
+            use_kind_of(use->handle) != LAST_USE_SERVED) {
+            return false;
+        }
+        row->shared = true;
+        *clients = (struct use_clients){ 0 };
+        (void)use_clients_add(clients, row->use.client, row->use.last_s);
+    }
+    if (use->last_s < row->use.last_s) {
+        use_clients_rewind(clients, use->last_s);
+    }
+    const uint64_t before_s = use_clients_add(clients, use->client, use->last_s);
+    return before_s / LAST_USE_STEP_S != use->last_s / LAST_USE_STEP_S;
+}
+
+/* With a full queue, the clients wait for the key's next report. */
+static void queue_clients(struct uses *u, struct row *row)
+{
+    if (row->list == QUEUED) {
+        row->changed = true;
+    } else if (may_queue(u, &row->use)) {
+        row->changed = true;
+        move_to_end(u, row);
+    }
 }
 
 /* Returns false if the queue has no space for the use. */
@@ -175,12 +214,16 @@ static bool record(struct uses *u, const struct use *use)
         return true;
     }
     const bool moves = !is_queued && (changes || row->use.last_s != use->last_s);
+    const bool is_new_client = note_client(u, row, use);
     const uint64_t count = row->use.count;
     row->use = *use;
     row->use.count += count;
     row->changed = row->changed || changes;
     if (moves) {
         move_to_end(u, row);
+    }
+    if (is_new_client && u->keeps_clients) {
+        queue_clients(u, row);
     }
     return true;
 }
@@ -204,6 +247,16 @@ const struct use *uses_find(struct uses *u, const uint8_t keyring_id[ID_SIZE], u
 {
     const struct row *row = find(u, keyring_id, handle);
     return row == NULL ? NULL : &row->use;
+}
+
+static const struct use_clients *clients_of(const struct uses *u, const struct row *row)
+{
+    return row != NULL && row->shared ? &u->clients[row - u->row] : NULL;
+}
+
+const struct use_clients *uses_clients(struct uses *u, const struct use *use)
+{
+    return clients_of(u, find(u, use->keyring_id, use->handle));
 }
 
 static bool is_wanted(const struct use *use, struct uses_filter filter)
@@ -282,19 +335,26 @@ void uses_queue_all_kinds(struct uses *u)
     }
 }
 
+void uses_queue_clients(struct uses *u, bool kept)
+{
+    for (unsigned i = 0; kept && !u->keeps_clients && i < u->taken; i++) {
+        if (u->row[i].shared) {
+            queue_clients(u, &u->row[i]);
+        }
+    }
+    u->keeps_clients = kept;
+}
+
 unsigned uses_queued(const struct uses *u)
 {
     return u->length[QUEUED];
 }
 
-unsigned uses_peek(struct uses *u,
-                   unsigned limit,
-                   void (*visit)(void *arg, const struct use *use),
-                   void *arg)
+unsigned uses_peek(struct uses *u, unsigned limit, uses_visit_cb *visit, void *arg)
 {
     unsigned count = 0;
     for (struct row *row = TAILQ_FIRST(&u->list[QUEUED]); row != NULL && count < limit; count++) {
-        visit(arg, &row->use);
+        visit(arg, &row->use, u->keeps_clients ? clients_of(u, row) : NULL);
         row->changed = false;
         row = TAILQ_NEXT(row, order);
     }

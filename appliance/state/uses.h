@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Holds the last use of each key at this member, and its count if the keyring has policy 63. A
- * key's first use in each hour queues it for a report to the cluster. Beyond LIMIT_USES keys, the
- * least recently used of the reported ones are evicted. The loop thread calls these functions; any
- * thread may call uses_copy. Release the table with free. */
+ * client's first use of a key in each hour queues the key for a report to the cluster. Beyond
+ * LIMIT_USES keys, the least recently used of the reported ones are evicted. The loop thread calls
+ * these functions; any thread may call uses_copy. Release the table with free. */
 #ifndef RINGKEEP_APPLIANCE_STATE_USES_H
 #define RINGKEEP_APPLIANCE_STATE_USES_H
 
@@ -10,6 +10,7 @@
 #include "base/crypt/digest.h"
 #include "base/limits.h"
 #include "base/random.h"
+#include "proto/use_clients.h"
 
 /* A key has a row for each enum last_use_kind, which is in the top bits of the row's handle. */
 #define USE_KIND_SHIFT 62u
@@ -38,6 +39,8 @@ enum err uses_open(const struct random_source *random, struct uses **out) MUST_U
 void uses_add(struct uses *u, const struct use *use);
 /* Returns NULL if there is no row. The result is valid until the next uses_add. */
 const struct use *uses_find(struct uses *u, const uint8_t keyring_id[ID_SIZE], uint64_t handle);
+/* The last clients of that row, or NULL unless it has had several. It is valid as long. */
+const struct use_clients *uses_clients(struct uses *u, const struct use *use);
 struct uses_filter {
     const uint8_t *keyring_id; /* NULL for all keyrings */
     bool counted;              /* only rows with a count */
@@ -61,12 +64,13 @@ void uses_start_queue(struct uses *u);
 /* Also queues the rows of the other kinds. Until then, evicting one is no loss, because the cluster
  * does not claim to know them. */
 void uses_queue_all_kinds(struct uses *u);
+/* Says whether the cluster keeps several clients of a key. If not, they queue no row. */
+void uses_queue_clients(struct uses *u, bool kept);
 unsigned uses_queued(const struct uses *u);
-/* Visits up to `limit` rows at the queue's head, and returns their number. They stay queued. */
-unsigned uses_peek(struct uses *u,
-                   unsigned limit,
-                   void (*visit)(void *arg, const struct use *use),
-                   void *arg);
+/* Visits up to `limit` rows at the queue's head, and returns their number. They stay queued.
+ * `clients` is NULL unless the row has several and the cluster keeps them. */
+typedef void uses_visit_cb(void *arg, const struct use *use, const struct use_clients *clients);
+unsigned uses_peek(struct uses *u, unsigned limit, uses_visit_cb *visit, void *arg);
 /* Removes the rows of the last uses_peek, except for those that need another report by now. */
 void uses_dequeue(struct uses *u, unsigned count);
 

@@ -16,32 +16,52 @@
 #define MAGIC UINT64_C(0x0100736573754b52) /* "RKuses", 0, and the format */
 #define HEAD 16u
 #define RECORD sizeof(struct record)
-#define FILE_MAX (HEAD + LIMIT_USES * RECORD + CHECKSUM_SIZE)
+#define ROW_MAX ((USE_CLIENTS + 1) * RECORD)
+#define FILE_MAX (HEAD + LIMIT_USES * ROW_MAX + CHECKSUM_SIZE)
 
 struct record {
     uint8_t keyring_id[ID_SIZE], object_id[ID_SIZE], client[DIGEST_SIZE], handle[8], last_s[8];
 };
 
-static void encode(void *arg, const struct use *use)
+static void put_record(struct record *out,
+                       const struct use *use,
+                       const uint8_t *client,
+                       uint64_t last_s)
 {
-    struct record **next = arg, *out = (*next)++;
     memcpy(out->keyring_id, use->keyring_id, ID_SIZE);
     memcpy(out->object_id, use->object_id, ID_SIZE);
-    memcpy(out->client, use->client, DIGEST_SIZE);
+    memcpy(out->client, client, DIGEST_SIZE);
     put_u64(out->handle, use->handle);
-    put_u64(out->last_s, use->last_s);
+    put_u64(out->last_s, last_s);
+}
+
+/* Adding the records in this order restores the list, from which `nobody` drops out again. */
+static void encode(void *arg, const struct use *use, const struct use_clients *clients)
+{
+    static const uint8_t nobody[DIGEST_SIZE];
+    struct record **next = arg;
+    if (clients == NULL) {
+        put_record((*next)++, use, use->client, use->last_s);
+        return;
+    }
+    if (clients->more_s != 0) {
+        put_record((*next)++, use, nobody, clients->more_s);
+    }
+    for (unsigned i = clients->count; i-- > 0;) {
+        put_record((*next)++, use, clients->client[i].hash, clients->client[i].last_s);
+    }
 }
 
 enum err uses_file_save(struct uses *u, const char *path)
 {
     BUF_SCOPED file = { 0 };
     uint8_t *data = NULL;
-    const size_t size = HEAD + uses_queued(u) * RECORD;
-    TRY(buf_reserve(&file, size + CHECKSUM_SIZE, FILE_MAX, &data));
+    TRY(buf_reserve(&file, HEAD + uses_queued(u) * ROW_MAX + CHECKSUM_SIZE, FILE_MAX, &data));
     struct record *next = (struct record *)(data + HEAD);
     put_u64(data, MAGIC);
     put_u64(data + 8, uses_since(u, NULL));
     (void)uses_peek(u, LIMIT_USES, encode, (void *)&next);
+    const size_t size = (size_t)((uint8_t *)next - data);
     put_u64(data + size, checksum_of(0, bytes_of(data, size)));
     return file_replace(path, bytes_of(data, size + CHECKSUM_SIZE), 0600);
 }

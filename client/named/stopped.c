@@ -18,6 +18,7 @@ enum err named_stopped_read(const struct record_store *s,
     if (ids.size == 0) {
         return ERR_OK;
     }
+    out->by_client = true;
     return client_uses_read(s->client, s->keyring_id, buf_bytes(&ids), out);
 }
 
@@ -27,10 +28,12 @@ static bool is_repeated(const struct client_uses *uses,
                         size_t at,
                         const char *client)
 {
-    for (size_t i = at; i-- > 0 && all[i].version == all[at].version;) {
-        const struct client_use use = client_uses_of(uses, all[i].id);
-        if (loss_use_is_recent(use.last_s, uses->now_s) && strcmp(use.client, client) == 0) {
-            return true;
+    for (size_t i = at, end = 0; i-- > 0 && all[i].version == all[at].version;) {
+        for (size_t k = client_uses_rows(uses, all[i].id, &end); k < end; k++) {
+            const struct client_use *use = &uses->row[k];
+            if (loss_use_is_recent(use->last_s, uses->now_s) && strcmp(use->client, client) == 0) {
+                return true;
+            }
         }
     }
     return false;
@@ -42,10 +45,13 @@ void named_stopped_each(const struct client_uses *uses,
                         void *arg)
 {
     const struct named_stop *all = (const void *)stops.data;
-    for (size_t i = 0; i < stops.size / sizeof *all; i++) {
-        const struct client_use use = client_uses_of(uses, all[i].id);
-        if (loss_use_is_recent(use.last_s, uses->now_s) && !is_repeated(uses, all, i, use.client)) {
-            cb(arg, &all[i], use.client, use.last_s);
+    for (size_t i = 0, end = 0; i < stops.size / sizeof *all; i++) {
+        for (size_t k = client_uses_rows(uses, all[i].id, &end); k < end; k++) {
+            const struct client_use *use = &uses->row[k];
+            if (loss_use_is_recent(use->last_s, uses->now_s) &&
+                !is_repeated(uses, all, i, use->client)) {
+                cb(arg, &all[i], use->client[0] != '\0' ? use->client : NULL, use->last_s);
+            }
         }
     }
 }

@@ -482,15 +482,25 @@ enum err transit_key_rotate(struct call *c)
     return describe(c, key);
 }
 
+struct warned {
+    struct call *call;
+    const char *own_client;
+};
+
 /* Gateways have always obeyed the minimum versions, so only the other clients can be surprised. */
-static void warn_of_client(void *call,
+static void warn_of_client(void *arg,
                            const struct named_stop *stop,
                            const char *client,
                            uint64_t last_s)
 {
+    const struct warned *w = arg;
     char date[TIME_TEXT];
-    if (!bytes_start_with(bytes_of_text(client), GATEWAY_CLIENT_PREFIX)) {
-        call_warn(call, "version %u is now %s, and the Ringkeep client '%s' used it at %s",
+    if (client == NULL) {
+        call_warn(w->call, "version %u is now %s, and " NAMED_STOPPED_MORE, stop->version,
+                  restriction_use_name(stop->use), USE_CLIENTS, time_text(last_s, date));
+    } else if (strcmp(client, w->own_client) != 0 &&
+               !bytes_start_with(bytes_of_text(client), GATEWAY_CLIENT_PREFIX)) {
+        call_warn(w->call, "version %u is now %s, and the Ringkeep client '%s' used it at %s",
                   stop->version, restriction_use_name(stop->use), client, time_text(last_s, date));
     }
 }
@@ -507,7 +517,8 @@ static enum err configure(struct call *c,
     TRY(call_check_fields(c));
     TRY(check_found(c, named_configure(&store, c->argument[0], &q, &key)));
     TRY(named_stopped_read(&store, buf_bytes(&stops), &uses));
-    named_stopped_each(&uses, buf_bytes(&stops), warn_of_client, c);
+    named_stopped_each(&uses, buf_bytes(&stops), warn_of_client,
+                       &(struct warned){ c, uses.caller });
     return describe(c, key);
 }
 

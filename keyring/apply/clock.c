@@ -7,10 +7,12 @@
  * rows. */
 #include "keyring/apply/internal.h"
 
+#include <string.h>
 #include <sys/param.h>
 
 #include "command.pb-c.h"
 #include "proto/role.h"
+#include "proto/use_clients.h"
 
 /* Returns a role's delay after this many failures, computed as in keyring/apply/logins.c. */
 static enum err login_delay(const struct apply *a,
@@ -85,9 +87,17 @@ static enum err rewind_deleted_object(struct apply *a, struct bytes key, struct 
 static enum err rewind_last_use(struct apply *a, struct bytes key, struct bytes value)
 {
     ROW_SCOPED Ringkeep__LastUseRow *row = NULL;
+    struct use_clients clients = { 0 };
+    uint8_t encoded[USE_CLIENTS_SIZE];
     TRY(rows_unpack(STORE_LAST_USES, value, &row));
     if (MAX(MAX(row->since_s, row->last_s), MAX(row->refused_s, row->fetched_s)) <= a->stamp) {
         return ERR_OK;
+    }
+    REQUIRE(use_clients_decode(wire_bytes(row->clients), &clients), ERR_CORRUPT);
+    use_clients_rewind(&clients, a->stamp);
+    if (row->clients.len > 0) {
+        row->clients.len = use_clients_encode(&clients, encoded).size;
+        memcpy(row->clients.data, encoded, row->clients.len);
     }
     row->since_s = MIN(row->since_s, a->stamp);
     row->last_s = MIN(row->last_s, a->stamp);

@@ -9,6 +9,7 @@
 #include "keyring/apply/internal.h"
 #include "keyring/limits.h"
 #include "keyring/store/query.h"
+#include "proto/use_clients.h"
 #include "proto/version.h"
 
 static bool is_recording(const struct apply *a)
@@ -229,11 +230,29 @@ static bool update_row(Ringkeep__LastUseRow *row, const Ringkeep__ReportedUse *u
     return true;
 }
 
+/* Joins the clients of the row with those of the use. No time stays later than limit_s. */
+static enum err join_clients(const Ringkeep__LastUseRow *row,
+                             const Ringkeep__ReportedUse *use,
+                             uint64_t limit_s,
+                             struct use_clients *out)
+{
+    REQUIRE(use_clients_decode(wire_bytes(row->clients), out), ERR_CORRUPT);
+    if (row->client.len == DIGEST_SIZE) {
+        (void)use_clients_add(out, row->client.data, row->last_s);
+    }
+    REQUIRE(use_clients_decode(wire_bytes(use->clients), out), ERR_MALFORMED);
+    (void)use_clients_add(out, use->client.data, use->last_s);
+    use_clients_rewind(out, limit_s);
+    return ERR_OK;
+}
+
 /* ERR_NOTFOUND: the object or its keyring is gone. */
 static enum err note_use(struct apply *a, const Ringkeep__ReportedUse *use)
 {
     ROW_SCOPED Ringkeep__LastUseRow *old = NULL;
     Ringkeep__LastUseRow row = RINGKEEP__LAST_USE_ROW__INIT;
+    struct use_clients clients = { 0 };
+    uint8_t encoded[USE_CLIENTS_SIZE];
     const struct bytes keyring_id = wire_bytes(use->keyring_id);
     const struct rows_key key = rows_key_number(keyring_id, use->handle);
     TRY(last_use_get(a->v, keyring_id.data, use->handle, &old));
@@ -250,7 +269,15 @@ static enum err note_use(struct apply *a, const Ringkeep__ReportedUse *use)
         TRY(rows_exist(a->v, STORE_HANDLES, rows_key_bytes(&key)));
     }
     /* The member's clock may be in the next hour already, but a wrong one must not last. */
-    if (!update_row(&row, use, MIN(use->last_s, a->stamp + LAST_USE_STEP_S))) {
+    const uint64_t limit_s = a->stamp + LAST_USE_STEP_S;
+    if (use->kind == LAST_USE_SERVED && a->cluster->cluster_version >= COMMAND_WITH_USE_CLIENTS) {
+        TRY(join_clients(&row, use, limit_s, &clients));
+    }
+    if (clients.count > 1) {
+        row.has_clients = 1;
+        row.clients = wire_data(use_clients_encode(&clients, encoded));
+    }
+    if (!update_row(&row, use, MIN(use->last_s, limit_s)) && clients.count <= 1) {
         return ERR_OK;
     }
     return put_row(a, keyring_id, use->handle, &row);
@@ -263,9 +290,11 @@ enum err apply_uses_report(struct apply *a, const struct Ringkeep__Command *c)
     REQUIRE(m->n_uses <= LIMIT_USES_REPORTED, ERR_MALFORMED);
     REQUIRE(!m->has_member_id || apply_sized(m->member_id, ID_SIZE), ERR_MALFORMED);
     for (size_t i = 0; i < m->n_uses; i++) {
+        struct use_clients clients = { 0 };
         REQUIRE(apply_sized(m->uses[i]->keyring_id, ID_SIZE) &&
                     apply_sized(m->uses[i]->client, APPLY_SPKI) &&
-                    m->uses[i]->kind < LAST_USE_KINDS,
+                    m->uses[i]->kind < LAST_USE_KINDS &&
+                    use_clients_decode(wire_bytes(m->uses[i]->clients), &clients),
                 ERR_MALFORMED);
     }
     for (size_t i = 0; i < m->n_uses; i++) {

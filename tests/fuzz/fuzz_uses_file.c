@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Fuzzes the reader of a member's saved key uses, also behind a correct checksum, and that of
- * the gaps in them. */
+ * the gaps in them and of their clients. */
 #include <stdlib.h>
 
 #include "appliance/state/uses_file.h"
@@ -32,6 +32,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (unsigned i = 1; i < gaps.count; i++) {
         fuzz_must(i < USE_GAPS && gaps.gap[i - 1].to_s < gaps.gap[i].from_s, "gaps are in order");
     }
+    struct use_clients clients = { 0 };
+    if (use_clients_decode(bytes_of(data, size), &clients)) {
+        for (unsigned i = 1; i < clients.count; i++) {
+            fuzz_must(i < USE_CLIENTS && clients.client[i - 1].last_s >= clients.client[i].last_s,
+                      "clients are in order");
+        }
+    }
     return 0;
 }
 
@@ -39,4 +46,5 @@ void fuzz_seeds(void)
 {
     const uint8_t file[16 + 2 * 80] = "RKuses\0\1";
     fuzz_seed("two-uses", bytes_of(file, sizeof file));
+    fuzz_seed("clients", bytes_of(file, USE_CLIENTS_SIZE));
 }

@@ -31,9 +31,13 @@ static void warn(void *arg, const struct named_stop *stop, const char *client, u
     struct warning *w = arg;
     char date[FORMAT_TIME_SIZE];
     format_time(last_s, date);
-    (void)fprintf(w->s->err,
-                  "ringkeep: warning: version %u is now %s, and client '%s' used it at %s\n",
-                  stop->version, restriction_use_name(stop->use), client, date);
+    (void)fprintf(w->s->err, "ringkeep: warning: version %u is now %s, and ", stop->version,
+                  restriction_use_name(stop->use));
+    if (client != NULL) {
+        (void)fprintf(w->s->err, "client '%s' used it at %s\n", client, date);
+    } else {
+        (void)fprintf(w->s->err, NAMED_STOPPED_MORE "\n", USE_CLIENTS, date);
+    }
     w->of_first = w->of_first || stop->version == 1;
 }
 
@@ -96,7 +100,7 @@ static void add_stopped(void *arg,
     const struct binding *b = arg;
     char name[STORED_NAME_MAX + 1], hex[2 * ID_SIZE + 1];
     (void)json_array_append_new(
-        b->stopped, json_pack("{so?sssIsssssI}", "label", json_string(name_of(b->head, name)),
+        b->stopped, json_pack("{so?sssIssss?sI}", "label", json_string(name_of(b->head, name)),
                               "object", hex_from(bytes_of(stop->id, ID_SIZE), hex), "version",
                               (json_int_t)stop->version, "state", restriction_use_name(stop->use),
                               "client", client, "last_used", (json_int_t)last_s));
@@ -209,6 +213,7 @@ static void print_stopped(const struct binding *b)
         }
         json_array_foreach(b->stopped, i, row)
         {
+            const json_t *client = json_object_get(row, "client");
             char version[sizeof "4294967295"], date[FORMAT_TIME_SIZE];
             const json_t *label = json_object_get(row, "label");
             (void)snprintf(version, sizeof version, "%u",
@@ -217,7 +222,7 @@ static void print_stopped(const struct binding *b)
             const char *const cells[] = {
                 json_string_value(json_is_string(label) ? label : json_object_get(row, "object")),
                 version, json_string_value(json_object_get(row, "state")),
-                json_string_value(json_object_get(row, "client")), date
+                json_is_string(client) ? json_string_value(client) : "(further clients)", date
             };
             if (pass == 0) {
                 table_measure(&t, cells);
@@ -258,9 +263,9 @@ enum err key_enforce(struct cli *s)
     uint8_t id[ID_SIZE];
     uint64_t since_s = 0;
     TRY(key_use_keyring(s, &c, id));
-    __attribute__((cleanup(binding_drop))) struct binding b = { .s = s,
-                                                                .store = { c, id },
-                                                                .stopped = json_array() };
+    __attribute__((cleanup(binding_drop))) struct binding b = {
+        .s = s, .store = { c, id }, .uses.by_client = true, .stopped = json_array()
+    };
     enum err e = client_rules_since(c, id, &since_s);
     if (e == ERR_OK && since_s == 0) {
         return cli_error(

@@ -100,10 +100,11 @@ static void add(const uint8_t *keyring, uint64_t handle, uint64_t count, uint64_
     uses_add(table, &use);
 }
 
-static void ignore(void *arg, const struct use *use)
+static void ignore(void *arg, const struct use *use, const struct use_clients *clients)
 {
     (void)arg;
     (void)use;
+    (void)clients;
 }
 
 static void report_all(void)
@@ -217,4 +218,76 @@ Test(use_table, refusals_wait_until_the_cluster_keeps_them_and_are_then_queued_l
     cr_expect_eq(uses_queued(table), 0);
     add(one, refused, 0, 7200);
     cr_expect_eq(uses_queued(table), 1);
+}
+
+/* -- several clients -- */
+
+static void add_by(unsigned client, uint64_t now_s)
+{
+    uses_add(table,
+             &(struct use){ { 1 }, .client = { (uint8_t)client }, .handle = 1, .last_s = now_s });
+}
+
+static void keep_clients(void *arg, const struct use *use, const struct use_clients *clients)
+{
+    (void)use;
+    *(struct use_clients *)arg = clients != NULL ? *clients : (struct use_clients){ 0 };
+}
+
+/* Lets clients take turns for an hour, and returns the number of reports. */
+static unsigned alternate(unsigned clients, uint64_t hour, struct use_clients *reported)
+{
+    unsigned reports = 0;
+    for (unsigned i = 0; i < LAST_USE_STEP_S; i++) {
+        add_by(1 + i % clients, hour * LAST_USE_STEP_S + i);
+        reports += uses_queued(table);
+        uses_dequeue(table, uses_peek(table, 1, keep_clients, reported));
+    }
+    return reports;
+}
+
+Test(use_table, clients_that_alternate_are_reported_once_an_hour)
+{
+    struct use_clients reported;
+    uses_start_queue(table);
+    uses_queue_clients(table, true);
+    cr_expect_eq(alternate(2, 10, &reported), 2);
+    cr_expect_eq(alternate(2, 11, &reported), 2);
+    cr_expect(reported.count == 2 && reported.more_s == 0);
+    cr_expect_eq(alternate(200, 12, &reported), USE_CLIENTS + 1);
+    cr_expect(reported.count == USE_CLIENTS && reported.more_s == 12 * LAST_USE_STEP_S);
+    cr_expect_eq(alternate(2, 5, &reported), 1, "a clock that is set back causes no flood");
+}
+
+Test(use_table, clients_wait_until_the_cluster_keeps_them)
+{
+    struct use_clients reported;
+    uses_start_queue(table);
+    cr_expect_eq(alternate(3, 10, &reported), 1);
+    cr_expect_eq(alternate(3, 11, &reported), 1);
+    cr_expect_eq(reported.count, 0);
+    uses_queue_clients(table, true);
+    cr_expect_eq(uses_peek(table, 9, keep_clients, &reported), 1);
+    cr_expect_eq(reported.count, 3);
+}
+
+Test(use_table, the_file_keeps_unreported_clients)
+{
+    char path[] = "/tmp/ringkeep-uses.XXXXXX";
+    uint8_t before[USE_CLIENTS_SIZE], after[USE_CLIENTS_SIZE];
+    cr_assert_eq(close(mkstemp(path)), 0);
+    uses_start_queue(table);
+    uses_queue_clients(table, true);
+    for (unsigned client = 1; client <= 6; client++) {
+        add_by(client, 50 + client / 2);
+    }
+    const struct bytes saved =
+        use_clients_encode(uses_clients(table, uses_find(table, one, 1)), before);
+    cr_assert_eq(uses_file_save(table, path), ERR_OK);
+    close_table();
+    open_table();
+    cr_assert_eq(uses_file_take(table, path), ERR_OK);
+    const struct use *use = uses_find(table, one, 1);
+    cr_expect(use->client[0] == 6 && uses_clients(table, use)->more_s == 51);
+    cr_expect(bytes_equal(saved, use_clients_encode(uses_clients(table, use), after)));
 }

@@ -6,6 +6,7 @@
 #include "keyring/store/last_use.h"
 #include "keyring/store/query.h"
 #include "proto/stored/destroys.h"
+#include "proto/use_clients.h"
 #include "tests/lib/keyring_fixture.h"
 
 #define DO(op, ...)                                                                                \
@@ -231,4 +232,70 @@ Test(keyring_last_use, a_gap_begins_where_the_member_had_last_reported_everythin
     f.sample.stamp_s = start_s + 3000;
     crash();
     cr_expect_eq(gaps().gap[0].from_s, 0, "times of the wrong clock bound nothing");
+}
+
+/* -- cluster version 11 -- */
+
+static uint8_t client[DIGEST_SIZE];
+static struct bytes reported;
+
+static void by_client(void *op)
+{
+    Ringkeep__ReportedUse *use = ((Ringkeep__UsesReport *)op)->uses[0];
+    use->client = wire_array(client, sizeof client);
+    use->has_clients = reported.size > 0;
+    use->clients = wire_data(reported);
+}
+
+static enum err use_by(uint8_t number, int age_s)
+{
+    client[0] = number;
+    f.sample.edit = by_client;
+    sample_uses_report(&f.command, &f.sample, 1, 1, age_s, false);
+    return fixture_apply(&f);
+}
+
+static struct use_clients clients(void)
+{
+    STORE_VIEW_SCOPED *view = fixture_view(&f);
+    ROW_SCOPED Ringkeep__LastUseRow *row = NULL;
+    struct use_clients c = { 0 };
+    cr_assert_eq(last_use_get(view, keyring, 1, &row), ERR_OK);
+    cr_assert(use_clients_decode(wire_bytes(row->clients), &c));
+    return c;
+}
+
+Test(keyring_last_use, the_last_clients_are_kept_from_version_11_on)
+{
+    DO(cluster_raise, 10, 1);
+    cr_assert(use_by(1, 90) == ERR_OK && use_by(2, 80) == ERR_OK);
+    cr_expect_eq(clients().count, 0);
+    DO(cluster_raise, 11, 1);
+    cr_assert(use_by(3, 85) == ERR_OK && use_by(3, 85) == ERR_OK); /* late, and repeated */
+    struct use_clients c = clients();
+    cr_expect(c.count == 2 && c.client[0].hash[0] == 2 && c.client[1].hash[0] == 3);
+    cr_assert(use_by(4, 70) == ERR_OK && use_by(5, 60) == ERR_OK);
+    cr_expect_eq(clients().more_s, 0);
+    cr_assert(use_by(6, 50) == ERR_OK && use_by(7, 500) == ERR_OK);
+    c = clients();
+    cr_expect(c.client[0].hash[0] == 6 && c.client[3].hash[0] == 2);
+    cr_expect_eq(c.more_s, f.sample.stamp_s - 85);
+    const uint64_t to_s = f.sample.stamp_s - 100;
+    DO(cluster_clock, to_s);
+    c = clients();
+    cr_expect(c.count == USE_CLIENTS && c.client[0].last_s == to_s && c.more_s == to_s);
+}
+
+Test(keyring_last_use, a_report_brings_the_clients_of_a_member)
+{
+    uint8_t encoded[USE_CLIENTS_SIZE];
+    struct use_clients c = { 0 };
+    DO(cluster_raise, 11, 1);
+    (void)use_clients_add(&c, (const uint8_t[DIGEST_SIZE]){ 8 }, UINT64_MAX);
+    reported = use_clients_encode(&c, encoded);
+    cr_assert_eq(use_by(1, 0), ERR_OK);
+    c = clients();
+    cr_expect(c.count == 2 && c.client[0].last_s == f.sample.stamp_s + LAST_USE_STEP_S);
+    reported.size--;
+    cr_expect_eq(use_by(1, 0), ERR_MALFORMED);
 }
