@@ -43,7 +43,10 @@ step "the version rises" po m1 cluster finalize
 t "the upgrade binds no key" can "all all all all" retired retired@{2,3} db
 t "nor does a rotation" eval 'as_user key rotate demo retired && can "all all" retired retired@4'
 t "the old command line still changes an unbound key" old config held --min-decryption 3
-t "a dry run names the client of a retired version" refused_text 0 '^retired +1 +disabled +demo-client ' config --enforce --dry-run
+step "another client is registered" eval 'po m1 client register shop --out "$DIR/shop" && po m1 keyring assign demo shop'
+CONF=$DIR/shop/ringkeep.conf t "it uses a retired version" can all retired
+t "a dry run names it" refused_text 0 '^retired +1 +disabled +shop ' config --enforce --dry-run
+t "a dry run also names the earlier client of the retired version" refused_text 0 '^retired +1 +disabled +demo-client ' config --enforce --dry-run
 t "it names the client of a deactivated key" refused_text 0 '^db +1 +decrypt-only +demo-client ' config --enforce --dry-run
 t "setting a rule binds the key by that rule alone" eval 'config held --min-decryption 2 && can "none all" held held@2'
 t "one command binds the rest" refused_text 0 '^keys bound: 6$' config --enforce
