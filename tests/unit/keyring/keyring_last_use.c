@@ -7,6 +7,7 @@
 #include "keyring/store/query.h"
 #include "proto/stored/destroys.h"
 #include "proto/use_clients.h"
+#include "proto/wire.h"
 #include "tests/lib/keyring_fixture.h"
 
 #define DO(op, ...)                                                                                \
