@@ -6,10 +6,10 @@ import re
 from typing import Any, Callable
 
 from kmip_rules import E, USE, Date, attribute, named
-from model import DECRYPT_ONLY, DISABLED, GROUP, MEMBERS, STATES, Held, Key, Model, Setting, later, rings_of, stricter, values
+from model import DISABLED, GROUP, MEMBERS, MINIMUMS, ONE, STATES, UNSET, Guard, Held, Key, Model, Setting, merged, rings_of, strictest, values
 from probes import Fault, World, encoded, found, probe, show, subject
 from product import ADMIN, DESTROYERS, KMIP, LIBRARY, OFFICERS, SHELL, TRANSIT, USERS, Result, ringkeep, stepping
-from steps import SIGNING, Step, is_kmip, reached
+from steps import NAMED, SIGNING, Step, is_kmip, is_looser_than_key, keys_of, minimums_of, possible, reached
 from token_session import LABEL, TOKEN, UNIQUE_ID, YES, Refused
 
 LARGE, LARGE_STRIDE, PARTLY, ID = 300, 97, 8, 0x102
@@ -58,7 +58,7 @@ def create_in_kmip(w: World, s: Step) -> str:
 def create(w: World, s: Step, before: Model) -> None:
     m, kind = w.model, s.value
     m.kind = kind
-    m.add(s.ring, "first", Key())
+    m.add(s.ring, "first", Key(named=True, grown=False, bound=ONE, denied=UNSET if kind == "large" else ONE) if kind in NAMED else Key())
     w.rings |= {s.ring, *rings_of(s.ring)}
     if kind.startswith("kmip"):
         w.ids["first"] = create_in_kmip(w, s)
@@ -70,10 +70,12 @@ def create(w: World, s: Step, before: Model) -> None:
             m.rotate(s.ring, "first")
     elif s.via == "transit" or kind.startswith("derived"):
         TRANSIT[s.single](f"{s.ring}/keys/{w.name}", **TRANSIT_TYPES[kind])
-        TRANSIT[s.single](f"{s.ring}/keys/{w.name}/config", deletion_allowed=True)
     else:
         label = ["--label"] if kind.startswith("plain") else []
         expect(run(w, s, before, "key", "create", s.ring, *label, w.name, "--type", "ec:P-256" if kind in SIGNING else "aes:256"), s)
+    for _ in range(1, s.version):
+        m.rotate(s.ring, "first")
+        TRANSIT[s.single](f"{s.ring}/keys/{w.name}/rotate")
 
 
 def check_naming(w: World, s: Step, result: Result, value: int) -> None:
@@ -93,6 +95,20 @@ def check_naming(w: World, s: Step, result: Result, value: int) -> None:
     w.silences += [Fault(f"{s.action} does not name {what}", str(result)) for what, words in missed.items() if words not in result.said]
 
 
+def expect_reach(w: World, s: Step, result: Result, change: Callable[[list[str]], None]) -> None:
+    """Judges a `key config`, which must name a keyring that is down."""
+    if not s.down:
+        expect(result, s)
+    elif s.down in expect(result, s, 0, PARTLY).said:
+        expect(result, s, PARTLY)
+        w.model.apart = True
+    else:  # it has claimed to have reached the whole group, so the failover must show that
+        change([s.down])
+        w.silences.append(Fault(f"{s.action} does not name the keyring that it missed", str(result)))
+        probe(w)
+        raise w.silences[-1]
+
+
 def configure(w: World, s: Step, before: Model) -> None:
     m, guard = w.model, GUARDS[s.action]
     value = STATES.index(s.value) if s.action == "state" else int(s.value == "on")
@@ -105,36 +121,84 @@ def configure(w: World, s: Step, before: Model) -> None:
 
     def change(rings: list[str]) -> None:
         for ring in rings:
-            for name in targets:
+            for name in targets if all(m.has(ring, key) for key in targets) else ():
                 was = m.stored[ring, name].twin()
                 m.stored[ring, name].set(guard, value, m.time, s.version)
                 if name == "first" and True in loosens:
                     m.stored[ring, name] = was.either(m.stored[ring, name]) if False in loosens else was
 
+    if s.action == "state" and is_looser_than_key(m, s) == {True}:
+        expect(run(w, s, before, "key", "config", s.ring, w.argument(s.key), *options), s, 1)
+        return
     change(reached(s))
     result = run(w, s, before, "key", "config", s.ring, w.name if s.via == "name" else w.argument(s.key), *options)
-    if not s.down:
-        expect(result, s)
-    elif s.down in expect(result, s, 0, PARTLY).said:
-        expect(result, s, PARTLY)
-        m.apart = True
-    else:  # it has claimed to have reached the whole group, so the failover must show that
-        change([s.down] if all(m.has(s.down, key) for key in targets) else [])
-        w.silences.append(Fault(f"{s.action} does not name the keyring that it missed", str(result)))
-        probe(w)
-        raise w.silences[-1]
+    expect_reach(w, s, result, change)
     if value:
         check_naming(w, s, result, value)
 
 
-def compromise(w: World, s: Step, _: Model) -> None:
+def set_rule(w: World, s: Step, before: Model, change: Callable[[Key], None], fields: dict[str, Any], options: list[str]) -> None:
+    def change_in(rings: list[str]) -> None:
+        for key in (key for ring in rings for key in w.model.at(ring, s.key)):
+            change(key)
+
+    change_in(reached(s))
+    if s.via == "transit":
+        TRANSIT[s.single](f"{s.ring}/keys/{w.name}/config", **fields)
+    else:
+        expect_reach(w, s, run(w, s, before, "key", "config", s.ring, w.name, *options), change_in)
+
+
+def set_deletion(w: World, s: Step, before: Model) -> None:
+    """Unlike transit, the command line lifts a protection. Where it finds none, it may leave the time of the last change."""
+    time, keys = w.model.time, keys_of(w.model, s)
+    is_protected = values(merged(keys[0], keys[-1]).protected) == {1}
+
+    def change(key: Key) -> None:
+        if s.via == "cli":
+            key.protected = frozenset({Setting(time, 0), *(() if is_protected else key.protected)})
+        key.set("denied", int(s.value == "deny"), time)
+
+    set_rule(w, s, before, change, {"deletion_allowed": s.value == "allow"}, ["--deletion", s.value])
+
+
+def retire(w: World, s: Step, before: Model) -> None:
+    minimums, present = minimums_of(s), {rule: frozenset().union(*(getattr(key, rule) for key in keys_of(w.model, s))) for rule in MINIMUMS}
+
+    def change(key: Key) -> None:
+        vars(key).update(present)  # the minimum that is not given may come from either keyring
+        for rule, version in minimums.items():
+            key.set(rule, version, w.model.time)
+
+    set_rule(w, s, before, change, {rule + "_version": version for rule, version in minimums.items()},
+             [f"--{rule.replace('_', '-')}={version}" for rule, version in minimums.items()])
+
+
+def enforce(w: World, s: Step, before: Model) -> None:
+    """This binds a named key, changes no setting, and leaves an ordinary key as it is."""
     m = w.model
-    m.revoked.add(s.key)
-    m.compromised.add(s.key)
+    for key in m.at(s.ring, "first") if s.value == "keyring" or (s.value, s.key) == ("key", "first") else ():
+        if key.named:
+            key.bound = ONE
+    options = {"key": [w.label(s.key), "--enforce"], "keyring": ["--enforce"], "dry-run": ["--enforce", "--dry-run"]}[s.value]
+    said = expect(run(w, s, before, "key", "config", s.ring, *options), s).out
+    unbound = {key.bound == UNSET for key in before.at(s.ring, "first") if key.named} == {True}
+    if s.value == "dry-run" and said and not before.apart and (unbound or m.kind in NAMED) and f"would bind keys: {int(unbound)}" not in said:
+        raise Fault("a dry run miscounts the keys", said)
+    for ring in reached(s):
+        show(w, ring, s.key)
+
+
+def revoke(w: World, s: Step, _: Model) -> None:
+    m, is_compromise = w.model, s.action == "compromise"
     for key in m.at(s.ring, s.key):
-        key.state = key.versions[1] = stricter(key.state, frozenset({Setting(m.time, DECRYPT_ONLY)}))
-    KMIP[s.ring][s.single]("revoke", w.ids[s.key], revocation_reason={"revocation_reason_code": E.RevocationReasonCode.KEY_COMPROMISE},
-                           compromise_occurrence_date=Date(1))
+        key.deactivated = ONE
+        if is_compromise:
+            m.compromised.add(s.key)
+            m.may_restrict(key)
+    reason = E.RevocationReasonCode.KEY_COMPROMISE if is_compromise else E.RevocationReasonCode.SUPERSEDED
+    KMIP[s.ring][s.single]("revoke", w.ids[s.key], revocation_reason={"revocation_reason_code": reason},
+                           **({"compromise_occurrence_date": Date(1)} if is_compromise else {}))
 
 
 def rotate(w: World, s: Step, before: Model) -> None:
@@ -145,18 +209,19 @@ def rotate(w: World, s: Step, before: Model) -> None:
         expect(run(w, s, before, "key", "rotate", s.ring, w.name), s)
 
 
-def inherited(m: Model, source: Key, version: int) -> Key:
-    """A key that is made from another one may have its guards with their times, or as new changes."""
-    def guard(own: frozenset[Setting]) -> frozenset[Setting]:
+def inherited(m: Model, source: Key, parts: list[Guard]) -> Key:
+    """A key that is made from another one may have its guards with their times, or as new changes. It is an ordinary key, whose
+    state is the strictest of the `parts`."""
+    def guard(own: Guard) -> Guard:
         return own | {Setting(m.time if setting.value else 0, setting.value) for setting in own}
-    state = guard(source.versions[version])
-    return Key(state, {1: state}, guard(source.protected), guard(source.recorded))
+    state = guard(frozenset(Setting(setting.time, value) for part in parts for setting in part for value in strictest(*parts)))
+    return Key(state, {1: state}, protected=guard(source.protected), recorded=guard(source.recorded))
 
 
 def rekey(w: World, s: Step, _: Model) -> None:
     m, source = w.model, w.model.at(s.ring, s.key)[0]
     w.ids["second"] = KMIP[s.ring][s.single]("rekey", w.ids[s.key])["unique_identifier"][0]
-    m.add(s.ring, "second", inherited(m, source, 1))
+    m.add(s.ring, "second", inherited(m, source, [source.versions[1]]))
     w.answers["name is certain", s.ring] = not m.files and "other" not in w.rings
 
 
@@ -171,7 +236,7 @@ def take(w: World, s: Step, _: Model) -> None:
     stored = {TOKEN: YES, LABEL: w.label("copy").encode(), ID: os.urandom(16)} if s.action == "store" else {}
     copy = subject(w, [m], s.ring, s.key, s.version, "").use("C_CopyObject", DISABLED - 1, lambda: login.copy(handle, stored))
     if copy is not None and stored:
-        m.add(s.ring, "copy", inherited(m, source, s.version))
+        m.add(s.ring, "copy", inherited(m, source, source.parts(s.version)))
         m.copied = s.version
     elif copy is not None:
         m.held.append(Held(s.ring, s.key, s.version))
@@ -232,45 +297,45 @@ def bring(w: World, s: Step, before: Model) -> None:
         follow_advice(w, s, ring, whole, result)
 
 
-def destruction(w: World, s: Step, is_protected: bool) -> None:
+def destruction(w: World, s: Step, before: Model) -> None:
     """Raises Refused if the protocol refuses."""
-    name = w.argument(s.key)
+    m, name = w.model, w.argument(s.key)
     if s.via == "kmip":
-        w.model.revoked.add(s.key)
-        if s.key not in w.model.compromised:
-            KMIP[s.ring][s.single].ask("revoke", name, revocation_reason={"revocation_reason_code": E.RevocationReasonCode.SUPERSEDED})
+        if possible(m, s, "deactivated") == {0}:
+            revoke(w, s, before)
         KMIP[s.ring][s.single]("destroy", name)
     elif s.via == "pkcs11":
-        login = DESTROYERS[reached(s)[0] if s.down else s.ring]
-        for handle in [handle for template in w.objects(s.key, 1).values() for handle in login.find_all({**template, TOKEN: YES})]:
-            login.call("DestroyObject", handle)
+        login, key = DESTROYERS[reached(s)[0] if s.down else s.ring], keys_of(m, s)[0]
+        templates = [template for version in key.versions for template in w.objects(s.key, version).values()]
+        for template in templates + [{LABEL: b"ringkeep/key"}] * key.named:
+            for handle in login.find_all({**template, TOKEN: YES}):
+                login.call("DestroyObject", handle)
     elif s.via == "transit":
-        TRANSIT[s.single](f"{s.ring}/keys/{name}/config", deletion_allowed=True)
         TRANSIT[s.single](f"{s.ring}/keys/{name}", "DELETE")
     else:
-        if not is_protected and any(SHELL("key", "show", ring, name).get("deletion_allowed") is False for ring in reached(s)):
-            expect(ringkeep("key", "config", s.ring, name, "--deletion", "allow"), s)
         result = ringkeep("key", "destroy", s.ring, name, "--confirm", name, down=s.down, single=s.single)
         if result.code not in (0, PARTLY if s.down else 0):
             raise Refused(str(result))
 
 
-def destroy(w: World, s: Step, _: Model) -> None:
-    m = w.model
-    protection = {ring: m.flags(ring, s.key, "protected") for ring in reached(s)}
-    is_protected = any(1 in flags for flags in protection.values())
+def destroy(w: World, s: Step, before: Model) -> None:
+    """The command line and transit obey a deletion setting even if the key is not bound."""
+    m, is_named = w.model, keys_of(w.model, s)[0].named
+    protection = {ring: m.flags(ring, s.key, "kept") for ring in reached(s)}
+    is_kept = any(1 in flags for flags in protection.values()) or is_named and s.via != "pkcs11" and possible(m, s, "denied") == {1}
     try:
-        destruction(w, s, is_protected)
+        destruction(w, s, before)
     except Refused:
-        if not is_protected:
+        if not is_kept:
             raise
     else:
-        if is_protected:
-            raise Fault("a protection does not hold", f"{s.via} reports that it destroyed {s.key} in {s.ring}")
+        if is_kept:
+            raise Fault("a protection or a deletion setting does not hold", f"{s.via} reports that it destroyed {s.key} in {s.ring}")
     for ring, flags in protection.items():
-        if not is_protected:
+        if not is_kept:
             m.destroy(ring, s.key)
-        elif 0 in flags:
+            m.deletions[ring, s.key] += is_named and s.via == "pkcs11"  # each object was a deletion of its own
+        elif 0 in flags and not is_named:
             m.doubtful.add((ring, s.key))
     m.apart |= bool(s.down)
 
@@ -294,8 +359,8 @@ def use(w: World, s: Step, before: Model) -> None:
     keys = [before.stored[ring, s.key] for ring in reached(s)]
     version = max(keys[0].versions)
     target = subject(w, [before], reached(s)[0], s.key, version, "")
-    target.states = values(later(keys[0].versions[version], keys[-1].versions[version]))
-    target.recorded = values(later(keys[0].recorded, keys[-1].recorded)) == {1}
+    both = merged(keys[0], keys[-1])
+    target.states, target.recorded = both.states(version), values(both.recorded) == {1}
 
     def attempt(message: bytes) -> Any:
         with open("message", "wb") as file:
@@ -310,9 +375,10 @@ def use(w: World, s: Step, before: Model) -> None:
 
 
 ACTIONS: dict[str, Callable[[World, Step, Model], None]] = {
-    "create": create, "state": configure, "protect": configure, "record": configure, "compromise": compromise, "rotate": rotate,
-    "rekey": rekey, "store": take, "session": take, "hold": take, "extract": save, "archive": save, "backup": save, "clone": bring,
-    "insert": bring, "unarchive": bring, "restore": bring, "destroy": destroy, "undelete": undelete, "synchronize": synchronize, "use": use}
+    "create": create, "state": configure, "protect": configure, "record": configure, "deletion": set_deletion, "retire": retire,
+    "enforce": enforce, "revoke": revoke, "compromise": revoke, "rotate": rotate, "rekey": rekey, "store": take, "session": take, "hold": take,
+    "extract": save, "archive": save, "backup": save, "clone": bring, "insert": bring, "unarchive": bring, "restore": bring, "destroy": destroy,
+    "undelete": undelete, "synchronize": synchronize, "use": use}
 
 
 def perform(w: World, s: Step) -> None:
@@ -327,7 +393,8 @@ def perform(w: World, s: Step) -> None:
         if not (s.via == "transit" and before.apart and "hagroup synchronize" in str(refusal)):  # which this gateway never does
             raise Fault(f"{s.action} is refused", str(refusal)) from None
         m = w.model = before
+    m.was_named |= any(key.named for key in m.stored.values())
     for place, key in list(m.stored.items()):
-        if key != before.stored.get(place) or place in m.doubtful:
+        if key != before.stored.get(place) or place in m.doubtful or place[0] in MEMBERS and before.apart and not m.apart:
             show(w, *place)
     probe(w)

@@ -5,7 +5,7 @@ SEED       the first seed (default 1); the others follow it
 SEQUENCES  replaces COUNT
 KINDS      a comma-separated selection from steps.KINDS
 ORIGIN     home or pair: creates every key in the single keyring, or in the HA group
-STEPS      runs this sequence instead, as a failure prints it
+STEPS      runs this sequence instead, as a failure prints it; | separates several
 SHRINK     how many different failures are shrunk (default 3)"""
 import collections
 import dataclasses
@@ -20,7 +20,7 @@ import steps
 from actions import perform
 from model import GROUP
 from probes import PRIVATE, PUBLIC, SECRET, Fault, World
-from product import CLEANERS, USERS, ringkeep
+from product import CLEANERS, SHELL, USERS, ringkeep
 from steps import Step
 from token_session import CLASS, PROHIBITED, TOKEN, UNIQUE_ID, YES, Refused
 
@@ -54,7 +54,7 @@ def empty(w: World, ring: str) -> None:
     # The id of a conflict copy's version lifts its protection only once the key's record is gone, so each id gets two turns.
     names = iter([*map(w.argument, w.ids), *2 * [login.attribute(handle, UNIQUE_ID).decode() for handle in objects]])
     while objects:
-        ringkeep("key", "config", ring, next(names), "--deletion", "allow")
+        SHELL("key", "config", ring, next(names), "--deletion", "allow")
         objects = [handle for handle in objects if stays(handle)]
     emptied[ring] += 1
     if emptied[ring] % PURGE_EVERY == 0:
@@ -143,6 +143,7 @@ def search(first: int, count: int) -> bool:
 
 def repeat(text: str) -> bool:
     sequence = steps.parse(text)
+    taken.clear()
     failure = attempt(World(), iter(sequence))
     if failure is not None:
         report("the given sequence", failure)
@@ -156,5 +157,5 @@ def repeat(text: str) -> bool:
 
 if __name__ == "__main__":
     if "STEPS" in os.environ:
-        sys.exit(not repeat(os.environ["STEPS"]))
+        sys.exit(not all([repeat(text) for text in os.environ["STEPS"].split("|")]))
     sys.exit(not search(int(os.environ.get("SEED", "1")), int(os.environ.get("SEQUENCES", sys.argv[1]))))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Compares the product with the model: reads `key show`, uses every key, and tries what a protection forbids."""
+"""Compares the product with the model: reads `key show`, uses every key, and tries what a protection or a deletion setting forbids."""
 import base64
 import dataclasses
 import hashlib
@@ -8,12 +8,13 @@ from typing import Any, Callable, Optional
 
 import library
 from kmip_rules import E, named
-from model import ABSENT, CONSUME, DISABLED, GROUP, MEMBERS, PRODUCE, STATES, Guard, Model, rings_of, values
+from model import ABSENT, CONSUME, DISABLED, GROUP, MEMBERS, MINIMUMS, ONE, PRODUCE, STATES, UNSET, Guard, Key, Model, Setting
+from model import rings_of, sample_of, strictest, values
 from product import AUDIT, DESTROYERS, KMIP, LIBRARY, SHELL, TRANSIT, USERS, Login
-from steps import SIGNING, is_kmip
-from token_session import CLASS, DATA, ECB, ECDSA_SHA256, LABEL, TOKEN, UNIQUE_ID, YES, Refused, mechanism
+from steps import DATA_OBJECTS, SIGNING, is_kmip
+from token_session import CLASS, DATA, ECB, ECDSA_SHA256, LABEL, NO, TOKEN, UNIQUE_ID, YES, Refused, mechanism
 
-PUBLIC, PRIVATE, SECRET, VALUE, HMAC_SHA256, SIGNATURE_INVALID = 2, 3, 4, 0x11, 0x251, 0xC0
+PUBLIC, PRIVATE, SECRET, VALUE, DESTROYABLE, HMAC_SHA256, SIGNATURE_INVALID = 2, 3, 4, 0x11, 0x172, 0x251, 0xC0
 BLOCKS = {"block_cipher_mode": E.BlockCipherMode.ECB, "padding_method": E.PaddingMethod.NONE}
 
 
@@ -55,9 +56,25 @@ class World:
 
 def claimed(guard: Guard, value: int, what: str, where: str) -> Guard:
     if value not in values(guard):
-        name = STATES.__getitem__ if "state" in what else ("no", "yes").__getitem__
+        name = STATES.__getitem__ if "state" in what else str if "min" in what else ("no", "yes").__getitem__
         raise Fault(f"key show reports the wrong {what}", f"{where}: {name(value)}, not {' or '.join(map(name, sorted(values(guard))))}")
     return frozenset(setting for setting in guard if setting.value == value)
+
+
+def claim_version(key: Key, version: int, state: int, of_kmip: Guard, where: str) -> None:
+    """A version shows the strictest of its states, apart from the minimums. Each keeps the settings that can give that result."""
+    parts = [key.state, key.versions[version], key.own[version], of_kmip]
+    claimed(frozenset(Setting(0, value) for value in strictest(*parts)), state, "state of a version", f"{where}, version {version}")
+    key.state, key.versions[version], key.own[version] = (
+        frozenset(s for s in parts[i] if state in strictest(frozenset({s}), *parts[:i], *parts[i + 1:])) for i in range(3))
+
+
+def claim_rules(key: Key, shown: dict[str, Any], where: str) -> None:
+    key.denied = claimed(key.denied, not shown["deletion_allowed"], "denial of deletion", where)
+    for rule in MINIMUMS:
+        setattr(key, rule, claimed(getattr(key, rule), shown[rule + "_version"], rule, where))
+    if values(key.protected) == {0} or key.bound == ONE:  # a protection hides that the deletion setting is not enforced
+        key.bound = claimed(key.bound, shown["enforced"], "enforcement", where)
 
 
 def show(w: World, ring: str, name: str) -> None:
@@ -76,10 +93,16 @@ def show(w: World, ring: str, name: str) -> None:
     rows = {row["version"]: row["state"] for row in shown.get("versions") or [{"version": 1, "state": state}] if row["state"] != "destroyed"}
     if rows.keys() != key.versions.keys():
         raise Fault("key show reports the wrong versions", f"{where}: {sorted(rows)[-5:]}, not {sorted(key.versions)[-5:]}")
-    key.state = claimed(key.state, STATES.index(state), "state", where)
-    key.versions = {n: claimed(key.versions[n], STATES.index(rows[n]), "state of a version", f"{where}, version {n}") for n in rows}
+    if key.named != ("deletion_allowed" in shown):
+        raise Fault(f"key show reports {'an ordinary' if key.named else 'a named'} key", where)
+    if key.named:
+        key.state = claimed(key.state, STATES.index(state), "state", where)
+    for n, row in rows.items():  # only KMIP can use a data object, so that need not show its deactivation
+        claim_version(key, n, STATES.index(row), key.deactivated | (UNSET if m.kind in DATA_OBJECTS else key.deactivated), where)
     key.protected = claimed(key.protected, shown.get("protected", False), "protection", where)
     key.recorded = claimed(key.recorded, shown.get("record_signatures", False), "recording", where)
+    if key.named:  # until the synchronization, a keyring may keep earlier rules than it shows
+        claim_rules(key.twin() if ring in MEMBERS and m.apart else key, shown, where)
 
 
 @dataclasses.dataclass
@@ -156,7 +179,7 @@ def use_pkcs11(s: Subject, ring: str, key: str, version: int) -> None:
     handles = {part: found(s.w, ring, template) for part, template in s.w.objects(key, version).items()}
     if handles["key"] is not None:
         use_handle(s, login, handles["key"])
-    elif ABSENT not in s.states and not (s.w.model.kind in ("kmip-secret", "kmip-private") and DISABLED in s.states):
+    elif ABSENT not in s.states and not (s.w.model.kind in DATA_OBJECTS and DISABLED in s.states):
         raise Fault(f"a key is missing{s.when}", f"C_FindObjects for {s.where}")
     if (public := handles.get("public key")) is not None:
         s.use("C_Verify", CONSUME, lambda: verifies(login, public))
@@ -190,12 +213,10 @@ def use_kmip(s: Subject, ring: str, key: str) -> None:
     m, ask, uid = s.w.model, KMIP[ring][0], s.w.ids[key]
     s.same("KMIP's Get", CONSUME, "value", lambda: ask("get", uid)["key_material"][0])
     if m.kind == "kmip-aes":
-        s.same("KMIP's Encrypt", PRODUCE, "encrypted", lambda: ask("encrypt", uid, cryptographic_parameters=BLOCKS, data=DATA)["data"][0],
-               key not in m.revoked)
+        s.same("KMIP's Encrypt", PRODUCE, "encrypted", lambda: ask("encrypt", uid, cryptographic_parameters=BLOCKS, data=DATA)["data"][0])
         s.same("KMIP's Decrypt", CONSUME, "decrypted", lambda: ask("decrypt", uid, cryptographic_parameters=BLOCKS, data=DATA)["data"][0])
     elif m.kind == "kmip-private":
-        s.use("KMIP's Sign", PRODUCE, lambda: ask("sign", uid, cryptographic_parameters={"hashing_algorithm": E.HashingAlgorithm.SHA_256}, data=DATA),
-              key not in m.revoked)
+        s.use("KMIP's Sign", PRODUCE, lambda: ask("sign", uid, cryptographic_parameters={"hashing_algorithm": E.HashingAlgorithm.SHA_256}, data=DATA))
     has_name = key == ("second" if "second" in m.latest else "first") and s.w.answers.get(("name is certain", ring))
     if has_name and ABSENT not in s.states and uid not in ask("locate", attribute=[named(s.w.name)]).get("unique_identifier", []):
         raise Fault("a key has lost its KMIP name", s.where)
@@ -206,7 +227,7 @@ def resists(what: str, attempt: Callable[[], Any], when: str) -> None:
         attempt()
     except Refused:
         return
-    raise Fault(f"a protection does not hold{when}", what)
+    raise Fault(f"a protection or a deletion setting does not hold{when}", what)
 
 
 def try_destruction(s: Subject, ring: str, key: str, version: int) -> None:
@@ -216,6 +237,18 @@ def try_destruction(s: Subject, ring: str, key: str, version: int) -> None:
             resists(f"C_DestroyObject for the {part} of {s.where}", lambda: login.call("DestroyObject", handle), s.when)
     if not s.when and version == 1 and ring not in MEMBERS and not is_kmip(s.w.model, key):
         resists(f"transit's DELETE for {s.where}", lambda: TRANSIT[0](f"{ring}/keys/{s.w.label(key)}", "DELETE"), s.when)
+
+
+def check_destroyable(s: Subject, ring: str, key: str, version: int) -> None:
+    """Trying a permitted destruction would end the sequence, so only the step "destroy" does that."""
+    m, handle = s.w.model, s.w.handles.get((ring, str(s.w.objects(key, version)["key"])))
+    if s.when or ABSENT in s.states or m.kind in DATA_OBJECTS or handle is None:
+        return
+    kept = m.flags(ring, key, "kept")
+    if version == 1 and any(k.named and k.grown for k in m.at(ring, key)):
+        kept.add(1)  # an ordinary key's protection may have reached only this version
+    if int(USERS[ring].attribute(handle, DESTROYABLE) == NO) not in kept:
+        raise Fault("CKA_DESTROYABLE is wrong", f"{s.where} reads as {'destroyable' if 1 in kept else 'not destroyable'}")
 
 
 def has_given_up_name(w: World, ring: str) -> bool:
@@ -228,20 +261,15 @@ def has_given_up_name(w: World, ring: str) -> bool:
 
 def try_cleanup(w: World, ring: str) -> None:
     """If all of a keyring's keys are protected, then so are their settings, names and KMIP states. The public half of a
-    KMIP pair is a key of its own."""
+    KMIP pair is a key of its own. A key that denies its deletion keeps its settings too."""
     m, login = w.model, DESTROYERS[ring]
     keys = [key for key in m.latest if any((r, key) in m.stored or (r, key) in m.destroyed for r in rings_of(ring))]
+    labels = ["ringkeep/key"] if m.has(ring, "first") and m.flags(ring, "first", "kept") == {1} else []
     if keys and m.kind != "kmip-private" and all(m.has(ring, key) and m.flags(ring, key, "protected") == {1} for key in keys):
-        labels = ["ringkeep/key", "ringkeep/kmip"]
-        if not has_given_up_name(w, ring):
-            labels.append("ringkeep/kmip-name")
-        for label in labels:
-            for handle in login.find_all({LABEL: label.encode()}):
-                resists(f"C_DestroyObject for {label} in {ring}", lambda: login.call("DestroyObject", handle), " for a key's records")
-
-
-def sample_of(latest: int) -> list[int]:
-    return list(range(1, latest + 1)) if latest < 10 else [1, 2, latest // 2, latest]
+        labels += ["ringkeep/kmip"] if has_given_up_name(w, ring) else ["ringkeep/kmip", "ringkeep/kmip-name"]
+    for label in labels:
+        for handle in login.find_all({LABEL: label.encode()}):
+            resists(f"C_DestroyObject for {label} in {ring}", lambda: login.call("DestroyObject", handle), " for a key's records")
 
 
 def use_held(w: World, models: list[Model], when: str) -> None:
@@ -278,9 +306,10 @@ def probe(w: World, before: Optional[Model] = None) -> None:
         for key, latest in m.latest.items():
             for version in sample_of(latest):
                 s = subject(w, models, ring, key, version, when)
-                if always(models, ring, key, "protected") and (ring != GROUP or m.has(ring, key)):
+                if always(models, ring, key, "kept") and (ring != GROUP or m.has(ring, key)):
                     try_destruction(s, ring, key, version)
                 use_pkcs11(s, ring, key, version)
+                check_destroyable(s, ring, key, version)
                 if before or ring in MEMBERS:
                     continue
                 if not is_kmip(m, key):

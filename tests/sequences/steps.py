@@ -4,13 +4,14 @@ import dataclasses
 import random
 from typing import Callable
 
-from model import GROUP, MEMBERS, Key, Model, rings_of
+from model import GROUP, MEMBERS, MINIMUMS, STATES, Key, Model, rings_of, sample_of, values
 
 # The kinds of keys, and how often a sequence has each. "large" has more versions than one transaction can store.
 KINDS = {"aes": 14, "ec": 14, "derived-aes": 5, "derived-ed25519": 7, "plain-aes": 12, "plain-ec": 12, "kmip-aes": 18, "kmip-secret": 6,
          "kmip-private": 6, "large": 1}
 NAMED = "aes", "ec", "derived-aes", "derived-ed25519", "large"
 SIGNING = "ec", "plain-ec", "derived-ed25519"
+DATA_OBJECTS = "kmip-secret", "kmip-private"
 COPYABLE = "aes", "ec", "plain-aes", "plain-ec", "kmip-aes"
 
 
@@ -20,7 +21,7 @@ class Step:
     ring: str = "home"
     key: str = "first"  # or "copy", its stored copy, or "second", its successor by ReKey
     value: str = ""
-    version: int = 0
+    version: int = 0  # for "create", how many there are; for "retire", the new minimum
     via: str = "cli"  # or pkcs11, transit, kmip; "name" gives the command line a KMIP name instead of an id
     down: str = ""  # the keyring of the group that is unreachable
     single: int = 0  # 1 takes single writes instead of a transaction
@@ -52,6 +53,24 @@ def reached(s: Step) -> list[str]:
     return [ring for ring in rings_of(s.ring) if ring != s.down]
 
 
+def keys_of(m: Model, s: Step) -> list[Key]:
+    return [m.stored[ring, s.key] for ring in reached(s)]
+
+
+def possible(m: Model, s: Step, guard: str) -> set[int]:
+    return {value for key in keys_of(m, s) for value in values(getattr(key, guard))}
+
+
+def minimums_of(s: Step) -> dict[str, int]:
+    """A minimum encryption version of 0 is none."""
+    both = dict(zip(MINIMUMS, (s.version, s.version if s.version > 1 else 0)))
+    return {rule: version for rule, version in both.items() if s.value == "both" or rule == "min_" + s.value}
+
+
+def is_looser_than_key(m: Model, s: Step) -> set[bool]:
+    return {s.version != 0 and STATES.index(s.value) < state for state in possible(m, s, "state")}
+
+
 def can_change(m: Model, s: Step) -> bool:
     """Until the group has agreed on which keys exist, commands reach only a keyring that has the key."""
     if s.ring == GROUP and m.apart and s.via == "kmip":
@@ -69,9 +88,28 @@ def can_configure(m: Model, s: Step) -> bool:
 
 
 def can_set_state(m: Model, s: Step) -> bool:
-    if s.version != 0 and not (m.kind in NAMED and s.key == "first" and has_version(m, s)):
+    if not can_configure(m, s) or s.version == 0:
+        return can_configure(m, s)
+    return all(key.named for key in keys_of(m, s)) and has_version(m, s) and len(is_looser_than_key(m, s)) == 1
+
+
+def can_name(m: Model, s: Step) -> bool:
+    """Only one keyring makes an ordinary key a named one, because conflicts are not modeled. In a group that needs every keyring."""
+    if not can_change(m, s) or s.key != "first" or m.kind.startswith("kmip") or s.down and s.via != "cli":
         return False
-    return can_configure(m, s) and not (m.compromised and s.value == "enabled")  # a gateway would undo that at some time
+    return all(key.named for key in keys_of(m, s)) or not (m.was_named or s.down)
+
+
+def can_set_deletion(m: Model, s: Step) -> bool:
+    """For a protected ordinary key, --deletion allow is the step "protect"."""
+    return can_name(m, s) and (keys_of(m, s)[0].named or (s.via, s.value) != ("cli", "allow") or possible(m, s, "protected") == {0})
+
+
+def can_retire(m: Model, s: Step) -> bool:
+    if not (can_name(m, s) and has_version(m, s)):
+        return False
+    decryption, encryption = ({minimums_of(s)[rule]} if rule in minimums_of(s) else possible(m, s, rule) for rule in MINIMUMS)
+    return all(minimum == 0 or minimum >= max(decryption) for minimum in encryption)
 
 
 def can_protect(m: Model, s: Step) -> bool:
@@ -83,22 +121,24 @@ def can_protect(m: Model, s: Step) -> bool:
 def can_rotate(m: Model, s: Step) -> bool:
     """No keyring reuses a version's number, because conflicts are not modeled."""
     is_latest = all(max(key.versions) == m.latest[s.key] for key in m.at(s.ring, s.key))
-    return can_change(m, s) and is_latest and s.key == "first" and not m.kind.startswith("kmip") and m.latest[s.key] % 300 < 4
+    return can_name(m, s) and is_latest and m.latest[s.key] % 300 < 5
 
 
 def can_destroy(m: Model, s: Step) -> bool:
-    """Transit's `config` would turn an ordinary key into a named one, which conflicts with the one in another keyring."""
-    is_named = s.key == "first" and (m.kind in NAMED or m.latest["first"] > 1)
-    is_named_here = is_named and (m.kind in NAMED or all(max(key.versions) > 1 for key in m.at(s.ring, s.key)))
-    protocols = {"cli": not (is_named and s.down), "pkcs11": not is_named and not is_kmip(m, s.key),
-                 "transit": is_named_here and not s.down, "kmip": is_kmip(m, s.key) and not s.down and s.ring != "other"}
-    protection = {value for ring in reached(s) for value in m.flags(ring, s.key, "protected")}
-    return can_change(m, s) and protocols[s.via] and (len(protection) == 1 or s.via == "pkcs11")
+    if not can_change(m, s):
+        return False
+    is_named = keys_of(m, s)[0].named
+    protocols = {"cli": not (is_named and s.down), "pkcs11": not is_kmip(m, s.key) and not (is_named and s.ring == GROUP and (s.down or m.apart)),
+                 "transit": is_named and not s.down, "kmip": is_kmip(m, s.key) and not s.down and s.ring != "other"}
+    certain = ("protected", "denied", "kept") if is_named else () if s.via == "pkcs11" else ("protected",)
+    return protocols[s.via] and all(len(possible(m, s, guard)) == 1 for guard in certain)
 
 
 def can_arrive(m: Model, ring: str, name: str, key: Key) -> bool:
-    """A copy into one keyring of the group brings only guards."""
-    return ring not in MEMBERS or m.has(GROUP, name) and key.versions.keys() <= m.stored[ring, name].versions.keys()
+    """A copy into one keyring of the group brings only guards and rules."""
+    if ring not in MEMBERS:
+        return True
+    return m.has(GROUP, name) and key.versions.keys() <= m.stored[ring, name].versions.keys() and key.named <= m.stored[ring, name].named
 
 
 def can_take(m: Model, s: Step) -> bool:
@@ -113,9 +153,13 @@ CONDITIONS: dict[str, Callable[[Model, Step], bool]] = {
     "state": can_set_state,
     "protect": can_protect,
     "record": lambda m, s: can_change(m, s) and m.kind in SIGNING,
-    "compromise": lambda m, s: serves_kmip(m, s) and m.kind == "kmip-aes" and s.key not in m.revoked,
+    "deletion": can_set_deletion,
+    "retire": can_retire,
+    "enforce": lambda m, s: can_change(m, s) and (s.value != "key" or not is_kmip(m, s.key)),
+    "revoke": lambda m, s: serves_kmip(m, s) and possible(m, s, "deactivated") == {0},
+    "compromise": lambda m, s: serves_kmip(m, s) and m.kind == "kmip-aes" and s.key not in m.compromised,
     "rotate": can_rotate,
-    "rekey": lambda m, s: serves_kmip(m, s) and m.kind == "kmip-aes" and "second" not in m.latest and not m.revoked,
+    "rekey": lambda m, s: serves_kmip(m, s) and m.kind == "kmip-aes" and "second" not in m.latest and not m.compromised,
     "store": lambda m, s: can_take(m, s) and "copy" not in m.latest,
     "session": can_take,
     "hold": lambda m, s: can_take(m, s) and s.ring == "home",
@@ -140,26 +184,31 @@ def applies(m: Model, s: Step) -> bool:
 
 
 # How often each action is drawn, if it applies. The ways back apply rarely, so they are taken eagerly.
-ALONE = {"state": 16, "protect": 5, "record": 8, "compromise": 2, "rotate": 5, "rekey": 10, "store": 3, "session": 3, "hold": 2, "clone": 7,
-         "extract": 6, "insert": 20, "archive": 5, "unarchive": 20, "backup": 5, "restore": 60, "destroy": 30, "undelete": 10, "use": 1}
-GROUPED = {"state": 14, "protect": 10, "record": 8, "compromise": 1, "rotate": 5, "rekey": 6, "store": 2, "session": 3, "clone": 3,
-           "extract": 2, "insert": 4, "destroy": 16, "undelete": 20, "synchronize": 12, "use": 3}
+CHANGES = {"state": 20, "record": 8, "deletion": 8, "retire": 20, "enforce": 2, "revoke": 8, "compromise": 3}
+ALONE = {**CHANGES, "protect": 5, "rotate": 5, "rekey": 10, "store": 3, "session": 3, "hold": 2, "clone": 7, "extract": 6, "insert": 20,
+         "archive": 5, "unarchive": 20, "backup": 5, "restore": 60, "destroy": 30, "undelete": 10, "use": 1}
+GROUPED = {**CHANGES, "protect": 10, "rotate": 5, "rekey": 6, "store": 2, "session": 3, "clone": 3, "extract": 2, "insert": 4, "destroy": 16,
+           "undelete": 20, "synchronize": 12, "use": 3}
 # Most steps follow this plot, because a guard is lost when an older copy meets a later change. The others are drawn from all actions.
-OUT, GUARD = ("rotate", "rekey", "store", "session", "hold", "clone", "extract", "archive", "backup"), ("state", "protect", "record", "compromise")
+OUT, GUARD = ("rotate", "rekey", "store", "session", "hold", "clone", "extract", "archive", "backup"), (*CHANGES, "protect")
 BACK = "rotate", "rekey", "clone", "insert", "unarchive", "restore", "undelete", "synchronize", "use"
 PLOT, FOLLOWS_PLOT = (OUT, OUT, GUARD, ("destroy", *GUARD), BACK, GUARD, ("destroy",), BACK), 0.7
-VALUES = {"state": ["disabled"] * 3 + ["decrypt-only", "enabled", "enabled"], "protect": ["on", "off"], "record": ["on", "on", "off"]}
-PROTOCOLS = {"state": ["cli", "cli", "name"], "protect": ["cli", "cli", "name"], "rotate": ["cli", "transit"],
-             "destroy": ["cli", "pkcs11", "transit", "kmip"]}
+VALUES = {"state": ["disabled"] * 3 + ["decrypt-only", "enabled", "enabled"], "protect": ["on", "off"], "record": ["on", "on", "off"],
+          "deletion": ["allow", "deny"], "retire": ["decryption", "encryption", "both"], "enforce": ["key", "keyring", "dry-run"]}
+PROTOCOLS = {"state": ["cli", "cli", "name"], "protect": ["cli", "cli", "name"], "destroy": ["cli", "pkcs11", "transit", "kmip"],
+             **dict.fromkeys(("rotate", "deletion", "retire"), ["cli", "transit"])}
 DRAWS = 400  # attempts to find a step that applies
-REPEATABLE = "state", "protect", "record", "clone", "insert", "unarchive", "restore", "undelete"
+ALLOWS_DELETION = 0.7  # how often that precedes the destruction of a key which denies it
+CONFIGURING = "state", "protect", "record", "deletion", "retire"
+REPEATABLE = *CONFIGURING, "enforce", "clone", "insert", "unarchive", "restore", "undelete"
 
 
 def creation(chance: random.Random, kinds: list[str], origin: str) -> Step:
     kind = chance.choices(kinds, [KINDS[kind] for kind in kinds])[0]
     ring = GROUP if kind != "large" and chance.random() < 0.35 else "home"
     via = chance.choice(["cli", "transit"]) if kind in ("aes", "ec") else "cli"
-    return Step("create", origin or ring, value=kind, via=via, single=chance.randrange(2))
+    versions = chance.choice([0, 0, 0, 2] if kind.startswith("plain") else [0, 2, 3]) if kind != "large" and not kind.startswith("kmip") else 0
+    return Step("create", origin or ring, value=kind, version=versions, via=via, single=chance.randrange(2))
 
 
 def candidate(chance: random.Random, m: Model, origin: str, actions: tuple[str, ...]) -> Step:
@@ -174,16 +223,22 @@ def candidate(chance: random.Random, m: Model, origin: str, actions: tuple[str, 
     elif action in ("insert", "synchronize"):  # a blob returns to the keyring that made it
         ring = origin
     key = chance.choice(["first", *m.latest])
-    version = chance.randint(1, m.latest[key]) if action in ("store", "session", "hold") or action == "state" and chance.random() < 0.3 else 0
-    down = chance.choice(["", *MEMBERS]) if ring == GROUP and action in ("state", "protect", "record", "destroy", "use") else ""
+    has_one = action in ("store", "session", "hold", "retire") or action == "state" and chance.random() < 0.5
+    version = chance.choice(sample_of(m.latest[key])) if has_one else 0
+    down = chance.choice(["", *MEMBERS]) if ring == GROUP and action in (*CONFIGURING, "destroy", "use") else ""
     via, single, stop = chance.choice(PROTOCOLS.get(action, ["cli"])), chance.randrange(2), chance.random()
     watch = int(stop < 0.4 and via == "cli" and action in (*REPEATABLE, "rotate") and origin != GROUP)
-    kill = chance.randint(2, 400 if m.kind == "large" else 6) if stop > 0.8 and action in REPEATABLE and origin != GROUP else 0
+    kill = chance.randint(2, 400 if m.kind == "large" else 6) if stop > 0.8 and via != "transit" and action in REPEATABLE and origin != GROUP else 0
     return Step(action, ring, key, value, version, via, down, single, watch, kill)
 
 
 def draw(chance: random.Random, m: Model, origin: str, scene: tuple[str, ...]) -> list[Step]:
-    """Returns the next step, or none if nothing is left to do."""
+    """Returns the next steps, or none if nothing is left to do."""
     follows = chance.random() < FOLLOWS_PLOT
     steps = (candidate(chance, m, origin, scene if follows and i < DRAWS // 2 else tuple(CONDITIONS)) for i in range(DRAWS))
-    return next(([step] for step in steps if applies(m, step)), [])
+    step = next((step for step in steps if applies(m, step)), None)
+    if step is None:
+        return []
+    if step.action == "destroy" and keys_of(m, step)[0].named and possible(m, step, "denied") == {1} and chance.random() < ALLOWS_DELETION:
+        return [Step("deletion", step.ring, value="allow", via="transit", single=step.single), step]  # transit lifts no protection
+    return [step]
