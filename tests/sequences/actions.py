@@ -8,8 +8,8 @@ from typing import Any, Callable
 from kmip_rules import E, USE, Date, attribute, named
 from model import DISABLED, GROUP, MEMBERS, MINIMUMS, ONE, STATES, UNSET, Guard, Held, Key, Model, Setting, merged, rings_of, strictest, values
 from probes import Fault, World, encoded, found, probe, show, subject
-from product import ADMIN, DESTROYERS, KMIP, LIBRARY, OFFICERS, SHELL, TRANSIT, USERS, Result, ringkeep, stepping
-from steps import NAMED, SIGNING, Step, is_kmip, is_looser_than_key, keys_of, minimums_of, possible, reached
+from product import ADMIN, DESTROYERS, KMIP, LIBRARY, OFFICERS, TRANSIT, USERS, Result, ringkeep, stepping
+from steps import NAMED, SIGNING, Step, is_kmip, is_too_loose, keys_of, minimums_of, possible, reached
 from token_session import LABEL, TOKEN, UNIQUE_ID, YES, Refused
 
 LARGE, LARGE_STRIDE, PARTLY, ID = 300, 97, 8, 0x102
@@ -127,7 +127,7 @@ def configure(w: World, s: Step, before: Model) -> None:
                 if name == "first" and True in loosens:
                     m.stored[ring, name] = was.either(m.stored[ring, name]) if False in loosens else was
 
-    if s.action == "state" and is_looser_than_key(m, s) == {True}:
+    if s.action == "state" and is_too_loose(m, s) == {True}:
         expect(run(w, s, before, "key", "config", s.ring, w.argument(s.key), *options), s, 1)
         return
     change(reached(s))

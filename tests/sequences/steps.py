@@ -4,7 +4,7 @@ import dataclasses
 import random
 from typing import Callable
 
-from model import GROUP, MEMBERS, MINIMUMS, STATES, Key, Model, rings_of, sample_of, values
+from model import GROUP, MEMBERS, MINIMUMS, STATES, UNSET, Key, Model, rings_of, sample_of, values
 
 # The kinds of keys, and how often a sequence has each. "large" has more versions than one transaction can store.
 KINDS = {"aes": 14, "ec": 14, "derived-aes": 5, "derived-ed25519": 7, "plain-aes": 12, "plain-ec": 12, "kmip-aes": 18, "kmip-secret": 6,
@@ -67,8 +67,10 @@ def minimums_of(s: Step) -> dict[str, int]:
     return {rule: version for rule, version in both.items() if s.value == "both" or rule == "min_" + s.value}
 
 
-def is_looser_than_key(m: Model, s: Step) -> set[bool]:
-    return {s.version != 0 and STATES.index(s.value) < state for state in possible(m, s, "state")}
+def is_too_loose(m: Model, s: Step) -> set[bool]:
+    """A version cannot be looser than its key. An ordinary key is its only version, which may have returned with its own state."""
+    floors = (key.state if s.version != 0 else UNSET if key.named else key.own[1] for key in keys_of(m, s))
+    return {STATES.index(s.value) < state for floor in floors for state in values(floor)}
 
 
 def can_change(m: Model, s: Step) -> bool:
@@ -88,9 +90,9 @@ def can_configure(m: Model, s: Step) -> bool:
 
 
 def can_set_state(m: Model, s: Step) -> bool:
-    if not can_configure(m, s) or s.version == 0:
-        return can_configure(m, s)
-    return all(key.named for key in keys_of(m, s)) and has_version(m, s) and len(is_looser_than_key(m, s)) == 1
+    if not can_configure(m, s) or s.version != 0 and not (all(key.named for key in keys_of(m, s)) and has_version(m, s)):
+        return False
+    return len(is_too_loose(m, s)) == 1
 
 
 def can_name(m: Model, s: Step) -> bool:
@@ -149,6 +151,11 @@ def serves_kmip(m: Model, s: Step) -> bool:
     return can_change(m, s) and is_kmip(m, s.key) and s.ring != "other" and not (s.ring == GROUP and m.apart)
 
 
+def can_rekey(m: Model, s: Step) -> bool:
+    """A revoked key's successor inherits its Deactivation Date, which a gateway enforces at some time."""
+    return serves_kmip(m, s) and m.kind == "kmip-aes" and "second" not in m.latest and possible(m, s, "deactivated") == {0}
+
+
 CONDITIONS: dict[str, Callable[[Model, Step], bool]] = {
     "state": can_set_state,
     "protect": can_protect,
@@ -159,7 +166,7 @@ CONDITIONS: dict[str, Callable[[Model, Step], bool]] = {
     "revoke": lambda m, s: serves_kmip(m, s) and possible(m, s, "deactivated") == {0},
     "compromise": lambda m, s: serves_kmip(m, s) and m.kind == "kmip-aes" and s.key not in m.compromised,
     "rotate": can_rotate,
-    "rekey": lambda m, s: serves_kmip(m, s) and m.kind == "kmip-aes" and "second" not in m.latest and not m.compromised,
+    "rekey": can_rekey,
     "store": lambda m, s: can_take(m, s) and "copy" not in m.latest,
     "session": can_take,
     "hold": lambda m, s: can_take(m, s) and s.ring == "home",
