@@ -23,6 +23,11 @@ if [ -z "${STEPS:-}${SEED:-}" ]; then # these have found faults
         record ring=pair value=on down=left; state ring=pair value=decrypt-only down=right; synchronize ring=pair single=1
     | create ring=pair value=plain-ec; session ring=pair version=1; record ring=pair value=on down=left single=1;
         protect ring=pair value=on down=right; synchronize ring=pair single=1
-    | create value=kmip-aes; state value=disabled; rekey single=1" sequences 1
+    | create value=kmip-aes; state value=disabled; rekey single=1
+    | create value=aes version=2; clone value=other; retire ring=other value=decryption version=2; archive ring=other; unarchive; clone value=other
+    | create ring=pair value=aes version=2; deletion ring=pair value=allow down=left; retire ring=pair value=both version=2 down=right;
+        synchronize ring=pair
+    | create value=aes; clone value=other; rotate; state value=disabled; state ring=other value=enabled; clone ring=other value=home
+    | create value=plain-aes; protect value=on; deletion value=deny single=1 watch=1" sequences 1
 fi
 e2e_finish
