@@ -6,7 +6,7 @@
 # shellcheck source=tests/lib/sequences.sh
 . "$here/tests/lib/sequences.sh"
 sequences_up
-sequences 40
+sequences 30
 if [ -z "${STEPS:-}${SEED:-}" ]; then # these have found faults
     rotated='clone value=other; rotate ring=other'
     STEPS="create value=aes version=2; archive; state value=disabled version=2; deletion value=allow; destroy; unarchive; rotate

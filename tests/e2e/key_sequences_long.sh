@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Runs SEQUENCES random sequences of key_sequences.sh from SEED on, in CLUSTERS clusters that work in parallel. The default
 # continues after CI's seeds, and fits the runner's deadline.
-first=${SEED:-41} count=${SEQUENCES:-200} clusters=${CLUSTERS:-4} pids=() status=0
+first=${SEED:-31} count=${SEQUENCES:-200} clusters=${CLUSTERS:-4} pids=() status=0
 # A cluster keeps a tombstone for each destroyed key, which every later backup includes. So each batch gets a new cluster.
 batch=100
 
