@@ -21,7 +21,9 @@ echo "machine: $(machine); $(date -u +%F); $CONNECTIONS TLS connections, $SECOND
 locate() {
     local port=$((8210 + BASE))
     both_up gateway2 "$port" "isolate_clients = yes" 2>"$DIR/kmip.log" || fail "$(tail -n 3 "$DIR/kmip.log")"
-    PYTHONPATH=$here/examples python3 -B "$here/bench/gateway_locate.py" "$DIR/gateway2" $((port + 2)) "${KEYS:-10000}"
+    python3 -B "$here/tests/lib/kmip_many.py" "$DIR/gateway2" $((port + 2)) "for present, wanted in (0, 100), (100, ${KEYS:-10000}):
+    create(range(present, wanted))
+    print(f'KMIP Locate by group, {GROUP} results: {group_ms(wanted)} among {wanted} keys')"
     gateway_stop gateway2
 }
 [ "${ROWS:-}" != locate ] || { locate; exit; }

@@ -100,7 +100,11 @@
 #define LIMIT_KMIP_VALUE 32768u /* bytes of a stored object, and of an object's attributes */
 #define LIMIT_KMIP_ATTRIBUTES 128u
 #define LIMIT_KMIP_FILTERS 4096u        /* bytes of a Locate request */
-#define LIMIT_KMIP_INDEX 134217728u     /* bytes of Locate's index */
+#define LIMIT_KMIP_INDEX 134217728u     /* bytes of a list of objects; a full keyring's fits */
+#define LIMIT_KMIP_SUMMARY 1024u        /* bytes of one object's attributes in the index */
+#define LIMIT_KMIP_READERS 16u          /* threads of one pass over many objects */
+#define LIMIT_KMIP_LISTING 83886080u    /* bytes of a response; a Locate of a full keyring fits */
+#define LIMIT_KMIP_UNSENT 67108864u     /* unsent bytes above which responses must be small */
 #define LIMIT_KMIP_INDEX_WAIT_S 20u     /* wait for another thread's update of the index */
 #define LIMIT_KMIP_MAJORITY_MS 2000u    /* wait for a majority before a read does without it */
 #define LIMIT_KMIP_MINORITY_MS 5000u    /* time until a read asks for a majority again */

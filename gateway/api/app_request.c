@@ -54,6 +54,12 @@ enum err app_request_serve(struct gateway *g, enum err (*run)(struct app_request
                              .name = text_of(request, "name"),
                              .dry_run = flag_of(request, "dry_run") };
     enum err e = run(&q);
+    /* The last step has lost against a concurrent command, so this one continues after that. */
+    for (unsigned i = 1; e == ERR_CONFLICT && i < LIMIT_GATEWAY_ATTEMPTS; i++) {
+        (void)json_array_remove(q.rows, json_array_size(q.rows) - 1);
+        (void)json_object_del(reply, "message");
+        e = run(&q);
+    }
     if (e != ERR_OK && text_of(reply, "message")[0] == '\0') {
         e = app_request_refuse(
             &q, e,

@@ -18,6 +18,8 @@
 #include "gateway/kmip/import_file.h"
 #include "gateway/kmip/index.h"
 #include "gateway/kmip/material.h"
+#include "gateway/kmip/owners.h"
+#include "gateway/kmip/parallel.h"
 #include "gateway/kmip/registry.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/stored/kind.h"
@@ -63,7 +65,10 @@ static enum err identify(struct kmip_call *c, struct gateway_mount *m, struct by
     return ERR_OK;
 }
 
-static enum err read_owner(struct kmip_call *c, struct gateway_mount *m, const char *path)
+static enum err read_certificate(struct kmip_call *c,
+                                 const char *option,
+                                 const char *path,
+                                 struct buf *der)
 {
     BUF_SCOPED content = { 0 };
     KEYFILE_SCOPED file = { .count = 0 };
@@ -71,10 +76,11 @@ static enum err read_owner(struct kmip_call *c, struct gateway_mount *m, const c
     const enum err e = x509_keyfile_read(buf_bytes(&content), no_password, NULL, &file);
     for (size_t i = 0; e == ERR_OK && i < file.count; i++) {
         if (file.item[i].kind == KEYFILE_CERTIFICATE) {
-            return identify(c, m, buf_bytes(&file.item[i].der));
+            return buf_append(der, buf_bytes(&file.item[i].der), LIMIT_KMIP_IMPORT);
         }
     }
-    return KMIP_FAIL(c, KMIP_INVALID_FIELD, "--owner: %s is not a certificate in PEM or DER", path);
+    return KMIP_FAIL(c, KMIP_INVALID_FIELD, "%s%s is not a certificate in PEM or DER", option,
+                     path);
 }
 
 static void set_up(const struct gateway *g, const struct gateway_mount *m, struct kmip_call *c)
@@ -101,7 +107,9 @@ static enum err begin(struct gateway *g,
     }
     set_up(g, m, c);
     if (certificate != NULL) {
-        TRY(read_owner(c, m, certificate));
+        BUF_SCOPED der = { 0 };
+        TRY(read_certificate(c, "--owner: ", certificate, &der));
+        TRY(identify(c, m, buf_bytes(&der)));
     }
     TRY(gateway_mount_check(m));
     return kmip_catch_up(c, true);
@@ -372,29 +380,18 @@ enum err kmip_admin_import(struct gateway *g, const char *path, const char *cert
 
 /* -- owners -------------------------------------------------------------------------------- */
 
-struct owned {
-    const char *owner;
-    struct buf *ids;
-};
-
-static enum err take_owned(void *arg, const struct kmip_object *o, uint64_t order)
-{
-    const struct owned *s = arg;
-    (void)order;
-    if (o->revision != 0 && kmip_is_user(o, s->owner)) {
-        return buf_append(s->ids, bytes_of(o->id, ID_SIZE), LIMIT_KMIP_INDEX);
-    }
-    return ERR_OK;
-}
-
 static enum err find_owned(struct kmip_call *c, const char *owner, struct buf *ids)
 {
-    return kmip_index_each(c, bytes_of(NULL, 0), take_owned, &(struct owned){ owner, ids });
+    struct kmip_owned owned = { owner, *ids };
+    const enum err e = kmip_owners_find(c, &owned, 1);
+    *ids = owned.ids;
+    return e;
 }
 
 struct assignment {
-    struct kmip_call call; /* first, so that an edit can find the rest */
-    const char *from;      /* the subject to replace; NULL for the owner of one object */
+    struct kmip_call call;          /* first, so that an edit can find the rest */
+    const char *from;               /* the subject to replace; NULL for the owner of one object */
+    char subject[LIMIT_KMIP_OWNER]; /* of an earlier certificate */
 };
 
 /* Assigning one object to a client that shares it swaps that client and the owner. */
@@ -419,14 +416,26 @@ static enum err set_owner(struct kmip_call *c, struct kmip_object *o)
     return o->list.error;
 }
 
-static enum err assign_each(struct kmip_call *c, struct bytes ids)
+struct transfer {
+    const char *from;
+    struct bytes ids;
+};
+
+static enum err assign_one(struct kmip_call *c, void *arg, size_t index)
 {
     KMIP_OBJECT_SCOPED o = { 0 };
-    for (size_t at = 0; at < ids.size; at += ID_SIZE) {
-        TRY(kmip_load(c, ids.data + at, 0, &o));
-        TRY(kmip_update(c, &o, set_owner));
-    }
-    return ERR_OK;
+    const struct transfer *t = arg;
+    struct assignment a = { .call = *c, .from = t->from };
+    TRY(kmip_load(c, t->ids.data + index * ID_SIZE, 0, &o));
+    const enum err e = kmip_update(&a.call, &o, set_owner);
+    memcpy(c->text, a.call.text, sizeof c->text);
+    return e;
+}
+
+static enum err assign_each(struct assignment *a, struct bytes ids)
+{
+    return kmip_parallel(&a->call, ids.size / ID_SIZE, assign_one,
+                         &(struct transfer){ a->from, ids });
 }
 
 static enum err assign(struct assignment *a, const char *which)
@@ -448,10 +457,17 @@ static enum err assign(struct assignment *a, const char *which)
         a->from = unowned ? "" : which;
         TRY(find_owned(c, a->from, &ids));
     }
+    if (ids.size == 0 && !unowned && access(which, F_OK) == 0) {
+        BUF_SCOPED der = { 0 };
+        TRY(read_certificate(c, "", which, &der));
+        TRY(key_der_subject(buf_bytes(&der), a->subject, sizeof a->subject));
+        a->from = a->subject;
+        TRY(find_owned(c, a->from, &ids));
+    }
     if (ids.size == 0 && !unowned) {
         return KMIP_FAIL(c, KMIP_NOT_FOUND, "no object has the identifier or owner '%s'", which);
     }
-    TRY(assign_each(c, buf_bytes(&ids)));
+    TRY(assign_each(a, buf_bytes(&ids)));
     log_info("assigned %zu objects to %s", ids.size / ID_SIZE, c->owner);
     return ERR_OK;
 }
@@ -470,18 +486,14 @@ enum err kmip_admin_assign(struct gateway *g, const char *which, const char *cer
     return e;
 }
 
-enum err kmip_admin_count(const struct gateway *g,
-                          const struct gateway_mount *m,
-                          const char *owner,
-                          size_t *count)
+enum err kmip_admin_find(const struct gateway *g,
+                         const struct gateway_mount *m,
+                         struct kmip_owned *owned,
+                         size_t count)
 {
-    BUF_SCOPED ids = { 0 };
     struct kmip_call c = { .current = c.outcomes };
     set_up(g, m, &c);
-    TRY(kmip_catch_up(&c, true));
-    TRY(find_owned(&c, owner, &ids));
-    *count = ids.size / ID_SIZE;
-    return ERR_OK;
+    return kmip_owners_find(&c, owned, count);
 }
 
 enum err kmip_admin_move(const struct gateway *g,
@@ -494,7 +506,7 @@ enum err kmip_admin_move(const struct gateway *g,
     set_up(g, m, &a.call);
     (void)snprintf(a.call.owner, sizeof a.call.owner, "%s", to);
     TRY(find_owned(&a.call, from, &ids));
-    return assign_each(&a.call, buf_bytes(&ids));
+    return assign_each(&a, buf_bytes(&ids));
 }
 
 struct survey {
@@ -525,7 +537,11 @@ enum err kmip_admin_survey(const struct gateway *g, const struct gateway_mount *
     struct survey s = { .owner = "" };
     struct kmip_call c = { .current = c.outcomes };
     set_up(g, m, &c);
-    const enum err e = kmip_index_each(&c, bytes_of(NULL, 0), take_surveyed, &s);
+    enum err e = kmip_index_update(&c);
+    if (e == ERR_OK) {
+        c.now_s = clock_wall_s(clock_system());
+        e = kmip_index_each(&c, bytes_of(NULL, 0), take_surveyed, &s);
+    }
     if (e != ERR_OK) {
         kmip_explain_error(&c, e);
         log_warn("kmip: cannot index the keyring: %s", c.text);

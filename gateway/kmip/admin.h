@@ -5,16 +5,17 @@
 #define RINGKEEP_GATEWAY_KMIP_ADMIN_H
 
 #include "gateway/gateway.h"
+#include "gateway/kmip/owners.h"
 
 /* Imports all objects of a file, or none. The path "-" is standard input. */
 enum err kmip_admin_import(struct gateway *g, const char *path, const char *certificate) MUST_USE;
-/* `which` is a Unique Identifier, the subject of an earlier owner, or "unowned". */
+/* `which` is a Unique Identifier, an earlier owner's subject or certificate, or "unowned". */
 enum err kmip_admin_assign(struct gateway *g, const char *which, const char *certificate) MUST_USE;
-/* Count one owner's objects, and give them to another. These two do not log. */
-enum err kmip_admin_count(const struct gateway *g,
-                          const struct gateway_mount *m,
-                          const char *owner,
-                          size_t *count) MUST_USE;
+/* Find the objects of owners, and give one owner's to another. These two do not log. */
+enum err kmip_admin_find(const struct gateway *g,
+                         const struct gateway_mount *m,
+                         struct kmip_owned *owned,
+                         size_t count) MUST_USE;
 enum err kmip_admin_move(const struct gateway *g,
                          const struct gateway_mount *m,
                          const char *from,

@@ -160,7 +160,9 @@ static enum err update_copies(const struct application *a)
     }
     for (size_t at = 0; at < w.surplus.size; at += ID_SIZE) {
         if (app_request_step(a->q, "certificate delete", label)) {
-            TRY((enum err)ringkeep_destroy(m->client, m->keyring_id, w.surplus.data + at));
+            const enum err e =
+                (enum err)ringkeep_destroy(m->client, m->keyring_id, w.surplus.data + at);
+            REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e); /* a concurrent command was faster */
         }
     }
     return ERR_OK;
@@ -252,11 +254,38 @@ static enum err list(const struct application *a)
     return describe_gateways(a, authorities);
 }
 
+/* Counts the objects of one or two owners, in one pass over the keyring. A command is tried before
+ * it runs, and then brings the counts of that trial, so that the keyring is read only once. */
+static enum err count_owned(const struct application *a, const char *owner, const char *other)
+{
+    struct kmip_owned owned[KMIP_OWNERS_AT_ONCE] = { { .owner = owner }, { .owner = other } };
+    const size_t count = other != NULL ? 2 : 1;
+    json_t *known = json_object_get(a->q->request, "owned");
+    if (json_object_get(known, owner) != NULL &&
+        (other == NULL || json_object_get(known, other) != NULL)) {
+        return set_value(a->q->reply, "owned", json_incref(known));
+    }
+    json_t *counts = json_object();
+    TRY(set_value(a->q->reply, "owned", counts));
+    enum err e = kmip_admin_find(a->q->g, a->mount, owned, count);
+    for (size_t i = 0; i < count; i++) {
+        if (e == ERR_OK) {
+            e = set_number(counts, owned[i].owner, owned[i].ids.size / ID_SIZE);
+        }
+        buf_drop(&owned[i].ids);
+    }
+    return e;
+}
+
+static size_t count_of(const struct application *a, const char *owner)
+{
+    return number_of(json_object_get(a->q->reply, "owned"), owner);
+}
+
 static enum err count_objects(const struct application *a)
 {
-    size_t count = 0;
-    TRY(kmip_admin_count(a->q->g, a->mount, a->owner, &count));
-    return set_number(a->q->reply, "objects", count);
+    TRY(count_owned(a, a->owner, NULL));
+    return set_number(a->q->reply, "objects", count_of(a, a->owner));
 }
 
 /* -- the checks -- */
@@ -333,8 +362,7 @@ static void check_address(const struct application *a)
  * lacked them would create a new master key. */
 static enum err settle_objects(const struct application *a, const char *owner)
 {
-    size_t count = 0;
-    TRY(kmip_admin_count(a->q->g, a->mount, owner, &count));
+    const size_t count = count_of(a, owner);
     if (count == 0) {
         return ERR_OK;
     }
@@ -357,11 +385,11 @@ static enum err settle_objects(const struct application *a, const char *owner)
 static enum err settle_late_objects(const struct application *a)
 {
     const char *subject = text_of(a->document, "subject");
-    size_t count = 0;
+    TRY(count_owned(a, subject, NULL));
+    const size_t count = count_of(a, subject);
     if (flag_of(a->q->request, "adopt_keys")) {
         return settle_objects(a, subject);
     }
-    TRY(kmip_admin_count(a->q->g, a->mount, subject, &count));
     if (count > 0) {
         warn(a, json_sprintf("the certificate subject %s owns objects (%zu), which the application "
                              "cannot use; add --adopt-keys to give them to it",
@@ -465,6 +493,7 @@ static enum err change(struct application *a)
     }
     TRY(describe(a));
     if (a->record.revision == 0) {
+        TRY(count_owned(a, a->owner, text_of(a->given, "subject")));
         TRY(settle_objects(a, a->owner));
         TRY(settle_objects(a, text_of(a->given, "subject")));
     } else if (is(a, "add")) {

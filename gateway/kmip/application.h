@@ -11,8 +11,9 @@ typedef void (*kmip_review_cb)(const char *config_path, const struct gateway_con
 
 /* Request: `command` (add, replace, rotate, end-old, list, show or remove), `name` and `dry_run`.
  * The first three also take the new `certificate` and its `issuer`, the certificate `held` in the
- * application's `directory`, `adopt_keys`, and the options in `settings`.
- * Reply: the command's JSON answer, `warnings`, and the application's certificates in `files`. */
+ * application's `directory`, `adopt_keys`, the options in `settings`, and the `owned` of a dry run.
+ * Reply: the command's JSON answer, `warnings`, the counts `owned`, and the application's
+ * certificates in `files`. */
 enum err kmip_application_command(struct gateway *g, kmip_review_cb review) MUST_USE;
 
 #endif

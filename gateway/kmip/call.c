@@ -7,6 +7,7 @@
 
 #include "client/base/text.h"
 #include "gateway/kmip/object.h"
+#include "gateway/kmip/owners.h"
 #include "gateway/limits.h"
 
 #define NEWEST 4u
@@ -86,6 +87,14 @@ void kmip_explain(struct kmip_call *c, enum kmip_reason reason, const char *form
         }
     }
     c->current->reason = reason;
+}
+
+void kmip_make_room(struct ttlv_writer *w, size_t more)
+{
+    uint8_t *at = NULL;
+    if (w->error == ERR_OK && w->buf.size + more + ERRORS > LIMIT_KMIP_RESPONSE) {
+        w->error = buf_reserve(&w->buf, more + ERRORS, LIMIT_KMIP_LISTING + 2 * ERRORS, &at);
+    }
 }
 
 enum err kmip_only(struct kmip_call *c, struct ttlv parent, const uint32_t *tags)
@@ -249,7 +258,24 @@ static enum err run_item(struct kmip_call *c, struct ttlv header, struct ttlv it
     if (o->fields[0] != 0) {
         TRY(kmip_only(c, c->in, o->fields));
     }
+    if (o->run == kmip_create || o->run == kmip_create_pair || o->run == kmip_register) {
+        TRY(kmip_owners_check_renewal(c)); /* a first object would end the refusal of Locate */
+    }
     return o->run(c);
+}
+
+static enum err check_size(struct kmip_call *c, size_t size, uint64_t max_size)
+{
+    if (c->out.error != ERR_OK || size > LIMIT_KMIP_LISTING || (max_size != 0 && size > max_size)) {
+        return KMIP_FAIL(c, KMIP_RESPONSE_TOO_LARGE, "the response is too large");
+    }
+    if (c->congested && size > LIMIT_KMIP_RESPONSE) {
+        return KMIP_FAIL(c, KMIP_GENERAL_FAILURE,
+                         "clients have yet to read %u MiB of large responses: retry shortly, or "
+                         "give Maximum Items",
+                         LIMIT_KMIP_UNSENT >> 20);
+    }
+    return ERR_OK;
 }
 
 static bool answer_item(struct kmip_call *c,
@@ -264,14 +290,14 @@ static bool answer_item(struct kmip_call *c,
     enum err e = run_item(c, header, item);
     const size_t size = RESPONSE_HEAD + w->buf.size + ITEM_HEAD + c->out.buf.size +
                         (id.tag == 0 ? 0 : TTLV_HEAD + (id.value.size + 7) / 8 * 8);
-    if (e == ERR_OK && (c->out.error != ERR_OK || size > LIMIT_KMIP_RESPONSE - ERRORS ||
-                        (max_size != 0 && size > max_size))) {
-        e = KMIP_FAIL(c, KMIP_RESPONSE_TOO_LARGE, "the response is too large");
+    if (e == ERR_OK) {
+        e = check_size(c, size, max_size);
     }
     kmip_explain_error(c, e);
     if (e == ERR_OK) {
         c->current->reason = KMIP_SUCCESS;
     }
+    kmip_make_room(w, e == ERR_OK ? c->out.buf.size : 0);
     const size_t begin = ttlv_begin(w, TAG_BATCH_ITEM);
     ttlv_copy(w, ttlv_find(item, TAG_OPERATION));
     ttlv_copy(w, id);
@@ -335,6 +361,7 @@ bool kmip_respond(struct kmip_call *c, struct bytes request, struct ttlv_writer 
                ttlv_number_in(header, TAG_ON_ERROR) == ON_ERROR_CONTINUE;
     }
     out->error = items.error;
+    kmip_make_room(out, items.buf.size);
     const size_t begin = ttlv_begin(out, TAG_RESPONSE), head = ttlv_begin(out, TAG_RESPONSE_HEADER);
     put_version(out, c->minor);
     ttlv_put_number(out, TAG_TIME_STAMP, c->now_s);

@@ -39,6 +39,7 @@ struct kmip_call {
     const struct gateway_kmip_config *config;
     char owner[LIMIT_KMIP_OWNER]; /* the subject of the client's certificate, or an application */
     bool fetches;                 /* the application has --fetch-keys */
+    bool congested;               /* clients have yet to read LIMIT_KMIP_UNSENT bytes */
     uint64_t now_s;
     /* If set, every operation fails with this reason and text, and nothing blocks. */
     enum kmip_reason refusal;
@@ -55,6 +56,9 @@ struct kmip_call {
 
 /* Always writes a response. Returns false if the request was not valid TTLV. */
 bool kmip_respond(struct kmip_call *c, struct bytes request, struct ttlv_writer *out);
+
+/* Lets a writer of a response take that many more bytes, even beyond LIMIT_KMIP_RESPONSE. */
+void kmip_make_room(struct ttlv_writer *w, size_t more);
 
 /* KMIP_FAIL(c, reason, format, ...) describes the current item's failure and yields an error. */
 #define KMIP_FAIL(...) (kmip_explain(__VA_ARGS__), (enum err)ERR_REFUSED)

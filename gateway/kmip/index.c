@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keeps a loaded copy of each object, and a hash table from attribute values to those copies. The
- * library reports which objects have changed, and only these are loaded again. */
+/* Keeps a summary of each object. The library reports which objects have changed, and only these
+ * are loaded again. */
 #include "gateway/kmip/index.h"
 
 #include <pthread.h>
@@ -8,144 +8,62 @@
 #include <sys/queue.h>
 #include <time.h>
 
-#include "base/crypt/digest.h"
 #include "client/link/internal.h"
 #include "client/link/virtual.h"
 #include "client/named/record.h"
-#include "gateway/kmip/state.h"
+#include "gateway/kmip/parallel.h"
+#include "gateway/kmip/summary.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/stored/key_state.h"
 
 #define BUCKETS 65536u
-
-/* Lists an entry in the bucket of one of its terms. */
-struct posting {
-    LIST_ENTRY(posting) in_bucket;
-    struct posting *next; /* of the same entry */
-    struct entry *entry;
-    struct bucket *bucket;
-};
-
-struct bucket {
-    LIST_HEAD(, posting) postings;
-    size_t count;
-};
+#define BATCH 512u /* objects that are loaded at a time */
 
 /* A key, a stored value, or the settings of a named key. */
 struct entry {
-    LIST_ENTRY(entry) by_id;
+    LIST_ENTRY(entry) by_id, by_label;
     struct entry *next_stale;
     uint8_t id[ID_SIZE];
     uint8_t settings[ID_SIZE]; /* the id that a named key with its label would have, or zeros */
     uint64_t handle;           /* 0 if the keyring no longer has it */
     uint64_t revision;         /* of its record */
+    size_t row;
     bool stale, is_settings;
-    struct kmip_object object; /* empty if it is stale, or invisible to KMIP */
-    struct posting *postings;
+    struct kmip_summary *summary; /* NULL if it is stale, or invisible to KMIP */
+};
+
+/* The rows are contiguous, so that a search can test them all. */
+struct row {
+    struct kmip_bloom bloom;
+    struct entry *entry;
 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct {
     struct client_catalogue *seen;
-    LIST_HEAD(, entry) ids[BUCKETS];
-    struct bucket terms[BUCKETS], labels[BUCKETS], all;
+    LIST_HEAD(, entry) ids[BUCKETS], labels[BUCKETS]; /* no stale entry is in `labels` */
+    struct buf rows;
     struct entry *stale;
-    size_t size;    /* allocated bytes */
     enum err error; /* the index is incomplete, and must be cleared */
 } table;
 
-static void *allocate(size_t size)
-{
-    const bool fits = table.size + size <= LIMIT_KMIP_INDEX;
-    void *memory = NULL;
-    if (fits) {
-        memory = calloc(1, size);
-    }
-    if (memory == NULL) {
-        if (fits) {
-            table.error = ERR_NOMEM;
-        } else {
-            table.error = ERR_FULL;
-        }
-    }
-    if (memory != NULL) {
-        table.size += size;
-    }
-    return memory;
-}
+/* An update has the entries of both the destroyed and the new objects. */
+_Static_assert(sizeof(struct row) * 2 * LIMIT_OBJECTS_PER_KEYRING <= LIMIT_KMIP_INDEX,
+               "the index holds a full keyring");
 
 static size_t slot_of(const uint8_t *hash)
 {
     return get_u64(hash) % BUCKETS;
 }
 
-/* -- terms --------------------------------------------------------------------------------- */
-
-static struct bucket *bucket_of(struct bytes name, uint32_t part, struct bytes value)
+static struct row *row_at(size_t index)
 {
-    uint8_t hash[DIGEST_SIZE];
-    digest_sha256((const struct bytes[]){ name, bytes_of(&part, sizeof part), value }, 3, hash);
-    return &table.terms[slot_of(hash)];
+    return (struct row *)(void *)table.rows.data + index;
 }
 
-/* A term is a value, a field of a structure or a bit of a mask. An object that matches an attribute
- * has all of that attribute's terms. */
-static void each_term(const struct kmip_attribute *a,
-                      void (*take)(void *arg, struct bucket *b),
-                      void *arg)
+static size_t row_count(void)
 {
-    struct bytes rest = a->value.value;
-    if (a->kind == ATTR_USAGE) {
-        for (uint64_t bits = ttlv_number(a->value); bits != 0; bits &= bits - 1) {
-            take(arg, bucket_of(a->name, (uint32_t)__builtin_ctzll(bits), bytes_of("", 0)));
-        }
-    } else if (a->value.type != TTLV_STRUCTURE) {
-        take(arg, bucket_of(a->name, 0, rest));
-    }
-    for (struct ttlv t; a->value.type == TTLV_STRUCTURE && ttlv_next(&rest, &t);) {
-        if (t.value.size > 0) {
-            take(arg,
-                 bucket_of(a->name, t.tag, a->kind == ATTR_LIMITS ? bytes_of("", 0) : t.value));
-        }
-    }
-}
-
-static void post(void *arg, struct bucket *b)
-{
-    struct entry *e = arg;
-    const struct posting *first = LIST_FIRST(&b->postings);
-    struct posting *p = NULL;
-    if (first == NULL || first->entry != e) {
-        p = allocate(sizeof *p);
-    }
-    if (p != NULL) {
-        *p = (struct posting){ .next = e->postings, .entry = e, .bucket = b };
-        e->postings = p;
-        LIST_INSERT_HEAD(&b->postings, p, in_bucket);
-        b->count++;
-    }
-}
-
-/* State changes without a write, so the entry is listed under each state that its dates give. */
-static void post_attributes(struct entry *e)
-{
-    struct ttlv_writer *list = &e->object.list;
-    const uint64_t times[] = { 0, kmip_number(list, ATTR_ACTIVATION), INT64_MAX };
-    struct bytes rest = buf_bytes(&list->buf);
-    post(e, &table.all);
-    for (struct kmip_attribute a; kmip_attribute_next(&rest, &a);) {
-        each_term(&a, post, e);
-    }
-    for (size_t i = 0; i < sizeof times / sizeof times[0]; i++) {
-        kmip_update_state(&e->object, times[i]);
-        const struct kmip_attribute state =
-            kmip_attribute_make(ATTR_STATE, kmip_value(list, ATTR_STATE).value);
-        each_term(&state, post, e);
-        if (kmip_is_suspended(&e->object)) {
-            const struct kmip_attribute reported = kmip_suspended_state();
-            each_term(&reported, post, e);
-        }
-    }
+    return table.rows.size / sizeof(struct row);
 }
 
 /* -- changes ------------------------------------------------------------------------------- */
@@ -159,32 +77,40 @@ static struct entry *find_entry(const uint8_t id[ID_SIZE])
     return e;
 }
 
-static void invalidate(struct entry *e)
+static bool has_label(const struct entry *e)
 {
-    if (e == NULL || e->stale) {
-        return;
-    }
-    while (e->postings != NULL) {
-        struct posting *p = e->postings;
-        e->postings = p->next;
-        p->bucket->count--;
-        LIST_REMOVE(p, in_bucket);
-        table.size -= sizeof *p;
-        free(p);
-    }
-    table.size -= e->object.list.buf.capacity;
-    kmip_object_drop(&e->object);
+    return !e->is_settings && !bytes_all_zero(bytes_of(e->settings, ID_SIZE));
+}
+
+static void mark_stale(struct entry *e)
+{
     e->stale = true;
     e->next_stale = table.stale;
     table.stale = e;
 }
 
+static void invalidate(struct entry *e)
+{
+    if (e == NULL || e->stale) {
+        return;
+    }
+    if (has_label(e)) {
+        LIST_REMOVE(e, by_label);
+    }
+    free(e->summary);
+    e->summary = NULL;
+    mark_stale(e);
+}
+
 /* What KMIP shows of a key depends on the other keys with its label, and on their settings. */
 static void invalidate_label(const uint8_t settings[ID_SIZE])
 {
-    const struct bucket *b = &table.labels[slot_of(settings)];
-    while (!LIST_EMPTY(&b->postings)) {
-        invalidate(LIST_FIRST(&b->postings)->entry);
+    for (struct entry *e = LIST_FIRST(&table.labels[slot_of(settings)]), *next = NULL; e != NULL;
+         e = next) {
+        next = LIST_NEXT(e, by_label);
+        if (id_equal(e->settings, settings)) {
+            invalidate(e);
+        }
     }
 }
 
@@ -207,12 +133,27 @@ static struct entry *add_entry(const uint8_t id[ID_SIZE])
     if (e != NULL) {
         return e;
     }
-    e = allocate(sizeof *e);
-    if (e != NULL) {
-        memcpy(e->id, id, ID_SIZE);
-        LIST_INSERT_HEAD(&table.ids[slot_of(id)], e, by_id);
+    e = calloc(1, sizeof *e);
+    const struct row row = { .entry = e };
+    if (e == NULL ||
+        buf_append(&table.rows, bytes_of(&row, sizeof row), LIMIT_KMIP_INDEX) != ERR_OK) {
+        table.error = ERR_NOMEM;
+        free(e);
+        return NULL;
     }
+    e->row = row_count() - 1;
+    memcpy(e->id, id, ID_SIZE);
+    LIST_INSERT_HEAD(&table.ids[slot_of(id)], e, by_id);
     return e;
+}
+
+static void remove_entry(struct entry *e)
+{
+    *row_at(e->row) = *row_at(row_count() - 1);
+    row_at(e->row)->entry->row = e->row;
+    table.rows.size -= sizeof(struct row);
+    LIST_REMOVE(e, by_id);
+    free(e);
 }
 
 /* Takes the earlier form of a changed object, or its present one if *arg is true. */
@@ -278,14 +219,11 @@ static bool on_settings(void *arg, const struct ringkeep_record *record)
 
 static void clear(void)
 {
-    for (size_t i = 0; i < BUCKETS; i++) {
-        for (struct entry *e = LIST_FIRST(&table.ids[i]), *next = NULL; e != NULL; e = next) {
-            next = LIST_NEXT(e, by_id);
-            invalidate(e);
-            table.stale = NULL;
-            free(e);
-        }
+    for (size_t i = 0; i < row_count(); i++) {
+        free(row_at(i)->entry->summary);
+        free(row_at(i)->entry);
     }
+    buf_drop(&table.rows);
     ringkeep_check_end(table.seen);
     memset(&table, 0, sizeof table);
 }
@@ -325,97 +263,136 @@ static enum err follow(struct kmip_call *c)
                                           on_settings, NULL);
 }
 
-static enum err load(struct kmip_call *c, struct entry *e)
+/* Runs on several threads, each of which writes only its own entry and row. */
+static enum err load(struct kmip_call *c, void *batch, size_t index)
 {
-    const enum err error =
-        kmip_load(c, e->id, find_entry(e->settings) == NULL ? KMIP_UNVERSIONED : 0, &e->object);
-    e->revision = e->object.revision;
-    if (error == ERR_OK) {
-        buf_drop(&e->object.native);
-        post_attributes(e);
-        table.size += e->object.list.buf.capacity;
-    } else {
-        kmip_object_drop(&e->object);
-        if (error != ERR_NOTFOUND) {
-            TRY(error);
+    KMIP_OBJECT_SCOPED o = { 0 };
+    struct entry *e = ((struct entry **)batch)[index];
+    if (e->handle != 0 && !e->is_settings) {
+        const enum err error =
+            kmip_load(c, e->id, find_entry(e->settings) == NULL ? KMIP_UNVERSIONED : 0, &o);
+        REQUIRE(error == ERR_OK || error == ERR_NOTFOUND, error);
+        e->revision = o.revision;
+        if (error == ERR_OK) {
+            TRY(kmip_summary_make(&o, &row_at(e->row)->bloom, &e->summary));
         }
     }
-    if (!bytes_all_zero(bytes_of(e->settings, ID_SIZE))) {
-        post(e, &table.labels[slot_of(e->settings)]);
-    }
+    e->stale = false;
     return ERR_OK;
+}
+
+static enum err load_batch(struct kmip_call *c)
+{
+    struct entry *batch[BATCH];
+    size_t count = 0;
+    for (; table.stale != NULL && count < BATCH; table.stale = table.stale->next_stale) {
+        batch[count++] = table.stale;
+    }
+    const enum err error = kmip_parallel(c, count, load, (void *)batch);
+    for (size_t i = 0; i < count; i++) {
+        struct entry *e = batch[i];
+        if (e->stale) {
+            mark_stale(e);
+        } else if (e->handle == 0) {
+            remove_entry(e);
+        } else if (has_label(e)) {
+            LIST_INSERT_HEAD(&table.labels[slot_of(e->settings)], e, by_label);
+        }
+    }
+    return error;
 }
 
 /* After a failure, the next update continues with the entries that are still stale. */
 static enum err update(struct kmip_call *c)
 {
-    TRY(follow(c));
-    while (table.stale != NULL && table.error == ERR_OK) {
-        struct entry *e = table.stale;
-        if (e->handle != 0 && !e->is_settings) {
-            TRY(load(c, e));
-        }
-        table.stale = e->next_stale;
-        e->stale = false;
-        if (e->handle == 0) {
-            LIST_REMOVE(e, by_id);
-            table.size -= sizeof *e;
-            free(e);
-        }
+    const enum err followed = follow(c), incomplete = table.error;
+    if (incomplete != ERR_OK) {
+        clear();
+        return incomplete;
     }
-    if (table.error == ERR_FULL) {
-        return KMIP_FAIL(c, KMIP_GENERAL_FAILURE,
-                         "the keyring's attributes exceed the index of %u MiB: locate by Name",
-                         LIMIT_KMIP_INDEX >> 20);
+    TRY(followed);
+    while (table.stale != NULL) {
+        TRY(load_batch(c));
     }
-    return table.error;
+    return ERR_OK;
+}
+
+enum err kmip_index_update(struct kmip_call *c)
+{
+    (void)pthread_mutex_lock(&lock);
+    const enum err e = update(c);
+    (void)pthread_mutex_unlock(&lock);
+    return e;
 }
 
 /* -- searching ----------------------------------------------------------------------------- */
 
-static void keep_smallest(void *arg, struct bucket *b)
-{
-    struct bucket **best = arg;
-    if (b->count < (*best)->count) {
-        *best = b;
-    }
-}
+/* An object that may match, and whose summary cannot tell. */
+struct candidate {
+    uint8_t id[ID_SIZE];
+    uint64_t handle;
+};
 
-static bool is_range(struct bytes filters, const struct kmip_attribute *a)
+struct search {
+    struct kmip_query query;
+    kmip_visitor *visit;
+    void *arg;
+    struct buf candidates;
+    pthread_mutex_t visiting;
+};
+
+static enum err visit_summaries(const struct kmip_call *c, struct search *s)
 {
-    unsigned count = 0;
-    for (struct kmip_attribute b;
-         a->value.type == TTLV_DATE && kmip_attribute_next(&filters, &b);) {
-        if (bytes_equal(a->name, b.name)) {
-            count++;
+    KMIP_OBJECT_SCOPED o = { 0 };
+    for (size_t i = 0; i < row_count(); i++) {
+        const struct entry *e = row_at(i)->entry;
+        if (!kmip_query_may_match(&s->query, &row_at(i)->bloom) || e->summary == NULL) {
+            continue;
+        }
+        if (kmip_summary_answers(e->summary, &s->query)) {
+            TRY(kmip_summary_expand(e->summary, &s->query, c->now_s, &o));
+            TRY(s->visit(s->arg, &o, e->handle));
+        } else {
+            struct candidate later = { .handle = e->handle };
+            memcpy(later.id, e->id, ID_SIZE);
+            TRY(buf_append(&s->candidates, bytes_of(&later, sizeof later), LIMIT_KMIP_INDEX));
         }
     }
-    return count > 1;
+    return ERR_OK;
+}
+
+static enum err visit_candidate(struct kmip_call *c, void *arg, size_t index)
+{
+    KMIP_OBJECT_SCOPED o = { 0 };
+    struct search *s = arg;
+    const struct candidate *x = (const struct candidate *)(const void *)s->candidates.data + index;
+    enum err e = kmip_load(c, x->id, 0, &o);
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    TRY(e);
+    (void)pthread_mutex_lock(&s->visiting);
+    e = s->visit(s->arg, &o, x->handle);
+    (void)pthread_mutex_unlock(&s->visiting);
+    return e;
 }
 
 enum err kmip_index_each(struct kmip_call *c, struct bytes filters, kmip_visitor *visit, void *arg)
 {
     const struct timespec until = { .tv_sec = (time_t)(c->now_s + LIMIT_KMIP_INDEX_WAIT_S) };
-    struct bucket *best = &table.all;
-    struct bytes rest = filters;
+    struct search s = { kmip_query_of(filters), visit, arg, { 0 }, PTHREAD_MUTEX_INITIALIZER };
     if (pthread_mutex_timedlock(&lock, &until) != 0) {
         return KMIP_FAIL(c, KMIP_GENERAL_FAILURE,
                          "the gateway is still indexing the keyring: retry shortly");
     }
     enum err e = update(c);
-    for (struct kmip_attribute a; kmip_attribute_next(&rest, &a);) {
-        if (!is_range(filters, &a)) {
-            each_term(&a, keep_smallest, (void *)&best);
-        }
-    }
-    for (struct posting *p = LIST_FIRST(&best->postings); visit != NULL && p != NULL && e == ERR_OK;
-         p = LIST_NEXT(p, in_bucket)) {
-        kmip_update_state(&p->entry->object, c->now_s);
-        e = visit(arg, &p->entry->object, p->entry->handle);
-    }
-    if (table.error != ERR_OK) {
-        clear();
+    if (e == ERR_OK) {
+        e = visit_summaries(c, &s);
     }
     (void)pthread_mutex_unlock(&lock);
+    if (e == ERR_OK && s.candidates.size > 0) {
+        e = kmip_parallel(c, s.candidates.size / sizeof(struct candidate), visit_candidate, &s);
+    }
+    buf_drop(&s.candidates);
     return e;
 }

@@ -4,18 +4,20 @@
 
 #include "client/link/virtual.h"
 #include "gateway/kmip/index.h"
+#include "gateway/kmip/owners.h"
 #include "gateway/kmip/state.h"
 
 #define ONLINE 1u
 
 struct match {
     uint64_t order;
-    char uid[KMIP_UID];
+    size_t uid_at;
 };
 
 struct search {
     struct ttlv_writer filters;
     struct buf found; /* of struct match */
+    struct buf uids;  /* their identifiers, each with its NUL */
     /* Unless isolate_clients is stated, the search covers all objects, and this is the client. */
     const char *client;
     bool by_name;
@@ -27,6 +29,7 @@ static void search_drop(struct search *s)
 {
     ttlv_drop(&s->filters);
     buf_drop(&s->found);
+    buf_drop(&s->uids);
 }
 
 /* Two instances of a date select the range between them. */
@@ -73,7 +76,7 @@ static bool value_matches(struct bytes filters,
 static enum err keep_if_matching(void *arg, const struct kmip_object *o, uint64_t order)
 {
     struct search *s = arg;
-    struct match m = { .order = order };
+    const struct match m = { order, s->uids.size };
     struct bytes filters = buf_bytes(&s->filters.buf);
     bool matches = !o->below_decryption;
     for (struct kmip_attribute wanted; matches && kmip_attribute_next(&filters, &wanted);) {
@@ -86,7 +89,6 @@ static enum err keep_if_matching(void *arg, const struct kmip_object *o, uint64_
                       value_matches(buf_bytes(&s->filters.buf), wanted.value, &has);
         }
     }
-    memcpy(m.uid, o->uid, KMIP_UID);
     if (!matches) {
         return ERR_OK;
     }
@@ -95,6 +97,7 @@ static enum err keep_if_matching(void *arg, const struct kmip_object *o, uint64_
         s->may_be_shared = s->may_be_shared || s->by_name || !kmip_is_user(o, KMIP_NEVER_SHARED);
         return ERR_OK;
     }
+    TRY(buf_append(&s->uids, bytes_of(o->uid, strlen(o->uid) + 1), LIMIT_KMIP_INDEX));
     return buf_append(&s->found, bytes_of(&m, sizeof m), LIMIT_KMIP_INDEX);
 }
 
@@ -175,6 +178,9 @@ static enum err search(struct kmip_call *c, struct search *s)
         TRY(kmip_catch_up(c, true));
         TRY(search_owned(c, c->owner, s));
     }
+    if (s->found.size == 0) {
+        TRY(kmip_owners_check_renewal(c));
+    }
     if (s->found.size == 0 && s->omitted && !s->may_be_shared) {
         TRY(kmip_index_each(c, bytes_of(NULL, 0), note_if_shareable, s));
     }
@@ -243,8 +249,10 @@ enum err kmip_locate(struct kmip_call *c)
     }
     for (size_t i = ttlv_number_in(c->in, TAG_OFFSET_ITEMS);
          i < total && (max_items == 0 || count < max_items); i++, count++) {
-        ttlv_put_text(&c->out, TAG_ID, found[i].uid);
-        memcpy(c->placeholder, found[i].uid, KMIP_UID);
+        const char *uid = (const char *)s.uids.data + found[i].uid_at;
+        kmip_make_room(&c->out, TTLV_HEAD + KMIP_UID);
+        ttlv_put_text(&c->out, TAG_ID, uid);
+        memcpy(c->placeholder, uid, strlen(uid) + 1);
     }
     if (count != 1) {
         c->placeholder[0] = '\0';

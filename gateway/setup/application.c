@@ -220,6 +220,12 @@ static enum err create_key(struct application *a,
     if (step(a, "key create", name)) {
         e = (enum err)ringkeep_named_create(m->client, m->keyring_id, name, &params, out);
     }
+    /* A concurrent command has created it, for this application or for another that shares it. */
+    if (e == ERR_EXISTS &&
+        ringkeep_named_get(m->client, m->keyring_id, name, RINGKEEP_LINEARIZABLE, out) == 0) {
+        (void)json_array_remove(a->rows, json_array_size(a->rows) - 1);
+        return check_key(a, *out);
+    }
     if (e == ERR_OK) {
         return ERR_OK;
     }

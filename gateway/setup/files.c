@@ -6,7 +6,6 @@
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #include "base/address.h"
@@ -465,15 +464,21 @@ static enum err write_config(const struct setup_plan *p)
     return e;
 }
 
+/* Not flock, for which the `app add` that setup runs would wait. A directory takes only read locks,
+ * so this takes one and then looks for another's. */
 static enum err lock_directory(const struct setup_plan *p, int *lock)
 {
+    struct flock own = { .l_type = F_RDLCK }, other = { .l_type = F_WRLCK };
     char directory[PATH_MAX];
     if (gateway_beside(p->config_path, "", directory)[0] != '\0') {
         TRY(file_make_directory(directory, 0700, NULL));
     }
     *lock = open(gateway_beside(p->config_path, ".", directory), O_RDONLY | O_CLOEXEC);
-    REQUIRE(*lock >= 0 && flock(*lock, LOCK_EX | LOCK_NB) == 0,
+    REQUIRE(*lock >= 0 && fcntl(*lock, F_OFD_SETLK, &own) == 0 &&
+                fcntl(*lock, F_OFD_GETLK, &other) == 0,
             syserr("lock %s against another setup", directory));
+    REQUIRE(other.l_type == F_UNLCK,
+            syserr_code(EAGAIN, "lock %s against another setup", directory));
     return ERR_OK;
 }
 

@@ -119,8 +119,10 @@ void ttlv_drop(struct ttlv_writer *w)
 
 static void append(struct ttlv_writer *w, struct bytes data)
 {
+    const size_t reserved = w->buf.capacity;
     if (w->error == ERR_OK && data.size > 0) {
-        w->error = buf_append(&w->buf, data, LIMIT_KMIP_RESPONSE);
+        w->error = buf_append(&w->buf, data,
+                              reserved > LIMIT_KMIP_RESPONSE ? reserved : LIMIT_KMIP_RESPONSE);
     }
 }
 

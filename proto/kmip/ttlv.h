@@ -7,7 +7,7 @@
 #include "base/bytes.h"
 
 #define TTLV_HEAD 8u
-#define LIMIT_KMIP_RESPONSE 2097152u /* maximum bytes in a struct ttlv_writer */
+#define LIMIT_KMIP_RESPONSE 2097152u /* bytes in a ttlv_writer, unless more are reserved */
 #define LIMIT_KMIP_DEPTH 12u         /* maximum nesting of structures */
 
 enum ttlv_type {

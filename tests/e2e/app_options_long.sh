@@ -119,6 +119,6 @@ fi
 start_empty 1
 t "the member is emptied" wait_ok 20 "its core" member_is m1 uninitialised
 t "no cluster is created" refused_text 7 'does not serve a cluster' add lone
-locked_out() { flock 7 && refused_text 6 'is still locked' add blocked; } 7<.
+locked_out() { flock 7 && refused_text 3 'is still locked' add blocked; } 7<.
 t "the wait for a locked directory ends" locked_out
 e2e_finish

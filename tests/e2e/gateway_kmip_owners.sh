@@ -18,7 +18,9 @@ by_default() { gateway_stop gateway2 && sed -i 's/^isolate_clients/# &/' "$DIR/g
 as_stated() { gateway_stop gateway2 && sed -i 's/^# isolate_clients/isolate_clients/' "$DIR/gateway2/gateway.conf" && gateway_start gateway2; }
 t "it starts without isolate_clients" by_default
 rules kmip_moving unstated gateway gateway2
+rules kmip_moving nameless gateway gateway2
 t "it starts with the setting again" as_stated
+rules kmip_moving nameless gateway gateway2
 rules kmip_moving importing gateway gateway2
 rules kmip_moving owners gateway gateway2
 t "it starts without the setting, although keys may be shared" by_default

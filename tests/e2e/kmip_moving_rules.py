@@ -120,6 +120,28 @@ def unstated():
         shared.ask("destroy", uid)
 
 
+def nameless():
+    """The second gateway admits every certificate of its CA."""
+    def certify(name, *key):
+        subprocess.run(["openssl", "req", "-x509", "-subj", "/", "-addext", "subjectAltName=critical,DNS:db", "-CA", "kmip-ca.crt", "-CAkey", "kmip-ca.key",
+                        "-out", f"{name}.crt", "-keyout", f"{name}.key", "-nodes", *(key or ("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256"))],
+                       cwd=SECOND.directory, check=True, capture_output=True)
+        return Raw(SECOND, name)
+    first = certify("first")
+    check("a first client without a subject finds nothing", first.locate(group("nameless")), [])
+    uid = first.create(group("nameless"), named("nameless"))
+    check("it keeps its key if the certificate is renewed for the same public key", certify("same", "-key", "first.key").locate(), [uid])
+    renewed = certify("renewed")
+    check("with another public key, it is refused and not told that it has none",
+          [renewed.ask("locate"), *(renewed.ask("locate", attribute=a) for a in (group("nameless"), named("nameless")))], [DENIED] * 3)
+    check("it cannot start over either", [renewed.ask(op) for op in ("create", "create_key_pair", "register")], [DENIED] * 3)
+    earlier = renewed.last["result_message"][0].split("kmip-assign ")[1].split()[0]
+    expect("the refusal's command works", command(SECOND, "kmip-assign", earlier, "--owner", SECOND.directory / "renewed.crt"), 0, "assigned 1 ")
+    check("the client has its key again", (renewed.locate(), renewed.locate(group("absent")), first.ask("locate")), ([uid], [], DENIED))
+    expect("the earlier certificate names the owner too", command(SECOND, "kmip-assign", SECOND.directory / "renewed.crt", *OWNER), 0, "assigned 1 ")
+    Raw(SECOND).get("unique_identifier", "destroy", uid)
+
+
 def undecided():
     """Follows owners(), when the second gateway lacks isolate_clients."""
     expect("a key without an owner needs a choice", command(SECOND, "check"), 2, "needs isolate_clients")

@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `ringkeep app add`: turns its options into a declaration, and reports the result. */
 #include <ctype.h>
-#include <errno.h>
-#include <fcntl.h>
-#include <libgen.h>
-#include <sys/file.h>
 
 #include "base/file.h"
 #include "base/text.h"
 #include "client/base/limits.h"
 #include "client/cli/app/app.h"
+#include "client/cli/app/lock.h"
 #include "client/cli/command/policy_text.h"
 #include "client/cli/key/template.h"
 
@@ -223,32 +220,6 @@ static enum err run(struct app *app)
     return report(app);
 }
 
-/* Two runs that both find no role would each save a password for it, and only one would be right.
- * The lock is on the file's directory, since the file may not exist yet. A directory that cannot be
- * locked does not stop the command. */
-enum err app_lock_beside(struct cli *s, const char *file, int *fd)
-{
-    char path[CLI_PATH];
-    uint64_t since_ms = 0;
-    (void)snprintf(path, sizeof path, "%s", file);
-    *fd = open(dirname(path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    while (*fd >= 0 && flock(*fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
-        if (since_ms == 0) {
-            (void)fprintf(
-                s->err,
-                "ringkeep: note: waiting for another command to unlock the directory of %s\n",
-                file);
-        }
-        if (!step_pause(&since_ms, LIMIT_APP_LOCK_MS)) {
-            return cli_error(s, ERR_EXISTS,
-                             "the directory of %s is still locked; let the other command finish, "
-                             "and repeat this one",
-                             file);
-        }
-    }
-    return ERR_OK;
-}
-
 WIPE_FUNCTION(app_wipe, struct app)
 
 enum err cli_app_add(struct cli *s)
@@ -274,10 +245,9 @@ enum err cli_app_add(struct cli *s)
     };
     TRY(check_options(&app));
     TRY(app_kit_open(&app, officer_file));
-    FD_SCOPED lock = -1;
-    /* `ringkeep-gateway setup` names a file in a directory that it has locked itself. */
-    if (!o->dry_run && o->officer_file == NULL) {
-        TRY(app_lock_beside(s, app.officer.file, &lock));
+    APP_LOCK_SCOPED lock = APP_UNLOCKED;
+    if (!o->dry_run) {
+        TRY(app_lock(s, app.client[0].directory, app.officer.file, &lock));
     }
     TRY(app_directory_check(&app));
     return run(&app);

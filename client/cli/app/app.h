@@ -54,8 +54,6 @@ struct app {
 /* -- add.c -- */
 enum err app_take_role(struct app *app) MUST_USE; /* from --role */
 const char *app_officer_file(const char *name, const char *label, char out[CLI_PATH]); /* default */
-/* Waits for other commands that work in this file's directory. The caller closes *fd. */
-enum err app_lock_beside(struct cli *s, const char *file, int *fd) MUST_USE;
 
 /* -- kit.c -- */
 /* With --kit, makes the kit's file the default for the officer's password, unless only the usual
@@ -155,9 +153,10 @@ void app_windows_put_word(FILE *out, const char *text); /* quoted for PowerShell
 /* Whether an option selects a cluster, which the gateway's configuration does in its place. */
 bool app_names_cluster(const struct cli *s);
 /* Runs this command of ringkeep-gateway. The caller frees *reply, even on error. */
+/* It moves the reply's `owned` to the request, which spares a repeated one that count. */
 enum err app_ask_gateway(struct cli *s,
                          const char *command,
-                         const json_t *request,
+                         json_t *request,
                          json_t **reply) MUST_USE;
 /* Does nothing if `text` is NULL. */
 enum err app_put_text(struct cli *s, json_t *object, const char *name, const char *text) MUST_USE;

@@ -2,6 +2,7 @@
 /* `ringkeep app rotate` and `app replace`: finds the keyring and the passwords, and sends the
  * request. */
 #include "client/cli/app/change.h"
+#include "client/cli/app/lock.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -332,11 +333,11 @@ static enum err run(struct apply *a)
     struct app *app = &c->app;
     struct cli *s = app->s;
     REPLY_SCOPED r = { 0 };
-    FD_SCOPED lock = -1;
+    APP_LOCK_SCOPED lock = APP_UNLOCKED;
     const bool files = has_files(s) && !s->options.dry_run;
     if (files) {
         TRY(app_directory_find(app));
-        TRY(app_lock_beside(s, app->directory, &lock));
+        TRY(app_lock(s, app->directory, NULL, &lock));
         TRY(step_read(a, NULL, "status", NULL, &a->status[0]));
     }
     TRY(find_keyring(c));

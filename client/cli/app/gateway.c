@@ -28,7 +28,7 @@ static int send_part(const char *text, size_t size, void *fd)
     return -1;
 }
 
-enum err app_ask_gateway(struct cli *s, const char *command, const json_t *request, json_t **reply)
+enum err app_ask_gateway(struct cli *s, const char *command, json_t *request, json_t **reply)
 {
     BUF_SCOPED text = { 0 };
     char program[CLI_PATH];
@@ -61,6 +61,9 @@ enum err app_ask_gateway(struct cli *s, const char *command, const json_t *reque
                          "setup' has run, or name the configuration with --gateway");
     }
     const enum err refusal = (enum err)json_integer_value(json_object_get(*reply, "error"));
+    json_t *owned = json_object_get(*reply, "owned");
+    REQUIRE(owned == NULL || json_object_set(request, "owned", owned) == 0, ERR_NOMEM);
+    (void)json_object_del(*reply, "owned");
     if (refusal == ERR_OK) {
         return ERR_OK;
     }

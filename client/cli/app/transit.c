@@ -9,6 +9,7 @@
 #include "base/shell_word.h"
 #include "base/text.h"
 #include "client/cli/app/app.h"
+#include "client/cli/app/lock.h"
 #include "client/cli/key/named.h"
 #include "client/cli/key/transit_file.h"
 
@@ -110,6 +111,10 @@ static enum err add(struct cli *s, json_t *request, json_t **reply)
     TRY(put_options(s, request));
     if (o->owner != NULL) {
         TRY(app_find_owner(s, &owner));
+    }
+    APP_LOCK_SCOPED lock = APP_UNLOCKED;
+    if (!o->dry_run) {
+        TRY(app_lock(s, directory, NULL, &lock));
     }
     TRY(app_check_links(s, directory));
     TRY(read_directory(s, json_object_get(request, "files"), &handed_over));
