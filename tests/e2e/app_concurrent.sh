@@ -40,6 +40,8 @@ t "one name and directory, with an officer's file" all_exit 0 plain same --offic
 t "different names that share a new officer's file" all_exit 0 plain shared-@ --out own-@/shared --officer-file shared.pin
 t "one name and different directories" one_wins plain contested --out own-@/contested --officer-file own-@/contested.pin
 t "KMIP: different names" all_exit 0 kmip kmip-@ --out own-@/kmip
+t "KMIP: one name and directory" all_exit 0 kmip same --out kmip-same
+t "its key is that of its certificate" is "$(openssl pkey -in kmip-same/client.key -pubout)" "$(openssl x509 -in kmip-same/client.crt -noout -pubkey)"
 t "KMIP: one name and different directories" one_wins kmip contested --out own-@/kmip-contested
 t "transit: different names that share a new key" all_exit 0 transit transit-@ --key shared --out own-@/transit
 t "transit: one name and directory" all_exit 0 transit same --out transit-same

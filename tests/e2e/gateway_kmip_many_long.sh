@@ -11,5 +11,6 @@ KEYS=${KEYS:-65000}
 t "an application is added" store_up
 t "it creates $KEYS keys" many "create(range($KEYS))"
 measure_many
+t "responses that nobody reads take bounded memory" many 'stall()'
 gateway_stop gateway
 e2e_finish

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Creates and locates many KMIP keys, in groups of five: kmip_many.py APPLICATION_DIRECTORY PORT CODE"""
 import concurrent.futures
+import contextlib
+import io
+import socket
 import statistics
 import sys
 import time
@@ -51,6 +54,32 @@ def await_index():
         except OSError as error:
             if "still indexing" not in str(error):
                 raise
+
+
+def stall():
+    """Leaves large responses unread until the gateway refuses another, and then closes their connections."""
+    def refusal():
+        try:
+            connect().ask(LOCATE, b"")
+        except OSError as error:
+            return str(error)
+        return ""
+    stalled = []
+    while "have yet to read" not in refusal():
+        assert len(stalled) < 64, "no response was refused"
+        for _ in range(8):
+            stalled.append(connect())
+            stalled[-1].socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+            stalled[-1].file = io.BytesIO()
+            with contextlib.suppress(OSError):  # it finds no response in that file
+                stalled[-1].ask(LOCATE, b"")
+            stalled[-1].socket.recv(1)
+    assert len(locate(group(0))) == GROUP
+    for server in stalled:
+        server.socket.close()
+    deadline = time.monotonic() + 30
+    while refusal():
+        assert time.monotonic() < deadline, "large responses are still refused"
 
 
 def median_ms(searches, count):
