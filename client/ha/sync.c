@@ -8,6 +8,7 @@
 #include "client/named/destroy.h"
 #include "client/named/revocation.h"
 #include "client/named/restrict.h"
+#include "client/ops.h"
 #include "client/transaction.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -150,6 +151,7 @@ enum err ha_sync_destroy(struct ha_sync *s,
         return update_record(s, m, *r);
     }
     TRY(check_destruction(s, m, r));
+    DESTROYING_BY_SETTINGS();
     return (enum err)ringkeep_destroy(m->client, m->id, r->id);
 }
 
@@ -207,7 +209,7 @@ static enum err adopt_changes(struct ha_sync *s,
     const bool protects = (change.state.flags & RESTRICTION_PROTECTED) != 0;
     enum err e = ERR_OK;
     if (restriction_is_set(change.state)) {
-        TRY(template_remove(changes, RESTRICTION_ATTRIBUTE));
+        TRY(restriction_put(changes, (struct restriction){ 0 }));
         if (!protects) {
             TRY(count_change(s, m, client_restrict(m->client, m->id, id, &change)));
         }
@@ -569,6 +571,7 @@ static enum err finish_member(struct ha_sync *s, struct ha_member *m)
     }
     if (prune) {
         TRY(ha_last_states_prune(m));
+        TRY(ha_since_advance(m, s->moment[ha_index(m)]));
     }
     TRY(ha_markers_put(s->group, m, ha_marked(s->group) & ~s->present & ~m->ahead_of));
     return ha_markers_clear(m, &s->markers[ha_index(m)], s->present & ~(s->unsafe | s->full));
@@ -576,6 +579,10 @@ static enum err finish_member(struct ha_sync *s, struct ha_member *m)
 
 static enum err list_prunable(struct ha_sync *s, struct ha_member *m)
 {
+    const enum err e = ha_since_begin(m, &s->moment[ha_index(m)]);
+    if (e != ERR_FULL) { /* pruning makes the space for the next one */
+        TRY(ha_result(s->group, m, e));
+    }
     return ha_result(s->group, m, ha_tombstones_list(s->group, m, &s->prunable));
 }
 
@@ -606,10 +613,17 @@ static enum err second_pass(struct ha_sync *s)
     for (size_t i = 0; i < ha_row_count(&s->found); i++) {
         struct ha_difference *r = &ha_rows(&s->found)[i];
         const struct ha_difference *earlier = ha_baseline_find(&s->first, r->id);
-        if (earlier != NULL && (r->flags & ~earlier->flags & HA_DESTROYED) == 0) {
+        if (earlier == NULL) {
+            continue;
+        }
+        /* If the first pass has withdrawn a tombstone and then failed to clone, the cluster's own
+         * one is not news. */
+        if ((r->flags & ~earlier->flags & HA_DESTROYED) == 0 ||
+            (r->unrecorded & ~earlier->at[HA_OBJECT]) != 0) {
             r->flags |= HA_HANDLED;
         }
     }
+    TRY(ha_sync_unrecorded(s));
     TRY(change_keys(s));
     if (ha_row_count(&s->found) > 0) {
         return ha_compare(s->group, s->present, HA_LINEARIZABLE, &s->found);
@@ -629,6 +643,8 @@ static enum err run(struct ha_sync *s)
     }
     TRY(ha_compare(s->group, s->present, HA_LINEARIZABLE, &s->found));
     if (ha_row_count(&s->found) > 0) {
+        TRY(ha_sync_unrecorded(s));
+        TRY(each_present(s, ha_sync_returned));
         TRY(ha_sync_splits(s));
         TRY(each_present(s, ha_sync_protected));
         TRY(change_keys(s));

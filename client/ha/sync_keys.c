@@ -61,8 +61,7 @@ enum err ha_sync_check_deletion(struct ha_sync *s,
         }
     }
     client_text_set(
-        "another member has destroyed it, but its key is protected from deletion; clone it back "
-        "and bind PKCS#11 programs with --deletion protect, "
+        "another member has destroyed it, but its key is protected from deletion; clone it back, "
         "or run 'ringkeep key config' with --deletion allow on that keyring");
     return ERR_PROHIBITED;
 }
@@ -194,6 +193,11 @@ static bool on_name(void *arg, const struct ringkeep_record *record)
     x->error = exchange_key(x);
     if (x->error == ERR_OK && x->joined) {
         x->error = exchange_key(x);
+    }
+    HA_EACH_OF (x->sync->group, x->sync->present, m) {
+        if (x->error == ERR_OK) {
+            x->error = ha_sync_spare_trimmed(x->sync, m, x->name);
+        }
     }
     return x->error == ERR_OK;
 }

@@ -30,26 +30,35 @@ class Attribute(enum.IntEnum):
     KEY_TYPE = 0x100
     SUBJECT = 0x101
     ID = 0x102
+    START_DATE = 0x110
+    END_DATE = 0x111
     MODULUS = 0x120
+    MODULUS_BITS = 0x121
     PUBLIC_EXPONENT = 0x122
+    VALUE_LEN = 0x161
     EC_PARAMS = 0x180
     EC_POINT = 0x181
     PARAMETER_SET = 0x61D
+    ALLOWED_MECHANISMS = 0x40000600
     INHERITED_RULE = 0xD24B0071
+    STATE = 0xD24B0081
+    MORE_STATE = 0xD24B0083
 
 
 class Flag(enum.IntEnum):
     SENSITIVE = 1 << 0
     EXTRACTABLE = 1 << 1
+    ALWAYS_AUTHENTICATE = 1 << 5
     AUTHORIZATION = 1 << 11
     MODULE = 1 << 14
     PROTECTED = 1 << 16
     DECRYPT_ONLY = 1 << 17
     DISABLED = 1 << 18
     RECORDED = 1 << 19
+    LIMITED = 1 << 20
 
 
-KNOWN_FLAGS = (1 << 20) - 1
+KNOWN_FLAGS = (1 << 21) - 1
 # In the order of section K's bits, each with its attribute.
 USAGES = {"encrypt": 0x104, "decrypt": 0x105, "wrap": 0x106, "unwrap": 0x107, "sign": 0x108, "sign_recover": 0x109,
           "verify": 0x10A, "verify_recover": 0x10B, "derive": 0x10C, "encapsulate": 0x633, "decapsulate": 0x634}
@@ -108,7 +117,12 @@ class Object:
 
     def key_section(self) -> KeySection:
         require(self.is_private)
-        return parse_key_section(self._open(b"K", self._sealed_k))
+        section = parse_key_section(self._open(b"K", self._sealed_k))
+        if not section.flags & Flag.LIMITED:
+            return section
+        # Minimum versions and KMIP's state leave with the key's settings. Only an officer's states are guards (proto/key/restriction.h).
+        use = max(self.number(Attribute.STATE) & 0b110, self.number(Attribute.MORE_STATE) >> 3 & 0b110)
+        return section._replace(flags=section.flags & ~(Flag.DECRYPT_ONLY | Flag.DISABLED) | use << 16)
 
     def value(self) -> bytes:
         """The content of a certificate or data object."""
