@@ -82,10 +82,23 @@ static enum err find_tokens(const struct application *a, const char *policy, jso
     return ERR_OK;
 }
 
+/* A role is written first. If it is still absent, what was read until now is not the work of a
+ * concurrent command for the same name. ERR_CONFLICT starts this one again. */
+static enum err check_still_new(const struct application *a)
+{
+    json_auto_t *role = NULL;
+    TRY(find(a, document_space(DOCUMENT_APPROLE), a->name, &role));
+    REQUIRE(role == NULL, ERR_CONFLICT);
+    return ERR_OK;
+}
+
 static enum err revoke_tokens(struct application *a, const char *policy)
 {
     json_auto_t *tokens = json_array();
     TRY(find_tokens(a, policy, tokens));
+    if (a->role == NULL) {
+        TRY(check_still_new(a));
+    }
     for (size_t i = 0; i < json_array_size(tokens); i++) {
         const char *accessor = text_at(tokens, i);
         if (step(a, "token revoke", accessor)) {
@@ -313,11 +326,14 @@ static enum err complete(struct application *a, struct gateway_mount *m, const c
     json_auto_t *policy = NULL;
     const bool is_new = a->role == NULL;
     TRY(find(a, SPACE_POLICY, a->policy, &policy));
+    enum err e =
+        (enum err)ringkeep_named_get(m->client, m->keyring_id, name, RINGKEEP_LINEARIZABLE, &key);
+    if (is_new) {
+        TRY(check_still_new(a));
+    }
     if (is_new && policy != NULL) {
         return refuse(a, ERR_EXISTS, "the policy %s exists; choose another name", a->policy);
     }
-    enum err e =
-        (enum err)ringkeep_named_get(m->client, m->keyring_id, name, RINGKEEP_LINEARIZABLE, &key);
     if (e == ERR_OK) {
         TRY(check_key(a, key));
     } else if (e != ERR_NOTFOUND) {

@@ -38,7 +38,10 @@ fi
 t "different names" all_exit 0 plain plain-@
 t "one name and directory, with an officer's file" all_exit 0 plain same --officer-file same.pin
 t "different names that share a new officer's file" all_exit 0 plain shared-@ --out own-@/shared --officer-file shared.pin
-t "one name and different directories" one_wins plain contested --out own-@/contested --officer-file own-@/contested.pin
+# As if they ran in turn, those that already find the winner's keyring exit with 2, because they lack its password.
+contested() { at_once plain contested --out own-@/contested --officer-file own-@/contested.pin | tee /dev/stderr | grep -Ex '0( [26])+'; }
+t "one name and different directories" contested
+t "the application exists" admin m1 app show contested
 t "KMIP: different names" all_exit 0 kmip kmip-@ --out own-@/kmip
 t "KMIP: one name and directory" all_exit 0 kmip same --out kmip-same
 t "its key is that of its certificate" is "$(openssl pkey -in kmip-same/client.key -pubout)" "$(openssl x509 -in kmip-same/client.crt -noout -pubkey)"
