@@ -80,7 +80,8 @@ t "synchronization keeps the other copy of a protected version" refused_text 8 '
 t "the destroyed version is cloned back" clone one two new
 t "the members agree after the clone" repairs
 
-t "the group creates a key with one version" as_user key create both single --type ec:P-256
+t "the group creates a key that its deletion setting does not bind" as_user key create both --label single --type ec:P-256
+t "it becomes a named key with one version" as_user key config both single --min-decryption 1
 t "one member changes that key's settings" as_user key config one single --min-encryption 1
 t "PKCS#11 destroys the only version at the other member" p11 ringkeep two --delete-object --type privkey --label single
 for run in first second; do

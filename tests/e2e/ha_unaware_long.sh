@@ -65,6 +65,15 @@ t "the protection that west never knew wins" signs_everywhere guarded
 t "the other protections are lifted" eval 'plain key config west lifted --deletion allow && plain key config east forgotten --deletion allow'
 t "those destructions then spread" eval 'synchronizes && nowhere "^(lifted|forgotten)"'
 
+# -- a trim outside the group --
+t "the group has a key to trim" three_versions both aside
+t "west leaves" as_user hagroup remove both west
+t "it trims that key" eval 'plain key config west aside --min-decryption 3 --min-encryption 3 && plain key trim west aside 3 --confirm aside'
+t "its return reports the trimmed versions" refused_text 8 "west@0 refused 'aside@2'.*has trimmed" as_user hagroup add both west
+t "so does the next synchronization" refused_text 8 "west@0 refused 'aside@2'.*has trimmed" as_user hagroup synchronize both
+t "they have not returned" prints_no '^aside(@[12].*)?$' labels_in west
+t "the group finishes the trim" eval 'as_user key trim both aside 3 --confirm aside && synchronizes && nowhere "^aside(@[12].*)?$"'
+
 # -- restores --
 restore() { admin m1 backup restore "$DIR/backup" --share shares/share-1.txt --so-pin-file "$(pin so-m1)" --co-pin-file "$(pin co)" "$@"; }
 t "the group has keys for a backup" pairs restored pruned
@@ -86,5 +95,6 @@ t "an application of the KRCO runs" wait_ok 20 "the load" test -s load.out
 t "the key is destroyed in one keyring" plain key destroy west automatic --confirm automatic
 t "the application destroys it in the other" wait_ok 30 "the repair" nowhere ^automatic
 touch stop
-t "the application has had no error" wait "$application"
+wait "$application"
+t "the application has had no error" is $? 0
 e2e_finish
