@@ -39,7 +39,7 @@ for k in root earlier; do t "west has $k again" signs_in west $k; done
 for k in root earlier leaked orders trimmed; do t "west protects $k" shows west $k .protected true; done
 t "the certificate is back" refused_text 0 'certificate.*root|root.*certificate' as_user key list west
 t "the minimum that was raised for the trim holds" refused_text 1 'too old' opens both trimmed trimmed.1
-t "it can be lowered" as_user key config both trimmed --min-decryption 1
+for k in east west; do t "$k lowers it" as_user key config $k trimmed --min-decryption 1; done
 for k in east west; do
     t "$k has every version" eval "opens $k orders orders.{1,3} && opens $k trimmed trimmed.{1,3}"
     t "the disabled key is disabled in $k" disabled signs_in $k leaked
