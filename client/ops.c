@@ -9,6 +9,7 @@
 #include "client/base/text.h"
 #include "client/base/limits.h"
 #include "client/claim.h"
+#include "client/cluster_version.h"
 #include "client/login.h"
 #include "client/ops.h"
 #include "client/route.h"
@@ -423,6 +424,16 @@ void client_ops_by_settings_end(const bool *before)
     by_settings = *before;
 }
 
+enum err client_ops_by_settings_put(struct ringkeep_client *c,
+                                    const uint8_t keyring_id[ID_SIZE],
+                                    Ringkeep__Destroy *m)
+{
+    uint64_t since_s = 0;
+    TRY(client_rules_since(c, keyring_id, &since_s));
+    m->has_by_settings = m->by_settings = since_s != 0;
+    return ERR_OK;
+}
+
 static enum err destroy_once(struct ringkeep_client *root,
                              const uint8_t keyring_id[ID_SIZE],
                              const struct ringkeep_key *key)
@@ -436,7 +447,9 @@ static enum err destroy_once(struct ringkeep_client *root,
     m.object_id = wire_array(key->object_id, ID_SIZE);
     m.has_authorization = key->authorization != NULL;
     m.authorization = wire_array(key->authorization, m.has_authorization ? ID_SIZE : 0);
-    m.has_by_settings = m.by_settings = by_settings;
+    if (by_settings) {
+        TRY(client_ops_by_settings_put(c, keyring_id, &m));
+    }
     m.write = &write;
     if (root->groups != NULL) {
         return root->groups->destroy(root, &r, key->object_id);

@@ -7,6 +7,7 @@
 #include "client/link/call.h"
 
 struct Ringkeep__Derive;
+struct Ringkeep__Destroy;
 struct Ringkeep__Generate;
 struct Ringkeep__KeyRef;
 struct Ringkeep__Operate;
@@ -25,6 +26,11 @@ struct client_ids {
         client_ops_by_settings_begin()
 bool client_ops_by_settings_begin(void);
 void client_ops_by_settings_end(const bool *before);
+/* Says so in a request to a real keyring, if its cluster has such rules. A member of release 1.0.0
+ * refuses the field, and the request must be the same at every member. */
+enum err client_ops_by_settings_put(struct ringkeep_client *c,
+                                    const uint8_t keyring_id[ID_SIZE],
+                                    struct Ringkeep__Destroy *m) MUST_USE;
 
 /* Generates the ids of a write and fills in *out. Its base index is the highest log index that the
  * client has seen. */

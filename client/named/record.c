@@ -291,7 +291,7 @@ enum err record_destroy(const struct record_store *s,
                              (struct virtual_call){ .op = VIRTUAL_RECORD_DESTROY, .key = &key });
     }
     m.object_id = wire_array(id, ID_SIZE);
-    m.has_by_settings = m.by_settings = true;
+    TRY(client_ops_by_settings_put(s->client, s->keyring_id, &m));
     m.write = &g.write;
     if (s->client->groups != NULL) {
         return s->client->groups->destroy(s->client, &r, id);
@@ -314,7 +314,7 @@ enum err record_evict(const struct record_store *s, const uint8_t id[ID_SIZE])
     }
     begin_on(s, id, o.handle, &g);
     m.object_id = g.condition.object_id;
-    m.has_by_settings = m.by_settings = true;
+    TRY(client_ops_by_settings_put(s->client, s->keyring_id, &m));
     m.write = &g.write;
     const enum err e = client_call_run_discard(g.client, &r);
     /* another caller evicted it first */

@@ -77,7 +77,8 @@ t "the group finishes the trim" eval 'as_user key trim both aside 3 --confirm as
 # -- restores --
 restore() { admin m1 backup restore "$DIR/backup" --share shares/share-1.txt --so-pin-file "$(pin so-m1)" --co-pin-file "$(pin co)" "$@"; }
 t "the group has keys for a backup" pairs restored pruned
-t "a backup is made" eval 'admin m1 backup key 1 ann --out shares --po-pin-file "$(pin po)" && admin m1 backup create --out "$DIR/backup"'
+t "a recovery key is created" admin m1 backup key 1 ann --out shares --po-pin-file "$(pin po)"
+t "a backup is made" admin m1 backup create --out "$DIR/backup"
 t "both are destroyed" eval 'plain key destroy west restored --confirm restored && plain key destroy west pruned --confirm pruned && synchronizes'
 t "one is restored in east" restore --keyring east --key restored --pin-file "$(pin demo)"
 t "it comes back everywhere" eval 'synchronizes && signs_everywhere restored'
