@@ -26,9 +26,9 @@ struct entry {
     uint8_t id[ID_SIZE];
     uint8_t settings[ID_SIZE]; /* the id that a named key with its label would have, or zeros */
     uint64_t handle;           /* 0 if the keyring no longer has it */
-    uint64_t revision;         /* of its record */
+    uint64_t revision;         /* of its record; 0 if none is known */
     size_t row;
-    bool stale, is_settings;
+    bool stale, is_settings, protects;
     struct kmip_summary *summary; /* NULL if it is stale, or invisible to KMIP */
 };
 
@@ -168,7 +168,11 @@ static bool on_change(void *arg, const struct ringkeep_object *o)
         n.name.size > 0 &&
         kmip_text(bytes_of(n.name.data, strnlen((const char *)n.name.data, n.name.size)), name);
     if (kind == STORED_KMIP_STATE && hex_to(name, id, ID_SIZE) == ERR_OK) {
-        invalidate(find_entry(id));
+        struct entry *described = add_entry(id);
+        invalidate(described);
+        if (described != NULL) {
+            described->revision = *(const bool *)arg ? o->handle : 0;
+        }
     }
     struct entry *e = NULL;
     if (kind == STORED_KEY_STATE || is_candidate(o)) {
@@ -263,16 +267,27 @@ static enum err follow(struct kmip_call *c)
                                           on_settings, NULL);
 }
 
+static enum err load_object(struct kmip_call *c, const struct entry *e, struct kmip_object *o)
+{
+    const unsigned flags = find_entry(e->settings) == NULL ? KMIP_UNVERSIONED : 0;
+    struct ringkeep_object listed;
+    if (e->revision != 0 && !client_is_virtual(c->client, c->keyring) &&
+        client_catalogue_find(table.seen, e->handle, &listed)) {
+        return kmip_load_listed(c, &listed, e->revision, flags, o);
+    }
+    return kmip_load(c, e->id, flags, o);
+}
+
 /* Runs on several threads, each of which writes only its own entry and row. */
 static enum err load(struct kmip_call *c, void *batch, size_t index)
 {
     KMIP_OBJECT_SCOPED o = { 0 };
     struct entry *e = ((struct entry **)batch)[index];
     if (e->handle != 0 && !e->is_settings) {
-        const enum err error =
-            kmip_load(c, e->id, find_entry(e->settings) == NULL ? KMIP_UNVERSIONED : 0, &o);
+        const enum err error = load_object(c, e, &o);
         REQUIRE(error == ERR_OK || error == ERR_NOTFOUND, error);
         e->revision = o.revision;
+        e->protects = o.protects;
         if (error == ERR_OK) {
             TRY(kmip_summary_make(&o, &row_at(e->row)->bloom, &e->summary));
         }
@@ -337,6 +352,7 @@ struct search {
     struct kmip_query query;
     kmip_visitor *visit;
     void *arg;
+    bool only_protecting;
     struct buf candidates;
     pthread_mutex_t visiting;
 };
@@ -346,7 +362,8 @@ static enum err visit_summaries(const struct kmip_call *c, struct search *s)
     KMIP_OBJECT_SCOPED o = { 0 };
     for (size_t i = 0; i < row_count(); i++) {
         const struct entry *e = row_at(i)->entry;
-        if (!kmip_query_may_match(&s->query, &row_at(i)->bloom) || e->summary == NULL) {
+        if (!kmip_query_may_match(&s->query, &row_at(i)->bloom) || e->summary == NULL ||
+            (s->only_protecting && !e->protects)) {
             continue;
         }
         if (kmip_summary_answers(e->summary, &s->query)) {
@@ -377,10 +394,10 @@ static enum err visit_candidate(struct kmip_call *c, void *arg, size_t index)
     return e;
 }
 
-enum err kmip_index_each(struct kmip_call *c, struct bytes filters, kmip_visitor *visit, void *arg)
+static enum err search(struct kmip_call *c, struct search s)
 {
     const struct timespec until = { .tv_sec = (time_t)(c->now_s + LIMIT_KMIP_INDEX_WAIT_S) };
-    struct search s = { kmip_query_of(filters), visit, arg, { 0 }, PTHREAD_MUTEX_INITIALIZER };
+    s.visiting = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
     if (pthread_mutex_timedlock(&lock, &until) != 0) {
         return KMIP_FAIL(c, KMIP_GENERAL_FAILURE,
                          "the gateway is still indexing the keyring: retry shortly");
@@ -395,4 +412,19 @@ enum err kmip_index_each(struct kmip_call *c, struct bytes filters, kmip_visitor
     }
     buf_drop(&s.candidates);
     return e;
+}
+
+enum err kmip_index_each(struct kmip_call *c, struct bytes filters, kmip_visitor *visit, void *arg)
+{
+    return search(c,
+                  (struct search){ kmip_query_of(filters), visit, arg, .only_protecting = false });
+}
+
+enum err kmip_index_each_protecting(struct kmip_call *c,
+                                    struct bytes filters,
+                                    kmip_visitor *visit,
+                                    void *arg)
+{
+    return search(c,
+                  (struct search){ kmip_query_of(filters), visit, arg, .only_protecting = true });
 }

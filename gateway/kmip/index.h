@@ -20,6 +20,11 @@ enum err kmip_index_each(struct kmip_call *c,
                          struct bytes filters,
                          kmip_visitor *visit,
                          void *arg) MUST_USE;
+/* The same, but it skips at little cost the objects without `protects`. */
+enum err kmip_index_each_protecting(struct kmip_call *c,
+                                    struct bytes filters,
+                                    kmip_visitor *visit,
+                                    void *arg) MUST_USE;
 /* Updates the index, however long another thread's update takes. Not for a client's request. */
 enum err kmip_index_update(struct kmip_call *c) MUST_USE;
 

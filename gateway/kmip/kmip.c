@@ -24,7 +24,8 @@ struct kmip {
     struct gateway *g;
     struct gateway_mount *mount;
     struct net_listener *listener;
-    unsigned large; /* requests in progress */
+    unsigned large;        /* requests in progress */
+    _Atomic size_t unsent; /* the sum over the connections */
     bool stopping;
 };
 
@@ -43,6 +44,7 @@ struct job {
 struct connection {
     struct job *job; /* NULL between requests */
     char owner[LIMIT_KMIP_OWNER];
+    size_t unsent;     /* bytes of a large response that the client has yet to read */
     bool on_probation; /* it has the short timeout of a stranger */
 };
 
@@ -102,8 +104,22 @@ static void work(void *arg)
     if (j->call.refusal == KMIP_SUCCESS && j->call.config->applications) {
         admit_application(j);
     }
+    j->call.congested = j->kmip->unsent >= LIMIT_KMIP_UNSENT;
     j->call.now_s = clock_wall_s(clock_system());
     j->valid = kmip_respond(&j->call, buf_bytes(&j->request), &j->response);
+}
+
+static void count_unsent(struct net_stream *stream, size_t size)
+{
+    struct kmip *k = net_arg(stream);
+    struct connection *c = net_state(stream);
+    k->unsent += size - c->unsent;
+    c->unsent = size;
+}
+
+static void on_drained(struct net_stream *stream)
+{
+    count_unsent(stream, 0);
 }
 
 static void done(void *arg)
@@ -132,6 +148,9 @@ static void done(void *arg)
             net_close(j->stream);
         }
         net_send(j->stream, buf_bytes(&j->response.buf), bytes_of(NULL, 0));
+        if (j->response.buf.size > LIMIT_KMIP_RESPONSE && net_unsent(j->stream) > 0) {
+            count_unsent(j->stream, j->response.buf.size);
+        }
         begin_idling(j->stream);
         net_resume(j->stream);
         if (!j->valid || j->call.refusal == KMIP_NOT_AUTHENTICATED) {
@@ -284,6 +303,7 @@ static void on_secured(struct net_stream *stream)
 static void on_closed(struct net_stream *stream)
 {
     struct job *j = ((struct connection *)net_state(stream))->job;
+    count_unsent(stream, 0);
     if (j != NULL && j->posted) {
         j->stream = NULL;
     } else if (j != NULL) {
@@ -308,6 +328,7 @@ static enum err start(struct kmip *k, const struct gateway_kmip_config *c)
                              .arg = k,
                              .secured = on_secured,
                              .data = on_data,
+                             .drained = on_drained,
                              .timed_out = on_late,
                              .closed = on_closed };
     if (k->mount == NULL || c->certificate[0] == '\0' || c->key[0] == '\0' ||

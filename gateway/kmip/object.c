@@ -286,6 +286,20 @@ enum err kmip_catch_up(struct kmip_call *c, bool insist)
     return e;
 }
 
+static enum err take_record(struct kmip_call *c,
+                            const char *uid,
+                            struct bytes value,
+                            struct kmip_object *o)
+{
+    struct ttlv all;
+    if (!ttlv_check(value) || !ttlv_next(&value, &all) || all.tag != FORMAT ||
+        all.type != TTLV_STRUCTURE) {
+        return KMIP_FAIL(c, KMIP_GENERAL_FAILURE,
+                         "the attributes of %s have an unknown format: upgrade this gateway", uid);
+    }
+    return buf_append(&o->list.buf, all.value, RINGKEEP_RECORD_MAX);
+}
+
 static enum err load_record(struct kmip_call *c,
                             const uint8_t *id,
                             unsigned flags,
@@ -294,30 +308,16 @@ static enum err load_record(struct kmip_call *c,
     DATA_SCOPED value = { 0 };
     char uid[KMIP_UID];
     struct ringkeep_record record = { SPACE, hex_from(bytes_of(id, ID_SIZE), uid), 0 };
-    struct ttlv all;
     TRY((enum err)ringkeep_record_get(c->client, c->keyring, &record, flags, &value));
-    struct bytes rest = bytes_of(value.data, value.size);
-    if (!ttlv_check(rest) || !ttlv_next(&rest, &all) || all.tag != FORMAT ||
-        all.type != TTLV_STRUCTURE) {
-        return KMIP_FAIL(c, KMIP_GENERAL_FAILURE,
-                         "the attributes of %s have an unknown format: upgrade this gateway", uid);
-    }
+    TRY(take_record(c, uid, bytes_of(value.data, value.size), o));
     o->revision = record.revision;
-    return buf_append(&o->list.buf, all.value, RINGKEEP_RECORD_MAX);
+    return ERR_OK;
 }
 
-/* The object lookup needs no `flags`: it sees a state at least as new as the record read did. */
-enum err kmip_load(struct kmip_call *c,
-                   const uint8_t id[ID_SIZE],
-                   unsigned flags,
-                   struct kmip_object *o)
+/* Continues once `o` has its PKCS#11 attributes and its record, if they exist. */
+static enum err finish_load(struct kmip_call *c, unsigned flags, struct kmip_object *o)
 {
-    kmip_object_drop(o);
-    enum err e = load_record(c, id, flags & RINGKEEP_LINEARIZABLE, o);
-    if (e != ERR_NOTFOUND) {
-        TRY(e);
-    }
-    TRY((enum err)ringkeep_find_object(c->client, c->keyring, id, kmip_take, o));
+    enum err e;
     TRY(o->list.error);
     if (o->uid[0] == '\0' || (o->revision != 0 && native_number(o, CKA_PRIVATE) == 0)) {
         if (ringkeep_logged_in(c->client, c->keyring)) {
@@ -345,6 +345,43 @@ enum err kmip_load(struct kmip_call *c,
     kmip_set(&o->list, ATTR_ID, bytes_of_text(o->uid));
     kmip_update_state(o, c->now_s);
     return o->list.error;
+}
+
+/* The object lookup needs no `flags`: it sees a state at least as new as the record read did. */
+enum err kmip_load(struct kmip_call *c,
+                   const uint8_t id[ID_SIZE],
+                   unsigned flags,
+                   struct kmip_object *o)
+{
+    kmip_object_drop(o);
+    enum err e = load_record(c, id, flags & RINGKEEP_LINEARIZABLE, o);
+    if (e != ERR_NOTFOUND) {
+        TRY(e);
+    }
+    TRY((enum err)ringkeep_find_object(c->client, c->keyring, id, kmip_take, o));
+    return finish_load(c, flags, o);
+}
+
+enum err kmip_load_listed(struct kmip_call *c,
+                          const struct ringkeep_object *listed,
+                          uint64_t revision,
+                          unsigned flags,
+                          struct kmip_object *o)
+{
+    BUF_SCOPED value = { 0 };
+    uint8_t record[ID_SIZE];
+    kmip_object_drop(o);
+    (void)kmip_take(o, listed);
+    kmip_state_id(o->id, record);
+    const enum err e = record_read_value(&(struct record_store){ c->client, c->keyring }, record,
+                                         bytes_of(NULL, 0), &value);
+    if (e == ERR_NOTFOUND) { /* it has changed since the listing */
+        return kmip_load(c, listed->object_id, flags, o);
+    }
+    TRY(e);
+    TRY(take_record(c, o->uid, buf_bytes(&value), o));
+    o->revision = revision;
+    return finish_load(c, flags, o);
 }
 
 bool kmip_is_user(const struct kmip_object *o, const char *subject)

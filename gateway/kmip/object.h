@@ -123,6 +123,13 @@ enum err kmip_load(struct kmip_call *c,
                    const uint8_t id[ID_SIZE],
                    unsigned flags,
                    struct kmip_object *o) MUST_USE;
+/* The same in one request, for an object that a listing has shown with a record of this revision.
+ * Not for an HA group. */
+enum err kmip_load_listed(struct kmip_call *c,
+                          const struct ringkeep_object *listed,
+                          uint64_t revision,
+                          unsigned flags,
+                          struct kmip_object *o) MUST_USE;
 enum err kmip_by_uid(struct kmip_call *c,
                      const char *uid,
                      unsigned flags,

@@ -174,7 +174,7 @@ enum err kmip_revoked_sweep(struct kmip_call *c)
     TRY(client_rules_since(c->client, c->keyring, &s.since_s));
     for (uint64_t state = KMIP_DEACTIVATED; state <= KMIP_COMPROMISED; state++) {
         kmip_set_number(&filter, ATTR_STATE, state);
-        TRY(kmip_index_each(c, buf_bytes(&filter.buf), take_unlimited, &s));
+        TRY(kmip_index_each_protecting(c, buf_bytes(&filter.buf), take_unlimited, &s));
     }
     if (now_ms < retry_at_ms) {
         return ERR_OK;

@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "client/base/owned_file.h"
 #include "client/cli/app/kmip.h"
+#include "client/cli/app/lock.h"
 #include "client/cli/key/cert_source.h"
 #include "client/named/transit_name.h"
 #include "proto/stored/kmip_state.h"
@@ -372,6 +373,10 @@ enum err app_kmip_register(struct cli *s, json_t *request, json_t **reply)
                       "a KMIP application's name has up to %u letters, digits and '_', with '.' "
                       "and '-' between them",
                       LIMIT_NAME));
+    APP_LOCK_SCOPED lock = APP_UNLOCKED;
+    if (!o->dry_run) {
+        TRY(app_lock(s, x.app.client[0].directory, NULL, &lock));
+    }
     TRY(prepare(&x, request));
     TRY(rehearse(s, request, reply));
     TRY(app_kmip_lines_check(s, *reply, x.app.directory));
