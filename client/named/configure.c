@@ -98,8 +98,8 @@ static enum err save_settings(struct named_change *x, struct named_key *k)
         (c->fields & RINGKEEP_SET_MIN_AVAILABLE) == 0) {
         return save_where_reachable(x, k);
     }
+    take_wanted(c, k); /* first, so that a new HMAC secret gets the rules */
     TRY(named_complete_adoption(x, k));
-    take_wanted(c, k);
     return named_change_save(x, k);
 }
 

@@ -204,7 +204,9 @@ static enum err try_import(struct named_change *x, struct named_key *k)
         TRY(named_add_version(k, created_s));
     }
     TRY(describe_new(x, k));
-    TRY(bind_rules(&x->store, k));
+    if (!im->binds_later) {
+        TRY(bind_rules(&x->store, k));
+    }
     const size_t parts = 1u + k->pair + (k->shown.key_type != CKK_GENERIC_SECRET);
     const struct named_writes writes = { .mark = mark_importing,
                                          .build = store_versions,

@@ -19,6 +19,7 @@ struct named_import {
     struct ringkeep_named_settings settings; /* min_available_version, or 1, is the first version */
     unsigned traits;                         /* as in struct named_key */
     bool binds_context;                      /* only for named_import_version */
+    bool binds_later;                        /* the caller must still use retired versions */
     struct named_material *versions;
     uint32_t count;
     const struct ringkeep_unwrapping *wrapping; /* NULL unless the keys are wrapped */

@@ -5,6 +5,7 @@
 
 #include "client/certificate/version_chain.h"
 #include "client/cli/key/transit_file.h"
+#include "client/named/configure.h"
 #include "client/named/data_limits.h"
 #include "client/named/transit_name.h"
 #include "gateway/copy/internal.h"
@@ -76,7 +77,16 @@ static enum err compare(struct copy *x, struct key_copy *k)
                               "import --label'");
     }
     if (first <= last) {
-        return copy_prove(x, k->shown, first, last);
+        /* A retired version makes no samples. It was compared before the later ones were added. */
+        const struct ringkeep_named_settings *s = &k->own->settings;
+        const uint32_t usable = MAX(s->min_decryption_version, s->min_encryption_version);
+        if (usable > last) {
+            return COPY_REFUSE(x,
+                               "version %u is retired here, so it cannot be compared with Vault's; "
+                               "lower the key's minimum versions here, or leave it out with --skip",
+                               last);
+        }
+        return copy_prove(x, k->shown, MAX(first, usable), last);
     }
     TRY(journal_has(x, k->path, &copied));
     if (!copied) {
@@ -132,6 +142,12 @@ static struct ringkeep_named_settings settings_for(const struct copy *x, const s
     return s;
 }
 
+/* Whether the rules of a new key would stop the samples of a version that Vault still decrypts. */
+static bool retires_proved(const struct key_copy *k, const struct ringkeep_named_settings *s)
+{
+    return s->min_encryption_version > k->first;
+}
+
 static enum err store(struct copy *x, struct key_copy *k, enum copy_route by, uint32_t from)
 {
     TRANSIT_FILE_SCOPED f = { .is_backup = false };
@@ -167,6 +183,7 @@ static enum err store(struct copy *x, struct key_copy *k, enum copy_route by, ui
     f.key.params.derived = k->theirs.key.params.derived;
     f.key.params.rotate_period_s = f.key.settings.rotate_period_s;
     f.key.store_chains = version_chain_import;
+    f.key.binds_later = retires_proved(k, &f.key.settings);
     NAMED_SCOPED *key = NULL;
     TRY(named_import(&s, k->name, &f.key, &key));
     return version_chain_import(&s, key, &f.key); /* only a backup has those of retired versions */
@@ -224,6 +241,12 @@ static enum err apply_settings(struct copy *x, const struct key_copy *k, enum co
     if (*result == COPY_CHANGED && !x->options->dry_run) {
         TRY((enum err)ringkeep_named_configure(x->mount->client, x->mount->keyring_id, k->name,
                                                fields, &s, NULL));
+    }
+    bool copied = false;
+    TRY(journal_has(x, k->path, &copied));
+    if ((k->own == NULL || !copied) && retires_proved(k, &s) && !x->options->dry_run) {
+        TRY(named_configure(&(struct record_store){ x->mount->client, x->mount->keyring_id },
+                            k->name, &(struct named_configuration){ .enforces = true }, NULL));
     }
     return journal_write(x, k->path, wanted);
 }

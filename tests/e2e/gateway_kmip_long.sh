@@ -13,7 +13,7 @@ t "a gateway starts with the default settings" both_up defaults $((8220 + BASE))
 t "18 OASIS cases match there" is "$(rules kmip_oasis "$here/build/go/oasis" defaults defaults | grep -c "^ok .* matches")" 18
 t "that gateway stops" gateway_stop defaults
 t "the default keyring is deleted to free its label" erase_keyring demo
-for k in demo cloned single mirror; do t "keyring $k allows readable keys" domain_keyring $k readable_derived=1; done
+for k in demo cloned single mirror; do t "keyring $k allows readable keys" domain_keyring $k readable_derived=1 zero_gcm_iv=1; done
 t "a gateway starts" both_up gateway $((8200 + BASE)) "export_keys = yes"
 t "an isolating gateway starts" both_up gateway2 $((8210 + BASE)) {export_keys,export_private_keys,isolate_clients,all_attributes}" = yes"
 switch() { gateway_stop "$1" && sed -i "/^allow/d; s/^keyring = .*/keyring = $2/" "$1/gateway.conf" && gateway_start "$1"; }
