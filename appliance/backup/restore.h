@@ -132,8 +132,8 @@ struct restore {
     size_t destroyed_count;
     uint64_t last_revocation; /* the highest position among the file's revoked credentials */
     uint64_t max_used_handle; /* the highest that a tombstone names */
-    uint64_t reassigned; /* clients that got the keyring back */
-    unsigned lost;       /* writes with an unknown outcome */
+    uint64_t reassigned;      /* clients that got the keyring back */
+    unsigned lost;            /* writes with an unknown outcome */
     char label[LIMIT_LABEL + 1];
     uint8_t member_id[ID_SIZE], recovery_epoch[ID_SIZE];
 };

@@ -106,3 +106,10 @@ enum err find_filter_next(const struct find_filter *f,
     REQUIRE(out->handle > after, ERR_NOTFOUND);
     return ERR_OK;
 }
+
+bool find_filter_is_current(const struct request *r, const Ringkeep__KeyringRow *row)
+{
+    const Ringkeep__Find *m = r->message;
+    return m->has_known_index && m->known_index >= row->changed_index &&
+           (!m->has_known_record || m->known_record == row->version);
+}

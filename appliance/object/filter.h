@@ -6,6 +6,8 @@
 #include "appliance/request/request.h"
 #include "keyring/store/tags.h"
 
+#include <command.pb-c.h>
+
 struct find_filter {
     enum { FILTER_NONE, FILTER_TEMPLATE, FILTER_OBJECT_ID, FILTER_HANDLE } kind;
     struct bytes value; /* the template or the object id, borrowed from the request */
@@ -25,5 +27,7 @@ enum err find_filter_next(const struct find_filter *f,
                           const uint8_t keyring_id[ID_SIZE],
                           uint64_t after,
                           struct tags_step *out) MUST_USE;
+/* Whether the client's cache is current, for both the objects and the keyring's record. */
+bool find_filter_is_current(const struct request *r, const Ringkeep__KeyringRow *row);
 
 #endif

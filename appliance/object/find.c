@@ -722,13 +722,6 @@ static void on_trusted(struct request *r, enum err e, const struct core_reply *c
     }
 }
 
-/* Whether the client's cache is current, for both the objects and the keyring's record. */
-static bool client_is_current(const Ringkeep__Find *m, const Ringkeep__KeyringRow *row)
-{
-    return m->has_known_index && m->known_index >= row->changed_index &&
-           (!m->has_known_record || m->known_record == row->version);
-}
-
 static void begin(struct request *r, const Ringkeep__KeyringRow *row, const struct find_filter *f)
 {
     const Ringkeep__Find *m = r->message;
@@ -783,7 +776,7 @@ void op_find(struct request *r)
     if (!request_require(r, e)) {
         return;
     }
-    if (client_is_current(r->message, row)) {
+    if (find_filter_is_current(r, row)) {
         reply.has_unchanged = 1;
         reply.unchanged = 1;
         request_reply(r, &reply);

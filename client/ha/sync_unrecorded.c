@@ -42,7 +42,8 @@ static enum err infer_fingerprint(struct ha_sync *s,
         (void)stored_kind_of(r->id, attributes, &name);
         if (was_original && key_label_parse(name.name).version > 1) {
             const enum err e = client_generation(m->client, m->id, r->id, &age);
-            TRY(ha_result(s->group, m, e == ERR_NOTFOUND ? ERR_OK : e));
+            const enum err failure = e == ERR_NOTFOUND ? ERR_OK : e;
+            TRY(ha_result(s->group, m, failure));
             differs = differs || (e == ERR_OK && age.generation < RETURNED_GENERATION_MIN);
         }
     }

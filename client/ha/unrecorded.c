@@ -34,7 +34,7 @@ static enum err read_since(const struct ha_member *at, unsigned flags, struct si
 
 /* Raises the handle to at least `least`. *revision is later than every destruction so far. */
 static enum err write_since(const struct ha_member *at,
-                            uint64_t least,
+                            uint64_t min,
                             bool joins,
                             uint64_t *revision)
 {
@@ -43,7 +43,7 @@ static enum err write_since(const struct ha_member *at,
         struct since x;
         uint8_t value[sizeof x.handle];
         TRY(read_since(at, RINGKEEP_LINEARIZABLE, &x));
-        put_u64(value, joins || least > x.handle ? least : x.handle);
+        put_u64(value, joins || min > x.handle ? min : x.handle);
         e = (enum err)ringkeep_record_put(at->client, at->id, &x.record, value, sizeof value);
         *revision = e == ERR_OK ? x.record.revision : 0;
     }

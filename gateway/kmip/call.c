@@ -89,7 +89,7 @@ void kmip_explain(struct kmip_call *c, enum kmip_reason reason, const char *form
     c->current->reason = reason;
 }
 
-void kmip_make_room(struct ttlv_writer *w, size_t more)
+void kmip_reserve(struct ttlv_writer *w, size_t more)
 {
     uint8_t *at = NULL;
     if (w->error == ERR_OK && w->buf.size + more + ERRORS > LIMIT_KMIP_RESPONSE) {
@@ -297,7 +297,7 @@ static bool answer_item(struct kmip_call *c,
     if (e == ERR_OK) {
         c->current->reason = KMIP_SUCCESS;
     }
-    kmip_make_room(w, e == ERR_OK ? c->out.buf.size : 0);
+    kmip_reserve(w, e == ERR_OK ? c->out.buf.size : 0);
     const size_t begin = ttlv_begin(w, TAG_BATCH_ITEM);
     ttlv_copy(w, ttlv_find(item, TAG_OPERATION));
     ttlv_copy(w, id);
@@ -361,7 +361,7 @@ bool kmip_respond(struct kmip_call *c, struct bytes request, struct ttlv_writer 
                ttlv_number_in(header, TAG_ON_ERROR) == ON_ERROR_CONTINUE;
     }
     out->error = items.error;
-    kmip_make_room(out, items.buf.size);
+    kmip_reserve(out, items.buf.size);
     const size_t begin = ttlv_begin(out, TAG_RESPONSE), head = ttlv_begin(out, TAG_RESPONSE_HEADER);
     put_version(out, c->minor);
     ttlv_put_number(out, TAG_TIME_STAMP, c->now_s);

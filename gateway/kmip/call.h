@@ -58,7 +58,7 @@ struct kmip_call {
 bool kmip_respond(struct kmip_call *c, struct bytes request, struct ttlv_writer *out);
 
 /* Lets a writer of a response take that many more bytes, even beyond LIMIT_KMIP_RESPONSE. */
-void kmip_make_room(struct ttlv_writer *w, size_t more);
+void kmip_reserve(struct ttlv_writer *w, size_t more);
 
 /* KMIP_FAIL(c, reason, format, ...) describes the current item's failure and yields an error. */
 #define KMIP_FAIL(...) (kmip_explain(__VA_ARGS__), (enum err)ERR_REFUSED)

@@ -250,7 +250,7 @@ enum err kmip_locate(struct kmip_call *c)
     for (size_t i = ttlv_number_in(c->in, TAG_OFFSET_ITEMS);
          i < total && (max_items == 0 || count < max_items); i++, count++) {
         const char *uid = (const char *)s.uids.data + found[i].uid_at;
-        kmip_make_room(&c->out, TTLV_HEAD + KMIP_UID);
+        kmip_reserve(&c->out, TTLV_HEAD + KMIP_UID);
         ttlv_put_text(&c->out, TAG_ID, uid);
         memcpy(c->placeholder, uid, strlen(uid) + 1);
     }

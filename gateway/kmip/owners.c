@@ -177,9 +177,10 @@ enum err kmip_owners_check_renewal(struct kmip_call *c)
     if (e == ERR_EXISTS || r.earlier[0] == '\0') {
         return ERR_OK;
     }
+    const char *earlier = r.several ? "OLD.crt" : r.earlier;
     return KMIP_FAIL(c, KMIP_DENIED,
                      "the certificate has no subject, and another one without a subject owns "
                      "objects. If it was renewed, run 'ringkeep-gateway kmip-assign %s --owner "
                      "NEW.crt'. Give a new client a subject",
-                     r.several ? "OLD.crt" : r.earlier);
+                     earlier);
 }

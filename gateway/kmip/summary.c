@@ -89,9 +89,9 @@ struct kmip_query kmip_query_of(struct bytes filters)
             add_terms(&q.bloom, &a);
         }
     }
-    q.whole = q.kinds;
+    q.complete = q.kinds;
     if ((q.kinds & KIND(ATTR_STATE)) != 0) {
-        q.whole |= DATES;
+        q.complete |= DATES;
         q.kinds |= LIFE_CYCLE;
     }
     return q;
@@ -202,7 +202,7 @@ enum err kmip_summary_make(struct kmip_object *o,
 
 bool kmip_summary_answers(const struct kmip_summary *s, const struct kmip_query *q)
 {
-    return (s->incomplete & q->whole) == 0;
+    return (s->incomplete & q->complete) == 0;
 }
 
 static unsigned state_at(const struct kmip_summary *s, uint64_t now_s)

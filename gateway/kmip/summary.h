@@ -15,7 +15,7 @@ struct kmip_bloom {
 struct kmip_query {
     struct kmip_bloom bloom; /* every matching object has these bits */
     uint64_t kinds;          /* a bit for each enum kmip_kind that the search reads */
-    uint64_t whole;          /* those of them of which it needs every value */
+    uint64_t complete;       /* those of them of which it needs every value */
 };
 
 struct kmip_summary;

@@ -70,7 +70,7 @@ t "the group has a key to trim" three_versions both aside
 t "west leaves" as_user hagroup remove both west
 t "it trims that key" eval 'plain key config west aside --min-decryption 3 --min-encryption 3 && plain key trim west aside 3 --confirm aside'
 t "its return reports the trimmed versions" refused_text 8 "west@0 refused 'aside@2'.*has trimmed" as_user hagroup add both west
-t "so does the next synchronization" refused_text 8 "west@0 refused 'aside@2'.*has trimmed" as_user hagroup synchronize both
+t "the next synchronization reports them too" refused_text 8 "west@0 refused 'aside@2'.*has trimmed" as_user hagroup synchronize both
 t "they have not returned" prints_no '^aside(@[12].*)?$' labels_in west
 t "the group finishes the trim" eval 'as_user key trim both aside 3 --confirm aside && synchronizes && nowhere "^aside(@[12].*)?$"'
 

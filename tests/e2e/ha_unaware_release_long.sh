@@ -27,7 +27,7 @@ t "a client of the release destroys a key there" old as_user key destroy demo do
 t "it trims the named key" eval 'old as_user key config demo orders --min-decryption 3 --min-encryption 3 && old as_user key trim demo orders 3'
 t "this build synchronizes the two releases" repairs
 t "the key is gone in both" both lacks doomed
-t "so are the trimmed versions" both lacks orders@2
+t "the trimmed versions are gone in both" both lacks orders@2
 t "the release's client accepts the result" refused_text 0 ': 0 copied, 0 changed, 0 destroyed' old grouped hagroup synchronize demo-ha
 t "the group undeletes the key" eval 'grouped key undelete demo-ha doomed && repairs && both holds doomed'
 

@@ -34,7 +34,7 @@ t "they bind PKCS#11" can "none$K decrypt$K all$K" orders orders@{2,3}
 t "they bind the HMAC secrets" can "none$K decrypt$K all$K" orders@{1,2,3}/hmac
 t "the permitted data decrypts" opens demo orders orders.{2,3}
 t "enabling the key revives no retired version" eval 'config orders --state enabled && can "none$K decrypt$K" orders orders@2'
-t "nor does enabling the version" eval 'config orders --key-version 1 --state enabled && can "none$K" orders'
+t "enabling a retired version does not revive it" eval 'config orders --key-version 1 --state enabled && can "none$K" orders'
 t "an officer disables a version" config orders@2 --state disabled
 t "transit lowers the minimums" api transit/keys/orders/config '{"min_decryption_version": 1, "min_encryption_version": 0}'
 t "only the retired version returns" can "all$K none$K all$K" orders orders@{2,3}

@@ -41,7 +41,7 @@ nap 2 # the revocation then lies before the second in which the version rises
 step "the version rises" po m1 cluster finalize
 
 t "the upgrade binds no key" can "all all all all" retired retired@{2,3} db
-t "nor does a rotation" eval 'as_user key rotate demo retired && can "all all" retired retired@4'
+t "a rotation binds no key" eval 'as_user key rotate demo retired && can "all all" retired retired@4'
 t "the old command line still changes an unbound key" old config held --min-decryption 3
 step "another client is registered" eval 'po m1 client register shop --out "$DIR/shop" && po m1 keyring assign demo shop'
 CONF=$DIR/shop/ringkeep.conf t "it uses a retired version" can all retired

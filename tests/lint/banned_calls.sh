@@ -40,6 +40,7 @@ writers=(
     ':!client/cli/app/' ':!client/cli/command/client_*.c'                  # fixed names in a client's directory
     ':!client/cli/apply/dev_cluster.c' ':!client/cli/scratch.c'            # fixed names in a temporary member
     ':!client/cli/backup/drill_member.c' ':!client/cli/setup/setup.c'      # a new log and a marker, which no option names
+    ':!client/cli/setup/setup_rsyslog.c'                                   # an empty file for rsyslog's receipt
 )
 ban "write a command's output with cli_file_write or staged_open, and list it in client/cli/main/outputs.def" \
     'file_(save|replace|writer_open(_at)?)\(|\bO_(CREAT|TRUNC)\b|\bfopen\(.*"[wa]' client/cli "${writers[@]}"
@@ -47,6 +48,7 @@ numbers=(
     ':!*/hsm_main.c'                      # keeps the text parsers out of the core
     ':!*/sandbox.c'                       # reads hexadecimal addresses
     ':!client/cli/command/audit_search.c' # compares signed JSON integers
+    ':!http/jwt.c'                        # asks which integers jansson's strtoll refuses
 )
 ban "parse numbers with base/parse.h" '\b(strtou?ll?|strto[ui]max|ato(i|ll?))\(' "${product[@]}" ':!base/parse.c' "${numbers[@]}"
 ban "split settings with setting_split (base/parse.h)" 'text_trim\((strsep\([^)]*"="|equals)' "${product[@]}" ':!base/parse.c'

@@ -12,16 +12,16 @@
 #include "base/clock.h"
 #include "client/base/limits.h"
 
-struct place {
+struct directory {
     const char *file;
     int fd; /* of its directory, or -1 */
     struct stat st;
 };
 
-static struct place place_of(const char *file)
+static struct directory directory_of(const char *file)
 {
     char path[CLI_PATH];
-    struct place p = { .file = file, .fd = -1 };
+    struct directory p = { .file = file, .fd = -1 };
     if (file == NULL) {
         return p;
     }
@@ -33,13 +33,13 @@ static struct place place_of(const char *file)
     return p;
 }
 
-static bool precedes(const struct place *a, const struct place *b)
+static bool precedes(const struct directory *a, const struct directory *b)
 {
     return a->st.st_dev < b->st.st_dev ||
            (a->st.st_dev == b->st.st_dev && a->st.st_ino < b->st.st_ino);
 }
 
-static bool has_changed(struct place *p)
+static bool has_changed(struct directory *p)
 {
     const struct timespec before = p->st.st_ctim;
     return fstat(p->fd, &p->st) == 0 &&
@@ -48,7 +48,7 @@ static bool has_changed(struct place *p)
 
 /* Each command changes the directory's ctime when its turn comes, which shows the others that the
  * queue moves. */
-static enum err await_turn(struct cli *s, struct place *p)
+static enum err await_turn(struct cli *s, struct directory *p)
 {
     static const struct timespec accessed[] = { { .tv_nsec = UTIME_NOW },
                                                 { .tv_nsec = UTIME_OMIT } };
@@ -92,7 +92,7 @@ enum err app_lock(struct cli *s,
                   const char *officer_file,
                   struct app_lock *lock)
 {
-    struct place own = place_of(directory), officer = place_of(officer_file);
+    struct directory own = directory_of(directory), officer = directory_of(officer_file);
     *lock = (struct app_lock){ { own.fd, officer.fd } };
     const bool officer_first = precedes(&officer, &own), officer_last = precedes(&own, &officer);
     if (officer_first) {

@@ -280,7 +280,8 @@ enum err key_enforce(struct cli *s)
         e = client_uses_read(c, id, bytes_of(NULL, 0), &b.uses);
     }
     REQUIRE(e == ERR_OK, client_use_fail(s, e, "key config"));
-    TRY(bind_all(&b, s->argument_count > 1 ? s->argument[1] : NULL));
+    const char *name = s->argument_count > 1 ? s->argument[1] : NULL;
+    TRY(bind_all(&b, name));
     print_result(&b);
     return ERR_OK;
 }

@@ -133,16 +133,16 @@ static enum err spare(struct cli *s,
 }
 
 /* Whether no single version can take the change. */
-static bool concerns_whole_key(const struct record_store *store,
-                               const struct ringkeep_named *key,
-                               const struct key_restriction *x)
+static bool concerns_all_versions(const struct record_store *store,
+                                  const struct ringkeep_named *key,
+                                  const struct key_restriction *x)
 {
     const struct restriction_change change =
         named_restriction_change(x->recording, x->state, x->protection);
-    struct restriction whole;
+    struct restriction of_key;
     return x->state == RINGKEEP_STATE_UNCHANGED ||
-           (x->version == 0 && named_restriction(store, key, 0, &whole) == ERR_OK &&
-            (change.state.flags & RESTRICTION_USE) < (whole.flags & RESTRICTION_USE));
+           (x->version == 0 && named_restriction(store, key, 0, &of_key) == ERR_OK &&
+            (change.state.flags & RESTRICTION_USE) < (of_key.flags & RESTRICTION_USE));
 }
 
 enum err key_kmip_prepare(struct cli *s,
@@ -156,7 +156,7 @@ enum err key_kmip_prepare(struct cli *s,
     enum err e = ERR_OK;
     /* An id selects one version of a named key. Without the name, it must stand for them all. */
     if (!m->any_version && m->named != NULL && m->named->revision != 0 &&
-        key_restriction_changes(x) && concerns_whole_key(store, m->named, x)) {
+        key_restriction_changes(x) && concerns_all_versions(store, m->named, x)) {
         e = has_lost_name(store, m, m->named->name, &by_id);
         REQUIRE(e == ERR_OK, client_use_fail(s, e, s->command->name));
         m->any_version = by_id;

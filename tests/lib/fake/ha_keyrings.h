@@ -74,7 +74,7 @@ static struct fake_keyring {
 } keyrings[FAKE_KEYRINGS];
 static uint64_t fake_revision;
 static size_t fake_queries; /* requests for the cluster's tombstones */
-static size_t fake_reads; /* objects that were listed or looked up */
+static size_t fake_reads;   /* objects that were listed or looked up */
 
 static struct fake_object *fake_find(const uint8_t *keyring, const uint8_t *id)
 {
