@@ -6,7 +6,7 @@
 #include "appliance/request/request.h"
 #include "keyring/store/tags.h"
 
-#include <command.pb-c.h>
+struct Ringkeep__KeyringRow;
 
 struct find_filter {
     enum { FILTER_NONE, FILTER_TEMPLATE, FILTER_OBJECT_ID, FILTER_HANDLE } kind;
@@ -28,6 +28,6 @@ enum err find_filter_next(const struct find_filter *f,
                           uint64_t after,
                           struct tags_step *out) MUST_USE;
 /* Whether the client's cache is current, for both the objects and the keyring's record. */
-bool find_filter_is_current(const struct request *r, const Ringkeep__KeyringRow *row);
+bool find_filter_is_current(const struct request *r, const struct Ringkeep__KeyringRow *row);
 
 #endif
