@@ -233,6 +233,10 @@ class Importer:
     def store_key(self, entry):
         """Returns what the key has lost."""
         losses = []
+        if entry.get("retired") == "disabled":
+            raise ValueError("its version is below the key's minimum for decryption: to move it, lower that and take another backup")
+        if "retired" in entry:
+            entry = {**entry, "usages": [usage for usage in entry["usages"] if usage in ("decrypt", "verify", "verify_recover", "unwrap", "decapsulate")]}
         if self.token.is_ringkeep and entry["class"] != "public key":
             entry, losses = for_ringkeep(entry)
         usages = USAGES[entry["class"]] + (KEM_USAGES[entry["class"]] if entry["key_type"] == CKK_ML_KEM else ())

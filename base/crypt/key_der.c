@@ -180,12 +180,23 @@ enum err key_der_write(const struct key_der *k, enum key_der_form form, struct b
     return e;
 }
 
-enum err key_der_subject(struct bytes certificate, char *out, size_t capacity)
+enum err key_der_public_name(struct bytes certificate, char out[KEY_DER_PUBLIC_NAME])
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
     CERT_SCOPED *parsed = d2i_X509(NULL, &certificate.data, (long)certificate.size);
-    BIO_SCOPED *text = BIO_new(BIO_s_mem());
     uint8_t hash[DIGEST_SIZE];
+    REQUIRE(parsed != NULL, ERR_DATA_INVALID);
+    TRY(from_ossl(X509_pubkey_digest(parsed, crypt_ossl_sha256(), hash, NULL)));
+    (void)hex_from(bytes_of(hash, sizeof hash), out);
+    return ERR_OK;
+}
+
+enum err key_der_subject(struct bytes certificate, char *out, size_t capacity)
+{
+    const uint8_t *der = certificate.data;
+    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    CERT_SCOPED *parsed = d2i_X509(NULL, &der, (long)certificate.size);
+    BIO_SCOPED *text = BIO_new(BIO_s_mem());
     if (parsed == NULL || text == NULL ||
         X509_NAME_print_ex(text, X509_get_subject_name(parsed), 0, XN_FLAG_RFC2253) < 0) {
         return ERR_DATA_INVALID;
@@ -195,7 +206,5 @@ enum err key_der_subject(struct bytes certificate, char *out, size_t capacity)
         out[size] = '\0';
         return ERR_OK;
     }
-    TRY(from_ossl(X509_pubkey_digest(parsed, crypt_ossl_sha256(), hash, NULL)));
-    (void)hex_from(bytes_of(hash, sizeof hash), out);
-    return ERR_OK;
+    return key_der_public_name(certificate, out);
 }

@@ -32,8 +32,11 @@ enum err key_der_generate(bool rsa, unsigned bits, struct key_der *out) MUST_USE
 
 unsigned key_der_bits(const struct key_der *k);
 enum err key_der_write(const struct key_der *k, enum key_der_form form, struct buf *out) MUST_USE;
+/* Writes the SHA-256 of a DER certificate's public key in hex. */
+#define KEY_DER_PUBLIC_NAME 65u
+enum err key_der_public_name(struct bytes certificate, char out[KEY_DER_PUBLIC_NAME]) MUST_USE;
 /* Writes the subject of a DER certificate as ASCII in the form of RFC 2253. If that is empty or too
- * long, it writes the SHA-256 of the public key in hex, for which `out` must have space. */
+ * long, it writes key_der_public_name, for which `out` must have space. */
 enum err key_der_subject(struct bytes certificate, char *out, size_t capacity) MUST_USE;
 
 #endif

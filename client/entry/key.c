@@ -49,9 +49,10 @@ enum err entry_refuse_duplicate(const struct entry_object *o)
 static enum err refuse_label(const struct entry_object *key)
 {
     char label[KEYFILE_NAME];
-    client_text_set("the keyring already contains a key with the label '%s'; give a different key "
-                    "another label",
-                    entry_label(key, label));
+    const bool is_cut = strlen(entry_label(key, label)) < entry_value(key, CKA_LABEL).size;
+    client_text_set("the keyring already contains a key with the label '%s%s'; give a different "
+                    "key another label",
+                    label, is_cut ? "..." : "");
     return ERR_EXISTS;
 }
 

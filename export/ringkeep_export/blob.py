@@ -124,6 +124,11 @@ class Object:
         use = max(self.number(Attribute.STATE) & 0b110, self.number(Attribute.MORE_STATE) >> 3 & 0b110)
         return section._replace(flags=section.flags & ~(Flag.DECRYPT_ONLY | Flag.DISABLED) | use << 16)
 
+    def retirement(self) -> str | None:
+        """The use to which enforced minimum versions or KMIP's deactivation limit the key."""
+        flags = self.number(Attribute.MORE_STATE)
+        return "disabled" if flags & 1 << 8 else "decrypt-only" if flags & 0b11 << 6 else None
+
     def value(self) -> bytes:
         """The content of a certificate or data object."""
         return self.key_section().material if self.is_private else self.get(Attribute.VALUE)

@@ -111,13 +111,19 @@ def _print_row(stored: Stored, entry: Entry) -> None:
                             printable(_title(stored, entry))))
 
 
+def _is_unnamed_hmac(stored: Stored, selectors: list[str]) -> bool:
+    """Whether a version's HMAC secret only comes with the selected key. Under OAEP alone, a cloud would take it for that key."""
+    names = {name for version in stored.versions if version.part == "hmac" for name in (version.key.name, version.name)}
+    return bool(names and selectors) and not any(stored.matches(selector) for selector in selectors if selector not in names)
+
+
 def _each_entry(index: Index, choices: Choices, options: Options, output: Output | None) -> Counts:
     counts = Counts()
     progress, total = Progress("wrapping keys"), index.count()
     for done, stored in enumerate(index.chosen(), 1):
         if stored.is_deleted and not options.with_deleted:
             counts.deleted += 1
-        else:
+        elif choices.capacity is None or not _is_unnamed_hmac(stored, options.key):
             for entry in entries_of(stored, choices):
                 if output:
                     output.add(entry)

@@ -48,6 +48,8 @@ def _identity(stored: Stored, now: int) -> dict[str, object]:
     if isinstance(stored.opened, Object):
         label = stored.opened.get(Attribute.LABEL)
         fields |= {"class": stored.opened.class_.name.lower().replace("_", " "), "label": text(label), "id": stored.opened.get(Attribute.ID).hex()}
+        if retirement := stored.opened.retirement():
+            fields["retired"] = retirement
         if text(label).encode() != label:
             fields["label_hex"] = label.hex()
         if stored.label is not None:
@@ -158,7 +160,7 @@ def _fill(entry: Entry, stored: Object, attributes: kmip.Attributes | None, is_d
 
 def _derived(base: Entry, key: named.NamedKey, context: bytes) -> Entry:
     """The key that a version of a derived named key yields for one context."""
-    kept = ("object", "label", "deleted", "name", "version", "created", "named_key", "state", "guards")
+    kept = ("object", "label", "deleted", "name", "version", "created", "named_key", "state", "retired", "guards")
     fields = {name: value for name, value in base.fields.items() if name in kept}
     entry = Entry(f"{base.stem}.context-{sha256(context)[:16].hex()}",
                   fields | {"id": "", "part": "derived", "context": base64.b64encode(context).decode()})

@@ -3,6 +3,7 @@
 #ifndef RINGKEEP_GATEWAY_KMIP_CALL_H
 #define RINGKEEP_GATEWAY_KMIP_CALL_H
 
+#include "base/crypt/key_der.h"
 #include "client/ringkeep.h"
 #include "proto/kmip/ttlv.h"
 #include "gateway/common/config.h"
@@ -38,8 +39,9 @@ struct kmip_call {
     const uint8_t *keyring;
     const struct gateway_kmip_config *config;
     char owner[LIMIT_KMIP_OWNER]; /* the subject of the client's certificate, or an application */
-    bool fetches;                 /* the application has --fetch-keys */
-    bool congested;               /* clients have yet to read LIMIT_KMIP_UNSENT bytes */
+    char key_owner[KEY_DER_PUBLIC_NAME]; /* the owner that it would be without a subject */
+    bool fetches;                        /* the application has --fetch-keys */
+    bool congested;                      /* clients have yet to read LIMIT_KMIP_UNSENT bytes */
     uint64_t now_s;
     /* If set, every operation fails with this reason and text, and nothing blocks. */
     enum kmip_reason refusal;

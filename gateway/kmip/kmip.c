@@ -43,7 +43,7 @@ struct job {
 
 struct connection {
     struct job *job; /* NULL between requests */
-    char owner[LIMIT_KMIP_OWNER];
+    char owner[LIMIT_KMIP_OWNER], key_owner[KEY_DER_PUBLIC_NAME];
     size_t unsent;     /* bytes of a large response that the client has yet to read */
     bool on_probation; /* it has the short timeout of a stranger */
 };
@@ -166,9 +166,11 @@ static enum err identify(struct job *j)
     struct connection *c = net_state(j->stream);
     if (c->owner[0] == '\0') {
         TRY(tls_peer_certificate(net_tls(j->stream), &certificate));
+        TRY(key_der_public_name(buf_bytes(&certificate), c->key_owner));
         TRY(key_der_subject(buf_bytes(&certificate), c->owner, sizeof c->owner));
     }
     memcpy(j->call.owner, c->owner, sizeof c->owner);
+    memcpy(j->call.key_owner, c->key_owner, sizeof c->key_owner);
     return ERR_OK;
 }
 

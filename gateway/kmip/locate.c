@@ -163,6 +163,22 @@ static enum err note_if_shareable(void *arg, const struct kmip_object *o, uint64
     return ERR_OK;
 }
 
+/* A renewal may have given a subject to a certificate that had none. */
+static enum err check_earlier_certificate(struct kmip_call *c, struct search *s)
+{
+    if (c->key_owner[0] == '\0' || strcmp(c->key_owner, c->owner) == 0) {
+        return ERR_OK;
+    }
+    TRY(search_owned(c, c->key_owner, s));
+    if (s->found.size == 0) {
+        return ERR_OK;
+    }
+    return KMIP_FAIL(c, KMIP_DENIED,
+                     "a matching object belongs to this client's earlier certificate, which had no "
+                     "subject: run 'ringkeep-gateway kmip-assign %s --owner NEW.crt'",
+                     c->key_owner);
+}
+
 /* A client that finds nothing creates a new key. An empty result therefore needs a majority, and
  * must not hide an object that has yet to be assigned to its client. No result may omit an object
  * that the clients shared, unless the administrator has chosen so. */
@@ -192,6 +208,7 @@ static enum err search(struct kmip_call *c, struct search *s)
     if (s->found.size > 0 || !c->config->isolate_clients || s->client != NULL) {
         return ERR_OK;
     }
+    TRY(check_earlier_certificate(c, s));
     TRY(search_owned(c, "", s));
     if (s->found.size == 0) {
         return ERR_OK;

@@ -38,17 +38,18 @@ static enum err limit_compromised(const struct kmip_call *c, const struct kmip_o
                                              NULL, NULL);
 }
 
-/* The deactivation outlasts whatever state an officer gives the key. */
+/* The deactivation outlasts whatever state an officer gives the key. It comes first, because a key
+ * that denies its deletion keeps its usages until then. */
 static enum err limit_key(const struct kmip_call *c, const struct kmip_object *o, bool compromised)
 {
+    if (o->class >= CKO_PUBLIC_KEY &&
+        (restriction_of(buf_bytes(&o->native)).flags & RESTRICTION_DEACTIVATED) == 0) {
+        TRY(named_deactivate(&(struct record_store){ c->client, c->keyring }, o->id));
+    }
     if (compromised) {
-        TRY(limit_compromised(c, o));
+        return limit_compromised(c, o);
     }
-    if (o->class < CKO_PUBLIC_KEY ||
-        (restriction_of(buf_bytes(&o->native)).flags & RESTRICTION_DEACTIVATED) != 0) {
-        return ERR_OK;
-    }
-    return named_deactivate(&(struct record_store){ c->client, c->keyring }, o->id);
+    return ERR_OK;
 }
 
 /* A client can link any object, so the public key must match the private key. */

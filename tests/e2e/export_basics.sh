@@ -34,6 +34,8 @@ t "an earlier export is not overwritten" keeps_output
 t "a key that is too long for OAEP alone is left out" refused_text 8 "left out 'rsa'.*at most 190 bytes" wrap direct --key aes --key rsa --mechanism RSA_PKCS_OAEP
 under_oaep() { openssl pkeyutl -decrypt -inkey openssl.key -pkeyopt rsa_padding_mode:oaep -pkeyopt rsa_oaep_md:sha256 -in direct/keys/*; }
 t "an AES key leaves directly under OAEP, as AWS KMS needs it" is "$(under_oaep | hex)" "$(key_hex plain '.label == "aes"')"
+t "under OAEP alone, a version leaves without its HMAC secret" eval 'wrap version --key files@2 --mechanism RSA_PKCS_OAEP && is "$(labels version)" files@2'
+t "that secret leaves by its own label" eval 'wrap secret --key files@2/hmac --mechanism RSA_PKCS_OAEP && is "$(labels secret)" files@2/hmac'
 decrypt() { "$here/examples/decrypt_exported.py" plain openssl.key "${@:2}" <"$1"; }
 for file in files.v1 files.v2; do t "the example decrypts the recorded $file" cmp "$made/data" <(decrypt "$made/$file"); done
 t "the example decrypts the recorded transit ciphertext" cmp "$made/short" <(decrypt "$made/transit.enc" --key files)

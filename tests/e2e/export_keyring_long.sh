@@ -8,6 +8,8 @@
 . "$here/tests/lib/blobs.sh"
 # shellcheck source=tests/lib/export.sh
 . "$here/tests/lib/export.sh"
+# shellcheck source=tests/lib/key_config.sh
+. "$here/tests/lib/key_config.sh"
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf SOFTHSM2_CONF=$DIR/softhsm.conf
 module=$BUILD/libringkeep-pkcs11.so softhsm=/usr/lib/softhsm/libsofthsm2.so
 types=(ec:{P-256,P-384,P-521,secp256k1,brainpoolP{256,384,512}r1,Ed25519,Ed448,X25519,X448} rsa:2048 aes:{128,192,256} chacha20 hmac:{160,256})
@@ -58,6 +60,13 @@ for type in "${types[@]}"; do
 done
 t "a key is exported under OAEP alone" wrap before.rkbackup demo target.pub direct --key aes:256 --mechanism RSA_PKCS_OAEP
 t "the script refuses that form" refused_text 1 'without --mechanism' into "$module" target import direct
+
+retire() { as_user key create demo aged && as_user key rotate demo aged && as_user key rotate demo aged &&
+    as_user key config demo aged --min-decryption 2 --min-encryption 3 && admin m1 backup create --out aged.rkbackup; }
+t "a backup has a key with retired versions" retire
+t "all its versions leave" wrap aged.rkbackup demo target.pub aged --key aged
+t "the version that may do nothing is not stored" refused_text 8 '^imported 4 of 6' imports "$module" target aged
+KEYRING=target t "the others arrive with their limits" can "decrypt all decrypt" aged@2 aged@3 aged@2/hmac
 
 # -- into SoftHSM --
 mkdir tokens && echo "directories.tokendir = $DIR/tokens" >softhsm.conf

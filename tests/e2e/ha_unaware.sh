@@ -39,5 +39,6 @@ t "a client with the old group file spares the other copy" refused_text 0 'anoth
 t "the keyring destroys the key again" as_user key destroy west pair
 t "it joins again" prints_no removed eval 'as_user hagroup add both west 2>&1'
 t "a destruction from before that has no effect" signs_everywhere pair
-t "one from after it has" eval 'plain key destroy west pair && synchronizes && nowhere ^pair'
+t "a destruction from after that has its effect" eval 'plain key destroy west pair && synchronizes && nowhere ^pair'
+t "a removal without the password says what the keyring has missed" refused_text 0 'has not learned of its removal' client hagroup remove both west </dev/null
 e2e_finish

@@ -15,6 +15,9 @@ cd "$DIR" && umask 077 || exit 1
 kmip() { /usr/bin/python3 -B -W ignore "$here/tests/lib/kmip_life.py" gateway $((BASE + 1799)) "$@"; }
 delete_object() { tool --token-label demo --login --pin "$(cat "$(pin demo)")" --delete-object --type secrkey --label "$1"; }
 enforced() { is "$(as_user --json key show demo "$1" | json 'd["enforced"]')" "$2"; }
+keeps_usages() { # LABEL WORDS
+    is "$(RINGKEEP_CONF=$DIR/client/ringkeep.conf foreign python3 -B "$here/tests/states/narrow.py" "$BUILD/libringkeep-pkcs11.so" "$(pin demo)" demo "$1")" "$2"
+}
 K=+kept
 MEMBERS=1 t "a cluster is up" up
 t "a gateway is up" both_up gateway $((BASE + 1797))
@@ -22,13 +25,14 @@ t "a key has three versions" three_versions demo orders
 
 for label in orders orders@3 orders@1/hmac; do t "PKCS#11 cannot destroy $label" undeletable secrkey $label; done
 t "it cannot destroy the key's settings" keeps_record orders
+t "it cannot remove the key's usages" keeps_usages orders@3 "encrypt decrypt"
 t "key show says that the settings are enforced" enforced orders True
 t "transit allows the deletion" api transit/keys/orders/config '{"deletion_allowed": true}'
 t "PKCS#11 sees that" can "all all" orders orders@3/hmac
 t "deletion is denied again" config orders --deletion deny
 t "PKCS#11 is refused again" undeletable secrkey orders@2
 
-t "raising the minimums names a recent client" refused_text 0 "version 1 is now disabled, and client 'demo-client' used it.*label 'orders@3'" \
+t "raising the minimums names a recent client" refused_text 0 "version 1 is now disabled, and client 'demo-client' used it.*the latest version has the label 'orders@3'" \
     eval 'config orders --min-decryption 2 --min-encryption 3 2>&1 | tr "\n" " "'
 t "they bind PKCS#11" can "none$K decrypt$K all$K" orders orders@{2,3}
 t "they bind the HMAC secrets" can "none$K decrypt$K all$K" orders@{1,2,3}/hmac
@@ -53,16 +57,19 @@ t "single writes enforce the minimums" eval 'RINGKEEP_TEST_TRANSACTION_WRITES=0 
 t "transit deletes the key once that is allowed" eval 'api transit/keys/orders/config "{\"deletion_allowed\": true}" && api transit/keys/orders "" -X DELETE'
 
 for key in plain grown; do t "the ordinary key $key is created" as_user key create demo --type aes:256 --label $key; done
+t "PKCS#11 removes an ordinary key's usages" keeps_usages plain ""
 t "PKCS#11 destroys an ordinary key" delete_object plain
 t "a rotation does not bind a key" eval 'as_user key rotate demo grown && can "all all" grown grown@2'
 t "key show says how to bind it" refused_text 0 'key config demo grown --enforce' as_user key show demo grown
+t "it says that the key is not bound" refused_text 0 'does not enforce this key' as_user key show demo grown
+t "a key that does not exist cannot be bound" refused_text 5 'no key has the label' config absent --enforce
 t "a dry run counts it" refused_text 0 '^would bind keys: 1$' config --enforce --dry-run
 t "the dry run has bound nothing" enforced grown False
 t "one command binds the keyring" refused_text 0 '^keys bound: 1$' config --enforce
 t "PKCS#11 is refused from then on" eval 'enforced grown True && undeletable secrkey grown'
 t "the command can be repeated" refused_text 0 '^keys bound: 0$' config --enforce
-t "it takes no setting" refused_text 2 'give it alone' config grown --enforce --state disabled
-t "a setting needs a key" refused_text 2 'requires a key' config --state disabled
+t "it takes no setting" refused_text 2 'changes no setting; give it alone' config grown --enforce --state disabled
+t "a setting needs a key" refused_text 2 'requires a key, or --enforce' config --state disabled
 
 t "a KMIP key is revoked" kmip db:create,retire,DEACTIVATED
 t "PKCS#11 only decrypts with it" can decrypt db

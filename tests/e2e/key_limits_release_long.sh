@@ -33,7 +33,7 @@ step "a KMIP client revokes a key" kmip db:create,retire
 t "this build's client sets a minimum at the old member" eval 'three_versions demo mixed && config mixed --min-decryption 2'
 step "the member is upgraded" restart_alone
 t "a key that is created during the hold is not bound" eval 'three_versions demo held && config held --min-decryption 2 && can all held'
-t "no keyring can be bound yet" refused_text 1 'cluster finalize' config --enforce
+t "no keyring can be bound yet" refused_text 1 'cannot enforce these rules yet.*cluster finalize' config --enforce
 step "the member returns to the release" old restart_alone
 t "the release uses those keys" eval 'old opens demo held held.2 && old opens demo mixed mixed.2'
 step "the member is upgraded again" restart_alone

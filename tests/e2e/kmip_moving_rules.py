@@ -122,8 +122,8 @@ def unstated():
 
 def nameless():
     """The second gateway admits every certificate of its CA."""
-    def certify(name, *key):
-        subprocess.run(["openssl", "req", "-x509", "-subj", "/", "-addext", "subjectAltName=critical,DNS:db", "-CA", "kmip-ca.crt", "-CAkey", "kmip-ca.key",
+    def certify(name, *key, subject="/"):
+        subprocess.run(["openssl", "req", "-x509", "-subj", subject, "-addext", "subjectAltName=critical,DNS:db", "-CA", "kmip-ca.crt", "-CAkey", "kmip-ca.key",
                         "-out", f"{name}.crt", "-keyout", f"{name}.key", "-nodes", *(key or ("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256"))],
                        cwd=SECOND.directory, check=True, capture_output=True)
         return Raw(SECOND, name)
@@ -131,6 +131,9 @@ def nameless():
     check("a first client without a subject finds nothing", first.locate(group("nameless")), [])
     uid = first.create(group("nameless"), named("nameless"))
     check("it keeps its key if the certificate is renewed for the same public key", certify("same", "-key", "first.key").locate(), [uid])
+    titled = certify("titled", "-key", "first.key", subject="/CN=titled")
+    check("if the renewal adds a subject, it is refused and not told that it has none",
+          [titled.ask("locate"), *(titled.ask("locate", attribute=a) for a in (group("nameless"), named("nameless")))], [DENIED] * 3)
     renewed = certify("renewed")
     check("with another public key, it is refused and not told that it has none",
           [renewed.ask("locate"), *(renewed.ask("locate", attribute=a) for a in (group("nameless"), named("nameless")))], [DENIED] * 3)

@@ -82,6 +82,7 @@ def defaults() -> None:
     names("private_wrap", output, "WrapKey", KWP, kek, pair(EC_GEN, P256, {EXTRACTABLE: YES}))
     for size in (32, 3000000):
         names("zero_gcm_iv", encrypt, ZERO_IV, key, size)
+        names("zero_gcm_iv", encrypt, ZERO_IV, make("CopyObject", key, {TOKEN: NO}), size)
         encrypt(OWN_IV, key, size)
         encrypt(ZERO_IV, aes({}), size)
     names("key_exchange", make, "CreateObject", AES | {VALUE: DIGEST, TOKEN: YES, WRAP: YES})

@@ -217,8 +217,9 @@ static enum err try_other_keys(struct retry r, const struct key_match *m)
     }
     if (memcmp(m->found[0], j->header.key_id, ID_SIZE) != 0) {
         return cli_error(j->s, ERR_BAD_TAG,
-                         "%s names another key; omit the key argument to use that one",
-                         j->input_name);
+                         "%s names another key, in its version %u; omit the key argument to use "
+                         "that one or, if it was imported here, name that version as KEY@%u",
+                         j->input_name, j->header.key_version, j->header.key_version);
     }
     if (m->named == NULL || m->version.version == 1) {
         return cli_error(j->s, ERR_BAD_TAG, "%s has a damaged header; get an intact copy",

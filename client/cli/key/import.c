@@ -10,6 +10,7 @@
 
 #include <jansson.h>
 
+#include "base/crypt/base64.h"
 #include "base/crypt/x509_keyfile.h"
 #include "base/file.h"
 #include "base/shell_word.h"
@@ -153,6 +154,17 @@ static bool is_hex_text(struct bytes file, struct buf *digits)
     return count > 0;
 }
 
+/* Whether the text is hex after "0x", or base64 with padding. */
+static bool is_other_encoding(struct bytes file)
+{
+    BUF_SCOPED value = { 0 };
+    if (file.size > 2 && file.data[0] == '0' && tolower(file.data[1]) == 'x') {
+        return is_hex_text(bytes_of(file.data + 2, file.size - 2), &value);
+    }
+    return file.size > 0 && file.data[file.size - 1] == '=' &&
+           base64_to((const char *)file.data, file.size, &value, LIMIT_KEY_FILE) == ERR_OK;
+}
+
 /* Reads a key file of exactly `size` bytes, raw or in hex. */
 static enum err read_sized(struct import *im, size_t size)
 {
@@ -170,12 +182,16 @@ static enum err read_sized(struct import *im, size_t size)
                          "cannot import %s: --type requires exactly %zu bytes, raw or in hex", path,
                          size);
     }
-    REQUIRE(!is_hex, cli_error(s, ERR_DATA_INVALID,
-                               "cannot import %s: it is ambiguous, because its %zu bytes are also "
-                               "a %zu-bit key in hex; "
-                               "correct --type or, if that text itself is the key, import the "
-                               "output of: od -An -v -tx1 %s",
-                               path, size, 4 * digits.size, SHELL_WORD(path, "FILE")));
+    char other[sizeof "a 18446744073709551615-bit key in hex"] = "an encoded, shorter key";
+    if (is_hex) {
+        (void)snprintf(other, sizeof other, "a %zu-bit key in hex", 4 * digits.size);
+    }
+    REQUIRE(!is_hex && !is_other_encoding(secret_bytes(&im->file)),
+            cli_error(s, ERR_DATA_INVALID,
+                      "cannot import %s: it is ambiguous, because its %zu bytes are also %s; "
+                      "correct --type or, if that text itself is the key, import the output of: "
+                      "od -An -v -tx1 %s",
+                      path, size, other, SHELL_WORD(path, "FILE")));
     return ERR_OK;
 }
 

@@ -78,6 +78,18 @@ enum err restrict_check_destroy(const struct key_use *use, const struct core_req
     return ERR_OK;
 }
 
+/* A deactivated key has already lost the usages that protect new data. */
+enum err restrict_check_lost_usages(const struct key_use *use, uint32_t lost)
+{
+    const uint32_t flags = restriction_of(use->opened.a).flags;
+    if ((flags & RESTRICTION_DEACTIVATED) != 0) {
+        lost &= SEAL_DECRYPT | SEAL_UNWRAP | SEAL_VERIFY | SEAL_VERIFY_RECOVER | SEAL_DECAPSULATE;
+    }
+    REQUIRE(lost == 0 || (flags & RESTRICTION_DENIED) == 0 || use->opened.header.kind != BLOB_TOKEN,
+            ERR_PROHIBITED);
+    return ERR_OK;
+}
+
 static bool keeps_versions(const struct key_state *before, const struct key_state *after)
 {
     const bool same_key =

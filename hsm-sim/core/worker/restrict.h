@@ -16,6 +16,8 @@ enum way restrict_way_of_derived(unsigned class);
 enum err restrict_check_use(const struct key_info *key, const struct key_act *act) MUST_USE;
 /* ERR_KEY_PROTECTED or ERR_PROHIBITED unless the request may destroy or replace the object. */
 enum err restrict_check_destroy(const struct key_use *use, const struct core_request *r) MUST_USE;
+/* ERR_PROHIBITED if losing these seal_usage bits amounts to a deletion that the key denies. */
+enum err restrict_check_lost_usages(const struct key_use *use, uint32_t lost) MUST_USE;
 /* Whether a RESTRICT request comes from a restore, and merges a state that loosens nothing. */
 bool restrict_is_restoring(const struct key_use *use, const struct core_request *r);
 /* Whether a RESTRICT request sets nothing but RESTRICTION_DENIED. */

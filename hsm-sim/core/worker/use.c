@@ -320,7 +320,7 @@ enum err key_use_rules(struct key_use *u, const struct key_act *act)
         .mechanism = act->mechanism,
         .own_iv = own_iv,
         .zero_iv = own_iv && act->mechanism == CKM_AES_GCM &&
-                   u->opened.header.kind != BLOB_SESSION && bytes_all_zero(iv),
+                   (u->opened.header.kind != BLOB_SESSION || u->follows) && bytes_all_zero(iv),
         .not_approved = !policy_on(policies, POLICY_NON_FIPS) &&
                         (own_iv || !mech_approved_use(act->row, act->op, u->info, act->parameter)),
         .by_crypto_user = crypto_user_is(u->keys),
@@ -486,6 +486,7 @@ enum err key_use_change(struct key_use *use,
         REQUIRE(use->opened.info.usage == usage && use->opened.info.flags == flags,
                 ERR_KEY_PROTECTED);
     }
+    TRY(restrict_check_lost_usages(use, usage & ~use->opened.info.usage));
     TRY(note_changes(use, changed));
     const size_t before = use->opened.a.size + use->opened.info.material.size;
     use->opened.a = buf_bytes(changed);
