@@ -65,6 +65,12 @@ t "it disables a version" eval 'old config retired --key-version 4 --state disab
 t "enabling the key spares that version too" eval 'config retired --state enabled && can "none$K none$K" retired retired@4'
 t "it destroys a key whose deletion is allowed" eval 'config mixed --deletion allow && old as_user key destroy demo mixed'
 
+for key in guarded spare; do step "the old command line makes the unbound key $key" eval "old three_versions demo $key && old config $key --min-decryption 2"; done
+step "one of them gets an approval rule" eval 'ssh-keygen -q -N "" -f alice -t ed25519 && ssh-keygen -q -N "" -f bob -t ed25519 &&
+    po m1 approval rule key 2 alice.pub,bob.pub demo guarded'
+t "a key that awaits approval is named" refused_text 8 "key 'guarded' is not bound: " config --enforce
+t "the other key is bound all the same" can "none$K" spare
+
 t "the old gateway revokes another key" kmip late:create,retire
 t "a gateway of this build starts" eval 'gateway_stop gateway && gateway_start gateway'
 t "it binds that key" wait_ok 30 "the sweep" can decrypt late
