@@ -205,10 +205,12 @@ static enum err search(struct kmip_call *c, struct search *s)
                          "a matching object is not this client's: set isolate_clients in the "
                          "gateway's [kmip] section, to no if clients share keys, or else to yes");
     }
+    if (s->found.size == 0 && c->config->isolate_clients && (s->client == NULL || s->omitted)) {
+        TRY(check_earlier_certificate(c, s));
+    }
     if (s->found.size > 0 || !c->config->isolate_clients || s->client != NULL) {
         return ERR_OK;
     }
-    TRY(check_earlier_certificate(c, s));
     TRY(search_owned(c, "", s));
     if (s->found.size == 0) {
         return ERR_OK;

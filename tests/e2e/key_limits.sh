@@ -32,7 +32,7 @@ t "PKCS#11 sees that" can "all all" orders orders@3/hmac
 t "deletion is denied again" config orders --deletion deny
 t "PKCS#11 is refused again" undeletable secrkey orders@2
 
-t "raising the minimums names a recent client" refused_text 0 "version 1 is now disabled, and client 'demo-client' used it.*the latest version has the label 'orders@3'" \
+t "raising the minimums names a recent client" refused_text 0 "warning: version 1 is now disabled, and client 'demo-client' used it.*the latest version has the label 'orders@3'" \
     eval 'config orders --min-decryption 2 --min-encryption 3 2>&1 | tr "\n" " "'
 t "they bind PKCS#11" can "none$K decrypt$K all$K" orders orders@{2,3}
 t "they bind the HMAC secrets" can "none$K decrypt$K all$K" orders@{1,2,3}/hmac

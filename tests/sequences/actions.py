@@ -387,6 +387,10 @@ def perform(w: World, s: Step) -> None:
     before = m.snapshot()
     if s.ring == GROUP and m.apart and not s.down and s.via != "pkcs11" and s.action not in ("synchronize", "session", "store"):
         m.may_synchronize()
+    if s.down and s.action in ("deletion", "retire", "protect", "enforce"):
+        for ring in reached(s):
+            if (ring, s.key) in m.stored:
+                m.stored[ring, s.key].alone = True
     try:
         ACTIONS[s.action](w, s, before)
     except Refused as refusal:

@@ -41,6 +41,11 @@ def stricter(a: Guard, b: Guard) -> Guard:
     return frozenset(Setting(time, max(x.value, y.value)) for x in a for y in b for time in (x.time, y.time))
 
 
+def split(a: Guard, b: Guard) -> Guard:
+    """Settings that changed apart merge to the stricter, unless a command between the changes has synchronized them."""
+    return stricter(a, b) | later(a, b)
+
+
 def cloned(own: Guard, source: Guard) -> Guard:
     """A clone overwrites a rule, but does not loosen one that the target has set later."""
     return frozenset(Setting(x.time, max(x.value, y.value)) if x.time > y.time else y for x in own for y in source)
@@ -73,6 +78,7 @@ class Key:
     bound: Guard = UNSET  # by `denied`. Only setting the minimums makes them restrict, and that binds them.
     min_decryption: Guard = ONE
     min_encryption: Guard = UNSET
+    alone: bool = dataclasses.field(default=False, compare=False)  # its settings changed while the group's other keyring was down
 
     def twin(self, **changes: object) -> "Key":
         return dataclasses.replace(self, **{"versions": dict(self.versions), "own": dict(self.own), **changes})  # type: ignore
@@ -138,6 +144,7 @@ def merged(own: Key, arriving: Key, merge_rule: Merge = later) -> Key:
         key.versions[n] = later(arriving.versions[n], key.state) | stricter(arriving.versions[n], key.state)
     key.own = {n: later(own.own.get(n, UNSET), arriving.own.get(n, UNSET)) for n in key.versions}
     if own.named and arriving.named:
+        merge_rule = split if own.alone and arriving.alone else merge_rule
         for rule in RULES:
             setattr(key, rule, merge_rule(getattr(own, rule), getattr(arriving, rule)))
         key.min_encryption = frozenset(Setting(e.time, e.value and max(e.value, d.value)) for e in key.min_encryption for d in key.min_decryption)
@@ -297,7 +304,7 @@ class Model:
         for name in self.latest:
             keys = self.at(GROUP, name)
             if len(keys) == 2:
-                self.stored.update({(ring, name): merged(*keys) for ring in MEMBERS})
+                self.stored.update({(ring, name): merged(*keys).twin(alone=False) for ring in MEMBERS})
             elif keys:
                 has, lacks = MEMBERS if ("left", name) in self.stored else MEMBERS[::-1]
                 if values(keys[0].protected) == {0}:
