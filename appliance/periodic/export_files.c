@@ -91,14 +91,14 @@ static void name_file(struct export_file *f, const char *directory, uint64_t tim
                    (unsigned long long)f->begins);
 }
 
-/* A set-group-ID directory names the group that reads the logs, such as rsyslog's. The daemon's
- * umask would exclude it. */
-static void share_with_group(int fd, const char *directory)
+/* A set-group-ID directory names the group that reads the logs, such as rsyslog's. rsyslog opens a
+ * file once, when it appears, so the file needs its mode before its name. */
+static enum err create_empty(const char *path, const char *directory)
 {
     struct stat st;
-    if (stat(directory, &st) == 0 && (st.st_mode & S_ISGID) != 0) {
-        (void)fchmod(fd, 0640);
-    }
+    const bool is_shared = stat(directory, &st) == 0 && (st.st_mode & S_ISGID) != 0;
+    return file_save(path, bytes_of(NULL, 0), is_shared ? 0640 : 0600,
+                     FILE_EXCLUSIVE | FILE_UNNAMED);
 }
 
 enum err export_file_create(struct export_file *f,
@@ -115,13 +115,13 @@ enum err export_file_create(struct export_file *f,
     /* If the name is taken, the file is named after a later second. */
     for (unsigned i = 0; i < NAME_ATTEMPTS && f->fd < 0 && (i == 0 || errno == EEXIST); i++) {
         name_file(f, directory, now_s + i);
-        f->fd = open(f->path, FLAGS | O_CREAT | O_EXCL, 0640);
+        if (create_empty(f->path, directory) == ERR_OK) {
+            f->fd = open(f->path, FLAGS);
+        }
     }
     if (f->fd < 0) {
         return syserr("create %s", f->path);
     }
-    share_with_group(f->fd, directory);
-    (void)!file_sync_directory(directory);
     return ERR_OK;
 }
 

@@ -12,8 +12,8 @@
 /* These groups manage a keyring's roles, not its keys. */
 static const char *const other_groups[] = { "keyring ", "role ", "stc " };
 /* A command with an optional key and one of these options needs either that key or the option. */
-static const char *const instead_of_key[] = { "label", "id", "if-due", "all-objects",
-                                              "masking-key" };
+static const char *const instead_of_key[] = { "label",   "id",          "if-due",
+                                              "enforce", "all-objects", "masking-key" };
 
 static bool skip(const char **text, const char *start)
 {

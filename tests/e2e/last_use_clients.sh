@@ -27,7 +27,9 @@ t "the gateway rewraps it" eval 'api transit/encrypt/orders "{\"plaintext\": \"Y
 t "retiring it names both" eval 'retire orders && names "app1 demo-client" && ! admits_more'
 for app in app{1..5}; do t "$app uses another key" encrypt_as "$app" busy; done
 t "that key is rotated" keys rotate busy
-t "transit names four, and says that there are more" eval 'retire_by_transit busy && names "app2 app3 app4 app5" && admits_more'
+# The member knows the last four. The cluster's row also has app1 until the member's next report has arrived.
+t "transit names the last four, and says that there are more" eval 'retire_by_transit busy && admits_more &&
+    { names "app2 app3 app4 app5" || names "app1 app2 app3 app4 app5"; }'
 t "both versions return" eval 'keys config orders --min-decryption 1 && keys config busy --min-decryption 1'
 
 t "the member restarts" restart_only_member

@@ -19,6 +19,7 @@
 #include "base/limits.h"
 #include "client/named/deleted.h"
 #include "client/named/key.h"
+#include "client/ops.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
@@ -204,6 +205,7 @@ static void clear(void)
 {
     DELETED_SET_SCOPED deleted = { 0 };
     const struct record_store store = { c, ring };
+    DESTROYING_BY_SETTINGS();
     name[0] = '\0';
     must(ringkeep_list(c, ring, true, destroy_object, NULL));
     must(ringkeep_record_list(c, ring, stored_row(STORED_HA_TOMBSTONE)->space, 0, delete_record,

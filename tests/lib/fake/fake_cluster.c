@@ -380,7 +380,8 @@ static enum err handle(struct fake_member *m, unsigned type, const void *q, stru
         case FRAME_TRANSACTION: /* nothing is staged: its writes have taken effect at once */
             a->reply.has_committed = 1;
             return ERR_OK;
-        case FRAME_GUARDS: /* the keyring has no rules */
+        case FRAME_GUARDS:      /* the keyring has no rules */
+        case FRAME_POLICY_LIST: /* and the cluster enforces no key's settings */
         case FRAME_CLOSE: return ERR_OK;
         case FRAME_DESTROY: on_destroy(c, q); return ERR_OK;
         default: return c->other == NULL ? ERR_UNSUPPORTED : c->other(type, &a->reply);
