@@ -196,7 +196,7 @@ static enum err add_deleted(void *arg, const Ringkeep__DeletedObjectRow *row)
     struct absent_objects *a = arg;
     struct blob_header h;
     REQUIRE(a->visited++ < LIMIT_DELETION_SURVEY &&
-                a->op->reply.n_uses + 2 * (ROWS / a->op->records) <= ROWS,
+                a->op->reply.n_uses + 2ul * (ROWS / a->op->records) <= ROWS,
             ERR_FULL);
     TRY(blob_parse(wire_bytes(row->object->blob), &h));
     for (unsigned i = 0; i < a->count; i++) {

@@ -164,20 +164,29 @@ static bool is_unexplained(const struct ha_difference *r, const struct ha_member
            ((r->at[HA_OBJECT] | r->at[HA_TOMBSTONE]) & m->bit) == 0;
 }
 
+static enum err ask_member(struct inquiry *x,
+                           struct ha_difference *rows,
+                           size_t count,
+                           unsigned skip)
+{
+    for (size_t i = 0; i < count && x->any; i++) {
+        if ((rows[i].flags & skip) == 0 && is_unexplained(&rows[i], x->at)) {
+            memcpy(x->id[x->count], rows[i].id, ID_SIZE);
+            x->row[x->count++] = &rows[i];
+        }
+        if (x->count == DESTRUCTIONS_ASKED || (x->count > 0 && i + 1 == count)) {
+            TRY(inquire(x));
+        }
+    }
+    return ERR_OK;
+}
+
 enum err ha_unrecorded_find(
     struct ha_group *g, unsigned present, struct ha_difference *rows, size_t count, unsigned skip)
 {
     HA_EACH_OF (g, present, m) {
         struct inquiry x = { .group = g, .at = m, .present = present, .any = true };
-        for (size_t i = 0; i < count && x.any; i++) {
-            if ((rows[i].flags & skip) == 0 && is_unexplained(&rows[i], m)) {
-                memcpy(x.id[x.count], rows[i].id, ID_SIZE);
-                x.row[x.count++] = &rows[i];
-            }
-            if (x.count == DESTRUCTIONS_ASKED || (x.count > 0 && i + 1 == count)) {
-                TRY(inquire(&x));
-            }
-        }
+        TRY(ask_member(&x, rows, count, skip));
     }
     return ERR_OK;
 }

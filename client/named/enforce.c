@@ -81,6 +81,21 @@ static enum err plan_object(struct enforcement *x,
     return buf_append(&x->changes, bytes_of(&c, sizeof c), OBJECTS_MAX * sizeof c);
 }
 
+static enum err plan_version(struct enforcement *x,
+                             const struct record_store *s,
+                             const struct key_state *k,
+                             uint32_t version,
+                             bool lacks_hmac)
+{
+    for (enum key_part part = KEY_PART_KEY; part < KEY_PARTS; part++) {
+        struct named_stop object = { .version = version };
+        if (key_part_id(k, version, part, object.id)) {
+            TRY(plan_object(x, s, k, object, lacks_hmac && part == KEY_PART_HMAC));
+        }
+    }
+    return ERR_OK;
+}
+
 enum err enforcement_plan(struct enforcement *x,
                           const struct record_store *s,
                           const struct named_key *k,
@@ -111,13 +126,7 @@ enum err enforcement_plan(struct enforcement *x,
     /* The next version counts, because a rotation in an HA group may have begun it. */
     for (uint32_t n = MAX(state.oldest, state.min_available); n <= state.latest + 1 && parts != 0;
          n++) {
-        for (enum key_part part = KEY_PART_KEY; part < KEY_PARTS; part++) {
-            struct named_stop object = { .version = n };
-            if (key_part_id(&state, n, part, object.id)) {
-                TRY(plan_object(x, s, &state, object,
-                                k->lacks_hmac && n == 1 && part == KEY_PART_HMAC));
-            }
-        }
+        TRY(plan_version(x, s, &state, n, k->lacks_hmac && n == 1));
     }
     return ERR_OK;
 }

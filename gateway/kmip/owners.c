@@ -106,6 +106,16 @@ static enum err read_owners(struct kmip_call *c, void *arg, size_t index)
     return ERR_OK;
 }
 
+static enum err add_to_owners(const struct described *d, struct kmip_owned *owned, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (d->is_owned[i]) {
+            TRY(buf_append(&owned[i].ids, bytes_of(d->id, ID_SIZE), LIMIT_KMIP_INDEX));
+        }
+    }
+    return ERR_OK;
+}
+
 enum err kmip_owners_find(struct kmip_call *c, struct kmip_owned *owned, size_t count)
 {
     __attribute__((cleanup(scan_drop))) struct scan s = { .owned = owned, .count = count };
@@ -120,11 +130,7 @@ enum err kmip_owners_find(struct kmip_call *c, struct kmip_owned *owned, size_t 
     TRY(kmip_parallel(c, objects, read_owners, &s));
     REQUIRE(ringkeep_logged_in(c->client, c->keyring), ERR_LOGIN_REQUIRED);
     for (size_t at = 0; at < objects; at++) {
-        for (size_t i = 0; i < count; i++) {
-            if (d[at].is_owned[i]) {
-                TRY(buf_append(&owned[i].ids, bytes_of(d[at].id, ID_SIZE), LIMIT_KMIP_INDEX));
-            }
-        }
+        TRY(add_to_owners(&d[at], owned, count));
     }
     return ERR_OK;
 }

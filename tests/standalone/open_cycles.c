@@ -293,7 +293,10 @@ static long thread_keys_in_use(void)
 static void read_line(const char *file, char *out, int size)
 {
     FILE *f = fopen(file, "re");
-    MUST(f != NULL && fgets(out, size, f) != NULL && fclose(f) == 0);
+    MUST(f != NULL);
+    const int has_line = fgets(out, size, f) != NULL;
+    (void)fclose(f);
+    MUST(has_line);
     out[strcspn(out, "\n")] = '\0';
 }
 
