@@ -63,6 +63,24 @@ static enum err read_both(struct copy *x, struct key_copy *k)
     return (enum err)e;
 }
 
+/* A retired version makes no samples. If it has Vault's creation time, then an earlier copy has
+ * brought it and compared it. */
+static enum err compare_versions(struct copy *x, struct key_copy *k, uint32_t first, uint32_t last)
+{
+    const struct ringkeep_named_settings *s = &k->own->settings;
+    const uint32_t usable = MAX(s->min_decryption_version, s->min_encryption_version);
+    if (usable <= last) {
+        return copy_prove(x, k->shown, MAX(first, usable), last);
+    }
+    const struct ringkeep_named_version own = named_version((const struct named_key *)k->own, last);
+    REQUIRE(own.created_s == k->theirs.key.versions[last - k->first].created_s,
+            COPY_REFUSE(x,
+                        "version %u is retired here, so it cannot be compared with Vault's; lower "
+                        "the key's minimum versions here, or leave it out with --skip",
+                        last));
+    return ERR_OK;
+}
+
 static enum err compare(struct copy *x, struct key_copy *k)
 {
     const struct named_import *theirs = &k->theirs.key;
@@ -77,16 +95,7 @@ static enum err compare(struct copy *x, struct key_copy *k)
                               "import --label'");
     }
     if (first <= last) {
-        /* A retired version makes no samples. It was compared before the later ones were added. */
-        const struct ringkeep_named_settings *s = &k->own->settings;
-        const uint32_t usable = MAX(s->min_decryption_version, s->min_encryption_version);
-        if (usable > last) {
-            return COPY_REFUSE(x,
-                               "version %u is retired here, so it cannot be compared with Vault's; "
-                               "lower the key's minimum versions here, or leave it out with --skip",
-                               last);
-        }
-        return copy_prove(x, k->shown, MAX(first, usable), last);
+        return compare_versions(x, k, first, last);
     }
     TRY(journal_has(x, k->path, &copied));
     if (!copied) {

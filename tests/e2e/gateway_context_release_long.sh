@@ -46,7 +46,7 @@ t "a rotation leaves an existing key to the old gateway" eval 'transit "$NEW" ke
 t "a key that the old gateway creates works at both" eval 'transit "$OLD" keys/late {} && seal "$OLD" late late && opens "$NEW" late late'
 for type in aes256-gcm96 chacha20-poly1305 rsa-2048; do
     t "the new gateway creates a key of the type $type" transit "$NEW" "keys/$type" "{\"type\": \"$type\"}"
-    t "the old gateway rotates and configures it" eval 'transit "$OLD" "keys/$type/rotate" {} && transit "$OLD" "keys/$type/config" "{\"deletion_allowed\": true}"'
+    t "the old gateway rotates and configures it" eval 'transit "$OLD" "keys/$type/rotate" {} && transit "$OLD" "keys/$type/config" "{\"auto_rotate_period\": \"90d\"}"'
     for route in encrypt decrypt rewrap datakey/wrapped; do
         t "it refuses $route" refused_text 22 'does not support encryption' transit "$OLD" "$route/$type" \
             '{"plaintext": "YQ==", "ciphertext": "vault:v1:YQ==", "context": "b25l"}'

@@ -121,19 +121,20 @@ t "KMIP creates keys" kmip {stolen,limited,retired,shielded}:create
 t "one KMIP key is protected" config shielded --deletion protect
 for k in stolen limited; do t "the command line encrypts with $k" seal demo $k $k.1; done
 t "KMIP revokes two" kmip stolen:compromise,COMPROMISED retired:retire
-t "the compromised key no longer encrypts" disabled seal demo stolen refused
+deactivated() { refused_text 1 "KMIP client has deactivated" "$@"; }
+t "the compromised key no longer encrypts" deactivated seal demo stolen refused
 t "it still decrypts" opens demo stolen stolen.1
-t "the superseded key keeps its state" is "$(states demo retired)" enabled
+t "the superseded key only decrypts" is "$(states demo retired)" decrypt-only
 t "the gateway stops" gateway_stop gateway
-t "the key is enabled, as release 0.6.0 left it" config stolen --state enabled
+t "an officer enables the key" config stolen --state enabled
 t "the gateway starts" gateway_start gateway
-t "it restricts the key" wait_ok 20 "the state" disabled seal demo stolen refused
+t "the key still does not encrypt" deactivated seal demo stolen refused
 t "KMIP destroys the key" kmip stolen:destroy
 
 t "KMIP creates an RSA pair" kmip pair:create_pair
 t "the command line encrypts with the pair" seal demo pair pair.1
 t "KMIP revokes only the private key" kmip pair:compromise
-t "the public key no longer encrypts" disabled seal demo pair refused
+t "the public key no longer encrypts" deactivated seal demo pair refused
 t "the private key still decrypts" opens demo pair pair.1
 
 many_versions() { api transit/keys/large '{}' && api 'transit/keys/large/rotate?n=[1-512]' '{}' >/dev/null; }

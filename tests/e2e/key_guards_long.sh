@@ -74,7 +74,7 @@ for label in bound@{1,2,3}{,/hmac}; do t "$label is bound to the module" refused
 t "one approval binds a guarded key" approved user module bind demo probe plain --confirm plain
 t "the binding request counts all eight objects" shows '^Objects in all: 8$'
 
-t "old versions are retired" user key config demo orders --min-decryption 3 --min-encryption 3 --deletion allow
+t "one approval retires old versions" approved user key config demo orders --min-decryption 3 --min-encryption 3 --deletion allow
 t "one approval trims both old versions" approved user key trim demo orders 3
 t "the trim request counts all four objects" shows '^Objects in all: 4$'
 t "a destruction opens a request" asks user key destroy demo orders

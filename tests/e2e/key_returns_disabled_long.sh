@@ -65,6 +65,8 @@ handle_survives_restore() {
     wait "$pid" && return "$failed"
 }
 t "an idle application's handle works after a restore" handle_survives_restore
+t "the first version has stayed disabled throughout" is_disabled demo orders orders.1
+t "it is enabled" state demo orders enabled --key-version 1
 
 for way in from_backup from_blob from_archive; do
     t "$way: the key is disabled and destroyed" eval 'state demo orders disabled && key destroy orders'

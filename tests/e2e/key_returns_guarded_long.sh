@@ -31,10 +31,10 @@ t "each takes one approval" twice clone origin demo orders
 t "the clone is enabled" approved opens demo orders orders.1
 t "nothing is left to merge" clone origin demo orders
 
-lose_first() { key config orders --min-decryption 2 --min-encryption 2 && approved key trim orders 2 && approved state demo orders disabled; }
+lose_first() { approved key config orders --min-decryption 2 --min-encryption 2 && approved key trim orders 2 && approved state demo orders disabled; }
 t "a version is trimmed, and the key disabled" lose_first
 t "its undeletion and its state each take one approval" twice key undelete orders@1
-t "it is no longer retired" key config orders --min-decryption 1
+t "it is no longer retired" approved key config orders --min-decryption 1
 t "the version is disabled" state_is demo orders@1 disabled
 t "the key is destroyed" approved key destroy orders
 t "an older blob takes one approval" approved key insert blob
@@ -65,9 +65,11 @@ sync_approved() { unchanged_by west "$1" sync_asks && consent && as_user hagroup
 t "the first member disables it" state east pair disabled
 t "one approval synchronizes that" sync_approved pair
 t "the second member has the state" state_is west pair disabled
-t "the first member enables one version" state east pair enabled --key-version 1
+t "the first member enables the key" state east pair enabled
+t "one approval synchronizes the enabling" sync_approved pair
+t "the first member limits one version" state east pair decrypt-only --key-version 1
 t "one approval synchronizes that too" sync_approved pair
-t "the version is enabled" state_is west pair@1 enabled
+t "the version is limited" state_is west pair@1 decrypt-only
 t "the group has a pair without versions" as_user key create group --label halves
 t "the second member guards its private key" guard west "$(objects_of west | awk '/private key +halves/ { print $1 }')"
 t "the first member disables that pair" state east halves disabled

@@ -74,6 +74,8 @@ t "PKCS#11 lists the versions" refused_text 0 'label: +aes@3$' p11 --login --pin
 # -- wrapping -------------------------------------------------------------------------------------
 t "a wrapping key is generated" user key create demo --type aes:256 --usage wrap --label kek
 t "a wrapping key can be rotated" user key rotate demo kek
+t "a retired version is not wrapped" refused_text 1 'below a minimum version' user key wrap demo aes@1 --with kek --out wrapped
+t "its minimum is lowered" user key config demo aes --min-encryption 0
 t "a key is wrapped" user key wrap demo aes@1 --with kek --out wrapped
 t "the wrapped key is unwrapped" user key unwrap demo --with kek --in wrapped --type aes:256 --label copy
 t "the unwrapped copy decrypts the file" opens sealed copy
