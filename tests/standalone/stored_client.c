@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "client/named/gather.h"
+#include "client/ops.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
@@ -49,6 +50,7 @@ static enum err each_object(const struct record_store *s, bool destroy)
     };
     INVENTORY_SCOPED v = { 0 };
     char hex[2 * ID_SIZE + 1];
+    DESTROYING_BY_SETTINGS();
     TRY(named_gather_index(s, &v));
     for (size_t i = 0; i < v.count; i++) {
         printf("%s %s\n", kinds[v.item[i].kind], hex_from(bytes_of(v.item[i].id, ID_SIZE), hex));

@@ -40,7 +40,7 @@ class OldApi(Api):
 
 
 class CommandLine:
-    name, stopped, kept = "the command line", "exit 1: .*disabled.*", "exit 1: .*(protected|--deletion allow).*"
+    name, stopped, kept = "the command line", "exit 1: .*(disabled|deactivated).*", "exit 1: .*(protected|--deletion allow).*"
 
     def __call__(self, command, *arguments, data=b"", ring=RING):
         return ringkeep(*command.split(), ring, *arguments, data=data)

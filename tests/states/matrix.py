@@ -14,21 +14,22 @@ from keys import Keys
 from token_session import Refused
 
 # produce: sign, encrypt, wrap or be wrapped. consume: decrypt, verify or unwrap. Both use the latest of two versions.
-# old: consume with version 1. object: destroy one object, or trim. named: delete a named key, which obeys its settings.
+# old: consume with version 1. direct: destroy one object through PKCS#11 or the C API. object: trim, or destroy an ordinary key.
+# named: delete a named key, which obeys its settings.
 TABLE = """
-state               produce  consume  old  copy  object  named  options of key config
-enabled             yes      yes      yes  yes   yes     yes
-deny                yes      yes      yes  yes   yes     no     --deletion deny
-protected           yes      yes      yes  yes   no      no     --deletion protect
-decrypt-only        no       yes      yes  yes   yes     yes    --state decrypt-only
-disabled            no       no       no   no    yes     yes    --state disabled
-version-1-disabled  yes      yes      no   yes   yes     yes    --state disabled --key-version 1
-version-2-disabled  no       no       yes  no    yes     yes    --state disabled --key-version 2
-compromised         no       yes      yes  yes   yes     yes
-enabled-again       yes      yes      yes  yes   yes     yes    --state disabled --deletion protect; --state enabled --deletion allow
+state               produce  consume  old  copy  direct  object  named  options of key config
+enabled             yes      yes      yes  yes   yes     yes     yes
+deny                yes      yes      yes  yes   no      yes     no     --deletion deny
+protected           yes      yes      yes  yes   no      no      no     --deletion protect
+decrypt-only        no       yes      yes  yes   yes     yes     yes    --state decrypt-only
+disabled            no       no       no   no    yes     yes     yes    --state disabled
+version-1-disabled  yes      yes      no   yes   yes     yes     yes    --state disabled --key-version 1
+version-2-disabled  no       no       yes  no    yes     yes     yes    --state disabled --key-version 2
+compromised         no       yes      yes  yes   yes     yes     yes
+enabled-again       yes      yes      yes  yes   yes     yes     yes    --state disabled --deletion protect; --state enabled --deletion allow
 """
 QUICK = "protected", "decrypt-only", "disabled"
-HEAD, *ROWS = (line.split(maxsplit=7) for line in TABLE.strip().splitlines())
+HEAD, *ROWS = (line.split(maxsplit=8) for line in TABLE.strip().splitlines())
 RING, EXTENT = sys.argv[1], sys.argv[4]
 
 
@@ -74,5 +75,5 @@ def cross(state, expected, options):
 
 for name, *columns in ROWS:
     if EXTENT == "all" or name in QUICK:
-        cross(name, dict(zip(HEAD[1:7], columns)), "".join(columns[6:]))
+        cross(name, dict(zip(HEAD[1:8], columns)), "".join(columns[7:]))
 sys.exit(1 if failed else 0)

@@ -27,7 +27,7 @@ class Way:
 
     def __post_init__(self):
         self.name = f"{self.interface.name} {self.prepare.__name__.split('_', 1)[1].replace('_', ' ')} ({self.kind})"
-        self.destroys = self.effect in ("object", "named")
+        self.destroys = self.effect in ("direct", "object", "named")
         self.changes = self.destroys or "own" in self.needs
         self.is_quick = self.kind != "rsa" and not {"own", "module"} & set(self.needs)
 
@@ -139,7 +139,7 @@ def p11_stores_an_earlier_copy_and_encrypts(p, key):
     return lambda: p.use("Encrypt", ECB, p.copy(copy, {TOKEN: YES, LABEL: fresh_name().encode()}))
 
 
-@way(MODULES, "object", "aes")
+@way(MODULES, "direct", "aes")
 def p11_destroys(p, key):
     handle = p.handle(key.first)
     return lambda: p.call("DestroyObject", handle)
@@ -192,7 +192,7 @@ def api_extracts_an_earlier_copy_and_decrypts(c, key):
     return lambda: same(c.operate(library.DECRYPT, c.extract(copy), ECB, sealed))
 
 
-@way(LIBRARIES, "object", "aes")
+@way(LIBRARIES, "direct", "aes")
 def api_destroys(c, key):
     return lambda: c.call("destroy", ctypes.c_char_p(key.first))
 
