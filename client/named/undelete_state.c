@@ -58,7 +58,7 @@ enum err undeletion_plan_states(struct undeletion *u)
         struct restriction state =
             restriction_tighten(item->restriction, has_record ? live : inherited);
         if (joins_key) {
-            state = key_limits_apply(state, &k, live, MAX(item->version, u->first_version));
+            state = key_limits_apply(state, &k, live, deleted_version_in(&k, item->head));
         }
         if (state.flags != item->restriction.flags) {
             o->min_state = state;
