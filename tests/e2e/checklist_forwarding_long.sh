@@ -81,7 +81,7 @@ long_outage() {
     local i
     sed -i 's/queue.size="1000" queue.dequeueBatchSize="128"/queue.size="100" queue.dequeueBatchSize="8"/' "$CONF" &&
         rsyslog_stop sender && rsyslog_stop server && systemctl start rsyslog || return
-    for i in $(seq 150); do note "outage-$i." >/dev/null || return; done
+    for i in $(seq 150); do note "outage-$i." >/dev/null && nap 0.04 || return; done # a client has 32 notes a second
     wait_ok 60 "the queue's file" compgen -G "$SYSLOG/sender/ringkeep-audit.0*" && systemctl restart rsyslog && log_server anon &&
         wait_ok 90 "all records" has_outage
 }

@@ -36,7 +36,9 @@ run() {
         [[ -z ${file[$option]:-} || " ${words[*]} ${OMIT:-} " == *" --$option "* ]] || words+=("--$option" "${file[$option]}")
     done
     case $name in apply | "app add" | "policy set" | "keyring adopt" | "cluster recover") preview=ok ;; esac # these have their own reports
-    [[ ${options[$name]} != *" dry-run "* ]] || t "$name --dry-run prints JSON" answers "$preview" "${words[@]}" --dry-run
+    local previewed=("${words[@]}")
+    [ "$name" != "key config" ] || previewed=("${words[@]:0:3}" --enforce --pin-file "${file[pin-file]}") # nothing else of it has a preview
+    [[ ${options[$name]} != *" dry-run "* ]] || t "$name --dry-run prints JSON" answers "$preview" "${previewed[@]}" --dry-run
     t "$name prints JSON" answers "${FIELD:-ok}" "${words[@]}"
 }
 each() { local name; for name; do run "$name"; done; }

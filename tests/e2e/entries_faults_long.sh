@@ -31,7 +31,7 @@ t "a bundle with an overlong subject stores nothing" cu_refused 'nothing was sto
 t "a file with a weak second public key stores nothing" cu_refused 'nothing was stored' key import weak.pem
 for name in spare root; do openssl pkey -in $name.key -pubout; done >two.pem
 t "a key takes the label of a file's second public key" make_key two-2
-t "that file stores nothing" stores_nothing 6 "a key with the label 'two-2'" ring key import two.pem --role cu
+t "that file stores nothing" cu_refused 'another key has this label' key import two.pem
 t "the CU imports it under free labels" ring key import two.pem --label free --role cu
 openssl req -x509 -key web-ca.key -subj /CN=web-ca -CA root.crt -CAkey root.key -addext basicConstraints=CA:FALSE -out demoted.crt
 t "the CU cannot replace an intermediate with a leaf" cu_refused 'use --role krco' cert import demoted.crt --replace

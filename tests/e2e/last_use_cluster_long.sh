@@ -51,7 +51,8 @@ t "the use is known" used_by cut at-m3
 before=$(use_field idle uses_known_since)
 t "the application signs again" says second True signs lost
 t "m3 crashes at once" kill -KILL "$(daemon_pid m3)"
-t "m3 is removed" eval 'stop_member m3 && await_role leader && as_po member delete m3'
+m3_is_down() { local m; for m in m1 m2; do is "$(admin $m --json status | json 'sum(r["alive"] == "yes" for r in d["rows"])')" 2 || return; done; }
+t "m3 is removed" eval 'stop_member m3 && wait_ok 30 "its absence" m3_is_down && await_role leader && as_po member delete m3'
 mv m3 removed
 knows_less() { [ "$(use_field idle uses_known_since)" -gt "$before" ]; }
 nap 2 # what is known begins in the next second

@@ -220,9 +220,15 @@ class Model:
         found: set[int] = set()
         for r in rings_of(ring):
             found |= self.stored[r, key].states(version) if version in self.stored.get((r, key), Key(versions={})).versions else {ABSENT}
-        if ring == GROUP and self.apart and self.has(ring, key) and merged(*self.at(ring, key)) not in self.at(ring, key):
+            if r in MEMBERS and self.apart and ABSENT not in found:  # the key's state may not have reached this version
+                found |= strictest(*self.stored[r, key].parts(version))
+        if ring == GROUP and self.apart and self.have_both_missed():
             found.add(ABSENT)  # a client uses no keyring that has missed a change, and each has missed one
         return found
+
+    def have_both_missed(self) -> bool:
+        pairs = [self.at(GROUP, name) for name in self.latest if self.has(GROUP, name)]
+        return all(any(keys[i] != merged(*keys) for keys in pairs) for i in range(len(MEMBERS)))
 
     def flags(self, ring: str, key: str, flag: str) -> set[int]:
         return {value for k in self.at(ring, key) for value in values(getattr(k, flag))}

@@ -7,6 +7,7 @@ import os
 from typing import Any, Callable, Optional
 
 import library
+import time
 from kmip_rules import E, named
 from model import ABSENT, CONSUME, DISABLED, GROUP, MEMBERS, MINIMUMS, ONE, PRODUCE, STATES, UNSET, Guard, Key, Model, Setting
 from model import rings_of, sample_of, strictest, values
@@ -61,12 +62,16 @@ def claimed(guard: Guard, value: int, what: str, where: str) -> Guard:
     return frozenset(setting for setting in guard if setting.value == value)
 
 
-def claim_version(key: Key, version: int, state: int, of_kmip: Guard, where: str) -> None:
-    """A version shows the strictest of its states, apart from the minimums. Each keeps the settings that can give that result."""
-    parts = [key.state, key.versions[version], key.own[version], of_kmip]
+def claim_version(key: Key, version: int, state: int, of_kmip: Guard, where: str, lags: bool) -> None:
+    """A version shows the strictest of its states, apart from the minimums. Each keeps the settings that can give that result.
+    In a keyring that lags, a rotation can bring the key's state before the synchronization gives it to the earlier versions."""
+    state_of_key = key.state
+    parts = [key.state | UNSET if lags else key.state, key.versions[version], key.own[version], of_kmip]
     claimed(frozenset(Setting(0, value) for value in strictest(*parts)), state, "state of a version", f"{where}, version {version}")
     key.state, key.versions[version], key.own[version] = (
         frozenset(s for s in parts[i] if state in strictest(frozenset({s}), *parts[:i], *parts[i + 1:])) for i in range(3))
+    if lags:
+        key.state = state_of_key
 
 
 def claim_rules(key: Key, shown: dict[str, Any], where: str) -> None:
@@ -98,11 +103,15 @@ def show(w: World, ring: str, name: str) -> None:
     if key.named:
         key.state = claimed(key.state, STATES.index(state), "state", where)
     for n, row in rows.items():  # only KMIP can use a data object, so that need not show its deactivation
-        claim_version(key, n, STATES.index(row), key.deactivated | (UNSET if m.kind in DATA_OBJECTS else key.deactivated), where)
+        claim_version(key, n, STATES.index(row), key.deactivated | (UNSET if m.kind in DATA_OBJECTS else key.deactivated), where,
+                      ring in MEMBERS and m.apart)
     key.protected = claimed(key.protected, shown.get("protected", False), "protection", where)
     key.recorded = claimed(key.recorded, shown.get("record_signatures", False), "recording", where)
     if key.named:  # until the synchronization, a keyring may keep earlier rules than it shows
         claim_rules(key.twin() if ring in MEMBERS and m.apart else key, shown, where)
+
+
+GATEWAY_LAG_S = 2  # within which the manual has a gateway apply a minimum version that was lowered elsewhere
 
 
 @dataclasses.dataclass
@@ -115,12 +124,15 @@ class Subject:
     recorded: bool
     when: str
 
-    def use(self, what: str, needs: int, attempt: Callable[[], Any], must_work: bool = True) -> Any:
+    def use(self, what: str, needs: int, attempt: Callable[[], Any], must_work: bool = True, has_waited: bool = False) -> Any:
         """Returns the result, or None if the use was rightly refused."""
         try:
             result = attempt()
         except Refused as refusal:
             if must_work and max(self.states) <= needs:
+                if what.startswith("transit") and "(too old)" in str(refusal) and not has_waited:
+                    time.sleep(GATEWAY_LAG_S)
+                    return self.use(what, needs, attempt, has_waited=True)
                 raise Fault(f"a key that should work is refused{self.when}", f"{what} with {self.where}: {refusal}") from None
             return None
         if min(self.states) > needs:

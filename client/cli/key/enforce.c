@@ -240,6 +240,7 @@ static void print_result(const struct binding *b)
                                  (json_int_t)b->bound, "rows", b->stopped);
     key_uses_warn(s, &b->uses);
     if (s->options.dry_run) {
+        (void)json_object_set_new(all, "would", json_sprintf("bind keys: %u", b->bound));
         key_reach_of_reading(s, &b->store, all);
     } else {
         key_reach_of_change(s, &b->store, all);
