@@ -14,8 +14,9 @@
 
 #include "proto/wire.h"
 
-#define RESTRICTION_GROWTH (2ul * (RESTRICTION_SIZE + 16u)) /* the attributes, and longer lengths  \
-                                                             */
+#define RESTRICTION_GROWTH                                                                         \
+    (2ul * (RESTRICTION_SIZE + 16u)) /* the attributes, and longer lengths                         \
+                                      */
 
 bool restore_copy_is_code(const uint8_t id[ID_SIZE], struct bytes blob)
 {
