@@ -20,6 +20,7 @@
 #include "client/base/limits.h"
 #include "client/ringkeep.h"
 
+#define SPARE_ATTEMPTS 5000u
 #define WARM_UP 20u /* cycles that fill the caches of OpenSSL and the allocator */
 /* A connection keeps the buffer of its largest reply, here a batch of session keys. The smallest
  * allocation, lost in each of 10,000 cycles, would be more than twice this. */
@@ -117,15 +118,46 @@ static void sign_in(CK_SESSION_HANDLE s)
     CK(C_SignInit, s, &m, key);
 }
 
-static void module_use(void)
+static long count_descriptors(void)
+{
+    long count = 0;
+    DIR *all = opendir("/proc/self/fd");
+    MUST(all != NULL);
+    while (readdir(all) != NULL) {
+        count++;
+    }
+    (void)closedir(all);
+    return count;
+}
+
+static void generate_in(CK_SESSION_HANDLE s)
 {
     CK_MECHANISM m = { CKM_AES_KEY_GEN, NULL, 0 };
     CK_ULONG size = 32;
     CK_ATTRIBUTE length = { CKA_VALUE_LEN, &size, sizeof size };
     CK_OBJECT_HANDLE session_key = 0;
-    const CK_SESSION_HANDLE s = new_session();
     CK(C_GenerateKey, s, &m, &length, 1, &session_key);
+}
+
+static void module_use(void)
+{
+    const CK_SESSION_HANDLE s = new_session();
+    generate_in(s);
     sign_in(s);
+    CK(C_CloseSession, s);
+}
+
+/* The module opens one queue, and keeps it, when session keys first follow each other quickly. On
+ * a busy machine, the cycles may reach that pace only after their warm-up. */
+static void open_spare_queue(void)
+{
+    const CK_SESSION_HANDLE s = new_session();
+    generate_in(s);
+    const long before = count_descriptors();
+    for (unsigned i = 0; count_descriptors() == before; i++) {
+        MUST(i < SPARE_ATTEMPTS);
+        generate_in(s);
+    }
     CK(C_CloseSession, s);
 }
 
@@ -225,13 +257,13 @@ static const struct kind {
     { "module-failed-load", .each = { module_load, fail_to_initialize, unload } },
     { "module-initialize", { module_load }, .each = { initialize, open_session, finalize } },
     { "module-session",
-      { module_load, initialize, open_session, module_login },
+      { module_load, initialize, open_session, module_login, open_spare_queue },
       .each = { module_use } },
     { "module-login",
       { module_load, initialize, open_session },
       .each = { module_login, module_use, module_logout } },
     { "module-thread",
-      { module_load, initialize, open_session, module_login },
+      { module_load, initialize, open_session, module_login, open_spare_queue },
       { module_use },
       true },
     { "library-load",
@@ -306,13 +338,7 @@ static struct usage measure(const struct kind *kind)
     char pages[128];
     (void)usleep(2 * LIMIT_SPARE_PAUSE_MS * 1000);
     repeat(*kind, 1);
-    struct usage u = { .thread_keys = thread_keys_in_use() };
-    DIR *all = opendir("/proc/self/fd");
-    MUST(all != NULL);
-    while (readdir(all) != NULL) {
-        u.descriptors++;
-    }
-    (void)closedir(all);
+    struct usage u = { .descriptors = count_descriptors(), .thread_keys = thread_keys_in_use() };
     read_line("/proc/self/statm", pages, sizeof pages);
     u.mapped = strtol(pages, NULL, 10) * sysconf(_SC_PAGESIZE);
     const struct mallinfo2 heap = mallinfo2();
