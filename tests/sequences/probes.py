@@ -107,8 +107,8 @@ def show(w: World, ring: str, name: str) -> None:
                       ring in MEMBERS and m.apart)
     key.protected = claimed(key.protected, shown.get("protected", False), "protection", where)
     key.recorded = claimed(key.recorded, shown.get("record_signatures", False), "recording", where)
-    if key.named:  # until the synchronization, a keyring may keep earlier rules than it shows
-        claim_rules(key.twin() if ring in MEMBERS and m.apart else key, shown, where)
+    if key.named:  # until the synchronization, a keyring may keep earlier rules than it shows, and then says so
+        claim_rules(key.twin(bound=key.bound | UNSET) if ring in MEMBERS and m.apart else key, shown, where)
 
 
 GATEWAY_LAG_S = 2  # within which the manual has a gateway apply a minimum version that was lowered elsewhere
