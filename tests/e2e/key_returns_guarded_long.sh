@@ -37,7 +37,7 @@ t "its undeletion and its state each take one approval" twice key undelete order
 t "it is no longer retired" approved key config orders --min-decryption 1
 t "the version is disabled" state_is demo orders@1 disabled
 t "the key is destroyed" approved key destroy orders
-t "an older blob takes one approval" approved key insert blob
+t "an older blob takes one approval for the key's state, and one for the second version's" twice key insert blob
 t "the key returns disabled" state_is demo orders disabled
 t "it is destroyed again" approved key destroy orders
 t "an older backup needs no approval to keep it disabled" refused_text 0 'stays disabled' restore "$DIR/early.rkbackup" --key orders

@@ -77,6 +77,7 @@ t "a wrapping key can be rotated" user key rotate demo kek
 t "a retired version is not wrapped" refused_text 1 'below a minimum version' user key wrap demo aes@1 --with kek --out wrapped
 t "its minimum is lowered" user key config demo aes --min-encryption 0
 t "a key is wrapped" user key wrap demo aes@1 --with kek --out wrapped
+t "the minimum is raised again" user key config demo aes --min-encryption 3
 t "the wrapped key is unwrapped" user key unwrap demo --with kek --in wrapped --type aes:256 --label copy
 t "the unwrapped copy decrypts the file" opens sealed copy
 t "unwrapping with another version of the wrapping key fails" refused_text 1 'NAME@N' user key unwrap demo --with kek@1 --in wrapped --type aes:256
