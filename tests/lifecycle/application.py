@@ -20,7 +20,7 @@ CKO_DATA, CKO_CERTIFICATE, CKO_PUBLIC_KEY, CKO_PRIVATE_KEY, CKO_SECRET_KEY = ran
 CKA_CLASS, CKA_TOKEN, CKA_PRIVATE, CKA_LABEL, CKA_VALUE = 0, 1, 2, 3, 0x11
 CKA_ENCRYPT, CKA_DECRYPT, CKA_VALUE_LEN, CKA_EC_POINT = 0x104, 0x105, 0x161, 0x181
 CKM_ECDSA_SHA256, CKM_AES_KEY_GEN, CKM_AES_CBC, CKM_RINGKEEP_MODULE = 0x1044, 0x1080, 0x1082, 0xd24b0070
-CKR_KEY_HANDLE_INVALID, CKR_OBJECT_HANDLE_INVALID = 0x60, 0x82
+CKR_KEY_HANDLE_INVALID, CKR_KEY_FUNCTION_NOT_PERMITTED, CKR_OBJECT_HANDLE_INVALID = 0x60, 0x68, 0x82
 CKU_USER, READ_WRITE_SESSION, TRUE, IV = 1, 6, b"\1", bytes(16)
 RINGKEEP_ROLE_KRCO = 6
 BUSY_INTERVAL_SECONDS = 0.25
@@ -28,6 +28,13 @@ BUSY_INTERVAL_SECONDS = 0.25
 
 class Missing(Failure):
     """The object does not exist. No other error shows that a key is gone."""
+
+
+class Refused(Failure):
+    """The key exists, but its rules forbid this use."""
+
+
+FAILURES = {CKR_KEY_HANDLE_INVALID: Missing, CKR_OBJECT_HANDLE_INVALID: Missing, CKR_KEY_FUNCTION_NOT_PERMITTED: Refused}
 
 
 class Attribute(ctypes.Structure):  # CK_MECHANISM has the same layout
@@ -57,7 +64,7 @@ class Token:
     def call(self, name, *arguments):
         rv = self.functions[POSITIONS[name]](*(c_ulong(a) if isinstance(a, int) else a for a in arguments))
         if rv:
-            raise (Missing if rv in (CKR_KEY_HANDLE_INVALID, CKR_OBJECT_HANDLE_INVALID) else Failure)(f"C_{name} returns {rv:#x}")
+            raise FAILURES.get(rv, Failure)(f"C_{name} returns {rv:#x}")
 
     def open(self, config, label, pin_file, only_member=""):
         os.environ.update(RINGKEEP_CONF=config, ONLY_MEMBER=only_member)
@@ -181,7 +188,7 @@ class Application:
                 raise RuntimeError(f"the application {self.name} hangs or has died in {method}")
             error, result = pickle.load(self.process.stdout)
             if error:
-                raise (Missing if error == "Missing" else Failure)(f"{self.name}: {result}")
+                raise {"Missing": Missing, "Refused": Refused}.get(error, Failure)(f"{self.name}: {result}")
             return result
         return forward
 

@@ -5,7 +5,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from application import Missing
+from application import Missing, Refused
 from commands import Failure, RECOVERY_SECONDS, STALE_SECONDS, eventually, note, require
 from model import ENCODED
 from website import KEY as SITE_KEY, PIN as SITE_PIN
@@ -15,12 +15,16 @@ APPLICATIONS = 8
 LAPSED_LOGINS = 16  # enough to reach every member, since a client picks one at random
 
 
-def compare(things, live, works):
-    """What exists works at once. What is gone may work for a few more seconds, but no error is forgiven."""
+def compare(things, live, works, retired=()):
+    """What exists works at once. What is gone may be in an earlier state for a few more seconds, but no other error is forgiven."""
     def lingers(thing):
         try:
             return works(thing)
         except Missing:  # a lagging member has signed, and a current one lacks the public key
+            return True
+        except Refused:  # a lagging member has applied the minimum version, but not yet the trim
+            if thing not in retired:
+                raise
             return True
 
     deadline = time.monotonic() + STALE_SECONDS
@@ -38,7 +42,7 @@ def check_anchor(w, token, keyring):
 
 def check_keys(w, token):
     check_anchor(w, token, "demo")
-    compare(w.versions, w.state.versions, lambda version: version.works(token))
+    compare(w.versions, w.state.versions, lambda version: version.works(token), w.retired)
 
 
 def check_group_keys(w, token):

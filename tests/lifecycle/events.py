@@ -685,6 +685,7 @@ def trim_key(w, name):
     w.user(f"key config demo {name} --min-decryption {latest.number} --min-encryption {latest.number}")
     w.user(f"key trim demo {name} {latest.number}")
     w.state.versions -= set(older)
+    w.retired |= set(older)
 
 
 @event(4, targets=key_names)

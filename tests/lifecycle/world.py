@@ -40,6 +40,7 @@ class World:
         self.backup_file = self.backup_state = None
         # Everything that was ever made, whether or not it should still work.
         self.versions, self.credentials, self.blobs, self.group_keys, self.revoked_clients = [], [], [], [], []
+        self.retired = set()  # versions that were retired, and then trimmed
         self.live_group_keys = set()  # outside State, because the second cluster keeps them through any restore
         self.anchors, self.sample_checks = {}, {}
         self.may_log_in = set()  # the applications whose login the current procedure ends
