@@ -25,17 +25,22 @@ static int transaction_step(const uint8_t *frame) /* the field after the session
     while (*at & 0x80) at++;
     return at[2];
 }
-int SSL_write_ex(void *ssl, const uint8_t *data, size_t size, size_t *written)
+static void count(const uint8_t *frame)
 {
-    __typeof__(SSL_write_ex) *real = dlsym(RTLD_NEXT, "SSL_write_ex");
-    switch (size >= FRAME_HEAD ? data[4] | data[5] << 8 : 0) {
+    switch (frame[4] | frame[5] << 8) {
         case FRAME_TRANSACTION:
-            if (transaction_step(data) == TRANSACTION_NAMES) break; /* a search */
+            if (transaction_step(frame) == TRANSACTION_NAMES) break; /* a search */
         case FRAME_GENERATE: case FRAME_IMPORT: case FRAME_CREATE_PUBLIC: case FRAME_UNWRAP: case FRAME_SET_ATTRIBUTES:
         case FRAME_DESTROY: case FRAME_SUPERSEDE: case FRAME_UNDELETE: case FRAME_PURGE: case FRAME_BLOB: case FRAME_CLONE:
         case FRAME_RESTRICT:
             if (--*left == 0) raise(SIGSTOP);
     }
+}
+/* Threads share a connection, so a request may follow another thread's in one call. */
+int SSL_write_ex(void *ssl, const uint8_t *data, size_t size, size_t *written)
+{
+    __typeof__(SSL_write_ex) *real = dlsym(RTLD_NEXT, "SSL_write_ex");
+    for (size_t at = 0; at + FRAME_HEAD <= size; at += 4 + (size_t)*(const uint32_t *)(data + at)) count(data + at);
     return real(ssl, data, size, written);
 }
 END
