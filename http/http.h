@@ -37,6 +37,7 @@ struct http_request {
     /* `head` may set a counter for the caller's large bodies, which must outlive the request. Like
      * an address, it may reach half of the budget. A body beyond that gets status 503. */
     size_t *account;
+    bool over_budget; /* the budget has no room for the body, or for the response */
 };
 
 struct http_response {

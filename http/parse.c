@@ -51,7 +51,9 @@ static bool reserve(struct http_message *m, size_t capacity)
     }
     const bool fits = more == 0 || (b->used + more + b->reserved <= b->limit &&
                                     b->of_share[m->share] + more <= b->limit / 2);
+    m->r.over_budget = !fits;
     if (fits && m->r.account != NULL && *m->r.account + more > b->limit / 2) {
+        m->r.over_budget = true;
         http_reject(m, 503, "this caller has too many large requests in progress: retry shortly");
         return false;
     }

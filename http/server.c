@@ -199,7 +199,11 @@ static bool response_fits(const struct http_message *m, size_t size)
 bool http_reserve(struct http_request *r, size_t size)
 {
     const struct http_message *m = (void *)r;
-    return m->stream == NULL || (response_fits(m, size) && net_reserve(m->stream, size));
+    if (m->stream == NULL) {
+        return true;
+    }
+    r->over_budget = !response_fits(m, size);
+    return !r->over_budget && net_reserve(m->stream, size);
 }
 
 void http_reply(struct http_request *r, const struct http_response *response)

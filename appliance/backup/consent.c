@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "appliance/task/keyring_limit.h"
 #include "keyring/store/query.h"
 #include "sks/blob.h"
 
@@ -24,9 +25,11 @@ static void fail(struct admin_request *r, enum err e)
     struct restore *x = restore_of(r);
     char text[200];
     if (e == ERR_POLICY && x->kind == RESTORE_COPY) {
-        restore_fail(
-            x, e,
-            "cannot create the copy: the keyring limit of HSM policy 33 (keyrings) is reached");
+        const char *limit = keyring_limit_check(x->b->a);
+        (void)snprintf(text, sizeof text, "cannot create the copy: %s",
+                       limit != NULL ? limit
+                                     : "the keyring limit of HSM policy 33 (keyrings) is reached");
+        restore_fail(x, e, text);
         return;
     }
     (void)snprintf(text, sizeof text,

@@ -10,6 +10,7 @@
 
 #include "appliance/periodic/periodic.h"
 #include "appliance/task/core_port.h"
+#include "appliance/task/keyring_limit.h"
 #include "base/log.h"
 #include "keyring/store/backups.h"
 #include "keyring/store/deleted.h"
@@ -185,6 +186,10 @@ static const char *write_text(const struct restore *x, enum err e)
         return "cannot write the data, and nothing was restored: restore again";
     }
     if (e == ERR_FULL) {
+        const char *limit = keyring_limit_check(x->b->a);
+        if (limit != NULL) {
+            return limit;
+        }
         return "the cluster is at its keyring limit or a member's disk is full, and nothing was "
                "restored: see ringkeep status, delete a keyring or free up space, and try again";
     }

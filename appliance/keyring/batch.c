@@ -9,6 +9,7 @@
 #include "appliance/command/handlers.h"
 #include "appliance/keyring/keyring.h"
 #include "appliance/state/new_record.h"
+#include "appliance/task/keyring_limit.h"
 #include "keyring/store/query.h"
 #include "proto/policy.h"
 #include "proto/envelope.h"
@@ -51,10 +52,13 @@ static void reply_summary(struct admin_request *r)
     const struct batch *b = r->state;
     admin_number(r, "made", b->made);
     if (b->error != ERR_OK) {
-        const char *advice;
+        const char *advice = NULL;
         if (b->error == ERR_FULL) {
             advice = capacity_explain_command(r->a, "keyring create", NULL, false);
-        } else {
+        } else if (b->error == ERR_POLICY) {
+            advice = keyring_limit_check(r->a);
+        }
+        if (advice == NULL) {
             advice = appliance_advice(b->error);
         }
         admin_number(r, "error", b->error);

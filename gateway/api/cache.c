@@ -158,6 +158,7 @@ static void look_up(struct cache *c, const char *name, struct cache_waiter *w)
         deliver(w, ERR_OK, entry->value);
     } else if (e != ERR_OK) {
         remove_entry(slot, entry);
+        w->crowded_out = e == ERR_BUSY;
         w->done(w, e, NULL);
     } else {
         w->next = entry->waiters;
@@ -168,6 +169,7 @@ static void look_up(struct cache *c, const char *name, struct cache_waiter *w)
 void cache_get(struct cache *c, const char *name, struct cache_waiter *w)
 {
     w->serial = c->serial;
+    w->crowded_out = false;
     look_up(c, name, w);
 }
 

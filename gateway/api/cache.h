@@ -22,7 +22,8 @@ struct cache_waiter {
     void (*done)(struct cache_waiter *w, enum err e, struct cached *value);
     uint64_t share;
     struct cache_waiter *next;
-    uint64_t serial; /* number of the last read started before this waiter arrived */
+    uint64_t serial;  /* number of the last read started before this waiter arrived */
+    bool crowded_out; /* the error is the pool's: too many requests wait */
 };
 
 #define CACHE_BUCKETS 1024u

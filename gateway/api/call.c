@@ -105,6 +105,8 @@ void call_conclude(struct call *c, enum err e, const char *detail)
     if (e == ERR_ROLE) {
         (void)call_fail(c, 403,
                         "permission denied: the gateway's role in the keyring may not do this");
+    } else if (e == ERR_BUSY && c->waiter.crowded_out) {
+        (void)call_fail(c, 429, "%s", gateway_limit_text(GATEWAY_WAITING));
     } else if (e == ERR_UNREACHABLE && detail[0] != '\0' && client_text_states_cause(e)) {
         (void)call_fail(c, call_status_of(e), "%s", detail);
     } else {
@@ -244,6 +246,12 @@ static size_t *account_of(const struct call *c)
     return &c->api->charged[c->waiter.share % LIMIT_GATEWAY_CONNECTIONS];
 }
 
+enum err call_fail_memory(struct call *c)
+{
+    const uint64_t mib = c->api->gateway->config->transit.memory_mib;
+    return call_fail(c, 503, "%s", gateway_limit_reached(GATEWAY_MEMORY, mib));
+}
+
 enum err call_charge(struct call *c, size_t size)
 {
     /* The first charge adds the body to the share. The HTTP server has budgeted for a large one. */
@@ -259,9 +267,7 @@ enum err call_charge(struct call *c, size_t size)
                          gateway_limit_reached(GATEWAY_CALLER_MEMORY, c->api->share_limit >> 20));
     }
     if (!http_charge(c->request, size + (body <= LIMIT_HTTP_SMALL ? body : 0))) {
-        return call_fail(
-            c, 503, "%s",
-            gateway_limit_reached(GATEWAY_MEMORY, c->api->gateway->config->transit.memory_mib));
+        return call_fail_memory(c);
     }
     size += body;
     *account_of(c) += size;
@@ -322,13 +328,18 @@ void call_finish(struct call *c)
                               c) == ERR_OK) {
             return;
         }
-        (void)call_fail(c, 429, "too many responses are waiting to be wrapped: retry shortly");
+        (void)call_fail(c, 429, "cannot wrap the response: %s",
+                        gateway_limit_text(GATEWAY_WAITING));
     }
     if (c->status == 0 && c->warns_in_body) {
         (void)call_data(c, json_null());
     }
     if (c->out.failed || !http_reserve(c->request, c->out.text.size)) {
-        (void)call_fail(c, 503, "there is not enough memory for the response");
+        if (c->request->over_budget) {
+            (void)call_fail_memory(c);
+        } else {
+            (void)call_fail(c, 503, "there is not enough memory for the response");
+        }
     }
     if (c->status == 0) {
         c->status = 204;

@@ -140,6 +140,8 @@ enum err call_list(struct call *c, const json_t *names);
 /* A ringkeep_record_cb that appends the name to a JSON array. */
 bool call_collect_name(void *names, const struct ringkeep_record *record);
 
+/* Fails with status 503, and reports that the gateway's memory for requests is used up. */
+enum err call_fail_memory(struct call *c);
 /* Charges memory to the token's share until the call ends. Fails with status 429 if the share is
  * used up, 413 if the call alone exceeds it, and 503 if the gateway's memory is used up. Loop only.
  */

@@ -249,13 +249,24 @@ static enum err answer_created(struct call *c, const json_t *secret, const char 
                                   "secret_id_num_uses", json_object_get(secret, "uses")));
 }
 
+static enum err explain_full(struct call *c, enum err e)
+{
+    if (e != ERR_FULL) {
+        return e;
+    }
+    return call_fail(c, 429,
+                     "the role has too many secret ids (its limit is %u), or the keyring is full: "
+                     "reuse them, or shorten their TTL",
+                     LIMIT_GATEWAY_CREDENTIALS);
+}
+
 enum err approle_secret_create(struct call *c)
 {
     CREDENTIAL_SCOPED id = { 0 };
     SECRET_ID_SCOPED s = { .value = NULL };
     TRY(role_in_path(c, &s.role));
     TRY(compose(c, s.role, &s.value));
-    TRY(credential_issue(c->api->store, SPACE_SECRET_ID, s.value, &id));
+    TRY(explain_full(c, credential_issue(c->api->store, SPACE_SECRET_ID, s.value, &id)));
     memcpy(c->subject, id.accessor, ACCESSOR_TEXT);
     return answer_created(c, s.value, id.text);
 }
@@ -276,7 +287,8 @@ static enum err create_custom_once(struct call *c)
         TRY((enum err)ringkeep_record_delete(m->client, m->keyring_id, &s.record));
     }
     TRY(role_id_claim(c, s.role));
-    TRY(credential_store(m, SPACE_SECRET_ID, secret, (const char *)s.text.data, c->subject));
+    const char *text = (const char *)s.text.data;
+    TRY(explain_full(c, credential_store(m, SPACE_SECRET_ID, secret, text, c->subject)));
     return answer_created(c, secret, text_of(c->body, "secret_id"));
 }
 

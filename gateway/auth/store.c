@@ -337,11 +337,15 @@ static enum err tidy_space(struct gateway_mount *m, const char *space, unsigned 
 
 enum err auth_tidy(struct gateway_mount *m)
 {
-    unsigned counts[OWNER_SLOTS] = { 0 };
+    unsigned counts[OWNER_SLOTS] = { 0 }, before[OWNER_SLOTS];
+    for (size_t i = 0; i < OWNER_SLOTS; i++) {
+        before[i] = issued[i];
+    }
     TRY(tidy_space(m, SPACE_TOKEN, counts));
     TRY(tidy_space(m, SPACE_SECRET_ID, counts));
     for (size_t i = 0; i < OWNER_SLOTS; i++) {
-        issued[i] = counts[i];
+        const unsigned now = issued[i]; /* the lists lack what was issued since they were read */
+        issued[i] = counts[i] + (now > before[i] ? now - before[i] : 0);
     }
     return ERR_OK;
 }

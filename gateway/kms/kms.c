@@ -351,7 +351,8 @@ static enum err start(struct kms *k, struct job *j)
     if (k->stopping || !k->mount->opened || !access_log_works(k->g->log)) {
         return fail(j, ERR_BUSY, "the gateway is not ready: see its log");
     }
-    return gateway_pool_post(k->g->kms, (uintptr_t)k, work, done, j);
+    const enum err e = gateway_pool_post(k->g->kms, (uintptr_t)k, work, done, j);
+    return e == ERR_BUSY ? fail(j, e, gateway_limit_text(GATEWAY_WAITING)) : e;
 }
 
 static void on_call(void *arg, struct grpc_call *call)

@@ -196,7 +196,8 @@ static enum err use_token(struct call *c)
     if (!c->token->counted || c->head_only) {
         return authorize(c);
     }
-    return gateway_pool_post(c->api->gateway->work, c->token->share, spend_use, on_spent, c);
+    c->waiter.share = c->token->share;
+    return call_post(c, c->api->gateway->work, spend_use, on_spent, c);
 }
 
 static void on_token(struct cache_waiter *waiter, enum err e, struct cached *value)
@@ -332,11 +333,16 @@ static void on_request(void *arg, struct http_request *r)
 static void on_refuse(void *arg, struct http_request *r, unsigned status, const char *why)
 {
     struct call *c = begin_call(arg, r);
-    if (c != NULL) {
-        finish_if_failed(c, status == 413
-                                ? call_fail(c, status, "%s: this path accepts at most %zu bytes",
-                                            why, r->body_limit)
-                                : call_fail(c, status, "%s", why));
+    if (c == NULL) {
+        return;
+    }
+    if (status == 413) {
+        finish_if_failed(
+            c, call_fail(c, status, "%s: this path accepts at most %zu bytes", why, r->body_limit));
+    } else if (r->over_budget) {
+        finish_if_failed(c, call_fail_memory(c));
+    } else {
+        finish_if_failed(c, call_fail(c, status, "%s", why));
     }
 }
 

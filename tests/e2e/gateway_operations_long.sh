@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Operating a gateway: `check`, health, certificates, refused handshakes, proxies and the limit on memory.
+# Operating a gateway: `check`, health, certificates, refused handshakes, proxies, and the limits on memory, queues and
+# credentials.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/kms_kmip.sh
@@ -56,6 +57,14 @@ EOF
 restart() { gateway_stop gateway && edit "$1" && gateway_start gateway; }
 t "the gateway starts at localhost" restart 's/127.0.0.1:/localhost:/'
 rules operations proxies handshakes tokens certificates reload_retry memory
+reported() { grep -E " warn .*$1" "$DIR/gateway/gateway.log" && refused_text 0 "warn .*$1" gateway gateway check; }
+DAEMON_PID=$(daemon_pid m1) rules operations waiting credentials
+t "the log and check name the limit on waiting requests" reported 'limit of 4096 waiting requests'
+t "the log and check name the limit on credentials" reported 'limit of 10000 tokens, secret ids'
+t "the gateway starts with little memory" restart 's/^memory_mib.*/memory_mib = 64/'
+DAEMON_PID=$(daemon_pid m1) rules operations memory_limits
+t "the log and check name a token's limit on memory" reported 'a token has reached its limit of 16 MiB'
+t "the log and check name the gateway's limit on memory" reported 'the gateway has reached its limit of 64 MiB'
 t "the gateway starts with low limits" restart 's/^memory_mib.*/memory_mib = 64\nconnections = 8/'
 rules operations connections shares responses kms_status
 

@@ -10,11 +10,14 @@ import os
 import pathlib
 import re
 import resource
+import select
+import signal
 import socket
 import ssl
 import subprocess
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from gateway_fixture import Gateway, check, failed
 
@@ -241,6 +244,55 @@ def is_served(s):
     return False
 
 
+def names(reply, status, limit):
+    return reply[0] == status and limit in reply[1]["errors"][0] or reply
+
+
+def credentials():
+    role, limit = "auth/approle/role/busy", "too many secret ids (its limit is 10000)"
+
+    def fill(_):
+        s, replies = connect(), []
+        while len(replies) < 10100 and (not replies or replies[-1][0] == 200):
+            replies.append(send(s, role + "/secret-id"))
+        return replies
+
+    send(connect(), role, b'{"token_policies":["default"]}')
+    with ThreadPoolExecutor(8) as pool:
+        replies = sum(pool.map(fill, range(8)), [])
+    check("a role gets 10,000 secret ids", len(replies) - 8 in range(10000, 10100) or len(replies))
+    check("the next is refused by name", names(replies[-1], 429, limit))
+    chosen = send(connect(), role + "/custom-secret-id", b'{"secret_id":"%s"}' % os.urandom(20).hex().encode())
+    check("a secret id that the caller chose is refused by name", names(chosen, 429, limit))
+
+
+def refusal_in_crowd(requests):
+    """Sends the requests while the member is frozen, so that they pile up. Returns the last reply with status 429."""
+    resource.setrlimit(resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2)
+    streams, ready, daemon = [], select.poll(), int(os.environ["DAEMON_PID"])
+    for _ in requests:
+        streams.append(connect())
+        send(streams[-1], "sys/health", method="GET")  # also reads the session tickets
+        ready.register(streams[-1], select.POLLIN)
+    os.kill(daemon, signal.SIGSTOP)
+    try:
+        for s, request in zip(streams, requests):
+            s.sendall(request)
+        ready.poll(5000)  # requests that wait for their token are refused only once it is read
+    finally:
+        os.kill(daemon, signal.SIGCONT)
+    replies = dict(map(answer, streams))
+    return (429, replies[429]) if 429 in replies else replies.popitem()
+
+
+def waiting():
+    body, limit = b'{"role_id":"none","secret_id":"none"}', "limit of 4096 waiting requests"
+    logins = [head("auth/approle/login", "", f"Content-Length: {len(body)}") + body] * 2100
+    check("a login beyond a caller's half of the queue is refused by name", names(refusal_in_crowd(logins), 429, limit))
+    lookups = [head(ENCRYPT, f"rk.{n:064x}", "Content-Length: 0") for n in range(2100)]
+    check("a request whose token cannot be queued for reading is refused by name", names(refusal_in_crowd(lookups), 429, limit))
+
+
 def connections():
     streams = [connect() for _ in range(12)]
     served = [is_served(s) for s in streams]
@@ -261,6 +313,15 @@ def shares():
     check("a batch that can never fit names the setting", (status, "memory_mib" in str(reply)), (413, True))
 
 
+def memory_limits():
+    reads = [head("transit/keys/k", ROOT, method="GET")] * 600
+    check("a request beyond its token's share is refused by name", names(refusal_in_crowd(reads), 429, "a token has reached its limit of 16 MiB"))
+    streams = [connect(f"127.0.1.{n + 1}") for n in range(3)]
+    check("two uploads begin", [announce(s, 6 * MIB, token=issue()) for s in streams[:2]], [100, 100])
+    streams[2].sendall(head(ENCRYPT, ROOT, f"Content-Length: {6 * MIB}", "Expect: 100-continue"))
+    check("an upload beyond the gateway's memory is refused by name", names(answer(streams[2]), 503, "limit of 64 MiB"))
+
+
 def responses():
     def random(size):
         return send(connect(), f"transit/random/{size}", b'{"format":"hex"}')[0]
@@ -268,6 +329,7 @@ def responses():
     streams = [connect(f"127.0.1.{n + 1}") for n in range(4)]
     check("uploads fill the memory for large bodies", [announce(s, 7 * MIB // 2, token=issue()) for s in streams], [100] * 4)
     check("only a response larger than its charge is refused", [random(32), random(131072)], [200, 503])
+    check("its error names the limit", names(send(connect(), "transit/random/131072", b'{"format":"hex"}'), 503, "limit of 64 MiB"))
     streams.clear()
     assert eventually(lambda: metric("memory_used") == 0)
     check("it is sent once it fits", random(131072), 200)
