@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Handles `client revoke`. Each member refuses the client's key once it has applied the revocation.
- * The reply lists those members, and says how long the others may keep serving the client
- * (docs/internals/replication.md 14). Loop thread. */
+/* Handles `client revoke` and `keyring unassign`. Each member refuses the client once it has
+ * applied the revocation. The reply lists those members, and says how long the others may keep
+ * serving the client (docs/internals/replication.md 14). Loop thread. */
 #include "appliance/admin/revoke.h"
 
 #include <stdio.h>
@@ -229,4 +229,65 @@ void admin_app_remove_preview(struct admin_request *r)
         admin_preview(r, "revoke client %s permanently, and keep its keyrings and keys",
                       admin_argument(r, "client"));
     }
+}
+
+/* -- `keyring unassign` revokes the access to one keyring -- */
+
+struct pair {
+    uint8_t keyring_id[ID_SIZE], spki_hash[X509_SPKI_HASH];
+    struct revocation_wait wait;
+};
+
+/* Resolves the keyring and client, or returns NULL. Runs after a barrier, so it sees new ones. */
+static struct pair *find_pair(struct admin_request *r)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    struct pair *p = admin_state(r, sizeof *p, NULL);
+    if (p == NULL) {
+        return NULL;
+    }
+    if (!admin_view(r, &view, NULL)) {
+        return NULL;
+    }
+    if (!admin_find_keyring(r, view, p->keyring_id)) {
+        return NULL;
+    }
+    if (admin_find_client(r, view, p->spki_hash)) {
+        return p;
+    }
+    return NULL;
+}
+
+static void pair_done(struct admin_request *r)
+{
+    const struct pair *p = r->state;
+    if (revocation_waits(r, &p->wait, pair_done)) {
+        return;
+    }
+    admin_hex(r, "keyring", bytes_of(p->keyring_id, ID_SIZE));
+    admin_hex(r, "client", bytes_of(p->spki_hash, X509_SPKI_HASH));
+    admin_done(r);
+}
+
+static void on_pair(struct admin_request *r, const struct outcome *outcome)
+{
+    struct pair *p = r->state;
+    revocation_wait_begin(r, &p->wait, outcome->index);
+    admin_visible(r, outcome->index, pair_done);
+}
+
+static void unassign(struct admin_request *r)
+{
+    Ringkeep__Unassign m = RINGKEEP__UNASSIGN__INIT;
+    const struct pair *p = find_pair(r);
+    if (p != NULL) {
+        m.keyring_id = wire_array(p->keyring_id, ID_SIZE);
+        m.spki_hash = wire_array(p->spki_hash, X509_SPKI_HASH);
+        admin_propose(r, RINGKEEP__COMMAND__OP_UNASSIGN, &m, "removing the assignment", on_pair);
+    }
+}
+
+void admin_keyring_unassign(struct admin_request *r)
+{
+    admin_act(r, "po", ROLE_PO, unassign);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Handles `keyring create`, `rename`, `list`, `unassign` and `objects`. Loop thread. */
+/* Handles `keyring create`, `rename`, `list` and `objects`. Loop thread. */
 #include <stdio.h>
 #include <string.h>
 
@@ -406,61 +406,6 @@ static void list_keyrings(struct admin_request *r)
 void admin_keyring_list(struct admin_request *r)
 {
     admin_read_barrier(r, list_keyrings);
-}
-
-/* -- unassign ------------------------------------------------------------------- */
-
-struct pair {
-    uint8_t keyring_id[ID_SIZE], spki_hash[32];
-};
-
-/* Resolves the keyring and client, or returns NULL. Runs after a barrier, so it sees new ones. */
-static struct pair *find_pair(struct admin_request *r)
-{
-    STORE_VIEW_SCOPED *view = NULL;
-    struct pair *p = admin_state(r, sizeof *p, NULL);
-    if (p == NULL) {
-        return NULL;
-    }
-    if (!admin_view(r, &view, NULL)) {
-        return NULL;
-    }
-    if (!admin_find_keyring(r, view, p->keyring_id)) {
-        return NULL;
-    }
-    if (admin_find_client(r, view, p->spki_hash)) {
-        return p;
-    }
-    return NULL;
-}
-
-static void pair_done(struct admin_request *r)
-{
-    const struct pair *p = r->state;
-    admin_hex(r, "keyring", bytes_of(p->keyring_id, ID_SIZE));
-    admin_hex(r, "client", bytes_of(p->spki_hash, 32));
-    admin_done(r);
-}
-
-static void on_pair(struct admin_request *r, const struct outcome *outcome)
-{
-    admin_visible(r, outcome->index, pair_done);
-}
-
-static void unassign(struct admin_request *r)
-{
-    Ringkeep__Unassign m = RINGKEEP__UNASSIGN__INIT;
-    const struct pair *p = find_pair(r);
-    if (p != NULL) {
-        m.keyring_id = wire_array(p->keyring_id, ID_SIZE);
-        m.spki_hash = wire_array(p->spki_hash, 32);
-        admin_propose(r, RINGKEEP__COMMAND__OP_UNASSIGN, &m, "removing the assignment", on_pair);
-    }
-}
-
-void admin_keyring_unassign(struct admin_request *r)
-{
-    admin_act(r, "po", ROLE_PO, unassign);
 }
 
 /* -- objects ------------------------------------------------------------------------------ */

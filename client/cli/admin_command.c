@@ -170,8 +170,8 @@ static void check_revocation(struct cli *s, const struct cli_reply *r)
     }
     s->problem = true;
     (void)fputs(
-        "ringkeep: warning: the client is revoked, but a member has not confirmed that, and "
-        "may serve it while cut off; reconnect, repair or remove the member that 'ringkeep "
+        "ringkeep: warning: the access is revoked, but a member has not confirmed that, and "
+        "may serve the client while cut off; reconnect, repair or remove the member that 'ringkeep "
         "status' names\n",
         s->err);
 }

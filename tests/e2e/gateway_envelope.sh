@@ -30,7 +30,7 @@ t "the gateways switch to the group" mount_group
 . gateway/env
 export KEYRING=both
 checks envelope.py derived_keys_give_the_released_answers guards_reach_a_used_context
-survivor=$(members | grep -vx -m1 "$first")
-OUTAGE="$(declare -f admin admin_options); admin $survivor keyring unassign two demo-client --po-pin-file $(pin po) >/dev/null" \
+survivor=$(members | grep -vx -m1 "$first") # the killed member cannot confirm, so the command exits with 8
+OUTAGE="$(declare -f admin admin_options); admin $survivor keyring unassign two demo-client --po-pin-file $(pin po) >/dev/null && exit 1; [ \$? = 8 ]" \
     checks envelope.py data_keys_survive_a_failover
 e2e_finish
