@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "client/ha/sync.h"
+#include "client/named/deleted.h"
 #include "client/named/gather.h"
 #include "client/named/restrict.h"
 
@@ -127,6 +128,68 @@ enum err ha_protection_wins(struct ha_group *g,
 
 /* -- synchronization -- */
 
+/* Merges the states of the deleted object and its key's record. Adds nothing if the key lives on,
+ * as after a trim. */
+static enum err read_deleted_state(const struct ha_member *at,
+                                   const uint8_t object_id[ID_SIZE],
+                                   const uint8_t record_id[ID_SIZE],
+                                   struct restriction *last)
+{
+    DELETED_SET_SCOPED d = { 0 };
+    const struct record_store store = { at->client, at->id };
+    struct restriction record;
+    uint8_t ids[2][ID_SIZE];
+    const enum err e = record_read_state(&store, record_id, &record);
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    memcpy(ids[0], object_id, ID_SIZE);
+    memcpy(ids[1], record_id, ID_SIZE);
+    TRY(named_deleted_read_some(&store, (struct deleted_filter){ bytes_of(ids, sizeof ids), 0 },
+                                &d));
+    DELETED_EACH (&d, item) {
+        if (id_equal(item->id, object_id)) {
+            *last = restriction_merge(*last, item->restriction);
+        } else if (id_equal(item->id, record_id)) {
+            *last =
+                restriction_merge(*last, restriction_only(item->restriction, RESTRICTION_DENIED));
+        }
+    }
+    return ERR_OK;
+}
+
+/* A denial of deletion counts as a protection if it is newer than the destroyer's permission. Only
+ * the deleted key has that time. Without one, the denial may be the default, and does not count. */
+static enum err weigh_denial(struct ha_sync *s,
+                             struct ha_member *m,
+                             const struct ha_difference *r,
+                             struct survivor *x)
+{
+    BUF_SCOPED attributes = { 0 };
+    struct restriction record = { 0 }, last = { 0 };
+    struct stored_name label;
+    char name[STORED_NAME_MAX + 1];
+    uint8_t id[ID_SIZE];
+    enum err e = ha_fetch(m, r->id, &attributes);
+    if (e == ERR_OK) {
+        (void)stored_kind_of(r->id, buf_bytes(&attributes), &label);
+        const struct bytes stem = key_label_parse(label.name).name;
+        (void)snprintf(name, sizeof name, "%.*s", (int)stem.size,
+                       stem.size > 0 ? (const char *)stem.data : "");
+        record_id_of_key(name, id);
+        e = record_read_state(&(struct record_store){ m->client, m->id }, id, &record);
+    }
+    if (e != ERR_OK) {
+        return e == ERR_NOTFOUND ? ERR_OK : ha_result(s->group, m, e);
+    }
+    HA_EACH_OF (s->group, destroyers_of(r, s->present), at) {
+        TRY(ha_result(s->group, at, read_deleted_state(at, r->id, id, &last)));
+    }
+    x->is_protected = last.deletion_counter != 0 && record.deletion_counter > last.deletion_counter;
+    x->needed = restriction_tighten(x->state, last);
+    return ERR_OK;
+}
+
 /* Lists m's protected objects that another member has destroyed, and gives them their last state.
  * One that refuses that state stays destroyed for the group, which the later steps report. */
 static enum err find_survivors(struct ha_sync *s, struct ha_member *m, struct ha_baseline *out)
@@ -137,6 +200,9 @@ static enum err find_survivors(struct ha_sync *s, struct ha_member *m, struct ha
         enum err e = ERR_OK;
         if ((r->at[HA_OBJECT] & m->bit) != 0) {
             TRY(weigh_survivor(s->group, s->present, r, &x));
+        }
+        if ((x.state.flags & (RESTRICTION_DENIED | RESTRICTION_PROTECTED)) == RESTRICTION_DENIED) {
+            TRY(weigh_denial(s, m, r, &x));
         }
         if (x.is_protected && x.needed.flags != x.state.flags) {
             e = client_restrict(m->client, m->id, r->id,
@@ -218,12 +284,16 @@ static enum err rescue_key(struct ha_sync *s,
     if (head->kind == STORED_KEY_STATE) {
         TRY(ha_result(s->group, m, outdate_trim(s, m, head->name)));
     }
+    struct ha_difference *record = ha_baseline_find(&s->found, head->id);
+    const bool is_protected = (item->restriction.flags & RESTRICTION_PROTECTED) != 0;
+    if (!is_protected && record != NULL && head->kind == STORED_KEY_STATE) {
+        record->settled |= (uint16_t)m->bit; /* a verdict knows no denial, and would delete it */
+    }
     TRY(withdraw_parts(s, head, survivors, false));
     TRY(withdraw_parts(s, head, survivors, true));
-    (void)snprintf(
-        text, sizeof text,
-        "key '%.255s' is protected, so it returns to the keyring that destroyed or trimmed it",
-        head->name);
+    (void)snprintf(text, sizeof text,
+                   "key '%.255s' %s, so it returns to the keyring that destroyed or trimmed it",
+                   head->name, is_protected ? "is protected" : "denies deletion");
     ha_sync_warn(s, m, text);
     return ERR_OK;
 }

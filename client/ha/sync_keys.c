@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Synchronizes named keys, each as one unit, and the masking key. */
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "client/ha/sync.h"
 #include "client/named/copy.h"
@@ -182,6 +183,37 @@ static enum err exchange_key(struct key_copy *x)
     return ERR_OK;
 }
 
+/* Warns if another member has destroyed the key, and m's rotation keeps a part of it alive. */
+static enum err warn_of_remnant(struct ha_sync *s, struct ha_member *m, const char *name)
+{
+    HA_SETTINGS_SCOPED own = { .at = m, .name = name };
+    char text[RINGKEEP_NAME_MAX + LIMIT_ERROR_TEXT];
+    uint8_t id[ID_SIZE];
+    record_id_of_key(name, id);
+    const struct ha_difference *record = ha_baseline_find(&s->found, id);
+    if (record == NULL || (record->flags & HA_DESTROYED) != 0 ||
+        (s->present & ~(unsigned)record->at[HA_OBJECT]) == 0) {
+        return ERR_OK;
+    }
+    TRY(ha_result(s->group, m, ha_key_settings_read(&own)));
+    if (!own.usable ||
+        !key_part_id(&own.k, MAX(own.k.oldest, own.k.min_available), KEY_PART_KEY, id)) {
+        return ERR_OK;
+    }
+    const struct ha_difference *oldest = ha_baseline_find(&s->found, id);
+    if (oldest != NULL && (oldest->flags & HA_DESTROYED) != 0 &&
+        (oldest->at[HA_OBJECT] & m->bit) != 0 &&
+        (oldest->at[HA_TOMBSTONE] & ~(unsigned)record->at[HA_OBJECT]) != 0) {
+        (void)snprintf(
+            text, sizeof text,
+            "key '%.255s' was rotated here and destroyed in another keyring, so only its new "
+            "versions remain; 'ringkeep key undelete' on the group recovers the others",
+            name);
+        ha_sync_warn(s, m, text);
+    }
+    return ERR_OK;
+}
+
 /* Among equal keys, the first exchange gives one of them every version, and the second gives its
  * object ids to the others. */
 static bool on_name(void *arg, const struct ringkeep_record *record)
@@ -197,6 +229,9 @@ static bool on_name(void *arg, const struct ringkeep_record *record)
     HA_EACH_OF (x->sync->group, x->sync->present, m) {
         if (x->error == ERR_OK) {
             x->error = ha_sync_spare_trimmed(x->sync, m, x->name);
+        }
+        if (x->error == ERR_OK) {
+            x->error = warn_of_remnant(x->sync, m, x->name);
         }
     }
     return x->error == ERR_OK;

@@ -2,6 +2,8 @@
 /* Each keyring of a group undeletes its own copy, which has that keyring's guards and counts. */
 #include "client/ha/undelete.h"
 
+#include <stdio.h>
+
 #include "client/transaction.h"
 
 void ha_undeletion_drop(struct ha_undeletion *x)
@@ -24,9 +26,9 @@ static bool is_same_key(const struct undeletion *a, const struct undeletion *b)
     return (a->first_version != 0 && b->first_version != 0) || deleted_is_same(a->head, b->head);
 }
 
-enum err ha_undeletion_plan(struct ha_undeletion *x,
-                            const struct undeletion *request,
-                            const char *name)
+static enum err plan_each(struct ha_undeletion *x,
+                          const struct undeletion *request,
+                          const char *name)
 {
     const struct record_store *s = &request->store;
     if (ringkeep_login_role(s->client, s->keyring_id) != RINGKEEP_ROLE_KRCO) {
@@ -62,6 +64,33 @@ enum err ha_undeletion_plan(struct ha_undeletion *x,
         return ERR_NOTFOUND;
     }
     return ERR_OK;
+}
+
+/* If one keyring destroyed a key that another rotated, the key lives on with only its new versions.
+ * The first has deleted the whole key, and the second the versions that it lacks. */
+enum err ha_undeletion_plan(struct ha_undeletion *x,
+                            const struct undeletion *request,
+                            const char *name)
+{
+    char versions[STORED_NAME_MAX + sizeof "@"];
+    bool is_outgrown = false;
+    const enum err e = plan_each(x, request, name);
+    for (unsigned i = 0; i < x->count; i++) {
+        is_outgrown = is_outgrown || x->at[i].is_outgrown;
+    }
+    if (e != ERR_EXISTS || !is_outgrown || x->group == NULL || request->names.size > 0) {
+        return e;
+    }
+    const struct client_text refusal = client_text_save();
+    ha_undeletion_drop(x);
+    *x = (struct ha_undeletion){ .count = 0 };
+    (void)snprintf(versions, sizeof versions, "%s@", name);
+    const enum err again = plan_each(x, request, versions);
+    if (again != ERR_NOTFOUND) {
+        return again;
+    }
+    client_text_restore(&refusal);
+    return e;
 }
 
 static enum err renew_barrier(void *member)

@@ -385,6 +385,7 @@ static enum err find_marker(struct undeletion *u, struct key_state deleted)
     if (is_finished || (unfinished == KEY_RETURNING && live.latest == deleted.latest)) {
         u->revision = record.revision;
     } else if (unfinished == 0) {
+        u->is_outgrown = live.latest > deleted.latest;
         return refuse_returned(u, u->name, &live, &deleted);
     }
     return ERR_OK;

@@ -26,6 +26,7 @@ struct undeletion {
     struct buf order;           /* pointers to the items that return */
     uint32_t first_version;     /* 0 unless such versions are selected */
     bool is_piecemeal, has_key; /* it takes single writes; these have brought a key object back */
+    bool is_outgrown;           /* the deleted key is live again, with later versions */
     bool claims_label;          /* of an ordinary key */
     struct client_grant grant;
     struct state_merges merges;
