@@ -183,6 +183,13 @@ static void shift_dates(struct ttlv_writer *list, uint64_t activation_s)
     kmip_set_number(list, ATTR_ACTIVATION, activation_s);
 }
 
+static void drop_if_passed(struct ttlv_writer *list, enum kmip_kind date, uint64_t now_s)
+{
+    if (kmip_passed(list, date, now_s)) {
+        kmip_unset(list, date);
+    }
+}
+
 static enum err inherit(struct kmip_call *c, const struct kmip_object *old, struct kmip_object *o)
 {
     KMIP_OBJECT_SCOPED given = { 0 };
@@ -197,9 +204,15 @@ static enum err inherit(struct kmip_call *c, const struct kmip_object *old, stru
         kmip_set_number(&o->list, ATTR_SENSITIVE, false);
         kmip_set_number(&o->list, ATTR_EXTRACTABLE, true);
     }
+    /* The date of a revocation marks no planned lifetime, so an Offset must not move it. */
+    if (kmip_value(&old->list, ATTR_REVOCATION).tag != 0) {
+        drop_if_passed(&o->list, ATTR_DEACTIVATION, c->now_s);
+    }
     if (offset.tag != 0) {
         shift_dates(&o->list, c->now_s + ttlv_number(offset));
     }
+    drop_if_passed(&o->list, ATTR_PROTECT_STOP, c->now_s);
+    drop_if_passed(&o->list, ATTR_DEACTIVATION, c->now_s);
     TRY(take_template(c, TAG_TEMPLATE, &given));
     rest = buf_bytes(&given.list.buf);
     for (struct kmip_attribute a; kmip_attribute_next(&rest, &a);) {

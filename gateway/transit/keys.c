@@ -279,16 +279,17 @@ static enum err find_abilities(struct call *c,
     for (uint32_t n = key->latest_version;
          n >= key->settings.min_decryption_version && !out->decrypts; n--) {
         struct restriction state;
-        const enum err e = named_restriction(&store, key, n, &state);
+        const struct ringkeep_named_version v = named_version((const struct named_key *)key, n);
+        const enum err e = record_read_state(&store, v.key_id, &state);
         if (e == ERR_NOTFOUND) {
             continue;
         }
         TRY(e);
         if (out->newest == 0) {
             out->newest = n;
-            out->flags = state.flags;
+            out->flags = restriction_shown(state) | (state.flags & RESTRICTION_DEACTIVATED);
         }
-        out->decrypts = (state.flags & RESTRICTION_DISABLED) == 0;
+        out->decrypts = (restriction_shown(state) & RESTRICTION_DISABLED) == 0;
     }
     return ERR_OK;
 }
@@ -300,6 +301,12 @@ static void warn_of_limits(struct call *c,
     if (can->newest != key->latest_version) {
         call_warn(c,
                   "version %u of the key was destroyed: undelete or restore it, or delete the key",
+                  key->latest_version);
+    } else if ((can->flags & (RESTRICTION_DEACTIVATED | RESTRICTION_DISABLED)) ==
+               RESTRICTION_DEACTIVATED) {
+        call_warn(c,
+                  "a KMIP client has deactivated version %u of the key, so it only decrypts and "
+                  "verifies: use another key, or rotate this one",
                   key->latest_version);
     } else if ((can->flags & RESTRICTION_USE) != 0) {
         call_warn(c,

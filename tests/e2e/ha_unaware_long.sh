@@ -65,6 +65,28 @@ t "the protection that west never knew wins" signs_everywhere guarded
 t "the other protections are lifted" eval 'plain key config west lifted --deletion allow && plain key config east forgotten --deletion allow'
 t "those destructions then spread" eval 'synchronizes && nowhere "^(lifted|forgotten)"'
 
+# -- a destruction meets a denial or a rotation --
+for k in denied allowed rotated; do t "the group has three versions of $k" three_versions both $k; done
+t "east denies a deletion early" plain key config east allowed --deletion deny
+for k in denied allowed rotated; do t "west allows the deletion of $k" plain key config west $k --deletion allow; done
+t "east denies one later, and rotates another key" eval 'plain key config east denied --deletion deny && plain key rotate east rotated'
+for k in denied allowed rotated; do t "west destroys $k" plain key destroy west $k --confirm $k; done
+t "the group synchronizes them" eval 'as_user hagroup synchronize both >synchronized 2>&1'
+t "it warns of the later denial" grep "'denied' denies deletion" synchronized
+t "that key is back" opens_everywhere denied denied.{1,3}
+t "the earlier denial stops nothing" nowhere ^allowed
+t "it warns only of the rotated key's loss" is "$(grep -oP "'\K[^']+(?=' was rotated here)" synchronized)" rotated
+t "the key's name undeletes its old versions" eval 'as_user key undelete both rotated && opens_everywhere rotated rotated.{1,3}'
+
+# -- a key that is bound in one keyring --
+for k in east west; do
+    t "only $k binds a key" eval "as_user key create both --type aes:256 --label in-$k && as_user key rotate both in-$k && plain key config $k in-$k --enforce"
+    t "the group's dry run counts it" refused_text 0 '^would bind keys: 1$' as_user key config both in-$k --enforce --dry-run
+    t "the group binds it, given a version" refused_text 0 '^keys bound: 1$' as_user key config both in-$k@2 --enforce
+    for at in east west; do t "it is bound in $at" is "$(plain --json key show $at in-$k | jq .enforced)" true; done
+done
+t "the keyrings agree" synchronizes
+
 # -- a trim outside the group --
 t "the group has a key to trim" three_versions both aside
 t "west leaves" as_user hagroup remove both west

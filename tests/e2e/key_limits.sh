@@ -39,6 +39,7 @@ t "they bind the HMAC secrets" can "none$K decrypt$K all$K" orders@{1,2,3}/hmac
 t "the permitted data decrypts" opens demo orders orders.{2,3}
 t "enabling the key revives no retired version" eval 'config orders --state enabled && can "none$K decrypt$K" orders orders@2'
 t "enabling a retired version does not revive it" eval 'config orders --key-version 1 --state enabled && can "none$K" orders'
+t "a retired version is named by its label" eval 'config orders@1 --state disabled | grep "^1 .*disabled" && config orders@1 --state enabled'
 t "an officer disables a version" config orders@2 --state disabled
 t "transit lowers the minimums" api transit/keys/orders/config '{"min_decryption_version": 1, "min_encryption_version": 0}'
 t "only the retired version returns" can "all$K none$K all$K" orders orders@{2,3}
@@ -75,7 +76,11 @@ t "a KMIP key is revoked" kmip db:create,retire,DEACTIVATED
 t "PKCS#11 only decrypts with it" can decrypt db
 t "enabling it does not undo that" eval 'config db --state disabled && config db --state enabled && can decrypt db'
 t "the command line says why" refused_text 1 'KMIP client has deactivated' seal demo db refused
+t "key config says why" refused_text 0 'KMIP client has deactivated' config db --state enabled
+t "key show says why" refused_text 0 'KMIP client has deactivated' as_user key show demo db
+t "transit says why" refused_text 0 'KMIP client has deactivated' api transit/keys/db "" -X GET
 t "KMIP destroys it" kmip db:destroy
+t "ReKey replaces a revoked key with an active one" kmip next:create,retire,rekey,ACTIVE
 
 for k in east west; do t "keyring $k joins a domain" domain_keyring $k; done
 t "a key is cloned" eval 'three_versions east shared && clone east west shared'

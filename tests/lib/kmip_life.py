@@ -56,6 +56,9 @@ def run(kmip, name, step):
         kmip.destroy(uid)
     elif step == "activate":
         kmip.activate(uid)
+    elif step == "rekey":
+        uid = kmip.rekey(uid)
+        saved.write_text(json.dumps([uid, *(part.hex() for part in kmip.encrypt(b"old", uid, CBC))]))
     elif step == "get":
         kmip.get(uid)
     elif step == "encrypt":

@@ -152,7 +152,7 @@ def serves_kmip(m: Model, s: Step) -> bool:
 
 
 def can_rekey(m: Model, s: Step) -> bool:
-    """A revoked key's successor inherits its Deactivation Date, which a gateway enforces at some time."""
+    """The model does not cover the successor of a revoked key, which key_limits.sh checks."""
     return serves_kmip(m, s) and m.kind == "kmip-aes" and "second" not in m.latest and possible(m, s, "deactivated") == {0}
 
 

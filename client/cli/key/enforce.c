@@ -14,6 +14,7 @@
 #include "client/cli/key/summary.h"
 #include "client/cli/table.h"
 #include "client/cluster_version.h"
+#include "client/link/virtual.h"
 #include "client/named/change.h"
 #include "client/named/restrict.h"
 #include "client/named/stopped.h"
@@ -72,6 +73,7 @@ struct binding {
     struct key_summaries keys;
     struct client_uses uses;
     const struct inventory_item *head; /* of the key in hand */
+    bool binds;                        /* that key has needed a change */
     json_t *stopped;
     unsigned bound;
 };
@@ -106,12 +108,15 @@ static void add_stopped(void *arg,
                               "client", client, "last_used", (json_int_t)last_s));
 }
 
-static enum err bind_settings(struct binding *b, struct buf *stops, bool *binds)
+static enum err bind_settings(struct binding *b,
+                              const struct record_store *store,
+                              struct buf *stops,
+                              bool *binds)
 {
     struct named_configuration q = { .enforces = true,
                                      .dry_run = b->s->options.dry_run,
                                      .stops = stops };
-    const enum err e = named_configure(&b->store, b->head->name, &q, NULL);
+    const enum err e = named_configure(store, b->head->name, &q, NULL);
     *binds = e == ERR_OK && q.binds;
     REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e); /* it is being created or deleted */
     return ERR_OK;
@@ -119,6 +124,7 @@ static enum err bind_settings(struct binding *b, struct buf *stops, bool *binds)
 
 /* An HMAC secret follows the key of its version. */
 static enum err bind_deactivation(struct binding *b,
+                                  const struct record_store *store,
                                   const struct inventory_item *record,
                                   struct buf *stops,
                                   bool *binds)
@@ -130,7 +136,7 @@ static enum err bind_deactivation(struct binding *b,
     if (key == NULL || (!inventory_is_key(key) && key->kind != STORED_PUBLIC_KEY)) {
         return ERR_OK;
     }
-    const enum err e = record_read_value(&b->store, record->id, bytes_of(NULL, 0), &value);
+    const enum err e = record_read_value(store, record->id, bytes_of(NULL, 0), &value);
     REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
     if (kmip_state_at(kmip_state_attributes(buf_bytes(&value)), named_now_s()) < KMIP_DEACTIVATED) {
         return ERR_OK;
@@ -140,36 +146,76 @@ static enum err bind_deactivation(struct binding *b,
                              item->version == key->version;
         struct named_stop stop = { .version = MAX(item->version, 1),
                                    .use = RESTRICTION_DECRYPT_ONLY };
-        if ((item != key && !follows) || (item->restriction.flags & RESTRICTION_DEACTIVATED) != 0) {
+        struct restriction state = { 0 };
+        const enum err read =
+            item == key || follows ? record_read_state(store, item->id, &state) : ERR_NOTFOUND;
+        REQUIRE(read == ERR_OK || read == ERR_NOTFOUND, read);
+        if (read == ERR_NOTFOUND || (state.flags & RESTRICTION_DEACTIVATED) != 0) {
             continue;
         }
         if (!b->s->options.dry_run) {
-            TRY(named_deactivate(&b->store, item->id));
+            TRY(named_deactivate(store, item->id));
         }
         *binds = true;
         memcpy(stop.id, item->id, ID_SIZE);
-        if ((restriction_effect(item->restriction.flags) & RESTRICTION_USE) == 0) {
+        if ((restriction_effect(state.flags) & RESTRICTION_USE) == 0) {
             TRY(buf_append(stops, bytes_of(&stop, sizeof stop), SIZE_MAX));
         }
     }
     return ERR_OK;
 }
 
-static enum err bind_key(struct binding *b)
+static enum err bind_in(struct binding *b, const struct record_store *store)
 {
     BUF_SCOPED stops = { 0 };
     bool binds = false;
     if (b->head->kind == STORED_KEY_STATE) {
-        TRY(bind_settings(b, &stops, &binds));
+        TRY(bind_settings(b, store, &stops, &binds));
     }
     for (const struct inventory_item *item = b->head; item != NULL; item = item->next) {
         if (item->kind == STORED_KMIP_STATE) {
-            TRY(bind_deactivation(b, item, &stops, &binds));
+            TRY(bind_deactivation(b, store, item, &stops, &binds));
         }
     }
-    named_stopped_each(&b->uses, buf_bytes(&stops), add_stopped, b);
-    b->bound += binds ? 1 : 0;
+    if (binds && !b->binds) {
+        named_stopped_each(&b->uses, buf_bytes(&stops), add_stopped, b);
+        b->binds = true;
+    }
     return ERR_OK;
+}
+
+static enum err bind_in_keyring(void *arg, const struct keyring_visit *k)
+{
+    return bind_in(arg, &(struct record_store){ k->client, k->id });
+}
+
+/* An HA group reads a key in one keyring, where it may be bound although it is not in the others.
+ */
+static enum err bind_key(struct binding *b)
+{
+    const struct record_store *s = &b->store;
+    b->binds = false;
+    TRY(bind_in(b, s));
+    if (client_is_virtual(s->client, s->keyring_id)) {
+        TRY(client_each_keyring(s->client, s->keyring_id, KEYRINGS_REACHABLE, bind_in_keyring, b));
+    }
+    b->bound += b->binds ? 1 : 0;
+    return ERR_OK;
+}
+
+/* NAME@N stands for its whole key, because the settings are the key's. */
+static bool has_label(const struct inventory_item *head, const char *wanted)
+{
+    const struct key_label label = key_label_parse(bytes_of_text(wanted));
+    if (head->kind == STORED_KEY_STATE && label.version != 0 &&
+        bytes_equal(label.name, bytes_of_text(head->name))) {
+        for (const struct inventory_item *item = head->next; item != NULL; item = item->next) {
+            if (item->version == label.version) {
+                return true;
+            }
+        }
+    }
+    return strcmp(head->name, wanted) == 0;
 }
 
 /* One key's refusal does not keep the others unbound. */
@@ -179,7 +225,7 @@ static enum err bind_all(struct binding *b, const char *wanted)
     bool found = wanted == NULL;
     for (size_t i = 0; i < b->keys.count; i++) {
         b->head = &b->keys.inventory.item[b->keys.order[i]];
-        if (wanted != NULL && strcmp(b->head->name, wanted) != 0) {
+        if (wanted != NULL && !has_label(b->head, wanted)) {
             continue;
         }
         found = true;

@@ -64,6 +64,30 @@ static enum err finish(struct cli *s, int error, struct ringkeep_named *key)
     return ERR_OK;
 }
 
+/* Matches NAME@N below the minimum decryption version, which the search for a usable key refuses.
+ */
+static enum err match_retired(struct cli *s,
+                              struct ringkeep_client *c,
+                              const uint8_t id[ID_SIZE],
+                              struct key_match *m)
+{
+    KEY_MATCH_SCOPED whole = { .named = NULL };
+    char name[KEY_VERSION_LABEL];
+    const struct key_label label = key_label_parse(bytes_of_text(s->argument[1]));
+    if (label.version == 0 || label.hmac || label.name.size >= sizeof name) {
+        return ERR_OK;
+    }
+    (void)snprintf(name, sizeof name, "%.*s", (int)label.name.size, s->argument[1]);
+    TRY(key_named_find(s, c, id, name, &whole.named));
+    if (whole.named == NULL || label.version < key_version_oldest(whole.named) ||
+        label.version >= whole.named->settings.min_decryption_version) {
+        return ERR_OK;
+    }
+    const struct ringkeep_named_version v =
+        named_version((const struct named_key *)whole.named, label.version);
+    return key_version_take(s, c, id, v.key_id, m);
+}
+
 /* Logs in, and finds the key by its name or by any of its versions. */
 static enum err match_key(struct cli *s,
                           struct ringkeep_client *c,
@@ -73,6 +97,9 @@ static enum err match_key(struct cli *s,
     TRY(key_named_find(s, c, id, s->argument[1], &m->named));
     m->any_version = m->named != NULL;
     if (m->named == NULL) {
+        TRY(match_retired(s, c, id, m));
+    }
+    if (m->named == NULL && m->count == 0) {
         TRY(key_match_one(s, c, id, m));
     }
     return key_version_attach(s, c, id, m);

@@ -49,10 +49,11 @@ enum err key_restriction_parse(struct cli *s, struct key_restriction *out)
 /* -- reading -- */
 
 struct survey {
-    uint32_t key;        /* the flags of the whole key */
-    uint32_t any, every; /* the flags that some version has, and that all have */
-    bool mixed;          /* a version's state differs from the key's */
-    bool unbound;        /* a version's sealed rules differ from the key's settings */
+    uint32_t key;         /* the flags of the whole key */
+    uint32_t any, every;  /* the flags that some version has, and that all have */
+    bool mixed;           /* a version's state differs from the key's */
+    bool unbound;         /* a version's sealed rules differ from the key's settings */
+    uint32_t deactivated; /* the newest version that KMIP has deactivated, or 0 */
 };
 
 /* Reads every version. If there are `rows`, whose last is the latest version's, each gets a state.
@@ -69,6 +70,9 @@ static enum err survey_key(const struct record_store *store,
     }
     *out = (struct survey){ .key = state.flags, .any = state.flags, .every = state.flags };
     if (key == NULL) {
+        out->deactivated =
+            (restriction_of(buf_bytes(&m->attributes)).flags & RESTRICTION_DEACTIVATED) != 0 ? 1
+                                                                                             : 0;
         return ERR_OK;
     }
     const struct key_state settings = named_state((const struct named_key *)key);
@@ -87,6 +91,9 @@ static enum err survey_key(const struct record_store *store,
         out->every &= shown;
         out->mixed = out->mixed || ((shown ^ out->key) & RESTRICTION_USE) != 0;
         out->unbound = out->unbound || !key_limits_hold(state.flags, &settings, n);
+        if ((state.flags & RESTRICTION_DEACTIVATED) != 0) {
+            out->deactivated = n;
+        }
     }
     return ERR_OK;
 }
@@ -118,6 +125,14 @@ enum err key_restriction_describe(struct cli *s,
         shown = restriction_of(buf_bytes(&m->attributes)).flags;
     }
     (void)json_object_set_new(fields, "state", json_string(restriction_use_name(shown)));
+    if (v.deactivated != 0 && s->options.json) {
+        (void)json_object_set_new(fields, "kmip_deactivated_version", json_integer(v.deactivated));
+    } else if (v.deactivated != 0) {
+        (void)fprintf(s->err,
+                      "ringkeep: note: a KMIP client has deactivated version %u of the key, so it "
+                      "never encrypts or signs again, whatever --state says\n",
+                      v.deactivated);
+    }
     if (v.mixed) {
         (void)json_object_set_new(fields, "versions_differ", json_true());
     }
