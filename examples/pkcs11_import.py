@@ -247,7 +247,7 @@ class Importer:
             self.token.create(template + [(p11.CKA_PRIVATE, is_private)] + public_attributes(entry))
             return losses
         wrapped = (self.directory / entry["file"]).read_bytes()
-        if hashlib.sha256(wrapped).hexdigest() != entry["sha256"]:
+        if hashlib.sha256(wrapped).hexdigest() != (entry.get("limited_sha256") or entry["sha256"]):
             raise ValueError("its file is damaged")
         self.unwrap(wrapped, template)
         return losses

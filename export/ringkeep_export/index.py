@@ -4,6 +4,7 @@
 The objects wait in a temporary SQLite file, which has no name. They stay sealed there; only ids, labels and the names in
 certificates are in the clear."""
 import functools
+import re
 import sqlite3
 from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple
@@ -24,6 +25,19 @@ SCHEMA = f"""
     CREATE INDEX objects_by_subject ON objects (subject) WHERE subject IS NOT NULL;
     CREATE TABLE parts (id, record, version, part, PRIMARY KEY (id, record)) WITHOUT ROWID;
     CREATE TABLE chosen (number INTEGER PRIMARY KEY);
+    CREATE TABLE replacements (older, newer, PRIMARY KEY (older, newer)) WITHOUT ROWID;
+    CREATE TABLE rekeyed (uid, id, name);
+"""
+# Groups the keys that KMIP's ReKey has linked, by the oldest one's identifier. A chain has the names and labels of all its keys.
+CHAINS = """
+    CREATE TABLE chains AS WITH RECURSIVE chain (uid, oldest) AS (
+        SELECT older, older FROM replacements WHERE older NOT IN (SELECT newer FROM replacements)
+        UNION SELECT newer, oldest FROM chain JOIN replacements ON older = uid)
+    SELECT id, oldest, name FROM chain JOIN rekeyed USING (uid);
+    CREATE INDEX chains_by_id ON chains (id);
+    CREATE TABLE chain_names AS SELECT oldest, 0 AS is_label, name FROM chains WHERE name != x''
+        UNION SELECT oldest, 1, label FROM chains JOIN objects USING (id) WHERE label != x'';
+    CREATE INDEX chain_names_by_oldest ON chain_names (oldest);
 """
 # Adds the public keys and certificates that share a chosen object's CKA_ID, and then the certificates' issuers.
 COMPANIONS = f"""
@@ -45,6 +59,7 @@ class Stored(NamedTuple):
     versions: list[named.Version]  # a key can have two names
     kmip: kmip.Attributes | None
     label: str | None  # replaces a label that KMIP has outdated
+    chain_names: list[str]  # of the keys that ReKey has linked it with
 
     @property
     def is_deleted(self) -> bool:
@@ -57,7 +72,7 @@ class Stored(NamedTuple):
             ids.append(self.opened.get(Attribute.ID).hex())
             names.append(text(self.opened.get(Attribute.LABEL)))
         if self.kmip:
-            names += [*self.kmip.names, self.kmip.imported_id, self.label or ""]
+            names += [*self.kmip.names, *self.chain_names, self.kmip.imported_id, self.label or ""]
         return selector in names or selector.lower() in ids
 
 
@@ -80,6 +95,16 @@ class Index:
             elif row.table == Table.DELETED_OBJECT and row.key[:16] == keyring_id:
                 blob = Message(Message(row.value).string(1)).string(1)
                 self._add(object_id(blob), blob, int.from_bytes(row.key[16:24], "big") % (1 << 62) + 1)
+        self._db.executescript(CHAINS)
+
+    def _add_links(self, id_hex: str, attributes: kmip.Attributes) -> None:
+        """Both directions count, so that a chain holds across a destroyed key."""
+        uid = attributes.imported_id or id_hex
+        links = [(older, uid) for older in attributes.linked(kmip.REPLACED)] + [(uid, newer) for newer in attributes.linked(kmip.REPLACEMENT)]
+        if links and re.fullmatch("([0-9a-f]{2})+", id_hex):
+            self._db.executemany("INSERT OR IGNORE INTO replacements VALUES (?, ?)", links)
+            self._db.executemany("INSERT INTO rekeyed VALUES (?, ?, ?)",
+                                 ((uid, bytes.fromhex(id_hex), name.encode()) for name in attributes.names or [""]))
 
     def _add(self, id: bytes, blob: bytes, deletion: int) -> None:
         """A record that cannot be read does not count as internal, so that the export names it."""
@@ -90,7 +115,9 @@ class Index:
             if space == named.KEY_SPACE:
                 key = named.NamedKey(stored.get(Attribute.APPLICATION), named.record_value(stored))
             elif space == named.KMIP_SPACE:
-                kmip.Attributes(named.record_value(stored)).fields(id, 0)
+                attributes = kmip.Attributes(named.record_value(stored))
+                attributes.fields(id, 0)
+                self._add_links(text(stored.get(Attribute.APPLICATION)), attributes)
             elif space and space.startswith(b"gateway/"):
                 self.gateway_records += 1
             internal = named.is_internal(space) if space else id.startswith(MODULE_PREFIX) and not stored.is_private
@@ -131,27 +158,34 @@ class Index:
         attributes = self._kmip(id, 0) if exists else None
         return id if attributes and name in attributes.names else None
 
-    def _label(self, stored: Object, attributes: kmip.Attributes) -> str | None:
+    def _chain_names(self, id: bytes) -> list[str]:
+        rows = self._db.execute("SELECT name FROM chain_names WHERE oldest IN (SELECT oldest FROM chains WHERE id = ?) ORDER BY is_label, name",
+                                (id,))
+        return [text(name) for name, in rows]
+
+    def _label(self, stored: Object, attributes: kmip.Attributes, chain_names: list[str]) -> str | None:
         """ReKey moves a name to a key without a label, and the old key keeps the label. Other stores know only labels."""
         label = text(stored.get(Attribute.LABEL))
         if label and self._holder(label, attributes.object_type) in (None, stored.id):
             return None
         own = next((name for name in attributes.names if self._holder(name, attributes.object_type) == stored.id), None)
-        return own or (f"{label}.replaced-{stored.id.hex()}" if label else None)
+        former = label or next(iter(chain_names), "")
+        return own or (f"{former}.replaced-{stored.id.hex()}" if former else None)
 
     def _stored(self, number: int) -> Stored:
         id, deletion, blob = self._db.execute("SELECT id, deleted, blob FROM objects WHERE number = ?", (number,)).fetchone()
         opened: Object | Unreadable
         attributes, label = self._kmip(id, deletion), None
+        chain_names = self._chain_names(id) if attributes else []
         try:
             opened = self._opener.open(blob)
             if opened.id != id:
                 opened = Unreadable("it is stored under another object's id")
             elif attributes:
-                label = self._label(opened, attributes)
+                label = self._label(opened, attributes, chain_names)
         except Unreadable as problem:
             opened = problem
-        return Stored(id, deletion, opened, self._versions(id, deletion), attributes, label)
+        return Stored(id, deletion, opened, self._versions(id, deletion), attributes, label, chain_names)
 
     def select(self, selectors: list[str], progress: Callable[[int, int], None]) -> None:
         """Chooses everything if there are no selectors, and fails if one of them matches nothing."""

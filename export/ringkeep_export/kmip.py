@@ -13,6 +13,8 @@ from .errors import require
 STRUCTURE, INTEGER, LONG, BIG, ENUMERATION, BOOLEAN, TEXT, BYTES, DATE, INTERVAL = range(1, 11)
 ATTRIBUTE_NAME, ATTRIBUTE_VALUE, NAME_VALUE = 0x42000A, 0x42000B, 0x420055
 KEY_BLOCK, KEY_VALUE, KEY_MATERIAL, KEY, OPAQUE_VALUE, CERTIFICATE_VALUE = 0x420040, 0x420045, 0x420043, 0x42003F, 0x42005A, 0x42001E
+LINK_TYPE, LINKED_ID = 0x42004B, 0x42004C
+REPLACEMENT, REPLACED = 0x106, 0x107  # types of a Link
 RSA_NUMBERS = (0x420052, 0x42006C, 0x420063, 0x42005E, 0x420071, 0x420060, 0x420061, 0x420027)  # in PKCS#1's order
 OBJECT_TYPES = {1: "certificate", 2: "symmetric key", 3: "public key", 4: "private key", 7: "secret data", 8: "opaque object"}
 APPLICATION = b"kmip"
@@ -72,6 +74,9 @@ class Attributes:
 
     def _first(self, wanted: str) -> Item:
         return next((value for name, value in self._all if name == wanted), ABSENT)
+
+    def linked(self, link_type: int) -> list[str]:
+        return [text(value.find(LINKED_ID).value) for name, value in self._all if name == "Link" and value.find(LINK_TYPE).number == link_type]
 
     def _state(self, now: int) -> str:
         deactivation, activation = self._first("Deactivation Date"), self._first("Activation Date")

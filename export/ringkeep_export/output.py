@@ -64,7 +64,9 @@ class Output:
                 name, wrapped = f"keys/{entry.stem}.wrapped", self.recipient.wrap(entry.secret)
                 with open(os.path.join(self._partial, name), "xb") as file:  # pathlib would intern each name
                     file.write(wrapped)
-                fields |= {"file": name, "sha256": sha256(wrapped).hex()}
+                # An importer that knows no limits misses the hash, and so does not store the key without them.
+                is_limited = isinstance(guards := fields.get("guards"), list) and "limits" in guards
+                fields |= {"file": name, "limited_sha256" if is_limited else "sha256": sha256(wrapped).hex()}
             self._append(f"{self._separator}\n{json.dumps(fields)}")
         except OSError as error:
             raise self._cannot_write(error) from None

@@ -38,6 +38,7 @@ t "OpenSSL has a recipient's key" new_recipient
 t "keys with limits are left out" refused_text 8 "left out 'limited-pin'.*--allow limits" wrap before.rkbackup demo openssl.pub guarded
 t "no other key is" is "$(labels guarded .left_out)" "limited-aes-base limited-base limited-dates limited-oaep limited-pin"
 t "they can be allowed" wrap before.rkbackup demo openssl.pub source --allow limits
+t "only they lack the hash that the importer of 1.0.0 needs" is "$(labels source '.file and (.sha256 | not)')" "$(labels guarded .left_out)"
 
 # -- into a keyring --
 t "another keyring is created" new_keyring target

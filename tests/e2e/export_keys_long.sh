@@ -158,8 +158,10 @@ t "the manifest has the KMIP states, and no digest" is "$(jq -r '[.objects[].kmi
     grep -c Digest objects/manifest.json)" $'active compromised pre-active\n0'
 t "after two ReKeys, the current key has the name" cmp kmip/k-master <(unwrap objects '.label == "k-master"')
 t "the key that had the name as its label has another" cmp kmip/k-first <(unwrap objects '.label == "k-master.replaced-\(.object)" and .former_label == "k-master"')
+t "the key between them has one too" cmp kmip/k-second <(unwrap objects '.label == "k-master.replaced-\(.object)" and .former_label == ""')
+t "the name selects all three" refused_text 0 ' 3 wrapped, 0 only' wrap databases rekeyed --key k-master
 TO=recipient.pub t "KMIP keys are exported for the token" wrap databases moved --key k-master --key k-private --key k-public --hash sha1
-t "the token takes them, also those that KMIP keeps as data" refused_text 0 'imported 4 of 4' import_all moved
+t "the token takes them, also those that KMIP keeps as data" refused_text 0 'imported 5 of 5' import_all moved
 t "a registered private key signs in the token" token_signs rsa:2048 kmip/k-public "$(sha256sum <kmip/k-public | cut -c-32)"
 t "a KMIP name selects its object" refused_text 0 ' 1 wrapped, 0 only' wrap databases secret --key k-secret
 

@@ -70,7 +70,7 @@ def enforced(*arguments):
 
 def contents(export, recipient):
     """Everything but the objects' ids and their places in named keys."""
-    ignored, oaep = ("object", "file", "sha256", "name", "version", "part", "created", "named_key", "context_as"), hashes.SHA256()
+    ignored, oaep = ("object", "file", "sha256", "limited_sha256", "name", "version", "part", "created", "named_key", "context_as"), hashes.SHA256()
     for entry in json.loads((export / "manifest.json").read_text())["objects"]:
         if "file" in entry:
             wrapped = (export / entry["file"]).read_bytes()
