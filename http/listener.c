@@ -2,6 +2,7 @@
 /* Accepts connections, evicts one when every slot is taken, and enforces their deadlines. */
 #include <errno.h>
 #include <netinet/tcp.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -16,6 +17,10 @@
 
 #define SWEEP_MS 250u
 #define ACCEPTS 8u /* maximum accepts per loop iteration */
+
+/* The process's open listeners, which share its descriptors. */
+static LIST_HEAD(, net_listener) listeners;
+static pthread_mutex_t listeners_lock = PTHREAD_MUTEX_INITIALIZER;
 
 union address {
     struct sockaddr any;
@@ -84,13 +89,19 @@ static void identify(struct net_stream *s)
     s->awaits_proxy = peers != NULL && proxy_list_has(&peers->proxies, s->address);
 }
 
-static bool evict(struct net_listener *l, unsigned limit)
+static bool report_crowded(const struct net_listener *l, unsigned limit)
+{
+    const bool reports = l->o.peers != NULL && l->o.peers->crowded != NULL;
+    if (reports) {
+        l->o.peers->crowded(l->o.peers, limit);
+    }
+    return reports;
+}
+
+static bool evict(struct net_listener *l)
 {
     struct net_stream *found = NULL;
     unsigned max_count = 0;
-    if (l->o.peers != NULL && l->o.peers->crowded != NULL) {
-        l->o.peers->crowded(l->o.peers, limit);
-    }
     for (struct net_stream *s = LIST_FIRST(&l->streams); s != NULL; s = LIST_NEXT(s, link)) {
         const unsigned count = l->of_share[s->share];
         if (!s->paused &&
@@ -103,6 +114,23 @@ static bool evict(struct net_listener *l, unsigned limit)
         net_close(found);
     }
     return found != NULL;
+}
+
+/* Takes it from the loop's listener with the most connections, so that none shuts out another. */
+static bool free_descriptor(struct net_listener *l)
+{
+    struct net_listener *fullest = l;
+    (void)pthread_mutex_lock(&listeners_lock);
+    for (struct net_listener *x = LIST_FIRST(&listeners); x != NULL; x = LIST_NEXT(x, link)) {
+        if (x->sweep.loop == l->sweep.loop && x->count > fullest->count) {
+            fullest = x;
+        }
+    }
+    (void)pthread_mutex_unlock(&listeners_lock);
+    if (!report_crowded(l, 0)) {
+        (void)report_crowded(fullest, 0);
+    }
+    return evict(fullest) || evict(l);
 }
 
 static bool open_tls(const struct net_options *o, struct tls_conn **out)
@@ -137,7 +165,8 @@ void net_adopt(struct net_listener *l, int fd)
     net_deadline(s, l->o.first_ms);
     net_watch(s);
     if (++l->count > l->o.connections) {
-        (void)evict(l, l->o.connections);
+        (void)report_crowded(l, l->o.connections);
+        (void)evict(l);
     }
 }
 
@@ -150,7 +179,7 @@ static void on_connection(uv_poll_t *poll, int status, int events)
         if (fd < 0) {
             /* Only the first attempt is known to have a connection waiting. */
             const bool stuck = i == 0 && errno != EAGAIN && errno != ECONNABORTED;
-            if (stuck && !(errno == EMFILE && evict(l, 0))) {
+            if (stuck && !(errno == EMFILE && free_descriptor(l))) {
                 (void)uv_poll_stop(poll); /* avoid spinning; on_sweep restarts it */
             }
             return;
@@ -217,6 +246,9 @@ enum err net_listener_open(uv_loop_t *loop, const struct net_options *o, struct 
         l->handles++;
         (void)uv_poll_start(&l->poll, UV_READABLE, on_connection);
     }
+    (void)pthread_mutex_lock(&listeners_lock);
+    LIST_INSERT_HEAD(&listeners, l, link);
+    (void)pthread_mutex_unlock(&listeners_lock);
     *out = l;
     return ERR_OK;
 }
@@ -249,6 +281,9 @@ void net_listener_stop(struct net_listener *l)
 void net_listener_close(struct net_listener *l)
 {
     if (l != NULL) {
+        (void)pthread_mutex_lock(&listeners_lock);
+        LIST_REMOVE(l, link);
+        (void)pthread_mutex_unlock(&listeners_lock);
         net_listener_stop(l);
         net_each(l, net_close);
         uv_close((uv_handle_t *)&l->sweep, on_closed);

@@ -29,6 +29,7 @@ struct net_stream {
 };
 
 struct net_listener {
+    LIST_ENTRY(net_listener) link;
     struct net_options o;
     uv_poll_t poll;
     uv_timer_t sweep;
