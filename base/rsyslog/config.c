@@ -16,7 +16,7 @@
 
 struct config_file {
     bool is_own, in_comment, in_include;
-    bool reads, stream, names_peer, loads_statistics, has_own_statistics;
+    bool reads, stream, names_peer, loads_statistics, has_own_statistics, has_own_names;
     unsigned servers;
     struct rsyslog_server server;
     char statistics[PATH_MAX];
@@ -149,6 +149,7 @@ static void read_line(struct reader *r, const char *line, struct config_file *f)
     f->stream |= has_value(line, "protocol", "tcp") || has_value(line, "type", "omrelp");
     f->names_peer |= has_value(line, "streamDriverAuthMode", "x509/name");
     f->loads_statistics |= loads(line, "impstats");
+    f->has_own_names |= has_value(line, "name", "ringkeep-audit");
     r->has_certificate |= strcasestr(line, "CertFile") != NULL;
     if (loads(line, "imfile")) {
         r->out->has_imfile = true;
@@ -202,6 +203,11 @@ static void take_file(const struct config_file *f, struct rsyslog_config *out)
     }
 }
 
+static bool is_own_name(const char *name)
+{
+    return strcmp(name, RSYSLOG_OWN_FILE) == 0 || strcmp(name, RSYSLOG_LAST_FILE) == 0;
+}
+
 static void read_matches(struct reader *r, const char *pattern);
 
 /* NOLINTNEXTLINE(misc-no-recursion): MAX_DEPTH limits the depth. */
@@ -227,6 +233,11 @@ static void read_file(struct reader *r, const char *path, bool is_own)
     r->depth--;
     (void)fclose(file);
     take_file(&f, r->out);
+    const size_t prefix = strlen(r->drop_ins);
+    if (f.has_own_names &&
+        (strncmp(path, r->drop_ins, prefix) != 0 || !is_own_name(path + prefix))) {
+        (void)snprintf(r->out->other_copy, sizeof r->out->other_copy, "%s", path);
+    }
 }
 
 static enum rsyslog_load position_of(const char *name)
@@ -256,8 +267,7 @@ static void read_matches(struct reader *r, const char *pattern)
         if (drop_ins) {
             r->position = position_of(name);
         }
-        read_file(r, files.gl_pathv[i],
-                  strcmp(name, RSYSLOG_OWN_FILE) == 0 || strcmp(name, RSYSLOG_LAST_FILE) == 0);
+        read_file(r, files.gl_pathv[i], is_own_name(name));
     }
     globfree(&files);
     if (drop_ins) {

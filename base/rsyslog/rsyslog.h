@@ -55,6 +55,7 @@ struct rsyslog_config {
     bool has_imfile;                /* any file loads that module */
     enum rsyslog_load other_imfile; /* in a file of the site */
     bool other_statistics;          /* a file of the site loads impstats */
+    char other_copy[PATH_MAX];      /* a file of the site with the example's names, or "" */
     struct rsyslog_account account;
     struct rsyslog_server server;
     char statistics[PATH_MAX]; /* their file, or "" */

@@ -224,11 +224,22 @@ static enum err find_user(struct setup_plan *p)
 }
 
 /* A link's target belongs to whatever made the link, such as an ACME client. */
+static bool holds_private_key(int fd)
+{
+    static const char title[] = "PRIVATE KEY";
+    BUF_SCOPED text = { 0 };
+    return buf_read(&text, fd, LIMIT_SETUP_FILE) != ERR_OK ||
+           (text.size > 0 && memmem(text.data, text.size, title, strlen(title)) != NULL);
+}
+
 enum err setup_share(const struct setup_plan *p, const char *path, mode_t mode)
 {
     FD_SCOPED fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (!p->service || (fd < 0 && (errno == ENOENT || errno == ELOOP))) {
         return ERR_OK;
+    }
+    if (mode == 0644 && holds_private_key(fd)) { /* a certificate's file can include its key */
+        mode = 0640;
     }
     REQUIRE(fd >= 0 && fchown(fd, 0, p->group) == 0 && fchmod(fd, mode) == 0,
             syserr("let the service read %s", path));

@@ -38,6 +38,14 @@ same_as_example() {
         <(sed '/^#/d' "$here/deploy/package/rsyslog/audit.conf")
 }
 t "setup writes what the shipped example has" same_as_example
+cat "$SYSLOG"/server.{key,crt} >both.pem && head -n 3 "$SYSLOG/server.crt" >cut.pem
+t "setup takes a CA file that also holds a key" audit_to localhost both.pem
+t "it copies only the certificate" cmp "$SYSLOG/server.crt" /etc/rsyslog.d/ringkeep-audit.crt
+t "setup refuses a damaged CA file" refused_text 2 "is damaged; give --audit-ca an intact copy" audit_to localhost cut.pem
+mv "$CONF" /etc/rsyslog.d/audit.conf
+t "setup names another file with its rules" refused_text 70 "/etc/rsyslog.d/audit.conf already has the rules named" audit_to localhost
+t "it writes none beside that" is "$(echo /etc/rsyslog.d/*.conf)" /etc/rsyslog.d/audit.conf
+mv /etc/rsyslog.d/audit.conf "$CONF"
 
 # Setup, which is the fix, succeeds only once the server has been corrected.
 at_server() (

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/crypt/x509_sign.h"
 #include "base/file.h"
 #include "base/parse.h"
 #include "base/syserr.h"
@@ -170,12 +171,30 @@ static bool can_limit_statistics(const struct rsyslog_ids *ids)
     return version != NULL && decimal_prefix(version + 3, NULL) >= FIRST_WITH_SIZE_LIMIT;
 }
 
+static enum err keep_certificate(void *pem, struct bytes der)
+{
+    if (x509_kind_of(der) != X509_KIND_CERTIFICATE) {
+        return ERR_OK;
+    }
+    return x509_append_pem(X509_KIND_CERTIFICATE, der, pem);
+}
+
+/* Every user can read the copy, and the given file may also hold a private key. */
+static enum err put_ca(struct cli *s, const char *given, bool *changed)
+{
+    BUF_SCOPED file = { 0 }, certificates = { 0 };
+    TRY(cli_file_read(s, given, SETUP_CA_MAX, &file));
+    REQUIRE(x509_each_block(buf_bytes(&file), keep_certificate, &certificates) == ERR_OK &&
+                certificates.size > 0,
+            cli_error(s, ERR_USAGE, "setup: %s is damaged; give --audit-ca an intact copy", given));
+    return put_file(s, OWN_CA, buf_bytes(&certificates), changed);
+}
+
 static enum err put_forwarding(struct setup *x,
                                const char *directory,
                                enum rsyslog_load imfile,
                                struct setup_rsyslog *r)
 {
-    BUF_SCOPED ca = { 0 };
     char text[TEXT_MAX];
     const char *given = x->s->options.audit_ca;
     const char *const paths[] = { DROP_INS RSYSLOG_OWN_FILE, DROP_INS RSYSLOG_LAST_FILE };
@@ -187,8 +206,7 @@ static enum err put_forwarding(struct setup *x,
     (void)snprintf(server->ca, sizeof server->ca, "%s",
                    given != NULL ? OWN_CA : RSYSLOG_SYSTEM_CAS);
     if (given != NULL) {
-        TRY(cli_file_read(x->s, given, SETUP_CA_MAX, &ca));
-        TRY(put_file(x->s, OWN_CA, buf_bytes(&ca), &r->changed));
+        TRY(put_ca(x->s, given, &r->changed));
     }
     format_forwarding(r, directory, imfile == RSYSLOG_NOT_LOADED, text);
     TRY(put_file(x->s, paths[late], bytes_of_text(text), &r->changed));
@@ -207,6 +225,11 @@ enum err setup_rsyslog_install(struct setup *x, struct setup_rsyslog *out)
         cli_error(x->s, ERR_IO,
                   "setup: rsyslog loads imfile only after the files of /etc/rsyslog.d, which need "
                   "it; move that line to the top of /etc/rsyslog.conf, and repeat the command"));
+    REQUIRE(config.other_copy[0] == '\0',
+            cli_error(x->s, ERR_IO,
+                      "setup: %s already has the rules named ringkeep-audit, which rsyslog allows "
+                      "only once; remove them or that file, and repeat the command",
+                      config.other_copy));
     TRY(let_rsyslog_read(x->s, &config.account, directory, out));
     TRY(put_apparmor_rules(x->s, real, out));
     out->has_statistics = !config.other_statistics && can_limit_statistics(&out->ids);
