@@ -308,7 +308,7 @@ static enum err check_given(const struct application *a)
     for (void *i = json_object_iter(all); i != NULL; i = json_object_iter_next(all, i)) {
         const json_t *other = json_object_iter_value(i);
         if (same_key(a->given, other) || same_key(a->given, previous_of(other))) {
-            return REFUSE(a, ERR_EXISTS,
+            return REFUSE(a, ERR_USAGE,
                           "the application %s has this public key; give each application a key "
                           "and a directory of its own",
                           json_object_iter_key(i));
@@ -325,7 +325,7 @@ static enum err check_held(const struct application *a)
     if (a->held == NULL || same_key(a->held, a->document) || (is_earlier && !is(a, "add"))) {
         return ERR_OK;
     }
-    return REFUSE(a, ERR_EXISTS,
+    return REFUSE(a, ERR_USAGE,
                   "the directory holds the certificate of another application, or one that was "
                   "removed or replaced; give --out a new directory");
 }
@@ -367,7 +367,7 @@ static enum err settle_objects(const struct application *a, const char *owner)
         return ERR_OK;
     }
     if (!flag_of(a->q->request, "adopt_keys")) {
-        return REFUSE(a, ERR_EXISTS,
+        return REFUSE(a, ERR_USAGE,
                       "%s %s still owns objects (%zu); add --adopt-keys to give them to this "
                       "application, or choose another %s to start without them",
                       owner == a->owner ? "a removed application" : "the certificate subject",

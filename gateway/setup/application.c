@@ -147,7 +147,7 @@ static enum err check_credential(struct application *a,
         strcmp(text_of(record, "owner"), owner) == 0) {
         return ERR_OK;
     }
-    return refuse(a, ERR_EXISTS,
+    return refuse(a, ERR_USAGE,
                   "the directory's file '%s' is no longer valid; to get a new one, delete it "
                   "and repeat the command",
                   file);
@@ -158,7 +158,7 @@ static enum err check_files(struct application *a)
     if (is_set(a->files, "role-id") &&
         strcmp(text_of(a->files, "role-id"), text_of(a->role, "role_id")) != 0) {
         return refuse(
-            a, ERR_EXISTS,
+            a, ERR_USAGE,
             "the directory belongs to another or a removed application; give a new one with --out");
     }
     TRY(check_credential(a, "secret-id", SPACE_SECRET_ID, text_of(a->role, "instance")));
@@ -168,17 +168,17 @@ static enum err check_files(struct application *a)
 static enum err check_key(struct application *a, const struct ringkeep_named *key)
 {
     if (a->role == NULL && !is_set(a->request, "key")) {
-        return refuse(a, ERR_EXISTS,
+        return refuse(a, ERR_USAGE,
                       "the key %s exists; to let the application use it, add --key %s", key->name,
                       SHELL_WORD(key->name, "KEY"));
     }
     if (is_set(a->request, "type") && strcasecmp(key->type, text_of(a->request, "type")) != 0) {
-        return refuse(a, ERR_EXISTS,
+        return refuse(a, ERR_USAGE,
                       "the key %s has the type %s; omit --type, or give another --key", key->name,
                       key->type);
     }
     if (flag_of(a->request, "derived") && !key->derived) {
-        return refuse(a, ERR_EXISTS,
+        return refuse(a, ERR_USAGE,
                       "the key %s is not derived, and cannot become so; omit --derived, or give "
                       "another --key",
                       key->name);
@@ -332,7 +332,7 @@ static enum err complete(struct application *a, struct gateway_mount *m, const c
         TRY(check_still_new(a));
     }
     if (is_new && policy != NULL) {
-        return refuse(a, ERR_EXISTS, "the policy %s exists; choose another name", a->policy);
+        return refuse(a, ERR_USAGE, "the policy %s exists; choose another name", a->policy);
     }
     if (e == ERR_OK) {
         TRY(check_key(a, key));
@@ -454,7 +454,7 @@ static enum err run(struct application *a, const char *command)
     (void)snprintf(a->owner, sizeof a->owner, "approle/%s", a->name);
     TRY(find(a, document_space(DOCUMENT_APPROLE), a->name, &a->role));
     if (a->role != NULL && !is_set(a->role, "application")) {
-        return refuse(a, ERR_EXISTS,
+        return refuse(a, ERR_USAGE,
                       "the role %s was not made by 'app add'; manage it through the API, or choose "
                       "another name",
                       a->name);

@@ -31,14 +31,14 @@ done <<'END'
 1|the new password is the officer's|replace web --new-pin-file web.officer.pin
 6|that is the present key of|replace web web/client.spki --out none
 1|this key is revoked or another client's|replace web api/client.spki --out none
-6|holds the files of another client or key|replace web --out pod
-6|holds the files of another client or key|rotate web --out api
+2|holds the files of another client or key|replace web --out pod
+2|holds the files of another client or key|rotate web --out api
 2|logs in as another role; if that is intended|rotate manager
 2|does not log in as the CU|replace manager --out none
 1|uses STC, or a key that is kept|rotate web --out stc --new-key
-6|was not left by your own run|rotate web --out busy
-6|Secret for this cluster, or was edited|rotate web --kubernetes pod.yaml
-6|Secret for this cluster, or was edited|rotate pod --kubernetes edited.yaml
+2|was not left by your own run|rotate web --out busy
+2|Secret for this cluster, or was edited|rotate web --kubernetes pod.yaml
+2|Secret for this cluster, or was edited|rotate pod --kubernetes edited.yaml
 5|a Secret needs the client's files|rotate web --out none --kubernetes none.yaml
 2|app replace' if it is lost|add web --out none
 END

@@ -42,6 +42,15 @@ t "different names that share a new officer's file" all_exit 0 plain shared-@ --
 contested() { at_once plain contested --out own-@/contested --officer-file own-@/contested.pin | tee /dev/stderr | grep -Ex '0( [26])+'; }
 t "one name and different directories" contested
 t "the application exists" admin m1 app show contested
+racer() { plain "racer-$1" --keyring raced --out "own-$1/racer" --officer-file "own-$1/raced.pin"; }
+t "different names and directories for one new keyring" exits "0 $(codes 2 $((COUNT - 1)))" racer @
+t "the losers are told why" is "$(grep -lE 'another command has just created keyring|keyring raced (exists|already has|still has)' own-*/log | wc -l)" $((COUNT - 1))
+follows_advice() {
+    local winner loser
+    winner=$(dirname "$(grep -l '^application ' own-*/log)") loser=$(dirname "$(grep -L '^application ' own-*/log | head -n 1)")
+    mkdir -p "$loser/racer" && cp "$winner/raced.pin" "$loser" && cp "$winner/racer/pin" "$loser/racer" && racer "${loser#own-}"
+}
+t "one of them succeeds with the winner's passwords" follows_advice
 t "KMIP: different names" all_exit 0 kmip kmip-@ --out own-@/kmip
 t "KMIP: one name and directory" all_exit 0 kmip same --out kmip-same
 t "its key is that of its certificate" is "$(openssl pkey -in kmip-same/client.key -pubout)" "$(openssl x509 -in kmip-same/client.crt -noout -pubkey)"

@@ -22,8 +22,8 @@ done <<'EOF'
 2|a path must be printable text|web --kubernetes -
 2|outside the application's directory|web --out empty --officer-file empty/../empty/pin2
 2|a directory that others cannot write|web --out shared
-6|holds other files, such as|web --out secrets
-6|is not a Secret with this|web --kubernetes secrets/demo.pin
+2|holds other files, such as|web --out secrets
+2|is not a Secret with this|web --kubernetes secrets/demo.pin
 2|owner needs root, and the name|web --owner no-such-user
 2|not one public key|web secrets/demo.pin
 2|give the KRCO's password with|web --keyring demo
@@ -35,9 +35,10 @@ t "a missing CO password is noticed first" refused_text 2 co-pin-file app add we
 t "none of this wrote anything" test ! -e web -a ! -e web.officer.pin -a ! -e demo-client
 t "a wrong CO password stops the run" refused_text 4 'repeat the command to resume' app add web "${po[@]}" --co-pin-file "$(pin wrong)"
 t "it resumes, with passwords from descriptors" app add web --key tls --po-pin-fd 5 --co-pin-fd 6 5<"$(pin po)" 6<"$(pin co)"
-t "another role is refused" refused_text 6 'is set up for the role' add web --role krco
+t "another application's directory is refused" refused_text 2 'has the key of client web' add stranger --out web
+t "another role is refused" refused_text 2 'is set up for the role' add web --role krco
 t "another key type is refused" refused_text 6 'different type' add web --key tls --type rsa:2048
-t "another password is refused" refused_text 6 'holds another password than' add web --pin-file "$(pin wrong)"
+t "another password is refused" refused_text 2 'holds another password than' add web --pin-file "$(pin wrong)"
 t "a wrong password of the shared role fails" refused 4 add api --keyring web --pin-file "$(pin wrong)"
 t "the wrong password is not saved" test ! -e api/pin
 (umask 077 && printf '%s\r\n' "$(cat web/pin)" | iconv -t UTF-16 >windows.pin)
@@ -99,11 +100,11 @@ mounted() {
 }
 t "a Secret holds all that a pod needs" mounted
 t "an application that shares a password gets a Secret" add api --keyring web --kubernetes api.yaml
-t "the other application does not replace it" refused_text 6 'is not a Secret with this' add web --kubernetes api.yaml
+t "the other application does not replace it" refused_text 2 'is not a Secret with this' add web --kubernetes api.yaml
 printf -- '---\nkind: Deployment\n' >>pod.yaml
-t "an extended manifest is kept" refused_text 6 'or was edited' add My_Pod --kubernetes pod.yaml
+t "an extended manifest is kept" refused_text 2 'or was edited' add My_Pod --kubernetes pod.yaml
 t "a client is registered by hand" admin m1 client register legacy --out legacy "${po[@]}"
-t "its role is not changed by default" refused_text 6 'a client that logs in as the KRCO' add legacy
+t "its role is not changed by default" refused_text 2 'a client that logs in as the KRCO' add legacy
 if [ "$(id -u)" -eq 0 ]; then
     ln -s empty planted && chown -h nobody planted
     for place in planted planted/ planted/below; do

@@ -32,7 +32,7 @@ t "a second application is added" lines web.py add web --no-fetch-keys
 t "the second application finds no key of the first" pykmip web.py 'assert kmip.locate() == []'
 t "a refused Get names the option" refused_text 1 'app add web --kmip --fetch-keys' pykmip web.py 'kmip.get(create(kmip))'
 t "a removal ends an open connection" pykmip db.py "refused_after('$BUILD/ringkeep app remove db --kmip --gateway gateway/gateway.conf', kmip)"
-t "a new application does not silently get a removed one's keys" refused_text 6 'add --adopt-keys' app add db --out db2
+t "a new application does not silently get a removed one's keys" refused_text 2 'add --adopt-keys' app add db --out db2
 gateway_stop gateway
 retired() { gateway gateway kmip-retire "127.0.0.1:$KMIP_PORT" && refused_text 1 'no gateway has the address' gateway gateway kmip-retire 127.0.0.1; }
 t "a retired gateway is omitted" retired

@@ -105,8 +105,8 @@ t "replace ends the certificate at both gateways" pykmip db.py "refused_after('$
 t "the replacement keeps the keys and the right to fetch them" finds_master db.py
 t "remove ends open connections at both gateways" pykmip db.py "refused_after('$command remove db $here_only', $both)"
 for host in 127.0.0.{1,2}; do HOST=$host t "$host refuses a new connection" unknown db.py; done
-t "add does not undo the removal" refused_text 6 'removed or replaced' app add db --adopt-keys
-t "the name is refused while it owns keys" refused_text 6 'add --adopt-keys' app add db --out db2
+t "add does not undo the removal" refused_text 2 'removed or replaced' app add db --adopt-keys
+t "the name is refused while it owns keys" refused_text 2 'add --adopt-keys' app add db --out db2
 t "that refusal has written nothing" test ! -e db2
 t "--adopt-keys takes the name" lines db.py add db --out db2 --adopt-keys --fetch-keys
 t "the new application has the keys" finds_master db.py
@@ -151,11 +151,11 @@ done <<'END'
 2|cannot write in|add other --out /proc/other --no-fetch-keys
 5|no KMIP application|remove other
 5|no KMIP application|replace other
-6|holds files that are not a KMIP|add other --out client
-6|has a key of your own|add other --out own
-6|is not the key of this certificate|add other array.csr --out own
-6|application array has this public key|add other array.csr
-6|certificate of another application|replace web --out db2
+2|holds files that are not a KMIP|add other --out client
+2|has a key of your own|add other --out own
+2|is not the key of this certificate|add other array.csr --out own
+2|application array has this public key|add other array.csr
+2|certificate of another application|replace web --out db2
 6|has another certificate|add web --out other
 6|a replacement must end it|replace array array.csr
 END
@@ -237,7 +237,7 @@ t "the constraints of a root in the file still apply" shut_out outsider.py 'perm
 t "setup leaves the section alone" refused_text 2 'remove that section' kmip_setup gateway 1
 sed -i '/^\[kmip\]/,$d' gateway/gateway.conf
 t "without the section, setup uses the mounted keyring" kmip_setup gateway 1 --kmip-keyring kmip
-t "the client does not silently lose its keys" refused_text 6 'subject CN=legacy still owns' app add legacy legacy.chain
+t "the client does not silently lose its keys" refused_text 2 'subject CN=legacy still owns' app add legacy legacy.chain
 t "--adopt-keys registers the client" app add legacy legacy.chain --adopt-keys --no-fetch-keys
 t "the client has its key" pykmip legacy.py 'assert len(kmip.locate()) == 1'
 { sed '/^\[kmip\]/,$d' gateway/gateway.conf && printf '%s\n' '[kmip]' 'listen = 127.0.0.1:1' 'mount = old'; } >gateway/section.conf
@@ -254,4 +254,13 @@ t "that gateway is not ready for KMIP" wait_ok 60 "the status" refused_text 22 5
 # shellcheck disable=SC2086
 kill -CONT $pids
 t "the application is served again with the majority" wait_ok 120 "the majority" finds_master db.py
+
+# -- without descriptors --
+few_files() { gateway_stop gateway && (ulimit -n 100 && gateway_start gateway); }
+beside_idle() { # beside_idle CURL_ARGUMENT...
+    pykmip db.py "import subprocess; idle = [connect() for _ in range(110)]; subprocess.run('curl -fsS -m 8 $*', shell=True, check=True)"
+}
+t "the gateway restarts with 100 descriptors" few_files
+t "idle KMIP connections make room for the transit port" beside_idle --cacert gateway/ca.crt "https://127.0.0.1:$((BASE + 1797))/v1/sys/health"
+t "they do for the monitoring port" beside_idle "http://127.0.0.1:$((BASE + 1798))/metrics"
 e2e_finish

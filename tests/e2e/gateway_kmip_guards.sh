@@ -34,7 +34,7 @@ t "an application gets a derived key, and a first request with a context" refuse
 t "its own context decrypts, without a warning" refused_text 0 'YQ==.*"warnings":null' open_as tenants b25l
 t "another context does not" refused_text 22 'context' open_as tenants dHdv
 t "the command can be repeated" refused_text 0 'nothing to change' add tenants --derived
-t "an existing key does not pass for a derived one" refused_text 6 'is not derived' add late --key plain --derived
+t "an existing key does not pass for a derived one" refused_text 2 'is not derived' add late --key plain --derived
 t "a type that cannot be derived is refused with the reason" refused_text 2 'arguments: only AES' add curve --derived --type ec:P-256
 t "the option needs --transit" refused_text 2 'transit' "$BUILD/ringkeep" app add other --derived
 

@@ -18,7 +18,7 @@ t "the application counts them" refused_text 0 'objects +60' app show store
 t "another application is added" app add database --fetch-keys
 STORE=database t "it finds none of them" many 'assert locate() + locate(volumes([0])) == []'
 t "the first is removed" refused_text 0 'Its objects \(60\)' app remove store
-t "its name is refused" refused_text 6 'still owns objects \(60\)' app add store --out new --fetch-keys
+t "its name is refused" refused_text 2 'still owns objects \(60\)' app add store --out new --fetch-keys
 t "its keys are assigned" refused_text 0 'assigned 60 objects' gateway gateway kmip-assign app:store --owner database/client.crt
 STORE=database t "the other application finds them" many 'assert len(locate()) == 60'
 t "the name is free" app add store --out new --fetch-keys

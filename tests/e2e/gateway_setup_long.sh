@@ -82,7 +82,7 @@ t "a repeated add changes nothing" refused_text 0 'nothing to change' app add sh
 api root sys/policies/acl/app-macs '' -X DELETE && rm macs/token
 t "add makes only what is missing" steps "policy create,credential issue" macs
 api macs auth/token/revoke-self '{}'
-t "add does not undo a revocation" refused_text 6 'no longer valid' app add macs
+t "add does not undo a revocation" refused_text 2 'no longer valid' app add macs
 api root transit/keys/macs/config '{"deletion_allowed": true}' >/dev/null && api root transit/keys/macs '' -X DELETE
 t "add does not replace a deleted key" refused_text 5 'was deleted' app add macs --out macs2
 touch shop/.ringkeep-partial
@@ -104,13 +104,13 @@ done <<'END'
 2|a transit application has one key|add other --role krco
 2|works through the gateway on this machine|remove shop --socket m1/ctl/admin.sock
 5|no transit application|remove other
-6|holds other files, or others|add other --out client
-6|belongs to another or a removed|add other --out shop
+2|holds other files, or others|add other --out client
+2|belongs to another or a removed|add other --out shop
 6|uses the key shop|add shop --key both
-6|has the type|add shop --type ed25519
-6|policy app-taken exists|add taken
-6|not made by|add manual
-6|not made by|remove manual
+2|has the type|add shop --type ed25519
+2|policy app-taken exists|add taken
+2|not made by|add manual
+2|not made by|remove manual
 END
 t "a name must be text" refused_text 2 'is not UTF-8 text' app show $'\xff'
 t "a missing gateway is explained" refused_text 2 "cannot use the gateway's files" "$BUILD/ringkeep" app list --transit --gateway none.conf
@@ -138,7 +138,7 @@ CA=gateway2/ca.crt PORT=$((port + 10)) t "the application works there" api shop 
 t "a dry run of remove lists both tokens" is "$(app remove shop --dry-run | grep -c 'would run token revoke')" 2
 t "remove revokes both tokens" is "$(app remove shop | grep -c '^token revoke')" 2
 t "other applications still work" api both transit/encrypt/both "$hello"
-t "a new application does not get the key by accident" refused_text 6 'add --key shop' app add shop --out shop2
+t "a new application does not get the key by accident" refused_text 2 'add --key shop' app add shop --out shop2
 t "it gets the key on request" app add shop --out shop2 --key shop
 t "the old data decrypts" refused_text 0 aGVsbG8= api shop2 transit/decrypt/shop "$sealed"
 # no retry: it waits for the refusal
@@ -154,7 +154,7 @@ fi
 t "add hands the directory over" app add given --owner nobody
 t "add can be repeated after that" app add given --owner nobody
 rm given/token
-t "add does not write in another user's directory" refused_text 6 'belongs to another user now' app add given
+t "add does not write in another user's directory" refused_text 2 'belongs to another user now' app add given
 install -D -t bin "$BUILD"/ringkeep{,-gateway} && mkdir -p system/{etc,var/lib,var/log,run} && cp /etc/{passwd,group,hosts,login.defs} system/etc
 system() {
     # shellcheck disable=SC2016

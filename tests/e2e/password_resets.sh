@@ -27,7 +27,7 @@ t "the shares are then refused" refused_text 1 'has not allowed' reset_po m1 sha
 t "an application gets a resettable keyring" add web --key tls --resettable
 t "repeating that changes nothing" refused_text 0 'nothing to change' add web --key tls --resettable
 t "a plain one is added" add plain
-t "it cannot become resettable" refused_text 6 'was not created resettable' add plain --resettable
+t "it cannot become resettable" refused_text 2 'was not created resettable' add plain --resettable
 # shellcheck source=/dev/null
 . web/ringkeep.env
 rk() { "$BUILD/ringkeep" "$@"; }

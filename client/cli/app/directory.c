@@ -196,14 +196,14 @@ static enum err read_role(struct app *app, const char *path)
     }
     app->has_role_line = config.role != 0;
     if (app->has_role_line && app->s->options.role != NULL && config.role != app->role) {
-        return cli_error(app->s, ERR_EXISTS,
+        return cli_error(app->s, ERR_USAGE,
                          "%s is set up for the role %s; omit --role, or add another application",
                          path, role_name(config.role));
     }
     /* A running application would otherwise spend the CU's attempts with its KRCO password. */
     if (!app->has_role_line && app->s->options.role == NULL && access(app->pin_file, F_OK) != 0 &&
         options_source(&app->s->options, "") == NULL) {
-        return cli_error(app->s, ERR_EXISTS,
+        return cli_error(app->s, ERR_USAGE,
                          "%s belongs to a client that logs in as the KRCO; give --role krco to "
                          "keep that, or --role cu to change it",
                          path);
@@ -231,7 +231,7 @@ enum err app_refuse_others(struct app *app)
     char other[NAME_MAX + 1];
     const enum err e = app_check_entries(app->directory, app_files, other);
     REQUIRE(e != ERR_EXISTS,
-            cli_error(app->s, ERR_EXISTS,
+            cli_error(app->s, ERR_USAGE,
                       "%s holds other files, such as %s; give --out a new directory",
                       app->directory, other));
     return e;

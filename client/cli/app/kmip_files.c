@@ -115,7 +115,7 @@ static enum err read_directory(struct identity *x)
     if (app_check_entries(app->directory, known, other) != ERR_OK || is_chosen ||
         x509_each_block(buf_bytes(&text), take_held, &x->held) != ERR_OK ||
         has_certificate != (x->held.size > 0)) {
-        return cli_error(app->s, ERR_EXISTS,
+        return cli_error(app->s, ERR_USAGE,
                          "%s holds files that are not a KMIP application's; give --out a new "
                          "directory",
                          app->directory);
@@ -150,7 +150,7 @@ static enum err choose_key(struct identity *x)
         TRY(x509_client_key(&x->key));
     }
     REQUIRE(x509_client_request(buf_bytes(&x->key), x->app.name, &x->request) == ERR_OK,
-            cli_error(s, ERR_EXISTS,
+            cli_error(s, ERR_USAGE,
                       "%s has a key of your own; also name its request or certificate",
                       x->app.directory));
     return ERR_OK;
@@ -192,7 +192,7 @@ static enum err put_certificate(const struct identity *x, json_t *request, json_
         der = buf_bytes(&issued.certificate);
     }
     REQUIRE(x->key.size == 0 || x509_client_key_fits(buf_bytes(&x->key), der),
-            cli_error(s, ERR_EXISTS,
+            cli_error(s, ERR_USAGE,
                       "%s/client.key is not the key of this certificate; give --out a new "
                       "directory",
                       x->app.directory));

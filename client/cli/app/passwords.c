@@ -90,6 +90,7 @@ static enum err find_officer(struct app *app, const json_t *roles)
     warn_of_reuse(app, p, roles, "KRCO");
     k->initial_pin_file = initial != NULL ? initial->file : NULL;
     k->pin_file = p->saved || !in_use ? p->file : NULL;
+    k->is_new = roles == NULL && !p->saved;
     if (p->saved || in_use) {
         return ERR_OK;
     }
@@ -130,7 +131,7 @@ static enum err find_krso(struct app *app, const json_t *roles)
     const json_t *krco = step_row(roles, "role", "krco");
     const char *label = app->keyring.label;
     if (krco != NULL && !step_is(krco, "reset_by", "krso")) {
-        return cli_error(app->s, ERR_EXISTS,
+        return cli_error(app->s, ERR_USAGE,
                          "keyring %s was not created resettable, which is permanent; omit "
                          "--resettable, or name a new keyring",
                          label);
@@ -200,7 +201,7 @@ static enum err take_given(struct app *app)
     TRY(password_get(app->s, "", "Password of the application's role", false, &given));
     if (p->saved && !password_same(&p->value, &given)) {
         return cli_error(
-            app->s, ERR_EXISTS,
+            app->s, ERR_USAGE,
             "%s holds another password than --pin-file; move it away if it is outdated", p->file);
     }
     p->value = given;

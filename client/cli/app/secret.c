@@ -62,7 +62,7 @@ enum err app_secret_check(struct cli *s,
     REQUIRE(old.data != NULL && start.size > header_size && old.size >= start.size &&
                 bytes_equal(bytes_of(old.data, start.size), buf_bytes(&start)) &&
                 memmem(old.data, old.size, "\n---", 4) == NULL,
-            cli_error(s, ERR_EXISTS,
+            cli_error(s, ERR_USAGE,
                       "%s is not a Secret with this application's name and password, or was "
                       "edited; give --kubernetes "
                       "a new file",
@@ -119,7 +119,7 @@ enum err app_secret_read(struct cli *s, const char *name, const char *cluster_id
                 has_only_files(text, header.size) &&
                 app_secret_file(text, "ringkeep.conf", &config) == ERR_OK &&
                 memmem(config.data, config.size, cluster_id, strlen(cluster_id)) != NULL,
-            cli_error(s, ERR_EXISTS,
+            cli_error(s, ERR_USAGE,
                       "%s is not this application's Secret for this cluster, or was edited; give "
                       "--kubernetes a new file",
                       path));

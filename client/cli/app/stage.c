@@ -66,7 +66,7 @@ static enum err find_stage(struct change *c)
     (void)snprintf(c->stage, sizeof c->stage, c->kind == CHANGE_REPLACE ? REPLACING : ROTATING,
                    c->app.directory);
     if (lstat(c->stage, &st) == 0 && !is_stage(c->stage)) {
-        return cli_error(c->app.s, ERR_EXISTS,
+        return cli_error(c->app.s, ERR_USAGE,
                          "%s was not left by your own run of this command; let its owner finish, "
                          "or move it away",
                          c->stage);
@@ -205,7 +205,7 @@ static enum err check_identity(struct change *c)
         fits = (step_is(client, "name", app->name) || step_is(client, "name", previous)) &&
                !(has_key && app->client[0].public_key != NULL);
     }
-    REQUIRE(fits, cli_error(app->s, ERR_EXISTS,
+    REQUIRE(fits, cli_error(app->s, ERR_USAGE,
                             "%s holds the files of another client or key; give --out the directory "
                             "of %s, or a new one",
                             app->directory, app->name));

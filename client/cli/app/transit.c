@@ -47,7 +47,7 @@ static enum err read_directory(struct cli *s, json_t *held, bool *handed_over)
     const char *const first[] = { files[0], NULL };
     const char *const *known = has_file(s, files[0], path) ? files : first;
     if (!app_is_guarded(&st) || app_check_entries(directory_of(s), known, other) != ERR_OK) {
-        return cli_error(s, ERR_EXISTS,
+        return cli_error(s, ERR_USAGE,
                          "%s holds other files, or others may write it; give --out a new directory",
                          directory_of(s));
     }
@@ -136,8 +136,8 @@ static enum err add(struct cli *s, json_t *request, json_t **reply)
     TRY(e);
     if (handed_over && (json_array_size(json_object_get(*reply, "rows")) > 0 ||
                         (o->kubernetes != NULL && access(o->kubernetes, F_OK) != 0))) {
-        return cli_error(s, ERR_EXISTS,
-                         "%s belongs to another user now; give --out a new directory", directory);
+        return cli_error(s, ERR_USAGE, "%s belongs to another user now; give --out a new directory",
+                         directory);
     }
     if (writes) {
         TRY(write_directory(s, *reply));

@@ -103,7 +103,7 @@ static enum err check_directory(struct apply *a, const struct declared_client *c
     }
     REQUIRE(step_is(a->status[a->serving - a->d->members], "cluster_id",
                     hex_from(bytes_of(config.cluster_id, ID_SIZE), id)),
-            cli_error(a->s, ERR_EXISTS,
+            cli_error(a->s, apply_obstacle(a),
                       "%s belongs to another cluster; give client %s another directory", path,
                       c->name));
     return ERR_OK;
@@ -147,8 +147,9 @@ static enum err check_registration(struct apply *a,
                                    const json_t *own)
 {
     if (own != NULL && !step_is(own, "name", c->name)) {
-        return cli_error(a->s, ERR_EXISTS, "client %s has the key of client %s; give it its own",
-                         c->name, format_field(own, "name"));
+        return cli_error(a->s, apply_obstacle(a),
+                         "client %s has the key of client %s; give it its own", c->name,
+                         format_field(own, "name"));
     }
     const json_t *row = own;
     if (own == NULL) {

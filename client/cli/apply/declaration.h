@@ -23,6 +23,7 @@ struct declared_keyring {
     struct declared_policies policies;
     const char *cu_pin_file, *lco_pin_file;
     const struct cli_password *krso; /* of a separate KRSO, who creates the KRCO */
+    bool is_new;                     /* it was absent, and its passwords were generated for it */
 };
 struct declared_client {
     const char *name, *directory, *public_key;

@@ -404,23 +404,35 @@ static const json_t *find_live(const json_t *list, const char *label)
     return NULL;
 }
 
+static enum err refuse_overtaken(const struct apply *a, const struct declared_keyring *k)
+{
+    return cli_error(a->s, ERR_USAGE,
+                     "another command has just created keyring %s, and has its passwords; copy its "
+                     "officer's file to %s and its application's file pin into %s, or name another "
+                     "keyring with --keyring, and repeat the command",
+                     k->label, k->pin_file, a->d->clients[0].directory);
+}
+
 static enum err apply_keyring(struct apply *a, const struct declared_keyring *k, const json_t *list)
 {
     const json_t *row = find_live(list, k->label);
     struct keyring_work w = { .a = a, .k = k, .existed = row != NULL };
     if (row == NULL && step_row(list, "label", k->label) != NULL) {
-        return cli_error(a->s, ERR_EXISTS,
+        return cli_error(a->s, apply_obstacle(a),
                          "keyring %s was deleted; use another label, or recover it "
                          "with 'ringkeep keyring undelete'",
                          k->label);
     }
+    REQUIRE(!w.existed || !k->is_new, refuse_overtaken(a, k));
     if (w.existed) {
         w.needs_change = state_keyring_of(format_field(row, "state")) == STATE_KEYRING_UNUSED;
     } else {
         w.needs_change = a->hsm.value[POLICY_HSM_FORCE_CHANGE] != 0;
     }
     if (!w.existed) {
-        TRY(create(&w));
+        const enum err e = create(&w);
+        REQUIRE(e != ERR_EXISTS || !k->is_new, refuse_overtaken(a, k));
+        TRY(e);
     }
     TRY(assign_all(&w));
     if (k->krso != NULL) {

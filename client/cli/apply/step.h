@@ -94,6 +94,13 @@ enum err step_policies(struct step *x,
                        bool exists,
                        const struct policy_changes *wanted) MUST_USE;
 
+/* The error for something else that is in the way. `app add` keeps ERR_EXISTS for its application.
+ */
+static inline enum err apply_obstacle(const struct apply *a)
+{
+    return a->attended ? ERR_USAGE : ERR_EXISTS;
+}
+
 /* Whether a member was unreachable, busy or without a majority. */
 bool step_is_transient(enum err e);
 /* Sleeps briefly. Returns false once limit_ms have passed since *since_ms, which starts as 0. */
