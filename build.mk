@@ -2,7 +2,7 @@
 # The product's build rules: one archive per directory with its subdirectories, one object per source.
 # A file named *_main.c is a program's main and stays out of its archive.
 
-FOLDERS := base http proto sks keyring raft-glue cluster hsm-sim appliance appliance/snmp client client/cli client/pkcs11 gateway bench
+FOLDERS := base host http proto sks keyring raft-glue cluster hsm-sim appliance appliance/snmp client client/pkcs11 client/transit cli gateway bench
 # The order of a wildcard's results depends on the locale, and decides the layout of the programs.
 sorted = $(foreach pattern,$(1),$(sort $(wildcard $(pattern))))
 PROTOS := $(call sorted,proto/table/*.proto)
@@ -62,7 +62,7 @@ $(BUILD)/%.o: %.c $(BUILD)/compile.flags | $(MADE)
 	$(compile)
 # The client needs neither the borrowed libraries nor libuv, so it has its own archive of proto and base.
 COMMON_O := $(filter-out $(addprefix $(BUILD)/base/,executor.o mailbox.o reject.o stall.o),$(call objects,proto) $(call objects,base))
-CLIENT_O := $(COMMON_O) $(foreach f,client client/cli client/pkcs11,$(call objects,$(f))) $(BUILD)/client/cli/main/ringkeep_main.o
+CLIENT_O := $(COMMON_O) $(foreach f,host client client/pkcs11 client/transit cli,$(call objects,$(f))) $(BUILD)/cli/main/ringkeep_main.o
 $(CLIENT_O): $(BUILD)/%.o: %.c $(BUILD)/compile.flags | $(CLIENT_MADE)
 	$(compile)
 $(eval $(call folder_rule,common,$(COMMON_O) $(GEN_O) $(BUILD)/link.flags))
@@ -103,8 +103,10 @@ $(call archive,base): $(RAFT_ARCHIVE)
 
 A = $(foreach f,$(1),$(call archive,$(f)))
 CORE_LIBS := $(call A,hsm-sim sks proto base)
-DAEMON_LIBS := $(call A,appliance http cluster raft-glue keyring hsm-sim sks proto base)
+DAEMON_LIBS := $(call A,appliance http cluster raft-glue keyring hsm-sim sks proto host base)
 CLIENT_LIBS := $(call A,client proto base)
+CLI_LIBS := $(call A,cli client/transit client host common)
+GATEWAY_LIBS := $(call A,gateway http client/transit host) $(CLIENT_LIBS)
 group = -Wl,--start-group $(1) -Wl,--end-group
 
 # `make dist` and `make deb` link the same objects a second time, into another directory (deploy/install.mk).
@@ -138,14 +140,13 @@ $(BUILD)/%.o: %.cc $(BUILD)/compile.flags
 	$(CXX) $(CXXFLAGS) -c $< -o $@
 $(LINKED)/ringkeep-module: $(addprefix $(BUILD)/hsm-sim/module/,module_main.o interpreter.o imports.o sandbox_module.o) $(BUILD)/hsm-sim/boundary/module_message.o $(call A,base)
 	$(CC) $(LDFLAGS) -o $@ $^ -lwabt -l:libstdc++.a -lm $(LIBS_CORE)
-$(LINKED)/ringkeep-run: $(BUILD)/hsm-sim/launcher/run_main.o $(call A,hsm-sim base) | $(CRYPTO_MB_MADE)
-	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,hsm-sim base)) $(LIBS_CORE)
-$(LINKED)/ringkeep: $(BUILD)/client/cli/main/ringkeep_main.o $(call A,client/cli client common)
-	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,client/cli client common)) $(LIBS_CLI)
+$(LINKED)/ringkeep-run: $(BUILD)/hsm-sim/launcher/run_main.o $(call A,hsm-sim host base) | $(CRYPTO_MB_MADE)
+	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,hsm-sim host base)) $(LIBS_CORE)
+$(LINKED)/ringkeep: $(BUILD)/cli/main/ringkeep_main.o $(CLI_LIBS)
+	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(CLI_LIBS)) $(LIBS_CLI)
 LIBS_GATEWAY := $(LIBS_CLIENT) $(LLHTTP) -lnghttp2 -luv -ljansson -lpthread
-GATEWAY_CLI_O := $(addprefix $(BUILD)/client/cli/,key/transit_file.o app/transit_row.o)
-$(LINKED)/ringkeep-gateway: $(BUILD)/gateway/gateway_main.o $(GATEWAY_CLI_O) $(call A,gateway http) $(CLIENT_LIBS)
-	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(call A,gateway http) $(CLIENT_LIBS)) $(LIBS_GATEWAY)
+$(LINKED)/ringkeep-gateway: $(BUILD)/gateway/gateway_main.o $(GATEWAY_LIBS)
+	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(GATEWAY_LIBS)) $(LIBS_GATEWAY)
 $(LINKED)/ringkeep-people: $(BUILD)/appliance/ssh/ssh_users_main.o $(BUILD)/appliance/ssh/ssh_users.o $(call A,proto base)
 	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(call A,proto base)) -lcrypto -lpthread
 $(LINKED)/ringkeep-snmp: $(BUILD)/appliance/snmp/snmp_main.o $(call A,appliance/snmp base)

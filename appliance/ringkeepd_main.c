@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ringkeepd, a member's daemon. ringkeep-run starts it with the workers' ring descriptors from 3 on
  * (three per worker). One event loop serves clients and administrators. Another, on its own thread,
- * talks to the peers (cluster/outside.h). A third thread applies commands.
+ * talks to the peers (cluster/consensus_thread.h). A third thread applies commands.
  *
  * With --check PATH [--json] it checks a configuration file or a stopped member's directories
  * (check.h), and exits. With --await-space it waits for a full disk (full_disk.h).
@@ -27,8 +27,8 @@
 #include "appliance/task/appliance.h"
 #include "appliance/state/catalogue.h"
 #include "appliance/check.h"
-#include "appliance/admin/status.h"
-#include "appliance/checklist/checklist.h"
+#include "appliance/health/status.h"
+#include "appliance/health/checklist/checklist.h"
 #include "appliance/client_listener/listener.h"
 #include "appliance/task/core_port.h"
 #include "appliance/periodic/periodic.h"

@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 
 #define BENCH_KEYS_MAX 1000u
 #define BENCH_DEPTH_MAX 1024u

@@ -5,7 +5,7 @@
 
 #include "base/bytes.h"
 #include "bench/bench.h"
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 
 void bench_must(int error, const char *what)
 {

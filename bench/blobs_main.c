@@ -9,7 +9,7 @@
 
 #include "base/bytes.h"
 #include "bench/bench.h"
-#include "client/ringkeep_blobs.h"
+#include "client/include/ringkeep_blobs.h"
 
 #define DEPTH 64u
 #define ROUNDS 3u

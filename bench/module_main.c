@@ -8,7 +8,7 @@
 
 #include "base/crypt/digest.h"
 #include "bench/bench.h"
-#include "client/ringkeep_module.h"
+#include "client/include/ringkeep_module.h"
 #include "proto/key/template.h"
 
 enum {

@@ -3,7 +3,7 @@
 #ifndef RINGKEEP_CLIENT_ATTEST_H
 #define RINGKEEP_CLIENT_ATTEST_H
 
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 #include "proto/key/attestation.h"
 
 #define ATTESTATION_MAX (LIMIT_ATTESTATION_CLAIMS + ATTESTATION_OVERHEAD)

@@ -7,7 +7,7 @@
 #define RINGKEEP_CLIENT_CLAIM_H
 
 #include "base/bytes.h"
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 
 struct client_claim {
     struct Ringkeep__WriteClaim *message; /* NULL claims nothing */

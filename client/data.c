@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Builds templates and mechanism parameters for callers of libringkeep, with the functions that the
  * PKCS#11 module uses. ringkeep_data is the public form of struct buf. */
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pqc.h"
 #include "proto/key/template.h"

@@ -5,7 +5,7 @@
 #define RINGKEEP_CLIENT_EXTERNAL_MU_H
 
 #include "base/crypt/digest.h"
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 
 /* `use` describes a CKM_ML_DSA operation; its data is the start of the message. Add the rest with
  * digest_run_add. client_mu_end or digest_run_drop frees *out. */

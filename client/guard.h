@@ -5,7 +5,7 @@
 #ifndef RINGKEEP_CLIENT_GUARD_H
 #define RINGKEEP_CLIENT_GUARD_H
 
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 #include "proto/approval.h"
 
 /* The approval rules that apply to one keyring. */

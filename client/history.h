@@ -4,7 +4,7 @@
 #define RINGKEEP_CLIENT_HISTORY_H
 
 #include "base/bytes.h"
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 
 struct client_position {
     uint8_t recovery_epoch[ID_SIZE];

@@ -4,7 +4,7 @@
 #define RINGKEEP_CLIENT_MODULE_H
 
 #include "client/ops.h"
-#include "client/ringkeep_module.h"
+#include "client/include/ringkeep_module.h"
 
 struct Ringkeep__ModuleCall;
 

@@ -18,7 +18,7 @@
 #include "client/link/pool.h"
 #include "client/link/recovered.h"
 #include "client/open.h"
-#include "client/ringkeep_ha.h"
+#include "client/include/ringkeep_ha.h"
 #include "client/route.h"
 #include "client/link/internal.h"
 #include "client/use_notes.h"

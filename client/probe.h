@@ -5,8 +5,8 @@
 #define RINGKEEP_CLIENT_PROBE_H
 
 #include "base/err.h"
-#include "client/ringkeep_blobs.h"
-#include "client/ringkeep_ha.h"
+#include "client/include/ringkeep_blobs.h"
+#include "client/include/ringkeep_ha.h"
 
 /* Has a core confirm each keyring's ticket, so that client_login_status is current. */
 enum err client_probe_login(struct ringkeep_client *c,

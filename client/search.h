@@ -4,7 +4,7 @@
 #define RINGKEEP_CLIENT_SEARCH_H
 
 #include "base/bytes.h"
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 
 /* Makes this client's later reads reflect every write that was acknowledged to any client. It
  * needs a majority. With a timeout of 0, and for an HA group, it waits as long as other calls. */

@@ -3,7 +3,7 @@
 #ifndef RINGKEEP_CLIENT_STC_IDENTITIES_H
 #define RINGKEEP_CLIENT_STC_IDENTITIES_H
 
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 #include "proto/stc/message.h"
 
 /* Turns STC on whatever the configuration says. Call it directly after ringkeep_open. */

@@ -4,7 +4,7 @@
 #define RINGKEEP_CLIENT_TRANSACTION_ATTEMPT_H
 
 #include "client/link/staging.h"
-#include "client/ringkeep_ha.h"
+#include "client/include/ringkeep_ha.h"
 #include "client/transaction.h"
 
 struct transaction_attempt {

@@ -4,7 +4,7 @@
 #define RINGKEEP_CLIENT_TRANSFER_H
 
 #include "client/ops.h"
-#include "client/ringkeep_blobs.h"
+#include "client/include/ringkeep_blobs.h"
 #include "proto/stored/merge.h"
 #include "proto/transfer.h"
 

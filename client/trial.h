@@ -7,7 +7,7 @@
 
 #include "base/bytes.h"
 #include "client/config.h"
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 
 #define CLIENT_TRIAL_NOTE 160u
 

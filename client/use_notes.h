@@ -5,7 +5,7 @@
 #define RINGKEEP_CLIENT_USE_NOTES_H
 
 #include "base/bytes.h"
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 
 enum use_note {
     USE_NOTE_USED,    /* it has used the key's public part */

@@ -6,7 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/limits.h"
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 #include "proto/use_gaps.h"
 
 #define CLIENT_USES_NOT_KEPT UINT64_MAX

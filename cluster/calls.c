@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Implements the asynchronous calls of cluster.h and the lease check. Callers on the cluster's loop
- * are served directly. Callers on another loop (outside.h) send a message, and their callback runs
- * on their own loop. */
+ * are served directly. Callers on another loop (consensus_thread.h) send a message, and their
+ * callback runs on their own loop. */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/address.h"
 #include "cluster/limits.h"
-#include "cluster/outside.h"
+#include "cluster/consensus_thread.h"
 #include "proto/policy.h"
 
 /* The limit on pending calls from the callers' loop, equal to what the cluster's loop accepts. */

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "cluster/listener.h"
-#include "cluster/outside.h"
+#include "cluster/consensus_thread.h"
 
 /* All of a member's state, in one allocation. */
 struct cluster_allocation {

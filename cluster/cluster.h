@@ -4,7 +4,8 @@
  *
  * Everything runs on the cluster's event loop. Callers are either on that loop or, as in the
  * daemon, all on one other loop (cluster_options.callers). In the second case the cluster has its
- * own thread, callbacks run on the callers' loop, and getters return a recent snapshot (outside.h).
+ * own thread, callbacks run on the callers' loop, and getters return a recent snapshot
+ * (consensus_thread.h).
  *
  * The modules, lowest first; none calls a higher one:
  *
@@ -80,7 +81,7 @@ void cluster_peer_unseal(struct cluster *c);
 /* Makes the unsealed core fetch member raft_id's SMKs once, by the peer unseal handshake. */
 void cluster_fetch_keys(struct cluster *c, uint64_t raft_id);
 
-/* -- recovery from a permanently lost majority: remains.c -- */
+/* -- recovery from a permanently lost majority: lost_majority.c -- */
 /* A stopped member's data. The process must exit after cluster_inspect or cluster_recover. */
 struct cluster_survivor {
     uint8_t cluster_id[ID_SIZE], recovery_epoch[ID_SIZE];

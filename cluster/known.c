@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Implements the cluster's non-blocking getters. Callers on another loop read the snapshot that the
- * cluster publishes at the end of each iteration (outside.h). If nothing has changed, a read costs
- * one atomic load. */
+ * cluster publishes at the end of each iteration (consensus_thread.h). If nothing has changed, a
+ * read costs one atomic load. */
 #include <string.h>
 
 #include "cluster/log_damage.h"
 #include "cluster/majority.h"
-#include "cluster/outside.h"
+#include "cluster/consensus_thread.h"
 
 #define REST_MS 20u /* interval between routine updates of known_rest */
 

@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-#include "cluster/outside.h"
+#include "cluster/consensus_thread.h"
 #include "peer.pb-c.h"
 
 struct query {

@@ -38,7 +38,7 @@ install-client: client
 	install -m 644 $(LINKED)/libringkeep.so.0 $(DESTDIR)$(LIBDIR)
 	ln -sf libringkeep.so.0 $(DESTDIR)$(LIBDIR)/libringkeep.so
 	install -m 644 $(LINKED)/libringkeep-pkcs11.so $(DESTDIR)$(P11_MODULES)
-	install -m 644 client/ringkeep*.h $(DESTDIR)$(PREFIX)/include
+	install -m 644 client/include/*.h $(DESTDIR)$(PREFIX)/include
 	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/ringkeep/sdk client/sdk/Makefile client/sdk/ringkeep_fm.h
 	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/ringkeep/sdk/examples examples/modules/*.c
 	install -d $(DESTDIR)$(DOCS)/examples

@@ -41,7 +41,7 @@ done
 xargs printf '%-22s %-8s %-21s %-18s %s\n' <"$work/rows" >"$tree/LIBRARIES.txt"
 deploy/sbom.py ringkeep-client-windows-x86_64 "$(<VERSION)" <"$tree/LIBRARIES.txt" >"$tree/sbom.cdx.json"
 cp /usr/share/common-licenses/{Apache-2.0,GPL-3} "$tree/licenses" # Debian's copyright files only refer to these
-cp LICENSE NOTICE client/ringkeep_pkcs11.h docs/operations/windows.md "$tree"
+cp LICENSE NOTICE client/include/ringkeep_pkcs11.h docs/operations/windows.md "$tree"
 chmod -R go=rX "$tree"
 find "$tree" -exec touch -d "@$SOURCE_DATE_EPOCH" {} +
 cd "$work"

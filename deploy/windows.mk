@@ -13,12 +13,12 @@ CFLAGS_EXTRA := -include base/os/windows_libc.h
 LDFLAGS := -static -fstack-protector-strong $(BUNDLED:%=-L$(SYSROOT)/%/lib) -Wl,--dynamicbase,--high-entropy-va,--nxcompat,--no-insert-timestamp
 LIBS_WINDOWS := $(LIBS_CLIENT) -lpthread -lws2_32 -lbcrypt -lsynchronization -ladvapi32 -lcrypt32 -lshell32
 
-LINUX_ONLY := base/os/linux% base/rsyslog/% proto/audit/order.c proto/backup/reader.c $(patsubst %,base/%.c,auto_unseal child control core_damage disk_space executor \
-  launcher_report listen_check location log mailbox mtk_claim reject repair stall time_file tpm)
+LINUX_ONLY := base/os/linux% proto/audit/order.c proto/backup/reader.c $(patsubst %,base/%.c,child control core_damage disk_space executor \
+  launcher_report listen_check location log mailbox reject repair stall time_file)
 windows_objects = $(patsubst %.c,$(OBJ)/%.o,$(sort $(filter-out $(LINUX_ONLY),$(1))))
 WINDOWS_LIBRARY := $(foreach f,base proto client,$(call sources,$(f))) $(wildcard base/os/windows*.c)
 WINDOWS_MODULE := $(call sources,client/pkcs11)
-WINDOWS_CLI := $(wildcard $(shell grep -s "^[a-z]" client/cli/windows.txt))
+WINDOWS_CLI := $(wildcard $(shell grep -s "^[a-z]" cli/windows.txt))
 
 # The stamp changes, and so recompiles everything, only if a link leads to another build.
 $(BUILD)/bundled: FORCE

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The reasons why a running member cannot serve every key. Each member finds its own
- * (appliance/periodic/service.h) and reports it to the others. */
+ * (appliance/health/service/service.h) and reports it to the others. */
 #ifndef RINGKEEP_PROTO_SERVICE_H
 #define RINGKEEP_PROTO_SERVICE_H
 

@@ -8,11 +8,10 @@ $(call archive,common): | $(BUILD)/tests/run/asan_options.o
 endif
 
 # The libraries that tests link. MODE=fuzz and MODE=tsan need fewer, and do not build the rest.
-UNUSED_fuzz := client-cli
-UNUSED_tsan := gateway http client-cli client-pkcs11 appliance
-ALSO_fuzz := $(GATEWAY_CLI_O)
+UNUSED_fuzz := cli
+UNUSED_tsan := gateway http cli client-pkcs11 client-transit appliance
 ALSO_tsan := $(BUILD)/appliance/task/core_port.o
-ALL_LIBS := $(call A,$(filter-out $(UNUSED_$(MODE)),gateway appliance http cluster raft-glue keyring hsm-sim client-cli client-pkcs11 client sks proto base)) $(ALSO_$(MODE))
+ALL_LIBS := $(call A,$(filter-out $(UNUSED_$(MODE)),gateway appliance http cluster raft-glue keyring hsm-sim cli client-pkcs11 client-transit client sks proto host base)) $(ALSO_$(MODE))
 
 # A second build of the core, for tests only, with hooks: PROBE, crashes and injected faults.
 $(BUILD)/hooks/%.o: %.c $(BUILD)/compile.flags | $(MADE)
@@ -27,8 +26,8 @@ $(QUICK_CORE): $(BUILD)/hsm-sim/core/hsm_main.o $(QUICK_O) $(CORE_LIBS) $(BUILD)
 	$(CC) $(LDFLAGS) $(CORE_LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(CORE_LIBS)) $(LIBS_CORE)
 	@ln -sf ../../ringkeepd $(@D)/ringkeepd
 HOOK_O := $(patsubst %.c,$(BUILD)/hooks/%.o,$(filter-out %_main.c %/core_client.c,$(call sources,hsm-sim)) hsm-sim/core/hsm_main.c proto/core.c) $(call objects,sks)
-$(BUILD)/ringkeep-hsm-hooks: $(HOOK_O) $(QUICK_O) $(call A,proto base)
-	$(CC) $(LDFLAGS) $(CORE_LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(call A,proto base)) $(LIBS_CORE)
+$(BUILD)/ringkeep-hsm-hooks: $(HOOK_O) $(QUICK_O) $(call A,proto host base)
+	$(CC) $(LDFLAGS) $(CORE_LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(filter %.a,$^)) $(LIBS_CORE)
 
 # Tests: every source below tests/unit is one Criterion program, every tests/standalone/*.c a
 # standalone one (threads, helpers of the end-to-end scripts).
@@ -65,18 +64,18 @@ $(BUILD)/tests/emulated/%: $$(call unit_object,$$*) $(EMULATED_O) $(CORE_LIBS) $
 	@mkdir -p $(@D)
 	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(filter %.a,$^)) -ljansson $(LIBS_CLIENT) $(LIBS_CORE)
 # Calls the core's test operations, so it is linked with the core's hook objects.
-$(BUILD)/tests/standalone/core_probe: $(BUILD)/tests/standalone/core_probe.o $(BUILD)/hooks/hsm-sim/driver/core_client.o $(filter-out %/hsm_main.o,$(HOOK_O)) $(call A,proto base)
+$(BUILD)/tests/standalone/core_probe: $(BUILD)/tests/standalone/core_probe.o $(BUILD)/hooks/hsm-sim/driver/core_client.o $(filter-out %/hsm_main.o,$(HOOK_O)) $(call A,proto host base)
 	@mkdir -p $(@D)
-	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(call A,proto base)) $(LIBS_TEST)
+	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(filter %.a,$^)) $(LIBS_TEST)
 # Uses the shared libraries, so that a test can run it with those of a release.
 $(BUILD)/tests/standalone/combined_client: $(addprefix $(BUILD)/tests/,standalone/combined_client.o lib/reference.o lib/fixture/client.o lib/fixture/token.o) \
   $(BUILD)/libringkeep.so.0 $(BUILD)/libringkeep-pkcs11.so $(call A,proto base)
 	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) -L$(BUILD) -l:libringkeep.so.0 -lringkeep-pkcs11 $(call group,$(filter %.a,$^)) $(LIBS_TEST)
 # Injects faults, so it is linked with the hook objects too.
 $(BUILD)/tests/standalone/fault_hook.o: CFLAGS_EXTRA += -DRINGKEEP_TEST_HOOKS
-$(BUILD)/tests/standalone/fault_hook: $(BUILD)/tests/standalone/fault_hook.o $(filter-out %/hsm_main.o,$(HOOK_O)) $(TEST_LIB) $(call A,proto base)
+$(BUILD)/tests/standalone/fault_hook: $(BUILD)/tests/standalone/fault_hook.o $(filter-out %/hsm_main.o,$(HOOK_O)) $(TEST_LIB) $(call A,proto host base)
 	@mkdir -p $(@D)
-	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(TEST_LIB) $(call A,proto base)) $(LIBS_TEST)
+	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(filter %.a,$^)) $(LIBS_TEST)
 
 # The simulator's objects with seeded bugs (base/mutant.h). A file without any is compiled only once, for
 # the product. If a header has one, every file may be affected.

@@ -8,7 +8,7 @@
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "appliance/admin/preflight.h"
-#include "appliance/admin/status.h"
+#include "appliance/health/status.h"
 #include "appliance/backup/backup.h"
 #include "appliance/client_listener/listener.h"
 #include "appliance/task/core_port.h"

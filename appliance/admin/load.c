@@ -6,7 +6,7 @@
 #include "appliance/command/handlers.h"
 #include "appliance/command/request.h"
 #include "appliance/limits.h"
-#include "appliance/periodic/audit_query.h"
+#include "appliance/audit/export/query.h"
 #include "appliance/state/load.h"
 
 #include <peer.pb-c.h>

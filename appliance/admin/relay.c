@@ -3,7 +3,7 @@
 #include "appliance/admin/relay.h"
 
 #include "appliance/command/find.h"
-#include "appliance/periodic/audit_query.h"
+#include "appliance/audit/export/query.h"
 
 #include <admin.pb-c.h>
 #include <peer.pb-c.h>

@@ -4,7 +4,7 @@
  * that list is committed, the other members refuse it on every listener. Loop thread. */
 #include <stdio.h>
 
-#include "appliance/admin/audit_read.h"
+#include "appliance/audit/read.h"
 #include "appliance/backup/overview.h"
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"

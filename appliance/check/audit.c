@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "appliance/check/report.h"
-#include "appliance/periodic/export.h"
+#include "appliance/audit/export/export.h"
 #include "base/syserr.h"
 
 #define REMEDY                                                                                     \

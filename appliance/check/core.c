@@ -13,7 +13,7 @@
 #include "base/file.h"
 #include "base/launcher_report.h"
 #include "base/parse.h"
-#include "base/tpm.h"
+#include "host/tpm.h"
 #include "sks/smk/smk.h"
 
 #define CORE_CHECK_MS 30000u

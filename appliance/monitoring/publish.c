@@ -6,9 +6,9 @@
 
 #include "appliance/backup/overview.h"
 #include "appliance/limits.h"
-#include "appliance/periodic/export.h"
+#include "appliance/audit/export/export.h"
 #include "appliance/periodic/stored_certs.h"
-#include "appliance/checklist/checklist.h"
+#include "appliance/health/checklist/checklist.h"
 #include "appliance/client_listener/listener.h"
 #include "appliance/rollover/rollover.h"
 #include "appliance/state/catalogue.h"

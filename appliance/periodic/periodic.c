@@ -6,14 +6,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "appliance/periodic/export.h"
+#include "appliance/audit/export/export.h"
 #include "appliance/periodic/expiry.h"
 #include "appliance/periodic/grace.h"
-#include "appliance/periodic/heads.h"
+#include "appliance/audit/export/heads.h"
 #include "appliance/periodic/repairs.h"
 #include "appliance/periodic/resealer.h"
 #include "appliance/periodic/reservations.h"
-#include "appliance/periodic/service.h"
+#include "appliance/health/service/service.h"
 #include "appliance/periodic/stored_certs.h"
 #include "appliance/periodic/use_reports.h"
 #include "appliance/rollover/rollover.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ringkeep-people creates local users from the list that the daemon writes (ssh_users.h). Root runs
  * it on each change (ringkeep-people.path). It writes /var/lib/extrausers/passwd. For an account's
- * keys, sshd queries the member (client/cli/main/ssh_key.c).
+ * keys, sshd queries the member (cli/main/ssh_key.c).
  *
  * Exit codes: 0 success, 1 read or write error, 2 usage error. */
 #include <errno.h>

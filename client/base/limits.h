@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The limits that only client/ uses. Shared ones are in base/limits.h. This file is not in client/
- * itself, where it would hide <limits.h> from applications that compile with -Iclient. */
+/* The limits that only client/ and cli/ use. Shared ones are in base/limits.h. */
 #ifndef RINGKEEP_CLIENT_BASE_LIMITS_H
 #define RINGKEEP_CLIENT_BASE_LIMITS_H
 

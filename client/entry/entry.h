@@ -10,7 +10,7 @@
 #define RINGKEEP_CLIENT_ENTRY_ENTRY_H
 
 #include "base/crypt/x509_keyfile.h"
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 
 #define ENTRY_CHAIN 16u /* certificates in a chain */
 

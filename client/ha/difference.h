@@ -24,7 +24,7 @@
 #define RINGKEEP_CLIENT_HA_DIFFERENCE_H
 
 #include "client/history.h"
-#include "client/ringkeep_ha.h"
+#include "client/include/ringkeep_ha.h"
 #include "proto/stored/kind.h"
 
 enum ha_kind { HA_OBJECT, HA_TOMBSTONE, HA_FORGED, HA_LOCAL /* never synchronized */ };

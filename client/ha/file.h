@@ -5,7 +5,7 @@
 
 #include "client/config.h"
 #include "client/base/limits.h"
-#include "client/ringkeep_ha.h"
+#include "client/include/ringkeep_ha.h"
 
 #define HA_PATH (CLIENT_PATH + 4)
 #define HA_SECRET 32u

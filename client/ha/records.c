@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "client/ha/group.h"
-#include "client/ringkeep_blobs.h"
+#include "client/include/ringkeep_blobs.h"
 #include "client/transaction.h"
 #include "proto/stored/plan.h"
 

@@ -5,7 +5,7 @@
 
 #include "client/ha/sync.h"
 #include "client/named/copy.h"
-#include "client/ringkeep_blobs.h"
+#include "client/include/ringkeep_blobs.h"
 
 /* Reads the key name and version from an object's label or a key record's name. */
 static enum err read_name(const struct ha_member *holder,

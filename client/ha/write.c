@@ -6,7 +6,7 @@
 #include "client/ha/group.h"
 #include "client/base/limits.h"
 #include "client/link/call.h"
-#include "client/ringkeep_blobs.h"
+#include "client/include/ringkeep_blobs.h"
 
 #define POLL_MS 100u
 

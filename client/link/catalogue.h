@@ -7,7 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/limits.h"
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 
 struct client_page;
 struct client_catalogue {

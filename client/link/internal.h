@@ -4,7 +4,7 @@
 #ifndef RINGKEEP_CLIENT_LINK_INTERNAL_H
 #define RINGKEEP_CLIENT_LINK_INTERNAL_H
 
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 
 /* Sets the timeout of a call, including its retries. The default is LIMIT_CALL_MS. */
 void ringkeep_set_call_ms(struct ringkeep_client *c, uint64_t ms);

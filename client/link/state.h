@@ -17,7 +17,7 @@
 #include "client/link/relogin.h"
 #include "client/link/renewal.h"
 #include "client/link/trust.h"
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 #include "client/stc/known.h"
 #include "proto/envelope.h"
 

@@ -9,7 +9,7 @@
 #include "client/named/change.h"
 #include "client/named/enforce.h"
 #include "client/named/shared.h"
-#include "client/ringkeep_ha.h"
+#include "client/include/ringkeep_ha.h"
 #include "client/transaction.h"
 
 struct configuration {

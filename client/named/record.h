@@ -4,7 +4,7 @@
 #define RINGKEEP_CLIENT_NAMED_RECORD_H
 
 #include "base/bytes.h"
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 #include "proto/key/restriction.h"
 #include "proto/stored/kind.h"
 

@@ -6,7 +6,7 @@
 #include "client/base/limits.h"
 #include "client/link/session.h"
 #include "client/link/virtual.h"
-#include "client/ringkeep_blobs.h"
+#include "client/include/ringkeep_blobs.h"
 #include "client/route.h"
 #include "client/transfer.h"
 #include "proto/policy.h"

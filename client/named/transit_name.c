@@ -2,7 +2,7 @@
 /* Checks the characters and the length of a transit name. */
 #include "client/named/transit_name.h"
 
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 
 static bool is_word(char c)
 {

@@ -4,8 +4,8 @@
 
 #include <string.h>
 
-#include "client/ringkeep_ha.h"
-#include "client/ringkeep_pkcs11.h"
+#include "client/include/ringkeep_ha.h"
+#include "client/include/ringkeep_pkcs11.h"
 
 CK_RV p11_GetHAState(CK_SLOT_ID slot, CK_HA_STATUS *state)
 {

@@ -13,7 +13,7 @@
 #include "client/pkcs11/object/issuers.h"
 #include "client/pkcs11/object/reuse.h"
 #include "client/probe.h"
-#include "client/ringkeep_pkcs11.h"
+#include "client/include/ringkeep_pkcs11.h"
 #include "client/route.h"
 #include "base/clock.h"
 #include "proto/password.h"

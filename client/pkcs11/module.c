@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#include "client/ringkeep_pkcs11.h"
+#include "client/include/ringkeep_pkcs11.h"
 
 P11_ASSERT_SIZE(p11_functions_three, 744, 372, 738);
 P11_ASSERT_SIZE(p11_functions_three_two, 840, 420, 834);

@@ -30,7 +30,7 @@ void compare_tick(struct cluster *c, uint64_t now_ms);
  * If a state transfer has replaced it meanwhile, this records the repair once, and returns. */
 void compare_give_up_state(struct cluster *c, unsigned generation, const char *why);
 
-/* -- the quorum for a repair: others.c -- */
+/* -- the quorum for a repair: repair_permit.c -- */
 
 enum others_task { OTHERS_REPLACE_STORE, OTHERS_REPLACE_LOG };
 bool others_is_sound(const struct peer *p); /* alive, with no known damage; false for NULL */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Completes the recovery from a permanently lost majority (docs/internals/replication.md 9), after
- * cluster/remains.c has rebuilt the log. Once this member leads, its first command sets the new
- * recovery epoch. From then on, everything requested or issued in the old epoch is refused, as are
- * members of that epoch. Loop thread. */
+ * cluster/lost_majority.c has rebuilt the log. Once this member leads, its first command sets the
+ * new recovery epoch. From then on, everything requested or issued in the old epoch is refused, as
+ * are members of that epoch. Loop thread. */
 #include <string.h>
 
 #include "base/log.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The state that all modules of cluster/ share, and this member's links to its peers. Each higher
  * module declares its own state in its own internal.h. Everything runs on the cluster's loop;
- * callers on another loop go through cluster/outside.h.
+ * callers on another loop go through cluster/consensus_thread.h.
  *
  * Lifetimes: anything that may still receive a callback (a link, a core request, a proposal) holds
  * a reference to the cluster. cluster_stop cancels what it can, and the rest sees `stopped`. Once a

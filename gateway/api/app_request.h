@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Answers `ringkeep app`, which starts this program (client/cli/app/gateway.c). It sends one JSON
+/* Answers `ringkeep app`, which starts this program (cli/app/gateway.c). It sends one JSON
  * request to standard input, and reads the reply from standard output. A failure's reply has only
  * `error` (an enum err) and `message`. */
 #ifndef RINGKEEP_GATEWAY_API_APP_REQUEST_H

@@ -12,7 +12,7 @@
 #include "base/config.h"
 #include "base/log.h"
 #include "client/named/transit_name.h"
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 #include "gateway/limits.h"
 
 #define LOCALHOST "localhost:"

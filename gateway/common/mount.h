@@ -9,7 +9,7 @@
 
 #include "base/bytes.h"
 #include "client/link/relogin.h"
-#include "client/ringkeep_ha.h"
+#include "client/include/ringkeep_ha.h"
 #include "gateway/common/config.h"
 
 struct gateway_mount {

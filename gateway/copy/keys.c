@@ -4,7 +4,7 @@
 #include <sys/param.h>
 
 #include "client/certificate/version_chain.h"
-#include "client/cli/key/transit_file.h"
+#include "client/transit/key_file.h"
 #include "client/named/configure.h"
 #include "client/named/data_limits.h"
 #include "client/named/transit_name.h"

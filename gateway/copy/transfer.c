@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Gets a key's material out of Vault. Only this file changes Vault, and it prints each change
  * first. */
-#include "client/cli/key/transit_file.h"
+#include "client/transit/key_file.h"
 #include "gateway/copy/internal.h"
 
 static const char *source_of(const struct copy *x,

@@ -4,7 +4,7 @@
 #define RINGKEEP_GATEWAY_KMIP_CALL_H
 
 #include "base/crypt/key_der.h"
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 #include "proto/kmip/ttlv.h"
 #include "gateway/common/config.h"
 

@@ -9,7 +9,7 @@
 #include "client/cluster_version.h"
 #include "client/link/internal.h"
 #include "client/named/restrict.h"
-#include "client/ringkeep_ha.h"
+#include "client/include/ringkeep_ha.h"
 #include "gateway/kmip/index.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"

@@ -8,7 +8,7 @@
 #include "base/file.h"
 #include "base/shell_word.h"
 #include "base/syserr.h"
-#include "client/cli/app/transit_row.h"
+#include "client/transit/app_row.h"
 #include "client/named/transit_name.h"
 #include "gateway/api/app_request.h"
 #include "gateway/auth/auth.h"

@@ -10,7 +10,7 @@
 #include "base/crypt/x509_server.h"
 #include "base/crypt/x509_sign.h"
 #include "base/file.h"
-#include "base/kit.h"
+#include "host/kit.h"
 #include "base/log.h"
 #include "base/syserr.h"
 #include "gateway/setup/setup.h"

@@ -9,7 +9,7 @@
 #include "base/address.h"
 #include "base/config.h"
 #include "base/file.h"
-#include "base/kit.h"
+#include "host/kit.h"
 #include "base/log.h"
 #include "base/syserr.h"
 #include "base/text.h"

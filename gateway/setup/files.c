@@ -11,7 +11,7 @@
 #include "base/address.h"
 #include "base/child.h"
 #include "base/file.h"
-#include "base/kit.h"
+#include "host/kit.h"
 #include "base/listen_check.h"
 #include "base/log.h"
 #include "base/parse.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Copies a gateway's identity into a recovery kit, and back. Of its client only the key is kept:
  * the certificates would expire in the kit, and a restore gets new ones. */
-#include "base/kit.h"
+#include "host/kit.h"
 
 #include <dirent.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #include "gateway/setup/limits_check.h"
 
 #include "base/log.h"
-#include "client/ringkeep_named.h"
+#include "client/include/ringkeep_named.h"
 #include "gateway/common/capacity.h"
 #include "gateway/kmip/registry.h"
 #include "http/fetch.h"

@@ -18,7 +18,7 @@
 #include "base/child.h"
 #include "base/crypt/base64.h"
 #include "base/file.h"
-#include "base/kit.h"
+#include "host/kit.h"
 #include "base/log.h"
 #include "base/shell_word.h"
 #include "base/syserr.h"

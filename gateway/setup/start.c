@@ -15,7 +15,7 @@
 #include "base/child.h"
 #include "base/clock.h"
 #include "base/file.h"
-#include "base/kit.h"
+#include "host/kit.h"
 #include "base/log.h"
 #include "base/parse.h"
 #include "base/syserr.h"

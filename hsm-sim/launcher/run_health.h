@@ -6,7 +6,7 @@
 
 #include "base/core_damage.h"
 #include "base/launcher_report.h"
-#include "base/tpm.h"
+#include "host/tpm.h"
 
 /* If after_crash is set, the previous launcher did not stop cleanly. That counts as a restart, and
  * the previous launcher's counts are kept. */

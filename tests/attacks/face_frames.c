@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "client/pkcs11/p11.h"
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 #include "tests/attacks/raw.h"
 
 #define TLV_LIMIT 262144u

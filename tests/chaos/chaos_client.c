@@ -27,7 +27,7 @@
 #include "base/bytes.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 #include "proto/key/template.h"
 
 #define OBJECTS 24u      /* keys that this client owns at a time */

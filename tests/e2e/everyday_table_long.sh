@@ -45,7 +45,7 @@ follows_rules() { # follows_rules COMMAND ARGUMENT...: the arguments that follow
 }
 mapfile -t examples < <(rk help --json | jq -r '.rows[].example' | grep -E '^((key|cert) [a-z-]+|module (bind|call)|sign|verify|..crypt|hmac) web( |$)')
 t "every key command of the table has an example" is "${#examples[@]}" \
-    "$(tr -d '\n' <"$here/client/cli/local.def" | grep -oP 'CLIENT\("(?!keyring |role |stc )((?!CLIENT|LOCAL).)*?"<keyring>[^"]*", +"[a-z]' | wc -l)"
+    "$(tr -d '\n' <"$here/cli/local.def" | grep -oP 'CLIENT\("(?!keyring |role |stc )((?!CLIENT|LOCAL).)*?"<keyring>[^"]*", +"[a-z]' | wc -l)"
 for example in "${examples[@]}"; do
     read -ra words <<<"${example#* web}"
     t "${example%% web*} follows the rules for the variables" follows_rules "${example%% web*}" "${words[@]}"

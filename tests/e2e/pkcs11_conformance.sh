@@ -15,7 +15,7 @@ if openssl_has_ml_kem; then # the mechanism list must not grow while the suite r
     t "the members report their post-quantum algorithms" wait_ok 60 "the reports" members_report "ML-KEM ML-DSA SLH-DSA"
 fi
 suite "$BUILD" || e2e_failed=1
-vendor_functions() { sed -n 's/^CK_RV \(CA_[A-Za-z]*\)(.*/\1/p' "$here/client/ringkeep_pkcs11.h" | LC_ALL=C sort | tr '\n' ' '; }
+vendor_functions() { sed -n 's/^CK_RV \(CA_[A-Za-z]*\)(.*/\1/p' "$here/client/include/ringkeep_pkcs11.h" | LC_ALL=C sort | tr '\n' ' '; }
 standard_functions() {
     { printf 'C_%s\n' Initialize GetFunctionList GetInterface GetInterfaceList && sed -nE 's/^[A-Z]+\((\w+),.*/C_\1/p' "$here"/tests/conformance/calls*.def; } |
         LC_ALL=C sort -u | tr '\n' ' '

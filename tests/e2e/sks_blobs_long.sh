@@ -36,7 +36,7 @@ t "the inserted objects keep their ids and labels" is "$(objects_of users)" "$be
 
 sanitize=()
 [[ $BUILD != */asan ]] || sanitize=("-fsanitize=address,undefined")
-t "the remote-signing example compiles" cc -std=c11 -Wall -Wextra -Wpedantic -Werror "${sanitize[@]}" -I"$here/client" -o service \
+t "the remote-signing example compiles" cc -std=c11 -Wall -Wextra -Wpedantic -Werror "${sanitize[@]}" -I"$here/client/include" -o service \
     "$here/examples/remote_signing.c" "$BUILD/libringkeep.so.0" -Wl,-rpath,"$BUILD" -lsqlite3
 coproc SERVICE { RINGKEEP_CONF=$CONF timeout 600 ./service users "$(pin demo)" keys.db; }
 exec {to}>&"${SERVICE[1]}" {from}<&"${SERVICE[0]}"

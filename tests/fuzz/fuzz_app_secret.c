@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Fuzzes the reading of an application's Kubernetes Secret. Fuzzers are linked without client/cli.
+/* Fuzzes the reading of an application's Kubernetes Secret. Fuzzers are linked without cli.
  */
 #include <stdlib.h>
 
-#include "client/cli/app/secret_file.c" /* NOLINT(bugprone-suspicious-include) */
+#include "cli/app/secret_file.c" /* NOLINT(bugprone-suspicious-include) */
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -5,7 +5,7 @@
 
 #include "base/control.h"
 #include "base/crypt/systemd_credential.h"
-#include "base/tpm.h"
+#include "host/tpm.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Fuzzes the declaration of `ringkeep apply`. Fuzzers are linked without client/cli, so this file
+/* Fuzzes the declaration of `ringkeep apply`. Fuzzers are linked without cli, so this file
  * includes the sources that it needs and replaces two helpers. */
 #include <sys/mman.h>
 
-#include "client/cli/apply/declaration.c"   /* NOLINT(bugprone-suspicious-include) */
-#include "client/cli/command/policy_text.c" /* NOLINT(bugprone-suspicious-include) */
+#include "cli/apply/declaration.c" /* NOLINT(bugprone-suspicious-include) */
+#include "cli/policy/text.c"       /* NOLINT(bugprone-suspicious-include) */
 #include "tests/fuzz/fuzz.h"
 
 static char reported[CLI_PATH];

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
-#include "base/rsyslog/rsyslog.h"
+#include "host/rsyslog/rsyslog.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/lib/keyring_fixture.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Fuzzes input lines of an account's shell. Fuzzers are linked without client/cli, so this file
+/* Fuzzes input lines of an account's shell. Fuzzers are linked without cli, so this file
  * includes the one source file it needs and defines a few commands. */
-#include "client/cli/main/line.c" /* NOLINT(bugprone-suspicious-include) */
+#include "cli/main/line.c" /* NOLINT(bugprone-suspicious-include) */
 #include "client/base/limits.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -3,7 +3,7 @@
  * certificate requests. */
 #include <string.h>
 
-#include "client/cli/key/transit_file.h"
+#include "client/transit/key_file.h"
 #include "proto/encrypted_file.h"
 #include "proto/key/container.h"
 #include "proto/key/pkcs11_numbers.h"

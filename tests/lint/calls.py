@@ -14,11 +14,11 @@ BUILD = Path("build/dev")
 CORE_MAIN, CORE_LIST = "hsm-sim/core/hsm_main.c", "hsm-sim/core/files.txt"
 # The lowest layer comes first. Directories on one line may not call each other, which rules out cycles,
 # except in these libraries.
-PEERS_MAY_CALL = re.compile("proto/|sks/|client/(?!cli/)")
+PEERS_MAY_CALL = re.compile("proto/|sks/|client/")
 LAYERS = """
 base
 base/crypt
-base/rsyslog http
+host/rsyslog host http
 proto/key proto/kmip
 proto
 proto/audit proto/backup proto/ped proto/stc proto/stored
@@ -49,12 +49,15 @@ appliance/rollover
 appliance/request
 appliance/object appliance/stc
 appliance/client_listener
+appliance/audit/export
+appliance/health/service
 appliance/command appliance/periodic
 appliance/approval appliance/console_session appliance/keyring appliance/module appliance/ped
 appliance/backup appliance/partition
-appliance/checklist
-appliance/account
+appliance/health/checklist
+appliance/account appliance/audit
 appliance/admin
+appliance/health
 appliance/ca
 appliance/admin_listener
 appliance/monitoring appliance/rest
@@ -65,16 +68,18 @@ client/base
 client/link client/stc
 client client/entry client/named
 client/ha
-client/certificate
+client/certificate client/transit
 client/pkcs11 client/pkcs11/object client/pkcs11/operation
-client/cli/admin
-client/cli
-client/cli/key client/cli/ped
-client/cli/backup
-client/cli/command client/cli/partition
-client/cli/apply
-client/cli/app client/cli/module client/cli/setup
-client/cli/main
+cli/admin
+cli
+cli/key cli/ped
+cli/backup
+cli/approval cli/audit cli/client cli/partition cli/policy
+cli/ha cli/health cli/keyring
+cli/member
+cli/apply
+cli/app cli/module cli/setup
+cli/main
 gateway/common
 gateway/api
 gateway/auth gateway/transit
@@ -83,14 +88,14 @@ gateway/copy
 gateway
 """
 LEVEL = {name: level for level, line in enumerate(LAYERS.split("\n")) for name in line.split()}
-# The only call up the layers. It hands over the functions of struct virtual_slots (client/link/virtual.h).
-UPWARD = {("client/open.c", "ha_open")}
+# The calls up the layers. The first hands over the functions of struct virtual_slots (client/link/virtual.h).
+UPWARD = {("client/open.c", "ha_open"), ("appliance/admin/cluster.c", "status_put_next_lost_smk")}
 
 # Library functions that some files may not call: a pattern of the files, the functions, and the reason.
 FORBIDDEN = (
-    ("client/cli/admin/", "v?f?printf|f?puts|f?putc|putchar|fwrite|stdout|stderr|readpassphrase|os_read_password|os_read_answer",
+    ("cli/admin/", "v?f?printf|f?puts|f?putc|putchar|fwrite|stdout|stderr|readpassphrase|os_read_password|os_read_answer",
      "this layer neither prints nor prompts"),
-    (r"client/cli/(?!main/|app/(kmip_)?lines\.c)", "pipe2?|open_memstream",
+    (r"cli/(?!main/|app/(kmip_)?lines\.c)", "pipe2?|open_memstream",
      "a command shares functions with another, and does not feed it or read its output"),
 )
 

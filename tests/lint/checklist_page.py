@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Generates the table of docs/operations/production-checklist.md from appliance/checklist/checks.def, and requires for
+"""Generates the table of docs/operations/production-checklist.md from appliance/health/checklist/checks.def, and requires for
 each check a test that breaks its protection (`breaks` in tests/lib/checklist.sh).
 
 checklist_page.py          fails if the page is out of date, or a check lacks that test
@@ -11,7 +11,7 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-PAGE, TABLE = "docs/operations/production-checklist.md", "appliance/checklist/checks.def"
+PAGE, TABLE = "docs/operations/production-checklist.md", "appliance/health/checklist/checks.def"
 BLOCK = re.compile(r"(?<=<!-- generated: checks -->\n).*?(?=<!-- end -->)", re.S)
 ROW = re.compile(r'^CHECK\(\w+, "(.*?)", (\w+), \w+, \w+,\s+"(.*?)",\s+".*?",\s+"(.*?)",\s+"(.*?)"\)$', re.M)
 WATCHED = {"ESSENTIAL": "", "ADVISED": "", "COMPARED": "differs", "REMEMBERED": "differs, lapses"}

@@ -16,7 +16,7 @@ import admin_table  # noqa: E402
 def commands() -> set[str]:
     """The commands that a user can type, under the names that help shows."""
     admin = [name for name, command in admin_table.COMMANDS.items() if not command.internal]
-    local = re.findall(r'^(?:LOCAL|CLIENT)\("([^"]+)",[^"]*"[^"]', Path("client/cli/local.def").read_text(), re.M)
+    local = re.findall(r'^(?:LOCAL|CLIENT)\("([^"]+)",[^"]*"[^"]', Path("cli/local.def").read_text(), re.M)
     public = dict(re.findall(r'"(.*)", "(.*)"', Path("proto/answer.c").read_text().split("renamed[] =")[1].split(";")[0]))
     gateway = re.findall(r"ringkeep-gateway \[--config FILE] ([a-z-]+)", Path("gateway/gateway_main.c").read_text())
     return {public.get(name, name) for name in admin + local} | {f"ringkeep-gateway {name}" for name in gateway}

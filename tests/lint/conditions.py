@@ -7,7 +7,7 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-PRODUCT = ("appliance", "base", "client", "cluster", "gateway", "hsm-sim", "http", "keyring", "proto", "raft-glue", "sks")
+PRODUCT = ("appliance", "base", "cli", "client", "cluster", "gateway", "host", "hsm-sim", "http", "keyring", "proto", "raft-glue", "sks")
 TEXT = re.compile(r"""("(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)+')|/\*.*?\*/""", re.DOTALL)
 CHAIN = re.compile(r"\b(\w+) = \1 [!=]= (?:ERR_OK|CKR_OK)\s+\?")
 

@@ -27,8 +27,8 @@ def mapping(path: str, pattern: str) -> dict[str, str]:
 
 
 def rows() -> Iterator[str]:
-    codes = mapping("client/cli/exit_code.c", r"(CODE_\w+) = (\d+)")
-    exits = mapping("client/cli/exit_code.c", r"\[ERR_(\w+)\] = (CODE_\w+)")
+    codes = mapping("cli/exit_code.c", r"(CODE_\w+) = (\d+)")
+    exits = mapping("cli/exit_code.c", r"\[ERR_(\w+)\] = (CODE_\w+)")
     http = mapping("appliance/rest/reply.c", r"\{ ERR_(\w+), (\d+) \}")
     pkcs11 = mapping("client/pkcs11/rv.c", r"\{ ERR_(\w+), CKR_(\w+) \}")
     yield "|No.|Name|Exit|HTTP|`CKR_`|Meaning|\n|---|---|---|---|---|---|\n"

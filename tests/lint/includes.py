@@ -8,17 +8,19 @@ import sys
 
 ALLOWED = {
     "base": {"base"},
+    "host": {"host", "base"},
     "http": {"http", "base"},
     "proto": {"proto", "base"},
     "sks": {"sks", "base", "proto"},
     "keyring": {"keyring", "base", "proto", "sks/blob.h"},
     "raft-glue": {"raft-glue", "base", "proto", "keyring"},
     "cluster": {"cluster", "base", "proto", "keyring", "raft-glue"},
-    "hsm-sim": {"hsm-sim", "base", "proto", "sks"},
+    "hsm-sim": {"hsm-sim", "base", "host", "proto", "sks"},
     "client": {"client", "base", "proto"},
-    "appliance": {"appliance", "base", "http", "proto", "sks", "keyring", "raft-glue", "cluster",
+    "cli": {"cli", "base", "host", "proto", "client"},
+    "appliance": {"appliance", "base", "host", "http", "proto", "sks", "keyring", "raft-glue", "cluster",
                   "hsm-sim/driver/core_client.h"},
-    "gateway": {"gateway", "base", "http", "proto", "client"},
+    "gateway": {"gateway", "base", "host", "http", "proto", "client"},
     "bench": {"bench", "base", "proto", "client"},
 }
 # Maps a header to the only path prefixes that may include it.
@@ -33,8 +35,8 @@ ONLY = {
 # Each runs in a different process. What they share is in hsm-sim/boundary/.
 PROCESSES = ("hsm-sim/core/", "hsm-sim/driver/", "hsm-sim/launcher/", "hsm-sim/module/")
 # The client library also builds for Windows, so it may include only the system headers that MinGW-w64 has.
-LIBRARY = re.compile("base/(?!os/)|proto/|client/(?!cli/)")
-LINUX_ONLY = re.compile(r"base/(auto_unseal|child|control|disk_space|executor\w*|launcher_report|listen_check|location|mailbox|mtk_claim|reject|tpm)\.|base/rsyslog/|proto/audit/order\.")
+LIBRARY = re.compile("base/(?!os/)|proto/|client/")
+LINUX_ONLY = re.compile(r"base/(child|control|disk_space|executor\w*|launcher_report|listen_check|location|mailbox|reject)\.|proto/audit/order\.")
 PORTABLE = re.compile(r"(assert|ctype|errno|fcntl|inttypes|limits|pthread|sched|search|std\w+|strings?|time|unistd"
                       r"|sys/(param|stat|types)|jansson|\w+\.pb-c|(openssl|p11-kit|protobuf-c)/.*)\.h")
 INCLUDE = re.compile(r'^\s*#\s*include\s+([<"])([^>"]+)[>"]')

@@ -44,7 +44,7 @@ nodes=(-Xclang -analyzer-config -Xclang "max-nodes=${NODES:-225000},unix.Dynamic
 clang_tidy() {
     printf '%s\n' "${sources[@]}" | NODES="${nodes[*]/#/--extra-arg=}" xargs -P "$(nproc)" -n 32 bash -c '
         # shellcheck disable=SC2086
-        clang-tidy --quiet $NODES "$@" -- -std=gnu11 -D_GNU_SOURCE -I. -Iclient -isystem client/sdk -isystem build/gen \
+        clang-tidy --quiet $NODES "$@" -- -std=gnu11 -D_GNU_SOURCE -I. -Iclient/include -isystem client/sdk -isystem build/gen \
             -isystem build/borrowed/raft/usr/include -isystem build/borrowed/llhttp/usr/include -isystem /usr/include/p11-kit-1 "-DRINGKEEP_VERSION=\"0\""' clang_tidy 2>/dev/null
 }
 windows_only=('base/os/windows*.c' 'tests/windows/*.c')

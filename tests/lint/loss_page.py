@@ -12,7 +12,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGE, TABLE = "docs/reference/irreversible.md", "proto/table/loss.def"
-COMMANDS = ("proto/table/admin.def", "client/cli/local.def")
+COMMANDS = ("proto/table/admin.def", "cli/local.def")
 TEXT = r'"((?:[^"\\]|\\.)*)"'
 COLUMNS = {"ANNOUNCED": 5, "FINAL": 3, "EVENT": 3, "REVERSIBLE": 1}
 

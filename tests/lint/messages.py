@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Checks that every command-line message has a test case. Each message in client/cli, and each refusal in
-the daemon's ADMIN_DIRECTORIES, must be covered by a row of tests/unit/client/cli/cli_errors.def or of the
+"""Checks that every command-line message has a test case. Each message in cli, and each refusal in
+the daemon's ADMIN_DIRECTORIES, must be covered by a row of tests/unit/cli/cli_errors.def or of the
 table in tests/e2e/cli_errors.sh. A row covers the message that its text matches best."""
 import re
 import sys
@@ -10,8 +10,8 @@ from difflib import SequenceMatcher
 from pathlib import Path
 from typing import NamedTuple
 
-TABLE, SCRIPT = "tests/unit/client/cli/cli_errors.def", "tests/e2e/cli_errors.sh"
-ADMIN_DIRECTORIES = ("account", "admin", "admin_listener", "command", "keyring")
+TABLE, SCRIPT = "tests/unit/cli/cli_errors.def", "tests/e2e/cli_errors.sh"
+ADMIN_DIRECTORIES = ("account", "admin", "admin_listener", "audit", "command", "health", "keyring")
 STRING = r'"(?:[^"\\]|\\.)*"'
 TOKEN = re.compile(rf"{STRING}|'(?:[^'\\]|\\.)+'|[(),]|[^\"'(),]+")
 # The index of each function's message argument. Later arguments may hold further parts of the message.
@@ -80,7 +80,7 @@ def of_shell(path: Path) -> Iterator[Message]:
                 if call[1].endswith("printf") and not literal.startswith(("ringkeep: ", "problem: ")):
                     continue  # not an error message
                 if i == 0 or literal.count(" ") > 2:
-                    yield Message(source_name(path).removeprefix("cli/").removeprefix("command/").removeprefix("main/").removeprefix("setup/"), line, literal)
+                    yield Message(source_name(path), line, literal)
 
 
 def refusals_only(text: str) -> str:
@@ -137,7 +137,7 @@ def weight(message: str, words: str) -> int:
 
 
 def main() -> int:
-    messages = [m for p in sorted(Path("client/cli").rglob("*.c")) for m in of_shell(p)]
+    messages = [m for p in sorted(Path("cli").rglob("*.c")) for m in of_shell(p)]
     messages += [m for name in ADMIN_DIRECTORIES for p in sorted(Path("appliance", name).glob("*.c")) for m in of_member(p)]
     own = [m for m in messages if re.search("[a-z]{3}", "".join(fixed(m.text)))]
     named: set[tuple[str, str]] = set()

@@ -22,7 +22,7 @@ BEGIN = re.compile(rf"(?:(?:^|: |  |['`]|\b(?:run|see|with|check|use|exec) )(?:{
 END = re.compile(r"[;,:.)](?:\s|$)|(?<!\\)\n|`| \(| (?:and|or|on|as|to|at|in|is|has|from|if|for|with|which|that|of) ")
 CONSTANT = rf"(?:{STRING}|[A-Z][A-Z_\d]+)(?:\s*{STRING})*"
 SAFE = re.compile(rf"{CONSTANT}|(?:SHELL_WORD\w*|shell_word_or|role_name|hex_from)\(.*\)|(?:s->)?command->name", re.S)
-HELP = "client/cli/main/"  # prints only the names and examples of commands
+HELP = "cli/main/"  # prints only the names and examples of commands
 NOT_PRINTED = {"syserr", "syserr_code"}  # these name a failed system call, such as chmod
 
 

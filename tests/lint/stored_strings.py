@@ -12,7 +12,7 @@ from pathlib import Path
 
 PAGE = Path("docs/internals/formats.md")
 HEADING = "## Strings that never change"
-PRODUCT = ("appliance", "base", "client", "cluster", "hsm-sim", "keyring", "proto", "raft-glue", "sks")
+PRODUCT = ("appliance", "base", "cli", "client", "cluster", "host", "hsm-sim", "keyring", "proto", "raft-glue", "sks")
 TOKEN = re.compile(r"""/\*.*?\*/|//[^\n]*|('(?:[^'\\\n]|\\.)+'|"(?:[^"\\\n]|\\.)*")""", re.DOTALL)
 LITERAL = re.compile(r"""'(?:[^'\\\n]|\\.)+'|"((?:[^"\\\n]|\\.)*)\"""")
 CHARACTERS = re.compile(r"'[^'\\]'(?:,\s*'[^'\\]')+")

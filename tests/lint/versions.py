@@ -35,10 +35,10 @@ NO_FEATURE = {"CLUSTER": ("0", "COMMAND_VERSION"), "PROTOCOL": ("0", "PROTOCOL_M
 FLOOR_NAMES = {"CLUSTER": "CLUSTER_VERSION_FLOOR", "PROTOCOL": "PROTOCOL_MINOR_FLOOR"}
 FLOOR_USE = re.compile(r"\b(?:%s|\w+_below_floor)\b" % "|".join(FLOOR_NAMES.values()))
 FLOOR_CODE = ("proto/version.h", "cluster/health/abilities.c", "cluster/health/leadership.c", "cluster/health/raise.c",
-              "cluster/join/peer_unseal.c", "cluster/link/greet.c", "appliance/admin/status_next.c", "appliance/admin/version.c",
+              "cluster/join/peer_unseal.c", "cluster/link/greet.c", "appliance/health/next.c", "appliance/admin/version.c",
               "appliance/command/floor.c", "appliance/backup/announce.c", "appliance/periodic/periodic.c",
               "appliance/periodic/use_reports.c", "appliance/request/dispatch.c", "appliance/request/session.c", "appliance/task/appliance.c",
-              "appliance/task/appliance.h", "client/cli/command/setup_commands.c", "client/link/hello.c")
+              "appliance/task/appliance.h", "cli/member/create_join.c", "client/link/hello.c")
 COMPARES, FIXED = r"\s*(?:[<>=!]=|<|(?<!-)>)\s*", r"\b(\d+u?|[A-Z][A-Z0-9_]+)\b(?!\()"
 
 Row = namedtuple("Row", "name kind number release reader feature below")

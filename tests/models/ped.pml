@@ -6,7 +6,7 @@
  *
  *   model      code
  *   open       ped_ask, hsm-sim/core/ped/requests.c
- *   answer     cli_ped_present, client/cli/ped/present.c
+ *   answer     cli_ped_present, cli/ped/present.c
  *   deliver    take_share, hsm-sim/core/ped/requests.c
  *   use        ped_officer_login and ped_permits, hsm-sim/core/login/ped_login.c
  *   reenroll   finish_enroll, hsm-sim/core/login/ped_change.c */

@@ -19,7 +19,7 @@
 
 #include "base/bytes.h"
 #include "base/crypt/crypt.h"
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/template.h"
 

@@ -25,7 +25,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/ringkeep_ha.h"
+#include "client/include/ringkeep_ha.h"
 #include "proto/inputs.h"
 #include "tests/lib/fixture/client.h"
 #include "tests/lib/reference.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/bytes.h"
-#include "client/ringkeep_module.h"
+#include "client/include/ringkeep_module.h"
 
 int main(int argc, char **argv)
 {

@@ -18,7 +18,7 @@
 #include <p11-kit/pkcs11.h>
 
 #include "client/base/limits.h"
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 
 #define SPARE_ATTEMPTS 5000u
 #define WARM_UP 20u /* cycles that fill the caches of OpenSSL and the allocator */

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/ringkeep_pkcs11.h"
+#include "client/include/ringkeep_pkcs11.h"
 
 #define CA(name) ((__typeof__(CA_##name) *)dlsym(module, "CA_" #name))
 #define MESSAGES 300u

@@ -11,7 +11,7 @@
 
 #include <p11-kit/pkcs11.h>
 
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 
 #define KWP 0x210bUL
 #define ASSIGNED 0xd24b0001UL

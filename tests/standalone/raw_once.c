@@ -21,7 +21,7 @@
 #include "client.pb-c.h"
 #include "proto/wire.h"
 #include "client/link/state.h"
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 #include "keyring/limits.h"
 #include "proto/key/template.h"
 

@@ -22,7 +22,7 @@
 
 #include "base/clock.h"
 #include "base/err.h"
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 #include "tests/lib/fixture/client.h"
 #include "tests/lib/retried.h"
 

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Luna's functions for externally stored key blobs and for cloning (client/ringkeep_pkcs11.h). */
+/* Luna's functions for externally stored key blobs and for cloning
+ * (client/include/ringkeep_pkcs11.h). */
 #include <stdlib.h>
 
 #include "client/pkcs11/refusal.h"
-#include "client/ringkeep_blobs.h"
-#include "client/ringkeep_pkcs11.h"
+#include "client/include/ringkeep_blobs.h"
+#include "client/include/ringkeep_pkcs11.h"
 
 #define MAX_OBJECTS LIMIT_CONTAINER_OBJECTS
 #define SIGNATURES_AT_ONCE 256u

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "client/pkcs11/refusal.h"
-#include "client/ringkeep_pkcs11.h"
+#include "client/include/ringkeep_pkcs11.h"
 #include "proto/key/mechanism_policy.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/policy.h"

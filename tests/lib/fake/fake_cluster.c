@@ -23,7 +23,7 @@
 #include "base/crypt/tls.h"
 #include "admin.pb-c.h"
 #include "client.pb-c.h"
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 #include "proto/wire.h"
 #include "peer.pb-c.h"
 #include "client/link/pins.h"

@@ -610,7 +610,7 @@ Test(accounts, the_uid_of_a_deleted_account_is_not_reused, .timeout = 60)
 #define NOBODY "account", "nobody"
 #define ALICE "account", "alice"
 
-/* tests/unit/client/cli/cli_errors.def names these rows. */
+/* tests/unit/cli/cli_errors.def names these rows. */
 static const struct refusal {
     enum err error;
     const char *words, *command, *argument[5];

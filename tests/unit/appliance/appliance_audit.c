@@ -5,8 +5,8 @@
 
 #include "tests/lib/fixture/appliance.h"
 
-#include "appliance/periodic/export_files.h"
-#include "appliance/periodic/export_space.h"
+#include "appliance/audit/export/files.h"
+#include "appliance/audit/export/space.h"
 
 #define FIXTURE                                                                                    \
     APPLIANCE_FIXTURE_SCOPED fixture;                                                              \

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
-#include "base/rsyslog/rsyslog.h"
+#include "host/rsyslog/rsyslog.h"
 
 #define INPUT "input(type=\"imfile\" file=\"./*.log\")\n"
 #define TCP "action(type=\"omfwd\" target=\"logs\" port=\"6514\" protocol=\"tcp\"\n"

@@ -11,7 +11,7 @@
 #include "base/random.h"
 #include "client/config.h"
 #include "client/link/pins.h"
-#include "client/ringkeep.h"
+#include "client/include/ringkeep.h"
 
 static char path[64];
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests members that run consensus on its own thread (cluster/outside.h). A busy or stalled client
- * event loop must not affect the other members. */
+/* Tests members that run consensus on its own thread (cluster/consensus_thread.h). A busy or
+ * stalled client event loop must not affect the other members. */
 #include <criterion/criterion.h>
 #include <string.h>
 

@@ -8,7 +8,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/tpm.h"
+#include "host/tpm.h"
 #include "hsm-sim/core/state/memory.h"
 #include "hsm-sim/core/state/state.h"
 #include "hsm-sim/core/tamper/tamper.h"

@@ -1,0 +1,267 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `client doctor`: checks each member's reachability, identity, clock and version, and whether it
+ * knows this client. */
+#include "cli/health/doctor.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "client.pb-c.h"
+#include "proto/wire.h"
+#include "client/base/text.h"
+#include "client/link/conn.h"
+#include "client/link/hello.h"
+#include "proto/version.h"
+
+#define SKEW_WARN_S 5u /* the same tolerance as for a joining member */
+#define SKEW_FAIL_S 30u
+
+struct visit {
+    struct doctor *d;
+    char addresses[2 * LIMIT_MEMBERS][LIMIT_ADDRESS];
+    bool listed[2 * LIMIT_MEMBERS];           /* in the map of a member that serves */
+    unsigned findings[2 * LIMIT_MEMBERS + 1]; /* where each address's findings begin */
+    size_t count;
+    unsigned reached, served;
+};
+
+static void add_address(struct visit *v, const char *address, bool listed)
+{
+    for (size_t i = 0; i < v->count; i++) {
+        if (strcmp(v->addresses[i], address) == 0) {
+            v->listed[i] = v->listed[i] || listed;
+            return;
+        }
+    }
+    if (v->count < 2 * (size_t)LIMIT_MEMBERS && strlen(address) < LIMIT_ADDRESS) {
+        v->listed[v->count] = listed;
+        (void)snprintf(v->addresses[v->count++], LIMIT_ADDRESS, "%s", address);
+    }
+}
+
+/* Returns advice for the text of a TLS error. */
+static const char *advise_tls(const char *reason)
+{
+    static const char other_ca[] = "ca.crt does not belong to this cluster: register this client "
+                                   "again, or after a CA rotation run ringkeep client trust";
+    static const struct {
+        const char *word, *advice;
+    } table[] = {
+        { "not yet valid", "check the clocks of this machine and the member" },
+        { "expired", "check this machine's clock; if it is right, the certificate has expired: "
+                     "register this client again" },
+        { "unknown ca", "the member does not trust this client's CA, so it belongs to another "
+                        "cluster; register this client there" },
+        { "self-signed", other_ca },
+        { "self signed", other_ca },
+        { "issuer", other_ca },
+        { "signature", other_ca },
+        { "wrong version", "this port is not a Ringkeep client listener: the default is 1792" },
+    };
+    for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
+        if (strstr(reason, table[i].word) != NULL) {
+            return table[i].advice;
+        }
+    }
+    return "check that this is the cluster's client listener (port 1792); if so, register this "
+           "client again";
+}
+
+static void report_unreached(struct doctor *d, enum err e, const char *address)
+{
+    const char *text = client_text_get();
+    if (e == ERR_TLS) {
+        doctor_add_finding(d, DOCTOR_FAIL, e, address, advise_tls(text), "%s", text);
+    } else {
+        doctor_add_finding(
+            d, DOCTOR_WARN, ERR_UNREACHABLE, address,
+            "start the member, or repair the network; other members serve in the meantime",
+            "is not responding: %s", text[0] == '\0' ? err_text(e) : text);
+    }
+}
+
+static void check_clock(struct doctor *d, const char *address, const Ringkeep__Reply *reply)
+{
+    if (!reply->has_wall_s) {
+        return;
+    }
+    const uint64_t here = clock_wall_s(clock_system());
+    const bool ahead = here > reply->wall_s;
+    const uint64_t skew = ahead ? here - reply->wall_s : reply->wall_s - here;
+    if (skew > SKEW_WARN_S) {
+        const bool fatal = skew > SKEW_FAIL_S;
+        doctor_add_finding(d, fatal ? DOCTOR_FAIL : DOCTOR_WARN, fatal ? ERR_REFUSED : ERR_OK,
+                           address,
+                           "synchronize the clocks of this machine and the member with NTP",
+                           "this machine's clock is %llu s %s the member's%s",
+                           (unsigned long long)skew, ahead ? "ahead of" : "behind",
+                           fatal ? ": certificates and new login keys may seem out of date" : "");
+    }
+}
+
+static void check_version(struct doctor *d, const char *address, const Ringkeep__Reply *reply)
+{
+    if (reply->software != NULL && strcmp(reply->software, RINGKEEP_VERSION) != 0) {
+        doctor_add_finding(d, DOCTOR_WARN, ERR_OK, address,
+                           "upgrade both to the same version when possible",
+                           "runs Ringkeep %.32s, this is %s", reply->software, RINGKEEP_VERSION);
+    }
+}
+
+/* Returns the responding member's own entry in its member map, or NULL. */
+static const Ringkeep__MapMember *own_row(const Ringkeep__Reply *reply)
+{
+    for (size_t i = 0; reply->map != NULL && i < reply->map->n_members; i++) {
+        const Ringkeep__MapMember *m = reply->map->members[i];
+        if (reply->has_member_id &&
+            bytes_equal(wire_bytes(m->member_id), wire_bytes(reply->member_id))) {
+            return m;
+        }
+    }
+    return NULL;
+}
+
+static void take_map(struct visit *v, const Ringkeep__Reply *reply, bool serves)
+{
+    for (size_t i = 0; reply->map != NULL && i < reply->map->n_members && i < LIMIT_MEMBERS; i++) {
+        add_address(v, reply->map->members[i]->address, serves);
+    }
+}
+
+static void take_hello(struct visit *v,
+                       const char *address,
+                       const char *group,
+                       const Ringkeep__Reply *reply)
+{
+    struct doctor *d = v->d;
+    const Ringkeep__MapMember *own = own_row(reply);
+    const bool sealed = own != NULL && !own->authorized;
+    if (reply->has_cluster_id &&
+        !bytes_equal(wire_bytes(reply->cluster_id), bytes_of(d->config.cluster_id, ID_SIZE))) {
+        doctor_add_finding(d, DOCTOR_FAIL, ERR_IDENTITY, address,
+                           "correct [cluster] id and member in the configuration",
+                           "is a member of another cluster");
+        return;
+    }
+    take_map(v, reply, !sealed);
+    check_clock(d, address, reply);
+    check_version(d, address, reply);
+    if (sealed) {
+        doctor_add_finding(d, DOCTOR_WARN, ERR_SEALED, address,
+                           "on that member, run: ringkeep cluster unseal",
+                           "%.64s responds, but is not authorized to use keys", own->name);
+        return;
+    }
+    v->served++;
+    doctor_add_finding(d, DOCTOR_OK, ERR_OK, address, "", "%.64s responds, key exchange %s%s%.64s",
+                       own == NULL ? "a member" : own->name, group,
+                       reply->map != NULL && reply->map->affinity != NULL
+                           ? (own != NULL && own->preferred ? ", of the affinity group "
+                                                            : ", outside the affinity group ")
+                           : "",
+                       reply->map != NULL && reply->map->affinity != NULL ? reply->map->affinity
+                                                                          : "");
+}
+
+static void send_hello(struct visit *v, struct client_conn *conn, const char *address)
+{
+    MESSAGE_SCOPED *arena = NULL;
+    Ringkeep__Reply *reply = NULL;
+    Ringkeep__Hello hello = RINGKEEP__HELLO__INIT;
+    static char software[] = "ringkeep client doctor " RINGKEEP_VERSION;
+    hello.major = PROTOCOL_MAJOR;
+    hello.minor = PROTOCOL_MINOR;
+    hello.software = software;
+    enum err e = client_conn_exchange(conn, FRAME_HELLO, &hello, client_now_ms() + LIMIT_REQUEST_MS,
+                                      &arena, &reply);
+    if (e != ERR_OK) {
+        report_unreached(v->d, e, address);
+        return;
+    }
+    v->reached++;
+    e = err_from_wire(reply->error);
+    if (client_hello_is_too_old(reply)) {
+        doctor_add_finding(v->d, DOCTOR_FAIL, ERR_PROTOCOL, address,
+                           "upgrade that member, or use a client of " RELEASE_FLOOR " until then",
+                           "runs a release before %s, which this client refuses", RELEASE_FLOOR);
+    } else if (e == ERR_IDENTITY) {
+        doctor_add_finding(
+            v->d, DOCTOR_FAIL, e, address,
+            "register this client, on a member: ringkeep client register NAME --out DIR; or, if "
+            "'app add' made it: ringkeep app replace NAME",
+            "does not know this client's certificate, or it was revoked");
+    } else if (e == ERR_UNSUPPORTED) {
+        doctor_add_finding(
+            v->d, DOCTOR_FAIL, e, address, "install the library of the cluster's version",
+            "uses a protocol version other than %u.%u", PROTOCOL_MAJOR, PROTOCOL_MINOR);
+    } else if (e != ERR_OK) {
+        doctor_add_finding(v->d, DOCTOR_WARN, e, address, reply->text == NULL ? "" : reply->text,
+                           "%s", err_text(e));
+    } else {
+        take_hello(v, address, tls_group_name(tls_group(conn->tls)), reply);
+    }
+}
+
+static void visit_one(struct visit *v, const char *address)
+{
+    struct client_conn *conn = NULL;
+    client_text_clear();
+    const enum err e =
+        client_conn_open(v->d->tls, address, client_now_ms() + LIMIT_CONNECT_MS, &conn);
+    if (e != ERR_OK) {
+        report_unreached(v->d, e, address);
+        return;
+    }
+    send_hello(v, conn, address);
+    client_conn_close(conn, true);
+}
+
+/* An address that fails and that the cluster does not list is usually a deleted member's, which
+ * must be neither started nor unsealed. It can also be a proxy, or another name of a member. */
+static void advise_on_unlisted(const struct visit *v)
+{
+    bool has_map = false;
+    for (size_t i = 0; i < v->count; i++) {
+        has_map = has_map || v->listed[i];
+    }
+    for (size_t i = 0; has_map && i < v->count; i++) {
+        for (unsigned n = v->findings[i]; !v->listed[i] && n < v->findings[i + 1]; n++) {
+            struct doctor_finding *f = &v->d->finding[n];
+            if (f->error != ERR_OK && f->error != ERR_REFUSED) { /* the latter is for the clock */
+                (void)snprintf(f->advice, sizeof f->advice,
+                               "the cluster has no member with this address: remove it from the "
+                               "configuration, unless it is another name of a member or a proxy");
+            }
+        }
+    }
+}
+
+bool doctor_members(struct doctor *d)
+{
+    struct visit *v = calloc(1, sizeof(*v));
+    if (v == NULL) {
+        return false;
+    }
+    v->d = d;
+    for (size_t i = 0; i < d->config.member_count; i++) {
+        add_address(v, d->config.members[i], false);
+    }
+    for (size_t i = 0; i < v->count; i++) { /* each member's map may add addresses */
+        v->findings[i] = d->count;
+        visit_one(v, v->addresses[i]);
+    }
+    v->findings[v->count] = d->count;
+    advise_on_unlisted(v);
+    const bool served = v->served > 0;
+    if (v->reached == 0) {
+        doctor_add_finding(d, DOCTOR_FAIL, ERR_UNREACHABLE, "members",
+                           "start one, or correct the addresses in the configuration",
+                           "none of %zu can be used", v->count);
+    } else if (!served) {
+        doctor_add_finding(d, DOCTOR_FAIL, ERR_SEALED, "members", "see above",
+                           "none serves this client");
+    }
+    free(v);
+    return served;
+}

@@ -1,0 +1,283 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The commands `key deleted`, `key undelete` and `key purge`. */
+#include "cli/key/deleted.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "base/shell_word.h"
+#include "base/utc.h"
+#include "cli/format.h"
+#include "cli/key/selection.h"
+#include "cli/key/signs.h"
+#include "cli/key/template.h"
+#include "cli/screen.h"
+#include "client/ha/undelete.h"
+#include "proto/policy.h"
+
+static void advise(struct cli *s, const struct record_store *store, const char *key)
+{
+    struct ringkeep_policies p;
+    const char *keyring = SHELL_WORD(s->argument[0], "KEYRING");
+    const char *role = "";
+    if (ringkeep_policies(store->client, store->keyring_id, &p) != ERR_OK ||
+        p.keyring[POLICY_KEY_GRACE_DAYS] == 0) {
+        return;
+    }
+    if (s->options.role != NULL ||
+        ringkeep_login_role(store->client, store->keyring_id) != RINGKEEP_ROLE_KRCO) {
+        role = " --role krco";
+    }
+    const unsigned days = p.keyring[POLICY_KEY_GRACE_DAYS];
+    (void)fprintf(s->err,
+                  "ringkeep: to undo this within %u day%s, run: ringkeep key undelete %s %s%s\n"
+                  "ringkeep: to erase it now, run: ringkeep key purge %s %s%s\n",
+                  days, days == 1 ? "" : "s", keyring, key, role, keyring, key, role);
+}
+
+void key_deleted_advise_id(struct cli *s,
+                           const struct record_store *store,
+                           const uint8_t id[ID_SIZE])
+{
+    char hex[2 * ID_SIZE + 1];
+    advise(s, store, hex_from(bytes_of(id, ID_SIZE), hex));
+}
+
+void key_deleted_advise_versions(struct cli *s, const struct record_store *store, const char *name)
+{
+    const char *key = SHELL_WORD(name, "LABEL");
+    char versions[SHELL_WORD_MAX + sizeof "@"];
+    (void)snprintf(versions, sizeof versions, "%s@", key);
+    advise(s, store, versions);
+}
+
+/* The destroyed objects of the highest rank bring the others back with them. */
+enum rank { RANK_KEPT, RANK_RECORD, RANK_COMPANION, RANK_KEY, RANK_NAMED_KEY };
+
+static enum rank rank_of(const struct inventory_item *item)
+{
+    if ((item->tag & (NAMED_IGNORED | NAMED_CONTEXT)) != 0) {
+        return RANK_KEPT;
+    }
+    if (stored_is_record(item->kind)) {
+        return item->kind == STORED_KEY_STATE ? RANK_NAMED_KEY : RANK_RECORD;
+    }
+    const bool is_hmac = key_label_parse(bytes_of_text(item->name)).hmac;
+    return inventory_is_key(item) && !is_hmac ? RANK_KEY : RANK_COMPANION;
+}
+
+void key_deleted_advise(struct cli *s, const struct record_store *store, const struct inventory *v)
+{
+    enum rank top = RANK_RECORD;
+    uint8_t id[ID_SIZE];
+    if (s->options.all_objects) {
+        advise(s, store, "LABEL");
+        return;
+    }
+    for (size_t i = 0; i < v->count; i++) {
+        top = MAX(top, rank_of(&v->item[i]));
+    }
+    for (size_t i = 0; i < v->count; i++) {
+        if (rank_of(&v->item[i]) == top) {
+            deleted_shown_id(&v->item[i], id);
+            key_deleted_advise_id(s, store, id);
+        }
+    }
+}
+
+/* -- rows -- */
+
+static json_t *time_of(uint64_t unix_s)
+{
+    char text[32];
+    (void)utc_format(unix_s, UTC_RFC3339, text, sizeof text);
+    return json_string(text);
+}
+
+static enum err add_row(const struct ha_undeletion *x,
+                        unsigned member,
+                        const struct inventory_item *head,
+                        json_t *rows)
+{
+    const struct deleted_set *d = &x->at[member].set;
+    char hex[2 * ID_SIZE + 1];
+    uint8_t id[ID_SIZE];
+    uint64_t until_s = UINT64_MAX;
+    int objects = 0;
+    for (const struct inventory_item *item = head; item != NULL; item = item->next) {
+        if (!deleted_of(d, item)->earlier) {
+            objects++;
+            if (item == head || !stored_is_record(item->kind)) {
+                until_s = MIN(until_s, deleted_of(d, item)->until_s);
+            }
+        }
+    }
+    const char *label = format_label(bytes_of_text(head->name));
+    deleted_shown_id(head, id);
+    json_t *row =
+        json_pack("{so?sssssisososs*}", "label", json_string(label), "kind",
+                  head->kind == STORED_KEY_STATE ? "named key" : stored_row(head->kind)->noun,
+                  "object", hex_from(bytes_of(id, ID_SIZE), hex), "objects", objects, "deleted",
+                  time_of(deleted_of(d, head)->deleted_s), "until", time_of(until_s), "member",
+                  x->group != NULL ? x->group->member[member].name : NULL);
+    REQUIRE(json_array_append_new(rows, row) == 0, ERR_NOMEM);
+    return ERR_OK;
+}
+
+static enum err add_rows(const struct ha_undeletion *x, unsigned member, json_t *rows)
+{
+    const struct deleted_set *d = &x->at[member].set;
+    DELETED_EACH (d, item) {
+        if (deleted_of(d, item)->selected && deleted_is_listed(item)) {
+            TRY(add_row(x, member, item, rows));
+        }
+    }
+    return ERR_OK;
+}
+
+static const char *cell(const json_t *rows, size_t i, const char *name)
+{
+    return json_string_value(json_object_get(json_array_get(rows, i), name));
+}
+
+static enum err print_table(struct cli *s, const json_t *rows)
+{
+    static const char *const fields[] = { "label", "kind", "object", "deleted", "until", "member" };
+    static const char *const titles[] = { "LABEL", "KIND", "OBJECT", "DELETED", "UNTIL", "MEMBER" };
+    const size_t count = json_array_size(rows);
+    const size_t columns =
+        sizeof fields / sizeof fields[0] - (cell(rows, 0, "member") == NULL ? 1 : 0);
+    if (count == 0) {
+        (void)fprintf(s->err, "ringkeep: the keyring has no deleted keys\n");
+        return ERR_OK;
+    }
+    const char **cells = (const char **)calloc((count + 1) * columns, sizeof *cells);
+    REQUIRE(cells != NULL, ERR_NOMEM);
+    for (size_t column = 0; column < columns; column++) {
+        cells[column] = titles[column];
+        for (size_t i = 0; i < count; i++) {
+            cells[(i + 1) * columns + column] = cell(rows, i, fields[column]);
+        }
+    }
+    output_table(s, cells, columns, count + 1);
+    free((void *)cells);
+    return ERR_OK;
+}
+
+static void print_names(struct cli *s, const char *verb, const json_t *rows)
+{
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const char *member = cell(rows, i, "member"), *label = cell(rows, i, "label");
+        screen_printf(s->err, "ringkeep: %s %s %s '%s'%s%s\n", verb, cell(rows, i, "kind"),
+                      cell(rows, i, "object"), label != NULL ? label : "?",
+                      member != NULL ? " in " : "", member != NULL ? member : "");
+    }
+}
+
+/* -- commands -- */
+
+enum action { ACTION_LIST, ACTION_UNDELETE, ACTION_PURGE };
+
+static void add_uses(struct loss *l, const struct undeletion *u)
+{
+    BUF_SCOPED ids = { 0 };
+    DELETED_EACH (&u->set, item) {
+        if (deleted_of(&u->set, item)->selected &&
+            buf_append(&ids, bytes_of(item->id, ID_SIZE), u->set.v.count * ID_SIZE) != ERR_OK) {
+            return;
+        }
+    }
+    key_uses_add_sign(l, &u->store, buf_bytes(&ids));
+}
+
+static bool proceeds(const struct key_copy *k,
+                     const struct ha_undeletion *x,
+                     const json_t *rows,
+                     enum err *e)
+{
+    struct cli *s = k->s;
+    const bool purges = x->at[0].purges, all = s->options.all_objects;
+    struct loss loss = { .given = s->argument[0], .keyring = s->argument[0], .target = "keyring" };
+    if (!all) {
+        loss = key_signs_begin(s, 1, cell(rows, 0, "label"));
+    }
+    loss.warnings = k->warnings;
+    for (unsigned i = 0; purges && i < x->count && loss.signs[0] == '\0'; i++) {
+        add_uses(&loss, &x->at[i]);
+    }
+    if (s->options.dry_run || loss.signs[0] != '\0') {
+        print_names(s, "selected", rows);
+    }
+    return loss_proceeds(s, &loss, e, "%s %zu of the deleted keys and objects",
+                         purges ? "purge" : "undelete", json_array_size(rows));
+}
+
+static enum err perform(struct key_copy *k, enum action action, struct bytes names, json_t *rows)
+{
+    uint8_t id[ID_SIZE];
+    CLIENT_SCOPED *c = NULL;
+    HA_UNDELETION_SCOPED x = { 0 };
+    struct cli *s = k->s;
+    TRY(key_use_keyring(s, &c, id));
+    const struct undeletion request = { .store = { c, id },
+                                        .purges = action == ACTION_PURGE,
+                                        .label = s->options.label,
+                                        .names = names,
+                                        .warn = k->x.report,
+                                        .arg = k };
+    enum err e = ha_undeletion_plan(&x, &request, s->argument_count > 1 ? s->argument[1] : NULL);
+    for (unsigned i = 0; e == ERR_OK && i < x.count; i++) {
+        e = add_rows(&x, i, rows);
+    }
+    if (e == ERR_OK && action != ACTION_LIST) {
+        if (!proceeds(k, &x, rows, &e)) {
+            return e;
+        }
+        e = ha_undeletion_run(&x);
+    }
+    if (e != ERR_OK) {
+        return client_use_fail(s, e, s->command->name);
+    }
+    return ERR_OK;
+}
+
+static enum err run(struct cli *s, enum action action, struct bytes names)
+{
+    json_auto_t *rows = json_array();
+    KEY_COPY_SCOPED k;
+    key_copy_init(&k, s, STORED_RESTORE);
+    const bool purges = action == ACTION_PURGE;
+    TRY(perform(&k, action, names, rows));
+    if (action != ACTION_LIST && s->options.dry_run) {
+        return ERR_OK;
+    }
+    if (s->options.json) {
+        output_json(s, json_pack("{sbsOsO}", "ok", 1, "rows", rows, "warnings", k.warnings));
+    } else if (action == ACTION_LIST) {
+        return print_table(s, rows);
+    } else {
+        print_names(s, purges ? "purged" : "undeleted", rows);
+        client_use_ok(s);
+    }
+    return ERR_OK;
+}
+
+enum err cli_key_deleted(struct cli *s)
+{
+    return run(s, ACTION_LIST, bytes_of(NULL, 0));
+}
+
+enum err cli_key_undelete(struct cli *s)
+{
+    BUF_SCOPED names = { 0 };
+    TRY(key_template_names(s, &names));
+    return run(s, ACTION_UNDELETE, buf_bytes(&names));
+}
+
+enum err cli_key_purge(struct cli *s)
+{
+    if (s->options.all_objects == (s->argument_count > 1)) {
+        return cli_error(s, ERR_USAGE, "key purge requires either a key or --all-objects");
+    }
+    return run(s, ACTION_PURGE, bytes_of(NULL, 0));
+}

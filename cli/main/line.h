@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Splits a typed line into words, and expands and completes command names. There is no variable or
+ * wildcard expansion. All state belongs to the caller. */
+#ifndef RINGKEEP_CLI_MAIN_LINE_H
+#define RINGKEEP_CLI_MAIN_LINE_H
+
+#include "cli/cli.h"
+#include "client/base/limits.h"
+
+#define LINE_WORDS 64u
+#define LINE_UNKNOWN "is not a command that you may use here"
+
+struct line_words {
+    char text[LIMIT_SHELL_LINE + 1];
+    char command[2][LIMIT_NAME]; /* storage for the words that line_expand expands */
+    char *word[LINE_WORDS + 1];  /* NULL-terminated; points into the fields above */
+    size_t count;
+};
+/* Splits at spaces and tabs. Quotes group words, and a backslash escapes the next character.
+ * Returns ERR_USAGE with the reason in *why. */
+enum err line_split(const char *line, struct line_words *out, const char **why) MUST_USE;
+
+/* Whether the user may use this command. */
+typedef bool (*line_may_cb)(const void *arg, const char *command);
+/* Expands an abbreviated command, such as "mem li", ignoring case. Returns ERR_USAGE with a message
+ * if several commands match or, ending in LINE_UNKNOWN, if none does. */
+enum err line_expand(
+    struct line_words *w, line_may_cb may, const void *arg, char *text, size_t text_size) MUST_USE;
+/* Collects up to `capacity` distinct completions of the line's last word, and returns their
+ * number. */
+size_t line_complete(const struct line_words *w,
+                     bool new_word, /* the line ends in a space */
+                     line_may_cb may,
+                     const void *arg,
+                     char (*out)[LIMIT_NAME],
+                     size_t capacity);
+
+#endif

@@ -1,0 +1,330 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Admin commands that need work in the CLI: init pins the new core, cluster create generates the
+ * cluster secret, member join and remove pass a flag, and keyring create generates the keyring's
+ * id, because the initial password is sealed for that id. */
+#include <string.h>
+#include <unistd.h>
+
+#include "admin.pb-c.h"
+#include "base/random.h"
+#include "cli/operations.h"
+#include "cli/internal.h"
+#include "cli/policy/text.h"
+#include "cli/member/unseal_service.h"
+#include "cli/policy/warning.h"
+#include "proto/role.h"
+#include "proto/state.h"
+#include "proto/status.h"
+#include "proto/version.h"
+
+static struct cli_ask ask_of(const struct cli *s)
+{
+    struct cli_ask ask = { 0 };
+    ask.command = command_admin(s->command->name);
+    ask.argument = s->argument;
+    ask.argument_count = s->argument_count;
+    return ask;
+}
+
+void operation_add_policies(struct cli *s,
+                            enum policy_scope scope,
+                            const struct policy_changes *changes,
+                            uint8_t encoded[LIMIT_POLICY_CHANGES],
+                            struct cli_ask *ask)
+{
+    if (changes->count > 0) {
+        policy_warning_initial(s, scope, changes);
+        const struct bytes data = bytes_of(encoded, policy_change_encode(changes, encoded));
+        ask->extra[ask->extra_count++] = (struct cli_extra){ "policies", data, NULL };
+    }
+}
+
+/* Adds the initial policies that the command line gives. */
+static enum err add_template(struct cli *s,
+                             enum policy_scope scope,
+                             uint8_t out[LIMIT_POLICY_CHANGES],
+                             struct cli_ask *ask)
+{
+    struct policy_changes changes;
+    TRY(policy_text_given(s, scope, &changes));
+    if (scope == POLICY_OF_KEYRING && changes.count > 0) {
+        TRY(policy_commands_check_initial(s, &changes));
+    }
+    operation_add_policies(s, scope, &changes, out, ask);
+    return ERR_OK;
+}
+
+/* -- init ------------------------------------------------------------------------------- */
+
+enum err operation_init(struct cli *s, struct cli_ask ask, struct cli_reply *r)
+{
+    CHALLENGE_SCOPED before = { 0 };
+    CHALLENGE_SCOPED after = { 0 };
+    ask.new_core = true;
+    TRY(challenge_get(s, &before));
+    TRY(admin_command_ask(s, &ask, r));
+    TRY(challenge_get(s, &after));
+    if (memcmp(before.core.ak_pub, after.core.ak_pub, 32) != 0) {
+        return cli_error(
+            s, ERR_IDENTITY,
+            "init: the core's key changed during initialization; do not trust this member");
+    }
+    TRY(known_cores_replace(s, &after.core));
+    unseal_service_pin(s, &after.core);
+    return ERR_OK;
+}
+
+enum err cli_init(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    struct cli_ask ask = ask_of(s);
+    uint8_t policies[LIMIT_POLICY_CHANGES];
+    TRY(add_template(s, POLICY_OF_HSM, policies, &ask));
+    TRY(operation_init(s, ask, &r));
+    return output_reply(s, &r);
+}
+
+/* -- cluster create ------------------------------------------------------------------------ */
+
+void operation_show_domain(struct cli *s, const struct cli_password *domain)
+{
+    (void)fprintf(s->err,
+                  "Cluster secret (shown only once; every new member needs it):\n\n    %.*s\n\n",
+                  (int)domain->size, (const char *)domain->data);
+}
+
+static enum err write_domain(struct cli *s, const struct cli_password *domain)
+{
+    BUF_SCOPED line = { 0 };
+    TRY(buf_append(&line, bytes_of(domain->data, domain->size), LIMIT_PASSWORD + 1));
+    TRY(buf_append(&line, bytes_of_text("\n"), LIMIT_PASSWORD + 1));
+    return cli_file_write(s, s->options.domain_out, buf_bytes(&line), 0600, false);
+}
+
+/* Keeps or discards the generated cluster secret when no success was reported. There is no other
+ * copy, so it is kept if the cluster may exist despite a lost reply, or if REST will create it from
+ * a sealed request. */
+static void keep_domain(struct cli *s, const struct cli_password *domain, bool unsure)
+{
+    const char *file = s->options.domain_out;
+    const bool needed = unsure || s->sealed;
+    if (needed && file == NULL) {
+        operation_show_domain(s, domain);
+    } else if (!needed && file != NULL) {
+        (void)remove(file);
+    }
+    if (unsure) {
+        (void)fprintf(s->err,
+                      "ringkeep: the cluster may have been created; check with 'ringkeep status'. "
+                      "If it exists, keep its cluster secret%s%s. Otherwise discard the secret and "
+                      "create the cluster again\n",
+                      file != NULL ? " in " : "", file != NULL ? file : "");
+    }
+}
+
+static enum err get_domain(struct cli *s, struct cli_password *out, bool *made)
+{
+    bool given = false;
+    TRY(password_is_given(s, "domain", &given));
+    *made = !given;
+    if (*made) {
+        return password_generate(s, "cluster secret", out);
+    }
+    if (s->options.domain_out != NULL) {
+        return cli_error(
+            s, ERR_USAGE,
+            "--domain-out saves a generated cluster secret, but one was supplied; omit "
+            "--domain-out");
+    }
+    TRY(password_get(s, "domain", "cluster secret", false, out));
+    if (envelope_domain_secret_check(bytes_of(out->data, out->size)) != ERR_OK) {
+        return cli_error(s, ERR_PIN_LENGTH, "the cluster secret must have at least %u bytes",
+                         ENVELOPE_DOMAIN_SECRET_MIN);
+    }
+    return ERR_OK;
+}
+
+enum err operation_create_cluster(struct cli *s, struct cli_ask ask, struct cli_reply *r)
+{
+    PASSWORD_SCOPED domain = { .size = 0 };
+    bool made = false;
+    TRY(get_domain(s, &domain, &made));
+    if (made && s->options.domain_out != NULL) {
+        TRY(write_domain(s, &domain)); /* first, so that a full disk cannot lose the secret */
+    }
+    ask.domain = &domain;
+    const enum err e = admin_command_ask(s, &ask, r);
+    if (e != ERR_OK) {
+        if (made) {
+            keep_domain(s, &domain, cli_reply_unsure(r, e));
+        }
+        return e;
+    }
+    if (made && s->options.domain_out == NULL) {
+        operation_show_domain(s, &domain);
+    }
+    return ERR_OK;
+}
+
+enum err cli_cluster_create(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    TRY(operation_create_cluster(s, ask_of(s), &r));
+    return output_reply(s, &r);
+}
+
+/* -- member join, member remove ----------------------------------------------------------- */
+
+/* Sends the command, with the extra argument `name` if `flag` is set. */
+static enum err ask_with(
+    struct cli *s, struct cli_ask ask, bool flag, const char *name, struct cli_reply *r)
+{
+    if (flag) {
+        ask.extra[ask.extra_count++] = (struct cli_extra){ .name = name, .text = "yes" };
+    }
+    return admin_command_ask(s, &ask, r);
+}
+
+enum err operation_join(struct cli *s, struct cli_ask ask, bool non_voting, struct cli_reply *r)
+{
+    TRY(ask_with(s, ask, non_voting, "reader", r));
+    /* Print the warning now, because setup prints no reply and join_follow_transfer may replace
+     * this one. */
+    const Ringkeep__AdminField *warning = admin_socket_field(r, "warning");
+    if (warning != NULL && warning->text != NULL) {
+        output_clean(warning->text);
+        (void)fprintf(s->err, "ringkeep: %s\n", warning->text);
+    }
+    return join_follow_transfer(s, r);
+}
+
+enum err cli_member_join(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    TRY(operation_join(s, ask_of(s), s->options.non_voting, &r));
+    return output_reply(s, &r);
+}
+
+enum err cli_member_remove(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    TRY(ask_with(s, ask_of(s), s->options.for_cause, "for_cause", &r));
+    return output_reply(s, &r);
+}
+
+enum err cli_rotation(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    struct cli_ask ask = ask_of(s);
+    if (s->options.for_cause) {
+        ask.extra[ask.extra_count++] = (struct cli_extra){ .name = "for_cause", .text = "yes" };
+    }
+    if (s->options.force) {
+        ask.extra[ask.extra_count++] = (struct cli_extra){ .name = "force", .text = "yes" };
+    }
+    if (s->options.without != NULL) {
+        ask.extra[ask.extra_count++] =
+            (struct cli_extra){ .name = "without", .text = s->options.without };
+    }
+    TRY(admin_command_ask(s, &ask, &r));
+    return output_reply(s, &r);
+}
+
+/* -- keyring create -------------------------------------------------------------------------- */
+
+void operation_add_keyring_id(uint8_t id[ID_SIZE], struct cli_ask *ask)
+{
+    random_fill(random_system(), id, ID_SIZE);
+    ask->keyring_id = id;
+    ask->extra[ask->extra_count++] =
+        (struct cli_extra){ "keyring_id", bytes_of(id, ID_SIZE), NULL };
+}
+
+static void add_limits(const struct cli *s, struct cli_ask *ask)
+{
+    const struct cli_extra given[] = { { .name = "size", .text = s->options.size },
+                                       { .name = "rate", .text = s->options.rate },
+                                       { .name = "partition_version",
+                                         .text = s->options.partition_version } };
+    for (size_t i = 0; i < sizeof given / sizeof given[0]; i++) {
+        if (given[i].text != NULL) {
+            ask->extra[ask->extra_count++] = given[i];
+        }
+    }
+}
+
+enum err cli_partition_resize(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    struct cli_ask ask = ask_of(s);
+    add_limits(s, &ask);
+    TRY(admin_command_ask(s, &ask, &r));
+    return output_reply(s, &r);
+}
+
+enum err cli_keyring_create(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    uint8_t id[ID_SIZE], policies[LIMIT_POLICY_CHANGES];
+    struct cli_ask ask = ask_of(s);
+    if (s->options.count != NULL) {
+        return cli_keyring_many(s);
+    }
+    operation_add_keyring_id(id, &ask);
+    if (option_is_own(s->command, "size") && s->options.size == NULL) {
+        return cli_error(s, ERR_USAGE, "a partition requires a size, such as --size 512K");
+    }
+    add_limits(s, &ask);
+    TRY(add_template(s, POLICY_OF_KEYRING, policies, &ask));
+    if (s->options.identity != NULL) {
+        ask.extra[ask.extra_count++] =
+            (struct cli_extra){ .name = "identity", .text = s->options.identity };
+        /* In dual identity, the initial password belongs to the KRSO, who creates the KRCO
+         * later. */
+        ask.set_role = strcmp(s->options.identity, "dual") == 0 ? ROLE_KRSO : 0;
+    }
+    TRY(admin_command_ask(s, &ask, &r));
+    return output_reply(s, &r);
+}
+
+/* -- cluster finalize -- */
+
+static bool is_sealed_below_floor(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    struct admin_link link = cli_link(s);
+    const struct admin_call call = { .command = "status" };
+    return !s->seals && admin_call(&link, &call, &r) == ERR_OK &&
+           state_member_of(status_text(r.reply, "state")) == STATE_MEMBER_SEALED &&
+           version_is_below_floor(admin_socket_number(&r, "cluster_version"));
+}
+
+/* Sends no password to a member that cannot check it, and admits root instead. */
+enum err cli_cluster_finalize(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    struct cli_ask ask = ask_of(s);
+    struct cli_command by_root = *ask.command;
+    by_root.logins = ANSWER_LOGINS(PIN_NONE);
+    if (is_sealed_below_floor(s)) {
+        ask.command = &by_root;
+    }
+    TRY(admin_command_ask(s, &ask, &r));
+    return output_reply(s, &r);
+}
+
+/* -- cluster clock --------------------------------------------------------------------------- */
+
+/* Authenticates as the PO, or as the CO if only the CO's password is given. */
+enum err cli_cluster_clock(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    struct cli_ask ask = ask_of(s);
+    struct cli_command by_co = *ask.command;
+    by_co.logins = ANSWER_LOGINS(PIN_LOGIN(co, CO));
+    if (options_source(&s->options, "co") != NULL && options_source(&s->options, "po") == NULL) {
+        ask.command = &by_co;
+    }
+    TRY(admin_command_ask(s, &ask, &r));
+    return output_reply(s, &r);
+}

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `po delegate` and `co delegate`: print a delegation token, or write it to a file that can be
+ * given in place of the officer's password. */
+#include <jansson.h>
+
+#include "admin.pb-c.h"
+#include "cli/internal.h"
+
+enum err cli_delegate(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    struct cli_ask ask = { .command = command_admin(s->command->name),
+                           .argument = s->argument,
+                           .argument_count = s->argument_count };
+    if (s->options.lasting != NULL && s->argument_count > 1) {
+        return cli_error(s, ERR_USAGE,
+                         "the duration is given twice: as an argument and with --for");
+    }
+    if (s->options.lasting != NULL) {
+        ask.extra[0] = (struct cli_extra){ "for", { NULL, 0 }, s->options.lasting };
+        ask.extra_count = 1;
+    }
+    TRY(admin_command_ask(s, &ask, &r));
+    const Ringkeep__AdminField *token = admin_socket_field(&r, "power"),
+                               *ends = admin_socket_field(&r, "ends");
+    if (s->options.out == NULL) {
+        return output_reply(s, &r);
+    }
+    if (token == NULL || token->text == NULL) {
+        return cli_error(s, ERR_PROTOCOL, "the member's response lacks the delegation token");
+    }
+    TRY(cli_file_write(s, s->options.out, bytes_of_text(token->text), 0600, true));
+    const char *until = ends == NULL || ends->text == NULL ? "" : ends->text;
+    if (s->options.json) {
+        output_json(s, json_pack("{sb so? ss}", "ok", 1, "file", json_string(s->options.out),
+                                 "ends", until));
+    } else {
+        (void)fprintf(s->out, "written  %s\nends     %s\n", s->options.out, until);
+    }
+    return ERR_OK;
+}

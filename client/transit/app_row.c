@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Describes an application by its role (gateway/setup/application.h). */
+#include "client/transit/app_row.h"
+
+#include <string.h>
+
+static const char *field_of(const json_t *object, const char *name)
+{
+    const char *text = json_string_value(json_object_get(object, name));
+    return text == NULL ? "" : text;
+}
+
+enum err transit_row_add(json_t *rows, const char *name, const json_t *role)
+{
+    const json_t *application = json_object_get(role, "application");
+    if (json_object_size(application) == 0) {
+        return ERR_OK;
+    }
+    size_t at = 0;
+    while (at < json_array_size(rows) &&
+           strcmp(field_of(json_array_get(rows, at), "name"), name) < 0) {
+        at++;
+    }
+    json_t *row = json_pack("{ss ss ss ss sO*}", "name", name, "mount",
+                            field_of(application, "mount"), "key", field_of(application, "key"),
+                            "role", name, "policies", json_object_get(role, "token_policies"));
+    REQUIRE(json_array_insert_new(rows, at, row) == 0, ERR_NOMEM);
+    return ERR_OK;
+}
