@@ -124,7 +124,7 @@ LIBRARIES := $(LINKED)/libringkeep.so.0 $(LINKED)/libringkeep-pkcs11.so
 $(LINKED)/ringkeepd: $(BUILD)/appliance/ringkeepd_main.o $(DAEMON_LIBS)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(DAEMON_LIBS)) $(LIBS_DAEMON)
 # The linker drops all code and data that the core cannot reach, such as those of the daemon, the clients
-# and the tests in shared files. tests/e2e/core_rules.sh checks the result.
+# and the tests in shared files. tests/e2e/core/core_rules.sh checks the result.
 $(addprefix $(BUILD)/,hsm-sim/%.o sks/%.o proto/%.o base/%.o): CFLAGS_EXTRA += -ffunction-sections -fdata-sections
 CORE_LDFLAGS := -Wl,--gc-sections
 $(LINKED)/ringkeep-hsm: $(BUILD)/hsm-sim/core/hsm_main.o $(CORE_LIBS)

@@ -67,7 +67,7 @@ quick-start-test:
 	@tests/run/quick_start.sh $(RELEASE)
 test-full:
 	@deploy/install.sh build run test
-	@FULL=1 ONLY=$$(grep -l '{FULL' tests/e2e/*.sh | xargs basename -s .sh | paste -sd,) tests/run/run.sh
+	@FULL=1 ONLY=$$(grep -l '{FULL' tests/e2e/*/*.sh | xargs basename -s .sh | paste -sd,) tests/run/run.sh
 kms-kmip-clients:
 	@tests/clients/kms_kmip/build.sh
 x509-verifier:
@@ -111,10 +111,10 @@ mutants:
 workarounds:
 	@deploy/install.sh build run test
 	@$(MAKE) -s -j$$(nproc) workarounds-build
-	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) ONLY=$(ONLY) tests/e2e/libraft_workarounds.sh
+	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) ONLY=$(ONLY) tests/e2e/raft/libraft_workarounds.sh
 models:
 	@deploy/install.sh test
-	@WIDE=1 tests/e2e/spin_models.sh
+	@WIDE=1 tests/e2e/raft/spin_models.sh
 # Only the history checker needs Go. If that cannot be had, everything else runs, and the exit status is 3.
 chaos:
 	@deploy/install.sh build run test
@@ -127,7 +127,7 @@ soak:
 ifneq ($(ONLY),memory)
 	@$(MAKE) -s -j$$(nproc) tests-build
 	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/chaos/soak.sh
-	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) JUDGE_SPEED=yes tests/e2e/docker_compose.sh
+	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) JUDGE_SPEED=yes tests/e2e/project/docker_compose.sh
 endif
 lifecycle:
 	@deploy/install.sh build run test
@@ -160,7 +160,7 @@ conformance:
 	@deploy/install.sh build run test bench
 	@$(MAKE) --no-print-directory -s -j$$(nproc) programs $(CONFORMANCE)
 	@$(MAKE) --no-print-directory -s -j$$(nproc) MODE=tsan build/tsan/libringkeep-pkcs11.so build/tsan/tests/conformance/conformance
-	@CONFORMANCE_TSAN=$(CURDIR)/build/tsan tests/e2e/pkcs11_conformance.sh
+	@CONFORMANCE_TSAN=$(CURDIR)/build/tsan tests/e2e/pkcs11/pkcs11_conformance.sh
 	@tests/conformance/softhsm.sh
 conformance32:
 	@$(MAKE) --no-print-directory -s -j$$(nproc) programs
@@ -177,7 +177,7 @@ backup-test:
 	@deploy/install.sh build run test
 	@$(MAKE) -s -j$$(nproc) programs $(QUICK_CORE) $(BUILD)/tests/standalone/store_filler $(BUILD)/tests/standalone/key_generator
 	@OBJECTS=$(OBJECTS) tests/backup/run.sh
-	@WITH_BACKUP=1 tests/e2e/released_data.sh
+	@WITH_BACKUP=1 tests/e2e/upgrade/released_data.sh
 dist-test:
 	@deploy/install.sh build run test dist dist-test
 	@$(MAKE) -s -j$$(nproc) client
@@ -190,8 +190,8 @@ service-test:
 admin-test:
 	@deploy/install.sh build run test admin
 	@$(MAKE) -s -j$$(nproc) programs $(QUICK_CORE)
-	@CELLS=all RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/e2e/admin_week.sh
-	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/e2e/rest_api.sh
+	@CELLS=all RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/e2e/accounts/admin_week.sh
+	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/e2e/accounts/rest_api.sh
 	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/admin/ansible.sh
 kubernetes-test:
 	@deploy/install.sh build run test kubernetes

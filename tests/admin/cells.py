@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs every command with every role over REST, over SSH and from an administrator's workstation, and compares the
 results and `whoami` with proto/table/admin.def. Internal commands cannot be typed, so they go over REST only.
-Called by tests/e2e/admin_week.sh with the accounts and their roles as the argument.
+Called by tests/e2e/accounts/admin_week.sh with the accounts and their roles as the argument.
 
 No request carries a password, there is no terminal to prompt at, and commands that need no password get arguments
 that name nothing. So nothing changes, which is verified at the end. The exceptions are `keyring request`, which

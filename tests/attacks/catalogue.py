@@ -31,8 +31,8 @@ def unit_exists(program, pattern):
 def exists(kind, what, pattern):
     if kind == "unit":
         return unit_exists(what, pattern)
-    paths = {"plain": f"tests/standalone/{what}.c", "e2e": f"tests/e2e/{what}.sh", "fuzz": f"tests/fuzz/{what}.c"}
-    return (TOP / paths[kind]).exists()
+    paths = {"plain": f"tests/standalone/{what}.c", "e2e": f"tests/e2e/*/{what}.sh", "fuzz": f"tests/fuzz/{what}.c"}
+    return any(TOP.glob(paths[kind]))
 
 
 def taken_out():

@@ -35,7 +35,7 @@ elsewhere_e2e() {
     local enter=()
     # hybrid_cluster_long needs the host's network to install Debian 13 from the mirror.
     [ "$1" != hybrid_cluster_long ] || [ -z "${ATTACKS_HOST_NETWORK:-}" ] || enter=(nsenter --net="$ATTACKS_HOST_NETWORK")
-    elsewhere_once "$1" "${enter[@]}" env -u BASE -u DIR -u BIN -u RINGKEEP_CONF RINGKEEP_TEST_BUILD="$BUILD" "tests/e2e/$1.sh"
+    elsewhere_once "$1" "${enter[@]}" env -u BASE -u DIR -u BIN -u RINGKEEP_CONF RINGKEEP_TEST_BUILD="$BUILD" tests/e2e/*/"$1.sh"
     elsewhere_result "$1" "$2"
 }
 elsewhere_fuzz() {

@@ -4,7 +4,7 @@
 # with clients that record every call. As root, each member gets a network namespace on a bridge that is private to
 # this run. Otherwise all members use loopback, without network faults. Exits 1 on a violation and prints the seed;
 # exits 3 if porcupine is unavailable and everything else passed. CI runs the short form,
-# tests/e2e/chaos_short.sh, for which CHAOS_SAVE names where the run's record is saved.
+# tests/e2e/raft/chaos_short.sh, for which CHAOS_SAVE names where the run's record is saved.
 #
 # - nemesis.py kills, pauses and partitions. daemon_faults.c is linked in to break disk and clock, since preloading
 #   misses libraft's writes.

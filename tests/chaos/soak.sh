@@ -63,9 +63,9 @@ run() { # COMMAND...: saves the output in $DIR/output
     return "$code"
 }
 export RACES=$((RACES / 4)) # two scripts, with two runs each
-t "no destroyed key is used in a strict keyring that confirms each use" run tests/e2e/strict_keyrings.sh
+t "no destroyed key is used in a strict keyring that confirms each use" run tests/e2e/failover/strict_keyrings.sh
 grep '^# strict' "$DIR/output"
-t "no destroyed key is used in a strict keyring with leases" run tests/e2e/strict_lease.sh
+t "no destroyed key is used in a strict keyring with leases" run tests/e2e/failover/strict_lease.sh
 grep '^# lease' "$DIR/output"
 t "the cluster simulation passes for every seed" run "$BUILD/ringkeep-sim" --seeds="$SEEDS" --first="${FIRST:-1000001}"
 tail -n 1 "$DIR/output" | sed 's/^/# /'
@@ -73,7 +73,7 @@ tail -n 1 "$DIR/output" | sed 's/^/# /'
 # -- latency limits, which `make test` skips because its tests share the machine --
 export JUDGE_SPEED=yes
 for name in leader_handover worker_deaths multipart load_balancing; do
-    t "$name meets its latency limits" run "tests/e2e/$name.sh"
+    t "$name meets its latency limits" run tests/e2e/*/"$name.sh"
     grep '^# ' "$DIR/output"
 done
 e2e_finish

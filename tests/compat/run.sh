@@ -18,7 +18,7 @@ unset ONLY FROM DIR MEMBERS BUILD BIN FULL # each script chooses its own
 # prepare RELEASE COMMIT: adds the release's selected scripts to `tests`, as RELEASE-NAME. Makes a copy of its sources, in
 # whose build directory this build has taken the place of the product.
 prepare() {
-    local sources selected names purposes helpers program helper copy=$repo/build/compat/$1
+    local sources selected names scripts purposes helpers program helper copy=$repo/build/compat/$1
     sources=$(release_tree "$2")
     selected=$(tests/compat/tables.py select "$1" "$sources" "$only")
     [ -n "$selected" ] || return 0
@@ -28,9 +28,10 @@ prepare() {
     deploy/install.sh "${purposes[@]}"
     mapfile -t helpers < <(tests/compat/tables.py helpers "$sources" "${names[@]}")
     release_build "$2" "${helpers[@]}" >/dev/null
+    scripts=("${names[@]/#/--include=}") && scripts=("${scripts[@]/%/.sh}")
     # The Go clients are other projects' code, so this checkout's serve all releases.
-    if (cd "$sources/tests/e2e" && grep -q build/go "${names[@]/%/.sh}"); then make -s transit-clients kms-kmip-clients x509-verifier; fi
-    if (cd "$sources/tests/e2e" && grep -q ' go run ' "${names[@]/%/.sh}"); then runs_go=yes; fi
+    if grep -rq build/go "${scripts[@]}" "$sources/tests/e2e"; then make -s transit-clients kms-kmip-clients x509-verifier; fi
+    if grep -rq ' go run ' "${scripts[@]}" "$sources/tests/e2e"; then runs_go=yes; fi
 
     mkdir -p "$copy/build/dev/tests"
     tar -C "$sources" --exclude=./build -cf - . | tar -C "$copy" -xf -
@@ -62,7 +63,7 @@ deadline_factor=${DEADLINE_FACTOR:-1}
 released_script() { # RELEASE-NAME
     local release=${1%%-*} name=${1#*-}
     local copy=$repo/build/compat/$release
-    run_for 1800 "$1" "${isolated[@]}" env -C "$copy" RINGKEEP_TEST_BUILD="$copy/build/dev" "tests/e2e/$name.sh"
+    run_for 1800 "$1" "${isolated[@]}" env -C "$copy" RINGKEEP_TEST_BUILD="$copy/build/dev" "$(cd "$copy" && find tests/e2e -name "$name.sh")"
     tests/compat/tables.py judge "$release" "$name" $? "$out/$1.log"
     count_lines "$1" $?
 }

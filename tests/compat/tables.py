@@ -57,7 +57,7 @@ def rows(table: pathlib.Path, columns: int, release: str) -> list[list[str]]:
 
 
 def select(release: str, sources: str, only: str) -> None:
-    scripts = {path.stem for path in pathlib.Path(sources, "tests/e2e").glob("*.sh")}
+    scripts = {path.stem for path in pathlib.Path(sources, "tests/e2e").rglob("*.sh")}
     private = {name for names, _ in rows(HERE / "private.txt", 2, release) for name in names.split()}
     public = scripts - private
     if stale := (private - scripts) | ({row[0] for row in rows(DIFFERENCES, 3, release)} - public):
@@ -73,7 +73,7 @@ def helpers(sources: str, names: list[str]) -> None:
     targets = set()
     for name in names:
         # Every script sources e2e.sh, but few use its key generator.
-        text = needs.text_of(pathlib.Path(f"tests/e2e/{name}.sh"), {pathlib.Path("tests/lib/e2e.sh")})
+        text = needs.text_of(needs.script_of(name), {pathlib.Path("tests/lib/e2e.sh")})
         targets.update(needs.programs_in(re.sub("maker_begin|while_making", "key_generator", text)))
     for target in sorted(targets):
         print(f"build/dev/{target}")

@@ -90,7 +90,7 @@ void conf_oasis(void); /* runs late, because it reinitializes the module */
 void conf_stress(void);
 void conf_fork(void);
 void conf_digest_key(void); /* requires keyring policy 9 */
-/* Groups of tests/e2e/pkcs11_applications.sh. */
+/* Groups of tests/e2e/pkcs11/pkcs11_applications.sh. */
 void conf_public_keys(void); /* logs out: run it alone */
 void conf_key_info(void);    /* prints CKA_PUBLIC_KEY_INFO of the token's objects */
 void conf_parameters(void);

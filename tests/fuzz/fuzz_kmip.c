@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Fuzzes KMIP's messages, batches, attribute lists, keys and import files. Every input must get a
  * valid response, and edits must keep a list valid. The operations need a cluster:
- * tests/e2e/kmip_rules.py mutates their requests. */
+ * tests/e2e/gateway/kmip_rules.py mutates their requests. */
 #include "tests/fuzz/fuzz.h"
 
 #include "gateway/kmip/import_file.h"

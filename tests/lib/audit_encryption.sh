@@ -14,7 +14,7 @@ hides() {
 }
 shows() { admin "$1" audit note "$2" && refused_text 0 "\"note\":\"$2\"" admin "$1" audit export; }
 decrypts_independently() {
-    /usr/bin/python3 "${here:?}/tests/e2e/audit_decrypt.py" first.key "$1" >plain && test -s plain &&
+    /usr/bin/python3 "${here:?}/tests/e2e/audit/audit_decrypt.py" first.key "$1" >plain && test -s plain &&
         offline audit search --in "$1" --decrypt-key first.key | cmp - plain
 }
 new_member() { # new_member NUMBER

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# Helpers for tests/e2e/combined_*.sh. Source after tests/lib/e2e.sh. They work in $DIR.
+# Helpers for tests/e2e/*/combined_*.sh. Source after tests/lib/e2e.sh. They work in $DIR.
 export SEED=${SEED:-1}
 # calls COMMAND...: runs tests/standalone/combined_client as the client CONF, with the libraries in LIBRARIES.
 calls() {

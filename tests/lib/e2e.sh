@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# Common setup for tests/e2e/*.sh. Gives each script its own cluster, directory and ports, and tears the cluster down
+# Common setup for tests/e2e/*/*.sh. Gives each script its own cluster, directory and ports, and tears the cluster down
 # however the script exits.
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 BUILD=${RINGKEEP_TEST_BUILD:-$here/build/dev}

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Keys with limits, for tests/e2e/export_keyring_long.sh.
+"""Keys with limits, for tests/e2e/copies/export_keyring_long.sh.
   export_arrival.py make MODULE TOKEN PIN_FILE     generates them
   export_arrival.py enforced MODULE TOKEN PIN_FILE   tries to use two of them against their limits
   export_arrival.py same EXPORT EXPORT RECIPIENT    compares the keys and attributes of two exports"""

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# Helpers for tests/e2e/search_index.sh and bench/index_scale.sh; source after tests/lib/scale.sh. They create
+# Helpers for tests/e2e/keys/search_index.sh and bench/index_scale.sh; source after tests/lib/scale.sh. They create
 # keyrings on one member and measure what a key lookup costs a new process.
 module=$BUILD/libringkeep-pkcs11.so demo_pin=$DIR/secrets/demo.pin
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf

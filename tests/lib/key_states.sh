@@ -5,7 +5,7 @@
 . "$here/tests/lib/blobs.sh"
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf
 module=$BUILD/libringkeep-pkcs11.so
-states() { PYTHONPATH=$here/tests/e2e foreign /usr/bin/python3 -B -W ignore "$here/tests/states/$1" "${@:2}"; }
+states() { PYTHONPATH=$here/tests/e2e/gateway foreign /usr/bin/python3 -B -W ignore "$here/tests/states/$1" "${@:2}"; }
 make_keyrings() { # make_keyrings STRICT LABEL...: all allow blobs, and share a cloning domain
     local label
     [ -e "$DIR/domain" ] || "$BUILD/ringkeep" domain create --out "$DIR/domain" || return

@@ -24,7 +24,7 @@ both_up() { # both_up NAME PORT [LINE...]: starts a gateway with KMS, and shared
 }
 # These two need the library current.sh. Do not call them inside t.
 gateway_worker() { # gateway_worker NAME GATEWAY
-    answering "$1" /usr/bin/python3 -B -W ignore "$here/tests/e2e/gateway_worker.py" - "$2" "$2"
+    answering "$1" /usr/bin/python3 -B -W ignore "$here/tests/e2e/gateway/gateway_worker.py" - "$2" "$2"
     t "the gateway's client $1 connects" says "$1" 403 unknown_token
 }
 misses_do_not_wait() { # misses_do_not_wait NAME: for a gateway without a majority
@@ -34,4 +34,4 @@ misses_do_not_wait() { # misses_do_not_wait NAME: for a gateway without a majori
     t "an empty Locate by group fails at once" says "$1" GENERAL_FAILURE promptly locate group absent
     t "an unknown KMIP identifier fails at once" says "$1" GENERAL_FAILURE promptly exists absent
 }
-rules() { /usr/bin/python3 -B -W ignore "$here/tests/e2e/$1_rules.py" "${@:2}" || e2e_failed=1; }
+rules() { /usr/bin/python3 -B -W ignore "$here/tests/e2e/gateway/$1_rules.py" "${@:2}" || e2e_failed=1; }

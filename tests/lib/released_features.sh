@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash disable=SC2154 # the caller sets here and made
 # Records and checks the stored data of the features since 0.4.0. tests/run/record_release.sh runs each
-# record_* function with a release's programs and `set -e`, and tests/e2e/released_data.sh runs the matching use_*
+# record_* function with a release's programs and `set -e`, and tests/e2e/upgrade/released_data.sh runs the matching use_*
 # function with this build. Nothing recorded may expire, so each run creates new gateway certificates.
 # shellcheck source=tests/lib/blobs.sh
 . "$here/tests/lib/blobs.sh"

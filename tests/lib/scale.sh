@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# Helpers for tests/e2e/state_transfer.sh and bench/join_scale.sh; source after deploy/lib.sh. They create members
+# Helpers for tests/e2e/raft/state_transfer.sh and bench/join_scale.sh; source after deploy/lib.sh. They create members
 # with large stores, add a member, and measure the longest pause in writes.
 
 # write_conf MEMBER NUMBER [RAFT_SETTINGS]: writes a configuration. Call it before up.sh, which keeps existing ones.

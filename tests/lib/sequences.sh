@@ -53,5 +53,5 @@ sequences_up() { # do not call inside t
     [ "$e2e_failed" -eq 0 ] || e2e_finish
 }
 sequences() { # sequences COUNT; do not call inside t
-    PYTHONPATH=$here/tests/states:$here/tests/e2e foreign /usr/bin/python3 -B -W ignore "$here/tests/sequences/main.py" "$1" gateway gateway || e2e_failed=1
+    PYTHONPATH=$here/tests/states:$here/tests/e2e/gateway foreign /usr/bin/python3 -B -W ignore "$here/tests/sequences/main.py" "$1" gateway gateway || e2e_failed=1
 }

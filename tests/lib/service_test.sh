@@ -35,5 +35,5 @@ export SERVICE_PACKAGES RELEASED_PACKAGES=$released/build/deb RELEASE=$release W
         service_root "$release" {"$SERVICE_PACKAGES","$RELEASED_PACKAGES"}/*.deb
 )
 for name in systemd_service production_long; do
-    RINGKEEP_TEST_BUILD=$BUILD unshare --net sh -c 'ip link set lo up && exec "$0"' "$repo/tests/e2e/$name.sh"
+    RINGKEEP_TEST_BUILD=$BUILD unshare --net sh -c 'ip link set lo up && exec "$0"' "$repo"/tests/e2e/*/"$name.sh"
 done

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# Damages the files of the member $bad, for tests/e2e/store_repair*.sh.
+# Damages the files of the member $bad, for tests/e2e/damage/store_repair*.sh.
 bad=m3
 
 store_of() { echo "$DIR/$bad/store/$(cat "$DIR/$bad/store/CURRENT")"; }

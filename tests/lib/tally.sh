@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# Result reporting for tests/e2e/*.sh. Source after deploy/lib.sh.
+# Result reporting for the scripts of tests/e2e. Source after deploy/lib.sh.
 e2e_failed=0
 # Multiplies timeouts, because a busy machine can be four times slower than an idle one.
 export WAIT_FACTOR=${WAIT_FACTOR:-4}

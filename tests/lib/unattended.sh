@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# Helpers for tests/e2e/unattended_client*.sh, which work in $DIR. Source it after clock_shift.sh and e2e.sh.
+# Helpers for tests/e2e/failover/unattended_client*.sh, which work in $DIR. Source it after clock_shift.sh and e2e.sh.
 clock_shift_begin || { skip "unattended clients" "it needs root, mount namespaces and a build without ASan" && exit 0; }
 cd "$DIR" && chmod 711 . && mkdir -m 755 empty && mkfifo answers && echo 0 >hours && install "$BUILD/ringkeep" . || exit 1
 MODULE=$BUILD/libringkeep-pkcs11.so

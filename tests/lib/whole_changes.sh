@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# Sets up tests/e2e/whole_changes.py. Source it after e2e.sh.
+# Sets up tests/e2e/keys/whole_changes.py. Source it after e2e.sh.
 # shellcheck source=tests/lib/blobs.sh
 . "${here:?}/tests/lib/blobs.sh"
 # shellcheck source=tests/lib/kms_kmip.sh
@@ -39,7 +39,7 @@ prepare_restores() {
 changes() { # MODE KEYRING CHECK...; do not call inside t
     local ADMIN_OPTIONS
     admin_options m1
-    ADMIN=${ADMIN_OPTIONS[*]} /usr/bin/python3 -B -W ignore "$here/tests/e2e/whole_changes.py" "$@" || e2e_failed=1
+    ADMIN=${ADMIN_OPTIONS[*]} /usr/bin/python3 -B -W ignore "$here/tests/e2e/keys/whole_changes.py" "$@" || e2e_failed=1
 }
 # These take a MODE and a KEYRING.
 killed_changes() { changes "$@" kill:{nothing,new,rotated,pairs,deleted,file,entry-deleted}:'*' kill:entry:{renew,destroy}; }

@@ -19,7 +19,7 @@ WATCHED = {"ESSENTIAL": "", "ADVISED": "", "COMPARED": "differs", "REMEMBERED": 
 
 def broken_in_tests():
     """The names that follow `breaks` in the code of the test scripts."""
-    scripts = (re.sub(r"(?m)^\s*#.*", "", path.read_text()) for path in (ROOT / "tests/e2e").glob("*.sh"))
+    scripts = (re.sub(r"(?m)^\s*#.*", "", path.read_text()) for path in (ROOT / "tests/e2e").glob("*/*.sh"))
     return {name for text in scripts for name in re.findall(r"\bbreaks ([a-z-]+) [\"']", text)}
 
 

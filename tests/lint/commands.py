@@ -24,7 +24,7 @@ def commands() -> set[str]:
 
 def ci_code(name: str) -> str:
     """A script without its comments, or nothing if CI does not run it."""
-    script = Path(f"tests/e2e/{name}.sh")
+    script = next(Path("tests/e2e").glob(f"*/{name}.sh"), Path(f"tests/e2e/{name}.sh"))
     asked = subprocess.run(["bash", "-c", '. tests/run/suites.sh && in_ci_suite "$0"', name], check=False)
     if asked.returncode != 0 or not script.exists():
         return ""

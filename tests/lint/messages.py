@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Checks that every command-line message has a test case. Each message in cli, and each refusal in
 the daemon's ADMIN_DIRECTORIES, must be covered by a row of tests/unit/cli/cli_errors.def or of the
-table in tests/e2e/cli_errors.sh. A row covers the message that its text matches best."""
+table in tests/e2e/cli/cli_errors.sh. A row covers the message that its text matches best."""
 import re
 import sys
 from collections.abc import Iterator
@@ -10,7 +10,7 @@ from difflib import SequenceMatcher
 from pathlib import Path
 from typing import NamedTuple
 
-TABLE, SCRIPT = "tests/unit/cli/cli_errors.def", "tests/e2e/cli_errors.sh"
+TABLE, SCRIPT = "tests/unit/cli/cli_errors.def", "tests/e2e/cli/cli_errors.sh"
 ADMIN_DIRECTORIES = ("account", "admin", "admin_listener", "audit", "command", "health", "keyring")
 STRING = r'"(?:[^"\\]|\\.)*"'
 TOKEN = re.compile(rf"{STRING}|'(?:[^'\\]|\\.)+'|[(),]|[^\"'(),]+")

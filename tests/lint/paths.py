@@ -31,7 +31,7 @@ def missing(name: str, text: str) -> list[str]:
 
 def untested_promises() -> list[str]:
     promises = re.split(r"(?m)^(?=\d+\. )", read(PROMISES))[1:]
-    untested = [promise for promise in promises if not re.search(r"- Tests?: `tests/e2e/\w+\.sh`.*\n +- Exceptions?: ", promise)]
+    untested = [promise for promise in promises if not re.search(r"- Tests?: `tests/e2e/\w+/\w+\.sh`.*\n +- Exceptions?: ", promise)]
     return [f"{PROMISES}: promise {promise.split('.')[0]} lacks its test or its exceptions" for promise in untested]
 
 

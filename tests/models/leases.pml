@@ -15,7 +15,7 @@
  * holds leases, and another (the settler) acknowledges the destruction. Other members can only
  * delay these two, so their stores are assumed to be up to date. */
 
-/* Seeded bugs. tests/e2e/spin_models.sh enables each in turn, and Spin must find it. Most are also
+/* Seeded bugs. tests/e2e/raft/spin_models.sh enables each in turn, and Spin must find it. Most are also
  * in tests/sim/mutants.def. */
 #define own_barrier 1        /* a new leader answers before its own barrier is committed */
 #define leader_alone 2       /* a leader confirms its leadership without a majority */

@@ -16,7 +16,7 @@
  *   trusted   all passwords are correct, and a member dies once;
  *   hostile   the daemon lies about the log, so only its core counts attempts. */
 
-/* Seeded bugs. tests/e2e/spin_models.sh enables each in turn, and Spin must find it. */
+/* Seeded bugs. tests/e2e/raft/spin_models.sh enables each in turn, and Spin must find it. */
 #define not_reserved 1      /* every attempt is granted (also in tests/sim/mutants.def) */
 #define any_age 2           /* a core checks a password under an expired reservation */
 #define late_success 3      /* a success resets the count after its reservation expired */

@@ -11,7 +11,7 @@
  *   use        ped_officer_login and ped_permits, hsm-sim/core/login/ped_login.c
  *   reenroll   finish_enroll, hsm-sim/core/login/ped_change.c */
 
-/* Seeded bugs. tests/e2e/spin_models.sh enables each in turn, and Spin must find it. */
+/* Seeded bugs. tests/e2e/raft/spin_models.sh enables each in turn, and Spin must find it. */
 #define unbound_answer 1  /* a holder's answer is valid for any request */
 #define unsigned_text 2   /* the holder trusts the daemon's description */
 #define unbound_id 3      /* the request id does not depend on the credential */

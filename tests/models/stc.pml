@@ -14,7 +14,7 @@
  *   password   the password, and so a ticket and ts of its own, in the registered client's name;
  *   stranger   the same in the name of its own, unregistered key. */
 
-/* Seeded bugs. tests/e2e/spin_models.sh enables each in turn, and Spin must find it. */
+/* Seeded bugs. tests/e2e/raft/spin_models.sh enables each in turn, and Spin must find it. */
 #define proof_without_share 1     /* the proof of the ticket secret omits the client's share */
 #define signature_without_share 2 /* the signature omits the client's share */
 #define any_identity 3            /* the registered identities are not checked */

@@ -19,9 +19,9 @@ sys.dont_write_bytecode = True
 import needs  # noqa: E402
 
 TABLE = "tests/run/areas.txt"
-TEST = re.compile(r"tests/(?:e2e/(\w+)\.sh|unit/.+/(\w+)\.c|standalone/(\w+)\.run)")
+TEST = re.compile(r"tests/(?:e2e/\w+/(\w+)\.sh|unit/.+/(\w+)\.c|standalone/(\w+)\.run)")
 # Scripts name the files of these directories without a path.
-NEARBY = ("tests/e2e", "tests/lib")
+NEARBY = ("tests/e2e/gateway", "tests/lib")
 
 
 def git(*arguments: str) -> str | None:

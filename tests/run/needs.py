@@ -11,7 +11,7 @@ import pathlib
 import re
 import sys
 
-SCRIPT = re.compile(r"\b(?:tests|bench)/[\w/.-]+\.(?:sh|py)\b|\.\./lib/[\w.-]+\.sh\b")
+SCRIPT = re.compile(r"\b(?:tests|bench)/[\w/.-]+\.(?:sh|py)\b|(?:\.\./)+lib/[\w.-]+\.sh\b")
 # Text in a script, and the targets below BUILD that it stands for.
 PROGRAMS = {
     "ringkeep-bench": ["ringkeep-bench", "ringkeep-bench-p11"],
@@ -37,14 +37,22 @@ TARGETS = {
 }
 
 
+def scripts_named(text: str) -> list[pathlib.Path]:
+    return [pathlib.Path(re.sub(r"^(\.\./)+", "tests/", name)) for name in SCRIPT.findall(text)]
+
+
+def script_of(name: str) -> pathlib.Path:
+    """Finds a test's script, also in a release that keeps them all in one directory."""
+    return next(pathlib.Path("tests/e2e").rglob(f"{name}.sh"), pathlib.Path(name))
+
+
 def text_of(script: pathlib.Path, seen: set[pathlib.Path]) -> str:
     """The script without its comments, followed by all scripts that it names."""
     if script in seen or not script.is_file():
         return ""
     seen.add(script)
     text = re.sub(r"(?m)^\s*#.*", "", script.read_text())
-    named = (pathlib.Path(name.replace("../lib/", "tests/lib/")) for name in SCRIPT.findall(text))
-    return text + "".join(text_of(other, seen) for other in named)
+    return text + "".join(text_of(other, seen) for other in scripts_named(text))
 
 
 def programs_in(text: str) -> list[str]:
@@ -65,7 +73,7 @@ def needs_of(build: str, name: str) -> list[str]:
     for kind in ("unit", "standalone"):
         if any(pathlib.Path(f"tests/{kind}").rglob(f"{name}.c")):
             return [f"{build}/tests/{kind}/{name}"]
-    return script_needs(build, pathlib.Path(f"tests/e2e/{name}.sh"))
+    return script_needs(build, script_of(name))
 
 
 @functools.cache
@@ -84,10 +92,9 @@ def read(source: pathlib.Path) -> tuple[str, list[pathlib.Path]]:
         included = re.findall(r'#include "(tests/.*)"', text)
         return " ".join(included) + " ", [pathlib.Path(header) for header in included]
     text = re.sub(r"(?m)^\s*#.*", "", text)
-    named = [pathlib.Path(name.replace("../lib/", "tests/lib/")) for name in SCRIPT.findall(text)]
     modules = re.findall(r"(\w+)\.py\b", text) + re.findall(r"\b(?:from|import) (\w+)", text)
     modules += [f"{subject}_rules" for subject in re.findall(r"\brules (\w+)", text)]  # see tests/lib/kms_kmip.sh
-    return text, named + [path for module in modules for path in python_files().get(module, [])]
+    return text, scripts_named(text) + [path for module in modules for path in python_files().get(module, [])]
 
 
 def all_text_of(source: pathlib.Path, seen: set[pathlib.Path]) -> str:
@@ -102,7 +109,7 @@ def all_text_of(source: pathlib.Path, seen: set[pathlib.Path]) -> str:
 def purposes_of(name: str, patterns: set[str]) -> list[str]:
     if name == "lint":
         return ["lint/style", "test/."] if os.environ.get("ANALYZERS") == "no" else ["lint", "test/."]
-    sources = [*pathlib.Path("tests/unit").rglob(f"{name}.c"), pathlib.Path(f"tests/standalone/{name}.c"), pathlib.Path(f"tests/e2e/{name}.sh")]
+    sources = [*pathlib.Path("tests/unit").rglob(f"{name}.c"), pathlib.Path(f"tests/standalone/{name}.c"), script_of(name)]
     text = "".join(all_text_of(source, set()) for source in sources) + " "
     fuzz = ["fuzz"] if "MODE=fuzz" in text else []
     verifiers = ["clients"] if "tests/clients/x509" in text else []

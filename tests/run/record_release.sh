@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Records a release's data for tests/e2e/released_data.sh: the directories of a one-member cluster with keys of every
+# Records a release's data for tests/e2e/upgrade/released_data.sh: the directories of a one-member cluster with keys of every
 # type, output made with those keys, accounts, backups, a keyring export and the cluster that requested it, an audit
 # log, and what tests/lib/released_features.sh adds. It records no program. `record_release.sh COMMIT` builds that
 # commit and creates tests/vectors/release-COMMIT. Afterwards, set LAST_RELEASE in tests/lib/release_build.sh. The

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Tests a first signature, and nginx with its keys in a keyring. tests/e2e/other_debian.sh runs this script in the
+# Tests a first signature, and nginx with its keys in a keyring. tests/e2e/project/other_debian.sh runs this script in the
 # other Debian release.
 CORE=shipped
 # shellcheck source=tests/lib/e2e.sh

@@ -54,8 +54,8 @@ standalone() { # NAME: runs the program with the timeout and arguments of its .r
     # shellcheck disable=SC2086
     lines "$1" "$seconds" "${isolated[@]}" "$BUILD/tests/standalone/$1" $arguments
 }
-script() { lines "$1" 1800 "${isolated[@]}" "tests/e2e/$1.sh"; }
-host_script() { lines "$1" 1800 "tests/e2e/$1.sh"; }
+script() { lines "$1" 1800 "${isolated[@]}" tests/e2e/*/"$1.sh"; }
+host_script() { lines "$1" 1800 tests/e2e/*/"$1.sh"; }
 tsan() { lines tsan 1800 tests/run/tsan.sh; }
 lint() { lines lint 1800 tests/lint/lint.sh; }
 
@@ -74,7 +74,7 @@ kind_of() { # NAME: prints the function that runs the test, or nothing if there 
         echo unit
     elif [ -e "tests/standalone/$1.run" ]; then
         echo standalone
-    elif [ -e "tests/e2e/$1.sh" ]; then
+    elif is_script "$1"; then
         if is_one_of "$1" "${host[@]}"; then echo host_script; else echo script; fi
     elif [ "$MODE" = dev ] && { [ "$1" = lint ] || [ "$1" = tsan ]; }; then
         echo "$1"
@@ -83,7 +83,7 @@ kind_of() { # NAME: prints the function that runs the test, or nothing if there 
 # Prints the tests that ONLY selects, or else those of the suite, the longest first.
 names() {
     local name
-    for name in "${first[@]}" tests/e2e/*.sh tests/unit/*/*.c tests/unit/*/*/*.c tests/standalone/*.run; do
+    for name in "${first[@]}" tests/e2e/*/*.sh tests/unit/*/*.c tests/unit/*/*/*.c tests/standalone/*.run; do
         name=${name##*/}
         name=${name%.*}
         if [ -n "$ONLY" ]; then [[ $name =~ ${ONLY//,/|} ]]; else "in_${SUITE}_suite" "$name"; fi && echo "$name"

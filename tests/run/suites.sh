@@ -22,7 +22,8 @@ is_one_of() { # NAME LIST...
     for one in "$@"; do [ "$one" != "$name" ] || return 0; done
     return 1
 }
-is_long() { [[ $1 == *_long && -e tests/e2e/$1.sh ]] || is_one_of "$1" "${rare[@]}"; }
+is_script() { compgen -G "tests/e2e/*/$1.sh" >/dev/null; }
+is_long() { { [[ $1 == *_long ]] && is_script "$1"; } || is_one_of "$1" "${rare[@]}"; }
 
 # The suite of .ci/run.
 in_ci_suite() { ! is_long "$1" && ! is_one_of "$1" "${staged[@]}"; }
@@ -30,9 +31,9 @@ in_ci_suite() { ! is_long "$1" && ! is_one_of "$1" "${staged[@]}"; }
 in_default_suite() { in_ci_suite "$1" && ! in_slow_suite "$1"; }
 in_slow_suite() { is_one_of "$1" "${slow[@]}"; }
 # Two other halves of it, each of which is a release stage under ASan.
-in_scripts_suite() { [ -e "tests/e2e/$1.sh" ] && in_ci_suite "$1"; }
-in_programs_suite() { [ ! -e "tests/e2e/$1.sh" ] && in_ci_suite "$1"; }
+in_scripts_suite() { is_script "$1" && in_ci_suite "$1"; }
+in_programs_suite() { ! is_script "$1" && in_ci_suite "$1"; }
 # `make test-long`: also the scripts that check more when FULL is set. The upgrade has a release stage of its own.
-in_long_suite() { [ "$1" != release_upgrade_long ] && { is_long "$1" || grep -qs '{FULL' "tests/e2e/$1.sh"; }; }
+in_long_suite() { [ "$1" != release_upgrade_long ] && { is_long "$1" || grep -qs '{FULL' tests/e2e/*/"$1.sh"; }; }
 # The suite of `make check`: lint, the smoke test and the fast unit tests.
 in_quick_suite() { is_one_of "$1" lint smoke || { [ "$(kind_of "$1")" = unit ] && ! is_one_of "$1" "${slow_units[@]}" "${rare[@]}"; }; }

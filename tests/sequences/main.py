@@ -118,7 +118,7 @@ def shrunk(failure: Failure) -> Failure:
 
 def report(what: str, failure: Failure) -> None:
     print(f"not ok {what}: {failure.rule}: {' '.join(failure.detail.split())}")
-    print(f"#   STEPS='{'; '.join(map(str, failure.sequence))}' tests/e2e/key_sequences.sh", flush=True)
+    print(f"#   STEPS='{'; '.join(map(str, failure.sequence))}' tests/e2e/copies/key_sequences.sh", flush=True)
 
 
 def search(first: int, count: int) -> bool:

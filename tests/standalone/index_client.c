@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Searches through libringkeep and the PKCS#11 module, for tests/e2e/search_index.sh and
+/* Searches through libringkeep and the PKCS#11 module, for tests/e2e/keys/search_index.sh and
  * bench/index_scale.sh.
  *
  * index_client CONF KEYRING PIN_FILE WHAT ARGUMENT

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Searches for thousands of secrets at once, for tests/e2e/canary.py.
+/* Searches for thousands of secrets at once, for tests/e2e/core/canary.py.
  *
  * needles FILE: FILE has lines "HEX NAME", with secrets of at least 8 bytes. stdin supplies chunks,
  * each as u32 name size, name, u32 size, bytes. Prints "NAME WHERE" for each match, and exits 1 if

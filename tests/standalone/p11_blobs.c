@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* p11_blobs MODULE PIN_FILE: tests the CA_ functions for tests/e2e/sks_blobs.sh, whose second and
- * third keyrings share a domain. */
+/* p11_blobs MODULE PIN_FILE: tests the CA_ functions for tests/e2e/sks/sks_blobs.sh, whose second
+ * and third keyrings share a domain. */
 #include <dlfcn.h>
 #include <p11-kit/pkcs11.h>
 #include <stdio.h>

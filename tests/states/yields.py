@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The PKCS#11 steps of tests/e2e/key_ways.sh: yields.py MODULE TOKEN STEP [ARGUMENT...]"""
+"""The PKCS#11 steps of tests/e2e/keys/key_ways.sh: yields.py MODULE TOKEN STEP [ARGUMENT...]"""
 import sys
 from pathlib import Path
 

@@ -18,8 +18,8 @@
 #ifdef RINGKEEP_TEST_HOOKS
 #include <stddef.h>
 
-/* Directly precedes the SMK set in memory, so that the leak test (tests/e2e/secret_leaks.sh) can
- * find the keys and search for them elsewhere. */
+/* Directly precedes the SMK set in memory, so that the leak test (tests/e2e/core/secret_leaks.sh)
+ * can find the keys and search for them elsewhere. */
 static const char marker[KEYMGR_MARKER + 1] = "RINGKEEP-TEST-SMK-MARKER-0123456";
 _Static_assert(offsetof(struct keymgr, marker) + KEYMGR_MARKER == offsetof(struct keymgr, set),
                "the set follows its marker at once");

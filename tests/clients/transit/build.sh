@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Builds the Go clients of tests/e2e/gateway_clients_long.sh into build/go. It needs the network, which tests lack.
+# Builds the Go clients of tests/e2e/gateway/gateway_clients_long.sh into build/go. It needs the network, which tests lack.
 # shellcheck source=tests/lib/go.sh
 . "$(dirname "$0")/../../lib/go.sh"
 use_go

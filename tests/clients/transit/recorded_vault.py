@@ -33,7 +33,7 @@ class Recorder:
     def __init__(self, program):
         with socket.create_server(("127.0.0.1", 0)) as free:
             self.port = free.getsockname()[1]
-        self.answers = {"credit": "Test keys and answers of OpenBao 2.6.2 (MPL-2.0), recorded by tests/e2e/gateway_copy_long.sh."}
+        self.answers = {"credit": "Test keys and answers of OpenBao 2.6.2 (MPL-2.0), recorded by tests/e2e/gateway/gateway_copy_long.sh."}
         with open(DIR / "bao.log", "w") as log:
             server = subprocess.Popen([program, "server", "-dev", "-dev-no-store-token", f"-dev-root-token-id={TOKEN}",
                                        f"-dev-listen-address=127.0.0.1:{self.port}"], stdout=log, stderr=log,

@@ -4,7 +4,7 @@ import java.security.cert.*;
 import java.util.List;
 import java.util.Set;
 
-/** Verifies the hierarchies of tests/e2e/certificates_long.sh, whose names are the arguments. ROOT,INTERMEDIATE,LEAF is a single chain. */
+/** Verifies the hierarchies of tests/e2e/certificates/certificates_long.sh, whose names are the arguments. ROOT,INTERMEDIATE,LEAF is a single chain. */
 public class Verify {
     static CertificateFactory factory;
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Verifies the hierarchies of tests/e2e/certificates_long.sh, whose names are the arguments.
+// Verifies the hierarchies of tests/e2e/certificates/certificates_long.sh, whose names are the arguments.
 // An argument ROOT,INTERMEDIATE,LEAF is a single chain.
 package main
 

@@ -457,13 +457,13 @@ static void try_roles(const struct admin_row *row, unsigned own)
 static bool is_tested_end_to_end(const char *command)
 {
     static const char *const scripts[][2] = {
-        { "backup open", "tests/e2e/backup_and_restore.sh" },
-        { "smk restore", "tests/e2e/smk_backup.sh" },
-        { "keyring import", "tests/e2e/keyring_migration.sh" },
-        { "app password", "tests/e2e/app_rest_long.sh" },
-        { "app user", "tests/e2e/app_rest_long.sh" },
-        { "console login", "tests/e2e/console_api.py" },
-        { "console passwd", "tests/e2e/console_api.py" },
+        { "backup open", "tests/e2e/backup/backup_and_restore.sh" },
+        { "smk restore", "tests/e2e/backup/smk_backup.sh" },
+        { "keyring import", "tests/e2e/backup/keyring_migration.sh" },
+        { "app password", "tests/e2e/app/app_rest_long.sh" },
+        { "app user", "tests/e2e/app/app_rest_long.sh" },
+        { "console login", "tests/e2e/console/console_api.py" },
+        { "console passwd", "tests/e2e/console/console_api.py" },
     };
     static char text[1u << 17];
     char name[96];

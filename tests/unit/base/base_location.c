@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests how a path below /tmp is judged. /proc stands for a member's data on another file system.
- * The other locations need mounts, which tests/e2e/setup_locations_long.sh makes. */
+ * The other locations need mounts, which tests/e2e/setup/setup_locations_long.sh makes. */
 #include <criterion/criterion.h>
 #include <linux/magic.h>
 #include <string.h>

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests key and signature files without a cluster: both ECDSA encodings, damaged keys, and the
- * messages for invalid files. tests/e2e/file_formats.sh checks the rest against openssl. */
+ * messages for invalid files. tests/e2e/certificates/file_formats.sh checks the rest against
+ * openssl. */
 #include <criterion/criterion.h>
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tries every output of every command against each of its other files. No handler runs here;
- * tests/e2e/output_files.sh runs real commands. */
+ * tests/e2e/cli/output_files.sh runs real commands. */
 #include <stdarg.h>
 
 #include "base/file.h"

@@ -1,0 +1,68 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Tests `cluster unseal --watch` with a missing, wrong and correct password, and after a tamper event.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../../lib/e2e.sh"
+# shellcheck source=tests/lib/tamper.sh
+. "$here/tests/lib/tamper.sh"
+stored=$DIR/stored.pin unsealer=
+stop_unsealer() { [ -z "$unsealer" ] || { kill "$unsealer" && wait "$unsealer"; }; }
+start_unsealer() {
+    stop_unsealer
+    : >"$DIR/unsealer.log"
+    timeout 900 "$BUILD/ringkeep" --socket "$DIR/m3/ctl/admin.sock" --pins "$DIR/unsealer.pins" \
+        cluster unseal --watch "${1:---co-pin-file}" "${2:-$stored}" >>"$DIR/unsealer.log" 2>&1 &
+    unsealer=$!
+}
+reports() { wait_ok 60 "'$1'" grep -q "$1" "$DIR/unsealer.log" || ! cat "$DIR/unsealer.log"; }
+declines() { reports "$1" && member_is m3 sealed; }
+attempts_are() { is "$(admin m3 --json hsm roles | json '[r["tries_left"] for r in d["rows"] if r["role"] == "co"][0]')" "$1"; }
+store() { install -m 600 "$(pin "$1")" "$stored.new" && mv "$stored.new" "$stored"; }
+each() { for m in m1 m2 m3; do "$1" "$m"; done; }
+
+t "a cluster of three is up" up
+t "--watch needs a password file" refused_text 2 "whenever it needs it" admin m3 cluster unseal --watch
+t "--watch refuses --json" refused_text 2 "only writes a log" admin m3 --json cluster unseal --watch --co-pin-file "$stored"
+install -m 600 <(echo "po = not needed here") "$DIR/partial"
+start_unsealer --secrets "$DIR/partial"
+t "a secrets file without the password is reported" reports "has no CO password"
+start_unsealer
+t "a missing file is reported before it is needed" reports "cannot open password file $stored"
+t "the state is logged" reports "member state: authorized"
+t "the core is pinned before the password is needed" grep "$(member_field m3 core)" "$DIR/unsealer.pins"
+
+store po
+each stop_member && each start_member
+t "a wrong password is reported" declines "waiting for its file to change"
+t "it was tried once" attempts_are 9
+store co
+t "the corrected file unseals the cluster" wait_ok 60 "all members" all_authorized
+t "the password's use is logged" reports "logged in with the stored"
+
+store po
+each stop_member && start_unsealer && each start_member
+t "a wrong password is reported after another restart" declines "waiting for its file to change"
+for _ in 1 2 3 4; do admin m3 cluster unseal --co-pin-file "$stored" 2>/dev/null; done
+start_unsealer
+t "a new process leaves the last five attempts alone" declines "5 attempts left, which"
+t "five attempts remain" attempts_are 5
+t "the CO unseals by hand" unseal m3
+t "the other members follow" wait_ok 60 "all members" all_authorized
+
+store co
+stop_member m3 && cp -a "$DIR/m3" "$DIR/image" && start_member m3
+t "m3 serves after its disk was copied" becomes m3 authorized
+t "root signals a tamper event" machine m3 tamper signal lid
+t "a locked member stays sealed" declines "tamper state is 'locked'"
+is_marked() { admin m1 tamper show | grep -w m3; }
+t "the cluster marks m3" wait_ok 30 "the mark" is_marked
+each stop_member
+mv "$DIR/m3" "$DIR/locked" && mv "$DIR/image" "$DIR/m3"
+start_unsealer && start_member m3
+t "the earlier disk image stays sealed while it is alone" declines "waiting for a majority"
+start_member m1 && start_member m2
+t "it stays sealed when it learns of the event" declines "tamper state is 'marked'"
+t "the mark remains" is_marked
+stop_unsealer
+t "SIGTERM ends the command with 0" is $? 0
+e2e_finish
