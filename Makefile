@@ -12,11 +12,11 @@ $(if $(wildcard $(SHELL)),,$(error the build needs $(SHELL); install bash))
 export MEMBERS DIR BUILD
 .DEFAULT_GOAL := help
 
-include flags.mk build.mk deploy/run.mk deploy/install.mk
+include flags.mk build.mk deploy/trial/run.mk deploy/package/install.mk
 # The container image is built without these directories (.dockerignore).
 include $(wildcard tests/build.mk tests/targets.mk bench/bench.mk)
 ifeq ($(MODE),windows)
-include deploy/windows.mk tests/windows/build.mk
+include deploy/toolchain/windows.mk tests/windows/build.mk
 endif
 
 define HELP

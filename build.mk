@@ -38,7 +38,7 @@ $(BUILD)/%.flags: FORCE
 $(call archive,base): $(BUILD)/link.flags
 
 $(GEN)/client.checked $(GEN)/server.checked: $(GEN)/%.checked:
-	@CC='$(CC)' deploy/prerequisites.sh $*
+	@CC='$(CC)' deploy/toolchain/prerequisites.sh $*
 	@mkdir -p $(GEN) && touch $@
 $(GEN)/%.pb-c.c $(GEN)/%.pb-c.h: proto/table/%.proto | $(GEN)/client.checked
 	@mkdir -p $(GEN)
@@ -49,8 +49,8 @@ $(GEN)/command_ops.def: proto/table/command.proto
 	@sed -nE '/oneof op/,/}/s/^ *[A-Z]\w* (\w+) = .*/OP(\U\1\E, apply_\1)/p' $< >$@
 DPKG_x86_64 := amd64
 DPKG_aarch64 := arm64
-$(CRYPTO_MB)/rows $(LLHTTP_DIR)/rows: deploy/borrowed.txt | $(GEN)/server.checked
-	@deploy/borrow.sh $(patsubst %$(CROSS),%,$(notdir $(@D))) $(or $(DPKG_$(MACHINE)),$(MACHINE)) $(notdir $(@D))
+$(CRYPTO_MB)/rows $(LLHTTP_DIR)/rows: deploy/toolchain/borrowed.txt | $(GEN)/server.checked
+	@deploy/toolchain/borrow.sh $(patsubst %$(CROSS),%,$(notdir $(@D))) $(or $(DPKG_$(MACHINE)),$(MACHINE)) $(notdir $(@D))
 $(BUILD)/gen/%.o: $(GEN)/%.c $(BUILD)/compile.flags
 	@mkdir -p $(@D)
 	$(CC) -std=gnu11 -g -fPIC -fvisibility=hidden $(OPT_$(MODE)) -w -I$(GEN) -c $< -o $@
@@ -87,8 +87,8 @@ RAFT_PARTS := byte client compress configuration convert election entry err heap
   prepare recv segment send snapshot tcp tcp_connect tcp_listen truncate work writer)
 RAFT_O := $(RAFT_PARTS:%=$(BUILD)/libraft/%.o)
 FLAGS_libraft = $(CC) $(RAFT_CFLAGS)
-$(RAFT)/rows: deploy/borrowed.txt | $(GEN)/server.checked
-	@deploy/borrow.sh raft source
+$(RAFT)/rows: deploy/toolchain/borrowed.txt | $(GEN)/server.checked
+	@deploy/toolchain/borrow.sh raft source
 $(RAFT)/usr/include: $(RAFT)/rows
 	@mkdir -p $@ && cp -ru $(RAFT)/raft/include/. $@ && touch $@
 $(RAFT_PARTS:%=$(RAFT)/raft/src/%.c): | $(RAFT)/rows ;
@@ -109,7 +109,7 @@ CLI_LIBS := $(call A,cli client/transit client host common)
 GATEWAY_LIBS := $(call A,gateway http client/transit host) $(CLIENT_LIBS)
 group = -Wl,--start-group $(1) -Wl,--end-group
 
-# `make dist` and `make deb` link the same objects a second time, into another directory (deploy/install.mk).
+# `make dist` and `make deb` link the same objects a second time, into another directory (deploy/package/install.mk).
 LINKED := $(or $(DEB_LINKED),$(BUILD)$(if $(PORTABLE),/portable))
 PROGRAMS := $(LINKED)/ringkeepd $(LINKED)/ringkeep-hsm $(LINKED)/ringkeep-run $(LINKED)/ringkeep $(LINKED)/ringkeep-people
 MODULE_RUNNER := $(if $(filter yes,$(WITH_MODULES)),$(LINKED)/ringkeep-module)

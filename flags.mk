@@ -5,7 +5,7 @@ CC := $(if $(filter fuzz,$(MODE)),clang,gcc)
 SYSROOT :=
 CROSS :=
 ifeq ($(MODE),arm64)
-include deploy/arm64.mk
+include deploy/toolchain/arm64.mk
 endif
 # Warnings are errors only in development: in a Git checkout, on the releases whose compilers the tests cover.
 WERROR := $(if $(and $(wildcard $(dir $(realpath Makefile)).git),$(shell grep -sE '^VERSION_CODENAME=(bookworm|trixie)$$' /etc/os-release)),yes,no)

@@ -14,8 +14,8 @@ DIR=$(mktemp -d "${TMPDIR:-/tmp}/ringkeep-bench.XXXXXX")
 . "$repo/deploy/compose/lib.sh"
 # shellcheck source=bench/base.sh
 . "$repo/bench/base.sh"
-# shellcheck source=deploy/steps.sh
-. "$repo/deploy/steps.sh"
+# shellcheck source=deploy/trial/steps.sh
+. "$repo/deploy/trial/steps.sh"
 SIZES=${SIZES:-1 2 3 4}
 MEMBER_CPU=${MEMBER_CPU:-25} CLIENT_CPU=${CLIENT_CPU:-70} ROUNDS=${ROUNDS:-3}
 PERIOD_US=20000 # with the usual 100 ms, a throttled member would seem silent, and clients would hedge

@@ -9,8 +9,8 @@ DIR=$top
 trap 'rm -rf "$top"' EXIT
 # shellcheck source=deploy/compose/lib.sh
 . "$repo/deploy/compose/lib.sh"
-# shellcheck source=deploy/steps.sh
-. "$repo/deploy/steps.sh"
+# shellcheck source=deploy/trial/steps.sh
+. "$repo/deploy/trial/steps.sh"
 # shellcheck source=tests/lib/containers.sh
 . "$repo/tests/lib/containers.sh"
 need_engine

@@ -6,7 +6,7 @@
 ARG BASE=debian:bookworm-slim
 
 FROM ${BASE} AS packages
-COPY deploy/packages.txt /packages.txt
+COPY deploy/toolchain/packages.txt /packages.txt
 RUN . /etc/os-release && for kind in build image; do \
     awk -v kind="$kind" -v release="${VERSION_ID:-14}" '$1 == kind && ($3 == "" || $3 == release) { print $2 }' /packages.txt >/"$kind"; \
     done
@@ -17,9 +17,10 @@ COPY --from=packages /build /packages
 RUN apt-get update -qq \
  && DEBIAN_FRONTEND=noninteractive xargs apt-get install -y -qq --no-install-recommends </packages >/dev/null
 WORKDIR /src
-COPY deploy/borrow.sh deploy/borrowed.txt deploy/debian.sh deploy/lib.sh deploy/
+COPY deploy/toolchain/borrow.sh deploy/toolchain/borrowed.txt deploy/toolchain/debian.sh deploy/toolchain/
+COPY deploy/lib.sh deploy/
 ARG DEBIAN_12_MIRROR
-RUN deploy/borrow.sh raft source && deploy/borrow.sh llhttp && { [ "$(dpkg --print-architecture)" != amd64 ] || deploy/borrow.sh crypto-mb; }
+RUN deploy/toolchain/borrow.sh raft source && deploy/toolchain/borrow.sh llhttp && { [ "$(dpkg --print-architecture)" != amd64 ] || deploy/toolchain/borrow.sh crypto-mb; }
 COPY . .
 RUN make -s -j"$(nproc)" programs && make -s install DESTDIR=/out PREFIX=/usr P11_MODULES=/usr/lib/pkcs11 && find /out/usr/bin /out/usr/libexec /out/usr/lib/pkcs11 -type f ! -name ringkeep-tamper -exec strip {} +
 

@@ -7,8 +7,8 @@
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=deploy/compose/engine.sh
 . "$repo/deploy/compose/engine.sh"
-# shellcheck source=deploy/debian.sh
-. "$repo/deploy/debian.sh"
+# shellcheck source=deploy/toolchain/debian.sh
+. "$repo/deploy/toolchain/debian.sh"
 name=$(debian_name "${RELEASE:-$(debian_release)}")
 image=debian:$name-slim
 need_engine

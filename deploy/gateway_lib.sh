@@ -3,8 +3,8 @@
 # Gateways for the keyring `demo` of a cluster from up.sh. Each has the directory $DIR/NAME, and NAME begins with
 # "gateway". Source it after lib.sh.
 
-# shellcheck source=deploy/quoted.sh
-. "$(dirname "${BASH_SOURCE[0]}")/quoted.sh"
+# shellcheck source=deploy/trial/quoted.sh
+. "$(dirname "${BASH_SOURCE[0]}")/trial/quoted.sh"
 
 gateway() { "$BUILD/ringkeep-gateway" --config "$DIR/$1/gateway.conf" "${@:2}"; }
 
@@ -26,7 +26,7 @@ gateway_start() {
     local pid
     gateway_pid "$1" >/dev/null && return 0
     : >"$DIR/$1/gateway.log"
-    WATCH_PID_FILE=$DIR/$1/gateway.pid setsid "${repo:?}/deploy/watch.sh" "$DIR/$1" \
+    WATCH_PID_FILE=$DIR/$1/gateway.pid setsid "${repo:?}/deploy/trial/watch.sh" "$DIR/$1" \
         "$BUILD/ringkeep-gateway" --config "$DIR/$1/gateway.conf" </dev/null >>"$DIR/$1/gateway.log" 2>&1 &
     pid=$!
     disown

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Installs the missing packages of deploy/packages.txt for the given purposes, and lists them. Usage: install.sh
+# Installs the missing packages of deploy/toolchain/packages.txt for the given purposes, and lists them. Usage: install.sh
 # build run test lint. A purpose includes its parts, such as lint/style. Without apt, it only names what is missing.
 # APT_LOCK_WAIT_S: how long to wait in all while others, such as automatic updates, hold a lock of apt or dpkg.
 set -euo pipefail
-here=$(cd "$(dirname "$0")" && pwd)
-# shellcheck source=deploy/debian.sh
+here=$(cd "$(dirname "$0")/toolchain" && pwd)
+# shellcheck source=deploy/toolchain/debian.sh
 . "$here/debian.sh"
 if ! has_apt; then
     exec "$here/prerequisites.sh" "${@/#build/server}"

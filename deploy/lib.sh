@@ -95,7 +95,7 @@ export SWAP_OPTION
 # start_member m1 [MORE OPTIONS OF ringkeep-run]: starts a member's launcher in the background.
 start_member() {
     local options=(--dir "$DIR/$1" --bin "$BIN" --workers "${WORKERS:-2}" --multi-buffer "${CORE_MULTIBUF:-yes}")
-    setsid "$repo/deploy/watch.sh" "$DIR/$1" "$(launcher)" "${options[@]}" $SWAP_OPTION "${@:2}" </dev/null >>"$DIR/$1/start.log" 2>&1 &
+    setsid "$repo/deploy/trial/watch.sh" "$DIR/$1" "$(launcher)" "${options[@]}" $SWAP_OPTION "${@:2}" </dev/null >>"$DIR/$1/start.log" 2>&1 &
     disown
 }
 
@@ -113,7 +113,7 @@ deaths() {
     for log in "$@" "$DIR"/m*/{log/run,start}.log "$DIR"/gateway*/gateway.log; do
         [ ! -r "$log" ] || logs+=("$log")
     done
-    awk -f "$repo/deploy/deaths.awk" "${logs[@]}" </dev/null
+    awk -f "$repo/deploy/trial/deaths.awk" "${logs[@]}" </dev/null
 }
 where_logs() { printf '%s' "$DIR/m*/log/"; }
 # nap SECONDS: sleeps without forking, which keeps polling cheap, by reading from a pipe that never has data.

@@ -4,8 +4,8 @@
 # it starts and authorizes the members that are down; it never recreates the cluster.
 # shellcheck source=deploy/lib.sh
 . "$(dirname "$0")/lib.sh"
-# shellcheck source=deploy/steps.sh
-. "$(dirname "$0")/steps.sh"
+# shellcheck source=deploy/trial/steps.sh
+. "$(dirname "$0")/trial/steps.sh"
 MEMBERS=${MEMBERS:-3}
 BASE=${BASE:-0} # added to every port, so that two clusters can run side by side
 [ ! -e "$DIR/compose.env" ] || fail "$DIR holds a cluster of make compose-up; give another DIR"

@@ -14,10 +14,10 @@ for m in $(members); do
     member_is "$m" authorized || fail "$m is not authorized: run make compose-up first"
 done
 [ ! -d "$DIR/second" ] || exec "$repo/deploy/compose/group_demo.sh"
-# shellcheck source=deploy/steps.sh
-. "$repo/deploy/steps.sh"
-# shellcheck source=deploy/demo_steps.sh
-. "$repo/deploy/demo_steps.sh"
+# shellcheck source=deploy/trial/steps.sh
+. "$repo/deploy/trial/steps.sh"
+# shellcheck source=deploy/trial/demo_steps.sh
+. "$repo/deploy/trial/demo_steps.sh"
 
 down=
 cut=

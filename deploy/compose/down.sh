@@ -4,8 +4,8 @@
 # compose-clean`), also removes the volumes and the files that `make compose-up` wrote to DIR.
 # shellcheck source=deploy/compose/lib.sh
 . "$(dirname "$0")/lib.sh"
-# shellcheck source=deploy/steps.sh
-. "$repo/deploy/steps.sh"
+# shellcheck source=deploy/trial/steps.sh
+. "$repo/deploy/trial/steps.sh"
 need_compose
 [ -z "${1:-}" ] || [ "$1" = --volumes ] || fail "usage: down.sh [--volumes]"
 [ ! -d "$DIR/second" ] || DIR=$DIR/second "$0" "$@"

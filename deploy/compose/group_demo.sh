@@ -4,12 +4,12 @@
 # meanwhile, and lets the cluster catch up. demo.sh has checked the first cluster.
 # shellcheck source=deploy/compose/lib.sh
 . "$(dirname "$0")/lib.sh"
-# shellcheck source=deploy/steps.sh
-. "$repo/deploy/steps.sh"
-# shellcheck source=deploy/demo_steps.sh
-. "$repo/deploy/demo_steps.sh"
-# shellcheck source=deploy/ha_steps.sh
-. "$repo/deploy/ha_steps.sh"
+# shellcheck source=deploy/trial/steps.sh
+. "$repo/deploy/trial/steps.sh"
+# shellcheck source=deploy/trial/demo_steps.sh
+. "$repo/deploy/trial/demo_steps.sh"
+# shellcheck source=deploy/trial/ha_steps.sh
+. "$repo/deploy/trial/ha_steps.sh"
 export RINGKEEP_CONF=$HA_CONF DEMO_TOKEN=demo-ha
 PAUSE=${PAUSE:-5}
 grouped hagroup synchronize demo-ha >/dev/null || fail "both clusters must be running: run make compose-up first"

@@ -3,8 +3,8 @@
 # `make compose-up CLUSTERS=2`: starts a second cluster in DIR/second, and joins both in an HA group.
 # shellcheck source=deploy/compose/lib.sh
 . "$(dirname "$0")/lib.sh"
-# shellcheck source=deploy/ha_steps.sh
-. "$repo/deploy/ha_steps.sh"
+# shellcheck source=deploy/trial/ha_steps.sh
+. "$repo/deploy/trial/ha_steps.sh"
 echo "the second cluster:"
 share_secrets
 DIR=$DIR/second CLUSTERS=1 "$repo/deploy/compose/up.sh" --no-summary

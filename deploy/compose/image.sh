@@ -7,8 +7,8 @@
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source=deploy/compose/engine.sh
 . "$repo/deploy/compose/engine.sh"
-# shellcheck source=deploy/debian.sh
-. "$repo/deploy/debian.sh"
+# shellcheck source=deploy/toolchain/debian.sh
+. "$repo/deploy/toolchain/debian.sh"
 base=debian:$(debian_name "${RELEASE:-$(debian_release)}")-slim
 "$repo/deploy/base-image.sh"
 name=ringkeep:$(cat "$repo/VERSION")
@@ -24,7 +24,7 @@ take_programs() {
     context=$(mktemp -d)
     make -s -C "$repo" install "DESTDIR=$context/out" PREFIX=/usr P11_MODULES=/usr/lib/pkcs11 >"$log" 2>&1 || { cat "$log" >&2; fail "make install"; }
     find "$context"/out/usr/{bin,libexec,lib/pkcs11} -type f ! -name ringkeep-tamper -exec strip {} +
-    awk -v release="$(debian_release)" '$1 == "image" && ($3 == "" || $3 == release) { print $2 }' "$repo/deploy/packages.txt" >"$context/image"
+    awk -v release="$(debian_release)" '$1 == "image" && ($3 == "" || $3 == release) { print $2 }' "$repo/deploy/toolchain/packages.txt" >"$context/image"
     install -D "$repo/deploy/compose/container.sh" "$context/deploy/compose/container.sh"
     { echo "ARG BASE" && sed -n '/^FROM ${BASE}$/,$p' "$repo/deploy/Dockerfile" | sed 's,--from=packages /,,; s,--from=build /,,'; } >"$context/Dockerfile"
 }

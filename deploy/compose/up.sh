@@ -4,8 +4,8 @@
 # authorizes the members that are down. A new image replaces the containers but keeps the data.
 # shellcheck source=deploy/compose/lib.sh
 . "$(dirname "$0")/lib.sh"
-# shellcheck source=deploy/steps.sh
-. "$repo/deploy/steps.sh"
+# shellcheck source=deploy/trial/steps.sh
+. "$repo/deploy/trial/steps.sh"
 MEMBERS=${MEMBERS:-3}
 [[ $MEMBERS =~ ^[1-4]$ ]] || fail "MEMBERS is a number from 1 to 4 with containers, not '$MEMBERS'"
 [[ ${CLUSTERS:=1} =~ ^[12]$ ]] || fail "CLUSTERS must be 1 or 2, not '$CLUSTERS'"

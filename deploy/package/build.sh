@@ -5,8 +5,8 @@
 # compiled. REVISION: the package revision, for another package of the same VERSION.
 # shellcheck source=deploy/lib.sh
 . "$(dirname "$0")/../lib.sh"
-# shellcheck source=deploy/debian.sh
-. "$repo/deploy/debian.sh"
+# shellcheck source=deploy/toolchain/debian.sh
+. "$repo/deploy/toolchain/debian.sh"
 umask 022
 export_source_date
 to=$repo/build/deb

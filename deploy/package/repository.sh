@@ -4,8 +4,8 @@
 # once it is signed. SIGNING_KEY names a secret key in GnuPG's keyring. Without an argument, it only checks that name.
 # shellcheck source=deploy/lib.sh
 . "$(dirname "$0")/../lib.sh"
-# shellcheck source=deploy/debian.sh
-. "$repo/deploy/debian.sh"
+# shellcheck source=deploy/toolchain/debian.sh
+. "$repo/deploy/toolchain/debian.sh"
 # GnuPG marks a key that can still sign, by itself or with a subkey, with a capital S.
 mapfile -t keys < <(gpg --batch --with-colons --list-secret-keys -- "${SIGNING_KEY:?}" |
     awk -F: '$1 == "sec" { signs = $12 ~ /S/ } $1 == "fpr" && signs { print $10; signs = 0 }')

@@ -7,7 +7,7 @@ field() { sed -n "/^Package: $package\$/,/^\$/s/^$1: //p" debian/control; }
 for package in $(dh_listpackages); do
     architecture=$(field Architecture)
     read -ra required <<<"$(field Depends | sed -E 's/\$\{[^}]*\}//g; s/\([^)]*\)|,//g')"
-    deploy/libraries.sh "debian/$package" "$1" |
-        deploy/sbom.py "$package" "$version" --deb "${architecture/any/$DEB_HOST_ARCH}" --substvars "debian/$package.substvars" \
+    deploy/package/libraries.sh "debian/$package" "$1" |
+        deploy/package/sbom.py "$package" "$version" --deb "${architecture/any/$DEB_HOST_ARCH}" --substvars "debian/$package.substvars" \
             --requires "${required[@]}" >"debian/$package/usr/share/doc/$package/sbom.cdx.json"
 done

@@ -18,7 +18,7 @@ begin_member() {
     head -c 16 /dev/zero >"$DIR/m$1/faults"
     printf '[member]\nname = m%s\nclient = %s:%d\npeer = %s:%d\nadmin = %s:%d\n[paths]\nsocket = ctl/admin.sock\n[raft]\nsnapshot_threshold = 2000\nsnapshot_trailing = 2000\n' \
         "$1" "$at" $((1792 + offset)) "$at" $((1793 + offset)) "$at" $((1795 + offset)) >"$DIR/m$1/ringkeepd.conf"
-    setsid "${prefix[@]}" "${repo:?}/deploy/watch.sh" "$DIR/m$1" "$BUILD/ringkeep-run" --dir "$DIR/m$1" --bin "$BIN" --workers 2 $SWAP_OPTION </dev/null >>"$DIR/m$1/start.log" 2>&1 &
+    setsid "${prefix[@]}" "${repo:?}/deploy/trial/watch.sh" "$DIR/m$1" "$BUILD/ringkeep-run" --dir "$DIR/m$1" --bin "$BIN" --workers 2 $SWAP_OPTION </dev/null >>"$DIR/m$1/start.log" 2>&1 &
     disown
     (wait_for 20 "m$1" member_pid "m$1")
 }

@@ -4,8 +4,8 @@
 # the member, and a new machine with the same name and address joins under a new id. Run by nemesis.py.
 # shellcheck source=deploy/lib.sh
 . "$(dirname "$0")/../../deploy/lib.sh"
-# shellcheck source=deploy/steps.sh
-. "$repo/deploy/steps.sh"
+# shellcheck source=deploy/trial/steps.sh
+. "$repo/deploy/trial/steps.sh"
 # shellcheck source=tests/lib/tally.sh
 . "$repo/tests/lib/tally.sh"
 # shellcheck source=tests/chaos/members.sh

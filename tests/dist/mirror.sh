@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Runs deploy/borrow.sh with the real apt against a signed archive in a directory, whose package gets updates.
+# Runs deploy/toolchain/borrow.sh with the real apt against a signed archive in a directory, whose package gets updates.
 # Ubuntu and a system without apt are simulated in the root.
 # shellcheck source=tests/dist/lib.sh
 . "$(dirname "$0")/lib.sh"
@@ -37,7 +37,7 @@ publish() ( # publish VERSION [KEY]: replaces the archive
     for index in main/*/*; do echo " $(sha256sum "$index" | cut -c-64) $(stat -c '%s %n' "$index")"; done >>Release
     gpg -q -u "${2:-archive}" --clearsign -o InRelease Release
 )
-borrow() { rm -rf "$tree/build" && offline env DEBIAN_MIRROR=file:///debian "$@" /src/deploy/borrow.sh thing "${kind:-amd64}"; }
+borrow() { rm -rf "$tree/build" && offline env DEBIAN_MIRROR=file:///debian "$@" /src/deploy/toolchain/borrow.sh thing "${kind:-amd64}"; }
 gets() { borrow "${@:2}" && is "$(<"$tree/build/borrowed/thing/${kind:+thing/}content")" "$1"; }
 refuses() { refused_text 1 "$1" borrow "${@:2}" && test ! -e "$tree/build/borrowed/thing"; }
 of_source() { kind=source "$@"; }
@@ -45,15 +45,15 @@ of_source() { kind=source "$@"; }
 listed=2.0+dfsg~1-2 update=2.0+dfsg~1-2+deb13u1
 publish $listed
 cp -r "$mirror" "$root/original"
-echo "thing 13 thing $listed amd64 $(sha256sum "$mirror"/pool/main/t/thing/*.deb | cut -c-64) t/thing 2." >"$tree/deploy/borrowed.txt"
-echo "thing 13 thing $listed source $(sha256sum "$mirror"/pool/main/t/thing/*.dsc | cut -c-64) t/thing 2." >>"$tree/deploy/borrowed.txt"
+echo "thing 13 thing $listed amd64 $(sha256sum "$mirror"/pool/main/t/thing/*.deb | cut -c-64) t/thing 2." >"$tree/deploy/toolchain/borrowed.txt"
+echo "thing 13 thing $listed source $(sha256sum "$mirror"/pool/main/t/thing/*.dsc | cut -c-64) t/thing 2." >>"$tree/deploy/toolchain/borrowed.txt"
 t "the listed version needs no signature" gets $listed DEBIAN_KEYRING=/stranger.gpg
 t "source: the listed version is unpacked with its patches" of_source gets $listed DEBIAN_KEYRING=/stranger.gpg
 t "source: a directory replaces the mirror" of_source gets $listed DEBIAN_MIRROR= BORROW_FROM=/original/pool/main/t/thing
 truncate -s +1 "$mirror"/pool/main/t/thing/*.orig.*
 t "source: a changed archive is refused" of_source refuses "orig.tar.gz has the checksum"
 truncate -s +1 "$mirror"/pool/main/t/thing/*.dsc
-t "source: a changed .dsc file is refused" of_source refuses "of deploy/borrowed.txt"
+t "source: a changed .dsc file is refused" of_source refuses "of deploy/toolchain/borrowed.txt"
 publish $update
 t "source: a signed update replaces the listed version" of_source gets $update
 truncate -s -1 "$mirror"/pool/main/t/thing/*.debian.*
@@ -77,10 +77,10 @@ t "source: another series is refused" of_source refuses "not a compatible update
 publish $update
 cp -r "$mirror" "$root/second" && mv "$root"/second/dists/{trixie,bookworm}
 sed s/trixie/bookworm/ "$mirror/dists/trixie/Release" | gpg -q -u archive --clearsign >"$root/second/dists/bookworm/InRelease"
-sed -i 's/^thing 13/thing 12/' "$tree/deploy/borrowed.txt"
+sed -i 's/^thing 13/thing 12/' "$tree/deploy/toolchain/borrowed.txt"
 t "a second mirror supplies a signed update of Debian 12" of_source gets $update DEBIAN_12_MIRROR=file:///second
 t "a second mirror's update needs Debian's signature" of_source refuses "signature at file:///second" DEBIAN_12_MIRROR=file:///second DEBIAN_KEYRING=/stranger.gpg
-sed -i 's/^thing 12/thing 13/' "$tree/deploy/borrowed.txt"
+sed -i 's/^thing 12/thing 13/' "$tree/deploy/toolchain/borrowed.txt"
 gpgconf --kill gpg-agent
 
 t "the root gets the templates that Ubuntu has" root_install python-apt-common

@@ -6,8 +6,8 @@
 # OPT_dev=-O0 shortens the builds, and KEEP=1 keeps both after a failure.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
-# shellcheck source=deploy/debian.sh
-. "$here/deploy/debian.sh"
+# shellcheck source=deploy/toolchain/debian.sh
+. "$here/deploy/toolchain/debian.sh"
 "$here/deploy/install.sh" dist sbom-test || exit 1
 cd "$DIR" || exit 1
 first=$DIR/first second=$DIR/second/with-a-longer-name

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
 # Helpers for the tests of `ringkeep apply`, whose declaration is $DIR/wanted.conf. Source it after e2e.sh.
-# shellcheck source=deploy/steps.sh
-. "${here:?}/deploy/steps.sh"
+# shellcheck source=deploy/trial/steps.sh
+. "${here:?}/deploy/trial/steps.sh"
 make_secrets 3
 new_pin domain.pin
 new_pin wrong.pin

@@ -4,7 +4,7 @@
 # starts report to one file, which outlives their directories.
 RINGKEEP_DEATH_LOG=$(mktemp /tmp/ringkeep-deaths.XXXXXX)
 export RINGKEEP_DEATH_LOG
-deaths_awk=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../../deploy/deaths.awk")
+deaths_awk=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../../deploy/trial/deaths.awk")
 
 # expect_death SIGNAL PID...: allows these processes to die of this signal. Use it if another program sends the signal.
 expect_death() {

@@ -3,8 +3,8 @@
 # Decides which Go builds the tests' programs, and with which flags. Every script that runs Go calls use_go first.
 # shellcheck source=deploy/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../deploy/lib.sh"
-# shellcheck source=deploy/debian.sh
-. "$repo/deploy/debian.sh"
+# shellcheck source=deploy/toolchain/debian.sh
+. "$repo/deploy/toolchain/debian.sh"
 GO_MINOR=27                  # as in the go.mod files
 GO_DOWNLOAD=go1.$GO_MINOR.3  # the toolchain for a machine that has no such Go
 GO_FIRST_DOWNLOADER_MINOR=21 # the first Go that can download a toolchain; Debian 12's is older

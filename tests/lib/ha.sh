@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
 # Two clusters for the tests and the benchmark of HA groups.
-# shellcheck source=deploy/ha_steps.sh
-. "${here:?}/deploy/ha_steps.sh"
+# shellcheck source=deploy/trial/ha_steps.sh
+. "${here:?}/deploy/trial/ha_steps.sh"
 # shellcheck source=tests/lib/blobs.sh
 . "$here/tests/lib/blobs.sh"
 second() { DIR=$DIR/second BASE=$((BASE + 50)) "$@"; }

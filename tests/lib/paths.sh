@@ -29,7 +29,7 @@ listed_at() { # listed_at OBSERVER MEMBER PLACE
     port=$(peer_port "$3")
     admin "$1" member list | grep -E "^$2 .*:$((port - 1)) .*:$port "
 }
-# add_placed NAME: starts a new member, and joins it. The caller sources deploy/steps.sh.
+# add_placed NAME: starts a new member, and joins it. The caller sources deploy/trial/steps.sh.
 add_placed() {
     mkdir "$DIR/$1" && sed "s/^name = .*/name = $1/" "$DIR/m1/ringkeepd.conf" >"$DIR/$1/ringkeepd.conf" &&
         place "$1" "$1" && new_pin "so-$1.pin" && start_member "$1" && join_member "$1"

@@ -2,8 +2,8 @@
 # shellcheck shell=bash disable=SC2154,SC2034 # deploy/lib.sh sets repo, and the callers read LAST_RELEASE
 # Builds earlier commits from the git history. Source after deploy/lib.sh. Each commit is built once for each Debian
 # release, under RELEASE_ROOTS, where all checkouts share it. A user who cannot write there gets a cache in build/.
-# shellcheck source=deploy/debian.sh
-. "$repo/deploy/debian.sh"
+# shellcheck source=deploy/toolchain/debian.sh
+. "$repo/deploy/toolchain/debian.sh"
 LAST_RELEASE=2911207c # 1.0.0
 RELEASE_BUILDS=$(realpath -m "${RELEASE_ROOTS:-/var/cache/ringkeep}")/builds
 

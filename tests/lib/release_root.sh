@@ -4,8 +4,8 @@
 # debootstrap creates it once under RELEASE_ROOTS, and `make clean` does not remove it.
 RELEASE_ROOTS=$(realpath -m "${RELEASE_ROOTS:-/var/cache/ringkeep}")
 RELEASE_BASES=$RELEASE_ROOTS/minimal
-# shellcheck source=deploy/debian.sh
-. "$repo/deploy/debian.sh"
+# shellcheck source=deploy/toolchain/debian.sh
+. "$repo/deploy/toolchain/debian.sh"
 PATH=$PATH:/usr/sbin:/sbin
 
 # Prints why a Debian root cannot be created here, or nothing if it can.

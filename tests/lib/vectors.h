@@ -2,7 +2,7 @@
 /* Reads known answers in NIST CAVP format from Debian's python3-cryptography-vectors. Lines are
  * "name = value" or "[name = value]", and a record ends at one of the names that the caller
  * specifies. Values carry over between records. A missing file ends the test; the package is listed
- * in deploy/packages.txt. */
+ * in deploy/toolchain/packages.txt. */
 #ifndef RINGKEEP_TESTS_LIB_VECTORS_H
 #define RINGKEEP_TESTS_LIB_VECTORS_H
 

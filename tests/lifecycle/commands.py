@@ -48,10 +48,10 @@ def fields(result):
 
 
 def spawn(directory, line, log, **environment):
-    """Starts a server under deploy/watch.sh, which reports a crash."""
+    """Starts a server under deploy/trial/watch.sh, which reports a crash."""
     transcript.append(f"{line} &")
     with open(f"{directory}/{log}", "a") as output:
-        return subprocess.Popen([REPO / "deploy/watch.sh", Path(directory).resolve(), *shlex.split(f"{BUILD}/{line}")],
+        return subprocess.Popen([REPO / "deploy/trial/watch.sh", Path(directory).resolve(), *shlex.split(f"{BUILD}/{line}")],
                                 stdin=subprocess.DEVNULL, stdout=output, stderr=output, env=os.environ | environment, start_new_session=True)
 
 

@@ -33,7 +33,7 @@ analyzer_inputs() {
     local included
     mapfile -t included < <(git grep -hoP '^#include "\K[^"]+\.(c|inc)(?=")')
     echo "${nodes[*]}"
-    git ls-files -co --exclude-standard -z '*.h' '*.def' '*.proto' '*.clang-tidy' deploy/borrowed.txt "${included[@]}" | xargs -0 sha256sum
+    git ls-files -co --exclude-standard -z '*.h' '*.def' '*.proto' '*.clang-tidy' deploy/toolchain/borrowed.txt "${included[@]}" | xargs -0 sha256sum
 }
 # NODES limits how far the analyzer explores one function (clang's default is 225,000), because a few files take most
 # of its time; .ci/run sets it lower. "Optimistic" makes the analyzer honor FREES_FIRST of
@@ -84,7 +84,7 @@ go_formatted() { # GOROOT
     [ -z "$files" ] || { printf '%s\n' "$files" "run gofmt -w on these files"; return 1; }
 }
 python_check() { git ls-files -z '*.py' export/ringkeep-export | xargs -0 pyflakes3; }
-python_types() { /usr/bin/mypy --strict --cache-dir build/lint/mypy export/ringkeep_export export/ringkeep-export deploy/sbom.py tests/dist/sbom_schema.py; }
+python_types() { /usr/bin/mypy --strict --cache-dir build/lint/mypy export/ringkeep_export export/ringkeep-export deploy/package/sbom.py tests/dist/sbom_schema.py; }
 check includes tests/lint/includes.py
 if [ -e build/dev/ringkeepd ]; then check calls tests/lint/calls.py; else echo "skip lint calls: it reads the objects of make programs"; fi
 check banned-calls tests/lint/banned_calls.sh

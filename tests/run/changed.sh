@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # `make test-changed`: runs the short and long tests for what differs from the commit SINCE. With LIST=1, it only names
 # them, each with a file that selects it. ONLY=a,b narrows the selection. The arguments are the purposes of
-# deploy/packages.txt that long tests need.
+# deploy/toolchain/packages.txt that long tests need.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 # shellcheck source=tests/run/suites.sh

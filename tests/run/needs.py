@@ -3,7 +3,7 @@
 """Prints the make targets that the named tests need: needs.py BUILD NAME...
 
 A script needs the product, and every test program that it, or a script that it names, mentions.
-`needs.py --packages NAME...` prints the purposes of deploy/packages.txt that they need instead.
+`needs.py --packages NAME...` prints the purposes of deploy/toolchain/packages.txt that they need instead.
 """
 import functools
 import os
@@ -118,7 +118,7 @@ def purposes_of(name: str, patterns: set[str]) -> list[str]:
 
 def main(first: str, names: list[str]) -> None:
     if first == "--packages":
-        patterns = set(re.findall(r"(?m)^test/(\S+)", pathlib.Path("deploy/packages.txt").read_text()))
+        patterns = set(re.findall(r"(?m)^test/(\S+)", pathlib.Path("deploy/toolchain/packages.txt").read_text()))
         needed = {purpose for name in names for purpose in purposes_of(name, patterns)}
     else:
         needed = {target for name in names for target in needs_of(first, name)}

@@ -6,8 +6,8 @@
 wine_begin
 installed="$DRIVE_C/Program Files/Schlüssel"
 mkdir again
-t "the archive is written" "$here/deploy/windows-zip.sh" .
-same_again() { "$here/deploy/windows-zip.sh" again && cmp ./*.zip again/*.zip; }
+t "the archive is written" "$here/deploy/package/windows-zip.sh" .
+same_again() { "$here/deploy/package/windows-zip.sh" again && cmp ./*.zip again/*.zip; }
 t "a second run gives the same archive" same_again
 rm -rf "$installed" && unzip -q ./*.zip && mv ringkeep-client-*_64 "$installed"
 listed() { grep -E " $1 +[0-9]" "$installed/LIBRARIES.txt" && grep -qi copyright "$installed/licenses/$1"; }

@@ -18,4 +18,4 @@ $(BUILD)/go/signer.exe: $(addprefix tests/clients/go/,signer.go go.mod go.sum bu
 
 .PHONY: windows-tests-build
 windows-tests-build: $(addprefix $(BUILD)/,conformance.exe signer.exe round_trips.exe imitated.exe signer-linux go/signer.exe go/bcryptprimitives.dll)
-	@deploy/windows-library.sh opensc
+	@deploy/toolchain/windows-library.sh opensc

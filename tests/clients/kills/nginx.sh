@@ -9,4 +9,4 @@ nginx_keys || exit 1
 nginx_start
 nginx_serves || exit 1
 await_start_signal "$1" || exit 1
-python3 "$HERE/../../deploy/tls_load.py" ec.pem "$KILLS_SECONDS" "$PORT" "$PORT" "$PORT" "$PORT"
+python3 "$HERE/../../deploy/trial/tls_load.py" ec.pem "$KILLS_SECONDS" "$PORT" "$PORT" "$PORT" "$PORT"

@@ -4,8 +4,8 @@
 # newest backup, and a drill that proves the recovery kit.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../../lib/e2e.sh"
-# shellcheck source=deploy/steps.sh
-. "$here/deploy/steps.sh"
+# shellcheck source=deploy/trial/steps.sh
+. "$here/deploy/trial/steps.sh"
 set +e +o pipefail
 cd "$DIR" || exit
 MEMBERS=2 t "two members are up" up

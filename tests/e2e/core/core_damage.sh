@@ -4,8 +4,8 @@
 # the core once and changes no file, and the named remedies work.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../../lib/e2e.sh"
-# shellcheck source=deploy/steps.sh
-. "$here/deploy/steps.sh"
+# shellcheck source=deploy/trial/steps.sh
+. "$here/deploy/trial/steps.sh"
 # shellcheck source=tests/lib/tamper.sh
 . "$here/tests/lib/tamper.sh"
 t "a cluster is up" up

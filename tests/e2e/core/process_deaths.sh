@@ -55,8 +55,8 @@ t "a key manager's death is noticed" is_noticed keeper KILL "$(child keeper)"
 t "a launcher's death is noticed" is_noticed ringkeep-run KILL "$(member_pid m2)"
 
 demo_with_crash() (
-    # shellcheck source=deploy/demo_steps.sh
-    . "$here/deploy/demo_steps.sh"
+    # shellcheck source=deploy/trial/demo_steps.sh
+    . "$here/deploy/trial/demo_steps.sh"
     builtin kill -ABRT "$1" && wait_ok 10 "the report" is_reported "(pid $1)"
 )
 pid=$(daemon_pid m1)

@@ -3,8 +3,8 @@
 # A running application and an offline client go through a restore, replaced members, CA rotations and recoveries.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../../lib/e2e.sh"
-# shellcheck source=deploy/steps.sh
-. "$here/deploy/steps.sh"
+# shellcheck source=deploy/trial/steps.sh
+. "$here/deploy/trial/steps.sh"
 # shellcheck source=tests/lib/ca.sh
 . "$here/tests/lib/ca.sh"
 # shellcheck source=tests/lib/running.sh

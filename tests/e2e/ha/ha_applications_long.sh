@@ -49,8 +49,8 @@ END
 foreign exec nginx -p "$DIR" -c "$DIR/nginx.conf" -e stderr </dev/null &
 ha_pids+=($!)
 wait_for 5 nginx test -s "$DIR/nginx.pid"
-t "nginx serves TLS through the virtual slot" env REST_MS=50 python3 "$here/deploy/tls_load.py" "$DIR/tls.pem" 0.3 "$port"
-REST_MS=50 python3 "$here/deploy/tls_load.py" "$DIR/tls.pem" 300 "$port" >"$DIR/handshakes" 2>&1 &
+t "nginx serves TLS through the virtual slot" env REST_MS=50 python3 "$here/deploy/trial/tls_load.py" "$DIR/tls.pem" 0.3 "$port"
+REST_MS=50 python3 "$here/deploy/trial/tls_load.py" "$DIR/tls.pem" 300 "$port" >"$DIR/handshakes" 2>&1 &
 ha_pids+=($!)
 t "the serving cluster is killed" kill_cluster
 t "CA_GetHAState reports the lost cluster without starting a thread" is "$(ha_state)" "224 0 2 1"

@@ -13,8 +13,8 @@ fi
 ip link set lo up
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../../lib/e2e.sh"
-# shellcheck source=deploy/steps.sh
-. "$here/deploy/steps.sh"
+# shellcheck source=deploy/trial/steps.sh
+. "$here/deploy/trial/steps.sh"
 make_secrets 2
 export HOME=$DIR
 one=$(printf '%060d.' 1 2 3 4)xone.test # 253 characters

@@ -6,8 +6,8 @@
 . "$(dirname "$0")/../../lib/e2e.sh"
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf
 t "a cluster of three is up" up
-# shellcheck source=deploy/steps.sh
-. "$here/deploy/steps.sh"
+# shellcheck source=deploy/trial/steps.sh
+. "$here/deploy/trial/steps.sh"
 set +e +o pipefail
 
 po() { admin "$@" --po-pin-file "$(pin po)"; }

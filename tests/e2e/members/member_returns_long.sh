@@ -8,8 +8,8 @@
 . "$here/tests/lib/rollover.sh"
 # shellcheck source=tests/lib/tamper.sh
 . "$here/tests/lib/tamper.sh"
-# shellcheck source=deploy/steps.sh
-. "$here/deploy/steps.sh"
+# shellcheck source=deploy/trial/steps.sh
+. "$here/deploy/trial/steps.sh"
 set +e +o pipefail
 reports() { wait_ok 20 "the problem" refused_text 8 "$2" admin "$1" status --check; }
 healthy() { wait_ok 30 "health at $1" admin "$1" status --check; }

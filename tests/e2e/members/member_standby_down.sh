@@ -5,8 +5,8 @@
 . "$(dirname "$0")/../../lib/e2e.sh"
 # shellcheck source=tests/lib/paths.sh
 . "$here/tests/lib/paths.sh"
-# shellcheck source=deploy/steps.sh
-. "$here/deploy/steps.sh"
+# shellcheck source=deploy/trial/steps.sh
+. "$here/deploy/trial/steps.sh"
 set +e +o pipefail
 export WORKERS=1
 MEMBERS=1 t "one member is up" up

@@ -9,8 +9,8 @@
 . "$here/tests/lib/program.sh"
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf
 t "a cluster of three is up" up
-# shellcheck source=deploy/steps.sh
-. "$here/deploy/steps.sh"
+# shellcheck source=deploy/trial/steps.sh
+. "$here/deploy/trial/steps.sh"
 set +e +o pipefail
 
 has_key() { client --json key list demo --pin-file "$(pin demo)" | tee /dev/stderr | grep -q "\"$1\""; }

@@ -22,7 +22,7 @@ configure() { # configure MEMBER HOST PORT
 }
 one_member() { configure m1 alpha 1792 && MEMBERS=1 CORE_POLICIES=/mnt/small checklist_up; }
 t "a cluster of one is up" one_member
-second_name() { configure m2 beta 1802 && cp "$(pin so-m1)" "$(pin so-m2)" && start_member m2 && . "$here/deploy/steps.sh" && join_member m2; }
+second_name() { configure m2 beta 1802 && cp "$(pin so-m1)" "$(pin so-m2)" && start_member m2 && . "$here/deploy/trial/steps.sh" && join_member m2; }
 remove_second() { wait_ok 20 "the link" all_connected && po m1 member remove m2 && stop_member m2 && rm -r m2; }
 THEN=remove_second t "two names of one host are found" breaks hosts "m1, m2 share a host" second_name -- "${as_po[@]}"
 

@@ -19,7 +19,7 @@ end() {
 }
 trap end EXIT
 start_agent() { # NAME COMMAND...: logs to NAME.log, and reports a crash
-    WATCH_PID_FILE=$DIR/snmp/$1.pid "$here/deploy/watch.sh" "$DIR/snmp" "${@:2}" 2>"$DIR/snmp/$1.log" &
+    WATCH_PID_FILE=$DIR/snmp/$1.pid "$here/deploy/trial/watch.sh" "$DIR/snmp" "${@:2}" 2>"$DIR/snmp/$1.log" &
     wait_ok 10 "the agent's process" test -s "$DIR/snmp/$1.pid" && pids+=("$(cat "$DIR/snmp/$1.pid")")
 }
 

@@ -3,7 +3,7 @@
 # `make clean-run` removes what `make up` made, and nothing else.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../../lib/e2e.sh"
-clean() { DIR=$1 MAKEFLAGS='' make -s -C "$here" -f deploy/run.mk clean-run; }
+clean() { DIR=$1 MAKEFLAGS='' make -s -C "$here" -f deploy/trial/run.mk clean-run; }
 files() { (cd "$1" && find . -type f | LC_ALL=C sort | xargs); }
 chmod 711 "$DIR"
 project=$DIR/project own="./client/main.c ./gateway/main.c ./m7x/notes ./secrets/api.pin ./thesis.txt"

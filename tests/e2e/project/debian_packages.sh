@@ -1,23 +1,23 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Runs deploy/borrow.sh and install.sh in a scratch directory with a mock mirror that serves a locally built
-# package. Checks what is fetched and when, that only packages matching deploy/borrowed.txt are used, and that each
+# Runs deploy/toolchain/borrow.sh and install.sh in a scratch directory with a mock mirror that serves a locally built
+# package. Checks what is fetched and when, that only packages matching deploy/toolchain/borrowed.txt are used, and that each
 # Debian release gets packages that exist in it. Then tests waiting for apt's locks and purging the package, with
 # private root directories and debconf.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../../lib/e2e.sh"
 pool=$DIR/mirror/pool/main/t/thing
 deb=$pool/thing_2.0-1_amd64.deb
-mkdir -p "$pool" "$DIR/deploy" "$DIR/package/DEBIAN" "$DIR/package/usr/lib" "$DIR/bin"
-cp "$here"/deploy/{borrow,install,lib,debian,no-services}.sh "$DIR/deploy"
+mkdir -p "$pool" "$DIR/deploy/toolchain" "$DIR/package/DEBIAN" "$DIR/package/usr/lib" "$DIR/bin"
+cp "$here"/deploy/{install,lib}.sh "$DIR/deploy" && cp "$here"/deploy/toolchain/{borrow,debian,no-services}.sh "$DIR/deploy/toolchain"
 printf 'Package: thing\nVersion: 1:2.0-1\nArchitecture: amd64\nMaintainer: nobody <nobody@localhost>\nDescription: a thing\n' >"$DIR/package/DEBIAN/control"
 echo one >"$DIR/package/usr/lib/thing.a"
 pack() { dpkg-deb --root-owner-group -b "$DIR/package" "$deb" >/dev/null && sha256sum "$deb" | cut -d' ' -f1; }
 echo '#!/bin/sh' >"$DIR/bin/apt-get"
 chmod +x "$DIR/bin/apt-get"
-rows() { printf 'thing 12 thing 1:2.0-1 amd64 %s t/thing 1:2.\nother 13 other 1 amd64 0 o/other 1\n' "$1" >"$DIR/deploy/borrowed.txt"; }
-borrow() { DEBIAN_MIRROR=file:$DIR/nowhere "$DIR/deploy/borrow.sh" "$@"; }
-faked() { DEBIAN_MIRROR=file:$DIR/mirror "$DIR/deploy/borrow.sh" "$@"; }
+rows() { printf 'thing 12 thing 1:2.0-1 amd64 %s t/thing 1:2.\nother 13 other 1 amd64 0 o/other 1\n' "$1" >"$DIR/deploy/toolchain/borrowed.txt"; }
+borrow() { DEBIAN_MIRROR=file:$DIR/nowhere "$DIR/deploy/toolchain/borrow.sh" "$@"; }
+faked() { DEBIAN_MIRROR=file:$DIR/mirror "$DIR/deploy/toolchain/borrow.sh" "$@"; }
 holds() { grep -qx "$1" "$DIR/build/borrowed/thing/usr/lib/thing.a"; }
 
 pack >"$DIR/sum"
@@ -50,19 +50,19 @@ t "an unreachable second mirror is named" second gone refused_text 1 "from file:
 rows "$(printf '%064d' 0)"
 t "the second mirror's package needs the listed checksum" second mirror refused_text 1 "has the checksum" borrow thing amd64 wrong
 
-cp -r "$here/build/borrowed/raft/packages" "$DIR/borrowed" && cp "$DIR/borrowed/rows" "$DIR/deploy/borrowed.txt"
+cp -r "$here/build/borrowed/raft/packages" "$DIR/borrowed" && cp "$DIR/borrowed/rows" "$DIR/deploy/toolchain/borrowed.txt"
 t "the source archive's libraft needs no mirror" borrow raft source
 t "dpkg-source unpacks the same package" dpkg-source -q --no-check --no-copy -x "$DIR"/borrowed/*.dsc "$DIR/reference"
 t "both give the same patched files" diff -r -x .pc "$DIR/reference" "$DIR/build/borrowed/raft/raft"
 
 release=$(. /etc/os-release && echo "${VERSION_ID:-14}")
 case $release in 12 | 14) other=13 ;; *) release=13 other=12 ;; esac
-printf 'run everywhere\nrun here %s\nrun elsewhere %s\ntest more\n' "$release" "$other" >"$DIR/deploy/packages.txt"
+printf 'run everywhere\nrun here %s\nrun elsewhere %s\ntest more\n' "$release" "$other" >"$DIR/deploy/toolchain/packages.txt"
 installs() { [ "$(PATH=$DIR/bin:$PATH "$DIR/deploy/install.sh" run | tee /dev/stderr)" = "installing with apt: everywhere here" ]; }
 t "install.sh installs only this Debian release's packages" installs
 
 # -- services, with mocks of apt, of a package's script and of the commands that it calls -------
-printf 'test/one server\ntest/two unused\nunit server ringkeep-test-server.service\n' >"$DIR/deploy/packages.txt"
+printf 'test/one server\ntest/two unused\nunit server ringkeep-test-server.service\n' >"$DIR/deploy/toolchain/packages.txt"
 mock() { printf '#!/bin/sh\n%s\n' "$2" | install /dev/stdin "$DIR/bin/$1"; }
 for name in deb-systemd-helper deb-systemd-invoke invoke-rc.d update-rc.d systemctl; do mock "$name" "echo $name \"\$*\" >>$DIR/calls"; done
 mock sudo 'exec "$@"'
@@ -84,7 +84,7 @@ masking=--quiet # a runtime mask would make package scripts believe that systemd
 [ ! -d /run/systemd/system ] || masking+=" --runtime"
 t "a network server is masked only while apt runs" is "$(sed -n '1p;$p' "$DIR/calls" | cut -d' ' -f2- | xargs)" \
     "mask $masking ringkeep-test-server.service unmask $masking ringkeep-test-server.service"
-packages_of() { (cd "$here" && ANALYZERS=no tests/run/needs.py --packages "$@" | awk 'NR == FNR { needed[$1]; next } $1 in needed { print $2 }' - deploy/packages.txt); }
+packages_of() { (cd "$here" && ANALYZERS=no tests/run/needs.py --packages "$@" | awk 'NR == FNR { needed[$1]; next } $1 in needed { print $2 }' - deploy/toolchain/packages.txt); }
 t "make check installs no server and no analyzer" prints_no 'ssh|syslog|snmp|prometheus|tidy|cppcheck' packages_of lint smoke gateway_acl
 t "a test of SSH accounts gets the SSH server" refused_text 0 openssh-server packages_of ssh_accounts
 
@@ -97,7 +97,7 @@ mock dpkg "case \"\$*\" in *--unpack*) echo \"\$*\" >$apt_root/unpacked; [ ! -e 
 printf 'Dir "%s/";\nDir::Bin::dpkg "%s";\nAPT::Architecture "amd64";\nAPT::Sandbox::User "%s";\n' "$apt_root" "$DIR/bin/dpkg" "$(id -un)" >"$apt_root/conf"
 { dpkg-deb -f "$deb" && printf 'Filename: %s\nSize: %s\nSHA256: %s\n' "${deb##*/}" "$(stat -c %s "$deb")" "$(cat "$DIR/sum")"; } >"$pool/Packages"
 echo "deb [trusted=yes] file:$pool ./" >"$apt_root/etc/apt/sources.list"
-echo 'run thing' >"$DIR/deploy/packages.txt"
+echo 'run thing' >"$DIR/deploy/toolchain/packages.txt"
 in_apt_root() { APT_CONFIG=$apt_root/conf PATH=$apt_root/bin:$PATH "$@"; }
 install_thing() { rm -f "$apt_root/unpacked" && in_apt_root "$DIR/deploy/install.sh" run; }
 hold() { # hold LOCK: sets holder to a process that holds it until the end of the calling subshell
@@ -133,7 +133,7 @@ t "after its limit, it names the lock and not the network" gives_up
 echo 'dpkg: error: dpkg database lock was locked by another process with pid 77' >"$apt_root/says"
 APT_LOCK_WAIT_S=0 t "a lock that only dpkg meets is named too" refused_text 1 "gave up .* dpkg database lock, held by another process with pid 77;" install_thing
 APT_LOCK_WAIT_S=10m t "a limit that is no number is refused" refused_text 1 "APT_LOCK_WAIT_S must be a number" install_thing
-echo 'run ringkeep-no-such-package' >"$DIR/deploy/packages.txt"
+echo 'run ringkeep-no-such-package' >"$DIR/deploy/toolchain/packages.txt"
 t "another failure is reported without a wait" refused_text 1 "error: apt could not install" install_thing
 
 # -- documentation, installed from a tree of links as in `make deb` -----------------------------
@@ -151,9 +151,9 @@ link_probe() (
     mkdir -p "$DIR/probe/bin" && cd "$here" && echo 'int main(void) { return 0; }' |
         gcc -o "$DIR/probe/bin/probe" -x c - -x none -Wl,-Map="$DIR/probe.map",-u,llhttp_init,-u,protobuf_c_version \
             build/borrowed/llhttp/usr/lib/*/libllhttp.a -l:libprotobuf-c.a -l:liblz4.a -Wl,--no-as-needed -lcrypto &&
-        deploy/libraries.sh "$DIR/probe" "$DIR" >"$DIR/libraries"
+        deploy/package/libraries.sh "$DIR/probe" "$DIR" >"$DIR/libraries"
 )
-sbom() { (cd "$here" && SOURCE_DATE_EPOCH=86400 deploy/sbom.py probe 1.0 "$@"); }
+sbom() { (cd "$here" && SOURCE_DATE_EPOCH=86400 deploy/package/sbom.py probe 1.0 "$@"); }
 sbom_says() { is "$(json "$1" <"$DIR/sbom")" "$2"; }
 source_of() { dpkg-query -W -f "$2" "$1:$(dpkg --print-architecture)"; }
 t "the libraries of a program are listed" link_probe
@@ -169,7 +169,7 @@ t "the control field has the source package and its version" grep -F "protobuf-c
 t "the control field has no dynamic library" no_match openssl "$DIR/substvars"
 unlicensed() { source_of libseccomp-dev 'probe static libseccomp.a ${Package} ${Version}\n' | sbom; }
 t "a static library without a known license is refused" refused_text 1 "add the license of libseccomp" unlicensed
-t "a binary without a linker map is refused" refused_text 1 "no linker map" "$here/deploy/libraries.sh" "$DIR/probe" "$DIR/none"
+t "a binary without a linker map is refused" refused_text 1 "no linker map" "$here/deploy/package/libraries.sh" "$DIR/probe" "$DIR/none"
 
 # -- purge ------------------------------------------------------------------------------------
 root=$DIR/root info=$DIR/info

@@ -44,8 +44,8 @@ there env RINGKEEP_TEST_BUILD="$build" "$here/tests/run/release_light.sh" >"$DIR
 sed -E "s/^(ok|not ok|skip) /&Debian $other: /" "$DIR/light.log"
 
 # -- both in one cluster ----------------------------------------------------------------------
-# shellcheck source=deploy/steps.sh
-. "$here/deploy/steps.sh"
+# shellcheck source=deploy/trial/steps.sh
+. "$here/deploy/trial/steps.sh"
 set +e +o pipefail
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf
 t "a cluster of three is up" up

@@ -76,8 +76,8 @@ tar -C /bin -czf "$DIR/inner.tgz" true && tar -C "$DIR" -cJf "$DIR/data" inner.t
 t "lint finds an executable inside two archives" refused_text 1 'data:inner.tgz:true is an executable' tests/lint/executables.py "$DIR/data"
 
 # -- make test-changed, in a small checkout whose runner and installer only report their calls --
-e2e=tests/e2e lib=tests/lib unit=tests/unit
-mkdir -p "$DIR"/checkout/{deploy,store/pages,web,tests/{e2e,lib,run,unit/store}} && cd "$DIR/checkout" || exit 1
+e2e=tests/e2e/store lib=tests/lib unit=tests/unit
+mkdir -p "$DIR"/checkout/{deploy,store/pages,web,tests/{e2e/store,lib,run,unit/store}} && cd "$DIR/checkout" || exit 1
 cp "$here"/tests/run/{changed.py,changed.sh,needs.py,suites.sh} tests/run && cp "$here/tests/targets.mk" tests
 printf '#!/bin/sh\necho "runs FULL=$FULL $ONLY"\n' | install /dev/stdin tests/run/run.sh
 printf '#!/bin/sh\necho "installs $*"\n' | install /dev/stdin deploy/install.sh
@@ -85,7 +85,7 @@ printf '%s\n' '@sks sks_' 'store/ @sks' '  disk' 'store/pages/ disk' 'web/ web m
     'tests/run/ lint' 'tests/*.mk lint' >tests/run/areas.txt
 echo store >store/a.c
 touch store/pages/b.c web/c.c "$unit"/store/rows.c "$lib"/inner.py "$e2e"/{sks_a,sks_b_long,disk}.sh
-echo '. ../lib/outer.sh' >"$e2e"/web.sh
+echo '. ../../lib/outer.sh' >"$e2e"/web.sh
 echo 'python3 inner.py' >"$lib"/outer.sh
 commit() { git add -A && git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qm test; }
 git init -q -b main && commit

@@ -12,8 +12,8 @@ DIR=$(mktemp -d /tmp/ringkeep-containers.XXXXXX)
 # shellcheck source=deploy/compose/lib.sh
 . "$here/deploy/compose/lib.sh"
 set +e +o pipefail
-# shellcheck source=deploy/steps.sh
-. "$here/deploy/steps.sh"
+# shellcheck source=deploy/trial/steps.sh
+. "$here/deploy/trial/steps.sh"
 # shellcheck source=tests/lib/tally.sh
 . "$here/tests/lib/tally.sh"
 # shellcheck source=tests/lib/tamper.sh

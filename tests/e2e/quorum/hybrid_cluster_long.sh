@@ -6,8 +6,8 @@
 . "$(dirname "$0")/../../lib/e2e.sh"
 # shellcheck source=tests/lib/release_root.sh
 . "$here/tests/lib/release_root.sh"
-# shellcheck source=deploy/steps.sh
-. "$here/deploy/steps.sh"
+# shellcheck source=deploy/trial/steps.sh
+. "$here/deploy/trial/steps.sh"
 # shellcheck source=tests/lib/rollover.sh
 . "$here/tests/lib/rollover.sh"
 # shellcheck source=tests/lib/stc.sh

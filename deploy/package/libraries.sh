@@ -3,7 +3,7 @@
 # libraries.sh TREE MAPS: run in the source tree, prints the table LIBRARIES.txt for the binaries below TREE. It has a row
 # for each library that a binary contains or needs. MAPS is the directory of their linker maps.
 # shellcheck source=deploy/lib.sh
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../lib.sh"
 [[ $# -eq 2 && -d $1 ]] || fail "usage: libraries.sh TREE MAPS"
 shopt -s inherit_errexit
 export LC_ALL=C

@@ -4,9 +4,9 @@
 # With SIGNING_KEY, a key file for ssh-keygen, it also signs SHA256SUMS. WITH_WINDOWS=yes adds the Windows client.
 # A failure leaves build/dist unchanged.
 # shellcheck source=deploy/lib.sh
-. "$(dirname "$0")/lib.sh"
-# shellcheck source=deploy/debian.sh
-. "$repo/deploy/debian.sh"
+. "$(dirname "$0")/../lib.sh"
+# shellcheck source=deploy/toolchain/debian.sh
+. "$repo/deploy/toolchain/debian.sh"
 shopt -s inherit_errexit
 export LC_ALL=C
 umask 022
@@ -37,16 +37,16 @@ stage_source() {
     local tree=$work/$source_name name architecture directory
     mkdir -p "$tree/borrowed"
     git ls-files -z | tar --null -T - -cf - | tar -C "$tree" -xf -
-    awk '/^#/ || ($5 == "source" && $1 != "raft")' deploy/borrowed.txt >"$tree/deploy/borrowed.txt"
+    awk '/^#/ || ($5 == "source" && $1 != "raft")' deploy/toolchain/borrowed.txt >"$tree/deploy/toolchain/borrowed.txt"
     while read -r name architecture; do
         directory=build/borrowed/$name
         [ "$architecture" = source ] || [ "$architecture" = "$(dpkg --print-architecture)" ] || directory+=-$architecture
         [ -d "$directory/packages" ] || rm -f "$directory/rows"
-        deploy/borrow.sh "$name" "$architecture" "${directory##*/}"
+        deploy/toolchain/borrow.sh "$name" "$architecture" "${directory##*/}"
         cp "$directory"/packages/*_* "$tree/borrowed"
-        cat "$directory/packages/rows" >>"$tree/deploy/borrowed.txt"
+        cat "$directory/packages/rows" >>"$tree/deploy/toolchain/borrowed.txt"
         awk '{ print "borrowed bundled", $1, $3, $4 }' "$directory/packages/rows" >>"$work/borrowed"
-    done < <(grep -vxFf "$tree/deploy/borrowed.txt" deploy/borrowed.txt | cut -d' ' -f1,5 | sort -u)
+    done < <(grep -vxFf "$tree/deploy/toolchain/borrowed.txt" deploy/toolchain/borrowed.txt | cut -d' ' -f1,5 | sort -u)
     write_sbom "$source_name" <"$work/borrowed" >"$tree/sbom.cdx.json"
 }
 
@@ -71,12 +71,12 @@ check_portable() { # FILE
     newest=$({ echo $OLDEST_GLIBC && objdump -p "$1" | sed -n 's/.* GLIBC_//p'; } | sort -V | tail -n 1)
     [ "$newest" = $OLDEST_GLIBC ] || fail "${1##*/} needs glibc $newest: $(objdump -T "$1" | grep -F "GLIBC_$newest")"
     if others=$(needed_by "$1" | grep -vE "$SYSTEM_LIBRARIES"); then
-        fail "${1##*/} needs $others; link it statically in deploy/dist.sh"
+        fail "${1##*/} needs $others; link it statically in deploy/package/dist.sh"
     fi
 }
 
 # write_sbom NAME [OPTION...]: prints an archive's SBOM, from the table of its libraries on standard input.
-write_sbom() { deploy/sbom.py "${1/-$version/}" "$version" "${@:2}"; }
+write_sbom() { deploy/package/sbom.py "${1/-$version/}" "$version" "${@:2}"; }
 
 stage_binaries() { # stage_binaries NAME TARGET
     local tree=$work/$1 docs=$work/$1/share/doc/ringkeep file package
@@ -88,10 +88,10 @@ stage_binaries() { # stage_binaries NAME TARGET
         cmp -s -n 4 "$file" <(printf '\177ELF') || continue
         check_portable "$file"
     done < <(find "$tree"/{bin,lib*} -type f | sort)
-    deploy/libraries.sh "$tree" "$linked/maps" >"$docs/LIBRARIES.txt"
+    deploy/package/libraries.sh "$tree" "$linked/maps" >"$docs/LIBRARIES.txt"
     write_sbom "$1" <"$docs/LIBRARIES.txt" >"$docs/sbom.cdx.json"
     while read -r package; do
-        grep -qF " $package " deploy/borrowed.txt || cp "/usr/share/doc/$package/copyright" "$docs/licenses/$package"
+        grep -qF " $package " deploy/toolchain/borrowed.txt || cp "/usr/share/doc/$package/copyright" "$docs/licenses/$package"
     done < <(awk '$2 == "static" { print $4 }' "$docs/LIBRARIES.txt" | sort -u)
 }
 
@@ -125,7 +125,7 @@ for name in "$source_name" "$client_name" "$server_name" "$export_name"; do pack
 cp "$work/$server_name/share/doc/ringkeep/LIBRARIES.txt" "$work/dist"
 if [ "$WITH_WINDOWS" = yes ]; then
     make -s windows
-    deploy/windows-zip.sh "$work/dist"
+    deploy/package/windows-zip.sh "$work/dist"
     unzip -p "$work"/dist/*.zip '*/LIBRARIES.txt' | tail -n +2 >>"$work/dist/LIBRARIES.txt"
 fi
 (cd "$work/dist" && sha256sum -- ringkeep-* LIBRARIES.txt >SHA256SUMS)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# MODE=windows: cross-builds the client for x86-64, against the libraries of deploy/windows-library.sh.
+# MODE=windows: cross-builds the client for x86-64, against the libraries of deploy/toolchain/windows-library.sh.
 WINDOWS_OPT ?= -O2 -D_FORTIFY_SOURCE=2
 HOST := x86_64-w64-mingw32
 SYSROOT := build/sysroot/windows
@@ -23,7 +23,7 @@ WINDOWS_CLI := $(wildcard $(shell grep -s "^[a-z]" cli/windows.txt))
 # The stamp changes, and so recompiles everything, only if a link leads to another build.
 $(BUILD)/bundled: FORCE
 	@mkdir -p $(@D)
-	@for name in $(BUNDLED); do deploy/windows-library.sh $$name || exit; done
+	@for name in $(BUNDLED); do deploy/toolchain/windows-library.sh $$name || exit; done
 	@builds=$$(readlink $(BUNDLED:%=$(SYSROOT)/%)); [ "$$builds" = "$$(cat $@ 2>/dev/null)" ] || echo "$$builds" >$@
 $(OBJ)/%.o: %.c $(BUILD)/compile.flags $(BUILD)/bundled | $(CLIENT_MADE)
 	$(compile)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# MODE=arm64: cross-builds with the flags of MODE=dev, against the libraries of deploy/sysroot.sh.
+# MODE=arm64: cross-builds with the flags of MODE=dev, against the libraries of deploy/toolchain/sysroot.sh.
 SYSROOT := build/sysroot/arm64
 CROSS := -arm64
 CROSS_VERSION := $(shell gcc -dumpversion)

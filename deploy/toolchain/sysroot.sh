@@ -3,13 +3,13 @@
 # sysroot.sh ARCHITECTURE: unpacks the libraries that the build needs, for another processor and this Debian release,
 # in build/sysroot/ARCHITECTURE. It installs nothing, adds no architecture to dpkg, and skips a complete sysroot.
 # shellcheck source=deploy/lib.sh
-. "$(dirname "$0")/lib.sh"
-# shellcheck source=deploy/debian.sh
-. "$repo/deploy/debian.sh"
+. "$(dirname "$0")/../lib.sh"
+# shellcheck source=deploy/toolchain/debian.sh
+. "$repo/deploy/toolchain/debian.sh"
 [[ $# -eq 1 && $1 =~ ^[a-z0-9]+$ ]] || fail "usage: sysroot.sh ARCHITECTURE"
 release=$(debian_release) to=$repo/build/sysroot/$1
 mapfile -t packages < <(awk -v release="$release" \
-    '($1 == "sysroot" || $1 == "build" && $2 ~ /^lib/) && ($3 == "" || $3 == release) { print $2 }' "$repo/deploy/packages.txt")
+    '($1 == "sysroot" || $1 == "build" && $2 ~ /^lib/) && ($3 == "" || $3 == release) { print $2 }' "$repo/deploy/toolchain/packages.txt")
 mkdir -p "${to%/*}"
 exec 9>"$to.lock"
 flock 9

@@ -42,9 +42,9 @@ install-client: client
 	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/ringkeep/sdk client/sdk/Makefile client/sdk/ringkeep_fm.h
 	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/ringkeep/sdk/examples examples/modules/*.c
 	install -d $(DESTDIR)$(DOCS)/examples
-	sed 's|@PREFIX@|$(PREFIX)|; s|@LIBDIR@|$(LIBDIR)|; s|@MODULES@|$(P11_MODULES)|; s|@VERSION@|$(shell cat VERSION)|' deploy/ringkeep.pc.in >$(DESTDIR)$(LIBDIR)/pkgconfig/ringkeep.pc
-	sed 's|@MODULES@|$(P11_MODULES)|' deploy/ringkeep.module.in >$(DESTDIR)$(P11_CONFIGS)/ringkeep.module
-	install -m 644 examples/*.c examples/*.h deploy/client.conf.example $(DESTDIR)$(DOCS)/examples
+	sed 's|@PREFIX@|$(PREFIX)|; s|@LIBDIR@|$(LIBDIR)|; s|@MODULES@|$(P11_MODULES)|; s|@VERSION@|$(shell cat VERSION)|' deploy/package/ringkeep.pc.in >$(DESTDIR)$(LIBDIR)/pkgconfig/ringkeep.pc
+	sed 's|@MODULES@|$(P11_MODULES)|' deploy/package/ringkeep.module.in >$(DESTDIR)$(P11_CONFIGS)/ringkeep.module
+	install -m 644 examples/*.c examples/*.h deploy/package/client.conf.example $(DESTDIR)$(DOCS)/examples
 	install -d $(DESTDIR)$(PREFIX)/share/man/man1 $(DESTDIR)$(PREFIX)/share/bash-completion/completions
 	$(LINKED)/ringkeep manual >$(DESTDIR)$(PREFIX)/share/man/man1/ringkeep.1
 	$(LINKED)/ringkeep manual bash >$(DESTDIR)$(PREFIX)/share/bash-completion/completions/ringkeep
@@ -61,7 +61,7 @@ install: programs install-client
 	ln -sf ../ringkeepd $(DESTDIR)$(PREFIX)/libexec/ringkeep/development/ringkeepd
 	ln -sf ../../bin/ringkeep $(DESTDIR)$(PREFIX)/libexec/ringkeep/ringkeep-shell
 	$(if $(CRYPTO_MB_MADE),install -m 644 $(CRYPTO_MB)/usr/lib/$(MACHINE)-linux-gnu/libcrypto_mb.so.11 $(DESTDIR)$(PREFIX)/libexec/ringkeep)
-	install -m 644 deploy/ringkeepd.conf.example $(DESTDIR)$(DOCS)/examples
+	install -m 644 deploy/package/ringkeepd.conf.example $(DESTDIR)$(DOCS)/examples
 	install -d $(DESTDIR)$(UNITS) $(DESTDIR)$(PREFIX)/lib/sysusers.d
 	for unit in ringkeep ringkeep-authorize ringkeep-authorize-check ringkeep-tamper@ ringkeep-people; do sed 's|@LIBEXEC@|$(PREFIX)/libexec/ringkeep|g; s|@BIN@|$(PREFIX)/bin|; s|@DOC@|$(DOCS)|' \
 	  deploy/package/$$unit.service.in >$(DESTDIR)$(UNITS)/$$unit.service; done
@@ -119,12 +119,12 @@ deb:
 	@$(if $(SIGNING_KEY),deploy/package/repository.sh build/deb)
 dist:
 	@deploy/install.sh build dist docs
-	@deploy/dist.sh
+	@deploy/package/dist.sh
 docs:
 	@deploy/install.sh docs
 	@deploy/site/build.sh build/docs
 	@echo "open file://$(CURDIR)/build/docs/index.html"
-# deploy/dist.sh fills the directory `static`, whose archives take precedence over shared libraries, and reads the maps.
+# deploy/package/dist.sh fills the directory `static`, whose archives take precedence over shared libraries, and reads the maps.
 # Dropping unused sections removes the only call of libstdc++ that needs glibc 2.36.
 ifdef PORTABLE
 $(PROGRAMS) $(LIBRARIES): private LDFLAGS += -L$(LINKED)/static -s -Wl,--gc-sections,-Map=$(LINKED)/maps/
@@ -136,7 +136,7 @@ $(PROGRAMS) $(LIBRARIES): private LDFLAGS += $(if $(filter nostrip,$(DEB_BUILD_O
 endif
 arm64:
 	@deploy/install.sh build arm64
-	@deploy/sysroot.sh arm64
+	@deploy/toolchain/sysroot.sh arm64
 	@$(MAKE) -s -j$$(nproc) MODE=arm64 programs
 windows:
 	@deploy/install.sh build windows

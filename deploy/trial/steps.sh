@@ -3,7 +3,7 @@
 # Turns running members into a serving cluster with `ringkeep apply`, for up.sh and compose/up.sh. Source it after
 # lib.sh.
 
-# shellcheck source=deploy/quoted.sh
+# shellcheck source=deploy/trial/quoted.sh
 . "$(dirname "${BASH_SOURCE[0]}")/quoted.sh"
 
 new_pin() { # writes a random password file with mode 0600, for development only

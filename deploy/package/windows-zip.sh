@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # windows-zip.sh DIRECTORY: writes a zip archive of what `make windows` built, with the versions and licenses of its libraries.
 # shellcheck source=deploy/lib.sh
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../lib.sh"
 [[ $# -eq 1 && -d $1 ]] || fail "usage: windows-zip.sh DIRECTORY"
 export LC_ALL=C TZ=UTC
 umask 022
@@ -39,7 +39,7 @@ for file in ringkeep-pkcs11.dll ringkeep.exe; do
     done <"$work/archives" >>"$work/rows"
 done
 xargs printf '%-22s %-8s %-21s %-18s %s\n' <"$work/rows" >"$tree/LIBRARIES.txt"
-deploy/sbom.py ringkeep-client-windows-x86_64 "$(<VERSION)" <"$tree/LIBRARIES.txt" >"$tree/sbom.cdx.json"
+deploy/package/sbom.py ringkeep-client-windows-x86_64 "$(<VERSION)" <"$tree/LIBRARIES.txt" >"$tree/sbom.cdx.json"
 cp /usr/share/common-licenses/{Apache-2.0,GPL-3} "$tree/licenses" # Debian's copyright files only refer to these
 cp LICENSE NOTICE client/include/ringkeep_pkcs11.h docs/operations/windows.md "$tree"
 chmod -R go=rX "$tree"

@@ -4,12 +4,12 @@
 # provider or engine. Four `openssl s_server` processes then serve TLS with a key in the keyring, while the leader
 # is killed with SIGKILL and recovers. SECONDS_OF_LOAD (30): the duration of the load.
 # shellcheck source=deploy/lib.sh
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../lib.sh"
 LOAD=${SECONDS_OF_LOAD:-30}
 [ -e "$DIR/client/ringkeep.conf" ] || fail "no cluster in $DIR: run make up first"
 for m in $(members); do member_pid "$m" >/dev/null || fail "$m is not running: run make up first"; done
-# shellcheck source=deploy/demo_steps.sh
-. "$repo/deploy/demo_steps.sh"
+# shellcheck source=deploy/trial/demo_steps.sh
+. "$repo/deploy/trial/demo_steps.sh"
 
 make_certificates
 echo "5. $LOAD s of TLS handshakes at four openssl s_server; the leader is killed in between"

@@ -47,7 +47,7 @@ check_run() {
 for purpose; do
     case $purpose in
         client | server | run) "check_$purpose" ;;
-        *) echo "warning: without apt, the packages for '$purpose' in deploy/packages.txt are not checked" >&2 ;;
+        *) echo "warning: without apt, the packages for '$purpose' in deploy/toolchain/packages.txt are not checked" >&2 ;;
     esac
 done
 [ ${#missing[@]} -gt 0 ] || exit 0

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# borrow.sh NAME [ARCHITECTURE [DIRECTORY]]: unpacks the Debian packages that deploy/borrowed.txt lists under NAME in
+# borrow.sh NAME [ARCHITECTURE [DIRECTORY]]: unpacks the Debian packages that deploy/toolchain/borrowed.txt lists under NAME in
 # build/borrowed/DIRECTORY (default: NAME). It installs nothing, and skips what is already there.
 #
 # Packages come from the directory BORROW_FROM (default: `borrowed`, which the source archive has), or else from a
@@ -11,15 +11,15 @@
 # The ARCHITECTURE `source` selects source packages, which are unpacked with Debian's patches in subdirectories of their
 # names. The listed checksum is that of the .dsc file, which holds those of the other files.
 # shellcheck source=deploy/lib.sh
-. "$(dirname "$0")/lib.sh"
-# shellcheck source=deploy/debian.sh
-. "$repo/deploy/debian.sh"
+. "$(dirname "$0")/../lib.sh"
+# shellcheck source=deploy/toolchain/debian.sh
+. "$repo/deploy/toolchain/debian.sh"
 DOWNLOAD_TIMEOUT_S=300
-[ $# -ge 1 ] || fail "usage: borrow.sh NAME [ARCHITECTURE [DIRECTORY]]; the names are in deploy/borrowed.txt"
+[ $# -ge 1 ] || fail "usage: borrow.sh NAME [ARCHITECTURE [DIRECTORY]]; the names are in deploy/toolchain/borrowed.txt"
 name=$1
 architecture=${2:-$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')}
-rows=$(awk -v name="$name" -v architecture="$architecture" '$1 == name && $5 == architecture' "$repo/deploy/borrowed.txt")
-[ -n "$rows" ] || fail "deploy/borrowed.txt has no package for '$name' on $architecture"
+rows=$(awk -v name="$name" -v architecture="$architecture" '$1 == name && $5 == architecture' "$repo/deploy/toolchain/borrowed.txt")
+[ -n "$rows" ] || fail "deploy/toolchain/borrowed.txt has no package for '$name' on $architecture"
 stamp=$(cut -d' ' -f1-6 <<<"$rows") # builds of earlier releases reuse the directory if it has their six columns
 
 to=$repo/build/borrowed/${3:-$name}
@@ -115,7 +115,7 @@ fetch() { # fetch NAME FILE: copies or downloads one file of the pool
 fetch_listed() {
     local part
     fetch "$(file_name)" $file || return 1
-    verify $file "$sum" "$package $version" deploy/borrowed.txt # before the names in it are trusted
+    verify $file "$sum" "$package $version" deploy/toolchain/borrowed.txt # before the names in it are trusted
     while read -r _ part; do fetch "$part" "$part" || return 1; done < <(parts)
 }
 
@@ -140,7 +140,7 @@ obtain() {
     fi
     if ! fetch_listed && ! fetch_from_second_mirror; then
         download_current
-        verify $file "$sum" "$package $version" deploy/borrowed.txt
+        verify $file "$sum" "$package $version" deploy/toolchain/borrowed.txt
     fi
     while read -r part_sum part; do
         verify "$part" "$part_sum" "$part" "$(file_name)"

@@ -3,8 +3,8 @@
 # `make clean-run`: stops the cluster of `make up`, and removes what that made. DIR may come from an environment that was
 # set up for something else, so the cluster is recognized by the files that every release has written.
 # shellcheck source=deploy/lib.sh
-. "$(dirname "$0")/lib.sh"
-# shellcheck source=deploy/steps.sh
+. "$(dirname "$0")/../lib.sh"
+# shellcheck source=deploy/trial/steps.sh
 . "$(dirname "$0")/steps.sh"
 
 is_trial_member() {

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# windows-library.sh NAME: cross-builds a source package of deploy/borrowed.txt for Windows, and links
+# windows-library.sh NAME: cross-builds a source package of deploy/toolchain/borrowed.txt for Windows, and links
 # build/sysroot/windows/NAME to the result. Results are kept under RELEASE_ROOTS, where all checkouts share them,
 # and are rebuilt if the package, its recipe or the compiler changes. A user who cannot write there gets a cache in build/.
 # shellcheck source=deploy/lib.sh
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../lib.sh"
 HOST=x86_64-w64-mingw32
 FLAGS=(-O1 -fstack-protector-strong -D_WIN32_WINNT=0x0a00)
 
@@ -55,14 +55,14 @@ recipe=$(declare -f "build_$name") || fail "usage: windows-library.sh openssl|pr
 compiler=$($HOST-gcc --version 2>/dev/null) || fail "$HOST-gcc is missing; run deploy/install.sh windows"
 cache=$(realpath -m "${RELEASE_ROOTS:-/var/cache/ringkeep}")/windows
 mkdir -p "$cache" 2>/dev/null && [ -w "$cache" ] || cache=$repo/build/releases/windows
-to=$cache/$name-$({ grep "^$name " "$repo/deploy/borrowed.txt" && echo "$recipe ${FLAGS[*]} $compiler"; } | sha256sum | cut -c-16)
+to=$cache/$name-$({ grep "^$name " "$repo/deploy/toolchain/borrowed.txt" && echo "$recipe ${FLAGS[*]} $compiler"; } | sha256sum | cut -c-16)
 mkdir -p "$to" "$repo/build/sysroot/windows"
 exec 8>"$to.lock"
 flock 8
 if [ ! -e "$to/rows" ]; then
     sources=$repo/build/borrowed/$name-windows
     rm -rf "$sources"
-    "$repo/deploy/borrow.sh" "$name" source "${sources##*/}"
+    "$repo/deploy/toolchain/borrow.sh" "$name" source "${sources##*/}"
     echo "building $name for Windows"
     trap 'tail -n 20 "$to/log" >&2; fail "could not build $name for Windows; see $to/log"' ERR
     (

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Prints the SBOM of one package or archive as CycloneDX JSON. Run it in the source tree, with SOURCE_DATE_EPOCH set.
 
-Standard input is a table in the form of LIBRARIES.txt (deploy/libraries.sh). The components are Debian's source
+Standard input is a table in the form of LIBRARIES.txt (deploy/package/libraries.sh). The components are Debian's source
 packages, because security advisories name those.
 """
 import argparse
@@ -89,7 +89,7 @@ def name_and_license(source: Source) -> tuple[str, str]:
             pattern, name, expression = line.split(maxsplit=2)
             if fnmatch.fnmatchcase(source.name, pattern):
                 return name, expression
-    sys.exit(f"error: cannot write the SBOM: add the license of {source.name} to deploy/licenses.txt")
+    sys.exit(f"error: cannot write the SBOM: add the license of {source.name} to deploy/package/licenses.txt")
 
 
 def licenses(expression: str) -> list[Json]:

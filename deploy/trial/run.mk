@@ -16,9 +16,9 @@ up:
 down:
 	@deploy/down.sh
 status:
-	@deploy/status.sh
+	@deploy/trial/status.sh
 demo:
-	@deploy/demo.sh
+	@deploy/trial/demo.sh
 # Clusters in containers have directories of their own: run-compose unless DIR is given.
 COMPOSE := $(addprefix compose-,up demo status down clean)
 ifeq ($(origin DIR),file)
@@ -35,5 +35,5 @@ compose-clean:
 	@deploy/compose/down.sh --volumes
 clean-run:
 	@test -n "$(DIR)" || { echo "error: DIR is empty" >&2; exit 2; }
-	@deploy/clean.sh
+	@deploy/trial/clean.sh
 .PHONY: up down status demo compose-up compose-demo compose-status compose-down compose-clean clean-run $(COMPOSE)
