@@ -67,10 +67,12 @@ t "those destructions then spread" eval 'synchronizes && nowhere "^(lifted|forgo
 
 # -- a destruction meets a denial or a rotation --
 for k in denied allowed rotated; do t "the group has three versions of $k" three_versions both $k; done
-t "east denies a deletion early" plain key config east allowed --deletion deny
-for k in denied allowed rotated; do t "west allows the deletion of $k" plain key config west $k --deletion allow; done
-t "east denies one later, and rotates another key" eval 'plain key config east denied --deletion deny && plain key rotate east rotated'
-for k in denied allowed rotated; do t "west destroys $k" plain key destroy west $k --confirm $k; done
+t "west denies a deletion early" plain key config west allowed --deletion deny
+for k in denied allowed; do t "east, which has a grace period, allows the deletion of $k" plain key config east $k --deletion allow; done
+t "west denies one later" plain key config west denied --deletion deny
+for k in denied allowed; do t "east destroys $k" plain key destroy east $k --confirm $k; done
+t "west allows a deletion, and east rotates that key" eval 'plain key config west rotated --deletion allow && plain key rotate east rotated'
+t "west destroys it" plain key destroy west rotated --confirm rotated
 t "the group synchronizes them" eval 'as_user hagroup synchronize both >synchronized 2>&1'
 t "it warns of the later denial" grep "'denied' denies deletion" synchronized
 t "that key is back" opens_everywhere denied denied.{1,3}
