@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# Helpers for tests/e2e/ped_*.sh, which work in $DIR. Source after tests/lib/e2e.sh. Most holders' keys are on one
+# Helpers for tests/e2e/quorum/ped_*.sh, which work in $DIR. Source after tests/lib/e2e.sh. Most holders' keys are on one
 # SoftHSM token, because a passphrase costs half a second.
 cd "$DIR" || exit 1
 SOFTHSM=/usr/lib/softhsm/libsofthsm2.so

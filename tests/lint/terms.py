@@ -44,7 +44,7 @@ RETIRED_IN_IDENTIFIERS = {
     "whole": "complete", "home": "cluster_record", "room": "capacity", "patience": "timeout",
 }
 # Identifiers in these files are public or become stored text, so other files may use them.
-RELEASED_NAMES = ("client/ringkeep*.h", "proto/table/*.proto")
+RELEASED_NAMES = ("client/include/*.h", "proto/table/*.proto")
 CONTINUED_TEST_NAME = re.compile(r'^\s*t "(and|but|nor|or|which|who|so|also|then|too)\b')
 
 
@@ -89,7 +89,7 @@ def identifier_problems(name: str) -> Iterator[str]:
     for number, line in enumerate(C_TOKEN.sub(blank, read(name)).split("\n"), 1):
         for access, identifier in re.findall(r"(\.|->)?(\w+)", line):
             retired = RETIRED_IN_IDENTIFIERS.keys() & set(identifier.lower().split("_"))
-            may_be_released = access or "_" in identifier or name.startswith("client/ringkeep")
+            may_be_released = access or "_" in identifier or name.startswith("client/include/")
             if retired and not (may_be_released and identifier.removeprefix("has_") in released_names()):
                 yield f"{name}:{number}: '{identifier}' has a retired word: try '{RETIRED_IN_IDENTIFIERS[retired.pop()]}'"
 

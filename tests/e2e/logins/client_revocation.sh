@@ -72,7 +72,7 @@ t "an application is added" app add "${officer[@]}"
 t "its replacement exits with 8 too" refused_text 8 '"unconfirmed": ?"m3"' app replace "${officer[@]}"
 t "it has its new files all the same" app rotate --new-key
 t "the end of its old key exits with 8" refused_text 8 '"unconfirmed": ?"m3"' app rotate --end-old --force
-t "so does the removal of an assignment" refused_text 8 '"unconfirmed": ?"m3"' admin m1 --json keyring unassign demo web --po-pin-file "$(pin po)"
+t "the removal of an assignment exits with 8" refused_text 8 '"unconfirmed": ?"m3"' admin m1 --json keyring unassign demo web --po-pin-file "$(pin po)"
 closed_at() {
     local line=
     port_of "$1" >&8 && read -r -t 90 line <&7 && is "$line" closed &&
