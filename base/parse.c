@@ -65,6 +65,8 @@ static unsigned unit_seconds(char unit)
         case 'm': return 60;
         case 'h': return 3600;
         case 'd': return DAY_S;
+        case 'w': return 7 * DAY_S;
+        case 'y': return 365 * DAY_S;
         default: return 0;
     }
 }
@@ -94,7 +96,7 @@ bool duration_parse(const char *text, uint64_t *out_s)
         if (*end != '\0') {
             unit_s = unit_seconds(*end);
         }
-        if (unit_s == 0) {
+        if (unit_s == 0 || unit_s > DAY_S) {
             return false;
         }
         total += number * unit_s;

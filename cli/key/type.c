@@ -107,8 +107,25 @@ bool key_type_parse_secret(const char *text, struct key_shape *out)
     return out->size > 0;
 }
 
-bool key_type_parse(const char *text, struct key_shape *out)
+/* A family without a size means its usual one. */
+static const char *completed(const char *text)
 {
+    static const char *const usual[][2] = { { "rsa", "rsa:3072" },
+                                            { "ec", "ec:P-256" },
+                                            { "ecdsa", "ec:P-256" },
+                                            { "aes", "aes:256" },
+                                            { "hmac", "hmac:256" } };
+    for (size_t i = 0; i < sizeof(usual) / sizeof(usual[0]); i++) {
+        if (strcasecmp(text, usual[i][0]) == 0) {
+            return usual[i][1];
+        }
+    }
+    return text;
+}
+
+bool key_type_parse(const char *given, struct key_shape *out)
+{
+    const char *text = completed(given);
     const struct curve_row *curve = parse_curve(text);
     const struct pqc_row *set = key_type_pqc(text);
     const unsigned rsa = parse_bits(text, "rsa");

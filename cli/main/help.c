@@ -9,7 +9,7 @@
 #include "cli/internal.h"
 
 #define TEXT 1024u
-#define TOPIC_INDENT 25u
+#define TOPIC_INDENT 26u
 #define COMMAND_INDENT 28u
 #define LIST_INDENT 12u
 
@@ -40,6 +40,8 @@ static void show_overview(struct cli *s)
         put_heading(s, help_topic_at(n));
         put_entry(s, help_topic_at(n)->words, TOPIC_INDENT, help_topic_at(n)->text);
     }
+    (void)fputs("Also: ringkeep-gateway serves transit and KMIP; ringkeep-export takes keys out\n",
+                s->out);
     (void)fputs("More: ringkeep help keyring, help key create, help options, help all\n", s->out);
 }
 

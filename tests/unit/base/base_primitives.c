@@ -78,6 +78,8 @@ Test(parse, durations_need_an_allowed_unit, .timeout = 20)
 {
     uint64_t s = 0;
     cr_assert(duration_parse_simple("2d", "hd", &s) && s == 172800);
+    cr_assert(duration_parse_simple("1y", "hdwy", &s) && s == 31536000);
+    cr_assert(duration_parse_simple("2w", "hdwy", &s) && s == 1209600);
     cr_assert_not(duration_parse_simple("2m", "hd", &s));
     cr_assert_not(duration_parse_simple("2", "hd", &s));
     cr_assert_not(duration_parse_simple("4294967296h", "hd", &s));

@@ -457,10 +457,10 @@ Test(cli_setup,
 
 Test(shell_key, valid_key_types_yield_templates_and_invalid_ones_are_refused, .timeout = 60)
 {
-    static const char *const good[] = { "rsa:2048", "rsa:3072", "ec:P-256", "ec:P-384",
-                                        "ec:P-521", "aes:128",  "aes:256" };
-    static const char *const bad[] = { "rsa",      "rsa:",       "rsa:x",  "rsa:2047",
-                                       "ec:P-255", "aes:999999", "des:56", "" };
+    static const char *const good[] = { "rsa:2048", "rsa:3072", "ec:P-256", "ec:P-384", "ec:P-521",
+                                        "aes:128",  "aes:256",  "rsa",      "EC",       "aes" };
+    static const char *const bad[] = { "rsa:",       "rsa:x",  "rsa:2047", "ec:P-255",
+                                       "aes:999999", "des:56", "" };
     struct cli s = quiet_shell();
     s.options.label = "signer";
     s.options.id = "0a0b";
