@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Runs the lint checks. Prints one "ok" or "not ok" line per check, preceded by any findings.
-# ANALYZERS=no omits ShellCheck, mypy, cppcheck and clang-tidy, which take minutes.
+# ANALYZERS=no omits ShellCheck, mypy, cppcheck and clang-tidy, which take minutes. ANALYZERS=only runs just those.
 set -uo pipefail
+shopt -s extglob
 cd "$(dirname "$0")/../.." || exit 1
 if ! git rev-parse --is-inside-work-tree >/dev/null 2>&1; then
     echo "skip lint: it asks git which files are the project's, and this is no checkout"
@@ -12,6 +13,9 @@ status=0
 check() { # check NAME COMMAND...
     local name=$1 log
     shift
+    case ${ANALYZERS:-yes}:$name in
+        no:@(shell|python-types|cppcheck|clang-tidy*) | only:!(shell|python-types|cppcheck|clang-tidy*)) return ;;
+    esac
     if log=$("$@" 2>&1); then echo "ok lint $name"; else
         printf '%s\n' "$log" | tail -n 60
         echo "not ok lint $name"
@@ -118,18 +122,16 @@ if command -v pyflakes3 >/dev/null; then check python python_check; else echo "s
 if go_root=$(. tests/lib/go.sh && find_go "$GO_MINOR"); then check go-format go_formatted "$go_root"; else
     echo "skip lint go-format: it needs the Go of tests/lib/go.sh on the PATH"
 fi
-[ "${ANALYZERS:-yes}" != yes ] || check shell scripts
-[ "${ANALYZERS:-yes}" != yes ] || check python-types python_types
+check shell scripts
+check python-types python_types
 if [ -x /usr/bin/eslint ] && [ -x /usr/bin/tsc ]; then check console tests/lint/console.sh; else echo "skip lint console: it needs eslint and node-typescript"; fi
 # Each Debian release's tools format differently and have other false alarms.
 if grep -q '^VERSION_ID="12"' /etc/os-release; then
     check format formatted
-    if [ "${ANALYZERS:-yes}" = yes ]; then
-        check cppcheck check_changed cppcheck cpp_check analyzer_inputs '*.c'
-        check clang-tidy check_changed clang-tidy clang_tidy analyzer_inputs '*.c' "${windows_only[@]/#/:!}"
-        if command -v x86_64-w64-mingw32-gcc >/dev/null; then
-            check clang-tidy-windows check_changed clang-tidy clang_tidy_windows analyzer_inputs "${windows_only[@]}"
-        fi
+    check cppcheck check_changed cppcheck cpp_check analyzer_inputs '*.c'
+    check clang-tidy check_changed clang-tidy clang_tidy analyzer_inputs '*.c' "${windows_only[@]/#/:!}"
+    if command -v x86_64-w64-mingw32-gcc >/dev/null; then
+        check clang-tidy-windows check_changed clang-tidy clang_tidy_windows analyzer_inputs "${windows_only[@]}"
     fi
 else
     echo "skip lint format, cppcheck and clang-tidy: only the versions of Debian 12 count"
