@@ -169,11 +169,9 @@ static void check_revocation(struct cli *s, const struct cli_reply *r)
         return;
     }
     s->problem = true;
-    (void)fputs(
-        "ringkeep: warning: the access is revoked, but a member has not confirmed that, and "
-        "may serve the client while cut off; reconnect, repair or remove the member that 'ringkeep "
-        "status' names\n",
-        s->err);
+    cli_warning(
+        s, "the access is revoked, but a member has not confirmed that, and may serve the client "
+           "while cut off; reconnect, repair or remove the member that 'ringkeep status' names");
 }
 
 enum err admin_command_ask(struct cli *s, const struct cli_ask *ask, struct cli_reply *r)
@@ -211,10 +209,10 @@ static void remind_of_secrets_file(const struct cli *s)
     }
     for (size_t i = 0; i < sizeof changes / sizeof changes[0]; i++) {
         if (command_is(s->command, changes[i].command)) {
-            (void)fprintf(s->err,
-                          "ringkeep: note: %s was not changed; put the new password into its line "
-                          "'%s', and keep the old one for %s\n",
-                          s->options.secrets, changes[i].line, changes[i].needs_old);
+            cli_note(s,
+                     "%s was not changed; put the new password into its line '%s', and keep the "
+                     "old one for %s",
+                     s->options.secrets, changes[i].line, changes[i].needs_old);
         }
     }
 }
@@ -258,16 +256,11 @@ enum err cli_paged_list(struct cli *s)
     return output_reply(s, &r);
 }
 
-/* Off a terminal, output_reply prints "ok" for an empty list, which scripts may rely on. */
 enum err cli_list_or_none(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };
     TRY(admin_command_pages(s, &r));
-    if (s->options.json || r.reply->n_rows > 0 || r.reply->n_fields > 0) {
-        return output_reply(s, &r);
-    }
-    (void)fputs("(no entries)\n", s->out);
-    return ERR_OK;
+    return output_list(s, &r);
 }
 
 enum err cli_cert_expiry(struct cli *s)

@@ -30,16 +30,15 @@ static void print_role_state(struct cli *s,
 {
     const char *reset = r->resettable ? "" : "; once locked, it cannot be reset";
     if (r->locked) {
-        (void)fprintf(s->err, "ringkeep: this role is locked%s\n",
-                      r->resettable ? ": a higher role can reset it (ringkeep role set)" : reset);
+        cli_remark(s, "this role is locked%s",
+                   r->resettable ? ": a higher role can reset it (ringkeep role set)" : reset);
     } else if (r->wait_s > 0) {
-        (void)fprintf(s->err,
-                      "ringkeep: logins are blocked for %llu s, even with the correct password\n",
-                      (unsigned long long)r->wait_s);
+        cli_remark(s, "logins are blocked for %llu s, even with the correct password",
+                   (unsigned long long)r->wait_s);
     } else {
-        (void)fprintf(s->err, "ringkeep: %u %s left for this role%s\n", r->tries_left,
-                      r->tries_left == 1 ? "attempt" : "attempts",
-                      only_delays(c, keyring_id) ? "; then its logins are delayed" : reset);
+        cli_remark(s, "%u %s left for this role%s", r->tries_left,
+                   r->tries_left == 1 ? "attempt" : "attempts",
+                   only_delays(c, keyring_id) ? "; then its logins are delayed" : reset);
     }
 }
 

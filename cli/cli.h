@@ -1,6 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Declarations shared by the parts of the `ringkeep` CLI. A process runs one command on one thread.
- * Resources are released at exit; secrets are wiped before that. */
+ * Resources are released at exit; secrets are wiped before that.
+ *
+ * main/ parses a line into a struct cli, finds the command in local.def or proto/table/admin.def,
+ * and calls its handler. Handlers live in one directory for each subject; a command without one
+ * goes to the member as it is (admin_command.c). A handler reaches a member's admin socket through
+ * admin/, which neither prints nor prompts, and a keyring through the client library
+ * (client_use.c). It ends by returning either cli_error or one result, which the printer (output.h)
+ * turns into JSON, piped text or a terminal's layout. main/run.c then chooses the exit code. */
 #ifndef RINGKEEP_CLI_CLI_H
 #define RINGKEEP_CLI_CLI_H
 
@@ -155,7 +162,16 @@ enum err cli_execute(struct cli *s) MUST_USE;
  * handlers, and cli/admin/. */
 enum err cli_dispatch(struct cli *s) MUST_USE;
 
-/* -- errors (error.c) --------------------------------------------------------------------- */
+/* -- messages on standard error (error.c) ------------------------------------------------- */
+/* Each prints one line after its prefix. Only a message that is put together from several pieces
+ * names a prefix itself. */
+#define CLI_REMARK "ringkeep: "
+#define CLI_WARNING CLI_REMARK "warning: "
+#define CLI_NOTE CLI_REMARK "note: "
+void cli_warning(const struct cli *s, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+void cli_note(const struct cli *s, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void cli_remark(const struct cli *s, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Prints an error message and saves it for --json. Returns e, or ERR_FULL for an I/O error on a
  * full disk. */
 enum err cli_error(struct cli *s, enum err e, const char *format, ...)

@@ -200,8 +200,7 @@ static enum err keep(struct cli *s, const char *path, struct bytes next, const c
                          "choose another path",
                          path, what, copy, strerror(errno));
     }
-    (void)fprintf(s->err, "ringkeep: warning: %s was %s; the earlier file is kept as %s\n", path,
-                  what, copy);
+    cli_warning(s, "%s was %s; the earlier file is kept as %s", path, what, copy);
     return ERR_OK;
 }
 

@@ -148,10 +148,10 @@ const char *environment_pin_file(struct cli *s, unsigned role, unsigned usual)
         is_default_config(s->options.config) && is_named_for(s, file, role)) {
         return file;
     }
-    (void)fprintf(s->err,
-                  "ringkeep: note: RINGKEEP_PIN_FILE is not used, because it was not set for the "
-                  "role %s on keyring %s of this client\n",
-                  role_name(role), s->argument[0]);
+    cli_note(s,
+             "RINGKEEP_PIN_FILE is not used, because it was not set for the role %s on keyring %s "
+             "of this client",
+             role_name(role), s->argument[0]);
     return NULL;
 }
 

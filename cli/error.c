@@ -1,10 +1,51 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reports a command's errors on standard error, and keeps the last one for --json. */
+/* Prints a command's messages on standard error, and keeps its last error for --json. */
+#include <errno.h>
+#include <stdlib.h>
+
 #include "cli/cli.h"
 #include "cli/progress.h"
 #include "cli/screen.h"
 
 static struct failure last;
+
+__attribute__((format(printf, 3, 0))) static void say(const struct cli *s,
+                                                      const char *prefix,
+                                                      const char *format,
+                                                      va_list arguments)
+{
+    const int saved = errno; /* the caller may be about to report it */
+    char *text = NULL;
+    if (vasprintf(&text, format, arguments) >= 0) {
+        screen_printf(s->err, "%s%s\n", prefix, text);
+        free(text);
+    }
+    errno = saved;
+}
+
+void cli_warning(const struct cli *s, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    say(s, CLI_WARNING, format, arguments);
+    va_end(arguments);
+}
+
+void cli_note(const struct cli *s, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    say(s, CLI_NOTE, format, arguments);
+    va_end(arguments);
+}
+
+void cli_remark(const struct cli *s, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    say(s, CLI_REMARK, format, arguments);
+    va_end(arguments);
+}
 
 enum err cli_error(struct cli *s, enum err e, const char *format, ...)
 {
@@ -14,7 +55,7 @@ enum err cli_error(struct cli *s, enum err e, const char *format, ...)
     va_end(arguments);
     if (s->attempt == NULL) {
         progress_clear();
-        screen_printf(s->err, "ringkeep: %s\n", last.text);
+        screen_printf(s->err, CLI_REMARK "%s\n", last.text);
     }
     return e;
 }

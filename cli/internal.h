@@ -7,6 +7,7 @@
 #include <sys/types.h>
 
 #include "cli/cli.h"
+#include "cli/output.h"
 
 /* -- passwords (password.c) ------------------------------------------------------- */
 /* Reads from --PURPOSE-pin-file, --PURPOSE-pin-fd or the terminal, which prompts twice for a new
@@ -142,35 +143,6 @@ enum err admin_command_pages(struct cli *s, struct cli_reply *r) MUST_USE;
 /* Waits for the state transfer. r holds the join's reply, and is updated when the transfer ends.
  * Reports ERR_LAGGING after two minutes without progress. */
 enum err join_follow_transfer(struct cli *s, struct cli_reply *r) MUST_USE;
-
-/* -- output (output.c) -------------------------------------------------------------------- */
-enum err output_reply(struct cli *s, const struct cli_reply *r) MUST_USE;
-void output_notices(struct cli *s, const struct cli_reply *r); /* on standard error */
-/* Prints the reply's fields as text, one on each line, without its rows. */
-void output_fields(struct cli *s, const struct Ringkeep__AdminReply *reply);
-/* Under --dry-run, prints what the command would do. One that looks for signs of a mistake calls
- * loss_proceeds instead. */
-enum err output_preview(struct cli *s, const char *format, ...) MUST_USE
-    __attribute__((format(printf, 2, 3)));
-/* Prints the JSON object of a failed command: {"ok":false,...}. */
-void output_failure(struct cli *s, enum err e);
-struct json_t;
-/* Prints the JSON object and releases it. */
-void output_json(struct cli *s, struct json_t *object);
-/* Prints the array's rows ahead of the answer, as its member "rows", and empties the array. The
- * next output_json, of a success or a failure, completes the object. */
-void output_json_rows(struct cli *s, struct json_t *rows);
-/* Whether standard output is a terminal. Lists keep their released layout where it is not. */
-bool output_is_terminal(const struct cli *s);
-/* Prints an aligned table. `cells` is in row order, beginning with the header; NULL is an empty
- * cell. */
-void output_table(struct cli *s, const char *const *cells, size_t columns, size_t rows);
-/* Prints a line; "run: ringkeep .." in it gains the option that reaches the same member. */
-void output_step(struct cli *s, const char *text);
-/* Prints text and a newline, wrapped at spaces to OUTPUT_WIDTH. The cursor is at `column`; the
- * text starts at `indent`, on a new line if the cursor is past it. (wrap.c) */
-#define OUTPUT_WIDTH 80u
-void output_wrapped(FILE *out, size_t column, size_t indent, const char *text);
 
 /* -- the client library (client_use.c) ---------------------------------------------------- */
 struct ringkeep_client;

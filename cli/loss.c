@@ -11,7 +11,6 @@
 #include "base/shell_word.h"
 #include "base/text.h"
 #include "cli/internal.h"
-#include "cli/screen.h"
 #include "proto/loss.h"
 
 #define NAME_SIZE 512u   /* exceeds every label and name */
@@ -74,7 +73,7 @@ const char *loss_from_reply(const struct cli_reply *r, struct loss *l)
 
 static void warn(struct cli *s, const struct loss *l, const char *text)
 {
-    screen_printf(s->err, "ringkeep: warning: %s\n", text);
+    cli_warning(s, "%s", text);
     if (l->warnings != NULL) {
         (void)json_array_append_new(l->warnings, json_string(text));
     }
@@ -91,16 +90,9 @@ static void show_signs(struct cli *s, const struct loss *l, const char *act)
 static void show_preview(struct cli *s, const struct loss *l, const char *act)
 {
     show_signs(s, l, act);
-    if (!s->options.json) {
-        (void)fprintf(s->out, "would %s\nnothing was changed (dry run)\n", act);
-        return;
-    }
-    json_t *object = json_pack("{sb}", "ok", 1);
-    (void)json_object_set_new(object, "would", json_string(act));
-    if (l->signs[0] != '\0') {
-        (void)json_object_set_new(object, "warning", json_string(l->signs));
-    }
-    output_json(s, object);
+    json_t *result = json_pack("{so* so*}", "would", json_string(act), "warning",
+                               l->signs[0] == '\0' ? NULL : json_string(l->signs));
+    (void)output_result(s, result, "would %s\nnothing was changed (dry run)\n", act);
 }
 
 static void show_warning(struct cli *s, const struct loss *l, const char *act)

@@ -18,7 +18,7 @@ const bool cli_administers = true;
 
 static void print_notice(void *arg, const char *text)
 {
-    (void)fprintf(arg, "ringkeep: note: %s\n", text);
+    (void)fprintf(arg, CLI_NOTE "%s\n", text);
 }
 
 struct admin_link cli_link(struct cli *s)

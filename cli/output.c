@@ -2,7 +2,6 @@
 /* Prints replies as aligned text or as one JSON object, and replaces control characters in text
  * from a member. On a terminal, lists are sorted by name and get readable headers; piped lists keep
  * their released layout, because scripts parse it. */
-#include <assert.h>
 #include <ctype.h>
 #include <jansson.h>
 #include <stdarg.h>
@@ -67,32 +66,6 @@ const char *format_key_id(struct bytes id)
     return hex_from(bytes_of(id.data, minimum(id.size, LIMIT_TEMPLATE)), text);
 }
 
-void output_json(struct cli *s, json_t *object)
-{
-    const size_t flags = JSON_ENSURE_ASCII | (s->rows_open ? JSON_EMBED : 0);
-    if (object != NULL) {
-        (void)fputs(s->rows_open ? "], " : "", s->out);
-        if (json_dumpf(object, s->out, flags) == 0) {
-            (void)fputs(s->rows_open ? "}\n" : "\n", s->out);
-        }
-    }
-    s->rows_open = false;
-    json_decref(object);
-}
-
-void output_json_rows(struct cli *s, json_t *rows)
-{
-    (void)fputs(s->rows_open ? ", " : "{\"rows\": [", s->out);
-    (void)json_dumpf(rows, s->out, JSON_ENSURE_ASCII | JSON_EMBED);
-    (void)json_array_clear(rows);
-    s->rows_open = true;
-}
-
-void output_failure(struct cli *s, enum err e)
-{
-    output_json(s, answer_json_failure(e, cli_last_error()));
-}
-
 enum err output_preview(struct cli *s, const char *format, ...)
 {
     char text[LIMIT_PREVIEW];
@@ -109,12 +82,12 @@ enum err output_preview(struct cli *s, const char *format, ...)
 
 bool output_is_terminal(const struct cli *s)
 {
-    return os_is_terminal(fileno(s->out));
+    return !s->options.json && os_is_terminal(fileno(s->out));
 }
 
 bool output_is_brief(const struct cli *s)
 {
-    return !s->options.json && !s->options.verbose && output_is_terminal(s);
+    return !s->options.verbose && output_is_terminal(s);
 }
 
 /* The commands whose brief output omits something. Each list of fields has a space before and
@@ -171,26 +144,29 @@ static bool is_hidden(const struct view *v, const Ringkeep__AdminField *f)
 
 void output_table(struct cli *s, const char *const *cells, size_t columns, size_t rows)
 {
-    size_t width[COLUMNS] = { 0 };
-    assert(columns <= COLUMNS);
     if (output_is_terminal(s) && columns > 0) {
         table_print(s, cells, columns, rows);
-        return;
+    } else if (!s->options.json) {
+        table_plain_print(s->out, cells, columns, rows, SIZE_MAX);
     }
-    for (size_t i = 0; i < rows * columns; i++) {
-        const size_t size = cells[i] == NULL ? 0 : strlen(cells[i]);
-        if (size > width[i % columns]) {
-            width[i % columns] = size;
-        }
+}
+
+enum err output_columns(struct cli *s,
+                        const json_t *rows,
+                        const struct output_column *column,
+                        size_t columns)
+{
+    const size_t count = (json_array_size(rows) + 1) * columns;
+    const char **cells = calloc(count, sizeof *cells);
+    REQUIRE(cells != NULL, ERR_NOMEM);
+    for (size_t i = 0; i < count; i++) {
+        cells[i] = i < columns ? column[i].title
+                               : format_field(json_array_get(rows, i / columns - 1),
+                                              column[i % columns].field);
     }
-    for (size_t r = 0; r < rows; r++) {
-        for (size_t c = 0; c < columns; c++) {
-            const char *cell = cells[r * columns + c];
-            const bool last = c + 1 == columns;
-            (void)fprintf(s->out, "%-*s%s", last ? 0 : (int)width[c], cell == NULL ? "" : cell,
-                          last ? "\n" : "  ");
-        }
-    }
+    output_table(s, cells, columns, count / columns);
+    free(cells);
+    return ERR_OK;
 }
 
 static bool is_time(const Ringkeep__AdminField *f)
@@ -508,7 +484,7 @@ void output_notices(struct cli *s, const struct cli_reply *r)
 {
     for (size_t i = 0; i < r->reply->n_notices; i++) {
         output_clean(r->reply->notices[i]);
-        screen_printf(s->err, "ringkeep: %s\n", r->reply->notices[i]);
+        cli_remark(s, "%s", r->reply->notices[i]);
     }
 }
 
@@ -539,5 +515,29 @@ enum err output_reply(struct cli *s, const struct cli_reply *r)
     } else if (reply->n_fields == 0 && reply->n_rows == 0 && reply->text == NULL) {
         (void)fprintf(s->out, "ok\n");
     }
+    return ERR_OK;
+}
+
+enum err output_reply_without(struct cli *s,
+                              struct cli_reply *r,
+                              bool (*omits)(const Ringkeep__AdminField *f))
+{
+    Ringkeep__AdminReply *reply = r->reply;
+    size_t kept = 0;
+    for (size_t i = 0; i < reply->n_fields; i++) {
+        if (s->options.json || !omits(reply->fields[i])) {
+            reply->fields[kept++] = reply->fields[i];
+        }
+    }
+    reply->n_fields = kept;
+    return output_reply(s, r);
+}
+
+enum err output_list(struct cli *s, const struct cli_reply *r)
+{
+    if (s->options.json || r->reply->n_rows > 0 || r->reply->n_fields > 0) {
+        return output_reply(s, r);
+    }
+    (void)fputs("(no entries)\n", s->out);
     return ERR_OK;
 }

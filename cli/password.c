@@ -31,8 +31,7 @@ static const char *find_oddity(struct bytes given)
 static void report_oddity(struct cli *s, const char *name, const char *oddity)
 {
     if (oddity != NULL) {
-        (void)fprintf(s->err, "ringkeep: note: %s %s, which counts as part of the password\n", name,
-                      oddity);
+        cli_note(s, "%s %s, which counts as part of the password", name, oddity);
     }
 }
 
@@ -118,8 +117,8 @@ const char *password_name_refused(struct cli *s, enum err e)
     if (at < origins.count) {
         output_clean(origins.source[at].what);
         output_clean(origins.source[at].origin);
-        (void)fprintf(s->err, "ringkeep: the %s was refused; it came from %s\n",
-                      origins.source[at].what, origins.source[at].origin);
+        cli_remark(s, "the %s was refused; it came from %s", origins.source[at].what,
+                   origins.source[at].origin);
     }
     return origins.refused;
 }
@@ -132,8 +131,9 @@ void password_hint(struct cli *s, enum err e)
         report_oddity(s, suspect.source[i].name, suspect.source[i].oddity);
     }
     if (e == ERR_PIN_INCORRECT && suspect.from_secrets) {
-        (void)fprintf(s->err, "ringkeep: note: if a password has changed, update its line in the "
-                              "secrets file before you try again\n");
+        cli_note(
+            s,
+            "if a password has changed, update its line in the secrets file before you try again");
     }
     origins.count = 0;
     origins.refused[0] = '\0';

@@ -22,18 +22,14 @@ struct bytes ped_reply_data(const struct cli_reply *r, const char *name)
     return bytes_of(NULL, 0);
 }
 
+static bool is_for_programs(const Ringkeep__AdminField *f)
+{
+    return f->has_data || strcmp(f->name, "text") == 0;
+}
+
 enum err ped_output(struct cli *s, struct cli_reply *r)
 {
-    Ringkeep__AdminReply *reply = r->reply;
-    size_t kept = 0;
-    for (size_t i = 0; i < reply->n_fields; i++) {
-        Ringkeep__AdminField *f = reply->fields[i];
-        if (s->options.json || (!f->has_data && strcmp(f->name, "text") != 0)) {
-            reply->fields[kept++] = f;
-        }
-    }
-    reply->n_fields = kept;
-    return output_reply(s, r);
+    return output_reply_without(s, r, is_for_programs);
 }
 
 enum err ped_read_file(struct cli *s, const char *path, const char *kind, struct buf *out)

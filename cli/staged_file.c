@@ -2,6 +2,8 @@
 /* Chooses between direct output and the file writer, and reports errors in the CLI's form. */
 #include "cli/staged_file.h"
 
+#include <jansson.h>
+
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
@@ -54,6 +56,12 @@ enum err staged_commit(struct cli *s, struct staged_file *f)
         return ERR_OK;
     }
     return fail(s, f);
+}
+
+enum err staged_finish(struct cli *s, struct staged_file *f)
+{
+    TRY(staged_commit(s, f));
+    return output_result(s, json_object(), "%s", f->direct ? "" : "ok\n");
 }
 
 void staged_drop(struct staged_file *f)

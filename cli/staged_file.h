@@ -18,6 +18,8 @@ struct staged_file {
 enum err staged_open(struct cli *s, const char *path, struct staged_file *f) MUST_USE;
 enum err staged_write(struct cli *s, struct staged_file *f, struct bytes data) MUST_USE;
 enum err staged_commit(struct cli *s, struct staged_file *f) MUST_USE;
+/* Commits the file, and prints the command's result. Text does not follow direct output. */
+enum err staged_finish(struct cli *s, struct staged_file *f) MUST_USE;
 /* Discards a file that was not committed. */
 void staged_drop(struct staged_file *f);
 #define STAGED_SCOPED __attribute__((cleanup(staged_drop))) struct staged_file

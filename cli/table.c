@@ -4,6 +4,7 @@
 #include "cli/table.h"
 
 #include <assert.h>
+#include <jansson.h>
 #include <string.h>
 
 #include "cli/screen.h"
@@ -83,6 +84,18 @@ void table_print_field(FILE *out, const char *name, size_t name_width, const cha
         text += size + strspn(text + size, " ");
         name = "";
     } while (*text != '\0');
+}
+
+void table_print_fields(FILE *out, json_t *fields)
+{
+    size_t width = 0;
+    for (void *at = json_object_iter(fields); at != NULL; at = json_object_iter_next(fields, at)) {
+        width = larger(width, strlen(json_object_iter_key(at)));
+    }
+    for (void *at = json_object_iter(fields); at != NULL; at = json_object_iter_next(fields, at)) {
+        table_print_field(out, json_object_iter_key(at), width,
+                          text_of(json_string_value(json_object_iter_value(at))));
+    }
 }
 
 /* The first cell is the row's name, so its spaces are kept. */
@@ -234,5 +247,42 @@ void table_print(const struct cli *s, const char *const *cells, size_t columns, 
     table_print_header(s, &t);
     for (size_t r = 1; r < rows; r++) {
         table_print_row(s->out, &t, cells + r * columns);
+    }
+}
+
+/* -- the released layout -- */
+
+void table_plain_measure(struct table_plain *t, const char *const *row)
+{
+    assert(t->columns <= TABLE_COLUMNS);
+    for (size_t c = 0; c < t->columns; c++) {
+        const size_t size = strlen(text_of(row[c]));
+        t->width[c] = larger(t->width[c], size < t->limit ? size : t->limit);
+    }
+}
+
+void table_plain_print_row(FILE *out, const struct table_plain *t, const char *const *row)
+{
+    for (size_t c = 0; c < t->columns; c++) {
+        if (c + 1 == t->columns) {
+            (void)fprintf(out, "%s\n", text_of(row[c]));
+        } else if (!t->hidden[c] && t->on_screen) {
+            screen_put_padded(out, text_of(row[c]), t->width[c]);
+            (void)fputs("  ", out);
+        } else if (!t->hidden[c]) {
+            (void)fprintf(out, "%-*s  ", (int)t->width[c], text_of(row[c]));
+        }
+    }
+}
+
+void table_plain_print(
+    FILE *out, const char *const *cells, size_t columns, size_t rows, size_t limit)
+{
+    struct table_plain t = { .columns = columns, .limit = limit };
+    for (size_t r = 0; r < rows; r++) {
+        table_plain_measure(&t, cells + r * columns);
+    }
+    for (size_t r = 0; r < rows; r++) {
+        table_plain_print_row(out, &t, cells + r * columns);
     }
 }

@@ -5,7 +5,7 @@
 #ifndef RINGKEEP_CLI_TABLE_H
 #define RINGKEEP_CLI_TABLE_H
 
-#include "cli/cli.h"
+#include "cli/output.h"
 
 #define TABLE_COLUMNS 24u
 
@@ -29,8 +29,24 @@ void table_print(const struct cli *s, const char *const *cells, size_t columns, 
 /* Prints a name, and beside it a text that wraps at the terminal's width. */
 void table_print_field(FILE *out, const char *name, size_t name_width, const char *text);
 
-/* Whether the output is for a person who has not asked for every detail: it goes to a terminal,
- * without --json or --verbose. (output.c) */
-bool output_is_brief(const struct cli *s);
+/* Prints the members of an object, which are strings, as such fields. */
+struct json_t;
+void table_print_fields(FILE *out, struct json_t *fields);
+
+/* The released layout, which scripts parse: no row is wrapped. Measure every row, and then print
+ * every row. */
+#define TABLE_PLAIN_CELL 48u
+struct table_plain {
+    size_t columns;
+    size_t limit;   /* in bytes; a longer cell shifts only its own row */
+    bool on_screen; /* pad cells as a terminal shows them */
+    bool hidden[TABLE_COLUMNS];
+    size_t width[TABLE_COLUMNS];
+};
+void table_plain_measure(struct table_plain *t, const char *const *row);
+void table_plain_print_row(FILE *out, const struct table_plain *t, const char *const *row);
+/* Does both. `cells` is in row order, beginning with the header. */
+void table_plain_print(
+    FILE *out, const char *const *cells, size_t columns, size_t rows, size_t limit);
 
 #endif

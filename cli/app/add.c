@@ -114,9 +114,10 @@ static enum err check_options(struct app *app)
 
 /* -- the result -- */
 
-static void print_result(const struct app *app, const json_t *lines)
+static void print_application(struct cli *s, const void *arg)
 {
-    FILE *out = app->s->out;
+    const struct app *app = arg;
+    FILE *out = s->out;
     char path[CLI_PATH];
     (void)fprintf(out, "%s\napplication  %s (role %s on keyring %s)\n",
                   json_array_size(app->apply.changes) == 0 ? "nothing to change in the cluster\n"
@@ -149,9 +150,6 @@ static void print_result(const struct app *app, const json_t *lines)
     }
     app_kit_print(app);
     (void)fputc('\n', out);
-    for (size_t i = 0; i < json_array_size(lines); i++) {
-        (void)fprintf(out, "%s\n", json_string_value(json_array_get(lines, i)));
-    }
 }
 
 static enum err report(const struct app *app)
@@ -163,20 +161,19 @@ static enum err report(const struct app *app)
     if (lines == NULL) {
         return ERR_NOMEM;
     }
-    if (o->json) {
-        output_json(s, json_pack("{sb,sb,ss,ss,ss,ss,ss*,ss*,ss*,ss*,sO,sO}", "ok", 1, "changed",
-                                 json_array_size(changes) > 0 && !o->dry_run, "name", app->name,
-                                 "keyring", app->keyring.label, "role", role_name(app->role),
-                                 "directory", app->directory, "officer_file",
-                                 app->officer.saved ? app->officer.file : NULL, "krso_file",
-                                 app->krso.saved ? app->krso.file : NULL, "secret", o->kubernetes,
-                                 "key", app->key, "lines", lines, "rows", changes));
-    } else if (o->dry_run) {
-        (void)fputs("nothing was changed (dry run)\n", s->out);
-    } else {
-        print_result(app, lines);
+    json_t *result =
+        json_pack("{sb,ss,ss,ss,ss,ss*,ss*,ss*,ss*,sO,sO}", "changed",
+                  json_array_size(changes) > 0 && !o->dry_run, "name", app->name, "keyring",
+                  app->keyring.label, "role", role_name(app->role), "directory", app->directory,
+                  "officer_file", app->officer.saved ? app->officer.file : NULL, "krso_file",
+                  app->krso.saved ? app->krso.file : NULL, "secret", o->kubernetes, "key", app->key,
+                  "lines", lines, "rows", changes);
+    if (o->dry_run) {
+        return output_result(s, result, "nothing was changed (dry run)\n");
     }
-    return ERR_OK;
+    output_section(s, print_application, app);
+    app_lines_print(s, lines);
+    return output_layout(s, result, NULL);
 }
 
 static enum err run(struct app *app)
@@ -204,15 +201,15 @@ static enum err run(struct app *app)
     (void)apply_client_has(acting, "ringkeep.conf", app->config);
     app->apply = (struct apply){ .s = s,
                                  .d = &wanted,
-                                 .progress = s->options.json ? NULL : s->out,
+                                 .progress = output_is_json(s) ? NULL : s->out,
                                  .changes = changes,
                                  .attended = true };
     const enum err e = apply_run(&app->apply, app_converge);
     app->apply.d = NULL;
     if (e != ERR_OK && !s->options.dry_run && json_array_size(changes) > 0) {
-        (void)fprintf(s->err, "ringkeep: note: keep the files, and repeat the command to resume\n");
+        cli_note(s, "keep the files, and repeat the command to resume");
     }
-    if (e != ERR_OK && s->options.json) {
+    if (e != ERR_OK) {
         output_json_rows(s, changes);
     }
     TRY(e);

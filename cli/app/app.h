@@ -139,6 +139,7 @@ enum err app_secret_file(const char *text, const char *file, struct buf *out) MU
 enum err app_lines_check(const struct app *app) MUST_USE;
 /* The commands and settings for --program, as an array of strings, or NULL without memory. */
 json_t *app_lines(const struct app *app);
+void app_lines_print(struct cli *s, const json_t *lines);
 /* The text of APP_ENVIRONMENT, which the caller frees, or NULL without memory. */
 char *app_environment(const struct app *app);
 /* The PKCS#11 module's path where the application runs; for Windows, as java.cfg spells it. */

@@ -62,9 +62,8 @@ static enum err find_keyring(struct change *c)
     }
     enum err e = step_query(&app->apply, NULL, "app show", app->name, &c->shown, &f);
     if (e != ERR_OK && e != ERR_NOTFOUND && s->options.challenges != NULL) {
-        (void)fprintf(s->err,
-                      "ringkeep: note: to seal without a member, give --keyring the keyring's ID, "
-                      "which GET /api/v1/app/show returns\n");
+        cli_note(s, "to seal without a member, give --keyring the keyring's ID, which GET "
+                    "/api/v1/app/show returns");
     }
     if (e != ERR_NOTFOUND || c->kind != CHANGE_REPLACE) {
         TRY(cli_report(s, e, &f));
@@ -319,10 +318,7 @@ static enum err change_files(struct change *c, struct cli_reply *r)
         return e;
     }
     if (e != ERR_OK) {
-        (void)fprintf(
-            s->err,
-            "ringkeep: note: %s has the new password; keep it, and repeat the command to resume\n",
-            c->stage);
+        cli_note(s, "%s has the new password; keep it, and repeat the command to resume", c->stage);
     }
     return e;
 }

@@ -32,8 +32,8 @@ static void warn_of_secret(const struct app *app)
         return;
     }
     (void)fprintf(err,
-                  "ringkeep: warning: the Kubernetes Secret named in %s was not rewritten, and is "
-                  "stale; update it with: ",
+                  CLI_WARNING "the Kubernetes Secret named in %s was not rewritten, and is "
+                              "stale; update it with: ",
                   note);
     put_rotate(err, app);
     put_option(err, "new-pin-file", app->pin_file);
@@ -64,11 +64,11 @@ static void warn_of_unclear(const struct app *app, const json_t *reply)
     (void)snprintf(names, sizeof names, "%s", format_field(reply, "role_unclear"));
     output_clean(names);
     if (names[0] != '\0') {
-        (void)fprintf(app->s->err,
-                      "ringkeep: warning: the role of these clients is unclear: %s. Only those "
-                      "that run as the role %s may get the new password. Record each one's role "
-                      "with 'ringkeep keyring assign KEYRING CLIENT --role ROLE'\n",
-                      names, role_name(app->role));
+        cli_warning(app->s,
+                    "the role of these clients is unclear: %s. Only those that run as the role %s "
+                    "may get the new password. Record each one's role with 'ringkeep keyring "
+                    "assign KEYRING CLIENT --role ROLE'",
+                    names, role_name(app->role));
     }
 }
 
@@ -85,10 +85,17 @@ static void print_ending(const struct app *app)
     (void)fputs(" --end-old\n", out);
 }
 
-static void print_result(const struct change *c, const json_t *reply, const json_t *lines)
+struct report {
+    const struct change *change;
+    const char *shared_with;
+};
+
+static void print_change(struct cli *s, const void *arg)
 {
+    const struct report *r = arg;
+    const struct change *c = r->change;
     const struct app *app = &c->app;
-    FILE *out = app->s->out;
+    FILE *out = s->out;
     (void)fprintf(out, "application  %s (role %s on keyring %s)\n", app->directory,
                   role_name(app->role), c->label);
     if (app->s->options.kubernetes != NULL) {
@@ -112,15 +119,12 @@ static void print_result(const struct change *c, const json_t *reply, const json
     if (app->role == ROLE_KRCO && app->officer.saved) {
         (void)fprintf(out, "officer      %s (rewritten)\n", app->officer.file);
     }
-    if (!step_is(reply, "shared_with", "")) {
-        print_sharing(c, format_field(reply, "shared_with"));
+    if (r->shared_with[0] != '\0') {
+        print_sharing(c, r->shared_with);
     }
     (void)fputc('\n', out);
     if (c->kind == CHANGE_ROTATE) {
         print_ending(app);
-    }
-    for (size_t i = 0; i < json_array_size(lines); i++) {
-        (void)fprintf(out, "%s\n", json_string_value(json_array_get(lines, i)));
     }
 }
 
@@ -134,31 +138,25 @@ enum err change_report(const struct change *c, const json_t *reply)
         lines = app_lines(app);
     }
     if (app->role == ROLE_KRCO) {
-        (void)fprintf(s->err,
-                      "ringkeep: warning: %s is now the officer's password, which nobody can "
-                      "reset; replace your safe copy\n",
-                      app->pin_file);
+        cli_warning(
+            s, "%s is now the officer's password, which nobody can reset; replace your safe copy",
+            app->pin_file);
     }
     if (json_array_size(json_object_get(c->shown, "rows")) > 1) {
-        (void)fprintf(
-            s->err,
-            "ringkeep: warning: its other keyrings keep their passwords; for each that had the "
-            "same one, repeat this with --keyring, --officer-file and --new-pin-file %s\n",
-            SHELL_WORD(app->pin_file, "FILE"));
+        cli_warning(s,
+                    "its other keyrings keep their passwords; for each that had the same one, "
+                    "repeat this with --keyring, --officer-file and --new-pin-file %s",
+                    SHELL_WORD(app->pin_file, "FILE"));
     }
     warn_of_secret(app);
     warn_of_unclear(app, reply);
-    if (!s->options.json) {
-        print_result(c, reply, lines);
-        return ERR_OK;
-    }
-    output_json(s, json_pack("{sb,ss,ss,ss,ss,ss*,ss,sO*,sO*,sO*,sO*,sO*}", "ok", 1, "name",
-                             app->name, "keyring", c->label, "role", role_name(app->role),
-                             "directory", app->directory, "secret", s->options.kubernetes,
-                             "shared_with", format_field(reply, "shared_with"), "client",
-                             json_object_get(reply, "client"), "revoked",
-                             json_object_get(reply, "revoked"), "unconfirmed",
-                             json_object_get(reply, "unconfirmed"), "role_unclear",
-                             json_object_get(reply, "role_unclear"), "lines", lines));
-    return ERR_OK;
+    output_section(s, print_change, &(struct report){ c, format_field(reply, "shared_with") });
+    app_lines_print(s, lines);
+    return output_values(
+        s, "{ss,ss,ss,ss,ss*,ss,sO*,sO*,sO*,sO*,sO*}", "name", app->name, "keyring", c->label,
+        "role", role_name(app->role), "directory", app->directory, "secret", s->options.kubernetes,
+        "shared_with", format_field(reply, "shared_with"), "client",
+        json_object_get(reply, "client"), "revoked", json_object_get(reply, "revoked"),
+        "unconfirmed", json_object_get(reply, "unconfirmed"), "role_unclear",
+        json_object_get(reply, "role_unclear"), "lines", lines);
 }

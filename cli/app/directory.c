@@ -323,10 +323,8 @@ static enum err warn_of_linux_module(struct app *app)
     }
     TRY(app_read_file(app->s, app->directory, "java.cfg", &text));
     if (text.size == 0 || memmem(text.data, text.size, ".dll", strlen(".dll")) == NULL) {
-        (void)fprintf(app->s->err,
-                      "ringkeep: warning: %s names no DLL; delete it, and repeat the command with "
-                      "--program java\n",
-                      path);
+        cli_warning(app->s,
+                    "%s names no DLL; delete it, and repeat the command with --program java", path);
     }
     return ERR_OK;
 }
@@ -374,10 +372,8 @@ static void warn_if_closed(struct cli *s, const char *directory, const struct ap
         *end = '\0';
         if (stat(part, &st) == 0 && st.st_uid != owner->uid &&
             (st.st_mode & (st.st_gid == owner->gid ? S_IXGRP : S_IXOTH)) == 0) {
-            (void)fprintf(s->err,
-                          "ringkeep: warning: %s cannot enter %s; move the directory, for example "
-                          "into /etc/ringkeep\n",
-                          s->options.owner, part);
+            cli_warning(s, "%s cannot enter %s; move the directory, for example into /etc/ringkeep",
+                        s->options.owner, part);
             return;
         }
     }

@@ -133,6 +133,18 @@ static void print_changes(const struct cli *s, const json_t *reply, bool removes
     print_paragraph(s, json_object_get(reply, "lines"));
 }
 
+static enum err print_reply(struct cli *s, json_t *reply)
+{
+    if (s->command->effect != ANSWER_READS) {
+        print_changes(s, reply, command_is(s->command, "app remove"));
+    } else if (command_is(s->command, "app list")) {
+        return print_list(s, reply);
+    } else {
+        print_application(s, reply);
+    }
+    return ERR_OK;
+}
+
 enum err cli_app_kmip(struct cli *s)
 {
     const struct cli_options *o = &s->options;
@@ -150,22 +162,12 @@ enum err cli_app_kmip(struct cli *s)
     }
     const json_t *warnings = json_object_get(reply, "warnings");
     for (size_t i = 0; i < json_array_size(warnings); i++) {
-        (void)fprintf(s->err, "ringkeep: warning: %s\n",
-                      json_string_value(json_array_get(warnings, i)));
+        cli_warning(s, "%s", json_string_value(json_array_get(warnings, i)));
     }
     (void)json_object_del(reply, "files");
     if (!reads) {
         const bool changed = json_array_size(json_object_get(reply, "rows")) > 0 && !o->dry_run;
         (void)json_object_set_new(reply, "changed", json_boolean(changed));
     }
-    if (o->json) {
-        output_json(s, json_incref(reply));
-    } else if (!reads) {
-        print_changes(s, reply, removes);
-    } else if (strcmp(command, "list") == 0) {
-        return print_list(s, reply);
-    } else {
-        print_application(s, reply);
-    }
-    return ERR_OK;
+    return output_layout(s, json_incref(reply), print_reply);
 }

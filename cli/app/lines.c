@@ -355,3 +355,10 @@ char *app_environment(const struct app *app)
     }
     return text;
 }
+
+void app_lines_print(struct cli *s, const json_t *lines)
+{
+    for (size_t i = 0; i < json_array_size(lines); i++) {
+        output_text(s, "%s\n", json_string_value(json_array_get(lines, i)));
+    }
+}

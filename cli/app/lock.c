@@ -60,10 +60,7 @@ static enum err await_turn(struct cli *s, struct directory *p)
     while (flock(p->fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
         const uint64_t now_ms = clock_mono_ms(clock_system());
         if (since_ms == 0) {
-            (void)fprintf(
-                s->err,
-                "ringkeep: note: waiting for another command to unlock the directory of %s\n",
-                p->file);
+            cli_note(s, "waiting for another command to unlock the directory of %s", p->file);
         } else if (has_changed(p) && now_ms < until_ms) {
             since_ms = now_ms;
         }

@@ -72,11 +72,11 @@ static void warn_of_reuse(const struct app *app,
                           const char *role)
 {
     if (roles == NULL && p->saved && app->s->options.officer_file == NULL) {
-        (void)fprintf(app->s->err,
-                      "ringkeep: warning: %s exists already, so the %s of the new keyring %s gets "
-                      "that password. If the file belongs to another cluster or keyring, both then "
-                      "share it; --officer-file names a separate file\n",
-                      p->file, role, app->keyring.label);
+        cli_warning(app->s,
+                    "%s exists already, so the %s of the new keyring %s gets that password. If the "
+                    "file belongs to another cluster or keyring, both then share it; "
+                    "--officer-file names a separate file",
+                    p->file, role, app->keyring.label);
     }
 }
 

@@ -364,9 +364,8 @@ static enum err complete_stage(struct change *c, const struct cli_reply *r)
     /* Listing the slots saves them, for a start while the cluster is unreachable. */
     if (app_has_file(c->stage, "client.key", key) &&
         client_use_labels(config, skip_label, NULL) != ERR_OK) {
-        (void)fputs("ringkeep: note: the new key could not be tried from this machine; run "
-                    "'ringkeep client doctor' on the application's\n",
-                    app->s->err);
+        cli_note(app->s, "the new key could not be tried from this machine; run 'ringkeep client "
+                         "doctor' on the application's");
     }
     return ERR_OK;
 }

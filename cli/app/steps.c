@@ -176,10 +176,8 @@ static enum err leave_alone(struct app *app)
                          "directory of your own, and hand it over with --owner",
                          app->directory);
     }
-    (void)fprintf(app->s->err,
-                  "ringkeep: note: %s was handed over, so no password was tested and no key or "
-                  "file was created\n",
-                  app->directory);
+    cli_note(app->s, "%s was handed over, so no password was tested and no key or file was created",
+             app->directory);
     return ERR_OK;
 }
 

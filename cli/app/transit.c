@@ -193,42 +193,27 @@ static void print_application(const struct cli *s, const json_t *reply)
     }
 }
 
-static enum err print_list(struct cli *s, const json_t *rows)
+static enum err print_reply(struct cli *s, json_t *reply)
 {
-    static const char *const heads[] = { "NAME", "MOUNT", "KEY" }, *const fields[] = { "name",
-                                                                                       "mount",
-                                                                                       "key" };
-    const size_t columns = sizeof heads / sizeof heads[0],
-                 count = columns * (json_array_size(rows) + 1);
-    const char **cells = calloc(count, sizeof *cells);
-    if (cells == NULL) {
-        return ERR_NOMEM;
-    }
-    for (size_t i = 0; i < count; i++) {
-        if (i < columns) {
-            cells[i] = heads[i];
-        } else {
-            cells[i] = format_field(json_array_get(rows, i / columns - 1), fields[i % columns]);
-        }
-    }
-    output_table(s, cells, columns, count / columns);
-    free((void *)cells);
-    return ERR_OK;
-}
-
-static void print_changes(const struct cli *s, const json_t *reply, bool adds)
-{
+    static const struct output_column columns[] = { { "NAME", "name" },
+                                                    { "MOUNT", "mount" },
+                                                    { "KEY", "key" } };
     const json_t *rows = json_object_get(reply, "rows");
-    if (!app_print_steps(s, reply)) {
-        return;
+    if (command_is(s->command, "app list")) {
+        return output_columns(s, rows, columns, sizeof columns / sizeof columns[0]);
     }
-    if (adds) {
+    if (s->command->effect == ANSWER_READS) {
+        print_application(s, reply);
+    } else if (!app_print_steps(s, reply)) {
+        return ERR_OK;
+    } else if (command_is(s->command, "app add")) {
         (void)fputs(json_array_size(rows) == 0 ? "nothing to change\n\n" : "\n", s->out);
         print_application(s, reply);
         print_first_use(s, reply);
     } else {
         (void)fputs("The key is kept, because data may still need it.\n", s->out);
     }
+    return ERR_OK;
 }
 
 /* Refuses what would be ignored, above all an option that names some other cluster. */
@@ -291,19 +276,9 @@ enum err cli_app_transit(struct cli *s)
     }
     (void)json_object_del(reply, "files");
     const json_t *rows = json_object_get(reply, "rows");
-    const bool reads = s->command->effect == ANSWER_READS;
-    if (!reads) {
+    if (s->command->effect != ANSWER_READS) {
         (void)json_object_set_new(reply, "changed",
                                   json_boolean(json_array_size(rows) > 0 && !s->options.dry_run));
     }
-    if (s->options.json) {
-        output_json(s, json_incref(reply));
-    } else if (!reads) {
-        print_changes(s, reply, adds);
-    } else if (strcmp(command, "list") == 0) {
-        return print_list(s, rows);
-    } else {
-        print_application(s, reply);
-    }
-    return ERR_OK;
+    return output_layout(s, json_incref(reply), print_reply);
 }

@@ -56,7 +56,7 @@ static enum err converge_with_retries(struct apply *a, enum err (*converge)(stru
             attempt == ATTEMPTS_IN_ALL) {
             return e;
         }
-        (void)fputs("ringkeep: trying again\n", a->s->err);
+        (void)fputs(CLI_REMARK "trying again\n", a->s->err);
         (void)poll(NULL, 0, RETRY_MS);
     }
 }
@@ -101,19 +101,16 @@ enum err cli_apply(struct cli *s)
                          "the declaration says how to reach its members; omit --socket, --via and "
                          "--member");
     }
-    const enum err e = apply_declaration(s, &d, o->json ? NULL : s->out, changes);
+    const enum err e = apply_declaration(s, &d, output_is_json(s) ? NULL : s->out, changes);
     const size_t count = json_array_size(changes);
-    if (o->json && e != ERR_OK) {
+    if (e != ERR_OK) {
         output_json_rows(s, changes); /* a failure lists the steps before it */
     }
     TRY(e);
-    if (o->json) {
-        output_json(s, json_pack("{sb,sb,sO}", "ok", 1, "changed", count > 0 && !o->dry_run, "rows",
-                                 changes));
-    } else if (count == 0 || o->dry_run) {
-        (void)fputs(count == 0 ? "nothing to change\n" : "nothing was changed (dry run)\n", s->out);
-    } else {
-        (void)fprintf(s->out, "%zu change%s made\n", count, count == 1 ? "" : "s");
+    json_t *result = json_pack("{sb,sO}", "changed", count > 0 && !o->dry_run, "rows", changes);
+    if (count == 0 || o->dry_run) {
+        return output_result(
+            s, result, count == 0 ? "nothing to change\n" : "nothing was changed (dry run)\n");
     }
-    return ERR_OK;
+    return output_result(s, result, "%zu change%s made\n", count, count == 1 ? "" : "s");
 }

@@ -257,10 +257,10 @@ static enum err replace_key(struct apply *a, struct client_registration *c)
     x.arg = c;
     TRY(step_take(&x, "%s", c->name));
     if (!a->planning || a->s->options.dry_run) {
-        (void)fprintf(a->s->err,
-                      "ringkeep: note: this ends the KRCO's logins to keyring %s, and changes no "
-                      "password; after a theft, also run 'ringkeep app replace'\n",
-                      k->label);
+        cli_note(a->s,
+                 "this ends the KRCO's logins to keyring %s, and changes no password; after a "
+                 "theft, also run 'ringkeep app replace'",
+                 k->label);
     }
     return ERR_OK;
 }

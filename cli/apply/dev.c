@@ -59,9 +59,11 @@ static json_t *variables_of(const struct dev *d)
     return all;
 }
 
-static void print_exports(const struct dev *d, json_t *variables)
+static void print_exports(struct cli *s, const void *arg)
 {
-    FILE *out = d->s->out;
+    const struct dev *d = arg;
+    json_auto_t *variables = variables_of(d);
+    FILE *out = s->out;
     for (void *i = json_object_iter(variables); i != NULL;
          i = json_object_iter_next(variables, i)) {
         (void)fprintf(out, "export %s=", json_object_iter_key(i));
@@ -184,11 +186,8 @@ static enum err serve(struct dev *d, int origin, int *status)
         return run_command(d, variables, origin, status);
     }
     serving = 1;
-    if (d->s->options.json) {
-        output_json(d->s, json_pack("{sb,sO}", "ok", 1, "variables", variables));
-    } else {
-        print_exports(d, variables);
-    }
+    output_section(d->s, print_exports, d);
+    TRY(output_values(d->s, "{sO}", "variables", variables));
     if (fflush(d->s->out) != 0) {
         return syserr("write to standard output");
     }

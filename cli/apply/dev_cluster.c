@@ -116,7 +116,7 @@ enum err dev_open(struct dev *d)
     TRY(cli_find_program(d->s, "ringkeep-run", launcher));
     if (!cli_has_program("ringkeep-gateway", d->gateway)) {
         d->gateway[0] = '\0';
-        (void)fputs("ringkeep: note: ringkeep-gateway is not installed, so there is no gateway\n",
+        (void)fputs(CLI_NOTE "ringkeep-gateway is not installed, so there is no gateway\n",
                     d->s->err);
     }
     memcpy(copy, launcher, sizeof copy);

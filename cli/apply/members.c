@@ -383,8 +383,7 @@ static enum err set_schedule(struct apply *a, const struct declared_member *m)
     }
     if (!a->planning && m == a->serving && wanted != 0 &&
         state_recovery_key_of(format_field(status, "recovery_key")) == STATE_RECOVERY_KEY_NONE) {
-        (void)fputs("ringkeep: note: backups fail until you run 'ringkeep backup key'\n",
-                    a->s->err);
+        (void)fputs(CLI_NOTE "backups fail until you run 'ringkeep backup key'\n", a->s->err);
     }
     step_begin(&x, a, m, "backup schedule", d->backup_every_hours, d->backup_keep);
     if (hours == wanted && keep == kept) {

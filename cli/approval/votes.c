@@ -120,6 +120,11 @@ static enum err fetch(struct cli *s, struct cli_reply *r)
     return check_file(s, text);
 }
 
+static bool is_text(const Ringkeep__AdminField *f)
+{
+    return strcmp(f->name, "text") == 0;
+}
+
 enum err cli_approval_show(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };
@@ -128,11 +133,8 @@ enum err cli_approval_show(struct cli *s)
     if (s->options.out != NULL) {
         TRY(cli_file_write(s, s->options.out, bytes_of_text(text), 0644, true));
     }
-    if (!s->options.json) {
-        (void)fprintf(s->out, "%s\nReported by the member, and not signed:\n", text);
-        r.reply->n_fields--; /* omit the last field, the text printed above */
-    }
-    return output_reply(s, &r);
+    output_text(s, "%s\nReported by the member, and not signed:\n", text);
+    return output_reply_without(s, &r, is_text);
 }
 
 /* -- voting -- */

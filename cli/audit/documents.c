@@ -17,6 +17,7 @@
 #include "base/file.h"
 #include "base/text.h"
 #include "client/base/limits.h"
+#include "cli/output.h"
 #include "cli/progress.h"
 
 #define CHUNK 65536u
@@ -44,8 +45,8 @@ struct walk {
 
 static void show_progress(struct walk *w, struct progress *p, uint64_t done)
 {
-    if (w->read >= LIMIT_AUDIT_QUIET_BYTES && !w->s->options.json) {
-        (void)progress_show(p, done);
+    if (w->read >= LIMIT_AUDIT_QUIET_BYTES) {
+        output_progress(p, done);
     }
 }
 
@@ -55,7 +56,7 @@ static enum err unreadable(const struct walk *w, const char *path, const char *w
     (void)text_printable(bytes_of_text(path), name, sizeof name);
     REQUIRE(w->lenient && w->depth > 0, cli_error(w->s, ERR_USAGE, "%s: %s", name, why));
     progress_clear();
-    (void)fprintf(w->s->err, "ringkeep: warning: skipped %s: %s\n", name, why);
+    cli_warning(w->s, "skipped %s: %s", name, why);
     return ERR_OK;
 }
 

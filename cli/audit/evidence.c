@@ -152,8 +152,8 @@ static enum err on_line(void *arg, const struct audit_check *run, struct bytes l
     const struct audit_seal *seal = &run->last;
     struct log *l = NULL;
     r->bytes += line.size + 1;
-    if (r->bytes >= LIMIT_AUDIT_QUIET_BYTES && !r->shown.options.json) {
-        (void)progress_show(&r->progress, r->bytes);
+    if (r->bytes >= LIMIT_AUDIT_QUIET_BYTES) {
+        output_progress(&r->progress, r->bytes);
     }
     if (audit_record_number(line) != 0) {
         buf_clear(&r->batch[run->waiting]);

@@ -103,11 +103,10 @@ static enum err export_to(struct audit_source *from, const struct keyfile_object
     if (path != NULL && !usable) {
         (void)unlink(path);
     }
-    if (e == ERR_OK && path != NULL && s->options.json) {
-        output_json(s, json_pack("{sb so? sI}", "ok", 1, "file", json_string(path), "log_bytes",
-                                 (json_int_t)x.size));
+    if (e != ERR_OK || path == NULL) {
+        return e;
     }
-    return e;
+    return output_values(s, "{so? sI}", "file", json_string(path), "log_bytes", (json_int_t)x.size);
 }
 
 enum err cli_audit_export(struct cli *s)

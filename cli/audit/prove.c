@@ -264,8 +264,8 @@ enum err cli_audit_prove(struct cli *s)
     } else if (e == ERR_OK) {
         (void)fwrite(p->out.data, 1, p->out.size, s->out);
     }
-    if (e == ERR_OK && s->options.out != NULL && s->options.json) {
-        output_json(s, json_pack("{sb so?}", "ok", 1, "file", json_string(s->options.out)));
+    if (e == ERR_OK && s->options.out != NULL) {
+        e = output_values(s, "{so?}", "file", json_string(s->options.out));
     }
     audit_order_close(p->order);
     audit_heads_drop(&p->heads[0]);

@@ -498,8 +498,8 @@ static enum err report_missing_uses(const struct searching *x)
 {
     const struct term *after = term_of(x, "after");
     if (!x->printed && term_of(x, "digest") != NULL) {
-        (void)fputs("ringkeep: no record matches; add --check to search all members' logs, and "
-                    "to learn whether records are missing\n",
+        (void)fputs(CLI_REMARK "no record matches; add --check to search all members' logs, and to "
+                               "learn whether records are missing\n",
                     x->s->err);
     }
     const bool explains = !x->printed && could_match_uses(x) && !has_unknown_key(x);
@@ -510,10 +510,8 @@ static enum err report_missing_uses(const struct searching *x)
         if (t->kind == TERM_KEY) {
             TRY(audit_uses_require_key(x->s, t->value, t->ids));
         } else if (t->kind == TERM_WORD && explains) {
-            (void)fprintf(
-                x->s->err,
-                "ringkeep: if '%s' is the name of a key, search with keyring=NAME key=%s\n",
-                t->value, SHELL_WORD(t->value, "LABEL"));
+            cli_remark(x->s, "if '%s' is the name of a key, search with keyring=NAME key=%s",
+                       t->value, SHELL_WORD(t->value, "LABEL"));
         }
     }
     return ERR_OK;

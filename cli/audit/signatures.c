@@ -252,8 +252,8 @@ static enum err on_known(void *arg, const struct audit_document *d)
     const struct signature *own = carried_by(m, d);
     if (d->flaw != NULL) {
         progress_clear();
-        (void)fprintf(m->s->err, "ringkeep: warning: not fully read: %s %s\n",
-                      text_printable(bytes_of_text(d->path), path, sizeof path), d->flaw);
+        cli_warning(m->s, "not fully read: %s %s",
+                    text_printable(bytes_of_text(d->path), path, sizeof path), d->flaw);
     }
     if (d->parts == 0) {
         const json_int_t count = json_integer_value(json_object_get(m->documents, d->is.kind));

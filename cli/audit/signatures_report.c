@@ -100,6 +100,19 @@ static void print_coverage(FILE *out, const json_t *answer)
     }
 }
 
+static enum err print_answer(struct cli *s, json_t *answer)
+{
+    const json_t *documents = json_object_get(answer, "documents");
+    for (size_t i = 0; i < json_array_size(documents); i++) {
+        print_document(s->out, json_array_get(documents, i));
+    }
+    if (documents == NULL) {
+        print_unexplained(s->out, answer);
+    }
+    print_coverage(s->out, answer);
+    return ERR_OK;
+}
+
 void audit_signatures_report(struct cli *s, json_t *answer)
 {
     json_auto_t *names = audit_names_by_id(s);
@@ -109,15 +122,5 @@ void audit_signatures_report(struct cli *s, json_t *answer)
     for (size_t i = 0; i < json_array_size(documents); i++) {
         add_names(names, json_object_get(json_array_get(documents, i), "records"));
     }
-    if (s->options.json) {
-        output_json(s, json_incref(answer));
-        return;
-    }
-    for (size_t i = 0; i < json_array_size(documents); i++) {
-        print_document(s->out, json_array_get(documents, i));
-    }
-    if (documents == NULL) {
-        print_unexplained(s->out, answer);
-    }
-    print_coverage(s->out, answer);
+    (void)output_layout(s, json_incref(answer), print_answer);
 }

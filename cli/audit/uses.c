@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/os/command.h"
 #include "cli/format.h"
 #include "cli/key/summary.h"
 #include "client/named/deleted.h"
@@ -16,7 +17,7 @@
 /* An account's shell and the console must not use the member's own client configuration. */
 static bool can_log_in(struct cli *s)
 {
-    bool has_password = output_is_terminal(s) || s->options.config != NULL;
+    bool has_password = os_is_terminal(fileno(s->out)) || s->options.config != NULL;
     for (size_t i = 0; i < s->options.source_count; i++) {
         has_password = has_password || s->options.source[i].purpose[0] == '\0';
     }
@@ -78,13 +79,12 @@ static enum err add_deleted(struct cli *s,
     DELETED_SET_SCOPED d = { 0 };
     if (ringkeep_login_role(store->client, store->keyring_id) != RINGKEEP_ROLE_KRCO ||
         named_deleted_read(store, &d) != ERR_OK) {
-        (void)fprintf(s->err,
-                      "ringkeep: warning: deleted keys could not be looked up, which needs the "
-                      "KRCO and a majority; for a deleted or purged key, give object=ID\n");
+        cli_warning(s, "deleted keys could not be looked up, which needs the KRCO and a majority; "
+                       "for a deleted or purged key, give object=ID");
         return ERR_OK;
     }
-    (void)fprintf(s->err, "ringkeep: note: the search covers live and deleted keys; for a key that "
-                          "was purged, or destroyed without a grace period, give object=ID\n");
+    cli_note(s, "the search covers live and deleted keys; for a key that was purged, or destroyed "
+                "without a grace period, give object=ID");
     return add_named(ids, &d.v, name);
 }
 
@@ -96,8 +96,7 @@ enum err audit_uses_find_key(struct cli *s, const char *keyring, const char *nam
     if (keyring == NULL || !can_log_in(s)) {
         return ERR_OK;
     }
-    (void)fprintf(s->err, "ringkeep: logging in to keyring '%s' to look up the key's objects\n",
-                  keyring);
+    cli_remark(s, "logging in to keyring '%s' to look up the key's objects", keyring);
     TRY(client_use_open(s, &c));
     TRY(client_use_keyring(s, c, keyring, id));
     TRY(client_use_login(s, c, id));
@@ -197,9 +196,7 @@ void audit_coverage_explain(struct cli *s, const struct audit_coverage *c, const
                    "audit classes usage and success. The class first has at most a client's first "
                    "use, at the member that served it.",
                    when, time);
-    (void)fprintf(s->err,
-                  "ringkeep: no record matches. %s ringkeep key show gives a key's last use.\n",
-                  text);
+    cli_remark(s, "no record matches. %s ringkeep key show gives a key's last use.", text);
     if (cli_stdin_is(CLIENT_STDIN_ADMIN)) { /* the console; scripts expect only records here */
         output_json(s, json_pack("{ss}", "unrecorded", text));
     }

@@ -521,13 +521,11 @@ static void list_absent(struct verifying *v,
         (void)json_array_append_new(absent, json_pack("{ss ss sI sI}", "member", h->member, "log",
                                                       log, "records", (json_int_t)h->count,
                                                       "deleted_to", (json_int_t)deleted_to));
-        if (!v->s->options.json) {
-            (void)fprintf(
-                v->s->out, "%s, log %.8s: NOT verified, %s (%llu records%s%s)\n", h->member, log,
-                v->failed[i] ? "the member's files fail verification" : "it is not in the input",
-                N(h->count), h->removed ? ", the member was removed" : "",
-                deleted_to > 0 && deleted_to >= h->count ? ", deleted by retention" : "");
-        }
+        output_text(v->s, "%s, log %.8s: NOT verified, %s (%llu records%s%s)\n", h->member, log,
+                    v->failed[i] ? "the member's files fail verification"
+                                 : "it is not in the input",
+                    N(h->count), h->removed ? ", the member was removed" : "",
+                    deleted_to > 0 && deleted_to >= h->count ? ", deleted by retention" : "");
     }
 }
 
@@ -558,46 +556,64 @@ static json_t *input_json(const struct verifying *v)
     return json_string(realpath(v->from->in, path) != NULL ? path : v->from->in);
 }
 
-static void report(struct verifying *v, const struct verified *all, size_t count)
+struct summary {
+    struct verifying *v;
+    const struct verified *all, *last;
+    size_t count;
+    uint64_t records;
+    bool one_core;
+};
+
+static void print_summary(struct cli *s, const void *arg)
+{
+    const struct summary *m = arg;
+    char id[2 * ID_SIZE + 1];
+    print_total(s->out, m->records, m->last, m->one_core);
+    for (const struct verified *x = m->all; x < m->all + m->count; x++) {
+        (void)fprintf(s->out, "%s, log %.8s: ", member_of(m->v, x),
+                      hex_from(bytes_of(x->span.log, ID_SIZE), id));
+        print_coverage(s->out, x);
+        print_beginning(s->out, x);
+    }
+}
+
+/* Prints the text, and returns the result. */
+static json_t *report(struct verifying *v, const struct verified *all, size_t count)
 {
     struct cli *s = v->s;
-    const struct verified *last = all;
-    json_t *logs = json_array(), *absent = json_array();
+    struct summary m = { .v = v, .all = all, .last = all, .count = count, .one_core = true };
+    json_auto_t *logs = json_array(), *absent = json_array();
     char id[2 * ID_SIZE + 1];
-    uint64_t records = 0;
-    bool vouched = true, one_core = true;
+    bool vouched = true;
     for (size_t i = 0; i < count; i++) {
-        records += last_of(&all[i]) - all[i].span.before;
+        m.records += last_of(&all[i]) - all[i].span.before;
         vouched = vouched && is_vouched(&all[i]);
-        one_core = one_core && memcmp(all[i].span.core, all->span.core, ID_SIZE) == 0;
-        if (strcmp(all[i].span.time, last->span.time) >= 0) {
-            last = &all[i];
+        m.one_core = m.one_core && memcmp(all[i].span.core, all->span.core, ID_SIZE) == 0;
+        if (strcmp(all[i].span.time, m.last->span.time) >= 0) {
+            m.last = &all[i];
         }
         (void)json_array_append_new(logs, log_json(v, &all[i]));
     }
-    if (!s->options.json) {
-        print_total(s->out, records, last, one_core);
-    }
-    for (size_t i = 0; i < count && !s->options.json; i++) {
-        (void)fprintf(s->out, "%s, log %.8s: ", member_of(v, &all[i]),
-                      hex_from(bytes_of(all[i].span.log, ID_SIZE), id));
-        print_coverage(s->out, &all[i]);
-        print_beginning(s->out, &all[i]);
-    }
+    output_section(s, print_summary, &m);
     list_absent(v, all, count, absent);
     s->problem = s->options.check && !vouched;
-    if (s->options.json) {
-        output_json(s, json_pack("{sb sI sI ss ss sb sI sO sO so?}", "ok", 1, "records",
-                                 (json_int_t)records, "last", (json_int_t)last->span.count, "core",
-                                 hex_from(bytes_of(last->span.core, ID_SIZE), id), "sealed",
-                                 last->span.time, "vouched", vouched, "repeated",
-                                 (json_int_t)v->repeated, "logs", logs, "absent", absent, "input",
-                                 input_json(v)));
-    } else if (v->repeated > 0) {
-        (void)fprintf(s->out, "%llu repeated lines were counted once\n", N(v->repeated));
+    if (v->repeated > 0) {
+        output_text(s, "%llu repeated lines were counted once\n", N(v->repeated));
     }
-    json_decref(logs);
-    json_decref(absent);
+    return json_pack("{sI sI ss ss sb sI sO sO so?}", "records", (json_int_t)m.records, "last",
+                     (json_int_t)m.last->span.count, "core",
+                     hex_from(bytes_of(m.last->span.core, ID_SIZE), id), "sealed",
+                     m.last->span.time, "vouched", vouched, "repeated", (json_int_t)v->repeated,
+                     "logs", logs, "absent", absent, "input", input_json(v));
+}
+
+static void advise_check(struct cli *s, const void *arg)
+{
+    if (((const struct verifying *)arg)->damaged) {
+        (void)fputs("If a member's own file is damaged, stop that member: 'ringkeep check DIR' "
+                    "names the file and the remedy.\n",
+                    s->err);
+    }
 }
 
 static int by_core_and_time(const void *a, const void *b)
@@ -630,16 +646,14 @@ enum err cli_audit_verify(struct cli *s)
                       v.failure);
     }
     const size_t count = v.verified.size / sizeof(struct verified);
-    if (count > 0 && (e == ERR_OK || (each && !s->options.json))) {
+    json_auto_t *result = NULL;
+    if (count > 0 && (e == ERR_OK || each)) {
         qsort(v.verified.data, count, sizeof(struct verified), by_core_and_time);
-        report(&v, (const struct verified *)(const void *)v.verified.data, count);
+        result = report(&v, (const struct verified *)(const void *)v.verified.data, count);
     }
-    if (v.damaged && !s->options.json) {
-        (void)fputs("If a member's own file is damaged, stop that member: 'ringkeep check DIR' "
-                    "names the file and the remedy.\n",
-                    s->err);
-    }
+    output_section(s, advise_check, &v);
     buf_drop(&v.verified);
     buf_drop(&v.deleted);
-    return e;
+    TRY(e);
+    return output_layout(s, json_incref(result), NULL);
 }

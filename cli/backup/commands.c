@@ -123,10 +123,9 @@ static enum err delete_member_copy(struct cli *s, int fd, const char *name)
     cli_request_text(&l, "backup", name);
     const enum err e = admin_link_ask_at(&link, fd, &l.m, &r);
     if (e == ERR_ROLE) {
-        (void)fprintf(s->err,
-                      "ringkeep: %s also remains in the member's backup directory: your account "
-                      "may not delete it\n",
-                      name);
+        cli_remark(
+            s, "%s also remains in the member's backup directory: your account may not delete it",
+            name);
         return ERR_OK;
     }
     if (r.reply != NULL) {
@@ -158,9 +157,8 @@ enum err backup_move_to_output(struct cli *s, int fd, const char *name, char pat
         e = fetch_to_file(s, fd, name, path);
     }
     if (e != ERR_OK) {
-        (void)fprintf(
-            s->err, "ringkeep: the member keeps its copy until you run ringkeep backup delete %s\n",
-            SHELL_WORD(name, "BACKUP"));
+        cli_remark(s, "the member keeps its copy until you run ringkeep backup delete %s",
+                   SHELL_WORD(name, "BACKUP"));
         return e;
     }
     return delete_member_copy(s, fd, name);

@@ -180,7 +180,7 @@ static enum err record_drill(struct cli *s, struct result *x, bool ok)
         (void)snprintf(why, sizeof(why), "%s",
                        r.reply != NULL && r.reply->text != NULL ? r.reply->text : err_text(e));
         output_clean(why);
-        (void)fprintf(s->err, "ringkeep: the member has not recorded this drill: %s\n", why);
+        cli_remark(s, "the member has not recorded this drill: %s", why);
     }
     /* the drill itself is still valid */
     if (e == ERR_POLICY || e == ERR_NO_QUORUM) {

@@ -91,8 +91,8 @@ void drill_keep_log(struct cli *s, const struct drill *d)
     char path[PATH_MAX + 8];
     (void)snprintf(path, sizeof path, "%s.log", d->dir);
     const enum err e = save_logs(d, path);
-    (void)fprintf(s->err, "ringkeep: the temporary member's log is %s %s\n",
-                  e == ERR_OK ? "kept in" : "lost:", e == ERR_OK ? path : syserr_text(e));
+    cli_remark(s, "the temporary member's log is %s %s",
+               e == ERR_OK ? "kept in" : "lost:", e == ERR_OK ? path : syserr_text(e));
 }
 
 void drill_end(struct drill *d)

@@ -157,7 +157,7 @@ static enum err judge_next(struct judging *j)
     const enum err e = cli_attempt(j->s, take_share, j, &why);
     REQUIRE(e == ERR_OK || j->was_read || is_from_file(j), cli_report(j->s, e, &why));
     if (e != ERR_OK) {
-        (void)fprintf(j->s->err, "ringkeep: %s\n", why.text[0] != '\0' ? why.text : err_text(e));
+        cli_remark(j->s, "%s", why.text[0] != '\0' ? why.text : err_text(e));
         backup_names_add(&j->report->bad, source_of(j));
         if (is_from_file(j) && j->was_read && (e == ERR_DATA_INVALID || e == ERR_KEY_AUTH)) {
             j->report->damaged = true;
@@ -230,8 +230,8 @@ enum err backup_shares_judge(struct cli *s,
         return ERR_OK;
     }
     REQUIRE(demand == SHARES_ENOUGH && has_enough(&j), refuse_bad(&j));
-    (void)fprintf(s->err, "ringkeep: warning: continuing with the shares of %s, and without %s\n",
-                  report->good.text, report->bad.text);
+    cli_warning(s, "continuing with the shares of %s, and without %s", report->good.text,
+                report->bad.text);
     return ERR_OK;
 }
 

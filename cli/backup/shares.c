@@ -145,11 +145,10 @@ static void warn_of_rules(struct cli *s)
     }
     for (size_t i = 0; i < r.reply->n_rows; i++) {
         if (strcmp(status_row_text(r.reply->rows[i], "recoverable"), "yes") == 0) {
-            (void)fputs("ringkeep: warning: once the recovery key is replaced, neither old nor new "
-                        "shares can remove the existing approval rules. Remove any that lack "
-                        "approvers before that, and set the others again afterward: see ringkeep "
-                        "approval rules\n",
-                        s->err);
+            cli_warning(s,
+                        "once the recovery key is replaced, neither old nor new shares can remove "
+                        "the existing approval rules. Remove any that lack approvers before that, "
+                        "and set the others again afterward: see ringkeep approval rules");
             return;
         }
     }
@@ -165,8 +164,8 @@ static bool warn_of_replacement(struct cli *s)
         state_recovery_key_of(backup_field(&r, "recovery_key")) != STATE_RECOVERY_KEY_EXISTS) {
         return false;
     }
-    (void)fputs("ringkeep: warning: the cluster has a recovery key already, and this command "
-                "replaces it: the holders' present shares will open no later backup\n",
+    (void)fputs(CLI_WARNING "the cluster has a recovery key already, and this command replaces it: "
+                            "the holders' present shares will open no later backup\n",
                 s->err);
     return true;
 }
@@ -264,7 +263,7 @@ static enum err put_share(
                       path, strerror(errno), x);
     }
     const bool saved = s->options.out != NULL && e == ERR_OK;
-    if (s->options.json) {
+    if (output_is_json(s)) {
         put_row(s, x, holder, saved ? path : NULL, saved ? NULL : words);
     } else if (!saved) {
         (void)fprintf(s->out, "%s%s", x == 1 ? "" : "\n", text);
@@ -309,24 +308,22 @@ static enum err issue_all(struct cli *s, const struct issued_shares *g)
         }
         holder += size + (holder[size] == ',' ? 1 : 0);
     }
-    if (s->options.json && last_error == ERR_OK) {
-        output_json(s, json_pack("{sb si so*}", "ok", 1, "need", (int)g->needed, "replaced",
-                                 g->replaces ? json_true() : NULL));
+    if (last_error == ERR_OK) {
+        TRY(output_values(s, "{si so*}", "need", (int)g->needed, "replaced",
+                          g->replaces ? json_true() : NULL));
     }
     if (fflush(s->out) != 0 || ferror(s->out) != 0) {
         return cli_error(s, ERR_IO,
                          "cannot write to standard output, so shares are lost: create another key "
                          "before the next backup, or that backup cannot be opened");
     }
-    (void)fprintf(
-        s->err,
-        "ringkeep: give each share to its holder and store them separately: any %u of them and a "
-        "backup expose the entire cluster; earlier backups still require the earlier shares\n",
-        g->needed);
+    cli_remark(s,
+               "give each share to its holder and store them separately: any %u of them and a "
+               "backup expose the entire cluster; earlier backups still require the earlier shares",
+               g->needed);
     if (g->replaces) {
-        (void)fputs("ringkeep: the recovery key was replaced; keep the old shares, take a backup, "
-                    "and prove the new shares with: ringkeep backup drill FILE\n",
-                    s->err);
+        cli_remark(s, "the recovery key was replaced; keep the old shares, take a backup, and "
+                      "prove the new shares with: ringkeep backup drill FILE");
     }
     return last_error;
 }
@@ -343,9 +340,8 @@ static enum err ask_key(struct cli *s, struct issued_shares *g)
     if (e == ERR_OK) {
         e = open_shares(s, &r, ts, g);
     } else if (cli_reply_unsure(&r, e)) {
-        (void)fprintf(
-            s->err, "ringkeep: the key may have been created although nobody has its shares: "
-                    "create another key before the next backup, or that backup cannot be opened\n");
+        cli_remark(s, "the key may have been created although nobody has its shares: create "
+                      "another key before the next backup, or that backup cannot be opened");
     }
     bytes_wipe(ts, sizeof(ts));
     return e;

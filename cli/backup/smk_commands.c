@@ -35,14 +35,10 @@ enum err cli_smk_backup(struct cli *s)
     const Ringkeep__AdminField *f = admin_socket_field(&r, "file");
     const struct bytes content = f == NULL ? bytes_of(NULL, 0) : wire_bytes(f->data);
     TRY(smk_location_put(s, &location, content));
-    (void)fprintf(s->err, "ringkeep: restoring it requires the cluster secret and the current CO "
-                          "password: keep both, separately from the backup\n");
-    if (s->options.json) {
-        output_json(s, json_pack("{s:b,s:s}", "ok", 1, "backup", s->argument[0]));
-    } else {
-        (void)fprintf(s->out, "backup  %s\n", s->argument[0]);
-    }
-    return ERR_OK;
+    cli_remark(s, "restoring it requires the cluster secret and the current CO password: keep "
+                  "both, separately from the backup");
+    return output_result(s, json_pack("{s:s}", "backup", s->argument[0]), "backup  %s\n",
+                         s->argument[0]);
 }
 
 /* -- restore ------------------------------------------------------------------------------ */
@@ -124,12 +120,10 @@ static void show(struct cli *s, const struct buf *all)
         memcpy(cells, head, sizeof(head));
         qsort(cells + COLUMNS, n, sizeof(head), by_slot);
     }
-    if (s->options.json) {
-        output_json(s, json_pack("{s:b,s:O}", "ok", 1, "rows", rows));
-    } else if (n > 0 || output_is_terminal(s)) {
+    if (n > 0 || output_is_terminal(s)) {
         output_table(s, cells, COLUMNS, n + 1);
     }
-    json_decref(rows);
+    (void)output_values(s, "{so}", "rows", rows);
 }
 
 enum err cli_smk_list(struct cli *s)

@@ -137,10 +137,7 @@ enum err smk_slots_delete(struct cli *s, const char *directory, const char *name
             if (unlink(path) != 0) {
                 return cli_error(s, ERR_REFUSED, "%s: %s", path, strerror(errno));
             }
-            if (s->options.json) {
-                client_use_ok(s);
-            }
-            return ERR_OK;
+            return output_values(s, "{}");
         }
     }
     return cli_error(s, ERR_NOTFOUND, "%s is not an SMK backup: see ringkeep smk list %s", path,

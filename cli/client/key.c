@@ -104,28 +104,21 @@ enum err cli_client_init(struct cli *s)
     TRY(client_setup_key(s, s->argument[0], "client", &spki));
     x509_spki_hash(buf_bytes(&spki), hash);
     (void)hex_from(bytes_of(hash, sizeof(hash)), hex);
-    if (s->options.json) {
-        json_t *object = json_object();
-        (void)json_object_set_new(object, "ok", json_true());
-        (void)json_object_set_new(object, "spki_sha256", json_string(hex));
-        output_json(s, object);
-        return ERR_OK;
-    }
+    json_t *result = json_pack("{ss}", "spki_sha256", hex);
     if (!cli_administers) {
-        (void)fprintf(s->out,
-                      "key hash  %s\n"
-                      "next      copy client.spki to a member, and there: ringkeep app add NAME "
-                      "client.spki --windows DIR\n",
-                      hex);
-        return ERR_OK;
+        return output_result(
+            s, result,
+            "key hash  %s\n"
+            "next      copy client.spki to a member, and there: ringkeep app add NAME "
+            "client.spki --windows DIR\n",
+            hex);
     }
     char key[CLI_PATH];
     (void)snprintf(key, sizeof key, "%s/client.spki", s->argument[0]);
-    (void)fprintf(s->out,
-                  "key hash  %s\n"
-                  "next      on a member: ringkeep client register NAME %s --out %s\n"
-                  "next      or remotely, by adding --via 'ssh HOST ringkeep relay'\n",
-                  hex, SHELL_WORD_QUOTED(key, "DIRECTORY/client.spki"),
-                  SHELL_WORD_QUOTED(s->argument[0], "DIRECTORY"));
-    return ERR_OK;
+    return output_result(s, result,
+                         "key hash  %s\n"
+                         "next      on a member: ringkeep client register NAME %s --out %s\n"
+                         "next      or remotely, by adding --via 'ssh HOST ringkeep relay'\n",
+                         hex, SHELL_WORD_QUOTED(key, "DIRECTORY/client.spki"),
+                         SHELL_WORD_QUOTED(s->argument[0], "DIRECTORY"));
 }

@@ -145,7 +145,7 @@ static enum err put_aside(struct cli *s, const char *path, const char *why)
     if (rename(path, kept) != 0) {
         return cli_error(s, ERR_IO, "%s: %s", path, strerror(errno));
     }
-    (void)fprintf(s->err, "ringkeep: the old configuration is kept as %s: %s\n", kept, why);
+    cli_remark(s, "the old configuration is kept as %s: %s", kept, why);
     return ERR_OK;
 }
 
@@ -163,8 +163,7 @@ enum err client_setup_config(struct cli *s,
             /* Save the current addresses, because all members in the file may have been
              * replaced. */
             client_memory_save(old.members_file, members->address, members->count);
-            (void)fprintf(s->err, "ringkeep: %s already refers to this cluster and is unchanged\n",
-                          path);
+            cli_remark(s, "%s already refers to this cluster and is unchanged", path);
             return ERR_OK;
         }
         TRY(put_aside(s, path, why));
@@ -256,10 +255,10 @@ void client_setup_slots(struct cli *s, const char *directory)
     const enum err e = write_slots(s, directory, &list);
     free(list.slot);
     if (e != ERR_OK) {
-        (void)fprintf(s->err,
-                      "ringkeep: warning: cannot save the slot list in %s: %s; to save it, run "
-                      "'ringkeep slots' as that client\n",
-                      directory, syserr_text(e));
+        cli_warning(
+            s,
+            "cannot save the slot list in %s: %s; to save it, run 'ringkeep slots' as that client",
+            directory, syserr_text(e));
     }
 }
 
@@ -325,11 +324,10 @@ enum err cli_client_register(struct cli *s)
         client_setup_slots(s, directory);
     }
     if (directory != NULL && s->options.keyring == NULL) {
-        (void)fprintf(s->err,
-                      "ringkeep: %s/ringkeep.conf is ready (--config, or RINGKEEP_CONF); give the "
-                      "client a keyring: "
-                      "ringkeep keyring assign KEYRING %s\n",
-                      directory, SHELL_WORD_QUOTED(s->argument[0], "CLIENT"));
+        cli_remark(s,
+                   "%s/ringkeep.conf is ready (--config, or RINGKEEP_CONF); give the client a "
+                   "keyring: ringkeep keyring assign KEYRING %s",
+                   directory, SHELL_WORD_QUOTED(s->argument[0], "CLIENT"));
     }
     return output_reply(s, &r);
 }

@@ -42,7 +42,7 @@ static enum err renew_one(struct cli *s, struct ringkeep_client *c)
     const uint64_t now_s = clock_wall_s(clock_system());
     TRY(x509_cert_remaining_s(bytes_of(der, size), now_s, &left_s));
     format_time((uint64_t)((int64_t)now_s + left_s), end);
-    (void)fprintf(s->options.json ? s->err : s->out, "written  %s\nends     %s\n", path, end);
+    (void)fprintf(output_is_json(s) ? s->err : s->out, "written  %s\nends     %s\n", path, end);
     bool stranded = false;
     struct client_request r = { .attempt = check_lineage, .arg = &stranded };
     if (client_call_run(c, &r) == ERR_OK && stranded) {
@@ -66,8 +66,6 @@ enum err cli_client_renew(struct cli *s)
             last_error = e;
         }
     }
-    if (last_error == ERR_OK && s->options.json) {
-        client_use_ok(s);
-    }
-    return last_error;
+    TRY(last_error);
+    return output_values(s, "{}");
 }

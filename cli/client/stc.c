@@ -108,8 +108,7 @@ enum err cli_stc_register(struct cli *s)
 {
     const char *third = s->argument_count > 2 ? s->argument[2] : NULL;
     TRY(cli_stc_add(s, s->argument[0], s->argument[1], third));
-    client_use_ok(s);
-    return ERR_OK;
+    return output_ok(s);
 }
 
 static enum err fetch(struct cli *s,
@@ -147,8 +146,7 @@ enum err cli_stc_revoke(struct cli *s)
         if (e != ERR_OK) {
             return client_use_fail(s, e, "stc revoke");
         }
-        client_use_ok(s);
-        return ERR_OK;
+        return output_ok(s);
     }
     return cli_error(s, ERR_NOTFOUND,
                      "keyring %s has no STC identity '%s'; see 'ringkeep stc list'", s->argument[0],
@@ -172,11 +170,6 @@ enum err cli_stc_list(struct cli *s)
             rows,
             json_pack("{so? ss}", "name", json_string(all.row[i].name), "spki_sha256", hex[i]));
     }
-    if (s->options.json) {
-        output_json(s, json_pack("{sb so}", "ok", 1, "rows", rows));
-    } else {
-        json_decref(rows);
-        output_table(s, cells, 2, all.count + 1);
-    }
-    return ERR_OK;
+    output_table(s, cells, 2, all.count + 1);
+    return output_values(s, "{so}", "rows", rows);
 }

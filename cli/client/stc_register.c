@@ -48,15 +48,14 @@ enum err cli_stc_set_up(struct cli *s, const char *directory)
         e = join_keyring(s, path);
     }
     if (keyring != NULL && e == ERR_OK) {
-        (void)fprintf(s->err, "ringkeep: %s is ready, and reaches keyring %s through STC\n", path,
-                      keyring);
+        cli_remark(s, "%s is ready, and reaches keyring %s through STC", path, keyring);
     } else {
-        (void)fprintf(s->err,
-                      "ringkeep: the client is registered; once a keyring is assigned to it, its "
-                      "KRSO runs: ringkeep --config %s stc register %s %s\n",
-                      SHELL_WORD_QUOTED(path, "FILE"),
-                      keyring != NULL ? SHELL_WORD(keyring, "KEYRING") : "KEYRING",
-                      SHELL_WORD_QUOTED(s->argument[0], "CLIENT"));
+        cli_remark(s,
+                   "the client is registered; once a keyring is assigned to it, its KRSO runs: "
+                   "ringkeep --config %s stc register %s %s",
+                   SHELL_WORD_QUOTED(path, "FILE"),
+                   keyring != NULL ? SHELL_WORD(keyring, "KEYRING") : "KEYRING",
+                   SHELL_WORD_QUOTED(s->argument[0], "CLIENT"));
     }
     return e;
 }

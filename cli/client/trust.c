@@ -165,17 +165,13 @@ static enum err finish(struct cli *s, struct ringkeep_client *c, struct trust_up
             o->wrote_pins ? "start or delete the members that are down, and repeat this"
                           : CLIENT_TRUST_ADVICE);
     }
-    if (s->options.json) {
-        client_use_ok(s);
-        return ERR_OK;
-    }
     if (o->wrote_ca) {
-        (void)fprintf(s->out, "written  %s\nwritten  %s\n", c->config.ca, c->config.certificate);
+        output_text(s, "written  %s\nwritten  %s\n", c->config.ca, c->config.certificate);
     }
     if (o->wrote_pins) {
-        (void)fprintf(s->out, "written  %s\n", c->config.state);
+        output_text(s, "written  %s\n", c->config.state);
     }
-    return ERR_OK;
+    return output_values(s, "{}");
 }
 
 static enum err explain(struct cli *s, enum err e)

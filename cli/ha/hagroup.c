@@ -15,7 +15,6 @@
 #include "base/shell_word.h"
 #include "cli/client/register.h"
 #include "cli/internal.h"
-#include "cli/screen.h"
 #include "client/ha/group.h"
 #include "client/login.h"
 #include "client/base/limits.h"
@@ -83,9 +82,8 @@ static enum err begin(struct cli *s, struct edit *x, bool named)
     }
     TRY(result(x, ha_file_read(x->client->config.path, x->path, &x->file)));
     if (ha_file_is_exposed(x->client->config.path, x->path)) {
-        (void)fprintf(s->err,
-                      "ringkeep: warning: every user can access the group secrets in %s; %s\n",
-                      x->path, os_wording.restrict_file);
+        cli_warning(s, "every user can access the group secrets in %s; %s", x->path,
+                    os_wording.restrict_file);
     }
     if (named) {
         x->d = find_group(x, s->argument[0]);
@@ -117,8 +115,7 @@ static enum err save(struct edit *x)
 static enum err save_and_confirm(struct edit *x)
 {
     TRY(save(x));
-    client_use_ok(x->s);
-    return ERR_OK;
+    return output_ok(x->s);
 }
 
 /* -- naming members: LABEL, LABEL@CLUSTER or the keyring's id -- */
@@ -241,13 +238,9 @@ static void on_refused(void *arg,
     output_clean(label);
     (void)snprintf(reason, sizeof reason, "%s", why);
     output_clean(reason);
-    if (x->s->options.json) {
-        (void)json_array_append_new(x->rows,
-                                    json_pack("{ssssso?ss}", "member", member, "object", id,
-                                              "label", json_string(label), "reason", reason));
-    } else {
-        (void)fprintf(x->s->out, "%s refused '%s' (%s): %s\n", member, label, id, reason);
-    }
+    (void)json_array_append_new(x->rows, json_pack("{ssssso?ss}", "member", member, "object", id,
+                                                   "label", json_string(label), "reason", reason));
+    output_text(x->s, "%s refused '%s' (%s): %s\n", member, label, id, reason);
 }
 
 static void on_warning(void *arg, const char *member, const char *text)
@@ -256,7 +249,7 @@ static void on_warning(void *arg, const char *member, const char *text)
     char line[RINGKEEP_NAME_MAX + 2 * LIMIT_ERROR_TEXT];
     (void)snprintf(line, sizeof line, "%s", text);
     output_clean(line);
-    (void)fprintf(x->s->err, "ringkeep: warning: at %s, %s\n", member, line);
+    cli_warning(x->s, "at %s, %s", member, line);
 }
 
 static bool count_record(void *count, const struct ringkeep_record *record)
@@ -276,20 +269,17 @@ static void note_credentials(const struct edit *x, const struct ha_member *m)
         }
     }
     if (count > 0) {
-        (void)fprintf(x->s->err,
-                      "ringkeep: note: the gateway's tokens, roles and policies stay in %s\n",
-                      m->name);
+        cli_note(x->s, "the gateway's tokens, roles and policies stay in %s", m->name);
     }
 }
 
 static void note_departure(const struct edit *x, const struct ha_member *m)
 {
     if (ha_has_left(m)) {
-        screen_printf(
-            x->s->err,
-            "ringkeep: warning: another client has removed %s from its group, so keys that "
-            "are destroyed there can return; copy that client's group file, or remove "
-            "the keyring here and add it again\n",
+        cli_warning(
+            x->s,
+            "another client has removed %s from its group, so keys that are destroyed there can "
+            "return; copy that client's group file, or remove the keyring here and add it again",
             m->name);
     }
 }
@@ -303,23 +293,20 @@ static enum err synchronize(struct edit *x)
     s->problem = r.refused > 0 || r.absent > 0;
     HA_EACH (&x->group, m) {
         if (m->error != 0) {
-            screen_printf(s->err, "ringkeep: warning: %s was not synchronized: %s\n", m->name,
-                          m->error == (int)ERR_PIN_INCORRECT ? other_password
-                                                             : ringkeep_error_text(m->error));
+            cli_warning(s, "%s was not synchronized: %s", m->name,
+                        m->error == (int)ERR_PIN_INCORRECT ? other_password
+                                                           : ringkeep_error_text(m->error));
         } else {
             note_credentials(x, m);
             note_departure(x, m);
         }
     }
-    if (s->options.json) {
-        output_json(s, json_pack("{sbsisisisisO}", "ok", 1, "copied", (int)r.copied, "changed",
-                                 (int)r.changed, "destroyed", (int)r.destroyed, "absent",
-                                 (int)r.absent, "refused", x->rows));
-    } else {
-        (void)fprintf(s->out, "%s: %d copied, %d changed, %d destroyed, %d refused\n", x->d->label,
-                      (int)r.copied, (int)r.changed, (int)r.destroyed, (int)r.refused);
-    }
-    return ERR_OK;
+    return output_result(s,
+                         json_pack("{sisisisisO}", "copied", (int)r.copied, "changed",
+                                   (int)r.changed, "destroyed", (int)r.destroyed, "absent",
+                                   (int)r.absent, "refused", x->rows),
+                         "%s: %d copied, %d changed, %d destroyed, %d refused\n", x->d->label,
+                         (int)r.copied, (int)r.changed, (int)r.destroyed, (int)r.refused);
 }
 
 enum err cli_hagroup_synchronize(struct cli *s)
@@ -447,16 +434,14 @@ enum err cli_hagroup_create(struct cli *s)
     random_fill(random_system(), x.d->secret.data, HA_SECRET);
     x.d->keep_password = true;
     TRY(join(&x));
-    (void)fprintf(s->err,
-                  "ringkeep: note: applications keep the password in locked memory to log in to a "
-                  "cluster that returns; "
-                  "'ringkeep hagroup recover %s automatic' turns that off\n",
-                  SHELL_WORD(x.d->label, "GROUP"));
-    (void)fprintf(s->err,
-                  "ringkeep: note: only the KRCO synchronizes a keyring that returns, and "
-                  "applications from 'app add' log in as the CU; for those, run 'ringkeep hagroup "
-                  "synchronize %s' from a timer\n",
-                  SHELL_WORD(x.d->label, "GROUP"));
+    cli_note(s,
+             "applications keep the password in locked memory to log in to a cluster that returns; "
+             "'ringkeep hagroup recover %s automatic' turns that off",
+             SHELL_WORD(x.d->label, "GROUP"));
+    cli_note(s,
+             "only the KRCO synchronizes a keyring that returns, and applications from 'app add' "
+             "log in as the CU; for those, run 'ringkeep hagroup synchronize %s' from a timer",
+             SHELL_WORD(x.d->label, "GROUP"));
     return ERR_OK;
 }
 
@@ -503,10 +488,8 @@ enum err cli_hagroup_remove(struct cli *s)
                               x.d->count == 1 ? ", and delete the group" : "");
     }
     if (mark_departure(&x, i) != ERR_OK) {
-        (void)fprintf(s->err,
-                      "ringkeep: note: without the KRCO's login, the keyring has not learned "
-                      "of its removal; destroy no key in it until every client has "
-                      "restarted with the new group file\n");
+        cli_note(s, "without the KRCO's login, the keyring has not learned of its removal; destroy "
+                    "no key in it until every client has restarted with the new group file");
     }
     x.d->count--;
     memmove(x.d->member + i, x.d->member + i + 1, (x.d->count - i) * sizeof x.d->member[0]);
@@ -569,9 +552,7 @@ static void on_difference(void *arg, const char *text)
     output_clean(clean);
     x->s->problem = x->s->problem || x->s->options.check;
     (void)json_array_append_new(x->differences, json_string(clean));
-    if (!x->s->options.json) {
-        (void)fprintf(x->s->out, "  difference: %s\n", clean);
-    }
+    output_text(x->s, "  difference: %s\n", clean);
 }
 
 static enum err list_missed(struct edit *x,
@@ -638,6 +619,20 @@ static enum err list_differences(struct edit *x, struct ha_group *g)
     return ha_settings_differences(g, on_difference, x);
 }
 
+struct timer_advice {
+    unsigned role;
+    const char *group;
+};
+
+static void advise_timer(struct cli *s, const void *arg)
+{
+    const struct timer_advice *a = arg;
+    cli_note(s,
+             "this client logs in as the %s, so it never synchronizes %s; run 'ringkeep hagroup "
+             "synchronize %s' from a timer",
+             role_name(a->role), a->group, SHELL_WORD(a->group, "GROUP"));
+}
+
 static void advise_synchronization(struct edit *x,
                                    const struct ha_definition *d,
                                    const struct ringkeep_ha_state *state)
@@ -649,16 +644,13 @@ static void advise_synchronization(struct edit *x,
     }
     if (behind) {
         (void)json_array_append_new(x->outdated, json_string(d->label));
-        (void)fprintf(x->s->err,
-                      "ringkeep: note: %s needs a synchronization, which only the KRCO can do: "
-                      "ringkeep hagroup synchronize %s\n",
-                      d->label, SHELL_WORD(d->label, "GROUP"));
+        cli_note(x->s,
+                 "%s needs a synchronization, which only the KRCO can do: ringkeep hagroup "
+                 "synchronize %s",
+                 d->label, SHELL_WORD(d->label, "GROUP"));
     }
-    if (!d->manual && !ha_recovers(d, role) && !x->s->options.json) {
-        (void)fprintf(x->s->err,
-                      "ringkeep: note: this client logs in as the %s, so it never synchronizes %s; "
-                      "run 'ringkeep hagroup synchronize %s' from a timer\n",
-                      role_name(role), d->label, SHELL_WORD(d->label, "GROUP"));
+    if (!d->manual && !ha_recovers(d, role)) {
+        output_section(x->s, advise_timer, &(struct timer_advice){ role, d->label });
     }
 }
 
@@ -679,24 +671,18 @@ static enum err list_group(struct edit *x, const struct ringkeep_slot *slot, boo
         TRY(client_use_login(s, x->client, slot->keyring_id));
     }
     TRY(result(x, (enum err)ringkeep_ha_state(x->client, slot->keyring_id, &state)));
-    if (!s->options.json) {
-        (void)fprintf(s->out, "%s: slot %d, %s recovery%s\n", slot->label, (int)slot->slot,
-                      recovery, x->file.only ? ", real slots hidden" : "");
-    }
+    output_text(s, "%s: slot %d, %s recovery%s\n", slot->label, (int)slot->slot, recovery,
+                x->file.only ? ", real slots hidden" : "");
     for (const struct ringkeep_ha_member *m = state.member; m < state.member + state.count; m++) {
         char id[2 * ID_SIZE + 1];
         (void)hex_from(bytes_of(m->keyring_id, ID_SIZE), id);
         s->problem = s->problem || (s->options.check && (m->error != 0 || m->behind));
-        if (s->options.json) {
-            (void)json_array_append_new(
-                x->rows,
-                json_pack("{sssisssssisssbss}", "group", slot->label, "slot", (int)slot->slot,
-                          "recovery", recovery, "label", m->label, "cluster", (int)m->cluster,
-                          "keyring", id, "standby", m->standby, "state", state_of(m, login)));
-        } else {
-            (void)fprintf(s->out, "  %s  %-7s  %s@%u: %s\n", id, m->standby ? "standby" : "active",
-                          m->label, m->cluster, state_of(m, login));
-        }
+        (void)json_array_append_new(
+            x->rows, json_pack("{sssisssssisssbss}", "group", slot->label, "slot", (int)slot->slot,
+                               "recovery", recovery, "label", m->label, "cluster", (int)m->cluster,
+                               "keyring", id, "standby", m->standby, "state", state_of(m, login)));
+        output_text(s, "  %s  %-7s  %s@%u: %s\n", id, m->standby ? "standby" : "active", m->label,
+                    m->cluster, state_of(m, login));
     }
     advise_synchronization(x, d, &state);
     if (login || s->options.check) {
@@ -716,12 +702,9 @@ enum err cli_hagroup_list(struct cli *s)
             TRY(list_group(&x, &all->slot[i], named));
         }
     }
-    if (s->options.json) {
-        output_json(s,
-                    json_pack("{sbsbsOsOsO}", "ok", 1, "only", x.file.only, "rows", x.rows,
-                              "differences", x.differences, "needs_synchronization", x.outdated));
-    } else if (all == NULL) {
-        (void)fprintf(s->out, "no HA groups; create one with 'ringkeep hagroup create'\n");
+    if (all == NULL) {
+        output_text(s, "no HA groups; create one with 'ringkeep hagroup create'\n");
     }
-    return ERR_OK;
+    return output_values(s, "{sbsOsOsO}", "only", x.file.only, "rows", x.rows, "differences",
+                         x.differences, "needs_synchronization", x.outdated);
 }

@@ -37,13 +37,9 @@ static enum err write_attestation(struct cli *s, struct bytes attestation)
     (void)snprintf(line, sizeof line, "{\"attestation\": \"%s\"}\n", text);
     if (s->options.out != NULL) {
         TRY(cli_file_write(s, s->options.out, bytes_of_text(line), 0644, true));
-        client_use_ok(s);
-    } else if (s->options.json) {
-        output_json(s, json_pack("{sbss}", "ok", 1, "attestation", text));
-    } else {
-        (void)fputs(line, s->out);
+        return output_ok(s);
     }
-    return ERR_OK;
+    return output_result(s, json_pack("{ss}", "attestation", text), "%s", line);
 }
 
 enum err cli_key_attest(struct cli *s)
@@ -138,14 +134,11 @@ static enum err report(struct cli *s,
     }
     json_t *fields = describe(by, core, c, is_private);
     REQUIRE(fields != NULL, ERR_MALFORMED);
-    if (s->options.json) {
-        (void)json_object_set_new(fields, "ok", json_true());
-        (void)json_object_set_new(fields, "public_key",
-                                  json_stringn((const char *)pem.data, pem.size));
-    }
+    (void)json_object_set_new(fields, "ok", json_true());
+    (void)json_object_set_new(fields, "public_key", json_stringn((const char *)pem.data, pem.size));
     key_show_after(s, fields, &m);
-    if (is_private && !s->options.json && s->options.out == NULL) {
-        (void)fwrite(pem.data, 1, pem.size, s->out);
+    if (is_private && s->options.out == NULL) {
+        output_text(s, "%.*s", (int)pem.size, (const char *)pem.data);
     }
     return ERR_OK;
 }

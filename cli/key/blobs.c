@@ -219,21 +219,18 @@ enum err cli_key_extract(struct cli *s)
         TRY(destroy_extracted(s, &k.x.from, &v));
         key_deleted_advise(s, &k.x.from, &v);
     }
-    if (!key_copy_finish(
-            &k, json_pack("{sbsisi}", "ok", 1, "objects", (int)k.x.objects, "bytes", (int)size))) {
-        (void)fprintf(s->out, "extracted %s%zu object%s (%zu bytes)\n",
-                      s->options.destroy ? "and destroyed " : "", k.x.objects,
-                      k.x.objects == 1 ? "" : "s", size);
-    }
-    return ERR_OK;
+    json_t *counts = json_pack("{sisi}", "objects", (int)k.x.objects, "bytes", (int)size);
+    return output_result(s, key_copy_result(&k, counts), "extracted %s%zu object%s (%zu bytes)\n",
+                         s->options.destroy ? "and destroyed " : "", k.x.objects,
+                         k.x.objects == 1 ? "" : "s", size);
 }
 
 static bool on_inserted(void *arg, const struct ringkeep_object *o)
 {
     struct key_listing *l = ((struct key_copy *)arg)->arg;
     if (o->handle == 0) {
-        (void)fprintf(l->s->err, "ringkeep: note: a session object in the blob is not stored, and "
-                                 "ends with this command; keep the blob\n");
+        cli_note(l->s, "a session object in the blob is not stored, and ends with this command; "
+                       "keep the blob");
     }
     return key_listing_object(l, o);
 }
@@ -262,7 +259,7 @@ enum err cli_key_insert(struct cli *s)
     TRY(read_passwords(s, info.needed, &p));
     TRY(key_use_keyring(s, &c, id));
     const struct ringkeep_insertion with = { blob.data, blob.size, p.list, p.count, 0 };
-    struct key_listing l = { .s = s, .rows = s->options.json ? json_array() : NULL };
+    struct key_listing l = key_listing_begin(s);
     key_copy_init(&k, s, STORED_ARCHIVE);
     k.x.to = (struct record_store){ c, id };
     k.x.stored = on_inserted;
@@ -275,7 +272,7 @@ enum err cli_key_insert(struct cli *s)
         e = check_labels(s, &k.x);
     }
     if (e == ERR_OK) {
-        (void)key_copy_finish(&k, json_pack("{sbsO?}", "ok", 1, "rows", l.rows));
+        e = output_layout(s, key_copy_result(&k, json_pack("{sO?}", "rows", l.rows)), NULL);
     }
     json_decref(l.rows);
     return e;
@@ -294,19 +291,15 @@ static void show_masking(struct cli *s, const struct ringkeep_masking_status *m)
     if (m->keys > 1) {
         previous = hex_from(bytes_of(m->id[1], ID_SIZE), hex[1]);
     }
-    if (s->options.json) {
-        output_json(
-            s, json_pack("{sbss?ss?}", "ok", 1, "masking_key", current, "previous_key", previous));
-        return;
-    }
-    (void)fprintf(s->out, "masking key: %s\n",
-                  current != NULL ? current : "none; the first extraction creates it");
+    output_text(s, "masking key: %s\n",
+                current != NULL ? current : "none; the first extraction creates it");
     if (previous != NULL) {
-        (void)fprintf(s->out,
-                      "previous key: %s\nnext: insert and extract every blob again, then run "
-                      "ringkeep keyring rollover end KEYRING\n",
-                      previous);
+        output_text(s,
+                    "previous key: %s\nnext: insert and extract every blob again, then run "
+                    "ringkeep keyring rollover end KEYRING\n",
+                    previous);
     }
+    (void)output_values(s, "{ss?ss?}", "masking_key", current, "previous_key", previous);
 }
 
 static bool rollover_proceeds(struct cli *s,
@@ -466,10 +459,8 @@ enum err cli_key_clone(struct cli *s)
     }
     k.x.to = (struct record_store){ target, target_id };
     TRY(clone_selected(s, &k.x, &v));
-    if (!key_copy_finish(&k, json_pack("{sbsi}", "ok", 1, "objects", (int)k.x.objects))) {
-        (void)fprintf(s->out, "cloned %s%zu object%s\n",
-                      s->options.masking_key ? "the masking key and " : "", k.x.objects,
-                      k.x.objects == 1 ? "" : "s");
-    }
-    return ERR_OK;
+    return output_result(s, key_copy_result(&k, json_pack("{si}", "objects", (int)k.x.objects)),
+                         "cloned %s%zu object%s\n",
+                         s->options.masking_key ? "the masking key and " : "", k.x.objects,
+                         k.x.objects == 1 ? "" : "s");
 }

@@ -6,12 +6,9 @@
 #include "cli/table.h"
 #include "proto/short_id.h"
 
-#define WIDTH_MAX 48 /* a longer cell shifts only its own row */
-
-static const struct {
-    const char *title, *field;
-} columns[] = { { "LABEL", "label" },     { "EXPIRES", "ends" }, { "STATE", "state" },
-                { "SUBJECT", "subject" }, { "NAMES", "names" },  { "OBJECT ID", "object" } };
+static const struct output_column columns[] = { { "LABEL", "label" }, { "EXPIRES", "ends" },
+                                                { "STATE", "state" }, { "SUBJECT", "subject" },
+                                                { "NAMES", "names" }, { "OBJECT ID", "object" } };
 #define COLUMNS (sizeof columns / sizeof columns[0])
 
 static const char *text_of(const json_t *row, const char *field)
@@ -30,54 +27,27 @@ static int by_expiry(const void *a, const void *b)
     return id_order(one->object_id, other->object_id);
 }
 
-static void print_brief(struct cli *s, const json_t *rows)
+static enum err print_table(struct cli *s, json_t *result)
 {
-    struct table_layout layout;
-    const char *cells[COLUMNS];
-    char object[SHORT_ID_DIGITS + 1];
-    for (size_t c = 0; c < COLUMNS; c++) {
-        cells[c] = columns[c].title;
-    }
-    table_begin(&layout, cells, COLUMNS);
-    for (int prints = 0; prints <= 1; prints++) {
-        if (prints) {
-            table_print_header(s, &layout);
+    const json_t *rows = json_object_get(result, "rows");
+    const size_t count = json_array_size(rows) + 1;
+    const char **cells = calloc(count * COLUMNS, sizeof *cells);
+    REQUIRE(cells != NULL, ERR_NOMEM);
+    for (size_t i = 0; i < count * COLUMNS; i++) {
+        json_t *row = i < COLUMNS ? NULL : json_array_get(rows, i / COLUMNS - 1);
+        if (row != NULL && i % COLUMNS == 0 && output_is_brief(s)) {
+            (void)json_object_set_new(
+                row, "object", json_sprintf("%.*s", (int)SHORT_ID_DIGITS, text_of(row, "object")));
         }
-        for (size_t i = 0; i < json_array_size(rows); i++) {
-            for (size_t c = 0; c < COLUMNS; c++) {
-                cells[c] = text_of(json_array_get(rows, i), columns[c].field);
-            }
-            (void)snprintf(object, sizeof object, "%.*s", (int)SHORT_ID_DIGITS, cells[COLUMNS - 1]);
-            cells[COLUMNS - 1] = object;
-            if (prints) {
-                table_print_row(s->out, &layout, cells);
-            } else {
-                table_measure(&layout, cells);
-            }
-        }
+        cells[i] = i < COLUMNS ? columns[i].title : text_of(row, columns[i % COLUMNS].field);
     }
-}
-
-static void print_table(struct cli *s, const json_t *rows)
-{
-    int width[COLUMNS] = { 0 };
-    for (size_t c = 0; c + 1 < COLUMNS; c++) {
-        width[c] = (int)strlen(columns[c].title);
-        for (size_t i = 0; i < json_array_size(rows); i++) {
-            const char *cell = text_of(json_array_get(rows, i), columns[c].field);
-            const int size = (int)strnlen(cell, WIDTH_MAX);
-            width[c] = size > width[c] ? size : width[c];
-        }
+    if (output_is_brief(s)) {
+        table_print(s, cells, COLUMNS, count);
+    } else {
+        table_plain_print(s->out, cells, COLUMNS, count, TABLE_PLAIN_CELL);
     }
-    for (size_t i = 0; i <= json_array_size(rows); i++) {
-        for (size_t c = 0; c < COLUMNS; c++) {
-            const char *cell = columns[c].title;
-            if (i > 0) {
-                cell = text_of(json_array_get(rows, i - 1), columns[c].field);
-            }
-            (void)fprintf(s->out, "%-*s%s", width[c], cell, c + 1 < COLUMNS ? "  " : "\n");
-        }
-    }
+    free(cells);
+    return ERR_OK;
 }
 
 enum err cli_cert_list(struct cli *s)
@@ -105,12 +75,5 @@ enum err cli_cert_list(struct cli *s)
         }
     }
     s->problem = s->options.check && json_array_size(rows) > 0;
-    if (s->options.json) {
-        output_json(s, json_pack("{sbsO}", "ok", 1, "rows", rows));
-    } else if (output_is_brief(s)) {
-        print_brief(s, rows);
-    } else {
-        print_table(s, rows);
-    }
-    return ERR_OK;
+    return output_layout(s, json_pack("{sO}", "rows", rows), print_table);
 }

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Relates a drafted certificate to those in the keyring. */
 #include "cli/key/cert_renewal.h"
-#include "cli/screen.h"
 
 #include "base/crypt/x509_chain.h"
 #include "base/crypt/x509_succession.h"
@@ -122,8 +121,7 @@ static void warn_of_origin(const struct cert_signing *x,
                x509_facts_has_subject(buf_bytes(&x->signer.draft.issuer), buf_bytes(&issuer))) {
         detail = ", although that file names this CA as its issuer; it may be forged";
     }
-    screen_printf(x->s->err, "ringkeep: warning: the key '%s' did not sign %s%s\n", x->key.name,
-                  x->s->options.from, detail);
+    cli_warning(x->s, "the key '%s' did not sign %s%s", x->key.name, x->s->options.from, detail);
 }
 
 enum err cert_renewal_origin(struct cert_signing *x, struct x509_order *order)
@@ -165,17 +163,14 @@ static void advise_on_serial(struct cli *s,
         const struct bytes der = buf_bytes(&cert_set_at(stored, i)->der);
         if (!bytes_equal(der, old) && x509_facts_names_serial(der, old) &&
             x509_facts_read(der, &f) == ERR_OK) {
-            (void)fprintf(
-                s->err,
-                "ringkeep: warning: certificate %s for %s names the CA's old serial number\n",
-                f.serial, f.subject);
+            cli_warning(s, "certificate %s for %s names the CA's old serial number", f.serial,
+                        f.subject);
         }
     }
-    (void)fprintf(
-        s->err,
-        "ringkeep: %s: certificates that name their issuer's serial number, as Easy-RSA's do, "
-        "will not chain to the new certificate; %s\n",
-        x509_succession_needs_serial(old) ? "warning" : "note", remedy);
+    cli_remark(s,
+               "%s: certificates that name their issuer's serial number, as Easy-RSA's do, will "
+               "not chain to the new certificate; %s",
+               x509_succession_needs_serial(old) ? "warning" : "note", remedy);
 }
 
 enum err cert_renewal_advise(const struct cert_signing *x,
@@ -196,21 +191,18 @@ enum err cert_renewal_advise(const struct cert_signing *x,
     TRY(x509_sign_blank(&x->signer.draft, &fresh));
     const enum x509_succession change = x509_succession_of(old, buf_bytes(&fresh));
     if (change == X509_SAME_SERIAL) {
-        (void)fputs(
-            "ringkeep: note: the CA keeps its serial number, which its certificates may name. "
-            "Firefox refuses two certificates with one number, so replace the old one everywhere, "
-            "and do not revoke it; 'cert issue --serial new' avoids that\n",
-            s->err);
+        cli_note(s, "the CA keeps its serial number, which its certificates may name. Firefox "
+                    "refuses two certificates with one number, so replace the old one everywhere, "
+                    "and do not revoke it; 'cert issue --serial new' avoids that");
     } else if (change == X509_OTHER_SERIAL) {
         advise_on_serial(s, stored, old, "if there are any, renew with 'cert issue --serial keep'");
     } else if (change == X509_OTHER_ISSUER) {
         advise_on_serial(s, stored, old, "if there are any, keep the old one in use");
     } else if (change != X509_NO_CA) {
-        (void)fprintf(
-            s->err,
-            "ringkeep: warning: this CA's old certificate has another %s, so what it issued "
-            "will not chain to the new one; %s\n",
-            breaks[change].part, breaks[change].remedy);
+        cli_warning(s,
+                    "this CA's old certificate has another %s, so what it issued will not chain to "
+                    "the new one; %s",
+                    breaks[change].part, breaks[change].remedy);
     }
     return ERR_OK;
 }

@@ -164,10 +164,20 @@ static enum err read_chain(struct cli *s, struct target *t)
     TRY(find_target(s, t));
     TRY(find_chain(s, t, false));
     if (t->leaves > 1) {
-        (void)fprintf(s->err,
-                      "ringkeep: warning: the key has %zu certificates, and programs may use an "
-                      "older one than this; see 'ringkeep cert list'\n",
-                      t->leaves);
+        cli_warning(s,
+                    "the key has %zu certificates, and programs may use an older one than this; "
+                    "see 'ringkeep cert list'",
+                    t->leaves);
+    }
+    return ERR_OK;
+}
+
+static enum err print_chain(struct cli *s, json_t *result)
+{
+    const json_t *rows = json_object_get(result, "rows");
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        (void)fputs(i == 0 ? "" : "\n", s->out);
+        key_show_fields(s, json_array_get(rows, i));
     }
     return ERR_OK;
 }
@@ -184,15 +194,7 @@ enum err cli_cert_show(struct cli *s)
         REQUIRE(json_array_append_new(rows, row) == 0, ERR_NOMEM);
         TRY(cert_describe(buf_bytes(&t.chain.link[i].der), row));
     }
-    if (s->options.json) {
-        output_json(s, json_pack("{sbsO}", "ok", 1, "rows", rows));
-        return ERR_OK;
-    }
-    for (size_t i = 0; i < t.chain.count; i++) {
-        (void)fputs(i == 0 ? "" : "\n", s->out);
-        key_show_fields(s, json_array_get(rows, i));
-    }
-    return ERR_OK;
+    return output_layout(s, json_pack("{sO}", "rows", rows), print_chain);
 }
 
 enum err cli_cert_export(struct cli *s)
@@ -238,7 +240,6 @@ enum err cli_cert_delete(struct cli *s)
     }
     e = (enum err)ringkeep_destroy(t.store.client, t.keyring_id, id);
     REQUIRE(e == ERR_OK, client_use_fail(s, e, "cert delete"));
-    (void)fprintf(s->err, "ringkeep: deleted certificate %s\n", hex);
-    client_use_ok(s);
-    return ERR_OK;
+    cli_remark(s, "deleted certificate %s", hex);
+    return output_ok(s);
 }

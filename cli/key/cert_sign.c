@@ -82,8 +82,8 @@ enum err cli_cert_sign(struct cli *s)
     TRY(advise_on_draft(&x, der));
     TRY(cert_signing_finish(&x));
     if (!is_self_issued && d->issuer.size == 0) {
-        (void)fputs("ringkeep: warning: without the issuer's certificate, the key was not checked "
-                    "and no authority key identifier was added; give --issuer FILE\n",
+        (void)fputs(CLI_WARNING "without the issuer's certificate, the key was not checked and no "
+                                "authority key identifier was added; give --issuer FILE\n",
                     s->err);
     }
     return ERR_OK;
@@ -107,8 +107,9 @@ static enum err parse_names(struct cli *s, struct x509_names *n)
         return refuse_subject(s);
     }
     if (guessed) {
-        (void)fputs("ringkeep: note: programs print this form of subject in either order, so its "
-                    "more general end was put first; keep OpenSSL's 'subject=' to keep its order\n",
+        (void)fputs(CLI_NOTE
+                    "programs print this form of subject in either order, so its more general end "
+                    "was put first; keep OpenSSL's 'subject=' to keep its order\n",
                     s->err);
     }
     for (size_t i = 0; i < s->options.san_count; i++) {
@@ -248,8 +249,7 @@ static enum err take_issuer(struct cert_signing *x, struct x509_order *order)
     if (order->ends_s > f.ends_s && s->options.days == NULL) {
         order->ends_s = f.ends_s;
     } else if (order->ends_s > f.ends_s) {
-        (void)fprintf(
-            s->err, "ringkeep: warning: the issuer's certificate expires earlier, at %s\n", f.ends);
+        cli_warning(s, "the issuer's certificate expires earlier, at %s", f.ends);
     }
     return buf_append(&x->signer.draft.issuer, own, X509_SIGN_FILE);
 }
@@ -266,8 +266,7 @@ static enum err find_stored(struct issuing *job)
     order->renewed = cert_renewal_source(&job->x, &job->stored, order, buf_bytes(&names.subject));
     if (x509_facts_read(order->renewed, &f) == ERR_OK) {
         job->source = order->renewed;
-        (void)fprintf(job->x.s->err, "ringkeep: note: this renews the stored certificate %s\n",
-                      f.serial);
+        cli_note(job->x.s, "this renews the stored certificate %s", f.serial);
     }
     return ERR_OK;
 }
@@ -311,22 +310,18 @@ static enum err draft(struct issuing *job)
     const struct bytes sources[] = { job->source, predecessor, order->request };
     if (drafted == ERR_OK && order->renewed.size == 0 &&
         x509_kind_of(old) == X509_KIND_CERTIFICATE) {
-        (void)fputs("ringkeep: warning: an old certificate with this subject is not renewed, so "
-                    "the new one "
-                    "differs as follows; to keep its extensions, give it with --from\n",
-                    x->s->err);
+        cli_warning(x->s, "an old certificate with this subject is not renewed, so the new one "
+                          "differs as follows; to keep its extensions, give it with --from");
     } else if (is_new_ca && order->request.size > 0) {
-        (void)fputs("ringkeep: note: if this renews a CA, give its old certificate with --from to "
-                    "keep its key identifier and constraints\n",
+        (void)fputs(CLI_NOTE "if this renews a CA, give its old certificate with --from to keep "
+                             "its key identifier and constraints\n",
                     x->s->err);
     }
     TRY(cert_signing_review(x, drafted, sources, sizeof sources / sizeof sources[0]));
     if (x509_facts_read(order->renewed, &f) == ERR_OK &&
         cert_renewal_keeps_limits(x, order->renewed)) {
-        (void)fprintf(x->s->err,
-                      "ringkeep: note: the CA keeps the key identifier and constraints of its "
-                      "certificate %s\n",
-                      f.serial);
+        cli_note(x->s, "the CA keeps the key identifier and constraints of its certificate %s",
+                 f.serial);
     }
     return cert_renewal_advise(x, &job->stored, old);
 }
@@ -343,8 +338,8 @@ static enum err note_root_algorithm(const struct cert_signing *x, struct bytes i
                                 used = x509_algorithm_of(buf_bytes(&fresh), &identifier);
     if (strcmp(f.subject, f.issuer) == 0 && own.hash != DIGEST_KINDS && own.hash != DIGEST_SHA1 &&
         (own.scheme != used.scheme || own.hash != used.hash)) {
-        (void)fputs("ringkeep: note: the CA signed its own certificate with another hash or "
-                    "padding than the default; --hash and --mechanism choose them\n",
+        (void)fputs(CLI_NOTE "the CA signed its own certificate with another hash or padding than "
+                             "the default; --hash and --mechanism choose them\n",
                     x->s->err);
     }
     return ERR_OK;

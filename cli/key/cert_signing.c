@@ -7,7 +7,6 @@
 #include "client/base/public_key.h"
 #include "cli/key/owner.h"
 #include "cli/key/version.h"
-#include "cli/screen.h"
 #include "proto/key/pkcs11_numbers.h"
 
 void cert_signing_drop(struct cert_signing *x)
@@ -166,7 +165,7 @@ enum err cert_signing_review(struct cert_signing *x,
     }
     for (size_t at = 0; at < d->notes.size;) {
         const char *line = (const char *)d->notes.data + at;
-        screen_printf(x->s->err, "ringkeep: %s\n", line);
+        cli_remark(x->s, "%s", line);
         at += strlen(line) + 1;
     }
     return ERR_OK;
@@ -185,13 +184,12 @@ static enum err sign(struct cert_signing *x, struct buf *der)
     }
     key_owner_release(g->store.client, x->keyring_id, &k);
     if (e == ERR_APPROVAL && command_is(s->command, "cert issue")) {
-        (void)fputs("ringkeep: note: each run has a new serial number, so add --draft, and ask for "
-                    "the approval with 'ringkeep cert sign'\n",
+        (void)fputs(CLI_NOTE "each run has a new serial number, so add --draft, and ask for the "
+                             "approval with 'ringkeep cert sign'\n",
                     s->err);
     }
     if (g->draft.strict_flaw != NULL) {
-        screen_printf(s->err, "ringkeep: warning: strict verifiers will refuse this chain: %s\n",
-                      g->draft.strict_flaw);
+        cli_warning(s, "strict verifiers will refuse this chain: %s", g->draft.strict_flaw);
     }
     return e;
 }
@@ -214,13 +212,13 @@ enum err cert_signing_finish(struct cert_signing *x)
     TRY(x509_append_pem(d->kind, buf_bytes(&der), &pem));
     const enum err e = cert_output(s, fields[d->kind], buf_bytes(&pem));
     if (e != ERR_OK && !s->options.draft) { /* it explains a recorded signature */
-        (void)fprintf(s->err, "ringkeep: note: the key has signed already; save this result:\n%.*s",
+        (void)fprintf(s->err, CLI_NOTE "the key has signed already; save this result:\n%.*s",
                       (int)pem.size, (const char *)pem.data);
     }
     TRY(e);
     if (s->options.request != NULL && x509_facts_read(buf_bytes(&der), &f) == ERR_OK) {
-        (void)fprintf(s->err, "ringkeep: serial number %s, for %s%s%s, until %s\n", f.serial,
-                      f.subject, f.names[0] == '\0' ? "" : " and ", f.names, f.ends);
+        cli_remark(s, "serial number %s, for %s%s%s, until %s", f.serial, f.subject,
+                   f.names[0] == '\0' ? "" : " and ", f.names, f.ends);
     }
     return ERR_OK;
 }

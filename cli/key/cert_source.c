@@ -163,13 +163,10 @@ enum err cert_output(struct cli *s, const char *field, struct bytes pem)
                                      "the certificate that this unsigned draft renews"));
         }
         TRY(cli_file_write(s, s->options.out, pem, 0644, true));
-        client_use_ok(s);
-    } else if (s->options.json) {
-        output_json(s, json_pack("{sbss#}", "ok", 1, field, (const char *)pem.data, (int)pem.size));
-    } else {
-        (void)fwrite(pem.data, 1, pem.size, s->out);
+        return output_ok(s);
     }
-    return ERR_OK;
+    return output_result(s, json_pack("{ss%}", field, (const char *)pem.data, pem.size), "%.*s",
+                         (int)pem.size, (const char *)pem.data);
 }
 
 enum err cert_days(struct cli *s, const char *option, const char *text, uint64_t *days)

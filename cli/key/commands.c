@@ -12,34 +12,21 @@
 
 static void show_slots(struct cli *s, const struct ringkeep_slot *slots, size_t count)
 {
-    json_t *rows = json_array(), *object = json_object();
+    json_t *rows = json_array();
     char hex[2 * ID_SIZE + 1], line[64];
     for (size_t i = 0; i < count; i++) {
         const struct ringkeep_slot *slot = &slots[i];
         (void)hex_from(bytes_of(slot->keyring_id, ID_SIZE), hex);
         (void)snprintf(line, sizeof(line), "%s", slot->label);
         output_clean(line);
-        if (!s->options.json) {
-            (void)fprintf(
-                s->out, "%4llu  %s  %-32s %s\n", (unsigned long long)slot->slot, hex, line,
-                state_keyring_text(slot->active ? STATE_KEYRING_ACTIVE : STATE_KEYRING_UNUSED));
-            continue;
-        }
-        json_t *row = json_object();
-        (void)json_object_set_new(row, "slot", json_integer((json_int_t)slot->slot));
-        (void)json_object_set_new(row, "keyring", json_string(hex));
-        (void)json_object_set_new(row, "label", json_string(line));
-        (void)json_object_set_new(row, "active", json_boolean(slot->active));
-        (void)json_object_set_new(row, "strict", json_boolean(slot->strict));
-        (void)json_array_append_new(rows, row);
+        output_text(s, "%4llu  %s  %-32s %s\n", (unsigned long long)slot->slot, hex, line,
+                    state_keyring_text(slot->active ? STATE_KEYRING_ACTIVE : STATE_KEYRING_UNUSED));
+        (void)json_array_append_new(rows,
+                                    json_pack("{sI ss so* sb sb}", "slot", (json_int_t)slot->slot,
+                                              "keyring", hex, "label", json_string(line), "active",
+                                              slot->active, "strict", slot->strict));
     }
-    (void)json_object_set_new(object, "ok", json_true());
-    (void)json_object_set_new(object, "rows", rows);
-    if (s->options.json) {
-        output_json(s, object);
-    } else {
-        json_decref(object);
-    }
+    (void)output_values(s, "{so}", "rows", rows);
 }
 
 static int by_label(const void *a, const void *b)
@@ -91,7 +78,7 @@ enum err cli_slots(struct cli *s)
     if (count >= LIMIT_ASSIGNMENTS_PER_CLIENT) {
         count = LIMIT_ASSIGNMENTS_PER_CLIENT;
     }
-    if (e == ERR_OK && !s->options.json && output_is_terminal(s)) {
+    if (e == ERR_OK && output_is_terminal(s)) {
         show_slots_on_terminal(s, slots, count);
     } else if (e == ERR_OK) {
         show_slots(s, slots, count);

@@ -11,7 +11,6 @@
 #include "cli/key/selection.h"
 #include "cli/key/signs.h"
 #include "cli/key/template.h"
-#include "cli/screen.h"
 #include "client/ha/undelete.h"
 #include "proto/policy.h"
 
@@ -29,10 +28,9 @@ static void advise(struct cli *s, const struct record_store *store, const char *
         role = " --role krco";
     }
     const unsigned days = p.keyring[POLICY_KEY_GRACE_DAYS];
-    (void)fprintf(s->err,
-                  "ringkeep: to undo this within %u day%s, run: ringkeep key undelete %s %s%s\n"
-                  "ringkeep: to erase it now, run: ringkeep key purge %s %s%s\n",
-                  days, days == 1 ? "" : "s", keyring, key, role, keyring, key, role);
+    cli_remark(s, "to undo this within %u day%s, run: ringkeep key undelete %s %s%s", days,
+               days == 1 ? "" : "s", keyring, key, role);
+    cli_remark(s, "to erase it now, run: ringkeep key purge %s %s%s", keyring, key, role);
 }
 
 void key_deleted_advise_id(struct cli *s,
@@ -140,38 +138,37 @@ static const char *cell(const json_t *rows, size_t i, const char *name)
     return json_string_value(json_object_get(json_array_get(rows, i), name));
 }
 
-static enum err print_table(struct cli *s, const json_t *rows)
+static enum err print_table(struct cli *s, json_t *result)
 {
-    static const char *const fields[] = { "label", "kind", "object", "deleted", "until", "member" };
-    static const char *const titles[] = { "LABEL", "KIND", "OBJECT", "DELETED", "UNTIL", "MEMBER" };
-    const size_t count = json_array_size(rows);
-    const size_t columns =
-        sizeof fields / sizeof fields[0] - (cell(rows, 0, "member") == NULL ? 1 : 0);
-    if (count == 0) {
-        (void)fprintf(s->err, "ringkeep: the keyring has no deleted keys\n");
+    static const struct output_column columns[] = {
+        { "LABEL", "label" },     { "KIND", "kind" },   { "OBJECT", "object" },
+        { "DELETED", "deleted" }, { "UNTIL", "until" }, { "MEMBER", "member" }
+    };
+    const json_t *rows = json_object_get(result, "rows");
+    if (json_array_size(rows) == 0) {
+        cli_remark(s, "the keyring has no deleted keys");
         return ERR_OK;
     }
-    const char **cells = (const char **)calloc((count + 1) * columns, sizeof *cells);
-    REQUIRE(cells != NULL, ERR_NOMEM);
-    for (size_t column = 0; column < columns; column++) {
-        cells[column] = titles[column];
-        for (size_t i = 0; i < count; i++) {
-            cells[(i + 1) * columns + column] = cell(rows, i, fields[column]);
-        }
-    }
-    output_table(s, cells, columns, count + 1);
-    free((void *)cells);
-    return ERR_OK;
+    return output_columns(s, rows, columns,
+                          sizeof columns / sizeof columns[0] -
+                              (cell(rows, 0, "member") == NULL ? 1 : 0));
 }
 
 static void print_names(struct cli *s, const char *verb, const json_t *rows)
 {
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const char *member = cell(rows, i, "member"), *label = cell(rows, i, "label");
-        screen_printf(s->err, "ringkeep: %s %s %s '%s'%s%s\n", verb, cell(rows, i, "kind"),
-                      cell(rows, i, "object"), label != NULL ? label : "?",
-                      member != NULL ? " in " : "", member != NULL ? member : "");
+        cli_remark(s, "%s %s %s '%s'%s%s", verb, cell(rows, i, "kind"), cell(rows, i, "object"),
+                   label != NULL ? label : "?", member != NULL ? " in " : "",
+                   member != NULL ? member : "");
     }
+}
+
+static enum err print_done(struct cli *s, json_t *result)
+{
+    print_names(s, command_is(s->command, "key purge") ? "purged" : "undeleted",
+                json_object_get(result, "rows"));
+    return output_ok(s);
 }
 
 /* -- commands -- */
@@ -246,20 +243,12 @@ static enum err run(struct cli *s, enum action action, struct bytes names)
     json_auto_t *rows = json_array();
     KEY_COPY_SCOPED k;
     key_copy_init(&k, s, STORED_RESTORE);
-    const bool purges = action == ACTION_PURGE;
     TRY(perform(&k, action, names, rows));
     if (action != ACTION_LIST && s->options.dry_run) {
         return ERR_OK;
     }
-    if (s->options.json) {
-        output_json(s, json_pack("{sbsOsO}", "ok", 1, "rows", rows, "warnings", k.warnings));
-    } else if (action == ACTION_LIST) {
-        return print_table(s, rows);
-    } else {
-        print_names(s, purges ? "purged" : "undeleted", rows);
-        client_use_ok(s);
-    }
-    return ERR_OK;
+    return output_layout(s, json_pack("{sOsO}", "rows", rows, "warnings", k.warnings),
+                         action == ACTION_LIST ? print_table : print_done);
 }
 
 enum err cli_key_deleted(struct cli *s)

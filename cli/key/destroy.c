@@ -9,7 +9,6 @@
 #include "cli/key/selection.h"
 #include "cli/key/signs.h"
 #include "cli/key/version.h"
-#include "cli/screen.h"
 #include "client/named/key.h"
 #include "client/named/shared.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -132,7 +131,7 @@ static enum err destroy_objects(struct cli *s, const struct record_store *store,
     for (size_t i = 0; i < json_array_size(rows); i++) {
         /* The names go to standard error, because scripts expect only "ok" as output. */
         (void)key_match_name(json_array_get(rows, i), names, sizeof names);
-        screen_printf(s->err, "ringkeep: destroyed %s\n", names);
+        cli_remark(s, "destroyed %s", names);
     }
     if (!s->options.all_objects && key_has_appeared(store, &v, s->argument[1])) {
         return cli_error(s, ERR_CONFLICT,
@@ -143,13 +142,7 @@ static enum err destroy_objects(struct cli *s, const struct record_store *store,
     if (json_object_get(json_array_get(rows, 0), "label") != NULL) { /* or else it was damaged */
         key_deleted_advise(s, store, &v);
     }
-    if (s->options.json) {
-        (void)json_incref(rows);
-        key_listing_end(&l, true);
-    } else {
-        client_use_ok(s);
-    }
-    return ERR_OK;
+    return output_result(s, json_pack("{sO}", "rows", rows), "ok\n");
 }
 
 /* Sets *out if the name belongs to an unfinished key. The library decides whether it may go. */

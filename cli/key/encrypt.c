@@ -53,7 +53,7 @@ static enum err open_files(struct job *j)
     if (s->options.in == NULL && os_is_terminal(STDIN_FILENO)) {
         return cli_error(s, ERR_USAGE, "the input is missing; use --in FILE or a pipe");
     }
-    if (s->options.out == NULL && (s->options.json || (j->encrypts && output_is_terminal(s)))) {
+    if (s->options.out == NULL && (output_is_json(s) || (j->encrypts && output_is_terminal(s)))) {
         return cli_error(s, ERR_USAGE, "the output is binary; use --out FILE");
     }
     j->input_name = standard ? "standard input" : s->options.in;
@@ -347,11 +347,7 @@ static enum err run(struct cli *s, bool encrypts)
     TRY(copy_chunks(&j));
     file_close(&j.input); /* the output may replace it, which Windows refuses while it is open */
     j.input = -1;
-    TRY(staged_commit(s, &j.output));
-    if (!j.output.direct || s->options.json) {
-        client_use_ok(s);
-    }
-    return ERR_OK;
+    return staged_finish(s, &j.output);
 }
 
 enum err cli_encrypt(struct cli *s)

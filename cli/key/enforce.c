@@ -32,7 +32,7 @@ static void warn(void *arg, const struct named_stop *stop, const char *client, u
     struct warning *w = arg;
     char date[FORMAT_TIME_SIZE];
     format_time(last_s, date);
-    (void)fprintf(w->s->err, "ringkeep: warning: version %u is now %s, and ", stop->version,
+    (void)fprintf(w->s->err, CLI_WARNING "version %u is now %s, and ", stop->version,
                   restriction_use_name(stop->use));
     if (client != NULL) {
         (void)fprintf(w->s->err, "client '%s' used it at %s\n", client, date);
@@ -58,10 +58,10 @@ void key_warn_of_stopped(struct cli *s,
     if (w.of_first) {
         key_part_label(key->name, key->latest_version, KEY_PART_KEY, label);
         output_clean(label);
-        (void)fprintf(s->err,
-                      "ringkeep: note: in PKCS#11 the key's plain label is version 1, and the "
-                      "latest version has the label '%s'\n",
-                      label);
+        cli_note(s,
+                 "in PKCS#11 the key's plain label is version 1, and the latest version has the "
+                 "label '%s'",
+                 label);
     }
 }
 
@@ -233,8 +233,8 @@ static enum err bind_all(struct binding *b, const char *wanted)
         REQUIRE(e == ERR_OK || (wanted == NULL && err_class_of(e) == ERR_CLASS_CALLER),
                 client_use_fail(b->s, e, "key config"));
         if (e != ERR_OK) {
-            (void)fprintf(b->s->err, "ringkeep: warning: key '%s' is not bound: %s: %s\n",
-                          name_of(b->head, name), err_text(e), ringkeep_last_text());
+            cli_warning(b->s, "key '%s' is not bound: %s: %s", name_of(b->head, name), err_text(e),
+                        ringkeep_last_text());
             b->s->problem = true;
         }
     }
@@ -246,8 +246,9 @@ static enum err bind_all(struct binding *b, const char *wanted)
     return ERR_OK;
 }
 
-static void print_stopped(const struct binding *b)
+static void print_stopped(struct cli *s, const void *arg)
 {
+    const struct binding *b = arg;
     static const char *const header[] = { "LABEL", "VERSION", "BECOMES", "CLIENT", "LAST USE" };
     struct table_layout t;
     table_begin(&t, header, sizeof header / sizeof header[0]);
@@ -255,7 +256,7 @@ static void print_stopped(const struct binding *b)
         size_t i;
         const json_t *row;
         if (pass == 1) {
-            table_print_header(b->s, &t);
+            table_print_header(s, &t);
         }
         json_array_foreach(b->stopped, i, row)
         {
@@ -273,7 +274,7 @@ static void print_stopped(const struct binding *b)
             if (pass == 0) {
                 table_measure(&t, cells);
             } else {
-                table_print_row(b->s->out, &t, cells);
+                table_print_row(s->out, &t, cells);
             }
         }
     }
@@ -282,8 +283,8 @@ static void print_stopped(const struct binding *b)
 static void print_result(const struct binding *b)
 {
     struct cli *s = b->s;
-    json_auto_t *all = json_pack("{sbsbsIsO}", "ok", 1, "dry_run", s->options.dry_run, "keys",
-                                 (json_int_t)b->bound, "rows", b->stopped);
+    json_t *all = json_pack("{sbsIsO}", "dry_run", s->options.dry_run, "keys", (json_int_t)b->bound,
+                            "rows", b->stopped);
     key_uses_warn(s, &b->uses);
     if (s->options.dry_run) {
         (void)json_object_set_new(all, "would", json_sprintf("bind keys: %u", b->bound));
@@ -291,17 +292,13 @@ static void print_result(const struct binding *b)
     } else {
         key_reach_of_change(s, &b->store, all);
     }
-    if (s->options.json) {
-        output_json(s, json_incref(all));
-        return;
-    }
-    (void)fprintf(s->out, s->options.dry_run ? "would bind keys: %u\n" : "keys bound: %u\n",
-                  b->bound);
+    output_text(s, s->options.dry_run ? "would bind keys: %u\n" : "keys bound: %u\n", b->bound);
     if (json_array_size(b->stopped) > 0) {
-        (void)fprintf(s->out, "These clients have recently used a version that %s:\n",
-                      s->options.dry_run ? "would be restricted" : "is now restricted");
-        print_stopped(b);
+        output_text(s, "These clients have recently used a version that %s:\n",
+                    s->options.dry_run ? "would be restricted" : "is now restricted");
+        output_section(s, print_stopped, b);
     }
+    (void)output_layout(s, all, NULL);
 }
 
 enum err key_enforce(struct cli *s)

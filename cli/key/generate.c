@@ -11,7 +11,6 @@
 #include "cli/key/recording.h"
 #include "cli/key/template.h"
 #include "cli/key/type.h"
-#include "cli/screen.h"
 #include "proto/key/template.h"
 
 struct label_check {
@@ -119,12 +118,11 @@ enum err key_generate(struct cli *s, struct key_generation *g)
 
 enum err key_generate_and_list(struct cli *s)
 {
-    struct key_listing listing = { .s = s, .rows = s->options.json ? json_array() : NULL };
+    struct key_listing listing = key_listing_begin(s);
     struct key_generation g = { .each = key_listing_object, .arg = &listing };
     const enum err e = key_generate(s, &g);
     if (g.reused) {
-        screen_printf(s->err, "ringkeep: key '%s' already exists; no key was generated\n",
-                      s->options.label);
+        cli_remark(s, "key '%s' already exists; no key was generated", s->options.label);
     }
     key_listing_end(&listing, e == ERR_OK);
     return e;

@@ -23,7 +23,6 @@
 #include "client/transit/key_file.h"
 #include "cli/key/type.h"
 #include "cli/key/version.h"
-#include "cli/screen.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/pqc.h"
 
@@ -236,12 +235,11 @@ static enum err check_content(const struct import *im, bool with_keys)
                       "%s: the file has no certificate; to import keys, use 'ringkeep key import'",
                       path));
     for (size_t at = 0; at < f->notes.size; at += strlen(notes + at) + 1) {
-        screen_printf(s->err, "ringkeep: %s: %s\n", path, notes + at);
+        cli_remark(s, "%s: %s", path, notes + at);
     }
     if (!with_keys && keys > 0) {
-        (void)fprintf(s->err,
-                      "ringkeep: warning: %s: %zu %s left out; 'ringkeep key import' stores keys\n",
-                      path, keys, keys == 1 ? "key is" : "keys are");
+        cli_warning(s, "%s: %zu %s left out; 'ringkeep key import' stores keys", path, keys,
+                    keys == 1 ? "key is" : "keys are");
     }
     return ERR_OK;
 }
@@ -267,7 +265,7 @@ static enum err import(const struct import *im, bool with_keys)
     if (secret_keys > 0) {
         TRY(key_template_check_extractable(s, c, keyring_id, CKO_SECRET_KEY));
     }
-    struct key_listing l = { .s = s, .rows = s->options.json ? json_array() : NULL };
+    struct key_listing l = key_listing_begin(s);
     struct entry_store store = key_entry_store(s, c, keyring_id, &l);
     key_recording_watch(&recording, &store);
     const struct entry_import request = {
@@ -362,12 +360,8 @@ enum err cli_key_public(struct cli *s)
     }
     if (s->options.out != NULL) {
         TRY(cli_file_write(s, s->options.out, buf_bytes(&pem), 0644, true));
-        client_use_ok(s);
-    } else if (s->options.json) {
-        output_json(
-            s, json_pack("{sbss#}", "ok", 1, "public_key", (const char *)pem.data, (int)pem.size));
-    } else {
-        (void)fwrite(pem.data, 1, pem.size, s->out);
+        return output_ok(s);
     }
-    return ERR_OK;
+    return output_result(s, json_pack("{ss%}", "public_key", (const char *)pem.data, pem.size),
+                         "%.*s", (int)pem.size, (const char *)pem.data);
 }

@@ -90,10 +90,10 @@ static void warn_of_spared(struct cli *s,
         memcpy(id, v.key_id, ID_SIZE);
     }
     (void)hex_from(bytes_of(id, ID_SIZE), hex);
-    (void)fprintf(s->err,
-                  "ringkeep: warning: key %s, shown below, has this label, but another key has "
-                  "replaced it in KMIP, so %s %s was not applied to it. To loosen it too:\n",
-                  hex, option, value);
+    cli_warning(s,
+                "key %s, shown below, has this label, but another key has replaced it in KMIP, so "
+                "%s %s was not applied to it. To loosen it too:",
+                hex, option, value);
     key_config_advise(s, hex, " %s %s", option, value);
 }
 
@@ -188,10 +188,10 @@ static void warn_if_held(struct cli *s,
         return;
     }
     (void)hex_from(ids, hex);
-    (void)fprintf(s->err,
-                  "ringkeep: warning: a KMIP client holds key %s, which is now %s, so that client "
-                  "may stop or fail at its next start. If you meant another key, run:\n",
-                  hex, s->options.state);
+    cli_warning(s,
+                "a KMIP client holds key %s, which is now %s, so that client may stop or fail at "
+                "its next start. If you meant another key, run:",
+                hex, s->options.state);
     key_config_advise(s, hex, " --state enabled");
 }
 
@@ -210,14 +210,13 @@ static enum err configure(struct cli *s,
     TRY(key_version_attach(s, store->client, store->keyring_id, &m));
     TRY(add_reached(&m, reached));
     if (!applies(s, &m, &x)) {
-        (void)fprintf(s->err,
-                      "ringkeep: warning: KMIP clients find key %s under this name, and it was "
-                      "not changed; to change it, give its id\n",
-                      hex);
+        cli_warning(s,
+                    "KMIP clients find key %s under this name, and it was not changed; to change "
+                    "it, give its id",
+                    hex);
         return ERR_OK;
     }
-    (void)fprintf(
-        s->err, "ringkeep: note: key %s has this name in KMIP, so the change applies to it\n", hex);
+    cli_note(s, "key %s has this name in KMIP, so the change applies to it", hex);
     m.any_version = true;
     TRY(key_restriction_prepare(s, store, &m, &x));
     TRY(key_restriction_apply(s, store, &m, &x));

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Follows the records in which KMIP keeps names and links (gateway/kmip/object.h). */
 #include "cli/key/kmip_name.h"
-#include "cli/screen.h"
 
 #include <string.h>
 
@@ -100,10 +99,10 @@ void key_kmip_warn_of_holder(struct cli *s,
     char hex[2 * ID_SIZE + 1];
     if (find_holder(store, STORED_KMIP_NAME, name, RECORD_LOCAL, id) == ERR_OK &&
         !key_kmip_lists(found, id)) {
-        screen_printf(s->err,
-                      "ringkeep: warning: this is the key with the label '%s', but KMIP clients "
-                      "find another under that name. To reach that one, give its id %s\n",
-                      name, hex_from(bytes_of(id, ID_SIZE), hex));
+        cli_warning(s,
+                    "this is the key with the label '%s', but KMIP clients find another under that "
+                    "name. To reach that one, give its id %s",
+                    name, hex_from(bytes_of(id, ID_SIZE), hex));
     }
 }
 
@@ -135,16 +134,15 @@ enum err key_kmip_warn_of_replaced(struct cli *s,
         const enum err e = read_state(store, at, 0, &state, &exists);
         REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
         if (exists && !key_kmip_lists(reached, at)) {
-            (void)fprintf(s->err,
-                          "ringkeep: warning: key %s had this name before a ReKey, and was not "
-                          "changed; to change it, give its id\n",
-                          hex_from(bytes_of(at, ID_SIZE), hex));
+            cli_warning(s,
+                        "key %s had this name before a ReKey, and was not changed; to change it, "
+                        "give its id",
+                        hex_from(bytes_of(at, ID_SIZE), hex));
         }
         if (!find_replaced(kmip_state_attributes(buf_bytes(&state)), at)) {
             return ERR_OK;
         }
     }
-    (void)fputs("ringkeep: warning: the keys that ReKey replaced before those were not changed\n",
-                s->err);
+    (void)fputs(CLI_WARNING "the keys that ReKey replaced before those were not changed\n", s->err);
     return ERR_OK;
 }

@@ -12,7 +12,6 @@
 #include "proto/key/pkcs11_numbers.h"
 
 #define CELL 256u
-#define WIDTH_MAX 48 /* a longer cell shifts only its own row */
 
 /* Where the brief table shows a value. A note is a line below the key's row. */
 enum position { COLUMN, IF_NOT_KEY, NOTE, VERBOSE };
@@ -108,64 +107,40 @@ static json_t *row_of(const struct table *t, size_t index)
     return row;
 }
 
-/* Computes the column widths. An optional column without values gets 0, which hides it. */
-static void measure(const struct table *t, int width[COLUMNS])
+/* Fills in a row's cells, with `empty` for a missing value. */
+static void fill_row(const struct table *t,
+                     size_t index,
+                     const char *empty,
+                     char text[COLUMNS][CELL],
+                     const char *cells[COLUMNS])
 {
-    char cell[CELL];
-    for (size_t i = 0; i < t->keys->count; i++) {
-        json_auto_t *row = row_of(t, i);
-        for (size_t c = 0; c < COLUMNS; c++) {
-            format_cell(&columns[c], row, cell);
-            const int size = (int)strnlen(cell, WIDTH_MAX);
-            if (size > width[c]) {
-                width[c] = size;
-            }
-        }
-    }
+    json_auto_t *row = row_of(t, index);
     for (size_t c = 0; c < COLUMNS; c++) {
-        int title = 0;
-        if (width[c] != 0 || !columns[c].optional) {
-            title = (int)strlen(columns[c].title);
-        }
-        if (title > width[c]) {
-            width[c] = title;
-        }
-    }
-}
-
-/* Prints the header if row is NULL. */
-static void print_row(FILE *out, const json_t *row, const int width[COLUMNS])
-{
-    char cell[CELL];
-    for (size_t c = 0; c < COLUMNS; c++) {
-        format_cell(&columns[c], row, cell);
-        const char *text;
-        if (row == NULL) {
-            text = columns[c].title;
-        } else if (cell[0] == '\0') {
-            text = "-";
-        } else {
-            text = cell;
-        }
-        if (c + 1 == COLUMNS) {
-            (void)fprintf(out, "%s\n", text);
-        } else if (width[c] > 0 && os_is_terminal(fileno(out))) {
-            screen_put_padded(out, text, (size_t)width[c]);
-            (void)fputs("  ", out);
-        } else if (width[c] > 0) {
-            (void)fprintf(out, "%-*s  ", width[c], text);
-        }
+        format_cell(&columns[c], row, text[c]);
+        cells[c] = text[c][0] == '\0' ? empty : text[c];
     }
 }
 
 static void print_full(struct cli *s, const struct table *t)
 {
-    int width[COLUMNS] = { 0 };
-    measure(t, width);
-    print_row(s->out, NULL, width);
+    struct table_plain layout = { .columns = COLUMNS,
+                                  .limit = TABLE_PLAIN_CELL,
+                                  .on_screen = output_is_terminal(s) };
+    char text[COLUMNS][CELL];
+    const char *cells[COLUMNS];
+    for (size_t i = 0; i < t->keys->count; i++) {
+        fill_row(t, i, "", text, cells);
+        table_plain_measure(&layout, cells);
+    }
+    for (size_t c = 0; c < COLUMNS; c++) {
+        layout.hidden[c] = columns[c].optional && layout.width[c] == 0;
+        cells[c] = columns[c].title;
+    }
+    table_plain_measure(&layout, cells);
+    table_plain_print_row(s->out, &layout, cells);
     for (size_t i = 0; i < t->keys->count && ferror(s->out) == 0; i++) {
-        json_auto_t *row = row_of(t, i);
-        print_row(s->out, row, width);
+        fill_row(t, i, "-", text, cells);
+        table_plain_print_row(s->out, &layout, cells);
     }
 }
 
@@ -270,12 +245,12 @@ static enum err read_uses(struct key_listing *l, struct ringkeep_client *c, cons
     TRY(client_uses_read(c, id, bytes_of(NULL, 0), uses));
     key_uses_warn(s, uses);
     if (s->options.verbose && !uses->counted) {
-        (void)fprintf(s->err, "ringkeep: this keyring does not count key uses: keyring policy 63 "
-                              "(count_uses) is off\n");
+        cli_remark(s,
+                   "this keyring does not count key uses: keyring policy 63 (count_uses) is off");
     }
-    if (!s->options.json && uses->since_s != 0 && uses->since_s != CLIENT_USES_NOT_KEPT) {
+    if (!output_is_json(s) && uses->since_s != 0 && uses->since_s != CLIENT_USES_NOT_KEPT) {
         format_time(uses->since_s, date);
-        (void)fprintf(s->err, "ringkeep: last uses are known since %s\n", date);
+        cli_remark(s, "last uses are known since %s", date);
     }
     return ERR_OK;
 }
@@ -295,10 +270,8 @@ static void report_unknown(struct key_listing *l,
                                    : "some are left out unless you add --with-unknown";
     }
     if (unknown > 0) {
-        (void)fprintf(s->err,
-                      "ringkeep: warning: for %zu of the keys, the records do not cover the whole "
-                      "period; %s\n",
-                      unknown, fate);
+        cli_warning(s, "for %zu of the keys, the records do not cover the whole period; %s",
+                    unknown, fate);
     }
     for (enum key_idle idle = 0; idle < KEY_IDLE_KINDS; idle++) {
         const char *reason = key_idle_reason(idle);
@@ -328,16 +301,14 @@ static void report_wanted(struct key_listing *l, const struct table *t)
         }
     }
     if (held > 0) {
-        (void)fprintf(l->s->err,
-                      "ringkeep: note: left out %zu of the keys, which a KMIP client has had and "
-                      "has not revoked, so it may hold them in memory\n",
-                      held);
+        cli_note(l->s,
+                 "left out %zu of the keys, which a KMIP client has had and has not revoked, so it "
+                 "may hold them in memory",
+                 held);
     }
     if (refused > 0) {
-        (void)fprintf(l->s->err,
-                      "ringkeep: note: left out %zu of the keys, whose state refused an attempt in "
-                      "the period\n",
-                      refused);
+        cli_note(l->s, "left out %zu of the keys, whose state refused an attempt in the period",
+                 refused);
     }
     (void)json_object_set_new(l->fields, "held", json_integer((json_int_t)held));
     (void)json_object_set_new(l->fields, "refused", json_integer((json_int_t)refused));
@@ -367,7 +338,7 @@ static enum err list_keys(struct key_listing *l,
                           const uint8_t *id,
                           uint64_t unused_s)
 {
-    KEY_SUMMARIES_SCOPED k = { .for_terminal = !l->s->options.json && output_is_terminal(l->s) };
+    KEY_SUMMARIES_SCOPED k = { .for_terminal = output_is_terminal(l->s) };
     const struct table t = { &k, l->uses, l->s->options.unused != NULL, unused_s };
     TRY(key_summaries_read(c, id, l->s->options.linearizable, &k));
     /* Uses are read second, or a key that arrives in between would pass for an old, unused one. */
@@ -375,7 +346,7 @@ static enum err list_keys(struct key_listing *l,
     if (t.only_unused) {
         keep_unused(l, &t);
     }
-    if (!l->s->options.json) {
+    if (!output_is_json(l->s)) {
         print_table(l->s, &t);
         return ERR_OK;
     }
@@ -392,11 +363,7 @@ static enum err list_objects(struct key_listing *l, struct ringkeep_client *c, c
     if (l->s->options.verbose) {
         TRY(read_uses(l, c, id));
     }
-    if (l->s->options.json) {
-        l->rows = json_array();
-    } else {
-        l->rows = NULL;
-    }
+    l->rows = key_listing_begin(l->s).rows;
     const enum err e =
         (enum err)ringkeep_list(c, id, l->s->options.linearizable, key_listing_object, l);
     key_listing_end(l, e == ERR_OK);
@@ -423,8 +390,7 @@ enum err cli_key_list(struct cli *s)
                          o->unused);
     }
     TRY(key_use_keyring(s, &c, id));
-    const bool by_key =
-        o->keys || o->unused != NULL || (!o->objects && !o->json && output_is_terminal(s));
+    const bool by_key = o->keys || o->unused != NULL || (!o->objects && output_is_terminal(s));
     if (by_key || o->verbose) {
         l.uses = &uses;
     }

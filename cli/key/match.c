@@ -164,6 +164,11 @@ void key_listing_type_text(const json_t *row, char *out, size_t size)
     }
 }
 
+struct key_listing key_listing_begin(struct cli *s)
+{
+    return (struct key_listing){ .s = s, .rows = output_is_json(s) ? json_array() : NULL };
+}
+
 bool key_listing_add(struct key_listing *l, json_t *row)
 {
     (void)json_array_append_new(l->rows, row);
@@ -230,25 +235,20 @@ void key_listing_end(struct key_listing *l, bool succeeded)
         key_listing_flush(l);
         return;
     }
-    json_t *object = json_object();
-    (void)json_object_set_new(object, "ok", json_true());
-    (void)json_object_update(object, l->fields);
-    if (l->s->rows_open) {
-        json_decref(l->rows);
-    } else {
-        (void)json_object_set_new(object, "rows", l->rows);
+    json_auto_t *rows = l->rows, *result = json_object();
+    (void)json_object_update(result, l->fields);
+    if (!l->s->rows_open) {
+        (void)json_object_set(result, "rows", rows);
     }
     if (succeeded) {
-        output_json(l->s, object);
-    } else {
-        json_decref(object);
+        (void)output_layout(l->s, json_incref(result), NULL);
     }
 }
 
 static void print_note(void *arg, const char *text)
 {
     const struct cli *s = arg;
-    screen_printf(s->err, "ringkeep: %s\n", text);
+    cli_remark(s, "%s", text);
 }
 
 struct entry_store key_entry_store(struct cli *s,

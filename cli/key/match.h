@@ -82,6 +82,8 @@ struct key_listing {
     } layout; /* set by the first row */
     struct object_table table;
 };
+/* Returns an empty listing. Its text is printed as the objects arrive. */
+struct key_listing key_listing_begin(struct cli *s);
 /* A ringkeep_object_cb that adds the object to the key_listing in `arg`. */
 bool key_listing_object(void *arg, const struct ringkeep_object *o);
 /* Formats a row's fields "type" and "bits" as in "AES 256" or "P-256"; "" if it has no type. */

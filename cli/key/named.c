@@ -216,12 +216,8 @@ static enum err rotate_all(struct cli *s)
     if (e != ERR_OK) {
         return client_use_fail(s, e, "key rotate");
     }
-    if (s->options.json) {
-        output_json(s, json_pack("{sbsI}", "ok", 1, "rotated", (json_int_t)count));
-    } else {
-        (void)fprintf(s->out, "keys rotated: %u\n", count);
-    }
-    return ERR_OK;
+    return output_result(s, json_pack("{sI}", "rotated", (json_int_t)count), "keys rotated: %u\n",
+                         count);
 }
 
 enum err cli_key_rotate(struct cli *s)
@@ -316,9 +312,7 @@ static void restore_settings(struct cli *s,
     if (err_class_of(failure) != ERR_CLASS_CALLER ||
         ringkeep_named_configure(store->client, store->keyring_id, before->name,
                                  fields | reach_of(&s->options), &before->settings, NULL) != 0) {
-        (void)fprintf(
-            s->err,
-            "ringkeep: warning: the other settings were changed; see 'ringkeep key show'\n");
+        cli_warning(s, "the other settings were changed; see 'ringkeep key show'");
     }
 }
 
@@ -552,6 +546,5 @@ enum err key_named_destroy(struct cli *s,
             named_version((const struct named_key *)key, key->latest_version);
         key_deleted_advise_id(s, &(struct record_store){ c, id }, latest.key_id);
     }
-    client_use_ok(s);
-    return ERR_OK;
+    return output_ok(s);
 }

@@ -56,8 +56,8 @@ static enum err begin(struct cli *s,
     TRY(key_use_keyring(s, c, keyring_id));
     const enum err e = key_match_one(s, *c, keyring_id, &m);
     if (e == ERR_NOTFOUND && ringkeep_login_role(*c, keyring_id) == ROLE_KRSO) {
-        (void)fprintf(s->err, "ringkeep: the KRSO finds only public objects by label or CKA_ID: "
-                              "name any other key by its object id\n");
+        cli_remark(s, "the KRSO finds only public objects by label or CKA_ID: name any other key "
+                      "by its object id");
     }
     memcpy(object_id, m.found[0], ID_SIZE);
     return e;
@@ -68,8 +68,7 @@ static enum err end(struct cli *s, enum err e, const char *what)
     if (e != ERR_OK) {
         return client_use_fail(s, e, what);
     }
-    client_use_ok(s);
-    return ERR_OK;
+    return output_ok(s);
 }
 
 enum err cli_key_assign(struct cli *s)

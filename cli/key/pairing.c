@@ -114,8 +114,8 @@ static enum err find_relatives(struct cli *s,
         e = f->error;
     }
     if (e == ERR_OK && f->count == 0 && class_of(own) == CKO_PRIVATE_KEY) {
-        (void)fprintf(s->err, "ringkeep: no public key was found for this key; if it has one, "
-                              "repeat the command with that object's id and the same --id\n");
+        cli_remark(s, "no public key was found for this key; if it has one, repeat the command "
+                      "with that object's id and the same --id");
     }
     if (e == ERR_OK) {
         return e;
@@ -214,7 +214,7 @@ enum err cli_key_set_id(struct cli *s)
     TRY(check_id(s, c, keyring_id, &f, buf_bytes(&change)));
     struct key_owned k = { .key = { .object_id = f.key.found[0] } };
     TRY(key_owner_authorize(s, c, keyring_id, &k));
-    struct key_listing l = { .s = s, .rows = s->options.json ? json_array() : NULL };
+    struct key_listing l = key_listing_begin(s);
     const enum err e = change_all(c, keyring_id, &k.key, &f, buf_bytes(&change), &l);
     key_listing_end(&l, e == ERR_OK);
     key_owner_release(c, keyring_id, &k);

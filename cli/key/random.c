@@ -39,7 +39,7 @@ static enum err parse(struct cli *s, unsigned *format, size_t *size)
     if (*format == FORMATS) {
         return cli_error(s, ERR_USAGE, "invalid --format '%.64s'; use hex, base64 or raw", name);
     }
-    if (o->json && o->out == NULL && (*format == RAW || *size > CHUNK_SIZE)) {
+    if (output_is_json(s) && o->out == NULL && (*format == RAW || *size > CHUNK_SIZE)) {
         return cli_error(s, ERR_USAGE,
                          "random: JSON holds up to %u bytes, as hex or base64; use --out FILE",
                          CHUNK_SIZE);
@@ -78,10 +78,9 @@ enum err cli_random(struct cli *s)
     TRY(parse(s, &format, &size));
     TRY(client_use_open(s, &c));
     TRY(secret_alloc(&work, (size_t)3 * CHUNK_SIZE + 1));
-    if (s->options.json && s->options.out == NULL) {
+    if (output_is_json(s) && s->options.out == NULL) {
         TRY(fetch(s, c, format, size, work.data, &data));
-        output_json(s, json_pack("{sbss}", "ok", 1, "random", (const char *)data.data));
-        return ERR_OK;
+        return output_values(s, "{ss}", "random", (const char *)data.data);
     }
     TRY(staged_open(s, s->options.out, &file));
     for (size_t done = 0; done < size; done += CHUNK_SIZE) {
@@ -90,9 +89,5 @@ enum err cli_random(struct cli *s)
     }
     const char *ending = format == RAW ? "" : "\n";
     TRY(staged_write(s, &file, bytes_of_text(ending)));
-    TRY(staged_commit(s, &file));
-    if (!file.direct || s->options.json) {
-        client_use_ok(s);
-    }
-    return ERR_OK;
+    return staged_finish(s, &file);
 }

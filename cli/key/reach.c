@@ -32,18 +32,16 @@ static enum err name_keyring(void *arg, const struct keyring_visit *k)
     }
     (void)json_array_append_new(x->names, json_string(k->name));
     if (x->changed) {
-        (void)fprintf(
-            x->s->err,
-            "ringkeep: warning: the change has not reached %s (%s). A client that reaches "
-            "only that keyring uses the key as before. When it returns, run:\n"
-            "  ringkeep hagroup synchronize %s\n",
-            k->name, err_text(k->outage != ERR_OK ? k->outage : ERR_UNREACHABLE),
-            SHELL_WORD(x->s->argument[0], "GROUP"));
+        cli_warning(x->s,
+                    "the change has not reached %s (%s). A client that reaches "
+                    "only that keyring uses the key as before. When it returns, run:\n"
+                    "  ringkeep hagroup synchronize %s",
+                    k->name, err_text(k->outage != ERR_OK ? k->outage : ERR_UNREACHABLE),
+                    SHELL_WORD(x->s->argument[0], "GROUP"));
     } else {
-        (void)fprintf(x->s->err,
-                      "ringkeep: warning: %s is unavailable, and the key may have another state "
-                      "or other settings there\n",
-                      k->name);
+        cli_warning(x->s,
+                    "%s is unavailable, and the key may have another state or other settings there",
+                    k->name);
     }
     return ERR_OK;
 }
@@ -53,7 +51,7 @@ static bool report(struct reach *x, const struct record_store *store, json_t *fi
     json_auto_t *names = json_array();
     x->names = names;
     (void)!client_each_keyring(store->client, store->keyring_id, KEYRINGS_ALL, name_keyring, x);
-    if (json_array_size(names) > 0 && x->s->options.json) {
+    if (json_array_size(names) > 0) {
         (void)json_object_set(fields, "missing_keyrings", names);
     }
     return json_array_size(names) > 0;

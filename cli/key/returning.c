@@ -28,17 +28,14 @@ static enum err find_disabled(const struct record_store *store,
 
 static void print_result(struct cli *s, const struct record_store *store, const char *name)
 {
-    json_auto_t *fields = json_pack("{s:b, s:s, s:s, s:b}", "ok", 1, "name", name, "state",
-                                    s->options.state, "being_restored", 1);
+    json_t *fields =
+        json_pack("{s:s, s:s, s:b}", "name", name, "state", s->options.state, "being_restored", 1);
     key_reach_of_change(s, store, fields);
-    if (s->options.json) {
-        output_json(s, json_incref(fields));
-        return;
-    }
-    (void)fprintf(s->out,
-                  "Key '%s' is %s, including the versions that have yet to arrive. It is still "
-                  "being restored: if that was interrupted, repeat the command.\n",
-                  name, s->options.state);
+    (void)output_result(
+        s, fields,
+        "Key '%s' is %s, including the versions that have yet to arrive. It is still "
+        "being restored: if that was interrupted, repeat the command.\n",
+        name, s->options.state);
 }
 
 static enum err tighten(struct cli *s,

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "cli/key/owner.h"
-#include "cli/screen.h"
 #include "client/named/destroy.h"
 #include "client/named/shared.h"
 #include "client/transaction.h"
@@ -161,7 +160,7 @@ static void on_report(void *arg, const char *text)
     char line[KEY_NAMES];
     (void)snprintf(line, sizeof line, "%s", text);
     output_clean(line);
-    screen_printf(k->s->err, "ringkeep: warning: %s\n", line);
+    cli_warning(k->s, "%s", line);
     (void)json_array_append_new(k->warnings, json_string(line));
 }
 
@@ -177,15 +176,10 @@ void key_copy_drop(struct key_copy *k)
     json_decref(k->warnings);
 }
 
-bool key_copy_finish(struct key_copy *k, json_t *object)
+json_t *key_copy_result(struct key_copy *k, json_t *result)
 {
     k->s->problem = k->s->problem || k->x.problems > 0;
-    if (!k->s->options.json) {
-        json_decref(object);
-        return false;
-    }
-    (void)json_object_set_new(object, "complete", json_boolean(k->x.problems == 0));
-    (void)json_object_set(object, "warnings", k->warnings);
-    output_json(k->s, object);
-    return true;
+    (void)json_object_set_new(result, "complete", json_boolean(k->x.problems == 0));
+    (void)json_object_set(result, "warnings", k->warnings);
+    return result;
 }

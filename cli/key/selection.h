@@ -32,7 +32,7 @@ struct key_copy {
 void key_copy_init(struct key_copy *k, struct cli *s, enum stored_operation operation);
 void key_copy_drop(struct key_copy *k);
 #define KEY_COPY_SCOPED __attribute__((cleanup(key_copy_drop))) struct key_copy
-/* Sets the exit code and releases `object`. With --json, prints it first and returns true. */
-bool key_copy_finish(struct key_copy *k, json_t *object);
+/* Sets the exit code, adds the copy's warnings to the command's result, and returns that. */
+json_t *key_copy_result(struct key_copy *k, json_t *result);
 
 #endif

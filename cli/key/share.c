@@ -82,11 +82,7 @@ static enum err send_and_store(struct cli *s,
     }
     e = cli_file_write(s, s->options.out, bytes_of(ciphertext, size), 0644, true);
     if (e == ERR_OK) {
-        if (s->options.json) {
-            l.rows = json_array();
-        } else {
-            l.rows = NULL;
-        }
+        l = key_listing_begin(s);
         const struct ringkeep_key secret = { .blob = m.blob.data, .blob_size = m.blob.size };
         e = end_with(s, &l, entry_store_secret(&store, &secret, list),
                      "storing the secret, without which the file that was written is of no use");
@@ -131,11 +127,7 @@ enum err cli_key_decapsulate(struct cli *s)
     TRY(find_one(s, &c, keyring_id, &m));
     struct key_owned k = { .key = { .object_id = m.found[0] } };
     TRY(key_owner_authorize(s, c, keyring_id, &k));
-    if (s->options.json) {
-        l.rows = json_array();
-    } else {
-        l.rows = NULL;
-    }
+    l = key_listing_begin(s);
     const struct ringkeep_unwrapping with = { .by = k.key,
                                               .mechanism = CKM_ML_KEM,
                                               .wrapped = ciphertext.data,

@@ -37,18 +37,14 @@ static void put_number(json_t *to, const char *field, uint64_t number)
     (void)json_object_set_new(to, field, json_integer((json_int_t)number));
 }
 
-/* Adds a time field: Unix seconds with --json, otherwise a date. Zero becomes null. */
-static void put_time(const struct cli *s, json_t *to, const char *field, uint64_t seconds)
+/* Adds a time in Unix seconds. Zero becomes null. */
+static void put_time(json_t *to, const char *field, uint64_t seconds)
 {
-    char date[FORMAT_TIME_SIZE];
-    format_time(seconds, date);
     (void)json_object_set_new(to, field,
-                              seconds == 0      ? json_null()
-                              : s->options.json ? json_integer((json_int_t)seconds)
-                                                : json_string(date));
+                              seconds == 0 ? json_null() : json_integer((json_int_t)seconds));
 }
 
-static void put_settings(const struct cli *s, json_t *to, const struct ringkeep_named *key)
+static void put_settings(json_t *to, const struct ringkeep_named *key)
 {
     put_text(to, "name", key->name);
     put_text(to, "type", key->type);
@@ -60,7 +56,7 @@ static void put_settings(const struct cli *s, json_t *to, const struct ringkeep_
     put_number(to, "min_encryption_version", key->settings.min_encryption_version);
     put_number(to, "min_available_version", key->settings.min_available_version);
     put_number(to, "rotate_period_s", key->settings.rotate_period_s);
-    put_time(s, to, "next_rotation", key->rotate_at_s);
+    put_time(to, "next_rotation", key->rotate_at_s);
     (void)json_object_set_new(to, "deletion_allowed", json_boolean(key->settings.deletion_allowed));
     (void)json_object_set_new(to, "derived", json_boolean(key->derived));
     if (named_context_since(key) != 0) {
@@ -124,7 +120,7 @@ static void put_attributes(json_t *to, const struct key_match *m)
     }
 }
 
-static void put_versions(const struct cli *s, json_t *to, const struct ringkeep_named *key)
+static void put_versions(json_t *to, const struct ringkeep_named *key)
 {
     const struct named_key *k = (const struct named_key *)key;
     json_t *rows = json_array();
@@ -134,7 +130,7 @@ static void put_versions(const struct cli *s, json_t *to, const struct ringkeep_
         json_t *row = json_object();
         put_number(row, "version", n);
         put_text(row, "object", hex_from(bytes_of(v.key_id, ID_SIZE), hex));
-        put_time(s, row, "created", v.created_s);
+        put_time(row, "created", v.created_s);
         (void)json_array_append_new(rows, row);
     }
     (void)json_object_set_new(to, "versions", rows);
@@ -200,39 +196,73 @@ void key_show_fields(struct cli *s, json_t *fields)
     }
 }
 
-static void print_fields(struct cli *s, json_t *all)
+static void times_to_dates(json_t *fields)
 {
-    if (s->options.json) {
-        output_json(s, all);
-        return;
+    static const char *const times[] = { "created", "next_rotation", "uses_known_since",
+                                         "last_refused" };
+    char date[FORMAT_TIME_SIZE];
+    for (size_t i = 0; i < sizeof times / sizeof times[0]; i++) {
+        const json_t *value = json_object_get(fields, times[i]);
+        if (json_is_integer(value)) {
+            format_time((uint64_t)json_integer_value(value), date);
+            (void)json_object_set_new(fields, times[i], json_string(date));
+        }
+    }
+}
+
+struct shown {
+    json_t *fields;
+    json_t *wording; /* what the text shows in place of a field's value; null omits the field */
+};
+
+static void print_text_of(struct cli *s, const void *arg)
+{
+    static const char *const omitted[] = { "ok", "public_key", "missing_keyrings", "enforced",
+                                           "kmip_deactivated_version" };
+    json_t *all = ((const struct shown *)arg)->fields,
+           *wording = ((const struct shown *)arg)->wording;
+    const json_t *versions = json_object_get(all, "versions");
+    for (size_t i = 0; i < sizeof omitted / sizeof omitted[0]; i++) {
+        (void)json_object_del(all, omitted[i]);
+    }
+    (void)json_object_update_existing(all, wording);
+    for (void *at = json_object_iter(wording); at != NULL;
+         at = json_object_iter_next(wording, at)) {
+        if (json_is_null(json_object_iter_value(at))) {
+            (void)json_object_del(all, json_object_iter_key(at));
+        }
+    }
+    times_to_dates(all);
+    for (size_t i = 0; i < json_array_size(versions); i++) {
+        times_to_dates(json_array_get(versions, i));
     }
     if (output_is_brief(s)) {
         key_show_brief(s, all);
     } else {
         key_show_fields(s, all);
     }
-    json_decref(all);
+}
+
+/* Takes ownership of `all`. `wording` may be NULL. */
+static enum err print_fields(struct cli *s, json_t *all, json_t *wording)
+{
+    output_section(s, print_text_of, &(struct shown){ all, wording });
+    return output_layout(s, all, NULL);
 }
 
 void key_show_after(struct cli *s, json_t *fields, const struct key_match *m)
 {
     put_attributes(fields, m);
-    print_fields(s, fields);
+    (void)print_fields(s, fields, NULL);
 }
 
-static json_t *fields_of(struct cli *s,
-                         const struct ringkeep_named *key,
+static json_t *fields_of(const struct ringkeep_named *key,
                          const struct key_match *m,
                          json_t *certificate)
 {
-    json_t *all;
-    if (s->options.json) {
-        all = json_pack("{sb}", "ok", 1);
-    } else {
-        all = json_object();
-    }
+    json_t *all = json_object();
     if (key != NULL) {
-        put_settings(s, all, key);
+        put_settings(all, key);
     }
     if (m != NULL) {
         put_attributes(all, m);
@@ -240,7 +270,7 @@ static json_t *fields_of(struct cli *s,
         (void)json_object_update(all, certificate);
     }
     if (key != NULL && m != NULL) {
-        put_versions(s, all, key);
+        put_versions(all, key);
     }
     return all;
 }
@@ -272,7 +302,7 @@ void key_show(struct cli *s, const struct ringkeep_named *key, const struct key_
     if (m == NULL && output_is_brief(s)) {
         print_row(s, key);
     } else {
-        print_fields(s, fields_of(s, key, m, NULL));
+        (void)print_fields(s, fields_of(key, m, NULL), NULL);
     }
 }
 
@@ -280,17 +310,17 @@ enum err key_show_configured(struct cli *s,
                              const struct record_store *store,
                              const struct key_match *m)
 {
-    json_auto_t *all = fields_of(s, m->named, m->named == NULL ? m : NULL, NULL);
+    json_auto_t *wording = json_object();
+    json_auto_t *all = fields_of(m->named, m->named == NULL ? m : NULL, NULL);
     if (m->named != NULL) {
-        put_versions(s, all, m->named);
+        put_versions(all, m->named);
     }
     key_reach_of_change(s, store, all);
-    TRY(key_restriction_describe(s, store, m, all));
+    TRY(key_restriction_describe(s, store, m, all, wording));
     if (json_object_get(all, "versions_differ") == NULL) {
         (void)json_object_del(all, "versions");
     }
-    print_fields(s, json_incref(all));
-    return ERR_OK;
+    return print_fields(s, json_incref(all), wording);
 }
 
 /* Shows what wrong authorization data has cost the key. Each keyring of an HA group has a count of
@@ -334,13 +364,12 @@ enum err cli_key_show(struct cli *s)
     if (m.class[0] != CKO_PUBLIC_KEY) {
         TRY(key_version_attach(s, c, id, &m));
     }
-    json_auto_t *certificate = json_object();
+    json_auto_t *certificate = json_object(), *wording = json_object();
     TRY(cert_describe_key(s, &(struct record_store){ c, id }, &m, certificate));
-    TRY(key_uses_describe(s, &(struct record_store){ c, id }, &m, certificate));
+    TRY(key_uses_describe(s, &(struct record_store){ c, id }, &m, certificate, wording));
     TRY(describe_attempts(s, &(struct record_store){ c, id }, &m, certificate));
-    json_auto_t *all = fields_of(s, m.named, &m, certificate);
+    json_auto_t *all = fields_of(m.named, &m, certificate);
     key_reach_of_reading(s, &(struct record_store){ c, id }, all);
-    TRY(key_restriction_describe(s, &(struct record_store){ c, id }, &m, all));
-    print_fields(s, json_incref(all));
-    return ERR_OK;
+    TRY(key_restriction_describe(s, &(struct record_store){ c, id }, &m, all, wording));
+    return print_fields(s, json_incref(all), wording);
 }

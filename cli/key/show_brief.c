@@ -257,21 +257,13 @@ void key_show_brief(const struct cli *s, json_t *fields)
     json_auto_t *lines = json_object(),
                 *versions = json_incref(json_object_get(fields, "versions"));
     struct lines l = { fields, lines };
-    size_t width = 0;
     drop(&l, "versions");
     add_identity(&l);
     add_versions(&l);
     add_rotation(&l);
     add_deletion(&l);
     add_others(&l);
-    for (void *at = json_object_iter(lines); at != NULL; at = json_object_iter_next(lines, at)) {
-        const size_t size = strlen(json_object_iter_key(at));
-        width = size > width ? size : width;
-    }
-    for (void *at = json_object_iter(lines); at != NULL; at = json_object_iter_next(lines, at)) {
-        const char *name = json_object_iter_key(at);
-        table_print_field(s->out, name, width, format_field(lines, name));
-    }
+    table_print_fields(s->out, lines);
     if (json_array_size(versions) > 0) {
         print_versions(s, versions);
     }

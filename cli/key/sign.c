@@ -324,17 +324,12 @@ static enum err output_signature(struct cli *s, struct bytes signature)
     char hex[2 * LIMIT_SIGNATURE + 1];
     if (s->options.out != NULL) {
         TRY(cli_file_write(s, s->options.out, signature, 0644, true));
-        client_use_ok(s);
-        return ERR_OK;
+        return output_ok(s);
     }
     (void)hex_from(signature, hex);
-    if (s->options.json) {
-        output_json(s, json_pack("{sbss}", "ok", 1,
-                                 command_is(s->command, "hmac") ? "hmac" : "signature", hex));
-    } else {
-        (void)fprintf(s->out, "%s\n", hex);
-    }
-    return ERR_OK;
+    return output_result(
+        s, json_pack("{ss}", command_is(s->command, "hmac") ? "hmac" : "signature", hex), "%s\n",
+        hex);
 }
 
 static enum err sign_file(struct cli *s, bool hmac)
@@ -459,8 +454,7 @@ static enum err verify_file(struct cli *s, bool hmac)
     TRY(cli_file_read(s, s->options.signature, LIMIT_SIGNATURE, &signature));
     TRY(begin_use(s, &c, &u));
     TRY(verify_versions(s, c, &u, buf_bytes(&signature)));
-    client_use_ok(s);
-    return ERR_OK;
+    return output_ok(s);
 }
 
 enum err cli_sign(struct cli *s)

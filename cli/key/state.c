@@ -98,21 +98,29 @@ static enum err survey_key(const struct record_store *store,
     return ERR_OK;
 }
 
-static void advise_binding(struct cli *s, const struct ringkeep_named *key)
+static void note_deactivation(struct cli *s, const void *arg)
 {
+    cli_note(s,
+             "a KMIP client has deactivated version %u of the key, so it never encrypts or signs "
+             "again, whatever --state says",
+             ((const struct survey *)arg)->deactivated);
+}
+
+static void advise_binding(struct cli *s, const void *arg)
+{
+    const struct ringkeep_named *key = arg;
     char name[sizeof key->name];
     memcpy(name, key->name, sizeof name);
     output_clean(name);
-    (void)fprintf(
-        s->err,
-        "ringkeep: note: the cluster does not enforce this key's settings yet. To bind it:\n");
+    cli_note(s, "the cluster does not enforce this key's settings yet. To bind it:");
     key_config_advise(s, name, " --enforce");
 }
 
 enum err key_restriction_describe(struct cli *s,
                                   const struct record_store *store,
                                   const struct key_match *m,
-                                  json_t *fields)
+                                  json_t *fields,
+                                  json_t *wording)
 {
     struct survey v;
     json_auto_t *rows = json_incref(json_object_get(fields, "versions"));
@@ -125,13 +133,9 @@ enum err key_restriction_describe(struct cli *s,
         shown = restriction_of(buf_bytes(&m->attributes)).flags;
     }
     (void)json_object_set_new(fields, "state", json_string(restriction_use_name(shown)));
-    if (v.deactivated != 0 && s->options.json) {
+    if (v.deactivated != 0) {
         (void)json_object_set_new(fields, "kmip_deactivated_version", json_integer(v.deactivated));
-    } else if (v.deactivated != 0) {
-        (void)fprintf(s->err,
-                      "ringkeep: note: a KMIP client has deactivated version %u of the key, so it "
-                      "never encrypts or signs again, whatever --state says\n",
-                      v.deactivated);
+        output_section(s, note_deactivation, &v);
     }
     if (v.mixed) {
         (void)json_object_set_new(fields, "versions_differ", json_true());
@@ -141,17 +145,18 @@ enum err key_restriction_describe(struct cli *s,
         (void)json_object_set_new(fields, "record_signatures",
                                   json_boolean(v.every & RESTRICTION_RECORDED));
     }
-    if (!s->options.json && (v.any & RESTRICTION_PROTECTED) != 0 &&
+    if ((v.any & RESTRICTION_PROTECTED) != 0 &&
         json_is_true(json_object_get(fields, "deletion_allowed"))) {
-        (void)json_object_set_new(fields, "deletion_allowed", json_string("no (protected)"));
+        (void)json_object_set_new(wording, "deletion_allowed", json_string("no (protected)"));
     }
     if (json_object_del(fields, "versions") == 0) { /* the table comes last */
         (void)json_object_set(fields, "versions", rows);
     }
-    if (m->named != NULL && m->named->revision != 0 && s->options.json) {
+    if (m->named != NULL && m->named->revision != 0) {
         (void)json_object_set_new(fields, "enforced", json_boolean(!v.unbound));
-    } else if (m->named != NULL && m->named->revision != 0 && v.unbound) {
-        advise_binding(s, m->named);
+        if (v.unbound) {
+            output_section(s, advise_binding, m->named);
+        }
     }
     return ERR_OK;
 }
@@ -168,10 +173,8 @@ void key_restriction_note_latest(struct cli *s,
     }
     memcpy(name, key->name, sizeof name);
     output_clean(name);
-    (void)fprintf(s->err,
-                  "ringkeep: note: the key is %s, and so is its new version %u. To enable the "
-                  "key:\n",
-                  restriction_use_name(state.flags), key->latest_version);
+    cli_note(s, "the key is %s, and so is its new version %u. To enable the key:",
+             restriction_use_name(state.flags), key->latest_version);
     key_config_advise(s, name, " --state enabled");
 }
 

@@ -43,10 +43,12 @@ enum err key_restriction_may_destroy(struct cli *s,
                                      const struct record_store *store,
                                      const struct ringkeep_named *key) MUST_USE;
 /* Adds the state to a key's fields and to their rows of versions. A note on standard error says
- * how to bind a key whose settings the core does not enforce. */
+ * how to bind a key whose settings the core does not enforce. `wording` is as for
+ * key_uses_describe. */
 enum err key_restriction_describe(struct cli *s,
                                   const struct record_store *store,
                                   const struct key_match *m,
-                                  json_t *fields) MUST_USE;
+                                  json_t *fields,
+                                  json_t *wording) MUST_USE;
 
 #endif

@@ -11,7 +11,6 @@
 #include "cli/key/recording.h"
 #include "client/transit/key_file.h"
 #include "cli/key/version.h"
-#include "cli/screen.h"
 #include "client/named/data_limits.h"
 #include "client/named/transit_name.h"
 
@@ -113,7 +112,7 @@ static void report_differences(const struct cli *s, const struct transit_file *f
     };
     for (size_t i = 0; i < sizeof notes / sizeof notes[0]; i++) {
         if (notes[i].applies) {
-            screen_printf(s->err, "ringkeep: note: %s\n", notes[i].text);
+            cli_note(s, "%s", notes[i].text);
         }
     }
 }
@@ -152,10 +151,8 @@ enum err key_transit_import(struct cli *s, struct buf *text)
     TRY(recording);
     report_differences(s, &f);
     if (!named_is_transit_name(name)) {
-        (void)fprintf(
-            s->err,
-            "ringkeep: warning: the transit API cannot reach a key of this name; import it with a "
-            "--label of letters, digits and '_', with '.' and '-' only between them\n");
+        cli_warning(s, "the transit API cannot reach a key of this name; import it with a --label "
+                       "of letters, digits and '_', with '.' and '-' only between them");
     }
     return ERR_OK;
 }

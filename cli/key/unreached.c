@@ -9,7 +9,6 @@
 #include "base/crypt/digest.h"
 #include "cli/key/config_advice.h"
 #include "cli/key/version.h"
-#include "cli/screen.h"
 #include "client/named/key.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/restriction_options.h"
@@ -83,11 +82,11 @@ static void warn_of_copy(const struct report *r, const uint8_t id[ID_SIZE], stru
                    use = r->change.flags & RESTRICTION_USE;
     const uint32_t shared =
         (flags & RESTRICTION_USE) > use ? missed : missed & ~(uint32_t)RESTRICTION_USE;
-    (void)fprintf(r->s->err,
-                  "ringkeep: warning: the keyring has another copy of this key%s, which the change "
-                  "did not reach (%s). To change it too:\n",
-                  is_secret ? ", judging by its check value" : "",
-                  restriction_text(missed, own, text));
+    cli_warning(r->s,
+                "the keyring has another copy of this key%s, which the change did not reach (%s). "
+                "To change it too:",
+                is_secret ? ", judging by its check value" : "",
+                restriction_text(missed, own, text));
     if (shared != 0 && key_version_owner(r->store, id, attributes, name)) {
         key_config_advise(r->s, name, "%s", restriction_options(shared, r->change.flags, options));
         missed &= restriction_effect(flags & RESTRICTION_OWN) > use ? RESTRICTION_USE : ~shared;
@@ -281,12 +280,11 @@ static enum err survey(struct report *r, const struct key_match *m)
 static void warn_of_unrecorded(const struct report *r)
 {
     if ((r->keys & (WAY_FOR_EXTRACTABLE | WAY_FOR_READABLE)) != 0) {
-        (void)fprintf(r->s->err,
-                      "ringkeep: warning: the key is extractable, and a copy that is wrapped signs "
-                      "without a record; to prevent that, set its CKA_EXTRACTABLE to false\n");
+        cli_warning(r->s, "the key is extractable, and a copy that is wrapped signs without a "
+                          "record; to prevent that, set its CKA_EXTRACTABLE to false");
     } else if (r->was_outside) {
-        (void)fprintf(r->s->err, "ringkeep: warning: the key was imported or once extractable, and "
-                                 "a copy outside the cluster signs without a record\n");
+        cli_warning(r->s, "the key was imported or once extractable, and a copy outside the "
+                          "cluster signs without a record");
     }
 }
 
@@ -295,10 +293,9 @@ static void warn_of_raw_rsa(const struct report *r)
     struct ringkeep_policies p;
     if (ringkeep_policies(r->store->client, r->store->keyring_id, &p) != ERR_OK ||
         p.keyring[POLICY_RAW_RSA] != 0) {
-        (void)fprintf(r->s->err,
-                      "ringkeep: warning: under the policy raw_rsa=1, this decrypt-only key can "
-                      "still sign through raw decryption (CKM_RSA_X_509); to prevent that, disable "
-                      "the key, or set raw_rsa=0 if no application needs it\n");
+        cli_warning(r->s, "under the policy raw_rsa=1, this decrypt-only key can still sign "
+                          "through raw decryption (CKM_RSA_X_509); to prevent that, disable the "
+                          "key, or set raw_rsa=0 if no application needs it");
     }
 }
 
@@ -344,11 +341,11 @@ static void warn_of_absent(const struct report *r)
         asked = true;
         if (cluster >= LIMIT_CLUSTERS || cluster == m->cluster) {
             output_clean(m->name);
-            screen_printf(r->s->err,
-                          "ringkeep: warning: member %s does not serve, and may lack this change. "
-                          "Until it catches up, a client that reaches no other member can use the "
-                          "key there as before; only a strict keyring prevents that\n",
-                          m->name);
+            cli_warning(r->s,
+                        "member %s does not serve, and may lack this change. Until it catches up, "
+                        "a client that reaches no other member can use the key there as before; "
+                        "only a strict keyring prevents that",
+                        m->name);
         }
     }
     free(members);
@@ -364,7 +361,7 @@ static void note_ways(const struct report *r)
         if (text != NULL && (*noted & 1u << way) == 0) {
             *noted |= 1u << way;
             (void)fprintf(r->s->err, "%s%s",
-                          first ? "ringkeep: note: the change does not reach " : "; nor ", text);
+                          first ? CLI_NOTE "the change does not reach " : "; nor ", text);
             first = false;
         }
     }
@@ -383,10 +380,10 @@ enum err key_unreached_report(struct cli *s,
     const bool records = (change.flags & RESTRICTION_RECORDED) != 0;
     const enum err e = survey(&r, m);
     if (r.copies > COPIES_LISTED) {
-        (void)fprintf(s->err,
-                      "ringkeep: warning: %zu more copies were not reached; change those above, "
-                      "and repeat the command to list the next\n",
-                      r.copies - COPIES_LISTED);
+        cli_warning(s,
+                    "%zu more copies were not reached; change those above, and repeat the command "
+                    "to list the next",
+                    r.copies - COPIES_LISTED);
     }
     if (records) {
         warn_of_unrecorded(&r);
@@ -405,10 +402,10 @@ enum err key_unreached_report(struct cli *s,
             s, e, "signatures are recorded, but the search for copies of the key failed");
     }
     if (e != ERR_OK) {
-        (void)fprintf(s->err,
-                      "ringkeep: warning: stored copies of the key are unchanged, and the search "
-                      "for them failed: %s; repeat the command to list them\n",
-                      err_text(e));
+        cli_warning(s,
+                    "stored copies of the key are unchanged, and the search for them failed: %s; "
+                    "repeat the command to list them",
+                    err_text(e));
     }
     return ERR_OK;
 }

@@ -9,7 +9,6 @@
 #include "cli/key/held.h"
 #include "cli/key/version.h"
 #include "cli/loss.h"
-#include "cli/screen.h"
 #include "client/named/key.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/restriction.h"
@@ -132,17 +131,10 @@ void key_idle_explain(struct cli *s, const struct client_uses *u, enum key_idle 
     (void)fprintf(s->err, "  %zu %s: %s%s\n", count, reasons[idle].name, reasons[idle].text, date);
 }
 
-static void put_time(json_t *row, const char *field, uint64_t seconds, bool as_date)
+static void put_time(json_t *row, const char *field, uint64_t seconds)
 {
-    char date[FORMAT_TIME_SIZE];
-    json_t *value = json_null();
-    if (seconds != 0 && as_date) {
-        format_time(seconds, date);
-        value = json_string(date);
-    } else if (seconds != 0) {
-        value = json_integer((json_int_t)seconds);
-    }
-    (void)json_object_set_new(row, field, value);
+    (void)json_object_set_new(row, field,
+                              seconds == 0 ? json_null() : json_integer((json_int_t)seconds));
 }
 
 json_t *key_uses_gaps(struct cli *s, const struct client_uses *u, uint64_t period_s)
@@ -160,8 +152,7 @@ json_t *key_uses_gaps(struct cli *s, const struct client_uses *u, uint64_t perio
         if (s != NULL) {
             format_time(from_s, from);
             format_time(g->to_s, to);
-            (void)fprintf(s->err, "ringkeep: gap: one member's uses from %s to %s may be missing\n",
-                          from, to);
+            cli_remark(s, "gap: one member's uses from %s to %s may be missing", from, to);
         }
     }
     return all;
@@ -184,12 +175,12 @@ void key_usage_put(const struct key_usage *k, json_t *row)
 {
     struct client_use use = k->use;
     (void)json_object_set_new(row, "use_state", json_string(key_usage_state(k)));
-    put_time(row, "last_used", use.last_s, false);
+    put_time(row, "last_used", use.last_s);
     put_client(row, "last_client", use.client);
-    put_time(row, "uses_known_since", key_usage_since(k), false);
-    put_time(row, "last_refused", use.refused_s, false);
+    put_time(row, "uses_known_since", key_usage_since(k));
+    put_time(row, "last_refused", use.refused_s);
     put_client(row, "last_refused_client", use.refused_client);
-    put_time(row, "refusals_known_since", refusals_since(k), false);
+    put_time(row, "refusals_known_since", refusals_since(k));
 }
 
 void key_usage_text(const json_t *row, char out[KEY_USAGE_TEXT])
@@ -217,16 +208,14 @@ void key_usage_text(const json_t *row, char out[KEY_USAGE_TEXT])
 void key_uses_warn(struct cli *s, const struct client_uses *u)
 {
     if (u->silent > 0) {
-        (void)fprintf(s->err,
-                      "ringkeep: warning: key uses may be missing, because %u of the members "
-                      "did not answer\n",
-                      u->silent);
+        cli_warning(s, "key uses may be missing, because %u of the members did not answer",
+                    u->silent);
     }
     if (u->group != NULL) {
-        screen_printf(s->err,
-                      "ringkeep: warning: these are the key uses in one keyring of an HA group; "
-                      "give the group '%s' to see all\n",
-                      u->group);
+        cli_warning(
+            s,
+            "these are the key uses in one keyring of an HA group; give the group '%s' to see all",
+            u->group);
     }
 }
 
@@ -268,32 +257,34 @@ static enum err read_usage(const struct record_store *store,
 }
 
 /* For a person, the lines about refusals and holders appear only where they say something. */
-static void reword_refusals(const struct key_usage *k, json_t *fields)
+static void reword_refusals(const struct key_usage *k, json_t *wording)
 {
     char date[FORMAT_TIME_SIZE];
-    (void)json_object_del(fields, "refusals_known_since");
+    (void)json_object_set_new(wording, "refusals_known_since", json_null());
     if (!k->held) {
-        (void)json_object_del(fields, "held_by");
+        (void)json_object_set_new(wording, "held_by", json_null());
     }
     if (k->use.refused_s != 0) {
-        put_time(fields, "last_refused", k->use.refused_s, true);
         return;
     }
-    (void)json_object_del(fields, "last_refused_client");
-    if (!k->restricted) {
-        (void)json_object_del(fields, "last_refused");
-    } else if (refusals_since(k) == 0) {
-        (void)json_object_set_new(fields, "last_refused", json_string("unknown"));
-    } else {
-        format_time(refusals_since(k), date);
-        (void)json_object_set_new(fields, "last_refused", json_sprintf("none since %s", date));
-    }
+    format_time(refusals_since(k), date);
+    (void)json_object_set_new(wording, "last_refused_client", json_null());
+    (void)json_object_set_new(wording, "last_refused",
+                              !k->restricted           ? json_null()
+                              : refusals_since(k) == 0 ? json_string("unknown")
+                                                       : json_sprintf("none since %s", date));
+}
+
+static void warn_of_uses(struct cli *s, const void *uses)
+{
+    key_uses_warn(s, uses);
 }
 
 enum err key_uses_describe(struct cli *s,
                            const struct record_store *store,
                            const struct key_match *m,
-                           json_t *fields)
+                           json_t *fields,
+                           json_t *wording)
 {
     BUF_SCOPED ids = { 0 };
     CLIENT_USES_SCOPED all = { 0 };
@@ -308,20 +299,17 @@ enum err key_uses_describe(struct cli *s,
                         .created_s;
     }
     TRY(read_usage(store, buf_bytes(&ids), &all, &k));
-    put_time(fields, "created", created_s != 0 ? created_s : k.created_s, !s->options.json);
+    put_time(fields, "created", created_s != 0 ? created_s : k.created_s);
     k.restricted =
         (restriction_shown(restriction_of(buf_bytes(&m->attributes))) & RESTRICTION_USE) != 0;
     k.held = key_holders_find(store, &all, buf_bytes(&ids)).held;
     key_usage_put(&k, fields);
     key_usage_put_holder(&k, fields);
-    if (!s->options.json) {
-        key_uses_warn(s, &all);
-        key_usage_text(fields, text);
-        (void)json_object_del(fields, "use_state");
-        (void)json_object_set_new(fields, "last_used", json_string(text));
-        put_time(fields, "uses_known_since", key_usage_since(&k), true);
-        reword_refusals(&k, fields);
-    }
+    output_section(s, warn_of_uses, &all);
+    key_usage_text(fields, text);
+    (void)json_object_set_new(wording, "use_state", json_null());
+    (void)json_object_set_new(wording, "last_used", json_string(text));
+    reword_refusals(&k, wording);
     return ERR_OK;
 }
 

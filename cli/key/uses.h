@@ -64,12 +64,14 @@ void key_usage_text(const json_t *row, char out[KEY_USAGE_TEXT]);
 
 /* Says on standard error why uses may be missing, if they may. */
 void key_uses_warn(struct cli *s, const struct client_uses *u);
-/* Adds the creation and last use to the fields of `key show`. */
+/* Adds the creation and last use to the fields of `key show`. `wording` receives what the text
+ * shows in place of a field, or null if it omits the field. */
 struct key_match;
 enum err key_uses_describe(struct cli *s,
                            const struct record_store *store,
                            const struct key_match *m,
-                           json_t *fields) MUST_USE;
+                           json_t *fields,
+                           json_t *wording) MUST_USE;
 /* Appends the ids of the objects of a named key's versions up to `last`. */
 enum err key_uses_list_versions(const struct ringkeep_named *named,
                                 uint32_t last,

@@ -185,8 +185,7 @@ enum err cli_key_wrap(struct cli *s)
     key_owner_release(c, id, &k);
     TRY(e);
     TRY(cli_file_write(s, s->options.out, bytes_of(wrapped, size), 0600, true));
-    client_use_ok(s);
-    return ERR_OK;
+    return output_ok(s);
 }
 
 /* Adds the type with its size, curve or parameter set, so that the core refuses any other key. */
@@ -271,7 +270,7 @@ enum err cli_key_unwrap(struct cli *s)
     TRY(choose_mechanism(s, &by.attributes, &list, &mechanism, &parameter));
     struct key_owned k = { .key = { .object_id = by.found[0] } };
     TRY(key_owner_authorize(s, c, id, &k));
-    struct key_listing l = { .s = s, .rows = s->options.json ? json_array() : NULL };
+    struct key_listing l = key_listing_begin(s);
     const struct ringkeep_unwrapping with = { k.key,          mechanism,    parameter.data,
                                               parameter.size, wrapped.data, wrapped.size,
                                               list.data,      list.size,    true };

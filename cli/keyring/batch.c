@@ -210,7 +210,7 @@ static enum err take_part(struct batch *b, const struct cli_reply *r, unsigned c
     }
     b->existing += count - made;
     if (!progress_show(&b->progress, b->made + b->existing)) {
-        (void)fprintf(b->s->err, "ringkeep: %u of %u\n", b->made + b->existing, b->count);
+        cli_remark(b->s, "%u of %u", b->made + b->existing, b->count);
     }
     return ERR_OK;
 }
@@ -278,13 +278,10 @@ static enum err prepare(struct batch *b)
 static void show(const struct batch *b)
 {
     struct cli *s = b->s;
-    if (s->options.json) {
-        output_json(s, json_pack("{s:b,s:i,s:i}", "ok", 1, "made", (int)b->made, "there_already",
-                                 (int)b->existing));
-        return;
-    }
-    (void)fprintf(s->out, "made           %u\nthere already  %u\nlabels         %s-1 .. %s-%u\n",
-                  b->made, b->existing, s->argument[0], s->argument[0], b->count);
+    (void)output_result(
+        s, json_pack("{s:i,s:i}", "made", (int)b->made, "there_already", (int)b->existing),
+        "made           %u\nthere already  %u\nlabels         %s-1 .. %s-%u\n", b->made,
+        b->existing, s->argument[0], s->argument[0], b->count);
 }
 
 static enum err make_all(struct batch *b)

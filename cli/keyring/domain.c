@@ -29,16 +29,11 @@ enum err cli_domain_new(struct cli *s)
     secret.data[secret.size++] = '\n';
     TRY(cli_file_write(s, s->argument[0], bytes_of(secret.data, secret.size), 0600, false));
     (void)hex_from(bytes_of(id, ID_SIZE), hex);
-    if (s->options.json) {
-        output_json(s, json_pack("{sbss}", "ok", 1, "domain_id", hex));
-    } else {
-        (void)fprintf(
-            s->out,
-            "domain id: %s\nnext: for each keyring, run ringkeep domain add KEYRING LABEL "
-            "--secret-pin-file FILE\n",
-            hex);
-    }
-    return ERR_OK;
+    return output_result(
+        s, json_pack("{ss}", "domain_id", hex),
+        "domain id: %s\nnext: for each keyring, run ringkeep domain add KEYRING LABEL "
+        "--secret-pin-file FILE\n",
+        hex);
 }
 
 static enum err read_secret(struct cli *s, struct cli_password *out, uint8_t id[ID_SIZE])

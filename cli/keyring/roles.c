@@ -96,17 +96,15 @@ enum err cli_keyring_password(struct cli *s)
                                   &(struct role_change){ s->argument[0], role, &before, &after }));
     const bool has_keys = !unused && !is_empty(c, id, role, &after);
     if (has_keys && role != ROLE_KRSO) {
-        (void)fprintf(
-            s->err, "ringkeep: note: restart the running applications that use this password, or "
-                    "their next login fails; 'ringkeep app rotate' changes it without an outage\n");
+        cli_note(s, "restart the running applications that use this password, or their next login "
+                    "fails; 'ringkeep app rotate' changes it without an outage");
     }
     if (has_keys) {
-        (void)fprintf(s->err, "ringkeep: note: existing keys stay at risk from anyone who has both "
-                              "the old password and a copy of the cluster's data; if that password "
-                              "was compromised, create a new keyring\n");
+        cli_note(s,
+                 "existing keys stay at risk from anyone who has both the old password and a copy "
+                 "of the cluster's data; if that password was compromised, create a new keyring");
     }
-    client_use_ok(s);
-    return ERR_OK;
+    return output_ok(s);
 }
 
 /* Logs in as the role that manages `role`: the KRSO for the KRCO, and otherwise the KRCO. */
@@ -154,8 +152,7 @@ enum err cli_role_set(struct cli *s)
     if (e != ERR_OK) {
         return client_use_fail(s, e, "role set");
     }
-    client_use_ok(s);
-    return ERR_OK;
+    return output_ok(s);
 }
 
 static enum err preview_remove(struct cli *s,
@@ -192,8 +189,7 @@ enum err cli_role_remove(struct cli *s)
     if (e != ERR_OK) {
         return client_use_fail(s, e, "role remove");
     }
-    client_use_ok(s);
-    return ERR_OK;
+    return output_ok(s);
 }
 
 static const char *state_of(const struct ringkeep_role *r)
@@ -212,9 +208,8 @@ static const char *state_of(const struct ringkeep_role *r)
 
 static void show_text(struct cli *s, const struct ringkeep_role *r)
 {
-    (void)fprintf(s->out, "%-5s %-25s tries left %-3u wait %llu s%s\n", role_name(r->role),
-                  state_of(r), r->tries_left, (unsigned long long)r->wait_s,
-                  r->resettable ? "" : "  no reset");
+    output_text(s, "%-5s %-25s tries left %-3u wait %llu s%s\n", role_name(r->role), state_of(r),
+                r->tries_left, (unsigned long long)r->wait_s, r->resettable ? "" : "  no reset");
 }
 
 #define ROLE_COLUMNS "%-4s  %-24s  %-13s  %-8s  %s\n"
@@ -249,7 +244,7 @@ enum err cli_keyring_roles_as_client(struct cli *s)
     if (e != ERR_OK) {
         return client_use_fail(s, e, s->command->name);
     }
-    const bool terminal = !s->options.json && output_is_terminal(s);
+    const bool terminal = output_is_terminal(s);
     if (terminal) {
         (void)fprintf(s->out, ROLE_COLUMNS, "ROLE", "STATE", "ATTEMPTS LEFT", "WAIT (S)", "RESET");
     }
@@ -258,14 +253,9 @@ enum err cli_keyring_roles_as_client(struct cli *s)
         (void)json_array_append_new(rows, row_json(&row[i]));
         if (terminal) {
             show_on_terminal(s, &row[i]);
-        } else if (!s->options.json) {
+        } else {
             show_text(s, &row[i]);
         }
     }
-    if (s->options.json) {
-        output_json(s, json_pack("{sb so}", "ok", 1, "rows", rows));
-    } else {
-        json_decref(rows);
-    }
-    return ERR_OK;
+    return output_values(s, "{so}", "rows", rows);
 }

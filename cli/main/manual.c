@@ -109,7 +109,7 @@ static enum err write_document(struct cli *s, cli_command_cb put_document)
 {
     char *text = NULL;
     size_t size = 0;
-    if (!s->options.json || put_document == manual_openapi) {
+    if (!output_is_json(s) || put_document == manual_openapi) {
         return put_document(s);
     }
     struct cli inner = { .out = open_memstream(&text, &size), .err = s->err };
@@ -121,7 +121,7 @@ static enum err write_document(struct cli *s, cli_command_cb put_document)
         e = ERR_NOMEM;
     }
     if (e == ERR_OK) {
-        output_json(s, json_pack("{sb ss}", "ok", 1, "text", text));
+        e = output_values(s, "{ss}", "text", text);
     }
     free(text);
     return e;

@@ -11,13 +11,9 @@
 
 static enum err run_command(struct cli *s)
 {
-    if (s->options.version && s->options.json) {
-        output_json(s, json_pack("{sb ss}", "ok", true, "version", RINGKEEP_VERSION));
-        return ERR_OK;
-    }
     if (s->options.version) {
-        (void)fprintf(s->out, "ringkeep %s\n", RINGKEEP_VERSION);
-        return ERR_OK;
+        return output_result(s, json_pack("{ss}", "version", RINGKEEP_VERSION), "ringkeep %s\n",
+                             RINGKEEP_VERSION);
     }
     if (s->options.help) {
         return cli_help(s);
@@ -32,7 +28,9 @@ int cli_run(struct cli *s, int argc, char **argv)
     const bool json = options_name_json(argv, (size_t)argc);
     enum err e = options_parse(s, argc, argv);
     /* Parsing stops at the first error, which may precede --json. */
-    s->options.json = s->options.json || (e != ERR_OK && json);
+    if (e != ERR_OK && json) {
+        s->options.json = true;
+    }
     if (e == ERR_OK) {
         e = run_command(s);
     }
@@ -40,7 +38,7 @@ int cli_run(struct cli *s, int argc, char **argv)
         e = cli_error(s, e, "%s", syserr_text(e));
     }
     password_hint(s, e);
-    if (e != ERR_OK && s->options.json) {
+    if (e != ERR_OK) {
         output_failure(s, e);
     }
     if ((fflush(s->out) != 0 || ferror(s->out) != 0) && e == ERR_OK) {

@@ -90,9 +90,9 @@ static enum err try_command(struct shell_session *p, const struct line_words *w)
  * and returns the exit code. */
 static int end_line(const struct shell_session *p, const struct line_words *w, enum err e)
 {
-    if (options_name_json(w->word, w->count)) {
-        output_failure(p->s, e);
-    }
+    struct cli line = { .out = p->s->out };
+    line.options.json = options_name_json(w->word, w->count);
+    output_failure(&line, e);
     return cli_exit_code(e);
 }
 
@@ -146,7 +146,7 @@ static int run_words(struct shell_session *p, struct line_words *w)
     inner.options.socket = s->options.socket;
     inner.options.via = s->options.via;
     inner.options.pins = s->options.pins;
-    inner.options.json = s->options.json;
+    inner.options.json = output_is_json(s);
     return cli_run(&inner, (int)w->count + 1, argv);
 }
 

@@ -114,11 +114,11 @@ static void keep_domain(struct cli *s, const struct cli_password *domain, bool u
         (void)remove(file);
     }
     if (unsure) {
-        (void)fprintf(s->err,
-                      "ringkeep: the cluster may have been created; check with 'ringkeep status'. "
-                      "If it exists, keep its cluster secret%s%s. Otherwise discard the secret and "
-                      "create the cluster again\n",
-                      file != NULL ? " in " : "", file != NULL ? file : "");
+        cli_remark(
+            s,
+            "the cluster may have been created; check with 'ringkeep status'. If it exists, keep "
+            "its cluster secret%s%s. Otherwise discard the secret and create the cluster again",
+            file != NULL ? " in " : "", file != NULL ? file : "");
     }
 }
 
@@ -193,7 +193,7 @@ enum err operation_join(struct cli *s, struct cli_ask ask, bool non_voting, stru
     const Ringkeep__AdminField *warning = admin_socket_field(r, "warning");
     if (warning != NULL && warning->text != NULL) {
         output_clean(warning->text);
-        (void)fprintf(s->err, "ringkeep: %s\n", warning->text);
+        cli_remark(s, "%s", warning->text);
     }
     return join_follow_transfer(s, r);
 }

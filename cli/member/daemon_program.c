@@ -116,7 +116,7 @@ enum err cli_check(struct cli *s)
         return check_client_config(s, s->argument[0]);
     }
     char *const argv[] = { argument("ringkeepd"), argument("--check"), argument(s->argument[0]),
-                           s->options.json ? argument("--json") : NULL, NULL };
+                           output_is_json(s) ? argument("--json") : NULL, NULL };
     return exec_program(s, argv);
 }
 
@@ -125,10 +125,7 @@ enum err cli_cluster_recover(struct cli *s)
     /* Without the confirmation code, ringkeepd only reports the state, which serves as the dry
      * run. */
     const bool confirms = s->argument_count > 1 && !s->options.dry_run;
-    char *json = NULL;
-    if (s->options.json) {
-        json = argument("--json");
-    }
+    char *json = output_is_json(s) ? argument("--json") : NULL;
     char *const argv[] = { argument("ringkeepd"),
                            argument("--config"),
                            argument(s->argument[0]),

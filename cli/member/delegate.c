@@ -31,11 +31,7 @@ enum err cli_delegate(struct cli *s)
     }
     TRY(cli_file_write(s, s->options.out, bytes_of_text(token->text), 0600, true));
     const char *until = ends == NULL || ends->text == NULL ? "" : ends->text;
-    if (s->options.json) {
-        output_json(s, json_pack("{sb so? ss}", "ok", 1, "file", json_string(s->options.out),
-                                 "ends", until));
-    } else {
-        (void)fprintf(s->out, "written  %s\nends     %s\n", s->options.out, until);
-    }
-    return ERR_OK;
+    return output_result(s,
+                         json_pack("{so? ss}", "file", json_string(s->options.out), "ends", until),
+                         "written  %s\nends     %s\n", s->options.out, until);
 }

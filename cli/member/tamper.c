@@ -139,8 +139,7 @@ static enum err show_state(struct cli *s, const char *state, const char *next)
 static enum err show_decommissioned(struct cli *s, const struct control *reply)
 {
     if (reply->text[0] != '\0') {
-        (void)fprintf(s->err, "ringkeep: warning: %s. If no member needs the file, shred it\n",
-                      reply->text);
+        cli_warning(s, "%s. If no member needs the file, shred it", reply->text);
     }
     return show_state(s, "decommissioned",
                       "remove this member with 'ringkeep member delete' on another member");
@@ -262,9 +261,8 @@ enum err cli_stm_transport(struct cli *s)
     }
     const enum err e = ask(directory, &m);
     if (e != ERR_OK) {
-        (void)fprintf(
-            s->err, "ringkeep: the state may be sealed already; keep this for 'stm recover': %s\n",
-            file != NULL ? file : shown.text);
+        cli_remark(s, "the state may be sealed already; keep this for 'stm recover': %s",
+                   file != NULL ? file : shown.text);
         return explain(s, e, &m);
     }
     cli_fields_begin(&a);

@@ -194,7 +194,7 @@ static enum err check_binding(const struct move *x)
                            x->enrolled ? "use 'ringkeep hsm tpm remove', and only then " : "");
     }
     if (binding != TPM_BOUND) {
-        (void)fprintf(x->s->err, "ringkeep: warning: %s\n", tpm_binding_warning(binding));
+        cli_warning(x->s, "%s", tpm_binding_warning(binding));
     }
     return ERR_OK;
 }
@@ -224,10 +224,10 @@ static enum err give_up_file(const struct move *x)
     if (!mtk_claim_of_other(x->file, x->directory_path, who)) {
         return file_erase(x->file);
     }
-    (void)fprintf(x->s->err,
-                  "ringkeep: warning: %s was not erased, because it is also the MTK of %s. If no "
-                  "member needs the file, shred it\n",
-                  x->file, who);
+    cli_warning(x->s,
+                "%s was not erased, because it is also the MTK of %s. If no member needs the file, "
+                "shred it",
+                x->file, who);
     return ERR_OK;
 }
 
@@ -263,8 +263,8 @@ static enum err enroll(struct move *x, const char *pcrs)
         TRY(record_choice(x, is_measured(&x->fresh)));
     }
     if (is_measured(&x->fresh)) {
-        (void)fputs("ringkeep: note: an update that changes these PCRs makes the TPM withhold the "
-                    "MTK; before one, see docs/operations/tamper.md\n",
+        (void)fputs(CLI_NOTE "an update that changes these PCRs makes the TPM withhold the MTK; "
+                             "before one, see docs/operations/tamper.md\n",
                     x->s->err);
     }
     if (file_has_key(x)) {

@@ -149,7 +149,7 @@ static enum err unseal(struct cli *s, struct unsealer *u)
         u->sealed_ms = 0;
     }
     TRY(e);
-    (void)fprintf(s->err, "ringkeep: logged in with the stored CO password\n");
+    cli_remark(s, "logged in with the stored CO password");
     return ERR_OK;
 }
 
@@ -163,7 +163,7 @@ static enum err poll_member(struct cli *s, struct unsealer *u)
     char line[LIMIT_NAME];
     (void)snprintf(line, sizeof line, "%s", state);
     output_clean(line);
-    (void)fprintf(s->err, "ringkeep: member state: %s\n", line);
+    cli_remark(s, "member state: %s", line);
     if (state_member_of(state) == STATE_MEMBER_AUTHORIZED) {
         return prepare(s, u);
     }
@@ -275,8 +275,7 @@ static void note_login(struct cli *s, struct unseal_login *login, enum err resul
 {
     login->accepted = result == ERR_OK;
     if ((login->accepted || result == ERR_PIN_INCORRECT) && unseal_login_note(login) != ERR_OK) {
-        (void)fprintf(s->err, "ringkeep: warning: cannot record this login in %s\n",
-                      UNSEAL_STATE_DIRECTORY);
+        cli_warning(s, "cannot record this login in %s", UNSEAL_STATE_DIRECTORY);
     }
 }
 
@@ -327,7 +326,7 @@ enum err cli_cluster_authorize(struct cli *s)
                          "--watch reads the CO password whenever it needs it: give --co-pin-file "
                          "FILE or --secrets FILE");
     }
-    if (s->seals || s->options.json) {
+    if (s->seals || output_is_json(s)) {
         return cli_error(s, ERR_USAGE, "--watch only writes a log: omit --json and 'seal'");
     }
     return keep_unsealed(s);

@@ -28,10 +28,7 @@ void unseal_service_pin(const struct cli *s, const struct known_core *core)
         return;
     }
     if (known_cores_replace(&service, core) != ERR_OK) {
-        (void)fprintf(
-            s->err,
-            "ringkeep: warning: ringkeep-authorize still trusts the previous core; remove %s\n",
-            file);
+        cli_warning(s, "ringkeep-authorize still trusts the previous core; remove %s", file);
     }
 }
 
@@ -90,11 +87,10 @@ enum err unseal_service_test(struct cli *s)
             cli_error(s, ERR_REFUSED, "systemd cannot decrypt the stored CO password; run: %s",
                       UNSEAL_FIX));
     if (result == UNSEAL_OPENS_BY_PCRS) {
-        (void)fprintf(s->err,
-                      "ringkeep: warning: the stored CO password is bound to boot measurements, "
-                      "which an update can change; run: %s\n",
-                      UNSEAL_FIX);
+        cli_warning(s,
+                    "the stored CO password is bound to boot measurements, which an update can "
+                    "change; run: %s",
+                    UNSEAL_FIX);
     }
-    client_use_ok(s);
-    return ERR_OK;
+    return output_ok(s);
 }

@@ -150,8 +150,7 @@ enum err cli_module_bind(struct cli *s)
         }
         TRY(bind_listed(&b));
         if (!all || ids.size == 0) {
-            client_use_ok(s);
-            return ERR_OK;
+            return output_ok(s);
         }
     }
     return client_use_fail(s, ERR_CONFLICT, s->command->name);

@@ -95,8 +95,7 @@ enum err cli_module_sign(struct cli *s)
     TRY(read_module(s, LIMIT_MODULE_CODE, &code));
     TRY(module_sign_code(s, buf_bytes(&code), &file));
     TRY(cli_file_write(s, s->options.out, buf_bytes(&file), 0644, true));
-    client_use_ok(s);
-    return ERR_OK;
+    return output_ok(s);
 }
 
 static enum err check_publisher(struct cli *s, const struct module_entry *entry)

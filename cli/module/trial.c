@@ -161,9 +161,7 @@ static enum err run_trial(struct cli *s, struct trial *t, json_t *rows)
         s->problem = s->problem || !ok;
         (void)json_array_append_new(rows,
                                     json_pack("{sbss}", "ok", ok, ok ? "output" : "error", text));
-        if (!s->options.json) {
-            (void)fprintf(s->out, "%s: %s\n", s->argument[i], text);
-        }
+        output_text(s, "%s: %s\n", s->argument[i], text);
     }
     return ERR_OK;
 }
@@ -179,10 +177,6 @@ enum err cli_module_test(struct cli *s)
     buf_drop(&t.input);
     secret_drop(&t.output);
     TRY(e);
-    if (s->options.json) {
-        output_json(s, json_pack("{sbsO}", "ok", 1, "rows", rows));
-    } else if (s->argument_count == 1) {
-        client_use_ok(s);
-    }
-    return ERR_OK;
+    return output_result(s, json_pack("{sO}", "rows", rows), "%s",
+                         s->argument_count == 1 ? "ok\n" : "");
 }

@@ -101,11 +101,7 @@ static enum err call_into_file(struct cli *s, struct bytes input)
     TRY(staged_open(s, s->options.out, &file));
     TRY(invoke(s, &t, input, &output, &size));
     TRY(staged_write(s, &file, bytes_of(output.data, size)));
-    TRY(staged_commit(s, &file));
-    if (!file.direct || s->options.json) {
-        client_use_ok(s);
-    }
-    return ERR_OK;
+    return staged_finish(s, &file);
 }
 
 enum err cli_module_call(struct cli *s)
@@ -119,10 +115,6 @@ enum err cli_module_call(struct cli *s)
         return call_into_file(s, buf_bytes(&input));
     }
     TRY(module_call_hex(s, buf_bytes(&input), &hex));
-    if (s->options.json) {
-        output_json(s, json_pack("{sbss}", "ok", 1, "output", (const char *)hex.data));
-    } else {
-        (void)fprintf(s->out, "%s\n", (const char *)hex.data);
-    }
-    return ERR_OK;
+    return output_result(s, json_pack("{ss}", "output", (const char *)hex.data), "%s\n",
+                         (const char *)hex.data);
 }

@@ -167,6 +167,14 @@ static enum err adopt_one(struct adoption *a, struct adopt_object *o)
 
 enum result { COPIED, PRESENT, LEFT, RESULTS };
 
+/* The row takes the line of the progress bar, which is then drawn again at once. */
+static void erase_bar(struct cli *s, const void *bar)
+{
+    (void)s;
+    progress_clear();
+    (*(struct progress *const *)bar)->drawn_ms = 0;
+}
+
 static void show(const struct adoption *a,
                  const struct adopt_object *o,
                  enum result result,
@@ -194,17 +202,13 @@ static void show(const struct adoption *a,
     }
     const struct bytes id = adopt_get(&o->template, CKA_ID);
     const char *label = format_label(adopt_get(&o->template, CKA_LABEL)), *hex = format_key_id(id);
-    if (a->s->options.json) {
-        (void)json_array_append_new(
-            rows, json_pack("{ssssso?ssssss}", "result", results[result], "class", class, "label",
-                            json_string(label), "id", hex, "note", note, "source_trust", o->trust));
-        return;
-    }
-    progress_clear();
-    (void)fprintf(a->s->out, "%-11s  %s '%s'%s%s%s%s\n", results[result], class, label,
-                  id.size > 0 ? " id " : "", hex, note[0] != '\0' ? ": " : "", note);
+    (void)json_array_append_new(rows, json_pack("{ssssso?ssssss}", "result", results[result],
+                                                "class", class, "label", json_string(label), "id",
+                                                hex, "note", note, "source_trust", o->trust));
+    output_text(a->s, "%-11s  %s '%s'%s%s%s%s\n", results[result], class, label,
+                id.size > 0 ? " id " : "", hex, note[0] != '\0' ? ": " : "", note);
     if (o->trust[0] != '\0') {
-        (void)fprintf(a->s->out, "%-11s  its trust is not copied: %s\n", "", o->trust);
+        output_text(a->s, "%-11s  its trust is not copied: %s\n", "", o->trust);
     }
 }
 
@@ -219,10 +223,6 @@ static enum err adopt_all(struct adoption *a, json_t *rows, int count[RESULTS])
     for (size_t i = 0; i < a->handles.size / sizeof(CK_OBJECT_HANDLE); i++) {
         __attribute__((cleanup(object_drop))) struct adopt_object o = { 0 };
         memcpy(&o.handle, a->handles.data + i * sizeof o.handle, sizeof o.handle);
-        /* the last row erased the bar */
-        if (!a->s->options.json) {
-            bar.drawn_ms = 0;
-        }
         const int done = count[COPIED] + count[PRESENT] + count[LEFT];
         (void)progress_show(&bar, (size_t)done);
         const enum err e = adopt_one(a, &o);
@@ -248,6 +248,7 @@ static enum err adopt_all(struct adoption *a, json_t *rows, int count[RESULTS])
             }
         }
         count[result]++;
+        output_section(a->s, erase_bar, &(struct progress *){ &bar });
         show(a, &o, result, rows);
     }
     return ERR_OK;
@@ -266,15 +267,10 @@ enum err cli_keyring_adopt(struct cli *s)
     json_auto_t *rows = json_array();
     TRY(adopt_all(&a, rows, count));
     s->problem = count[LEFT] > 0;
-    if (s->options.json) {
-        output_json(s,
-                    json_pack("{sbsisisisO}", "ok", 1, s->options.dry_run ? "would_copy" : "copied",
-                              count[COPIED], "present", count[PRESENT], "cannot_move", count[LEFT],
-                              "rows", rows));
-    } else {
-        (void)fprintf(s->out, "%d %s, %d already present, %d cannot move\n", count[COPIED],
-                      s->options.dry_run ? "would be copied" : "copied", count[PRESENT],
-                      count[LEFT]);
-    }
-    return ERR_OK;
+    return output_result(
+        s,
+        json_pack("{sisisisO}", s->options.dry_run ? "would_copy" : "copied", count[COPIED],
+                  "present", count[PRESENT], "cannot_move", count[LEFT], "rows", rows),
+        "%d %s, %d already present, %d cannot move\n", count[COPIED],
+        s->options.dry_run ? "would be copied" : "copied", count[PRESENT], count[LEFT]);
 }

@@ -43,16 +43,13 @@ static enum err begin(struct job *j)
 static enum err report(struct job *j, const char *done, uint64_t objects)
 {
     const struct named_copy *x = &j->copy.x;
-    if (key_copy_finish(&j->copy, json_pack("{sbsI}", "ok", 1, "objects", (json_int_t)objects))) {
-        return ERR_OK;
-    }
-    (void)fprintf(j->s->out, "%s %llu object%s", done, (unsigned long long)objects,
-                  objects == 1 ? "" : "s");
+    output_text(j->s, "%s %llu object%s", done, (unsigned long long)objects,
+                objects == 1 ? "" : "s");
     if (x->present > 0) {
-        (void)fprintf(j->s->out, ": %zu added, %zu already present", x->added, x->present);
+        output_text(j->s, ": %zu added, %zu already present", x->added, x->present);
     }
-    (void)fputc('\n', j->s->out);
-    return ERR_OK;
+    return output_result(
+        j->s, key_copy_result(&j->copy, json_pack("{sI}", "objects", (json_int_t)objects)), "\n");
 }
 
 static enum err select_objects(struct job *j)
@@ -252,11 +249,6 @@ enum err cli_archive_list(struct cli *s)
                                                     cell[1], cells[2], cell[2], cells[3], objects,
                                                     "damaged", damaged));
     }
-    if (s->options.json) {
-        output_json(s, json_pack("{sbsO}", "ok", 1, "rows", rows));
-    } else {
-        output_table(s, cells, 4, n + 1);
-    }
-    json_decref(rows);
-    return ERR_OK;
+    output_table(s, cells, 4, n + 1);
+    return output_values(s, "{so}", "rows", rows);
 }

@@ -122,13 +122,10 @@ static enum err report(struct cli *s, const struct ped_key_file *f, const char *
         TRY(ped_write_file(s, path, PED_KIND_PUBLIC, bytes_of(content, sizeof content)));
     }
     (void)hex_from(bytes_of(f->key, ID_SIZE), key);
-    if (s->options.json) {
-        output_json(s, json_pack("{sbssssss}", "ok", 1, "holder", f->name, "key", key, "protection",
-                                 protections[f->protection]));
-    } else {
-        (void)fprintf(s->out, "%s %s (%s)\n", f->name, key, protections[f->protection]);
-    }
-    return ERR_OK;
+    return output_result(s,
+                         json_pack("{ssssss}", "holder", f->name, "key", key, "protection",
+                                   protections[f->protection]),
+                         "%s %s (%s)\n", f->name, key, protections[f->protection]);
 }
 
 enum err cli_ped_key_create(struct cli *s)

@@ -59,9 +59,7 @@ enum err cli_ped_show(struct cli *s)
         return admin_command_run(s);
     }
     TRY(fetch(s, &r, &request));
-    if (!s->options.json) {
-        (void)fprintf(s->out, "%s\n", request.text);
-    }
+    output_text(s, "%s\n", request.text);
     return ped_output(s, &r);
 }
 

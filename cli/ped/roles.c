@@ -90,9 +90,8 @@ static enum err read_plan(struct cli *s, struct ped_quorum *plan)
         TRY(read_holder(s, s->argument[i + 1], &plan->holder[i]));
     }
     if (need == count) {
-        (void)fputs("ringkeep: note: every holder is needed, so one lost key locks the role for "
-                    "good: make duplicates\n",
-                    s->err);
+        cli_note(
+            s, "every holder is needed, so one lost key locks the role for good: make duplicates");
     }
     return ERR_OK;
 }
@@ -134,9 +133,7 @@ enum err cli_ped_enroll(struct cli *s)
     plan.role = (uint8_t)t.change.role;
     TRY(check_output_file(s, plan.role));
     if (t.enrolled && plan.role >= ROLE_KRSO) {
-        (void)fputs("ringkeep: note: changing the holders ends the keyring's sessions and this "
-                    "role's activation\n",
-                    s->err);
+        cli_note(s, "changing the holders ends the keyring's sessions and this role's activation");
     }
     TRY(get_current_password(s, &t));
     TRY(ped_credential_for(s, &plan, &t.change.next));

@@ -133,7 +133,7 @@ static const char *support_text(const struct policy_row *row)
     return "yes";
 }
 
-static void list_json(struct cli *s, const struct values *v)
+static json_t *list_rows(const struct values *v)
 {
     json_t *rows = json_array();
     size_t count = 0;
@@ -156,7 +156,7 @@ static void list_json(struct cli *s, const struct values *v)
                       (json_int_t)row->max, "destructive", way_text(row->destructive), "supported",
                       support_text(row), "text", row->text));
     }
-    output_json(s, json_pack("{sb,so}", "ok", 1, "rows", rows));
+    return rows;
 }
 
 struct table {
@@ -217,11 +217,8 @@ enum err cli_policy_list(struct cli *s)
     struct values v;
     const char *keyring = s->argument_count > 0 ? s->argument[0] : NULL;
     TRY(read_values(s, keyring, &v));
-    if (s->options.json) {
-        list_json(s, &v);
-        return ERR_OK;
-    }
-    return list_table(s, &v);
+    TRY(list_table(s, &v));
+    return output_values(s, "{so}", "rows", list_rows(&v));
 }
 
 enum err cli_policy_export(struct cli *s)
@@ -232,10 +229,7 @@ enum err cli_policy_export(struct cli *s)
     const struct policy_set *keyring = v.has_keyring ? &v.keyring : NULL;
     TRY(policy_text_export(&v.core, keyring, &text));
     TRY(cli_file_write(s, s->argument[0], buf_bytes(&text), 0644, false));
-    if (s->options.json) {
-        output_json(s, json_pack("{sb,ss}", "ok", 1, "file", s->argument[0]));
-    }
-    return ERR_OK;
+    return output_values(s, "{ss}", "file", s->argument[0]);
 }
 
 /* -- set --------------------------------------------------------------------------------------- */
@@ -408,44 +402,43 @@ enum err policy_commands_check_initial(struct cli *s, const struct policy_change
     return report_refusals(s, &x, &j);
 }
 
-static void show_json(struct cli *s, const struct setting *x, const struct evaluation *j)
+struct outcome {
+    const struct setting *x;
+    const struct evaluation *j;
+};
+
+static void print_consequences(struct cli *s, const void *arg)
+{
+    const struct outcome *o = arg;
+    if (s->options.dry_run) {
+        policy_warning_print(s->out, o->x->scope, &o->j->verdicts);
+    }
+    if (o->x->scope == POLICY_OF_KEYRING && policy_change_destroys(&o->j->verdicts)) {
+        (void)fprintf(s->out, "A destructive change removes the LCO and CU, and the officers' "
+                              "passwords must be changed before keys are created.\n");
+    }
+}
+
+static void show(struct cli *s, const struct setting *x, const struct evaluation *j)
 {
     json_t *rows = json_array();
     for (unsigned i = 0; i < j->verdicts.count; i++) {
         const struct policy_verdict *v = &j->verdicts.row[i];
+        output_text(s, "policy %u: %u -> %u%s\n", v->number, v->from, v->to,
+                    v->destructive ? ", destructive" : "");
         (void)json_array_append_new(rows,
                                     json_pack("{si,sI,sI,sb,sb}", "number", (int)v->number, "from",
                                               (json_int_t)v->from, "to", (json_int_t)v->to,
                                               "destructive", v->destructive ? 1 : 0, "one_way",
                                               policy_change_is_one_way(x->scope, v)));
     }
-    output_json(s,
-                json_pack("{sb,sb,sb,sb,ss,sI,so*,so}", "ok", 1, "changed", j->done ? 1 : 0,
-                          "destroys", 0, "one_way", policy_warning_applies(x->scope, &j->verdicts),
-                          "word", "", x->scope == POLICY_OF_HSM ? "others_with_smk" : "objects",
-                          (json_int_t)j->objects, "warning",
-                          policy_warning_risks(x->scope, &j->verdicts), "rows", rows));
-}
-
-static void show(struct cli *s, const struct setting *x, const struct evaluation *j)
-{
-    if (s->options.json) {
-        show_json(s, x, j);
-        return;
-    }
-    for (unsigned i = 0; i < j->verdicts.count; i++) {
-        const struct policy_verdict *v = &j->verdicts.row[i];
-        (void)fprintf(s->out, "policy %u: %u -> %u%s\n", v->number, v->from, v->to,
-                      v->destructive ? ", destructive" : "");
-    }
-    if (s->options.dry_run) {
-        policy_warning_print(s->out, x->scope, &j->verdicts);
-    }
-    if (x->scope == POLICY_OF_KEYRING && policy_change_destroys(&j->verdicts)) {
-        (void)fprintf(s->out, "A destructive change removes the LCO and CU, and the officers' "
-                              "passwords must be changed before keys are created.\n");
-    }
-    (void)fprintf(s->out, s->options.dry_run ? "nothing was changed (dry run)\n" : "ok\n");
+    output_section(s, print_consequences, &(struct outcome){ x, j });
+    json_t *result =
+        json_pack("{sb,sb,sb,ss,sI,so*,so}", "changed", j->done ? 1 : 0, "destroys", 0, "one_way",
+                  policy_warning_applies(x->scope, &j->verdicts), "word", "",
+                  x->scope == POLICY_OF_HSM ? "others_with_smk" : "objects", (json_int_t)j->objects,
+                  "warning", policy_warning_risks(x->scope, &j->verdicts), "rows", rows);
+    (void)output_result(s, result, s->options.dry_run ? "nothing was changed (dry run)\n" : "ok\n");
 }
 
 static enum err evaluate_as_krso(struct cli *s, struct setting *x, struct evaluation *out)

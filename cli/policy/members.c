@@ -130,27 +130,26 @@ static enum err set_differing(struct cli *s, const struct plan *p)
     return ERR_OK;
 }
 
-static void show_json(struct cli *s, const struct plan *p)
+static void print_warning(struct cli *s, const void *verdicts)
 {
+    policy_warning_print(s->out, POLICY_OF_HSM, verdicts);
+}
+
+static enum err show(struct cli *s, const struct plan *p)
+{
+    const char *changed = s->options.dry_run ? "would change" : "changed";
     json_t *rows = json_array();
     for (const struct target *t = p->target; t < p->target + p->count; t++) {
+        output_text(s, "%s: %s\n", t->name, t->differs ? changed : "already set");
         (void)json_array_append_new(
             rows, json_pack("{ss,sb}", "member", t->name, "differed", t->differs));
     }
-    output_json(s, json_pack("{sb,sb,sb,so}", "ok", 1, "changed",
-                             p->differing > 0 && !s->options.dry_run, "one_way",
-                             policy_warning_applies(POLICY_OF_HSM, &p->verdicts), "rows", rows));
-}
-
-static void show_text(struct cli *s, const struct plan *p)
-{
-    const char *changed = s->options.dry_run ? "would change" : "changed";
-    for (const struct target *t = p->target; t < p->target + p->count; t++) {
-        (void)fprintf(s->out, "%s: %s\n", t->name, t->differs ? changed : "already set");
-    }
     if (s->options.dry_run) {
-        policy_warning_print(s->out, POLICY_OF_HSM, &p->verdicts);
+        output_section(s, print_warning, &p->verdicts);
     }
+    return output_values(s, "{sb,sb,so}", "changed", p->differing > 0 && !s->options.dry_run,
+                         "one_way", policy_warning_applies(POLICY_OF_HSM, &p->verdicts), "rows",
+                         rows);
 }
 
 enum err policy_members_set(struct cli *s, const struct policy_changes *changes)
@@ -165,10 +164,5 @@ enum err policy_members_set(struct cli *s, const struct policy_changes *changes)
     if (p.differing > 0 && !s->options.dry_run) {
         TRY(set_differing(s, &p));
     }
-    if (s->options.json) {
-        show_json(s, &p);
-    } else {
-        show_text(s, &p);
-    }
-    return ERR_OK;
+    return show(s, &p);
 }

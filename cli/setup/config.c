@@ -191,8 +191,7 @@ enum err setup_config_set(
     *changed = true;
     TRY(write_text(x, &text));
     if (present[0] != '\0') {
-        (void)fprintf(x->s->err, "ringkeep: note: [%s] %s changes from %s to %s\n", section, key,
-                      present, value);
+        cli_note(x->s, "[%s] %s changes from %s to %s", section, key, present, value);
     }
     return ERR_OK;
 }
@@ -247,9 +246,8 @@ static enum err correct(struct setup *x)
         TRY(edit_member(x, &text, setup_listeners[i].key, value));
     }
     TRY(write_text(x, &text));
-    (void)fprintf(x->s->err,
-                  "ringkeep: note: the member has no cluster yet, so it becomes %s at %s:%u\n",
-                  x->name, x->host, x->port);
+    cli_note(x->s, "the member has no cluster yet, so it becomes %s at %s:%u", x->name, x->host,
+             x->port);
     return ERR_OK;
 }
 
@@ -280,7 +278,7 @@ enum err setup_config_install(struct setup *x)
     } else if (setup_config_is_outdated(x)) {
         TRY(correct(x));
     } else {
-        (void)fprintf(x->s->err, "ringkeep: keeping the existing configuration %s\n", link);
+        cli_remark(x->s, "keeping the existing configuration %s", link);
     }
     if (needs_link) {
         (void)unlink(link); /* removes a dangling link */

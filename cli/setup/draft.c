@@ -83,10 +83,10 @@ enum err setup_draft_discard_core(struct setup *x, const char *difference)
     /* The daemon would take the old core's exported audit log for damage. */
     (void)snprintf(name, sizeof name, "core.unused-%u/exported", n);
     (void)rename(machine_path(x->s, "audit", core), machine_path(x->s, name, exported));
-    (void)fprintf(x->s->err,
-                  "ringkeep: note: the unfinished setup gave its core %s, so a new core takes its "
-                  "place; the unused one is kept in %s\n",
-                  difference, aside);
+    cli_note(x->s,
+             "the unfinished setup gave its core %s, so a new core takes its place; the unused one "
+             "is kept in %s",
+             difference, aside);
     return file_sync_name(aside);
 }
 

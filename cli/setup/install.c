@@ -100,7 +100,7 @@ static enum err roll_back(struct setup *x, const struct saved *v)
         setup_find_member(x)) {
         (void)setup_systemctl("reload", "ringkeep.service", NULL);
     }
-    (void)fputs("ringkeep: the change of the host options was undone\n", x->s->err);
+    cli_remark(x->s, "the change of the host options was undone");
     return ERR_OK;
 }
 

@@ -76,10 +76,8 @@ static void warn(const struct setup *x,
     }
     const enum location found = location_judge(path, machine_path(x->s, ".", data));
     if (found >= mildest) {
-        (void)fprintf(x->s->err,
-                      "ringkeep: warning: %s %s is %s. Check the path, and that its medium is "
-                      "mounted; %s\n",
-                      what, path, location_text(found), advice);
+        cli_warning(x->s, "%s %s is %s. Check the path, and that its medium is mounted; %s", what,
+                    path, location_text(found), advice);
     }
 }
 
@@ -91,15 +89,15 @@ static void warn_of_used_mtk(const struct setup *x)
         return;
     }
     if (mtk_claim_of_other(x->mtk, machine_path(x->s, ".", data), who)) {
-        (void)fprintf(x->s->err,
-                      "ringkeep: warning: %s already holds the MTK of %s, so both members depend "
-                      "on this one file; give each member a file of its own\n",
-                      x->mtk, who);
+        cli_warning(x->s,
+                    "%s already holds the MTK of %s, so both members depend on this one file; give "
+                    "each member a file of its own",
+                    x->mtk, who);
     } else if (!setup_core_has_state(x)) {
-        (void)fprintf(x->s->err,
-                      "ringkeep: warning: %s already holds an MTK, which this member adopts; if "
-                      "another member uses it, give each member a file of its own\n",
-                      x->mtk);
+        cli_warning(x->s,
+                    "%s already holds an MTK, which this member adopts; if another member uses it, "
+                    "give each member a file of its own",
+                    x->mtk);
     }
 }
 

@@ -70,10 +70,10 @@ static enum err check_reachable(struct setup *x)
         cli_error(x->s, ERR_USAGE, "setup: %s is a directory; give --mtk a file in it", x->mtk));
     if (geteuid() == 0 && getpwnam("ringkeep-core") != NULL &&
         !setup_creates_parent(x->s, x->mtk) && !child_run(probe, NULL, 0)) {
-        (void)fprintf(x->s->err,
-                      "ringkeep: warning: the user ringkeep-core cannot enter the directory of "
-                      "%s, so a core that runs as this user will not start\n",
-                      x->mtk);
+        cli_warning(x->s,
+                    "the user ringkeep-core cannot enter the directory of %s, so a core that runs "
+                    "as this user will not start",
+                    x->mtk);
     }
     return ERR_OK;
 }
@@ -83,8 +83,7 @@ enum err setup_mtk_check(struct setup *x)
     char own[CLI_PATH];
     if (x->has_draft && x->mtk[0] == '\0' && !x->tpm && x->draft_mtk[0] != '\0') {
         memcpy(x->mtk, x->draft_mtk, sizeof x->mtk);
-        (void)fprintf(x->s->err, "ringkeep: note: the MTK stays in %s, as chosen earlier\n",
-                      x->mtk);
+        cli_note(x->s, "the MTK stays in %s, as chosen earlier", x->mtk);
     }
     if (x->mtk[0] == '\0') {
         return ERR_OK;

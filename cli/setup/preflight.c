@@ -32,7 +32,7 @@ static enum err object(
     struct setup *x, bool is_certain, enum err e, const char *why, const char *advice)
 {
     REQUIRE(!is_certain, cli_error(x->s, e, "setup: %s; %s. Nothing was changed", why, advice));
-    (void)fprintf(x->s->err, "ringkeep: warning: %s. Unless that is intended, %s\n", why, advice);
+    cli_warning(x->s, "%s. Unless that is intended, %s", why, advice);
     return ERR_OK;
 }
 
@@ -230,8 +230,7 @@ static enum err check_invite(struct setup *x)
             return ERR_OK;
         }
         output_clean(token.address[i]);
-        (void)fprintf(x->s->err, "ringkeep: note: cannot reach the member at %s: %s\n",
-                      token.address[i], cause);
+        cli_note(x->s, "cannot reach the member at %s: %s", token.address[i], cause);
     }
     return object(x, shares_network(x), ERR_UNREACHABLE, "no member of the invite answers",
                   "check that they run, and that the firewall lets this machine reach that port");

@@ -133,7 +133,7 @@ static enum err await_receipt(struct setup *x,
                   "setup: rsyslog has not sent the audit log to %s; see 'journalctl -u rsyslog', "
                   "and repeat the command",
                   x->receiver));
-    (void)fprintf(x->s->err, "ringkeep: note: rsyslog sends the audit log to %s\n", x->receiver);
+    cli_note(x->s, "rsyslog sends the audit log to %s", x->receiver);
     return ERR_OK;
 }
 
@@ -144,10 +144,10 @@ static void await_statistics(const struct setup *x, const struct setup_rsyslog *
     while (r->has_statistics && !has_statistics() && step_pause(&since_ms, STATISTICS_MS)) {
     }
     if (!has_statistics()) {
-        (void)fprintf(x->s->err,
-                      "ringkeep: note: the checklist gets no statistics from this rsyslog, so from "
-                      "now on check yourself that the audit log arrives at %s\n",
-                      x->receiver);
+        cli_note(x->s,
+                 "the checklist gets no statistics from this rsyslog, so from now on check "
+                 "yourself that the audit log arrives at %s",
+                 x->receiver);
     }
 }
 

@@ -104,6 +104,22 @@ static enum err wait_restore(const struct setup *x, struct apply *a)
 
 /* -- invites ---------------------------------------------------------------------------------- */
 
+static void print_invitation(struct cli *s, const void *arg)
+{
+    const char *token = arg;
+    if (s->options.kit == NULL) {
+        (void)fprintf(s->out, "next  on another machine: ringkeep setup NAME %s --address HOST%s\n",
+                      token, s->options.secrets != NULL ? " --secrets FILE" : "");
+        return;
+    }
+    (void)fprintf(s->out, "next  ssh HOST ringkeep setup NAME %s --address HOST --secrets -",
+                  token);
+    setup_host_print(s);
+    (void)fputs(" <", s->out);
+    shell_word_put(s->out, s->options.secrets);
+    (void)fputc('\n', s->out);
+}
+
 static enum err invite(struct cli *s, json_t *tokens)
 {
     REPLY_SCOPED r = { 0 };
@@ -114,17 +130,7 @@ static enum err invite(struct cli *s, json_t *tokens)
         return cli_error(s, ERR_PROTOCOL,
                          "setup: the member's reply to 'member invite' contains no token");
     }
-    if (!s->options.json && s->options.kit != NULL) {
-        (void)fprintf(s->out, "next  ssh HOST ringkeep setup NAME %s --address HOST --secrets -",
-                      f->text);
-        setup_host_print(s);
-        (void)fputs(" <", s->out);
-        shell_word_put(s->out, s->options.secrets);
-        (void)fputc('\n', s->out);
-    } else if (!s->options.json) {
-        (void)fprintf(s->out, "next  on another machine: ringkeep setup NAME %s --address HOST%s\n",
-                      f->text, s->options.secrets != NULL ? " --secrets FILE" : "");
-    }
+    output_section(s, print_invitation, f->text);
     REQUIRE(json_array_append_new(tokens, json_string(f->text)) == 0, ERR_NOMEM);
     return ERR_OK;
 }
@@ -137,41 +143,36 @@ static enum err invite_all(struct setup *x, json_t *tokens)
     return ERR_OK;
 }
 
+static void print_secrets(struct cli *s, const void *arg)
+{
+    const struct setup *x = arg;
+    (void)s;
+    if (x->guided) {
+        setup_kit_report(x);
+    } else {
+        setup_passwords_list(x);
+    }
+}
+
 static enum err report(struct setup *x)
 {
     CHALLENGE_SCOPED own = { 0 };
     char fingerprint[FINGERPRINT_TEXT];
     TRY(challenge_get(x->s, &own));
     format_fingerprint(own.core.id_pub, fingerprint);
-    json_t *tokens = json_array();
-    if (!x->s->options.json) {
-        (void)fprintf(x->s->out, "%s is %s\nfingerprint  %s\n", x->name,
-                      x->token != NULL                ? "a member of the cluster"
-                      : x->s->options.restore != NULL ? "the first member of the restored cluster"
-                                                      : "the first member of its cluster",
-                      fingerprint);
-    }
+    json_auto_t *tokens = json_array();
+    output_text(x->s, "%s is %s\nfingerprint  %s\n", x->name,
+                x->token != NULL                ? "a member of the cluster"
+                : x->s->options.restore != NULL ? "the first member of the restored cluster"
+                                                : "the first member of its cluster",
+                fingerprint);
     const enum err e = invite_all(x, tokens);
-    if (!x->s->options.json && x->guided) {
-        setup_kit_report(x);
-    } else if (!x->s->options.json) {
-        setup_passwords_list(x);
-    }
-    if (e != ERR_OK || !x->s->options.json) {
-        json_decref(tokens);
-        return e;
-    }
-    json_t *object = json_object();
-    (void)json_object_set_new(object, "ok", json_true());
-    (void)json_object_set_new(object, "name", json_string(x->name));
+    output_section(x->s, print_secrets, x);
+    TRY(e);
     const size_t words = strcspn(fingerprint, " "); /* only the words, as in `status` */
-    (void)json_object_set_new(object, "fingerprint", json_stringn(fingerprint, words));
-    (void)json_object_set_new(object, "tokens", tokens);
-    if (x->guided) {
-        (void)json_object_set_new(object, "backup", json_string(x->backup));
-    }
-    output_json(x->s, object);
-    return ERR_OK;
+    return output_values(x->s, "{so* ss% sO so*}", "name", json_string(x->name), "fingerprint",
+                         fingerprint, words, "tokens", tokens, "backup",
+                         x->guided ? json_string(x->backup) : NULL);
 }
 
 /* -- the sequence of steps -- */
@@ -192,10 +193,10 @@ static enum err send_backup(struct step *x)
 
 static void warn_of_restore(const struct cli *s)
 {
-    (void)fputs("ringkeep: " BACKUP_CHANGES_UNDONE "\n", s->err);
-    (void)fputs("ringkeep: " BACKUP_REVOCATIONS_UNKNOWN "\n", s->err);
-    (void)fputs("ringkeep: key versions that were created after the file was made are lost, and a "
-                "rotation can reuse their version numbers\n",
+    cli_remark(s, BACKUP_CHANGES_UNDONE);
+    cli_remark(s, BACKUP_REVOCATIONS_UNKNOWN);
+    (void)fputs(CLI_REMARK "key versions that were created after the file was made are lost, and a "
+                           "rotation can reuse their version numbers\n",
                 s->err);
 }
 
@@ -276,7 +277,7 @@ static enum err enter_cluster(struct setup *x, struct apply *a)
 
 static enum err resume(struct setup *x, struct apply *a)
 {
-    (void)fputs("ringkeep: resuming an unfinished setup in the member's present cluster\n",
+    (void)fputs(CLI_REMARK "resuming an unfinished setup in the member's present cluster\n",
                 a->s->err);
     a->serving = x->token == NULL ? a->d->members : NULL; /* peers get time to unseal a joiner */
     TRY(apply_unseal(a));
@@ -409,10 +410,9 @@ static enum err finish_host(struct apply *a)
                       "repeat the command",
                       format_field(a->status[0], "state")));
     if (state == STATE_MEMBER_SEALED) {
-        (void)fputs(
-            "ringkeep: note: the member is sealed until a peer or 'ringkeep cluster unseal' "
-            "unseals it\n",
-            a->s->err);
+        (void)fputs(CLI_NOTE
+                    "the member is sealed until a peer or 'ringkeep cluster unseal' unseals it\n",
+                    a->s->err);
     }
     return setup_host_finish(x, a);
 }
@@ -499,8 +499,7 @@ static enum err run(struct setup *x)
         TRY(change_host(x));
     }
     if (x->is_member) {
-        client_use_ok(s);
-        return ERR_OK;
+        return output_ok(s);
     }
     x->resumes = is_unfinished(x);
     TRY(setup_kit_prepare(x));
@@ -534,18 +533,16 @@ enum err cli_setup(struct cli *s)
     setup_passwords_wipe(&x);
     if (e == ERR_PIN_INCORRECT && o->restore != NULL) {
         const bool is_co = strcmp(password_name_refused(s, e), "co") == 0;
-        (void)fprintf(s->err,
-                      "ringkeep: correct that password, and repeat the "
-                      "command to finish the setup%s\n",
-                      is_co ? ". If the CO password is lost, see 'The CO password is refused' in "
-                              "the manual's operations/disaster-recovery.md"
-                            : "");
+        cli_remark(s, "correct that password, and repeat the command to finish the setup%s",
+                   is_co ? ". If the CO password is lost, see 'The CO password is refused' in "
+                           "the manual's operations/disaster-recovery.md"
+                         : "");
     }
     if (e != ERR_OK && o->secrets_out != NULL && o->secrets == o->secrets_out) {
-        (void)fprintf(s->err,
-                      "ringkeep: keep %s, because its secrets may be in use already; to resume, "
-                      "run setup with --secrets in place of --secrets-out\n",
-                      s->options.secrets);
+        cli_remark(s,
+                   "keep %s, because its secrets may be in use already; to resume, run setup with "
+                   "--secrets in place of --secrets-out",
+                   s->options.secrets);
     }
     return e;
 }

@@ -82,10 +82,8 @@ static enum err discard_unfinished(const struct setup *x, struct apply *a, const
                   "them; run 'ringkeep backup key' with a new directory, and give that to "
                   "--shares. If they are complete, remove %s instead",
                   x->shares, marker));
-    (void)fprintf(x->s->err,
-                  "ringkeep: note: the interrupted recovery key protects no keys, so new shares "
-                  "replace any in %s\n",
-                  x->shares);
+    cli_note(x->s, "the interrupted recovery key protects no keys, so new shares replace any in %s",
+             x->shares);
     for (unsigned n = 1; n <= LIMIT_SHARES; n++) {
         REQUIRE(!has_share(x, n, path) || unlink(path) == 0, syserr("remove %s", path));
     }

@@ -48,8 +48,8 @@ void setup_wait_note(const struct setup *x, struct setup_wait *w)
     const uint64_t waited_ms = now_ms() - w->since_ms;
     if (waited_ms >= w->note_ms) {
         w->note_ms = waited_ms + NOTE_MS;
-        (void)fprintf(x->s->err, "ringkeep: still waiting for %s, after %u seconds\n", w->what,
-                      (unsigned)(waited_ms / 1000));
+        cli_remark(x->s, "still waiting for %s, after %u seconds", w->what,
+                   (unsigned)(waited_ms / 1000));
         (void)fflush(x->s->err);
     }
 }
@@ -171,8 +171,7 @@ enum err setup_stop_begin(struct setup *x)
         return ERR_OK;
     }
     x->stopped = true;
-    (void)fputs("ringkeep: stopping the member, which must start again with the new options\n",
-                x->s->err);
+    cli_remark(x->s, "stopping the member, which must start again with the new options");
     const bool asked = setup_has_systemd(x)
                            ? setup_systemctl("stop", SERVICE, NULL)
                            : !is_launcher(x, x->launcher) || kill(x->launcher, SIGTERM) == 0;
@@ -277,9 +276,8 @@ static enum err print_start_command(struct setup *x)
     char launcher[PATH_MAX], given[CLI_PATH], dir[PATH_MAX];
     FILE *out = x->s->err;
     TRY(cli_find_program(x->s, "ringkeep-run", launcher));
-    (void)fprintf(x->s->err,
-                  "ringkeep: no service manager starts this member. Run the following command "
-                  "in another terminal or from your init system; setup waits for it.\n");
+    cli_remark(x->s, "no service manager starts this member. Run the following command in another "
+                     "terminal or from your init system; setup waits for it.");
     put_word(out, "  ", launcher);
     put_word(out, " --dir ", realpath(machine_path(x->s, ".", given), dir) != NULL ? dir : given);
     put_word(out, " --bin ", dirname(launcher));

@@ -63,8 +63,8 @@ enum err setup_unseal_store(struct cli *s, struct apply *a)
             cli_error(s, ERR_IO,
                       "setup: systemd cannot set up automatic unsealing; correct the problem "
                       "above, and repeat the command"));
-    (void)fputs("ringkeep: note: this member unseals itself, so whoever steals the machine gets "
-                "the CO password\n",
+    (void)fputs(CLI_NOTE
+                "this member unseals itself, so whoever steals the machine gets the CO password\n",
                 s->err);
     return ERR_OK;
 }

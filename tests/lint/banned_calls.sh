@@ -44,6 +44,17 @@ writers=(
 )
 ban "write a command's output with cli_file_write or staged_open, and list it in cli/main/outputs.def" \
     'file_(save|replace|writer_open(_at)?)\(|\bO_(CREAT|TRUNC)\b|\bfopen\(.*"[wa]' cli "${writers[@]}"
+printer=(':!cli/result.c' ':!cli/output.c')
+unconverted=(':!cli/health/' ':!cli/client_use.c') # temporary
+ban "hand the result to the printer (cli/output.h)" '(options|\bo)(\.|->)json\b(?! = )' cli "${printer[@]}" "${unconverted[@]}"
+askers=(
+    ':!cli/key/list.c' ':!cli/key/match.c' ':!cli/backup/shares.c'        # stream rows
+    ':!cli/apply/apply.c' ':!cli/app/add.c' ':!cli/client/renew.c'        # stream their steps
+    ':!cli/key/encrypt.c' ':!cli/key/random.c' ':!cli/member/unseal.c'    # refuse --json for some output
+    ':!cli/main/manual.c'                                                 # streams a document
+    ':!cli/main/shell.c' ':!cli/member/daemon_program.c' ':!cli/output.h' # pass --json on
+)
+ban "only a command that streams, or that refuses --json or passes it on, asks for it" '\boutput_is_json\(' cli "${printer[@]}" "${askers[@]}"
 numbers=(
     ':!*/hsm_main.c'       # keeps the text parsers out of the core
     ':!*/sandbox.c'        # reads hexadecimal addresses

@@ -16,7 +16,9 @@ STRING = r'"(?:[^"\\]|\\.)*"'
 TOKEN = re.compile(rf"{STRING}|'(?:[^'\\]|\\.)+'|[(),]|[^\"'(),]+")
 # The index of each function's message argument. Later arguments may hold further parts of the message.
 PRINTERS = {"cli_error": 2, "failure_set": 2, "notice": 1, "fault": 1, "doctor_add_finding": 5, "loss_add_sign": 1,
-            "fprintf": 1, "screen_printf": 1}
+            "cli_warning": 1, "cli_note": 1, "cli_remark": 1, "fprintf": 1, "screen_printf": 1}
+# What precedes the format of these functions. cli/cli.h has a macro with the same name for each.
+PREFIXES = {"cli_warning": "ringkeep: warning: ", "cli_note": "ringkeep: note: ", "cli_remark": "ringkeep: "}
 REFUSES = {"admin_fail": 2, "send_failure": 2, "begin_zeroize": 2}
 MIN_MATCH = 10  # characters that a row must share with a message to cover it
 NO_REFUSAL = r"\b(?:admin_text|admin_core|admin_propose|admin_preview|log_\w+)\("
@@ -69,7 +71,7 @@ def source_text(path: Path) -> str:
 
 
 def of_shell(path: Path) -> Iterator[Message]:
-    text = source_text(path)
+    text = re.sub(r"\bCLI_(WARNING|NOTE|REMARK)\b", lambda m: f'"{PREFIXES[m[0].lower()]}"', source_text(path))
     for call in re.finditer(rf"\b({'|'.join(PRINTERS)})\(", text):
         given = arguments(text, call.end())
         if "DOCTOR_OK, ERR_OK" in ", ".join(a.strip() for a in given) or (call[1].endswith("printf") and not given[0].endswith("err")):
@@ -79,7 +81,9 @@ def of_shell(path: Path) -> Iterator[Message]:
             for literal in joined(argument):
                 if call[1].endswith("printf") and not literal.startswith(("ringkeep: ", "problem: ")):
                     continue  # not an error message
-                if i == 0 or literal.count(" ") > 2:
+                if i == 0:
+                    yield Message(source_name(path), line, PREFIXES.get(call[1], "") + literal)
+                elif literal.count(" ") > 2 and call[1] not in PREFIXES:
                     yield Message(source_name(path), line, literal)
 
 

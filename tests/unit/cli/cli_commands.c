@@ -487,7 +487,7 @@ Test(shell_key, valid_key_types_yield_templates_and_invalid_ones_are_refused, .t
 Test(shell_key, a_list_that_fails_halfway_is_still_one_json_document, .timeout = 60)
 {
     char text[512] = "";
-    struct cli s = { .out = fmemopen(text, sizeof text, "w") };
+    struct cli s = { .out = fmemopen(text, sizeof text, "w"), .options.json = true };
     json_t *rows = json_array();
     for (int i = 0; i < 2; i++) {
         cr_assert_eq(json_array_append_new(rows, json_pack("{si}", "handle", i)), 0);
