@@ -188,7 +188,7 @@ static json_t *command_json(const struct cli_command *v)
 }
 
 /* Describes the commands of a group, or all of them if it is NULL, and the common options. */
-static void show_json(struct cli *s, const char *group)
+static enum err describe(struct cli *s, const char *group)
 {
     json_t *rows = json_array(), *common = json_array();
     size_t n = 0;
@@ -202,7 +202,28 @@ static void show_json(struct cli *s, const char *group)
             (void)json_array_append_new(common, option_json(&o));
         }
     }
-    output_json(s, json_pack("{sb so so}", "ok", 1, "rows", rows, "options", common));
+    return output_values(s, "{so so}", "rows", rows, "options", common);
+}
+
+struct page {
+    const struct cli_command *command;
+    const char *word, *group;
+};
+
+static void show_page(struct cli *s, const void *arg)
+{
+    const struct page *p = arg;
+    if (p->command != NULL) {
+        show_command(s, p->command);
+    } else if (s->argument_count == 0) {
+        show_overview(s);
+    } else if (strcmp(p->word, "all") == 0) {
+        help_list(s, NULL, NULL);
+    } else if (strcmp(p->word, "options") == 0) {
+        show_common_options(s);
+    } else {
+        show_group(s, p->group);
+    }
 }
 
 bool help_is_page(const char *word)
@@ -226,18 +247,6 @@ enum err cli_help(struct cli *s)
         help_group(s->argument, s->argument_count, group) != s->argument_count) {
         return options_unknown(s, s->argument, s->argument_count);
     }
-    if (s->options.json) {
-        show_json(s, v != NULL ? v->name : general ? NULL : group);
-    } else if (v != NULL) {
-        show_command(s, v);
-    } else if (s->argument_count == 0) {
-        show_overview(s);
-    } else if (strcmp(word, "all") == 0) {
-        help_list(s, NULL, NULL);
-    } else if (strcmp(word, "options") == 0) {
-        show_common_options(s);
-    } else {
-        show_group(s, group);
-    }
-    return ERR_OK;
+    output_section(s, show_page, &(struct page){ v, word, group });
+    return describe(s, v != NULL ? v->name : general ? NULL : group);
 }
