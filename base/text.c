@@ -4,102 +4,39 @@
 
 #include <string.h>
 
-/* The encoding is detected from the first four bytes. The first match wins, since UTF-32's byte
- * order mark begins with UTF-16's. */
-enum encoding { UTF8, UTF16_LE, UTF16_BE, UTF32 };
-static const struct {
-    uint8_t head[4], mask[4];
-    uint8_t mark; /* bytes to skip */
-    enum encoding encoding;
-} heads[] = {
-    { { 0xff, 0xfe, 0, 0 }, { 0xff, 0xff, 0xff, 0xff }, 4, UTF32 },
-    { { 0, 0, 0xfe, 0xff }, { 0xff, 0xff, 0xff, 0xff }, 4, UTF32 },
-    { { 0xff, 0xfe }, { 0xff, 0xff }, 2, UTF16_LE },
-    { { 0xfe, 0xff }, { 0xff, 0xff }, 2, UTF16_BE },
-    { { 0xef, 0xbb, 0xbf }, { 0xff, 0xff, 0xff }, 3, UTF8 },
-    /* Without a mark: the text starts with ASCII characters, each next to a zero byte. */
-    { { 0, 0, 0, 0 }, { 0x80, 0xff, 0x80, 0xff }, 0, UTF16_LE },
-    { { 0, 0, 0, 0 }, { 0xff, 0x80, 0xff, 0x80 }, 0, UTF16_BE },
-};
+#include "base/unicode.h"
 
-static enum encoding find_encoding(const struct buf *text, size_t *mark)
+static bool is_ascii_text(uint8_t c)
 {
-    uint8_t first[4] = { 1, 1, 1, 1 }; /* missing bytes must not read as zero */
-    const size_t size = text->size < sizeof(first) ? text->size : sizeof(first);
-    bytes_copy(first, bytes_of(text->data, size));
-    for (size_t i = 0; i < sizeof(heads) / sizeof(heads[0]); i++) {
-        bool fits = heads[i].mark > 0 || memcmp(first, "\0\0\0\0", 4) != 0;
-        for (size_t n = 0; n < sizeof(first); n++) {
-            fits = fits && (first[n] & heads[i].mask[n]) == heads[i].head[n];
-        }
-        if (fits) {
-            *mark = heads[i].mark;
-            return heads[i].encoding;
-        }
-    }
-    *mark = 0;
-    return UTF8;
+    return c >= '\t' && c < 0x7f;
 }
 
-/* Encodes c and returns the number of bytes written. */
-static size_t put_utf8(uint32_t c, uint8_t out[4])
+/* Returns why text that starts like this is not read, or NULL. UTF-32's byte order mark begins with
+ * UTF-16's. Without a mark, UTF-16 shows as ASCII characters that are each next to a zero byte. */
+static const char *refusal(struct bytes text)
 {
-    static const uint8_t lead[] = { 0, 0, 0xc0, 0xe0, 0xf0 };
-    size_t size = 1;
-    if (c >= 0x80) {
-        if (c < 0x800) {
-            size = 2;
-        } else if (c < 0x10000) {
-            size = 3;
-        } else {
-            size = 4;
-        }
+    const uint8_t *b = text.data;
+    if (text.size < 4) {
+        return NULL;
     }
-    for (size_t i = size; i-- > 0; c >>= 6) {
-        out[i] = (uint8_t)(i == 0 ? lead[size] | c : 0x80 | (c & 0x3f));
+    if (memcmp(b, "\xff\xfe\0\0", 4) == 0 || memcmp(b, "\0\0\xfe\xff", 4) == 0) {
+        return "is in UTF-32: save it as UTF-8";
     }
-    return size;
+    const size_t zero = b[0] == 0 ? 0 : 1, other = 1 - zero;
+    if (b[zero] == 0 && b[zero + 2] == 0 && is_ascii_text(b[other]) &&
+        is_ascii_text(b[other + 2])) {
+        return "looks like UTF-16 without a byte order mark: save it as UTF-8";
+    }
+    return NULL;
 }
 
-static uint32_t unit_at(const uint8_t *at, bool big)
-{
-    return (uint32_t)(big ? at[0] << 8 | at[1] : at[1] << 8 | at[0]);
-}
-
-/* Decodes the next character from at least two bytes. Returns false for invalid UTF-16. */
-static bool next_utf16(struct bytes *rest, bool big, uint32_t *out)
-{
-    const uint32_t first = unit_at(rest->data, big);
-    size_t used = 2;
-    *out = first;
-    if (first >= 0xd800 && first < 0xe000) {
-        uint32_t second = 0;
-        if (rest->size >= 4) {
-            second = unit_at(rest->data + 2, big);
-        }
-        if (first >= 0xdc00 || second < 0xdc00 || second >= 0xe000) {
-            return false;
-        }
-        *out = 0x10000 + ((first - 0xd800) << 10) + (second - 0xdc00);
-        used = 4;
-    }
-    rest->data += used;
-    rest->size -= used;
-    return true;
-}
-
-static enum err from_utf16(struct buf *text, size_t mark, bool big, size_t limit)
+static enum err from_utf16(struct buf *text, size_t limit)
 {
     BUF_SCOPED out = { 0 };
-    struct bytes rest = bytes_of(text->data + mark, text->size - mark);
-    uint8_t character[4];
-    uint32_t c = 0;
-    while (rest.size > 0) {
-        if (rest.size < 2 || !next_utf16(&rest, big, &c)) {
-            return ERR_DATA_INVALID;
-        }
-        TRY(buf_append(&out, bytes_of(character, put_utf8(c, character)), limit));
-    }
+    uint8_t *at = NULL;
+    const size_t most = text->size / 2 * 3, capacity = most < limit ? most : limit;
+    TRY(buf_reserve(&out, capacity, limit, &at));
+    TRY(unicode_from_utf16(buf_bytes(text), at, capacity, &out.size));
     const struct buf old = *text;
     *text = out;
     out = old;
@@ -125,20 +62,23 @@ static void normalize_line_ends(struct buf *text)
 enum err text_clean(struct buf *text, size_t limit, const char **why)
 {
     uint8_t *end = NULL;
-    size_t mark = 0;
-    const enum encoding encoding = find_encoding(text, &mark);
-    enum err e = ERR_OK;
-    if (encoding == UTF32) {
-        *why = "is in UTF-32: save it as UTF-8";
+    const struct bytes given = buf_bytes(text);
+    const char *refused = refusal(given);
+    if (refused != NULL) {
+        *why = refused;
         return ERR_DATA_INVALID;
     }
-    if (encoding == UTF8) {
-        buf_consume(text, mark);
-    } else {
-        e = from_utf16(text, mark, encoding == UTF16_BE, limit);
-        *why = "starts as UTF-16 but is not valid UTF-16: save it as UTF-8";
+    if (bytes_start_with(given, "\xff\xfe") || bytes_start_with(given, "\xfe\xff")) {
+        const enum err e = from_utf16(text, limit);
+        if (e != ERR_OK) {
+            *why = e == ERR_DATA_INVALID
+                       ? "starts as UTF-16 but is not valid UTF-16: save it as UTF-8"
+                       : "is too large";
+            return e;
+        }
+    } else if (bytes_start_with(given, "\xef\xbb\xbf")) {
+        buf_consume(text, 3);
     }
-    TRY(e);
     normalize_line_ends(text);
     TRY(buf_reserve(text, 1, limit + 1, &end));
     *end = '\0';
@@ -191,30 +131,6 @@ char *text_unquote(char *value)
     }
     value[size - 1] = '\0';
     return value + 1;
-}
-
-size_t text_character(struct bytes text, size_t at, uint32_t *out)
-{
-    static const uint32_t lowest[] = { 0, 0, 0x80, 0x800, 0x10000 };
-    const uint8_t first = text.data[at];
-    *out = first;
-    if (first < 0x80) {
-        return 1;
-    }
-    const size_t size = (size_t)__builtin_clz(~((uint32_t)first << 24));
-    if (size < 2 || size > 4 || size > text.size - at) {
-        return 0;
-    }
-    uint32_t code = first & (0x7fu >> size);
-    for (size_t i = 1; i < size; i++) {
-        if ((text.data[at + i] & 0xc0) != 0x80) {
-            return 0;
-        }
-        code = code << 6 | (text.data[at + i] & 0x3fu);
-    }
-    const bool valid = code >= lowest[size] && code <= 0x10ffff && (code < 0xd800 || code > 0xdfff);
-    *out = code;
-    return valid ? size : 0;
 }
 
 static size_t character_size(struct bytes text, size_t at)

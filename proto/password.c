@@ -5,100 +5,32 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "base/unicode.h"
 
-struct writer {
-    uint8_t *out;
-    size_t size;
-    bool bad;
-};
-
-static void put(struct writer *w, uint32_t byte)
+static size_t without_line_ends(const uint8_t *text, size_t size)
 {
-    if (w->size == LIMIT_PASSWORD) {
-        w->bad = true;
-        return;
+    while (size > 0 && (text[size - 1] == '\r' || text[size - 1] == '\n')) {
+        size--;
     }
-    w->out[w->size++] = (uint8_t)byte;
-}
-
-static void put_character(struct writer *w, uint32_t c)
-{
-    if (c < 0x80) {
-        put(w, c);
-    } else if (c < 0x800) {
-        put(w, 0xc0 | c >> 6);
-        put(w, 0x80 | (c & 0x3f));
-    } else if (c < 0x10000) {
-        put(w, 0xe0 | c >> 12);
-        put(w, 0x80 | (c >> 6 & 0x3f));
-        put(w, 0x80 | (c & 0x3f));
-    } else {
-        put(w, 0xf0 | c >> 18);
-        put(w, 0x80 | (c >> 12 & 0x3f));
-        put(w, 0x80 | (c >> 6 & 0x3f));
-        put(w, 0x80 | (c & 0x3f));
-    }
-}
-
-static uint32_t unit(const uint8_t *at, bool big)
-{
-    if (big) {
-        return (uint32_t)at[0] << 8 | at[1];
-    }
-    return (uint32_t)at[1] << 8 | at[0];
-}
-
-/* Converts UTF-16 without its byte order mark to UTF-8. An unpaired surrogate sets w->bad. */
-static void put_utf16(struct writer *w, struct bytes in, bool big)
-{
-    for (size_t i = 0; i + 1 < in.size; i += 2) {
-        uint32_t c = unit(in.data + i, big);
-        if (c >= 0xd800 && c < 0xe000) {
-            uint32_t low = 0;
-            if (i + 3 < in.size) {
-                low = unit(in.data + i + 2, big);
-            }
-            w->bad = w->bad || c >= 0xdc00 || low < 0xdc00 || low >= 0xe000;
-            c = 0x10000 + ((c - 0xd800) << 10) + (low & 0x3ff);
-            i += 2;
-        }
-        put_character(w, c);
-    }
-    w->bad = w->bad || in.size % 2 != 0;
-}
-
-static bool begins(struct bytes b, const char *mark, size_t size)
-{
-    return b.size >= size && memcmp(b.data, mark, size) == 0;
-}
-
-static bool ends_line(uint8_t byte)
-{
-    return byte == '\r' || byte == '\n';
+    return size;
 }
 
 size_t password_text(struct bytes given, uint8_t out[LIMIT_PASSWORD])
 {
-    struct writer w = { .out = out };
-    if (begins(given, "\xff\xfe", 2) || begins(given, "\xfe\xff", 2)) {
-        put_utf16(&w, bytes_of(given.data + 2, given.size - 2), given.data[0] == 0xfe);
-    } else {
-        const size_t mark = begins(given, "\xef\xbb\xbf", 3) ? 3 : 0;
-        while (given.size > mark && ends_line(given.data[given.size - 1])) {
-            given.size--;
-        }
-        w.bad = given.size - mark > LIMIT_PASSWORD;
-        for (size_t i = mark; !w.bad && i < given.size; i++) {
-            put(&w, given.data[i]);
-        }
+    size_t size = 0;
+    const enum err e = unicode_from_utf16(given, out, LIMIT_PASSWORD, &size);
+    if (e != ERR_NOTFOUND) {
+        return e == ERR_OK ? without_line_ends(out, size) : 0;
     }
-    while (w.size > 0 && ends_line(out[w.size - 1])) {
-        w.size--;
+    if (bytes_start_with(given, "\xef\xbb\xbf")) {
+        given = bytes_of(given.data + 3, given.size - 3);
     }
-    if (w.bad) {
+    given.size = without_line_ends(given.data, given.size);
+    if (given.size > LIMIT_PASSWORD) {
         return 0;
     }
-    return w.size;
+    bytes_copy(out, given);
+    return given.size;
 }
 
 /* Whether the text starts with a control character, or with an invisible one that pasted text may

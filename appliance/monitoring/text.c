@@ -7,6 +7,7 @@
 
 #include "appliance/limits.h"
 #include "appliance/monitoring/internal.h"
+#include "base/text.h"
 
 /* -- helpers for the `source` column of metric.def -- */
 
@@ -90,42 +91,13 @@ static enum err head(struct buf *out, const char *name, const char *type, const 
     return put(out, text, n < (int)sizeof text ? n : -1);
 }
 
-/* Returns the length in bytes of the UTF-8 character at `at`, or 0 if it is invalid. */
-static size_t utf8_length(const unsigned char *at)
-{
-    static const struct {
-        unsigned char mask, lead, min_second; /* first byte's pattern; overlong limit */
-        size_t size;
-    } kinds[] = {
-        { 0x80, 0x00, 0, 1 }, { 0xe0, 0xc0, 0, 2 }, { 0xf0, 0xe0, 0xa0, 3 }, { 0xf8, 0xf0, 0x90, 4 }
-    };
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-        if ((at[0] & kinds[i].mask) != kinds[i].lead) {
-            continue;
-        }
-        for (size_t j = 1; j < kinds[i].size; j++) {
-            if ((at[j] & 0xc0) != 0x80) {
-                return 0; /* also stops at the terminating NUL */
-            }
-        }
-        const bool overlong = (kinds[i].size == 2 && at[0] < 0xc2) ||
-                              ((at[0] == 0xe0 || at[0] == 0xf0) && at[1] < kinds[i].min_second);
-        const bool beyond =
-            (at[0] == 0xed && at[1] >= 0xa0) || at[0] > 0xf4 || (at[0] == 0xf4 && at[1] >= 0x90);
-        if (overlong || beyond) {
-            return 0;
-        }
-        return kinds[i].size;
-    }
-    return 0;
-}
-
 void monitoring_label(const char *text, char out[MONITORING_LABEL])
 {
     const unsigned char *at = (const unsigned char *)text;
     size_t used = 0;
     while (*at != '\0' && used + 6 < MONITORING_LABEL) {
-        const size_t size = utf8_length(at);
+        uint32_t code = 0;
+        const size_t size = text_character(bytes_of_text((const char *)at), 0, &code);
         if (size == 0 || *at < ' ' || *at == 0x7f) {
             used += (size_t)snprintf(out + used, MONITORING_LABEL - used, "\\\\x%02x", *at++);
             continue;

@@ -221,13 +221,14 @@ static enum err read_all(struct keyfile_reader *r, struct bytes file)
         e = keyfile_read_der(r, file);
     } else {
         TRY(buf_append(&text, file, file.size));
-        if (text_clean(&text, 2 * file.size, &why) == ERR_OK) {
+        const enum err cleaned = text_clean(&text, 2 * file.size, &why);
+        if (cleaned == ERR_OK) {
             file = buf_bytes(&text);
-        } else if (strstr(why, "UTF-32") != NULL) {
-            return keyfile_refuse(r, ERR_DATA_INVALID, "%s", why);
         }
         e = read_pem(r, file);
         r->part[0] = '\0';
+        REQUIRE(cleaned != ERR_DATA_INVALID || r->file->count > 0,
+                keyfile_refuse(r, ERR_DATA_INVALID, "%s", why));
         REQUIRE(
             e != ERR_OK || r->file->count == 0 || !is_mixed(file),
             keyfile_refuse(

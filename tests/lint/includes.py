@@ -29,7 +29,7 @@ ONLY = {
     "lmdb.h": ("keyring/",),
     "raft.h": ("raft-glue/",),
     "raft/uv.h": ("raft-glue/",),
-    "openssl/": ("base/crypt/", "hsm-sim/", "bench/bench_verify", "bench/stream_main"),
+    "openssl/": ("base/crypt/", "base/unicode.c", "hsm-sim/", "bench/bench_verify", "bench/stream_main"),
     "seccomp.h": ("hsm-sim/core/sandbox/", "hsm-sim/module/sandbox_module"),
 }
 # Each runs in a different process. What they share is in hsm-sim/boundary/.

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "proto/blob_offsets.h"
 #include "proto/key/inline_key.h"
 #include "proto/key/session_copy.h"
@@ -84,42 +85,13 @@ __attribute__((format(printf, 2, 3))) static void put(struct line *l, const char
     l->used += (size_t)n;
 }
 
-/* Returns the length of the UTF-8 sequence at the start of b, or 0 if it is invalid. */
-static size_t utf8_sequence_size(struct bytes b)
-{
-    const uint8_t first = b.data[0];
-    size_t size = 1;
-    if (first >= 0x80) {
-        if (first >= 0xc2 && first < 0xe0) {
-            size = 2;
-        } else if ((first & 0xf0) == 0xe0) {
-            size = 3;
-        } else if (first >= 0xf0 && first < 0xf5) {
-            size = 4;
-        } else {
-            size = 0;
-        }
-    }
-    if (size == 0 || size > b.size) {
-        return 0;
-    }
-    for (size_t i = 1; i < size; i++) {
-        if ((b.data[i] & 0xc0) != 0x80) {
-            return 0;
-        }
-    }
-    const bool overlong =
-        (first == 0xe0 && b.data[1] < 0xa0) || (first == 0xf0 && b.data[1] < 0x90);
-    const bool beyond = (first == 0xed && b.data[1] > 0x9f) || (first == 0xf4 && b.data[1] > 0x8f);
-    return overlong || beyond ? 0 : size;
-}
-
 /* Appends untrusted text as a JSON field, escaped so that it cannot forge fields or records. */
 static void put_escaped(struct line *l, const char *name, struct bytes b)
 {
     put(l, ",\"%s\":\"", name);
     while (b.size > 0) {
-        const size_t size = utf8_sequence_size(b);
+        uint32_t code = 0;
+        const size_t size = text_character(b, 0, &code);
         const uint8_t c = b.data[0];
         if (size == 0) {
             put(l, "\\ufffd");

@@ -43,8 +43,12 @@ Test(text, encodings_and_line_endings_are_normalized_or_refused)
         SAVED("\xff\xfe"
               "\x3d\xd8\x11\xdd",
               "\xf0\x9f\x94\x91"),
-        SAVED("a\0b\0\n\0", "ab\n"),
-        SAVED("\0a\0b\0\n", "ab\n"),
+        SAVED("a\0b\0\n\0", NULL),
+        SAVED("\0a\0b\0\n", NULL),
+        SAVED("\r\0\n\0", NULL),
+        SAVED("\xff\xfe", ""),
+        SAVED("\xfe\xff\xdb\xff\xdf\xff", "\xf4\x8f\xbf\xbf"),
+        SAVED("\xfe\xff\xd8\x3d", NULL),
         SAVED("M\xfcller", "M\xfcller"),
         SAVED("\xff\xfe"
               "a\0\r",
@@ -86,6 +90,37 @@ Test(text, conversion_to_utf8_respects_the_size_limit)
     cr_assert_eq(buf_append(&file, bytes_of("\xff\xfe\xac\x20\xac\x20", 6), 6), ERR_OK);
     cr_expect_eq(text_clean(&file, 5, &why), ERR_TOO_LARGE);
     cr_expect_eq(text_clean(&file, 6, &why), ERR_OK);
+}
+
+Test(text, only_the_shortest_form_of_a_character_is_utf8)
+{
+    static const struct {
+        const char *text;
+        size_t size;
+        uint32_t code;
+    } rows[] = {
+        { "\x7f", 1, 0x7f },
+        { "\xc2\x80", 2, 0x80 },
+        { "\xe0\xa0\x80", 3, 0x800 },
+        { "\xed\x9f\xbf", 3, 0xd7ff },
+        { "\xef\xbf\xbf", 3, 0xffff },
+        { "\xf0\x90\x80\x80", 4, 0x10000 },
+        { "\xf4\x8f\xbf\xbf", 4, 0x10ffff },
+        { "\x80", 0, 0 },
+        { "\xc1\xbf", 0, 0 },
+        { "\xe0\x9f\xbf", 0, 0 },
+        { "\xed\xa0\x80", 0, 0 },
+        { "\xe2\x82", 0, 0 },
+        { "\xf0\x8f\xbf\xbf", 0, 0 },
+        { "\xf4\x90\x80\x80", 0, 0 },
+        { "\xf8\x88\x80\x80\x80", 0, 0 },
+    };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        uint32_t code = 0;
+        cr_expect_eq(text_character(bytes_of_text(rows[i].text), 0, &code), rows[i].size, "row %zu",
+                     i);
+        cr_expect(rows[i].size == 0 || code == rows[i].code, "row %zu", i);
+    }
 }
 
 static char path[] = "/tmp/base_text.XXXXXX";
