@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/config.h"
+#include "base/crypt/base64.h"
 #include "base/limits.h"
 #include "base/text.h"
 
@@ -120,6 +121,46 @@ Test(text, only_the_shortest_form_of_a_character_is_utf8)
         cr_expect_eq(text_character(bytes_of_text(rows[i].text), 0, &code), rows[i].size, "row %zu",
                      i);
         cr_expect(rows[i].size == 0 || code == rows[i].code, "row %zu", i);
+    }
+}
+
+Test(text, base64_has_two_alphabets)
+{
+    static const char *const rows[][3] = { { "f", "Zg==", "Zg" },
+                                           { "fo", "Zm8=", "Zm8" },
+                                           { "foobar", "Zm9vYmFy", "Zm9vYmFy" },
+                                           { "\xfb\xff\xfe\xff", "+//+/w==", "-__-_w" } };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        BUF_SCOPED standard = { 0 };
+        BUF_SCOPED url = { 0 };
+        char text[16];
+        const struct bytes raw = bytes_of_text(rows[i][0]);
+        cr_expect_str_eq(base64_from(raw, text), rows[i][1]);
+        cr_expect_str_eq(base64url_from(raw, text), rows[i][2]);
+        cr_assert_eq(base64_to(rows[i][1], strlen(rows[i][1]), &standard, 6), ERR_OK);
+        cr_assert_eq(base64url_to(rows[i][2], strlen(rows[i][2]), &url, 6), ERR_OK);
+        cr_expect(bytes_equal(buf_bytes(&standard), raw) && bytes_equal(buf_bytes(&url), raw));
+    }
+}
+
+Test(text, base64_refuses_blanks_inner_padding_and_the_other_alphabet)
+{
+    static const char *const rows[][2] = { { "", "" },
+                                           { "Zg", "Zg==" },
+                                           { "Z===", "Zm9vY" },
+                                           { "Zg==Zg==", "Z=9v" },
+                                           { "    Zm9v", "    Zm9v" },
+                                           { "Zm9v\r\n\r\n", "Zm9v\r\n" },
+                                           { "Zm9v----", "Zm9v++++" },
+                                           { "Zm_v", "Zm/v" },
+                                           { "Zm\xc3\xa9", "Zm 9" } };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        BUF_SCOPED out = { 0 };
+        cr_expect_eq(base64_to(rows[i][0], strlen(rows[i][0]), &out, 100), ERR_MALFORMED, "row %zu",
+                     i);
+        cr_expect_eq(base64url_to(rows[i][1], strlen(rows[i][1]), &out, 100), ERR_MALFORMED,
+                     "row %zu", i);
+        cr_expect_eq(out.size, 0);
     }
 }
 
