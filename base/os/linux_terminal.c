@@ -2,13 +2,16 @@
 /* The terminal on Linux. Only programs that use this file need libbsd. */
 #include <bsd/readpassphrase.h>
 #include <fcntl.h>
+#include <locale.h>
 #include <poll.h>
 #include <stdio.h>
 #include <termios.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
+#include <wchar.h>
 
 #include "base/os/command.h"
+#include "base/os/width.h"
 
 bool os_is_terminal(int fd)
 {
@@ -19,6 +22,21 @@ size_t os_terminal_columns(int fd)
 {
     struct winsize size = { 0 };
     return ioctl(fd, TIOCGWINSZ, &size) == 0 ? size.ws_col : 0;
+}
+
+/* The program's own locale stays "C", in which wcwidth knows only ASCII. */
+size_t os_character_width(uint32_t code)
+{
+    static locale_t utf8;
+    static bool asked;
+    if (!asked) {
+        utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
+        asked = true;
+    }
+    const locale_t before = uselocale(utf8);
+    const int width = wcwidth((wchar_t)code);
+    (void)uselocale(before);
+    return width < 0 ? 1 : (size_t)width;
 }
 
 bool os_read_password(const char *prompt, char *out, size_t capacity)

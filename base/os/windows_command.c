@@ -9,6 +9,7 @@
 #include <wctype.h>
 
 #include "base/os/command.h"
+#include "base/os/width.h"
 #include "base/os/windows_api.h"
 
 #include <shellapi.h>
@@ -101,6 +102,23 @@ size_t os_terminal_columns(int fd)
         return 0;
     }
     return (size_t)info.dwSize.X;
+}
+
+/* Windows classifies only the first 65,536 characters, and has no class for Hangul's width. */
+size_t os_character_width(uint32_t code)
+{
+    const WCHAR unit = (WCHAR)code;
+    WORD type = 0;
+    if (code > 0xffff || (code >= 0xac00 && code <= 0xd7a3)) {
+        return code <= 0xffff || code >= 0x1f300 ? 2 : 1; /* emoji and rare ideographs are wide */
+    }
+    if (code < 0x300 || !GetStringTypeW(CT_CTYPE3, &unit, 1, &type) || (type & C3_HALFWIDTH) != 0) {
+        return 1;
+    }
+    if ((type & C3_NONSPACING) != 0 && (type & C3_ALPHA) == 0) {
+        return 0;
+    }
+    return (type & (C3_FULLWIDTH | C3_IDEOGRAPH | C3_HIRAGANA | C3_KATAKANA)) != 0 ? 2 : 1;
 }
 
 /* MinGW's fprintf writes each byte with fputc, and a console may decode each write on its own. The
