@@ -15,6 +15,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "base/ini.h"
 #include "base/limits.h"
 #include "base/os/os.h"
 #include "base/parse.h"
@@ -70,14 +71,18 @@ static char *after_quotes(char *text)
     return end + 1;
 }
 
-/* `#` starts a comment at the beginning of a line or after a blank. */
-static void cut_comment(char *text)
+/* `#` starts a comment after a blank. read_pair removes a value's `;` comment. */
+static void cut_comment(void *arg, char *text)
 {
+    (void)arg;
     for (char *at = after_quotes(text); *at != '\0'; at++) {
         if (*at == '#' && (at == text || text_is_blank(at[-1]))) {
             *at = '\0';
-            return;
+            break;
         }
+    }
+    if (*text == '[') {
+        (void)text_cut_semicolon(text);
     }
 }
 
@@ -186,13 +191,9 @@ static bool names_a_file(const struct reader *r, const char *value)
     return n > 0 && (size_t)n < sizeof(path) && access(path, F_OK) == 0;
 }
 
-/* Strips quotes and a `;` comment. Earlier releases kept single quotes and such comments, and may
- * have created a data directory of that name, so an existing path is left unchanged. */
-static const char *plain_value(const struct reader *r, char *value)
+/* Strips quotes and a `;` comment. */
+static const char *plain_value(char *value)
 {
-    if (strpbrk(value, ";'") != NULL && names_a_file(r, value)) {
-        return value;
-    }
     value = text_cut_semicolon(value);
     const size_t size = strlen(value);
     if (size >= 2 && value[0] == '\'' && value[size - 1] == '\'') {
@@ -211,13 +212,21 @@ static enum err pass_line(struct reader *r, const char *key, const char *value)
     return refuse(r, "%s", problem);
 }
 
-static enum err read_pair(struct reader *r, char *text)
+static enum err read_pair(struct reader *r, const char *key, char *raw)
 {
-    char *key = NULL, *raw = NULL;
-    if (!setting_split(text, &key, &raw)) {
-        return refuse(r, "expected a section or 'key = value'");
+    /* An early release kept single quotes and `;` comments, and may have stored data there. */
+    const size_t size = strlen(raw);
+    const bool is_path = strpbrk(raw, ";'") != NULL && names_a_file(r, raw);
+    /* `setup --backup-dir` writes its path without quotes, and that path may end with `;`. */
+    const bool is_bare = is_path && raw[0] == '/' && strpbrk(raw, " \t") == NULL;
+    const char *value = is_bare ? raw : plain_value(raw);
+    if (is_path && strlen(value) != size) {
+        return refuse(r,
+                      "%s is ambiguous, because a path exists whose name includes the quotes or "
+                      "the ';' comment: "
+                      "put the whole path in double quotes, or rename it",
+                      key);
     }
-    const char *value = plain_value(r, raw);
     if (*key == '\0') {
         return refuse(r, "a value without a key");
     }
@@ -235,15 +244,8 @@ static enum err read_pair(struct reader *r, char *text)
     return refuse(r, "unknown key '%s' in section '%s'", key, r->section);
 }
 
-static enum err read_section(struct reader *r, char *text)
+static enum err read_section(struct reader *r, const char *name)
 {
-    const size_t size = strlen(text);
-    assert(size > 0 && text[0] == '[');
-    if (text[size - 1] != ']') {
-        return refuse(r, "a section must end with ']'");
-    }
-    text[size - 1] = '\0';
-    const char *name = text_trim(text + 1);
     if (r->cb != NULL) {
         return pass_line(r, NULL, name);
     }
@@ -256,7 +258,7 @@ static enum err read_section(struct reader *r, char *text)
     return refuse(r, "unknown section '%s'", name);
 }
 
-static enum err read_one(struct reader *r, char *line, size_t size)
+static enum err check_line(struct reader *r, const char *line, size_t size)
 {
     if (size > LINE_MAX_SIZE) {
         return refuse(r, "line is longer than %u bytes", LINE_MAX_SIZE);
@@ -271,29 +273,24 @@ static enum err read_one(struct reader *r, char *line, size_t size)
             return refuse(r, "control character in column %zu%s", i + 1, advice);
         }
     }
-    cut_comment(line);
-    char *text = text_trim(line);
-    if (*text == '\0' || *text == ';') {
-        return ERR_OK;
-    }
-    if (*text == '[') {
-        return read_section(r, text_cut_semicolon(text));
-    }
-    return read_pair(r, text);
+    return ERR_OK;
 }
 
 static enum err read_lines(struct reader *r, struct buf *text)
 {
-    char *line = (char *)text->data, *last = line + text->size;
-    while (line < last) {
-        char *end = memchr(line, '\n', (size_t)(last - line));
-        if (end == NULL) {
-            end = last;
-        }
-        *end = '\0'; /* in bounds, because text_clean appends a NUL */
+    struct ini ini = { .rest = (char *)text->data, .cut_comment = cut_comment };
+    for (size_t at = 0, size = 0; at < text->size; at += size + 1) {
+        const char *line = ini.rest + at, *end = memchr(line, '\n', text->size - at);
+        size = end == NULL ? text->size - at : (size_t)(end - line);
         r->line++;
-        TRY(read_one(r, line, (size_t)(end - line)));
-        line = end + 1;
+        TRY(check_line(r, line, size));
+    }
+    while (ini_next(&ini)) {
+        r->line = ini.line;
+        REQUIRE(ini.kind != INI_UNCLOSED_SECTION, refuse(r, "a section must end with ']'"));
+        REQUIRE(ini.kind != INI_OTHER, refuse(r, "expected a section or 'key = value'"));
+        TRY(ini.kind == INI_SECTION ? read_section(r, ini.name)
+                                    : read_pair(r, ini.name, ini.value));
     }
     return ERR_OK;
 }

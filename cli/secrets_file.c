@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
-#include "base/parse.h"
+#include "base/ini.h"
 #include "base/text.h"
 #include "client/base/limits.h"
 
@@ -87,25 +87,17 @@ static enum err read_text(struct cli *s, const char *path, struct buf *text)
 }
 
 /* Stores the line's value in value[] by kind. Returns NULL, or what is wrong with the line. */
-static const char *parse_line(char *line, const char *value[KINDS])
+static const char *take_line(const struct ini *ini, const char *value[KINDS])
 {
-    line = text_trim(line);
-    if (line[0] == '\0' || line[0] == '#') {
-        return NULL;
-    }
-    char *name = NULL, *secret = NULL;
-    const struct secret_kind *kind = NULL;
-    if (setting_split(line, &name, &secret)) {
-        kind = secret_kind_of(name);
-    }
+    const struct secret_kind *kind = ini->kind == INI_SETTING ? secret_kind_of(ini->name) : NULL;
     if (kind == NULL) {
         return "expected NAME = VALUE, where NAME is so, po, co, domain or auditor";
     }
     if (value[kind - kinds] != NULL) {
         return "an earlier line has the same name; remove one of them";
     }
-    value[kind - kinds] = secret;
-    if (secret[0] == '\0' || strlen(secret) > LIMIT_PASSWORD) {
+    value[kind - kinds] = ini->value;
+    if (ini->value[0] == '\0' || strlen(ini->value) > LIMIT_PASSWORD) {
         return "the value is empty or too long";
     }
     return NULL;
@@ -121,11 +113,10 @@ enum err secrets_file_get(struct cli *s, const char *purpose, struct cli_passwor
         return ERR_OK;
     }
     TRY(read_text(s, path, &text));
-    char *rest = (char *)text.data;
-    for (unsigned number = 1; rest != NULL; number++) {
-        const char *problem = parse_line(strsep(&rest, "\n"), value);
+    for (struct ini ini = { .rest = (char *)text.data }; ini_next(&ini);) {
+        const char *problem = take_line(&ini, value);
         if (problem != NULL) {
-            return cli_error(s, ERR_USAGE, "invalid secrets file %s, line %u: %s", path, number,
+            return cli_error(s, ERR_USAGE, "invalid secrets file %s, line %u: %s", path, ini.line,
                              problem);
         }
     }
@@ -144,8 +135,8 @@ bool secrets_file_recognize(char *text)
     if (bytes_start_with(bytes_of_text(text), TITLE)) {
         return true;
     }
-    while (text != NULL) {
-        if (parse_line(strsep(&text, "\n"), value) != NULL) {
+    for (struct ini ini = { .rest = text }; ini_next(&ini);) {
+        if (take_line(&ini, value) != NULL) {
             return false;
         }
     }

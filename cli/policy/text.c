@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/ini.h"
 #include "base/parse.h"
 #include "base/shell_word.h"
 #include "base/text.h"
@@ -197,41 +198,38 @@ struct template_reader {
     const char *path;
     enum policy_scope scope, section;
     bool in_section;
-    unsigned line, faults;
+    struct ini ini;
+    char text[TEMPLATE_LINE]; /* the current line, for messages */
+    unsigned faults;
     unsigned settings, own_settings; /* settings read in all sections, and in that of `scope` */
     struct policy_changes *out;
 };
 
-static void fault(struct template_reader *t, const char *text, const char *why)
+static void fault(struct template_reader *t, const char *why)
 {
     t->faults++;
-    (void)cli_error(t->s, ERR_POLICY, "%s:%u: %s: %s", t->path, t->line, text, why);
+    (void)cli_error(t->s, ERR_POLICY, "%s:%u: %s: %s", t->path, t->ini.line, t->text, why);
 }
 
-static void take_header(struct template_reader *t, const char *text)
+static void take_header(struct template_reader *t)
 {
-    const bool hsm = strcasecmp(text, "[hsm]") == 0;
-    t->in_section = hsm || strcasecmp(text, "[keyring]") == 0;
+    const bool hsm = strcasecmp(t->ini.name, "hsm") == 0;
+    t->in_section = hsm || strcasecmp(t->ini.name, "keyring") == 0;
     t->section = hsm ? POLICY_OF_HSM : POLICY_OF_KEYRING;
     if (!t->in_section) {
-        fault(t, text, "a template has only the sections [hsm] and [keyring]");
+        fault(t, "a template has only the sections [hsm] and [keyring]");
     }
 }
 
 /* Parses a "policy = value" line into *v. Returns NULL, or the reason why the line is invalid. */
-static const char *parse_setting(const struct template_reader *t,
-                                 const char *line,
-                                 struct policy_verdict *v)
+static const char *parse_setting(const struct template_reader *t, struct policy_verdict *v)
 {
-    char copy[TEMPLATE_LINE];
     uint32_t number = 0;
-    (void)snprintf(copy, sizeof(copy), "%s", line);
-    char *key = NULL, *value = NULL;
-    if (!setting_split(copy, &key, &value)) {
+    if (t->ini.kind != INI_SETTING) {
         return "write number = value";
     }
-    const char *given = text_unquote(value);
-    if (!parse_policy(t->section, key, &number)) {
+    const char *given = text_unquote(t->ini.value);
+    if (!parse_policy(t->section, t->ini.name, &number)) {
         return "no such policy in this section";
     }
     v->number = (uint8_t)number;
@@ -241,13 +239,13 @@ static const char *parse_setting(const struct template_reader *t,
     return "the value is not a number; only switches take on or off";
 }
 
-static void take_setting(struct template_reader *t, const char *text)
+static void take_setting(struct template_reader *t)
 {
     char reason[LIMIT_NAME + 64];
     struct policy_verdict v = { 0 };
-    const char *why = parse_setting(t, text, &v);
+    const char *why = parse_setting(t, &v);
     if (why != NULL) {
-        fault(t, text, why);
+        fault(t, why);
         return;
     }
     const struct policy_row *row = policy_find(t->section, v.number);
@@ -261,28 +259,32 @@ static void take_setting(struct template_reader *t, const char *text)
     }
     if (policy_check(t->section, v.number, v.to, NULL) != ERR_OK) {
         policy_text_reason(t->section, &v, reason);
-        fault(t, text, reason);
+        fault(t, reason);
     } else if (t->section == t->scope && policy_change_add(t->out, v.number, v.to) != ERR_OK) {
-        fault(t, text, "appears twice: remove one");
+        fault(t, "appears twice: remove one");
     }
 }
 
-static void take_line(struct template_reader *t, char *text)
+static void cut_comment(void *arg, char *line)
 {
-    t->line++;
-    t->first_format = t->first_format || strcmp(text, FIRST_FORMAT) == 0;
-    text[strcspn(text, "#")] = '\0';
-    text = text_cut_semicolon(text);
-    if (text[0] == '[') {
-        take_header(t, text);
-    } else if (text[0] != '\0' && !t->in_section) {
-        fault(t, text, "appears before [hsm] or [keyring]");
-    } else if (text[0] != '\0') {
+    struct template_reader *t = arg;
+    t->first_format = t->first_format || strcmp(line, FIRST_FORMAT) == 0;
+    line[strcspn(line, "#")] = '\0';
+    (void)snprintf(t->text, sizeof(t->text), "%s", text_cut_semicolon(line));
+}
+
+static void take_line(struct template_reader *t)
+{
+    if (t->ini.kind == INI_SECTION || t->ini.kind == INI_UNCLOSED_SECTION) {
+        take_header(t);
+    } else if (!t->in_section) {
+        fault(t, "appears before [hsm] or [keyring]");
+    } else {
         t->settings++;
         if (t->section == t->scope) {
             t->own_settings++;
         }
-        take_setting(t, text);
+        take_setting(t);
     }
 }
 
@@ -295,9 +297,9 @@ enum err policy_text_template(struct cli *s,
     struct template_reader t = { .s = s, .path = path, .scope = scope, .out = out };
     out->count = 0;
     TRY(cli_file_text(s, path, TEMPLATE_MAX, &file));
-    char *rest = (char *)file.data;
-    while (rest != NULL) {
-        take_line(&t, strsep(&rest, "\n"));
+    t.ini = (struct ini){ .rest = (char *)file.data, .cut_comment = cut_comment, .arg = &t };
+    while (ini_next(&t.ini)) {
+        take_line(&t);
     }
     const char *section = scope == POLICY_OF_HSM ? "[hsm]" : "[keyring]";
     if (t.faults == 0 && t.settings == 0) {

@@ -10,6 +10,7 @@
 #include <strings.h>
 
 #include "base/file.h"
+#include "base/ini.h"
 #include "base/os/os.h"
 #include "base/parse.h"
 #include "base/text.h"
@@ -36,6 +37,14 @@ static char *cut_comment(char *text)
 {
     text[strcspn(text, "#;")] = '\0';
     return text_trim(text);
+}
+
+static void cut_section_comment(void *arg, char *line)
+{
+    (void)arg;
+    if (line[0] == '[') {
+        (void)cut_comment(line);
+    }
 }
 
 static char *next_word(char **rest)
@@ -99,15 +108,14 @@ static const char *read_member(char *value, bool standby, struct ha_definition *
     return NULL;
 }
 
-static const char *read_section(char *line, struct ha_file *f, struct ha_definition **d)
+static const char *read_section(const struct ini *ini, struct ha_file *f, struct ha_definition **d)
 {
     char *label = NULL;
-    const bool closed = line[strlen(line) - 1] == ']';
-    line[strlen(line) - 1] = '\0';
-    const uint64_t number = decimal_prefix(line + 1, &label);
+    const uint64_t number = decimal_prefix(ini->name, &label);
     const bool separated = text_is_blank(*label);
     label = text_trim(label);
-    if (!closed || !separated || number >= LIMIT_HA_GROUPS || !ha_label_is_valid(label)) {
+    if (ini->kind != INI_SECTION || !separated || number >= LIMIT_HA_GROUPS ||
+        !ha_label_is_valid(label)) {
         return "expected [NUMBER LABEL] with a number from 0 to 15";
     }
     for (unsigned i = 0; i < LIMIT_HA_GROUPS; i++) {
@@ -120,12 +128,11 @@ static const char *read_section(char *line, struct ha_file *f, struct ha_definit
     return NULL;
 }
 
-static const char *read_setting(char *line, struct ha_file *f, struct ha_definition *d)
+static const char *read_setting(const char *name,
+                                char *value,
+                                struct ha_file *f,
+                                struct ha_definition *d)
 {
-    char *name = NULL, *value = NULL;
-    if (!setting_split(line, &name, &value)) {
-        return "expected NAME = VALUE";
-    }
     const bool standby = strcasecmp(name, "standby") == 0;
     if (d != NULL && (standby || strcasecmp(name, "member") == 0)) {
         return read_member(text_unquote(value), standby, d);
@@ -169,24 +176,21 @@ static enum err check_complete(const char *path, const struct ha_file *f)
 enum err ha_file_parse(const char *path, struct buf *text, struct ha_file *out)
 {
     struct ha_definition *d = NULL;
-    const char *why = "is too large";
-    if (text_clean(text, LIMIT_HA_FILE, &why) != ERR_OK) {
-        client_text_set("%s %s", path, why);
+    const char *why = "contains a zero byte: save it as UTF-8";
+    const enum err e = text_clean(text, LIMIT_HA_FILE, &why);
+    if (e != ERR_OK || memchr(text->data, 0, text->size) != NULL) {
+        client_text_set("%s %s", path, e == ERR_OK || e == ERR_DATA_INVALID ? why : "is too large");
         return ERR_CONFIG;
     }
-    char *rest = (char *)text->data;
-    for (unsigned number = 1; rest != NULL; number++) {
-        char *line = text_trim(strsep(&rest, "\n"));
-        if (line[0] == '\0' || line[0] == '#' || line[0] == ';') {
-            continue;
-        }
-        if (line[0] == '[') {
-            why = read_section(cut_comment(line), out, &d);
+    struct ini ini = { .rest = (char *)text->data, .cut_comment = cut_section_comment };
+    while (ini_next(&ini)) {
+        if (ini.kind == INI_SETTING) {
+            why = read_setting(ini.name, ini.value, out, d);
         } else {
-            why = read_setting(line, out, d);
+            why = ini.kind == INI_OTHER ? "expected NAME = VALUE" : read_section(&ini, out, &d);
         }
         if (why != NULL) {
-            client_text_set("%s:%u: %s", path, number, why);
+            client_text_set("%s:%u: %s", path, ini.line, why);
             return ERR_CONFIG;
         }
     }

@@ -188,14 +188,37 @@ Test(config, semicolon_comments_and_single_quotes, .timeout = 20)
 
 /* An earlier release read a semicolon comment as part of the path, so data may be stored under that
  * path. */
-Test(config, an_existing_path_keeps_its_semicolon, .timeout = 20)
+Test(config, an_existing_path_with_a_comment_needs_quotes, .timeout = 20)
 {
     struct target t = { 0 };
     char directory[sizeof(path) + 8], text[128];
     (void)snprintf(directory, sizeof(directory), "%s ; old", path);
     (void)snprintf(text, sizeof(text), "[cluster]\npeer = %s\n", directory + strlen("/tmp/"));
     cr_assert_eq(mkdir(directory, 0700), 0);
+    expect_error(text, 2, "peer is ambiguous");
+    (void)snprintf(text, sizeof(text), "[cluster]\npeer = \"%s\"\n", directory + strlen("/tmp/"));
     cr_expect_eq(read_text(&t, text), ERR_OK, "%s", error);
     cr_expect_str_eq(t.peers[0], directory + strlen("/tmp/"));
+    cr_expect_eq(rmdir(directory), 0);
+}
+
+Test(config, indentation_and_colons_mean_nothing, .timeout = 20)
+{
+    struct target t = { 0 };
+    cr_expect_eq(read_text(&t, "[member]\nname = a:b\n    port = 1\n"), ERR_OK, "%s", error);
+    cr_expect_str_eq(t.name, "a:b");
+    cr_expect_eq(t.port, 1);
+    expect_error("[member]\nport: 1\n", 2, "expected a section");
+}
+
+Test(config, a_backup_directory_that_setup_wrote_keeps_its_last_semicolon, .timeout = 20)
+{
+    struct target t = { 0 };
+    char directory[sizeof(path) + 1], text[128];
+    (void)snprintf(directory, sizeof(directory), "%s;", path);
+    (void)snprintf(text, sizeof(text), "[cluster]\npeer = %s\n", directory);
+    cr_assert_eq(mkdir(directory, 0700), 0);
+    cr_expect_eq(read_text(&t, text), ERR_OK, "%s", error);
+    cr_expect_str_eq(t.peers[0], directory);
     cr_expect_eq(rmdir(directory), 0);
 }
