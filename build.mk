@@ -115,9 +115,9 @@ PROGRAMS := $(LINKED)/ringkeepd $(LINKED)/ringkeep-hsm $(LINKED)/ringkeep-run $(
 MODULE_RUNNER := $(if $(filter yes,$(WITH_MODULES)),$(LINKED)/ringkeep-module)
 PROGRAMS += $(MODULE_RUNNER)
 PROGRAMS += $(LINKED)/ringkeep-gateway $(LINKED)/development/ringkeep-hsm
-# Built only if the net-snmp and curl libraries are installed; a member does not need it.
+# Built only if the net-snmp library is installed; a member does not need it.
 ifndef PORTABLE
-PROGRAMS += $(if $(wildcard $(SYSROOT)/usr/include/net-snmp/agent/*.h),$(if $(wildcard $(SYSROOT)/usr/include/*/curl/curl.h),$(LINKED)/ringkeep-snmp))
+PROGRAMS += $(if $(wildcard $(SYSROOT)/usr/include/net-snmp/agent/*.h),$(LINKED)/ringkeep-snmp)
 endif
 LIBRARIES := $(LINKED)/libringkeep.so.0 $(LINKED)/libringkeep-pkcs11.so
 

@@ -65,7 +65,7 @@
 /* `vault-copy` */
 #define LIMIT_COPY_SKIPPED 256u     /* --skip options */
 #define LIMIT_COPY_ANSWER 67108864u /* bytes of one answer of Vault */
-#define LIMIT_COPY_SAMPLES 16u      /* per request, to fit a line of curl's configuration */
+#define LIMIT_COPY_SAMPLES 16u      /* per request */
 #define LIMIT_COPY_OUTAGES 3u       /* consecutive failures of one side that stop a copy */
 #define LIMIT_COPY_THROTTLED_S 90u  /* wait for Vault's rate limit */
 #define LIMIT_COPY_STANDBY_S 30u    /* wait for a standby to catch up, or for an election */

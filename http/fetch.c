@@ -1,34 +1,80 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Runs curl. Its options and CAs are anonymous files, so no writable directory is needed. */
+/* Makes requests with libcurl. It is loaded on first use: it brings some thirty libraries, which a
+ * gateway that asks no server does not need, and its symbol versions differ among systems. */
 #include "http/fetch.h"
 
-#include <errno.h>
+#include <curl/curl.h>
+#include <dlfcn.h>
 #include <fcntl.h>
+#include <malloc.h>
 #include <pthread.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/mman.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/child.h"
 #include "base/file.h"
 #include "base/text.h"
 
-#define MAX_ARGUMENTS 16u
-#define STATUS_DIGITS 3u
-#define CA_PATH "/proc/self/fd/3" /* CHILD_EXTRA_FD */
+/* -- the library -- */
 
-json_t *fetch_arguments(const char *ca_path, unsigned timeout_s)
+#define LIBRARY "libcurl.so.4"
+#define FUNCTIONS(X)                                                                               \
+    X(global_init_mem);                                                                            \
+    X(easy_init);                                                                                  \
+    X(easy_setopt);                                                                                \
+    X(easy_perform);                                                                               \
+    X(easy_getinfo);                                                                               \
+    X(easy_strerror);                                                                              \
+    X(easy_cleanup);                                                                               \
+    X(slist_append);                                                                               \
+    X(slist_free_all)
+#define FIELD(name) __typeof__(curl_##name) *name
+#define FIND(name) found = found && (curl.name = dlsym(library, "curl_" #name)) != NULL
+
+static struct {
+    FUNCTIONS(FIELD);
+    bool ready;
+} curl;
+
+/* libcurl's memory holds tokens, and the keys of a copy from Vault. */
+static void wipe_and_free(void *block)
 {
-    json_auto_t *arguments =
-        json_pack("[s s s s s s s o s s]", "--disable", "--globoff", "--silent", "--show-error",
-                  "--stderr", "-", "--max-time", json_sprintf("%u", timeout_s), "--config", "-");
-    json_auto_t *trust = json_pack("[s s s s]", "--cacert", ca_path, "--capath", "/nonexistent");
-    if (ca_path[0] == '\0' || json_array_extend(arguments, trust) == 0) {
-        return json_incref(arguments);
+    if (block != NULL) {
+        bytes_wipe(block, malloc_usable_size(block));
     }
-    return NULL;
+    free(block);
 }
+
+static void *move_and_wipe(void *old, size_t size)
+{
+    void *block = malloc(size);
+    if (block != NULL && old != NULL) {
+        const size_t had = malloc_usable_size(old);
+        memcpy(block, old, had < size ? had : size);
+        wipe_and_free(old);
+    }
+    return block;
+}
+
+static void load(void)
+{
+    void *library = dlopen(LIBRARY, RTLD_NOW);
+    bool found = library != NULL;
+    FUNCTIONS(FIND);
+    (void)unsetenv("SSLKEYLOGFILE"); /* libcurl would write its TLS keys there */
+    curl.ready = found && curl.global_init_mem(CURL_GLOBAL_DEFAULT, malloc, wipe_and_free,
+                                               move_and_wipe, strdup, calloc) == CURLE_OK;
+}
+
+bool fetch_is_available(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    (void)pthread_once(&once, load);
+    return curl.ready;
+}
+
+/* -- requests -- */
 
 bool fetch_accepts_url(const char *url)
 {
@@ -48,142 +94,111 @@ bool fetch_accepts_url(const char *url)
     return false;
 }
 
-/* Appends a line of curl's configuration. `start` includes the opening quote. */
-static enum err add_option(struct buf *out, const char *start, struct bytes value)
+struct transfer {
+    CURL *handle;
+    struct curl_slist *headers, *connect_to;
+    struct buf request, response;
+    size_t limit;
+    int cas;
+    char detail[CURL_ERROR_SIZE];
+};
+#define SET(t, option, value)                                                                      \
+    REQUIRE(curl.easy_setopt((t)->handle, CURLOPT_##option, value) == CURLE_OK, ERR_REFUSED)
+
+static void transfer_drop(struct transfer *t)
 {
-    TRY(buf_append(out, bytes_of_text(start), LIMIT_FETCH_BODY));
-    for (size_t i = 0; i < value.size; i++) {
-        REQUIRE(value.data[i] >= ' ', ERR_MALFORMED); /* JSON text never has these */
-        const bool escaped = value.data[i] == '"' || value.data[i] == '\\';
-        if (escaped) {
-            TRY(buf_append(out, bytes_of_text("\\"), LIMIT_FETCH_BODY));
-        }
-        TRY(buf_append(out, bytes_of(value.data + i, 1), LIMIT_FETCH_BODY));
+    curl.easy_cleanup(t->handle);
+    curl.slist_free_all(t->headers);
+    curl.slist_free_all(t->connect_to);
+    buf_drop(&t->request);
+    buf_drop(&t->response);
+    if (t->cas >= 0) {
+        (void)close(t->cas);
     }
-    return buf_append(out, bytes_of_text("\"\n"), LIMIT_FETCH_BODY);
 }
 
 static int collect(const char *text, size_t size, void *out)
 {
-    if (buf_append(out, bytes_of(text, size), LIMIT_FETCH_BODY) == ERR_OK) {
-        return 0;
-    }
-    return -1;
+    return buf_append(out, bytes_of(text, size), LIMIT_FETCH_BODY) == ERR_OK ? 0 : -1;
 }
 
-static enum err write_options(const struct fetch *f, struct buf *out)
+static size_t receive(char *data, size_t size, size_t count, void *arg)
 {
-    BUF_SCOPED body = { 0 };
-    TRY(add_option(out, "url \"", bytes_of_text(f->url)));
-    TRY(add_option(out, "write-out \"\\n", bytes_of_text("%{redirect_url}%{http_code}")));
-    if (f->bearer[0] != '\0') {
-        TRY(add_option(out, "header \"Authorization: Bearer ", bytes_of_text(f->bearer)));
-    }
-    if (f->with_system_cas && f->ca_pem[0] != '\0') { /* curl keeps its directory of CAs */
-        TRY(add_option(out, "cacert \"", bytes_of_text(CA_PATH)));
-    }
-    if (f->connect_to != NULL) {
-        TRY(add_option(out, "connect-to \"::", bytes_of_text(f->connect_to)));
-    }
-    if (f->method != NULL) {
-        TRY(add_option(out, "request \"", bytes_of_text(f->method)));
-    }
-    if (f->body == NULL) {
-        return ERR_OK;
-    }
-    REQUIRE(json_dump_callback(f->body, collect, &body, JSON_COMPACT) == 0, ERR_NOMEM);
-    TRY(add_option(out, "header \"", bytes_of_text("Content-Type: application/json")));
-    return add_option(out, "data-raw \"", buf_bytes(&body));
+    struct transfer *t = arg;
+    return buf_append(&t->response, bytes_of(data, size * count), t->limit) == ERR_OK ? size * count
+                                                                                      : 0;
 }
 
-static bool open_anonymous(struct bytes content, int *fd)
+static enum err add_line(struct curl_slist **list, const char *start, const char *value)
 {
-    *fd = memfd_create("fetch", MFD_CLOEXEC);
-    return *fd >= 0 && file_write(*fd, content) == ERR_OK && lseek(*fd, 0, SEEK_SET) == 0;
+    BUF_SCOPED line = { 0 };
+    REQUIRE(!text_has_control(bytes_of_text(value)), ERR_MALFORMED); /* it could add a header */
+    TRY(buf_append(&line, bytes_of_text(start), LIMIT_FETCH_BODY));
+    TRY(buf_append(&line, bytes_of(value, strlen(value) + 1), LIMIT_FETCH_BODY));
+    struct curl_slist *longer = curl.slist_append(*list, (const char *)line.data);
+    REQUIRE(longer != NULL, ERR_NOMEM);
+    *list = longer;
+    return ERR_OK;
 }
 
-/* curl takes one file of CAs, so the system's and the given ones are joined. Requests share that
- * file until either changes. Each curl opens it by CA_PATH, and so has its own offset. */
-static struct {
-    pthread_mutex_t lock;
-    int fd;
-    struct stat bundle;
-    struct buf given;
-} joined = { .lock = PTHREAD_MUTEX_INITIALIZER, .fd = -1 };
-
-static bool is_unchanged(const struct stat *a, const struct stat *b)
-{
-    return a->st_dev == b->st_dev && a->st_ino == b->st_ino && a->st_size == b->st_size &&
-           a->st_ctim.tv_sec == b->st_ctim.tv_sec && a->st_ctim.tv_nsec == b->st_ctim.tv_nsec;
-}
-
-static enum err update_joined(int bundle, struct bytes given)
+/* The CAs are in an anonymous file, because the libcurl of RHEL 9 takes none from memory. */
+static enum err set_cas(const struct fetch *f, struct transfer *t)
 {
     BUF_SCOPED all = { 0 };
-    struct stat now;
-    REQUIRE(fstat(bundle, &now) == 0, ERR_IO);
-    if (is_unchanged(&now, &joined.bundle) && bytes_equal(given, buf_bytes(&joined.given))) {
-        return ERR_OK;
+    char path[sizeof "/proc/self/fd/-2147483648"];
+    FD_SCOPED bundle = f->with_system_cas ? open(FETCH_SYSTEM_CAS, O_RDONLY | O_CLOEXEC) : -1;
+    if (bundle >= 0) {
+        TRY(buf_read(&all, bundle, LIMIT_FETCH_BODY));
+        TRY(buf_append(&all, bytes_of_text("\n"), LIMIT_FETCH_BODY));
     }
-    TRY(buf_read(&all, bundle, LIMIT_FETCH_BODY));
-    TRY(buf_append(&all, bytes_of_text("\n"), LIMIT_FETCH_BODY));
-    TRY(buf_append(&all, given, LIMIT_FETCH_BODY));
-    buf_clear(&joined.given); /* so that nothing matches after a failure */
-    if (joined.fd >= 0) {
-        (void)close(joined.fd);
+    t->cas = memfd_create("fetch", MFD_CLOEXEC);
+    REQUIRE(t->cas >= 0, ERR_IO);
+    TRY(file_write(t->cas, buf_bytes(&all)));
+    TRY(file_write(t->cas, bytes_of_text(f->ca_pem)));
+    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", t->cas);
+    SET(t, CAINFO, path);
+    if (!f->with_system_cas) {
+        SET(t, CAPATH, NULL);
     }
-    REQUIRE(open_anonymous(buf_bytes(&all), &joined.fd), ERR_IO);
-    joined.bundle = now;
-    return buf_append(&joined.given, given, LIMIT_FETCH_BODY);
+    return ERR_OK;
 }
 
-static bool open_cas(const struct fetch *f, int *fd)
+static enum err set_request(const struct fetch *f, struct transfer *t)
 {
-    FD_SCOPED bundle = -1;
-    if (f->with_system_cas && f->ca_pem[0] != '\0') {
-        bundle = open(FETCH_SYSTEM_CAS, O_RDONLY | O_CLOEXEC);
+    if (f->bearer[0] != '\0') {
+        TRY(add_line(&t->headers, "Authorization: Bearer ", f->bearer));
     }
-    if (bundle < 0) {
-        return open_anonymous(bytes_of_text(f->ca_pem), fd);
+    if (f->connect_to != NULL) {
+        TRY(add_line(&t->connect_to, "::", f->connect_to));
     }
-    (void)pthread_mutex_lock(&joined.lock);
-    if (update_joined(bundle, bytes_of_text(f->ca_pem)) == ERR_OK) {
-        *fd = fcntl(joined.fd, F_DUPFD_CLOEXEC, 0);
-    } else {
-        errno = EIO;
+    if (f->body != NULL) {
+        REQUIRE(json_dump_callback(f->body, collect, &t->request, JSON_COMPACT) == 0, ERR_NOMEM);
+        TRY(add_line(&t->headers, "Content-Type: ", "application/json"));
+        SET(t, POSTFIELDSIZE, (long)t->request.size);
+        SET(t, POSTFIELDS, t->request.data);
     }
-    (void)pthread_mutex_unlock(&joined.lock);
-    return *fd >= 0;
+    SET(t, URL, f->url);
+    SET(t, CUSTOMREQUEST, f->method);
+    SET(t, HTTPHEADER, t->headers);
+    SET(t, CONNECT_TO, t->connect_to);
+    return f->ca_pem[0] != '\0' ? set_cas(f, t) : ERR_OK;
 }
 
-/* Returns 0 or an errno value. */
-static int start(const struct fetch *f, struct bytes options, int *output, pid_t *pid)
+static enum err prepare(const struct fetch *f, struct transfer *t)
 {
-    const bool only_given = f->ca_pem[0] != '\0' && !f->with_system_cas;
-    json_auto_t *arguments = fetch_arguments(only_given ? CA_PATH : "", LIMIT_FETCH_S);
-    const char *argv[MAX_ARGUMENTS + 2] = { FETCH_PROGRAM };
-    char *const environment[] = { NULL };
-    FD_SCOPED input = -1;
-    FD_SCOPED ca = -1;
-    int ends[2];
-    if (arguments == NULL) {
-        return ENOMEM;
-    }
-    for (size_t i = 0; i < MAX_ARGUMENTS; i++) {
-        argv[i + 1] = json_string_value(json_array_get(arguments, i));
-    }
-    if (!open_anonymous(options, &input) || !open_cas(f, &ca) || pipe2(ends, O_CLOEXEC) != 0) {
-        return errno;
-    }
-    const struct child_options child = { .argv = argv,
-                                         .environment = environment,
-                                         .stdio = { input, ends[1], -1 },
-                                         .isolated = true,
-                                         .extra = ca };
-    const int error = child_start(&child, pid);
-    (void)close(ends[1]);
-    *output = ends[0];
-    return error;
+    t->handle = curl.easy_init();
+    REQUIRE(t->handle != NULL, ERR_NOMEM);
+    SET(t, USERAGENT, "ringkeep/" RINGKEEP_VERSION);
+    SET(t, PROXY, "");
+    SET(t, NOSIGNAL, 1L);
+    SET(t, TIMEOUT, (long)LIMIT_FETCH_S);
+    SET(t, ERRORBUFFER, t->detail);
+    SET(t, WRITEFUNCTION, receive);
+    SET(t, WRITEDATA, t);
+#if LIBCURL_VERSION_NUM >= 0x075700 /* before 7.87, a timeout still waits for a name lookup */
+    (void)curl.easy_setopt(t->handle, CURLOPT_QUICK_EXIT, 1L);
+#endif
+    return set_request(f, t);
 }
 
 static json_t *fail(struct fetch *f, const char *problem, const char *detail)
@@ -192,73 +207,74 @@ static json_t *fail(struct fetch *f, const char *problem, const char *detail)
     return NULL;
 }
 
-json_t *fetch_parse(struct fetch *f, struct bytes output, bool succeeded)
+json_t *fetch_parse(struct fetch *f, struct bytes body)
 {
-    f->status = 0;
-    f->location[0] = '\0';
-    if (!succeeded || output.size < STATUS_DIGITS) {
-        if (!bytes_start_with(output, "curl: ")) {
-            return fail(f, "the response is incomplete", "");
-        }
-        (void)snprintf(f->problem, sizeof(f->problem), "%.*s", (int)output.size,
-                       (const char *)output.data);
-        f->problem[strcspn(f->problem, "\n")] = '\0';
-        return NULL;
-    }
-    const size_t size = output.size - STATUS_DIGITS;
-    for (size_t i = size; i < output.size; i++) {
-        f->status = f->status * 10 + (output.data[i] & 0xfu);
-    }
-    const uint8_t *line = memrchr(output.data, '\n', size);
-    if (f->status / 100 == 3 && line != NULL) {
-        (void)snprintf(f->location, sizeof(f->location), "%.*s",
-                       (int)(output.data + size - line - 1), (const char *)line + 1);
-    }
-    if (f->status / 100 != 2) {
+    const bool good = f->status / 100 == 2;
+    if (!good) {
         (void)snprintf(f->problem, sizeof(f->problem), "the response has status %u%s", f->status,
                        f->status / 100 == 3 ? ", and redirects are not followed" : "");
         if (!f->any_status) {
             return NULL;
         }
     }
-    json_auto_t *result = json_loadb((const char *)output.data, size, JSON_REJECT_DUPLICATES, NULL);
+    json_auto_t *result =
+        json_loadb((const char *)body.data, body.size, JSON_REJECT_DUPLICATES, NULL);
     if (json_is_object(result)) {
         return json_incref(result);
     }
-    if (f->status / 100 != 2) {
-        return NULL;
-    }
-    return fail(f, "the response is not a JSON object", "");
+    return good ? fail(f, "the response is not a JSON object", "") : NULL;
 }
 
 bool fetch_distrusted(const struct fetch *f)
 {
-    return f->status == 0 && bytes_start_with(bytes_of_text(f->problem), "curl: (60)");
+    return f->code == CURLE_PEER_FAILED_VERIFICATION;
+}
+
+bool fetch_unconnected(const struct fetch *f)
+{
+    return f->code == CURLE_COULDNT_CONNECT;
+}
+
+static json_t *perform(struct fetch *f)
+{
+    __attribute__((cleanup(transfer_drop))) struct transfer t = {
+        .limit = f->limit != 0 ? f->limit : LIMIT_FETCH_BODY, .cas = -1
+    };
+    const char *location = NULL;
+    long status = 0;
+    const enum err e = prepare(f, &t);
+    if (e != ERR_OK) {
+        return fail(f, "cannot compose the request: ", err_text(e));
+    }
+    const CURLcode code = curl.easy_perform(t.handle);
+    f->code = (int)code;
+    if (code == CURLE_WRITE_ERROR) {
+        return fail(f, "the response is too large", "");
+    }
+    if (code != CURLE_OK) {
+        (void)snprintf(f->problem, sizeof(f->problem), "curl: (%d) %.230s", f->code,
+                       t.detail[0] != '\0' ? t.detail : curl.easy_strerror(code));
+        return NULL;
+    }
+    (void)curl.easy_getinfo(t.handle, CURLINFO_RESPONSE_CODE, &status);
+    (void)curl.easy_getinfo(t.handle, CURLINFO_REDIRECT_URL, &location);
+    f->status = (unsigned)status;
+    if (status / 100 == 3 && location != NULL) {
+        (void)snprintf(f->location, sizeof(f->location), "%s", location);
+    }
+    return fetch_parse(f, buf_bytes(&t.response));
 }
 
 json_t *fetch_json(struct fetch *f)
 {
-    BUF_SCOPED options = { 0 };
-    BUF_SCOPED output = { 0 };
-    FD_SCOPED from = -1;
-    pid_t pid = 0;
-    int status = -1;
     f->status = 0;
+    f->code = CURLE_OK;
+    f->location[0] = '\0';
     if (!fetch_accepts_url(f->url)) {
         return fail(f, "the URL must start with https:// and have no user name or spaces", "");
     }
-    const enum err written = write_options(f, &options);
-    if (written != ERR_OK) {
-        return fail(f, "cannot compose the request: ", err_text(written));
+    if (!fetch_is_available()) {
+        return fail(f, "cannot load " LIBRARY ": install libcurl, and restart the gateway", "");
     }
-    const int error = start(f, buf_bytes(&options), &from, &pid);
-    if (error != 0) {
-        return fail(f, "cannot run " FETCH_PROGRAM ": ", strerror(error));
-    }
-    const enum err e = buf_read(&output, from, f->limit != 0 ? f->limit : LIMIT_FETCH_BODY);
-    (void)child_wait(pid, e == ERR_OK ? LIMIT_FETCH_S * 1000u : 0, &status);
-    if (e == ERR_TOO_LARGE) {
-        return fail(f, "the response is too large", "");
-    }
-    return fetch_parse(f, buf_bytes(&output), e == ERR_OK && status == 0);
+    return perform(f);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Requests to other servers. curl makes them, so that no process with secrets contains an HTTP
- * client. It gets no environment, and follows no redirect. */
+/* Requests to other servers, without proxies or redirects. The gateway makes them with libcurl. The
+ * daemon runs the curl program instead, so that it contains no HTTP client. */
 #ifndef RINGKEEP_HTTP_FETCH_H
 #define RINGKEEP_HTTP_FETCH_H
 
@@ -28,15 +28,19 @@ struct fetch {
     bool with_system_cas;        /* ca_pem adds to the system's CAs instead of replacing them */
     /* The outcome */
     unsigned status; /* 0 without a complete response */
+    int code;        /* libcurl's */
     char problem[FETCH_PROBLEM];
     char location[LIMIT_FETCH_URL + 1]; /* of a redirect, or empty */
 };
 /* Returns the JSON object of a 2xx response, or NULL and sets `problem`. Blocks for up to
  * LIMIT_FETCH_S. Any thread. */
 json_t *fetch_json(struct fetch *f);
-/* The part of fetch_json that reads curl's output: the body, and then a line with any redirect's
- * URL and the three-digit status. */
-json_t *fetch_parse(struct fetch *f, struct bytes output, bool succeeded);
+/* The part of fetch_json that judges a response, whose status is in f->status. */
+json_t *fetch_parse(struct fetch *f, struct bytes body);
+/* Whether libcurl is installed. Loads it. */
+bool fetch_is_available(void);
+/* Whether the request failed because no server took the connection. */
+bool fetch_unconnected(const struct fetch *f);
 /* Whether the request failed because the server's certificate was not accepted. */
 bool fetch_distrusted(const struct fetch *f);
 /* Accepts HTTPS, and HTTP to a port on loopback, without a user name. */

@@ -24,7 +24,7 @@ LICENSES = Path(__file__).with_name("licenses.txt")
 BORROWED_ROWS = ("build/borrowed/*/packages/rows", "build/sysroot/windows/*/rows")
 SOURCE_FORMAT = "${source:Package} ${source:Version}"
 # No linker map shows what a program loads with dlopen if it is installed.
-LOADED_BY = {"ringkeep-hsm": "libsodium"}
+LOADED_BY = {"ringkeep-hsm": "libsodium", "ringkeep-gateway": "libcurl"}
 Json = dict[str, object]
 
 

@@ -35,6 +35,7 @@ check_server() {
     library lmdb liblmdb-dev
     library libseccomp libseccomp-dev
     library libnghttp2 libnghttp2-dev
+    library libcurl libcurl4-openssl-dev
 }
 
 check_run() {

@@ -232,7 +232,7 @@ bool gateway_monitoring_url(const struct gateway_config *c,
     } else {
         (void)snprintf(out, GATEWAY_MONITORING_URL, "http://%s%s", at, path);
     }
-    return fetch_accepts_url(out) && access(FETCH_PROGRAM, X_OK) == 0;
+    return fetch_accepts_url(out) && fetch_is_available();
 }
 
 static enum err note_running(const char *address)

@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Makes API requests to both sides: to Vault with curl, and to the gateway's handlers directly. */
+/* Makes API requests to both sides: to Vault over HTTP, and to the gateway's handlers directly. */
 #include <ctype.h>
 #include <unistd.h>
 
 #include "gateway/copy/internal.h"
 #include "http/fetch.h"
-
-#define CURL_CANNOT_CONNECT "curl: (7)"
 
 static json_t *url_of(const char *base, const char *path, const char *query)
 {
@@ -22,7 +20,7 @@ static json_t *url_of(const char *base, const char *path, const char *query)
     return json_sprintf("%.*s" API_PREFIX "%s%s", size, base, escaped, query);
 }
 
-/* The system's CAs vouch for anybody's server, so only those of --ca-file count. curl checks the
+/* The system's CAs vouch for anybody's server, so only those of --ca-file count. libcurl checks the
  * certificate before it sends the token. */
 static const char *redirect_refusal(const struct fetch *f, unsigned count)
 {
@@ -74,8 +72,7 @@ static unsigned timeout_for(const struct fetch *f, const json_t *answer, const c
         strstr(text_at(json_object_get(answer, "errors"), 0), "is sealed") != NULL) {
         return LIMIT_COPY_SEALED_S;
     }
-    const bool vacant = f->status == 0 && target[0] != '\0' &&
-                        bytes_start_with(bytes_of_text(f->problem), CURL_CANNOT_CONNECT);
+    const bool vacant = target[0] != '\0' && fetch_unconnected(f);
     return vacant || f->status == 412 || f->status == 503 ? LIMIT_COPY_STANDBY_S : 0;
 }
 

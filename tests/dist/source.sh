@@ -28,7 +28,7 @@ for target in up programs; do
     t "make $target names a missing library" refused_text 2 "the library lmdb" without_apt "make $target"
 done
 
-t "the root gets the server's libraries" root_install lib{uv1,lz4,lmdb,seccomp,nghttp2}-dev xz-utils patch openssl procps curl python3
+t "the root gets the server's libraries" root_install lib{uv1,lz4,lmdb,seccomp,nghttp2,curl4-openssl}-dev xz-utils patch openssl procps curl python3
 t "the server builds and installs" refused_text 0 "built without functionality modules" without_apt "make -j$(nproc) programs; make install"
 t "an application is built" build_signer "$root/signer"
 t "make up starts a member, and the installed module signs" without_apt "make up MEMBERS=1

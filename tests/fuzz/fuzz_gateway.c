@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Fuzzes the gateway's parsers, each with the same input: request JSON (compared with jansson),
- * base64, durations, routes, policies, JWTs, key sets, certificates and curl's output. */
+ * base64, durations, routes, policies, JWTs, key sets, certificates and HTTP responses. */
 #include "base/crypt/base64.h"
 #include "base/crypt/crypt.h"
 #include "gateway/auth/claims.h"
@@ -156,11 +156,12 @@ static void try_jwt(struct bytes input)
 
 static void try_issuer(struct bytes input, const char *text)
 {
-    struct fetch f = { .url = text };
-    json_auto_t *result = fetch_parse(&f, input, true);
-    fuzz_must(result == NULL ? f.problem[0] != '\0' : f.status / 100 == 2, "a result or a cause");
-    fuzz_must(f.location[0] == '\0' || f.status / 100 == 3, "only a redirect has a location");
-    fuzz_must(fetch_parse(&f, input, false) == NULL && f.status == 0, "no result after a failure");
+    struct fetch f = { .url = text, .status = 200 }, refused = { .url = text, .status = 403 };
+    json_auto_t *result = fetch_parse(&f, input);
+    fuzz_must(result == NULL ? f.problem[0] != '\0' : json_is_object(result),
+              "a result or a cause");
+    fuzz_must(fetch_parse(&refused, input) == NULL && refused.problem[0] != '\0',
+              "no result after a failure");
     fuzz_must(!fetch_accepts_url(text) || strpbrk(text, "\r\n\"") == NULL, "a URL is one value");
     json_decref(jwt_peek(text, JWT_HEADER));
     json_decref(jwt_peek(text, JWT_CLAIMS));

@@ -174,8 +174,8 @@ def check_a_silent_server_delays_one_login_at_a_time(api):
         assert status("silent", token) == 503
         waiting = pool.submit(status, "silent", token)
         eventually(lambda: len(cluster.requests) == 2)
-        arguments = subprocess.check_output(["ps", "-ww", "-o", "args=", "--ppid", (DIR / "gateway/gateway.pid").read_text().strip()], text=True)
-        assert "curl" in arguments and "secret-reviewer" not in arguments and token not in arguments
+        children = subprocess.run(["ps", "-o", "args=", "--ppid", (DIR / "gateway/gateway.pid").read_text().strip()], capture_output=True, check=False)
+        assert children.stdout == children.stderr == b"", "no other process gets the tokens"
         assert status("silent", token) == 503 and len(cluster.requests) == 2 and waiting.result() == 503
 
 
