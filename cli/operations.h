@@ -30,7 +30,7 @@ enum err operation_join(struct cli *s,
                         bool non_voting,
                         struct cli_reply *r) MUST_USE;
 
-/* -- client/register.c -- */
+/* -- cli/client/register.c -- */
 struct client_registration {
     const char *name;
     bool generates; /* the key is the directory's, or a new one there, and not `spki` */
@@ -42,7 +42,7 @@ enum err operation_register(struct cli *s,
                             const struct client_registration *c,
                             struct cli_reply *r) MUST_USE;
 
-/* -- keyring/roles.c -- */
+/* -- cli/keyring/roles.c -- */
 struct role_change {
     const char *keyring;
     unsigned role;

@@ -1,6 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Builds requests from a caller's arguments and delivers the replies. Shared by the synchronous
- * calls and the queue. Messages borrow the caller's memory. */
+ * calls and the queue. Messages borrow the caller's memory.
+ *
+ * The files in this directory implement ringkeep.h. A function finds its keyring's cluster
+ * (route.c), or hands a virtual slot to its HA group. It then builds a request and runs it as a
+ * call of client/link/, which owns retries and failover. queue.c advances the same calls without
+ * blocking, and batch.c builds on it. Data that exceeds one request is split by stream.c, and
+ * transaction.c joins several writes into one change. */
 #ifndef RINGKEEP_CLIENT_OPS_H
 #define RINGKEEP_CLIENT_OPS_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Message framing, and the only place that unpacks protobuf. Messages are unpacked into an arena
+/* Message framing, and the unpacking of received protobuf. Messages are unpacked into an arena
  * that is locked in memory if the process may lock, and wiped when the request ends. */
 #include "proto/frame.h"
 

@@ -1,7 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Message framing. A frame is: u32 length of the rest, u16 type, u16 flags, u64 request id,
  * payload; all little-endian. The length is checked against a limit before anything is allocated.
- * Only a client's request has flags. */
+ * Only a client's request has flags.
+ *
+ * proto/ has what two programs must agree on, so that both link the same code. The messages and
+ * tables are declared once in proto/table/, and files such as answer.c, core.c and policy.c expand
+ * them into lookups. stream.c reassembles a connection's bytes into frames, and frame.c unpacks
+ * their payloads. Passwords and imported keys travel within them in envelopes (envelope.c), which
+ * the daemon passes on and only a core can open. */
 #ifndef RINGKEEP_PROTO_FRAME_H
 #define RINGKEEP_PROTO_FRAME_H
 

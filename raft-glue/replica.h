@@ -1,6 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The daemon's interface to the replicated log. It exposes no libraft type.
  *
+ * A proposal waits in proposals.c while libraft replicates it, through the checks of
+ * raft-glue/workarounds/ and the streams of transport.c. fsm.c passes each committed entry to
+ * applier.c, whose outcome completes the proposal. libraft's callbacks only record events, and
+ * replica.c delivers them afterward, so that no caller reenters libraft. The log_*.c files check
+ * and repair the log's files, and snapshots.c fetches the store that a snapshot stands for.
+ *
  * A replica is one member's Raft instance. Everything runs on the loop thread except the applier,
  * which has its own executor and owns the store's write transaction. A command is acknowledged once
  * it is in the Raft log of a majority and applied in the leader's open transaction. A local failure

@@ -3,6 +3,12 @@
  * validated without any key. This is the only header of sks/ that keyring/ may include, so it
  * depends only on base/.
  *
+ * Each format in sks/ has a cleartext header, by which the daemon stores and orders it, and a
+ * sealed body that only a core opens. sks/smk/ seals objects under keys that derive from the SMK.
+ * record.c seals a keyring's roles and policies, and a password unwraps the keyring key from its
+ * role's row (record_row.c). The SMK reaches another core by clone.c or recovery.c, and keys leave
+ * a keyring by container.c or migration.c.
+ *
  * Integers are little-endian, times are Unix seconds, and ids are 16 random bytes. Parsers copy
  * their results; only a `struct bytes` borrows from the input. No I/O, clock or allocation.
  * Thread-safe.

@@ -1,7 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Creates backups of the cluster, and restores a cluster or a keyring from one
  * (docs/operations/backup-and-restore.md). One job runs at a time, on its own thread with a tenth
- * of the scheduling weight of the threads that serve clients. Loop thread. */
+ * of the scheduling weight of the threads that serve clients. Loop thread.
+ *
+ * commands.c or schedule.c starts a job, and make.c writes one view of the store to a file.
+ * announce.c then commits a note, since the other members cannot see this directory. The restore of
+ * a file begins in restore.c, which reads the entire file before anything is written. The rows of a
+ * cluster or a lost keyring go through the Raft log as they are (restore_apply.c). A live keyring
+ * has changed since, so its keys are planned against it (plan.c), resealed by the core (reseal.c)
+ * and committed (commit.c). */
 #ifndef RINGKEEP_APPLIANCE_BACKUP_BACKUP_H
 #define RINGKEEP_APPLIANCE_BACKUP_BACKUP_H
 

@@ -4,7 +4,13 @@
  * reply is sent after the audit record is written (record.h).
  *
  * Functions that call the core or the cluster are tail calls. Their callbacks run only on success;
- * a failure ends the request with the error and advice. Loop thread. */
+ * a failure ends the request with the error and advice. Loop thread.
+ *
+ * The admin listeners, REST and the console all start their commands here, so that one set of rules
+ * holds for them. table.c supplies the command's row of admin.def, by which access.c judges the
+ * account, and current.c lets the store catch up before the handler reads it. The handler
+ * (handlers.h) resolves names with find.c and builds its reply with fields.c. A dry run gets the
+ * command's preview instead (preview.c). */
 #ifndef RINGKEEP_APPLIANCE_COMMAND_REQUEST_H
 #define RINGKEEP_APPLIANCE_COMMAND_REQUEST_H
 

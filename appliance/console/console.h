@@ -3,7 +3,12 @@
  * routes under /console/. These routes work by sending admin commands as the signed-in account, so
  * roles and the audit log apply as they do to REST.
  *
- * Runs on the HTTP thread, except for checking, opening and closing. */
+ * Runs on the HTTP thread, except for checking, opening and closing.
+ *
+ * console.c refuses cross-site requests, authenticates the session that sign_in.c or oidc.c began,
+ * and starts a row of routes.def. The route runs as a task (task.c), which is suspended while its
+ * admin commands run. Work that the command line already does, such as searching the audit log or
+ * managing keys, goes to a child process (program.c), where it cannot stall the daemon. */
 #ifndef RINGKEEP_APPLIANCE_CONSOLE_CONSOLE_H
 #define RINGKEEP_APPLIANCE_CONSOLE_CONSOLE_H
 

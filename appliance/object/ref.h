@@ -1,7 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Resolves the key that a request names: a stored object by id, or a session object by its blob
  * (BLOB_SESSION, docs/internals/formats.md 2). Key operations also accept an extracted blob. These
- * functions require an open r->view. Loop thread. */
+ * functions require an open r->view. Loop thread.
+ *
+ * The handlers in this directory carry sealed blobs between the store and the core, and never see a
+ * key. A use resolves its key here and calls the core once (operate.c), so any member serves it
+ * without the Raft log. A creation or change has the core seal a blob first (key.c, change.c), and
+ * then proposes it, or stages it for transaction.c to commit. Searches read the store in chunks
+ * (find.c, filter.c), so that a large keyring does not delay other clients. */
 #ifndef RINGKEEP_APPLIANCE_OBJECT_REF_H
 #define RINGKEEP_APPLIANCE_OBJECT_REF_H
 

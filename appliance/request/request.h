@@ -3,7 +3,13 @@
  * exactly once, by request_reply or request_fail, which end it.
  *
  * The functions that take a callback are tail calls, as in task.h: the request may have ended by
- * the time they return, so the handler must touch nothing afterwards. Loop thread. */
+ * the time they return, so the handler must touch nothing afterwards. Loop thread.
+ *
+ * dispatch.c checks each frame against its row of ops.def, so that no handler can forget a check. A
+ * request that needs a newer state waits for it first (ahead.c, current.c, strict.c). Its handler,
+ * here or in appliance/object/, then calls the core and the cluster through request.c. A write
+ * gains its condition in condition.c, and within a transaction staging.c keeps the command as a
+ * step instead of proposing it. */
 #ifndef RINGKEEP_APPLIANCE_REQUEST_REQUEST_H
 #define RINGKEEP_APPLIANCE_REQUEST_REQUEST_H
 

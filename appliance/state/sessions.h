@@ -2,7 +2,13 @@
 /* Open sessions: a table per connection (number -> keyring, core handle, logged in
  * or not), and per keyring how many there are at this member. A session ends with
  * CLOSE or with its connection; the last login of a keyring to end drops that
- * keyring's catalogue. Loop thread. */
+ * keyring's catalogue. Loop thread.
+ *
+ * This directory has what the daemon remembers between requests, and the steps that client and
+ * administrative requests share, so that neither depends on the other. A login waits its turn in
+ * logins.c, and reservations.c saves a repeated one its log write. The session that results is kept
+ * here, and its searches fill the cache of catalogue.c. Requests add to counts.c and uses.c, which
+ * the metrics and the periodic reports read. */
 #ifndef RINGKEEP_APPLIANCE_STATE_SESSIONS_H
 #define RINGKEEP_APPLIANCE_STATE_SESSIONS_H
 

@@ -2,7 +2,13 @@
 /* What the parts of `ringkeep app add` share (docs/operations/applications.md).
  *
  * Two rules make it safe to interrupt. A generated password is on disk before the cluster learns
- * it, and neither a password's file nor a password in use is ever replaced. */
+ * it, and neither a password's file nor a password in use is ever replaced.
+ *
+ * add.c turns the options into a declaration, and steps.c takes the steps of `apply` for it, so a
+ * repeated command does only what is missing. passwords.c and directory.c write the application's
+ * files, and lines.c prints how to use them. change.c rotates or replaces these credentials, with
+ * the files of stage.c. For transit and KMIP, ringkeep-gateway changes the keyring (gateway.c),
+ * because the records are its own. */
 #ifndef RINGKEEP_CLI_APP_APP_H
 #define RINGKEEP_CLI_APP_APP_H
 

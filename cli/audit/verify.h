@@ -1,5 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The checks of `audit verify`, for a command that needs the verified lines themselves. */
+/* The checks of `audit verify`, for a command that needs the verified lines themselves.
+ *
+ * source.c yields the lines of a log from a file, a directory or a member, and decrypts them with
+ * the keys of keys.c, so that the commands need not care where a log is. verify.c checks the lines
+ * against the heads of heads.c, and evidence.c accounts for every log, so that a missing one is
+ * noticed. A search for signatures (signatures.c) builds on these checks, because its answer holds
+ * only as far as the logs are complete. */
 #ifndef RINGKEEP_CLI_AUDIT_VERIFY_H
 #define RINGKEEP_CLI_AUDIT_VERIFY_H
 

@@ -1,6 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Shared by the key commands: opens a keyring and logs in, finds objects by label or id, and prints
- * them. */
+ * them.
+ *
+ * The commands in this directory are clients of libringkeep, which has the rules for named keys. A
+ * command logs in here, and resolves its argument to objects, to one version (version.c) or to an
+ * entire key (selection.c). Before a destruction or restriction, signs.c looks for signs of a
+ * mistake. Afterward show.c or object_table.c prints the result, and reach.c and unreached.c name
+ * the keyrings and copies that the change has missed. */
 #ifndef RINGKEEP_CLI_KEY_MATCH_H
 #define RINGKEEP_CLI_KEY_MATCH_H
 

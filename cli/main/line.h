@@ -1,6 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Splits a typed line into words, and expands and completes command names. There is no variable or
- * wildcard expansion. All state belongs to the caller. */
+ * wildcard expansion. All state belongs to the caller.
+ *
+ * A command line comes from the program's arguments (ringkeep_main.c) or from the shell (shell.c),
+ * which splits it here. run.c has options.c parse it and outputs.c check that no output replaces
+ * another of its files. It then runs the command, whose handler is bound in handlers.c, and chooses
+ * the exit code. Help, completion and the manuals are generated from the tables that the parser
+ * uses (help_table.c), so they cannot disagree with it. */
 #ifndef RINGKEEP_CLI_MAIN_LINE_H
 #define RINGKEEP_CLI_MAIN_LINE_H
 

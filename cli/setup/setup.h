@@ -1,5 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the parts of `ringkeep setup` share. */
+/* What the parts of `ringkeep setup` share.
+ *
+ * setup.c fills one struct setup from the options and the answers (ask.c). preflight.c and
+ * locations.c refuse what cannot work before anything is written. install.c then writes the
+ * configuration and starts the member, the steps of `apply` create or join the cluster, and kit.c
+ * adds what a recovery needs. Each step finds out what is already done, so an interrupted setup
+ * resumes when it is repeated; draft.c decides what it may still correct. */
 #ifndef RINGKEEP_CLI_SETUP_SETUP_H
 #define RINGKEEP_CLI_SETUP_SETUP_H
 

@@ -2,6 +2,12 @@
 /* An HA group at run time. Each member has a private client, so the group's login is independent of
  * the real slots'. Sets of members are bit masks.
  *
+ * call.c dispatches each call on the group's slot. A read or a key's use goes to one member
+ * (forward.c), and a write to every reachable one (write.c, records.c, transaction.c). journal.c
+ * notes in those members what the others have missed, because no cluster would remember it.
+ * compare.c finds where the members differ, verdict.c decides which of them may still serve a key,
+ * and sync.c repairs the rest.
+ *
  * A group is built from cloning and records; clusters know nothing of it. A function that
  * supports virtual slots starts with RETURN_IF_VIRTUAL. The group's id is 8 bytes of
  * SHA-256(label), then `HA group`. It keeps records in these spaces:

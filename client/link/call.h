@@ -5,7 +5,13 @@
  * when a reply arrives or its timer expires.
  *
  * A request may be sent many times, so values that must not change (request id, base index, object
- * id) are chosen beforehand. */
+ * id) are chosen beforehand.
+ *
+ * pool.c knows the members' load and health, and hedge.c runs the attempt at one of them, and at a
+ * second if the first is slow. mux.c sends it over a shared connection (conn.c), and waiter.c wakes
+ * the call when the reply is there. Sessions belong to a connection and tickets to the client, so
+ * session.c can continue a login at any member. The library starts no threads: all of this runs on
+ * those of its callers. */
 #ifndef RINGKEEP_CLIENT_LINK_CALL_H
 #define RINGKEEP_CLIENT_LINK_CALL_H
 

@@ -1,6 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The state of a named key, and the parts that maintain it.
  *
+ * read.c loads a key from its record (record.c), which state.c decodes. Each operation, such as
+ * rotate.c or configure.c, builds its writes from that state, and change.c repeats it after a
+ * conflict, so clients need no lock. enforce.c seals the settings into the versions, where the core
+ * enforces them for every client. A copy is planned first (copy.c), from what target.c reads of the
+ * keyring, and then written by copy_write.c.
+ *
  * Each change is one transaction (client/named/change.h). The single writes of a large change, the
  * two transactions of an HA group, and earlier releases can leave these unfinished states:
  *

@@ -1,6 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Keeps each member healthy: its Raft role, address, state, release and eligibility to lead. Also
- * defines the status that members exchange once a second. Loop thread. */
+ * defines the status that members exchange once a second. Loop thread.
+ *
+ * status.c exchanges each member's status, from which the other files decide without an operator.
+ * The leader brings the voters and the cluster version in line with the store (membership.c,
+ * raise.c), and gives way if it is not healthy (leadership.c). scrubbing.c, log_scrub.c and
+ * compare.c find a damaged or diverged member. A repair takes that member out of service, so
+ * repair_permit.c and turns.c delay it until the others can do without it. */
 #ifndef RINGKEEP_CLUSTER_HEALTH_INTERNAL_H
 #define RINGKEEP_CLUSTER_HEALTH_INTERNAL_H
 

@@ -2,6 +2,11 @@
 /* Tokens, policies and login methods. They are JSON documents in private records of one keyring, so
  * all gateways share them. Functions that take a mount or a call block, and run on a pool's thread.
  *
+ * A login method (approle.c, cert.c, jwt_login.c, kubernetes.c) checks a credential against a role,
+ * and token.c issues a token with that role's policies. From then on the method does not matter:
+ * acl.c finds the rule that decides a request, and enforce.c applies its constraints. documents.c
+ * edits the roles and policies, and store.c keeps the documents in the keyring.
+ *
  * Each document is written with `"format": 3`. The formats 1 and 2 are read too, and another is
  * refused. These are the record spaces:
  *

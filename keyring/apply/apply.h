@@ -2,7 +2,13 @@
 /* Applies Raft log commands to the replicated state. The result depends only on the state and the
  * command: there is no clock, randomness or cryptography. All checks precede the first write. A
  * refusal is a committed outcome. A local failure never is: it is returned, and the member
- * stops. */
+ * stops.
+ *
+ * apply.c does what all commands share: it checks the version, answers a repeated request id with
+ * its first outcome, and calls the handler. The other files have the handlers for one subject each,
+ * which read and write rows through keyring/store/. change.c runs several of them as one
+ * transaction. Time comes from the log's timestamps, and a large deletion is spread over later
+ * commands, so all members expire and purge the same rows at the same index. */
 #ifndef RINGKEEP_KEYRING_APPLY_APPLY_H
 #define RINGKEEP_KEYRING_APPLY_APPLY_H
 

@@ -6,7 +6,13 @@
  * transaction at a time (struct store_txn, on the applier's thread). Any thread may read through a
  * struct store_view, an LMDB read transaction together with the log index that it reflects. The map
  * reserves up to 1 TiB of address space and is never resized (docs/internals/replication.md 10).
- * The sync flags are LMDB's defaults. Only keyring/ includes <lmdb.h>. */
+ * The sync flags are LMDB's defaults. Only keyring/ includes <lmdb.h>.
+ *
+ * query.c and the files of single subjects offer typed reads. Below them rows.c packs the rows of
+ * tables.def, and cursor.c accesses LMDB. It updates the digest and the fingerprints with each
+ * write, because LMDB has no checksums. With these, a read notices a damaged row, scrub.c finds
+ * damage that nobody reads, and members compare their states (marks.c). copy.c replaces a damaged
+ * or outdated store with another member's. */
 #ifndef RINGKEEP_KEYRING_STORE_STORE_H
 #define RINGKEEP_KEYRING_STORE_STORE_H
 

@@ -1,7 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The properties of each mechanism (proto/table/mechanism.def) and of the hashes that mechanisms
  * use, for the worker, the PKCS#11 module, the CLI and the documentation. Numbers are PKCS#11's.
- * Pure functions; thread-safe. */
+ * Pure functions; thread-safe.
+ *
+ * proto/key/ describes keys without holding any, so that a client can foresee what the core will
+ * decide by the same code. A mechanism's row here names the layout of its parameters (parameter.c)
+ * and the gates that mechanism_policy.c applies. A key is described by an attribute list
+ * (template.c), whose type key_type.c, curve.c and pqc.c look up, and by the state that is sealed
+ * with it (restriction.c). */
 #ifndef RINGKEEP_PROTO_KEY_MECHANISM_H
 #define RINGKEEP_PROTO_KEY_MECHANISM_H
 

@@ -4,7 +4,12 @@
  *
  * The owner initializes `io` (with raft_uv_init or a simulator), sets the fields that follow it,
  * calls workarounds_wrap, and then calls raft_init with &io. Loop thread only. An unrecoverable
- * error calls `fatal`, which does not return. */
+ * error calls `fatal`, which does not return.
+ *
+ * libraft does all its I/O through raft_io, so wrapping it corrects the library without a fork.
+ * workarounds.c installs the wrappers: recv.c filters messages before libraft sees them, send.c
+ * limits what a leader sends, and disk.c and snapshot.c check what is stored and loaded. rollback.c
+ * decides who may vote, and quarantine.c applies that decision to libraft. */
 #ifndef RINGKEEP_RAFT_GLUE_WORKAROUNDS_WORKAROUNDS_H
 #define RINGKEEP_RAFT_GLUE_WORKAROUNDS_WORKAROUNDS_H
 

@@ -1,7 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The production checklist (checks.def). Each member collects facts about itself, and regularly
  * asks the others for theirs. The facts are advice: no security rule depends on them. Loop thread.
- */
+ *
+ * Observing and judging are separate, because only a member can see its own host, and most checks
+ * concern all members. facts.c builds this member's facts with the examine_*.c files, and survey.c
+ * keeps each member's last answer. The judge_*.c files turn the answers and the store into one
+ * verdict for each check. report.c shows the verdicts for `status --production`, accept.c records
+ * those that the PO accepts, and lapses.c tells plain `status` of a protection that has gone. */
 #ifndef RINGKEEP_APPLIANCE_HEALTH_CHECKLIST_CHECKLIST_H
 #define RINGKEEP_APPLIANCE_HEALTH_CHECKLIST_CHECKLIST_H
 

@@ -1,7 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The module's view of proto/table/attribute.def: each attribute's form, object classes, mutability
  * and default. The core has the final say; these checks give the standard's error codes without a
- * request. No side effects. */
+ * request. No side effects.
+ *
+ * The entry points in this directory (object.c, generation.c, key.c) convert a template with
+ * attribute.c, check it here, and call libringkeep. An import also passes through key_check.c and
+ * material.c. Applications read attributes one call at a time, so table.c caches each slot's
+ * objects and answers without a request. Public session objects that need no core stay in this
+ * process (local.c). */
 #ifndef RINGKEEP_CLIENT_PKCS11_OBJECT_RULE_H
 #define RINGKEEP_CLIENT_PKCS11_OBJECT_RULE_H
 

@@ -1,7 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Support for operations that take a password: the core's own failure counters, and jobs for the
  * scrypt threads. A job lives in secret memory, because it holds passwords and keys. Everything
- * runs on the key manager thread except a job's `work`, which touches only the job. */
+ * runs on the key manager thread except a job's `work`, which touches only the job.
+ *
+ * A password arrives in an envelope that answers a single-use challenge (password.c). keyring.c or
+ * officer.c counts the attempt, and hands the comparison to a job, because scrypt would hold up the
+ * key manager. A successful login yields a handle, and for a keyring also a ticket, with which
+ * session.c opens a handle at any member without the password. A change of a role only produces the
+ * next record, which takes effect once the cluster has committed it. */
 #ifndef RINGKEEP_HSM_SIM_CORE_LOGIN_JOB_H
 #define RINGKEEP_HSM_SIM_CORE_LOGIN_JOB_H
 

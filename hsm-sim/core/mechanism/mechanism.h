@@ -2,7 +2,13 @@
 /* The operations that a worker can perform with an unsealed key. Each mechanism has one row
  * (proto/table/mechanism.def) with a function for each operation. The functions receive a key whose
  * usage rules have been checked, and use only private memory. struct mech holds one worker thread's
- * fetched algorithms and reusable contexts. */
+ * fetched algorithms and reusable contexts.
+ *
+ * rows.c builds the table, and mechanism.c applies the checks that all mechanisms share before it
+ * calls a row's function. The file of each family (aes.c, rsa.c, ec.c and so on) thus has only its
+ * parameters and its algorithm. The *_stream.c files process data in chunks with a state that can
+ * be exported, which OpenSSL's contexts lack, so that any core can take the next chunk. selftest.c
+ * checks the algorithms against known answers at startup. */
 #ifndef RINGKEEP_HSM_SIM_CORE_MECHANISM_MECHANISM_H
 #define RINGKEEP_HSM_SIM_CORE_MECHANISM_MECHANISM_H
 

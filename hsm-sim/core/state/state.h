@@ -3,7 +3,13 @@
  * this module's own format and is sealed under STK. Only the key manager includes this header.
  *
  * struct keymgr_state holds keys: keep it in secret memory. It starts as {0}; clear its floors
- * before you wipe it. No function here reads a clock. One thread. */
+ * before you wipe it. No function here reads a clock. One thread.
+ *
+ * This directory is the key manager's memory. memory.c loads and stores the persistent part, which
+ * state.c encodes and slots.c writes to two files in turn, so that a crash leaves one intact.
+ * Keyring and cluster records are stored by the daemon, which the core does not trust: seen.c
+ * verifies each one that is presented, and refuses a version below its floor (floors.c). Handles,
+ * authorizations and cached passwords (handles.c, grants.c, proof.c) end with the process. */
 #ifndef RINGKEEP_HSM_SIM_CORE_STATE_STATE_H
 #define RINGKEEP_HSM_SIM_CORE_STATE_STATE_H
 

@@ -2,7 +2,14 @@
 /* The worker runs one request at a time: it unseals the key, checks it, uses it and wipes
  * it. It fetches a handle's keys from the key manager, caches them for LIMIT_KEY_CHECK_MS, and
  * relays KEYMGR operations unchanged. Single-threaded; contexts and algorithms are created at
- * startup. */
+ * startup.
+ *
+ * loop.c copies each request out of the ring, which the daemon could still change, and gather.c
+ * groups similar ones for multibuf.c. Batched or not, a request passes through the dispatcher in
+ * worker.c to its handler, such as use.c, make.c or wrap.c. The handler opens the blob with the
+ * keys that keys.c has fetched, checks the rules that are sealed in it and the policies (policy.c),
+ * and only then runs a mechanism. uses.c reports the use to the key manager, which keeps the audit
+ * log. */
 #ifndef RINGKEEP_HSM_SIM_CORE_WORKER_WORKER_H
 #define RINGKEEP_HSM_SIM_CORE_WORKER_WORKER_H
 
