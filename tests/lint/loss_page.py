@@ -47,8 +47,8 @@ def tables(rows):
     return {
         "announced": table("ANNOUNCED", ["Command", "What is lost", "It is announced if", "Way back"],
                            lambda command, _, *rest: [f"`{command}`", *rest]),
-        "final": table("FINAL", ["Command", "What is lost", "Guard"], lambda command, *rest: [f"`{command}`", *rest]),
-        "events": table("EVENT", ["Cause", "What is lost", "Guard"], lambda *texts: texts),
+        "final": table("FINAL", ["Command", "What is lost", "Precaution"], lambda command, *rest: [f"`{command}`", *rest]),
+        "events": table("EVENT", ["Cause", "What is lost", "Precaution"], lambda *texts: texts),
     }
 
 

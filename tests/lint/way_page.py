@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Generates the table of docs/reference/guards.md from proto/table/way.def.
+"""Generates the table of docs/reference/restrictions.md from proto/table/way.def.
 
 way_page.py          fails if a row is inconsistent, or the page is out of date
 way_page.py --write  updates the page; text outside the "generated" markers is kept
@@ -10,7 +10,7 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-PAGE, TABLE = "docs/reference/guards.md", "proto/table/way.def"
+PAGE, TABLE = "docs/reference/restrictions.md", "proto/table/way.def"
 HEAD = ["Way", "Protected", "Decrypt-only", "Disabled", "Signatures recorded", "A later change", "Remark"]
 GUARD = {"INHERITED": "inherited", "REFUSED": "refused", "NAMED": "named", "EXEMPT": "-"}
 LATER = {"INHERITED": "reaches it", "NAMED": "named", "LISTED": "listed", "EXEMPT": "-"}
