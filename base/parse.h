@@ -16,7 +16,8 @@ uint64_t decimal_lenient_or(const char *text, uint64_t max, uint64_t invalid);
  * UINT64_MAX on overflow. The caller checks the range. `rest` may be NULL. */
 uint64_t decimal_prefix(const char *text, char **rest);
 
-/* Accepts a 32-bit count followed by one of `units`, a subset of "smhd", such as 90d. */
+/* Accepts a 32-bit count followed by one of `units`, a subset of "smhdwy", such as 90d. A year has
+ * 365 days. */
 bool duration_parse_simple(const char *text, const char *units, uint64_t *out_s);
 /* Accepts seconds, or a sum such as 1.5h30m. The total must be 0, or 1 to UINT32_MAX seconds. */
 bool duration_parse(const char *text, uint64_t *out_s);

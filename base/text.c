@@ -59,6 +59,16 @@ static void normalize_line_ends(struct buf *text)
     buf_consume(text, kept);
 }
 
+size_t text_drop_zeros(struct buf *text)
+{
+    size_t size = 0;
+    for (size_t i = 0; i < text->size; i++) {
+        text->data[size] = text->data[i];
+        size += text->data[i] != 0 ? 1 : 0;
+    }
+    return text->size = size;
+}
+
 enum err text_clean(struct buf *text, size_t limit, const char **why)
 {
     uint8_t *end = NULL;

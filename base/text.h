@@ -11,6 +11,9 @@
  * the result. On ERR_DATA_INVALID, *why is the end of a sentence, such as "is UTF-32: save it as
  * ..". */
 enum err text_clean(struct buf *text, size_t limit, const char **why) MUST_USE;
+/* Removes the zero bytes in place, and returns the new size. Only for recognizing what to refuse.
+ */
+size_t text_drop_zeros(struct buf *text);
 
 /* Decodes the UTF-8 character at text.data[at]. Returns its size, or 0 if it is invalid (RFC 3629).
  */

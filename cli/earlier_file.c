@@ -85,7 +85,10 @@ static const char *judge_text(struct buf *text)
     };
     BACKUP_SHARE_SCOPED share = { .x = 0 };
     const char *why = NULL;
-    if (text_clean(text, (size_t)2 * EARLIER_FILE_START, &why) != ERR_OK) {
+    const size_t limit = (size_t)2 * EARLIER_FILE_START;
+    /* UTF-16 without a mark is not read, but may still be the only copy of a secret. */
+    if (text_clean(text, limit, &why) != ERR_OK &&
+        (text_drop_zeros(text) == 0 || text_clean(text, limit, &why) != ERR_OK)) {
         return NULL;
     }
     char *content = (char *)text->data;

@@ -165,7 +165,8 @@ static const char *text_of(const struct cli_options *o)
         return windows_text_of(o->program);
     }
     const bool classic = o->type == NULL || strncasecmp(o->type, "rsa", 3) == 0 ||
-                         strncasecmp(o->type, "ec:P", 4) == 0;
+                         strncasecmp(o->type, "ec:P", 4) == 0 || strcasecmp(o->type, "ec") == 0 ||
+                         strcasecmp(o->type, "ecdsa") == 0;
     const char *name;
     if (o->program != NULL) {
         name = o->program;

@@ -153,10 +153,15 @@ static bool is_hex_text(struct bytes file, struct buf *digits)
     return count > 0;
 }
 
-/* Whether the text is hex after "0x", or base64 with padding. */
+/* Whether the text is hex in UTF-16 or after "0x", or base64 with padding. */
 static bool is_other_encoding(struct bytes file)
 {
-    BUF_SCOPED value = { 0 };
+    BUF_SCOPED value = { 0 }, narrow = { 0 };
+    if (buf_append(&narrow, file, LIMIT_KEY_FILE) == ERR_OK &&
+        2 * text_drop_zeros(&narrow) == file.size && is_hex_text(buf_bytes(&narrow), &value)) {
+        return true;
+    }
+    buf_clear(&value);
     if (file.size > 2 && file.data[0] == '0' && tolower(file.data[1]) == 'x') {
         return is_hex_text(bytes_of(file.data + 2, file.size - 2), &value);
     }

@@ -385,7 +385,7 @@ enum err cli_key_list(struct cli *s)
     if (o->unused != NULL && o->objects) {
         return cli_error(s, ERR_USAGE, "key list: --unused selects whole keys; omit --objects");
     }
-    if (o->unused != NULL && !duration_parse_simple(o->unused, "smhd", &unused_s)) {
+    if (o->unused != NULL && !duration_parse_simple(o->unused, "smhdwy", &unused_s)) {
         return cli_error(s, ERR_USAGE, "invalid --unused '%.64s'; give a period such as 12h or 90d",
                          o->unused);
     }

@@ -44,11 +44,11 @@ static enum err parse_period(struct cli *s, uint64_t *out)
     if (text == NULL || strcmp(text, "never") == 0 || strcmp(text, "0") == 0) {
         return ERR_OK;
     }
-    if (!duration_parse_simple(text, "hd", out)) {
-        return cli_error(
-            s, ERR_USAGE,
-            "invalid --rotate-every '%.64s'; use hours or days, such as 12h or 90d, or never",
-            text);
+    if (!duration_parse_simple(text, "hdwy", out)) {
+        return cli_error(s, ERR_USAGE,
+                         "invalid --rotate-every '%.64s'; use hours or days, such as 12h or 90d, "
+                         "1y for 365d, or never",
+                         text);
     }
     return ERR_OK;
 }

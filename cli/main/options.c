@@ -286,11 +286,22 @@ static bool starts_unavailable(const char *word)
     return false;
 }
 
+static const char *const elsewhere[][2] = {
+#define ELSEWHERE(typed, instead) { typed, instead },
+#include "cli/aliases.def"
+};
+
 enum err options_unknown(struct cli *s, const char *const *words, size_t count)
 {
     char suggestion[LIMIT_NAME], all[512] = "";
     size_t n = 0;
     char group[LIMIT_NAME];
+    (void)snprintf(group, sizeof group, "%s %s", words[0], count > 1 ? words[1] : "");
+    for (size_t i = 0; i < sizeof elsewhere / sizeof elsewhere[0]; i++) {
+        REQUIRE(strcmp(elsewhere[i][0], words[0]) != 0 && strcmp(elsewhere[i][0], group) != 0,
+                cli_error(s, ERR_USAGE, "there is no command '%s'; run: %s", elsewhere[i][0],
+                          elsewhere[i][1]));
+    }
     const size_t named = help_group(words, count, group);
     for (const struct cli_command *v; named > 0 && (v = help_next_command(group, &n)) != NULL;) {
         const size_t used = strlen(all);

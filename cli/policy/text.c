@@ -309,8 +309,7 @@ enum err policy_text_template(struct cli *s,
                          path, section);
     }
     if (t.faults == 0 && t.own_settings == 0) {
-        (void)fprintf(s->err, "ringkeep: note: %s has no settings under %s: the defaults apply\n",
-                      path, section);
+        cli_note(s, "%s has no settings under %s: the defaults apply", path, section);
     }
     REQUIRE(t.faults == 0,
             cli_error(s, ERR_POLICY, "%s: %u lines are invalid; nothing was done", path, t.faults));

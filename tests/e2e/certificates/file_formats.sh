@@ -134,6 +134,8 @@ t "a secret key's length must match --type" refused_text 1 'requires exactly 16 
 head -c 32 hex >half
 t "hex of half the length is refused" refused_text 1 'it is ambiguous, because its.*128-bit key in hex.*od -An -v -tx1 half' import half --type aes:256
 printf 0x%s "$(head -c 30 hex)" >prefixed && head -c 16 hex | base64 | tr -d '\n' >padded
+printf 0123456789abcdef | iconv -t UTF-16LE >wide
+t "hex in UTF-16 without a mark is not taken for a key's bytes" refused_text 1 'ambiguous.*an encoded, shorter key' import wide --type aes:256
 t "hex after 0x is not taken for a key's bytes" refused_text 1 'ambiguous.*an encoded, shorter key' import prefixed --type aes:256
 t "base64 is not taken for a key's bytes" refused_text 1 'ambiguous.*an encoded, shorter key' import padded --type aes:192
 t "the advised form of such text is a key" eval 'od -An -v -tx1 half >text.hex && import text.hex --type aes:256'
