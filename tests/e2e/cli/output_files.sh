@@ -118,6 +118,8 @@ t "a backup is kept from a signature" sets_aside signed "a backup" user sign own
 sed 1d shares/share-2.txt | tr '[:lower:]' '[:upper:]' | iconv -t UTF-16 >typed
 t "a share is kept" sets_aside shares/share-1.txt "a recovery share" "${backup[@]}"
 t "a share that its holder has typed is kept" sets_aside typed "a recovery share" user encrypt own named --in data
+iconv -t UTF-16LE shares/share-2.txt >unmarked
+t "a share in UTF-16 without a mark is kept" sets_aside unmarked "a recovery share" user encrypt own named --in data
 printf '# mine\r\npo = one\r\nco = two\r\n' | tee passwords >plain
 t "a secrets file is kept" sets_aside passwords "a secrets file" "${backup[@]}"
 t "encrypting it in place leaves no plaintext" only_replaces plain user encrypt own named --in plain
