@@ -149,13 +149,20 @@ static void check_directory(struct check_report *r, const char *dir)
     if (configured) {
         check_settings(r, dir, file, &s);
     }
+    r->part = "store";
     check_store(r, &s, &verdict);
+    r->part = "raft";
     check_log(r, &s, &verdict);
+    r->part = "core";
     check_core(r, dir);
+    r->part = "tls";
     check_tls(r, &s, &verdict);
+    r->part = "audit";
     check_audit(r, &s);
+    r->part = "store";
     check_history(r, &s);
     if (configured) {
+        r->part = "owner";
         check_owners(r, dir, &s);
     }
 }
@@ -164,7 +171,8 @@ int check_main(const char *path, bool json)
 {
     static struct check_report r;
     struct stat st;
-    r.json = json;
+    r.json = json ? json_object() : NULL;
+    r.part = "configuration";
     if (stat(path, &st) != 0) {
         check_problem(&r, CHECK_ABSENT, "%s", syserr_text(syserr("access %s", path)));
     } else if (S_ISDIR(st.st_mode)) {

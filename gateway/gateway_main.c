@@ -22,6 +22,7 @@
 #include "gateway/limits.h"
 #include "gateway/services.h"
 #include "gateway/setup/application.h"
+#include "gateway/setup/finding.h"
 #include "gateway/setup/limits_check.h"
 #include "gateway/setup/setup.h"
 #include "gateway/setup/trust.h"
@@ -193,9 +194,11 @@ static enum err check(struct process *p)
     }
     if (g->transit_endpoint.section != NULL && p->config.transit_mounts > 1 &&
         p->config.auth_mount_implied) {
-        log_warn("[transit] auth_mount is not set, so every mount depends on the keyring of '%s' "
-                 "for tokens, policies and roles; set it, preferably to a mount used only for them",
-                 p->config.transit.auth_mount);
+        setup_finding(
+            FOUND(FINDING_WARNING, "auth-mount", p->config.transit.auth_mount),
+            "[transit] auth_mount is not set, so every mount depends on the keyring of '%s' "
+            "for tokens, policies and roles; set it, preferably to a mount used only for them",
+            p->config.transit.auth_mount);
     }
     if (g->transit_endpoint.expired || g->kmip_endpoint.expired) {
         return ERR_CONFIG;

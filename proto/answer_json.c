@@ -7,8 +7,10 @@
 #include <string.h>
 
 #include "base/bytes.h"
+#include "base/minimum.h"
 #include "proto/answer.h"
 #include "proto/delegation.h"
+#include "proto/finding.h"
 #include "proto/policy.h"
 
 #include <admin.pb-c.h>
@@ -150,6 +152,49 @@ static void add_fields(json_t *object,
     }
 }
 
+json_t *answer_json_finding(const struct Ringkeep__Finding *f)
+{
+    static const char *const severities[] = { [FINDING_OK] = "ok",
+                                              [FINDING_ADVICE] = "advice",
+                                              [FINDING_TODO] = "todo",
+                                              [FINDING_WARNING] = "warning",
+                                              [FINDING_CRITICAL] = "critical" };
+    json_t *out = json_object(), *command = json_array();
+    for (size_t i = 0; i < f->n_command; i++) {
+        if (json_array_append_new(command, json_string(f->command[i])) != 0) {
+            (void)json_array_clear(command); /* a part of a command could do something else */
+            break;
+        }
+    }
+    put(out, "id", json_string(f->id));
+    put(out, "severity", json_string(severities[minimum(f->severity, (uint32_t)FINDING_CRITICAL)]));
+    put(out, "subject", json_string(f->subject));
+    put(out, "sentence", json_string(f->sentence));
+    put(out, "detail", json_string(f->detail));
+    put(out, "command", command);
+    return out;
+}
+
+json_t *answer_json_findings(const struct Ringkeep__Report *report)
+{
+    json_t *out = json_array();
+    for (size_t i = 0; report != NULL && i < report->n_findings; i++) {
+        (void)json_array_append_new(out, answer_json_finding(report->findings[i]));
+    }
+    return out;
+}
+
+/* The checklist's field `findings` is a count. */
+static void add_report(json_t *object, const Ringkeep__Report *report)
+{
+    if (report->verdict != NULL) {
+        put(object, "verdict", json_string(report->verdict));
+        put(object, "summary", json_string(report->summary));
+    }
+    put(object, json_object_get(object, "findings") == NULL ? "findings" : "checks",
+        answer_json_findings(report));
+}
+
 json_t *answer_json(const char *command, const struct Ringkeep__AdminReply *reply)
 {
     struct answer_command v = { .gives = "", .rows = "" };
@@ -171,6 +216,9 @@ json_t *answer_json(const char *command, const struct Ringkeep__AdminReply *repl
             (void)json_array_append_new(rows, row);
         }
         (void)json_object_set_new(object, "rows", rows);
+    }
+    if (reply->report != NULL) {
+        add_report(object, reply->report);
     }
     return object;
 }

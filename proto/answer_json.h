@@ -21,5 +21,10 @@ json_t *answer_json_request(const struct Ringkeep__AdminRequest *request);
 /* Returns the member's message, which is complete, or the error's general text if `text` is NULL
  * or empty. */
 const char *answer_error_text(enum err e, const char *text);
+/* Converts a finding, or those of a report that may be NULL (proto/finding.h). */
+struct Ringkeep__Finding;
+struct Ringkeep__Report;
+json_t *answer_json_finding(const struct Ringkeep__Finding *f);
+json_t *answer_json_findings(const struct Ringkeep__Report *report);
 
 #endif

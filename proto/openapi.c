@@ -80,9 +80,27 @@ static json_t *of_names(const char *list)
     return out;
 }
 
+/* Adds what answer_json makes of a reply's report. */
+static void add_report(json_t *fields, const char *command)
+{
+    const bool is_checklist = strcmp(command, "status production") == 0;
+    if (strcmp(command, "status") == 0) {
+        (void)json_object_set_new(fields, "verdict", of_text(NULL));
+        (void)json_object_set_new(fields, "summary", of_text(NULL));
+    }
+    if (is_checklist || json_object_get(fields, "next") != NULL) {
+        json_t *finding = json_pack("{s:s, s:{s:o, s:o, s:o, s:o, s:o, s:o}}", "type", "object",
+                                    "properties", "id", of_text(NULL), "severity", of_text(NULL),
+                                    "subject", of_text(NULL), "sentence", of_text(NULL), "detail",
+                                    of_text(NULL), "command", of_list(of_text(NULL)));
+        (void)json_object_set_new(fields, is_checklist ? "checks" : "findings", of_list(finding));
+    }
+}
+
 static json_t *of_answer(const struct answer_command *v)
 {
     json_t *fields = of_names(v->gives);
+    add_report(fields, v->command);
     (void)json_object_set_new(fields, "ok", json_pack("{s:s}", "type", "boolean"));
     if (v->rows[0] != '\0' || v->gives[0] == '\0') {
         (void)json_object_set_new(

@@ -2,9 +2,13 @@
 /* Describes why a member cannot serve every key. */
 #include "proto/service.h"
 
-/* The texts of STATE_SERVICE_STOPPED and STATE_SERVICE_LIMITED, as literals for the table below. */
 #define SERVICE_STOPPED "serves no clients: "
 #define SERVICE_LIMITED "cannot serve every key: "
+
+bool service_fault_stops(uint32_t fault)
+{
+    return fault >= SERVICE_TAMPER && fault <= SERVICE_CERTIFICATE;
+}
 
 const char *service_fault_text(uint32_t fault)
 {

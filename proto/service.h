@@ -4,6 +4,7 @@
 #ifndef RINGKEEP_PROTO_SERVICE_H
 #define RINGKEEP_PROTO_SERVICE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* Members exchange these numbers, so they never change. */
@@ -26,6 +27,8 @@ enum service_fault {
     SERVICE_SIGNATURES,
 };
 
+/* Whether the member serves no clients at all. */
+bool service_fault_stops(uint32_t fault);
 /* Returns "ok", or a phrase to print after the member's name. Accepts unknown numbers. */
 const char *service_fault_text(uint32_t fault);
 

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "appliance/command/access.h"
+#include "appliance/command/step.h"
 #include "keyring/store/query.h"
 #include "proto/answer.h"
 
@@ -196,19 +197,22 @@ static bool stores_all(const Ringkeep__AccountRoleRow *row, const char *const *c
 static enum err review(void *arg, struct bytes name, const Ringkeep__AccountRoleRow *row)
 {
     struct admin_request *r = arg;
-    char findings[CUSTOM_ROLE_TEXT] = "", text[512];
-    const int size = (int)name.size;
+    char findings[CUSTOM_ROLE_TEXT] = "";
+    char role[LIMIT_NAME + 1];
+    (void)snprintf(role, sizeof role, "%.*s", (int)name.size, (const char *)name.data);
     for (size_t i = 0; i < COUNT(old_groups) && !stores(row, MARK); i++) {
         if (stores_all(row, old_groups[i].commands)) {
             append(findings, old_groups[i].finding);
         }
     }
     if (findings[0] != '\0') {
-        (void)snprintf(text, sizeof text,
-                       "review the role %.*s, which an earlier release defined: %.200s; to confirm "
-                       "or change it, run: ringkeep account define-role %.*s COMMANDS",
-                       size, (const char *)name.data, findings, size, (const char *)name.data);
-        admin_text(r, "next", text);
+        admin_step(
+            r,
+            ADVICE("review-role", role,
+                   RINGKEEP("account", "define-role", finding_word(role, "NAME"), "COMMANDS")),
+            "review the role %s, which an earlier release defined: %.200s; to confirm or change "
+            "it, ",
+            role, findings);
     }
     return ERR_OK;
 }
@@ -218,7 +222,8 @@ void custom_role_put_next(struct admin_request *r)
     STORE_VIEW_SCOPED *view = NULL;
     if (store_view_open(r->a->store, &view) == ERR_OK &&
         query_each_account_role(view, bytes_of(NULL, 0), review, r) != ERR_OK) {
-        admin_text(r, "next", "the stored roles cannot be read; run: ringkeep account roles");
+        admin_step(r, ADVICE("read-roles", NULL, RINGKEEP("account", "roles")),
+                   "the stored roles cannot be read; ");
     }
 }
 

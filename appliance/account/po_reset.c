@@ -4,6 +4,7 @@
 
 #include "appliance/command/handlers.h"
 #include "appliance/command/record_edit.h"
+#include "appliance/command/step.h"
 #include "keyring/store/rollover.h"
 
 #include <command.pb-c.h>
@@ -49,8 +50,8 @@ void admin_po_allow_reset(struct admin_request *r)
 static void on_reset(struct admin_request *r, const struct core_reply *core)
 {
     admin_text(r, "password", "changed");
-    admin_text(r, "next",
-               "update the PO's line in your secrets file, and run: ringkeep backup create");
+    admin_step(r, TODO("back-up-new-password", NULL, RINGKEEP("backup", "create")),
+               "update the PO's line in your secrets file, and ");
     if (core->number > 0) {
         admin_text(r, "next",
                    "the shares cannot remove the existing approval rules until you set each again "

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "appliance/command/step.h"
 #include "appliance/limits.h"
 #include "keyring/store/rollover.h"
 
@@ -56,29 +57,27 @@ static enum err add_client(void *arg, struct bytes key, const Ringkeep__ClientRo
 static void put_phase(struct admin_request *r, const struct waiting *w)
 {
     const unsigned phase = ca_of(w->cluster)->phase;
-    char text[NAMES + 256];
     if (w->count > 0) {
-        (void)snprintf(text, sizeof text, "clients without the new CA (%u): %s. %s", w->count,
-                       w->names,
-                       phase == CA_OVERLAP
-                           ? "Each learns it at its next request; if not, run there: ringkeep "
-                             "client renew, or after a recovery: ringkeep client trust FINGERPRINT"
-                           : "Take trust_fingerprint from ringkeep ca rotate status, and run on "
-                             "each: ringkeep client trust FINGERPRINT");
-        admin_text(r, "next", text);
+        admin_step(
+            r, ADVICE_NAMING("distribute-ca", w->names, RINGKEEP("client", "trust", "FINGERPRINT")),
+            "clients without the new CA (%u): %s. %s", w->count, w->names,
+            phase == CA_OVERLAP
+                ? "Each learns it at its next request; if not, run there: ringkeep "
+                  "client renew, or after a recovery: ringkeep client trust FINGERPRINT"
+                : "Take trust_fingerprint from ringkeep ca rotate status, and run on "
+                  "each: ringkeep client trust FINGERPRINT");
     } else if (phase == CA_OVERLAP) {
-        admin_text(r, "next",
+        admin_step(r, ADVICE("end-ca-rotation", NULL, RINGKEEP("ca", "rotate", "end")),
                    "every client has the new CA. Give tls/ca.crt to users of REST and metrics, and "
-                   "12 hours after the start run: ringkeep ca rotate end");
+                   "12 hours after the start ");
     }
     if (phase == CA_FOR_CAUSE) {
-        admin_text(r, "next",
+        admin_step(r, ADVICE("reactivate-roles", NULL, NULL),
                    "a rotation for cause ends all logins and activations: activate each quorum "
                    "role again with 'ringkeep role activate'");
-        admin_text(
-            r, "next",
-            "replace the passwords, cloning secrets and masking keys that ringkeep ca rotate "
-            "status lists, then run: ringkeep ca rotate end");
+        admin_step(r, ADVICE("replace-secrets", NULL, RINGKEEP("ca", "rotate", "end")),
+                   "replace the passwords, cloning secrets and masking keys that ringkeep ca "
+                   "rotate status lists, then ");
     }
 }
 
@@ -91,9 +90,8 @@ void admin_ca_put_next(struct admin_request *r)
     }
     struct waiting w = { .cluster = c };
     if (admin_ca_is_due(r->a, c)) {
-        admin_text(r, "next",
-                   "whoever has the old SMK also has the CA's key; run: ringkeep ca rotate start "
-                   "--for-cause");
+        admin_step(r, ADVICE("rotate-ca", NULL, RINGKEEP("ca", "rotate", "start", "--for-cause")),
+                   "whoever has the old SMK also has the CA's key; ");
     }
     if (c->ca != NULL && query_each_client(view, bytes_of(NULL, 0), add_client, &w) == ERR_OK) {
         put_phase(r, &w);

@@ -8,7 +8,6 @@
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "appliance/admin/preflight.h"
-#include "appliance/health/status.h"
 #include "appliance/backup/backup.h"
 #include "appliance/client_listener/listener.h"
 #include "appliance/task/core_port.h"
@@ -106,7 +105,7 @@ void admin_challenge(struct admin_request *r)
 static void put_next_after_init(struct admin_request *r)
 {
     if (backups_smk_is_lost(r->a)) {
-        status_put_next_lost_smk(r);
+        backups_put_next_lost_smk(r);
     } else if (cluster_is_member(r->a->cluster)) {
         admin_text(
             r, "next",

@@ -7,6 +7,7 @@
 #include "appliance/command/handlers.h"
 #include "appliance/command/invites.h"
 #include "appliance/admin/preflight.h"
+#include "appliance/command/step.h"
 #include "appliance/task/core_port.h"
 #include "appliance/periodic/periodic.h"
 #include "base/crypt/x509.h"
@@ -411,8 +412,8 @@ void admin_member_address(struct admin_request *r)
     }
     admin_text(r, "member", m.name);
     admin_text(r, "peer", address);
-    admin_text(
-        r, "next",
+    admin_step(
+        r, TODO_NAMING("await-member", NULL, RINGKEEP("member", "list")),
         "this member now connects to that address; ringkeep member list shows when it responds");
     admin_done(r);
 }

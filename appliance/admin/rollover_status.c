@@ -8,6 +8,7 @@
 #include "appliance/admin/ca_status.h"
 #include "appliance/command/handlers.h"
 #include "appliance/backup/backup.h"
+#include "appliance/command/step.h"
 #include "appliance/rollover/rollover.h"
 #include "appliance/task/core_port.h"
 
@@ -98,7 +99,6 @@ static void put_next_members(const struct report *x)
 {
     struct cluster_member members[LIMIT_MEMBERS];
     struct names awaited = { 0 }, full = { 0 };
-    char text[TEXT];
     const unsigned count = cluster_members(x->r->a->cluster, members, LIMIT_MEMBERS);
     for (unsigned i = 0; i < count; i++) {
         if (rollover_awaits(x->state, members[i].member_id)) {
@@ -109,23 +109,20 @@ static void put_next_members(const struct report *x)
         }
     }
     if (awaited.count > 0) {
-        (void)snprintf(text, sizeof text,
-                       "the new SMK is not yet confirmed by %s. That takes seconds; if a member is "
-                       "down or sealed, bring it back, or run: ringkeep smk rollover abort",
-                       awaited.text);
-        admin_text(x->r, "next", text);
+        admin_step(x->r, ADVICE("confirm-smk", awaited.text, RINGKEEP("smk", "rollover", "abort")),
+                   "the new SMK is not yet confirmed by %s. That takes seconds; if a member is "
+                   "down or sealed, bring it back, or ",
+                   awaited.text);
     }
     if (full.count > 0 && (x->state->phase != ROLLOVER_IDLE || x->progress.waiting > 0)) {
-        (void)snprintf(
-            text, sizeof text,
+        admin_step(
+            x->r, ADVICE("free-disk", full.text, NULL),
             "the disk of %s is full: free up space, and the SMK rollover continues by itself",
             full.text);
-        admin_text(x->r, "next", text);
     } else if (x->progress.error != ERR_OK) {
-        (void)snprintf(text, sizeof text,
-                       "a step of the SMK rollover failed and is being repeated: %s",
-                       err_text(x->progress.error));
-        admin_text(x->r, "next", text);
+        admin_step(x->r, ADVICE("rollover-retries", NULL, NULL),
+                   "a step of the SMK rollover failed and is being repeated: %s",
+                   err_text(x->progress.error));
     }
 }
 
@@ -133,14 +130,13 @@ static void put_next_backups(const struct report *x)
 {
     const uint64_t smk_backup_s = backups_smk_time(x->cluster);
     if (x->state->has_previous && x->cluster->has_recovery && !x->state->backed_up) {
-        admin_text(x->r, "next",
-                   "no backup holds the new SMK, and earlier ones still hold the old one; run: "
-                   "ringkeep backup create");
+        admin_step(x->r, ADVICE("back-up-new-smk", NULL, RINGKEEP("backup", "create")),
+                   "no backup holds the new SMK, and earlier ones still hold the old one; ");
     }
     if (smk_backup_s != 0 && smk_backup_s < x->state->switched_s) {
-        admin_text(x->r, "next",
-                   "the SMK backup is from before the rollover and no longer opens this cluster's "
-                   "data; run: ringkeep smk backup DIRECTORY/SLOT");
+        admin_step(
+            x->r, ADVICE("renew-smk-backup", NULL, RINGKEEP("smk", "backup", "DIRECTORY/SLOT")),
+            "the SMK backup is from before the rollover and no longer opens this cluster's data; ");
     }
 }
 
@@ -148,35 +144,34 @@ static void put_next(const struct report *x)
 {
     const struct appliance *a = x->r->a;
     const Ringkeep__RolloverRow *s = x->state;
-    char text[TEXT];
     if (s->has_previous && appliance_state(a) == CORE_AUTHORIZED &&
         memcmp(core_port_status(a->port)->smk_id, rollover_smk(x->cluster), ID_SIZE) != 0) {
-        admin_text(x->r, "next",
+        admin_step(x->r, ADVICE("fetch-smk", NULL, NULL),
                    "this member's core does not use the current SMK yet, so it serves no clients: "
                    "keep an unsealed member reachable until it has fetched the key. If that takes "
                    "over a minute, remove this member and join it again; if no member has the key, "
                    "restore a backup (docs/operations/disaster-recovery.md)");
     }
     if (s->phase != ROLLOVER_IDLE && (s->flags & ROLLOVER_FOR_CAUSE) != 0) {
-        admin_text(x->r, "next",
+        admin_step(x->r, ADVICE("reactivate-roles", NULL, NULL),
                    "a rollover for cause ends all logins and activations: activate each quorum "
                    "role again with 'ringkeep role activate'");
     }
     put_next_members(x);
     if (s->phase == ROLLOVER_RESEAL && x->progress.records_left == 0) {
-        admin_text(x->r, "next",
-                   "the cores no longer need the previous SMK; to erase it, run: ringkeep smk "
-                   "rollover end");
+        admin_step(x->r, ADVICE("end-rollover", NULL, RINGKEEP("smk", "rollover", "end")),
+                   "the cores no longer need the previous SMK; to erase it, ");
     }
     if (x->keyrings.count > 0) {
-        (void)snprintf(text, sizeof text,
-                       "keyrings with private objects under an older SMK (%u): %s. They keep "
-                       "working, and a login reseals them, such as: ringkeep key list KEYRING",
-                       x->keyrings.count, x->keyrings.text);
-        admin_text(x->r, "next", text);
+        admin_step(
+            x->r,
+            ADVICE_NAMING("reseal-keyrings", x->keyrings.text, RINGKEEP("key", "list", "KEYRING")),
+            "keyrings with private objects under an older SMK (%u): %s. They keep "
+            "working, and a login reseals them, such as: ringkeep key list KEYRING",
+            x->keyrings.count, x->keyrings.text);
     }
     if (s->phase == ROLLOVER_IDLE && s->every_s != 0 && clock_wall_s(a->clock) > s->due_s) {
-        admin_text(x->r, "next",
+        admin_step(x->r, ADVICE_NAMING("rollover-due", NULL, RINGKEEP("member", "list")),
                    "a scheduled SMK rollover is due, and starts once every member is unsealed: see "
                    "ringkeep member list");
     }
@@ -255,6 +250,7 @@ static enum err put(struct admin_request *r, bool lists)
         (void)snprintf(text, sizeof text, "%llu %s old; rollover: %s", days,
                        days == 1 ? "day" : "days", state_rollover_text(phase_of(&x)));
         admin_text(r, "smk", text);
+        admin_note(r, "Master key:", "%s", text);
     }
     put_next(&x);
     return ERR_OK;

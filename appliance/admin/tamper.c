@@ -6,6 +6,7 @@
 
 #include "appliance/command/handlers.h"
 #include "appliance/command/request.h"
+#include "appliance/command/step.h"
 #include "keyring/store/query.h"
 #include "proto/role.h"
 #include "proto/state.h"
@@ -38,7 +39,7 @@ static void show(struct admin_request *r)
         admin_text(r, "event", t->event.text);
     }
     if (t->next != NULL) {
-        admin_text(r, "next", t->next);
+        admin_step(r, TODO("clear-tamper", t->name, t->command), "%s", t->next);
     }
     if (cluster_is_member(r->a->cluster)) {
         admin_text(r, "current", cluster_is_confirmed(r->a->cluster) ? "yes" : "no");

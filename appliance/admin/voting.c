@@ -6,6 +6,7 @@
 
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
+#include "appliance/command/step.h"
 #include "base/log.h"
 
 #include <command.pb-c.h>
@@ -27,7 +28,7 @@ static void reply_voting(struct admin_request *r)
                  "OK");
     admin_text(r, "member", v->member.name);
     admin_text(r, "vote", v->non_voting ? "reader" : "voter or standby");
-    admin_text(r, "next",
+    admin_step(r, TODO_NAMING("await-votes", NULL, RINGKEEP("member", "list")),
                "ringkeep member list shows when the change takes effect: 1, 3, 5, 7 or 9 members "
                "vote, and an extra one is a standby");
     admin_done(r);

@@ -8,6 +8,7 @@
 #include "appliance/command/handlers.h"
 #include "appliance/command/preview.h"
 #include "appliance/command/record_edit.h"
+#include "appliance/command/step.h"
 #include "appliance/limits.h"
 #include "appliance/task/core_port.h"
 #include "base/parse.h"
@@ -59,13 +60,11 @@ static bool find_differing(const struct admin_request *r, uint32_t mark, struct 
 void admin_audit_put_encryption(struct admin_request *r)
 {
     struct cluster_member m;
-    char text[sizeof m.name + 192];
     if (own_classes(r) != 0 && find_differing(r, own_classes(r) & AUDIT_KEY_MARK, &m)) {
-        (void)snprintf(text, sizeof text,
-                       "the audit encryption of %s differs from this member's: unseal both, or "
-                       "have the Auditor repeat 'ringkeep audit encryption' at each",
-                       m.name);
-        admin_text(r, "next", text);
+        admin_step(r, TODO("align-audit-encryption", m.name, NULL),
+                   "the audit encryption of %s differs from this member's: unseal both, or "
+                   "have the Auditor repeat 'ringkeep audit encryption' at each",
+                   m.name);
     }
 }
 

@@ -8,6 +8,7 @@
 #include "appliance/command/request.h"
 #include "appliance/audit/export/export.h"
 #include "appliance/audit/export/space.h"
+#include "appliance/command/step.h"
 #include "proto/audit/audit.h"
 
 /* -- status -- */
@@ -96,7 +97,7 @@ void admin_audit_put(struct admin_request *r)
 /* The rate is unknown after a restart, so little space is a reason to warn, too. */
 static void put_next_space(struct admin_request *r, const struct audit_export_status *f)
 {
-    char when[96] = "has run out, so their export has stopped", text[512];
+    char when[96] = "has run out, so their export has stopped";
     if (f->days_left >= AUDIT_EXPORT_WARN_DAYS && f->space_left >= r->a->settings->disk_floor) {
         return;
     }
@@ -107,19 +108,17 @@ static void put_next_space(struct admin_request *r, const struct audit_export_st
         (void)snprintf(when, sizeof when, "is down to %llu MiB",
                        (unsigned long long)f->space_left >> 20);
     }
-    (void)snprintf(text, sizeof text,
-                   "the space for audit files %s: enlarge the disk, or archive and remove the "
-                   "oldest files in %.200s; [audit] keep_days removes archived ones automatically",
-                   when, r->a->settings->audit);
-    admin_text(r, "next", text);
+    admin_step(r, TODO("free-audit-space", NULL, NULL),
+               "the space for audit files %s: enlarge the disk, or archive and remove the "
+               "oldest files in %.200s; [audit] keep_days removes archived ones automatically",
+               when, r->a->settings->audit);
 }
 
 static void put_next_retention(struct admin_request *r, const struct audit_export_status *f)
 {
-    char text[320];
     if (f->obstacle[0] != '\0') {
-        (void)snprintf(text, sizeof text, "audit retention waits: %s", f->obstacle);
-        admin_text(r, "next", text);
+        admin_step(r, TODO("audit-retention", NULL, NULL), "audit retention waits: %s",
+                   f->obstacle);
     }
 }
 
@@ -129,29 +128,26 @@ void admin_audit_put_next(struct admin_request *r)
     if (r->a->audit != NULL) {
         f = audit_export_status(r->a->audit);
     }
-    char text[256];
     if (f != NULL && f->known && f->percent >= AUDIT_EXPORT_WARN) {
-        (void)snprintf(text, sizeof text,
-                       "the core's audit log is %u%% full, and a full log blocks operations (HSM "
-                       "policy 59, audit_full): %s",
-                       f->percent,
-                       (f->core.choice & AUDIT_HOLD) != 0 && f->problem == ERR_OK
-                           ? "the Auditor is holding it; to release it, run: ringkeep audit rotate"
-                           : "it cannot be exported; free space in the audit directory");
-        admin_text(r, "next", text);
+        const bool held = (f->core.choice & AUDIT_HOLD) != 0 && f->problem == ERR_OK;
+        admin_step(r, TODO("free-audit-log", NULL, held ? RINGKEEP("audit", "rotate") : NULL),
+                   "the core's audit log is %u%% full, and a full log blocks operations (HSM "
+                   "policy 59, audit_full): %s",
+                   f->percent,
+                   held ? "the Auditor is holding it; to release it, "
+                        : "it cannot be exported; free space in the audit directory");
     } else if (f != NULL && f->known && f->problem != ERR_OK && f->space_left > 0) {
-        admin_text(
-            r, "next",
-            "the audit log is not being exported; for the cause, run: ringkeep audit status");
+        admin_step(r, TODO("export-audit-log", NULL, RINGKEEP("audit", "status")),
+                   "the audit log is not being exported; for the cause, ");
     }
     if (f != NULL && f->known) {
         put_next_space(r, f);
         put_next_retention(r, f);
     }
     if (f != NULL && f->known && f->core.lost > 0) {
-        (void)snprintf(text, sizeof text, "%llu audit records were lost because the log was full",
-                       (unsigned long long)f->core.lost);
-        admin_text(r, "next", text);
+        admin_step(r, TODO("audit-records-lost", NULL, NULL),
+                   "%llu audit records were lost because the log was full",
+                   (unsigned long long)f->core.lost);
     }
     admin_audit_put_encryption(r);
 }

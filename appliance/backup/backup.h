@@ -59,7 +59,9 @@ void backups_put_status(struct admin_request *r);
 void backups_smk_loss_warning(const struct appliance *a, char *out, size_t size);
 uint64_t backups_smk_time(
     const struct Ringkeep__ClusterRow *cluster); /* 0 if there is no SMK backup */
-void backups_put_next(struct admin_request *r);  /* adds backup advice to `status` */
+void backups_put_next(struct admin_request *r);
+/* Adds the step for an initialized core that lacks the SMK of this member's data. */
+void backups_put_next_lost_smk(struct admin_request *r); /* adds backup advice to `status` */
 /* True if this member has its data and was not removed, but its core holds none of the cluster's
  * keys. The SMK may then be restored from a Backup HSM. */
 bool backups_smk_is_lost(const struct appliance *a);

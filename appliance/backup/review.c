@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "appliance/command/request.h"
-#include "base/shell_word.h"
+#include "appliance/command/step.h"
 #include "base/utc.h"
 #include "keyring/store/backups.h"
 #include "keyring/store/query.h"
@@ -43,20 +43,19 @@ void backup_review_put_status(struct admin_request *r)
 
 void backup_review_put_next(struct admin_request *r)
 {
-    char since[TIME_TEXT], text[512 + SHELL_WORD_SIZE(TIME_TEXT)];
+    char since[TIME_TEXT], after[TIME_TEXT + sizeof "after="];
     if (!read_since(r, since)) {
         return;
     }
-    (void)snprintf(text, sizeof text,
-                   "a restore has undone all changes after its backup, so removed clients and "
-                   "accounts, old passwords, disabled keys and revoked gateway tokens may work "
-                   "again; to find those changes in the lost members' logs, run: ringkeep audit "
-                   "search --in LOGS class=manage after=%s",
-                   SHELL_WORD(since, "TIME"));
-    admin_text(r, "next", text);
-    admin_text(r, "next",
-               "repeat the changes that the restore has undone, and then run: ringkeep status "
-               "--accept " ITEM);
+    (void)snprintf(after, sizeof after, "after=%s", since);
+    admin_step(r,
+               ADVICE("review-restore", NULL,
+                      RINGKEEP("audit", "search", "--in", "LOGS", "class=manage", after)),
+               "a restore has undone all changes after its backup, so removed clients and "
+               "accounts, old passwords, disabled keys and revoked gateway tokens may work again; "
+               "to find those changes in the lost members' logs, ");
+    admin_step(r, ADVICE("accept-restore", NULL, RINGKEEP("status", "--accept", ITEM)),
+               "repeat the changes that the restore has undone, and then ");
 }
 
 static void confirm(struct admin_request *r)

@@ -8,6 +8,7 @@
 #include "appliance/backup/internal.h"
 #include "appliance/backup/overview.h"
 #include "appliance/backup/review.h"
+#include "appliance/command/step.h"
 #include "base/utc.h"
 #include "keyring/store/query.h"
 #include "proto/state.h"
@@ -19,7 +20,7 @@
 
 #define DATE_TEXT 96u
 #define DRILL_TEXT 64u
-#define RUN_DRILL "run: ringkeep backup drill FILE --secrets KIT/cluster.secrets"
+#define NOTE_TEXT (DATE_TEXT + BACKUPS_NAMES + 256u)
 
 /* Formats the time followed by `more`, or returns "none" for time 0. */
 static const char *date_of(uint64_t s, const char *more, char out[DATE_TEXT])
@@ -66,38 +67,51 @@ static const char *smk_backup_text(const struct backups *b,
 static void put_next_dates(struct admin_request *r)
 {
     struct backups_known known;
-    char text[384];
     const char *failure = backups_schedule_failure(r->a->backups);
     backups_known(r->a->backups, &known);
     if (failure != NULL) {
-        (void)snprintf(text, sizeof text, "scheduled backups fail: %s", failure);
-        admin_text(r, "next", text);
+        admin_step(r,
+                   (struct finding){
+                       .id = "repair-schedule", .severity = FINDING_ADVICE, .detail = failure },
+                   "scheduled backups fail: %s", failure);
     }
     if (known.future_dated && known.last_s == 0) {
-        admin_text(r, "next",
-                   "this member's backups are dated in the future, so their age is "
-                   "unknown: check the clock, then run: ringkeep backup create");
+        admin_step(r, ADVICE("backups-in-future", NULL, RINGKEEP("backup", "create")),
+                   "this member's backups are dated in the future, so their age is unknown: check "
+                   "the clock, then ");
     }
 }
 
+/* Returns why a drill is due, up to its command, or NULL. */
 static const char *drill_due(const struct backups_overview *o)
 {
     if (o->drill == DRILL_FAILED) {
         return "the last restore drill failed, on the backup, a share or a secret of the kit; "
-               "correct what its output names, and " RUN_DRILL;
+               "correct what its output names, and ";
     }
     if (o->drill == DRILL_KIT_FAILED) {
-        return "the recovery kit failed its last drill; correct it, and " RUN_DRILL;
+        return "the recovery kit failed its last drill; correct it, and ";
     }
     if (o->drill == DRILL_OUTDATED) {
         return "a password, a keyring or the recovery key is new; update the recovery kit, take a "
-               "backup, and " RUN_DRILL;
+               "backup, and ";
     }
     if (o->key_unproved) {
         return "the recovery key was replaced, and no drill has proved its shares; keep the old "
-               "shares, take a backup, and with the new shares run: ringkeep backup drill FILE";
+               "shares, take a backup, and with the new shares ";
     }
     return NULL;
+}
+
+static const char *const *drill_command(const struct backups_overview *o)
+{
+    static const char *const with_kit[] = { "ringkeep", "backup",    "drill",
+                                            "FILE",     "--secrets", "KIT/cluster.secrets",
+                                            NULL };
+    static const char *const alone[] = { "ringkeep", "backup", "drill", "FILE", NULL };
+    return o->drill == DRILL_FAILED || o->drill == DRILL_KIT_FAILED || o->drill == DRILL_OUTDATED
+               ? with_kit
+               : alone;
 }
 
 static void put_next_lapses(struct admin_request *r)
@@ -105,10 +119,10 @@ static void put_next_lapses(struct admin_request *r)
     struct backups_overview o;
     backups_overview(r->a, &o);
     if (o.stopped != NULL) {
-        admin_text(r, "next", o.stopped);
+        admin_step(r, ADVICE("resume-backups", NULL, NULL), "%s", o.stopped);
     }
     if (drill_due(&o) != NULL) {
-        admin_text(r, "next", drill_due(&o));
+        admin_step(r, ADVICE("drill", NULL, drill_command(&o)), "%s", drill_due(&o));
     }
 }
 
@@ -124,16 +138,24 @@ void backups_put_next(struct admin_request *r)
         return;
     }
     if (row->has_recovery) {
-        admin_text(r, "next",
-                   "there is a recovery key but no backup, so losing all members would lose "
-                   "all keys; run: ringkeep backup create --out FILE");
+        admin_step(
+            r, ADVICE("create-backup", NULL, RINGKEEP("backup", "create", "--out", "FILE")),
+            "there is a recovery key but no backup, so losing all members would lose all keys; ");
     } else if (backups_smk_time(row) == 0) {
-        admin_text(
-            r, "next",
-            "nothing is backed up: if every core loses the master key (SMK), all keys are lost; "
-            "back up the SMK alone with 'ringkeep smk backup DIRECTORY/SLOT' or, to enable full "
-            "backups, run: ringkeep backup key NEEDED HOLDERS --out DIRECTORY");
+        admin_step(r,
+                   ADVICE("create-recovery-key", NULL,
+                          RINGKEEP("backup", "key", "NEEDED", "HOLDERS", "--out", "DIRECTORY")),
+                   "nothing is backed up: if every core loses the master key (SMK), all keys are "
+                   "lost; back up the SMK alone with 'ringkeep smk backup DIRECTORY/SLOT' or, to "
+                   "enable full backups, ");
     }
+}
+
+void backups_put_next_lost_smk(struct admin_request *r)
+{
+    admin_step(r, TODO("restore-smk", NULL, RINGKEEP("smk", "restore", "SLOT")),
+               "this core lacks the master key (SMK) for this member's data: if another member has "
+               "it, delete this member there and join again; if none has it, ");
 }
 
 void backups_smk_loss_warning(const struct appliance *a, char *out, size_t size)
@@ -177,7 +199,8 @@ bool backups_restore_interrupted(const struct appliance *a)
            row->restoring && !backups_busy(a->backups) && !a->restoring;
 }
 
-static void put_cluster(struct admin_request *r)
+/* Writes the summary's line on the recovery key, unless there is no store to tell. */
+static void put_cluster(struct admin_request *r, char note[NOTE_TEXT])
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
@@ -191,18 +214,22 @@ static void put_cluster(struct admin_request *r)
     admin_text(r, "recovery_key",
                row->has_recovery ? state_recovery_key_text(STATE_RECOVERY_KEY_EXISTS) : none);
     admin_text(r, "smk_backup", smk_backup_text(r->a->backups, row, text));
+    (void)snprintf(note, NOTE_TEXT, "%s; separate SMK backup: %s",
+                   row->has_recovery ? "created" : "none",
+                   date_of(backups_smk_time(row), "", text));
     if (backups_restore_interrupted(r->a)) {
-        admin_text(
-            r, "next",
+        admin_step(
+            r, TODO("repeat-restore", NULL, NULL),
             "a restore was interrupted: stop this member, delete its directories store and raft, "
             "start it, and restore the backup again");
     }
 }
 
-static const char *drill_text(const struct backups_known *known, char out[DRILL_TEXT])
+static const char *drill_text(const struct backups_known *known,
+                              const char *success,
+                              char out[DRILL_TEXT])
 {
-    const char *result =
-        state_drill_text(known->drill_succeeded ? STATE_DRILL_SUCCEEDED : STATE_DRILL_FAILED);
+    const char *result = known->drill_succeeded ? success : ": FAILED";
     if (known->drill_objects == 0) {
         return result; /* the drill opened no keyring */
     }
@@ -229,15 +256,32 @@ static void put_schedule(struct admin_request *r)
     }
 }
 
+static const char *schedule_word(const struct appliance *a)
+{
+    if (backups_every_h(a, a->backups) == 0) {
+        return "off";
+    }
+    return backups_schedule_failure(a->backups) != NULL ? "FAILING" : "on";
+}
+
 static void put_overview(struct admin_request *r, const struct backups_overview *o, uint64_t own_s)
 {
-    char date[DATE_TEXT], text[DATE_TEXT + BACKUPS_NAMES + 32];
+    char date[DATE_TEXT], text[NOTE_TEXT];
     const bool unannounced = own_s > o->newest_s;
     const char *holders = unannounced ? r->a->settings->name : o->holders;
     (void)snprintf(text, sizeof text, "%s%s%s",
                    date_of(unannounced ? own_s : o->newest_s, "", date),
                    holders[0] != '\0' ? " on " : ", not kept on a member", holders);
-    admin_text(r, "cluster_last_backup", own_s == 0 && o->newest_s == 0 ? "none" : text);
+    const char *last = own_s == 0 && o->newest_s == 0 ? "none" : text;
+    const bool fails = backups_every_h(r->a, r->a->backups) != 0 &&
+                       backups_schedule_failure(r->a->backups) != NULL;
+    admin_text(r, "cluster_last_backup", last);
+    if (o->stopped == NULL && !fails && o->scheduled > 0) {
+        admin_note(r, "Last backup:", "%s; schedule on for %s", last, o->takers);
+    } else {
+        admin_note(r, "Last backup:", "%s; schedule %s", last,
+                   o->stopped != NULL ? "STOPPED" : schedule_word(r->a));
+    }
     if (o->every_h != 0) {
         admin_number(r, "cluster_backup_every_hours", o->every_h);
         admin_number(r, "cluster_backup_keep", o->keep);
@@ -249,14 +293,16 @@ static void put_overview(struct admin_request *r, const struct backups_overview 
         admin_text(r, "cluster_backup_stopped", o->stopped);
     }
     if (drill_due(o) != NULL) {
-        admin_text(r, "drill_due", drill_due(o));
+        (void)snprintf(text, sizeof text, "%s", drill_due(o));
+        finding_append_run(text, sizeof text, drill_command(o));
+        admin_text(r, "drill_due", text);
     }
 }
 
 void backups_put_status(struct admin_request *r)
 {
     struct backups_known known;
-    char text[DATE_TEXT], drill[DRILL_TEXT];
+    char text[DATE_TEXT], drill[DRILL_TEXT], key[NOTE_TEXT] = "";
     struct backups_overview o;
     if (r->a->backups != NULL) {
         backup_announce(r->a->backups); /* the cluster's schedule may be new */
@@ -264,12 +310,26 @@ void backups_put_status(struct admin_request *r)
     backups_known(r->a->backups, &known);
     backups_overview(r->a, &o);
     backups_merge_drill(&o, &known);
-    put_cluster(r);
+    put_cluster(r, key);
     backup_review_put_status(r);
     admin_text(r, "last_backup", date_of(known.last_s, " (in this member's directory)", text));
     put_schedule(r);
-    admin_text(r, "last_drill", date_of(known.drill_s, drill_text(&known, drill), text));
+    admin_text(r, "last_drill", date_of(known.drill_s, drill_text(&known, ": well", drill), text));
+    if (known.drill_s != 0) {
+        admin_number(r, "last_drill_at", known.drill_s);
+        admin_text(r, "last_drill_succeeded", known.drill_succeeded ? "yes" : "no");
+        admin_number(r, "last_drill_opened", known.drill_opened);
+        admin_number(r, "last_drill_objects", known.drill_objects);
+    }
     if (o.known) {
         put_overview(r, &o, known.last_s);
+    } else {
+        admin_note(r, "Last backup:", "%s on this member; schedule %s",
+                   date_of(known.last_s, "", text), schedule_word(r->a));
+    }
+    admin_note(r, "Last drill:", "%s",
+               date_of(known.drill_s, drill_text(&known, ": succeeded", drill), text));
+    if (key[0] != '\0') {
+        admin_note(r, "Recovery key:", "%s", key);
     }
 }

@@ -67,12 +67,14 @@ static const char *name_of(uid_t user, char out[NAME_SIZE])
 static void report(struct check_report *r, const char *path, uid_t user, const char *tree)
 {
     char found[NAME_SIZE], wanted[NAME_SIZE];
-    check_problem(r, is_copy ? CHECK_CONSISTENT : CHECK_INVALID,
+    const char *option = tree != NULL ? "-R" : "-h", *target = tree != NULL ? tree : path;
+    const char *owner = name_of(user, wanted);
+    check_fixable(r, is_copy ? CHECK_CONSISTENT : CHECK_INVALID,
+                  WORDS("chown", option, finding_word(owner, "USER"), finding_word(target, "PATH")),
                   "%sowner: %.512s belongs to %s: run chown %s %s %s",
                   is_copy ? "note: before you start this copy, correct an " : "", path,
-                  name_of(owner_of(path), found), tree != NULL ? "-R" : "-h",
-                  SHELL_WORD(name_of(user, wanted), "USER"),
-                  SHELL_WORD_QUOTED(tree != NULL ? tree : path, "PATH"));
+                  name_of(owner_of(path), found), option, SHELL_WORD(owner, "USER"),
+                  SHELL_WORD_QUOTED(target, "PATH"));
 }
 
 static bool is_usable(const struct stat *st)

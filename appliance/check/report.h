@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The report of `ringkeep check`, and the parts that fill it: one for each of a member's
- * directories. Fields are printed at once, problems at the end. */
+ * directories. As text, fields are printed at once, problems at the end. */
 #ifndef RINGKEEP_APPLIANCE_CHECK_REPORT_H
 #define RINGKEEP_APPLIANCE_CHECK_REPORT_H
 
+#include <jansson.h>
+
 #include "appliance/task/settings.h"
 #include "base/repair.h"
+#include "proto/finding.h"
 
 /* The service's directory; its ringkeepd.conf is a link to the file in /etc. */
 #define SERVICE_DIRECTORY "/var/lib/ringkeep"
@@ -20,21 +23,17 @@ enum check_result {
 };
 
 #define CHECK_PROBLEMS 64u /* listed; all are counted */
-#define CHECK_TEXT 2048u   /* holds a path, and a command with a quoted one */
 
 /* The remedy for damage that needs no operator. */
 #define CHECK_START "start the member: it repairs this itself"
 
 struct check_report {
-    bool json;
-    bool begun; /* a field was written */
+    json_t *json; /* the object that check_end prints; NULL for text */
+    const char
+        *part; /* what is being checked: the subject of findings, and the start of their ids */
     unsigned damages;
-    enum check_result worst; /* the first result that check_problem was given */
-    struct check_finding {
-        char text[CHECK_TEXT];
-        const char *remedy; /* NULL unless it is damage */
-    } problems[CHECK_PROBLEMS];
-    unsigned problem_count;
+    enum check_result worst; /* the result of the first problem */
+    Ringkeep__Report *found; /* a finding's detail is the remedy for damage */
     struct repair_history history;
     uint64_t store_logged; /* from check_store: the index that the log must reach, or 0 */
 };
@@ -45,8 +44,13 @@ void check_number(struct check_report *r, const char *name, uint64_t value);
 void check_damage(struct check_report *r, const char *remedy, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Reports something that could not be checked or, with CHECK_CONSISTENT, a warning. */
-void check_problem(struct check_report *r, enum check_result result, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
+#define check_problem(r, result, ...) check_fixable(r, result, NULL, __VA_ARGS__)
+/* The same for a problem that the command resolves, which the sentence names. */
+void check_fixable(struct check_report *r,
+                   enum check_result result,
+                   const char *const *command,
+                   const char *format,
+                   ...) __attribute__((format(printf, 4, 5)));
 /* Prints the result, the problems and the repair history. Returns the exit code. */
 int check_end(struct check_report *r);
 

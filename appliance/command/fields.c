@@ -2,10 +2,11 @@
 /* Builds the fields and rows of an administrative reply. The reply is an unpacked message on the
  * heap; it is freed with the request, and its texts are wiped. Loop thread. */
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "appliance/command/request.h"
+#include "appliance/command/step.h"
 
 #include <admin.pb-c.h>
 
@@ -99,6 +100,34 @@ void admin_notice(struct admin_request *r, const char *text)
         return;
     }
     reply->notices[reply->n_notices++] = copy;
+}
+
+Ringkeep__Report **admin_report(struct admin_request *r)
+{
+    return &((Ringkeep__AdminReply *)r->reply)->report;
+}
+
+void admin_step(struct admin_request *r, struct finding f, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    const Ringkeep__Finding *added = finding_addv(admin_report(r), f, format, arguments);
+    va_end(arguments);
+    if (added != NULL) {
+        admin_text(r, "next", added->sentence);
+    } else {
+        r->failed_memory = true;
+    }
+}
+
+void admin_note(struct admin_request *r, const char *title, const char *format, ...)
+{
+    char text[FINDING_TEXT];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    r->failed_memory = !report_add_note(admin_report(r), title, text) || r->failed_memory;
 }
 
 void admin_row_begin(struct admin_request *r)

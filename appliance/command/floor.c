@@ -7,6 +7,7 @@
 
 #include "appliance/state/tamper.h"
 #include "keyring/store/version_hold.h"
+#include "proto/finding.h"
 #include "proto/version.h"
 
 #define RISE_WAIT_MS 10000u /* covers an election after the members' start */
@@ -46,19 +47,20 @@ enum err floor_check(const struct admin_request *r, char *text, size_t text_size
     tamper_state_now(r->a, &tamper);
     if (tamper.next != NULL) { /* root on such a machine is not to be trusted */
         (void)snprintf(text, text_size, "end the hold on another member; %s", tamper.next);
+        finding_append_run(text, text_size, tamper.command);
         return ERR_TAMPERED;
     }
     return ERR_OK;
 }
 
-void floor_advice(const struct appliance *a, char *text, size_t text_size)
+const char *const *floor_step(const struct appliance *a, char *text, size_t text_size)
 {
+    static const char *const finalize[] = { "ringkeep", "cluster", "finalize", NULL };
     const uint32_t version = cluster_version(a->cluster);
     if (floor_is_held(a)) {
         (void)snprintf(text, text_size,
                        "this member stays sealed while the cluster version is held at %u, because "
-                       "it needs version %u; to end the hold, as root on this member, run: "
-                       "ringkeep cluster finalize",
+                       "it needs version %u; to end the hold, as root on this member, ",
                        version, CLUSTER_VERSION_FLOOR);
     } else {
         (void)snprintf(
@@ -68,4 +70,10 @@ void floor_advice(const struct appliance *a, char *text, size_t text_size)
             " or later, reach each other and have free disk space (docs/operations/old-data.md)",
             version, CLUSTER_VERSION_FLOOR);
     }
+    return floor_is_held(a) ? finalize : NULL;
+}
+
+void floor_advice(const struct appliance *a, char *text, size_t text_size)
+{
+    finding_append_run(text, text_size, floor_step(a, text, text_size));
 }

@@ -17,5 +17,7 @@ enum err floor_check(const struct admin_request *r, char *text, size_t text_size
 bool floor_is_held(const struct appliance *a);
 /* Says why this member is sealed, and what ends that. */
 void floor_advice(const struct appliance *a, char *text, size_t text_size);
+/* The same without its command, which it returns, or else NULL. */
+const char *const *floor_step(const struct appliance *a, char *text, size_t text_size);
 
 #endif

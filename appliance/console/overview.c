@@ -1,38 +1,34 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The console's overview page, built from the `status` and `cluster load` commands. */
 #include "appliance/console/internal.h"
+#include "proto/answer_json.h"
+#include "proto/finding.h"
 #include "proto/state.h"
 #include "proto/status.h"
 
 #include <admin.pb-c.h>
 
-struct problems {
-    json_t *list; /* critical problems come first */
-    size_t critical;
-    bool outage; /* the cluster cannot write, which makes every problem critical */
-};
-
-static void add_problem(void *arg, const char *problem, const char *detail, bool critical)
+/* Sorts the findings into problems, of which the critical ones come first, steps and advice. */
+static void put_findings(json_t *overview, const Ringkeep__Report *report)
 {
-    struct problems *p = arg;
-    critical = critical || p->outage;
-    (void)json_array_insert_new(p->list, critical ? p->critical++ : json_array_size(p->list),
-                                json_pack("{ss ss ss}", "severity",
-                                          critical ? "critical" : "warning", "text", problem,
-                                          "detail", detail));
-}
-
-static void put_steps(json_t *overview, const Ringkeep__AdminReply *reply)
-{
-    json_t *steps = json_array(), *advice = json_array(), *into = steps;
-    for (size_t i = 0; i < reply->n_fields; i++) {
-        const Ringkeep__AdminField *f = reply->fields[i];
-        if (strcmp(f->name, "advice") == 0) {
-            into = advice;
-        } else if (strcmp(f->name, "next") == 0) {
-            (void)json_array_append_new(into, json_string(f->text));
+    json_t *problems = json_array(), *steps = json_array(), *advice = json_array();
+    /* Every problem is critical if the cluster cannot write. */
+    const bool outage = state_health_of(report->verdict) != STATE_HEALTH_DEGRADED;
+    size_t first = 0;
+    for (size_t i = 0; i < report->n_findings; i++) {
+        const Ringkeep__Finding *f = report->findings[i];
+        const bool critical = outage || f->severity == FINDING_CRITICAL;
+        if (f->severity < FINDING_WARNING) {
+            (void)json_array_append_new(f->severity == FINDING_TODO ? steps : advice,
+                                        answer_json_finding(f));
+        } else {
+            (void)json_array_insert_new(problems, critical ? first++ : json_array_size(problems),
+                                        json_pack("{ss ss ss}", "severity",
+                                                  critical ? "critical" : "warning", "text",
+                                                  f->sentence, "detail", f->detail));
         }
     }
+    console_put(overview, "problems", problems);
     console_put(overview, "steps", steps);
     console_put(overview, "advice", advice);
 }
@@ -54,9 +50,11 @@ static void annotate(const json_t *members, const Ringkeep__AdminReply *reply)
         console_put(member, "lag",
                     json_is_integer(applied) ? json_integer(newest - json_integer_value(applied))
                                              : json_null());
-        console_put(member, "serving", json_boolean(status_serves(reply, reply->rows[i])));
-        console_put(member, "lacks_core", json_boolean(status_lacks_core(reply->rows[i])));
-        console_put(member, "self", json_boolean(status_is_self(reply, reply->rows[i])));
+        console_put(member, "serving", json_boolean(reply->report->members[i]->serves));
+        console_put(member, "lacks_core", json_boolean(reply->report->members[i]->lacks_core));
+        console_put(member, "self",
+                    json_boolean(strcmp(status_row_text(reply->rows[i], "name"),
+                                        status_text(reply, "name")) == 0));
     }
 }
 
@@ -68,16 +66,13 @@ static void on_load(struct console_task *t, json_t *result)
 
 static void on_status(struct console_task *t, json_t *result)
 {
-    char verdict[STATUS_LINE];
-    const enum state_health level = status_verdict(t->reply, verdict);
-    struct problems p = { .list = json_array(), .outage = level != STATE_HEALTH_DEGRADED };
+    const Ringkeep__AdminReply *reply = t->reply;
     json_t *members = json_object_get(result, "rows");
-    (void)status_problems(&p, t->reply, add_problem);
-    annotate(members, t->reply);
-    t->held = json_pack("{ss ss so sO sO}", "level", state_health_text(level), "verdict", verdict,
-                        "problems", p.list, "members", members, "status", result);
+    annotate(members, reply);
+    t->held = json_pack("{ss ss sO sO}", "level", reply->report->verdict, "verdict",
+                        reply->report->summary, "members", members, "status", result);
     (void)json_object_del(result, "rows");
-    put_steps(t->held, t->reply);
+    put_findings(t->held, reply->report);
     if (!console_may(t, "cluster load")) { /* a refusal would be audited at every refresh */
         on_load(t, NULL);
         return;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "appliance/health/status.h"
+#include "appliance/command/step.h"
 #include "appliance/task/core_port.h"
 #include "base/utc.h"
 
@@ -16,7 +17,7 @@ static const char *const causes[CORE_ERASURES] = {
 void status_put_next_erasure(struct admin_request *r)
 {
     const struct core_status *core = core_port_status(r->a->port);
-    char time[32], text[640];
+    char time[32];
     const char *remedy = "";
     if (core->erasure == CORE_ERASURE_NONE) {
         return;
@@ -28,7 +29,6 @@ void status_put_next_erasure(struct admin_request *r)
                  "(docs/operations/disaster-recovery.md)";
     }
     (void)utc_format(core->erased_s, UTC_RFC3339, time, sizeof time);
-    (void)snprintf(text, sizeof text, "this core was zeroized at %s %s%s", time,
-                   causes[core->erasure], remedy);
-    admin_text(r, "next", text);
+    admin_step(r, TODO("recover-erased", NULL, NULL), "this core was zeroized at %s %s%s", time,
+               causes[core->erasure], remedy);
 }

@@ -11,11 +11,14 @@
 #include "appliance/task/core_port.h"
 #include "base/crypt/tls.h"
 #include "base/launcher_report.h"
+#include "cluster/health/tolerance.h"
 #include "proto/audit/audit.h"
 #include "proto/key/pqc.h"
 #include "proto/state.h"
 
 #define DIGEST_SHOWN 8u
+
+static const enum state_disk disks[] = { STATE_DISK_ENOUGH, STATE_DISK_LOW, STATE_DISK_FULL };
 
 static enum state_raft raft_role(const struct cluster_member *m)
 {
@@ -94,23 +97,27 @@ static const char *policies_text(const struct admin_request *r, const struct clu
 
 /* A member whose disk was rolled back has forgotten its votes, so it does not vote until it has
  * caught up (docs/internals/replication.md 12). */
-static const char *votes_text(const struct cluster_member *m, char *out, size_t size)
+static enum state_votes votes_state(const struct cluster_member *m)
 {
     if (m->vote != REPLICA_VOTER) {
-        return state_votes_text(STATE_VOTES_NO);
+        return STATE_VOTES_NO;
     }
     if (m->rollback == REPLICA_ROLLBACK_BEHIND) {
-        (void)snprintf(out, size, "%s until entry %llu", state_votes_text(STATE_VOTES_QUARANTINE),
-                       (unsigned long long)m->rollback_until);
-        return out;
+        return STATE_VOTES_QUARANTINE;
     }
-    return state_votes_text(m->rollback == REPLICA_ROLLBACK_CAUGHT_UP ? STATE_VOTES_SOON
-                                                                      : STATE_VOTES_YES);
+    return m->rollback == REPLICA_ROLLBACK_CAUGHT_UP ? STATE_VOTES_SOON : STATE_VOTES_YES;
+}
+
+static const char *votes_text(const struct cluster_member *m, char *out, size_t size)
+{
+    const char *text = state_votes_text(votes_state(m));
+    (void)snprintf(out, size, "%s until entry %llu", text, (unsigned long long)m->rollback_until);
+    return votes_state(m) == STATE_VOTES_QUARANTINE ? out : text;
 }
 
 /* The member's copy of the replicated state, which is replaced if it differs from a majority's
  * (docs/internals/replication.md 22). */
-static enum state_copy copy_state(const struct admin_request *r, const struct cluster_member *m)
+static enum state_copy copy_state(const struct appliance *a, const struct cluster_member *m)
 {
     if (m->store == CLUSTER_STORE_REPLACING) {
         return STATE_COPY_DAMAGED;
@@ -121,7 +128,7 @@ static enum state_copy copy_state(const struct admin_request *r, const struct cl
     if (m->differs) {
         return STATE_COPY_DIFFERS;
     }
-    if (cluster_is_diverged(r->a->cluster)) {
+    if (cluster_is_diverged(a->cluster)) {
         return STATE_COPY_NO_MAJORITY;
     }
     return STATE_COPY_CONSISTENT;
@@ -212,7 +219,6 @@ static void put_member(struct admin_request *r,
 {
     const struct cluster_member *m = &all[at];
     char votes[64], links[STATUS_NAMES], algorithms[32], restarting[LAUNCHER_REPORT_TEXT];
-    static const enum state_disk disks[] = { STATE_DISK_ENOUGH, STATE_DISK_LOW, STATE_DISK_FULL };
     admin_text(r, "name", m->name);
     admin_hex(r, "id", bytes_of(m->member_id, ID_SIZE));
     admin_text(r, "role", role_text(m, all, count));
@@ -226,7 +232,7 @@ static void put_member(struct admin_request *r,
     put_stale(r, m->stale_s);
     admin_text(r, "disk", state_disk_text(disks[m->space]));
     admin_text(r, "votes", votes_text(m, votes, sizeof votes));
-    admin_text(r, "copy", state_copy_text(copy_state(r, m)));
+    admin_text(r, "copy", state_copy_text(copy_state(r->a, m)));
     if (m->max_version != 0) {
         admin_number(r, "knows_version", m->max_version);
     }
@@ -285,15 +291,45 @@ static void note_problem(struct status_tally *t, const struct cluster_member *m)
 }
 
 /* Fills in what the other members report in their heartbeats. */
-static void complete_self(const struct admin_request *r, struct cluster_member *m, uint32_t service)
+static void complete_self(const struct appliance *a, struct cluster_member *m, uint32_t service)
 {
     struct replica_status raft = { 0 };
-    const struct cluster_core *core = core_port_cluster(r->a->port);
-    cluster_replica_status(r->a->cluster, &raft);
+    const struct cluster_core *core = core_port_cluster(a->port);
+    cluster_replica_status(a->cluster, &raft);
     m->service = service;
     m->applied_index = raft.visible_index;
     m->last_index = raft.last_index;
     m->authorized = core->authorized(core->impl);
+}
+
+void status_read_members(struct appliance *a, struct health *h)
+{
+    struct cluster_member members[LIMIT_MEMBERS];
+    h->count = cluster_members(a->cluster, members, LIMIT_MEMBERS);
+    for (unsigned i = 0; i < h->count; i++) {
+        struct cluster_member *m = &members[i];
+        struct health_member *to = &h->member[i];
+        if (m->self) {
+            complete_self(a, m, service_check(a));
+        }
+        *to = (struct health_member){ .self = m->self,
+                                      .alive = m->self || m->alive,
+                                      .state = member_state(m, m->authorized),
+                                      .disk = disks[m->space],
+                                      .copy = copy_state(a, m),
+                                      .votes = votes_state(m),
+                                      .blocks = blocks_state(m) };
+        to->service = to->alive ? m->service : SERVICE_OK;
+        (void)snprintf(to->name, sizeof to->name, "%s", m->name);
+        (void)status_describe_network(m, members, to->network);
+        if (m->restarting != 0) {
+            char process[LAUNCHER_REPORT_TEXT];
+            (void)snprintf(to->restarting, HEALTH_TEXT, "%s",
+                           launcher_restarting_text(m->restarting, process));
+        }
+    }
+    h->has_tolerance = true;
+    h->tolerance = tolerance_of(members, h->count);
 }
 
 void status_put_members(struct admin_request *r, struct status_tally *t)
@@ -324,7 +360,7 @@ void status_put_members(struct admin_request *r, struct status_tally *t)
             t->behind++;
         }
         if (m->self) {
-            complete_self(r, m, t->service);
+            complete_self(r->a, m, t->service);
             admin_text(r, "role", role_text(m, members, count));
         }
         admin_row_begin(r);
@@ -343,7 +379,7 @@ static void show_member(struct admin_request *r)
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
     for (unsigned i = 0; i < count; i++) {
         if (members[i].self) {
-            complete_self(r, &members[i], service_check(r->a));
+            complete_self(r->a, &members[i], service_check(r->a));
         }
         if (members[i].raft_id == wanted.raft_id) {
             put_member(r, members, count, i, members[i].authorized);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "appliance/health/status.h"
+#include "appliance/command/step.h"
 #include "appliance/state/host.h"
 #include "cluster/health/tolerance.h"
 #include "cluster/link/wire.h"
@@ -72,14 +73,13 @@ bool status_describe_network(const struct cluster_member *m,
 
 static void put_next_duplicate(struct admin_request *r, const struct cluster_member *m)
 {
-    char text[STATUS_NETWORK];
-    (void)snprintf(text, sizeof text,
-                   "stop the copy of %s at %s%s: it takes the member's place if the original stays "
-                   "down; to move the member, stop the original instead",
-                   m->name, m->network.duplicate, m->network.is_copy ? " (this machine)" : "");
-    admin_text(r, "next", text);
+    admin_step(r, TODO("stop-duplicate", m->name, NULL),
+               "stop the copy of %s at %s%s: it takes the member's place if the original stays "
+               "down; to move the member, stop the original instead",
+               m->name, m->network.duplicate, m->network.is_copy ? " (this machine)" : "");
     if (m->network.is_copy && host_unseals("/etc", "ringkeepd.conf")) {
-        admin_text(r, "next",
+        admin_step(r,
+                   TODO_NAMING("stop-this-copy", m->name, WORDS("systemctl", "stop", "ringkeep")),
                    "automatic unsealing leaves this copy sealed while the original runs; to stop "
                    "the copy, run: systemctl stop ringkeep");
     }
@@ -107,11 +107,11 @@ void status_put_network(struct admin_request *r, const struct cluster_member *al
         stuck = stuck || is_stuck(&all[i]);
     }
     if (blocked) {
-        admin_text(r, "next",
+        admin_step(r, TODO("open-ports", NULL, NULL),
                    "open the blocked ports before you stop any member: check the firewalls and "
                    "routes between the members");
     } else if (stuck) {
-        admin_text(r, "next",
+        admin_step(r, TODO("check-voter", NULL, NULL),
                    "a voter's log does not grow: unless that member is fetching the state, check "
                    "its disk and network, and read its log");
     }

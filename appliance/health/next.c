@@ -6,6 +6,7 @@
 #include "appliance/account/custom_role.h"
 #include "appliance/audit/log.h"
 #include "appliance/admin/ca_status.h"
+#include "appliance/command/step.h"
 #include "appliance/health/reachability.h"
 #include "appliance/admin/rollover_status.h"
 #include "appliance/health/status.h"
@@ -54,28 +55,28 @@ static const char *damage_advice(const struct status_tally *t)
 static void put_next_quorum(struct admin_request *r, const struct status_tally *t)
 {
     if (t->voters == 0) {
-        admin_text(
-            r, "next",
+        admin_step(
+            r, TODO("await-log", NULL, NULL),
             "this member has no usable Raft log, and waits for one from a majority of the voters");
     } else if (t->voters == 2 && t->alive == 1) {
-        admin_text(r, "next",
+        admin_step(r, TODO("regain-quorum", NULL, NULL),
                    "no majority of the voters answers: this member keeps signing, but writes and "
                    "logins wait for the other; if that is lost, recover the cluster from this one "
                    "(docs/operations/disaster-recovery.md)");
     } else if (t->alive * 2 <= t->voters) {
-        admin_text(r, "next",
+        admin_step(r, TODO("regain-quorum", NULL, NULL),
                    "no majority of the voters answers: unsealed members keep signing, but writes "
                    "and logins "
                    "wait until you start more members");
     } else if ((t->alive - t->behind) * 2 <= t->voters) {
-        admin_text(r, "next",
+        admin_step(r, TODO("end-quarantine", NULL, NULL),
                    "members whose disks were rolled back are in quarantine, as are any whose log "
                    "was damaged, and the others are no "
                    "majority, so writes and logins wait: start the members that are down; if none "
                    "has the lost entries, put the newest disks back or recover from the newest "
                    "member (docs/operations/disaster-recovery.md)");
     } else if (t->behind > 0) {
-        admin_text(r, "next",
+        admin_step(r, TODO("check-rolled-back", NULL, NULL),
                    "a member is in quarantine because its disk was rolled back (an old image or a "
                    "faulty disk); it catches up automatically, but check that disk");
     }
@@ -83,19 +84,16 @@ static void put_next_quorum(struct admin_request *r, const struct status_tally *
 
 static void put_next_pair(struct admin_request *r, const struct status_tally *t)
 {
-    char text[LIMIT_NAME + 256];
     if (t->voters == 2) {
-        admin_text(r, "next",
+        admin_step(r, ADVICE("add-member", NULL, NULL),
                    "add a third member: with two voters, every write is stored on both disks, but "
                    "writes stop when either is down");
     }
     if (t->voters == 1 && t->standbys == 1 && t->away[0] == '\0') {
-        (void)snprintf(text, sizeof text,
-                       "add a third member: only %s votes, so a write may be stored on its disk "
-                       "alone, and writes stop when it is down; to let both members vote instead, "
-                       "run: ringkeep cluster pair",
-                       t->voter);
-        admin_text(r, "next", text);
+        admin_step(r, ADVICE("add-member", t->voter, RINGKEEP("cluster", "pair")),
+                   "add a third member: only %s votes, so a write may be stored on its disk alone, "
+                   "and writes stop when it is down; to let both members vote instead, ",
+                   t->voter);
     }
 }
 
@@ -105,7 +103,7 @@ struct blocked_logins {
     const struct store_view *view;
     uint8_t seen[ID_SIZE];
     unsigned count;
-    char first[ROLES_LOCKOUT_TEXT + LIMIT_LABEL + 64];
+    char label[LIMIT_LABEL + 1], lockouts[ROLES_LOCKOUT_TEXT];
 };
 
 /* Called for each login counter; only roles with failed attempts have one. */
@@ -122,7 +120,8 @@ static enum err note_blocked(void *arg, struct bytes key, const Ringkeep__LoginR
     memcpy(h->seen, key.data, ID_SIZE);
     if (roles_describe_lockouts(h->view, row, clock_wall_s(h->r->a->clock), text) &&
         h->count++ == 0) {
-        (void)snprintf(h->first, sizeof h->first, "keyring %s: %s", row->label, text);
+        (void)snprintf(h->label, sizeof h->label, "%s", row->label);
+        memcpy(h->lockouts, text, sizeof text);
     }
     return ERR_OK;
 }
@@ -139,35 +138,32 @@ static void put_next_logins(struct admin_request *r)
         admin_number(r, "keyrings_without_login", h.count);
     }
     if (h.count > 0) {
-        admin_text(r, "next", h.first);
+        admin_step(r, TODO("unblock-login", h.label, NULL), "keyring %s: %s", h.label, h.lockouts);
     }
     if (h.count > 1) {
-        admin_text(
-            r, "next",
-            "logins to other keyrings are blocked too; to see which, run: ringkeep keyring list");
+        admin_step(r, TODO("list-blocked", NULL, RINGKEEP("keyring", "list")),
+                   "logins to other keyrings are blocked too; to see which, ");
     }
 }
 
 static void put_next_old_passwords(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
-    char text[2 * LIMIT_LABEL + 256], roles[PASSWORDS_ROLES_TEXT];
+    char roles[PASSWORDS_ROLES_TEXT];
     if (r->a->periodic == NULL || store_view_open(r->a->store, &view) != ERR_OK) {
         return;
     }
     const struct old_passwords_found f =
         old_passwords_find(periodic_old_passwords(r->a->periodic), view);
     if (f.keyrings > 0) {
-        (void)snprintf(
-            text, sizeof text,
-            "an old password of keyring %s (%s) still works: once 'ringkeep app show NAME' "
-            "lists no client that uses it, end it with 'ringkeep app rotate NAME --end-old'",
-            f.first, passwords_roles_text(f.roles, roles));
-        admin_text(r, "next", text);
+        admin_step(r, ADVICE("end-old-password", f.first, NULL),
+                   "an old password of keyring %s (%s) still works: once 'ringkeep app show NAME' "
+                   "lists no client that uses it, end it with 'ringkeep app rotate NAME --end-old'",
+                   f.first, passwords_roles_text(f.roles, roles));
     }
     if (f.keyrings > 1) {
-        (void)snprintf(text, sizeof text, "old passwords still work in %u keyrings", f.keyrings);
-        admin_text(r, "next", text);
+        admin_step(r, ADVICE("end-old-passwords", NULL, NULL),
+                   "old passwords still work in %u keyrings", f.keyrings);
     }
 }
 
@@ -188,43 +184,47 @@ static void put_next_members(struct admin_request *r, const struct status_tally 
 {
     const bool has_quorum = (t->alive - t->behind) * 2 > t->voters;
     const struct {
-        const char *names, *before, *after;
+        const char *id, *names, *before, *after;
+        const char *const *command;
     } rows[] = {
-        { t->too_old,
+        { "upgrade-members", t->too_old,
           "upgrade the members that are refused because they run a release before " RELEASE_FLOOR
           ": ",
-          "" },
-        { t->away, away_advice(r),
+          "", NULL },
+        { "start-members", t->away, away_advice(r),
           has_quorum
               ? "; if they are running, check the network, and whether their disks hang; if one "
                 "stops "
                 "again, 'ringkeep check' "
-                "there names the remedy; if one is permanently lost, run: ringkeep member delete "
-                "NAME"
+                "there names the remedy; if one is permanently lost, "
               : "; if they are running, check the network; if other members have replaced "
                 "them, this one must join again; if they are permanently lost, stop the "
                 "remaining members, and use 'ringkeep cluster recover' on the newest "
-                "(docs/operations/disaster-recovery.md)" },
-        { t->faulty, "restore full service on ", ": run 'ringkeep status' there for the remedy" },
-        { t->restarting, "a process keeps restarting on ", ": read the logs there" },
-        { t->audit_full, "the audit log is full on ",
-          ": run 'ringkeep status' there for the remedy" },
-        { appliance_is_below_floor(r->a) ? "" : t->sealed, "unseal ",
+                "(docs/operations/disaster-recovery.md)",
+          has_quorum ? RINGKEEP("member", "delete", "NAME") : NULL },
+        { "restore-service", t->faulty, "restore full service on ",
+          ": run 'ringkeep status' there for the remedy", NULL },
+        { "read-logs", t->restarting, "a process keeps restarting on ", ": read the logs there",
+          NULL },
+        { "free-audit-log", t->audit_full, "the audit log is full on ",
+          ": run 'ringkeep status' there for the remedy", NULL },
+        { "unseal-members", appliance_is_below_floor(r->a) ? "" : t->sealed, "unseal ",
           " with 'ringkeep cluster unseal' there, unless a peer does so "
-          "within a few seconds" },
-        { t->full, "free disk space on ", ": the disk is full and accepts no log entries" },
-        { t->low, "free disk space on ", ": the disk is nearly full" },
-        { t->damaged, "the store is damaged on ", damage_advice(t) },
-        { t->differing, "the data on ",
+          "within a few seconds",
+          NULL },
+        { "free-disk", t->full, "free disk space on ",
+          ": the disk is full and accepts no log entries", NULL },
+        { "free-disk", t->low, "free disk space on ", ": the disk is nearly full", NULL },
+        { "replace-store", t->damaged, "the store is damaged on ", damage_advice(t), NULL },
+        { "examine-data", t->differing, "the data on ",
           " has diverged from the majority's: stop the member and examine its data directory "
-          "with 'ringkeep check'" },
+          "with 'ringkeep check'",
+          NULL },
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        char text[STATUS_NAMES + 512];
         if (rows[i].names[0] != '\0') {
-            (void)snprintf(text, sizeof text, "%s%s%s", rows[i].before, rows[i].names,
-                           rows[i].after);
-            admin_text(r, "next", text);
+            admin_step(r, TODO(rows[i].id, rows[i].names, rows[i].command), "%s%s%s",
+                       rows[i].before, rows[i].names, rows[i].after);
         }
     }
 }
@@ -233,120 +233,107 @@ static void put_next_members(struct admin_request *r, const struct status_tally 
 static void put_next_clock(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
-    char text[256];
     const uint64_t now = clock_wall_s(r->a->clock);
     if (store_view_open(r->a->store, &view) != ERR_OK ||
         store_view_stamp(view) <= now + LIMIT_CLOCK_AHEAD_S) {
         return;
     }
-    (void)snprintf(text, sizeof text,
-                   "the cluster's time is %llu seconds ahead of this member's clock: correct the "
-                   "members' clocks, then run: ringkeep cluster clock",
-                   (unsigned long long)(store_view_stamp(view) - now));
-    admin_text(r, "next", text);
+    admin_step(r, TODO("reset-cluster-clock", NULL, RINGKEEP("cluster", "clock")),
+               "the cluster's time is %llu seconds ahead of this member's clock: correct the "
+               "members' clocks, then ",
+               (unsigned long long)(store_view_stamp(view) - now));
 }
 
 /* An expired certificate locks its client out, so the warning comes well before. */
 static void put_next_expiry(struct admin_request *r)
 {
-    char text[LIMIT_NAME + 256];
+    char days[16];
     const struct expiry_found *f = NULL;
+    (void)snprintf(days, sizeof days, "%u", LIMIT_EXPIRING_DAYS);
     if (r->a->periodic != NULL) {
         f = periodic_expiry(r->a->periodic);
     }
     if (f == NULL || f->clients == 0) {
         return;
     }
-    (void)snprintf(text, sizeof text,
-                   "certificates of %u clients expire within %u days, first that of %s in %lld "
-                   "days: use 'ringkeep client renew' on each client; to list them, run: ringkeep "
-                   "client list --ending %u",
-                   f->clients, LIMIT_EXPIRING_DAYS, f->first, (long long)(f->first_s / DAY_S),
-                   LIMIT_EXPIRING_DAYS);
-    admin_text(r, "next", text);
+    admin_step(r, ADVICE("renew-clients", f->first, RINGKEEP("client", "list", "--ending", days)),
+               "certificates of %u clients expire within %u days, first that of %s in %lld days: "
+               "use 'ringkeep client renew' on each client; to list them, ",
+               f->clients, LIMIT_EXPIRING_DAYS, f->first, (long long)(f->first_s / DAY_S));
 }
 
 static void put_next_kmip_expiry(struct admin_request *r)
 {
-    char text[LIMIT_NAME + SHELL_WORD_MAX + 256];
     const struct kmip_expiry k = stored_certs_kmip(r->a->stored_certs);
     if (k.count == 0) {
         return;
     }
-    (void)snprintf(text, sizeof text,
-                   "certificates of KMIP applications expire within %u days (%u in all), first "
-                   "that of %s in %lld days: run on a gateway's machine: ringkeep app rotate %s "
-                   "--kmip",
-                   LIMIT_EXPIRING_DAYS, k.count, k.first, (long long)(k.first_s / DAY_S),
-                   SHELL_WORD(k.first, "NAME"));
-    admin_text(r, "next", text);
+    admin_step(r,
+               ADVICE_NAMING("renew-kmip", k.first,
+                             RINGKEEP("app", "rotate", finding_word(k.first, "NAME"), "--kmip")),
+               "certificates of KMIP applications expire within %u days (%u in all), first "
+               "that of %s in %lld days: run on a gateway's machine: ringkeep app rotate %s --kmip",
+               LIMIT_EXPIRING_DAYS, k.count, k.first, (long long)(k.first_s / DAY_S),
+               SHELL_WORD(k.first, "NAME"));
 }
 
 /* During a rolling upgrade, new features stay off until the last member supports them. */
 static void put_next_version(struct admin_request *r, const struct status_tally *t)
 {
     const uint32_t version = cluster_version(r->a->cluster);
-    char text[512];
     if (t->newest > version && t->old[0] != '\0') {
-        (void)snprintf(text, sizeof text,
-                       "finish the rolling upgrade; the cluster stays at version %u until these "
-                       "members have the new release: %s",
-                       version, t->old);
-        admin_text(r, "next", text);
+        admin_step(r, ADVICE("finish-upgrade", t->old, NULL),
+                   "finish the rolling upgrade; the cluster stays at version %u until these "
+                   "members have the new release: %s",
+                   version, t->old);
     }
     if (version_hold_is(r->a->store, true)) {
-        (void)snprintf(
-            text, sizeof text,
-            "the cluster version is held at %u, so %s, run: ringkeep cluster finalize", version,
-            t->newest > version ? "members can be rolled back, and new features wait; to make the "
-                                  "upgrade permanent"
-                                : "the next upgrade can be rolled back; to end the hold");
-        admin_text(r, "next", text);
+        admin_step(r, ADVICE("finalize", NULL, RINGKEEP("cluster", "finalize")),
+                   "the cluster version is held at %u, so %s, ", version,
+                   t->newest > version
+                       ? "members can be rolled back, and new features wait; to make the "
+                         "upgrade permanent"
+                       : "the next upgrade can be rolled back; to end the hold");
     }
 }
 
 /* -- this member --------------------------------------------------------------------------- */
 
-/* Returns the only useful step if the core is not working or is locked, or there is no cluster,
- * otherwise NULL. */
-static const char *step_before_cluster(const struct appliance *a, uint32_t core_fault)
+/* Adds the only useful step and returns true if the core is not working or is locked, or there is
+ * no cluster. */
+static bool put_next_before_cluster(struct admin_request *r, uint32_t core_fault)
 {
+    const struct appliance *a = r->a;
     const enum core_state state = appliance_state(a);
-    if (!core_port_answering(a->port) && core_fault_text(core_fault) != NULL) {
-        return core_fault_text(core_fault);
-    }
     struct tamper_state tamper;
     tamper_state_now(a, &tamper);
-    if (tamper.next != NULL) {
-        return tamper.next;
+    if (!core_port_answering(a->port) && core_fault_text(core_fault) != NULL) {
+        admin_step(r, TODO("repair-core", NULL, NULL), "%s", core_fault_text(core_fault));
+    } else if (tamper.next != NULL) {
+        admin_step(r, TODO("clear-tamper", tamper.name, tamper.command), "%s", tamper.next);
+    } else if (!core_port_answering(a->port)) {
+        admin_step(
+            r, TODO("start-core", NULL, NULL),
+            "the core does not answer: check that ringkeep-hsm is running, and read its log");
+    } else if (core_port_status(a->port)->unhealthy != 0) {
+        admin_step(r, TODO("check-core", NULL, NULL),
+                   "the core failed its self-test and refuses all work: read the log of "
+                   "ringkeep-hsm, then check its cryptographic library and the hardware");
+    } else if (state == CORE_UNINITIALISED) {
+        admin_step(r, TODO("init", NULL, RINGKEEP("init", "LABEL")),
+                   "to initialize this member's core, ");
+    } else if (cluster_is_member(a->cluster)) {
+        return false;
+    } else if (state >= CORE_MEMBER) {
+        admin_step(r, TODO("zeroize", NULL, RINGKEEP("hsm", "zeroize", "zeroize")),
+                   "the core belongs to a cluster, but this member's log does not, so the member "
+                   "must join again; to erase the core first, ");
+    } else {
+        admin_step(r, TODO("join-or-create", NULL, RINGKEEP("cluster", "create", "LABEL")),
+                   "join a cluster with 'ringkeep member join TOKEN' (the token comes from "
+                   "'ringkeep member invite' there) or, to create one, ");
     }
-    if (!core_port_answering(a->port)) {
-        return "the core does not answer: check that ringkeep-hsm is running, and read its log";
-    }
-    if (core_port_status(a->port)->unhealthy != 0) {
-        return "the core failed its self-test and refuses all work: read the log of ringkeep-hsm, "
-               "then check its cryptographic library and the hardware";
-    }
-    if (state == CORE_UNINITIALISED) {
-        return "to initialize this member's core, run: ringkeep init LABEL";
-    }
-    if (cluster_is_member(a->cluster)) {
-        return NULL;
-    }
-    if (state >= CORE_MEMBER) {
-        return "the core belongs to a cluster, but this member's log does not, so the member must "
-               "join again; to erase the core first, run: ringkeep hsm zeroize zeroize";
-    }
-    return "join a cluster with 'ringkeep member join TOKEN' (the token comes from 'ringkeep "
-           "member invite' there) or, to create one, run: ringkeep cluster create LABEL";
-}
-
-void status_put_next_lost_smk(struct admin_request *r)
-{
-    admin_text(r, "next",
-               "this core lacks the master key (SMK) for this member's data: if another member "
-               "has it, delete this member there and join again; if none has it, run: ringkeep "
-               "smk restore SLOT");
+    return true;
 }
 
 /* Adds the next step and returns true if this member's core lacks the cluster's keys. */
@@ -354,14 +341,14 @@ static bool put_next_without_keys(struct admin_request *r)
 {
     const bool empty = appliance_state(r->a) < CORE_MEMBER;
     if (r->a->restoring) {
-        admin_text(r, "next",
+        admin_step(r, TODO("await-restore", NULL, NULL),
                    "wait for the restore to finish; if it fails, this member restarts empty");
     } else if (empty && backups_restore_interrupted(r->a)) {
         return true; /* backups_put_status has added the step */
     } else if (backups_smk_is_lost(r->a)) {
-        status_put_next_lost_smk(r);
+        backups_put_next_lost_smk(r);
     } else if (empty) {
-        admin_text(r, "next",
+        admin_step(r, TODO("rejoin", NULL, NULL),
                    "this member was removed from the cluster; to use it again, stop it, delete its "
                    "directories store and raft, and start it; then use 'ringkeep hsm zeroize "
                    "zeroize', 'ringkeep init LABEL' and 'ringkeep member join TOKEN', with a token "
@@ -375,35 +362,32 @@ static bool put_next_without_keys(struct admin_request *r)
 static void put_next_data(struct admin_request *r)
 {
     struct scrub now, last;
-    char text[512];
     if (cluster_is_diverged(r->a->cluster)) {
-        admin_text(r, "next",
+        admin_step(r, TODO("resolve-divergence", NULL, NULL),
                    "the members' data has diverged and no majority agrees, so writes wait: start "
                    "the members that are down, or examine each member with 'ringkeep check'");
     }
     cluster_scrub_status(r->a->cluster, &now, &last);
     if (cluster_is_damaged(r->a->cluster)) {
-        admin_text(r, "next",
+        admin_step(r, TODO("replace-store", NULL, NULL),
                    "this member's data is damaged, and it serves no clients until it has fetched a "
                    "copy from a healthy member: start the other members if they are down; if none "
                    "has an intact store, keep their files, and restore a backup elsewhere "
                    "(docs/operations/damage.md)");
     } else if (scrub_found_damage(&last)) {
-        admin_text(
-            r, "next",
+        admin_step(
+            r, TODO("replace-store", NULL, NULL),
             "this member's data is damaged, and it serves what it can read until the others "
             "can replace it: start the other members if they are down; if none has an intact "
             "store, keep their files, and restore a backup elsewhere (docs/operations/damage.md)");
     }
     const char *cause = cluster_log_damage(r->a->cluster);
     if (cause[0] != '\0') {
-        (void)snprintf(
-            text, sizeof text,
-            "this member's Raft log is damaged (%s), and is replaced once the others are "
-            "a majority without it: start and unseal them; if they never are, take a "
-            "backup now, and use 'ringkeep cluster recover' after the next stop",
-            cause);
-        admin_text(r, "next", text);
+        admin_step(r, TODO("replace-log", NULL, NULL),
+                   "this member's Raft log is damaged (%s), and is replaced once the others are "
+                   "a majority without it: start and unseal them; if they never are, take a "
+                   "backup now, and use 'ringkeep cluster recover' after the next stop",
+                   cause);
     }
 }
 
@@ -411,13 +395,11 @@ static void put_next_data(struct admin_request *r)
 static void put_next_disks(struct admin_request *r)
 {
     const char *const directories[] = { r->a->settings->tls, "core" };
-    char text[SETTINGS_PATH + 64];
     for (size_t i = 0; i < sizeof directories / sizeof directories[0]; i++) {
         if (disk_is_full(directories[i])) {
-            (void)snprintf(text, sizeof text,
-                           "free disk space for this member's directory %s: the disk is full",
-                           directories[i]);
-            admin_text(r, "next", text);
+            admin_step(r, TODO("free-disk", directories[i], NULL),
+                       "free disk space for this member's directory %s: the disk is full",
+                       directories[i]);
         }
     }
 }
@@ -426,34 +408,34 @@ static void put_next_disks(struct admin_request *r)
  * transient. */
 static void put_next_service(struct admin_request *r, uint32_t fault)
 {
-    char text[LIMIT_LABEL + SHELL_WORD_SIZE(LIMIT_LABEL) + 256];
     unsigned role = 0;
     if (fault == SERVICE_ACTIVATION) {
         const char *label = service_lapsed(r->a, &role);
-        (void)snprintf(text, sizeof text,
-                       "an activation in keyring %s has ended on this member: use 'ringkeep role "
-                       "deactivate' or, with the key holders, run: ringkeep role activate %s %s",
-                       label, SHELL_WORD(label, "KEYRING"),
-                       role == ROLE_KRCO ? "krco"
-                       : role == ROLE_CU ? "cu"
-                                         : "lco");
-        admin_text(r, "next", text);
+        admin_step(r,
+                   TODO("activate-role", label,
+                        RINGKEEP("role", "activate", finding_word(label, "KEYRING"),
+                                 role == ROLE_KRCO ? "krco"
+                                 : role == ROLE_CU ? "cu"
+                                                   : "lco")),
+                   "an activation in keyring %s has ended on this member: use 'ringkeep role "
+                   "deactivate' or, with the key holders, ",
+                   label);
     } else if (fault == SERVICE_RECORD) {
-        (void)snprintf(text, sizeof text,
-                       "the core refuses the record of keyring %s: read the log of ringkeep-hsm; "
-                       "if this lasts, replace this member or restore the keyring",
-                       service_lapsed(r->a, &role));
-        admin_text(r, "next", text);
+        const char *label = service_lapsed(r->a, &role);
+        admin_step(r, TODO("check-record", label, NULL),
+                   "the core refuses the record of keyring %s: read the log of ringkeep-hsm; "
+                   "if this lasts, replace this member or restore the keyring",
+                   label);
     } else if (fault == SERVICE_STALLED) {
-        admin_text(r, "next",
+        admin_step(r, TODO("check-disk", NULL, NULL),
                    "this member's disk is not responding: check its volumes and the kernel's log; "
                    "the member returns by itself when the disk does");
     } else if (fault == SERVICE_BEHIND) {
-        admin_text(r, "next",
+        admin_step(r, TODO("catch-up", NULL, NULL),
                    "this member may lack recent changes, and catches up only while it reaches a "
                    "majority and has disk space: if this lasts, check both, and read its log");
     } else if (fault == SERVICE_LOGIN_KEYS || fault == SERVICE_LEADER) {
-        admin_text(r, "next",
+        admin_step(r, TODO("catch-up", NULL, NULL),
                    "this member is catching up with the others: keep a majority unsealed and "
                    "reachable; if this lasts, check the network and read this member's log");
     }
@@ -461,12 +443,11 @@ static void put_next_service(struct admin_request *r, uint32_t fault)
 
 static void put_next_restarting(struct admin_request *r, uint32_t restarting)
 {
-    char process[LAUNCHER_REPORT_TEXT], text[sizeof process + 128];
+    char process[LAUNCHER_REPORT_TEXT];
     if (restarting != 0) {
-        (void)snprintf(text, sizeof text,
-                       "this member's %s keeps restarting: find the cause in the member's logs",
-                       launcher_restarting_text(restarting, process));
-        admin_text(r, "next", text);
+        admin_step(r, TODO("read-logs", NULL, NULL),
+                   "this member's %s keeps restarting: find the cause in the member's logs",
+                   launcher_restarting_text(restarting, process));
     }
 }
 
@@ -474,10 +455,10 @@ static void put_next_tpm(struct admin_request *r, enum tpm_binding binding)
 {
     const char *warning = tpm_binding_warning(binding);
     if (warning != NULL) {
-        admin_text(r, "next", warning);
+        admin_step(r, ADVICE("bind-tpm", NULL, NULL), "%s", warning);
     }
     if (tpm_has_leftovers(".")) {
-        admin_text(r, "next",
+        admin_step(r, ADVICE("finish-tpm-move", NULL, NULL),
                    "an unfinished move may have left a copy of the MTK in the TPM: stop the "
                    "member, and repeat the last 'ringkeep hsm tpm' command");
     }
@@ -485,15 +466,15 @@ static void put_next_tpm(struct admin_request *r, enum tpm_binding binding)
 
 static void put_next_limit(void *r, const char *text)
 {
-    admin_text(r, "next", text);
+    admin_step(r, ADVICE("near-limit", NULL, NULL), "%s", text);
 }
 
 /* Names only what stands between this member and the rise. */
 static void put_next_below_floor(struct admin_request *r, const struct status_tally *t)
 {
     char text[LIMIT_ERROR_TEXT];
-    floor_advice(r->a, text, sizeof text);
-    admin_text(r, "next", text);
+    const char *const *command = floor_step(r->a, text, sizeof text);
+    admin_step(r, TODO("raise-version", NULL, command), "%s", text);
     put_next_quorum(r, t);
     put_next_members(r, t);
     put_next_data(r);
@@ -508,12 +489,7 @@ void status_put_next(struct admin_request *r, const struct status_tally *t)
     put_next_restarting(r, launcher.restarting);
     put_next_disks(r);
     status_put_next_erasure(r);
-    const char *only = step_before_cluster(r->a, launcher.core_fault);
-    if (only != NULL) {
-        admin_text(r, "next", only);
-        return;
-    }
-    if (put_next_without_keys(r)) {
+    if (put_next_before_cluster(r, launcher.core_fault) || put_next_without_keys(r)) {
         return;
     }
     if (appliance_is_below_floor(r->a)) {
@@ -521,9 +497,8 @@ void status_put_next(struct admin_request *r, const struct status_tally *t)
         return;
     }
     if (appliance_state(r->a) != CORE_AUTHORIZED) {
-        admin_text(r, "next",
-                   "this member is sealed; unless an unsealed peer unseals it automatically, run: "
-                   "ringkeep cluster unseal");
+        admin_step(r, TODO("unseal", NULL, RINGKEEP("cluster", "unseal")),
+                   "this member is sealed; unless an unsealed peer unseals it automatically, ");
     }
     put_next_quorum(r, t);
     put_next_members(r, t);
@@ -533,7 +508,7 @@ void status_put_next(struct admin_request *r, const struct status_tally *t)
     put_next_logins(r);
     put_next_data(r);
     if (r->a->clients != NULL && !client_listener_listening(r->a->clients)) {
-        admin_text(r, "next",
+        admin_step(r, TODO("open-listener", NULL, NULL),
                    "the client listener opens once this member is unsealed and has a server "
                    "certificate");
     }
@@ -555,8 +530,8 @@ void status_put_next(struct admin_request *r, const struct status_tally *t)
     admin_rollover_put(r);
     admin_ca_put_next(r);
     if (core_port_status(r->a->port)->mtk_in_state != 0 && !checklist_is_accepted(r->a, "mtk")) {
-        admin_text(
-            r, "next",
+        admin_step(
+            r, ADVICE("move-mtk", NULL, NULL),
             "the MTK, which seals the core's state, is stored beside that state: stop the "
             "member, move core/mtk to another medium, and start ringkeep-run with --mtk FILE");
     }

@@ -5,11 +5,15 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "appliance/command/step.h"
 #include "appliance/health/service/service.h"
 #include "appliance/task/core_port.h"
 #include "proto/state.h"
 
 #define TEXT 768u
+#define CLOCK_AHEAD                                                                                \
+    "the core refuses logins, because its time is %llu seconds ahead of this member's clock: "     \
+    "correct the clock or, if it is correct, "
 
 static bool tls_problem(const struct appliance *a, char out[TEXT])
 {
@@ -37,12 +41,15 @@ static bool login_problem(const struct appliance *a, char out[TEXT])
     if (!core_port_answering(a->port) || s->clock_ahead_s == 0) {
         return false;
     }
-    (void)snprintf(
-        out, TEXT,
-        "the core refuses logins, because its time is %llu seconds ahead of this "
-        "member's clock: correct the clock or, if it is correct, run: ringkeep hsm clock",
-        (unsigned long long)s->clock_ahead_s);
+    (void)snprintf(out, TEXT, CLOCK_AHEAD "run: ringkeep hsm clock",
+                   (unsigned long long)s->clock_ahead_s);
     return true;
+}
+
+void admin_access_read(const struct appliance *a, struct health *h)
+{
+    h->fault[HEALTH_TLS] = tls_problem(a, h->detail[HEALTH_TLS]);
+    h->fault[HEALTH_LOGINS] = login_problem(a, h->detail[HEALTH_LOGINS]);
 }
 
 void admin_access_put(struct admin_request *r)
@@ -59,7 +66,6 @@ void admin_access_put(struct admin_request *r)
 static void put_next_name(struct admin_request *r)
 {
     struct cluster_member members[LIMIT_MEMBERS];
-    char text[TEXT];
     const char *name = r->a->settings->name, *known = name;
     bool taken = false;
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
@@ -70,12 +76,10 @@ static void put_next_name(struct admin_request *r)
         taken = taken || (!members[i].self && strcmp(members[i].name, name) == 0);
     }
     if (strcmp(known, name) != 0) {
-        (void)snprintf(text, sizeof text,
-                       "[member] name is %s, but the cluster knows this member as %s: %s", name,
-                       known,
-                       taken ? "another member has the new name; choose another and restart"
-                             : "it will be renamed as soon as a quorum is available");
-        admin_text(r, "next", text);
+        admin_step(r, TODO("rename", known, NULL),
+                   "[member] name is %s, but the cluster knows this member as %s: %s", name, known,
+                   taken ? "another member has the new name; choose another and restart"
+                         : "it will be renamed as soon as a quorum is available");
     }
 }
 
@@ -88,16 +92,18 @@ void admin_access_put_next(struct admin_request *r)
         problem = service_certificate_problem(r->a, own);
     }
     if (tls_problem(r->a, text)) {
-        admin_text(r, "next", text);
+        admin_step(r, TODO("check-certificate", NULL, NULL), "%s", text);
     }
     if (login_problem(r->a, text)) {
-        admin_text(r, "next", text);
+        admin_step(r, TODO("reset-core-clock", NULL, RINGKEEP("hsm", "clock")), CLOCK_AHEAD,
+                   (unsigned long long)core_port_status(r->a->port)->clock_ahead_s);
     }
     if (problem != NULL) {
-        (void)snprintf(text, sizeof text,
-                       "[rest] certificate %s %s: replace it, then run: systemctl reload ringkeep",
-                       own, problem);
-        admin_text(r, "next", text);
+        admin_step(
+            r,
+            TODO_NAMING("replace-rest-certificate", own, WORDS("systemctl", "reload", "ringkeep")),
+            "[rest] certificate %s %s: replace it, then run: systemctl reload ringkeep", own,
+            problem);
     }
     put_next_name(r);
 }

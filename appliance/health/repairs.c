@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "appliance/health/status.h"
+#include "appliance/command/step.h"
 #include "appliance/limits.h"
 #include "base/repair.h"
 #include "base/utc.h"
@@ -37,24 +38,22 @@ void status_put_next_repairs(struct admin_request *r)
 {
     struct repair_history h;
     struct cluster_member members[LIMIT_MEMBERS];
-    char last[REPAIR_TEXT], text[REPAIR_TEXT + LIMIT_NAME + 160];
+    char last[REPAIR_TEXT];
     repair_get(&h);
     const struct repair *own = repair_last_damage(&h);
     if (own != NULL && is_recent(r, own->time_s)) {
-        (void)snprintf(text, sizeof text,
-                       "test this member's disk, and replace it if this recurs: the member has had "
-                       "to repair itself (%s)",
-                       describe(own, last));
-        admin_text(r, "next", text);
+        admin_step(r, ADVICE("test-disk", NULL, NULL),
+                   "test this member's disk, and replace it if this recurs: the member has had "
+                   "to repair itself (%s)",
+                   describe(own, last));
     }
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
     for (unsigned i = 0; i < count; i++) {
         if (!members[i].self && is_recent(r, members[i].repaired_s)) {
-            (void)snprintf(text, sizeof text,
-                           "test the disk of %.*s: that member has had to repair itself, and "
-                           "'ringkeep status' there gives the cause",
-                           (int)LIMIT_NAME, members[i].name);
-            admin_text(r, "next", text);
+            admin_step(r, ADVICE("test-disk", members[i].name, NULL),
+                       "test the disk of %.*s: that member has had to repair itself, and "
+                       "'ringkeep status' there gives the cause",
+                       (int)LIMIT_NAME, members[i].name);
         }
     }
 }

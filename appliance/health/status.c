@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "appliance/audit/log.h"
+#include "appliance/command/step.h"
 #include "appliance/keyring/deletion.h"
 #include "appliance/command/handlers.h"
 #include "appliance/health/reachability.h"
@@ -31,27 +32,27 @@
 #include "proto/state.h"
 #include "proto/wire.h"
 
-static enum state_member member_state(const struct admin_request *r)
+static enum state_member member_state(const struct appliance *a)
 {
-    const enum core_state state = appliance_state(r->a);
-    if (!core_port_answering(r->a->port)) {
+    const enum core_state state = appliance_state(a);
+    if (!core_port_answering(a->port)) {
         return STATE_MEMBER_SILENT;
     }
     if (state == CORE_UNINITIALISED) {
         return STATE_MEMBER_UNINITIALISED;
     }
-    if (!cluster_is_member(r->a->cluster)) {
+    if (!cluster_is_member(a->cluster)) {
         return STATE_MEMBER_INITIALISED;
     }
-    if (cluster_is_damaged(r->a->cluster)) {
+    if (cluster_is_damaged(a->cluster)) {
         return STATE_MEMBER_DAMAGED; /* this member's store is being replaced */
     }
-    if (r->a->restoring) {
+    if (a->restoring) {
         return STATE_MEMBER_RESTORING;
     }
     if (state < CORE_MEMBER) {
         /* the core has no cluster keys */
-        if (backups_smk_is_lost(r->a)) {
+        if (backups_smk_is_lost(a)) {
             return STATE_MEMBER_WITHOUT_SMK;
         }
         return STATE_MEMBER_REMOVED;
@@ -96,6 +97,11 @@ static void put_core(struct admin_request *r)
     admin_number(r, "password_checks_waiting", s->scrypt_waiting);
 }
 
+static bool is_listening(const struct appliance *a)
+{
+    return a->clients != NULL && client_listener_listening(a->clients);
+}
+
 static void put_counters(struct admin_request *r)
 {
     struct core_rings_stats stats = { 0 };
@@ -113,9 +119,9 @@ static void put_counters(struct admin_request *r)
     admin_number(r, "catalogue_bytes", catalogue_size(r->a->catalogue));
     admin_number(r, "connections",
                  r->a->clients == NULL ? 0 : client_listener_connections(r->a->clients));
-    const bool open = r->a->clients != NULL && client_listener_listening(r->a->clients);
-    admin_text(r, "client_door",
-               state_listener_text(open ? STATE_LISTENER_OPEN : STATE_LISTENER_CLOSED));
+    admin_text(
+        r, "client_door",
+        state_listener_text(is_listening(r->a) ? STATE_LISTENER_OPEN : STATE_LISTENER_CLOSED));
 }
 
 /* State transfers to and from this member. */
@@ -160,20 +166,24 @@ static void put_log(struct admin_request *r)
     put_transfer(r);
 }
 
+static bool is_damaged(const struct scrub *last)
+{
+    return last->differs || last->damaged > 0 || last->error != ERR_OK;
+}
+
 /* Reports the last scrub. Scrubbing finds on-disk corruption, which the stored digest misses. */
 static void put_scrub(struct admin_request *r)
 {
     struct scrub now, last;
     char text[2 * STORE_KEY_MAX + 32];
     cluster_scrub_status(r->a->cluster, &now, &last);
-    const bool damaged = last.differs || last.damaged > 0 || last.error != ERR_OK;
     admin_number(r, "scrubbed", last.passes);
     admin_number(r, "scrubbed_rows", last.rows);
     enum state_scrub undamaged = STATE_SCRUB_UNFINISHED;
     if (last.passes > 0) {
         undamaged = STATE_SCRUB_CONSISTENT;
     }
-    admin_text(r, "scrub", state_scrub_text(damaged ? STATE_SCRUB_DAMAGED : undamaged));
+    admin_text(r, "scrub", state_scrub_text(is_damaged(&last) ? STATE_SCRUB_DAMAGED : undamaged));
     for (unsigned i = 0; i < last.damaged && i < LIMIT_SCRUB_ROWS; i++) {
         scrub_row_text(&last.row[i], text, sizeof text);
         admin_text(r, "damaged_row", text);
@@ -213,7 +223,7 @@ static void put_reload(struct admin_request *r)
     if (r->a->reload_error[0] != '\0') {
         (void)snprintf(text, sizeof text, "failed: %s", r->a->reload_error);
         admin_text(r, "reload", text);
-        admin_text(r, "next",
+        admin_step(r, TODO("correct-configuration", NULL, NULL),
                    "the last reload failed, and a restart may fail too: correct "
                    "ringkeepd.conf, verify it with ringkeep check, and reload");
     }
@@ -224,7 +234,7 @@ static void put_refused_clients(struct admin_request *r)
     char text[REFUSED_CLIENTS_TEXT];
     if (r->a->clients != NULL && refused_clients_advice(client_listener_refused(r->a->clients),
                                                         clock_boot_ms(r->a->clock), text)) {
-        admin_text(r, "next", text);
+        admin_step(r, TODO("refused-clients", NULL, NULL), "%s", text);
     }
 }
 
@@ -233,7 +243,7 @@ static void put_fields(struct admin_request *r, struct status_tally *t)
     char text[LAUNCHER_REPORT_TEXT];
     admin_text(r, "name", r->a->settings->name);
     admin_text(r, "version", RINGKEEP_VERSION);
-    admin_text(r, "state", state_member_text(member_state(r)));
+    admin_text(r, "state", state_member_text(member_state(r->a)));
     put_core(r);
     admin_text(r, "strict_text", "by keyring, policy 52: see ringkeep keyring list");
     if (cluster_is_member(r->a->cluster)) {
@@ -252,38 +262,75 @@ static void put_fields(struct admin_request *r, struct status_tally *t)
     put_refused_clients(r);
 }
 
-static void keep_first(void *arg, const char *problem, const char *detail, bool critical)
+/* -- the verdict -- */
+
+static void note_fault(
+    struct health *h, enum health_fault fault, bool found, const char *prefix, const char *detail)
 {
-    char *first = arg;
-    (void)detail;
-    (void)critical;
-    if (first[0] == '\0') {
-        (void)snprintf(first, STATUS_LINE, "%s", problem);
+    h->fault[fault] = found;
+    (void)snprintf(h->detail[fault], HEALTH_TEXT, "%s%s", prefix, detail);
+}
+
+static void read_cluster(struct appliance *a, struct health *h)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    struct scrub now, last;
+    const char *failure = backups_schedule_failure(a->backups);
+    if (store_view_open(a->store, &view) == ERR_OK && query_cluster(view, &row) == ERR_OK) {
+        (void)snprintf(h->label, sizeof h->label, "%s", row->label);
     }
+    cluster_scrub_status(a->cluster, &now, &last);
+    h->fault[HEALTH_SCRUB] = is_damaged(&last);
+    if (failure != NULL && backups_every_h(a, a->backups) != 0) {
+        note_fault(h, HEALTH_SCHEDULE, true, "FAILING: ", failure);
+    }
+}
+
+static enum err judge(struct appliance *a, Ringkeep__Report **report)
+{
+    char process[LAUNCHER_REPORT_TEXT];
+    struct tamper_state tamper;
+    const uint32_t restarting = launcher_report_read().restarting;
+    struct health *h = calloc(1, sizeof *h);
+    REQUIRE(h != NULL, ERR_NOMEM);
+    (void)snprintf(h->name, sizeof h->name, "%s", a->settings->name);
+    h->state = member_state(a);
+    tamper_state_now(a, &tamper);
+    note_fault(h, HEALTH_TAMPER, tamper.next != NULL, "", tamper.name);
+    h->fault[HEALTH_SELF_TEST] =
+        core_port_answering(a->port) && core_port_status(a->port)->unhealthy != 0;
+    h->fault[HEALTH_LISTENER] = !is_listening(a);
+    note_fault(h, HEALTH_RESTARTING, restarting != 0, "",
+               launcher_restarting_text(restarting, process));
+    note_fault(h, HEALTH_RELOAD, a->reload_error[0] != '\0', "failed: ", a->reload_error);
+    if (cluster_is_member(a->cluster)) {
+        read_cluster(a, h);
+        admin_access_read(a, h);
+        status_read_members(a, h);
+    }
+    const enum err e = health_judge(h, report);
+    free(h);
+    return e;
 }
 
 enum err status_first_problem(struct appliance *a, char out[STATUS_LINE])
 {
-    static const struct admin_who nobody;
-    struct status_tally t = { 0 };
-    Ringkeep__AdminReply *reply = malloc(sizeof *reply);
-    REQUIRE(reply != NULL, ERR_NOMEM);
-    ringkeep__admin_reply__init(reply);
-    struct admin_request r = { .a = a, .who = &nobody, .reply = reply };
-    put_fields(&r, &t);
-    out[0] = '\0';
-    (void)status_problems(out, reply, keep_first);
-    ringkeep__admin_reply__free_unpacked(reply, NULL);
-    REQUIRE(!r.failed_memory, ERR_NOMEM);
+    REPORT_SCOPED *report = NULL;
+    TRY(judge(a, &report));
+    (void)snprintf(out, STATUS_LINE, "%s",
+                   report->n_findings > 0 ? report->findings[0]->sentence : "");
     return ERR_OK;
 }
 
 static void put_all(struct admin_request *r)
 {
     struct status_tally t = { .voters = 1, .alive = 1 };
-    put_fields(r, &t);
-    status_put_next(r, &t);
-    admin_done(r);
+    if (admin_require(r, judge(r->a, admin_report(r)))) {
+        put_fields(r, &t);
+        status_put_next(r, &t);
+        admin_done(r);
+    }
 }
 
 void admin_status(struct admin_request *r)

@@ -1,15 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The parts of the `status` command: status.c reports this member, members.c the member
- * table, network.c blocked paths and duplicates, repairs.c the repairs, and
- * next.c the to-do list. Loop thread. */
+/* A member's health. service/ finds why this member cannot serve every key, and heartbeats carry
+ * that to the others. checklist/ asks all members for facts and judges them, for
+ * `status --production` and for the lapses that plain `status` reports.
+ *
+ * `status` reads the member's state into a struct health, from which proto/health.c derives the
+ * verdict and the problems. Then it adds the fields: status.c those of this member, members.c and
+ * network.c the member table, and repairs.c the repairs. Last, next.c asks each subject of the
+ * daemon for its steps. Problems and steps are findings (proto/finding.h), and nothing here reads
+ * a reply. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_HEALTH_STATUS_H
 #define RINGKEEP_APPLIANCE_HEALTH_STATUS_H
 
 #include "appliance/command/request.h"
+#include "proto/health.h"
 #include "proto/status.h"
 
 #define STATUS_NAMES 256u /* a comma-separated list of member names; longer ones are cut */
-#define STATUS_NETWORK 1024u
+#define STATUS_NETWORK HEALTH_TEXT
 
 /* What the to-do list needs to know about the members. */
 struct status_tally {
@@ -30,29 +37,27 @@ struct status_tally {
     char full[STATUS_NAMES], low[STATUS_NAMES]; /* members with full or nearly full disks */
 };
 
-/* Writes the first problem that `status --check` would report, or "". It builds the reply for a
- * request without a caller, so the functions that add fields must not end their request. */
+/* Writes the first problem that `status --check` would report, or "". */
 enum err status_first_problem(struct appliance *a, char out[STATUS_LINE]) MUST_USE;
 /* Adds the field contact_ms; UINT64_MAX means never. */
 void status_put_contact(struct admin_request *r, uint64_t ms);
+/* Fills in the members and the tolerance. */
+void status_read_members(struct appliance *a, struct health *h);
 /* Adds a row for each member and fills the tally. */
 void status_put_members(struct admin_request *r, struct status_tally *t);
 /* Writes a phrase to follow the member's name, or returns false if its network has no fault. */
 bool status_describe_network(const struct cluster_member *m,
                              const struct cluster_member *all,
                              char out[STATUS_NETWORK]);
-/* Adds the field `tolerance`, and a field `next` for each kind of network fault. */
+/* Adds the field `tolerance`, and a step for each kind of network fault. */
 void status_put_network(struct admin_request *r, const struct cluster_member *all, unsigned count);
 /* Adds this member's count of repairs, and the latest ones, newest first. */
 void status_put_repairs(struct admin_request *r);
-/* Adds a field `next` for each member that has repaired itself within LIMIT_REPAIR_SHOWN_S. */
+/* Adds a step for each member that has repaired itself within LIMIT_REPAIR_SHOWN_S. */
 void status_put_next_repairs(struct admin_request *r);
-/* Adds a field `next` for each thing to do, the most urgent first. A step that one command
- * resolves ends in "run: ringkeep ...", which the command line shows on a line of its own. */
+/* Adds a step for each thing to do, the most urgent first. */
 void status_put_next(struct admin_request *r, const struct status_tally *t);
-/* Adds the field `next` for an initialized core that lacks the SMK of this member's data. */
-void status_put_next_lost_smk(struct admin_request *r);
-/* Adds the field `next` for a core that was zeroized. */
+/* Adds the step for a core that was zeroized. */
 void status_put_next_erasure(struct admin_request *r);
 
 #endif

@@ -41,6 +41,8 @@ void tamper_state_read(const struct appliance *a,
                        const struct store_view *view,
                        struct tamper_state *out)
 {
+    static const char *const clear[] = { "ringkeep", "tamper", "clear", NULL };
+    static const char *const unseal[] = { "ringkeep", "cluster", "unseal", NULL };
     const struct core_status *core = core_port_status(a->port);
     *out = (struct tamper_state){ .name = state_tamper_text(STATE_TAMPER_NONE),
                                   .mark_s = view != NULL ? own_mark(a, view) : 0 };
@@ -61,13 +63,15 @@ void tamper_state_read(const struct appliance *a,
     } else if (core->tampered != 0) {
         out->name = state_tamper_text(STATE_TAMPER_LOCKED);
         out->next = "a tamper event locked this member: see 'ringkeep tamper show', inspect the "
-                    "machine, then run: ringkeep tamper clear";
+                    "machine, then ";
+        out->command = clear;
     } else if (tamper_state_wanted(a, out) != 0) {
         out->name = state_tamper_text(STATE_TAMPER_MARKED);
         out->next =
             "the cluster knows a tamper event that this core has not cleared, so its disk may be "
             "an "
-            "older image and no peer unseals it; if you trust it, run: ringkeep cluster unseal";
+            "older image and no peer unseals it; if you trust it, ";
+        out->command = unseal;
     }
     if (core->tampered != 0) {
         out->event.time_s = core->tamper_s;

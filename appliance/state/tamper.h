@@ -10,9 +10,10 @@
 struct store_view;
 
 struct tamper_state {
-    const char *name, *next; /* the state and its remedy, which is NULL for "none" */
-    struct control event;    /* time_s is 0 if none; only the launcher's files give text */
-    uint64_t mark_s;         /* tamper time in this member's replicated row, or 0 */
+    const char *name, *next;    /* the state and its remedy, which is NULL for "none" */
+    const char *const *command; /* if not NULL, the remedy is continued by "run: " and this */
+    struct control event;       /* time_s is 0 if none; only the launcher's files give text */
+    uint64_t mark_s;            /* tamper time in this member's replicated row, or 0 */
 };
 /* Determines the tamper state. If `view` is NULL, the replicated mark is taken as 0. */
 void tamper_state_read(const struct appliance *a,

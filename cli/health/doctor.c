@@ -25,6 +25,7 @@
 #include "client/login.h"
 #include "client/ha/file.h"
 #include "client/route.h"
+#include "proto/answer_json.h"
 #include "proto/role.h"
 
 #define SOON_S (30 * DAY_S)
@@ -38,32 +39,29 @@
     "files in DIR"
 
 static const char *const grades[] = {
-    [DOCTOR_OK] = "ok", [DOCTOR_WARN] = "warn", [DOCTOR_FAIL] = "FAIL"
+    [FINDING_OK] = "ok", [FINDING_WARNING] = "warn", [FINDING_CRITICAL] = "FAIL"
 };
 
-void doctor_add_finding(struct doctor *d,
-                        enum doctor_grade grade,
-                        enum err e,
-                        const char *subject,
-                        const char *advice,
-                        const char *format,
-                        ...)
+void doctor_add_finding(struct doctor *d, enum err e, struct finding f, const char *format, ...)
 {
     va_list arguments;
+    if (f.severity == FINDING_CRITICAL && d->verdict == ERR_OK) {
+        d->verdict = e;
+    }
     if (d->count == DOCTOR_FINDINGS) {
         return;
     }
-    struct doctor_finding *f = &d->finding[d->count++];
-    f->grade = grade;
-    f->cluster = d->cluster;
-    f->error = e;
-    (void)snprintf(f->subject, sizeof(f->subject), "%s", subject);
-    (void)snprintf(f->advice, sizeof(f->advice), "%s", advice);
     va_start(arguments, format);
-    (void)vsnprintf(f->text, sizeof(f->text), format, arguments);
+    Ringkeep__Finding *added = finding_addv(&d->report, f, format, arguments);
     va_end(arguments);
-    output_clean(f->subject);
-    output_clean(f->text);
+    if (added == NULL) {
+        d->verdict = ERR_NOMEM;
+        return;
+    }
+    d->about[d->count].cluster = d->cluster;
+    d->about[d->count++].error = e;
+    output_clean(added->subject);
+    output_clean(added->sentence);
 }
 
 /* -- files ---------------------------------------------------------------------------- */
@@ -75,14 +73,18 @@ static enum err check_configuration(struct doctor *d, const char *path)
     char text[1536];
     const enum err e = client_config_read(path, d->cluster, &d->config, text, sizeof(text));
     if (e == ERR_OK) {
-        doctor_add_finding(d, DOCTOR_OK, ERR_OK, "configuration", "", "%s [%s]", path,
+        doctor_add_finding(d, ERR_OK, DOCTOR_OK("configuration", "configuration"), "%s [%s]", path,
                            d->config.section);
     } else if (e != ERR_NOTFOUND) {
-        doctor_add_finding(d, DOCTOR_FAIL, ERR_CONFIG, "configuration", REGISTER_ADVICE, "%s",
-                           text);
+        doctor_add_finding(d, ERR_CONFIG,
+                           DOCTOR_FAIL("configuration", "configuration", REGISTER_ADVICE,
+                                       RINGKEEP("client", "register", "NAME", "--out", "DIR")),
+                           "%s", text);
     } else if (access(path, F_OK) != 0) {
-        doctor_add_finding(d, DOCTOR_FAIL, ERR_CONFIG, "configuration",
-                           "correct RINGKEEP_CONF or --config", "%s", text);
+        doctor_add_finding(d, ERR_CONFIG,
+                           DOCTOR_FAIL("configuration", "configuration",
+                                       "correct RINGKEEP_CONF or --config", NULL),
+                           "%s", text);
         return ERR_CONFIG;
     }
     return e;
@@ -93,10 +95,13 @@ static bool check_readable(struct doctor *d, const char *what, const char *path)
     FILE *f = fopen(path, "re");
     if (f == NULL) {
         doctor_add_finding(
-            d, DOCTOR_FAIL, ERR_CONFIG, what,
-            errno == EACCES
-                ? os_wording.give_directory
-                : "correct the path in the configuration, or register this client again",
+            d, ERR_CONFIG,
+            DOCTOR_FAIL(
+                "file-unreadable", what,
+                errno == EACCES
+                    ? os_wording.give_directory
+                    : "correct the path in the configuration, or register this client again",
+                NULL),
             "%s cannot be read: %s", path, strerror(errno));
         return false;
     }
@@ -106,19 +111,19 @@ static bool check_readable(struct doctor *d, const char *what, const char *path)
 
 static void check_file_modes(struct doctor *d)
 {
-    char advice[sizeof d->finding[0].advice], who[64], path[HA_PATH];
+    char advice[DOCTOR_ADVICE], who[64], path[HA_PATH];
     FD_SCOPED key = open(d->config.key, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (key >= 0 && !os_file_is_private(key)) {
         os_file_access_text(key, who, sizeof who);
         (void)snprintf(advice, sizeof advice, "%s; anyone who can read it can act as this client",
                        os_wording.restrict_file);
-        doctor_add_finding(d, DOCTOR_WARN, ERR_OK, "key", advice,
+        doctor_add_finding(d, ERR_OK, DOCTOR_WARN("file-exposed", "key", advice, NULL),
                            "%s is accessible to other users (%s)", d->config.key, who);
     }
     if (ha_file_is_exposed(d->config.path, path)) {
         (void)snprintf(advice, sizeof advice, "%s; its secrets authenticate deletions",
                        os_wording.restrict_file);
-        doctor_add_finding(d, DOCTOR_WARN, ERR_OK, "HA groups", advice,
+        doctor_add_finding(d, ERR_OK, DOCTOR_WARN("file-exposed", "HA groups", advice, NULL),
                            "every user can access the group file %s", path);
     }
 }
@@ -126,17 +131,22 @@ static void check_file_modes(struct doctor *d)
 /* Advice for a certificate that expires soon, has expired or is not yet valid. */
 struct remedy {
     const char *what, *soon, *over, *early;
+    const char *renewal[5]; /* the command that `soon` names */
 };
 static const struct remedy own = {
-    "certificate", "run: ringkeep client renew",
+    "certificate",
+    "run: ringkeep client renew",
     "register this client again; if it was registered recently, check this machine's clock",
-    "check this machine's clock; if it is right, run: ringkeep client renew"
+    "check this machine's clock; if it is right, run: ringkeep client renew",
+    { "ringkeep", "client", "renew" }
 };
 static const struct remedy authority = {
-    "CA", "ask the PO to replace the CA before that day: ringkeep ca rotate start",
+    "CA",
+    "ask the PO to replace the CA before that day: ringkeep ca rotate start",
     "check this machine's clock; if it is right, ask the PO to replace the CA (ringkeep ca rotate "
     "start), and register this client again",
-    "check this machine's clock; if it is right, replace the file with a member's tls/ca.crt"
+    "check this machine's clock; if it is right, replace the file with a member's tls/ca.crt",
+    { "ringkeep", "ca", "rotate", "start" }
 };
 
 static void check_dates(struct doctor *d,
@@ -150,27 +160,32 @@ static void check_dates(struct doctor *d,
     const uint64_t now = clock_wall_s(clock_system());
     if (x509_cert_since_s(der, now, &since) != ERR_OK ||
         x509_cert_remaining_s(der, now, &left) != ERR_OK) {
-        doctor_add_finding(d, DOCTOR_FAIL, ERR_CONFIG, what, "register this client again",
-                           "the dates in %s cannot be read", path);
+        doctor_add_finding(
+            d, ERR_CONFIG,
+            DOCTOR_FAIL("certificate-invalid", what, "register this client again", NULL),
+            "the dates in %s cannot be read", path);
     } else if (since < 0 && now >= LIMIT_CLOCK_EARLIEST_S) {
         doctor_add_finding(
-            d, DOCTOR_WARN, ERR_OK, what, r->early,
+            d, ERR_OK, DOCTOR_WARN("certificate-early", what, r->early, NULL),
             "%s is dated %lld minutes ahead; Ringkeep accepts that, other applications do not",
             path, (long long)(1 - since / 60));
     } else if (since < 0) {
         minutes = 1 - since / 60;
-        doctor_add_finding(d, DOCTOR_FAIL, ERR_CONFIG, what,
-                           "set this machine's clock; if it is right, register this client again",
-                           "%s is not valid for another %lld minutes", path, minutes);
+        doctor_add_finding(
+            d, ERR_CONFIG,
+            DOCTOR_FAIL("certificate-early", what,
+                        "set this machine's clock; if it is right, register this client again",
+                        NULL),
+            "%s is not valid for another %lld minutes", path, minutes);
     } else if (left <= 0) {
-        doctor_add_finding(d, DOCTOR_FAIL, ERR_CONFIG, what, r->over, "%s expired %lld days ago",
-                           path, (long long)(-left / DAY_S));
+        doctor_add_finding(d, ERR_CONFIG, DOCTOR_FAIL("certificate-expired", what, r->over, NULL),
+                           "%s expired %lld days ago", path, (long long)(-left / DAY_S));
     } else if (left < SOON_S) {
-        doctor_add_finding(d, DOCTOR_WARN, ERR_OK, what, r->soon, "%s expires in %lld days", path,
-                           (long long)(left / DAY_S));
+        doctor_add_finding(d, ERR_OK, DOCTOR_WARN("certificate-expires", what, r->soon, r->renewal),
+                           "%s expires in %lld days", path, (long long)(left / DAY_S));
     } else {
-        doctor_add_finding(d, DOCTOR_OK, ERR_OK, what, "", "%s is valid for another %lld days",
-                           path, (long long)(left / DAY_S));
+        doctor_add_finding(d, ERR_OK, DOCTOR_OK("certificate-expires", what),
+                           "%s is valid for another %lld days", path, (long long)(left / DAY_S));
     }
 }
 
@@ -178,8 +193,10 @@ static bool check_certificate(struct doctor *d, const struct remedy *r, const ch
 {
     BUF_SCOPED der = { 0 };
     if (x509_cert_read(path, &der) != ERR_OK) {
-        doctor_add_finding(d, DOCTOR_FAIL, ERR_CONFIG, r->what,
-                           "save it as PEM in UTF-8, or register this client again",
+        doctor_add_finding(d, ERR_CONFIG,
+                           DOCTOR_FAIL("certificate-invalid", r->what,
+                                       "save it as PEM in UTF-8, or register this client again",
+                                       NULL),
                            "%s is not a certificate", path);
         return false;
     }
@@ -205,14 +222,18 @@ static bool check_pair(struct doctor *d)
     }
     if (!is_private_key(d->config.key)) {
         doctor_add_finding(
-            d, DOCTOR_FAIL, ERR_CONFIG, "key",
-            "save it as PEM in UTF-8 without a password, or register this client again",
+            d, ERR_CONFIG,
+            DOCTOR_FAIL("key-invalid", "key",
+                        "save it as PEM in UTF-8 without a password, or register this client again",
+                        NULL),
             "%s cannot be parsed as a private key", d->config.key);
         return false;
     }
     doctor_add_finding(
-        d, DOCTOR_FAIL, ERR_CONFIG, "key",
-        "restore the key that matches the certificate, or register this client again",
+        d, ERR_CONFIG,
+        DOCTOR_FAIL("key-mismatch", "key",
+                    "restore the key that matches the certificate, or register this client again",
+                    NULL),
         "%s and %s do not match", d->config.key, d->config.certificate);
     return false;
 }
@@ -222,16 +243,21 @@ static void check_pins(struct doctor *d)
     struct envelope_pinned pins;
     const enum err e = client_pins_load(d->config.state, &pins);
     if (e == ERR_NOTFOUND) {
-        doctor_add_finding(d, DOCTOR_WARN, ERR_OK, "login key",
-                           "copy login.state from the registration", "%s does not exist",
-                           d->config.state);
+        doctor_add_finding(
+            d, ERR_OK,
+            DOCTOR_WARN("login-key", "login key", "copy login.state from the registration", NULL),
+            "%s does not exist", d->config.state);
     } else if (e == ERR_IO && errno == EACCES) {
-        doctor_add_finding(d, DOCTOR_FAIL, e, "login key", os_wording.give_directory, "%s",
-                           syserr_text(e));
+        doctor_add_finding(d, e,
+                           DOCTOR_FAIL("login-key", "login key", os_wording.give_directory, NULL),
+                           "%s", syserr_text(e));
     } else if (e != ERR_OK) {
         doctor_add_finding(
-            d, DOCTOR_FAIL, e, "login key",
-            "copy login.state from the registration; only its owner may have write access",
+            d, e,
+            DOCTOR_FAIL(
+                "login-key", "login key",
+                "copy login.state from the registration; only its owner may have write access",
+                NULL),
             "%s: %s", d->config.state, syserr_text(e));
     }
 }
@@ -261,23 +287,31 @@ static void check_role(struct doctor *d,
 {
     const char *name = role_name(r->role);
     if (r->locked) {
-        doctor_add_finding(d, DOCTOR_FAIL, ERR_PIN_LOCKED, slot->label,
-                           r->resettable
-                               ? "reset it: ringkeep role set"
-                               : "it cannot be reset: the policy did not allow resets when the "
-                                 "keyring was created",
-                           "the password of %s is locked", name);
-    } else if (r->wait_s > 0) {
         doctor_add_finding(
-            d, DOCTOR_WARN, ERR_OK, slot->label, "wait, then log in with the correct password",
-            "%s is blocked for %llu s after failed logins", name, (unsigned long long)r->wait_s);
+            d, ERR_PIN_LOCKED,
+            DOCTOR_FAIL("role-locked", slot->label,
+                        r->resettable
+                            ? "reset it: ringkeep role set"
+                            : "it cannot be reset: the policy did not allow resets when the "
+                              "keyring was created",
+                        r->resettable ? RINGKEEP("role", "set") : NULL),
+            "the password of %s is locked", name);
+    } else if (r->wait_s > 0) {
+        doctor_add_finding(d, ERR_OK,
+                           DOCTOR_WARN("role-blocked", slot->label,
+                                       "wait, then log in with the correct password", NULL),
+                           "%s is blocked for %llu s after failed logins", name,
+                           (unsigned long long)r->wait_s);
     } else if (r->must_change) {
-        doctor_add_finding(d, DOCTOR_WARN, ERR_OK, slot->label,
-                           "change it: ringkeep keyring password",
+        doctor_add_finding(d, ERR_OK,
+                           DOCTOR_WARN("first-password", slot->label,
+                                       "change it: ringkeep keyring password",
+                                       RINGKEEP("keyring", "password")),
                            "the password of %s must be changed before its first use", name);
     } else if (r->tried) {
-        doctor_add_finding(d, DOCTOR_WARN, ERR_OK, slot->label,
-                           "log in with the correct password to clear the count",
+        doctor_add_finding(d, ERR_OK,
+                           DOCTOR_WARN("failed-login", slot->label,
+                                       "log in with the correct password to clear the count", NULL),
                            "%s: a login failed, %u attempts left", name, r->tries_left);
     }
 }
@@ -291,7 +325,7 @@ static void check_slot(struct doctor *d,
     const unsigned before = d->count;
     const enum err e = (enum err)ringkeep_roles(c, slot->keyring_id, roles, 8, &count);
     if (e != ERR_OK) {
-        doctor_add_finding(d, DOCTOR_WARN, e, slot->label, "see the members above",
+        doctor_add_finding(d, e, DOCTOR_WARN("roles", slot->label, "see the members above", NULL),
                            "cannot read its roles: %s", err_text(e));
         return;
     }
@@ -299,7 +333,7 @@ static void check_slot(struct doctor *d,
         check_role(d, slot, &roles[i]);
     }
     if (d->count == before) {
-        doctor_add_finding(d, DOCTOR_OK, ERR_OK, slot->label, "",
+        doctor_add_finding(d, ERR_OK, DOCTOR_OK("roles", slot->label),
                            "keyring in slot %llu, no role is locked",
                            (unsigned long long)slot->slot);
     }
@@ -315,7 +349,7 @@ static void check_login(struct doctor *d,
     const enum err e = client_login_probe(c, slot->keyring_id, &hybrid);
     const char *why = ringkeep_last_text();
     if (e == ERR_OK) {
-        doctor_add_finding(d, DOCTOR_OK, ERR_OK, "login", "",
+        doctor_add_finding(d, ERR_OK, DOCTOR_OK("login", "login"),
                            "the cluster's login key is trusted; suite %s",
                            hybrid               ? "2 (X25519 with ML-KEM-768)"
                            : hybrid_available() ? "1 (X25519)"
@@ -333,8 +367,8 @@ static void check_login(struct doctor *d,
             advice = "see the members above";
         }
     }
-    doctor_add_finding(d, DOCTOR_FAIL, e, "login", advice, "applications cannot log in: %s",
-                       why[0] != '\0' ? why : err_text(e));
+    doctor_add_finding(d, e, DOCTOR_FAIL("login", "login", advice, NULL),
+                       "applications cannot log in: %s", why[0] != '\0' ? why : err_text(e));
 }
 
 /* Checks the keyrings of d->cluster. `truncated` means that the client has more slots than are
@@ -356,9 +390,12 @@ static void check_slots_of_one(struct doctor *d,
         }
     }
     if (!any && !truncated && d->served[d->cluster]) {
-        doctor_add_finding(d, DOCTOR_FAIL, ERR_NOTFOUND, "keyrings",
-                           "assign one, on a member: ringkeep keyring assign KEYRING CLIENT",
-                           "none is assigned to this client");
+        doctor_add_finding(
+            d, ERR_NOTFOUND,
+            DOCTOR_FAIL("keyrings", "keyrings",
+                        "assign one, on a member: ringkeep keyring assign KEYRING CLIENT",
+                        RINGKEEP("keyring", "assign", "KEYRING", "CLIENT")),
+            "none is assigned to this client");
     }
 }
 
@@ -368,7 +405,7 @@ static void check_slots(struct doctor *d, struct ringkeep_client *c)
     size_t count = 0;
     const enum err e = (enum err)ringkeep_slots(c, slots, DOCTOR_KEYRINGS, &count);
     if (e != ERR_OK) {
-        doctor_add_finding(d, DOCTOR_FAIL, e, "keyrings", "see the members above",
+        doctor_add_finding(d, e, DOCTOR_FAIL("keyrings", "keyrings", "see the members above", NULL),
                            "cannot be listed: %s%s%s", err_text(e),
                            ringkeep_last_text()[0] != '\0' ? "; " : "", ringkeep_last_text());
         return;
@@ -385,7 +422,7 @@ static void check_keyrings(struct doctor *d, const char *path)
     const char *text = "";
     const enum err e = (enum err)ringkeep_open(path, &c, &text);
     if (e != ERR_OK) {
-        doctor_add_finding(d, DOCTOR_FAIL, e, "library", "see above", "%s", text);
+        doctor_add_finding(d, e, DOCTOR_FAIL("library", "library", "see above", NULL), "%s", text);
         return;
     }
     for (struct ringkeep_client *at = c; at != NULL; at = at->more) {
@@ -401,38 +438,30 @@ static void check_keyrings(struct doctor *d, const char *path)
 
 /* -- the report -- */
 
-static void show_json(struct doctor *d, enum err verdict)
+static void show_json(struct doctor *d)
 {
     json_t *rows = json_array();
     for (unsigned i = 0; i < d->count; i++) {
-        const struct doctor_finding *f = &d->finding[i];
-        (void)json_array_append_new(
-            rows, json_pack("{s:i,s:s,s:s,s:s,s:s,s:s}", "cluster", (int)f->cluster, "grade",
-                            grades[f->grade], "subject", f->subject, "text", f->text, "advice",
-                            f->advice, "error", err_name(f->error)));
+        const Ringkeep__Finding *f = d->report->findings[i];
+        (void)json_array_append_new(rows, json_pack("{s:i,s:s,s:s,s:s,s:s,s:s}", "cluster",
+                                                    (int)d->about[i].cluster, "grade",
+                                                    grades[f->severity], "subject", f->subject,
+                                                    "text", f->sentence, "advice", f->detail,
+                                                    "error", err_name(d->about[i].error)));
     }
-    output_json(d->s, json_pack("{s:b,s:o}", "ok", verdict == ERR_OK, "rows", rows));
+    output_json(d->s, json_pack("{s:b,s:o,s:o}", "ok", d->verdict == ERR_OK, "rows", rows,
+                                "findings", answer_json_findings(d->report)));
 }
 
 static void show_text(struct doctor *d)
 {
     for (unsigned i = 0; i < d->count; i++) {
-        const struct doctor_finding *f = &d->finding[i];
-        (void)fprintf(d->s->out, "%-4s  %-14s  %s\n", grades[f->grade], f->subject, f->text);
-        if (f->advice[0] != '\0') {
-            (void)fprintf(d->s->out, "      %-14s  -> %s\n", "", f->advice);
+        const Ringkeep__Finding *f = d->report->findings[i];
+        (void)fprintf(d->s->out, "%-4s  %-14s  %s\n", grades[f->severity], f->subject, f->sentence);
+        if (f->detail[0] != '\0') {
+            (void)fprintf(d->s->out, "      %-14s  -> %s\n", "", f->detail);
         }
     }
-}
-
-static enum err evaluate(const struct doctor *d)
-{
-    for (unsigned i = 0; i < d->count; i++) {
-        if (d->finding[i].grade == DOCTOR_FAIL) {
-            return d->finding[i].error;
-        }
-    }
-    return ERR_OK;
 }
 
 /* Checks one cluster's files and members. Returns false if the configuration is invalid, which ends
@@ -464,8 +493,10 @@ static void check_all(struct doctor *d)
 {
     char text[1536], path[CLIENT_PATH];
     if (client_config_find(d->s->options.config, path, text, sizeof(text)) != ERR_OK) {
-        doctor_add_finding(d, DOCTOR_FAIL, ERR_CONFIG, "configuration", REGISTER_ADVICE, "%s",
-                           text);
+        doctor_add_finding(d, ERR_CONFIG,
+                           DOCTOR_FAIL("configuration", "configuration", REGISTER_ADVICE,
+                                       RINGKEEP("client", "register", "NAME", "--out", "DIR")),
+                           "%s", text);
         return;
     }
     doctor_as_owner(d, path, check_clusters);
@@ -475,14 +506,13 @@ enum err cli_client_doctor(struct cli *s)
 {
     struct doctor d = { .s = s };
     check_all(&d);
-    if (s->argument_count > 0 && evaluate(&d) == ERR_OK) {
-        TRY(doctor_compare_group(&d, s->argument[0]));
+    enum err e = ERR_OK;
+    if (s->argument_count > 0 && d.verdict == ERR_OK) {
+        e = doctor_compare_group(&d, s->argument[0]);
     }
-    const enum err verdict = evaluate(&d);
-    if (s->options.json) {
-        show_json(&d, verdict);
-    } else {
-        show_text(&d);
+    if (e == ERR_OK) {
+        (s->options.json ? show_json : show_text)(&d);
     }
-    return verdict;
+    report_free(&d.report);
+    return e == ERR_OK ? d.verdict : e;
 }

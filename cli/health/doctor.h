@@ -7,18 +7,11 @@
 #include "client/config.h"
 #include "cli/internal.h"
 #include "client/base/limits.h"
+#include "proto/finding.h"
 
 #define DOCTOR_FINDINGS 160u
+#define DOCTOR_ADVICE 512u
 #define DOCTOR_KEYRINGS 64u /* maximum number of keyrings whose roles are checked */
-
-enum doctor_grade { DOCTOR_OK, DOCTOR_WARN, DOCTOR_FAIL };
-
-struct doctor_finding {
-    enum doctor_grade grade;
-    unsigned cluster; /* the cluster's number in the configuration */
-    enum err error;   /* the first failure's error determines the exit code */
-    char subject[LIMIT_ADDRESS], text[512], advice[512];
-};
 
 struct doctor {
     struct cli *s;
@@ -26,18 +19,25 @@ struct doctor {
     struct client_config config;
     struct tls_context *tls;
     bool served[LIMIT_CLUSTERS]; /* some member of that cluster serves this client */
-    struct doctor_finding finding[DOCTOR_FINDINGS];
+    Ringkeep__Report *report;    /* a finding's detail is its advice */
+    struct {
+        unsigned cluster; /* the cluster's number in the configuration */
+        enum err error;
+    } about[DOCTOR_FINDINGS];
     unsigned count;
+    enum err verdict; /* the first failure's error, which determines the exit code */
 };
 
+/* Each takes an id, a subject, the advice, and the command that the advice names or NULL. */
+#define DOCTOR_OK(id, subject) DOCTOR_FINDING(FINDING_OK, id, subject, "", NULL)
+#define DOCTOR_WARN(...) DOCTOR_FINDING(FINDING_WARNING, __VA_ARGS__)
+#define DOCTOR_FAIL(...) DOCTOR_FINDING(FINDING_CRITICAL, __VA_ARGS__)
+#define DOCTOR_FINDING(severity, id, subject, advice, ...)                                         \
+    ((struct finding){ id, severity, subject, advice, __VA_ARGS__, FINDING_AS_IS })
+
 /* Adds a finding. Findings beyond the table's size are dropped. */
-void doctor_add_finding(struct doctor *d,
-                        enum doctor_grade grade,
-                        enum err e,
-                        const char *subject,
-                        const char *advice,
-                        const char *format,
-                        ...) __attribute__((format(printf, 6, 7)));
+void doctor_add_finding(struct doctor *d, enum err e, struct finding f, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
 /* Checks every member that the configuration or a member's map lists. Returns true if at least one
  * serves this client. */
 bool doctor_members(struct doctor *d);

@@ -12,7 +12,7 @@
 
 void doctor_groups(struct doctor *d, struct ringkeep_client *c)
 {
-    char advice[sizeof d->finding[0].advice];
+    char advice[DOCTOR_ADVICE];
     const unsigned role = client_user_role(c);
     for (size_t i = 0; c->groups != NULL && i < c->groups->count; i++) {
         const struct ha_definition *group = ha_find(c, c->groups->slot[i].keyring_id)->definition;
@@ -25,11 +25,17 @@ void doctor_groups(struct doctor *d, struct ringkeep_client *c)
                        SHELL_WORD(group->label, "GROUP"), SHELL_WORD(group->label, "GROUP"));
         if (group->manual) {
             doctor_add_finding(
-                d, DOCTOR_WARN, ERR_OK, group->label, advice,
+                d, ERR_OK,
+                DOCTOR_WARN(
+                    "group-unsynchronized", group->label, advice,
+                    RINGKEEP("hagroup", "synchronize", finding_word(group->label, "GROUP"))),
                 "this HA group's recovery is manual, so a keyring that returns stays behind");
         } else {
             doctor_add_finding(
-                d, DOCTOR_WARN, ERR_OK, group->label, advice,
+                d, ERR_OK,
+                DOCTOR_WARN(
+                    "group-unsynchronized", group->label, advice,
+                    RINGKEEP("hagroup", "synchronize", finding_word(group->label, "GROUP"))),
                 "this client logs in as the %s, which cannot synchronize a keyring that returns",
                 role_name(role));
         }
@@ -38,21 +44,26 @@ void doctor_groups(struct doctor *d, struct ringkeep_client *c)
 
 static void check_member(struct doctor *d, const char *group, const struct ringkeep_ha_member *m)
 {
-    char advice[sizeof d->finding[0].advice];
+    char advice[DOCTOR_ADVICE];
     (void)snprintf(advice, sizeof advice, "%sthe KRCO must run: ringkeep hagroup synchronize %s",
                    m->error != 0 ? "when it returns, " : "", SHELL_WORD(group, "GROUP"));
     d->cluster = m->cluster;
     if (m->error != 0) {
-        doctor_add_finding(d, DOCTOR_WARN, ERR_OK, group, advice, "%s@%u is unavailable%s: %s",
-                           m->label, m->cluster, m->behind ? " and behind" : "",
-                           ringkeep_error_text(m->error));
+        doctor_add_finding(
+            d, ERR_OK,
+            DOCTOR_WARN("group-unavailable", group, advice,
+                        RINGKEEP("hagroup", "synchronize", finding_word(group, "GROUP"))),
+            "%s@%u is unavailable%s: %s", m->label, m->cluster, m->behind ? " and behind" : "",
+            ringkeep_error_text(m->error));
     } else if (m->behind) {
-        doctor_add_finding(d, DOCTOR_WARN, ERR_OK, group, advice,
-                           "%s@%u is behind, so the group needs a synchronization", m->label,
-                           m->cluster);
+        doctor_add_finding(
+            d, ERR_OK,
+            DOCTOR_WARN("group-behind", group, advice,
+                        RINGKEEP("hagroup", "synchronize", finding_word(group, "GROUP"))),
+            "%s@%u is behind, so the group needs a synchronization", m->label, m->cluster);
     } else {
-        doctor_add_finding(d, DOCTOR_OK, ERR_OK, group, "", "%s@%u is current", m->label,
-                           m->cluster);
+        doctor_add_finding(d, ERR_OK, DOCTOR_OK("group-behind", group), "%s@%u is current",
+                           m->label, m->cluster);
     }
 }
 

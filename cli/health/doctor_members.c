@@ -72,11 +72,14 @@ static void report_unreached(struct doctor *d, enum err e, const char *address)
 {
     const char *text = client_text_get();
     if (e == ERR_TLS) {
-        doctor_add_finding(d, DOCTOR_FAIL, e, address, advise_tls(text), "%s", text);
+        doctor_add_finding(d, e, DOCTOR_FAIL("tls", address, advise_tls(text), NULL), "%s", text);
     } else {
         doctor_add_finding(
-            d, DOCTOR_WARN, ERR_UNREACHABLE, address,
-            "start the member, or repair the network; other members serve in the meantime",
+            d, ERR_UNREACHABLE,
+            DOCTOR_WARN(
+                "unreachable", address,
+                "start the member, or repair the network; other members serve in the meantime",
+                NULL),
             "is not responding: %s", text[0] == '\0' ? err_text(e) : text);
     }
 }
@@ -91,21 +94,23 @@ static void check_clock(struct doctor *d, const char *address, const Ringkeep__R
     const uint64_t skew = ahead ? here - reply->wall_s : reply->wall_s - here;
     if (skew > SKEW_WARN_S) {
         const bool fatal = skew > SKEW_FAIL_S;
-        doctor_add_finding(d, fatal ? DOCTOR_FAIL : DOCTOR_WARN, fatal ? ERR_REFUSED : ERR_OK,
-                           address,
-                           "synchronize the clocks of this machine and the member with NTP",
-                           "this machine's clock is %llu s %s the member's%s",
-                           (unsigned long long)skew, ahead ? "ahead of" : "behind",
-                           fatal ? ": certificates and new login keys may seem out of date" : "");
+        doctor_add_finding(
+            d, fatal ? ERR_REFUSED : ERR_OK,
+            DOCTOR_FINDING(fatal ? FINDING_CRITICAL : FINDING_WARNING, "clock", address,
+                           "synchronize the clocks of this machine and the member with NTP", NULL),
+            "this machine's clock is %llu s %s the member's%s", (unsigned long long)skew,
+            ahead ? "ahead of" : "behind",
+            fatal ? ": certificates and new login keys may seem out of date" : "");
     }
 }
 
 static void check_version(struct doctor *d, const char *address, const Ringkeep__Reply *reply)
 {
     if (reply->software != NULL && strcmp(reply->software, RINGKEEP_VERSION) != 0) {
-        doctor_add_finding(d, DOCTOR_WARN, ERR_OK, address,
-                           "upgrade both to the same version when possible",
-                           "runs Ringkeep %.32s, this is %s", reply->software, RINGKEEP_VERSION);
+        doctor_add_finding(
+            d, ERR_OK,
+            DOCTOR_WARN("release", address, "upgrade both to the same version when possible", NULL),
+            "runs Ringkeep %.32s, this is %s", reply->software, RINGKEEP_VERSION);
     }
 }
 
@@ -139,8 +144,10 @@ static void take_hello(struct visit *v,
     const bool sealed = own != NULL && !own->authorized;
     if (reply->has_cluster_id &&
         !bytes_equal(wire_bytes(reply->cluster_id), bytes_of(d->config.cluster_id, ID_SIZE))) {
-        doctor_add_finding(d, DOCTOR_FAIL, ERR_IDENTITY, address,
-                           "correct [cluster] id and member in the configuration",
+        doctor_add_finding(d, ERR_IDENTITY,
+                           DOCTOR_FAIL("other-cluster", address,
+                                       "correct [cluster] id and member in the configuration",
+                                       NULL),
                            "is a member of another cluster");
         return;
     }
@@ -148,20 +155,22 @@ static void take_hello(struct visit *v,
     check_clock(d, address, reply);
     check_version(d, address, reply);
     if (sealed) {
-        doctor_add_finding(d, DOCTOR_WARN, ERR_SEALED, address,
-                           "on that member, run: ringkeep cluster unseal",
+        doctor_add_finding(d, ERR_SEALED,
+                           DOCTOR_WARN("sealed", address,
+                                       "on that member, run: ringkeep cluster unseal",
+                                       RINGKEEP("cluster", "unseal")),
                            "%.64s responds, but is not authorized to use keys", own->name);
         return;
     }
     v->served++;
-    doctor_add_finding(d, DOCTOR_OK, ERR_OK, address, "", "%.64s responds, key exchange %s%s%.64s",
-                       own == NULL ? "a member" : own->name, group,
-                       reply->map != NULL && reply->map->affinity != NULL
-                           ? (own != NULL && own->preferred ? ", of the affinity group "
-                                                            : ", outside the affinity group ")
-                           : "",
-                       reply->map != NULL && reply->map->affinity != NULL ? reply->map->affinity
-                                                                          : "");
+    doctor_add_finding(
+        d, ERR_OK, DOCTOR_OK("member", address), "%.64s responds, key exchange %s%s%.64s",
+        own == NULL ? "a member" : own->name, group,
+        reply->map != NULL && reply->map->affinity != NULL
+            ? (own != NULL && own->preferred ? ", of the affinity group "
+                                             : ", outside the affinity group ")
+            : "",
+        reply->map != NULL && reply->map->affinity != NULL ? reply->map->affinity : "");
 }
 
 static void send_hello(struct visit *v, struct client_conn *conn, const char *address)
@@ -182,22 +191,29 @@ static void send_hello(struct visit *v, struct client_conn *conn, const char *ad
     v->reached++;
     e = err_from_wire(reply->error);
     if (client_hello_is_too_old(reply)) {
-        doctor_add_finding(v->d, DOCTOR_FAIL, ERR_PROTOCOL, address,
-                           "upgrade that member, or use a client of " RELEASE_FLOOR " until then",
+        doctor_add_finding(v->d, ERR_PROTOCOL,
+                           DOCTOR_FAIL("release", address,
+                                       "upgrade that member, or use a client of " RELEASE_FLOOR
+                                       " until then",
+                                       NULL),
                            "runs a release before %s, which this client refuses", RELEASE_FLOOR);
     } else if (e == ERR_IDENTITY) {
-        doctor_add_finding(
-            v->d, DOCTOR_FAIL, e, address,
-            "register this client, on a member: ringkeep client register NAME --out DIR; or, if "
-            "'app add' made it: ringkeep app replace NAME",
-            "does not know this client's certificate, or it was revoked");
+        doctor_add_finding(v->d, e,
+                           DOCTOR_FAIL("unknown-client", address,
+                                       "register this client, on a member: ringkeep client "
+                                       "register NAME --out DIR; or, if "
+                                       "'app add' made it: ringkeep app replace NAME",
+                                       RINGKEEP("client", "register", "NAME", "--out", "DIR")),
+                           "does not know this client's certificate, or it was revoked");
     } else if (e == ERR_UNSUPPORTED) {
         doctor_add_finding(
-            v->d, DOCTOR_FAIL, e, address, "install the library of the cluster's version",
+            v->d, e,
+            DOCTOR_FAIL("protocol", address, "install the library of the cluster's version", NULL),
             "uses a protocol version other than %u.%u", PROTOCOL_MAJOR, PROTOCOL_MINOR);
     } else if (e != ERR_OK) {
-        doctor_add_finding(v->d, DOCTOR_WARN, e, address, reply->text == NULL ? "" : reply->text,
-                           "%s", err_text(e));
+        doctor_add_finding(
+            v->d, e, DOCTOR_WARN("member", address, reply->text == NULL ? "" : reply->text, NULL),
+            "%s", err_text(e));
     } else {
         take_hello(v, address, tls_group_name(tls_group(conn->tls)), reply);
     }
@@ -255,11 +271,13 @@ bool doctor_members(struct doctor *d)
     advise_on_unlisted(v);
     const bool served = v->served > 0;
     if (v->reached == 0) {
-        doctor_add_finding(d, DOCTOR_FAIL, ERR_UNREACHABLE, "members",
-                           "start one, or correct the addresses in the configuration",
+        doctor_add_finding(d, ERR_UNREACHABLE,
+                           DOCTOR_FAIL("members", "members",
+                                       "start one, or correct the addresses in the configuration",
+                                       NULL),
                            "none of %zu can be used", v->count);
     } else if (!served) {
-        doctor_add_finding(d, DOCTOR_FAIL, ERR_SEALED, "members", "see above",
+        doctor_add_finding(d, ERR_SEALED, DOCTOR_FAIL("members", "members", "see above", NULL),
                            "none serves this client");
     }
     free(v);

@@ -38,11 +38,12 @@ void doctor_as_owner(struct doctor *d,
         return;
     }
     if (count >= 0 && become(&directory)) {
-        doctor_add_finding(d, DOCTOR_OK, ERR_OK, "user", "",
+        doctor_add_finding(d, ERR_OK, DOCTOR_OK("user", "user"),
                            "checking as user %u, who owns the directory",
                            (unsigned)directory.st_uid);
     } else {
-        doctor_add_finding(d, DOCTOR_WARN, ERR_OK, "user", "run this command as that user",
+        doctor_add_finding(d, ERR_OK,
+                           DOCTOR_WARN("user", "user", "run this command as that user", NULL),
                            "cannot check as user %u, who owns the directory: %s",
                            (unsigned)directory.st_uid, strerror(errno));
     }

@@ -11,16 +11,22 @@ void doctor_storage(struct doctor *d)
     const struct client_config *c = &d->config;
     int code = owned_file_access(c->state);
     if (code != 0) {
-        doctor_add_finding(d, DOCTOR_WARN, ERR_OK, "login key",
-                           "new login keys and members are forgotten at exit: copy the file to a "
-                           "writable directory and set 'state' in the configuration",
-                           "%s and the member list cannot be saved: %s", c->state, strerror(code));
+        doctor_add_finding(
+            d, ERR_OK,
+            DOCTOR_WARN("file-read-only", "login key",
+                        "new login keys and members are forgotten at exit: copy the file to a "
+                        "writable directory and set 'state' in the configuration",
+                        NULL),
+            "%s and the member list cannot be saved: %s", c->state, strerror(code));
     }
     code = owned_file_access(c->certificate);
     if (code != 0) {
         doctor_add_finding(
-            d, DOCTOR_WARN, ERR_OK, "certificate",
-            "before it expires, run ringkeep client renew on a writable copy and deploy it",
+            d, ERR_OK,
+            DOCTOR_WARN(
+                "file-read-only", "certificate",
+                "before it expires, run ringkeep client renew on a writable copy and deploy it",
+                RINGKEEP("client", "renew")),
             "%s cannot be replaced by a renewed certificate: %s", c->certificate, strerror(code));
     }
 }

@@ -4,8 +4,7 @@
 
 #include <string.h>
 
-#include "admin.pb-c.h"
-#include "cli/internal.h"
+#include "cli/health/show.h"
 #include "proto/status.h"
 
 #define TEXT 4096u
@@ -40,15 +39,16 @@ static void show_text(struct cli *s, const char *name, const char *text)
     output_wrapped(s->out, strlen(prefix), INDENT, line);
 }
 
-/* The command is never wrapped, so that it can be copied. */
+/* The field `fix` is the finding's command as a line, which a member of 1.0.0 sends too. */
 static void show_fix(struct cli *s, const Ringkeep__AdminRow *row)
 {
     const char *members = status_row_text(row, "fix_on");
-    char text[TEXT];
-    (void)snprintf(text, sizeof text, "%*srun%s%s: %s", INDENT, "", *members == '\0' ? "" : " on ",
-                   members, status_row_text(row, "fix"));
-    output_clean(text);
-    output_step(s, text);
+    char lead[TEXT];
+    struct finding_words split;
+    const char *const *words = finding_split(status_row_text(row, "fix"), &split);
+    (void)snprintf(lead, sizeof lead, "%*srun%s%s: ", INDENT, "", *members == '\0' ? "" : " on ",
+                   members);
+    show_command(s, lead, words, finding_count(words), *members == '\0');
 }
 
 static void show_check(struct cli *s, const Ringkeep__AdminRow *row)
@@ -106,7 +106,8 @@ static void show_checklist(struct cli *s, const Ringkeep__AdminReply *reply)
     }
     (void)fputc('\n', s->out);
     if (findings > 0) {
-        output_step(s, "To accept a finding, run: ringkeep status --accept NAME --reason TEXT");
+        show_command(s, "To accept a finding, run: ",
+                     RINGKEEP("status", "--accept", "NAME", "--reason", "TEXT"), 6, true);
     }
     (void)fputs("docs/operations/production-checklist.md lists what only you can check.\n", s->out);
 }

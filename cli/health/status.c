@@ -3,16 +3,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "admin.pb-c.h"
 #include "base/clock.h"
-#include "cli/internal.h"
+#include "base/minimum.h"
+#include "base/os/command.h"
+#include "base/shell_word.h"
+#include "cli/health/show.h"
+#include "cli/screen.h"
 #include "proto/status.h"
 
 #define CELL 72u
 #define NAME_SHOWN 28 /* longer member names are cut, so that the table fits */
-#define STEP_TEXT 1024u
-#define RUN "run: ringkeep "
-#define RUN_THERE "or run there: " /* ends an item of the checklist, with any program */
 
 enum column { MEMBER, ROLE, STATE, SEEN, DATA, ADDRESS, COLUMNS };
 
@@ -47,45 +47,18 @@ static void format_age(const Ringkeep__AdminRow *row, char out[CELL])
     }
 }
 
-static const char *state_text(const Ringkeep__AdminReply *reply, const Ringkeep__AdminRow *row)
+static void fill_member(const Ringkeep__AdminReply *reply, size_t at, char out[COLUMNS][CELL])
 {
-    if (status_serves(reply, row)) {
-        return status_is_unconfirmed(row) ? "no quorum" : "serving";
-    }
-    const char *state = status_row_text(row, "state");
-    if (state_member_of(state) == STATE_MEMBER_AUTHORIZED || status_lacks_core(row)) {
-        return "not serving";
-    }
-    return state;
-}
-
-static const char *data_text(const Ringkeep__AdminRow *row)
-{
-    switch (state_copy_of(status_row_text(row, "copy"))) {
-        case STATE_COPY_CONSISTENT:
-            return status_is_unconfirmed(row) ? "may be stale" : "consistent";
-        case STATE_COPY_WAITING:
-        case STATE_COPY_DAMAGED: return "damaged";
-        case STATE_COPY_DIFFERS:
-        case STATE_COPY_NO_MAJORITY: return "diverged";
-        case STATE_COPY_ABSENT:
-        case STATE_COPY_OTHER: break;
-    }
-    return "unknown";
-}
-
-static void fill_member(const Ringkeep__AdminReply *reply,
-                        const Ringkeep__AdminRow *row,
-                        char out[COLUMNS][CELL])
-{
+    const Ringkeep__AdminRow *row = reply->rows[at];
+    const bool self = strcmp(status_row_text(row, "name"), status_text(reply, "name")) == 0;
     const char *role = status_row_text(row, "role");
     (void)snprintf(out[MEMBER], CELL, "%.*s%s", NAME_SHOWN, status_row_text(row, "name"),
-                   status_is_self(reply, row) ? " (this)" : "");
+                   self ? " (this)" : "");
     (void)snprintf(out[ROLE], CELL, "%s",
                    state_raft_of(role) == STATE_RAFT_NON_VOTING ? "non-voting" : role);
-    (void)snprintf(out[STATE], CELL, "%s", state_text(reply, row));
+    (void)snprintf(out[STATE], CELL, "%s", reply->report->members[at]->state);
     format_age(row, out[SEEN]);
-    (void)snprintf(out[DATA], CELL, "%s", data_text(row));
+    (void)snprintf(out[DATA], CELL, "%s", reply->report->members[at]->data);
     (void)snprintf(out[ADDRESS], CELL, "%s", status_row_text(row, "address"));
 }
 
@@ -100,10 +73,11 @@ static void show_members(struct cli *s, const Ringkeep__AdminReply *reply)
     char text[LIMIT_MEMBERS + 1][COLUMNS][CELL] = { { "MEMBER", "ROLE", "STATE", "LAST SEEN",
                                                       "DATA", "ADDRESS" } };
     const char *cells[(LIMIT_MEMBERS + 1) * COLUMNS];
-    const size_t rows = 1 + (reply->n_rows < LIMIT_MEMBERS ? reply->n_rows : LIMIT_MEMBERS);
+    const size_t rows =
+        1 + minimum(minimum(reply->n_rows, reply->report->n_members), LIMIT_MEMBERS);
     size_t columns = 0;
     for (size_t r = 1; r < rows; r++) {
-        fill_member(reply, reply->rows[r - 1], text[r]);
+        fill_member(reply, r - 1, text[r]);
     }
     qsort(text + 1, rows - 1, sizeof(text[0]), by_name);
     for (size_t used = 0; columns < COLUMNS; columns++) {
@@ -142,88 +116,11 @@ static void mark_unknown(const Ringkeep__AdminReply *reply)
     }
 }
 
-/* -- backups and the to-do list -------------------------------------------------------------- */
-
-/* Removes any advice that follows "none" in a field, because the to-do list already gives it. */
-static const char *or_none(const char *value)
-{
-    if (strncmp(value, "none", 4) == 0) {
-        return "none";
-    }
-    return value;
-}
-
-static const char *schedule_text(const Ringkeep__AdminReply *reply)
-{
-    const enum state_schedule schedule = state_schedule_of(status_text(reply, "backup_schedule"));
-    if (schedule == STATE_SCHEDULE_ABSENT) {
-        return "off";
-    }
-    if (schedule == STATE_SCHEDULE_ON) {
-        return "on";
-    }
-    return "FAILING";
-}
-
-/* The field holds a time, the outcome, and perhaps the number of objects. */
-static void format_drill(const char *drill, char out[STATUS_LINE])
-{
-    const char *outcome = strstr(drill, ": ");
-    if (outcome != NULL && state_drill_of(outcome) == STATE_DRILL_SUCCEEDED) {
-        (void)snprintf(out, STATUS_LINE, "%.*s: succeeded%s", (int)(outcome - drill), drill,
-                       outcome + strlen(state_drill_text(STATE_DRILL_SUCCEEDED)));
-    } else {
-        (void)snprintf(out, STATUS_LINE, "%s", drill);
-    }
-}
-
-/* Describes the backups of all members, which a cluster knows from version 9 on. */
-static void format_cluster_backups(const Ringkeep__AdminReply *reply, char out[STATUS_LINE])
-{
-    const char *schedule = schedule_text(reply), *members = "";
-    if (*status_text(reply, "cluster_backup_stopped") != '\0') {
-        schedule = "STOPPED";
-    } else if (state_schedule_of(status_text(reply, "backup_schedule")) != STATE_SCHEDULE_FAILING) {
-        members = status_text(reply, "cluster_backup_members");
-    }
-    (void)snprintf(out, STATUS_LINE, "%s; schedule %s%s", status_text(reply, "cluster_last_backup"),
-                   *members != '\0' ? "on for " : schedule, members);
-}
-
-static void show_backups(struct cli *s, const Ringkeep__AdminReply *reply)
-{
-    char text[STATUS_LINE];
-    const char *last = or_none(status_text(reply, "last_backup"));
-    const enum state_recovery_key key = state_recovery_key_of(status_text(reply, "recovery_key"));
-    const char *note = strstr(last, " (");
-    if (last[0] == '\0') {
-        return;
-    }
-    (void)fputc('\n', s->out);
-    (void)snprintf(text, sizeof(text), "%.*s on this member; schedule %s",
-                   (int)(note == NULL ? strlen(last) : (size_t)(note - last)), last,
-                   schedule_text(reply));
-    if (*status_text(reply, "cluster_last_backup") != '\0') {
-        format_cluster_backups(reply, text);
-    }
-    print_wrapped(s, "Last backup:", 15, text);
-    format_drill(status_text(reply, "last_drill"), text);
-    print_wrapped(s, "Last drill:", 15, text);
-    if (*status_text(reply, "recovery_key") != '\0') { /* a member without a store cannot tell */
-        (void)snprintf(text, sizeof(text), "%s; separate SMK backup: %s",
-                       key == STATE_RECOVERY_KEY_NONE ? "none" : "created",
-                       or_none(status_text(reply, "smk_backup")));
-        print_wrapped(s, "Recovery key:", 15, text);
-    }
-    if (*status_text(reply, "smk") != '\0') {
-        (void)snprintf(text, sizeof(text), "%s", status_text(reply, "smk"));
-        print_wrapped(s, "Master key:", 15, text);
-    }
-}
+/* -- the suite and the to-do list ------------------------------------------------------------ */
 
 static void show_suite(struct cli *s, const Ringkeep__AdminReply *reply)
 {
-    char text[STEP_TEXT];
+    char text[STATUS_LINE];
     bool classical_backups = false;
     for (size_t i = 0; i < reply->n_fields; i++) {
         const Ringkeep__AdminField *f = reply->fields[i];
@@ -238,79 +135,102 @@ static void show_suite(struct cli *s, const Ringkeep__AdminReply *reply)
     }
 }
 
-/* Prints one item of the to-do list. Its command gets a line of its own and is never wrapped, so
- * that it can be copied. */
-static void show_step(struct cli *s, unsigned number, const char *step)
+void show_command(
+    struct cli *s, const char *lead, const char *const *words, size_t count, bool is_here)
 {
-    char prefix[16], text[STEP_TEXT], command[STEP_TEXT] = "";
-    const size_t indent = (size_t)snprintf(prefix, sizeof(prefix), "%3u. ", number);
-    (void)snprintf(text, sizeof(text), "%s", step);
+    char line[FINDING_TEXT], text[3 * FINDING_TEXT], resolved[PATH_MAX], quoted[FINDING_TEXT];
+    const char *how = s->options.via != NULL ? s->options.via : s->options.socket;
+    if (s->options.via == NULL && how != NULL && os_path_resolve(how, resolved)) {
+        how = resolved;
+    }
+    /* `setup` runs on a machine that has no member yet. */
+    if (is_here && how != NULL && count > 1 && strcmp(words[0], "ringkeep") == 0 &&
+        strcmp(words[1], "setup") != 0 &&
+        shell_word_format(how, SHELL_QUOTES_ALWAYS, quoted, sizeof quoted)) {
+        (void)snprintf(text, sizeof text, "%sringkeep %s %s %s", lead,
+                       s->options.via != NULL ? "--via" : "--socket", quoted,
+                       finding_line(words + 1, count - 1, line));
+    } else {
+        (void)snprintf(text, sizeof text, "%s%s", lead, finding_line(words, count, line));
+    }
     output_clean(text);
-    char *there = strstr(text, RUN_THERE);
-    char *run = there != NULL ? there : strstr(text, RUN);
-    if (run != NULL) {
-        (void)snprintf(command, sizeof(command), "%s", run);
-        *run = '\0';
+    if (output_is_terminal(s)) {
+        screen_put(s->out, text, strlen(text));
+    } else {
+        (void)fputs(text, s->out);
     }
-    if (text[0] != '\0') {
-        print_wrapped(s, prefix, indent, text);
-    }
-    if (run != NULL) {
-        (void)fprintf(s->out, "%-*s", (int)indent, text[0] == '\0' ? prefix : "");
-        output_step(s, command);
-    }
+    (void)fputc('\n', s->out);
 }
 
-static void show_steps(struct cli *s, const Ringkeep__AdminReply *reply)
+/* Prints one item of the to-do list. A command that ends it gets a line of its own. */
+static void show_step(struct cli *s, unsigned number, const Ringkeep__Finding *f)
 {
-    unsigned count = 0;
-    for (size_t i = 0; i < reply->n_fields; i++) {
-        const Ringkeep__AdminField *f = reply->fields[i];
-        if (strcmp(f->name, "next") == 0 && f->text != NULL) {
-            (void)fputs(count == 0 ? "\nTo do:\n" : "", s->out);
-            show_step(s, ++count, f->text);
-        }
+    char prefix[16], text[FINDING_TEXT];
+    const int indent = snprintf(prefix, sizeof(prefix), "%3u. ", number);
+    (void)snprintf(text, sizeof(text), "%.*s",
+                   (int)minimum(f->has_command_at ? f->command_at : UINT32_MAX, sizeof text),
+                   f->sentence);
+    if (text[0] != '\0') {
+        print_wrapped(s, prefix, (size_t)indent, text);
+    }
+    if (f->has_command_at) {
+        (void)fprintf(s->out, "%-*s", indent, text[0] == '\0' ? prefix : "");
+        show_command(s, f->elsewhere ? "or run there: " : "run: ", (const char *const *)f->command,
+                     f->n_command, !f->elsewhere);
     }
 }
 
 /* -- the command ----------------------------------------------------------------------------- */
 
-static void show_problem(void *arg, const char *problem, const char *detail, bool critical)
+static bool is_problem(const Ringkeep__Finding *f)
 {
-    struct cli *s = arg;
-    char text[STATUS_LINE];
-    (void)critical;
-    (void)detail; /* shown in the to-do list instead */
-    (void)snprintf(text, sizeof(text), "%s", problem);
-    print_wrapped(s, "  -", 4, text);
-}
-
-static void report_problem(void *arg, const char *problem, const char *detail, bool critical)
-{
-    const struct cli *s = arg;
-    char text[STEP_TEXT];
-    (void)critical;
-    (void)snprintf(text, sizeof(text), "%s%s%s", problem, detail[0] == '\0' ? "" : ": ", detail);
-    output_clean(text);
-    (void)fprintf(s->err, "problem: %s\n", text);
+    return f->severity >= FINDING_WARNING;
 }
 
 static void show_summary(struct cli *s, const Ringkeep__AdminReply *reply)
 {
-    char verdict[STATUS_LINE];
-    (void)status_verdict(reply, verdict);
-    print_wrapped(s, "", 0, verdict);
+    const Ringkeep__Report *report = reply->report;
+    unsigned steps = 0;
+    print_wrapped(s, "", 0, report->summary);
     if (reply->n_rows > 0) {
-        (void)status_problems(s, reply, show_problem);
+        for (size_t i = 0; i < report->n_findings; i++) {
+            if (is_problem(report->findings[i])) { /* its detail is in the to-do list */
+                print_wrapped(s, "  -", 4, report->findings[i]->sentence);
+            }
+        }
         show_members(s, reply);
     }
-    show_backups(s, reply);
+    for (size_t i = 0; i < report->n_notes && report->notes[i]->text != NULL; i++) {
+        (void)fputs(i == 0 ? "\n" : "", s->out);
+        output_clean(report->notes[i]->name);
+        print_wrapped(s, report->notes[i]->name, 15, report->notes[i]->text);
+    }
     show_suite(s, reply);
-    show_steps(s, reply);
+    for (size_t i = 0; i < report->n_findings; i++) {
+        if (!is_problem(report->findings[i])) {
+            (void)fputs(steps == 0 ? "\nTo do:\n" : "", s->out);
+            show_step(s, ++steps, report->findings[i]);
+        }
+    }
+}
+
+static void report_problems(struct cli *s, const Ringkeep__Report *report)
+{
+    s->problem = state_health_of(report->verdict) != STATE_HEALTH_HEALTHY;
+    for (size_t i = 0; i < report->n_findings; i++) {
+        const Ringkeep__Finding *f = report->findings[i];
+        if (is_problem(f)) {
+            output_clean(f->sentence);
+            output_clean(f->detail);
+            (void)fprintf(s->err, "problem: %s%s%s\n", f->sentence,
+                          f->detail[0] == '\0' ? "" : ": ", f->detail);
+        }
+    }
 }
 
 enum err cli_status(struct cli *s)
 {
+    REPORT_SCOPED *made = NULL;
     REPLY_SCOPED r = { 0 };
     struct cli_ask ask = { .command = command_admin("status") };
     const enum err e = admin_command_ask(s, &ask, &r);
@@ -322,15 +242,22 @@ enum err cli_status(struct cli *s)
         return ERR_OK;
     }
     TRY(e);
-    if (!s->options.json) {
-        mark_unknown(r.reply);
+    if (r.reply->report == NULL) {
+        TRY(released_report(r.reply, &made));
+        r.reply->report = made; /* the reply's arena does not free it */
     }
-    if (s->options.json || s->options.verbose) {
+    REQUIRE(r.reply->report->verdict != NULL && r.reply->report->summary != NULL, ERR_PROTOCOL);
+    if (s->options.json) {
+        TRY(output_reply(s, &r));
+    } else if (s->options.verbose) {
+        mark_unknown(r.reply);
         TRY(output_reply(s, &r));
     } else {
         show_summary(s, r.reply);
     }
     (void)fflush(s->out); /* keeps the order if standard output and error are merged */
-    s->problem = s->options.check && status_problems(s, r.reply, report_problem) > 0;
+    if (s->options.check) {
+        report_problems(s, r.reply->report);
+    }
     return ERR_OK;
 }

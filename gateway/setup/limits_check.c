@@ -6,6 +6,7 @@
 #include "client/include/ringkeep_named.h"
 #include "gateway/common/capacity.h"
 #include "gateway/kmip/registry.h"
+#include "gateway/setup/finding.h"
 #include "http/fetch.h"
 
 static bool is_near(uint64_t count, uint64_t maximum)
@@ -29,7 +30,7 @@ static void warn_reached(const struct gateway *g)
     for (size_t i = 0; i < json_array_size(reached); i++) {
         const char *text = json_string_value(json_array_get(reached, i));
         if (text != NULL) {
-            log_warn("%s", text);
+            setup_finding(FOUND(FINDING_WARNING, "limit-reached", NULL), "%s", text);
         }
     }
 }
@@ -48,9 +49,11 @@ static int warn_applications(const struct gateway_mount *m)
     const int e = ringkeep_record_list(m->client, m->keyring_id, KMIP_APPLICATION_SPACE, 0,
                                        count_application, &count);
     if (is_near(count, LIMIT_KMIP_CLIENTS)) {
-        log_warn("the keyring %s has %u of at most %u KMIP applications: remove unused ones with "
-                 "'ringkeep app remove NAME --kmip'",
-                 m->config->keyring, count, LIMIT_KMIP_CLIENTS);
+        setup_finding(
+            FOUND(FINDING_WARNING, "near-limit", m->config->keyring),
+            "the keyring %s has %u of at most %u KMIP applications: remove unused ones with "
+            "'ringkeep app remove NAME --kmip'",
+            m->config->keyring, count, LIMIT_KMIP_CLIENTS);
     }
     return e;
 }
@@ -66,9 +69,11 @@ static bool warn_versions(void *mount, const struct ringkeep_record *r)
     const uint32_t oldest = key->settings.min_available_version;
     const uint32_t count = key->latest_version - (oldest > 0 ? oldest - 1 : 0);
     if (is_near(count, RINGKEEP_NAMED_VERSIONS)) {
-        log_warn("mount %s: the key '%s' has %u of at most %u versions: rewrap its data and trim "
-                 "old ones, or its rotations will fail",
-                 m->config->name, r->name, count, RINGKEEP_NAMED_VERSIONS);
+        setup_finding(
+            FOUND(FINDING_WARNING, "near-limit", r->name),
+            "mount %s: the key '%s' has %u of at most %u versions: rewrap its data and trim "
+            "old ones, or its rotations will fail",
+            m->config->name, r->name, count, RINGKEEP_NAMED_VERSIONS);
     }
     ringkeep_named_free(key);
     return true;

@@ -18,6 +18,7 @@
 #include "base/syserr.h"
 #include "base/text.h"
 #include "gateway/common/writer.h"
+#include "gateway/setup/finding.h"
 #include "gateway/setup/setup.h"
 #include "http/fetch.h"
 
@@ -79,14 +80,14 @@ enum err setup_read_trusted(const char *path, struct buf *text)
     return ERR_OK;
 }
 
-/* Returns the level at which to log a problem. */
-static enum log_level problem(struct review *r, bool is_certain)
+/* Returns the severity of a problem. */
+static enum finding_severity problem(struct review *r, bool is_certain)
 {
     if (!r->is_check || !is_certain) {
-        return LOG_LEVEL_WARN;
+        return FINDING_WARNING;
     }
     r->failed = true;
-    return LOG_LEVEL_ERROR;
+    return FINDING_CRITICAL;
 }
 
 /* -- connecting -- */
@@ -120,16 +121,18 @@ static enum answer try_gateway(
     const char *before = at != NULL ? " at " : "", *where = at != NULL ? at : "";
     const enum answer answer = ask(r, url, at, false, why);
     if (answer == ANSWER_READY) {
-        log_info("tried %s%s%s: it is ready, and its certificate verifies%s", url, before, where,
-                 r->has_ca ? " with " GATEWAY_CA_FILE : "");
+        setup_finding(FOUND(FINDING_OK, "trusted", url),
+                      "tried %s%s%s: it is ready, and its certificate verifies%s", url, before,
+                      where, r->has_ca ? " with " GATEWAY_CA_FILE : "");
     } else if (answer == ANSWER_OTHER) {
-        log_warn("tried %s%s%s: no ready gateway answers this machine there (%s)", url, before,
-                 where, why);
+        setup_finding(FOUND(FINDING_WARNING, "unreachable", url),
+                      "tried %s%s%s: no ready gateway answers this machine there (%s)", url, before,
+                      where, why);
     } else {
         const bool is_certain = must_be_trusted && ask(r, url, at, true, ignored) == answer;
-        log_line(problem(r, is_certain), 0,
-                 "tried %s%s%s: applications%s refuse its certificate (%s); %s", url, before, where,
-                 r->has_ca ? " with this " GATEWAY_CA_FILE : "", why, advice);
+        setup_finding(FOUND(problem(r, is_certain), "trusted", url),
+                      "tried %s%s%s: applications%s refuse its certificate (%s); %s", url, before,
+                      where, r->has_ca ? " with this " GATEWAY_CA_FILE : "", why, advice);
     }
     return answer;
 }
@@ -147,8 +150,9 @@ static void try_name(struct review *r, const char *own, bool must_be_trusted)
     struct addrinfo *all = NULL;
     const int error = getaddrinfo(r->host, NULL, &hints, &all);
     if (error != 0) {
-        log_warn("could not try %s, whose name does not resolve on this machine: %s", r->url,
-                 gai_strerror(error));
+        setup_finding(FOUND(FINDING_WARNING, "unresolved", r->host),
+                      "could not try %s, whose name does not resolve on this machine: %s", r->url,
+                      gai_strerror(error));
         return;
     }
     size_t count = 0;
@@ -207,20 +211,25 @@ static bool look_at_name(struct review *r)
     char why[FETCH_PROBLEM];
     if (setup_certificate_names(c->transit.certificate, r->host)) {
         if (r->is_check) {
-            log_info("looked at %s: it is valid for %s", c->transit.certificate, r->host);
+            setup_finding(FOUND(FINDING_OK, "certificate-name", c->transit.certificate),
+                          "looked at %s: it is valid for %s", c->transit.certificate, r->host);
         }
         return true;
     }
     if (r->is_check && r->is_stated && ask(r, r->url, NULL, true, why) == ANSWER_READY) {
-        log_warn("tried %s: it is ready, but with another certificate than %s, which is not valid "
-                 "for %s",
-                 r->url, c->transit.certificate, r->host);
+        setup_finding(
+            FOUND(FINDING_WARNING, "other-certificate", r->url),
+            "tried %s: it is ready, but with another certificate than %s, which is not valid "
+            "for %s",
+            r->url, c->transit.certificate, r->host);
         return false;
     }
-    log_line(problem(r, r->is_stated && c->transit.forwarders.count == 0), 0,
-             "looked at %s: it is not valid for %s, the address that applications get; replace it, "
-             "or repeat setup with the right --address, or set [transit] url",
-             c->transit.certificate, r->host);
+    setup_finding(
+        FOUND(problem(r, r->is_stated && c->transit.forwarders.count == 0), "certificate-name",
+              c->transit.certificate),
+        "looked at %s: it is not valid for %s, the address that applications get; replace it, "
+        "or repeat setup with the right --address, or set [transit] url",
+        c->transit.certificate, r->host);
     return false;
 }
 
@@ -237,11 +246,14 @@ static void look_without_ca(struct review *r, const char *certificate)
     BUF_SCOPED system = { 0 };
     if (setup_read_trusted(FETCH_SYSTEM_CAS, &system) != ERR_OK ||
         x509_server_flaw(certificate, buf_bytes(&system)) != NULL) {
-        log_warn("looked at %s: this machine's CAs do not verify it, and applications get no CA; "
-                 "put its CA into %s",
-                 certificate, r->ca);
+        setup_finding(
+            FOUND(FINDING_WARNING, "certificate-chain", certificate),
+            "looked at %s: this machine's CAs do not verify it, and applications get no CA; "
+            "put its CA into %s",
+            certificate, r->ca);
     } else if (r->is_check) {
-        log_info("looked at %s: it verifies with this machine's CAs", certificate);
+        setup_finding(FOUND(FINDING_OK, "certificate-chain", certificate),
+                      "looked at %s: it verifies with this machine's CAs", certificate);
     }
     if (setup_read_trusted(certificate, &r->trusted) != ERR_OK) {
         buf_drop(&r->trusted);
@@ -258,19 +270,23 @@ static bool look_at_chain(struct review *r, const char *certificate)
     }
     if (e != ERR_OK) {
         buf_drop(&r->trusted);
-        log_line(problem(r, !has_other_use(r)), 0, "looked at %s, which applications get: %s",
-                 r->ca, e == ERR_CONFIG ? "it must hold only PEM certificates" : syserr_text(e));
+        setup_finding(FOUND(problem(r, !has_other_use(r)), "ca-file", r->ca),
+                      "looked at %s, which applications get: %s", r->ca,
+                      e == ERR_CONFIG ? "it must hold only PEM certificates" : syserr_text(e));
         return false;
     }
     const char *flaw = x509_server_flaw(certificate, buf_bytes(&r->trusted));
     if (flaw != NULL) {
-        log_line(problem(r, !has_other_use(r)), 0,
-                 "looked at %s: it does not verify with %s, which applications get (%s); if setup "
-                 "issued it, repeat setup with the --kit that has its CA, and otherwise add its CA "
-                 "to that file and to the applications' copies",
-                 certificate, r->ca, flaw);
+        setup_finding(
+            FOUND(problem(r, !has_other_use(r)), "certificate-chain", certificate),
+            "looked at %s: it does not verify with %s, which applications get (%s); if setup "
+            "issued it, repeat setup with the --kit that has its CA, and otherwise add its CA "
+            "to that file and to the applications' copies",
+            certificate, r->ca, flaw);
     } else if (r->is_check) {
-        log_info("looked at %s: it verifies with %s, which applications get", certificate, r->ca);
+        setup_finding(FOUND(FINDING_OK, "certificate-chain", certificate),
+                      "looked at %s: it verifies with %s, which applications get", certificate,
+                      r->ca);
     }
     return flaw == NULL;
 }
@@ -290,10 +306,11 @@ static void look_at_kmip(struct review *r, bool with_chain)
         buf_drop(&r->trusted);
     }
     if (!x509_cert_names(buf_bytes(&der), r->host)) {
-        log_line(problem(r, true), 0,
-                 "looked at %s: it is not valid for %s, the address that KMIP applications get; "
-                 "replace it, or repeat setup with the right --kmip-address",
-                 k->certificate, r->host);
+        setup_finding(
+            FOUND(problem(r, true), "kmip-certificate", NULL),
+            "looked at %s: it is not valid for %s, the address that KMIP applications get; "
+            "replace it, or repeat setup with the right --kmip-address",
+            k->certificate, r->host);
     }
 }
 
@@ -314,9 +331,11 @@ static void review(struct review *r, bool is_running)
     if (gateway_url_split(r->url, r->host, &r->port)) {
         fits = look_at_name(r) && fits;
     } else {
-        log_warn("looked at %s, the address that applications get: it has no valid host and port; "
-                 "correct [transit] url",
-                 r->url);
+        setup_finding(
+            FOUND(FINDING_WARNING, "url", r->url),
+            "looked at %s, the address that applications get: it has no valid host and port; "
+            "correct [transit] url",
+            r->url);
         fits = false;
     }
     if (is_running) {

@@ -88,8 +88,8 @@ gateway/copy
 gateway
 """
 LEVEL = {name: level for level, line in enumerate(LAYERS.split("\n")) for name in line.split()}
-# The calls up the layers. The first hands over the functions of struct virtual_slots (client/link/virtual.h).
-UPWARD = {("client/open.c", "ha_open"), ("appliance/admin/cluster.c", "status_put_next_lost_smk")}
+# The only call up the layers, which hands over the functions of struct virtual_slots (client/link/virtual.h).
+UPWARD = {("client/open.c", "ha_open")}
 
 # Library functions that some files may not call: a pattern of the files, the functions, and the reason.
 FORBIDDEN = (

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Turns an Action (types.d.ts) into a form with its preview, confirmation, passwords and command line.
-import { adviceList } from "./advice.js";
+import { stepList } from "./advice.js";
 import { asFailure, may, run, session } from "./api.js";
 import { Dialog } from "./dialog.js";
 import { fill, focus, h, nodes } from "./dom.js";
@@ -24,7 +24,7 @@ function lineOf(action, values) {
 }
 
 /** @param {Json} reply */
-export const advice = (reply) => [reply.warning && notice("warning", sentence(reply.warning)), reply.next_steps && adviceList(reply.next_steps)];
+export const advice = (reply) => [reply.warning && notice("warning", sentence(reply.warning)), stepList(reply)];
 
 /** @param {string} name */
 const confirmation = (name) => new Control({
@@ -77,8 +77,8 @@ class Form {
         this.previewed = reply.then(() => {}, () => {});
         return reply;
       };
-      fill(this.preview, live(dryRun, ({ would, warning, next_steps: steps }) => [notice("warning", `This would ${would}.`),
-        warning && !would.includes(warning) && notice("warning", sentence(warning)), steps && adviceList(steps)]));
+      fill(this.preview, live(dryRun, ({ would, warning, next_steps, findings }) => [notice("warning", `This would ${would}.`),
+        warning && !would.includes(warning) && notice("warning", sentence(warning)), stepList({ next_steps, findings })]));
     }
     this.setReview(null);
     if (!focus(form, "input, select")) focus(form, "[type=submit]");

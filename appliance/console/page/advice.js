@@ -9,23 +9,23 @@ import { address } from "./widgets.js";
 const COMMAND = /'(ringkeep [^']+)'|(: )(ringkeep (?:(?: |\\')'[^']*'|[^;])+)/;
 
 /**
- * A link to `view` appears if the advice names `command`, or matches `pattern` where there is one. It also opens the view's form
- * for that command, if main.js lists one.
- * @type {{command: string, text: string, view: string, pattern?: RegExp}[]}
+ * A link to `view` appears if a finding has the given `id`, or its command begins with `words` or else `command`. It also opens the
+ * view's form for that command, if main.js lists one.
+ * @type {{command: string, text: string, view: string, words?: string, id?: string}[]}
  */
 const LINKS = [
-  { command: "cluster authorize", text: "Unseal this member", view: "overview", pattern: /run: ringkeep cluster unseal$/ },
-  { command: "member invite", text: "Invite a member", view: "members", pattern: /^add a third member/ },
+  { command: "cluster authorize", text: "Unseal this member", view: "overview", words: "cluster unseal" },
+  { command: "member invite", text: "Invite a member", view: "members", id: "add-member" },
   { command: "invite cancel", text: "Show the invites", view: "members" },
-  { command: "member delete", text: "Remove a member", view: "members", pattern: /run: ringkeep member delete/ },
+  { command: "member delete", text: "Remove a member", view: "members" },
   { command: "member list", text: "Show the members", view: "members" },
-  { command: "cluster pair", text: "Let both members vote", view: "members", pattern: /run: ringkeep cluster pair$/ },
+  { command: "cluster pair", text: "Let both members vote", view: "members" },
   { command: "cluster clock", text: "Reset the cluster's time", view: "members" },
   { command: "backup create", text: "Create a backup", view: "backups" },
   { command: "smk rollover start", text: "Start a rollover", view: "rollover" },
   { command: "smk rollover abort", text: "Abort the rollover", view: "rollover" },
   { command: "smk rollover end", text: "End the rollover", view: "rollover" },
-  { command: "smk rollover status", text: "Show the rollover", view: "rollover" },
+  { command: "smk rollover status", text: "Show the rollover", view: "rollover", id: "reseal-keyrings" },
   { command: "keyring list", text: "Show the keyrings", view: "keyrings" },
   { command: "client list", text: "Show the clients", view: "clients" },
   { command: "account define-role", text: "Show the roles", view: "accounts" },
@@ -38,11 +38,16 @@ function withCode(text) {
   return [text.slice(0, found.index), found[2], h("code", {}, found[1] || found[3]), withCode(text.slice(found.index + found[0].length))];
 }
 
-/** @param {string} advice */
-const linksOf = (advice) => LINKS
-  .filter(({ command, pattern }) => may(command) && (pattern ? pattern.test(advice) : advice.includes(`ringkeep ${command}`)))
+/** @param {Json} finding */
+const linksOf = ({ id, command: given }) => LINKS
+  .filter((link) => may(link.command) &&
+    (link.id === id || `ringkeep ${link.words || link.command}`.split(" ").every((word, i) => given[i] === word)))
   .map(({ command, text, view }) => h("a", { href: `${address(view)}?${encodeURIComponent(command)}` }, text));
 
-/** @param {string[]} texts */
-export const adviceList = (texts) => h("ul", { class: "advice" },
-  texts.map((text) => h("li", {}, withCode(sentence(text)), h("div", { class: "buttons" }, linksOf(text)))));
+/** @param {Json[]} findings */
+export const adviceList = (findings) => h("ul", { class: "advice" },
+  findings.map((one) => h("li", {}, withCode(sentence(one.sentence)), h("div", { class: "buttons" }, linksOf(one)))));
+
+/** Lists a reply's next steps, of which only some are findings. @param {Json} reply */
+export const stepList = ({ next_steps: steps, findings = [] }) => steps && adviceList(steps.map((/** @type {string} */ text) =>
+  findings.find((/** @type {Json} */ one) => one.sentence === text) || { id: "", sentence: text, command: [] }));

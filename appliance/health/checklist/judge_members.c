@@ -91,7 +91,12 @@ void judge_health(const struct evidence *e, struct verdict *v)
         if (f == NULL || f->problem[0] == '\0') {
             continue;
         }
-        if (strstr(v->problem, f->problem) == NULL) {
+        bool repeated = false;
+        for (unsigned before = 0; before < i; before++) {
+            repeated = repeated || (e->facts[before] != NULL &&
+                                    strcmp(e->facts[before]->problem, f->problem) == 0);
+        }
+        if (!repeated) {
             verdict_problem(v, "%s%s reports that %s", v->found ? "; " : "", e->member[i].name,
                             f->problem);
         }

@@ -2,10 +2,8 @@
 /* Finds the members that differ from the rest and the protections that have lapsed, for plain
  * `status` and the metrics. The store remembers a protection, so that it is still missed after the
  * last member that had it was replaced, and after a restore. */
-#include <stdio.h>
-
 #include "appliance/health/checklist/internal.h"
-#include "appliance/command/request.h"
+#include "appliance/command/step.h"
 
 #include <command.pb-c.h>
 
@@ -76,17 +74,16 @@ void lapses_remember(struct checklist *c, const struct facts *own)
 
 static void put_step(struct admin_request *r, const struct verdict *v)
 {
-    char text[3 * CHECKLIST_TEXT];
+    struct finding_words words;
+    struct finding f = TODO(check_at(v->id)->name, v->members, finding_split(v->fix, &words));
     const char *contrast = "";
     const bool builds_on_each = v->id == CHECK_MTK || v->id == CHECK_AUTO_UNSEAL;
     if (check_at(v->id)->judge == judge_each || (builds_on_each && !v->imminent)) {
         contrast = v->differs ? ", unlike on other members" : ", so this protection has lapsed";
     }
-    (void)snprintf(text, sizeof text,
-                   "%s%s; accept that with 'ringkeep status --accept %s', or %s: %s", v->problem,
-                   contrast, check_at(v->id)->name, v->where == FIX_THERE ? "run there" : "run",
-                   v->fix);
-    admin_text(r, "next", text);
+    f.ending = v->where == FIX_THERE ? FINDING_RUN_THERE : FINDING_RUN;
+    admin_step(r, f, "%s%s; accept that with 'ringkeep status --accept %s', %s", v->problem,
+               contrast, f.id, v->where == FIX_THERE ? "" : "or ");
 }
 
 /* Also adds the steps to the reply, unless r is NULL. */

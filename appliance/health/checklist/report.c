@@ -2,7 +2,7 @@
 /* Handles `status --production`. It judges only facts that were read after the request arrived. */
 #include "appliance/health/checklist/internal.h"
 #include "appliance/command/handlers.h"
-#include "appliance/command/request.h"
+#include "appliance/command/step.h"
 
 #include <command.pb-c.h>
 
@@ -36,6 +36,27 @@ static const char *where_to_fix(const struct verdict *v)
     return v->fix_on[0] != '\0' ? v->fix_on : v->members;
 }
 
+/* Every row has one, at the same position. */
+static void put_finding(struct admin_request *r, const struct verdict *v, enum state_check result)
+{
+    static const enum finding_severity severities[] = { [STATE_CHECK_PASSED] = FINDING_OK,
+                                                        [STATE_CHECK_ACCEPTED] = FINDING_ADVICE,
+                                                        [STATE_CHECK_UNCHECKED] = FINDING_TODO,
+                                                        [STATE_CHECK_FINDING] = FINDING_WARNING };
+    const struct check *check = check_at(v->id);
+    struct finding_words words;
+    const struct finding f = { .id = check->name,
+                               .severity = severities[result],
+                               .subject = v->members,
+                               .detail = v->examined,
+                               .command = finding_split(v->fix, &words),
+                               .ending = FINDING_AS_IS };
+    if (finding_add(admin_report(r), f, "%s",
+                    v->problem[0] != '\0' ? v->problem : check->requirement) == NULL) {
+        r->failed_memory = true;
+    }
+}
+
 static enum state_check put_check(struct admin_request *r,
                                   const struct evidence *e,
                                   enum check_id id)
@@ -62,6 +83,7 @@ static enum state_check put_check(struct admin_request *r,
         admin_text(r, "reason", row->reason != NULL ? row->reason : "");
     }
     admin_row_end(r);
+    put_finding(r, &v, result);
     return result;
 }
 

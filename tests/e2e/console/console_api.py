@@ -401,7 +401,7 @@ def load():
     check(view["advice"] and not view["problems"] and not view["steps"] and len(view["members"]) == 3, "advice is kept apart from problems", view)
     cli("policy", "set", "--policy", "partitions=9", "--so-pin-file", DIR / "secrets/so-m3.pin", member="m3")
     steps = until(lambda: root.ask("/console/overview")["steps"])
-    check("HSM policies of m3 differ" in steps[0], "the overview names a member that differs", steps)
+    check("HSM policies of m3 differ" in steps[0]["sentence"], "the overview names a member that differs", steps)
     cli("policy", "set", "--policy", "partitions=0", "--so-pin-file", DIR / "secrets/so-m3.pin", member="m3")
     check(not Browser(1800).works(**root.sent), "a session is valid on its member only")
 

@@ -35,7 +35,6 @@ Test(state, the_replies_of_release_0_5_are_understood)
     cr_expect_eq(state_disk_of("full: takes no entries"), STATE_DISK_FULL);
     cr_expect_eq(state_copy_of("DIFFERS from the majority's"), STATE_COPY_DIFFERS);
     cr_expect_eq(state_job_of("under way"), STATE_JOB_RUNNING);
-    cr_expect_eq(state_drill_of(": well, 3 of 3 objects opened"), STATE_DRILL_SUCCEEDED);
     cr_expect_eq(state_recovery_key_of("none: if all members are lost"), STATE_RECOVERY_KEY_NONE);
     cr_expect_eq(state_self_test_of("passed"), STATE_SELF_TEST_PASSED);
     cr_expect_eq(state_listener_of("open"), STATE_LISTENER_OPEN);
@@ -49,10 +48,10 @@ Test(state, texts_that_are_composed_elsewhere_match_the_table)
 {
     char text[LAUNCHER_REPORT_TEXT];
     cr_expect_eq(state_restarting_of(launcher_restarting_text(0, text)), STATE_RESTARTING_NO);
-    cr_expect_eq(state_service_of(service_fault_text(SERVICE_OK)), STATE_SERVICE_OK);
-    cr_expect_eq(state_service_of(service_fault_text(SERVICE_TAMPER)), STATE_SERVICE_STOPPED);
-    cr_expect_eq(state_service_of(service_fault_text(SERVICE_CLOCK)), STATE_SERVICE_LIMITED);
-    cr_expect_eq(state_service_of(service_fault_text(UINT32_MAX)), STATE_SERVICE_LIMITED);
+    for (uint32_t fault = SERVICE_OK; fault <= SERVICE_SIGNATURES + 1; fault++) {
+        cr_expect_eq(service_fault_stops(fault),
+                     strstr(service_fault_text(fault), "serves no clients: ") != NULL);
+    }
 }
 
 Test(state, an_invite_and_an_undeclared_argument_are_secrets)

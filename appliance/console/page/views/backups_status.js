@@ -3,9 +3,8 @@
 import { actionButton } from "../action.js";
 import { read } from "../api.js";
 import { h } from "../dom.js";
-import { plural, sentence } from "../format.js";
+import { plural, sentence, time } from "../format.js";
 import { REFRESH_MS, live } from "../live.js";
-import { STATE } from "../states.js";
 import { badge, below, properties, section } from "../widgets.js";
 
 /**
@@ -26,30 +25,27 @@ const changeSchedule = ({ backup_every_hours: hours = 24, backup_keep: keep = 14
 });
 
 /** @param {Json} status */
-function schedule({ backup_schedule: state, backup_every_hours: hours, backup_keep: keep }) {
+function schedule({ backup_schedule: state, backup_every_hours: hours, backup_keep: keep, failure }) {
   if (!state) return properties({ State: [badge("warning", "off"), below("This member takes backups only on request.")] });
   return properties({
-    State: state.startsWith(STATE.SCHEDULE_FAILING)
-      ? [badge("critical", "failing"), below(sentence(state.slice(`${STATE.SCHEDULE_FAILING}: `.length)))] : badge("good", "on"),
+    State: failure ? [badge("critical", "failing"), below(sentence(failure))] : badge("good", "on"),
     Interval: plural(hours, "hour"),
     Keeps: plural(keep, "scheduled backup"),
   });
 }
 
-/** @param {Json} status its `last_drill` is "none", or a time, a result and optionally a comma and a count */
-function drill({ last_drill: text = "", drill_due: due }) {
-  const result = [STATE.DRILL_SUCCEEDED, STATE.DRILL_FAILED].find((one) => text.includes(one));
-  if (!result) {
+/** @param {Json} status */
+function drill({ last_drill_at: at, last_drill_succeeded: succeeded, last_drill_opened: opened, last_drill_objects: objects, drill_due: due }) {
+  if (!at) {
     return properties({
       Result: badge("warning", "no drill yet"),
       "To test a restore": [h("code", {}, "ringkeep backup drill FILE"), below("Run it as root on this member, with the recovery shares.")],
     });
   }
-  const [when, opened] = text.split(result);
   return properties({
-    Result: result === STATE.DRILL_SUCCEEDED ? badge("good", "succeeded") : badge("critical", "failed"),
-    Time: when,
-    Tested: opened && [opened.replace(/^, /, ""), below("A drill opens private objects only with their keyring's password.")],
+    Result: succeeded === "yes" ? badge("good", "succeeded") : badge("critical", "failed"),
+    Time: time(at),
+    Tested: objects > 0 && [`${opened} of ${objects} objects opened`, below("A drill opens private objects only with their keyring's password.")],
     "To do": due && sentence(due),
   });
 }
@@ -66,7 +62,9 @@ const cluster = ({ cluster_last_backup: last, cluster_backup_members: members, c
  * @param {boolean} background @returns {Promise<Json>}
  */
 async function load(background) {
-  return Object.fromEntries(Object.entries(await read("status", {}, background)).filter(([name]) => /backup|drill/.test(name)));
+  const status = await read("status", {}, background);
+  const failure = status.findings.find((/** @type {Json} */ { id }) => id === "repair-schedule");
+  return { ...Object.fromEntries(Object.entries(status).filter(([name]) => /backup|drill/.test(name))), failure: failure && failure.detail };
 }
 
 export const backupStatus = () => live(load, (status) => status.last_drill && h("div", { class: "columns" },

@@ -14,7 +14,7 @@ import { UNSEAL, memberTable } from "./members.js";
 /** @type {Record<string, Tone>} */
 const TONES = { [STATE.HEALTH_HEALTHY]: "good", [STATE.HEALTH_DEGRADED]: "warning", [STATE.HEALTH_NOT_SET_UP]: "neutral" };
 
-/** @param {Json[]} problems @param {string[]} steps */
+/** @param {Json[]} problems @param {Json[]} steps */
 function problemList(problems, steps) {
   const ordered = ["critical", "warning"].flatMap((severity) => problems.filter((problem) => problem.severity === severity));
   return h("div", { class: "card stack" },
