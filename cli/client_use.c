@@ -31,31 +31,29 @@ void client_use_close(struct ringkeep_client **c)
     ringkeep_close(*c);
 }
 
-/* The library and the members name roles, but do not know the option that selects one. */
-static const char *role_advice(enum err e, const char *text)
+/* The library names roles, but does not know the option that selects one. Where it states the cause
+ * of ERR_ROLE, it asks for the KRCO. */
+static const char *role_advice(enum err e)
 {
-    if (strstr(text, "--role") != NULL) {
+    if (e != ERR_ROLE) {
         return "";
     }
-    if (strstr(text, "as the KRCO") != NULL) {
+    if (client_text_states_cause(e)) {
         return " (--role krco, with that role's password)";
     }
-    if (e == ERR_ROLE) {
-        return "; to log in as another role, give its password and --role, such as --role krco to "
-               "manage keys";
-    }
-    return "";
+    return "; to log in as another role, give its password and --role, such as --role krco to "
+           "manage keys";
 }
 
 enum err client_use_fail(struct cli *s, enum err e, const char *what)
 {
     const char *more = ringkeep_last_text();
     if (client_text_states_cause(e)) {
-        return cli_error(s, e, "%s: %s%s", what, more, role_advice(e, more));
+        return cli_error(s, e, "%s: %s%s", what, more, role_advice(e));
     }
     const bool redundant = more[0] == '\0' || strcmp(more, err_text(e)) == 0;
     return cli_error(s, e, "%s: %s%s%s%s", what, err_text(e), redundant ? "" : "; ",
-                     redundant ? "" : more, role_advice(e, more));
+                     redundant ? "" : more, role_advice(e));
 }
 
 static enum err all_slots(struct cli *s,

@@ -224,6 +224,8 @@ static enum err send_failure(struct request *r, enum err e)
     if (r->advice != NULL) {
         reply.text = r->advice;
     }
+    reply.has_denial = reply.text == denial;
+    reply.denial = r->denial;
     fill(r, &reply);
     return server_send(r->client->conn, r->type | FRAME_REPLY, r->number, &reply);
 }

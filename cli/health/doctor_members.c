@@ -233,6 +233,19 @@ static void visit_one(struct visit *v, const char *address)
     client_conn_close(conn, true);
 }
 
+/* Replaces the advice, and drops the command that it named. */
+static void replace_advice(Ringkeep__Finding *f, const char *advice)
+{
+    char *copy = strdup(advice);
+    if (copy != NULL) {
+        free(f->detail);
+        f->detail = copy;
+    }
+    while (copy != NULL && f->n_command > 0) {
+        free(f->command[--f->n_command]);
+    }
+}
+
 /* An address that fails and that the cluster does not list is usually a deleted member's, which
  * must be neither started nor unsealed. It can also be a proxy, or another name of a member. */
 static void advise_on_unlisted(const struct visit *v)
@@ -243,9 +256,10 @@ static void advise_on_unlisted(const struct visit *v)
     }
     for (size_t i = 0; has_map && i < v->count; i++) {
         for (unsigned n = v->findings[i]; !v->listed[i] && n < v->findings[i + 1]; n++) {
-            struct doctor_finding *f = &v->d->finding[n];
-            if (f->error != ERR_OK && f->error != ERR_REFUSED) { /* the latter is for the clock */
-                (void)snprintf(f->advice, sizeof f->advice,
+            Ringkeep__Finding *f = v->d->report->findings[n];
+            const enum err e = v->d->about[n].error;
+            if (e != ERR_OK && e != ERR_REFUSED) { /* the latter is for the clock */
+                replace_advice(f,
                                "the cluster has no member with this address: remove it from the "
                                "configuration, unless it is another name of a member or a proxy");
             }

@@ -40,9 +40,8 @@ void client_text_set_foreign(const char *text)
 
 bool client_text_states_cause(enum err e)
 {
-    static const char denied[] = "denied by ";
     if (from_member) {
-        return strncmp(last_text, denied, sizeof denied - 1) == 0;
+        return false;
     }
     if (e == ERR_UNREACHABLE) {
         return strcmp(last_text, CLIENT_TEXT_ALL_OUTDATED) == 0;

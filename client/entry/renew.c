@@ -164,7 +164,7 @@ static enum err check_crypto_user(const struct entry_store *s,
         e = client_supersede(s->client, s->keyring_id, nothing, nothing);
     }
     if (e == ERR_ROLE) {
-        client_text_set("a Crypto User cannot replace certificate '%s'; use --role krco",
+        client_text_set("a Crypto User cannot replace certificate '%s'; log in as the KRCO",
                         entry_label(o, label));
     }
     REQUIRE(e == ERR_NOTFOUND || e == ERR_CONFLICT, e);

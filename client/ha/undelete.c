@@ -32,7 +32,7 @@ static enum err plan_each(struct ha_undeletion *x,
 {
     const struct record_store *s = &request->store;
     if (ringkeep_login_role(s->client, s->keyring_id) != RINGKEEP_ROLE_KRCO) {
-        client_text_set("only the KRCO manages deleted keys: give its password with --role krco");
+        client_text_set("only the KRCO manages deleted keys: log in as the KRCO");
         return ERR_ROLE;
     }
     if (client_is_virtual(s->client, s->keyring_id)) {

@@ -8,6 +8,7 @@
 #include "base/checksum.h"
 #include "base/minimum.h"
 #include "client.pb-c.h"
+#include "client/base/denial.h"
 #include "client/base/limits.h"
 #include "client/base/text.h"
 #include "client/link/hedge.h"
@@ -292,10 +293,10 @@ static void answer(struct client_call *call, enum err e)
 /* The reply's text is the member's advice for the first failed input. */
 static void explain(const struct input_result *result, enum err first, const char *advice)
 {
-    char denial[LIMIT_ERROR_TEXT];
-    if (policy_may_cause(result->error) && policy_denial_text(result->denial, denial)) {
-        client_text_set_foreign(denial);
-    } else if (result->error == first && advice != NULL) {
+    if (client_text_set_denial(result->error, result->denial)) {
+        return;
+    }
+    if (result->error == first && advice != NULL) {
         client_text_set_foreign(advice);
     } else {
         client_text_clear();

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/minimum.h"
 #include "client.pb-c.h"
+#include "client/base/denial.h"
 #include "client/base/text.h"
 #include "client/base/limits.h"
 #include "client/link/hello.h"
@@ -138,10 +139,10 @@ enum err client_try_ask(struct client_call *call,
         call->request->repeatable = false; /* an abandoned hedge could spend the approval */
         call->second_at_ms = UINT64_MAX;
     }
-    if (slot->reply->error != ERR_OK && slot->reply->text != NULL) {
-        client_text_set_foreign(slot->reply->text);
-    } else {
+    if (slot->reply->error == ERR_OK || slot->reply->text == NULL) {
         client_text_clear(); /* discard any error text from another member */
+    } else if (!client_text_set_denial(err_from_wire(slot->reply->error), slot->reply->denial)) {
+        client_text_set_foreign(slot->reply->text);
     }
     return log_result(call, t, err_from_wire(slot->reply->error));
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "client.pb-c.h"
+#include "client/base/denial.h"
 #include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/link/hedge.h"
@@ -285,10 +286,7 @@ static enum err take_objects(struct client_call *call, const struct client_try *
 
 static enum err core_error(const struct stc_reply *inner, enum err outer)
 {
-    char denial[LIMIT_ERROR_TEXT];
-    if (policy_may_cause(inner->error) && policy_denial_text(inner->number, denial)) {
-        client_text_set_foreign(denial);
-    } else if (inner->error != outer) {
+    if (!client_text_set_denial(inner->error, inner->number) && inner->error != outer) {
         client_text_clear();
     }
     return inner->error;

@@ -34,11 +34,11 @@ t "a key takes the label of a file's second public key" make_key two-2
 t "that file stores nothing" cu_refused 'another key has this label' key import two.pem
 t "the CU imports it under free labels" ring key import two.pem --label free --role cu
 openssl req -x509 -key web-ca.key -subj /CN=web-ca -CA root.crt -CAkey root.key -addext basicConstraints=CA:FALSE -out demoted.crt
-t "the CU cannot replace an intermediate with a leaf" cu_refused 'use --role krco' cert import demoted.crt --replace
+t "the CU cannot replace an intermediate with a leaf" cu_refused 'as the KRCO .--role krco' cert import demoted.crt --replace
 issue peer 5 root
 t "the KRCO stores a peer's certificate" ring cert import peer.crt
 new_key peer && issue peer 9 root
-t "the CU cannot replace it with that of another key" cu_refused 'use --role krco' cert import peer.crt --label peer --replace
+t "the CU cannot replace it with that of another key" cu_refused 'as the KRCO .--role krco' cert import peer.crt --label peer --replace
 t "the KRCO can" ring cert import peer.crt --label peer --replace
 new_key web-ca && issue web-ca 9 root && issue web 9 web-ca && cat web.crt web-ca.crt >chain.pem
 t "the CU renews a leaf whose issuer has a new key" ring cert import chain.pem --replace --role cu

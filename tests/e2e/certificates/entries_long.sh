@@ -64,7 +64,7 @@ store_private() {
 issue hidden 5 root
 t "an application stores a private certificate" store_private
 issue hidden 50 root
-t "a CU cannot replace it" stores_nothing 1 'use --role krco' ring cert import hidden.crt --replace --role cu
+t "a CU cannot replace it" stores_nothing 1 'as the KRCO .--role krco' ring cert import hidden.crt --replace --role cu
 t "the private certificate is replaced" refused_text 0 'removed the old' renews hidden.crt
 t "its successor has its label" has hidden certificate
 t "its successor is private" prints_no hidden p11 -O --type cert
