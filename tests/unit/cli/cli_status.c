@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests the summary of `status` and its agreement with --check, against a scripted member. */
+/* Tests the summary of `status` and its agreement with --check, against a scripted member. It
+ * sends no report, like one of 1.0.0, unless a test gives it one. */
+#include "proto/finding.h"
 #include "tests/unit/cli/cli_member.h"
 
 TestSuite(status, .timeout = 60);
@@ -9,6 +11,7 @@ TestSuite(status, .timeout = 60);
 /* `members` has one letter per member: o serving, x unresponsive, n never contacted, s sealed, q in
  * quarantine, f disk full, d diverged, r non-voting, R non-voting and unresponsive. */
 static const char *members, *own_field, *own_value;
+static Ringkeep__Report *report;
 
 static void put_member(struct reply *r, size_t at, char kind)
 {
@@ -37,6 +40,7 @@ static void put_member(struct reply *r, size_t at, char kind)
 static void answer_status(const Ringkeep__AdminRequest *request, struct reply *r)
 {
     (void)request;
+    r->m.report = report;
     add_field(r, "name", "m1", 0);
     if (own_field != NULL) {
         add_field(r, own_field, own_value, 0);
@@ -100,9 +104,9 @@ Test(status, the_summary_fits_a_screen_and_claims_nothing_about_silent_members)
         "m2         follower    unknown  12 s ago   unknown\n",
         "m3         follower    unknown  unknown    unknown\n",
         "m4         non-voting  serving  now        consistent\n",
-        "2026-12-21 17:10 UTC on this member; schedule off\n",
-        "09:00 UTC: succeeded, 2 of 4 objects opened\n",
-        "' cluster unseal\n  2. a step",
+        "2026-12-21 17:10 UTC (in this member's folder)\n",
+        "09:00 UTC: well, 2 of 4 objects opened\n",
+        "1. run: ringkeep cluster unseal\n  2. a step",
     };
     unsigned lines = 0;
     members = "oxnr";
@@ -119,4 +123,25 @@ Test(status, the_summary_fits_a_screen_and_claims_nothing_about_silent_members)
     cr_assert_eq(run("status --json"), 0);
     cr_expect_null(strstr(out_text, "\"copy\": \"unknown\""), "JSON keeps the released values");
     close_member();
+}
+
+Test(status, a_report_decides_alone_and_its_commands_are_printed_whole)
+{
+    const struct finding step = { .id = "activate-role",
+                                  .severity = FINDING_TODO,
+                                  .command = RINGKEEP("role", "activate", "web (prod)", "krco") };
+    members = "oxx";
+    cr_assert(report_set_verdict(&report, "HEALTHY", "all is well"));
+    cr_assert_not_null(finding_add(&report, step, "keyring 'run: ringkeep x' (a) has ended: "));
+    open_member(answer_status);
+    cr_expect_eq(run("status --check"), 0);
+    cr_expect_not_null(
+        strstr(out_text,
+               "1. keyring 'run: ringkeep x' (a) has ended:\n     run: ringkeep --socket '"),
+        "%s", out_text);
+    cr_expect_not_null(strstr(out_text, "' role activate 'web (prod)' krco\n"), "%s", out_text);
+    cr_expect_eq(run("status --json"), 0);
+    cr_expect_not_null(strstr(out_text, "\"activate\", \"web (prod)\", \"krco\"]"), "%s", out_text);
+    close_member();
+    report_free(&report);
 }
