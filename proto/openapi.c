@@ -222,6 +222,12 @@ static json_t *of_object(const char *description,
 #define OBJECT(description, names, types)                                                          \
     of_object(description, names, types, sizeof(types) / sizeof((types)[0]))
 
+static json_t *with_optional(json_t *object, const char *name)
+{
+    (void)json_object_set_new(json_object_get(object, "properties"), name, of_text(NULL));
+    return object;
+}
+
 /* Restricts a hexadecimal property to between min and max bytes. */
 static json_t *with_size(json_t *object, const char *name, size_t min, size_t max)
 {
@@ -257,8 +263,12 @@ static json_t *schemas(void)
         "NewKeyring",
         OBJECT("a keyring to create; the id is 16 random bytes", keyring, keyring_types), "Verdict",
         OBJECT("a policy change, as evaluated by the core", verdict, verdict_types), "Failure",
-        OBJECT("error is the error's name, code its number, and text the cause and the next step",
-               failure, failure_types),
+        with_optional(
+            OBJECT(
+                "error is the error's name, code its number, text the cause and the next step, and "
+                "refused the purpose of a wrong password",
+                failure, failure_types),
+            "refused"),
         "Policies", "type", "object", "description", "values by policy number",
         "additionalProperties", of_number());
 }

@@ -12,6 +12,7 @@
 #include "base/file.h"
 #include "base/random.h"
 #include "proto/answer_json.h"
+#include "proto/status.h"
 #include "proto/stream.h"
 
 #include <admin.pb-c.h>
@@ -128,7 +129,12 @@ enum err rest_call_reply(struct rest_call *c,
     *reply = message;
     e = err_from_wire((*reply)->error);
     if (e != ERR_OK) {
-        rest_refuse(e, answer_error_text(e, (*reply)->text), out);
+        json_t *failure = answer_json_failure(e, answer_error_text(e, (*reply)->text));
+        const char *refused = status_text(*reply, "refused");
+        if (refused[0] != '\0') {
+            (void)json_object_set_new(failure, "refused", json_string(refused));
+        }
+        reply_json(reply_status(e), failure, out);
         return ERR_REFUSED;
     }
     return ERR_OK;

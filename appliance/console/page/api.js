@@ -8,11 +8,13 @@ const THROTTLED_MS = 500;
 const THROTTLED_ATTEMPTS = 8;
 
 export class Failure extends Error {
-  /** @param {string} error a name from base/err.h, NO_REPLY or SIGNED_OUT @param {string} text @param {string} [field] */
-  constructor(error, text, field) {
+  /** @param {string} error a name from base/err.h, NO_REPLY or SIGNED_OUT @param {string} text @param {string} [field]
+   * @param {string} [refused] the purpose of a wrong password */
+  constructor(error, text, field, refused) {
     super(text);
     this.error = error;
     this.field = field;
+    this.refused = refused;
   }
 }
 
@@ -64,7 +66,7 @@ async function request(url, body, background) {
       dispatchEvent(new Event("signedout"));
       throw new Failure("SIGNED_OUT", "Your session has ended. Sign in again in another tab, then continue here.");
     }
-    if (status !== 429 || attempt === THROTTLED_ATTEMPTS) throw new Failure(reply.error, reply.text, reply.field);
+    if (status !== 429 || attempt === THROTTLED_ATTEMPTS) throw new Failure(reply.error, reply.text, reply.field, reply.refused);
     await sleep(THROTTLED_MS);
   }
 }

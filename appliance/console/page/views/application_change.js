@@ -17,9 +17,8 @@ const OFFICER = "The keyring password is the officer's, from the file that ends 
 
 /** @param {unknown} thrown attributes a wrong password to one of the form's two @returns {never} */
 function blame(thrown) {
-  const { error, message } = asFailure(thrown);
-  const field = message.includes("keyring") ? "password" : "po";
-  throw new Failure(error, message, error.startsWith("PIN_") ? field : undefined);
+  const { error, message, refused } = asFailure(thrown);
+  throw new Failure(error, message, refused || (error.startsWith("PIN_") ? "password" : undefined));
 }
 
 /**

@@ -63,7 +63,7 @@ const cluster = ({ cluster_last_backup: last, cluster_backup_members: members, c
  */
 async function load(background) {
   const status = await read("status", {}, background);
-  const failure = status.findings.find((/** @type {Json} */ { id }) => id === "repair-schedule");
+  const failure = ["repair-schedule", "schedule-failing"].map((id) => status.findings.find((/** @type {Json} */ one) => one.id === id)).find(Boolean);
   return { ...Object.fromEntries(Object.entries(status).filter(([name]) => /backup|drill/.test(name))), failure: failure && failure.detail };
 }
 
