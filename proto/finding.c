@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "admin.pb-c.h"
 #include "base/shell_word.h"
 
 /* The characters of an argument that needs no quotes. */
@@ -170,13 +171,13 @@ bool report_add_note(Ringkeep__Report **report, const char *title, const char *t
     return to != NULL && copy(&to->name, title) && copy(&to->text, text);
 }
 
-bool report_add_member(Ringkeep__Report **report, Ringkeep__MemberVerdict member)
+bool report_add_member(Ringkeep__Report **report, const Ringkeep__MemberVerdict *verdict)
 {
-    const char *state = member.state, *data = member.data;
+    Ringkeep__MemberVerdict member = *verdict;
     member.state = member.data = NULL;
     Ringkeep__MemberVerdict *to =
         create(report) ? APPEND(*report, members, &member, sizeof member) : NULL;
-    return to != NULL && copy(&to->state, state) && copy(&to->data, data);
+    return to != NULL && copy(&to->state, verdict->state) && copy(&to->data, verdict->data);
 }
 
 bool report_set_verdict(Ringkeep__Report **report, const char *verdict, const char *summary)

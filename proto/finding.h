@@ -7,8 +7,12 @@
 
 #include <stdarg.h>
 #include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
 
-#include "admin.pb-c.h"
+typedef struct Ringkeep__Finding Ringkeep__Finding;
+typedef struct Ringkeep__MemberVerdict Ringkeep__MemberVerdict;
+typedef struct Ringkeep__Report Ringkeep__Report;
 
 #define FINDING_TEXT 4096u
 
@@ -44,7 +48,7 @@ Ringkeep__Finding *finding_addv(Ringkeep__Report **report,
                                 va_list arguments) __attribute__((format(printf, 3, 0)));
 /* Add the other parts of a report in the same way. */
 bool report_add_note(Ringkeep__Report **report, const char *title, const char *text);
-bool report_add_member(Ringkeep__Report **report, Ringkeep__MemberVerdict member);
+bool report_add_member(Ringkeep__Report **report, const Ringkeep__MemberVerdict *verdict);
 bool report_set_verdict(Ringkeep__Report **report, const char *verdict, const char *summary);
 void report_free(Ringkeep__Report **report);
 #define REPORT_SCOPED __attribute__((cleanup(report_free))) Ringkeep__Report

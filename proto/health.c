@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "admin.pb-c.h"
 #include "proto/service.h"
 #include "proto/wire.h"
 
@@ -325,7 +326,7 @@ enum err health_judge(const struct health *h, Ringkeep__Report **report)
         v.lacks_core = lacks_core(m);
         v.state = wire_text(state_cell(h, m));
         v.data = wire_text(data_cell(m));
-        REQUIRE(report_add_member(report, v), ERR_NOMEM);
+        REQUIRE(report_add_member(report, &v), ERR_NOMEM);
     }
     const enum state_health level = summarize(h, healthy, summary);
     REQUIRE(report_set_verdict(report, state_health_text(level), summary), ERR_NOMEM);

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "admin.pb-c.h"
 #include "base/utc.h"
 #include "proto/answer_json.h"
 

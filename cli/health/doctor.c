@@ -13,6 +13,7 @@
 #include <jansson.h>
 #include <unistd.h>
 
+#include "admin.pb-c.h"
 #include "base/clock.h"
 #include "base/crypt/x509.h"
 #include "base/file.h"

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "admin.pb-c.h"
 #include "base/clock.h"
 #include "client.pb-c.h"
 #include "proto/wire.h"

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "admin.pb-c.h"
 #include "cli/health/show.h"
 #include "proto/status.h"
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "admin.pb-c.h"
 #include "cli/health/show.h"
 #include "proto/health.h"
 #include "proto/service.h"

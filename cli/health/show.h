@@ -11,6 +11,7 @@
 void show_command(
     struct cli *s, const char *lead, const char *const *words, size_t count, bool is_here);
 /* Makes the report that a member of 1.0.0 does not send (released.c). */
-enum err released_report(const Ringkeep__AdminReply *reply, Ringkeep__Report **report) MUST_USE;
+enum err released_report(const struct Ringkeep__AdminReply *reply,
+                         Ringkeep__Report **report) MUST_USE;
 
 #endif

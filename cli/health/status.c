@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "admin.pb-c.h"
 #include "base/clock.h"
 #include "base/minimum.h"
 #include "base/os/command.h"

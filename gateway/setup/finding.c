@@ -2,6 +2,7 @@
 /* Logs the findings of `check`. */
 #include "gateway/setup/finding.h"
 
+#include "admin.pb-c.h"
 #include "base/log.h"
 
 void setup_finding(struct finding f, const char *format, ...)

@@ -16,12 +16,13 @@ doctor() { at_m1 --config "$DIR/client/ringkeep.conf" client doctor "$@"; }
 decisions() {
     "${@:2}" --json >"$DIR/last" 2>/dev/null
     echo "exit $?"
+    sed -i '2,$d' "$DIR/last" # a failed doctor adds an object for its error
     json "d.get('verdict'), [(f['id'], f['severity'], f['subject'], f['command']) for f in d['$1']]" <"$DIR/last" || return
     [ "$1" != findings ] || ! command -v node >/dev/null || node "$here/tests/console/links.js" "$here/appliance/console/page/advice.js" <"$DIR/last"
 }
 # unchanged PATTERN LIST COMMAND...: the decisions match the pattern, and are the same with other sentences.
 unchanged() {
-    local plain reworded
+    local plain reworded=
     rm -f "$DIR/m1/reword" && plain=$(decisions "${@:2}") && touch "$DIR/m1/reword" && reworded=$(decisions "${@:2}")
     rm -f "$DIR/m1/reword"
     is "$reworded" "$plain" && is "$(json "{'(reworded)' in f['sentence'] for f in d['$2']}" <"$DIR/last")" "{True}" &&

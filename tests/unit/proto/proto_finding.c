@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "admin.pb-c.h"
 #include "proto/finding.h"
 
 TestSuite(finding, .timeout = 60);
