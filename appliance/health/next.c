@@ -464,9 +464,11 @@ static void put_next_tpm(struct admin_request *r, enum tpm_binding binding)
     }
 }
 
-static void put_next_limit(void *r, const char *text)
+static void put_next_limit(void *r, enum capacity_id id, const char *text)
 {
-    admin_step(r, ADVICE("near-limit", NULL, NULL), "%s", text);
+    const char *const *cancel = RINGKEEP("invite", "cancel");
+    admin_step(r, ADVICE_NAMING("near-limit", NULL, id == CAPACITY_INVITES ? cancel : NULL), "%s",
+               text);
 }
 
 /* Names only what stands between this member and the rise. */

@@ -184,7 +184,7 @@ static bool word_event(const struct capacity_event *e, uint64_t now_ms, char *ou
 }
 
 void capacity_each_finding(const struct appliance *a,
-                           void (*put)(void *arg, const char *text),
+                           void (*put)(void *arg, enum capacity_id id, const char *text),
                            void *arg)
 {
     for (enum capacity_id id = 0; id < CAPACITY_COUNT; id++) {
@@ -196,7 +196,7 @@ void capacity_each_finding(const struct appliance *a,
             found = word_event(&a->capacity.event[id], clock_boot_ms(a->clock), text, sizeof text);
         }
         if (found) {
-            put(arg, text);
+            put(arg, id, text);
         }
     }
 }

@@ -43,7 +43,7 @@ const char *capacity_explain_request(struct appliance *a,
                                      const uint8_t *keyring_id);
 /* Calls `put` for each limit that is near, or was reached recently. */
 void capacity_each_finding(const struct appliance *a,
-                           void (*put)(void *arg, const char *text),
+                           void (*put)(void *arg, enum capacity_id id, const char *text),
                            void *arg);
 
 #endif
