@@ -15,13 +15,13 @@ ADMIN_DIRECTORIES = ("account", "admin", "admin_listener", "audit", "command", "
 STRING = r'"(?:[^"\\]|\\.)*"'
 TOKEN = re.compile(rf"{STRING}|'(?:[^'\\]|\\.)+'|[(),]|[^\"'(),]+")
 # The index of each function's message argument. Later arguments may hold further parts of the message.
-PRINTERS = {"cli_error": 2, "failure_set": 2, "notice": 1, "fault": 1, "doctor_add_finding": 5, "loss_add_sign": 1,
+PRINTERS = {"cli_error": 2, "failure_set": 2, "notice": 1, "fault": 1, "doctor_add_finding": 3, "loss_add_sign": 1,
             "cli_warning": 1, "cli_note": 1, "cli_remark": 1, "fprintf": 1, "screen_printf": 1}
 # What precedes the format of these functions. cli/cli.h has a macro with the same name for each.
 PREFIXES = {"cli_warning": "ringkeep: warning: ", "cli_note": "ringkeep: note: ", "cli_remark": "ringkeep: "}
 REFUSES = {"admin_fail": 2, "send_failure": 2, "begin_zeroize": 2}
 MIN_MATCH = 10  # characters that a row must share with a message to cover it
-NO_REFUSAL = r"\b(?:admin_text|admin_core|admin_propose|admin_preview|log_\w+)\("
+NO_REFUSAL = r"\b(?:admin_text|admin_step|admin_core|admin_propose|admin_preview|log_\w+)\("
 
 
 class Message(NamedTuple):
@@ -74,7 +74,7 @@ def of_shell(path: Path) -> Iterator[Message]:
     text = re.sub(r"\bCLI_(WARNING|NOTE|REMARK)\b", lambda m: f'"{PREFIXES[m[0].lower()]}"', source_text(path))
     for call in re.finditer(rf"\b({'|'.join(PRINTERS)})\(", text):
         given = arguments(text, call.end())
-        if "DOCTOR_OK, ERR_OK" in ", ".join(a.strip() for a in given) or (call[1].endswith("printf") and not given[0].endswith("err")):
+        if "DOCTOR_OK(" in ", ".join(a.strip() for a in given) or (call[1].endswith("printf") and not given[0].endswith("err")):
             continue
         line = text.count("\n", 0, call.start()) + 1
         for i, argument in enumerate(given[PRINTERS[call[1]]:]):
