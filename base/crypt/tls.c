@@ -48,6 +48,7 @@ struct tls_conn {
     bool resumable;       /* if set, check_dates rechecks the peer's certificate */
     bool checked;         /* the handshake is done, and so are our own checks */
     bool broken;
+    enum tls_fault fault;
     char reason[160];
 };
 
@@ -426,6 +427,32 @@ const char *tls_group_name(unsigned number)
     return "unknown";
 }
 
+static enum tls_fault fault_of(long verdict, unsigned long error)
+{
+    switch (verdict) {
+        case X509_V_ERR_CERT_NOT_YET_VALID: return TLS_FAULT_EARLY;
+        case X509_V_ERR_CERT_HAS_EXPIRED: return TLS_FAULT_EXPIRED;
+        case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
+        case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
+        case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
+        case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
+        case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
+        case X509_V_ERR_CERT_SIGNATURE_FAILURE: return TLS_FAULT_OTHER_CA;
+        default: break;
+    }
+    switch (ERR_GET_LIB(error) == ERR_LIB_SSL ? ERR_GET_REASON(error) : 0) {
+        case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED: return TLS_FAULT_EXPIRED;
+        case SSL_R_TLSV1_ALERT_UNKNOWN_CA: return TLS_FAULT_UNTRUSTED;
+        case SSL_R_WRONG_VERSION_NUMBER: return TLS_FAULT_NOT_TLS;
+        default: return TLS_FAULT_OTHER;
+    }
+}
+
+enum tls_fault tls_fault(const struct tls_conn *c)
+{
+    return c == NULL ? TLS_FAULT_OTHER : c->fault;
+}
+
 static enum err fail_connection(struct tls_conn *c, const char *why)
 {
     const long verdict = SSL_get_verify_result(c->ssl);
@@ -436,6 +463,7 @@ static enum err fail_connection(struct tls_conn *c, const char *why)
     }
     (void)snprintf(c->reason, sizeof(c->reason), "%s: %s%s%s", why,
                    text == NULL ? "no reason given" : text, *second == '\0' ? "" : ": ", second);
+    c->fault = fault_of(verdict, ERR_peek_last_error());
     c->broken = true;
     return ERR_TLS;
 }

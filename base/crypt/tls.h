@@ -98,5 +98,15 @@ unsigned tls_group(struct tls_conn *c);
 const char *tls_group_name(unsigned number); /* "unknown" for 0 and others that we never offer */
 /* Returns the reason for the last failure, for logs. The string is static or owned by c. */
 const char *tls_reason(struct tls_conn *c);
+/* The kind of that failure, for programs. c may be NULL. */
+enum tls_fault {
+    TLS_FAULT_OTHER,
+    TLS_FAULT_EARLY,     /* the peer's certificate is not yet valid */
+    TLS_FAULT_EXPIRED,   /* its certificate has expired, or it says so of ours */
+    TLS_FAULT_OTHER_CA,  /* none of our CAs has signed its certificate */
+    TLS_FAULT_UNTRUSTED, /* it does not know our CA */
+    TLS_FAULT_NOT_TLS,
+};
+enum tls_fault tls_fault(const struct tls_conn *c);
 
 #endif

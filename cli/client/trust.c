@@ -47,7 +47,7 @@ static enum err ask(const struct client_config *f,
     hello.minor = PROTOCOL_MINOR;
     hello.has_trust = hello.trust = 1;
     TRY(tls_context_open(&options, &tls));
-    enum err e = client_conn_open(tls, address, deadline_ms, &conn);
+    enum err e = client_conn_open(tls, address, deadline_ms, &conn, NULL);
     if (e == ERR_OK) {
         e = client_conn_exchange(conn, FRAME_HELLO, &hello, deadline_ms, arena, reply);
     }

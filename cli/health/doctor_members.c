@@ -41,39 +41,27 @@ static void add_address(struct visit *v, const char *address, bool listed)
     }
 }
 
-/* Returns advice for the text of a TLS error. */
-static const char *advise_tls(const char *reason)
-{
-    static const char other_ca[] = "ca.crt does not belong to this cluster: register this client "
-                                   "again, or after a CA rotation run ringkeep client trust";
-    static const struct {
-        const char *word, *advice;
-    } table[] = {
-        { "not yet valid", "check the clocks of this machine and the member" },
-        { "expired", "check this machine's clock; if it is right, the certificate has expired: "
-                     "register this client again" },
-        { "unknown ca", "the member does not trust this client's CA, so it belongs to another "
-                        "cluster; register this client there" },
-        { "self-signed", other_ca },
-        { "self signed", other_ca },
-        { "issuer", other_ca },
-        { "signature", other_ca },
-        { "wrong version", "this port is not a Ringkeep client listener: the default is 1792" },
-    };
-    for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
-        if (strstr(reason, table[i].word) != NULL) {
-            return table[i].advice;
-        }
-    }
-    return "check that this is the cluster's client listener (port 1792); if so, register this "
-           "client again";
-}
+static const char *const tls_advice[] = {
+    [TLS_FAULT_OTHER] = "check that this is the cluster's client listener (port 1792); if so, "
+                        "register this client again",
+    [TLS_FAULT_EARLY] = "check the clocks of this machine and the member",
+    [TLS_FAULT_EXPIRED] = "check this machine's clock; if it is right, the certificate has "
+                          "expired: register this client again",
+    [TLS_FAULT_OTHER_CA] = "ca.crt does not belong to this cluster: register this client again, or "
+                           "after a CA rotation run ringkeep client trust",
+    [TLS_FAULT_UNTRUSTED] = "the member does not trust this client's CA, so it belongs to another "
+                            "cluster; register this client there",
+    [TLS_FAULT_NOT_TLS] = "this port is not a Ringkeep client listener: the default is 1792",
+};
 
-static void report_unreached(struct doctor *d, enum err e, const char *address)
+static void report_unreached(struct doctor *d,
+                             enum err e,
+                             enum tls_fault fault,
+                             const char *address)
 {
     const char *text = client_text_get();
     if (e == ERR_TLS) {
-        doctor_add_finding(d, e, DOCTOR_FAIL("tls", address, advise_tls(text), NULL), "%s", text);
+        doctor_add_finding(d, e, DOCTOR_FAIL("tls", address, tls_advice[fault], NULL), "%s", text);
     } else {
         doctor_add_finding(
             d, ERR_UNREACHABLE,
@@ -186,7 +174,7 @@ static void send_hello(struct visit *v, struct client_conn *conn, const char *ad
     enum err e = client_conn_exchange(conn, FRAME_HELLO, &hello, client_now_ms() + LIMIT_REQUEST_MS,
                                       &arena, &reply);
     if (e != ERR_OK) {
-        report_unreached(v->d, e, address);
+        report_unreached(v->d, e, tls_fault(conn->tls), address);
         return;
     }
     v->reached++;
@@ -223,11 +211,12 @@ static void send_hello(struct visit *v, struct client_conn *conn, const char *ad
 static void visit_one(struct visit *v, const char *address)
 {
     struct client_conn *conn = NULL;
+    enum tls_fault fault = TLS_FAULT_OTHER;
     client_text_clear();
     const enum err e =
-        client_conn_open(v->d->tls, address, client_now_ms() + LIMIT_CONNECT_MS, &conn);
+        client_conn_open(v->d->tls, address, client_now_ms() + LIMIT_CONNECT_MS, &conn, &fault);
     if (e != ERR_OK) {
-        report_unreached(v->d, e, address);
+        report_unreached(v->d, e, fault, address);
         return;
     }
     send_hello(v, conn, address);

@@ -426,7 +426,8 @@ enum err client_conn_watch(struct client_conn *c, os_poller poller)
 enum err client_conn_open(struct tls_context *tls,
                           const char *address,
                           uint64_t deadline_ms,
-                          struct client_conn **out)
+                          struct client_conn **out,
+                          enum tls_fault *fault)
 {
     struct client_conn *c = NULL;
     const uint64_t begun_ms = client_now_ms();
@@ -446,6 +447,9 @@ enum err client_conn_open(struct tls_context *tls,
     }
     if (e != ERR_OK) {
         client_text_set("%s", c->why);
+        if (fault != NULL) {
+            *fault = tls_fault(c->tls);
+        }
         client_conn_close(c, false);
         return e;
     }

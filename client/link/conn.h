@@ -145,7 +145,8 @@ enum err client_conn_frame(struct client_conn *c, struct frame *out) MUST_USE;
 enum err client_conn_open(struct tls_context *tls,
                           const char *address,
                           uint64_t deadline_ms,
-                          struct client_conn **out) MUST_USE;
+                          struct client_conn **out,
+                          enum tls_fault *fault /* of a failure; may be NULL */) MUST_USE;
 /* Sends a message and waits for its reply. ERR_OK means that a well-formed, matching reply arrived,
  * even if it carries an error. An I/O or protocol failure breaks the connection. */
 enum err client_conn_exchange(struct client_conn *c,

@@ -74,7 +74,7 @@ static bool is_blamed(const struct client_conn *conn, enum err e)
 
 static void fail_all(struct ringkeep_client *c, struct client_conn *conn, enum err e)
 {
-    client_trust_note(&c->trust, conn->why);
+    c->trust.other_ca = c->trust.other_ca || tls_fault(conn->tls) == TLS_FAULT_OTHER_CA;
     if (conn->error == ERR_OK) {
         conn->error = e;
         if (is_blamed(conn, e)) {

@@ -101,12 +101,6 @@ struct tls_context *client_trust_context(struct ringkeep_client *c)
     return c->tls;
 }
 
-void client_trust_note(struct client_trust *t, const char *why)
-{
-    t->other_ca = t->other_ca || strstr(why, "signed certificate") != NULL ||
-                  strstr(why, "issuer certificate") != NULL;
-}
-
 void client_trust_advise(const struct client_trust *t)
 {
     char last[128];

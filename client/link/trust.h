@@ -34,9 +34,8 @@ enum err client_trust_copy(struct ringkeep_client *c, const struct ringkeep_clie
 struct tls_context *client_trust_context(struct ringkeep_client *c);
 /* Returns when to renew a ticket that arrived at got_ms (clock_boot_ms). */
 uint64_t client_trust_refresh_at(const struct client_trust *t, uint64_t got_ms);
-/* Remember a handshake that failed on an unknown CA, and add advice to a failed call's text. The
+/* Adds advice to a failed call's text if a handshake has failed on an unknown CA. The
  * last error alone may not show it, as it may come from a member that only refused to connect. */
-void client_trust_note(struct client_trust *t, const char *why);
 void client_trust_advise(const struct client_trust *t);
 /* Applies the CA rotation data in a hello reply. An error closes the connection. */
 enum err client_trust_follow(struct ringkeep_client *c,

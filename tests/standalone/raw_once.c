@@ -102,7 +102,8 @@ static void end_line(struct line *line)
 static enum err begin_line(struct ringkeep_client *c, unsigned member, struct line *line)
 {
     *line = (struct line){ 0 };
-    TRY(client_conn_open(c->tls, address[member], client_now_ms() + LIMIT_CONNECT_MS, &line->conn));
+    TRY(client_conn_open(c->tls, address[member], client_now_ms() + LIMIT_CONNECT_MS, &line->conn,
+                         NULL));
     enum err e = send_hello(line->conn);
     e = e == ERR_OK ? show_ticket(c, line) : e;
     if (e != ERR_OK) {
