@@ -31,9 +31,6 @@
 
 #define SOON_S (30 * DAY_S)
 
-#define REGISTER_ADVICE                                                                            \
-    "correct the file, or have an administrator run this on a member: ringkeep client register "   \
-    "NAME --out DIR"
 #define REGISTER_AGAIN_ADVICE                                                                      \
     "register this client again, on a member: ringkeep client revoke NAME; ringkeep "              \
     "client register NAME --out DIR; ringkeep keyring assign KEYRING NAME; then use the "          \
@@ -67,6 +64,16 @@ void doctor_add_finding(struct doctor *d, enum err e, struct finding f, const ch
 
 /* -- files ---------------------------------------------------------------------------- */
 
+static void report_configuration(struct doctor *d, const char *text)
+{
+    doctor_add_finding(d, ERR_CONFIG,
+                       DOCTOR_FAIL("configuration", "configuration",
+                                   "correct the file, or have an administrator run this on a "
+                                   "member: ringkeep client register NAME --out DIR",
+                                   RINGKEEP("client", "register", "NAME", "--out", "DIR")),
+                       "%s", text);
+}
+
 /* Reads the configuration of d->cluster. Returns ERR_NOTFOUND, without a finding, if the file has
  * no such cluster. */
 static enum err check_configuration(struct doctor *d, const char *path)
@@ -77,10 +84,7 @@ static enum err check_configuration(struct doctor *d, const char *path)
         doctor_add_finding(d, ERR_OK, DOCTOR_OK("configuration", "configuration"), "%s [%s]", path,
                            d->config.section);
     } else if (e != ERR_NOTFOUND) {
-        doctor_add_finding(d, ERR_CONFIG,
-                           DOCTOR_FAIL("configuration", "configuration", REGISTER_ADVICE,
-                                       RINGKEEP("client", "register", "NAME", "--out", "DIR")),
-                           "%s", text);
+        report_configuration(d, text);
     } else if (access(path, F_OK) != 0) {
         doctor_add_finding(d, ERR_CONFIG,
                            DOCTOR_FAIL("configuration", "configuration",
@@ -157,7 +161,6 @@ static void check_dates(struct doctor *d,
 {
     const char *what = r->what;
     int64_t since = 0, left = 0;
-    long long minutes = 0;
     const uint64_t now = clock_wall_s(clock_system());
     if (x509_cert_since_s(der, now, &since) != ERR_OK ||
         x509_cert_remaining_s(der, now, &left) != ERR_OK) {
@@ -171,13 +174,12 @@ static void check_dates(struct doctor *d,
             "%s is dated %lld minutes ahead; Ringkeep accepts that, other applications do not",
             path, (long long)(1 - since / 60));
     } else if (since < 0) {
-        minutes = 1 - since / 60;
         doctor_add_finding(
             d, ERR_CONFIG,
             DOCTOR_FAIL("certificate-early", what,
                         "set this machine's clock; if it is right, register this client again",
                         NULL),
-            "%s is not valid for another %lld minutes", path, minutes);
+            "%s is not valid for another %lld minutes", path, (long long)(1 - since / 60));
     } else if (left <= 0) {
         doctor_add_finding(d, ERR_CONFIG, DOCTOR_FAIL("certificate-expired", what, r->over, NULL),
                            "%s expired %lld days ago", path, (long long)(-left / DAY_S));
@@ -362,11 +364,7 @@ static void check_login(struct doctor *d,
         errno == EACCES) {
         advice = os_wording.give_directory;
     } else if (e != ERR_IDENTITY && e != ERR_CONFIG) {
-        if (e == ERR_SUITE) {
-            advice = "upgrade this host to OpenSSL 3.5";
-        } else {
-            advice = "see the members above";
-        }
+        advice = e == ERR_SUITE ? "upgrade this host to OpenSSL 3.5" : "see the members above";
     }
     doctor_add_finding(d, e, DOCTOR_FAIL("login", "login", advice, NULL),
                        "applications cannot log in: %s", why[0] != '\0' ? why : err_text(e));
@@ -439,7 +437,7 @@ static void check_keyrings(struct doctor *d, const char *path)
 
 /* -- the report -- */
 
-static void show_json(struct doctor *d)
+static json_t *result_of(const struct doctor *d)
 {
     json_t *rows = json_array();
     for (unsigned i = 0; i < d->count; i++) {
@@ -450,17 +448,21 @@ static void show_json(struct doctor *d)
                                                     "text", f->sentence, "advice", f->detail,
                                                     "error", err_name(d->about[i].error)));
     }
-    output_json(d->s, json_pack("{s:b,s:o,s:o}", "ok", d->verdict == ERR_OK, "rows", rows,
-                                "findings", answer_json_findings(d->report)));
+    json_t *result =
+        d->verdict == ERR_OK ? json_object() : answer_json_failure(d->verdict, cli_last_error());
+    (void)json_object_set_new(result, "rows", rows);
+    (void)json_object_set_new(result, "findings", answer_json_findings(d->report));
+    return result;
 }
 
-static void show_text(struct doctor *d)
+static void show_text(struct cli *s, const void *arg)
 {
+    const struct doctor *d = arg;
     for (unsigned i = 0; i < d->count; i++) {
         const Ringkeep__Finding *f = d->report->findings[i];
-        (void)fprintf(d->s->out, "%-4s  %-14s  %s\n", grades[f->severity], f->subject, f->sentence);
+        (void)fprintf(s->out, "%-4s  %-14s  %s\n", grades[f->severity], f->subject, f->sentence);
         if (f->detail[0] != '\0') {
-            (void)fprintf(d->s->out, "      %-14s  -> %s\n", "", f->detail);
+            (void)fprintf(s->out, "      %-14s  -> %s\n", "", f->detail);
         }
     }
 }
@@ -494,10 +496,7 @@ static void check_all(struct doctor *d)
 {
     char text[1536], path[CLIENT_PATH];
     if (client_config_find(d->s->options.config, path, text, sizeof(text)) != ERR_OK) {
-        doctor_add_finding(d, ERR_CONFIG,
-                           DOCTOR_FAIL("configuration", "configuration", REGISTER_ADVICE,
-                                       RINGKEEP("client", "register", "NAME", "--out", "DIR")),
-                           "%s", text);
+        report_configuration(d, text);
         return;
     }
     doctor_as_owner(d, path, check_clusters);
@@ -512,8 +511,13 @@ enum err cli_client_doctor(struct cli *s)
         e = doctor_compare_group(&d, s->argument[0]);
     }
     if (e == ERR_OK) {
-        (s->options.json ? show_json : show_text)(&d);
+        output_section(s, show_text, &d);
+        if (d.verdict != ERR_OK) { /* returning it would print a second JSON object */
+            d.verdict = cli_error(s, d.verdict, "%s", syserr_text(d.verdict));
+            s->code = cli_exit_code(d.verdict);
+        }
+        e = output_layout(s, result_of(&d), NULL);
     }
     report_free(&d.report);
-    return e == ERR_OK ? d.verdict : e;
+    return e;
 }

@@ -43,6 +43,8 @@ t "m2's status shows the key exchange of all peer links" wait_ok 30 "they are th
 fresh
 sed -i 's/^state = /stat = /' "$sick/ringkeep.conf"
 t "the doctor names an unknown setting and its line" reports 2 'ringkeep.conf:[0-9]+.*stat'
+one_failure() { is "$(doctor "$sick" --json 2>/dev/null | json 'd["ok"], d["code"] != 0, d["findings"][0]["id"]')" "$1"; }
+t "a failure is one JSON object, with the findings" one_failure "(False, True, 'configuration')"
 t "the doctor says who registers a client, and where" reports 2 'an administrator run this on a member'
 fresh
 printf 'discovery = no\r\n' | iconv -t UTF-16LE >>"$sick/ringkeep.conf"
