@@ -200,9 +200,10 @@ enum err line_expand(
         const char *name = choose(w->word[position], found, count);
         if (name == NULL) {
             (void)snprintf(text, text_size, "'%.64s' %s", w->word[position],
-                           count == 0 ? LINE_UNKNOWN : "is ambiguous: ");
+                           count == 0 ? "is not a command that you may use here"
+                                      : "is ambiguous: ");
             list(found, count, text, text_size);
-            return ERR_USAGE;
+            return count == 0 ? ERR_NOTFOUND : ERR_USAGE;
         }
         memmove(expanded[position], name, strlen(name) + 1);
         w->word[position] = expanded[position];

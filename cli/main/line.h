@@ -14,7 +14,6 @@
 #include "client/base/limits.h"
 
 #define LINE_WORDS 64u
-#define LINE_UNKNOWN "is not a command that you may use here"
 
 struct line_words {
     char text[LIMIT_SHELL_LINE + 1];
@@ -29,7 +28,7 @@ enum err line_split(const char *line, struct line_words *out, const char **why) 
 /* Whether the user may use this command. */
 typedef bool (*line_may_cb)(const void *arg, const char *command);
 /* Expands an abbreviated command, such as "mem li", ignoring case. Returns ERR_USAGE with a message
- * if several commands match or, ending in LINE_UNKNOWN, if none does. */
+ * if several commands match, and ERR_NOTFOUND with one if none does. */
 enum err line_expand(
     struct line_words *w, line_may_cb may, const void *arg, char *text, size_t text_size) MUST_USE;
 /* Collects up to `capacity` distinct completions of the line's last word, and returns their

@@ -97,10 +97,13 @@ static int end_line(const struct shell_session *p, const struct line_words *w, e
 }
 
 /* Reports an unknown or ambiguous command, with a suggestion for an unknown one. */
-static enum err refuse_words(struct shell_session *p, const struct line_words *w, const char *why)
+static enum err refuse_words(struct shell_session *p,
+                             const struct line_words *w,
+                             enum err e,
+                             const char *why)
 {
     char suggestion[LIMIT_NAME];
-    if (strstr(why, LINE_UNKNOWN) != NULL &&
+    if (e == ERR_NOTFOUND &&
         suggest_command((const char *const *)w->word, w->count, may, p, suggestion)) {
         return cli_error(p->s, ERR_USAGE, "%s; did you mean '%s'?", why, suggestion);
     }
@@ -136,9 +139,10 @@ static int run_words(struct shell_session *p, struct line_words *w)
     memmove(command_words.word, w->word + (helps ? 1 : 0),
             (LINE_WORDS - 1) * sizeof(command_words.word[0]));
     command_words.count = w->count - (helps ? 1 : 0);
-    if (!(helps && help_is_page(command_words.word[0])) &&
-        line_expand(&command_words, may, p, text, sizeof(text)) != ERR_OK) {
-        return end_line(p, w, refuse_words(p, &command_words, text));
+    const bool is_page = helps && help_is_page(command_words.word[0]);
+    const enum err e = is_page ? ERR_OK : line_expand(&command_words, may, p, text, sizeof(text));
+    if (e != ERR_OK) {
+        return end_line(p, w, refuse_words(p, &command_words, e, text));
     }
     argv[0] = name;
     argv[1] = help; /* replaced unless the line asks for help */

@@ -253,7 +253,8 @@ Test(help, the_shell_of_an_account_never_acts_as_a_client)
     static const char *const lines[] = { "key delete web tls", "doctor", "keyring password web" };
     for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
         cr_expect_eq(run_confined(lines[i]), 2);
-        cr_expect_not_null(strstr(captured_err, LINE_UNKNOWN), "%s", captured_err);
+        cr_expect_not_null(strstr(captured_err, "is not a command that you may use here"), "%s",
+                           captured_err);
     }
     close_member();
 }

@@ -75,7 +75,7 @@ Test(cli_line, a_unique_prefix_expands_to_a_permitted_command)
     cr_expect_str_eq(w.word[1], "list");
     cr_expect_str_eq(w.word[2], "x");
     cr_assert_eq(split("keyr create"), ERR_OK);
-    cr_expect_eq(line_expand(&w, read_only, NULL, text, sizeof(text)), ERR_USAGE,
+    cr_expect_eq(line_expand(&w, read_only, NULL, text, sizeof(text)), ERR_NOTFOUND,
                  "this one may not");
     cr_assert_eq(split("s"), ERR_OK);
     cr_expect_eq(line_expand(&w, read_only, NULL, text, sizeof(text)), ERR_OK);
