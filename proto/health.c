@@ -13,28 +13,21 @@ struct problem {
 };
 
 static const struct {
-    struct problem problem;
-    bool critical, stops_service;
+    const char *id, *sentence;
+    enum { WARNS, ENDANGERS_DATA, STOPS_SERVICE } effect;
 } faults[HEALTH_FAULTS] = {
-    [HEALTH_TAMPER] = { { "tampered", "tamper response keeps this member out of service" },
-                        true,
-                        true },
-    [HEALTH_SELF_TEST] = { { "self-test-failed", "the core failed its self-test" }, true, true },
-    [HEALTH_LISTENER] = { { "listener-closed", "the client listener is closed" }, true, true },
-    [HEALTH_TLS] = { { "no-connections", "clients cannot connect" }, true, true },
-    [HEALTH_LOGINS] = { { "no-logins", "clients cannot log in" }, true, true },
-    [HEALTH_RESTARTING] = { { "restarting", "a process of this member keeps restarting" },
-                            false,
-                            false },
-    [HEALTH_RELOAD] = { { "reload-failed", "the last reload of the configuration did not succeed" },
-                        false,
-                        false },
-    [HEALTH_SCHEDULE] = { { "schedule-failing", "the backup schedule does not work" },
-                          false,
-                          false },
-    [HEALTH_SCRUB] = { { "scrub-damage", "scrubbing found damage in this member's store" },
-                       true,
-                       false },
+    [HEALTH_TAMPER] = { "tampered", "tamper response keeps this member out of service",
+                        STOPS_SERVICE },
+    [HEALTH_SELF_TEST] = { "self-test-failed", "the core failed its self-test", STOPS_SERVICE },
+    [HEALTH_LISTENER] = { "listener-closed", "the client listener is closed", STOPS_SERVICE },
+    [HEALTH_TLS] = { "no-connections", "clients cannot connect", STOPS_SERVICE },
+    [HEALTH_LOGINS] = { "no-logins", "clients cannot log in", STOPS_SERVICE },
+    [HEALTH_RESTARTING] = { "restarting", "a process of this member keeps restarting", WARNS },
+    [HEALTH_RELOAD] = { "reload-failed", "the last reload of the configuration did not succeed",
+                        WARNS },
+    [HEALTH_SCHEDULE] = { "schedule-failing", "the backup schedule does not work", WARNS },
+    [HEALTH_SCRUB] = { "scrub-damage", "scrubbing found damage in this member's store",
+                       ENDANGERS_DATA },
 };
 
 /* -- problems ------------------------------------------------------------------------------ */
@@ -78,7 +71,7 @@ static bool is_stopped(const struct health *h)
 {
     bool stopped = state_problem(h).id != NULL;
     for (enum health_fault f = 0; f < HEALTH_FAULTS; f++) {
-        stopped = stopped || (h->fault[f] && faults[f].stops_service);
+        stopped = stopped || (h->fault[f] && faults[f].effect == STOPS_SERVICE);
     }
     return stopped;
 }
@@ -159,9 +152,8 @@ static enum err add_problems(const struct health *h, Ringkeep__Report **to)
     }
     for (enum health_fault i = 0; i < HEALTH_FAULTS; i++) {
         const struct finding f =
-            about(h->name, faults[i].problem.id, faults[i].critical, h->detail[i]);
-        REQUIRE(!h->fault[i] || finding_add(to, f, "%s", faults[i].problem.sentence) != NULL,
-                ERR_NOMEM);
+            about(h->name, faults[i].id, faults[i].effect != WARNS, h->detail[i]);
+        REQUIRE(!h->fault[i] || finding_add(to, f, "%s", faults[i].sentence) != NULL, ERR_NOMEM);
     }
     for (unsigned i = 0; i < h->count; i++) {
         TRY(add_member_problems(h, &h->member[i], to));
@@ -283,10 +275,7 @@ static enum state_health health_of(const struct quorum *q, bool healthy, bool wr
     if (q->serving == 0) {
         return STATE_HEALTH_UNAVAILABLE;
     }
-    if (writable) {
-        return STATE_HEALTH_DEGRADED;
-    }
-    return STATE_HEALTH_CRITICAL;
+    return writable ? STATE_HEALTH_DEGRADED : STATE_HEALTH_CRITICAL;
 }
 
 /* For example "demo: DEGRADED, 2 of 3 members serve; one more failure stops writes". */

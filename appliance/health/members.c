@@ -50,7 +50,7 @@ static const char *role_text(const struct cluster_member *m,
 }
 
 /* The state of a member that does not answer is unknown. */
-static enum state_member member_state(const struct cluster_member *m, bool authorized)
+static enum state_member member_state(const struct cluster_member *m)
 {
     if (!m->self && !m->alive) {
         return STATE_MEMBER_UNREACHED;
@@ -60,7 +60,7 @@ static enum state_member member_state(const struct cluster_member *m, bool autho
     }
     /* With these faults a peer denies being authorized, so that clients avoid it. */
     const bool avoided = m->service == SERVICE_SMK || (!m->self && m->service == SERVICE_STALLED);
-    if (authorized || avoided) {
+    if (m->authorized || avoided) {
         return STATE_MEMBER_AUTHORIZED;
     }
     return STATE_MEMBER_SEALED;
@@ -199,7 +199,7 @@ static void put_service(struct admin_request *r,
                         const struct cluster_member *m,
                         const struct cluster_member *all)
 {
-    char network[STATUS_NETWORK];
+    char network[HEALTH_TEXT];
     const bool faulty = status_describe_network(m, all, network);
     const char *service = service_fault_text(m->service);
     if (!m->self && !m->alive) {
@@ -214,15 +214,14 @@ static void put_service(struct admin_request *r,
 static void put_member(struct admin_request *r,
                        const struct cluster_member *all,
                        unsigned count,
-                       unsigned at,
-                       bool authorized)
+                       unsigned at)
 {
     const struct cluster_member *m = &all[at];
     char votes[64], links[STATUS_NAMES], algorithms[32], restarting[LAUNCHER_REPORT_TEXT];
     admin_text(r, "name", m->name);
     admin_hex(r, "id", bytes_of(m->member_id, ID_SIZE));
     admin_text(r, "role", role_text(m, all, count));
-    admin_text(r, "state", state_member_text(member_state(m, authorized)));
+    admin_text(r, "state", state_member_text(member_state(m)));
     admin_text(r, "alive", m->self || m->alive ? "yes" : "no");
     admin_number(r, "applied", m->applied_index);
     admin_number(r, "last", m->last_index);
@@ -290,31 +289,36 @@ static void note_problem(struct status_tally *t, const struct cluster_member *m)
     }
 }
 
-/* Fills in what the other members report in their heartbeats. */
-static void complete_self(const struct appliance *a, struct cluster_member *m, uint32_t service)
+/* Lists the members, and fills in for this one what the others report in their heartbeats. */
+static unsigned read_members(struct appliance *a,
+                             struct cluster_member all[LIMIT_MEMBERS],
+                             uint32_t service)
 {
     struct replica_status raft = { 0 };
     const struct cluster_core *core = core_port_cluster(a->port);
+    const unsigned count = cluster_members(a->cluster, all, LIMIT_MEMBERS);
     cluster_replica_status(a->cluster, &raft);
-    m->service = service;
-    m->applied_index = raft.visible_index;
-    m->last_index = raft.last_index;
-    m->authorized = core->authorized(core->impl);
+    for (struct cluster_member *m = all; m < all + count; m++) {
+        if (m->self) {
+            m->service = service;
+            m->applied_index = raft.visible_index;
+            m->last_index = raft.last_index;
+            m->authorized = core->authorized(core->impl);
+        }
+    }
+    return count;
 }
 
 void status_read_members(struct appliance *a, struct health *h)
 {
     struct cluster_member members[LIMIT_MEMBERS];
-    h->count = cluster_members(a->cluster, members, LIMIT_MEMBERS);
+    h->count = read_members(a, members, service_check(a));
     for (unsigned i = 0; i < h->count; i++) {
-        struct cluster_member *m = &members[i];
+        const struct cluster_member *m = &members[i];
         struct health_member *to = &h->member[i];
-        if (m->self) {
-            complete_self(a, m, service_check(a));
-        }
         *to = (struct health_member){ .self = m->self,
                                       .alive = m->self || m->alive,
-                                      .state = member_state(m, m->authorized),
+                                      .state = member_state(m),
                                       .disk = disks[m->space],
                                       .copy = copy_state(a, m),
                                       .votes = votes_state(m),
@@ -335,36 +339,27 @@ void status_read_members(struct appliance *a, struct health *h)
 void status_put_members(struct admin_request *r, struct status_tally *t)
 {
     struct cluster_member members[LIMIT_MEMBERS];
-    const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
     *t = (struct status_tally){ .service = service_check(r->a) };
+    const unsigned count = read_members(r->a, members, t->service);
     note_versions(t, members, count);
     for (unsigned i = 0; i < count; i++) {
-        struct cluster_member *m = &members[i];
+        const struct cluster_member *m = &members[i];
         const bool voter = m->vote == REPLICA_VOTER;
         const bool alive = voter && (m->self || m->alive);
-        if (voter) {
-            t->voters++;
-        }
-        if (!voter && !m->non_voting) {
-            t->standbys++;
-        }
+        t->voters += voter;
+        t->standbys += !voter && !m->non_voting;
+        t->alive += alive;
+        t->behind += alive && m->rollback == REPLICA_ROLLBACK_BEHIND;
         t->is_copy = t->is_copy || m->network.is_copy;
         note_problem(t, m);
         if (voter) {
             memcpy(t->voter, m->name, sizeof t->voter);
         }
-        if (alive) {
-            t->alive++;
-        }
-        if (alive && m->rollback == REPLICA_ROLLBACK_BEHIND) {
-            t->behind++;
-        }
         if (m->self) {
-            complete_self(r->a, m, t->service);
             admin_text(r, "role", role_text(m, members, count));
         }
         admin_row_begin(r);
-        put_member(r, members, count, i, m->authorized);
+        put_member(r, members, count, i);
         admin_row_end(r);
     }
     status_put_network(r, members, count);
@@ -376,13 +371,10 @@ static void show_member(struct admin_request *r)
     if (!admin_find_member(r, &wanted)) {
         return;
     }
-    const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
+    const unsigned count = read_members(r->a, members, service_check(r->a));
     for (unsigned i = 0; i < count; i++) {
-        if (members[i].self) {
-            complete_self(r->a, &members[i], service_check(r->a));
-        }
         if (members[i].raft_id == wanted.raft_id) {
-            put_member(r, members, count, i, members[i].authorized);
+            put_member(r, members, count, i);
         }
     }
     admin_text(r, "peer", wanted.peer_address);

@@ -9,13 +9,13 @@
 #include "cluster/health/tolerance.h"
 #include "cluster/link/wire.h"
 
-static void append(char out[STATUS_NETWORK], const char *first, const char *second)
+static void append(char out[HEALTH_TEXT], const char *first, const char *second)
 {
     const size_t used = strlen(out);
-    (void)snprintf(out + used, STATUS_NETWORK - used, "%s%s", first, second);
+    (void)snprintf(out + used, HEALTH_TEXT - used, "%s%s", first, second);
 }
 
-static void begin_clause(char out[STATUS_NETWORK], const char *text)
+static void begin_clause(char out[HEALTH_TEXT], const char *text)
 {
     append(out, out[0] == '\0' ? "" : ", and ", text);
 }
@@ -23,7 +23,7 @@ static void begin_clause(char out[STATUS_NETWORK], const char *text)
 static void describe_block(const struct cluster_member *m,
                            const struct cluster_member *all,
                            enum cluster_block kind,
-                           char out[STATUS_NETWORK])
+                           char out[HEALTH_TEXT])
 {
     static const char *const texts[] = {
         [CLUSTER_BLOCK_PEER] = "cannot be reached at its peer port ",
@@ -52,7 +52,7 @@ static bool is_stuck(const struct cluster_member *m)
 
 bool status_describe_network(const struct cluster_member *m,
                              const struct cluster_member *all,
-                             char out[STATUS_NETWORK])
+                             char out[HEALTH_TEXT])
 {
     out[0] = '\0';
     if (m->network.is_copy) {

@@ -66,8 +66,7 @@ static void put_next_quorum(struct admin_request *r, const struct status_tally *
     } else if (t->alive * 2 <= t->voters) {
         admin_step(r, TODO("regain-quorum", NULL, NULL),
                    "no majority of the voters answers: unsealed members keep signing, but writes "
-                   "and logins "
-                   "wait until you start more members");
+                   "and logins wait until you start more members");
     } else if ((t->alive - t->behind) * 2 <= t->voters) {
         admin_step(r, TODO("end-quarantine", NULL, NULL),
                    "members whose disks were rolled back are in quarantine, as are any whose log "
@@ -174,8 +173,7 @@ static const char *away_advice(const struct admin_request *r)
     cluster_recovery_epoch(r->a->cluster, epoch);
     if (epoch_is_recovered(epoch)) {
         return "delete those of these members that the cluster's recovery abandoned, and never "
-               "start "
-               "them with their old data; start the others: ";
+               "start them with their old data; start the others: ";
     }
     return "start the members that do not answer: ";
 }
@@ -194,9 +192,7 @@ static void put_next_members(struct admin_request *r, const struct status_tally 
         { "start-members", t->away, away_advice(r),
           has_quorum
               ? "; if they are running, check the network, and whether their disks hang; if one "
-                "stops "
-                "again, 'ringkeep check' "
-                "there names the remedy; if one is permanently lost, "
+                "stops again, 'ringkeep check' there names the remedy; if one is permanently lost, "
               : "; if they are running, check the network; if other members have replaced "
                 "them, this one must join again; if they are permanently lost, stop the "
                 "remaining members, and use 'ringkeep cluster recover' on the newest "
@@ -248,11 +244,8 @@ static void put_next_clock(struct admin_request *r)
 static void put_next_expiry(struct admin_request *r)
 {
     char days[16];
-    const struct expiry_found *f = NULL;
+    const struct expiry_found *f = r->a->periodic != NULL ? periodic_expiry(r->a->periodic) : NULL;
     (void)snprintf(days, sizeof days, "%u", LIMIT_EXPIRING_DAYS);
-    if (r->a->periodic != NULL) {
-        f = periodic_expiry(r->a->periodic);
-    }
     if (f == NULL || f->clients == 0) {
         return;
     }

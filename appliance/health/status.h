@@ -16,7 +16,6 @@
 #include "proto/status.h"
 
 #define STATUS_NAMES 256u /* a comma-separated list of member names; longer ones are cut */
-#define STATUS_NETWORK HEALTH_TEXT
 
 /* What the to-do list needs to know about the members. */
 struct status_tally {
@@ -48,7 +47,7 @@ void status_put_members(struct admin_request *r, struct status_tally *t);
 /* Writes a phrase to follow the member's name, or returns false if its network has no fault. */
 bool status_describe_network(const struct cluster_member *m,
                              const struct cluster_member *all,
-                             char out[STATUS_NETWORK]);
+                             char out[HEALTH_TEXT]);
 /* Adds the field `tolerance`, and a step for each kind of network fault. */
 void status_put_network(struct admin_request *r, const struct cluster_member *all, unsigned count);
 /* Adds this member's count of repairs, and the latest ones, newest first. */

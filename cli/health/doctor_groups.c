@@ -23,19 +23,16 @@ void doctor_groups(struct doctor *d, struct ringkeep_client *c)
                        "have a timer run 'ringkeep hagroup synchronize %s' as the KRCO; 'ringkeep "
                        "client doctor %s' checks that it does",
                        SHELL_WORD(group->label, "GROUP"), SHELL_WORD(group->label, "GROUP"));
+        const char *const *command =
+            RINGKEEP("hagroup", "synchronize", finding_word(group->label, "GROUP"));
+        const struct finding f = DOCTOR_WARN("group-unsynchronized", group->label, advice, command);
         if (group->manual) {
             doctor_add_finding(
-                d, ERR_OK,
-                DOCTOR_WARN(
-                    "group-unsynchronized", group->label, advice,
-                    RINGKEEP("hagroup", "synchronize", finding_word(group->label, "GROUP"))),
+                d, ERR_OK, f,
                 "this HA group's recovery is manual, so a keyring that returns stays behind");
         } else {
             doctor_add_finding(
-                d, ERR_OK,
-                DOCTOR_WARN(
-                    "group-unsynchronized", group->label, advice,
-                    RINGKEEP("hagroup", "synchronize", finding_word(group->label, "GROUP"))),
+                d, ERR_OK, f,
                 "this client logs in as the %s, which cannot synchronize a keyring that returns",
                 role_name(role));
         }
@@ -45,22 +42,18 @@ void doctor_groups(struct doctor *d, struct ringkeep_client *c)
 static void check_member(struct doctor *d, const char *group, const struct ringkeep_ha_member *m)
 {
     char advice[DOCTOR_ADVICE];
+    const char *const *command = RINGKEEP("hagroup", "synchronize", finding_word(group, "GROUP"));
     (void)snprintf(advice, sizeof advice, "%sthe KRCO must run: ringkeep hagroup synchronize %s",
                    m->error != 0 ? "when it returns, " : "", SHELL_WORD(group, "GROUP"));
     d->cluster = m->cluster;
     if (m->error != 0) {
-        doctor_add_finding(
-            d, ERR_OK,
-            DOCTOR_WARN("group-unavailable", group, advice,
-                        RINGKEEP("hagroup", "synchronize", finding_word(group, "GROUP"))),
-            "%s@%u is unavailable%s: %s", m->label, m->cluster, m->behind ? " and behind" : "",
-            ringkeep_error_text(m->error));
+        doctor_add_finding(d, ERR_OK, DOCTOR_WARN("group-unavailable", group, advice, command),
+                           "%s@%u is unavailable%s: %s", m->label, m->cluster,
+                           m->behind ? " and behind" : "", ringkeep_error_text(m->error));
     } else if (m->behind) {
-        doctor_add_finding(
-            d, ERR_OK,
-            DOCTOR_WARN("group-behind", group, advice,
-                        RINGKEEP("hagroup", "synchronize", finding_word(group, "GROUP"))),
-            "%s@%u is behind, so the group needs a synchronization", m->label, m->cluster);
+        doctor_add_finding(d, ERR_OK, DOCTOR_WARN("group-behind", group, advice, command),
+                           "%s@%u is behind, so the group needs a synchronization", m->label,
+                           m->cluster);
     } else {
         doctor_add_finding(d, ERR_OK, DOCTOR_OK("group-behind", group), "%s@%u is current",
                            m->label, m->cluster);
