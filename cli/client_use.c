@@ -4,8 +4,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include <jansson.h>
-
 #include "client/base/text.h"
 #include "cli/internal.h"
 #include "cli/attempts.h"
@@ -144,15 +142,6 @@ enum err client_use_role(struct cli *s, unsigned otherwise, unsigned *role)
     REQUIRE(*role >= ROLE_KRSO && *role <= ROLE_CU,
             cli_error(s, ERR_USAGE, "'%s': a keyring has krso, krco, lco, cu", name));
     return ERR_OK;
-}
-
-void client_use_ok(struct cli *s)
-{
-    if (s->options.json) {
-        output_json(s, json_pack("{sb}", "ok", 1));
-    } else {
-        (void)fprintf(s->out, "ok\n");
-    }
 }
 
 enum err client_use_ticket(struct ringkeep_client *c, const uint8_t id[ID_SIZE], unsigned role)

@@ -167,7 +167,6 @@ enum err client_use_password(struct cli *s,
                              const struct cli_password *p) MUST_USE;
 /* The role of --role, or `otherwise` without it. Reports ERR_USAGE. */
 enum err client_use_role(struct cli *s, unsigned otherwise, unsigned *role) MUST_USE;
-void client_use_ok(struct cli *s);
 enum err client_use_login(struct cli *s,
                           struct ringkeep_client *c,
                           const uint8_t id[ID_SIZE]) MUST_USE;

@@ -202,7 +202,7 @@ static void cell_of(const Ringkeep__AdminField *f, char out[CELL])
     output_clean(out);
 }
 
-static void put_line(struct cli *s, const char *text)
+void output_line(struct cli *s, const char *text)
 {
     if (output_is_terminal(s)) {
         screen_put(s->out, text, strlen(text));
@@ -212,46 +212,32 @@ static void put_line(struct cli *s, const char *text)
     (void)fputc('\n', s->out);
 }
 
+bool output_member_option(const struct cli *s, char out[OUTPUT_OPTION])
+{
+    char resolved[PATH_MAX];
+    const bool via = s->options.via != NULL;
+    const char *how = via ? s->options.via : s->options.socket;
+    if (!via && how != NULL && os_path_resolve(how, resolved)) {
+        how = resolved;
+    }
+    const size_t used = (size_t)snprintf(out, OUTPUT_OPTION, "%s ", via ? "--via" : "--socket");
+    return how != NULL &&
+           shell_word_format(how, SHELL_QUOTES_ALWAYS, out + used, OUTPUT_OPTION - used);
+}
+
 /* "run: ringkeep COMMAND" applies to the member that replied, so this inserts the option that
  * reached it. `setup` is the exception: it runs on a machine that has no member yet. Returns NULL
- * if the text needs no option. */
-static json_t *addressed(const struct cli *s, const char *text)
+ * if the text needs no option. The caller frees the result. */
+static char *addressed(const struct cli *s, const char *text)
 {
     static const char run[] = "run: " STEP, setup[] = "run: " STEP "setup ";
     const char *at = strstr(text, run);
-    const struct cli_options *o = &s->options;
-    if (at == NULL || strstr(text, setup) == at || (o->socket == NULL && o->via == NULL)) {
+    char option[OUTPUT_OPTION], *line = NULL;
+    if (at == NULL || strstr(text, setup) == at || !output_member_option(s, option)) {
         return NULL;
     }
-    char resolved[PATH_MAX];
-    const char *how;
-    if (o->via != NULL) {
-        how = o->via;
-    } else if (os_path_resolve(o->socket, resolved)) {
-        how = resolved;
-    } else {
-        how = o->socket;
-    }
     at += sizeof(run) - 1;
-    const size_t word_size = SHELL_WORD_SIZE(strlen(how));
-    const size_t size = strlen(text) + sizeof "--socket  " + word_size;
-    char *word = malloc(word_size), *line = malloc(size);
-    json_t *result = NULL;
-    if (word != NULL && line != NULL &&
-        shell_word_format(how, SHELL_QUOTES_ALWAYS, word, word_size)) {
-        (void)snprintf(line, size, "%.*s%s %s %s", (int)(at - text), text,
-                       o->via != NULL ? "--via" : "--socket", word, at);
-        result = json_string_nocheck(line);
-    }
-    free(word);
-    free(line);
-    return result;
-}
-
-void output_step(struct cli *s, const char *text)
-{
-    json_auto_t *step = addressed(s, text);
-    put_line(s, step == NULL ? text : json_string_value(step));
+    return asprintf(&line, "%.*s%s %s", (int)(at - text), text, option, at) < 0 ? NULL : line;
 }
 
 /* Whether the text is sentences, which may name commands. Anything else, such as a token, a public
@@ -286,7 +272,7 @@ void output_fields(struct cli *s, const Ringkeep__AdminReply *reply)
     }
     for (size_t i = 0; i < reply->n_fields; i++) {
         const Ringkeep__AdminField *f = reply->fields[i];
-        char cell[CELL], name[CELL];
+        char cell[CELL], name[CELL], *step = NULL;
         if (is_hidden(view, f)) {
             continue;
         }
@@ -294,17 +280,18 @@ void output_fields(struct cli *s, const Ringkeep__AdminReply *reply)
         output_clean(name);
         const bool is_text = f->text != NULL && !f->has_number && !f->has_data;
         if (is_text && output_is_brief(s) && is_prose(f->text)) {
-            json_auto_t *step = addressed(s, f->text);
-            table_print_field(s->out, name, width,
-                              step == NULL ? f->text : json_string_value(step));
+            step = addressed(s, f->text);
+            table_print_field(s->out, name, width, step == NULL ? f->text : step);
         } else if (is_text) {
             output_clean(f->text); /* not copied to a cell, which would truncate a token */
             (void)fprintf(s->out, "%-*s  ", (int)width, name);
-            output_step(s, f->text);
+            step = addressed(s, f->text);
+            output_line(s, step == NULL ? f->text : step);
         } else {
             cell_of(f, cell);
             (void)fprintf(s->out, "%-*s  %s\n", (int)width, name, cell);
         }
+        free(step);
     }
 }
 

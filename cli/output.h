@@ -69,8 +69,11 @@ enum err output_columns(struct cli *s,
 void output_notices(struct cli *s, const struct cli_reply *r); /* on standard error */
 /* Prints the reply's fields as text, one on each line, without its rows. */
 void output_fields(struct cli *s, const struct Ringkeep__AdminReply *reply);
-/* Prints a line; "run: ringkeep .." in it gains the option that reaches the same member. */
-void output_step(struct cli *s, const char *text);
+void output_line(struct cli *s, const char *text); /* unwrapped, so that it can be copied */
+/* Writes the --via or --socket option that reached the member, for a shell. Returns false if the
+ * command had neither. */
+#define OUTPUT_OPTION 8192u
+bool output_member_option(const struct cli *s, char out[OUTPUT_OPTION]);
 /* Prints text and a newline, wrapped at spaces to OUTPUT_WIDTH. The cursor is at `column`; the
  * text starts at `indent`, on a new line if the cursor is past it. (wrap.c) */
 #define OUTPUT_WIDTH 80u

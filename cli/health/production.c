@@ -6,6 +6,7 @@
 
 #include "admin.pb-c.h"
 #include "cli/health/show.h"
+#include "proto/answer_json.h"
 #include "proto/status.h"
 
 #define TEXT 4096u
@@ -20,9 +21,7 @@ static unsigned count_of(const Ringkeep__AdminReply *reply, enum state_check res
 {
     unsigned count = 0;
     for (size_t i = 0; i < reply->n_rows; i++) {
-        if (result_of(reply->rows[i]) == result) {
-            count++;
-        }
+        count += result_of(reply->rows[i]) == result;
     }
     return count;
 }
@@ -89,8 +88,9 @@ static void show_section(struct cli *s,
     }
 }
 
-static void show_checklist(struct cli *s, const Ringkeep__AdminReply *reply)
+static void show_checklist(struct cli *s, const void *arg)
 {
+    const Ringkeep__AdminReply *reply = arg;
     const unsigned findings = count_of(reply, STATE_CHECK_FINDING);
     char text[TEXT];
     (void)snprintf(text, sizeof text, "%s: %u finding%s, %u accepted; %u of %zu checks passed",
@@ -119,11 +119,8 @@ enum err cli_status_production(struct cli *s)
     const struct cli_ask ask = { .command = command_admin("status production") };
     TRY(admin_command_ask(s, &ask, &r));
     s->problem = strcmp(status_text(r.reply, "ready"), "yes") != 0;
-    if (s->options.json) {
-        return output_reply(s, &r);
-    }
-    show_checklist(s, r.reply);
-    return ERR_OK;
+    output_section(s, show_checklist, r.reply);
+    return output_layout(s, answer_json(answer_wire_name(s->command->name), r.reply), NULL);
 }
 
 enum err cli_status_decide(struct cli *s)

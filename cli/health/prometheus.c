@@ -25,12 +25,11 @@ static enum err ask_member(struct cli *s, const struct admin_call *call, struct 
 
 static void warn_of_omission(struct cli *s, const json_t *row)
 {
-    (void)fprintf(s->err, "ringkeep: warning: ringkeep.yml omits %s, which %s\n",
-                  format_field(row, "member"),
-                  json_object_get(row, "target") == NULL
-                      ? "does not answer; repeat the command once it does"
-                      : "does not offer its metrics to other hosts for a token; run there: "
-                        "ringkeep setup --monitoring 0.0.0.0:9410");
+    cli_warning(s, "ringkeep.yml omits %s, which %s", format_field(row, "member"),
+                json_object_get(row, "target") == NULL
+                    ? "does not answer; repeat the command once it does"
+                    : "does not offer its metrics to other hosts for a token; run there: "
+                      "ringkeep setup --monitoring 0.0.0.0:9410");
 }
 
 static enum err make_config(struct cli *s, const struct cli_reply *members, struct buf *out)
@@ -87,8 +86,7 @@ static enum err provide_account(struct cli *s, const char *name)
                                  .argument = argument,
                                  .argument_count = 2 };
     TRY(admin_command_ask(s, &ask, &r));
-    (void)fprintf(s->err, "ringkeep: note: created the account %s, with the role %s\n", name,
-                  monitor);
+    cli_note(s, "created the account %s, with the role %s", name, monitor);
     return ERR_OK;
 }
 
@@ -134,17 +132,14 @@ static enum err write_token(struct cli *s)
                 id != NULL && id->text != NULL,
             admin_socket_lacks(s, "token"));
     TRY(write_file(s, TOKEN, bytes_of_text(token->text), 0600));
-    if (s->options.json) {
-        output_json(s, json_pack("{sb so? ss ss}", "ok", 1, "directory", json_string(directory),
-                                 "ends", ends->text, "id", id->text));
-        return ERR_OK;
-    }
-    (void)fprintf(s->out,
-                  "written  %s\nends     %s\nid       %s\n"
-                  "next     move its three files beside prometheus.yml, let Prometheus's user read "
-                  "them, and add the job in " CONFIG " to scrape_configs\n",
-                  directory, ends->text, id->text);
-    return ERR_OK;
+    json_t *result = json_pack("{so? ss ss}", "directory", json_string(directory), "ends",
+                               ends->text, "id", id->text);
+    return output_result(
+        s, result,
+        "written  %s\nends     %s\nid       %s\n"
+        "next     move its three files beside prometheus.yml, let Prometheus's user read "
+        "them, and add the job in " CONFIG " to scrape_configs\n",
+        directory, ends->text, id->text);
 }
 
 /* The files come first, so that a path that cannot be written costs no token. */

@@ -6,10 +6,9 @@
 #include "admin.pb-c.h"
 #include "base/clock.h"
 #include "base/minimum.h"
-#include "base/os/command.h"
-#include "base/shell_word.h"
 #include "cli/health/show.h"
-#include "cli/screen.h"
+#include "cli/table.h"
+#include "proto/answer_json.h"
 #include "proto/status.h"
 
 #define CELL 72u
@@ -76,23 +75,22 @@ static void show_members(struct cli *s, const Ringkeep__AdminReply *reply)
     const char *cells[(LIMIT_MEMBERS + 1) * COLUMNS];
     const size_t rows =
         1 + minimum(minimum(reply->n_rows, reply->report->n_members), LIMIT_MEMBERS);
-    size_t columns = 0;
+    struct table_plain t = { .columns = COLUMNS, .limit = CELL };
+    size_t columns = 1;
     for (size_t r = 1; r < rows; r++) {
         fill_member(reply, r - 1, text[r]);
     }
     qsort(text + 1, rows - 1, sizeof(text[0]), by_name);
-    for (size_t used = 0; columns < COLUMNS; columns++) {
-        size_t width = 0;
-        for (size_t r = 0; r < rows; r++) {
-            output_clean(text[r][columns]);
-            if (strlen(text[r][columns]) > width) {
-                width = strlen(text[r][columns]);
-            }
-        }
-        if (columns > 0 && used + width > OUTPUT_WIDTH) {
-            break;
-        }
-        used += width + 2;
+    for (size_t i = 0; i < rows * COLUMNS; i++) {
+        output_clean(text[i / COLUMNS][i % COLUMNS]);
+        cells[i] = text[i / COLUMNS][i % COLUMNS];
+    }
+    for (size_t r = 0; r < rows; r++) {
+        table_plain_measure(&t, cells + r * COLUMNS);
+    }
+    for (size_t used = t.width[0];
+         columns < COLUMNS && used + 2 + t.width[columns] <= OUTPUT_WIDTH;) {
+        used += 2 + t.width[columns++];
     }
     for (size_t i = 0; i < rows * columns; i++) {
         cells[i] = text[i / columns][i % columns];
@@ -103,9 +101,11 @@ static void show_members(struct cli *s, const Ringkeep__AdminReply *reply)
 
 /* Sets the data and disk state of unreachable peers to "unknown", because the member reports their
  * last known values, which may be stale. */
-static void mark_unknown(const Ringkeep__AdminReply *reply)
+static void mark_unknown(struct cli *s, const void *arg)
 {
     static char unknown[] = "unknown";
+    const Ringkeep__AdminReply *reply = arg;
+    (void)s;
     for (size_t r = 0; r < reply->n_rows; r++) {
         const Ringkeep__AdminRow *row = reply->rows[r];
         for (size_t i = 0; i < row->n_fields && status_row_is(row, "alive", "no"); i++) {
@@ -139,28 +139,17 @@ static void show_suite(struct cli *s, const Ringkeep__AdminReply *reply)
 void show_command(
     struct cli *s, const char *lead, const char *const *words, size_t count, bool is_here)
 {
-    char line[FINDING_TEXT], text[3 * FINDING_TEXT], resolved[PATH_MAX], quoted[FINDING_TEXT];
-    const char *how = s->options.via != NULL ? s->options.via : s->options.socket;
-    if (s->options.via == NULL && how != NULL && os_path_resolve(how, resolved)) {
-        how = resolved;
-    }
+    char line[FINDING_TEXT], option[OUTPUT_OPTION], text[2 * FINDING_TEXT + OUTPUT_OPTION];
     /* `setup` runs on a machine that has no member yet. */
-    if (is_here && how != NULL && count > 1 && strcmp(words[0], "ringkeep") == 0 &&
-        strcmp(words[1], "setup") != 0 &&
-        shell_word_format(how, SHELL_QUOTES_ALWAYS, quoted, sizeof quoted)) {
-        (void)snprintf(text, sizeof text, "%sringkeep %s %s %s", lead,
-                       s->options.via != NULL ? "--via" : "--socket", quoted,
+    if (is_here && count > 1 && strcmp(words[0], "ringkeep") == 0 &&
+        strcmp(words[1], "setup") != 0 && output_member_option(s, option)) {
+        (void)snprintf(text, sizeof text, "%sringkeep %s %s", lead, option,
                        finding_line(words + 1, count - 1, line));
     } else {
         (void)snprintf(text, sizeof text, "%s%s", lead, finding_line(words, count, line));
     }
     output_clean(text);
-    if (output_is_terminal(s)) {
-        screen_put(s->out, text, strlen(text));
-    } else {
-        (void)fputs(text, s->out);
-    }
-    (void)fputc('\n', s->out);
+    output_line(s, text);
 }
 
 /* Prints one item of the to-do list. A command that ends it gets a line of its own. */
@@ -188,8 +177,9 @@ static bool is_problem(const Ringkeep__Finding *f)
     return f->severity >= FINDING_WARNING;
 }
 
-static void show_summary(struct cli *s, const Ringkeep__AdminReply *reply)
+static void show_summary(struct cli *s, const void *arg)
 {
+    const Ringkeep__AdminReply *reply = arg;
     const Ringkeep__Report *report = reply->report;
     unsigned steps = 0;
     print_wrapped(s, "", 0, report->summary);
@@ -236,9 +226,7 @@ enum err cli_status(struct cli *s)
     struct cli_ask ask = { .command = command_admin("status") };
     const enum err e = admin_command_ask(s, &ask, &r);
     if (e == ERR_FULL && s->options.check) { /* the member waits for disk space, and has said so */
-        if (s->options.json) {
-            output_failure(s, e);
-        }
+        output_failure(s, e);
         s->problem = true;
         return ERR_OK;
     }
@@ -248,13 +236,12 @@ enum err cli_status(struct cli *s)
         r.reply->report = made; /* the reply's arena does not free it */
     }
     REQUIRE(r.reply->report->verdict != NULL && r.reply->report->summary != NULL, ERR_PROTOCOL);
-    if (s->options.json) {
-        TRY(output_reply(s, &r));
-    } else if (s->options.verbose) {
-        mark_unknown(r.reply);
+    if (s->options.verbose) {
+        output_section(s, mark_unknown, r.reply);
         TRY(output_reply(s, &r));
     } else {
-        show_summary(s, r.reply);
+        output_section(s, show_summary, r.reply);
+        TRY(output_layout(s, answer_json(answer_wire_name(s->command->name), r.reply), NULL));
     }
     (void)fflush(s->out); /* keeps the order if standard output and error are merged */
     if (s->options.check) {

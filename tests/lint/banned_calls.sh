@@ -45,8 +45,7 @@ writers=(
 ban "write a command's output with cli_file_write or staged_open, and list it in cli/main/outputs.def" \
     'file_(save|replace|writer_open(_at)?)\(|\bO_(CREAT|TRUNC)\b|\bfopen\(.*"[wa]' cli "${writers[@]}"
 printer=(':!cli/result.c' ':!cli/output.c')
-unconverted=(':!cli/health/' ':!cli/client_use.c') # temporary
-ban "hand the result to the printer (cli/output.h)" '(options|\bo)(\.|->)json\b(?! = )' cli "${printer[@]}" "${unconverted[@]}"
+ban "hand the result to the printer (cli/output.h)" '(options|\bo)(\.|->)json\b(?! = )' cli "${printer[@]}"
 askers=(
     ':!cli/key/list.c' ':!cli/key/match.c' ':!cli/backup/shares.c'        # stream rows
     ':!cli/apply/apply.c' ':!cli/app/add.c' ':!cli/client/renew.c'        # stream their steps
