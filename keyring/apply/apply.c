@@ -30,6 +30,16 @@ static const struct {
 #undef OP
 };
 
+enum err apply_row_forget(struct apply *a, enum store_table table, struct bytes key)
+{
+    const enum err e = rows_exist(a->v, table, key);
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    TRY(e);
+    return store_txn_delete(a->t, table, key);
+}
+
 bool apply_text(const char *text, size_t max)
 {
     size_t size = 0;

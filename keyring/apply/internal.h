@@ -86,8 +86,6 @@ enum err apply_uses_reported(struct apply *a, struct bytes member_id, uint64_t b
 /* Begins the records that the cluster gains by rising to this version. */
 enum err apply_uses_raise(struct apply *a, uint64_t version) MUST_USE;
 enum err apply_uses_restored(struct apply *a, struct bytes keyring_id) MUST_USE;
-/* Deletes a member's list of logins with an old password, if it has one. */
-enum err apply_old_logins_forget(struct apply *a, struct bytes member_id) MUST_USE;
 /* ERR_MALFORMED, as on older members, if the record has rotations before they can all read them. */
 enum err apply_rotations_readable(const struct apply *a, struct bytes record) MUST_USE;
 /* Counts a change of a password or the recovery key in `row`, which then points to *backups. */
@@ -219,5 +217,7 @@ static inline bool apply_is_id(ProtobufCBinaryData b, const uint8_t id[ID_SIZE])
 }
 /* Whether the text has 1 to `max` bytes and no control characters. */
 bool apply_text(const char *text, size_t max);
+/* Deletes a row, if it exists. */
+enum err apply_row_forget(struct apply *a, enum store_table table, struct bytes key) MUST_USE;
 
 #endif

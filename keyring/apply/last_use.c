@@ -47,16 +47,6 @@ static enum err put_gaps(struct apply *a, const struct use_gaps *gaps)
                          use_gaps_encode(gaps, value));
 }
 
-static enum err forget(struct apply *a, enum store_table table, struct bytes key)
-{
-    const enum err e = rows_exist(a->v, table, key);
-    if (e == ERR_NOTFOUND) {
-        return ERR_OK;
-    }
-    TRY(e);
-    return store_txn_delete(a->t, table, key);
-}
-
 static enum err start(struct apply *a, uint64_t since_s)
 {
     TRY(put_time(a, bytes_of_text(LAST_USE_BEGUN), since_s));
@@ -108,7 +98,7 @@ static enum err start_if_missing(struct apply *a)
 static enum err forget_member(void *arg, struct bytes member_id, const Ringkeep__MemberRow *row)
 {
     (void)member_id; /* it points into the store, which the deletion may move */
-    return forget(arg, STORE_USES_SINCE, wire_bytes(row->member_id));
+    return apply_row_forget(arg, STORE_USES_SINCE, wire_bytes(row->member_id));
 }
 
 /* A lost use may date from the current second. The earlier times may be those of a wrong clock. */
@@ -121,7 +111,7 @@ enum err apply_uses_lost(struct apply *a)
         TRY(put_time(a, bytes_of_text(LAST_USE_REFUSALS), a->stamp + 1));
     }
     if (has_gaps(a)) {
-        TRY(forget(a, STORE_USES_SINCE, bytes_of_text(LAST_USE_GAPS)));
+        TRY(apply_row_forget(a, STORE_USES_SINCE, bytes_of_text(LAST_USE_GAPS)));
         TRY(query_each_member(a->v, bytes_of(NULL, 0), forget_member, a));
     }
     return start(a, a->stamp + 1);
@@ -153,7 +143,7 @@ static enum err interrupt(struct apply *a, struct bytes member_id)
 enum err apply_uses_removed(struct apply *a, struct bytes member_id)
 {
     TRY(interrupt(a, member_id));
-    return forget(a, STORE_USES_SINCE, member_id);
+    return apply_row_forget(a, STORE_USES_SINCE, member_id);
 }
 
 enum err apply_uses_reported(struct apply *a, struct bytes member_id, uint64_t before_s)
@@ -198,7 +188,7 @@ enum err apply_uses_begin(struct apply *a, struct bytes keyring_id, uint64_t han
 enum err apply_uses_forget(struct apply *a, struct bytes keyring_id, uint64_t handle)
 {
     const struct rows_key key = rows_key_number(keyring_id, handle);
-    return forget(a, STORE_LAST_USES, rows_key_bytes(&key));
+    return apply_row_forget(a, STORE_LAST_USES, rows_key_bytes(&key));
 }
 
 static enum err find_keyring(const struct apply *a, struct bytes keyring_id)

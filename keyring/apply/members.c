@@ -179,7 +179,7 @@ static enum err sync_member(struct apply *a, const Ringkeep__MemberRow *m, struc
     struct blob_membership_row row;
     if (!find_active(membership, wire_bytes(m->member_id), &row)) {
         TRY(apply_affinity_forget(a, wire_bytes(m->member_id)));
-        TRY(apply_old_logins_forget(a, wire_bytes(m->member_id)));
+        TRY(apply_row_forget(a, STORE_OLD_LOGINS, wire_bytes(m->member_id)));
         TRY(apply_uses_removed(a, wire_bytes(m->member_id)));
         TRY(apply_audit_keep_removed(a, m));
         return store_txn_delete(a->t, STORE_MEMBERS, wire_bytes(m->member_id));

@@ -55,16 +55,6 @@ enum err apply_login_notes(struct apply *a,
     return ERR_OK;
 }
 
-enum err apply_old_logins_forget(struct apply *a, struct bytes member_id)
-{
-    const enum err e = rows_exist(a->v, STORE_OLD_LOGINS, member_id);
-    if (e == ERR_NOTFOUND) {
-        return ERR_OK;
-    }
-    TRY(e);
-    return store_txn_delete(a->t, STORE_OLD_LOGINS, member_id);
-}
-
 enum err apply_old_logins_put(struct apply *a, const struct Ringkeep__Command *c)
 {
     const struct bytes member = wire_bytes(c->old_logins_put->member_id);
@@ -77,7 +67,7 @@ enum err apply_old_logins_put(struct apply *a, const struct Ringkeep__Command *c
     }
     TRY(rows_exist(a->v, STORE_MEMBERS, member));
     if (list.size == 0) {
-        return apply_old_logins_forget(a, member);
+        return apply_row_forget(a, STORE_OLD_LOGINS, member);
     }
     return store_txn_put(a->t, STORE_OLD_LOGINS, member, list);
 }
