@@ -38,9 +38,7 @@ unsigned admin_find_short(const struct store_view *view,
     if (!short_id_is(text, size) || scope.size > ID_SIZE) {
         return 0;
     }
-    if (scope.size > 0) {
-        memcpy(prefix, scope.data, scope.size);
-    }
+    bytes_copy(prefix, scope);
     memcpy(digits, text, SHORT_ID_DIGITS);
     const struct bytes start = bytes_of(prefix, scope.size + SHORT_ID_DIGITS / 2);
     if (hex_to(digits, prefix + scope.size, SHORT_ID_DIGITS / 2) != ERR_OK ||

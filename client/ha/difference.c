@@ -27,11 +27,6 @@ enum err ha_baseline_add(struct ha_baseline *b, const struct ha_difference *row)
                       sizeof *row * LIMIT_OBJECTS_PER_KEYRING * 3);
 }
 
-static int compare_ids(const void *a, const void *b)
-{
-    return memcmp(a, b, ID_SIZE);
-}
-
 static void combine(struct ha_difference *to, const struct ha_difference *from)
 {
     to->flags |= from->flags;
@@ -58,9 +53,9 @@ void ha_baseline_merge(struct ha_baseline *b)
     if (count == 0) {
         return;
     }
-    qsort(rows, count, sizeof *rows, compare_ids);
+    qsort(rows, count, sizeof *rows, id_order);
     for (size_t i = 1; i < count; i++) {
-        if (compare_ids(&rows[last], &rows[i]) == 0) {
+        if (id_order(&rows[last], &rows[i]) == 0) {
             combine(&rows[last], &rows[i]);
         } else {
             rows[++last] = rows[i];
@@ -74,7 +69,7 @@ struct ha_difference *ha_baseline_find(const struct ha_baseline *b, const uint8_
     if (b->rows.size == 0) {
         return NULL;
     }
-    return bsearch(id, ha_rows(b), ha_row_count(b), sizeof(struct ha_difference), compare_ids);
+    return bsearch(id, ha_rows(b), ha_row_count(b), sizeof(struct ha_difference), id_order);
 }
 
 enum err ha_baseline_encode(const struct ha_baseline *b, struct buf *out)

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/limits.h"
+#include "base/minimum.h"
 #include "base/parse.h"
 #include "client/base/text.h"
 #include "proto/frame.h"
@@ -21,11 +22,6 @@ static _Thread_local struct {
 } pins[PINS_MAX];
 static _Thread_local unsigned pin_count;
 
-static uint64_t min_u64(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* The pauses grow, because every attempt adds an audit record. */
 bool client_approval_wait(uint64_t *waited_s)
 {
@@ -34,7 +30,7 @@ bool client_approval_wait(uint64_t *waited_s)
     if (wanted == NULL || wanted[0] == '\0') {
         return false;
     }
-    const uint64_t max_wait_s = min_u64(decimal_prefix(wanted, &end), LIMIT_APPROVAL_S);
+    const uint64_t max_wait_s = minimum(decimal_prefix(wanted, &end), LIMIT_APPROVAL_S);
     if (*end != '\0' || wanted[0] == '-') {
         (void)fprintf(stderr, "ringkeep: RINGKEEP_APPROVAL_WAIT must be a number of seconds\n");
         return false;
@@ -46,7 +42,7 @@ bool client_approval_wait(uint64_t *waited_s)
         (void)fprintf(stderr, "ringkeep: waiting: %s\n", client_text_get());
     }
     const uint64_t pause_s =
-        min_u64(min_u64(1 + *waited_s / 8, MAX_PAUSE_S), max_wait_s - *waited_s);
+        minimum(minimum(1 + *waited_s / 8, MAX_PAUSE_S), max_wait_s - *waited_s);
     (void)sleep((unsigned)pause_s);
     *waited_s += pause_s;
     return true;

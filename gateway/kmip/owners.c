@@ -13,7 +13,7 @@
 /* -- reading all records -- */
 
 struct described {
-    uint8_t id[ID_SIZE]; /* first, for by_id */
+    uint8_t id[ID_SIZE]; /* first, for id_order */
     bool is_owned[KMIP_OWNERS_AT_ONCE];
 };
 
@@ -31,17 +31,12 @@ static void scan_drop(struct scan *s)
     buf_drop(&s->present);
 }
 
-static int by_id(const void *a, const void *b)
-{
-    return memcmp(a, b, ID_SIZE);
-}
-
 /* A record that is rewritten during the listing comes twice. */
 static void sort_unique(struct buf *rows, size_t size)
 {
     size_t kept = 0;
     if (rows->size > 0) {
-        qsort(rows->data, rows->size / size, size, by_id);
+        qsort(rows->data, rows->size / size, size, id_order);
     }
     for (size_t at = 0; at < rows->size; at += size) {
         if (kept == 0 || !id_equal(rows->data + kept - size, rows->data + at)) {
@@ -95,7 +90,7 @@ static enum err read_owners(struct kmip_call *c, void *arg, size_t index)
     const struct scan *s = arg;
     struct described *d = (struct described *)s->described.data + index;
     if (s->present.size == 0 ||
-        bsearch(d->id, s->present.data, s->present.size / ID_SIZE, ID_SIZE, by_id) == NULL) {
+        bsearch(d->id, s->present.data, s->present.size / ID_SIZE, ID_SIZE, id_order) == NULL) {
         return ERR_OK; /* the record of a destroyed object */
     }
     const enum err e = read_list(c, d->id, &o);
