@@ -11,9 +11,8 @@
 
 bool slow_import(struct bytes template_list, size_t size)
 {
-    uint64_t type = 0;
-    return size > RSA_4096_MAX && template_get_u64(template_list, CKA_KEY_TYPE, &type) == ERR_OK &&
-           type == CKK_RSA;
+    return size > RSA_4096_MAX &&
+           template_u64_or(template_list, CKA_KEY_TYPE, UINT64_MAX) == CKK_RSA;
 }
 
 bool slow_unwrap(struct bytes template_list, size_t size)

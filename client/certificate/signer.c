@@ -55,8 +55,7 @@ static bool find_pqc_algorithm(uint64_t type, struct bytes list, struct signatur
 static bool find_algorithm(struct bytes list, struct signature_algorithm *out)
 {
     struct bytes params = { NULL, 0 };
-    uint64_t type = UINT64_MAX;
-    (void)!template_get_u64(list, CKA_KEY_TYPE, &type);
+    const uint64_t type = template_u64_or(list, CKA_KEY_TYPE, UINT64_MAX);
     const struct curve_row *curve = NULL;
     if (template_get(list, CKA_EC_PARAMS, &params) == ERR_OK) {
         curve = curve_of_params(params);

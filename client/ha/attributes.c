@@ -46,28 +46,19 @@ static const struct {
 };
 #define RULES (sizeof merge_rules / sizeof merge_rules[0])
 
-static struct bytes value_of(struct bytes list, uint32_t type)
-{
-    struct bytes value;
-    if (template_get(list, type, &value) == ERR_OK) {
-        return value;
-    }
-    return bytes_of("", 0);
-}
-
 uint64_t ha_attributes_digest(struct bytes attributes)
 {
     struct bytes parts[RULES + 4];
     uint8_t hash[DIGEST_SIZE], sizes[RULES][4], fingerprint[STORED_FINGERPRINT];
     for (size_t i = 0; i < RULES; i++) {
-        parts[i] = value_of(attributes, merge_rules[i].type);
+        parts[i] = template_value_or_empty(attributes, merge_rules[i].type);
         put_u32(sizes[i], (uint32_t)parts[i].size);
     }
     stored_fingerprint(attributes, fingerprint);
     parts[RULES] = bytes_of(sizes, sizeof sizes);
     parts[RULES + 1] = bytes_of(fingerprint, sizeof fingerprint);
-    parts[RULES + 2] = value_of(attributes, RESTRICTION_ATTRIBUTE);
-    parts[RULES + 3] = value_of(attributes, RESTRICTION_MORE_ATTRIBUTE);
+    parts[RULES + 2] = template_value_or_empty(attributes, RESTRICTION_ATTRIBUTE);
+    parts[RULES + 3] = template_value_or_empty(attributes, RESTRICTION_MORE_ATTRIBUTE);
     digest_sha256(parts, RULES + 4, hash);
     return get_u64(hash);
 }
@@ -131,8 +122,8 @@ enum err ha_attributes_missed(const struct ha_copies *x,
         const bool restricts = merge_rules[i].winner != LATER_WINS;
         const struct bytes winner =
             winner_of(x, i, restricts ? own : buf_bytes(&x->of[x->preferred]));
-        const struct bytes value = value_of(winner, merge_rules[i].type);
-        const bool differs = !bytes_equal(value, value_of(own, merge_rules[i].type));
+        const struct bytes value = template_value_or_empty(winner, merge_rules[i].type);
+        const bool differs = !bytes_equal(value, template_value_or_empty(own, merge_rules[i].type));
         if (differs) {
             TRY(template_put(changes, merge_rules[i].type, value));
         }

@@ -21,12 +21,6 @@
 #define SEED_SIZE 32u
 #define ED25519_BASE_SIZE 64u /* Vault derives from the seed and the public key */
 
-static bool is_set(struct bytes list, uint32_t attribute)
-{
-    bool value = false;
-    return template_get_bool(list, attribute, &value) == ERR_OK && value;
-}
-
 /* Returns the key type, treating hash-specific HMAC key types as CKK_GENERIC_SECRET. */
 static uint64_t family_of(struct bytes list)
 {
@@ -102,7 +96,8 @@ void named_describe(struct named_key *k, struct bytes attributes)
     } else {
         size = 0;
     }
-    const bool generic = family == CKK_GENERIC_SECRET, signs = is_set(attributes, CKA_SIGN);
+    const bool generic = family == CKK_GENERIC_SECRET,
+               signs = template_bool_or(attributes, CKA_SIGN, false);
     const struct key_type_row *t = key_type_find(family, size);
     const char *name = t != NULL && (signs || !generic) ? t->name : "other";
     (void)snprintf(k->shown.type, sizeof k->shown.type, "%s", name);
@@ -110,9 +105,10 @@ void named_describe(struct named_key *k, struct bytes attributes)
     k->key_size = (uint32_t)template_u64_or_zero(attributes, CKA_VALUE_LEN);
     k->lacks_hmac = !(generic && signs);
     k->shown.key_type = family;
-    k->shown.imported = !is_set(attributes, CKA_LOCAL);
-    k->shown.exportable = is_set(attributes, CKA_EXTRACTABLE);
-    k->shown.encrypts = is_set(attributes, CKA_DECRYPT) || is_set(attributes, CKA_ENCRYPT);
+    k->shown.imported = !template_bool_or(attributes, CKA_LOCAL, false);
+    k->shown.exportable = template_bool_or(attributes, CKA_EXTRACTABLE, false);
+    k->shown.encrypts = template_bool_or(attributes, CKA_DECRYPT, false) ||
+                        template_bool_or(attributes, CKA_ENCRYPT, false);
     k->shown.signs = k->pair && signs;
 }
 
@@ -189,7 +185,7 @@ static enum err inherit(const struct record_store *s, const uint8_t *id, struct 
     };
     struct ringkeep_object o;
     TRY(record_find(s, id, 0, out, &o));
-    if (is_set(buf_bytes(out), CKA_RINGKEEP_ASSIGNED)) {
+    if (template_bool_or(buf_bytes(out), CKA_RINGKEEP_ASSIGNED, false)) {
         client_text_set("a new version would lack the key's authorization data: remove it with "
                         "ringkeep key assign, rotate, and assign both versions");
         return ERR_PROHIBITED;
@@ -315,7 +311,7 @@ static enum err generate(const struct record_store *s,
         if (e != ERR_NOTFOUND) {
             TRY(e);
         }
-        if (e == ERR_OK && o.is_private && is_set(buf_bytes(&found), CKA_LOCAL) &&
+        if (e == ERR_OK && o.is_private && template_bool_or(buf_bytes(&found), CKA_LOCAL, false) &&
             family_of(buf_bytes(&found)) == family_of(own) &&
             has_guards_of(buf_bytes(&found), own)) {
             return ERR_OK;

@@ -73,10 +73,9 @@ static enum err answer(const struct named_copy *x,
     char text[TEXT_SIZE + 1] = PURPOSE;
     uint8_t result[RESULT_MAX], hash[DIGEST_SIZE];
     size_t size = sizeof result;
-    bool derives = false;
     struct ringkeep_use use = { .key = key, .data = text, .data_size = TEXT_SIZE };
     (void)hex_from(bytes_of(x->challenge, ID_SIZE), text + strlen(PURPOSE));
-    (void)!template_get_bool(attributes, CKA_DERIVE, &derives);
+    const bool derives = template_bool_or(attributes, CKA_DERIVE, false);
     TRY(choose(template_u64_or_zero(attributes, CKA_KEY_TYPE), x->challenge, &use, &parameter));
     if (derives) {
         TRY(derive(s, bytes_of_text(text), &use.key, &derived));

@@ -40,9 +40,7 @@ enum err named_check_not_returning(const struct named_key *k)
 
 static uint64_t class_of(const struct ringkeep_object *o)
 {
-    uint64_t class = CKO_DATA;
-    (void)!template_get_u64(bytes_of(o->attributes, o->attributes_size), CKA_CLASS, &class);
-    return class;
+    return template_u64_or(bytes_of(o->attributes, o->attributes_size), CKA_CLASS, CKO_DATA);
 }
 
 static bool is_key(const struct ringkeep_object *o)

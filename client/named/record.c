@@ -306,9 +306,8 @@ enum err record_evict(const struct record_store *s, const uint8_t id[ID_SIZE])
     struct guarded g = { 0 };
     struct client_request r = { CLIENT_REQUEST(s->keyring_id, DESTROY, m), .write = &g.write };
     struct ringkeep_object o;
-    bool generated = false;
     TRY(record_find(s, id, 0, &attributes, &o));
-    (void)!template_get_bool(buf_bytes(&attributes), CKA_LOCAL, &generated);
+    const bool generated = template_bool_or(buf_bytes(&attributes), CKA_LOCAL, false);
     if (o.is_private || generated) {
         return ERR_NOTFOUND;
     }

@@ -450,8 +450,6 @@ CK_RV p11_attr_key_to_tlv(const CK_ATTRIBUTE *attributes,
                           struct buf *out);
 /* Fills one of the caller's attributes from TLV, and sets ulValueLen as the standard requires. */
 CK_RV p11_attr_fill(struct bytes tlv, bool is_key, CK_ATTRIBUTE *attribute);
-/* Returns a boolean attribute of an object, or `fallback` if it is absent. */
-bool p11_attr_bool(struct bytes tlv, CK_ATTRIBUTE_TYPE type, bool fallback);
 /* Returns true if CKA_ALLOWED_MECHANISMS is absent, is empty or lists the mechanism. */
 bool p11_attr_allows_mechanism(struct bytes tlv, CK_MECHANISM_TYPE mechanism);
 bool p11_attr_match(struct bytes tlv, const CK_ATTRIBUTE *attribute);

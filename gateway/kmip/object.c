@@ -49,11 +49,7 @@ uint32_t kmip_tag_of_type(uint64_t type)
 
 struct bytes kmip_native(const struct kmip_object *o, uint32_t attribute)
 {
-    struct bytes value;
-    if (template_get(buf_bytes(&o->native), attribute, &value) == ERR_OK) {
-        return value;
-    }
-    return bytes_of("", 0);
+    return template_value_or_empty(buf_bytes(&o->native), attribute);
 }
 
 /* Returns a numeric or boolean PKCS#11 attribute, or 0 if it is absent. */

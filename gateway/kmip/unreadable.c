@@ -116,9 +116,7 @@ struct search {
 static bool take_imported(void *arg, const struct ringkeep_object *o)
 {
     struct search *s = arg;
-    bool local = false;
-    (void)!template_get_bool(bytes_of(o->attributes, o->attributes_size), CKA_LOCAL, &local);
-    if (local) {
+    if (template_bool_or(bytes_of(o->attributes, o->attributes_size), CKA_LOCAL, false)) {
         s->error = ERR_OK;
     } else {
         s->error = buf_append(s->ids, bytes_of(o->object_id, ID_SIZE),

@@ -7,11 +7,7 @@
 
 static struct bytes list_of(struct bytes attributes)
 {
-    struct bytes list;
-    if (template_get(attributes, CHANGE_TIMES_ATTRIBUTE, &list) == ERR_OK) {
-        return list;
-    }
-    return bytes_of("", 0);
+    return template_value_or_empty(attributes, CHANGE_TIMES_ATTRIBUTE);
 }
 
 uint64_t change_times_get(struct bytes attributes, uint32_t type)

@@ -81,13 +81,28 @@ enum err template_get_bool(struct bytes list, uint32_t type, bool *out)
     return ERR_OK;
 }
 
+struct bytes template_value_or_empty(struct bytes list, uint32_t type)
+{
+    struct bytes value = bytes_of("", 0);
+    (void)!template_get(list, type, &value);
+    return value;
+}
+
+bool template_bool_or(struct bytes list, uint32_t type, bool fallback)
+{
+    (void)!template_get_bool(list, type, &fallback);
+    return fallback;
+}
+
+uint64_t template_u64_or(struct bytes list, uint32_t type, uint64_t fallback)
+{
+    (void)!template_get_u64(list, type, &fallback);
+    return fallback;
+}
+
 uint64_t template_u64_or_zero(struct bytes list, uint32_t type)
 {
-    uint64_t value = 0;
-    if (template_get_u64(list, type, &value) == ERR_OK) {
-        return value;
-    }
-    return 0;
+    return template_u64_or(list, type, 0);
 }
 
 bool template_equal_in(struct bytes a, struct bytes b, uint32_t type)

@@ -20,6 +20,10 @@ enum err template_check(struct bytes list) MUST_USE;
 enum err template_get(struct bytes list, uint32_t type, struct bytes *out) MUST_USE;
 enum err template_get_u64(struct bytes list, uint32_t type, uint64_t *out) MUST_USE;
 enum err template_get_bool(struct bytes list, uint32_t type, bool *out) MUST_USE;
+/* The same, but these return a default if the attribute is missing or malformed. */
+struct bytes template_value_or_empty(struct bytes list, uint32_t type); /* data is never NULL */
+bool template_bool_or(struct bytes list, uint32_t type, bool fallback);
+uint64_t template_u64_or(struct bytes list, uint32_t type, uint64_t fallback);
 uint64_t template_u64_or_zero(struct bytes list, uint32_t type);
 /* Whether both lists have the attribute, with the same value. */
 bool template_equal_in(struct bytes a, struct bytes b, uint32_t type);

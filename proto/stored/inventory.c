@@ -39,8 +39,7 @@ static void set_link(struct inventory_item *item, struct bytes attributes, struc
 {
     struct bytes id = { 0 };
     uint8_t hash[DIGEST_SIZE];
-    uint64_t class = CKO_DATA;
-    (void)!template_get_u64(attributes, CKA_CLASS, &class);
+    const uint64_t class = template_u64_or(attributes, CKA_CLASS, CKO_DATA);
     const bool has_id = template_get(attributes, CKA_ID, &id) == ERR_OK && id.size > 0;
     if (has_id || (label.size > 0 && (class == CKO_PRIVATE_KEY || class == CKO_PUBLIC_KEY))) {
         const struct bytes parts[] = { bytes_of(has_id ? "i" : "l", 1), has_id ? id : label };

@@ -89,15 +89,6 @@ enum err stored_record_value(const uint8_t id[ID_SIZE], struct bytes stored, str
     return ERR_OK;
 }
 
-static struct bytes value_of(struct bytes attributes, uint32_t type)
-{
-    struct bytes value;
-    if (template_get(attributes, type, &value) == ERR_OK) {
-        return value;
-    }
-    return bytes_of("", 0);
-}
-
 static bool is_text(struct bytes b, size_t max)
 {
     return b.size > 0 && b.size <= max && memchr(b.data, 0, b.size) == NULL;
@@ -106,13 +97,13 @@ static bool is_text(struct bytes b, size_t max)
 static bool parse_record(const uint8_t *id, struct bytes attributes, struct stored_name *out)
 {
     const size_t prefix = sizeof STORED_LABEL_PREFIX - 1;
-    const struct bytes label = value_of(attributes, CKA_LABEL);
+    const struct bytes label = template_value_or_empty(attributes, CKA_LABEL);
     uint8_t expected[ID_SIZE];
     if (label.size <= prefix || memcmp(label.data, STORED_LABEL_PREFIX, prefix) != 0) {
         return false;
     }
     const struct stored_name n = { bytes_of(label.data + prefix, label.size - prefix),
-                                   value_of(attributes, CKA_APPLICATION) };
+                                   template_value_or_empty(attributes, CKA_APPLICATION) };
     stored_record_id(n.space, n.name, expected);
     if (!is_text(n.space, STORED_SPACE_MAX) || !is_text(n.name, STORED_NAME_MAX) ||
         memcmp(expected, id, ID_SIZE) != 0) {
@@ -127,8 +118,8 @@ enum stored_kind stored_kind_of(const uint8_t id[ID_SIZE],
                                 struct stored_name *name)
 {
     struct stored_name unused = { 0 };
-    struct bytes label = value_of(attributes, CKA_LABEL);
-    const bool is_private = !bytes_all_zero(value_of(attributes, CKA_PRIVATE));
+    struct bytes label = template_value_or_empty(attributes, CKA_LABEL);
+    const bool is_private = !bytes_all_zero(template_value_or_empty(attributes, CKA_PRIVATE));
     uint64_t class = UINT64_MAX;
     if (label.size > 0 && label.data[label.size - 1] == 0) {
         label.size--;
@@ -147,7 +138,7 @@ enum stored_kind stored_kind_of(const uint8_t id[ID_SIZE],
     switch (class) {
         case CKO_SECRET_KEY:
         case CKO_PRIVATE_KEY:
-            if (value_of(attributes, CKA_RINGKEEP_MODULE).size > 0) {
+            if (template_value_or_empty(attributes, CKA_RINGKEEP_MODULE).size > 0) {
                 return STORED_BOUND_KEY;
             }
             return STORED_KEY;
@@ -171,7 +162,7 @@ void stored_fingerprint(struct bytes attributes, uint8_t out[STORED_FINGERPRINT]
     uint8_t sizes[COUNT][4] = { 0 }, hash[DIGEST_SIZE];
     struct bytes parts[1 + COUNT] = { bytes_of(sizes, sizeof sizes) };
     for (size_t i = 0; i < COUNT; i++) {
-        parts[1 + i] = value_of(attributes, types[i]);
+        parts[1 + i] = template_value_or_empty(attributes, types[i]);
         put_u32(sizes[i], (uint32_t)parts[1 + i].size);
     }
     digest_sha256(parts, 1 + COUNT, hash);

@@ -9,13 +9,10 @@
 /* A record may have the name `kmip` too, but its label tells it apart. */
 bool kmip_is_value(struct bytes attributes)
 {
-    struct bytes application = { 0 }, label = { 0 };
-    uint64_t class = CKO_SECRET_KEY;
-    bool modifiable = true;
-    (void)!template_get_u64(attributes, CKA_CLASS, &class);
-    (void)!template_get(attributes, CKA_APPLICATION, &application);
-    (void)!template_get(attributes, CKA_LABEL, &label);
-    (void)!template_get_bool(attributes, CKA_MODIFIABLE, &modifiable);
+    const uint64_t class = template_u64_or(attributes, CKA_CLASS, CKO_SECRET_KEY);
+    const struct bytes application = template_value_or_empty(attributes, CKA_APPLICATION);
+    const struct bytes label = template_value_or_empty(attributes, CKA_LABEL);
+    const bool modifiable = template_bool_or(attributes, CKA_MODIFIABLE, true);
     return class == CKO_DATA && bytes_equal(application, bytes_of_text(KMIP_APPLICATION)) &&
            !modifiable && !bytes_start_with(label, STORED_LABEL_PREFIX);
 }

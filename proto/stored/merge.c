@@ -180,10 +180,8 @@ void key_conflict_rename(const struct key_conflict *c,
 enum err key_rename_apply(const struct key_rename *r, struct buf *attributes)
 {
     char hex[2 * ID_SIZE + 1];
-    bool copyable = true;
-    uint64_t class = CKO_DATA;
-    (void)!template_get_bool(buf_bytes(attributes), CKA_COPYABLE, &copyable);
-    (void)!template_get_u64(buf_bytes(attributes), CKA_CLASS, &class);
+    const bool copyable = template_bool_or(buf_bytes(attributes), CKA_COPYABLE, true);
+    const uint64_t class = template_u64_or(buf_bytes(attributes), CKA_CLASS, CKO_DATA);
     if (!copyable || class == CKO_DATA || module_owns_id(r->object_id)) {
         return ERR_PROHIBITED;
     }

@@ -255,15 +255,6 @@ CK_RV p11_attr_fill(struct bytes tlv, bool is_key, CK_ATTRIBUTE *a)
     return copy_out(form, value, a);
 }
 
-bool p11_attr_bool(struct bytes tlv, CK_ATTRIBUTE_TYPE type, bool fallback)
-{
-    bool on = fallback;
-    if (template_get_bool(tlv, (uint32_t)type, &on) == ERR_OK) {
-        return on;
-    }
-    return fallback;
-}
-
 bool p11_attr_allows_mechanism(struct bytes tlv, CK_MECHANISM_TYPE mechanism)
 {
     struct bytes list = { 0 };

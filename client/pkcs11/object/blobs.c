@@ -6,6 +6,7 @@
 #include "client/pkcs11/refusal.h"
 #include "client/include/ringkeep_blobs.h"
 #include "client/include/ringkeep_pkcs11.h"
+#include "proto/key/template.h"
 
 #define MAX_OBJECTS LIMIT_CONTAINER_OBJECTS
 #define SIGNATURES_AT_ONCE 256u
@@ -86,7 +87,7 @@ static CK_RV load(struct p11_session *s,
                                                "with CKA_PRIVATE or CKA_TOKEN to extract it");
     }
     if (rv == CKR_OK && destroy) {
-        if (p11_attr_bool(buf_bytes(&o->attributes), CKA_DESTROYABLE, true)) {
+        if (template_bool_or(buf_bytes(&o->attributes), CKA_DESTROYABLE, true)) {
             rv = p11_write_allowed(s, o->session == 0);
         } else {
             rv = p11_refuse(CKR_ACTION_PROHIBITED, "an object has CKA_DESTROYABLE false");

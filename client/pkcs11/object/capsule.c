@@ -46,7 +46,7 @@ static CK_RV get_key(struct p11_session *s,
     if (!p11_attr_allows_mechanism(a, p->mechanism->mechanism)) {
         return CKR_MECHANISM_INVALID;
     }
-    if (!p11_attr_bool(a, p->usage, false)) {
+    if (!template_bool_or(a, p->usage, false)) {
         return CKR_KEY_FUNCTION_NOT_PERMITTED;
     }
     return p11_local_prepare(s, o, true);

@@ -396,7 +396,8 @@ static bool may_be_revealed(const struct p11_object *o)
         return false;
     }
     if (class_number == CKO_SECRET_KEY) {
-        return !p11_attr_bool(a, CKA_SENSITIVE, true) && p11_attr_bool(a, CKA_EXTRACTABLE, false);
+        return !template_bool_or(a, CKA_SENSITIVE, true) &&
+               template_bool_or(a, CKA_EXTRACTABLE, false);
     }
     /* A public object's value is fetched only if it was too long to be included in the listing. */
     const bool listed = template_get(a, CKA_VALUE, &value) == ERR_OK || p11_object_is_local(o);

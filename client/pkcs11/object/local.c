@@ -179,13 +179,13 @@ CK_RV p11_local_change(struct p11_session *s,
 {
     BUF_SCOPED tlv = { 0 };
     struct ringkeep_object next = { .handle = o->handle };
-    if (!p11_attr_bool(buf_bytes(&o->attributes), CKA_MODIFIABLE, true)) {
+    if (!template_bool_or(buf_bytes(&o->attributes), CKA_MODIFIABLE, true)) {
         return CKR_ACTION_PROHIBITED;
     }
     for (CK_ULONG i = 0; i < count; i++) { /* CKA_COPYABLE and usages can only be turned off */
         const struct p11_rule *rule = p11_rule_find(list[i].type);
         if (rule != NULL && rule->form == P11_BOOL && p11_flag_of(list, count, rule->type, false) &&
-            !p11_attr_bool(buf_bytes(&o->attributes), rule->type, false)) {
+            !template_bool_or(buf_bytes(&o->attributes), (uint32_t)rule->type, false)) {
             return CKR_ATTRIBUTE_READ_ONLY;
         }
     }
@@ -247,10 +247,8 @@ static CK_RV copy_to_token(struct p11_session *s, struct bytes all, CK_OBJECT_HA
 
 bool p11_object_is_unsealed_key(const struct p11_object *o)
 {
-    uint64_t class_number = 0;
     return !o->is_private &&
-           template_get_u64(buf_bytes(&o->attributes), CKA_CLASS, &class_number) == ERR_OK &&
-           class_number == CKO_PUBLIC_KEY;
+           template_u64_or_zero(buf_bytes(&o->attributes), CKA_CLASS) == CKO_PUBLIC_KEY;
 }
 
 /* Builds the attributes for a sealed import. CKA_VALUE is omitted and sent in an encrypted

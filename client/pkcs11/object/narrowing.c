@@ -18,7 +18,7 @@ static _Atomic uint64_t creations[NARROWING_CAUSES], refusals[NARROWING_CAUSES];
 enum err p11_narrow_wrapping(struct buf *tlv, enum narrowing_cause cause)
 {
     for (uint32_t usage = CKA_WRAP; usage <= CKA_UNWRAP; usage++) {
-        if (p11_attr_bool(buf_bytes(tlv), usage, false)) {
+        if (template_bool_or(buf_bytes(tlv), usage, false)) {
             TRY(template_put_bool(tlv, usage, false));
             TRY(client_narrowing_add(tlv, usage, cause));
         }
@@ -28,7 +28,7 @@ enum err p11_narrow_wrapping(struct buf *tlv, enum narrowing_cause cause)
 
 enum err p11_narrow_private(struct buf *tlv)
 {
-    if (!p11_attr_bool(buf_bytes(tlv), CKA_PRIVATE, true)) {
+    if (!template_bool_or(buf_bytes(tlv), CKA_PRIVATE, true)) {
         TRY(client_narrowing_add(tlv, CKA_PRIVATE, NARROWING_SEALED));
     }
     return template_put_bool(tlv, CKA_PRIVATE, true);

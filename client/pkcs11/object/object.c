@@ -268,7 +268,7 @@ CK_RV p11_destroy(struct p11_session *s, CK_OBJECT_HANDLE handle)
     CK_RV rv = p11_object_get(s, handle, &o);
     P11_TRY(rv);
     if (p11_object_is_profile(&o) ||
-        (o.session != 0 && !p11_attr_bool(buf_bytes(&o.attributes), CKA_DESTROYABLE, true))) {
+        (o.session != 0 && !template_bool_or(buf_bytes(&o.attributes), CKA_DESTROYABLE, true))) {
         rv = CKR_ACTION_PROHIBITED;
     } else if (o.session == 0) {
         rv = destroy_stored(s, &o);
@@ -305,9 +305,8 @@ CK_RV p11_GetObjectSize(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_U
 
 static bool object_is_key(const struct p11_object *o)
 {
-    uint64_t class_number = 0;
-    return template_get_u64(buf_bytes(&o->attributes), CKA_CLASS, &class_number) == ERR_OK &&
-           (class_number == CKO_PRIVATE_KEY || class_number == CKO_SECRET_KEY);
+    const uint64_t class_number = template_u64_or_zero(buf_bytes(&o->attributes), CKA_CLASS);
+    return class_number == CKO_PRIVATE_KEY || class_number == CKO_SECRET_KEY;
 }
 
 /* The list from which an application reads this attribute. A key that is protected or denies its

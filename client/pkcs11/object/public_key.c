@@ -15,24 +15,6 @@
 enum { DER_INTEGER = 2, DER_BITS = 3, DER_OCTETS = 4, DER_OID = 6, DER_SEQUENCE = 0x30 };
 #define UNCOMPRESSED 4u
 
-static struct bytes get(struct bytes tlv, uint32_t type)
-{
-    struct bytes value = { 0 };
-    if (template_get(tlv, type, &value) == ERR_OK) {
-        return value;
-    }
-    return bytes_of(NULL, 0);
-}
-
-static uint64_t get_number(struct bytes tlv, uint32_t type)
-{
-    uint64_t number = 0;
-    if (template_get_u64(tlv, type, &number) == ERR_OK) {
-        return number;
-    }
-    return UINT64_MAX;
-}
-
 struct bytes p11_raw_point(const struct curve_row *curve, struct bytes value)
 {
     const size_t size = curve->public_size, head = size < 0x80 ? 2 : 3;
@@ -122,25 +104,26 @@ static enum err curve_info(const struct curve_row *curve, struct bytes point, st
 enum err p11_public_key_info(struct bytes tlv, struct buf *out)
 {
     BUF_SCOPED algorithm = { 0 };
-    const uint64_t class_number = get_number(tlv, CKA_CLASS);
-    const struct curve_row *curve = curve_of_params(get(tlv, CKA_EC_PARAMS));
-    const struct pqc_row *set =
-        pqc_find(get_number(tlv, CKA_KEY_TYPE), get_number(tlv, CKA_PARAMETER_SET));
+    const uint64_t class_number = template_u64_or(tlv, CKA_CLASS, UINT64_MAX);
+    const struct curve_row *curve = curve_of_params(template_value_or_empty(tlv, CKA_EC_PARAMS));
+    const struct pqc_row *set = pqc_find(template_u64_or(tlv, CKA_KEY_TYPE, UINT64_MAX),
+                                         template_u64_or(tlv, CKA_PARAMETER_SET, UINT64_MAX));
     if (class_number == CKO_CERTIFICATE) {
-        const enum err e = x509_cert_spki(get(tlv, CKA_VALUE), out);
+        const enum err e = x509_cert_spki(template_value_or_empty(tlv, CKA_VALUE), out);
         if (e == ERR_MALFORMED) {
             return ERR_OK;
         }
         return e;
     }
     if (curve != NULL) {
-        return curve_info(curve, get(tlv, CKA_EC_POINT), out);
+        return curve_info(curve, template_value_or_empty(tlv, CKA_EC_POINT), out);
     }
     if (set != NULL && class_number == CKO_PUBLIC_KEY) {
         TRY(put_der(&algorithm, DER_OID, false, bytes_of(set->oid, PQC_OID)));
-        return put_info(out, buf_bytes(&algorithm), get(tlv, CKA_VALUE));
+        return put_info(out, buf_bytes(&algorithm), template_value_or_empty(tlv, CKA_VALUE));
     }
-    return rsa_info(get(tlv, CKA_MODULUS), get(tlv, CKA_PUBLIC_EXPONENT), out);
+    return rsa_info(template_value_or_empty(tlv, CKA_MODULUS),
+                    template_value_or_empty(tlv, CKA_PUBLIC_EXPONENT), out);
 }
 
 CK_RV p11_public_key_info_check(const CK_ATTRIBUTE *list, CK_ULONG count)
@@ -192,7 +175,7 @@ static enum err put_usages(const struct kind *kind, struct buf *tlv)
         return p11_rule_narrow(tlv);
     }
     for (size_t i = 0; i < USAGES && kind->usages[i] != 0; i++) {
-        const bool on = p11_attr_bool(buf_bytes(tlv), kind->usages[i], true);
+        const bool on = template_bool_or(buf_bytes(tlv), kind->usages[i], true);
         TRY(template_put_bool(tlv, kind->usages[i], on));
     }
     return ERR_OK;
@@ -202,10 +185,12 @@ static enum err put_usages(const struct kind *kind, struct buf *tlv)
 static enum err put_numbers(struct buf *tlv)
 {
     BUF_SCOPED value = { 0 };
-    const struct bytes n = get(buf_bytes(tlv), CKA_MODULUS);
-    const struct curve_row *curve = curve_of_params(get(buf_bytes(tlv), CKA_EC_PARAMS));
+    const struct bytes n = template_value_or_empty(buf_bytes(tlv), CKA_MODULUS);
+    const struct curve_row *curve =
+        curve_of_params(template_value_or_empty(buf_bytes(tlv), CKA_EC_PARAMS));
     if (curve != NULL) {
-        const struct bytes point = p11_raw_point(curve, get(buf_bytes(tlv), CKA_EC_POINT));
+        const struct bytes point =
+            p11_raw_point(curve, template_value_or_empty(buf_bytes(tlv), CKA_EC_POINT));
         TRY(put_der(&value, DER_OCTETS, false, point));
         return template_put(tlv, CKA_EC_POINT, buf_bytes(&value));
     }

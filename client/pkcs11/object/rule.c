@@ -94,7 +94,7 @@ enum err p11_rule_value(struct bytes tlv, CK_ATTRIBUTE_TYPE type, struct bytes *
     }
     /* CKA_VALUE of public data defaults to empty. A private value must be revealed by the core. */
     const bool value =
-        type == CKA_VALUE && class_of(tlv) != P && !p11_attr_bool(tlv, CKA_PRIVATE, true);
+        type == CKA_VALUE && class_of(tlv) != P && !template_bool_or(tlv, CKA_PRIVATE, true);
     if (!value && (!rule->has_default || type == CKA_CERTIFICATE_TYPE)) {
         return ERR_NOTFOUND;
     }
@@ -164,7 +164,7 @@ static CK_RV copy_one(struct bytes tlv, const CK_ATTRIBUTE *a)
         rv = p11_rule_change(tlv, a, 1);
     }
     const bool on = rule != NULL && rule->form == P11_BOOL && p11_flag_of(a, 1, a->type, false);
-    if (rv == CKR_OK && on && !is_storage && !p11_attr_bool(tlv, a->type, true)) {
+    if (rv == CKR_OK && on && !is_storage && !template_bool_or(tlv, (uint32_t)a->type, true)) {
         return CKR_ATTRIBUTE_READ_ONLY;
     }
     return rv;
@@ -172,7 +172,7 @@ static CK_RV copy_one(struct bytes tlv, const CK_ATTRIBUTE *a)
 
 CK_RV p11_rule_copy(struct bytes tlv, const CK_ATTRIBUTE *list, CK_ULONG count)
 {
-    if (!p11_attr_bool(tlv, CKA_COPYABLE, true)) {
+    if (!template_bool_or(tlv, CKA_COPYABLE, true)) {
         return CKR_ACTION_PROHIBITED;
     }
     CK_RV rv = CKR_OK;
@@ -194,7 +194,7 @@ enum err p11_rule_narrow(struct buf *tlv)
 {
     bool another = false;
     for (size_t i = 0; i < OTHERS; i++) {
-        another |= p11_attr_bool(buf_bytes(tlv), others[i], false);
+        another |= template_bool_or(buf_bytes(tlv), others[i], false);
     }
     if (!another) {
         return ERR_OK;
@@ -204,9 +204,9 @@ enum err p11_rule_narrow(struct buf *tlv)
 
 bool p11_rule_has_usage(struct bytes tlv)
 {
-    bool any = p11_attr_bool(tlv, CKA_WRAP, false) || p11_attr_bool(tlv, CKA_UNWRAP, false);
+    bool any = template_bool_or(tlv, CKA_WRAP, false) || template_bool_or(tlv, CKA_UNWRAP, false);
     for (size_t i = 0; i < OTHERS; i++) {
-        any |= p11_attr_bool(tlv, others[i], false);
+        any |= template_bool_or(tlv, others[i], false);
     }
     return any;
 }

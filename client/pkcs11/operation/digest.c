@@ -185,9 +185,7 @@ static CK_RV digest_key_in_core(struct p11_session *s, const struct p11_object *
 
 static bool is_secret_key(const struct p11_object *o)
 {
-    uint64_t class_number = 0;
-    return template_get_u64(buf_bytes(&o->attributes), CKA_CLASS, &class_number) == ERR_OK &&
-           class_number == CKO_SECRET_KEY;
+    return template_u64_or_zero(buf_bytes(&o->attributes), CKA_CLASS) == CKO_SECRET_KEY;
 }
 
 /* Hashes a readable key locally. Any other key is hashed by a core, and only if the keyring's

@@ -130,9 +130,9 @@ static CK_RV begin(struct p11_session *s,
         w->plain_cbc = p11_attr_allows_mechanism(buf_bytes(&o.attributes), CKM_AES_CBC);
         memcpy(w->object_id, o.object_id, ID_SIZE);
         w->key = o.handle;
-        w->assigned = p11_attr_bool(buf_bytes(&o.attributes), CKA_RINGKEEP_ASSIGNED, false);
+        w->assigned = template_bool_or(buf_bytes(&o.attributes), CKA_RINGKEEP_ASSIGNED, false);
         w->always_authenticate =
-            p11_attr_bool(buf_bytes(&o.attributes), CKA_ALWAYS_AUTHENTICATE, false);
+            template_bool_or(buf_bytes(&o.attributes), CKA_ALWAYS_AUTHENTICATE, false);
         w->authorized = o.authorized;
         memcpy(w->keyring_id, s->slot->info.keyring_id, ID_SIZE);
         memcpy(w->authorization, o.authorization, ID_SIZE);
