@@ -53,7 +53,6 @@
 #include "base/stall.h"
 #include "base/syserr.h"
 #include "cluster/store_repair.h"
-#include "keyring/store/replace.h"
 
 #define EXIT_CONFIG 2
 #define EXIT_STALLED 74

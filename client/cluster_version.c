@@ -5,7 +5,6 @@
 #include <sys/param.h>
 
 #include "client.pb-c.h"
-#include "client/link/internal.h"
 #include "client/ops.h"
 
 static enum err lower_to_own(void *arg, const struct keyring_visit *k)

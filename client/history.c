@@ -6,7 +6,6 @@
 
 #include "client.pb-c.h"
 #include "client/link/session.h"
-#include "client/route.h"
 
 #define RECORD_ATTEMPTS 3u
 

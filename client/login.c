@@ -13,7 +13,6 @@
 #include "client/link/pool.h"
 #include "proto/wire.h"
 #include "client/base/text.h"
-#include "client/link/hello.h"
 #include "client/link/session.h"
 #include "client/route.h"
 #include "client/link/internal.h"

@@ -19,7 +19,6 @@
 #include "client/link/recovered.h"
 #include "client/open.h"
 #include "client/include/ringkeep_ha.h"
-#include "client/route.h"
 #include "client/link/internal.h"
 #include "client/use_notes.h"
 

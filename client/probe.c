@@ -7,7 +7,6 @@
 #include "client.pb-c.h"
 #include "client/link/virtual.h"
 #include "client/login.h"
-#include "client/route.h"
 
 static enum err probe_login(void *arg, const struct keyring_visit *k)
 {

@@ -8,7 +8,6 @@
 #include "client/login.h"
 #include "client/ops.h"
 #include "client/route.h"
-#include "client/link/hello.h"
 #include "client/link/internal.h"
 #include "client/link/session.h"
 #include "proto/envelope_purpose.h"

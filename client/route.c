@@ -15,7 +15,6 @@
 #include "client/base/limits.h"
 #include "client/link/call.h"
 #include "client/link/hello.h"
-#include "client/link/internal.h"
 
 #define PROBE_MS 800u /* with LIMIT_READ_BARRIER_MS, an outage delays a listing by under 2 s */
 

@@ -4,14 +4,12 @@
 
 #include <fcntl.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/clock.h"
 #include "base/file.h"
 #include "client/history.h"
-#include "client/link/internal.h"
 #include "client/link/virtual.h"
 #include "client/probe.h"
 

@@ -12,7 +12,6 @@
 #include "client/base/text.h"
 #include "client/link/call.h"
 #include "client/link/virtual.h"
-#include "client/route.h"
 #include "proto/use_clients.h"
 #include "proto/version.h"
 #include "proto/wire.h"

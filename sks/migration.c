@@ -3,8 +3,6 @@
  * core. */
 #include "sks/migration.h"
 
-#include <string.h>
-
 #include "base/codec.h"
 #include "base/crypt/key_box.h"
 

@@ -5,8 +5,6 @@
 #include <assert.h>
 #include <string.h>
 
-#include "base/wipe.h"
-
 struct entry {
     uint8_t count[2];
     uint8_t successor[32];

@@ -11,7 +11,6 @@
 
 #include <command.pb-c.h>
 
-#include "proto/wire.h"
 #include "base/utc.h"
 
 /* -- whoami --------------------------------------------------------------------------------- */

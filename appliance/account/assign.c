@@ -6,7 +6,6 @@
 
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
-#include "keyring/store/passwords.h"
 
 #include <command.pb-c.h>
 

@@ -12,7 +12,6 @@
 #include "appliance/health/checklist/checklist.h"
 #include "appliance/health/service/service.h"
 #include "appliance/state/attempts.h"
-#include "keyring/store/backups.h"
 #include "keyring/store/query.h"
 #include "sks/blob.h"
 

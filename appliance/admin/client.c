@@ -11,8 +11,6 @@
 #include "appliance/task/membership.h"
 #include "base/crypt/x509.h"
 #include "keyring/store/ca.h"
-#include "keyring/store/command.h"
-#include "keyring/store/passwords.h"
 
 #include <command.pb-c.h>
 

@@ -10,8 +10,6 @@
 
 #include <command.pb-c.h>
 
-#include "proto/wire.h"
-
 static void reply_result(struct admin_request *r)
 {
     const uint64_t *back_s = r->state;

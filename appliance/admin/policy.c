@@ -5,7 +5,6 @@
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "appliance/backup/backup.h"
-#include "keyring/store/command.h"
 #include "keyring/store/deleted.h"
 #include "keyring/store/query.h"
 #include "proto/policy.h"

@@ -3,7 +3,6 @@
  * signature is the credential. Loop thread. */
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"

@@ -6,7 +6,6 @@
 #include "appliance/command/handlers.h"
 #include "appliance/command/record_edit.h"
 #include "appliance/limits.h"
-#include "appliance/task/core_port.h"
 #include "keyring/store/query.h"
 #include "proto/audit/audit.h"
 #include "proto/role.h"

@@ -11,7 +11,6 @@
 #include "keyring/store/backups.h"
 #include "keyring/store/query.h"
 #include "proto/version.h"
-#include "proto/wire.h"
 
 static bool seen_here(const struct backups *b)
 {

@@ -19,7 +19,6 @@
 #include "base/file.h"
 #include "base/parse.h"
 #include "base/syserr.h"
-#include "keyring/store/backups.h"
 #include "keyring/store/rows.h"
 
 #include <command.pb-c.h>

@@ -2,7 +2,6 @@
 /* Checks the files in a stopped member's store/, and says what its next start would do. */
 #include <fcntl.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "appliance/check/report.h"
 #include "base/file.h"

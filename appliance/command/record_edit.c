@@ -3,7 +3,6 @@
 #include "appliance/command/record_edit.h"
 
 #include "appliance/state/record_edit.h"
-#include "keyring/store/backups.h"
 
 #include <command.pb-c.h>
 

@@ -7,8 +7,6 @@
 
 #include <command.pb-c.h>
 
-#include "proto/wire.h"
-
 void console_url(const struct settings *s, char out[CONSOLE_PATH])
 {
     const char *url = s->console.url, *port = strrchr(s->rest_listen, ':'),

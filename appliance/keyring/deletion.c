@@ -16,7 +16,6 @@
 #include "base/clock.h"
 #include "base/shell_word.h"
 #include "base/utc.h"
-#include "keyring/store/command.h"
 #include "keyring/store/last_use.h"
 #include "proto/loss.h"
 #include "sks/blob.h"

@@ -5,7 +5,6 @@
 #include <stdio.h>
 
 #include "appliance/backup/overview.h"
-#include "appliance/limits.h"
 #include "appliance/audit/export/export.h"
 #include "appliance/periodic/stored_certs.h"
 #include "appliance/health/checklist/checklist.h"

@@ -7,7 +7,6 @@
 #include "appliance/limits.h"
 #include "appliance/request/create.h"
 #include "proto/key/container.h"
-#include "proto/transaction.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>

@@ -3,7 +3,6 @@
  * asks before it copies an object that one keyring lacks. */
 #include "appliance/object/find_tombstones.h"
 
-#include "appliance/request/ops.h"
 #include "keyring/store/query.h"
 #include "keyring/store/tombstones.h"
 #include "proto/version.h"

@@ -3,7 +3,6 @@
  * CKA_ID in the search index. */
 #include "appliance/object/names.h"
 
-#include "appliance/request/ops.h"
 #include "appliance/request/staging.h"
 #include "keyring/store/tags.h"
 

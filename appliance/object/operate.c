@@ -2,7 +2,6 @@
 /* Handles sign, verify, encrypt, decrypt, wrap and reveal. Each reads the key's blob and calls the
  * core once, without writing to the Raft log. Loop thread. */
 #include <assert.h>
-#include <string.h>
 
 #include "appliance/object/transfer.h"
 #include "appliance/object/ref.h"

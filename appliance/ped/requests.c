@@ -9,8 +9,6 @@
 
 #include <admin.pb-c.h>
 
-#include "proto/wire.h"
-
 static void put_summary(struct admin_request *r, const uint8_t *encoded)
 {
     struct ped_summary s;

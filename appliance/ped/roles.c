@@ -6,7 +6,6 @@
 #include "appliance/command/preview.h"
 #include "appliance/command/record_edit.h"
 #include "keyring/store/deleted.h"
-#include "keyring/store/command.h"
 #include "proto/ped/quorum.h"
 
 #include <command.pb-c.h>

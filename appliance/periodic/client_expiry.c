@@ -11,7 +11,6 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/limits.h"
 #include "proto/wire.h"
 
 #define CHUNK 100u /* clients per second, so LIMIT_CLIENTS take about two minutes */

@@ -5,7 +5,6 @@
 
 #include <stdio.h>
 
-#include "appliance/limits.h"
 #include "base/repair.h"
 #include "base/utc.h"
 

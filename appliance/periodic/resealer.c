@@ -11,7 +11,6 @@
 #include "keyring/store/query.h"
 #include "keyring/store/rollover.h"
 #include "keyring/store/tags.h"
-#include "proto/transaction.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>

@@ -3,7 +3,6 @@
  * new certificate for the same registered key. */
 #include "appliance/request/ca.h"
 
-#include "appliance/limits.h"
 #include "appliance/task/membership.h"
 #include "base/clock.h"
 #include "base/crypt/x509_chain.h"

@@ -12,7 +12,6 @@
 #include "appliance/request/security.h"
 #include "base/crypt/digest.h"
 #include "keyring/store/query.h"
-#include "keyring/store/tags.h"
 #include "proto/key/narrowing.h"
 #include "proto/key/pqc.h"
 #include "proto/stored/key_lineage.h"

@@ -10,7 +10,6 @@
 #include <command.pb-c.h>
 
 #include "appliance/limits.h"
-#include "proto/wire.h"
 
 #define IDLE_MS 1000u
 #define ACTIVE_MS 100u

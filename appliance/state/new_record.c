@@ -2,8 +2,6 @@
 /* Copies a keyring record from the core's reply into a Raft log command. Loop thread. */
 #include "appliance/state/new_record.h"
 
-#include "keyring/store/backups.h"
-#include "keyring/store/command.h"
 #include "proto/policy.h"
 #include "proto/version.h"
 

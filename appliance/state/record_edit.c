@@ -4,7 +4,6 @@
 
 #include <stdlib.h>
 
-#include "keyring/store/command.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>

@@ -28,7 +28,6 @@
 #include "base/crypt/x509_server.h"
 #include "base/crypt/x509_spki.h"
 #include "base/file.h"
-#include "base/limits.h"
 #include "base/syserr.h"
 
 #define FILE_LIMIT 65536u

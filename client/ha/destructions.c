@@ -3,7 +3,6 @@
 #include "client/ha/destructions.h"
 
 #include "client.pb-c.h"
-#include "client/base/limits.h"
 #include "client/link/session.h"
 #include "client/route.h"
 #include "proto/version.h"

@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "client.pb-c.h"
-#include "client/base/text.h"
 #include "client/base/limits.h"
 #include "client/link/hello.h"
 #include "client/link/pool.h"

@@ -11,7 +11,6 @@
 
 #include "base/file.h"
 #include "base/syserr.h"
-#include "base/text.h"
 #include "client.pb-c.h"
 #include "client/base/owned_file.h"
 #include "client/base/text.h"

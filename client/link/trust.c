@@ -13,12 +13,10 @@
 #include "base/file.h"
 #include "base/os/os.h"
 #include "base/syserr.h"
-#include "base/text.h"
 #include "client.pb-c.h"
 #include "client/base/owned_file.h"
 #include "proto/wire.h"
 #include "client/base/text.h"
-#include "client/link/hello.h"
 #include "client/link/lineage.h"
 
 static uint64_t stamp(const struct client_config *f)

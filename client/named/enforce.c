@@ -3,7 +3,6 @@
  * repeated change completes an interrupted one. */
 #include "client/named/enforce.h"
 
-#include <string.h>
 #include <sys/param.h>
 
 #include "client/cluster_version.h"

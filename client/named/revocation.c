@@ -3,8 +3,6 @@
 #include "client/named/revocation.h"
 
 #include "client.pb-c.h"
-#include "client/base/limits.h"
-#include "client/link/session.h"
 #include "client/link/virtual.h"
 #include "client/include/ringkeep_blobs.h"
 #include "client/route.h"

@@ -7,7 +7,6 @@
 #include "base/log.h"
 #include "cluster/health/internal.h"
 #include "cluster/limits.h"
-#include "keyring/store/replace.h"
 #include "peer.pb-c.h"
 
 enum cluster_store turns_own_store(const struct cluster *c)

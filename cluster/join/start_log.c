@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/log.h"
 #include "base/repair.h"
 #include "base/syserr.h"
 #include "cluster/join/internal.h"

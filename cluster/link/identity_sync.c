@@ -11,7 +11,6 @@
 #include "command.pb-c.h"
 #include "keyring/store/format.h"
 #include "peer.pb-c.h"
-#include "proto/wire.h"
 
 static enum err stored_version(struct store *store, uint64_t *out)
 {

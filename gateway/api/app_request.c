@@ -7,7 +7,6 @@
 
 #include "base/file.h"
 #include "base/syserr.h"
-#include "base/text.h"
 #include "client/named/transit_name.h"
 #include "gateway/api/json_values.h"
 #include "gateway/common/writer.h"

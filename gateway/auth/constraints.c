@@ -4,7 +4,6 @@
 #include "gateway/auth/constraints.h"
 
 #include <ctype.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/parse.h"

@@ -3,7 +3,6 @@
  * only the fields that it names, except that an issuer's settings are replaced. */
 #include "client/named/transit_name.h"
 #include "gateway/auth/tables.h"
-#include "gateway/limits.h"
 
 static const struct {
     const char *space, *method;

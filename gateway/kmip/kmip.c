@@ -13,7 +13,6 @@
 #include "gateway/kmip/call.h"
 #include "gateway/kmip/registry.h"
 #include "gateway/limits.h"
-#include "gateway/services.h"
 #include "http/limits.h"
 #include "http/stream.h"
 

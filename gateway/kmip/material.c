@@ -3,7 +3,6 @@
 #include "gateway/kmip/material.h"
 
 #include "client/base/public_key.h"
-#include "client/link/internal.h"
 #include "gateway/kmip/unreadable.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"

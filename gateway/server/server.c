@@ -6,7 +6,6 @@
 #include "gateway/auth/auth.h"
 #include "gateway/auth/networks.h"
 #include "gateway/limits.h"
-#include "gateway/services.h"
 #include "gateway/transit/transit.h"
 
 static enum err parse_body(struct call *c)

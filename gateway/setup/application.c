@@ -7,7 +7,6 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/shell_word.h"
-#include "base/syserr.h"
 #include "client/transit/app_row.h"
 #include "client/named/transit_name.h"
 #include "gateway/api/app_request.h"

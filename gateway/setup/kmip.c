@@ -5,7 +5,6 @@
  * last, so that they mark the rest as complete. */
 #include <fcntl.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <strings.h>
 #include <unistd.h>
 

@@ -5,7 +5,6 @@
 #include "hsm-sim/limits.h"
 
 #include <assert.h>
-#include <string.h>
 
 #define PARTS 3u
 

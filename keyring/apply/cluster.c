@@ -4,10 +4,8 @@
 #include "keyring/apply/internal.h"
 
 #include "command.pb-c.h"
-#include "keyring/store/command.h"
 #include "keyring/store/format.h"
 #include "keyring/store/internal.h"
-#include "keyring/store/last_use.h"
 #include "keyring/store/query.h"
 #include "keyring/store/rollover.h"
 #include "keyring/store/version_hold.h"

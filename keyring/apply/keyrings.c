@@ -11,7 +11,6 @@
 #include "keyring/limits.h"
 #include "keyring/store/deleted.h"
 #include "keyring/store/changes.h"
-#include "keyring/store/command.h"
 #include "keyring/store/destroyers.h"
 #include "keyring/store/lifecycle.h"
 #include "keyring/store/query.h"

@@ -9,7 +9,6 @@
 #include "keyring/store/rollover.h"
 #include "proto/history.h"
 #include "proto/version.h"
-#include "keyring/store/command.h"
 #include "sks/blob.h"
 
 #define SIGNED_HEARTBEAT_SIZE 128u /* body || signature; the body starts with the member id */

@@ -3,8 +3,6 @@
 #include "base/checksum.h"
 #include "keyring/store/fingerprint.h"
 
-#include <string.h>
-
 #define NOT_ZERO (FINGERPRINT_VALUE & ~(FINGERPRINT_VALUE << 1))
 
 /* -- hashing -- */

@@ -7,7 +7,6 @@
 #include <sys/stat.h>
 
 #include "base/file.h"
-#include "base/syserr.h"
 #include "keyring/store/internal.h"
 
 /* Not a local value, so that the state that replaces the placeholder does not inherit it. */

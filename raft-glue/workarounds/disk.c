@@ -3,7 +3,6 @@
  * B7, B19). Loop thread. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/mutant.h"
 #include "base/stall.h"

@@ -2,7 +2,6 @@
 /* Section K of an object's blob: encoding, decoding, the sizes of key material, and the check that
  * section A agrees with it. Pure functions, except for the per-key authorization verifier.
  * Thread-safe. */
-#include <string.h>
 
 #include "base/codec.h"
 #include "base/wipe.h"

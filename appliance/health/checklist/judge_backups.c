@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The checks of the cluster's backups. */
-#include <stdio.h>
 #include <string.h>
 
 #include "appliance/backup/overview.h"

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The check `monitoring`, and the addresses at which a Prometheus on another host finds the
  * members. */
-#include <stdio.h>
 #include <string.h>
 
 #include "appliance/health/checklist/internal.h"

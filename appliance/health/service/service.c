@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "appliance/limits.h"
 #include "appliance/client_listener/listener.h"
 #include "appliance/audit/export/export.h"
 #include "appliance/health/service/marked_keys.h"
