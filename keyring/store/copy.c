@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "base/syserr.h"
 #include "keyring/store/fingerprint.h"
+#include "keyring/store/scrub.h"
 
 const char store_copied_key[] = "local.copied";
 static const char local_prefix[] = "local.";
@@ -350,7 +351,7 @@ static enum err switch_store(struct store *s, struct store_staged *g)
     g->may_be_current = true; /* the sync can fail after the rename */
     TRY(store_directory_set_current(s->dir, g->number));
     crash_point(s, 3);
-    store_scrub_forget(s);
+    scrub_restart(s);
     store_env_publish(s, g->env);
     g->env = NULL;
     crash_point(s, 4);

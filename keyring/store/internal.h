@@ -111,10 +111,9 @@ void store_sums_change(uint8_t digest[DIGEST_SIZE],
                        struct bytes key,
                        struct bytes value);
 /* Notify the scrub (scrub.c). Call store_scrub_note when a row enters or leaves the state, and
- * store_scrub_forget when the state is replaced or a transaction is aborted. */
+ * scrub_restart when the state is replaced or a transaction is aborted. */
 void store_scrub_note(
     struct store *s, bool added, enum store_table table, struct bytes key, struct bytes value);
-void store_scrub_forget(struct store *s);
 /* Whether the table's rows are included in the state digest. */
 bool store_table_replicated(enum store_table table);
 

@@ -122,7 +122,7 @@ void store_scrub_note(
     g->present = added ? g->present + 1 : g->present - 1;
 }
 
-void store_scrub_forget(struct store *s)
+void scrub_restart(struct store *s)
 {
     s->scrub.in_progress = false;
 }
@@ -284,11 +284,6 @@ void scrub_chunk(struct store *s, struct store_txn *t, size_t bytes, struct scru
         end(g, v, e);
     }
     *out = *g;
-}
-
-void scrub_restart(struct store *s)
-{
-    store_scrub_forget(s);
 }
 
 /* -- trusting the store -- */

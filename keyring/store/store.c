@@ -26,6 +26,7 @@
 #include "keyring/limits.h"
 #include "keyring/store/fingerprint.h"
 #include "keyring/store/query.h"
+#include "keyring/store/scrub.h"
 #include "keyring/store/state_copy.h"
 #include "keyring/store/directory.h"
 #include "keyring/store/pages.h"
@@ -556,7 +557,7 @@ void store_abort(struct store_txn **t)
     if (*t == NULL) {
         return;
     }
-    store_scrub_forget((*t)->view.store);
+    scrub_restart((*t)->view.store);
     if ((*t)->view.txn != NULL) {
         mdb_txn_abort((*t)->view.txn);
     }
