@@ -178,6 +178,10 @@ enum err cli_error(struct cli *s, enum err e, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Passes the failure of a call to cli_error, unless e is ERR_OK or the failure has no text. */
 enum err cli_report(struct cli *s, enum err e, const struct failure *f) MUST_USE;
+/* Passes the result of a call of the client library to client_use_fail, unless it is ERR_OK. The
+ * second form gives the command's name as `what`. */
+enum err cli_checked_as(struct cli *s, int error, const char *what) MUST_USE;
+enum err cli_checked(struct cli *s, int error) MUST_USE;
 /* Runs work that reports its own errors, and returns the last one in *out instead of printing it.
  * A request to a member needs none of this: admin_call returns its failure. */
 enum err cli_attempt(struct cli *s,

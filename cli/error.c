@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "cli/cli.h"
+#include "cli/internal.h"
 #include "cli/progress.h"
 #include "cli/screen.h"
 
@@ -66,6 +66,19 @@ enum err cli_report(struct cli *s, enum err e, const struct failure *f)
         return e;
     }
     return cli_error(s, e, "%s", f->text);
+}
+
+enum err cli_checked_as(struct cli *s, int error, const char *what)
+{
+    if (error == ERR_OK) {
+        return ERR_OK;
+    }
+    return client_use_fail(s, (enum err)error, what);
+}
+
+enum err cli_checked(struct cli *s, int error)
+{
+    return cli_checked_as(s, error, s->command->name);
 }
 
 enum err cli_attempt(struct cli *s, enum err (*work)(void *arg), void *arg, struct failure *out)

@@ -105,10 +105,7 @@ static enum err try_login(struct app *app, bool *has_key)
     }
     TRY(template_put(&wanted, CKA_LABEL, bytes_of_text(app->key)));
     e = (enum err)ringkeep_find_matching(c, id, wanted.data, wanted.size, note_key, has_key);
-    if (e == ERR_OK) {
-        return e;
-    }
-    return client_use_fail(&x.cli, e, "key list");
+    return cli_checked_as(&x.cli, e, "key list");
 }
 
 static enum err generate(struct step *x)

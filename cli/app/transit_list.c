@@ -48,8 +48,5 @@ enum err app_transit_list(struct cli *s, json_t **reply)
     if (e == ERR_OK) {
         e = l.error;
     }
-    if (e != ERR_OK) {
-        return client_use_fail(s, e, s->command->name);
-    }
-    return ERR_OK;
+    return cli_checked(s, e);
 }

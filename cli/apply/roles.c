@@ -18,11 +18,8 @@ static enum err create_role(struct step *x)
     TRY(client_use_keyring(s, c, s->argument[0], id));
     TRY(client_use_login(s, c, id));
     TRY(password_get(s, "new", "initial password of the role", true, &initial));
-    const enum err e = (enum err)ringkeep_set_role(c, id, *role, initial.data, initial.size, 0);
-    if (e != ERR_OK) {
-        return client_use_fail(s, e, "role set");
-    }
-    return ERR_OK;
+    return cli_checked_as(s, ringkeep_set_role(c, id, *role, initial.data, initial.size, 0),
+                          "role set");
 }
 
 static void begin_as(

@@ -100,10 +100,7 @@ enum err audit_uses_find_key(struct cli *s, const char *keyring, const char *nam
     TRY(client_use_open(s, &c));
     TRY(client_use_keyring(s, c, keyring, id));
     TRY(client_use_login(s, c, id));
-    const enum err e = key_summaries_read(c, id, false, &k);
-    if (e != ERR_OK) {
-        return client_use_fail(s, e, "audit search");
-    }
+    TRY(cli_checked_as(s, key_summaries_read(c, id, false, &k), "audit search"));
     *ids = json_object();
     TRY(add_named(*ids, &k.inventory, name));
     return add_deleted(s, &(struct record_store){ c, id }, name, *ids);

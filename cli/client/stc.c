@@ -98,10 +98,7 @@ enum err cli_stc_add(struct cli *s, const char *keyring, const char *name, const
             s, e, "keyring %s has no space for another STC identity (at most %u): revoke one",
             keyring, LIMIT_STC_IDENTITIES);
     }
-    if (e == ERR_OK) {
-        return e;
-    }
-    return client_use_fail(s, e, "stc register");
+    return cli_checked_as(s, e, "stc register");
 }
 
 enum err cli_stc_register(struct cli *s)
@@ -117,11 +114,7 @@ static enum err fetch(struct cli *s,
                       struct stc_identities *out)
 {
     TRY(log_in(s, s->argument[0], c, id));
-    const enum err e = client_stc_list(*c, id, out);
-    if (e == ERR_OK) {
-        return e;
-    }
-    return client_use_fail(s, e, "stc list");
+    return cli_checked_as(s, client_stc_list(*c, id, out), "stc list");
 }
 
 enum err cli_stc_revoke(struct cli *s)
@@ -142,10 +135,7 @@ enum err cli_stc_revoke(struct cli *s)
             return output_preview(s, "revoke STC identity %s and close its channels",
                                   s->argument[1]);
         }
-        const enum err e = client_stc_set(c, id, row->fingerprint, NULL);
-        if (e != ERR_OK) {
-            return client_use_fail(s, e, "stc revoke");
-        }
+        TRY(cli_checked_as(s, client_stc_set(c, id, row->fingerprint, NULL), "stc revoke"));
         return output_ok(s);
     }
     return cli_error(s, ERR_NOTFOUND,

@@ -154,10 +154,8 @@ static enum err confirm(struct client_call *call, void *arg)
 static enum err finish(struct cli *s, struct ringkeep_client *c, struct trust_update *o)
 {
     struct client_request r = { .attempt = confirm, .arg = o };
-    const enum err e = client_call_run(c, &r);
-    if (e != ERR_OK) {
-        return client_use_fail(s, e, "the new CA is installed, but telling the cluster");
-    }
+    TRY(cli_checked_as(s, client_call_run(c, &r),
+                       "the new CA is installed, but telling the cluster"));
     if (o->stranded) {
         return cli_error(
             s, ERR_IDENTITY,

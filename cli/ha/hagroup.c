@@ -49,14 +49,6 @@ static void edit_drop(struct edit *x)
 }
 #define EDIT_SCOPED __attribute__((cleanup(edit_drop))) struct edit
 
-static enum err result(struct edit *x, enum err e)
-{
-    if (e == ERR_OK) {
-        return e;
-    }
-    return client_use_fail(x->s, e, x->s->command->name);
-}
-
 static struct ha_definition *find_group(struct edit *x, const char *label)
 {
     for (unsigned i = 0; i < LIMIT_HA_GROUPS; i++) {
@@ -80,7 +72,7 @@ static enum err begin(struct cli *s, struct edit *x, bool named)
         return cli_error(s, ERR_BUSY,
                          "another hagroup command is running; try again when it has ended");
     }
-    TRY(result(x, ha_file_read(x->client->config.path, x->path, &x->file)));
+    TRY(cli_checked(x->s, ha_file_read(x->client->config.path, x->path, &x->file)));
     if (ha_file_is_exposed(x->client->config.path, x->path)) {
         cli_warning(s, "every user can access the group secrets in %s; %s", x->path,
                     os_wording.restrict_file);
@@ -219,11 +211,11 @@ static const char other_password[] =
 static enum err log_in(struct edit *x)
 {
     PASSWORD_SCOPED p = { .size = 0 };
-    TRY(result(x, ha_group_open(x->client, x->d, client_open_cluster, &x->group)));
+    TRY(cli_checked(x->s, ha_group_open(x->client, x->d, client_open_cluster, &x->group)));
     TRY(password_get(x->s, "", "keyring password", false, &p));
     const struct client_credentials with = { .role = RINGKEEP_ROLE_KRCO,
                                              .password = bytes_of(p.data, p.size) };
-    return result(x, ha_login(&x->group, &with));
+    return cli_checked(x->s, ha_login(&x->group, &with));
 }
 
 static void on_refused(void *arg,
@@ -289,7 +281,7 @@ static enum err synchronize(struct edit *x)
     struct cli *s = x->s;
     struct ringkeep_ha_sync r = { .prune = s->options.prune, .on_refused = on_refused, .arg = x };
     x->group.on_warning = on_warning;
-    TRY(result(x, ha_synchronize(&x->group, &r)));
+    TRY(cli_checked(x->s, ha_synchronize(&x->group, &r)));
     s->problem = r.refused > 0 || r.absent > 0;
     HA_EACH (&x->group, m) {
         if (m->error != 0) {
@@ -382,7 +374,7 @@ static enum err join(struct edit *x)
     if (x->client->groups != NULL) {
         x->client->groups->only = false;
     }
-    TRY(result(x, (enum err)ringkeep_slots(x->client, NULL, 0, &count)));
+    TRY(cli_checked(x->s, ringkeep_slots(x->client, NULL, 0, &count)));
     if (before == 0 && find_keyring(x, x->d->label, &same) > 0) {
         return cli_error(x->s, ERR_EXISTS, "a keyring is labeled '%s'; choose another label",
                          x->d->label);
@@ -396,16 +388,16 @@ static enum err join(struct edit *x)
         if (e == ERR_OK) {
             TRY(e);
         } else {
-            TRY(result(x, ha_blame(m, e, "; nothing was changed")));
+            TRY(cli_checked(x->s, ha_blame(m, e, "; nothing was changed")));
         }
     }
     HA_EACH_OF (&x->group, ~0u << before, m) {
-        TRY(result(x, ha_result(&x->group, m, ha_since_join(m))));
+        TRY(cli_checked(x->s, ha_result(&x->group, m, ha_since_join(m))));
     }
     /* Mark the new members as behind first, so that they do not serve if the copying is
      * interrupted. */
-    TRY(result(x,
-               ha_markers_put(&x->group, x->group.member, x->group.all & (~0u << before) & ~1u)));
+    TRY(cli_checked(
+        x->s, ha_markers_put(&x->group, x->group.member, x->group.all & (~0u << before) & ~1u)));
     TRY(save(x));
     return synchronize(x);
 }
@@ -670,7 +662,7 @@ static enum err list_group(struct edit *x, const struct ringkeep_slot *slot, boo
     if (login) {
         TRY(client_use_login(s, x->client, slot->keyring_id));
     }
-    TRY(result(x, (enum err)ringkeep_ha_state(x->client, slot->keyring_id, &state)));
+    TRY(cli_checked(x->s, ringkeep_ha_state(x->client, slot->keyring_id, &state)));
     output_text(s, "%s: slot %d, %s recovery%s\n", slot->label, (int)slot->slot, recovery,
                 x->file.only ? ", real slots hidden" : "");
     for (const struct ringkeep_ha_member *m = state.member; m < state.member + state.count; m++) {
@@ -686,7 +678,7 @@ static enum err list_group(struct edit *x, const struct ringkeep_slot *slot, boo
     }
     advise_synchronization(x, d, &state);
     if (login || s->options.check) {
-        return result(x, list_differences(x, ha_find(x->client, slot->keyring_id)));
+        return cli_checked(x->s, list_differences(x, ha_find(x->client, slot->keyring_id)));
     }
     return ERR_OK;
 }

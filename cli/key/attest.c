@@ -59,9 +59,7 @@ enum err cli_key_attest(struct cli *s)
                          "extractable; create a new key with 'ringkeep key create'",
                          s->argument[1]);
     }
-    if (e != ERR_OK) {
-        return client_use_fail(s, e, s->command->name);
-    }
+    TRY(cli_checked(s, e));
     return write_attestation(s, bytes_of(attestation, size));
 }
 

@@ -17,14 +17,6 @@
 #include "proto/password.h"
 #include "proto/role.h"
 
-static enum err result(struct cli *s, int error)
-{
-    if (error == ERR_OK) {
-        return ERR_OK;
-    }
-    return client_use_fail(s, (enum err)error, s->command->name);
-}
-
 /* -- passwords -- */
 
 struct passwords {
@@ -135,7 +127,7 @@ static enum err fail_to_extract(struct cli *s, const struct inventory *v, int e)
             "version as NAME@N, or use 'ringkeep partition archive backup'",
             s->argument[1]);
     }
-    return result(s, e);
+    return cli_checked(s, e);
 }
 
 /* Fails before the announcement if the extraction would fail after it. */
@@ -166,10 +158,10 @@ static enum err extract_selected(struct key_copy *k,
     uint8_t blob[LIMIT_BLOB];
     if (s->options.destroy) {
         spare_guarded_keys(v);
-        TRY(result(s, named_check_deletions(&k->x.from, v)));
-        TRY(result(s, named_check_destroyable(v)));
+        TRY(cli_checked(s, named_check_deletions(&k->x.from, v)));
+        TRY(cli_checked(s, named_check_destroyable(v)));
         if (!s->options.all_objects) {
-            TRY(result(s, named_check_unshared(&k->x.from, v, s->argument[1])));
+            TRY(cli_checked(s, named_check_unshared(&k->x.from, v, s->argument[1])));
         }
     }
     for (size_t i = 0; i < v->count && with.count <= LIMIT_CONTAINER_OBJECTS; i++) {
@@ -255,7 +247,7 @@ enum err cli_key_insert(struct cli *s)
     struct ringkeep_blob_info info = { 0 };
     uint8_t id[ID_SIZE];
     TRY(cli_file_read(s, s->argument[1], (size_t)2 * LIMIT_BLOB, &blob));
-    TRY(result(s, ringkeep_blob_info(blob.data, blob.size, &info)));
+    TRY(cli_checked(s, ringkeep_blob_info(blob.data, blob.size, &info)));
     TRY(read_passwords(s, info.needed, &p));
     TRY(key_use_keyring(s, &c, id));
     const struct ringkeep_insertion with = { blob.data, blob.size, p.list, p.count, 0 };
@@ -267,7 +259,7 @@ enum err cli_key_insert(struct cli *s)
     k.x.keeps_labels_unique = true;
     enum err e = named_copy_blob(&k.x, &with);
     key_listing_flush(&l);
-    e = result(s, e);
+    e = cli_checked(s, e);
     if (e == ERR_OK) {
         e = check_labels(s, &k.x);
     }
@@ -312,7 +304,7 @@ static bool rollover_proceeds(struct cli *s,
     const enum err failure =
         (enum err)ringkeep_masking_status(store->client, store->keyring_id, &m);
     if (s->options.dry_run && failure != ERR_OK) {
-        *e = result(s, failure);
+        *e = cli_checked(s, failure);
         return false;
     }
     if (s->options.dry_run && start == (m.keys > 1)) {
@@ -322,7 +314,7 @@ static bool rollover_proceeds(struct cli *s,
     }
     const enum err refusal = key_refusal_of_rollover(store, start);
     if (refusal != ERR_OK && s->options.dry_run) {
-        *e = result(s, refusal);
+        *e = cli_checked(s, refusal);
         return false;
     }
     if (refusal != ERR_OK) {
@@ -358,9 +350,9 @@ enum err cli_keyring_rollover(struct cli *s)
         if (!rollover_proceeds(s, &(struct record_store){ c, id }, start, &e)) {
             return e;
         }
-        TRY(result(s, ringkeep_masking_rollover(c, id, start)));
+        TRY(cli_checked(s, ringkeep_masking_rollover(c, id, start)));
     }
-    TRY(result(s, ringkeep_masking_status(c, id, &m)));
+    TRY(cli_checked(s, ringkeep_masking_status(c, id, &m)));
     show_masking(s, &m);
     return ERR_OK;
 }
@@ -405,28 +397,23 @@ static enum err clone_selected(struct cli *s, struct named_copy *x, struct inven
     const struct ringkeep_keyring from = { x->from.client, x->from.keyring_id },
                                   to = { x->to.client, x->to.keyring_id };
     TRY(named_selected_ids(v, &ids));
-    TRY(result(
+    TRY(cli_checked(
         s, client_transfer_begin(&offer, to.client, to.id, CONTAINER_OFFER, bytes_of(NULL, 0))));
-    const enum err e = client_transfer_run(&offer);
-    if (e == ERR_OK) {
-        TRY(e);
-    } else {
-        TRY(client_use_fail(s, e, "key clone: target keyring"));
-    }
+    TRY(cli_checked_as(s, client_transfer_run(&offer), "key clone: target keyring"));
     const struct client_intent intent = { .action = APPROVAL_TO_CLONE,
                                           .ids = buf_bytes(&ids),
                                           .argument = client_transfer_result(&offer),
                                           .masking_key = s->options.masking_key };
-    TRY(result(s, client_grant_begin(&grant, from.client, from.id, &intent)));
+    TRY(cli_checked(s, client_grant_begin(&grant, from.client, from.id, &intent)));
     if (s->options.masking_key) {
-        TRY(result(s, ringkeep_clone_masking_key(&from, &to)));
+        TRY(cli_checked(s, ringkeep_clone_masking_key(&from, &to)));
     }
     x->lists_target = s->options.all_objects;
     x->keeps_labels_unique = true;
-    TRY(result(s, named_copy(x, v)));
+    TRY(cli_checked(s, named_copy(x, v)));
     TRY(check_labels(s, x));
     if (s->options.all_objects && !s->options.masking_key) {
-        return result(s, report_masking_key(x));
+        return cli_checked(s, report_masking_key(x));
     }
     return ERR_OK;
 }

@@ -97,9 +97,8 @@ static enum err try_sibling(struct cert_signing *x, struct bytes ca, struct x509
         !x509_cert_signed_by(order->renewed, ca)) {
         return ERR_OK;
     }
-    const enum err e =
-        (enum err)ringkeep_list(store->client, store->keyring_id, false, match_key, &search);
-    REQUIRE(e == ERR_OK, client_use_fail(x->s, e, x->s->command->name));
+    TRY(cli_checked(x->s,
+                    ringkeep_list(store->client, store->keyring_id, false, match_key, &search)));
     if (search.found) {
         order->origin = X509_BY_SIBLING;
     }

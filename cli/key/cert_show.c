@@ -65,9 +65,7 @@ static enum err get_chain(struct cli *s,
     if (class_of(m) == CKO_SECRET_KEY || class_of(m) == CKO_DATA) {
         return ERR_OK;
     }
-    const enum err e = entry_chain_get(&entries, buf_bytes(&m->attributes), leaf_only, out);
-    REQUIRE(e == ERR_OK, client_use_fail(s, e, s->command->name));
-    return ERR_OK;
+    return cli_checked(s, entry_chain_get(&entries, buf_bytes(&m->attributes), leaf_only, out));
 }
 
 enum err cert_describe_key(struct cli *s,
@@ -233,13 +231,13 @@ enum err cli_cert_delete(struct cli *s)
     }
     if (s->options.dry_run || loss.signs[0] != '\0') {
         e = key_refusal_of_destruction(&t.store, id);
-        REQUIRE(e == ERR_OK, client_use_fail(s, e, "cert delete"));
+        TRY(cli_checked_as(s, e, "cert delete"));
     }
     if (!loss_proceeds(s, &loss, &e, "delete certificate %s", hex)) {
         return e;
     }
     e = (enum err)ringkeep_destroy(t.store.client, t.keyring_id, id);
-    REQUIRE(e == ERR_OK, client_use_fail(s, e, "cert delete"));
+    TRY(cli_checked_as(s, e, "cert delete"));
     cli_remark(s, "deleted certificate %s", hex);
     return output_ok(s);
 }

@@ -141,9 +141,7 @@ enum err cert_signing_adapt(struct cert_signing *x, struct bytes own, struct byt
                 cli_error(s, ERR_USAGE,
                           "--mechanism includes the hash, as in SHA384_RSA_PKCS_PSS; omit --hash"));
     }
-    const enum err e = signer_adapt(&x->signer, &wish);
-    REQUIRE(e == ERR_OK, client_use_fail(s, e, s->command->name));
-    return ERR_OK;
+    return cli_checked(s, signer_adapt(&x->signer, &wish));
 }
 
 enum err cert_signing_review(struct cert_signing *x,
@@ -178,10 +176,7 @@ static enum err sign(struct cert_signing *x, struct buf *der)
     struct key_owned k = { .key = { .object_id = x->key.found[0] } };
     TRY(key_owner_authorize(s, g->store.client, x->keyring_id, &k));
     g->key = k.key;
-    enum err e = signer_sign(g, der);
-    if (e != ERR_OK) {
-        e = client_use_fail(s, e, s->command->name);
-    }
+    const enum err e = cli_checked(s, signer_sign(g, der));
     key_owner_release(g->store.client, x->keyring_id, &k);
     if (e == ERR_APPROVAL && command_is(s->command, "cert issue")) {
         (void)fputs(CLI_NOTE "each run has a new serial number, so add --draft, and ask for the "

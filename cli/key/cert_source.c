@@ -150,9 +150,7 @@ enum err cert_set_fetch(struct cli *s,
                         struct bytes id,
                         struct cert_set *out)
 {
-    const enum err e = fetch(store, id, out);
-    REQUIRE(e == ERR_OK, client_use_fail(s, e, s->command->name));
-    return ERR_OK;
+    return cli_checked(s, fetch(store, id, out));
 }
 
 enum err cert_output(struct cli *s, const char *field, struct bytes pem)

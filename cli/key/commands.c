@@ -84,8 +84,5 @@ enum err cli_slots(struct cli *s)
         show_slots(s, slots, count);
     }
     free(slots);
-    if (e == ERR_OK) {
-        return e;
-    }
-    return client_use_fail(s, e, "slots");
+    return cli_checked_as(s, e, "slots");
 }

@@ -232,10 +232,7 @@ static enum err perform(struct key_copy *k, enum action action, struct bytes nam
         }
         e = ha_undeletion_run(&x);
     }
-    if (e != ERR_OK) {
-        return client_use_fail(s, e, s->command->name);
-    }
-    return ERR_OK;
+    return cli_checked(s, e);
 }
 
 static enum err run(struct cli *s, enum action action, struct bytes names)

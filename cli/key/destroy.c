@@ -115,7 +115,7 @@ static enum err destroy_objects(struct cli *s, const struct record_store *store,
         (void)json_array_clear(rows);
         TRY(key_select(s, store, true, &v));
         e = prepare(store, &v, &l, &ids);
-        REQUIRE(e == ERR_OK, client_use_fail(s, e, "key destroy"));
+        TRY(cli_checked_as(s, e, "key destroy"));
         /* After a conflict, the name may select other objects than those that were announced. */
         const bool is_new = i == 1 || !bytes_equal(buf_bytes(&ids), buf_bytes(&announced));
         if (is_new && !proceeds(&l, store, buf_bytes(&ids), &e)) {
@@ -124,7 +124,7 @@ static enum err destroy_objects(struct cli *s, const struct record_store *store,
         buf_clear(&announced);
         TRY(buf_append(&announced, buf_bytes(&ids), ids.size));
         e = named_destroy_prepare(store, &v, &grant);
-        REQUIRE(e == ERR_OK, client_use_fail(s, e, "key destroy"));
+        TRY(cli_checked_as(s, e, "key destroy"));
         e = key_destroy_selected(s, store, &v, "key destroy", i < LIMIT_CLAIM_ATTEMPTS);
     }
     TRY(e);

@@ -323,7 +323,7 @@ enum err key_enforce(struct cli *s)
     if (e == ERR_OK) {
         e = client_uses_read(c, id, bytes_of(NULL, 0), &b.uses);
     }
-    REQUIRE(e == ERR_OK, client_use_fail(s, e, "key config"));
+    TRY(cli_checked_as(s, e, "key config"));
     const char *name = s->argument_count > 1 ? s->argument[1] : NULL;
     TRY(bind_all(&b, name));
     print_result(&b);

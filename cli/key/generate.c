@@ -112,7 +112,7 @@ enum err key_generate(struct cli *s, struct key_generation *g)
     if (g->reused) {
         e = each_with_label(c, id, list_object, &x);
     }
-    REQUIRE(e == ERR_OK, client_use_fail(s, e, s->command->name));
+    TRY(cli_checked(s, e));
     return key_recording_start(s, &recording, 1);
 }
 

@@ -158,13 +158,13 @@ enum err key_kmip_prepare(struct cli *s,
     if (!m->any_version && m->named != NULL && m->named->revision != 0 &&
         key_restriction_changes(x) && concerns_all_versions(store, m->named, x)) {
         e = has_lost_name(store, m, m->named->name, &by_id);
-        REQUIRE(e == ERR_OK, client_use_fail(s, e, s->command->name));
+        TRY(cli_checked(s, e));
         m->any_version = by_id;
     }
     TRY(key_restriction_prepare(s, store, m, x));
     if (x->loosens || lifts) {
         e = has_lost_name(store, m, s->argument[1], &by_name);
-        REQUIRE(e == ERR_OK, client_use_fail(s, e, s->command->name));
+        TRY(cli_checked(s, e));
     }
     return by_name ? spare(s, store, m, x, fields) : ERR_OK;
 }

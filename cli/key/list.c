@@ -400,8 +400,5 @@ enum err cli_key_list(struct cli *s)
     } else {
         e = list_objects(&l, c, id);
     }
-    if (e == ERR_OK) {
-        return e;
-    }
-    return client_use_fail(s, e, "key list");
+    return cli_checked_as(s, e, "key list");
 }

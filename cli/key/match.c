@@ -472,9 +472,7 @@ static enum err key_match_find(struct cli *s,
     if (e == ERR_OK) {
         e = m->error;
     }
-    if (e != ERR_OK) {
-        return client_use_fail(s, e, "find");
-    }
+    TRY(cli_checked_as(s, e, "find"));
     warn_of_kmip_name(s, &l);
     if (m->count > 0 || take_unlisted(m)) {
         return ERR_OK;
@@ -577,8 +575,8 @@ enum err key_match_with_related(struct cli *s,
     /* keytool gives a private key and its certificate a new CKA_ID, but not the public key. */
     if (!is_one && m->count < KEY_MATCHES) {
         const struct entry_store store = key_entry_store(s, c, id, NULL);
-        const enum err e = entry_is_one(&store, bytes_of(m->found, m->count * ID_SIZE), &is_one);
-        REQUIRE(e == ERR_OK, client_use_fail(s, e, "find"));
+        TRY(cli_checked_as(s, entry_is_one(&store, bytes_of(m->found, m->count * ID_SIZE), &is_one),
+                           "find"));
     }
     if (is_one) {
         return ERR_OK;

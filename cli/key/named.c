@@ -56,9 +56,7 @@ static enum err parse_period(struct cli *s, uint64_t *out)
 /* Shows and frees the key that a change returned. */
 static enum err finish(struct cli *s, int error, struct ringkeep_named *key)
 {
-    if (error != 0) {
-        return client_use_fail(s, (enum err)error, s->command->name);
-    }
+    TRY(cli_checked(s, error));
     key_show(s, key, NULL);
     ringkeep_named_free(key);
     return ERR_OK;
@@ -212,10 +210,7 @@ static enum err rotate_all(struct cli *s)
                          "key rotate requires a key, or --if-due for every key that is due");
     }
     TRY(key_use_keyring(s, &c, id));
-    const enum err e = (enum err)ringkeep_named_rotate_due(c, id, &count);
-    if (e != ERR_OK) {
-        return client_use_fail(s, e, "key rotate");
-    }
+    TRY(cli_checked_as(s, ringkeep_named_rotate_due(c, id, &count), "key rotate"));
     return output_result(s, json_pack("{sI}", "rotated", (json_int_t)count), "keys rotated: %u\n",
                          count);
 }
@@ -328,8 +323,7 @@ static enum err configure_all(struct cli *s,
     const struct ringkeep_named before = *m->named;
     const bool has_both = fields != 0 && key_restriction_changes(wanted);
     if (has_both) {
-        const enum err invalid = named_check_configuration(m->named, fields, set);
-        REQUIRE(invalid == ERR_OK, client_use_fail(s, invalid, "key config"));
+        TRY(cli_checked_as(s, named_check_configuration(m->named, fields, set), "key config"));
     }
     const unsigned role = ringkeep_login_role(store->client, store->keyring_id);
     const bool may_restrict = role == 0 || role == RINGKEEP_ROLE_KRCO; /* 0: not known here */
@@ -441,8 +435,7 @@ static enum err check_versions(struct cli *s,
                                uint32_t last)
 {
     TRY(key_restriction_may_destroy(s, store, key));
-    const enum err e = named_check_versions_unshared(store, key->name, last);
-    return e == ERR_OK ? e : client_use_fail(s, e, s->command->name);
+    return cli_checked(s, named_check_versions_unshared(store, key->name, last));
 }
 
 /* Announces the destruction of a key's versions up to `last`, or of the key if that is UINT32_MAX.
@@ -460,8 +453,7 @@ static bool destruction_proceeds(struct cli *s,
         *result = check_versions(s, store, key, last);
     }
     if (*result == ERR_OK && (s->options.dry_run || loss.signs[0] != '\0')) {
-        const enum err e = key_refusal_of_write(store);
-        *result = e == ERR_OK ? e : client_use_fail(s, e, s->command->name);
+        *result = cli_checked(s, key_refusal_of_write(store));
     }
     if (*result != ERR_OK) {
         return false;
@@ -538,9 +530,7 @@ enum err key_named_destroy(struct cli *s,
     if (e == ERR_OK) {
         e = (enum err)ringkeep_named_delete(c, id, key->name);
     }
-    if (e != ERR_OK) {
-        return client_use_fail(s, e, "key destroy");
-    }
+    TRY(cli_checked_as(s, e, "key destroy"));
     if (key->latest_version > 0) {
         const struct ringkeep_named_version latest =
             named_version((const struct named_key *)key, key->latest_version);

@@ -29,9 +29,7 @@ enum err key_owner_authorize(struct cli *s,
     if (e == ERR_PIN_LOCKED && bytes_start_with(bytes_of_text(text), KEY_LOCKED_TEXT)) {
         return cli_error(s, e, "authorization of the key: %s", text); /* not a role */
     }
-    if (e != ERR_OK) {
-        return client_use_fail(s, e, "authorization of the key");
-    }
+    TRY(cli_checked_as(s, e, "authorization of the key"));
     k->key.authorization = k->authorization;
     return ERR_OK;
 }
@@ -65,9 +63,7 @@ static enum err begin(struct cli *s,
 
 static enum err end(struct cli *s, enum err e, const char *what)
 {
-    if (e != ERR_OK) {
-        return client_use_fail(s, e, what);
-    }
+    TRY(cli_checked_as(s, e, what));
     return output_ok(s);
 }
 

@@ -117,10 +117,7 @@ static enum err find_relatives(struct cli *s,
         cli_remark(s, "no public key was found for this key; if it has one, repeat the command "
                       "with that object's id and the same --id");
     }
-    if (e == ERR_OK) {
-        return e;
-    }
-    return client_use_fail(s, e, "key set-id");
+    return cli_checked_as(s, e, "key set-id");
 }
 
 /* Without --id, prefers an existing CKA_ID to a new one, because applications may use it. */
@@ -163,9 +160,9 @@ static enum err check_id(struct cli *s,
     if (bytes_equal(client_key_id(change), client_key_id(buf_bytes(&f->key.attributes)))) {
         return ERR_OK;
     }
-    const enum err e =
-        (enum err)ringkeep_find_matching(c, keyring_id, change.data, change.size, note_rival, &r);
-    REQUIRE(e == ERR_OK, client_use_fail(s, e, "key set-id"));
+    TRY(cli_checked_as(
+        s, ringkeep_find_matching(c, keyring_id, change.data, change.size, note_rival, &r),
+        "key set-id"));
     REQUIRE(
         !r.exists,
         cli_error(s, ERR_EXISTS,
@@ -218,8 +215,5 @@ enum err cli_key_set_id(struct cli *s)
     const enum err e = change_all(c, keyring_id, &k.key, &f, buf_bytes(&change), &l);
     key_listing_end(&l, e == ERR_OK);
     key_owner_release(c, keyring_id, &k);
-    if (e == ERR_OK) {
-        return e;
-    }
-    return client_use_fail(s, e, "key set-id");
+    return cli_checked_as(s, e, "key set-id");
 }

@@ -61,10 +61,7 @@ static enum err fetch(struct cli *s,
     if (format != RAW) {
         *out = bytes_of_text(format == HEX ? hex_from(*out, text) : base64_from(*out, text));
     }
-    if (e == ERR_OK) {
-        return e;
-    }
-    return client_use_fail(s, e, "random");
+    return cli_checked_as(s, e, "random");
 }
 
 enum err cli_random(struct cli *s)

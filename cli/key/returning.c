@@ -64,9 +64,7 @@ static enum err tighten(struct cli *s,
         e = named_restrict(store, (struct restrict_request){ .name = k->shown.name }, wanted->state,
                            RINGKEEP_PROTECTION_UNCHANGED);
     }
-    if (e != ERR_OK) {
-        return client_use_fail(s, e, s->command->name);
-    }
+    TRY(cli_checked(s, e));
     const struct restriction_change made = named_restriction_change(
         (struct restriction_change){ 0 }, wanted->state, RINGKEEP_PROTECTION_UNCHANGED);
     TRY(key_unreached_report(

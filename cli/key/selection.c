@@ -9,14 +9,6 @@
 #include "client/named/shared.h"
 #include "client/transaction.h"
 
-static enum err result(struct cli *s, enum err e)
-{
-    if (e == ERR_OK) {
-        return e;
-    }
-    return client_use_fail(s, e, s->command->name);
-}
-
 static enum err select_ordinary(struct cli *s,
                                 const struct record_store *store,
                                 bool to_destroy,
@@ -32,11 +24,11 @@ static enum err select_ordinary(struct cli *s,
     }
     json_decref(m.rows);
     TRY(e);
-    TRY(result(s, named_gather_objects(store, bytes_of(m.found, m.count * ID_SIZE), v)));
+    TRY(cli_checked(s, named_gather_objects(store, bytes_of(m.found, m.count * ID_SIZE), v)));
     const struct entry_store entries = key_entry_store(s, store->client, store->keyring_id, NULL);
     for (size_t i = 0; i < v->count; i++) {
         if (inventory_is_key(&v->item[i])) {
-            TRY(result(s, entry_warn_of_other_labels(&entries, v->item[i].id, v)));
+            TRY(cli_checked(s, entry_warn_of_other_labels(&entries, v->item[i].id, v)));
         }
     }
     return ERR_OK;
@@ -49,14 +41,14 @@ enum err key_select(struct cli *s,
 {
     char name[STORED_NAME_MAX + 1] = "";
     if (s->options.all_objects) {
-        return result(s, named_gather_all(store, v));
+        return cli_checked(s, named_gather_all(store, v));
     }
     const struct key_label label = key_label_parse(bytes_of_text(s->argument[1]));
     if (!label.hmac && label.name.size < sizeof name) {
         memcpy(name, label.name.data, label.name.size);
         const enum err e = named_gather_key(store, name, label.version, v);
         if (e != ERR_NOTFOUND && e != ERR_KEY_VERSION && e != ERR_BAD_CONTENT) {
-            return result(s, e);
+            return cli_checked(s, e);
         }
         inventory_drop(v);
     }
@@ -77,7 +69,7 @@ enum err key_select_outgoing(struct cli *s, struct named_copy *x, struct invento
             return cli_error(s, e, "%s: '%s': %s", s->command->name, item->name, err_text(e));
         }
     }
-    return result(s, named_copy_filter(x, v));
+    return cli_checked(s, named_copy_filter(x, v));
 }
 
 /* -- destroying -- */

@@ -37,10 +37,7 @@ static enum err find_one(struct cli *s,
 static enum err end_with(struct cli *s, struct key_listing *l, enum err e, const char *what)
 {
     key_listing_end(l, e == ERR_OK);
-    if (e == ERR_OK) {
-        return e;
-    }
-    return client_use_fail(s, e, what);
+    return cli_checked_as(s, e, what);
 }
 
 /* The shared secret as a sealed session object, before it is stored. */

@@ -336,10 +336,8 @@ static enum err describe_attempts(struct cli *s,
     if (!assigned || client_is_virtual(store->client, store->keyring_id)) {
         return ERR_OK;
     }
-    const enum err e = client_generation(store->client, store->keyring_id, m->found[0], &age);
-    if (e != ERR_OK) {
-        return client_use_fail(s, e, "find");
-    }
+    TRY(cli_checked_as(s, client_generation(store->client, store->keyring_id, m->found[0], &age),
+                       "find"));
     if (age.failed == 0) {
         return ERR_OK;
     }

@@ -350,9 +350,7 @@ static enum err sign_file(struct cli *s, bool hmac)
             "%s, or it refuses this message to protect its derived keys; see 'ringkeep key show'",
             err_text(e));
     }
-    if (e != ERR_OK) {
-        return client_use_fail(s, e, s->command->name);
-    }
+    TRY(cli_checked(s, e));
     key_owner_release(c, u.keyring_id, &k);
     if (!u.ecdsa || s->options.raw) {
         return output_signature(s, bytes_of(raw, size));

@@ -124,10 +124,7 @@ enum err key_restriction_describe(struct cli *s,
 {
     struct survey v;
     json_auto_t *rows = json_incref(json_object_get(fields, "versions"));
-    const enum err e = survey_key(store, m, rows, &v);
-    if (e != ERR_OK) {
-        return client_use_fail(s, e, "find");
-    }
+    TRY(cli_checked_as(s, survey_key(store, m, rows, &v), "find"));
     uint32_t shown = v.key;
     if (!m->any_version) {
         shown = restriction_of(buf_bytes(&m->attributes)).flags;
@@ -188,9 +185,7 @@ enum err key_restriction_may_destroy(struct cli *s,
     if (e == ERR_OK) {
         e = named_restriction(store, &k.shown, 0, &state);
     }
-    if (e != ERR_OK) {
-        return client_use_fail(s, e, "find");
-    }
+    TRY(cli_checked_as(s, e, "find"));
     if ((state.flags & RESTRICTION_PROTECTED) != 0) {
         return cli_error(s, ERR_KEY_PROTECTED,
                          "%s: '%s' is protected; the KRCO can lift that with 'ringkeep key config' "
@@ -262,10 +257,7 @@ enum err key_restriction_prepare(struct cli *s,
         x->version = m->version.version;
     }
     TRY(key_recording_check(s, store->client, store->keyring_id, key_recording_applies(m)));
-    const enum err e = compare(store, m, x);
-    if (e != ERR_OK) {
-        return client_use_fail(s, e, s->command->name);
-    }
+    TRY(cli_checked(s, compare(store, m, x)));
     if (m->named != NULL && x->version != 0 && x->protection != RINGKEEP_PROTECTION_UNCHANGED) {
         return cli_error(
             s, ERR_USAGE,
@@ -298,9 +290,7 @@ enum err key_restriction_apply(struct cli *s,
     if (key_restriction_changes(x)) {
         e = change(store, m, *x);
     }
-    if (e != ERR_OK) {
-        return client_use_fail(s, e, s->command->name);
-    }
+    TRY(cli_checked(s, e));
     if (key_restriction_changes(x)) {
         TRY(key_unreached_report(s, store, m, changed_by(x)));
     }

@@ -101,8 +101,7 @@ enum err key_template_check_extractable(struct cli *s,
             cli_error(s, ERR_USAGE,
                       "a key that is bound to a module cannot be wrapped; omit --extractable or "
                       "--module"));
-    const enum err e = (enum err)ringkeep_policies(c, id, &p);
-    REQUIRE(e == ERR_OK, client_use_fail(s, e, s->command->name));
+    TRY(cli_checked(s, ringkeep_policies(c, id, &p)));
     policy_name(policy_find(POLICY_OF_KEYRING, policy), name);
     REQUIRE(p.effective[policy] != 0,
             cli_error(s, ERR_POLICY,

@@ -136,18 +136,14 @@ enum err key_transit_import(struct cli *s, struct buf *text)
                          "name with --label",
                          name);
     }
-    if (e != ERR_OK) {
-        return client_use_fail(s, e, "key import");
-    }
+    TRY(cli_checked_as(s, e, "key import"));
     const enum err chains = version_chain_import(&(struct record_store){ c, id }, key, &f.key);
     const enum err recording = key_recording_start_named(s, &(struct record_store){ c, id }, key);
     if (chains == ERR_OK && recording == ERR_OK) {
         key_show(s, key, NULL);
     }
     ringkeep_named_free(key);
-    REQUIRE(chains == ERR_OK,
-            client_use_fail(s, chains,
-                            "the key was imported, but its certificates need 'cert import'"));
+    TRY(cli_checked_as(s, chains, "the key was imported, but its certificates need 'cert import'"));
     TRY(recording);
     report_differences(s, &f);
     if (!named_is_transit_name(name)) {

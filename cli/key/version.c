@@ -87,10 +87,7 @@ enum err key_version_take(struct cli *s,
     }
     memcpy(m->found[0], object_id, ID_SIZE);
     m->count = 1;
-    if (e == ERR_OK) {
-        return e;
-    }
-    return client_use_fail(s, e, "find");
+    return cli_checked_as(s, e, "find");
 }
 
 enum err key_version_narrow(struct cli *s,
@@ -123,10 +120,7 @@ enum err key_version_check_public(struct cli *s,
                          "destroyed; rotate the key or restore it from a backup",
                          s->command->name, m->name);
     }
-    if (e == ERR_OK) {
-        return e;
-    }
-    return client_use_fail(s, e, "find");
+    return cli_checked_as(s, e, "find");
 }
 
 enum err key_version_find(struct cli *s,

@@ -123,10 +123,7 @@ static enum err explain(struct cli *s, enum err e)
             return cli_error(s, e, "%s: %s; %s", s->command->name, err_text(e), rows[i].advice);
         }
     }
-    if (e == ERR_OK) {
-        return e;
-    }
-    return client_use_fail(s, e, s->command->name);
+    return cli_checked(s, e);
 }
 
 /* The core returns ERR_KEY_SIZE both for a weak wrapping key and for a length that the mechanism

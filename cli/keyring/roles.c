@@ -149,9 +149,7 @@ enum err cli_role_set(struct cli *s)
                          "another role of keyring %s has this password; give the role %s its own",
                          s->argument[0], role_name(role));
     }
-    if (e != ERR_OK) {
-        return client_use_fail(s, e, "role set");
-    }
+    TRY(cli_checked_as(s, e, "role set"));
     return output_ok(s);
 }
 
@@ -185,10 +183,7 @@ enum err cli_role_remove(struct cli *s)
         return preview_remove(s, c, id, role);
     }
     TRY(login_above(s, c, id, role, &officer));
-    const enum err e = (enum err)ringkeep_remove_role(c, id, role);
-    if (e != ERR_OK) {
-        return client_use_fail(s, e, "role remove");
-    }
+    TRY(cli_checked_as(s, ringkeep_remove_role(c, id, role), "role remove"));
     return output_ok(s);
 }
 
@@ -240,10 +235,7 @@ enum err cli_keyring_roles_as_client(struct cli *s)
     size_t count = 0;
     TRY(client_use_open(s, &c));
     TRY(client_use_keyring(s, c, s->argument[0], id));
-    const enum err e = (enum err)ringkeep_roles(c, id, row, ROLE_ROWS, &count);
-    if (e != ERR_OK) {
-        return client_use_fail(s, e, s->command->name);
-    }
+    TRY(cli_checked(s, ringkeep_roles(c, id, row, ROLE_ROWS, &count)));
     const bool terminal = output_is_terminal(s);
     if (terminal) {
         (void)fprintf(s->out, ROLE_COLUMNS, "ROLE", "STATE", "ATTEMPTS LEFT", "WAIT (S)", "RESET");

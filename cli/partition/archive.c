@@ -144,11 +144,7 @@ enum err cli_archive_backup(struct cli *s)
     if (e == ERR_NOTFOUND) {
         return cli_error(s, e, "an object was destroyed during the backup; run the command again");
     }
-    if (e == ERR_OK) {
-        TRY(e);
-    } else {
-        TRY(client_use_fail(s, e, s->command->name));
-    }
+    TRY(cli_checked(s, e));
     TRY(smk_location_archive(s, &location, ARCHIVE_PUT, &j.file));
     return report(&j, "backed up", j.copy.x.objects);
 }

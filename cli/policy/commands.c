@@ -84,10 +84,7 @@ static enum err ask_client(struct cli *s, struct values *out)
     uint8_t id[ID_SIZE];
     TRY(client_use_open(s, &c));
     TRY(client_use_keyring(s, c, s->options.keyring, id));
-    const enum err e = (enum err)ringkeep_policies(c, id, &p);
-    if (e != ERR_OK) {
-        return client_use_fail(s, e, "policies");
-    }
+    TRY(cli_checked_as(s, ringkeep_policies(c, id, &p), "policies"));
     memcpy(out->core.value, p.core, sizeof(p.core));
     memcpy(out->keyring.value, p.keyring, sizeof(p.keyring));
     memcpy(out->effective.value, p.effective, sizeof(p.effective));
@@ -265,9 +262,7 @@ static enum err ask_keyring(struct cli *s, struct setting *x, bool dry_run, stru
         return cli_error(s, e,
                          "the keyring was changed concurrently: check its policies, and try again");
     }
-    if (e != ERR_OK) {
-        return client_use_fail(s, e, "policies");
-    }
+    TRY(cli_checked_as(s, e, "policies"));
     out->verdicts.count = j.count;
     for (unsigned i = 0; i < j.count; i++) {
         out->verdicts.row[i] =
