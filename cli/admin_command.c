@@ -3,7 +3,7 @@
  * challenges expire after a minute. */
 #include <string.h>
 
-#include "cli/internal.h"
+#include "cli/ask.h"
 #include "cli/loss.h"
 #include "cli/quorum.h"
 #include "proto/answer.h"
@@ -59,6 +59,30 @@ static enum err collect(struct cli *s, const struct cli_ask *ask, struct admin_p
         TRY(collect_one(s, ask, p, i));
     }
     return ERR_OK;
+}
+
+struct cli_ask ask_command(const struct cli *s, const char *name)
+{
+    return (struct cli_ask){ .command = command_admin(name),
+                             .argument = s->argument,
+                             .argument_count = s->argument_count };
+}
+
+void ask_text(struct cli_ask *ask, const char *name, const char *text)
+{
+    if (text != NULL) {
+        ask->extra[ask->extra_count++] = (struct cli_extra){ .name = name, .text = text };
+    }
+}
+
+void ask_flag(struct cli_ask *ask, const char *name, bool set)
+{
+    ask_text(ask, name, set ? "yes" : NULL);
+}
+
+void ask_data(struct cli_ask *ask, const char *name, struct bytes data)
+{
+    ask->extra[ask->extra_count++] = (struct cli_extra){ .name = name, .data = data };
 }
 
 struct admin_call admin_command_call(const struct cli *s, const struct cli_ask *ask)
@@ -193,6 +217,13 @@ enum err admin_command_ask(struct cli *s, const struct cli_ask *ask, struct cli_
     return ERR_OK;
 }
 
+enum err ask_and_print(struct cli *s, const struct cli_ask *ask)
+{
+    REPLY_SCOPED r = { 0 };
+    TRY(admin_command_ask(s, ask, &r));
+    return output_reply(s, &r);
+}
+
 static void remind_of_secrets_file(const struct cli *s)
 {
     static const struct {
@@ -237,11 +268,8 @@ enum err admin_command_run(struct cli *s)
 enum err admin_command_pages(struct cli *s, struct cli_reply *r)
 {
     struct admin_link link = cli_link(s);
-    const struct cli_ask ask = { .command = command_admin(s->command->name),
-                                 .argument = s->argument,
-                                 .argument_count = s->argument_count,
-                                 .extra = { { .name = "ending", .text = s->options.ending } },
-                                 .extra_count = s->options.ending != NULL ? 1 : 0 };
+    struct cli_ask ask = ask_command(s, s->command->name);
+    ask_text(&ask, "ending", s->options.ending);
     const struct admin_call call = admin_command_call(s, &ask);
     if (s->seals) {
         return admin_command_send(s, &ask, r);

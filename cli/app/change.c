@@ -10,6 +10,7 @@
 #include "base/crypt/crypt.h"
 #include "base/crypt/x509.h"
 #include "base/file.h"
+#include "cli/ask.h"
 #include "cli/kit.h"
 #include "proto/answer_json.h"
 #include "proto/password.h"
@@ -180,13 +181,6 @@ struct sending {
     struct cli_reply *reply;
 };
 
-static void add_text(struct cli_ask *ask, bool wanted, const char *name, const char *text)
-{
-    if (wanted) {
-        ask->extra[ask->extra_count++] = (struct cli_extra){ .name = name, .text = text };
-    }
-}
-
 static enum err send_request(void *arg)
 {
     const struct sending *x = arg;
@@ -200,10 +194,14 @@ static enum err send_request(void *arg)
                            .extra_count = c->spki.size > 0 ? 1 : 0,
                            .keyring_id = c->keyring_id,
                            .set_role = c->app.role };
-    add_text(&ask, true, "keyring", hex_from(bytes_of(c->keyring_id, ID_SIZE), id));
-    add_text(&ask, s.options.role != NULL, "role", role_name(c->app.role));
-    add_text(&ask, c->by_officer && c->kind != CHANGE_REPLACE, "by", "krco");
-    add_text(&ask, s.options.force, "force", "yes");
+    ask_text(&ask, "keyring", hex_from(bytes_of(c->keyring_id, ID_SIZE), id));
+    if (s.options.role != NULL) {
+        ask_text(&ask, "role", role_name(c->app.role));
+    }
+    if (c->by_officer && c->kind != CHANGE_REPLACE) {
+        ask_text(&ask, "by", "krco");
+    }
+    ask_flag(&ask, "force", s.options.force);
     options_set_source(&s.options, "po", NULL, &c->app.apply.po);
     options_set_source(&s.options, "password", NULL, x->present);
     options_set_source(&s.options, "new", NULL, &c->passwords.next);

@@ -9,6 +9,7 @@
 #include "base/crypt/x509_keyfile.h"
 #include "base/shell_word.h"
 #include "cli/apply/step.h"
+#include "cli/ask.h"
 #include "cli/client/register.h"
 #include "cli/operations.h"
 #include "client/config.h"
@@ -202,7 +203,7 @@ static enum err send_replacement(struct step *x)
         TRY(client_setup_key(&x->cli, c->directory, c->name, &generated));
         spki = buf_bytes(&generated);
     }
-    ask.extra[ask.extra_count++] = (struct cli_extra){ .name = "spki", .data = spki };
+    ask_data(&ask, "spki", spki);
     TRY(admin_command_ask(&x->cli, &ask, &r));
     x->a->s->problem = x->a->s->problem || x->cli.problem;
     if (c->directory != NULL) {
@@ -249,8 +250,8 @@ static enum err replace_key(struct apply *a, struct client_registration *c)
     step_begin(&x, a, a->serving, "app replace", c->name, NULL);
     step_password(&x, "password", k->pin_file);
     step_password(&x, "new", k->pin_file);
-    x.ask.extra[x.ask.extra_count++] = (struct cli_extra){ .name = "keyring", .text = keyring };
-    x.ask.extra[x.ask.extra_count++] = (struct cli_extra){ .name = "role", .text = "krco" };
+    ask_text(&x.ask, "keyring", keyring);
+    ask_text(&x.ask, "role", "krco");
     x.ask.keyring_id = id;
     x.ask.set_role = ROLE_KRCO;
     x.run = send_replacement;

@@ -4,6 +4,7 @@
 #include "base/parse.h"
 #include "base/shell_word.h"
 #include "cli/apply/step.h"
+#include "cli/ask.h"
 #include "cli/operations.h"
 
 #define REPORT_MS 3000u /* members report their applied index once a second */
@@ -104,7 +105,7 @@ static enum err create(struct keyring_work *w)
     TRY(step_policies(&x, k->label, false, &k->policies.values));
     TRY(give_initial(w, &x, "password", &initial));
     if (k->krso != NULL) {
-        x.ask.extra[x.ask.extra_count++] = (struct cli_extra){ .name = "identity", .text = "dual" };
+        ask_text(&x.ask, "identity", "dual");
         x.ask.set_role = ROLE_KRSO;
     }
     x.run = send_creation;
@@ -142,7 +143,7 @@ static enum err assign(struct keyring_work *w,
                           c->name, role_name(recorded), w->k->label));
     }
     if (role != NULL && !w->a->planning) {
-        x.ask.extra[x.ask.extra_count++] = (struct cli_extra){ .name = "role", .text = role };
+        ask_text(&x.ask, "role", role);
     }
     return step_take(&x, "%s to %s", w->k->label, c->name);
 }

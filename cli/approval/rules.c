@@ -5,6 +5,7 @@
 
 #include "admin.pb-c.h"
 #include "base/text.h"
+#include "cli/ask.h"
 #include "cli/backup/backup.h"
 #include "client/base/limits.h"
 #include "proto/account.h"
@@ -87,7 +88,6 @@ static enum err add_approver(struct cli *s, const char *entry, struct buf *list)
 
 enum err cli_approval_rule(struct cli *s)
 {
-    REPLY_SCOPED r = { 0 };
     BUF_SCOPED list = { 0 };
     const char *argument[CLI_ARGUMENTS];
     struct cli_ask ask = { .command = command_admin(s->command->name),
@@ -103,12 +103,8 @@ enum err cli_approval_rule(struct cli *s)
     }
     memcpy(argument, s->argument, sizeof argument);
     argument[APPROVERS] = (const char *)list.data;
-    if (s->options.lasting != NULL) {
-        ask.extra[ask.extra_count++] =
-            (struct cli_extra){ .name = "for", .text = s->options.lasting };
-    }
-    TRY(admin_command_ask(s, &ask, &r));
-    return output_reply(s, &r);
+    ask_text(&ask, "for", s->options.lasting);
+    return ask_and_print(s, &ask);
 }
 
 enum err cli_approval_remove_rule(struct cli *s)

@@ -6,8 +6,8 @@
 #include "base/crypt/base64.h"
 #include "base/parse.h"
 #include "base/wipe.h"
+#include "cli/ask.h"
 #include "cli/audit/keys.h"
-#include "cli/internal.h"
 
 /* Writes an X25519 key as PKCS#8 (RFC 8410, section 7). */
 static enum err write_key(struct cli *s, const uint8_t private_key[32])
@@ -49,7 +49,6 @@ enum err cli_audit_encryption(struct cli *s)
 {
     const struct cli_options *o = &s->options;
     const int keys = (o->out != NULL) + (o->encrypt_to != NULL) + (s->argument_count > 1);
-    REPLY_SCOPED r = { 0 };
     uint8_t public_key[32] = { 0 };
     char hex[2 * sizeof public_key + 1];
     bool on = false;
@@ -70,6 +69,5 @@ enum err cli_audit_encryption(struct cli *s)
     const struct cli_ask ask = { .command = command_admin(s->command->name),
                                  .argument = argument,
                                  .argument_count = 2 };
-    TRY(admin_command_ask(s, &ask, &r));
-    return output_reply(s, &r);
+    return ask_and_print(s, &ask);
 }

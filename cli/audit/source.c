@@ -13,8 +13,8 @@
 #include "base/minimum.h"
 #include "admin.pb-c.h"
 #include "base/file.h"
+#include "cli/ask.h"
 #include "proto/wire.h"
-#include "cli/internal.h"
 #include "cli/audit/heads.h"
 #include "client/base/limits.h"
 
@@ -223,12 +223,10 @@ static enum err ask_chunk(struct audit_source *from,
                           struct cli_reply *r)
 {
     struct cli_ask ask = { .command = command_admin("audit read") };
-    if (from->member != NULL) {
-        ask.extra[ask.extra_count++] = (struct cli_extra){ "member", { NULL, 0 }, from->member };
-    }
+    ask_text(&ask, "member", from->member);
     if (file[0] != '\0') {
-        ask.extra[ask.extra_count++] = (struct cli_extra){ "file", { NULL, 0 }, file };
-        ask.extra[ask.extra_count++] = (struct cli_extra){ "offset", { NULL, 0 }, offset };
+        ask_text(&ask, "file", file);
+        ask_text(&ask, "offset", offset);
     }
     const enum err e = admin_command_ask(from->s, &ask, r);
     from->unread = e != ERR_OK && e != ERR_ROLE;

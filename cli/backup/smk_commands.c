@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/crypt/crypt.h"
+#include "cli/ask.h"
 #include "proto/wire.h"
 #include "cli/backup/smk.h"
 #include "cli/format.h"
@@ -27,10 +28,7 @@ enum err cli_smk_backup(struct cli *s)
     if (location.host[0] == '\0') {
         TRY(output_check_location(s, location.directory));
     }
-    if (s->options.label != NULL) {
-        ask.extra[ask.extra_count++] =
-            (struct cli_extra){ .name = "label", .text = s->options.label };
-    }
+    ask_text(&ask, "label", s->options.label);
     TRY(admin_command_ask(s, &ask, &r));
     const Ringkeep__AdminField *f = admin_socket_field(&r, "file");
     const struct bytes content = f == NULL ? bytes_of(NULL, 0) : wire_bytes(f->data);

@@ -5,7 +5,7 @@
 
 #include "admin.pb-c.h"
 #include "base/text.h"
-#include "cli/internal.h"
+#include "cli/ask.h"
 
 #define NAMES 65536u /* maximum size of the client list in one request */
 
@@ -44,9 +44,7 @@ enum err cli_assign(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };
     BUF_SCOPED names = { 0 };
-    struct cli_ask ask = { .command = command_admin("keyring assign"),
-                           .argument = s->argument,
-                           .argument_count = s->argument_count };
+    struct cli_ask ask = ask_command(s, "keyring assign");
     if (s->argument_count < 2 && s->options.clients == NULL) {
         return cli_error(s, ERR_USAGE,
                          "name the clients, or give --clients FILE with one name per line");
@@ -54,13 +52,9 @@ enum err cli_assign(struct cli *s)
     if (s->argument_count > 2 || s->options.clients != NULL) {
         TRY(gather(s, &names));
         ask.argument_count = 1;
-        ask.extra[0] = (struct cli_extra){ "clients", { NULL, 0 }, (const char *)names.data };
-        ask.extra_count = 1;
+        ask_text(&ask, "clients", (const char *)names.data);
     }
-    if (s->options.role != NULL) {
-        ask.extra[ask.extra_count++] =
-            (struct cli_extra){ .name = "role", .text = s->options.role };
-    }
+    ask_text(&ask, "role", s->options.role);
     TRY(admin_command_ask(s, &ask, &r));
     TRY(output_reply(s, &r));
     const uint64_t lacking = admin_socket_number(&r, "not_assigned");

@@ -5,7 +5,7 @@
 
 #include "admin.pb-c.h"
 #include "base/text.h"
-#include "cli/internal.h"
+#include "cli/ask.h"
 #include "cli/quorum.h"
 #include "proto/domain_secret.h"
 #include "proto/password.h"
@@ -76,7 +76,6 @@ enum err cli_keyring_id(struct cli *s, const char *list, uint8_t id[ID_SIZE])
 enum err cli_domain_add(struct cli *s)
 {
     PASSWORD_SCOPED secret = { .size = 0 };
-    REPLY_SCOPED r = { 0 };
     uint8_t id[ID_SIZE], domain_id[ID_SIZE] = { 0 };
     const struct cli_ask ask = { .command = s->command,
                                  .argument = s->argument,
@@ -88,6 +87,5 @@ enum err cli_domain_add(struct cli *s)
                                  .domain = &secret };
     TRY(cli_keyring_id(s, "domain list", id));
     TRY(read_secret(s, &secret, domain_id));
-    TRY(admin_command_ask(s, &ask, &r));
-    return output_reply(s, &r);
+    return ask_and_print(s, &ask);
 }

@@ -7,8 +7,8 @@
 
 #include "admin.pb-c.h"
 #include "base/random.h"
+#include "cli/ask.h"
 #include "cli/operations.h"
-#include "cli/internal.h"
 #include "cli/policy/text.h"
 #include "cli/member/unseal_service.h"
 #include "cli/policy/warning.h"
@@ -16,15 +16,6 @@
 #include "proto/state.h"
 #include "proto/status.h"
 #include "proto/version.h"
-
-static struct cli_ask ask_of(const struct cli *s)
-{
-    struct cli_ask ask = { 0 };
-    ask.command = command_admin(s->command->name);
-    ask.argument = s->argument;
-    ask.argument_count = s->argument_count;
-    return ask;
-}
 
 void operation_add_policies(struct cli *s,
                             enum policy_scope scope,
@@ -35,7 +26,7 @@ void operation_add_policies(struct cli *s,
     if (changes->count > 0) {
         policy_warning_initial(s, scope, changes);
         const struct bytes data = bytes_of(encoded, policy_change_encode(changes, encoded));
-        ask->extra[ask->extra_count++] = (struct cli_extra){ "policies", data, NULL };
+        ask_data(ask, "policies", data);
     }
 }
 
@@ -77,7 +68,7 @@ enum err operation_init(struct cli *s, struct cli_ask ask, struct cli_reply *r)
 enum err cli_init(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };
-    struct cli_ask ask = ask_of(s);
+    struct cli_ask ask = ask_command(s, s->command->name);
     uint8_t policies[LIMIT_POLICY_CHANGES];
     TRY(add_template(s, POLICY_OF_HSM, policies, &ask));
     TRY(operation_init(s, ask, &r));
@@ -169,7 +160,7 @@ enum err operation_create_cluster(struct cli *s, struct cli_ask ask, struct cli_
 enum err cli_cluster_create(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };
-    TRY(operation_create_cluster(s, ask_of(s), &r));
+    TRY(operation_create_cluster(s, ask_command(s, s->command->name), &r));
     return output_reply(s, &r);
 }
 
@@ -179,9 +170,7 @@ enum err cli_cluster_create(struct cli *s)
 static enum err ask_with(
     struct cli *s, struct cli_ask ask, bool flag, const char *name, struct cli_reply *r)
 {
-    if (flag) {
-        ask.extra[ask.extra_count++] = (struct cli_extra){ .name = name, .text = "yes" };
-    }
+    ask_flag(&ask, name, flag);
     return admin_command_ask(s, &ask, r);
 }
 
@@ -201,33 +190,24 @@ enum err operation_join(struct cli *s, struct cli_ask ask, bool non_voting, stru
 enum err cli_member_join(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };
-    TRY(operation_join(s, ask_of(s), s->options.non_voting, &r));
+    TRY(operation_join(s, ask_command(s, s->command->name), s->options.non_voting, &r));
     return output_reply(s, &r);
 }
 
 enum err cli_member_remove(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };
-    TRY(ask_with(s, ask_of(s), s->options.for_cause, "for_cause", &r));
+    TRY(ask_with(s, ask_command(s, s->command->name), s->options.for_cause, "for_cause", &r));
     return output_reply(s, &r);
 }
 
 enum err cli_rotation(struct cli *s)
 {
-    REPLY_SCOPED r = { 0 };
-    struct cli_ask ask = ask_of(s);
-    if (s->options.for_cause) {
-        ask.extra[ask.extra_count++] = (struct cli_extra){ .name = "for_cause", .text = "yes" };
-    }
-    if (s->options.force) {
-        ask.extra[ask.extra_count++] = (struct cli_extra){ .name = "force", .text = "yes" };
-    }
-    if (s->options.without != NULL) {
-        ask.extra[ask.extra_count++] =
-            (struct cli_extra){ .name = "without", .text = s->options.without };
-    }
-    TRY(admin_command_ask(s, &ask, &r));
-    return output_reply(s, &r);
+    struct cli_ask ask = ask_command(s, s->command->name);
+    ask_flag(&ask, "for_cause", s->options.for_cause);
+    ask_flag(&ask, "force", s->options.force);
+    ask_text(&ask, "without", s->options.without);
+    return ask_and_print(s, &ask);
 }
 
 /* -- keyring create -------------------------------------------------------------------------- */
@@ -236,37 +216,27 @@ void operation_add_keyring_id(uint8_t id[ID_SIZE], struct cli_ask *ask)
 {
     random_fill(random_system(), id, ID_SIZE);
     ask->keyring_id = id;
-    ask->extra[ask->extra_count++] =
-        (struct cli_extra){ "keyring_id", bytes_of(id, ID_SIZE), NULL };
+    ask_data(ask, "keyring_id", bytes_of(id, ID_SIZE));
 }
 
 static void add_limits(const struct cli *s, struct cli_ask *ask)
 {
-    const struct cli_extra given[] = { { .name = "size", .text = s->options.size },
-                                       { .name = "rate", .text = s->options.rate },
-                                       { .name = "partition_version",
-                                         .text = s->options.partition_version } };
-    for (size_t i = 0; i < sizeof given / sizeof given[0]; i++) {
-        if (given[i].text != NULL) {
-            ask->extra[ask->extra_count++] = given[i];
-        }
-    }
+    ask_text(ask, "size", s->options.size);
+    ask_text(ask, "rate", s->options.rate);
+    ask_text(ask, "partition_version", s->options.partition_version);
 }
 
 enum err cli_partition_resize(struct cli *s)
 {
-    REPLY_SCOPED r = { 0 };
-    struct cli_ask ask = ask_of(s);
+    struct cli_ask ask = ask_command(s, s->command->name);
     add_limits(s, &ask);
-    TRY(admin_command_ask(s, &ask, &r));
-    return output_reply(s, &r);
+    return ask_and_print(s, &ask);
 }
 
 enum err cli_keyring_create(struct cli *s)
 {
-    REPLY_SCOPED r = { 0 };
     uint8_t id[ID_SIZE], policies[LIMIT_POLICY_CHANGES];
-    struct cli_ask ask = ask_of(s);
+    struct cli_ask ask = ask_command(s, s->command->name);
     if (s->options.count != NULL) {
         return cli_keyring_many(s);
     }
@@ -277,14 +247,12 @@ enum err cli_keyring_create(struct cli *s)
     add_limits(s, &ask);
     TRY(add_template(s, POLICY_OF_KEYRING, policies, &ask));
     if (s->options.identity != NULL) {
-        ask.extra[ask.extra_count++] =
-            (struct cli_extra){ .name = "identity", .text = s->options.identity };
+        ask_text(&ask, "identity", s->options.identity);
         /* In dual identity, the initial password belongs to the KRSO, who creates the KRCO
          * later. */
         ask.set_role = strcmp(s->options.identity, "dual") == 0 ? ROLE_KRSO : 0;
     }
-    TRY(admin_command_ask(s, &ask, &r));
-    return output_reply(s, &r);
+    return ask_and_print(s, &ask);
 }
 
 /* -- cluster finalize -- */
@@ -302,15 +270,13 @@ static bool is_sealed_below_floor(struct cli *s)
 /* Sends no password to a member that cannot check it, and admits root instead. */
 enum err cli_cluster_finalize(struct cli *s)
 {
-    REPLY_SCOPED r = { 0 };
-    struct cli_ask ask = ask_of(s);
+    struct cli_ask ask = ask_command(s, s->command->name);
     struct cli_command by_root = *ask.command;
     by_root.logins = ANSWER_LOGINS(PIN_NONE);
     if (is_sealed_below_floor(s)) {
         ask.command = &by_root;
     }
-    TRY(admin_command_ask(s, &ask, &r));
-    return output_reply(s, &r);
+    return ask_and_print(s, &ask);
 }
 
 /* -- cluster clock --------------------------------------------------------------------------- */
@@ -318,13 +284,11 @@ enum err cli_cluster_finalize(struct cli *s)
 /* Authenticates as the PO, or as the CO if only the CO's password is given. */
 enum err cli_cluster_clock(struct cli *s)
 {
-    REPLY_SCOPED r = { 0 };
-    struct cli_ask ask = ask_of(s);
+    struct cli_ask ask = ask_command(s, s->command->name);
     struct cli_command by_co = *ask.command;
     by_co.logins = ANSWER_LOGINS(PIN_LOGIN(co, CO));
     if (options_source(&s->options, "co") != NULL && options_source(&s->options, "po") == NULL) {
         ask.command = &by_co;
     }
-    TRY(admin_command_ask(s, &ask, &r));
-    return output_reply(s, &r);
+    return ask_and_print(s, &ask);
 }

@@ -4,14 +4,12 @@
 #include <jansson.h>
 
 #include "admin.pb-c.h"
-#include "cli/internal.h"
+#include "cli/ask.h"
 
 enum err cli_delegate(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };
-    struct cli_ask ask = { .command = command_admin(s->command->name),
-                           .argument = s->argument,
-                           .argument_count = s->argument_count };
+    struct cli_ask ask = ask_command(s, s->command->name);
     if (s->options.lasting != NULL && s->argument_count > 1) {
         return cli_error(s, ERR_USAGE,
                          "the duration is given twice: as an argument and with --for");

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `cluster suite`, which can take the recovery shares so that backups use suite 2. */
 #include "admin.pb-c.h"
+#include "cli/ask.h"
 #include "cli/backup/backup.h"
 
 static enum err with_shares(struct cli *s)
@@ -16,16 +17,10 @@ static enum err with_shares(struct cli *s)
 
 enum err cli_cluster_suite(struct cli *s)
 {
-    REPLY_SCOPED r = { 0 };
-    struct cli_ask ask = { .command = command_admin(s->command->name),
-                           .argument = s->argument,
-                           .argument_count = s->argument_count };
+    struct cli_ask ask = ask_command(s, s->command->name);
     if (s->options.share_count > 0 && !s->options.dry_run) {
         return with_shares(s);
     }
-    if (s->options.require) {
-        ask.extra[ask.extra_count++] = (struct cli_extra){ .name = "require", .text = "yes" };
-    }
-    TRY(admin_command_ask(s, &ask, &r));
-    return output_reply(s, &r);
+    ask_flag(&ask, "require", s->options.require);
+    return ask_and_print(s, &ask);
 }

@@ -5,6 +5,7 @@
 
 #include "admin.pb-c.h"
 #include "base/parse.h"
+#include "cli/ask.h"
 #include "cli/ped/ped.h"
 #include "proto/role.h"
 
@@ -138,7 +139,7 @@ enum err cli_ped_enroll(struct cli *s)
     TRY(get_current_password(s, &t));
     TRY(ped_credential_for(s, &plan, &t.change.next));
     struct cli_ask ask = ask_of("ped enroll", &t);
-    ask.extra[ask.extra_count++] = (struct cli_extra){ "plan", ped_quorum_bytes(&plan), NULL };
+    ask_data(&ask, "plan", ped_quorum_bytes(&plan));
     ask.ts = ts;
     TRY(admin_command_ask(s, &ask, &r));
     const struct bytes quorum = ped_reply_data(&r, "quorum");
@@ -161,9 +162,7 @@ enum err cli_ped_enroll(struct cli *s)
 enum err cli_ped_holders(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };
-    const struct cli_ask ask = { .command = command_admin("ped holders"),
-                                 .argument = s->argument,
-                                 .argument_count = s->argument_count };
+    const struct cli_ask ask = ask_command(s, "ped holders");
     TRY(admin_command_ask(s, &ask, &r));
     const struct bytes quorum = ped_reply_data(&r, "quorum");
     if (s->options.out != NULL) {
@@ -220,12 +219,8 @@ enum err ped_drill_login(struct cli *s, const struct cli_password *password)
 enum err cli_ped_remove(struct cli *s)
 {
     if (s->options.dry_run) {
-        REPLY_SCOPED r = { 0 };
-        const struct cli_ask ask = { .command = command_admin("ped remove"),
-                                     .argument = s->argument,
-                                     .argument_count = s->argument_count };
-        TRY(admin_command_ask(s, &ask, &r));
-        return output_reply(s, &r);
+        const struct cli_ask ask = ask_command(s, "ped remove");
+        return ask_and_print(s, &ask);
     }
     return set_password(s, s->argument[0], s->argument_count > 1 ? s->argument[1] : NULL,
                         "password");

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "admin.pb-c.h"
+#include "cli/ask.h"
 #include "proto/wire.h"
 #include "cli/operations.h"
 #include "client/include/ringkeep.h"
@@ -343,13 +344,10 @@ static enum err evaluate_core(struct cli *s, const struct setting *x, struct eva
 {
     REPLY_SCOPED r = { 0 };
     uint8_t changes[LIMIT_POLICY_CHANGES];
-    struct cli_ask ask = { 0 };
-    ask.command = command_admin("policy set");
+    struct cli_ask ask = { .command = command_admin("policy set") };
     const size_t size = policy_change_encode(&x->changes, changes);
-    ask.extra[ask.extra_count++] = (struct cli_extra){ "changes", bytes_of(changes, size), NULL };
-    if (s->options.dry_run) {
-        ask.extra[ask.extra_count++] = (struct cli_extra){ "dry_run", { NULL, 0 }, "yes" };
-    }
+    ask_data(&ask, "changes", bytes_of(changes, size));
+    ask_flag(&ask, "dry_run", s->options.dry_run);
     if (!s->options.dry_run) {
         TRY(confirm_core(s, &x->changes));
     }

@@ -7,6 +7,7 @@
 #include "admin.pb-c.h"
 #include "base/file.h"
 #include "base/shell_word.h"
+#include "cli/ask.h"
 #include "cli/backup/backup.h"
 #include "cli/operations.h"
 #include "cli/kit.h"
@@ -105,8 +106,7 @@ static enum err send_for_cluster(struct apply *a,
 {
     struct step step;
     step_begin(&step, a, NULL, command, first, second);
-    step.ask.extra[step.ask.extra_count++] =
-        (struct cli_extra){ .name = "all_members", .text = "yes" };
+    ask_text(&step.ask, "all_members", "yes");
     return step_take(&step, "all members");
 }
 
