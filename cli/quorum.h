@@ -33,8 +33,6 @@ void ped_finish(struct cli *s, enum err e);
 
 /* Sends an auxiliary request, even under `ringkeep seal`, which does not send the main request. */
 enum err ped_query(struct cli *s, const struct cli_ask *ask, struct cli_reply *r) MUST_USE;
-/* Returns a binary field of the reply, or empty bytes if the field is missing. */
-struct bytes ped_reply_data(const struct cli_reply *r, const char *name);
 /* Prints a reply. Its binary fields and its "text" field appear only with --json. */
 enum err ped_output(struct cli *s, struct cli_reply *r) MUST_USE;
 enum err ped_read_file(struct cli *s, const char *path, const char *kind, struct buf *out) MUST_USE;

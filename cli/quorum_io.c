@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "admin.pb-c.h"
-#include "proto/wire.h"
 #include "cli/quorum.h"
 
 enum err ped_query(struct cli *s, const struct cli_ask *ask, struct cli_reply *r)
@@ -11,15 +10,6 @@ enum err ped_query(struct cli *s, const struct cli_ask *ask, struct cli_reply *r
     struct admin_link link = cli_link(s);
     const struct admin_call call = admin_command_call(s, ask);
     return cli_report(s, admin_call(&link, &call, r), &link.failure);
-}
-
-struct bytes ped_reply_data(const struct cli_reply *r, const char *name)
-{
-    const Ringkeep__AdminField *f = admin_socket_field(r, name);
-    if (f != NULL && f->has_data) {
-        return wire_bytes(f->data);
-    }
-    return bytes_of(NULL, 0);
 }
 
 static bool is_for_programs(const Ringkeep__AdminField *f)

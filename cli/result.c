@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <stdarg.h>
 
+#include "cli/format.h"
 #include "cli/output.h"
 #include "cli/progress.h"
 #include "proto/answer_json.h"
@@ -105,4 +106,15 @@ void output_progress(struct progress *p, uint64_t done)
     if (!p->s->options.json) {
         (void)progress_show(p, done);
     }
+}
+
+bool format_is(const json_t *object, const char *field, const char *text)
+{
+    return strcmp(format_field(object, field), text) == 0;
+}
+
+void format_put_nonzero(json_t *object, const char *field, uint64_t number)
+{
+    (void)json_object_set_new(object, field,
+                              number == 0 ? json_null() : json_integer((json_int_t)number));
 }

@@ -56,7 +56,9 @@ static inline bool cli_reply_unsure(const struct cli_reply *r, enum err e)
 enum err cli_reply_join(struct cli_reply *all, struct cli_reply *page) MUST_USE;
 /* Returns the reply's field of this name, or NULL. */
 const struct Ringkeep__AdminField *admin_socket_field(const struct cli_reply *r, const char *name);
-uint64_t admin_socket_number(const struct cli_reply *r, const char *name); /* 0 if missing */
+uint64_t admin_socket_number(const struct cli_reply *r, const char *name);   /* 0 if missing */
+const char *admin_socket_text(const struct cli_reply *r, const char *name);  /* "" if missing */
+struct bytes admin_socket_data(const struct cli_reply *r, const char *name); /* empty if missing */
 /* Describes a reply that lacks this field. Returns ERR_PROTOCOL. */
 enum err admin_reply_lacks(struct failure *f, const char *name) MUST_USE;
 /* Reads a bytes field of exactly `size` bytes. */

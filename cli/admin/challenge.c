@@ -49,9 +49,9 @@ static enum err fetch(struct admin_link *link,
     TRY(admin_reply_bytes(&link->failure, r, "id", out->core.id_pub, 32));
     TRY(admin_reply_bytes(&link->failure, r, "core", out->core.core_id, ID_SIZE));
     memset(out->cluster_id, 0, ID_SIZE);
-    const Ringkeep__AdminField *cluster = admin_socket_field(r, "cluster");
-    if (cluster != NULL && cluster->has_data && cluster->data.len == ID_SIZE) {
-        memcpy(out->cluster_id, cluster->data.data, ID_SIZE);
+    const struct bytes cluster = admin_socket_data(r, "cluster");
+    if (cluster.size == ID_SIZE) {
+        memcpy(out->cluster_id, cluster.data, ID_SIZE);
     }
     TRY(copy_field(r, "login_key", ENVELOPE_LOGIN_KEY, &out->login_key));
     TRY(copy_field(r, "suite_offer", LIMIT_KEM_OFFER, &out->suite_offer));

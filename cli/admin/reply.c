@@ -6,6 +6,7 @@
 #include "admin.pb-c.h"
 #include "cli/admin/admin.h"
 #include "proto/frame.h"
+#include "proto/wire.h"
 
 void cli_reply_drop(struct cli_reply *r)
 {
@@ -63,6 +64,24 @@ uint64_t admin_socket_number(const struct cli_reply *r, const char *name)
         return 0;
     }
     return f->number;
+}
+
+const char *admin_socket_text(const struct cli_reply *r, const char *name)
+{
+    const Ringkeep__AdminField *f = admin_socket_field(r, name);
+    if (f == NULL || f->text == NULL) {
+        return "";
+    }
+    return f->text;
+}
+
+struct bytes admin_socket_data(const struct cli_reply *r, const char *name)
+{
+    const Ringkeep__AdminField *f = admin_socket_field(r, name);
+    if (f != NULL && f->has_data) {
+        return wire_bytes(f->data);
+    }
+    return bytes_of(NULL, 0);
 }
 
 enum err admin_reply_lacks(struct failure *f, const char *name)

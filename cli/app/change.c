@@ -216,7 +216,7 @@ static bool has_new_key(const struct change *c)
     uint8_t hash[X509_SPKI_HASH];
     char id[2 * X509_SPKI_HASH + 1];
     x509_spki_hash(buf_bytes(&c->spki), hash);
-    return step_is(c->shown, "client", hex_from(bytes_of(hash, sizeof hash), id));
+    return format_is(c->shown, "client", hex_from(bytes_of(hash, sizeof hash), id));
 }
 
 /* An interrupted replacement of the officer's own password may have ended the one that is given.

@@ -333,7 +333,7 @@ static bool is_new(const json_t *reply)
 {
     const json_t *rows = json_object_get(reply, "rows");
     for (size_t i = 0; i < json_array_size(rows); i++) {
-        if (step_is(json_array_get(rows, i), "command", "client register")) {
+        if (format_is(json_array_get(rows, i), "command", "client register")) {
             return true;
         }
     }
@@ -366,7 +366,7 @@ enum err app_kmip_register(struct cli *s, json_t *request, json_t **reply)
         .app = { .s = s,
                  .name = name,
                  .client = { { .directory = o->out != NULL ? o->out : name } } },
-        .adds = step_is(request, "command", "add"),
+        .adds = format_is(request, "command", "add"),
     };
     REQUIRE(named_is_transit_name(name) && strlen(name) <= LIMIT_NAME,
             cli_error(s, ERR_USAGE,

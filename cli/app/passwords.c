@@ -85,7 +85,7 @@ static enum err find_officer(struct app *app, const json_t *roles)
     struct app_password *p = &app->officer;
     struct declared_keyring *k = &app->keyring;
     const struct cli_source *initial = options_source(&app->s->options, "password");
-    const bool in_use = step_is(step_row(roles, "role", "krco"), "must_change", "no");
+    const bool in_use = format_is(step_row(roles, "role", "krco"), "must_change", "no");
     TRY(load(app, p));
     warn_of_reuse(app, p, roles, "KRCO");
     k->initial_pin_file = initial != NULL ? initial->file : NULL;
@@ -130,7 +130,7 @@ static enum err find_krso(struct app *app, const json_t *roles)
     struct app_password *p = &app->krso;
     const json_t *krco = step_row(roles, "role", "krco");
     const char *label = app->keyring.label;
-    if (krco != NULL && !step_is(krco, "reset_by", "krso")) {
+    if (krco != NULL && !format_is(krco, "reset_by", "krso")) {
         return cli_error(app->s, ERR_USAGE,
                          "keyring %s was not created resettable, which is permanent; omit "
                          "--resettable, or name a new keyring",
@@ -140,7 +140,7 @@ static enum err find_krso(struct app *app, const json_t *roles)
     TRY(load(app, p));
     warn_of_reuse(app, p, roles, "KRSO");
     app->keyring.krso = NULL;
-    if (step_is(krco, "must_change", "no")) {
+    if (format_is(krco, "must_change", "no")) {
         return ERR_OK;
     }
     app->keyring.krso = &p->value;
@@ -165,7 +165,7 @@ static enum err choose_resettable(struct app *app, const json_t *roles)
     }
     if (roles != NULL) {
         const json_t *krco = step_row(roles, "role", "krco");
-        app->resettable = krco == NULL || step_is(krco, "reset_by", "krso");
+        app->resettable = krco == NULL || format_is(krco, "reset_by", "krso");
         return ERR_OK;
     }
     TRY(operation_read_policies(app->s, NULL, &hsm));

@@ -153,7 +153,7 @@ static enum err check_config(const struct change *c)
             "%s logs in as the weaker role %s, and must not get the password of the role %s",
             app->config, role_name(role), role_name(app->role));
     }
-    if (role != app->role && step_is(assignment, "role", role_name(app->role))) {
+    if (role != app->role && format_is(assignment, "role", role_name(app->role))) {
         return cli_error(
             app->s, ERR_USAGE,
             "%s asks for a stronger role than the application has; restore its line 'role = %s'",
@@ -200,9 +200,9 @@ static enum err check_identity(struct change *c)
         TRY(cli_report(app->s, e, &f));
     }
     (void)snprintf(previous, sizeof previous, "%s.old", app->name);
-    bool fits = step_is(c->shown, "client", id);
+    bool fits = format_is(c->shown, "client", id);
     if (c->new_key) {
-        fits = (step_is(client, "name", app->name) || step_is(client, "name", previous)) &&
+        fits = (format_is(client, "name", app->name) || format_is(client, "name", previous)) &&
                !(has_key && app->client[0].public_key != NULL);
     }
     REQUIRE(fits, cli_error(app->s, ERR_USAGE,

@@ -61,7 +61,7 @@ static enum err set_role(struct app *app)
     json_auto_t *roles = NULL;
     const char *name = role_name(app->role), *label = app->keyring.label;
     TRY(read_roles(app, &roles));
-    if (step_is(step_row(roles, "role", name), "must_change", "yes") && !app->user.saved) {
+    if (format_is(step_row(roles, "role", name), "must_change", "yes") && !app->user.saved) {
         return cli_error(
             app->s, ERR_PIN_MUST_CHANGE,
             "somebody else is setting up the role %s of %s; finish that with 'ringkeep "

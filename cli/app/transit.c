@@ -170,7 +170,7 @@ static void print_first_use(const struct cli *s, const json_t *reply)
         put_word(s, " --cacert ", ca, "");
     }
     (void)fprintf(s->out, " -d '{\"%s\": \"aGVsbG8=\"%s}' \\\n",
-                  step_is(reply, "operation", "encrypt") ? "plaintext" : "input",
+                  format_is(reply, "operation", "encrypt") ? "plaintext" : "input",
                   json_is_true(json_object_get(reply, "derived")) ? ", \"context\": \"b25l\"" : "");
     put_word(s, "  ", url != NULL ? json_string_value(url) : "", "\n");
     put_word(s, "# For Vault's clients:\nexport VAULT_ADDR=", format_field(reply, "address"), "");

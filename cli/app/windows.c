@@ -59,18 +59,14 @@ enum err app_windows_check(const struct app *app)
 /* Writes the character at `c`, which is valid UTF-8, as UTF-16 codes. Returns its last byte. */
 static const char *put_codes(FILE *out, const char *c)
 {
-    unsigned code = (unsigned char)*c, bits = 6;
-    for (; ((unsigned char)c[1] & 0xc0u) == 0x80u; c++) {
-        code = code << 6 | ((unsigned char)c[1] & 0x3fu);
-        bits += 5;
-    }
-    code &= (1u << bits) - 1;
+    uint32_t code = 0;
+    const size_t size = text_character(bytes_of_text(c), 0, &code);
     if (code > 0xffffu) {
         (void)fprintf(out, " + [char]0x%X", 0xd800u + ((code - 0x10000u) >> 10));
         code = 0xdc00u + (code & 0x3ffu);
     }
     (void)fprintf(out, " + [char]0x%X", code);
-    return c;
+    return c + size - 1;
 }
 
 /* Writes only ASCII, because PowerShell 5.1 reads a script without a byte order mark as ANSI. */

@@ -102,8 +102,8 @@ static enum err check_directory(struct apply *a, const struct declared_client *c
         client_config_read(where, 0, &config, why, sizeof why) != ERR_OK) {
         return cli_error(a->s, ERR_CONFIG, "%s", why);
     }
-    REQUIRE(step_is(a->status[a->serving - a->d->members], "cluster_id",
-                    hex_from(bytes_of(config.cluster_id, ID_SIZE), id)),
+    REQUIRE(format_is(a->status[a->serving - a->d->members], "cluster_id",
+                      hex_from(bytes_of(config.cluster_id, ID_SIZE), id)),
             cli_error(a->s, apply_obstacle(a),
                       "%s belongs to another cluster; give client %s another directory", path,
                       c->name));
@@ -130,7 +130,7 @@ static const json_t *find_name(const struct apply *a, const json_t *list, const 
     const json_t *rows = json_object_get(list, "rows"), *revoked = NULL;
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
-        if (!step_is(row, "name", name)) {
+        if (!format_is(row, "name", name)) {
             continue;
         }
         if (!is_revoked(row)) {
@@ -147,7 +147,7 @@ static enum err check_registration(struct apply *a,
                                    const json_t *list,
                                    const json_t *own)
 {
-    if (own != NULL && !step_is(own, "name", c->name)) {
+    if (own != NULL && !format_is(own, "name", c->name)) {
         return cli_error(a->s, apply_obstacle(a),
                          "client %s has the key of client %s; give it its own", c->name,
                          format_field(own, "name"));

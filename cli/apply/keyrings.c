@@ -132,7 +132,7 @@ static enum err assign(struct keyring_work *w,
     step_begin(&x, w->a, w->a->serving, "keyring assign", w->k->label, c->name);
     if (row != NULL) {
         const unsigned recorded = role_find(format_field(row, "role"));
-        if (role == NULL || recorded == role_find(role) || step_is(row, "role", "")) {
+        if (role == NULL || recorded == role_find(role) || format_is(row, "role", "")) {
             return ERR_OK;
         }
         /* A declaration is the operator's, but `app add` may read the role from the application. */
@@ -171,7 +171,7 @@ static bool lists_lagging_member(const json_t *status, json_int_t index)
     const json_t *rows = json_object_get(status, "rows");
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
-        if (step_is(row, "alive", "yes") &&
+        if (format_is(row, "alive", "yes") &&
             json_integer_value(json_object_get(row, "applied")) < index) {
             return true;
         }
@@ -247,7 +247,7 @@ static enum err prepare_login(struct keyring_work *w, struct step *x, const char
     if (w->existed) {
         TRY(step_read(a, a->serving, "keyring roles", label, &roles));
     }
-    if (step_is(roles, "identity", "dual")) {
+    if (format_is(roles, "identity", "dual")) {
         return cli_error(a->s, ERR_REFUSED, "keyring %s has its own KRSO, who must run '%s'", label,
                          command);
     }
@@ -346,7 +346,7 @@ static enum err set_role(struct keyring_work *w, unsigned role, const char *file
         TRY(step_read(a, a->serving, "keyring roles", label, &roles));
     }
     const json_t *row = step_row(roles, "role", name);
-    if (row != NULL && (file == NULL || !step_is(row, "must_change", "yes"))) {
+    if (row != NULL && (file == NULL || !format_is(row, "must_change", "yes"))) {
         return ERR_OK;
     }
     REQUIRE(
@@ -397,7 +397,7 @@ static const json_t *find_live(const json_t *list, const char *label)
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
         const enum state_keyring state = state_keyring_of(format_field(row, "state"));
-        if (step_is(row, "label", label) &&
+        if (format_is(row, "label", label) &&
             (state == STATE_KEYRING_ACTIVE || state == STATE_KEYRING_UNUSED)) {
             return row;
         }

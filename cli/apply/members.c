@@ -78,14 +78,14 @@ static enum err survey_member(struct apply *a, const struct declared_member *m)
 {
     TRY(read_status(a, m));
     const json_t *status = status_of(a, m);
-    if (!step_is(status, "name", m->name)) {
+    if (!format_is(status, "name", m->name)) {
         return cli_error(a->s, ERR_CONFIG,
                          "[member %s] reaches the member %s; correct the name, socket or via",
                          m->name, format_field(status, "name"));
     }
     /* A zeroized core reports itself as uninitialized, although the cluster's data remains. */
     if (is_in(a, m, STATE_MEMBER_REMOVED) || is_in(a, m, STATE_MEMBER_WITHOUT_SMK) ||
-        (is_in(a, m, STATE_MEMBER_UNINITIALISED) && !step_is(status, "cluster_id", ""))) {
+        (is_in(a, m, STATE_MEMBER_UNINITIALISED) && !format_is(status, "cluster_id", ""))) {
         return cli_error(a->s, ERR_REFUSED,
                          "member %s has a cluster's data, but its core is not in that cluster "
                          "(state: %s); 'ringkeep status' on it names the next step",
@@ -100,8 +100,8 @@ static enum err survey_member(struct apply *a, const struct declared_member *m)
 /* A member that is still receiving the cluster's state does not know its id or label. */
 static bool differs(const json_t *status, const char *field, const char *text)
 {
-    return text != NULL && text[0] != '\0' && !step_is(status, field, "") &&
-           !step_is(status, field, text);
+    return text != NULL && text[0] != '\0' && !format_is(status, field, "") &&
+           !format_is(status, field, text);
 }
 
 /* Uses `member list`, because `status` can still show a member that was just deleted. */
@@ -110,7 +110,7 @@ static enum err check_unlisted(struct apply *a, const struct declared_member *m)
     json_auto_t *members = NULL;
     TRY(step_read(a, a->serving, "member list", NULL, &members));
     const json_t *row = step_row(members, "name", m->name);
-    if (row == NULL || step_is(row, "id", format_field(status_of(a, m), "core"))) {
+    if (row == NULL || format_is(row, "id", format_field(status_of(a, m), "core"))) {
         return ERR_OK;
     }
     return cli_error(a->s, ERR_EXISTS,
@@ -213,7 +213,7 @@ static enum err check_tamper(struct apply *a, const struct declared_member *m)
                              "'ringkeep tamper show' on it",
                              m->name, format_field(reply, "tamper"));
         }
-        if (!step_is(reply, "current", "no")) {
+        if (!format_is(reply, "current", "no")) {
             return ERR_OK;
         }
     } while (step_pause(&since_ms, a->wait_ms));
@@ -352,7 +352,7 @@ static enum err set_voting(struct apply *a, const struct declared_member *m)
     }
     const json_t *row = step_row(members, "name", m->name);
     /* The column `vote` lags behind a demotion or promotion. */
-    if (row == NULL || step_is(row, "may_vote", "no") == is_non_voting(m)) {
+    if (row == NULL || format_is(row, "may_vote", "no") == is_non_voting(m)) {
         return ERR_OK;
     }
     step_begin(&x, a, a->serving, is_non_voting(m) ? "member demote" : "member promote", m->name,

@@ -38,7 +38,7 @@ enum err apply_role(struct apply *a, struct wanted_role *w, const json_t *roles)
     struct step x;
     const char *name = role_name(w->role);
     const json_t *row = step_row(roles, "role", name);
-    bool changes = step_is(row, "must_change", "yes");
+    bool changes = format_is(row, "must_change", "yes");
     step_derive_initial(&initial);
     if (row == NULL && w->role == ROLE_KRSO) { /* it comes with the planned keyring */
         changes = a->hsm.value[POLICY_HSM_FORCE_CHANGE] != 0;

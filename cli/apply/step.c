@@ -18,16 +18,11 @@
 #define PAUSE_MIN_MS 20u
 #define PAUSE_MAX_MS 500u
 
-bool step_is(const json_t *object, const char *field, const char *text)
-{
-    return strcmp(format_field(object, field), text) == 0;
-}
-
 const json_t *step_row(const json_t *reply, const char *field, const char *text)
 {
     const json_t *rows = json_object_get(reply, "rows");
     for (size_t i = 0; i < json_array_size(rows); i++) {
-        if (step_is(json_array_get(rows, i), field, text)) {
+        if (format_is(json_array_get(rows, i), field, text)) {
             return json_array_get(rows, i);
         }
     }
@@ -184,7 +179,7 @@ enum err step_check_attempts(struct apply *a,
 {
     const json_t *left = json_object_get(step_row(roles, "role", role), "tries_left");
     const json_int_t count = json_integer_value(left);
-    if (a->attended && step_is(roles, "full_counter", "delays")) {
+    if (a->attended && format_is(roles, "full_counter", "delays")) {
         return ERR_OK;
     }
     if (left == NULL || (role_find(role) == ROLE_CO ? count > CO_ATTEMPTS_SPARED : count != 1)) {

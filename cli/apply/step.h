@@ -106,7 +106,6 @@ bool step_is_transient(enum err e);
 /* Sleeps briefly. Returns false once limit_ms have passed since *since_ms, which starts as 0. */
 bool step_pause(uint64_t *since_ms, uint64_t limit_ms);
 
-bool step_is(const json_t *object, const char *field, const char *text);
 /* The first of a reply's rows in which the field has this text, or NULL. */
 const json_t *step_row(const json_t *reply, const char *field, const char *text);
 

@@ -97,7 +97,7 @@ static enum err fetch(struct cli *s, struct cli_reply *r)
     char id[APPROVAL_ID_TEXT];
     TRY(crypt_init());
     TRY(admin_command_ask(s, &ask, r));
-    const char *text = backup_field(r, "text");
+    const char *text = admin_socket_text(r, "text");
     bool intact = short_id_matches_request(s->argument[0], approval_id(bytes_of_text(text), id));
     for (const char *at = text; *at != '\0'; at++) {
         intact = intact && (*at == '\n' || (*at >= ' ' && *at <= '~'));
@@ -129,7 +129,7 @@ enum err cli_approval_show(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };
     TRY(fetch(s, &r));
-    const char *text = backup_field(&r, "text");
+    const char *text = admin_socket_text(&r, "text");
     if (s->options.out != NULL) {
         TRY(cli_file_write(s, s->options.out, bytes_of_text(text), 0644, true));
     }
@@ -193,7 +193,7 @@ enum err cli_approval_vote(struct cli *s)
         TRY(fetch(s, &r));
     }
     if (s->options.ssh_key != NULL) {
-        const char *text = backup_field(&r, "text");
+        const char *text = admin_socket_text(&r, "text");
         (void)fprintf(s->err, "%s\n", text);
         const char *vote = approves ? APPROVAL_APPROVE : APPROVAL_REJECT;
         TRY(cli_ssh_sign(s, vote, bytes_of_text(text), &signature));

@@ -136,7 +136,7 @@ static enum err take_record(struct reading *r, struct log *l, struct bytes line,
         (void)snprintf(l->failure, sizeof l->failure, "a record is not JSON");
         return ERR_OK;
     }
-    if (strcmp(format_field(record, "result"), "OK") == 0) {
+    if (format_is(record, "result", "OK")) {
         TRY(follow(r, l, audit_record_number(line), record));
     }
     (void)hex_from(bytes_of(l->id, ID_SIZE), id);

@@ -9,11 +9,6 @@
 
 #define CHANGE_ID 64u
 
-static bool is(const json_t *record, const char *field, const char *value)
-{
-    return strcmp(format_field(record, field), value) == 0;
-}
-
 static const char *change_id(const json_t *record, char out[CHANGE_ID])
 {
     (void)snprintf(out, CHANGE_ID, "%s %s", format_field(record, "op"),
@@ -35,7 +30,7 @@ static enum err note_marked(json_t *key, const json_t *record)
         json_t *value = json_string(format_field(record, copied[i][1]));
         REQUIRE(json_object_set_new(key, copied[i][0], value) == 0, ERR_NOMEM);
     }
-    if (is(record, "what", AUDIT_SIGNATURE_STARTED)) {
+    if (format_is(record, "what", AUDIT_SIGNATURE_STARTED)) {
         REQUIRE(json_object_set(key, "started", json_object_get(key, "since")) == 0, ERR_NOMEM);
     }
     return ERR_OK;
@@ -47,11 +42,11 @@ enum err audit_marks_add(struct audit_marks *m, json_t *record, json_t **key)
     const char *public_key = format_field(record, "public_key"),
                *note = format_field(record, "note");
     *key = NULL;
-    if (is(record, "what", "command: key change")) {
+    if (format_is(record, "what", "command: key change")) {
         REQUIRE(json_object_set_new(m->uncommitted, change_id(record, id), json_string(note)) == 0,
                 ERR_NOMEM);
     }
-    if (!is(record, "class", AUDIT_SIGNATURE_CLASS) || !is(record, "result", "OK")) {
+    if (!format_is(record, "class", AUDIT_SIGNATURE_CLASS) || !format_is(record, "result", "OK")) {
         return ERR_OK;
     }
     *key = json_object_get(m->keys, public_key);
@@ -59,7 +54,7 @@ enum err audit_marks_add(struct audit_marks *m, json_t *record, json_t **key)
         *key = json_pack("{ss s[]}", "public_key", public_key, "events");
         REQUIRE(json_object_set_new(m->keys, public_key, *key) == 0, ERR_NOMEM);
     }
-    if (is(record, "what", AUDIT_SIGNATURE_MADE)) {
+    if (format_is(record, "what", AUDIT_SIGNATURE_MADE)) {
         return note_marked(*key, record);
     }
     REQUIRE(json_array_append(json_object_get(*key, "events"), record) == 0, ERR_NOMEM);
@@ -70,21 +65,21 @@ enum err audit_marks_add(struct audit_marks *m, json_t *record, json_t **key)
 static bool starts(const struct audit_marks *m, const json_t *event)
 {
     char id[CHANGE_ID];
-    return (is(event, "what", AUDIT_SIGNATURE_STARTED) ||
-            is(event, "what", AUDIT_SIGNATURE_INHERITED)) &&
+    return (format_is(event, "what", AUDIT_SIGNATURE_STARTED) ||
+            format_is(event, "what", AUDIT_SIGNATURE_INHERITED)) &&
            json_object_get(m->uncommitted, change_id(event, id)) == NULL;
 }
 
 static bool stops(const struct audit_marks *m, const json_t *event)
 {
     char id[CHANGE_ID];
-    return is(event, "what", AUDIT_SIGNATURE_STOPPED) &&
+    return format_is(event, "what", AUDIT_SIGNATURE_STOPPED) &&
            strstr(format_field(m->uncommitted, change_id(event, id)), "committed=no") == NULL;
 }
 
 static bool follows(const json_t *later, const json_t *earlier)
 {
-    if (is(later, "log", format_field(earlier, "log"))) {
+    if (format_is(later, "log", format_field(earlier, "log"))) {
         return json_integer_value(json_object_get(later, "n")) >
                json_integer_value(json_object_get(earlier, "n"));
     }
@@ -98,8 +93,8 @@ static const char *resumed(const struct audit_marks *m, const json_t *events, co
     for (size_t i = 0; i < json_array_size(events); i++) {
         const json_t *event = json_array_get(events, i);
         const char *time = format_field(event, "time");
-        if (is(event, "object", format_field(stop, "object")) &&
-            is(event, "keyring", format_field(stop, "keyring")) && follows(event, stop) &&
+        if (format_is(event, "object", format_field(stop, "object")) &&
+            format_is(event, "keyring", format_field(stop, "keyring")) && follows(event, stop) &&
             starts(m, event) && (first[0] == '\0' || strcmp(time, first) < 0)) {
             first = time;
         }
@@ -118,7 +113,7 @@ static enum err judge_key(const struct audit_marks *m, struct audit_evidence *v,
         } else if (stops(m, event)) {
             TRY(audit_evidence_gap(v, "unmarked", NULL, resumed(m, events, event),
                                    "the mark of key %s was removed at %s", object, time));
-        } else if (is(event, "what", AUDIT_SIGNATURE_EXPORTED)) {
+        } else if (format_is(event, "what", AUDIT_SIGNATURE_EXPORTED)) {
             TRY(audit_evidence_gap(v, "exported", NULL, "",
                                    "key %s was exported at %s, so it can sign elsewhere", object,
                                    time));
@@ -137,12 +132,12 @@ enum err audit_marks_end(struct audit_marks *m, struct audit_evidence *v, json_t
             continue;
         }
         TRY(judge_key(m, v, key));
-        if (!is(key, "since", "")) {
+        if (!format_is(key, "since", "")) {
             json_t *row =
                 json_pack("{ss ss ss ss sb}", "public_key", public_key, "keyring",
                           format_field(key, "keyring"), "object", format_field(key, "object"),
                           "since", format_field(key, "since"), "since_marking",
-                          is(key, "started", format_field(key, "since")));
+                          format_is(key, "started", format_field(key, "since")));
             REQUIRE(json_array_append_new(out, row) == 0, ERR_NOMEM);
         }
     }

@@ -101,7 +101,7 @@ static bool note_has_argument(const json_t *record, const char *argument, const 
     const size_t size = strlen(word);
     for (const char *at = strstr(note, word); at != NULL; at = strstr(at + 1, word)) {
         if ((at == note || at[-1] == ' ') && (at[size] == ' ' || at[size] == '\0')) {
-            return strcmp(format_field(record, "class"), "external") != 0;
+            return !format_is(record, "class", "external");
         }
     }
     return false;
@@ -114,7 +114,7 @@ static bool follows_login(struct audit_name *n, const json_t *record)
     static const char create[] = "keyring create ";
     const char *note = format_field(record, "note"), *op = format_field(record, "op");
     const size_t size = strlen(n->name);
-    if (is_keyring(n) && strcmp(format_field(record, "class"), "access") == 0 &&
+    if (is_keyring(n) && format_is(record, "class", "access") &&
         strncmp(note, create, strlen(create)) == 0) {
         const char *name = note + strlen(create);
         if (strncmp(name, n->name, size) == 0 &&

@@ -94,7 +94,7 @@ static bool has_mechanism(const json_t *record, unsigned long mechanism)
 {
     char text[24];
     (void)snprintf(text, sizeof text, "0x%lx", mechanism);
-    return strcmp(format_field(record, "mechanism"), text) == 0;
+    return format_is(record, "mechanism", text);
 }
 
 static enum err add_signature(struct matching *m, const json_t *record, const json_t *key)
@@ -132,7 +132,7 @@ static enum err on_record(void *arg, json_t *record)
     if (key != NULL && q->selects(q->arg, record)) {
         REQUIRE(json_object_set_new(key, "selected", json_true()) == 0, ERR_NOMEM);
     }
-    if (key == NULL || strcmp(format_field(record, "what"), AUDIT_SIGNATURE_MADE) != 0 ||
+    if (key == NULL || !format_is(record, "what", AUDIT_SIGNATURE_MADE) ||
         strcmp(time, q->after) < 0 || (q->before[0] != '\0' && strcmp(time, q->before) >= 0)) {
         return ERR_OK;
     }

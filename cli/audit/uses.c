@@ -113,7 +113,7 @@ bool audit_uses_is_of_key(const json_t *record, const char *name, const json_t *
     const char *named = strstr(format_field(record, "note"), field);
     return json_object_get(ids, format_field(record, "object")) != NULL ||
            (named != NULL && strcmp(named + strlen(field), name) == 0 &&
-            strcmp(format_field(record, "class"), "keymanage") == 0);
+            format_is(record, "class", "keymanage"));
 }
 
 enum err audit_uses_require_key(struct cli *s, const char *name, const json_t *ids)
@@ -144,7 +144,7 @@ static bool records_uses(const json_t *record, bool before)
     const char *what = format_field(record, "what"), *class = format_field(record, "class");
     char bad[LIMIT_NAME];
     unsigned choice = 0;
-    if (strcmp(format_field(record, "result"), "OK") != 0) {
+    if (!format_is(record, "result", "OK")) {
         return before;
     }
     const bool chooses = strcmp(what, "classes of the audit log chosen") == 0 ||

@@ -138,8 +138,6 @@ enum err backup_open(struct cli *s,
 enum err backup_check_restored_co(struct cli *s, bool strict) MUST_USE;
 /* Waits for the job that the reply r started; r is then the job's final report. */
 enum err backup_follow(struct cli *s, int fd, struct cli_reply *r) MUST_USE;
-/* Returns the text of a reply's field, or "" if it is missing. */
-const char *backup_field(const struct cli_reply *r, const char *name);
 
 /* -- the temporary member of a drill: drill_member.c -------------------------------------- */
 #define DRILL_MEMBER "drill"

@@ -173,8 +173,9 @@ static enum err create(struct cli *s, int fd)
     TRY(cli_request_begin(s, &l, "backup create"));
     TRY(admin_socket_ask_at(s, fd, &l.m, &r));
     TRY(backup_follow(s, fd, &r));
-    const char *name = backup_field(&r, "backup");
-    const bool unconfirmed = state_backup_of(backup_field(&r, "text")) == STATE_BACKUP_UNCONFIRMED;
+    const char *name = admin_socket_text(&r, "backup");
+    const bool unconfirmed =
+        state_backup_of(admin_socket_text(&r, "text")) == STATE_BACKUP_UNCONFIRMED;
     if (s->options.out != NULL) {
         TRY(backup_move_to_output(s, fd, name, path));
         if (path[0] == '\0') {

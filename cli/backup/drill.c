@@ -60,7 +60,7 @@ enum err backup_find_keyring(struct admin_link *link, const char *keyring, uint8
                                      .argument = &keyring,
                                      .argument_count = 1 };
     TRY(admin_call(link, &call, &r));
-    return hex_to(backup_field(&r, "keyring"), id, ID_SIZE);
+    return hex_to(admin_socket_text(&r, "keyring"), id, ID_SIZE);
 }
 
 /* Logs in through the keyring's key holders if --ped krco is given, and otherwise notes whether
@@ -75,7 +75,7 @@ static enum err ask_holders(struct cli *s, struct result *x)
     cli_request_text(&l, "keyring", s->options.keyring);
     TRY(admin_socket_ask(s, &l.m, &holders));
     if (!ped_replaces(s, "krco")) {
-        x->needs_holders = ped_reply_data(&holders, "quorum").size > 0;
+        x->needs_holders = admin_socket_data(&holders, "quorum").size > 0;
         return ERR_OK;
     }
     TRY(cli_request_begin(s, &l, "status"));
@@ -84,7 +84,7 @@ static enum err ask_holders(struct cli *s, struct result *x)
         s->err,
         "The key holders answer as root on this machine, and add:\n  --socket %s --core %s\n",
         SHELL_WORD(s->options.socket, "SOCKET"),
-        SHELL_WORD(backup_field(&status, "fingerprint"), "FINGERPRINT"));
+        SHELL_WORD(admin_socket_text(&status, "fingerprint"), "FINGERPRINT"));
     s->options.ped_credential = NULL; /* always wait: the member ends with this command */
     return ped_drill_login(s, x->password);
 }
@@ -262,7 +262,7 @@ static const char *still_due(struct cli *s, const struct result *x, struct cli_r
     if (!x->recorded || admin_call(&link, &call, status) != ERR_OK) {
         return "";
     }
-    return backup_field(status, "drill_due");
+    return admin_socket_text(status, "drill_due");
 }
 
 static enum err show(struct cli *s, const struct backup_file_info *b, const struct result *x)

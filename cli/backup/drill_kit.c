@@ -80,7 +80,7 @@ static bool has_holders(struct cli *s, const struct attempt *a)
     const struct admin_call call = { .command = "ped holders",
                                      .argument = argument,
                                      .argument_count = a->keyring != NULL ? 2 : 1 };
-    return admin_call(&link, &call, &r) == ERR_OK && ped_reply_data(&r, "quorum").size > 0;
+    return admin_call(&link, &call, &r) == ERR_OK && admin_socket_data(&r, "quorum").size > 0;
 }
 
 static enum err read_list(struct cli *s, const char *command, struct cli_reply *r)

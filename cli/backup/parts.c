@@ -145,15 +145,6 @@ void backup_names_show(struct cli_fields *a, const char *field, const struct bac
     }
 }
 
-const char *backup_field(const struct cli_reply *r, const char *name)
-{
-    const Ringkeep__AdminField *f = admin_socket_field(r, name);
-    if (f == NULL || f->text == NULL) {
-        return "";
-    }
-    return f->text;
-}
-
 /* -- waiting for a job -- */
 
 enum err backup_follow(struct cli *s, int fd, struct cli_reply *r)
@@ -161,12 +152,12 @@ enum err backup_follow(struct cli *s, int fd, struct cli_reply *r)
     struct cli_request l;
     PROGRESS_SCOPED progress = { .s = s, .what = s->command->name, .unit = "rows" };
     char id[64];
-    (void)snprintf(id, sizeof(id), "%s", backup_field(r, "job_id"));
+    (void)snprintf(id, sizeof(id), "%s", admin_socket_text(r, "job_id"));
     TRY(cli_request_begin(s, &l, "backup progress"));
     cli_request_text(&l, "job_id", id);
     for (;;) {
         TRY(admin_socket_ask_at(s, fd, &l.m, r));
-        const bool over = state_job_of(backup_field(r, "state")) != STATE_JOB_RUNNING;
+        const bool over = state_job_of(admin_socket_text(r, "state")) != STATE_JOB_RUNNING;
         progress.total = admin_socket_number(r, "total");
         (void)progress_show(&progress, admin_socket_number(r, "done"));
         if (over) {
@@ -174,7 +165,7 @@ enum err backup_follow(struct cli *s, int fd, struct cli_reply *r)
             if (e == ERR_OK) {
                 return e;
             }
-            return cli_error(s, e, "%s", backup_field(r, "text"));
+            return cli_error(s, e, "%s", admin_socket_text(r, "text"));
         }
         (void)poll(NULL, 0, POLL_MS);
     }
@@ -340,12 +331,12 @@ static enum err upload_and_open(struct cli *s,
     }
     if (e == ERR_OK && o->keyring != NULL) {
         (void)snprintf(o->keyring->warning, sizeof(o->keyring->warning), "%s",
-                       backup_field(&r, "warning"));
+                       admin_socket_text(&r, "warning"));
     }
     if (e == ERR_OK) {
         e = backup_follow(s, listener.fd, &r);
     }
-    (void)snprintf(message, message_size, "%s", e == ERR_OK ? backup_field(&r, "text") : "");
+    (void)snprintf(message, message_size, "%s", e == ERR_OK ? admin_socket_text(&r, "text") : "");
     admin_relay_close(&listener);
     return e;
 }

@@ -161,7 +161,7 @@ static bool warn_of_replacement(struct cli *s)
     struct admin_link link = cli_link(s);
     const struct admin_call call = { .command = "status" };
     if (admin_call(&link, &call, &r) != ERR_OK ||
-        state_recovery_key_of(backup_field(&r, "recovery_key")) != STATE_RECOVERY_KEY_EXISTS) {
+        state_recovery_key_of(admin_socket_text(&r, "recovery_key")) != STATE_RECOVERY_KEY_EXISTS) {
         return false;
     }
     (void)fputs(CLI_WARNING "the cluster has a recovery key already, and this command replaces it: "

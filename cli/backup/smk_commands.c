@@ -6,7 +6,6 @@
 
 #include "base/crypt/crypt.h"
 #include "cli/ask.h"
-#include "proto/wire.h"
 #include "cli/backup/smk.h"
 #include "cli/format.h"
 #include "client/base/limits.h"
@@ -30,9 +29,7 @@ enum err cli_smk_backup(struct cli *s)
     }
     ask_text(&ask, "label", s->options.label);
     TRY(admin_command_ask(s, &ask, &r));
-    const Ringkeep__AdminField *f = admin_socket_field(&r, "file");
-    const struct bytes content = f == NULL ? bytes_of(NULL, 0) : wire_bytes(f->data);
-    TRY(smk_location_put(s, &location, content));
+    TRY(smk_location_put(s, &location, admin_socket_data(&r, "file")));
     cli_remark(s, "restoring it requires the cluster secret and the current CO password: keep "
                   "both, separately from the backup");
     return output_result(s, json_pack("{s:s}", "backup", s->argument[0]), "backup  %s\n",

@@ -230,14 +230,12 @@ enum err cli_cert_delete(struct cli *s)
         key_signs_add_grace(&loss, &t.store);
     }
     if (s->options.dry_run || loss.signs[0] != '\0') {
-        e = key_refusal_of_destruction(&t.store, id);
-        TRY(cli_checked_as(s, e, "cert delete"));
+        TRY(cli_checked_as(s, key_refusal_of_destruction(&t.store, id), "cert delete"));
     }
     if (!loss_proceeds(s, &loss, &e, "delete certificate %s", hex)) {
         return e;
     }
-    e = (enum err)ringkeep_destroy(t.store.client, t.keyring_id, id);
-    TRY(cli_checked_as(s, e, "cert delete"));
+    TRY(cli_checked_as(s, ringkeep_destroy(t.store.client, t.keyring_id, id), "cert delete"));
     cli_remark(s, "deleted certificate %s", hex);
     return output_ok(s);
 }

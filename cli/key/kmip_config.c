@@ -153,18 +153,15 @@ enum err key_kmip_prepare(struct cli *s,
 {
     const bool lifts = x->protection == RINGKEEP_PROTECTION_OFF;
     bool by_id = false, by_name = false;
-    enum err e = ERR_OK;
     /* An id selects one version of a named key. Without the name, it must stand for them all. */
     if (!m->any_version && m->named != NULL && m->named->revision != 0 &&
         key_restriction_changes(x) && concerns_all_versions(store, m->named, x)) {
-        e = has_lost_name(store, m, m->named->name, &by_id);
-        TRY(cli_checked(s, e));
+        TRY(cli_checked(s, has_lost_name(store, m, m->named->name, &by_id)));
         m->any_version = by_id;
     }
     TRY(key_restriction_prepare(s, store, m, x));
     if (x->loosens || lifts) {
-        e = has_lost_name(store, m, s->argument[1], &by_name);
-        TRY(cli_checked(s, e));
+        TRY(cli_checked(s, has_lost_name(store, m, s->argument[1], &by_name)));
     }
     return by_name ? spare(s, store, m, x, fields) : ERR_OK;
 }

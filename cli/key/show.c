@@ -38,12 +38,6 @@ static void put_number(json_t *to, const char *field, uint64_t number)
 }
 
 /* Adds a time in Unix seconds. Zero becomes null. */
-static void put_time(json_t *to, const char *field, uint64_t seconds)
-{
-    (void)json_object_set_new(to, field,
-                              seconds == 0 ? json_null() : json_integer((json_int_t)seconds));
-}
-
 static void put_settings(json_t *to, const struct ringkeep_named *key)
 {
     put_text(to, "name", key->name);
@@ -56,7 +50,7 @@ static void put_settings(json_t *to, const struct ringkeep_named *key)
     put_number(to, "min_encryption_version", key->settings.min_encryption_version);
     put_number(to, "min_available_version", key->settings.min_available_version);
     put_number(to, "rotate_period_s", key->settings.rotate_period_s);
-    put_time(to, "next_rotation", key->rotate_at_s);
+    format_put_nonzero(to, "next_rotation", key->rotate_at_s);
     (void)json_object_set_new(to, "deletion_allowed", json_boolean(key->settings.deletion_allowed));
     (void)json_object_set_new(to, "derived", json_boolean(key->derived));
     if (named_context_since(key) != 0) {
@@ -130,7 +124,7 @@ static void put_versions(json_t *to, const struct ringkeep_named *key)
         json_t *row = json_object();
         put_number(row, "version", n);
         put_text(row, "object", hex_from(bytes_of(v.key_id, ID_SIZE), hex));
-        put_time(row, "created", v.created_s);
+        format_put_nonzero(row, "created", v.created_s);
         (void)json_array_append_new(rows, row);
     }
     (void)json_object_set_new(to, "versions", rows);

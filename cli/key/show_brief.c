@@ -99,8 +99,7 @@ static void add_identity(struct lines *l)
     drop(l, "label");
     /* The attributes of an HMAC key or a derived key would only show "generic". */
     if (json_object_get(l->all, "algorithm") != NULL &&
-        !json_is_true(json_object_get(l->all, "derived")) &&
-        strcmp(format_field(l->all, "type"), "hmac") != 0) {
+        !json_is_true(json_object_get(l->all, "derived")) && !format_is(l->all, "type", "hmac")) {
         (void)json_object_set(l->all, "type", json_object_get(l->all, "algorithm"));
     }
     key_listing_type_text(l->all, type, sizeof type);

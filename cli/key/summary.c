@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #include "base/os/command.h"
+#include "cli/format.h"
 #include "cli/key/held.h"
 #include "client/guard.h"
 #include "client/named/record.h"
@@ -234,12 +235,6 @@ static void put_text(json_t *row, const char *field, const char *text)
 }
 
 /* Adds a numeric field, with null in place of 0. */
-static void put_number(json_t *row, const char *field, uint64_t number)
-{
-    (void)json_object_set_new(row, field,
-                              number == 0 ? json_null() : json_integer((json_int_t)number));
-}
-
 /* Scripts get the deletion setting. A terminal and the web console get what the core enforces. */
 static json_t *guards_of(const struct tally *t, bool deletion_denied, bool for_terminal)
 {
@@ -295,11 +290,13 @@ static const char *problem_of(const struct key_state *state, const struct tally 
 static void put_versions(json_t *row, const struct key_state *state, bool is_key)
 {
     const bool named = state->latest > 0;
-    put_number(row, "oldest_version", named ? state->oldest : is_key);
-    put_number(row, "latest_version", named ? state->latest : is_key);
-    put_number(row, "created", named ? key_state_created(state, state->oldest) : 0);
-    put_number(row, "rotated", state->latest > 1 ? key_state_created(state, state->latest) : 0);
-    put_number(row, "next_rotation", state->period_s > 0 ? state->rotated_s + state->period_s : 0);
+    format_put_nonzero(row, "oldest_version", named ? state->oldest : is_key);
+    format_put_nonzero(row, "latest_version", named ? state->latest : is_key);
+    format_put_nonzero(row, "created", named ? key_state_created(state, state->oldest) : 0);
+    format_put_nonzero(row, "rotated",
+                       state->latest > 1 ? key_state_created(state, state->latest) : 0);
+    format_put_nonzero(row, "next_rotation",
+                       state->period_s > 0 ? state->rotated_s + state->period_s : 0);
 }
 
 struct key_usage key_summaries_usage(const struct key_summaries *k,
@@ -326,7 +323,7 @@ struct key_usage key_summaries_usage(const struct key_summaries *k,
 static void put_usage(json_t *row, struct key_usage usage)
 {
     if (json_is_null(json_object_get(row, "created"))) {
-        put_number(row, "created", usage.created_s);
+        format_put_nonzero(row, "created", usage.created_s);
     }
     if (usage.all->counted) {
         (void)json_object_set_new(row, "uses", json_integer((json_int_t)usage.use.count));
@@ -367,7 +364,7 @@ json_t *key_summaries_row(const struct key_summaries *k,
     (void)json_object_set_new(row, "protected",
                               json_boolean(t.protected > 0 && t.protected == t.versions));
     put_text(row, "problem", named ? problem_of(&state, &t) : "");
-    put_number(row, "objects", t.objects);
+    format_put_nonzero(row, "objects", t.objects);
     (void)json_object_set_new(row, "certificates", json_integer(t.certificates));
     (void)json_object_set_new(row, "named", json_boolean(state.latest > 0));
     put_usage(row, key_summaries_usage(k, index, uses));

@@ -205,15 +205,10 @@ struct gathering {
     enum err error;
 };
 
-static int by_id(const void *a, const void *b)
-{
-    return memcmp(a, b, ID_SIZE);
-}
-
 static bool on_object(void *arg, const struct ringkeep_object *o)
 {
     struct gathering *g = arg;
-    if (bsearch(o->object_id, g->ids.data, g->ids.size / ID_SIZE, ID_SIZE, by_id) != NULL) {
+    if (bsearch(o->object_id, g->ids.data, g->ids.size / ID_SIZE, ID_SIZE, id_order) != NULL) {
         g->error = take_own(g->r, o->object_id, bytes_of(o->attributes, o->attributes_size));
     }
     return g->error == ERR_OK;
@@ -224,7 +219,7 @@ static enum err examine_many(struct report *r, struct buf *ids, uint64_t class)
 {
     BUF_SCOPED search = { 0 };
     struct gathering g = { .r = r, .ids = buf_bytes(ids) };
-    qsort(ids->data, ids->size / ID_SIZE, ID_SIZE, by_id);
+    qsort(ids->data, ids->size / ID_SIZE, ID_SIZE, id_order);
     TRY(template_put_u64(&search, CKA_CLASS, class));
     TRY((enum err)ringkeep_find_matching(r->store->client, r->store->keyring_id, search.data,
                                          search.size, on_object, &g));

@@ -131,12 +131,6 @@ void key_idle_explain(struct cli *s, const struct client_uses *u, enum key_idle 
     (void)fprintf(s->err, "  %zu %s: %s%s\n", count, reasons[idle].name, reasons[idle].text, date);
 }
 
-static void put_time(json_t *row, const char *field, uint64_t seconds)
-{
-    (void)json_object_set_new(row, field,
-                              seconds == 0 ? json_null() : json_integer((json_int_t)seconds));
-}
-
 json_t *key_uses_gaps(struct cli *s, const struct client_uses *u, uint64_t period_s)
 {
     json_t *all = json_array();
@@ -175,12 +169,12 @@ void key_usage_put(const struct key_usage *k, json_t *row)
 {
     struct client_use use = k->use;
     (void)json_object_set_new(row, "use_state", json_string(key_usage_state(k)));
-    put_time(row, "last_used", use.last_s);
+    format_put_nonzero(row, "last_used", use.last_s);
     put_client(row, "last_client", use.client);
-    put_time(row, "uses_known_since", key_usage_since(k));
-    put_time(row, "last_refused", use.refused_s);
+    format_put_nonzero(row, "uses_known_since", key_usage_since(k));
+    format_put_nonzero(row, "last_refused", use.refused_s);
     put_client(row, "last_refused_client", use.refused_client);
-    put_time(row, "refusals_known_since", refusals_since(k));
+    format_put_nonzero(row, "refusals_known_since", refusals_since(k));
 }
 
 void key_usage_text(const json_t *row, char out[KEY_USAGE_TEXT])
@@ -299,7 +293,7 @@ enum err key_uses_describe(struct cli *s,
                         .created_s;
     }
     TRY(read_usage(store, buf_bytes(&ids), &all, &k));
-    put_time(fields, "created", created_s != 0 ? created_s : k.created_s);
+    format_put_nonzero(fields, "created", created_s != 0 ? created_s : k.created_s);
     k.restricted =
         (restriction_shown(restriction_of(buf_bytes(&m->attributes))) & RESTRICTION_USE) != 0;
     k.held = key_holders_find(store, &all, buf_bytes(&ids)).held;

@@ -66,8 +66,7 @@ enum err cli_keyring_id(struct cli *s, const char *list, uint8_t id[ID_SIZE])
         return ERR_OK;
     }
     TRY(admin_command_ask(s, &ask, &r));
-    const Ringkeep__AdminField *field = admin_socket_field(&r, "keyring");
-    if (field != NULL && field->text != NULL && hex_to(field->text, id, ID_SIZE) == ERR_OK) {
+    if (hex_to(admin_socket_text(&r, "keyring"), id, ID_SIZE) == ERR_OK) {
         return ERR_OK;
     }
     return admin_socket_lacks(s, "keyring");

@@ -143,7 +143,7 @@ static enum err export_keyring(struct cli *s,
     TRY(admin_socket_ask_at(s, fd, &l->m, &r));
     output_notices(s, &r);
     TRY(backup_follow(s, fd, &r));
-    TRY(backup_move_to_output(s, fd, backup_field(&r, "backup"), path));
+    TRY(backup_move_to_output(s, fd, admin_socket_text(&r, "backup"), path));
     if (path[0] == '\0') {
         (void)fprintf(s->err, "fingerprint  %s\n", fingerprint);
         return ERR_OK;
@@ -202,7 +202,7 @@ static enum err import_keyring(struct cli *s,
     cli_fields_begin(&a);
     cli_fields_text(&a, "cluster", b->head.label);
     cli_fields_number(&a, "objects", b->end.objects);
-    cli_fields_text(&a, "result", backup_field(&r, "text"));
+    cli_fields_text(&a, "result", admin_socket_text(&r, "text"));
     return cli_fields_show(s, &a);
 }
 

@@ -35,21 +35,13 @@ static bool may(const void *arg, const char *command)
     return rights_have(&p->rights, command);
 }
 
-static const char *field(const struct shell_session *p, const char *name)
-{
-    const Ringkeep__AdminField *f = admin_socket_field(&p->rights, name);
-    if (f == NULL || f->text == NULL) {
-        return "";
-    }
-    return f->text;
-}
-
 static enum err refresh_rights(struct shell_session *p)
 {
     const enum err e = rights_fetch(p->s, &p->rights);
     if (e == ERR_OK) {
-        (void)snprintf(p->prompt, sizeof(p->prompt), "%.32s@%.64s> ", field(p, "account"),
-                       field(p, "member"));
+        (void)snprintf(p->prompt, sizeof(p->prompt), "%.32s@%.64s> ",
+                       admin_socket_text(&p->rights, "account"),
+                       admin_socket_text(&p->rights, "member"));
         output_clean(p->prompt);
     }
     return e;
@@ -314,7 +306,7 @@ enum err cli_shell(struct cli *s)
         TRY(refresh_rights(&p));
         if (isatty(STDIN_FILENO) != 0 && isatty(STDOUT_FILENO) != 0) {
             (void)fprintf(s->out, "Your role is %s. 'help' lists the commands that you may use.\n",
-                          field(&p, "role"));
+                          admin_socket_text(&p.rights, "role"));
             (void)fflush(s->out);
             edit_lines(&p);
         } else {

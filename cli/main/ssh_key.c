@@ -30,9 +30,7 @@ enum err ssh_key_authorize(struct cli *s, const char *type, const char *base64)
     request.arguments = arguments;
     TRY(admin_socket_ask(s, &request, &r));
     /* The command succeeds for any key, and names it only if it is the account's. */
-    const Ringkeep__AdminField *confirmed = admin_socket_field(&r, "id");
-    if (confirmed != NULL && confirmed->text != NULL &&
-        strcmp(confirmed->text, account_key_text(ACCOUNT_SSH, key.id, id)) == 0) {
+    if (strcmp(admin_socket_text(&r, "id"), account_key_text(ACCOUNT_SSH, key.id, id)) == 0) {
         (void)fprintf(s->out, "restrict,pty %s\n", key.text);
     }
     return ERR_OK;

@@ -166,17 +166,10 @@ enum err cli_cluster_create(struct cli *s)
 
 /* -- member join, member remove ----------------------------------------------------------- */
 
-/* Sends the command, with the extra argument `name` if `flag` is set. */
-static enum err ask_with(
-    struct cli *s, struct cli_ask ask, bool flag, const char *name, struct cli_reply *r)
-{
-    ask_flag(&ask, name, flag);
-    return admin_command_ask(s, &ask, r);
-}
-
 enum err operation_join(struct cli *s, struct cli_ask ask, bool non_voting, struct cli_reply *r)
 {
-    TRY(ask_with(s, ask, non_voting, "reader", r));
+    ask_flag(&ask, "reader", non_voting);
+    TRY(admin_command_ask(s, &ask, r));
     /* Print the warning now, because setup prints no reply and join_follow_transfer may replace
      * this one. */
     const Ringkeep__AdminField *warning = admin_socket_field(r, "warning");
@@ -196,9 +189,9 @@ enum err cli_member_join(struct cli *s)
 
 enum err cli_member_remove(struct cli *s)
 {
-    REPLY_SCOPED r = { 0 };
-    TRY(ask_with(s, ask_command(s, s->command->name), s->options.for_cause, "for_cause", &r));
-    return output_reply(s, &r);
+    struct cli_ask ask = ask_command(s, s->command->name);
+    ask_flag(&ask, "for_cause", s->options.for_cause);
+    return ask_and_print(s, &ask);
 }
 
 enum err cli_rotation(struct cli *s)

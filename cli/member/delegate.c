@@ -14,13 +14,9 @@ enum err cli_delegate(struct cli *s)
         return cli_error(s, ERR_USAGE,
                          "the duration is given twice: as an argument and with --for");
     }
-    if (s->options.lasting != NULL) {
-        ask.extra[0] = (struct cli_extra){ "for", { NULL, 0 }, s->options.lasting };
-        ask.extra_count = 1;
-    }
+    ask_text(&ask, "for", s->options.lasting);
     TRY(admin_command_ask(s, &ask, &r));
-    const Ringkeep__AdminField *token = admin_socket_field(&r, "power"),
-                               *ends = admin_socket_field(&r, "ends");
+    const Ringkeep__AdminField *token = admin_socket_field(&r, "power");
     if (s->options.out == NULL) {
         return output_reply(s, &r);
     }
@@ -28,7 +24,7 @@ enum err cli_delegate(struct cli *s)
         return cli_error(s, ERR_PROTOCOL, "the member's response lacks the delegation token");
     }
     TRY(cli_file_write(s, s->options.out, bytes_of_text(token->text), 0600, true));
-    const char *until = ends == NULL || ends->text == NULL ? "" : ends->text;
+    const char *until = admin_socket_text(&r, "ends");
     return output_result(s,
                          json_pack("{so? ss}", "file", json_string(s->options.out), "ends", until),
                          "written  %s\nends     %s\n", s->options.out, until);

@@ -51,12 +51,11 @@ static enum err check_progress(struct cli *s,
     a->bytes = bytes;
     a->size = admin_socket_number(r, "state_bytes");
     if (now_ms - a->moved_ms > STANDSTILL_MS) {
-        const Ringkeep__AdminField *why = admin_socket_field(r, "trouble");
+        const char *why = admin_socket_text(r, "trouble");
         return cli_error(s, ERR_LAGGING,
                          "the member joined, but its state transfer has stalled for two minutes; "
                          "it keeps retrying, see 'ringkeep status'%s%s",
-                         why != NULL && why->text[0] != '\0' ? "; the last problem: " : "",
-                         why != NULL ? why->text : "");
+                         why[0] != '\0' ? "; the last problem: " : "", why);
     }
     report(s, a, now_ms);
     return ERR_OK;

@@ -32,7 +32,7 @@ static enum err fetch(struct cli *s, struct cli_reply *r, struct ped_request *ou
                                  .argument = s->argument,
                                  .argument_count = 1 };
     TRY(ped_query(s, &ask, r));
-    return verify(s, ped_reply_data(r, "signed"), out);
+    return verify(s, admin_socket_data(r, "signed"), out);
 }
 
 static enum err read_saved(struct cli *s, struct ped_request *out)

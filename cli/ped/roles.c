@@ -46,7 +46,7 @@ static enum err look_up(struct cli *s, struct target *t)
         TRY(ped_query(s, &ask, &r));
         const Ringkeep__AdminField *id = admin_socket_field(&r, "keyring");
         keyring = id != NULL ? id->text : NULL;
-        t->enrolled = ped_reply_data(&r, "quorum").size > 0;
+        t->enrolled = admin_socket_data(&r, "quorum").size > 0;
     }
     if (t->change.role >= ROLE_KRSO &&
         (keyring == NULL || hex_to(keyring, t->keyring_id, ID_SIZE) != ERR_OK)) {
@@ -142,9 +142,9 @@ enum err cli_ped_enroll(struct cli *s)
     ask_data(&ask, "plan", ped_quorum_bytes(&plan));
     ask.ts = ts;
     TRY(admin_command_ask(s, &ask, &r));
-    const struct bytes quorum = ped_reply_data(&r, "quorum");
+    const struct bytes quorum = admin_socket_data(&r, "quorum");
     TRY(crypt_hmac_sha256(bytes_of(ts, sizeof ts), quorum, tag));
-    if (!secret_equal(bytes_of(tag, sizeof tag), ped_reply_data(&r, "tag"))) {
+    if (!secret_equal(bytes_of(tag, sizeof tag), admin_socket_data(&r, "tag"))) {
         return cli_error(
             s, ERR_BAD_TAG,
             "the reply did not come from the core: treat this member's daemon as compromised");
@@ -164,7 +164,7 @@ enum err cli_ped_holders(struct cli *s)
     REPLY_SCOPED r = { 0 };
     const struct cli_ask ask = ask_command(s, "ped holders");
     TRY(admin_command_ask(s, &ask, &r));
-    const struct bytes quorum = ped_reply_data(&r, "quorum");
+    const struct bytes quorum = admin_socket_data(&r, "quorum");
     if (s->options.out != NULL) {
         REQUIRE(quorum.size > 0, ERR_PED_NOT_ENROLLED);
         TRY(ped_write_file(s, s->options.out, PED_KIND_QUORUM, quorum));

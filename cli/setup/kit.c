@@ -124,7 +124,7 @@ static enum err take_backup(struct setup *x, int fd)
     TRY(cli_request_begin(x->s, &request, "backup create"));
     TRY(admin_socket_ask_at(x->s, fd, &request.m, &r));
     TRY(backup_follow(x->s, fd, &r));
-    (void)snprintf(x->backup, sizeof x->backup, "%s", backup_field(&r, "backup"));
+    (void)snprintf(x->backup, sizeof x->backup, "%s", admin_socket_text(&r, "backup"));
     return ERR_OK;
 }
 

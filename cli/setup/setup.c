@@ -399,7 +399,7 @@ static enum err finish_host(struct apply *a)
     struct setup *x = ((struct enrollment *)a)->x;
     TRY(wait_state(x, a, STATE_MEMBER_SILENT, true));
     const enum state_member state = step_state(a, a->d->members);
-    x->is_member = !is_outside_cluster(state) || !step_is(a->status[0], "cluster_id", "");
+    x->is_member = !is_outside_cluster(state) || !format_is(a->status[0], "cluster_id", "");
     if (!x->is_member) {
         return ERR_OK;
     }

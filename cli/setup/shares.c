@@ -64,8 +64,8 @@ static enum err has_needed_backup(struct apply *a, bool *out)
     *out = false;
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
-        *out = *out || step_is(row, "kind", "kept") ||
-               (has_keyrings && step_is(row, "kind", "scheduled"));
+        *out = *out || format_is(row, "kind", "kept") ||
+               (has_keyrings && format_is(row, "kind", "scheduled"));
     }
     return ERR_OK;
 }
