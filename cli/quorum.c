@@ -259,22 +259,18 @@ void ped_finish(struct cli *s, enum err e)
 {
     REPLY_SCOPED r = { 0 };
     struct admin_link link = cli_link(s);
-    const struct admin_call list_all = { .command = "ped list" };
     const bool closes =
         requester.credential.size > 0 &&
         (s->options.ped_credential == NULL || (e == ERR_OK && !command_is(s->command, "seal")));
     size_t rows = 0;
-    if (closes && admin_call(&link, &list_all, &r) == ERR_OK) {
+    if (closes && admin_query(&link, "ped list", NULL, &r) == ERR_OK) {
         rows = r.reply->n_rows;
     }
     for (size_t i = 0; i < rows; i++) {
         REPLY_SCOPED closed = { 0 };
         struct tally p;
-        const char *id = p.id;
-        const struct admin_call cancel = { .command = "ped cancel",
-                                           .argument = &id,
-                                           .argument_count = 1 };
-        if (read_row(r.reply->rows[i], &p) && admin_call(&link, &cancel, &closed) != ERR_OK) {
+        if (read_row(r.reply->rows[i], &p) &&
+            admin_query(&link, "ped cancel", p.id, &closed) != ERR_OK) {
             break;
         }
     }

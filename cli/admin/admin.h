@@ -121,6 +121,11 @@ enum err admin_call(struct admin_link *link,
 enum err admin_call_pages(struct admin_link *link,
                           const struct admin_call *call,
                           struct cli_reply *r) MUST_USE;
+/* Calls admin_call_pages for a command with one argument, or with none if `argument` is NULL. */
+enum err admin_query(struct admin_link *link,
+                     const char *command,
+                     const char *argument,
+                     struct cli_reply *r) MUST_USE;
 /* Builds the request and passes it to `deliver`, whose result it returns. With `for_rest`, a dry
  * run keeps the plain command name, as its route does. */
 typedef enum err (*admin_deliver_cb)(void *arg, const struct Ringkeep__AdminRequest *request);

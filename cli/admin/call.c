@@ -243,3 +243,14 @@ enum err admin_call_pages(struct admin_link *link,
     remove_more(r->reply);
     return ERR_OK;
 }
+
+enum err admin_query(struct admin_link *link,
+                     const char *command,
+                     const char *argument,
+                     struct cli_reply *r)
+{
+    const struct admin_call call = { .command = command,
+                                     .argument = &argument,
+                                     .argument_count = argument == NULL ? 0 : 1 };
+    return admin_call_pages(link, &call, r);
+}

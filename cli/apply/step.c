@@ -131,10 +131,7 @@ enum err step_query(struct apply *a,
     REPLY_SCOPED r = { 0 };
     struct cli s = aimed_at(a, at == NULL ? a->d->members : at);
     struct admin_link link = cli_link(&s);
-    const struct admin_call call = { .command = command,
-                                     .argument = &argument,
-                                     .argument_count = argument == NULL ? 0 : 1 };
-    const enum err e = admin_call_pages(&link, &call, &r);
+    const enum err e = admin_query(&link, command, argument, &r);
     *f = link.failure;
     TRY(e);
     json_decref(*reply);

@@ -49,8 +49,7 @@ static enum err add_id(struct audit_name *n, const char *id)
 static enum err ask_list(struct cli *s, const struct audit_name *n, struct cli_reply *r)
 {
     struct admin_link link = cli_link(s);
-    const struct admin_call call = { .command = is_keyring(n) ? "keyring list" : "client list" };
-    return admin_call_pages(&link, &call, r);
+    return admin_query(&link, is_keyring(n) ? "keyring list" : "client list", NULL, r);
 }
 
 static void add_names(struct cli *s, const struct audit_name *n, json_t *names)

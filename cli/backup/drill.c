@@ -56,10 +56,7 @@ static enum err initialise(struct cli *s, struct cli_password *so)
 enum err backup_find_keyring(struct admin_link *link, const char *keyring, uint8_t id[ID_SIZE])
 {
     REPLY_SCOPED r = { 0 };
-    const struct admin_call call = { .command = "keyring roles",
-                                     .argument = &keyring,
-                                     .argument_count = 1 };
-    TRY(admin_call(link, &call, &r));
+    TRY(admin_query(link, "keyring roles", keyring, &r));
     return hex_to(admin_socket_text(&r, "keyring"), id, ID_SIZE);
 }
 
@@ -258,8 +255,7 @@ static void list_untried(const struct result *x, struct backup_names *out)
 static const char *still_due(struct cli *s, const struct result *x, struct cli_reply *status)
 {
     struct admin_link link = cli_link(s);
-    const struct admin_call call = { .command = "status" };
-    if (!x->recorded || admin_call(&link, &call, status) != ERR_OK) {
+    if (!x->recorded || admin_query(&link, "status", NULL, status) != ERR_OK) {
         return "";
     }
     return admin_socket_text(status, "drill_due");

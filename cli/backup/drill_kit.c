@@ -86,8 +86,7 @@ static bool has_holders(struct cli *s, const struct attempt *a)
 static enum err read_list(struct cli *s, const char *command, struct cli_reply *r)
 {
     struct admin_link link = cli_link(s);
-    const struct admin_call call = { .command = command };
-    return cli_report(s, admin_call_pages(&link, &call, r), &link.failure);
+    return cli_report(s, admin_query(&link, command, NULL, r), &link.failure);
 }
 
 /* -- the secrets file ------------------------------------------------------------------------ */

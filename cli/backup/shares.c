@@ -139,8 +139,7 @@ static void warn_of_rules(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };
     struct admin_link link = cli_link(s);
-    const struct admin_call call = { .command = "approval rules" };
-    if (admin_call(&link, &call, &r) != ERR_OK) {
+    if (admin_query(&link, "approval rules", NULL, &r) != ERR_OK) {
         return;
     }
     for (size_t i = 0; i < r.reply->n_rows; i++) {
@@ -159,8 +158,7 @@ static bool warn_of_replacement(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };
     struct admin_link link = cli_link(s);
-    const struct admin_call call = { .command = "status" };
-    if (admin_call(&link, &call, &r) != ERR_OK ||
+    if (admin_query(&link, "status", NULL, &r) != ERR_OK ||
         state_recovery_key_of(admin_socket_text(&r, "recovery_key")) != STATE_RECOVERY_KEY_EXISTS) {
         return false;
     }

@@ -240,10 +240,7 @@ static enum err write_slots(struct cli *s, const char *directory, struct client_
     TRY(x509_cert_read(path, &certificate));
     TRY(x509_cert_spki_hash(buf_bytes(&certificate), hash));
     const char *client = hex_from(bytes_of(hash, sizeof hash), hex);
-    const struct admin_call call = { .command = "client show",
-                                     .argument = &client,
-                                     .argument_count = 1 };
-    TRY(admin_call_pages(&link, &call, &r));
+    TRY(admin_query(&link, "client show", client, &r));
     TRY(take_slots(&r, list));
     TRY(client_setup_path(s, directory, "login.state", path));
     return client_slots_write(path, config.cluster_id, hash, list);

@@ -56,13 +56,10 @@ static void note_rights(struct view *v)
 static bool look_up(struct view *v, enum lookup what, const char *subject, struct cli_reply *r)
 {
     struct admin_link link = cli_link(v->s);
-    const struct admin_call call = { .command = commands[what],
-                                     .argument = &subject,
-                                     .argument_count = subject != NULL };
     if (v->failed[what] || clock_mono_ms(clock_system()) >= v->deadline_ms) {
         return false;
     }
-    const enum err e = admin_call_pages(&link, &call, r);
+    const enum err e = admin_query(&link, commands[what], subject, r);
     v->failed[what] = e != ERR_OK && e != ERR_NOTFOUND;
     return e == ERR_OK;
 }

@@ -254,8 +254,7 @@ static bool is_sealed_below_floor(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };
     struct admin_link link = cli_link(s);
-    const struct admin_call call = { .command = "status" };
-    return !s->seals && admin_call(&link, &call, &r) == ERR_OK &&
+    return !s->seals && admin_query(&link, "status", NULL, &r) == ERR_OK &&
            state_member_of(status_text(r.reply, "state")) == STATE_MEMBER_SEALED &&
            version_is_below_floor(admin_socket_number(&r, "cluster_version"));
 }
