@@ -2,6 +2,7 @@
 /* Prints a command's result as one JSON object, or as text. */
 #include <jansson.h>
 #include <stdarg.h>
+#include <string.h>
 
 #include "cli/format.h"
 #include "cli/output.h"

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The steps for a keyring's role: create it, and name it in a client's configuration. */
 #include "cli/apply/step.h"
+#include "cli/key/match.h"
 #include "client/config.h"
 #include "client/include/ringkeep.h"
 #include "proto/role.h"
@@ -14,9 +15,7 @@ static enum err create_role(struct step *x)
     struct cli *s = &x->cli;
     const unsigned *role = x->arg;
     uint8_t id[ID_SIZE];
-    TRY(client_use_open(s, &c));
-    TRY(client_use_keyring(s, c, s->argument[0], id));
-    TRY(client_use_login(s, c, id));
+    TRY(key_use_keyring(s, &c, id));
     TRY(password_get(s, "new", "initial password of the role", true, &initial));
     return cli_checked_as(s, ringkeep_set_role(c, id, *role, initial.data, initial.size, 0),
                           "role set");
