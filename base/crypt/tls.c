@@ -432,9 +432,9 @@ static enum tls_fault fault_of(long verdict, unsigned long error)
     switch (verdict) {
         case X509_V_ERR_CERT_NOT_YET_VALID: return TLS_FAULT_EARLY;
         case X509_V_ERR_CERT_HAS_EXPIRED: return TLS_FAULT_EXPIRED;
+        case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT: return TLS_FAULT_NO_ROOT;
         case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
         case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
-        case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
         case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
         case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
         case X509_V_ERR_CERT_SIGNATURE_FAILURE: return TLS_FAULT_OTHER_CA;

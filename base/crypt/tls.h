@@ -104,6 +104,7 @@ enum tls_fault {
     TLS_FAULT_EARLY,     /* the peer's certificate is not yet valid */
     TLS_FAULT_EXPIRED,   /* its certificate has expired, or it says so of ours */
     TLS_FAULT_OTHER_CA,  /* none of our CAs has signed its certificate */
+    TLS_FAULT_NO_ROOT,   /* one of them has, but that CA's own issuer is missing */
     TLS_FAULT_UNTRUSTED, /* it does not know our CA */
     TLS_FAULT_NOT_TLS,
 };

@@ -61,6 +61,7 @@ static void report_unreached(struct doctor *d,
 {
     const char *text = client_text_get();
     if (e == ERR_TLS) {
+        fault = fault == TLS_FAULT_NO_ROOT ? TLS_FAULT_OTHER_CA : fault;
         doctor_add_finding(d, e, DOCTOR_FAIL("tls", address, tls_advice[fault], NULL), "%s", text);
     } else {
         doctor_add_finding(

@@ -73,7 +73,8 @@ static bool is_blamed(const struct client_conn *conn, enum err e)
 
 static void fail_all(struct ringkeep_client *c, struct client_conn *conn, enum err e)
 {
-    c->trust.other_ca = c->trust.other_ca || tls_fault(conn->tls) == TLS_FAULT_OTHER_CA;
+    const enum tls_fault fault = tls_fault(conn->tls);
+    c->trust.other_ca |= fault == TLS_FAULT_OTHER_CA || fault == TLS_FAULT_NO_ROOT;
     if (conn->error == ERR_OK) {
         conn->error = e;
         if (is_blamed(conn, e)) {

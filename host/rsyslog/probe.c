@@ -129,7 +129,7 @@ static enum rsyslog_fault check_name(const struct probe *p)
 static const char *cause_of_refusal(const struct probe *p)
 {
     const char *reason = tls_reason(p->tls), *last = strrchr(reason, ':');
-    if (strstr(reason, "unable to get issuer certificate") != NULL) {
+    if (tls_fault(p->tls) == TLS_FAULT_NO_ROOT) {
         return "the CA file has the issuing CA, but rsyslog also needs the root";
     }
     return last == NULL ? reason : last + 2;
