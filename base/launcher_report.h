@@ -10,6 +10,12 @@
 #define LAUNCHER_DAEMON_ONLY_FILE "daemon.only" /* marks the directory of `--only daemon` */
 #define LAUNCHER_REPORT_TEXT 64u
 
+/* Events in the launcher's log that `ringkeep setup` reads. A line is "TIME EVENT PROCESS NUMBER".
+ */
+#define LAUNCHER_EVENT_EXITED "exited"
+#define LAUNCHER_EVENT_SIGNALED "died by signal"
+#define LAUNCHER_EVENT_GIVEN_UP "not restarted, see its log; after"
+
 /* Members send these numbers to each other, so they must not change. */
 enum launcher_process { LAUNCHER_DAEMON = 1, LAUNCHER_KEYMGR, LAUNCHER_WORKER, LAUNCHER_ITSELF };
 

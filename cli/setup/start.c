@@ -16,6 +16,7 @@
 #include "base/child.h"
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/launcher_report.h"
 #include "base/parse.h"
 #include "base/shell_word.h"
 #include "cli/member/machine.h"
@@ -247,10 +248,10 @@ static bool has_died(const struct setup *x, struct start *w)
     }
     for (char *rest = (char *)text.data; rest != NULL;) {
         const char *line = strsep(&rest, "\n"), *error = strstr(line, "error ");
-        const bool exited = strstr(line, " exited ringkeepd ") != NULL ||
-                            strstr(line, " died by signal ringkeepd ") != NULL;
+        const bool exited = strstr(line, " " LAUNCHER_EVENT_EXITED " ringkeepd ") != NULL ||
+                            strstr(line, " " LAUNCHER_EVENT_SIGNALED " ringkeepd ") != NULL;
         deaths += exited ? 1 : 0;
-        deaths += strstr(line, " not restarted, see its log") != NULL ? DAEMON_DEATHS : 0;
+        deaths += strstr(line, " " LAUNCHER_EVENT_GIVEN_UP " ") != NULL ? DAEMON_DEATHS : 0;
         if (error != NULL || strstr(line, "ringkeep-run: ") == line ||
             (exited && w->reason[0] == '\0')) {
             (void)snprintf(w->reason, sizeof w->reason, "%s",

@@ -277,7 +277,7 @@ static void stop_child(struct child *c)
     }
     if (number != 0 && number != SIGTERM && !(killed && number == SIGKILL)) {
         run_deaths_note(c->name, c->pid, status);
-        write_log("died by signal", c->name, number);
+        write_log(LAUNCHER_EVENT_SIGNALED, c->name, number);
     }
     write_log("ended", c->name, (int)c->pid);
     c->pid = 0;
@@ -315,7 +315,7 @@ static void report_down(const struct child *c, int code)
 {
     char state[128];
     run.failure = code;
-    write_log("not restarted, see its log; after", c->name, code);
+    write_log(LAUNCHER_EVENT_GIVEN_UP, c->name, code);
     (void)snprintf(state, sizeof state, "STATUS=%s was not restarted: see its log", c->name);
     run_notify(state);
 }
@@ -368,7 +368,8 @@ static bool on_exit_of(unsigned index, int status)
     run_deaths_note(c->name, c->pid, status);
     c->pid = 0;
     module_launcher_close(&c->modules);
-    write_log(code < 0 ? "died by signal" : "exited", c->name, code < 0 ? -code : code);
+    write_log(code < 0 ? LAUNCHER_EVENT_SIGNALED : LAUNCHER_EVENT_EXITED, c->name,
+              code < 0 ? -code : code);
     if (daemon && run.managed) {
         run_heartbeat_reset(&run.heartbeat);
     }
