@@ -212,8 +212,15 @@ void output_line(struct cli *s, const char *text)
     (void)fputc('\n', s->out);
 }
 
-bool output_member_option(const struct cli *s, char out[OUTPUT_OPTION])
+bool output_member_option(const struct cli *s,
+                          const char *const *words,
+                          size_t count,
+                          char out[OUTPUT_OPTION])
 {
+    /* `setup` runs on a machine that has no member yet. */
+    if (count < 2 || strcmp(words[0], "ringkeep") != 0 || strcmp(words[1], "setup") == 0) {
+        return false;
+    }
     char resolved[PATH_MAX];
     const bool via = s->options.via != NULL;
     const char *how = via ? s->options.via : s->options.socket;
@@ -225,18 +232,34 @@ bool output_member_option(const struct cli *s, char out[OUTPUT_OPTION])
            shell_word_format(how, SHELL_QUOTES_ALWAYS, out + used, OUTPUT_OPTION - used);
 }
 
-/* "run: ringkeep COMMAND" applies to the member that replied, so this inserts the option that
- * reached it. `setup` is the exception: it runs on a machine that has no member yet. Returns NULL
- * if the text needs no option. The caller frees the result. */
-static char *addressed(const struct cli *s, const char *text)
+/* Returns the finding that has this sentence, or NULL. A member of 1.0.0 sends none. */
+static const Ringkeep__Finding *finding_of(const Ringkeep__Report *report, const char *sentence)
 {
-    static const char run[] = "run: " STEP, setup[] = "run: " STEP "setup ";
-    const char *at = strstr(text, run);
-    char option[OUTPUT_OPTION], *line = NULL;
-    if (at == NULL || strstr(text, setup) == at || !output_member_option(s, option)) {
+    for (size_t i = 0; report != NULL && i < report->n_findings; i++) {
+        if (strcmp(report->findings[i]->sentence, sentence) == 0) {
+            return report->findings[i];
+        }
+    }
+    return NULL;
+}
+
+/* A finding's command applies to the member that replied, so this inserts the option that reached
+ * it into the sentence. Returns NULL if that needs no option. The caller frees the result. */
+static char *addressed(const struct cli *s, const Ringkeep__Finding *f)
+{
+    char option[OUTPUT_OPTION], start[CELL], *line = NULL;
+    if (f == NULL || f->elsewhere ||
+        !output_member_option(s, (const char *const *)f->command, f->n_command, option)) {
         return NULL;
     }
-    at += sizeof(run) - 1;
+    /* A sentence that names its command itself has no command_at. */
+    (void)snprintf(start, sizeof start, "run: " STEP "%s", f->command[1]);
+    const char *text = f->sentence,
+               *at = strstr(text + minimum((size_t)f->command_at, strlen(text)), start);
+    if (at == NULL) {
+        return NULL;
+    }
+    at += strlen("run: " STEP);
     return asprintf(&line, "%.*s%s %s", (int)(at - text), text, option, at) < 0 ? NULL : line;
 }
 
@@ -272,21 +295,21 @@ void output_fields(struct cli *s, const Ringkeep__AdminReply *reply)
     }
     for (size_t i = 0; i < reply->n_fields; i++) {
         const Ringkeep__AdminField *f = reply->fields[i];
-        char cell[CELL], name[CELL], *step = NULL;
+        char cell[CELL], name[CELL];
         if (is_hidden(view, f)) {
             continue;
         }
         (void)snprintf(name, sizeof(name), "%s", f->name);
         output_clean(name);
         const bool is_text = f->text != NULL && !f->has_number && !f->has_data;
+        char *step = is_text ? addressed(s, finding_of(reply->report, f->text)) : NULL;
         if (is_text && output_is_brief(s) && is_prose(f->text)) {
-            step = addressed(s, f->text);
             table_print_field(s->out, name, width, step == NULL ? f->text : step);
         } else if (is_text) {
-            output_clean(f->text); /* not copied to a cell, which would truncate a token */
+            char *text = step == NULL ? f->text : step;
+            output_clean(text); /* not copied to a cell, which would truncate a token */
             (void)fprintf(s->out, "%-*s  ", (int)width, name);
-            step = addressed(s, f->text);
-            output_line(s, step == NULL ? f->text : step);
+            output_line(s, text);
         } else {
             cell_of(f, cell);
             (void)fprintf(s->out, "%-*s  %s\n", (int)width, name, cell);

@@ -10,6 +10,7 @@
 #include "appliance/command/handlers.h"
 #include "appliance/command/preview.h"
 #include "appliance/command/request.h"
+#include "appliance/command/step.h"
 #include "base/clock.h"
 #include "base/crypt/crypt.h"
 #include "base/crypt/digest.h"
@@ -120,12 +121,13 @@ static void put_account(struct admin_request *r, bool create)
 
 static void create(struct admin_request *r)
 {
-    char text[SHELL_WORD_MAX + 96];
-    (void)snprintf(
-        text, sizeof text,
+    const char *name = finding_word(admin_argument(r, "account"), "ACCOUNT");
+    admin_step(
+        r,
+        TODO_NAMING("add-account-key", admin_argument(r, "account"),
+                    RINGKEEP("account", "add-key", name, "KEY")),
         "run: ringkeep account add-key %s KEY, where KEY is the line in the user's .pub file",
-        SHELL_WORD(admin_argument(r, "account"), "ACCOUNT"));
-    admin_text(r, "next", text);
+        SHELL_WORD(name, "ACCOUNT"));
     put_account(r, true);
 }
 

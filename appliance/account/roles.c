@@ -9,6 +9,7 @@
 #include "appliance/command/handlers.h"
 #include "appliance/command/preview.h"
 #include "appliance/backup/backup.h"
+#include "appliance/command/step.h"
 #include "appliance/health/checklist/checklist.h"
 #include "appliance/health/service/service.h"
 #include "appliance/state/attempts.h"
@@ -355,7 +356,7 @@ static void zeroized(struct admin_request *r)
 {
     (void)service_check(r->a); /* records the erasure, even if the member is stopped right away */
     admin_text(r, "core", "zeroized: all keys and roles of this core are erased");
-    admin_text(r, "next", "run: ringkeep init LABEL");
+    admin_step(r, TODO("init", NULL, RINGKEEP("init", "LABEL")), "%s", "");
     admin_done(r);
 }
 

@@ -10,6 +10,7 @@
 #include "appliance/admin/preflight.h"
 #include "appliance/backup/backup.h"
 #include "appliance/client_listener/listener.h"
+#include "appliance/command/step.h"
 #include "appliance/task/core_port.h"
 #include "appliance/periodic/periodic.h"
 #include "base/crypt/digest.h"
@@ -107,11 +108,10 @@ static void put_next_after_init(struct admin_request *r)
     if (backups_smk_is_lost(r->a)) {
         backups_put_next_lost_smk(r);
     } else if (cluster_is_member(r->a->cluster)) {
-        admin_text(
-            r, "next",
-            "this member still has a cluster's data; for the next step, run: ringkeep status");
+        admin_step(r, TODO("read-status", NULL, RINGKEEP("status")),
+                   "this member still has a cluster's data; for the next step, ");
     } else {
-        admin_text(r, "next",
+        admin_step(r, TODO_NAMING("join-or-create", NULL, RINGKEEP("cluster", "create", "LABEL")),
                    "run: ringkeep cluster create LABEL (or, to join an existing cluster: ringkeep "
                    "member join TOKEN, with a token from ringkeep member invite)");
     }
@@ -200,9 +200,9 @@ static void on_policies(struct admin_request *r, const struct core_reply *core)
                    : "off (HSM policy 15, so_reset), permanently: a forgotten CO password "
                      "cannot be reset. While the cluster holds no keys, you can start over without "
                      "loss and let the PO reset the CO: ringkeep policy set --policy 15=1");
-    admin_text(r, "next",
-               "keep the cluster secret, which every joining member needs; then run: ringkeep "
-               "client register NAME --out DIR");
+    admin_step(
+        r, TODO("register-client", NULL, RINGKEEP("client", "register", "NAME", "--out", "DIR")),
+        "keep the cluster secret, which every joining member needs; then ");
     admin_done(r);
 }
 

@@ -46,8 +46,9 @@ static void on_invite_put(struct admin_request *r, const struct outcome *outcome
     (void)outcome;
     admin_text(r, "token", i->text);
     admin_number(r, "expires", i->expiry);
-    admin_text(
-        r, "next",
+    admin_step(
+        r,
+        TODO_NAMING("set-up-member", NULL, RINGKEEP("setup", "NAME", "TOKEN", "--address", "HOST")),
         "on the new machine, run: ringkeep setup NAME TOKEN --address HOST; add your host "
         "options, and the kit's cluster.secrets with --secrets, or it asks for the cluster "
         "secret and a new HSM SO password. On a member that already runs, as in a container, "
@@ -286,11 +287,9 @@ static void on_join_policies(struct admin_request *r, const struct core_reply *c
         return;
     }
     if (wanted[0] != '\0') {
-        (void)snprintf(text, sizeof text,
-                       "this core's HSM policies differ from the cluster's; to match them, run: "
-                       "ringkeep policy set --policy %s",
-                       wanted);
-        admin_text(r, "warning", text);
+        admin_step_as(r, "warning",
+                      TODO("match-policies", NULL, RINGKEEP("policy", "set", "--policy", wanted)),
+                      "this core's HSM policies differ from the cluster's; to match them, ");
     }
     admin_login(r, "so", ROLE_HSM_SO, join_logged_in);
 }

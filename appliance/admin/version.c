@@ -6,6 +6,7 @@
 #include "appliance/account/custom_role.h"
 #include "appliance/command/handlers.h"
 #include "appliance/command/preview.h"
+#include "appliance/command/step.h"
 #include "keyring/store/query.h"
 #include "keyring/store/version_hold.h"
 
@@ -33,9 +34,8 @@ static void reply_held(struct admin_request *r)
     }
     admin_number(r, "cluster_version", row->cluster_version);
     admin_text(r, "version_held", "yes");
-    admin_text(r, "next",
-               "upgrade the members; when you no longer need to roll them back, run: ringkeep "
-               "cluster finalize");
+    admin_step(r, TODO("finalize", NULL, RINGKEEP("cluster", "finalize")),
+               "upgrade the members; when you no longer need to roll them back, ");
     admin_done(r);
 }
 

@@ -8,6 +8,7 @@
 #include "appliance/backup/overview.h"
 #include "appliance/command/handlers.h"
 #include "appliance/command/request.h"
+#include "appliance/command/step.h"
 #include "base/config.h"
 #include "base/file.h"
 #include "base/log.h"
@@ -116,7 +117,6 @@ static bool read_arguments(struct admin_request *r, uint64_t *every_h, uint64_t 
 static void reply_for_cluster(struct admin_request *r)
 {
     struct backups_overview o;
-    char text[BACKUPS_NAMES + 192];
     if (r->a->backups != NULL) {
         backup_announce_now(r->a->backups);
     }
@@ -124,11 +124,10 @@ static void reply_for_cluster(struct admin_request *r)
     admin_number(r, "backup_every_hours", o.every_h);
     admin_number(r, "backup_keep", o.keep);
     if (o.with_own[0] != '\0' && cluster_version(r->a->cluster) < COMMAND_WITH_ONE_SCHEDULE) {
-        (void)snprintf(text, sizeof text,
-                       "a member's own schedule takes precedence on %s; to end it, remove [backup] "
-                       "every_hours from ringkeepd.conf there, or run: ringkeep backup schedule 0",
-                       o.with_own);
-        admin_text(r, "next", text);
+        admin_step(r, ADVICE("end-own-schedule", o.with_own, RINGKEEP("backup", "schedule", "0")),
+                   "a member's own schedule takes precedence on %s; to end it, remove [backup] "
+                   "every_hours from ringkeepd.conf there, or ",
+                   o.with_own);
     }
     admin_done(r);
 }

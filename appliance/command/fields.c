@@ -107,14 +107,15 @@ Ringkeep__Report **admin_report(struct admin_request *r)
     return &((Ringkeep__AdminReply *)r->reply)->report;
 }
 
-void admin_step(struct admin_request *r, struct finding f, const char *format, ...)
+void admin_step_as(
+    struct admin_request *r, const char *field, struct finding f, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
     const Ringkeep__Finding *added = finding_addv(admin_report(r), f, format, arguments);
     va_end(arguments);
     if (added != NULL) {
-        admin_text(r, "next", added->sentence);
+        admin_text(r, field, added->sentence);
     } else {
         r->failed_memory = true;
     }

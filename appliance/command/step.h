@@ -16,9 +16,13 @@
     ((struct finding){ id, severity, subject, NULL, __VA_ARGS__, ending })
 
 Ringkeep__Report **admin_report(struct admin_request *r);
-/* Adds a finding, and its sentence as a field `next`. */
-void admin_step(struct admin_request *r, struct finding f, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
+/* Adds a finding, and its sentence as a field, which for admin_step is `next`. */
+void admin_step_as(struct admin_request *r,
+                   const char *field,
+                   struct finding f,
+                   const char *format,
+                   ...) __attribute__((format(printf, 4, 5)));
+#define admin_step(r, ...) admin_step_as(r, "next", __VA_ARGS__)
 /* Adds a titled line to the summary of `status`. */
 void admin_note(struct admin_request *r, const char *title, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

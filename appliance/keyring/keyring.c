@@ -6,6 +6,7 @@
 #include "appliance/keyring/deletion.h"
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
+#include "appliance/command/step.h"
 #include "appliance/keyring/keyring.h"
 #include "appliance/state/new_record.h"
 #include "appliance/state/attempts.h"
@@ -49,16 +50,16 @@ static const char *reset_warning(const struct admin_creation *c, bool resets)
 /* Adds the next steps. In a dual-identity keyring the KRSO logs in first and creates the KRCO. */
 static void put_next_steps(struct admin_request *r)
 {
-    char text[3 * SHELL_WORD_SIZE(LIMIT_LABEL) + 256];
     const struct admin_creation *c = r->state;
-    const char *word = SHELL_WORD_QUOTED(admin_argument(r, "label"), "KEYRING");
+    const char *label = admin_argument(r, "label"), *word = SHELL_WORD_QUOTED(label, "KEYRING");
     const bool dual = c->identity != KEYMGR_IDENTITY_SINGLE;
-    (void)snprintf(text, sizeof text,
-                   "run: ringkeep keyring assign %s CLIENT; then, as that client, change the "
-                   "initial password: ringkeep keyring password %s%s%s%s",
-                   word, word, dual ? " --role krso; and create the KRCO: ringkeep role set " : "",
-                   dual ? word : "", dual ? " krco" : "");
-    admin_text(r, "next", text);
+    admin_step(r,
+               TODO_NAMING("assign-keyring", label,
+                           RINGKEEP("keyring", "assign", finding_word(label, "KEYRING"), "CLIENT")),
+               "run: ringkeep keyring assign %s CLIENT; then, as that client, change the "
+               "initial password: ringkeep keyring password %s%s%s%s",
+               word, word, dual ? " --role krso; and create the KRCO: ringkeep role set " : "",
+               dual ? word : "", dual ? " krco" : "");
 }
 
 static void on_policies(struct admin_request *r, const struct core_reply *core)

@@ -140,9 +140,7 @@ void show_command(
     struct cli *s, const char *lead, const char *const *words, size_t count, bool is_here)
 {
     char line[FINDING_TEXT], option[OUTPUT_OPTION], text[2 * FINDING_TEXT + OUTPUT_OPTION];
-    /* `setup` runs on a machine that has no member yet. */
-    if (is_here && count > 1 && strcmp(words[0], "ringkeep") == 0 &&
-        strcmp(words[1], "setup") != 0 && output_member_option(s, option)) {
+    if (is_here && output_member_option(s, words, count, option)) {
         (void)snprintf(text, sizeof text, "%sringkeep %s %s", lead, option,
                        finding_line(words + 1, count - 1, line));
     } else {

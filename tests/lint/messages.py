@@ -21,7 +21,7 @@ PRINTERS = {"cli_error": 2, "failure_set": 2, "notice": 1, "fault": 1, "doctor_a
 PREFIXES = {"cli_warning": "ringkeep: warning: ", "cli_note": "ringkeep: note: ", "cli_remark": "ringkeep: "}
 REFUSES = {"admin_fail": 2, "send_failure": 2, "begin_zeroize": 2}
 MIN_MATCH = 10  # characters that a row must share with a message to cover it
-NO_REFUSAL = r"\b(?:admin_text|admin_step|admin_core|admin_propose|admin_preview|log_\w+)\("
+NO_REFUSAL = r"\b(?:admin_text|admin_step(?:_as)?|admin_core|admin_propose|admin_preview|log_\w+)\("
 
 
 class Message(NamedTuple):

@@ -19,6 +19,7 @@
 #include "admin.pb-c.h"
 #include "cli/internal.h"
 #include "cli/format.h"
+#include "proto/finding.h"
 #include "tests/unit/cli/cli_member.h"
 
 #define ROWS 1200u
@@ -113,9 +114,12 @@ static void put_member(struct reply *r, const char *name, bool alive)
 
 static bool one_is_dead;
 
+static Ringkeep__Report *status_report; /* NULL is a member of 1.0.0 */
+
 static void answer_status(const Ringkeep__AdminRequest *request, struct reply *r)
 {
     (void)request;
+    r->m.report = status_report;
     add_field(r, "state", "authorized", 0);
     add_field(r, "client_door", "open", 0);
     add_field(r, "expires", NULL, 1797873026);
@@ -178,9 +182,17 @@ Test(replies, verbose_status_formats_dates_and_adds_the_socket_to_suggested_comm
     open_member(answer_status);
     cr_expect_eq(run("status --verbose"), 0);
     cr_expect_not_null(strstr(out_text, "2026-12-21 17:10:26 UTC"), "%s", out_text);
+    cr_expect_not_null(strstr(out_text, "run: ringkeep cluster clock"), "%s", out_text);
+    const struct finding clock = { .id = "reset-cluster-clock",
+                                   .severity = FINDING_TODO,
+                                   .command = RINGKEEP("cluster", "clock") };
+    cr_assert(report_set_verdict(&status_report, "HEALTHY", "all is well"));
+    cr_assert_not_null(finding_add(&status_report, clock, "%s", ""));
+    cr_expect_eq(run("status --verbose"), 0);
     (void)snprintf(step, sizeof step, "run: ringkeep --socket '%s' cluster clock", member.path);
     cr_expect_not_null(strstr(out_text, step), "%s", out_text);
     close_member();
+    report_free(&status_report);
 }
 
 /* -- backups by an account that may not delete them -- */
