@@ -18,6 +18,7 @@
 #include "proto/short_id.h"
 #include "proto/state.h"
 #include "proto/wire.h"
+#include "cli/advised.h"
 #include "cli/internal.h"
 #include "cli/format.h"
 #include "cli/loss.h"
@@ -212,15 +213,8 @@ void output_line(struct cli *s, const char *text)
     (void)fputc('\n', s->out);
 }
 
-bool output_member_option(const struct cli *s,
-                          const char *const *words,
-                          size_t count,
-                          char out[OUTPUT_OPTION])
+bool output_member_option(const struct cli *s, char out[OUTPUT_OPTION])
 {
-    /* `setup` runs on a machine that has no member yet. */
-    if (count < 2 || strcmp(words[0], "ringkeep") != 0 || strcmp(words[1], "setup") == 0) {
-        return false;
-    }
     char resolved[PATH_MAX];
     const bool via = s->options.via != NULL;
     const char *how = via ? s->options.via : s->options.socket;
@@ -230,6 +224,16 @@ bool output_member_option(const struct cli *s,
     const size_t used = (size_t)snprintf(out, OUTPUT_OPTION, "%s ", via ? "--via" : "--socket");
     return how != NULL &&
            shell_word_format(how, SHELL_QUOTES_ALWAYS, out + used, OUTPUT_OPTION - used);
+}
+
+bool advised_option(const struct cli *s,
+                    const char *const *words,
+                    size_t count,
+                    char out[OUTPUT_OPTION])
+{
+    /* `setup` runs on a machine that has no member yet. */
+    return count > 1 && strcmp(words[0], "ringkeep") == 0 && strcmp(words[1], "setup") != 0 &&
+           output_member_option(s, out);
 }
 
 /* Returns the finding that has this sentence, or NULL. A member of 1.0.0 sends none. */
@@ -249,7 +253,7 @@ static char *addressed(const struct cli *s, const Ringkeep__Finding *f)
 {
     char option[OUTPUT_OPTION], start[CELL], *line = NULL;
     if (f == NULL || f->elsewhere ||
-        !output_member_option(s, (const char *const *)f->command, f->n_command, option)) {
+        !advised_option(s, (const char *const *)f->command, f->n_command, option)) {
         return NULL;
     }
     /* A sentence that names its command itself has no command_at. */

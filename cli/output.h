@@ -70,13 +70,10 @@ void output_notices(struct cli *s, const struct cli_reply *r); /* on standard er
 /* Prints the reply's fields as text, one on each line, without its rows. */
 void output_fields(struct cli *s, const struct Ringkeep__AdminReply *reply);
 void output_line(struct cli *s, const char *text); /* unwrapped, so that it can be copied */
-/* Writes the --via or --socket option that reached the member, for a shell. Returns false if this
- * run had neither, or if the advised command in `words` does not take one. */
+/* Writes the --via or --socket option that reached the member, for a shell. Returns false if the
+ * command had neither. */
 #define OUTPUT_OPTION 8192u
-bool output_member_option(const struct cli *s,
-                          const char *const *words,
-                          size_t count,
-                          char out[OUTPUT_OPTION]);
+bool output_member_option(const struct cli *s, char out[OUTPUT_OPTION]);
 /* Prints text and a newline, wrapped at spaces to OUTPUT_WIDTH. The cursor is at `column`; the
  * text starts at `indent`, on a new line if the cursor is past it. (wrap.c) */
 #define OUTPUT_WIDTH 80u

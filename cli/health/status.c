@@ -6,6 +6,7 @@
 #include "admin.pb-c.h"
 #include "base/clock.h"
 #include "base/minimum.h"
+#include "cli/advised.h"
 #include "cli/health/show.h"
 #include "cli/table.h"
 #include "proto/answer_json.h"
@@ -140,7 +141,7 @@ void show_command(
     struct cli *s, const char *lead, const char *const *words, size_t count, bool is_here)
 {
     char line[FINDING_TEXT], option[OUTPUT_OPTION], text[2 * FINDING_TEXT + OUTPUT_OPTION];
-    if (is_here && output_member_option(s, words, count, option)) {
+    if (is_here && advised_option(s, words, count, option)) {
         (void)snprintf(text, sizeof text, "%sringkeep %s %s", lead, option,
                        finding_line(words + 1, count - 1, line));
     } else {
