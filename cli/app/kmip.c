@@ -83,22 +83,16 @@ static void print_application(const struct cli *s, const json_t *reply)
 
 static enum err print_list(struct cli *s, const json_t *reply)
 {
-    static const char *const heads[] = { "NAME", "EXPIRES", "FETCH KEYS", "SUBJECT" };
-    const json_t *rows = json_object_get(reply, "rows");
-    const size_t columns = sizeof heads / sizeof heads[0], count = json_array_size(rows);
-    const char **cells = calloc(columns * (count + 1), sizeof *cells);
-    REQUIRE(cells != NULL, ERR_NOMEM);
-    memcpy((void *)cells, (const void *)heads, sizeof heads);
-    for (size_t i = 0; i < count; i++) {
-        const json_t *row = json_array_get(rows, i);
-        const char **at = cells + columns * (i + 1);
-        at[0] = format_field(row, "name");
-        at[1] = format_field(row, "expires");
-        at[2] = yes_or_no(row);
-        at[3] = format_field(row, "subject");
+    static const struct output_column columns[] = { { "NAME", "name" },
+                                                    { "EXPIRES", "expires" },
+                                                    { "FETCH KEYS", "fetch" },
+                                                    { "SUBJECT", "subject" } };
+    json_auto_t *rows = json_deep_copy(json_object_get(reply, "rows"));
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        json_t *row = json_array_get(rows, i);
+        (void)json_object_set_new(row, "fetch", json_string(yes_or_no(row)));
     }
-    output_table(s, cells, columns, count + 1);
-    free((void *)cells);
+    TRY(output_columns(s, rows, columns, sizeof columns / sizeof columns[0]));
     (void)fputc('\n', s->out);
     print_gateways(s, reply);
     return ERR_OK;

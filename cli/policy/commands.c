@@ -16,8 +16,7 @@
 #include "proto/client_files.h"
 #include "proto/role.h"
 
-#define COLUMNS 9u
-#define CELL 96u
+#define CELL_TEXT 95 /* the longest text in a table */
 
 /* -- reading the current values -- */
 
@@ -131,7 +130,21 @@ static const char *support_text(const struct policy_row *row)
     return "yes";
 }
 
-static json_t *list_rows(const struct values *v)
+static json_t *cells_of(const struct policy_row *row,
+                        const char *name,
+                        unsigned value,
+                        unsigned effective)
+{
+    return json_pack(
+        "{so ss so so ss so so ss so}", "number", json_sprintf("%u", row->number), "name", name,
+        "value", json_sprintf("%u", value), "effective", json_sprintf("%u", effective), "settable",
+        support_text(row), "possible", json_sprintf("%u..%u", row->min, row->max), "initial",
+        json_sprintf("%u", policy_first(row)), "destructive", way_text(row->destructive), "meaning",
+        json_sprintf("%.*s", CELL_TEXT, row->text));
+}
+
+/* Returns the rows of the result, and adds those of the text to `table`. */
+static json_t *list_rows(const struct values *v, json_t *table)
 {
     json_t *rows = json_array();
     size_t count = 0;
@@ -143,71 +156,35 @@ static json_t *list_rows(const struct values *v)
         if (hsm == v->has_keyring) {
             continue;
         }
+        const uint32_t value = (hsm ? &v->core : &v->keyring)->value[row->number];
+        const uint32_t effective = (hsm ? &v->core : &v->effective)->value[row->number];
         policy_name(row, name);
+        (void)json_array_append_new(table, cells_of(row, name, value, effective));
         (void)json_array_append_new(
-            rows,
-            json_pack("{ss,si,ss,sI,sI,sI,sI,sI,ss,ss,ss}", "scope", hsm ? "hsm" : "keyring",
-                      "number", (int)row->number, "name", policy_text_json_name(name), "value",
-                      (json_int_t)(hsm ? &v->core : &v->keyring)->value[row->number], "effective",
-                      (json_int_t)(hsm ? &v->core : &v->effective)->value[row->number], "initial",
-                      (json_int_t)policy_first(row), "least", (json_int_t)row->min, "most",
-                      (json_int_t)row->max, "destructive", way_text(row->destructive), "supported",
-                      support_text(row), "text", row->text));
+            rows, json_pack("{ss,si,ss,sI,sI,sI,sI,sI,ss,ss,ss}", "scope", hsm ? "hsm" : "keyring",
+                            "number", (int)row->number, "name", policy_text_json_name(name),
+                            "value", (json_int_t)value, "effective", (json_int_t)effective,
+                            "initial", (json_int_t)policy_first(row), "least", (json_int_t)row->min,
+                            "most", (json_int_t)row->max, "destructive", way_text(row->destructive),
+                            "supported", support_text(row), "text", row->text));
     }
     return rows;
 }
 
-struct table {
-    char text[POLICY_NUMBERS + 1][COLUMNS][CELL];
-    const char *cell[(POLICY_NUMBERS + 1) * COLUMNS];
-};
-
-static void put_row(const struct policy_row *row, const struct values *v, char out[COLUMNS][CELL])
+static enum err list_table(struct cli *s, const json_t *table)
 {
-    const bool hsm = row->scope == POLICY_OF_HSM;
-    char name[LIMIT_NAME];
-    policy_name(row, name);
-    (void)snprintf(out[0], CELL, "%u", row->number);
-    (void)snprintf(out[1], CELL, "%s", name);
-    (void)snprintf(out[2], CELL, "%u", (hsm ? &v->core : &v->keyring)->value[row->number]);
-    (void)snprintf(out[3], CELL, "%u", (hsm ? &v->core : &v->effective)->value[row->number]);
-    (void)snprintf(out[4], CELL, "%s", support_text(row));
-    (void)snprintf(out[5], CELL, "%u..%u", row->min, row->max);
-    (void)snprintf(out[6], CELL, "%u", policy_first(row));
-    (void)snprintf(out[7], CELL, "%s", way_text(row->destructive));
-    (void)snprintf(out[8], CELL, "%s", row->text);
-}
-
-static enum err list_table(struct cli *s, const struct values *v)
-{
-    static const char *const head[COLUMNS] = { "number",    "name",        "value",
-                                               "effective", "settable",    "possible",
-                                               "initial",   "destructive", "meaning" };
-    static const bool brief[COLUMNS] = { true, true, true, true, true, false, false, false, true };
-    struct table *t = calloc(1, sizeof(*t));
-    size_t count = 0, rows = 1, cells = 0;
-    const struct policy_row *all = policy_rows(&count);
-    if (t == NULL) {
-        return ERR_NOMEM;
-    }
-    for (unsigned c = 0; c < COLUMNS; c++) {
-        (void)snprintf(t->text[0][c], CELL, "%s", head[c]);
-    }
-    for (size_t i = 0; i < count && rows <= POLICY_NUMBERS; i++) {
-        if ((all[i].scope == POLICY_OF_HSM) != v->has_keyring) {
-            put_row(&all[i], v, t->text[rows++]);
+    static const char *const head[] = { "number",    "name",        "value",
+                                        "effective", "settable",    "possible",
+                                        "initial",   "destructive", "meaning" };
+    static const bool brief[] = { true, true, true, true, true, false, false, false, true };
+    struct output_column columns[sizeof head / sizeof head[0]];
+    size_t count = 0;
+    for (size_t c = 0; c < sizeof head / sizeof head[0]; c++) {
+        if (brief[c] || s->options.verbose) {
+            columns[count++] = (struct output_column){ head[c], head[c] };
         }
     }
-    for (size_t r = 0; r < rows; r++) {
-        for (unsigned c = 0; c < COLUMNS; c++) {
-            if (brief[c] || s->options.verbose) {
-                t->cell[cells++] = t->text[r][c];
-            }
-        }
-    }
-    output_table(s, t->cell, cells / rows, rows);
-    free(t);
-    return ERR_OK;
+    return output_columns(s, table, columns, count);
 }
 
 enum err cli_policy_list(struct cli *s)
@@ -215,8 +192,10 @@ enum err cli_policy_list(struct cli *s)
     struct values v;
     const char *keyring = s->argument_count > 0 ? s->argument[0] : NULL;
     TRY(read_values(s, keyring, &v));
-    TRY(list_table(s, &v));
-    return output_values(s, "{so}", "rows", list_rows(&v));
+    json_auto_t *table = json_array(), *rows = list_rows(&v, table);
+    REQUIRE(json_array_size(table) == json_array_size(rows), ERR_NOMEM);
+    TRY(list_table(s, table));
+    return output_values(s, "{sO}", "rows", rows);
 }
 
 enum err cli_policy_export(struct cli *s)
