@@ -282,17 +282,10 @@ static void begin_list(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
     struct counting *c = admin_state(r, sizeof *c, NULL);
-    if (c == NULL) {
-        return;
+    if (c != NULL && admin_view(r, &view, NULL) &&
+        admin_require(r, query_each_affinity(view, bytes_of(NULL, 0), note_group, c))) {
+        count_clients(r);
     }
-    enum err e = store_view_open(r->a->store, &view);
-    if (e == ERR_OK) {
-        e = query_each_affinity(view, bytes_of(NULL, 0), note_group, c);
-    }
-    if (!admin_require(r, e)) {
-        return;
-    }
-    count_clients(r);
 }
 
 void admin_affinity_list(struct admin_request *r)

@@ -134,12 +134,10 @@ static enum err summarize(void *arg, struct bytes key, const Ringkeep__Assignmen
     const size_t used = strlen(s->text);
     (void)row;
     const enum err e = query_keyring(s->view, key.data + X509_SPKI_HASH, &keyring);
-    if (e != ERR_OK) {
-        if (e == ERR_NOTFOUND) {
-            return ERR_OK;
-        }
-        return e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
     }
+    TRY(e);
     (void)snprintf(s->text + used, sizeof s->text - used, "%s",
                    used == 0 ? keyring->label : " and others");
     REQUIRE(used == 0, ERR_NOTFOUND);
@@ -327,13 +325,11 @@ static enum err take_assignment(void *arg, struct bytes key, const Ringkeep__Ass
     }
     REQUIRE(!l->with_certificates || !admin_expiry_is_full(l->r), ERR_NOTFOUND);
     const enum err e = query_keyring(l->view, id.data, &keyring);
-    if (e != ERR_OK) {
-        /* a deleted keyring keeps its assignments */
-        if (e == ERR_NOTFOUND) {
-            return ERR_OK;
-        }
-        return e;
+    /* a deleted keyring keeps its assignments */
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
     }
+    TRY(e);
     admin_row_begin(l->r);
     admin_text(l->r, "label", keyring->label);
     admin_hex(l->r, "keyring", id);

@@ -34,14 +34,8 @@ static void list_policies(struct admin_request *r)
     uint8_t id[ID_SIZE];
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
     if (admin_argument(r, "keyring") != NULL) {
-        enum err e = store_view_open(r->a->store, &view);
-        if (e == ERR_OK && !admin_find_keyring(r, view, id)) {
-            return;
-        }
-        if (e == ERR_OK) {
-            e = query_keyring(view, id, &row);
-        }
-        if (!admin_require(r, e)) {
+        if (!admin_view(r, &view, NULL) || !admin_find_keyring(r, view, id) ||
+            !admin_require(r, query_keyring(view, id, &row))) {
             return;
         }
         q.section[CORE_IN(POLICIES, record)] = wire_bytes(row->record);
@@ -151,10 +145,7 @@ void admin_policy_set(struct admin_request *r)
     if (admin_relay(r)) {
         return;
     }
-    const enum err unsafe = check_with_cluster(r->a, changes);
-    if (unsafe != ERR_OK) {
-        admin_fail(r, unsafe, NULL);
-        return;
+    if (admin_require(r, check_with_cluster(r->a, changes))) {
+        admin_login(r, "so", ROLE_HSM_SO, set_logged_in);
     }
-    admin_login(r, "so", ROLE_HSM_SO, set_logged_in);
 }

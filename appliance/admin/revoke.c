@@ -190,17 +190,8 @@ static void propose(struct admin_request *r)
     Ringkeep__ClientRevoke m = RINGKEEP__CLIENT_REVOKE__INIT;
     STORE_VIEW_SCOPED *view = NULL;
     struct revocation *v = admin_state(r, sizeof *v, NULL);
-    if (v == NULL) {
-        return;
-    }
-    enum err e = store_view_open(r->a->store, &view);
-    if (e == ERR_OK && !admin_find_client(r, view, v->spki_hash)) {
-        return;
-    }
-    if (e == ERR_OK) {
-        e = read_client(v, view);
-    }
-    if (!admin_require(r, e)) {
+    if (v == NULL || !admin_view(r, &view, NULL) || !admin_find_client(r, view, v->spki_hash) ||
+        !admin_require(r, read_client(v, view))) {
         return;
     }
     m.spki_hash = wire_array(v->spki_hash, X509_SPKI_HASH);
@@ -243,16 +234,8 @@ static struct pair *find_pair(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
     struct pair *p = admin_state(r, sizeof *p, NULL);
-    if (p == NULL) {
-        return NULL;
-    }
-    if (!admin_view(r, &view, NULL)) {
-        return NULL;
-    }
-    if (!admin_find_keyring(r, view, p->keyring_id)) {
-        return NULL;
-    }
-    if (admin_find_client(r, view, p->spki_hash)) {
+    if (p != NULL && admin_view(r, &view, NULL) && admin_find_keyring(r, view, p->keyring_id) &&
+        admin_find_client(r, view, p->spki_hash)) {
         return p;
     }
     return NULL;

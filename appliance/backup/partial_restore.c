@@ -199,12 +199,10 @@ static enum err compare(struct store *store, const uint8_t recovery_epoch[ID_SIZ
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     TRY(store_view_open(store, &view));
     const enum err e = query_cluster(view, &row);
-    if (e != ERR_OK) {
-        if (e == ERR_NOTFOUND) {
-            return ERR_OK;
-        }
-        return e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
     }
+    TRY(e);
     REQUIRE(bytes_equal(wire_bytes(row->recovery_epoch), bytes_of(recovery_epoch, ID_SIZE)),
             ERR_NOTFOUND);
     return ERR_OK;

@@ -483,12 +483,10 @@ static enum err take_changed(struct request *r, const struct change *c)
     struct blob_header h;
     ROW_SCOPED Ringkeep__ObjectRow *object = NULL;
     enum err e = query_object(op->view, r->session.keyring_id, c->object_id, &object);
-    if (e != ERR_OK) {
-        if (e == ERR_NOTFOUND) {
-            return ERR_OK;
-        }
-        return e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
     }
+    TRY(e);
     e = blob_parse(wire_bytes(object->blob), &h);
     if (e == ERR_OK && h.generation == c->generation) {
         withdraw_gone(op, c->handle);

@@ -175,13 +175,11 @@ static enum err ask_item(struct resealer *s, const struct store_view *view, stru
     ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
     struct blob_header h;
     const enum err e = query_object(view, s->keyring_id, i->object_id, &row);
-    if (e != ERR_OK) {
-        /* skip an object destroyed meanwhile */
-        if (e == ERR_NOTFOUND) {
-            return ERR_OK;
-        }
-        return e;
+    /* skip an object destroyed meanwhile */
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
     }
+    TRY(e);
     TRY(blob_parse(wire_bytes(row->blob), &h));
     i->generation = h.generation;
     const struct core_request q = { .command = CORE_OBJECT_TAGS,

@@ -54,13 +54,11 @@ static enum err take_slot(void *arg, struct bytes key, const Ringkeep__Assignmen
     const unsigned i = s->count;
     memcpy(s->id[i], key.data + X509_SPKI_HASH, ID_SIZE);
     const enum err e = query_keyring(s->view, s->id[i], &keyring);
-    if (e != ERR_OK) {
-        /* a deleted keyring keeps its assignments */
-        if (e == ERR_NOTFOUND) {
-            return ERR_OK;
-        }
-        return e;
+    /* a deleted keyring keeps its assignments */
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
     }
+    TRY(e);
     (void)strncpy(s->label[i], keyring->label, LIMIT_LABEL); /* the last byte is already NUL */
     ringkeep__slot_row__init(&s->row[i]);
     s->row[i].slot = assignment->slot;

@@ -270,12 +270,10 @@ static enum err fill(struct rollover_pass *p, struct batch *b)
     while (!p->done) {
         const enum err e =
             rollover_each_object(p->s->view, p->keyring_id, p->cursor, take_object, b);
-        if (e != ERR_OK) {
-            if (e == ERR_FULL) {
-                return ERR_OK;
-            }
-            return e;
+        if (e == ERR_FULL) {
+            return ERR_OK;
         }
+        TRY(e);
         p->done = p->wrapped;
         p->wrapped = true;
         memset(p->cursor, 0, ID_SIZE);

@@ -21,12 +21,10 @@ static enum err add_counter(const struct store_view *view,
 {
     ROW_SCOPED Ringkeep__LoginRow *row = NULL;
     const enum err e = query_login_of(view, keyring, status->role, &row);
-    if (e != ERR_OK) {
-        if (e == ERR_NOTFOUND) {
-            return ERR_OK;
-        }
-        return e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
     }
+    TRY(e);
     const size_t counted = row->failed + row->n_pending;
     uint64_t wait = 0;
     if (row->wait_until_s > now_s) {

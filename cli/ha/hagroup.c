@@ -385,9 +385,7 @@ static enum err join(struct edit *x)
     TRY(log_in(x));
     HA_EACH (&x->group, m) {
         const enum err e = check_member(x->group.member, m);
-        if (e == ERR_OK) {
-            TRY(e);
-        } else {
+        if (e != ERR_OK) {
             TRY(cli_checked(x->s, ha_blame(m, e, "; nothing was changed")));
         }
     }

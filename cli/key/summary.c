@@ -80,12 +80,10 @@ static enum err read_state(struct ringkeep_client *c,
     if (e == ERR_OK) {
         e = stored_record_value(item->id, bytes_of(stored, size), &value);
     }
-    if (e != ERR_OK) {
-        if (e == ERR_NOTFOUND || e == ERR_BAD_CONTENT || e == ERR_TOO_LARGE) {
-            return ERR_OK;
-        }
-        return e;
+    if (e == ERR_NOTFOUND || e == ERR_BAD_CONTENT || e == ERR_TOO_LARGE) {
+        return ERR_OK;
     }
+    TRY(e);
     return buf_append(&item->value, value, STORED_VALUE_MAX);
 }
 

@@ -99,6 +99,16 @@ static void sort_rows(Ringkeep__AdminReply *reply)
     }
 }
 
+static json_t *sorted_names(Ringkeep__AdminReply *reply)
+{
+    json_t *names = json_array();
+    sort_rows(reply);
+    for (size_t i = 0; i < reply->n_rows; i++) {
+        (void)json_array_append_new(names, json_string_nocheck(name_of(reply->rows[i])));
+    }
+    return names;
+}
+
 /* Adds the row's name, and the start of its id if a neighbor has the same name. */
 static void add_name(struct view *v, const Ringkeep__AdminReply *list, size_t at, const char *id)
 {
@@ -127,12 +137,7 @@ static json_t *keyrings_of(struct view *v, const Ringkeep__AdminRow *app)
     if (!look_up(v, KEYRINGS, status_row_text(app, "client"), &r)) {
         return NULL;
     }
-    json_t *labels = json_array();
-    sort_rows(r.reply);
-    for (size_t i = 0; i < r.reply->n_rows; i++) {
-        (void)json_array_append_new(labels, json_string_nocheck(name_of(r.reply->rows[i])));
-    }
-    return labels;
+    return sorted_names(r.reply);
 }
 
 static const char *text_at(const json_t *texts, size_t index)
@@ -187,12 +192,7 @@ static json_t *clients_of(struct view *v, const Ringkeep__AdminRow *keyring)
     if (!look_up(v, CLIENTS, status_row_text(keyring, "keyring"), &r)) {
         return NULL;
     }
-    json_t *names = json_array();
-    sort_rows(r.reply);
-    for (size_t i = 0; i < r.reply->n_rows; i++) {
-        (void)json_array_append_new(names, json_string_nocheck(name_of(r.reply->rows[i])));
-    }
-    return names;
+    return sorted_names(r.reply);
 }
 
 static void add_clients(struct view *v, const Ringkeep__AdminRow *keyring)
