@@ -88,7 +88,9 @@ static void add_report(json_t *fields, const char *command)
         (void)json_object_set_new(fields, "verdict", of_text(NULL));
         (void)json_object_set_new(fields, "summary", of_text(NULL));
     }
-    if (is_checklist || json_object_get(fields, "next") != NULL) {
+    /* The finding of `member join` is its field `warning`. */
+    if (is_checklist || json_object_get(fields, "next") != NULL ||
+        strcmp(command, "member join") == 0) {
         json_t *finding = json_pack("{s:s, s:{s:o, s:o, s:o, s:o, s:o, s:o}}", "type", "object",
                                     "properties", "id", of_text(NULL), "severity", of_text(NULL),
                                     "subject", of_text(NULL), "sentence", of_text(NULL), "detail",
