@@ -22,21 +22,27 @@
 
 /* -- status of the core's roles -- */
 
+static const char *state_of(bool locked, uint64_t wait_s, bool must_change)
+{
+    if (locked) {
+        return "locked";
+    }
+    if (wait_s > 0) {
+        return "waits";
+    }
+    if (must_change) {
+        return "must change its password";
+    }
+    return "ready";
+}
+
 static const char *role_state(const struct core_role *r)
 {
     if ((r->flags & CORE_ROLE_EXISTS) == 0) {
         return "not made";
     }
-    if ((r->flags & CORE_ROLE_LOCKED) != 0) {
-        return "locked";
-    }
-    if (r->wait_s > 0) {
-        return "waits";
-    }
-    if ((r->flags & CORE_ROLE_MUST_CHANGE) != 0) {
-        return "must change its password";
-    }
-    return "ready";
+    return state_of((r->flags & CORE_ROLE_LOCKED) != 0, r->wait_s,
+                    (r->flags & CORE_ROLE_MUST_CHANGE) != 0);
 }
 
 static const char *role_warning(const struct core_role *r)
@@ -91,19 +97,9 @@ void admin_hsm_roles(struct admin_request *r)
 
 static void put_role_status(struct admin_request *r, const struct roles_status *fact)
 {
-    const char *state = "locked";
-    if (!fact->locked) {
-        if (fact->wait_s > 0) {
-            state = "waits";
-        } else if (fact->must_change) {
-            state = "must change its password";
-        } else {
-            state = "ready";
-        }
-    }
     admin_row_begin(r);
     admin_text(r, "role", role_name(fact->role));
-    admin_text(r, "state", state);
+    admin_text(r, "state", state_of(fact->locked, fact->wait_s, fact->must_change));
     admin_text(r, "must_change", fact->must_change ? "yes" : "no");
     admin_number(r, "tries_left", fact->tries_left);
     admin_number(r, "wait_s", fact->wait_s);

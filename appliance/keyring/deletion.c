@@ -373,10 +373,14 @@ static void check_approval(struct admin_request *r)
     }
 }
 
-static void require_confirmation(struct admin_request *r, const struct deletion *d)
+/* Fails the request and returns false if it has neither confirmation. */
+static bool require_confirmation(struct admin_request *r, const struct deletion *d)
 {
     char advice[400];
     const unsigned long long objects = d->objects + d->recoverable;
+    if (has_confirmation(r, DELETE_CONFIRM) || has_confirmation(r, DESTROY_CONFIRM)) {
+        return true;
+    }
     if (d->days == 0) {
         (void)snprintf(advice, sizeof advice,
                        "this permanently destroys the keyring and its %llu objects%s. To confirm, "
@@ -390,19 +394,15 @@ static void require_confirmation(struct admin_request *r, const struct deletion 
                        objects, protected_clause(d), d->days);
     }
     admin_fail(r, ERR_CONFIRM, advice);
+    return false;
 }
 
 void admin_keyring_delete(struct admin_request *r)
 {
     struct deletion *d = admin_state(r, sizeof *d, NULL);
-    if (d == NULL || !find_target(r, d)) {
-        return;
+    if (d != NULL && find_target(r, d) && require_confirmation(r, d)) {
+        admin_act(r, "co", ROLE_CO, check_approval);
     }
-    if (!has_confirmation(r, DELETE_CONFIRM) && !has_confirmation(r, DESTROY_CONFIRM)) {
-        require_confirmation(r, d);
-        return;
-    }
-    admin_act(r, "co", ROLE_CO, check_approval);
 }
 
 void admin_keyring_delete_preview(struct admin_request *r)
@@ -413,11 +413,7 @@ void admin_keyring_delete_preview(struct admin_request *r)
     }
     const char *name = admin_argument(r, "keyring");
     const unsigned long long objects = d.objects + d.recoverable;
-    if (!has_confirmation(r, DELETE_CONFIRM) && !has_confirmation(r, DESTROY_CONFIRM)) {
-        require_confirmation(r, &d);
-        return;
-    }
-    if (!deletion_proceeds(r, &d)) {
+    if (!require_confirmation(r, &d) || !deletion_proceeds(r, &d)) {
         return;
     }
     put_protected(r, &d);
