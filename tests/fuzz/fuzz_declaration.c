@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Fuzzes the declaration of `ringkeep apply`. Fuzzers are linked without cli, so this file
- * includes the sources that it needs and replaces two helpers. */
+ * includes the sources that it needs and replaces three helpers. */
 #include <sys/mman.h>
 
 #include "cli/apply/declaration.c" /* NOLINT(bugprone-suspicious-include) */
@@ -17,6 +17,11 @@ enum err cli_error(struct cli *s, enum err e, const char *format, ...)
     (void)vsnprintf(reported, sizeof reported, format, arguments);
     va_end(arguments);
     return e;
+}
+
+void cli_note(const struct cli *s, const char *format, ...)
+{
+    (void)s, (void)format;
 }
 
 /* Every template has the same text, so that no input reads a file of this machine. */

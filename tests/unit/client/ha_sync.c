@@ -310,8 +310,8 @@ Test(ha_sync, a_new_label_reaches_the_members_that_missed_it)
     synchronize();
     cr_assert_eq(holders(1), ALL);
     HA_EACH (&group, m) {
-        cr_expect(
-            bytes_equal(value_of(buf_bytes(&copy_at(m->bit, 1)->attributes), CKA_LABEL), label));
+        cr_expect(bytes_equal(
+            template_value_or_empty(buf_bytes(&copy_at(m->bit, 1)->attributes), CKA_LABEL), label));
     }
 }
 
@@ -467,8 +467,8 @@ Test(ha_sync, the_last_change_of_each_attribute_wins)
     synchronize();
     HA_EACH (&group, m) {
         const struct bytes list = buf_bytes(&copy_at(m->bit, 1)->attributes);
-        cr_expect(bytes_equal(value_of(list, CKA_LABEL), bytes_of_text("later")));
-        cr_expect(bytes_equal(value_of(list, CKA_ID), bytes_of_text("id")));
+        cr_expect(bytes_equal(template_value_or_empty(list, CKA_LABEL), bytes_of_text("later")));
+        cr_expect(bytes_equal(template_value_or_empty(list, CKA_ID), bytes_of_text("id")));
     }
 }
 
