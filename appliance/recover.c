@@ -217,9 +217,8 @@ static void show(const struct cluster_survivor *r)
 /* Warns if the core may lack the SMK. Not an error: an SMK restore starts from such a member. */
 static void show_smk(const struct settings *s, struct store *store)
 {
-    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *c = NULL;
-    if (store_view_open(store, &view) != ERR_OK || query_cluster(view, &c) != ERR_OK) {
+    if (query_cluster_now(store, &c) != ERR_OK) {
         give_up(FAILED, "cannot read the store: run ringkeep check on this member's directory");
     }
     if (rollover_is_erased(s)) {

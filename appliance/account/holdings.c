@@ -271,13 +271,11 @@ static void describe_target(const struct admin_request *r,
                             size_t size)
 {
     const struct approval_target *t = &rule->target;
-    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
     char keyring_id[2 * ID_SIZE + 1], object_id[2 * ID_SIZE + 1];
     const char *keyring = hex_from(bytes_of(t->keyring_id, ID_SIZE), keyring_id),
                *key = rule->key_name;
-    if (store_view_open(r->a->store, &view) == ERR_OK &&
-        query_keyring(view, t->keyring_id, &row) == ERR_OK) {
+    if (query_keyring_now(r->a->store, t->keyring_id, &row) == ERR_OK) {
         keyring = argument_for(row->label, t->keyring_id, keyring_id);
     }
     if (key[0] == '\0' && approval_id_is_set(t->object_id)) {

@@ -205,9 +205,8 @@ static void on_membership(struct admin_request *r, const struct core_reply *core
 static void make_membership(struct admin_request *r)
 {
     struct removal *m = r->state;
-    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
-    if (store_view_open(r->a->store, &view) != ERR_OK || query_cluster(view, &row) != ERR_OK) {
+    if (query_cluster_now(r->a->store, &row) != ERR_OK) {
         admin_fail(r, ERR_IO,
                    "cannot read this member's store: stop the member and run ringkeep check on its "
                    "directory");
@@ -286,11 +285,10 @@ static const char *refusal_reason(const struct admin_request *r,
  * clients may need that signature to trust its successors. */
 static bool awaits_signature(const struct admin_request *r, const struct removal *m)
 {
-    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     return m->orderly && m->member.authorized && m->waited_ms < SIGNATURE_TIMEOUT_MS &&
 
-           store_view_open(r->a->store, &view) == ERR_OK && query_cluster(view, &row) == ERR_OK &&
+           query_cluster_now(r->a->store, &row) == ERR_OK &&
            history_lacks(wire_bytes(row->history), row->membership_version, m->member.member_id);
 }
 

@@ -40,13 +40,11 @@ bool approval_is_recoverable(const struct approval_rule *rule, const struct core
 static void put_target(struct admin_request *r, const struct approval_rule *rule)
 {
     const struct approval_target *t = &rule->target;
-    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
     char hex[2 * ID_SIZE + 1];
     const char *keyring = "";
     if (approval_id_is_set(t->keyring_id)) {
-        const bool exists = store_view_open(r->a->store, &view) == ERR_OK &&
-                            query_keyring(view, t->keyring_id, &row) == ERR_OK;
+        const bool exists = query_keyring_now(r->a->store, t->keyring_id, &row) == ERR_OK;
         if (exists) {
             keyring = row->label;
         } else {

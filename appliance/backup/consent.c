@@ -15,9 +15,7 @@
 
 static enum err read_live(const struct restore *x, Ringkeep__KeyringRow **out)
 {
-    STORE_VIEW_SCOPED *view = NULL;
-    TRY(store_view_open(x->b->a->store, &view));
-    return query_keyring(view, x->source_id, out);
+    return query_keyring_now(x->b->a->store, x->source_id, out);
 }
 
 static void fail(struct admin_request *r, enum err e)

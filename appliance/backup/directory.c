@@ -66,11 +66,10 @@ void backup_name_of(const struct backup_head *h, char out[BACKUP_NAME])
 
 void backup_owner_read(const struct appliance *a, struct backup_owner *out)
 {
-    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     *out = (struct backup_owner){ .known = false };
-    if (store_view_open(a->store, &view) == ERR_OK && query_cluster(view, &row) == ERR_OK &&
-        row->cluster_id.len == ID_SIZE && row->recovery_epoch.len == ID_SIZE) {
+    if (query_cluster_now(a->store, &row) == ERR_OK && row->cluster_id.len == ID_SIZE &&
+        row->recovery_epoch.len == ID_SIZE) {
         out->known = true;
         memcpy(out->cluster_id, row->cluster_id.data, ID_SIZE);
         memcpy(out->recovery_epoch, row->recovery_epoch.data, ID_SIZE);

@@ -22,10 +22,8 @@
 /* Formats the time from which changes may be lost. Returns false if no review is due. */
 static bool read_since(const struct admin_request *r, char out[TIME_TEXT])
 {
-    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
-    if (store_view_open(r->a->store, &view) != ERR_OK || query_cluster(view, &row) != ERR_OK ||
-        row->restoring) {
+    if (query_cluster_now(r->a->store, &row) != ERR_OK || row->restoring) {
         return false;
     }
     const uint64_t backup_s = backups_of(row)->unreviewed_s;

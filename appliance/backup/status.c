@@ -128,13 +128,11 @@ static void put_next_lapses(struct admin_request *r)
 
 void backups_put_next(struct admin_request *r)
 {
-    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     backup_review_put_next(r);
     put_next_dates(r);
     put_next_lapses(r);
-    if (store_view_open(r->a->store, &view) != ERR_OK || query_cluster(view, &row) != ERR_OK ||
-        backups_exist(r->a->backups, row)) {
+    if (query_cluster_now(r->a->store, &row) != ERR_OK || backups_exist(r->a->backups, row)) {
         return;
     }
     if (row->has_recovery) {
@@ -161,13 +159,11 @@ void backups_put_next_lost_smk(struct admin_request *r)
 void backups_smk_loss_warning(const struct appliance *a, char *out, size_t size)
 {
     static struct cluster_member members[LIMIT_MEMBERS]; /* static is safe: loop thread only */
-    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     const unsigned count = cluster_members(a->cluster, members, LIMIT_MEMBERS);
     char date[DATE_TEXT];
     out[0] = '\0';
-    if (appliance_state(a) < CORE_MEMBER || store_view_open(a->store, &view) != ERR_OK ||
-        query_cluster(view, &row) != ERR_OK) {
+    if (appliance_state(a) < CORE_MEMBER || query_cluster_now(a->store, &row) != ERR_OK) {
         return;
     }
     for (unsigned i = 0; i < count; i++) {
@@ -193,18 +189,16 @@ void backups_smk_loss_warning(const struct appliance *a, char *out, size_t size)
 /* An interrupted restore leaves a cluster whose keys no core has. */
 bool backups_restore_interrupted(const struct appliance *a)
 {
-    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
-    return store_view_open(a->store, &view) == ERR_OK && query_cluster(view, &row) == ERR_OK &&
-           row->restoring && !backups_busy(a->backups) && !a->restoring;
+    return query_cluster_now(a->store, &row) == ERR_OK && row->restoring &&
+           !backups_busy(a->backups) && !a->restoring;
 }
 
 /* Writes the summary's line on the recovery key, unless there is no store to tell. */
 static void put_cluster(struct admin_request *r, char note[NOTE_TEXT])
 {
-    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
-    if (store_view_open(r->a->store, &view) != ERR_OK || query_cluster(view, &row) != ERR_OK) {
+    if (query_cluster_now(r->a->store, &row) != ERR_OK) {
         return;
     }
     char text[DATE_TEXT], none[128];

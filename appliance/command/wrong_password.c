@@ -34,7 +34,6 @@ static const char *lockout_warning(const struct admin_request *r)
  * saw. If that record has changed, the given password may be the current one. */
 static const char *mismatch_text(const struct admin_request *r, const char **advice)
 {
-    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     const bool sealed = r->role >= ROLE_PO && core_port_status(r->a->port)->state == CORE_MEMBER;
     if (sealed) {
@@ -43,8 +42,8 @@ static const char *mismatch_text(const struct admin_request *r, const char **adv
     } else {
         *advice = "";
     }
-    const bool changed = sealed && store_view_open(r->a->store, &view) == ERR_OK &&
-                         query_cluster(view, &row) == ERR_OK && row->cluster_record_version > 1;
+    const bool changed =
+        sealed && query_cluster_now(r->a->store, &row) == ERR_OK && row->cluster_record_version > 1;
     if (changed) {
         return "this member had another password when it was last unsealed";
     }

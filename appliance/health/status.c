@@ -273,11 +273,10 @@ static void note_fault(
 
 static void read_cluster(struct appliance *a, struct health *h)
 {
-    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     struct scrub now, last;
     const char *failure = backups_schedule_failure(a->backups);
-    if (store_view_open(a->store, &view) == ERR_OK && query_cluster(view, &row) == ERR_OK) {
+    if (query_cluster_now(a->store, &row) == ERR_OK) {
         (void)snprintf(h->label, sizeof h->label, "%s", row->label);
     }
     cluster_scrub_status(a->cluster, &now, &last);

@@ -112,11 +112,9 @@ static void report_audit(const struct appliance *a, struct monitoring_reported *
 
 static void report_smk(const struct appliance *a, struct monitoring_reported *out)
 {
-    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     const struct rollover_progress progress = rollover_recent(a);
-    const bool known =
-        store_view_open(a->store, &view) == ERR_OK && query_cluster(view, &row) == ERR_OK;
+    const bool known = query_cluster_now(a->store, &row) == ERR_OK;
     if (known) {
         out->smk_age_s = (double)rollover_smk_age_s(a, row);
     } else {
@@ -133,7 +131,6 @@ static void report_smk(const struct appliance *a, struct monitoring_reported *ou
 
 static void report_backups(const struct appliance *a, struct monitoring_reported *out)
 {
-    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     struct backups_overview overview;
     backups_overview(a, &overview);
@@ -142,8 +139,7 @@ static void report_backups(const struct appliance *a, struct monitoring_reported
     if (backups_every_h(a, a->backups) != 0) {
         out->backup_failing = backups_schedule_failure(a->backups) != NULL ? 1 : 0;
     }
-    if (store_view_open(a->store, &view) == ERR_OK && query_cluster(view, &row) == ERR_OK &&
-        row->has_recovery) {
+    if (query_cluster_now(a->store, &row) == ERR_OK && row->has_recovery) {
         out->backup_missing = backups_exist(a->backups, row) ? 0 : 1;
     }
 }

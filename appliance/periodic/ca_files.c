@@ -34,13 +34,11 @@ static bool serves_overlap(const struct appliance *a,
 
 enum err ca_files_write_server(const struct appliance *a, struct bytes certificate)
 {
-    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *c = NULL;
     BUF_SCOPED old = { 0 };
     struct path p;
     bool changed = false;
-    TRY(store_view_open(a->store, &view));
-    TRY(query_cluster(view, &c));
+    TRY(query_cluster_now(a->store, &c));
     if (x509_cert_read(path_of(a, "server.crt", &p), &old) == ERR_OK &&
         serves_overlap(a, c, buf_bytes(&old)) && x509_cert_same_key(buf_bytes(&old), certificate)) {
         TRY(x509_cert_write(path_of(a, PREVIOUS, &p), buf_bytes(&old)));

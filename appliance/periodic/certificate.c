@@ -201,12 +201,10 @@ static enum err issue(struct certificate *c, const Ringkeep__ClusterRow *row, co
 
 static enum err begin(struct certificate *c, bool with_ca, bool *waits)
 {
-    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     struct settings_names names;
     bool stale_ca = false, rotated = false;
-    TRY(store_view_open(c->a->store, &view));
-    TRY(query_cluster(view, &row));
+    TRY(query_cluster_now(c->a->store, &row));
     TRY(settings_names(c->a->settings, &names, NULL, 0));
     TRY(ca_files_write(c->a, row, &rotated));
     if (with_ca && row->ca == NULL) {

@@ -191,10 +191,8 @@ static void on_claim_tags(struct request *r, enum err e, const struct core_reply
 
 static enum err read_rolled_over(const struct request *r, bool *out)
 {
-    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *cluster = NULL;
-    TRY(store_view_open(r->a->store, &view));
-    TRY(query_cluster(view, &cluster));
+    TRY(query_cluster_now(r->a->store, &cluster));
     *out = rollover_of(cluster)->generation > 0;
     return ERR_OK;
 }

@@ -33,13 +33,11 @@ static bool may_log(struct client *c, uint64_t now_ms)
 /* Gets the label of the session's keyring, or of the one that the request names; "" if none. */
 static void find_keyring(const struct request *r, char out[LIMIT_LABEL + 1])
 {
-    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
     struct bytes id = bytes_of(r->session.keyring_id, ID_SIZE);
     const bool named = r->session.id != 0 || dispatch_bytes(r, "keyring_id", &id);
     out[0] = '\0';
-    if (named && id.size == ID_SIZE && store_view_open(r->a->store, &view) == ERR_OK &&
-        query_keyring(view, id.data, &row) == ERR_OK) {
+    if (named && id.size == ID_SIZE && query_keyring_now(r->a->store, id.data, &row) == ERR_OK) {
         (void)snprintf(out, LIMIT_LABEL + 1, "%s", row->label);
     }
 }

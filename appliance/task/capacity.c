@@ -151,10 +151,8 @@ const char *capacity_explain_request(struct appliance *a,
                                      unsigned frame_type,
                                      const uint8_t *keyring_id)
 {
-    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
-    if (is_short_of_space(a) || store_view_open(a->store, &view) != ERR_OK ||
-        query_keyring(view, keyring_id, &row) != ERR_OK) {
+    if (is_short_of_space(a) || query_keyring_now(a->store, keyring_id, &row) != ERR_OK) {
         return NULL;
     }
     if (frame_type == FRAME_STC_IDENTITY) {

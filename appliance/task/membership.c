@@ -11,9 +11,8 @@
 
 bool task_show_membership(const struct task *t, uint64_t known_version, core_reply_cb cb)
 {
-    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
-    if (store_view_open(t->a->store, &view) != ERR_OK || query_cluster(view, &row) != ERR_OK ||
+    if (query_cluster_now(t->a->store, &row) != ERR_OK ||
         row->membership_version <= known_version) {
         return false;
     }

@@ -344,9 +344,8 @@ unsigned status_members(struct cluster *c, struct cluster_member *out, unsigned 
 /* Returns the index of the last change to an affinity group or a client's preference, or 0. */
 static uint64_t affinity_index(struct cluster *c)
 {
-    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
-    if (store_view_open(c->o.store, &view) != ERR_OK || query_cluster(view, &row) != ERR_OK) {
+    if (query_cluster_now(c->o.store, &row) != ERR_OK) {
         return 0;
     }
     return row->affinity_index;

@@ -320,9 +320,7 @@ static void on_m3(void *arg, enum err e, uint64_t number, const struct bytes *se
 
 static enum err read_cluster(struct store *store, Ringkeep__ClusterRow **out)
 {
-    STORE_VIEW_SCOPED *view = NULL;
-    TRY(store_view_open(store, &view));
-    return query_cluster(view, out);
+    return query_cluster_now(store, out);
 }
 
 static void request_m3(struct donor *d)

@@ -16,14 +16,12 @@
 
 static enum err pack_own(struct cluster *c, struct bytes signature)
 {
-    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *cluster = NULL;
     Ringkeep__PeerIntroduction m = RINGKEEP__PEER_INTRODUCTION__INIT;
     Ringkeep__MemberRowJoin member;
     const struct directory_row *own = directory_by_raft_id(&c->directory, c->self.raft_id);
     REQUIRE(own != NULL, ERR_NOTFOUND);
-    TRY(store_view_open(c->o.store, &view));
-    TRY(query_cluster(view, &cluster));
+    TRY(query_cluster_now(c->o.store, &cluster));
     directory_write_join(own, &member);
     m.member = &member;
     m.history = cluster->history;
@@ -67,10 +65,8 @@ void introduce_tick(struct cluster *c, uint64_t now_ms)
 
 static enum err verify(struct cluster *c, struct bytes proof, struct introduced *out)
 {
-    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *cluster = NULL;
-    TRY(store_view_open(c->o.store, &view));
-    TRY(query_cluster(view, &cluster));
+    TRY(query_cluster_now(c->o.store, &cluster));
     out->version = cluster->membership_version;
     return introduction_read(proof, wire_bytes(cluster->membership), &out->row);
 }

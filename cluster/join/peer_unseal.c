@@ -169,10 +169,8 @@ static bool choose_donor(struct cluster *c)
 /* Starts unsealing in the core. The membership history lets it trust a donor that joined later. */
 static enum err begin_in_core(struct cluster *c)
 {
-    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
-    const bool found =
-        store_view_open(c->o.store, &view) == ERR_OK && query_cluster(view, &row) == ERR_OK;
+    const bool found = query_cluster_now(c->o.store, &row) == ERR_OK;
     struct bytes history = bytes_of(NULL, 0);
     if (found) {
         history = bytes_of(row->history.data, row->history.len);

@@ -16,10 +16,8 @@
 
 enum err recover_stored_epoch(struct store *store, uint8_t out[ID_SIZE])
 {
-    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
-    TRY(store_view_open(store, &view));
-    TRY(query_cluster(view, &row));
+    TRY(query_cluster_now(store, &row));
     const bool valid = row->recovery_epoch.len == ID_SIZE;
     if (valid) {
         memcpy(out, row->recovery_epoch.data, ID_SIZE);

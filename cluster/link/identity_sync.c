@@ -14,10 +14,8 @@
 
 static enum err stored_version(struct store *store, uint64_t *out)
 {
-    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
-    TRY(store_view_open(store, &view));
-    TRY(query_cluster(view, &row));
+    TRY(query_cluster_now(store, &row));
     *out = row->membership_version;
     return ERR_OK;
 }

@@ -168,6 +168,22 @@ bool rollover_is_batch(struct bytes command)
 }
 
 /* Must also work on a row from a newer release, because store_open calls it. */
+enum err query_cluster_now(struct store *s, struct Ringkeep__ClusterRow **out)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    TRY(store_view_open(s, &view));
+    return query_cluster(view, out);
+}
+
+enum err query_keyring_now(struct store *s,
+                           const uint8_t keyring_id[ID_SIZE],
+                           struct Ringkeep__KeyringRow **out)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    TRY(store_view_open(s, &view));
+    return query_keyring(view, keyring_id, out);
+}
+
 enum err query_version(const struct store_view *v, uint32_t *out)
 {
     struct bytes row;

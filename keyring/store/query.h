@@ -8,6 +8,11 @@
 
 /* Each row query sets *out to a heap-allocated message, or returns ERR_NOTFOUND. */
 enum err query_cluster(const struct store_view *v, struct Ringkeep__ClusterRow **out) MUST_USE;
+/* These two read the current state, for a caller that needs nothing else from the same view. */
+enum err query_cluster_now(struct store *s, struct Ringkeep__ClusterRow **out) MUST_USE;
+enum err query_keyring_now(struct store *s,
+                           const uint8_t keyring_id[ID_SIZE],
+                           struct Ringkeep__KeyringRow **out) MUST_USE;
 /* Returns the cluster version, or 1 before a cluster exists. Commands of a higher version are not
  * proposed. */
 enum err query_version(const struct store_view *v, uint32_t *out) MUST_USE;

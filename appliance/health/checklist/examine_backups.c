@@ -70,13 +70,12 @@ void examine_backup(struct checklist *c, struct remark *r)
 /* The key's row in the membership list has its version (proto/backup/backup.h). */
 static bool is_current_key(const struct appliance *a, uint64_t version)
 {
-    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *cluster = NULL;
     struct blob_membership_row row;
     uint8_t id[ID_SIZE];
     memset(id, 0xfe, ID_SIZE / 2);
     put_u64(id + ID_SIZE / 2, __builtin_bswap64(version)); /* big-endian */
-    return store_view_open(a->store, &view) != ERR_OK || query_cluster(view, &cluster) != ERR_OK ||
+    return query_cluster_now(a->store, &cluster) != ERR_OK ||
            blob_membership_find(wire_bytes(cluster->membership), bytes_of(id, sizeof id), &row);
 }
 
