@@ -181,6 +181,7 @@ static const char *away_advice(const struct admin_request *r)
 static void put_next_members(struct admin_request *r, const struct status_tally *t)
 {
     const bool has_quorum = (t->alive - t->behind) * 2 > t->voters;
+    const char *const *unseal = RINGKEEP("cluster", "unseal"); /* its sentence names it */
     const struct {
         const char *id, *names, *before, *after;
         const char *const *command;
@@ -207,7 +208,7 @@ static void put_next_members(struct admin_request *r, const struct status_tally 
         { "unseal-members", appliance_is_below_floor(r->a) ? "" : t->sealed, "unseal ",
           " with 'ringkeep cluster unseal' there, unless a peer does so "
           "within a few seconds",
-          NULL },
+          unseal },
         { "free-disk", t->full, "free disk space on ",
           ": the disk is full and accepts no log entries", NULL },
         { "free-disk", t->low, "free disk space on ", ": the disk is nearly full", NULL },
@@ -219,8 +220,10 @@ static void put_next_members(struct admin_request *r, const struct status_tally 
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         if (rows[i].names[0] != '\0') {
-            admin_step(r, TODO(rows[i].id, rows[i].names, rows[i].command), "%s%s%s",
-                       rows[i].before, rows[i].names, rows[i].after);
+            const enum finding_ending ending =
+                rows[i].command == unseal ? FINDING_AS_IS : FINDING_RUN;
+            admin_step(r, STEP_OF(FINDING_TODO, ending, rows[i].id, rows[i].names, rows[i].command),
+                       "%s%s%s", rows[i].before, rows[i].names, rows[i].after);
         }
     }
 }
@@ -404,15 +407,13 @@ static void put_next_service(struct admin_request *r, uint32_t fault)
     unsigned role = 0;
     if (fault == SERVICE_ACTIVATION) {
         const char *label = service_lapsed(r->a, &role);
-        admin_step(r,
-                   TODO("activate-role", label,
-                        RINGKEEP("role", "activate", finding_word(label, "KEYRING"),
-                                 role == ROLE_KRCO ? "krco"
-                                 : role == ROLE_CU ? "cu"
-                                                   : "lco")),
-                   "an activation in keyring %s has ended on this member: use 'ringkeep role "
-                   "deactivate' or, with the key holders, ",
-                   label);
+        admin_step(
+            r,
+            TODO("activate-role", label,
+                 RINGKEEP("role", "activate", finding_word(label, "KEYRING"), role_name(role))),
+            "an activation in keyring %s has ended on this member: use 'ringkeep role "
+            "deactivate' or, with the key holders, ",
+            label);
     } else if (fault == SERVICE_RECORD) {
         const char *label = service_lapsed(r->a, &role);
         admin_step(r, TODO("check-record", label, NULL),

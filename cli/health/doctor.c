@@ -3,6 +3,7 @@
  * is that of the first failure. It changes nothing, and needs a password only to compare the
  * keyrings of an HA group. */
 #include "cli/health/doctor.h"
+#include "cli/screen.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -288,7 +289,7 @@ static void check_role(struct doctor *d,
                        const struct ringkeep_slot *slot,
                        const struct ringkeep_role *r)
 {
-    const char *name = role_name(r->role);
+    const char *name = role_name(r->role), *keyring = finding_word(slot->label, "KEYRING");
     if (r->locked) {
         doctor_add_finding(
             d, ERR_PIN_LOCKED,
@@ -297,7 +298,7 @@ static void check_role(struct doctor *d,
                             ? "reset it: ringkeep role set"
                             : "it cannot be reset: the policy did not allow resets when the "
                               "keyring was created",
-                        r->resettable ? RINGKEEP("role", "set") : NULL),
+                        r->resettable ? RINGKEEP("role", "set", keyring, name) : NULL),
             "the password of %s is locked", name);
     } else if (r->wait_s > 0) {
         doctor_add_finding(d, ERR_OK,
@@ -309,7 +310,7 @@ static void check_role(struct doctor *d,
         doctor_add_finding(d, ERR_OK,
                            DOCTOR_WARN("first-password", slot->label,
                                        "change it: ringkeep keyring password",
-                                       RINGKEEP("keyring", "password")),
+                                       RINGKEEP("keyring", "password", keyring, "--role", name)),
                            "the password of %s must be changed before its first use", name);
     } else if (r->tried) {
         doctor_add_finding(d, ERR_OK,
@@ -460,7 +461,9 @@ static void show_text(struct cli *s, const void *arg)
     const struct doctor *d = arg;
     for (unsigned i = 0; i < d->count; i++) {
         const Ringkeep__Finding *f = d->report->findings[i];
-        (void)fprintf(s->out, "%-4s  %-14s  %s\n", grades[f->severity], f->subject, f->sentence);
+        (void)fprintf(s->out, "%-4s  ", grades[f->severity]);
+        screen_put_padded(s->out, f->subject, 14);
+        (void)fprintf(s->out, "  %s\n", f->sentence);
         if (f->detail[0] != '\0') {
             (void)fprintf(s->out, "      %-14s  -> %s\n", "", f->detail);
         }

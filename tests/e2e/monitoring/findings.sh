@@ -16,7 +16,6 @@ doctor() { at_m1 --config "$DIR/client/ringkeep.conf" client doctor "$@"; }
 decisions() {
     "${@:2}" --json >"$DIR/last" 2>/dev/null
     echo "exit $?"
-    sed -i '2,$d' "$DIR/last" # a failed doctor adds an object for its error
     json "d.get('verdict'), [(f['id'], f['severity'], f['subject'], f['command']) for f in d['$1']]" <"$DIR/last" || return
     [ "$1" != findings ] || ! command -v node >/dev/null || node "$here/tests/console/links.js" "$here/appliance/console/page/advice.js" <"$DIR/last"
 }
@@ -50,6 +49,14 @@ advises() { # advises LABEL APPLICATION
 t "the demo keyring has no officer's client" po m1 keyring unassign demo demo-client
 t "advice runs for a label with parentheses" advises "web (prod)" one
 t "advice runs for a label with quotes" advises "it's \"run: \$x\"" two
+
+doctor_advises() { # LABEL
+    local words
+    admin m1 keyring create "$1" --co-pin-file "$(pin co)" --password-pin-file "$(pin co)" && po m1 keyring assign "$1" demo-client || return
+    mapfile -t words < <(doctor --json | json "'\n'.join([f['command'] for f in d['findings'] if f['id'] == 'first-password'][-1][1:])")
+    client "${words[@]}" --pin-file "$(pin co)" --new-pin-file "$(pin demo)" && po m1 keyring unassign "$1" demo-client
+}
+t "the doctor's advice runs for such a label" doctor_advises "new (it's)"
 
 t "a member stops" stop_member m3
 t "the cluster stays degraded" stays "^exit 8 \('DEGRADED'.*'unreachable', 'warning', 'm3'" findings status --check
