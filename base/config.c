@@ -289,8 +289,11 @@ static enum err read_lines(struct reader *r, struct buf *text)
         r->line = ini.line;
         REQUIRE(ini.kind != INI_UNCLOSED_SECTION, refuse(r, "a section must end with ']'"));
         REQUIRE(ini.kind != INI_OTHER, refuse(r, "expected a section or 'key = value'"));
-        TRY(ini.kind == INI_SECTION ? read_section(r, ini.name)
-                                    : read_pair(r, ini.name, ini.value));
+        if (ini.kind == INI_SECTION) {
+            TRY(read_section(r, ini.name));
+        } else {
+            TRY(read_pair(r, ini.name, ini.value));
+        }
     }
     return ERR_OK;
 }

@@ -34,7 +34,7 @@ static enum err from_utf16(struct buf *text, size_t limit)
 {
     BUF_SCOPED out = { 0 };
     uint8_t *at = NULL;
-    const size_t most = text->size / 2 * 3, capacity = most < limit ? most : limit;
+    const size_t max = text->size / 2 * 3, capacity = max < limit ? max : limit;
     TRY(buf_reserve(&out, capacity, limit, &at));
     TRY(unicode_from_utf16(buf_bytes(text), at, capacity, &out.size));
     const struct buf old = *text;

@@ -64,7 +64,7 @@ void finding_append_run(char *text, size_t capacity, const char *const *command)
 
 const char *const *finding_split(const char *line, struct finding_words *out)
 {
-    const size_t most = sizeof out->word / sizeof out->word[0] - 1;
+    const size_t max = sizeof out->word / sizeof out->word[0] - 1;
     size_t count = 0;
     char *to = out->text;
     bool quoted = false, simple = strlen(line) < sizeof out->text;
@@ -81,7 +81,7 @@ const char *const *finding_split(const char *line, struct finding_words *out)
             }
         }
         *to++ = '\0';
-        simple = simple && !quoted && count < most;
+        simple = simple && !quoted && count < max;
     }
     out->word[count] = NULL;
     if (!simple) {

@@ -42,16 +42,16 @@ static bool decode_groups(const uint8_t *text, size_t size, uint8_t *out)
 /* Decodes unpadded text and appends the result to out. */
 static enum err decode(struct bytes text, struct buf *out, size_t limit)
 {
-    const size_t rest = text.size % 4, whole = text.size - rest;
+    const size_t rest = text.size % 4, complete = text.size - rest;
     uint8_t *at = NULL, last[4] = { 'A', 'A', 'A', 'A' };
     REQUIRE(text.size > 0 && rest != 1, ERR_MALFORMED);
     REQUIRE(text.size <= INT_MAX, ERR_TOO_LARGE);
     TRY(buf_reserve(out, (text.size + 3) / 4 * 3, limit, &at));
-    memcpy(last, text.data + whole, rest);
-    REQUIRE(memchr(text.data, '=', text.size) == NULL && decode_groups(text.data, whole, at) &&
-                decode_groups(last, rest > 0 ? 4 : 0, at + whole / 4 * 3),
+    memcpy(last, text.data + complete, rest);
+    REQUIRE(memchr(text.data, '=', text.size) == NULL && decode_groups(text.data, complete, at) &&
+                decode_groups(last, rest > 0 ? 4 : 0, at + complete / 4 * 3),
             ERR_MALFORMED);
-    out->size += whole / 4 * 3 + rest * 3 / 4;
+    out->size += complete / 4 * 3 + rest * 3 / 4;
     return ERR_OK;
 }
 

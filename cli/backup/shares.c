@@ -307,8 +307,8 @@ static enum err issue_all(struct cli *s, const struct issued_shares *g)
         holder += size + (holder[size] == ',' ? 1 : 0);
     }
     if (last_error == ERR_OK) {
-        TRY(output_values(s, "{si so*}", "need", (int)g->needed, "replaced",
-                          g->replaces ? json_true() : NULL));
+        json_t *replaced = g->replaces ? json_true() : NULL;
+        TRY(output_values(s, "{si so*}", "need", (int)g->needed, "replaced", replaced));
     }
     if (fflush(s->out) != 0 || ferror(s->out) != 0) {
         return cli_error(s, ERR_IO,

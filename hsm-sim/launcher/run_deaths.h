@@ -2,7 +2,8 @@
 /* Logs each death of a member's process, including the launcher's own crash, as
  *     TIME death of NAME pid PID by SIGSEGV in DIRECTORY
  * An exit code that hsm-sim/exit.h does not define appears as "by exit-1". The line is also
- * appended to the existing file that RINGKEEP_DEATH_LOG names. deploy/trial/deaths.awk reads these lines.
+ * appended to the existing file that RINGKEEP_DEATH_LOG names. deploy/trial/deaths.awk reads these
+ * lines.
  */
 #ifndef RINGKEEP_HSM_SIM_LAUNCHER_RUN_DEATHS_H
 #define RINGKEEP_HSM_SIM_LAUNCHER_RUN_DEATHS_H

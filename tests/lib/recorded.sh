@@ -3,9 +3,9 @@
 # Starts this build on the recordings in tests/vectors. Source it first, in place of e2e.sh.
 CORE=shipped
 # shellcheck source=tests/lib/clock_shift.sh
-. "$(dirname "$0")/../lib/clock_shift.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/clock_shift.sh"
 # shellcheck source=tests/lib/e2e.sh
-. "$(dirname "$0")/../lib/e2e.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/e2e.sh"
 clock_shift_begin && shifts=yes
 # shellcheck disable=SC2034 # tests/lib/key_copies.sh reads it
 PLAINTEXT=$DIR/plain

@@ -48,6 +48,9 @@ const linksOf = ({ id, command: given }) => LINKS
 export const adviceList = (findings) => h("ul", { class: "advice" },
   findings.map((one) => h("li", {}, withCode(sentence(one.sentence)), h("div", { class: "buttons" }, linksOf(one)))));
 
-/** Lists a reply's next steps, of which only some are findings. @param {Json} reply */
-export const stepList = ({ next_steps: steps, findings = [] }) => steps && adviceList(steps.map((/** @type {string} */ text) =>
-  findings.find((/** @type {Json} */ one) => one.sentence === text) || { id: "", sentence: text, command: [] }));
+/**
+ * Lists a reply's next steps, of which only some are findings.
+ * @param {Json} reply
+ */
+export const stepList = (reply) => reply.next_steps && adviceList(reply.next_steps.map((/** @type {string} */ text) =>
+  (reply.findings || []).find((/** @type {Json} */ one) => one.sentence === text) || { id: "", sentence: text, command: [] }));

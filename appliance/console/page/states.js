@@ -11,8 +11,6 @@ export const STATE = Object.freeze({
   JOB_RUNNING: "under way",
   JOB_DONE: "done",
   SCHEDULE_FAILING: "FAILING",
-  DRILL_SUCCEEDED: ": well",
-  DRILL_FAILED: ": FAILED",
   ROLLOVER_DISTRIBUTING: "distributing",
   ROLLOVER_RESEALING: "resealing",
   ROLLOVER_READY: "ready to end",

@@ -27,8 +27,10 @@ prime256v1 P-256 +256
 secp384r1 P-384 +384
 RSA-2048 RSA +2048
 aes256 AES +256
+rsa RSA +3072
+ec P-256 +256
 EOF
-for type in rsa aes-255 rsa--2048 p25 ed25519x; do
+for type in rsa- aes-255 rsa--2048 p25 ed25519x; do
     t "--type $type is refused" refused_text 2 "unknown key type '$type'" client key create demo --label refused --type "$type" "${user[@]}"
 done
 
