@@ -17,9 +17,10 @@ replace_commands() {
     make() {
         case $1 in
             up) "$here/deploy/up.sh" && "$here/deploy/gateway.sh" ;;
-            status | down) "$here/deploy/$1.sh" ;;
+            status) "$here/deploy/trial/status.sh" ;;
+            down) "$here/deploy/down.sh" ;;
             -f) MAKEFLAGS='' command make "$@" ;;
-            *) grep -q "^$1:" "$here/Makefile" "$here"/{.,deploy,tests,bench}/*.mk ;;
+            *) grep -q "^$1:" "$here/Makefile" "$here"/{.,deploy/trial,deploy/package,tests,bench}/*.mk ;;
         esac
     }
     # Lists have headers only on a terminal, which is where a reader sees them.

@@ -67,6 +67,8 @@ key() { client key "$1" demo "${@:2}" "${user[@]}"; }
 rotated() { key create "$@" && key rotate "$1"; }
 day='[0-9]{4}-[0-9]{2}-[0-9]{2}'
 t "a secret key is rotated" rotated orders --rotate-every 90d
+t "a year has 365 days" refused_text 0 '"rotate_period_s": ?31536000' client key create demo yearly --rotate-every 1y --json "${user[@]}"
+t "that key is removed" eval 'client key config demo yearly --deletion allow "${user[@]}" && client key destroy demo yearly "${user[@]}"'
 t "a key pair is rotated" rotated signer --type ec:P-256
 t "key list has a header" shows '^LABEL +CLASS +TYPE +BITS +VERSIONS +CREATED +ROTATED +NEXT ROTATION +LAST USE +CLIENT +GUARDS' key list demo --verbose "${user[@]}"
 t "key list shows versions, dates and guards" on_screen "^orders +secret key +AES +256 +1-2 +$day +$day +$day +never +- +no deletion"
