@@ -134,18 +134,20 @@ Ringkeep__Finding *finding_addv(Ringkeep__Report **report,
         return NULL;
     }
     bool complete = true;
-    for (const char *const *word = f.command; word != NULL && *word != NULL; word++) {
-        complete = complete && APPEND(to, command, *word, strlen(*word) + 1) != NULL;
+    size_t count = 0;
+    for (; f.command != NULL && f.command[count] != NULL; count++) {
+        complete =
+            complete && APPEND(to, command, f.command[count], strlen(f.command[count]) + 1) != NULL;
     }
     finding_sentence(text, format, arguments);
     to->severity = f.severity;
     to->has_elsewhere = to->elsewhere = f.ending == FINDING_RUN_THERE;
-    if (to->n_command > 0 && f.ending != FINDING_AS_IS) {
+    if (count > 0 && f.ending != FINDING_AS_IS) {
         to->has_command_at = true;
         to->command_at = (uint32_t)strlen(text);
         (void)snprintf(text + to->command_at, sizeof text - to->command_at, "%s: %s",
                        to->elsewhere ? "or run there" : "run",
-                       finding_line(f.command, to->n_command, line));
+                       finding_line(f.command, count, line));
     }
     if (complete && copy(&to->id, f.id) && copy(&to->subject, f.subject) &&
         copy(&to->detail, f.detail) && copy(&to->sentence, text)) {
