@@ -92,7 +92,7 @@ static void on_cleared(struct admin_request *r, const struct core_reply *core)
     admin_text(r, "tamper",
                state_tamper_text(core->number != 0 ? STATE_TAMPER_CLEARED : STATE_TAMPER_NONE));
     if (core->number != 0 && cluster_is_member(r->a->cluster)) {
-        admin_step(r, TODO("unseal", NULL, RINGKEEP("cluster", "authorize")),
+        admin_step(r, TODO("unseal", NULL, RINGKEEP("cluster", "unseal")),
                    "unless a peer unseals this member within a few seconds, ");
     }
     admin_refresh(r, admin_done);
