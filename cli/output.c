@@ -18,7 +18,6 @@
 #include "proto/short_id.h"
 #include "proto/state.h"
 #include "proto/wire.h"
-#include "cli/advised.h"
 #include "cli/internal.h"
 #include "cli/format.h"
 #include "cli/loss.h"

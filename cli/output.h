@@ -74,6 +74,11 @@ void output_line(struct cli *s, const char *text); /* unwrapped, so that it can 
  * command had neither. */
 #define OUTPUT_OPTION 8192u
 bool output_member_option(const struct cli *s, char out[OUTPUT_OPTION]);
+/* The same, but also false for an advised command that takes no such option. */
+bool advised_option(const struct cli *s,
+                    const char *const *words,
+                    size_t count,
+                    char out[OUTPUT_OPTION]);
 /* Prints text and a newline, wrapped at spaces to OUTPUT_WIDTH. The cursor is at `column`; the
  * text starts at `indent`, on a new line if the cursor is past it. (wrap.c) */
 #define OUTPUT_WIDTH 80u

@@ -11,6 +11,8 @@ struct Ringkeep__AdminReply;
 struct Ringkeep__AdminRow;
 
 #define STATUS_LINE 512u
+/* Follows the first label in the field `keyrings` of an application that has several. */
+#define STATUS_MORE_KEYRINGS " and others"
 
 /* The text of a field of the reply or of a member's row; "" if it has none. */
 const char *status_text(const struct Ringkeep__AdminReply *reply, const char *name);

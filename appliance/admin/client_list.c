@@ -19,7 +19,7 @@
 
 #include <command.pb-c.h>
 
-#include "proto/state.h"
+#include "proto/status.h"
 #include "proto/wire.h"
 
 #define CHUNK 256u
@@ -123,7 +123,7 @@ static enum err take_client(struct admin_request *r,
 
 struct summary {
     const struct store_view *view;
-    char text[LIMIT_LABEL + sizeof " and others"];
+    char text[LIMIT_LABEL + sizeof STATUS_MORE_KEYRINGS];
 };
 
 /* Stops at the second keyring, because a client can have thousands. */
@@ -139,7 +139,7 @@ static enum err summarize(void *arg, struct bytes key, const Ringkeep__Assignmen
     }
     TRY(e);
     (void)snprintf(s->text + used, sizeof s->text - used, "%s",
-                   used == 0 ? keyring->label : " and others");
+                   used == 0 ? keyring->label : STATUS_MORE_KEYRINGS);
     REQUIRE(used == 0, ERR_NOTFOUND);
     return ERR_OK;
 }

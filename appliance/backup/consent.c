@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "appliance/task/keyring_limit.h"
+#include "appliance/task/capacity.h"
 #include "keyring/store/query.h"
 #include "sks/blob.h"
 
@@ -23,7 +23,7 @@ static void fail(struct admin_request *r, enum err e)
     struct restore *x = restore_of(r);
     char text[200];
     if (e == ERR_POLICY && x->kind == RESTORE_COPY) {
-        const char *limit = keyring_limit_check(x->b->a);
+        const char *limit = capacity_explain_keyring(x->b->a);
         (void)snprintf(text, sizeof text, "cannot create the copy: %s",
                        limit != NULL ? limit
                                      : "the keyring limit of HSM policy 33 (keyrings) is reached");

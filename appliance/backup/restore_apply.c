@@ -10,7 +10,7 @@
 
 #include "appliance/periodic/periodic.h"
 #include "appliance/task/core_port.h"
-#include "appliance/task/keyring_limit.h"
+#include "appliance/task/capacity.h"
 #include "base/log.h"
 #include "keyring/store/backups.h"
 #include "keyring/store/deleted.h"
@@ -186,7 +186,7 @@ static const char *write_text(const struct restore *x, enum err e)
         return "cannot write the data, and nothing was restored: restore again";
     }
     if (e == ERR_FULL) {
-        const char *limit = keyring_limit_check(x->b->a);
+        const char *limit = capacity_explain_keyring(x->b->a);
         if (limit != NULL) {
             return limit;
         }

@@ -17,7 +17,7 @@
 #include "appliance/command/console_passwords.h"
 #include "appliance/rollover/rollover.h"
 #include "appliance/task/core_port.h"
-#include "appliance/task/keyring_limit.h"
+#include "appliance/task/capacity.h"
 #include "appliance/state/sessions.h"
 #include "appliance/state/counts.h"
 #include "appliance/state/record_edit.h"
@@ -517,7 +517,7 @@ static void on_core(void *arg, enum err e, const struct core_reply *reply)
     if (e == ERR_POLICY && reply != NULL && admin_error_text(r->row->command, e) == NULL &&
         policy_denial_text(reply->number, denial)) {
         const bool counts = reply->number == policy_denial(POLICY_OF_HSM, POLICY_HSM_KEYRINGS);
-        const char *limit = counts ? keyring_limit_check(r->a) : NULL;
+        const char *limit = counts ? capacity_explain_keyring(r->a) : NULL;
         admin_fail(r, e, limit != NULL ? limit : denial);
         return;
     }

@@ -9,7 +9,7 @@
 #include "appliance/command/handlers.h"
 #include "appliance/keyring/keyring.h"
 #include "appliance/state/new_record.h"
-#include "appliance/task/keyring_limit.h"
+#include "appliance/task/capacity.h"
 #include "keyring/store/query.h"
 #include "proto/policy.h"
 #include "proto/envelope.h"
@@ -56,7 +56,7 @@ static void reply_summary(struct admin_request *r)
         if (b->error == ERR_FULL) {
             advice = capacity_explain_command(r->a, "keyring create", NULL, false);
         } else if (b->error == ERR_POLICY) {
-            advice = keyring_limit_check(r->a);
+            advice = capacity_explain_keyring(r->a);
         }
         if (advice == NULL) {
             advice = appliance_advice(b->error);

@@ -112,6 +112,12 @@ const char *capacity_reached(struct appliance *a,
     return e->text;
 }
 
+const char *capacity_explain_keyring(struct appliance *a)
+{
+    const struct limit *l = &limits[CAPACITY_KEYRINGS];
+    return count_of(a, l) < l->maximum ? NULL : capacity_reached(a, CAPACITY_KEYRINGS, NULL, 0);
+}
+
 const char *capacity_explain_command(struct appliance *a,
                                      const char *command,
                                      const char *name,

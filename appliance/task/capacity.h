@@ -31,6 +31,9 @@ const char *capacity_reached(struct appliance *a,
                              enum capacity_id id,
                              const char *name,
                              unsigned maximum);
+/* The same for a refused new keyring. Returns NULL if only a lower HSM policy 33 was reached,
+ * through which the core enforces both. */
+const char *capacity_explain_keyring(struct appliance *a);
 /* The same for the limit behind an administrative command's ERR_FULL, or for a full disk. Returns
  * NULL if the table lacks the command. `applied` says that the error is the command's outcome. */
 const char *capacity_explain_command(struct appliance *a,

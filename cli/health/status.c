@@ -6,7 +6,6 @@
 #include "admin.pb-c.h"
 #include "base/clock.h"
 #include "base/minimum.h"
-#include "cli/advised.h"
 #include "cli/health/show.h"
 #include "cli/table.h"
 #include "proto/answer_json.h"

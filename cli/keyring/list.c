@@ -22,7 +22,6 @@
 #define KEYRINGS_NAMED 10u
 #define CELL 512u
 #define UNKNOWN "?"
-#define OTHERS " and others" /* ends the field `keyrings` of an application that has several */
 
 enum lookup { CLIENTS, POLICIES, KEYRINGS, APPLICATIONS, LOOKUPS };
 static const char *const commands[LOOKUPS] = { "keyring clients", "policy list", "client keyrings",
@@ -124,7 +123,7 @@ static void add_name(struct view *v, const Ringkeep__AdminReply *list, size_t at
 
 static bool has_several(const Ringkeep__AdminRow *app)
 {
-    return strstr(status_row_text(app, "keyrings"), OTHERS) != NULL;
+    return strstr(status_row_text(app, "keyrings"), STATUS_MORE_KEYRINGS) != NULL;
 }
 
 /* Returns the sorted labels of the application's keyrings, or NULL if they are unknown. */

@@ -171,15 +171,13 @@ class Form {
    * The controls that a failure concerns.
    * @param {import("./api.js").Failure} failure
    */
-  blamed({ field: name, error, message }) {
+  blamed({ field: name, error }) {
     const controls = [...this.inputs, ...this.secrets];
     const named = controls.filter(({ field }) => field.name === name);
     if (named.length > 0) return named;
     const declared = controls.filter(({ field }) => (field.errors || []).includes(error));
-    const candidates = declared.length === 0 && ["USAGE", "EXISTS", "NOTFOUND"].includes(error)
+    return declared.length === 0 && ["USAGE", "EXISTS", "NOTFOUND"].includes(error)
       ? this.inputs.filter(({ field, value }) => value && !field.choices && field.type !== "checkbox") : declared;
-    const mentioned = candidates.filter(({ field }) => new RegExp(`\\b${field.name}\\b`, "i").test(message));
-    return mentioned.length > 0 ? mentioned : candidates;
   }
 
   /** @param {import("./api.js").Failure} failure */

@@ -32,7 +32,10 @@ t "status --check fails and suggests tamper clear" refused_text 8 "run: ringkeep
 t "the CO cannot unseal a locked member" refused_text 7 "tamper event.*tamper clear" unseal m1
 t "policies cannot change on a locked member" refused 7 as_so m1 policy set --policy 48=0
 t "tamper clear refuses a wrong password" refused 4 admin m1 tamper clear --so-pin-file "$(pin co)"
-t "the HSM SO clears the tamper event" refused_text 0 cleared as_so m1 tamper clear
+as_so m1 tamper clear >"$DIR/cleared" 2>&1
+t "the HSM SO clears the tamper event" test $? -eq 0
+t "tamper clear says so" grep -qi cleared "$DIR/cleared"
+t "tamper clear advises cluster unseal" grep -qE "run: ringkeep .*cluster unseal" "$DIR/cleared"
 t "clearing the tamper event is audited" audited m1 "tamper event cleared"
 t "the CO unseals the cleared member" unseal m1
 t "the key signs again" retry_ok 10 "a signature" signs

@@ -134,7 +134,8 @@ export function downloads(keys, { label, object }) {
       label: "Create CSR",
       command: "console keys",
       fields: [
-        { name: "subject", label: "Subject", hint: "For example /O=Example/CN=example.com" },
+        { name: "subject", label: "Subject", hint: "For example /O=Example/CN=example.com",
+          check: (value) => !value.includes("=") && "Name each part, as in /CN=example.com." },
         { name: "san", label: "Alternative names", optional: true, hint: "Host names or IP addresses, separated by commas." },
       ],
       line: (values) => keyLine(keys, "cert request", object, { ...csrFields(values), out: `${file}.csr` }),

@@ -9,7 +9,8 @@ import { heading } from "../widgets.js";
 import { KEYRING_COLUMNS, LABEL, createKeyring, keyringActions } from "./keyrings.js";
 
 /** @type {Field} */
-const SIZE = { name: "size", label: "Size", hint: "In bytes, or with a unit: 512K, 4M." };
+const SIZE = { name: "size", label: "Size", hint: "In bytes, or with a unit: 512K, 4M.",
+  check: (value) => !/^\d/.test(value) && "Enter a size, such as 512K." };
 
 /** @type {Field} */
 const RATE = { name: "rate", label: "Rate limit", type: "number", optional: true, hint: "Operations per second at each member; 0 is unlimited." };
