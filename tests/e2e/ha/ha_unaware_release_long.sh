@@ -12,6 +12,7 @@
 # shellcheck source=tests/lib/release_upgrade.sh
 . "$here/tests/lib/release_upgrade.sh"
 trap 'ha_end; e2e_end' EXIT
+MEMBERS=1
 use_release "$LAST_RELEASE"
 step "two clusters of the release start" old two_clusters
 cd "$DIR" && umask 077 || exit
