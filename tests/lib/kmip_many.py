@@ -71,8 +71,9 @@ def stall():
             stalled.append(connect())
             stalled[-1].socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
             stalled[-1].file = io.BytesIO()
-            with contextlib.suppress(OSError):  # it finds no response in that file
-                stalled[-1].ask(LOCATE, b"")
+            for _ in range(2):  # the kernel's send buffer of 4 MiB can take one whole response
+                with contextlib.suppress(OSError):  # it finds no response in that file
+                    stalled[-1].ask(LOCATE, b"")
             stalled[-1].socket.recv(1)
     assert len(locate(group(0))) == GROUP
     for server in stalled:
