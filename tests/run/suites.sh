@@ -2,17 +2,17 @@
 # shellcheck shell=bash
 # Decides which tests belong to each suite of tests/run/run.sh.
 
-# Slow tests of code that rarely changes, and the slowest short forms of release stages. Like the scripts named *_long, they
-# run before a release.
-rare=(other_debian benchmarks libraft_workarounds spin_models systemd_service client_programs damage_short key_sequences)
+# Slow tests of code that rarely changes, the slowest short forms of release stages, the timing analyses, and the tests that
+# build the last release. Like the scripts named *_long, they run before a release.
+rare=(other_debian benchmarks libraft_workarounds spin_models systemd_service client_programs damage_short key_sequences
+    lifecycle_short oracle_compare oracle_decrypt oracle_field oracle_keyrings oracle_nonce oracle_timing released_clusters
+    rolling_upgrade)
 # Tests that build the product a second time, or an image of it. Each has a release stage of its own.
 staged=(tsan docker_compose)
-# Tests that need a quarter of a minute of a processor or more, the machine to themselves, or a build of the last release.
-# CI runs them, but plain `make test` does not.
+# Tests that need a quarter of a minute of a processor or more. CI runs them, but plain `make test` does not.
 slow=(alerts_provoked attack_catalogue chaos_short cluster_members cluster_transfer combined_calls core_damage
-    disk_rollback key_leaks lifecycle_short log_check log_damage make_install member_disk offline_check
-    oracle_compare oracle_decrypt oracle_field oracle_keyrings oracle_nonce oracle_timing peer_unseal released_data
-    released_clusters ring_corruption role_logins rolling_upgrade secret_leaks simulator state_transfer strict_lease tutorials)
+    disk_rollback key_leaks log_check log_damage make_install member_disk offline_check peer_unseal released_data
+    ring_corruption role_logins secret_leaks simulator state_transfer strict_lease tutorials)
 # Unit tests that take more than a few seconds.
 slow_units=(cluster_members cluster_transfer hsm_key_checks hsm_pqc keymgr_clone log_check p11_shared raft_chaos
     raft_membership raft_replica raft_snapshots)
