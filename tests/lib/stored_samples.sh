@@ -101,6 +101,8 @@ make_KUBERNETES_CONFIG() { api auth/kubernetes/config "$(with_pem ca.pub "{pem_k
 use_KUBERNETES_CONFIG() { reads auth/kubernetes/config 'BEGIN PUBLIC KEY'; }
 make_MOUNT() { api sys/auth/team/a '{"type": "approle"}' && api auth/team/a/role/shop '{"role_id": "team-role"}'; }
 use_MOUNT() { reads auth/team/a/role/shop/role-id team-role; }
+make_QUOTA() { api sys/quotas/rate-limit/sample '{"path": "transit/hash", "rate": 4711}'; }
+use_QUOTA() { reads sys/quotas/rate-limit/sample 4711; }
 make_ISSUER_KEYS() { stored put gateway/issuer-keys sample; }
 use_ISSUER_KEYS() { stored get gateway/issuer-keys sample; }
 

@@ -92,7 +92,7 @@ def kmip_keys(w):
     return check
 
 
-@sample("POLICY", "APPROLE", "CERT_ROLE", "JWT_ROLE", "KUBERNETES_ROLE", "JWT_CONFIG", "KUBERNETES_CONFIG")
+@sample("POLICY", "APPROLE", "CERT_ROLE", "JWT_ROLE", "KUBERNETES_ROLE", "JWT_CONFIG", "KUBERNETES_CONFIG", "QUOTA")
 def gateway_settings(w):
     public_key = run("openssl x509 -in gateway/ca.crt -noout -pubkey", record=False).stdout
     settings = {
@@ -101,6 +101,7 @@ def gateway_settings(w):
         "auth/cert/certs/hosts": {"certificate": Path("gateway/ca.crt").read_text(), "allowed_common_names": "web"},
         "auth/jwt/role/jobs": {"user_claim": "sub", "bound_subject": "builder"},
         "auth/kubernetes/role/pods": {"bound_service_account_names": "web", "bound_service_account_namespaces": "shop"},
+        "sys/quotas/rate-limit/sample": {"path": "transit/hash", "rate": 4711},
         "auth/jwt/config": {"jwt_validation_pubkeys": [public_key]},
         "auth/kubernetes/config": {"pem_keys": [public_key]},
     }
