@@ -39,6 +39,7 @@ struct gateway {
     bool kms_failing; /* the last KMS Status call failed */
     _Atomic uint64_t kmip_ready_until_ms; /* with KMIP applications; on the boot clock */
     struct http_server *server;           /* the transit API's, or NULL */
+    struct quota_table *quotas;           /* the transit API's, or NULL */
     unsigned active;                      /* transit requests in progress */
 };
 

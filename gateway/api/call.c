@@ -304,6 +304,7 @@ static void log_call(const struct call *c)
         .status = c->status,
         .failed = c->status >= 400,
         .items = c->items,
+        .measures = c->measures,
     };
     access_log_add(c->api->gateway->log, &entry);
 }

@@ -91,9 +91,11 @@ struct call {
     json_t *warnings;              /* NULL if there is none */
     struct batch *batch;
     size_t items;
+    struct access_measures measures;
     bool replaces;      /* a document's write also clears the fields that it omits */
     bool dry_run;       /* a document or mount is validated, not stored; a document is answered */
     bool head_only;     /* only decides whether the body may be read */
+    bool role_charged;  /* a login has been charged to its role's quota */
     bool repeated;      /* already retried because the cached key was gone */
     bool warns_in_body; /* a warning turns a 204 into a 200 */
     bool enveloped;     /* `out` has results, even if the status is an error */

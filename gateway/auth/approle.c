@@ -7,6 +7,7 @@
 #include "gateway/auth/auth.h"
 #include "gateway/auth/lifetime.h"
 #include "gateway/auth/networks.h"
+#include "gateway/auth/quotas.h"
 
 static enum err ensure_id(json_t *role, const char *name)
 {
@@ -409,6 +410,7 @@ static enum err log_in_once(struct call *c)
         TRY(set_value(s.role, "token_bound_cidrs",
                       json_incref(json_object_get(s.value, "token_bound_cidrs"))));
     }
+    TRY(quotas_admit_login(c, s.role)); /* a refusal must not spend a use */
     TRY(set_number(s.value, "used", clock_wall_s(clock_system())));
     TRY(credential_spend(c->api->store, &s.record, s.value, "uses"));
     return token_grant(c, s.role, c->subject, json_object_get(s.value, "meta"));

@@ -62,6 +62,7 @@ enum setting_kind {
     SETTING_LIST,
     SETTING_MAP,
     SETTING_CHOICE,
+    SETTING_REAL,
     SETTING_LEEWAY /* a duration that may be negative */
 };
 enum setting_use {
@@ -231,6 +232,7 @@ enum document_kind {
     DOCUMENT_CERT,
     DOCUMENT_JWT,
     DOCUMENT_KUBERNETES,
+    DOCUMENT_QUOTA,
     DOCUMENT_JWT_CONFIG,
     DOCUMENT_KUBERNETES_CONFIG,
     DOCUMENT_KINDS

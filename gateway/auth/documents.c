@@ -2,6 +2,7 @@
 /* Reading, writing and listing policies, roles and issuer settings. As in Vault, a write changes
  * only the fields that it names, except that an issuer's settings are replaced. */
 #include "client/named/transit_name.h"
+#include "gateway/auth/quotas.h"
 #include "gateway/auth/tables.h"
 
 static const struct {
@@ -15,6 +16,7 @@ static const struct {
     [DOCUMENT_JWT] = { "gateway/jwt", "jwt", jwt_settings, jwt_check_role },
     [DOCUMENT_KUBERNETES] = { "gateway/kubernetes", "kubernetes", kubernetes_settings,
                               kubernetes_check_role },
+    [DOCUMENT_QUOTA] = { SPACE_QUOTA, NULL, quota_settings, quotas_check },
     [DOCUMENT_JWT_CONFIG] = { "gateway/jwt-config", "jwt", jwt_config_settings, jwt_check_config },
     [DOCUMENT_KUBERNETES_CONFIG] = { "gateway/kubernetes-config", "kubernetes",
                                      kubernetes_config_settings, kubernetes_check_config },
@@ -27,7 +29,7 @@ const char *document_space(unsigned kind)
 
 static bool is_role(unsigned kind)
 {
-    return kind != DOCUMENT_POLICY && kind < DOCUMENT_JWT_CONFIG;
+    return kind != DOCUMENT_POLICY && kind < DOCUMENT_QUOTA;
 }
 
 static const char *name_of(const struct call *c)

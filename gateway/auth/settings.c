@@ -96,6 +96,15 @@ static json_t *list_from(json_t *value)
     return json_incref(list);
 }
 
+static json_t *real_from(const char *word)
+{
+    json_auto_t *parsed = json_loads(word, JSON_DECODE_ANY, NULL);
+    if (!json_is_number(parsed)) {
+        return NULL;
+    }
+    return json_incref(parsed);
+}
+
 static json_t *convert(const struct setting *s, json_t *value)
 {
     char buffer[FIELD_WORD];
@@ -132,6 +141,7 @@ static json_t *convert(const struct setting *s, json_t *value)
                 return NULL;
             }
             return json_integer(word[0] == '-' ? -(json_int_t)seconds : (json_int_t)seconds);
+        case SETTING_REAL: return real_from(word);
         case SETTING_LIST: return list_from(value);
         case SETTING_MAP:
             if (!json_is_object(value)) {
@@ -188,10 +198,15 @@ static void remark_on_space(struct call *c, const char *name, const json_t *list
 static enum err apply(
     struct call *c, const struct setting *s, const char *name, const json_t *given, json_t *out)
 {
-    static const char *const expected[] = {
-        "a string",          "true or false", "an integer", "seconds or a duration such as 1h",
-        "a list of strings", "an object",     "one of ",    "seconds, a duration such as 1m, or -1"
-    };
+    static const char *const expected[] = { "a string",
+                                            "true or false",
+                                            "an integer",
+                                            "seconds or a duration such as 1h",
+                                            "a list of strings",
+                                            "an object",
+                                            "one of ",
+                                            "a number",
+                                            "seconds, a duration such as 1m, or -1" };
     char buffer[FIELD_WORD];
     json_t *value = json_object_get(given, name);
     const char *word = word_of(value, buffer);
@@ -268,6 +283,7 @@ static json_t *default_of(const struct setting *s)
         case SETTING_TEXT: return json_string("");
         case SETTING_FLAG: return json_false();
         case SETTING_NUMBER:
+        case SETTING_REAL:
         case SETTING_LEEWAY:
         case SETTING_DURATION: return json_integer(0);
         case SETTING_LIST: return json_array();

@@ -8,6 +8,7 @@
 #include "gateway/auth/auth.h"
 #include "gateway/auth/lifetime.h"
 #include "gateway/auth/networks.h"
+#include "gateway/auth/quotas.h"
 #include "gateway/auth/wrapped.h"
 #include "gateway/limits.h"
 
@@ -236,6 +237,7 @@ enum err token_grant(struct call *c, const json_t *role, const char *who, json_t
     (void)json_object_update_missing(json_object_get(record, "meta"), details);
     TRY(method_bind(c, record));
     TRY(restrict_by_role(c, record, role));
+    TRY(quotas_admit_login(c, role));
     TRY(lifetime_follow_role(record, role, c->method, &lease));
     TRY(set_number(record, "ttl", lease));
     return issue_and_answer(c, record, !flag_of(role, "token_no_default_policy"));

@@ -32,6 +32,7 @@ struct job {
     struct kmip *kmip;
     struct net_stream *stream; /* NULL once the connection has closed */
     bool posted, valid, is_large;
+    struct access_measures measures;
     struct buf request;
     struct ttlv_writer response;
     struct kmip_call call;
@@ -136,6 +137,7 @@ static void done(void *arg)
                                                         : NULL,
                                             .mount = g->config->kmip.mount,
                                             .key = o->uid,
+                                            .measures = j->measures,
                                             .status = o->reason,
                                             .failed = o->reason != KMIP_SUCCESS,
                                             .items = j->posted ? 1 : 0 };
@@ -202,6 +204,7 @@ static void refuse(struct job *j, enum kmip_reason reason, const char *why)
 static void submit(struct job *j, const char *defect)
 {
     const struct kmip *k = j->kmip;
+    j->measures = access_begin();
     j->call.client = k->mount->client;
     j->call.keyring = k->mount->keyring_id;
     j->call.config = &k->g->config->kmip;

@@ -41,6 +41,7 @@ struct job {
     const Ringkeep__KmsRequest *request;
     struct ringkeep_named *key;
     struct ringkeep_named_version version;
+    struct access_measures measures;
     char key_id[2 * ID_SIZE + 1];
     uint8_t data[SEALED];
     size_t size;
@@ -313,12 +314,14 @@ static void done(void *arg)
 {
     struct job *j = arg;
     struct gateway *g = j->kms->g;
+    access_note_version(&j->measures, j->version.version);
     const struct access_entry entry = { .protocol = "kms",
                                         .operation = j->method->name,
                                         .request_id = j->request == NULL ? NULL : j->request->uid,
                                         .peer = g->config->kms.socket,
                                         .mount = g->config->kms.mount,
                                         .key = g->config->kms.key,
+                                        .measures = j->measures,
                                         .status = status_of(j->error),
                                         .failed = j->error != ERR_OK,
                                         .items = j->key == NULL ? 0 : 1 };
@@ -362,6 +365,7 @@ static void on_call(void *arg, struct grpc_call *call)
         grpc_reply(call, GRPC_UNAVAILABLE, bytes_of_text(err_text(ERR_NOMEM)));
         return;
     }
+    j->measures = access_begin();
     j->kms = arg;
     j->call = call;
     j->method = methods;

@@ -264,6 +264,10 @@ void batch_write(struct batch *b)
     struct writer *w = &c->out;
     size_t failures = 0, size = ENVELOPE_TEXT;
     c->items = b->count;
+    for (size_t i = 0; i < b->count; i++) {
+        access_note_version(&c->measures, b->items[i].given_version);
+        access_note_version(&c->measures, b->items[i].version.version);
+    }
     if (b->unavailable != ERR_OK) {
         call_conclude(c, b->unavailable, "");
         return;

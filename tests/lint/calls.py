@@ -80,6 +80,7 @@ cli/member
 cli/apply
 cli/app cli/module cli/setup
 cli/main
+gateway/quota
 gateway/common
 gateway/api
 gateway/auth gateway/transit

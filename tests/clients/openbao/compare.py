@@ -112,6 +112,18 @@ def refuse_unbinding(server):
         server.sent.append((line, body))
 
 
+def keep_quota(server):
+    """The recording has no quotas, whose effect tests/clients/transit checks. The gateway must show one as it was given."""
+    path = "sys/quotas/rate-limit/sample"
+    body = {"name": "sample", "type": "rate-limit", "path": "transit/hash", "role": "", "rate": 897.5, "interval": 2, "block_interval": 3,
+            "group_by": "ip", "inheritable": False, "secondary_rate": 0}
+    server.must("PUT " + path, body)
+    assert server.must("GET " + path)["data"] == body
+    assert server.must("LIST sys/quotas/rate-limit")["data"]["keys"] == ["sample"]
+    server.must("DELETE " + path)
+    server.sent += [("PUT " + path, body), ("GET " + path, {}), ("LIST sys/quotas/rate-limit", {}), ("DELETE " + path, {})]
+
+
 def replay(recorded, importer):
     for name in SHARED:
         subprocess.run(importer, input=KEYS[name]["backup"], text=True, check=True, stdout=subprocess.DEVNULL)
@@ -120,6 +132,7 @@ def replay(recorded, importer):
         server.connection.close()  # it was idle while other threads ran the cases
         echo_hashicorp_fields(server)
         refuse_unbinding(server)
+        keep_quota(server)
         return observed, server.sent
 
 

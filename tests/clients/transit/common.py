@@ -46,13 +46,13 @@ class Api:
         assert status in (200, 204), (path, status, answer)
         return answer.get("data") or answer.get("auth")
 
-    def put(self, path, **fields):
+    def put(self, path, /, **fields):
         return self.call("PUT", path, fields)
 
     def get(self, path):
         return self.call("GET", path)
 
-    def refuses(self, status, text, path, **fields):
+    def refuses(self, status, text, path, /, **fields):
         got, answer = self.send("PUT", path, fields)
         assert got == status and text in answer["errors"][0], (path, got, answer)
 

@@ -32,6 +32,17 @@ class Gateway:
         assert "data" in answer, answer
         return answer["data"]
 
+    def timed(self, protocol, operation):
+        """Returns the last access log entry of this kind, after checking its duration against the histogram."""
+        lines = map(json.loads, (self.directory / "access.log").read_text().split("\n")[:-1])
+        entry = [line for line in lines if (line["protocol"], line["operation"], line["ok"]) == (protocol, operation, True)][-1]
+        c = http.client.HTTPConnection("127.0.0.1", self.port + 1, timeout=60)
+        c.request("GET", "/metrics")
+        labels = f'{{protocol="{protocol}",operation="{operation}",status="{entry["status"]}"}}'
+        total = re.search(rf"(?m)^ringkeep_gateway_request_duration_seconds_sum{labels} (.*)", c.getresponse().read().decode())[1]
+        assert 0 < entry["duration_ms"] < 60000 and entry["duration_ms"] <= float(total) * 1000 + 0.001, (entry, total)
+        return entry
+
     def logged(self, *values):
         lines = (self.directory / "access.log").read_text().split("\n")[:-1]
         return any(set(values) <= set(json.loads(line).values()) for line in lines)

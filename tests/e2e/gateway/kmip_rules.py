@@ -223,6 +223,7 @@ def attributes(r):
         r.send(message(*batch, batch_error_continuation_option=E.BatchErrorContinuationOption(option)))
         check(f"a failure in a batch, option {option}", r.last["result_status"], want)
     accessor = (FIRST.directory / "gateway.conf").read_text().split("allow = ")[1].split()[0]
+    check("an operation has a duration", FIRST.timed("kmip", "activate")["items"], 1)
     check("the access log names the client", FIRST.logged("kmip", "activate", ids[2], accessor))
 
 

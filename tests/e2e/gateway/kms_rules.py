@@ -84,6 +84,7 @@ def calls():
     check("KMS: the v1 API is unimplemented", post("Version", bytes(5), "v1beta1"), [12])
     check("KMS: HTTP/1.1 is disconnected", raw(b"GET / HTTP/1.1\r\n\r\n").read(), b"")
     check("KMS: a refused call counts no item, so it cannot fill a broken log's backlog", G.logged("kms", "unknown", 1), False)
+    check("KMS: a call has a duration and a key version", G.timed("kms", "encrypt")["key_version"] >= 1)
     check("KMS: the access log has the request id", G.logged("kms", "encrypt", "request-1"))
 
 
