@@ -111,7 +111,8 @@ size_t http_memory_used(const struct http_server *s);
 bool http_reserve(struct http_request *r, size_t size);
 
 /* Sends the response and frees r; unsent data is copied. Adds Date, Content-Length, Connection and,
- * for 429 and 503, Retry-After. No callback runs during this call. */
+ * for 429 and 503, Retry-After, unless `headers` has it in lower case. No callback runs during
+ * this call. */
 void http_reply(struct http_request *r, const struct http_response *response);
 
 #endif

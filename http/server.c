@@ -137,7 +137,11 @@ static void send_response(const struct http_message *m,
     if (!keep_alive || m->parser.http_minor == 0) {
         add(s, keep_alive ? "\r\nconnection: keep-alive" : "\r\nconnection: close");
     }
-    add(s, a->status == 429 || a->status == 503 ? "\r\nretry-after: 1\r\n" : "\r\n");
+    if ((a->status == 429 || a->status == 503) &&
+        (a->headers == NULL || strstr(a->headers, "retry-after:") == NULL)) {
+        add(s, "\r\nretry-after: 1");
+    }
+    add(s, "\r\n");
     add(s, s->o.headers);
     add(s, a->headers);
     add(s, "\r\n");

@@ -14,10 +14,18 @@
 #include "gateway/limits.h"
 #include "gateway/common/writer.h"
 
+/* The bounds of the members' histogram, so that the two can be compared. */
+static const uint64_t bounds_us[] = { 100,     250,     500,     1000,    2500,   5000,
+                                      10000,   25000,   50000,   100000,  250000, 500000,
+                                      1000000, 2500000, 5000000, 10000000 };
+#define BOUNDS (sizeof(bounds_us) / sizeof(bounds_us[0]))
+#define LABELS "{protocol=\"%s\",operation=\"%s\",status=\"%u\""
+
 struct counter {
     const char *protocol, *operation;
     unsigned status;
     uint64_t requests, items;
+    uint64_t total_us, buckets[BOUNDS + 1];
 };
 
 struct access_log {
@@ -64,7 +72,23 @@ enum err access_log_open(const char *path, struct access_log **out)
     return ERR_OK;
 }
 
-static void count(struct access_log *l, const struct access_entry *e)
+struct access_measures access_begin(void)
+{
+    const struct clock *clock = clock_system();
+    return (struct access_measures){ .begun_ns = clock->mono_ns(clock->impl) };
+}
+
+void access_note_version(struct access_measures *m, uint32_t version)
+{
+    if (version != 0 && (m->lowest_version == 0 || version < m->lowest_version)) {
+        m->lowest_version = version;
+    }
+    if (version > m->highest_version) {
+        m->highest_version = version;
+    }
+}
+
+static void count(struct access_log *l, const struct access_entry *e, uint64_t duration_us)
 {
     struct counter *c = l->counters, *end = c + l->counter_count;
     while (c < end && (c->status != e->status || strcmp(c->operation, e->operation) != 0 ||
@@ -75,11 +99,19 @@ static void count(struct access_log *l, const struct access_entry *e)
         return;
     }
     if (c == end) {
-        *c = (struct counter){ e->protocol, e->operation, e->status, 0, 0 };
+        *c = (struct counter){ .protocol = e->protocol,
+                               .operation = e->operation,
+                               .status = e->status };
         l->counter_count++;
     }
     c->requests++;
     c->items += e->items;
+    size_t bucket = 0;
+    while (bucket < BOUNDS && duration_us > bounds_us[bucket]) {
+        bucket++;
+    }
+    c->buckets[bucket]++;
+    c->total_us += duration_us;
 }
 
 static void write_field(struct writer *w, const char *start, const char *value)
@@ -90,11 +122,29 @@ static void write_field(struct writer *w, const char *start, const char *value)
     }
 }
 
+static void write_measures(struct writer *w, const struct access_measures *m, uint64_t us)
+{
+    const char fraction[] = { '.', (char)('0' + us / 100 % 10), (char)('0' + us / 10 % 10),
+                              (char)('0' + us % 10) };
+    if (m->highest_version != 0) {
+        writer_text(w, ",\"key_version\":");
+        writer_number(w, m->highest_version);
+    }
+    if (m->lowest_version != m->highest_version) {
+        writer_text(w, ",\"lowest_key_version\":");
+        writer_number(w, m->lowest_version);
+    }
+    writer_text(w, ",\"duration_ms\":");
+    writer_number(w, us / 1000);
+    writer_bytes(w, bytes_of(fraction, sizeof(fraction)));
+}
+
 void access_log_add(struct access_log *l, const struct access_entry *entry)
 {
     struct writer *w = &l->pending;
     const uint64_t now = clock_wall_s(clock_system());
-    count(l, entry);
+    const uint64_t duration_us = (access_begin().begun_ns - entry->measures.begun_ns) / 1000;
+    count(l, entry, duration_us);
     if (l->broken && entry->failed && entry->items == 0) {
         return; /* refused requests must not grow the unwritten backlog */
     }
@@ -112,6 +162,7 @@ void access_log_add(struct access_log *l, const struct access_entry *entry)
     write_field(w, ",\"mount\":", entry->mount);
     write_field(w, ",\"key\":", entry->key);
     write_field(w, ",\"subject\":", entry->subject);
+    write_measures(w, &entry->measures, duration_us);
     writer_text(w, ",\"items\":");
     writer_number(w, entry->items);
     writer_text(w, ",\"status\":");
@@ -152,7 +203,24 @@ void access_log_metrics(const struct access_log *l,
                         struct writer *out)
 {
     for (const struct counter *c = l->counters; c < l->counters + l->counter_count; c++) {
-        writer_format(out, "%s{protocol=\"%s\",operation=\"%s\",status=\"%u\"} %" PRIu64 "\n", name,
-                      c->protocol, c->operation, c->status, items ? c->items : c->requests);
+        writer_format(out, "%s" LABELS "} %" PRIu64 "\n", name, c->protocol, c->operation,
+                      c->status, items ? c->items : c->requests);
+    }
+}
+
+void access_log_durations(const struct access_log *l, const char *name, struct writer *out)
+{
+    for (const struct counter *c = l->counters; c < l->counters + l->counter_count; c++) {
+        char labels[160];
+        uint64_t below = 0;
+        (void)snprintf(labels, sizeof(labels), LABELS, c->protocol, c->operation, c->status);
+        for (size_t i = 0; i < BOUNDS; i++) {
+            below += c->buckets[i];
+            writer_format(out, "%s_bucket%s,le=\"%g\"} %" PRIu64 "\n", name, labels,
+                          (double)bounds_us[i] / 1e6, below);
+        }
+        writer_format(out, "%s_bucket%s,le=\"+Inf\"} %" PRIu64 "\n", name, labels, c->requests);
+        writer_format(out, "%s_sum%s} %.6f\n", name, labels, (double)c->total_us / 1e6);
+        writer_format(out, "%s_count%s} %" PRIu64 "\n", name, labels, c->requests);
     }
 }

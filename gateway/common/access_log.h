@@ -6,6 +6,13 @@
 
 #include "base/bytes.h"
 
+struct access_measures {
+    uint64_t begun_ns;                        /* when the request was complete */
+    uint32_t lowest_version, highest_version; /* of its key; 0 if there is none */
+};
+struct access_measures access_begin(void);
+void access_note_version(struct access_measures *m, uint32_t version); /* ignores 0 */
+
 /* Strings may be NULL or untrusted. `protocol` and `operation` must be static: they label metrics.
  */
 struct access_entry {
@@ -17,6 +24,7 @@ struct access_entry {
     unsigned status;     /* in the protocol's own numbering */
     bool failed;
     size_t items;
+    struct access_measures measures;
 };
 
 struct access_log;
@@ -33,5 +41,7 @@ void access_log_metrics(const struct access_log *l,
                         const char *name,
                         bool items,
                         struct writer *out);
+/* The same for the histograms of their durations. */
+void access_log_durations(const struct access_log *l, const char *name, struct writer *out);
 
 #endif

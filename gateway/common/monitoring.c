@@ -6,6 +6,7 @@
 #include "gateway/limits.h"
 #include "gateway/services.h"
 #include "gateway/common/writer.h"
+#include "gateway/quota/table.h"
 #include "http/http.h"
 
 /* -- health -- */
@@ -170,6 +171,34 @@ static void write_items(struct gateway *g, const char *name, struct writer *w)
     access_log_metrics(g->log, name, true, w);
 }
 
+static void write_durations(struct gateway *g, const char *name, struct writer *w)
+{
+    access_log_durations(g->log, name, w);
+}
+
+struct series {
+    const char *name;
+    struct writer *w;
+};
+
+/* A quota's name needs no escapes. */
+static void write_quota(void *arg, const char *quota, uint64_t admitted, uint64_t refused)
+{
+    const struct series *s = arg;
+    writer_format(s->w, "%s{quota=\"%s\",result=\"admitted\"} %" PRIu64 "\n", s->name, quota,
+                  admitted);
+    writer_format(s->w, "%s{quota=\"%s\",result=\"refused\"} %" PRIu64 "\n", s->name, quota,
+                  refused);
+}
+
+static void write_quotas(struct gateway *g, const char *name, struct writer *w)
+{
+    if (g->quotas != NULL) {
+        quota_table_each(g->quotas, write_quota, &(struct series){ name, w });
+    }
+}
+
+#define TYPE_HISTOGRAM " histogram\n"
 #define TYPE_GAUGE " gauge\n"
 #define TYPE_COUNTER " counter\n"
 #define ALERT(...)

@@ -3,6 +3,7 @@
  * so that a policy's `deny` cannot be evaded with extra slashes. */
 #include "client/named/transit_name.h"
 #include "gateway/auth/cert_config.h"
+#include "gateway/auth/quotas.h"
 #include "gateway/auth/tables.h"
 #include "gateway/transit/transit.h"
 
@@ -57,6 +58,13 @@ static const struct route below_sys[] = {
     DOCUMENTS("policies/acl", "policy", DOCUMENT_POLICY, policy_settings, 0),
     DOCUMENTS("policy", "policy", DOCUMENT_POLICY, policy_settings, 0),
     { "policy", "policy-list", document_list, ACL_READ, 0, DOCUMENT_POLICY, NO_FIELDS },
+    /* Not ROUTE_CHANGES, because no cached token depends on a quota. */
+    { "quotas/rate-limit", "quota-list", document_list, ACL_LIST, 0, DOCUMENT_QUOTA, NO_FIELDS },
+    { "quotas/rate-limit/+", "quota-read", document_read, ACL_READ, 0, DOCUMENT_QUOTA, NO_FIELDS },
+    { "quotas/rate-limit/+", "quota-write", quotas_write, ACL_UPDATE, 0, DOCUMENT_QUOTA,
+      .settings = quota_settings },
+    { "quotas/rate-limit/+", "quota-delete", quotas_delete, ACL_DELETE, 0, DOCUMENT_QUOTA,
+      NO_FIELDS },
     { 0 },
 };
 

@@ -5,6 +5,7 @@
 #include "base/random.h"
 #include "gateway/auth/auth.h"
 #include "gateway/auth/networks.h"
+#include "gateway/auth/quotas.h"
 #include "gateway/limits.h"
 #include "gateway/transit/transit.h"
 
@@ -109,6 +110,7 @@ static enum err accept_body(struct call *c)
 /* Decides on a request whose token is missing or invalid. */
 static enum err admit_without_token(struct call *c)
 {
+    TRY(quotas_admit(c));
     if ((c->route->flags & ROUTE_UNWRAPS) == 0) {
         return call_fail(c, 403, "permission denied: the token is missing, invalid or expired");
     }
@@ -192,6 +194,7 @@ static enum err use_token(struct call *c)
     if (c->token->networks != NULL && !networks_allow(c->token->networks, c->request->address)) {
         return call_fail(c, 403, "permission denied: the token is bound to other source addresses");
     }
+    TRY(quotas_admit(c));
     if (!c->token->counted || c->head_only) {
         return authorize(c);
     }
@@ -275,6 +278,7 @@ static enum err admit(struct call *c)
     }
     c->token_text = token_of(r);
     if ((c->route->flags & ROUTE_PUBLIC) != 0) {
+        TRY(quotas_admit(c));
         if (http_tls(r) == NULL || tls_peer_chain(http_tls(r), &c->certificates) != ERR_OK) {
             buf_clear(&c->certificates);
         }
@@ -310,6 +314,7 @@ static struct call *begin_call(struct api *api, struct http_request *r)
     }
     c->api = api;
     c->request = r;
+    c->measures = access_begin();
     /* Until the token is known, fair scheduling goes by IPv4 address or IPv6 /64 network. */
     if (get_u64(r->address) != 0) {
         c->waiter.share = get_u64(r->address);
@@ -456,6 +461,7 @@ static enum err open_api(struct gateway *g, void **out)
                                                      .keeps_nothing = true };
         TRY(scheduler_open(g->loop, &g->mounts[i], &api->mounts[i].scheduler));
     }
+    TRY(quotas_start(api));
     TRY(open_server(api, fd));
     (void)uv_timer_init(g->loop, &api->sweep);
     api->sweep.data = api;
