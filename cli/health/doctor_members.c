@@ -17,6 +17,7 @@
 
 #define SKEW_WARN_S 5u /* the same tolerance as for a joining member */
 #define SKEW_FAIL_S 30u
+#define ROUND_TRIPS 3u
 
 struct visit {
     struct doctor *d;
@@ -25,6 +26,7 @@ struct visit {
     unsigned findings[2 * LIMIT_MEMBERS + 1]; /* where each address's findings begin */
     size_t count;
     unsigned reached, served;
+    double round_trip_ms; /* to the member that is being visited */
 };
 
 static void add_address(struct visit *v, const char *address, bool listed)
@@ -153,14 +155,39 @@ static void take_hello(struct visit *v,
         return;
     }
     v->served++;
-    doctor_add_finding(
-        d, ERR_OK, DOCTOR_OK("member", address), "%.64s responds, key exchange %s%s%.64s",
-        own == NULL ? "a member" : own->name, group,
-        reply->map != NULL && reply->map->affinity != NULL
-            ? (own != NULL && own->preferred ? ", of the affinity group "
-                                             : ", outside the affinity group ")
-            : "",
-        reply->map != NULL && reply->map->affinity != NULL ? reply->map->affinity : "");
+    doctor_add_finding(d, ERR_OK, DOCTOR_OK("member", address),
+                       "%.64s (round trip %.2f ms) responds, key exchange %s%s%.64s",
+                       own == NULL ? "a member" : own->name, v->round_trip_ms, group,
+                       reply->map != NULL && reply->map->affinity != NULL
+                           ? (own != NULL && own->preferred ? ", of the affinity group "
+                                                            : ", outside the affinity group ")
+                           : "",
+                       reply->map != NULL && reply->map->affinity != NULL ? reply->map->affinity
+                                                                          : "");
+}
+
+/* Returns the shortest of a few pings, which leave out the handshake and the member's map. If none
+ * is answered, returns the time that it has waited. */
+static double time_round_trip(struct client_conn *conn)
+{
+    const struct clock *clock = clock_system();
+    const uint64_t deadline_ms = client_now_ms() + LIMIT_CONNECT_MS;
+    Ringkeep__Hello ping;
+    uint64_t shortest_ns = UINT64_MAX;
+    enum err e = ERR_OK;
+    client_hello_init(&ping);
+    ping.has_ping = ping.ping = true;
+    for (unsigned i = 0; i < ROUND_TRIPS && e == ERR_OK; i++) {
+        MESSAGE_SCOPED *arena = NULL;
+        Ringkeep__Reply *reply = NULL;
+        const uint64_t sent_ns = clock->mono_ns(clock->impl);
+        e = client_conn_exchange(conn, FRAME_HELLO, &ping, deadline_ms, &arena, &reply);
+        const uint64_t taken_ns = clock->mono_ns(clock->impl) - sent_ns;
+        if (i == 0 || (e == ERR_OK && taken_ns < shortest_ns)) {
+            shortest_ns = taken_ns;
+        }
+    }
+    return (double)shortest_ns / 1e6;
 }
 
 static void send_hello(struct visit *v, struct client_conn *conn, const char *address)
@@ -205,7 +232,9 @@ static void send_hello(struct visit *v, struct client_conn *conn, const char *ad
             v->d, e, DOCTOR_WARN("member", address, reply->text == NULL ? "" : reply->text, NULL),
             "%s", err_text(e));
     } else {
-        take_hello(v, address, tls_group_name(tls_group(conn->tls)), reply);
+        const char *group = tls_group_name(tls_group(conn->tls));
+        v->round_trip_ms = time_round_trip(conn);
+        take_hello(v, address, group, reply);
     }
 }
 

@@ -35,6 +35,8 @@ t "the doctor reports a healthy client as JSON" as_json
 group=X25519
 ! openssl list -kem-algorithms | grep -q X25519MLKEM768 || group=X25519MLKEM768
 group_is_told() { [ "$(doctor "$well" | grep -c "^ok .*responds, key exchange $group\$")" -eq 3 ]; }
+round_trips() { is "$(doctor "$well" | grep -E '^ok .*m[123] \(round trip [0-9]+\.[0-9]{2} ms\) responds' | grep -cvF ' 0.00 ms')" 3; }
+t "the doctor reports each member's round-trip time" round_trips
 t "the doctor reports the key exchange $group" group_is_told
 links() { is "$(admin "$1" status --json | json '[r["links"] for r in d["rows"]]')" "['$group', '$group', '$group']"; }
 t "m1's status shows the key exchange of all peer links" wait_ok 30 "they are there" links m1
