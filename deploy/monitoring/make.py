@@ -120,51 +120,82 @@ def rules_test(alerts):
 # -- dashboard -------------------------------------------------------------------------------
 
 SOURCE = {"type": "prometheus", "uid": "${source}"}
-CHOSEN = 'instance=~"$member"'
-WIDTH, HEIGHT = 8, 7
-FIRST = [  # the overview panels: title, unit, expression, legend
-    ("Members serving", "short", f"sum(ringkeep_ready{{{CHOSEN}}})", "members"),
-    ("Spare voters", "short", f"min(ringkeep_voters_spare{{{CHOSEN}}})", "voters"),
-    ("Alerts", "short", 'sum by (alertname) (ALERTS{alertname=~"Ringkeep.*",alertstate="firing"})', "{{alertname}}"),
-    ("Requests per second", "reqps", f"sum by (kind) (rate(ringkeep_requests_total{{{CHOSEN}}}[$__rate_interval]))", "{{kind}}"),
-    ("Failed requests per second", "reqps",
-     f'sum by (kind, result) (rate(ringkeep_requests_total{{{CHOSEN},result!="ok"}}[$__rate_interval]))', "{{kind}} {{result}}"),
-    ("Request latency, 99th percentile", "s",
-     f"histogram_quantile(0.99, sum by (kind, le) (rate(ringkeep_request_duration_seconds_bucket{{{CHOSEN}}}[$__rate_interval])))", "{{kind}}"),
+MEMBER, GATEWAY = 'instance=~"$member"', 'instance=~"$gateway"'
+WIDTH, HEIGHT = 8, 8
+
+
+def rate(metric, by, *filters):
+    return f"sum by ({by}) (rate({metric}{{{','.join(filters)}}}[$__rate_interval]))"
+
+
+def slowest(metric, by, *filters):
+    return f"histogram_quantile(0.99, {rate(metric + '_bucket', by + ', le', *filters)})"
+
+
+PANELS = [  # title, description, unit, {legend: query}
+    ("Is anything wrong?", "The alerts that are firing. The troubleshooting page has a section for each.", "short",
+     {"{{alertname}}": 'sum by (alertname) (ALERTS{alertname=~"Ringkeep.*",alertstate="firing"})'}),
+    ("How many members and gateways serve?", "Members that accept clients, and gateways whose health check passes.", "short",
+     {"members": f"sum(ringkeep_ready{{{MEMBER}}})", "gateways": f"sum(ringkeep_gateway_healthy{{{GATEWAY}}})"}),
+    ("How many more voters may fail?", "At 0, the next failure stops writes. Below 0, they have stopped.", "short",
+     {"spare voters": f"min(ringkeep_voters_spare{{{MEMBER}}})"}),
+    ("How busy is each member?", "Requests of clients, including gateways.", "reqps",
+     {"{{instance}}": rate("ringkeep_requests_total", "instance", MEMBER)}),
+    ("Which requests fail at the members?", "Failed requests by kind and error.", "reqps",
+     {"{{kind}} {{result}}": rate("ringkeep_requests_total", "kind, result", MEMBER, 'result!="ok"')}),
+    ("How slow are the members?", "99% of the requests take less than this.", "s",
+     {"{{instance}} {{kind}}": slowest("ringkeep_request_duration_seconds", "instance, kind", MEMBER)}),
+    ("What do the gateways serve?", "Requests by protocol and operation.", "reqps",
+     {"{{protocol}} {{operation}}": rate("ringkeep_gateway_requests_total", "protocol, operation", GATEWAY)}),
+    ("Which requests fail at the gateways?", "The status is that of HTTP, KMIP or gRPC. The access log names the callers.", "reqps",
+     {"{{protocol}} {{operation}} {{status}}":
+      rate("ringkeep_gateway_requests_total", "protocol, operation, status", GATEWAY, 'status!~"0|200|204"')}),
+    ("How slow are the gateways?", "99% of the requests take less than this, apart from those refused with status 429.", "s",
+     {"{{protocol}} {{operation}}": slowest("ringkeep_gateway_request_duration_seconds", "protocol, operation", GATEWAY, 'status!="429"')}),
+    ("Who is being limited?", "The ten quotas that refuse the most requests, and the gateways' own limits.", "reqps",
+     {"quota {{quota}}": "topk(10, " + rate("ringkeep_gateway_quota_requests_total", "quota", GATEWAY, 'result="refused"') + " > 0)",
+      "limit {{limit}}": rate("ringkeep_gateway_limits_reached_total", "limit", GATEWAY) + " > 0"}),
+    ("Where does work queue up?", "Calls in a member's core, writes that wait for a majority, and entries that a member has yet to apply.", "short",
+     {"{{instance}} core": f"ringkeep_core_calls_waiting{{{MEMBER}}}", "{{instance}} writes": f"ringkeep_raft_proposals_waiting{{{MEMBER}}}",
+      "{{instance}} behind": f"ringkeep_raft_lag_entries{{{MEMBER}}}"}),
+    ("What is filling up?", "A full store refuses new keys, a full audit log blocks changes, and a gateway without memory answers 503.", "percent",
+     {"{{instance}} store": f"100 * ringkeep_store_bytes{{{MEMBER}}} / ringkeep_store_limit_bytes{{{MEMBER}}}",
+      "{{instance}} audit log": f"ringkeep_audit_full_percent{{{MEMBER}}}",
+      "{{instance}} gateway memory": f"100 * ringkeep_gateway_memory_used_bytes{{{GATEWAY}}} / ringkeep_gateway_memory_limit_bytes{{{GATEWAY}}}"}),
+    ("How much disk space is left?", "A member whose disk is full refuses writes.", "bytes",
+     {"{{instance}}": f"ringkeep_disk_free_bytes{{{MEMBER}}}"}),
+    ("How old is the newest backup?", "The age of the newest backup, and of the last restore drill, on any member.", "s",
+     {"backup": f"min(ringkeep_backup_age_seconds{{{MEMBER}}})", "drill": f"min(ringkeep_backup_drill_age_seconds{{{MEMBER}}})"}),
 ]
 
 
-def unit(name):
-    return next((u for end, u in (("_seconds", "s"), ("_bytes", "bytes"), ("_seconds_total", "s")) if name.endswith(end)), "short")
+def check_names(groups, title, legend, query):
+    """Exits unless the query's metrics exist, and have the labels that it and its legend use."""
+    known = {m["name"]: m["labels"] for _, metrics in groups for m in metrics if m["kind"] != "HISTOGRAM"}
+    known |= {m["name"] + "_bucket": [*m["labels"], "le"] for _, metrics in groups for m in metrics if m["kind"] == "HISTOGRAM"}
+    known["ALERTS"] = ["alertname", "alertstate"]
+    grouped = re.findall(r"\w+", " ".join(re.findall(r"by \((.*?)\)", query)))
+    labels = {*grouped, *re.findall(r'(\w+)[=!]=?~?"', query), *re.findall(r"\{\{(\w+)", legend)} - {"instance"}
+    for name in re.findall(r"\b[A-Za-z]\w*\b(?! *\()", re.sub(r"\{.*?\}|\[.*?\]|by \(.*?\)", "", query)):
+        if name not in known:
+            sys.exit(f"the panel '{title}' uses the unknown metric {name}")
+        if missing := labels - set(known[name]):
+            sys.exit(f"the panel '{title}' uses the label {min(missing)}, which {name} lacks")
 
 
-def panel(number, position, title, unit_name, query, legend, text=""):
-    return {"id": number, "type": "timeseries", "title": title, "description": text, "datasource": SOURCE,
+def panel(position, title, text, unit, targets):
+    return {"id": position + 1, "type": "timeseries", "title": title, "description": text, "datasource": SOURCE,
             "gridPos": {"h": HEIGHT, "w": WIDTH, "x": position % 3 * WIDTH, "y": position // 3 * HEIGHT},
-            "fieldConfig": {"defaults": {"unit": unit_name}, "overrides": []},
-            "targets": [{"refId": "A", "datasource": SOURCE, "expr": query, "legendFormat": legend}]}
-
-
-def metric_panel(number, position, m):
-    legend = " ".join(["{{instance}}", *(f"{{{{{label}}}}}" for label in m["labels"])])
-    chosen = CHOSEN if m["job"] == "ringkeep" else 'instance=~"$gateway"'
-    query = f"{m['name']}{{{chosen}}}"
-    if m["kind"] == "COUNTER":
-        query = f"rate({query}[$__rate_interval])"
-    return panel(number, position, m["name"], unit(m["name"]), query, legend, m["help"])
+            "fieldConfig": {"defaults": {"unit": unit}, "overrides": []},
+            "targets": [{"refId": chr(ord("A") + i), "datasource": SOURCE, "expr": query, "legendFormat": legend}
+                        for i, (legend, query) in enumerate(targets.items())]}
 
 
 def dashboard(groups):
-    panels = [panel(i + 1, i, *row) for i, row in enumerate(FIRST)]
-    number, y = len(FIRST) + 1, 2 * HEIGHT
-    for heading, metrics in groups:
-        inner = [m for m in metrics if m["kind"] != "HISTOGRAM"]
-        row = {"id": number, "type": "row", "title": heading, "collapsed": True, "gridPos": {"h": 1, "w": 24, "x": 0, "y": y},
-               "panels": [metric_panel(number + 1 + i, i, m) for i, m in enumerate(inner)]}
-        for one in row["panels"]:
-            one["gridPos"]["y"] += y + 1
-        panels.append(row)
-        number, y = number + 1 + len(inner), y + 1
+    for title, _, _, targets in PANELS:
+        for legend, query in targets.items():
+            check_names(groups, title, legend, query)
+    panels = [panel(i, *row) for i, row in enumerate(PANELS)]
     choices = [
         {"name": "source", "type": "datasource", "query": "prometheus", "label": "Source"},
         {"name": "member", "type": "query", "datasource": SOURCE, "query": "label_values(ringkeep_ready, instance)", "label": "Member",
@@ -178,13 +209,11 @@ def dashboard(groups):
 
 def queries(groups):
     """The dashboard's queries as rules, which promtool can check."""
-    def all_panels(panels):
-        for p in panels:
-            yield from all_panels(p["panels"]) if "panels" in p else [p]
     yield "groups:\n  - name: dashboard\n    rules:\n"
-    for p in all_panels(json.loads("".join(dashboard(groups)))["panels"]):
-        query = p["targets"][0]["expr"].replace("$__rate_interval", "5m").replace("$member", ".*").replace("$gateway", ".*")
-        yield f"      - record: panel:{p['id']}\n        expr: {json.dumps(query)}\n"
+    for p in json.loads("".join(dashboard(groups)))["panels"]:
+        for target in p["targets"]:
+            query = target["expr"].replace("$__rate_interval", "5m").replace("$member", ".*").replace("$gateway", ".*")
+            yield f"      - record: panel:{p['id']}{target['refId']}\n        expr: {json.dumps(query)}\n"
 
 
 # -- MIB -------------------------------------------------------------------------------------
