@@ -4,10 +4,9 @@
 
 #include <string.h>
 
-#include "proto/stored/kmip_state.h"
+#include "client/named/kmip_names.h"
 
 #define REPLACED_MAX 32u /* earlier keys that a warning names */
-#define MOVES_MAX 8u     /* attempts to read a name that keeps moving */
 #define LINK_TO_REPLACED 0x107u
 
 bool key_kmip_lists(struct bytes ids, const uint8_t id[ID_SIZE])
@@ -20,58 +19,26 @@ bool key_kmip_lists(struct bytes ids, const uint8_t id[ID_SIZE])
     return false;
 }
 
-static enum err read_record(const struct record_store *store,
-                            enum stored_kind kind,
-                            const char *name,
-                            unsigned flags,
-                            struct buf *out)
+static bool is_application(const char *owner)
 {
-    struct ringkeep_record record = { stored_row(kind)->space, name, 0 };
-    const enum err e = (enum err)ringkeep_record_get(store->client, store->keyring_id, &record,
-                                                     flags, (struct ringkeep_data *)out);
-    REQUIRE(e != ERR_ROLE && e != ERR_USAGE && e != ERR_BAD_CONTENT && e != ERR_LOGIN_REQUIRED,
-            ERR_NOTFOUND);
-    return e;
+    return bytes_start_with(bytes_of_text(owner), KMIP_OWNER_PREFIX);
 }
 
-/* The state of a revoked key can outlast it. */
-static enum err read_state(const struct record_store *store,
-                           const uint8_t id[ID_SIZE],
-                           unsigned flags,
-                           struct buf *out,
-                           bool *exists)
+/* ERR_USAGE unless the holders are one object, and perhaps a public key that is no neighbor's. */
+static enum err find_holders(const struct record_store *store,
+                             const char *name,
+                             unsigned flags,
+                             struct named_kmip_holders *h)
 {
-    BUF_SCOPED attributes = { 0 };
-    struct ringkeep_object o;
-    char hex[2 * ID_SIZE + 1];
-    TRY(read_record(store, STORED_KMIP_STATE, hex_from(bytes_of(id, ID_SIZE), hex), flags, out));
-    const enum err e = record_find(store, id, flags, &attributes, &o);
-    *exists = e == ERR_OK;
-    return e == ERR_NOTFOUND ? ERR_OK : e;
-}
-
-static enum err find_holder(const struct record_store *store,
-                            enum stored_kind kind,
-                            const char *name,
-                            unsigned flags,
-                            uint8_t out[ID_SIZE])
-{
-    for (unsigned i = 0; i < MOVES_MAX; i++) {
-        BUF_SCOPED claim = { 0 };
-        BUF_SCOPED state = { 0 };
-        bool exists = false;
-        TRY(read_record(store, kind, name, flags, &claim));
-        REQUIRE(claim.size == ID_SIZE, ERR_NOTFOUND);
-        /* The claim is free, unless a ReKey has moved it since the last read. */
-        REQUIRE(i == 0 || !id_equal(claim.data, out), ERR_NOTFOUND);
-        memcpy(out, claim.data, ID_SIZE);
-        const enum err e = read_state(store, out, flags, &state, &exists);
-        REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
-        if (exists && kmip_state_claims(kmip_state_attributes(buf_bytes(&state)), name)) {
-            return ERR_OK;
-        }
-    }
-    return ERR_CONFLICT;
+    h->count = 0;
+    TRY(named_kmip_holders(store, STORED_KMIP_NAME, name, flags, h));
+    const size_t others = h->count;
+    TRY(named_kmip_holders(store, STORED_KMIP_PUBLIC_NAME, name, flags, h));
+    REQUIRE(others <= 1 && h->count - others <= 1, ERR_USAGE);
+    REQUIRE(h->count < 2 || !is_application(h->at[0].owner) || !is_application(h->at[1].owner) ||
+                strcmp(h->at[0].owner, h->at[1].owner) == 0,
+            ERR_USAGE);
+    return ERR_OK;
 }
 
 enum err key_kmip_holders(const struct record_store *store,
@@ -79,15 +46,26 @@ enum err key_kmip_holders(const struct record_store *store,
                           unsigned flags,
                           struct kmip_holders *out)
 {
-    static const enum stored_kind kinds[KMIP_HOLDERS] = { STORED_KMIP_NAME,
-                                                          STORED_KMIP_PUBLIC_NAME };
-    out->count = 0;
-    for (size_t i = 0; i < KMIP_HOLDERS; i++) {
-        const enum err e = find_holder(store, kinds[i], name, flags, out->id[out->count]);
-        REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
-        out->count += e == ERR_OK;
+    struct named_kmip_holders h;
+    TRY(find_holders(store, name, flags, &h));
+    for (out->count = 0; out->count < h.count; out->count++) {
+        memcpy(out->id[out->count], h.at[out->count].id, ID_SIZE);
     }
     return ERR_OK;
+}
+
+enum err key_kmip_check_unique(struct cli *s, const struct record_store *store, const char *name)
+{
+    BUF_SCOPED ids = { 0 };
+    struct named_kmip_holders h;
+    const enum err e = find_holders(store, name, RECORD_LOCAL, &h);
+    if (e != ERR_USAGE) {
+        return cli_checked_as(s, e, "find");
+    }
+    TRY(named_kmip_describe(&h, &ids));
+    return cli_error(s, ERR_USAGE,
+                     "several KMIP applications have the name '%s'; select an object by its id: %s",
+                     name, (const char *)ids.data);
 }
 
 void key_kmip_warn_of_holder(struct cli *s,
@@ -95,14 +73,14 @@ void key_kmip_warn_of_holder(struct cli *s,
                              const char *name,
                              struct bytes found)
 {
-    uint8_t id[ID_SIZE];
+    struct named_kmip_holders h = { .count = 0 };
     char hex[2 * ID_SIZE + 1];
-    if (find_holder(store, STORED_KMIP_NAME, name, RECORD_LOCAL, id) == ERR_OK &&
-        !key_kmip_lists(found, id)) {
+    if (named_kmip_holders(store, STORED_KMIP_NAME, name, RECORD_LOCAL, &h) == ERR_OK &&
+        h.count > 0 && !key_kmip_lists(found, h.at[0].id)) {
         cli_warning(s,
                     "this is the key with the label '%s', but KMIP clients find another under that "
                     "name. To reach that one, give its id %s",
-                    name, hex_from(bytes_of(id, ID_SIZE), hex));
+                    name, hex_from(bytes_of(h.at[0].id, ID_SIZE), hex));
     }
 }
 
@@ -131,7 +109,7 @@ enum err key_kmip_warn_of_replaced(struct cli *s,
     for (unsigned i = 0; i <= REPLACED_MAX; i++) {
         BUF_SCOPED state = { 0 };
         bool exists = false;
-        const enum err e = read_state(store, at, 0, &state, &exists);
+        const enum err e = named_kmip_state(store, at, 0, &state, &exists);
         REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
         if (exists && !key_kmip_lists(reached, at)) {
             cli_warning(s,

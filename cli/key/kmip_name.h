@@ -17,6 +17,10 @@ enum err key_kmip_holders(const struct record_store *store,
                           const char *name,
                           unsigned flags,
                           struct kmip_holders *out) MUST_USE;
+/* Reports ERR_USAGE, with the ids, if several applications have the name. */
+enum err key_kmip_check_unique(struct cli *s,
+                               const struct record_store *store,
+                               const char *name) MUST_USE;
 /* Warns if the name selects the objects `found` for the command, but another one for KMIP. */
 void key_kmip_warn_of_holder(struct cli *s,
                              const struct record_store *store,

@@ -14,6 +14,7 @@ from .backup import Row, Table
 from .blob import Attribute, Class, Object, Opener, object_id
 from .codec import Message, text
 from .errors import Exit, Failure, Unreadable
+from .report import printable
 
 MODULE_PREFIX = b"\xffRKFM\xff"
 SCHEMA = f"""
@@ -99,8 +100,12 @@ class Index:
 
     def _add_links(self, id_hex: str, attributes: kmip.Attributes) -> None:
         """Both directions count, so that a chain holds across a destroyed key."""
-        uid = attributes.imported_id or id_hex
-        links = [(older, uid) for older in attributes.linked(kmip.REPLACED)] + [(uid, newer) for newer in attributes.linked(kmip.REPLACEMENT)]
+        def scoped(uid: str) -> str:
+            return uid if re.fullmatch("[0-9a-f]{32}", uid) else f"{attributes.owner.hex()}/{uid}"
+
+        uid = scoped(attributes.imported_id or id_hex)
+        links = [(scoped(older), uid) for older in attributes.linked(kmip.REPLACED)]
+        links += [(uid, scoped(newer)) for newer in attributes.linked(kmip.REPLACEMENT)]
         if links and re.fullmatch("([0-9a-f]{2})+", id_hex):
             self._db.executemany("INSERT OR IGNORE INTO replacements VALUES (?, ?)", links)
             self._db.executemany("INSERT INTO rekeyed VALUES (?, ?, ?)",
@@ -149,11 +154,12 @@ class Index:
                                (named.record_id(named.KMIP_SPACE, id.hex().encode()), deletion > 0)).fetchone()
         return kmip.Attributes(named.record_value(self._opener.open(row[0]))) if row else None
 
-    def _holder(self, name: str, object_type: str) -> bytes | None:
-        """The id of the object that KMIP's Locate finds by this name."""
+    def _holder(self, name: str, object_type: str, owner: bytes | None = None) -> bytes | None:
+        """The id of the object that has this name in KMIP: the first one to take it, or the one with this owner's own claim."""
         space = named.KMIP_PUBLIC_NAMES if object_type == "public key" else named.KMIP_NAMES
-        row = self._db.execute("SELECT blob FROM objects WHERE id = ? AND internal AND NOT deleted", (named.record_id(space, name.encode()),)).fetchone()
-        id = named.record_value(self._opener.open(row[0])) if row else b""
+        claim = name.encode() if owner is None else named.own_claim(space, name.encode(), owner)
+        row = self._db.execute("SELECT blob FROM objects WHERE id = ? AND internal AND NOT deleted", (named.record_id(space, claim),)).fetchone()
+        id = named.record_value(self._opener.open(row[0]))[:16] if row else b""
         exists = self._db.execute("SELECT 1 FROM objects WHERE id = ? AND NOT deleted", (id,)).fetchone()
         attributes = self._kmip(id, 0) if exists else None
         return id if attributes and name in attributes.names else None
@@ -166,9 +172,12 @@ class Index:
     def _label(self, stored: Object, attributes: kmip.Attributes, chain_names: list[str]) -> str | None:
         """ReKey moves a name to a key without a label, and the old key keeps the label. Other stores know only labels."""
         label = text(stored.get(Attribute.LABEL))
-        if label and self._holder(label, attributes.object_type) in (None, stored.id):
+        holders = {self._holder(label, attributes.object_type, owner) for owner in (None, attributes.owner)} if label else set()
+        if label and holders <= {None, stored.id}:
             return None
         own = next((name for name in attributes.names if self._holder(name, attributes.object_type) == stored.id), None)
+        shared = (name for name in attributes.names if self._holder(name, attributes.object_type, attributes.owner) == stored.id)
+        own = own or next((f"{name}.{stored.id.hex()}" for name in shared), None)
         former = label or next(iter(chain_names), "")
         return own or (f"{former}.replaced-{stored.id.hex()}" if former else None)
 
@@ -197,14 +206,23 @@ class Index:
         self._db.execute("DELETE FROM chosen")
         found: set[str] = set()
         only_deleted: set[str] = set()
+        holders: dict[str, dict[str, str]] = {}  # for each selector, an object of each application
         for done, (number,) in enumerate(self._db.execute("SELECT number FROM objects WHERE NOT internal"), 1):
             stored = self._stored(number)
             matching = {selector for selector in selectors if stored.matches(selector)}
             if matching:
                 (only_deleted if stored.is_deleted and not self._with_deleted else found).update(matching)
                 self._db.execute("INSERT INTO chosen VALUES (?)", (number,))
+            if stored.kmip and stored.kmip.application and (self._with_deleted or not stored.is_deleted):
+                for selector in matching:
+                    known = holders.setdefault(selector, {})
+                    if stored.kmip.application not in known or selector in stored.kmip.names:
+                        known[stored.kmip.application] = stored.id.hex()
             progress(done, total)
         for selector in selectors:
+            if len(holders.get(selector, ())) > 1:
+                ids = ", ".join(f"{id} ({printable(owner)})" for owner, id in sorted(holders[selector].items()))
+                raise Failure(Exit.USAGE, f"several KMIP applications have the name or identifier '{selector}'; select an object by its id: {ids}")
             if selector in only_deleted - found:
                 raise Failure(Exit.NOT_FOUND, f"the key '{selector}' had been deleted when the backup was made; to export it, add --with-deleted")
             if selector not in found:

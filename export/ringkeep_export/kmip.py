@@ -70,10 +70,16 @@ class Attributes:
         self._all = [(text(a.find(ATTRIBUTE_NAME).value), a.find(ATTRIBUTE_VALUE)) for a in parse(items[0].value)]
         self.names = [text(value.find(NAME_VALUE).value) for name, value in self._all if name == "Name"]
         self.imported_id = text(self._first("y-ringkeep-id").value)
+        self.owner = self._first("y-ringkeep-owner").value
         self.object_type = OBJECT_TYPES.get(self._first("Object Type").number, "")
 
     def _first(self, wanted: str) -> Item:
         return next((value for name, value in self._all if name == wanted), ABSENT)
+
+    @property
+    def application(self) -> str:
+        """Each application has its own names and identifiers. Other owners share theirs."""
+        return text(self.owner) if self.owner.startswith(b"app:") else ""
 
     def linked(self, link_type: int) -> list[str]:
         return [text(value.find(LINKED_ID).value) for name, value in self._all if name == "Link" and value.find(LINK_TYPE).number == link_type]

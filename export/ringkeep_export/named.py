@@ -22,6 +22,11 @@ def record_id(space: bytes, name: bytes) -> bytes:
     return sha256(b"ringkeep/1/named-record\0", space, b"\0", name)[:16]
 
 
+def own_claim(space: bytes, name: bytes, owner: bytes) -> bytes:
+    """The name of the record with which one owner claims a KMIP name (gateway/kmip/names.h)."""
+    return f"{record_id(space, name).hex()}/{record_id(b'y-ringkeep-owner', owner).hex()}@1".encode()
+
+
 def space_of(stored: Object) -> bytes | None:
     """Returns None unless the object is a record."""
     label = stored.get(Attribute.LABEL)

@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "client/link/virtual.h"
 #include "client/named/discard.h"
+#include "gateway/kmip/names.h"
 #include "gateway/kmip/revoked.h"
 #include "gateway/kmip/create.h"
 #include "gateway/kmip/import_file.h"
@@ -234,8 +235,8 @@ static enum err check_item(struct kmip_call *c, struct import *im, struct item *
     TRY(kmip_draft_prepare(c, ttlv_head(object.buf.data), d));
     TRY((enum err)ringkeep_import(c->client, c->keyring, d->list.data, d->list.size,
                                   d->material.data, d->material.size, false, kmip_take, &trial));
-    const enum err e = kmip_by_uid(c, d->object.uid, 0, &stored);
-    item->present = e == ERR_OK;
+    const enum err e = kmip_by_uid(c, d->object.uid, kmip_seeker(c), 0, &stored);
+    item->present = e == ERR_OK && !kmip_is_neighbors(c, &stored, kmip_seeker(c));
     if (item->present) {
         TRY(check_same(c, d, &trial, &stored));
     } else if (e != ERR_NOTFOUND) {
@@ -392,6 +393,9 @@ struct assignment {
     struct kmip_call call;          /* first, so that an edit can find the rest */
     const char *from;               /* the subject to replace; NULL for the owner of one object */
     char subject[LIMIT_KMIP_OWNER]; /* of an earlier certificate */
+    const uint8_t *id;              /* of the object at hand */
+    unsigned flags;                 /* for loading it */
+    bool dry;
 };
 
 /* Assigning one object to a client that shares it swaps that client and the owner. */
@@ -419,23 +423,48 @@ static enum err set_owner(struct kmip_call *c, struct kmip_object *o)
 struct transfer {
     const char *from;
     struct bytes ids;
+    bool dry;
 };
+
+/* The names go with the object. */
+static enum err reassign(void *arg)
+{
+    KMIP_OBJECT_SCOPED o = { 0 };
+    KMIP_OBJECT_SCOPED before = { 0 };
+    struct assignment *a = arg;
+    struct kmip_call *c = &a->call;
+    TRY(kmip_load(c, a->id, a->flags, &o));
+    a->flags = RINGKEEP_LINEARIZABLE; /* another attempt follows a conflict */
+    memcpy(before.id, o.id, ID_SIZE);
+    TRY(buf_append(&before.list.buf, buf_bytes(&o.list.buf), RINGKEEP_RECORD_MAX));
+    if (a->dry) {
+        TRY(set_owner(c, &o));
+        return kmip_claim_again(c, &before, &o, true);
+    }
+    TRY(kmip_update(c, &o, set_owner));
+    TRY(kmip_claim_again(c, &before, &o, false));
+    kmip_release(c, &before, buf_bytes(&o.list.buf));
+    return ERR_OK;
+}
 
 static enum err assign_one(struct kmip_call *c, void *arg, size_t index)
 {
-    KMIP_OBJECT_SCOPED o = { 0 };
     const struct transfer *t = arg;
-    struct assignment a = { .call = *c, .from = t->from };
-    TRY(kmip_load(c, t->ids.data + index * ID_SIZE, 0, &o));
-    const enum err e = kmip_update(&a.call, &o, set_owner);
+    struct assignment a = { *c, t->from, .id = t->ids.data + index * ID_SIZE, .dry = t->dry };
+    const enum err e =
+        t->dry ? reassign(&a)
+               : kmip_transact(&a.call, (struct transaction){ .build = reassign, .arg = &a });
     memcpy(c->text, a.call.text, sizeof c->text);
     return e;
 }
 
+/* A name that the new owner already has is found before any object moves. */
 static enum err assign_each(struct assignment *a, struct bytes ids)
 {
-    return kmip_parallel(&a->call, ids.size / ID_SIZE, assign_one,
-                         &(struct transfer){ a->from, ids });
+    struct transfer t = { a->from, ids, true };
+    TRY(kmip_parallel(&a->call, ids.size / ID_SIZE, assign_one, &t));
+    t.dry = false;
+    return kmip_parallel(&a->call, ids.size / ID_SIZE, assign_one, &t);
 }
 
 static enum err assign(struct assignment *a, const char *which)
@@ -446,7 +475,7 @@ static enum err assign(struct assignment *a, const char *which)
     const bool unowned = strcmp(which, "unowned") == 0;
     enum err e = ERR_NOTFOUND;
     if (!unowned) {
-        e = kmip_by_uid(c, which, 0, &o);
+        e = kmip_by_uid(c, which, KMIP_ANYONE, 0, &o);
     }
     if (e == ERR_OK) {
         TRY(buf_append(&ids, bytes_of(o.id, ID_SIZE), ID_SIZE));
@@ -499,14 +528,17 @@ enum err kmip_admin_find(const struct gateway *g,
 enum err kmip_admin_move(const struct gateway *g,
                          const struct gateway_mount *m,
                          const char *from,
-                         const char *to)
+                         const char *to,
+                         char why[KMIP_TEXT])
 {
     BUF_SCOPED ids = { 0 };
     struct assignment a = { .call.current = a.call.outcomes, .from = from };
     set_up(g, m, &a.call);
     (void)snprintf(a.call.owner, sizeof a.call.owner, "%s", to);
     TRY(find_owned(&a.call, from, &ids));
-    return assign_each(&a, buf_bytes(&ids));
+    const enum err e = assign_each(&a, buf_bytes(&ids));
+    memcpy(why, a.call.text, KMIP_TEXT);
+    return e;
 }
 
 struct survey {

@@ -11,7 +11,8 @@
 enum err kmip_admin_import(struct gateway *g, const char *path, const char *certificate) MUST_USE;
 /* `which` is a Unique Identifier, an earlier owner's subject or certificate, or "unowned". */
 enum err kmip_admin_assign(struct gateway *g, const char *which, const char *certificate) MUST_USE;
-/* Find the objects of owners, and give one owner's to another. These two do not log. */
+/* Find the objects of owners, and give one owner's to another. These two do not log, and `why`
+ * explains an ERR_REFUSED. */
 enum err kmip_admin_find(const struct gateway *g,
                          const struct gateway_mount *m,
                          struct kmip_owned *owned,
@@ -19,7 +20,8 @@ enum err kmip_admin_find(const struct gateway *g,
 enum err kmip_admin_move(const struct gateway *g,
                          const struct gateway_mount *m,
                          const char *from,
-                         const char *to) MUST_USE;
+                         const char *to,
+                         char why[KMIP_TEXT]) MUST_USE;
 /* Builds the index, and warns of objects that isolation hides from every client. Returns ERR_CONFIG
  * if clients may share keys, and isolate_clients is not stated. */
 enum err kmip_admin_survey(const struct gateway *g, const struct gateway_mount *m);

@@ -377,7 +377,9 @@ static enum err settle_objects(const struct application *a, const char *owner)
     if (!app_request_step(a->q, "keys adopt", owner) || owner == a->owner) {
         return ERR_OK;
     }
-    return kmip_admin_move(a->q->g, a->mount, owner, a->owner);
+    char why[KMIP_TEXT] = "";
+    const enum err e = kmip_admin_move(a->q->g, a->mount, owner, a->owner, why);
+    return e == ERR_REFUSED && why[0] != '\0' ? REFUSE(a, ERR_EXISTS, "%s", why) : e;
 }
 
 /* A gateway with a [kmip] section gives objects to the subject, also after the application was

@@ -9,6 +9,7 @@
 #include "gateway/common/config.h"
 
 #define KMIP_UID (LIMIT_KMIP_ID + 1) /* an object id in hex, or an imported identifier */
+#define KMIP_TEXT 400u               /* bytes that describe a failure */
 
 enum kmip_reason {
     KMIP_SUCCESS = 0,
@@ -51,7 +52,7 @@ struct kmip_call {
     char placeholder[KMIP_UID]; /* ID Placeholder, for items without an identifier */
     struct ttlv in;             /* the current item's payload */
     struct ttlv_writer out;     /* the current item's response payload */
-    char text[400];
+    char text[KMIP_TEXT];
     struct kmip_outcome outcomes[LIMIT_KMIP_BATCH], *current;
     size_t count;
 };

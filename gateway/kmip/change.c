@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Activate, Revoke, Destroy, and the operations that change attributes. */
 #include "gateway/kmip/revoked.h"
+#include "gateway/kmip/names.h"
 #include "gateway/kmip/publish.h"
 #include "gateway/kmip/state.h"
 #include "gateway/kmip/unreadable.h"

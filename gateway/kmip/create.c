@@ -8,6 +8,7 @@
 #include "client/link/virtual.h"
 #include "client/use_notes.h"
 #include "gateway/kmip/material.h"
+#include "gateway/kmip/names.h"
 #include "gateway/kmip/unreadable.h"
 #include "gateway/limits.h"
 #include "proto/key/curve.h"

@@ -4,6 +4,7 @@
 
 #include "client/link/virtual.h"
 #include "gateway/kmip/index.h"
+#include "gateway/kmip/names.h"
 #include "gateway/kmip/owners.h"
 #include "gateway/kmip/state.h"
 

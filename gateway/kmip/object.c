@@ -13,6 +13,7 @@
 #include "client/named/key.h"
 #include "client/named/revocation.h"
 #include "client/search.h"
+#include "gateway/kmip/names.h"
 #include "gateway/kmip/state.h"
 #include "proto/key/curve.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -222,6 +223,21 @@ static enum err find_version(struct kmip_call *c,
     return ERR_OK;
 }
 
+enum err kmip_by_label(
+    struct kmip_call *c, const char *name, bool is_public, unsigned flags, struct kmip_object *o)
+{
+    struct version v = { 0 };
+    TRY(find_version(c, name, flags, &v));
+    if (v.below_decryption) {
+        return KMIP_FAIL(c, KMIP_DENIED, "'%s' is below the key's minimum decryption version",
+                         name);
+    }
+    if (is_public && !v.ids.has_public) {
+        return ERR_NOTFOUND;
+    }
+    return kmip_load(c, is_public ? v.ids.public_id : v.ids.key_id, flags, o);
+}
+
 /* Adds what a named key records about this version. Returns ERR_NOTFOUND for other objects. */
 static enum err apply_version(struct kmip_call *c, unsigned flags, struct kmip_object *o)
 {
@@ -419,11 +435,11 @@ enum err kmip_target(struct kmip_call *c, unsigned flags, struct kmip_object *o)
     if (kmip_text(given.tag == 0 ? bytes_of_text(c->placeholder) : given.value, text) &&
         strlen(text) < KMIP_UID) {
         memcpy(c->current->uid, text, strlen(text) + 1);
-        e = kmip_by_uid(c, text, flags, o);
+        e = kmip_by_uid(c, text, kmip_seeker(c), flags, o);
         /* This member may be behind another gateway's creation, so confirm the miss. */
         if (flags == 0 && e == ERR_NOTFOUND) {
             TRY(kmip_check_majority(c));
-            e = kmip_by_uid(c, text, RINGKEEP_LINEARIZABLE, o);
+            e = kmip_by_uid(c, text, kmip_seeker(c), RINGKEEP_LINEARIZABLE, o);
         }
     }
     if (e == ERR_OK && c->config->isolate_clients && !kmip_is_user(o, c->owner)) {
@@ -440,8 +456,7 @@ bool kmip_is_staging(const struct kmip_call *c)
     return transaction_is_staging(&(struct record_store){ c->client, c->keyring });
 }
 
-/* After a conflict, a single write is repeated by itself, and a staged one with its transaction. */
-static unsigned attempts_of(const struct kmip_call *c)
+unsigned kmip_attempts(const struct kmip_call *c)
 {
     return kmip_is_staging(c) ? 1 : LIMIT_KMIP_ATTEMPTS;
 }
@@ -450,7 +465,7 @@ enum err kmip_transact(struct kmip_call *c, struct transaction t)
 {
     enum err e = ERR_CONFLICT;
     t.store = (struct record_store){ c->client, c->keyring };
-    for (unsigned i = 0; i < attempts_of(c) && e == ERR_CONFLICT; i++) {
+    for (unsigned i = 0; i < kmip_attempts(c) && e == ERR_CONFLICT; i++) {
         e = transaction_run(&t);
     }
     return e;
@@ -477,7 +492,7 @@ enum err kmip_update(struct kmip_call *c, struct kmip_object *o, kmip_edit *edit
     uint8_t id[ID_SIZE];
     enum err e = ERR_CONFLICT;
     memcpy(id, o->id, ID_SIZE);
-    for (unsigned i = 0; i < attempts_of(c) && e == ERR_CONFLICT; i++) {
+    for (unsigned i = 0; i < kmip_attempts(c) && e == ERR_CONFLICT; i++) {
         if (i != 0) {
             TRY(kmip_load(c, id, RINGKEEP_LINEARIZABLE, o));
         }
@@ -493,215 +508,7 @@ enum err kmip_update(struct kmip_call *c, struct kmip_object *o, kmip_edit *edit
     return e;
 }
 
-/* -- names --------------------------------------------------------------------------------- */
-
-/* Imported identifiers, which end like versions, have one namespace for all types. */
-static struct ringkeep_record name_record(const char *name, bool is_public)
-{
-    return (struct ringkeep_record){ is_public && named_label_stem(name) == 0 ? "kmip-public-name"
-                                                                              : "kmip-name",
-                                     name, 0 };
-}
-
-static bool is_public_key(const struct kmip_object *o)
-{
-    return kmip_number(&o->list, ATTR_TYPE) == KMIP_PUBLIC;
-}
-
-static enum err read_owner(struct kmip_call *c,
-                           struct ringkeep_record *name,
-                           unsigned flags,
-                           uint8_t id[ID_SIZE])
-{
-    DATA_SCOPED value = { 0 };
-    TRY((enum err)ringkeep_record_get(c->client, c->keyring, name, flags, &value));
-    if (value.size != ID_SIZE) {
-        return ERR_BAD_CONTENT;
-    }
-    memcpy(id, value.data, ID_SIZE);
-    return ERR_OK;
-}
-
-/* Loads the object that owns a name. Returns ERR_NOTFOUND if it was destroyed or renamed. */
-static enum err load_owner(struct kmip_call *c,
-                           struct ringkeep_record *name,
-                           unsigned flags,
-                           struct kmip_object *o)
-{
-    uint8_t id[ID_SIZE];
-    TRY(read_owner(c, name, flags, id));
-    TRY(kmip_load(c, id, flags, o));
-    REQUIRE(kmip_state_claims(buf_bytes(&o->list.buf), name->name), ERR_NOTFOUND);
-    return ERR_OK;
-}
-
-enum err kmip_by_uid(struct kmip_call *c, const char *uid, unsigned flags, struct kmip_object *o)
-{
-    char name[KMIP_STATE_CLAIM];
-    uint8_t id[ID_SIZE];
-    enum err e = ERR_NOTFOUND;
-    if (hex_to(uid, id, ID_SIZE) == ERR_OK) {
-        e = kmip_load(c, id, flags, o);
-    }
-    if (e != ERR_NOTFOUND || strlen(uid) > LIMIT_KMIP_ID) {
-        return e;
-    }
-    (void)snprintf(name, sizeof name, "%.*s" KMIP_STATE_ID_SUFFIX, (int)LIMIT_KMIP_ID, uid);
-    struct ringkeep_record record = name_record(name, false);
-    return load_owner(c, &record, flags, o);
-}
-
-enum err kmip_by_name(
-    struct kmip_call *c, const char *name, bool is_public, unsigned flags, struct kmip_object *o)
-{
-    struct ringkeep_record record = name_record(name, is_public);
-    struct version v = { 0 };
-    const enum err e = load_owner(c, &record, flags, o);
-    if (e != ERR_NOTFOUND) {
-        return e;
-    }
-    TRY(find_version(c, name, flags, &v));
-    if (v.below_decryption) {
-        return KMIP_FAIL(c, KMIP_DENIED, "'%s' is below the key's minimum decryption version",
-                         name);
-    }
-    if (is_public && !v.ids.has_public) {
-        return ERR_NOTFOUND;
-    }
-    return kmip_load(c, is_public ? v.ids.public_id : v.ids.key_id, flags, o);
-}
-
-/* Finds the key that holds a name through its label. A renamed key's label holds nothing. */
-static enum err load_labeled(struct kmip_call *c,
-                             const char *name,
-                             bool is_public,
-                             struct kmip_object *o)
-{
-    struct ringkeep_named *key = NULL;
-    struct ringkeep_named_version v;
-    TRY((enum err)ringkeep_named_get(c->client, c->keyring, name, 0, &key));
-    const bool ordinary = key->revision == 0 && named_select(key, 1, RINGKEEP_DECRYPT, &v) == 0;
-    ringkeep_named_free(key);
-    REQUIRE(ordinary, ERR_USAGE);
-    TRY(kmip_load(c, v.key_id, 0, o));
-    REQUIRE(o->revision == 0 || (!is_public && kmip_state_claims(buf_bytes(&o->list.buf), name)),
-            ERR_NOTFOUND);
-    return ERR_OK;
-}
-
-/* Reads a claim's revision, and fails unless the name is free or belongs to `o` or `from`. */
-static enum err check_claim(struct kmip_call *c,
-                            struct ringkeep_record *claim,
-                            const struct kmip_object *o,
-                            const struct kmip_object *from)
-{
-    KMIP_OBJECT_SCOPED owner = { 0 };
-    enum err e = load_owner(c, claim, RINGKEEP_LINEARIZABLE, &owner);
-    if (e == ERR_NOTFOUND) {
-        e = load_labeled(c, claim->name, is_public_key(o), &owner);
-    }
-    if (e == ERR_USAGE ||
-        (e == ERR_OK && !id_equal(owner.id, o->id) && !id_equal(owner.id, from->id))) {
-        return KMIP_FAIL(c, KMIP_INVALID_FIELD, "another object has the name '%s'", claim->name);
-    }
-    if (e == ERR_NOTFOUND) {
-        return ERR_OK;
-    }
-    return e;
-}
-
-/* Rewrites even the object's own claim, so that a concurrent release or takeover of it fails. */
-static enum err write_claim(struct kmip_call *c,
-                            const char *name,
-                            const struct kmip_object *o,
-                            const struct kmip_object *from)
-{
-    struct ringkeep_record claim = name_record(name, is_public_key(o));
-    enum err e = ERR_CONFLICT;
-    for (unsigned i = 0; i < attempts_of(c) && e == ERR_CONFLICT; i++) {
-        TRY(check_claim(c, &claim, o, from));
-        e = (enum err)ringkeep_record_put(c->client, c->keyring, &claim, o->id, ID_SIZE);
-    }
-    return e;
-}
-
-static enum err check_unreserved(struct kmip_call *c, const char *name)
-{
-    if (named_label_stem(name) == 0) {
-        return ERR_OK;
-    }
-    return KMIP_FAIL(c, KMIP_INVALID_FIELD,
-                     "names that end in @ and a number are reserved for versions");
-}
-
-enum err kmip_check_name(struct kmip_call *c, const char *name, const struct kmip_object *o)
-{
-    struct ringkeep_record claim = name_record(name, is_public_key(o));
-    TRY(check_unreserved(c, name));
-    return check_claim(c, &claim, o, o);
-}
-
-enum err kmip_claim(struct kmip_call *c,
-                    const char *name,
-                    const struct kmip_object *o,
-                    const struct kmip_object *from)
-{
-    TRY(check_unreserved(c, name));
-    return write_claim(c, name, o, from);
-}
-
-bool kmip_next_name(struct bytes *rest, char name[RINGKEEP_NAME_MAX + 1])
-{
-    for (struct kmip_attribute a; kmip_attribute_next(rest, &a);) {
-        char other[RINGKEEP_NAME_MAX + 1];
-        struct bytes later = *rest;
-        bool is_last = kmip_unique_name(&a, name);
-        while (is_last && kmip_attribute_next(&later, &a)) {
-            is_last = !kmip_unique_name(&a, other) || strcmp(name, other) != 0;
-        }
-        if (is_last) {
-            return true;
-        }
-    }
-    return false;
-}
-
-enum err kmip_claim_all(struct kmip_call *c,
-                        const struct kmip_object *o,
-                        const struct kmip_object *replaced)
-{
-    char name[KMIP_STATE_CLAIM];
-    struct bytes rest = buf_bytes(&o->list.buf);
-    const struct bytes imported = kmip_value(&o->list, ATTR_IMPORTED_ID).value;
-    if (imported.size > 0) {
-        (void)snprintf(name, sizeof name, "%.*s" KMIP_STATE_ID_SUFFIX, (int)imported.size,
-                       (const char *)imported.data);
-        TRY(write_claim(c, name, o, o));
-    }
-    while (kmip_next_name(&rest, name)) {
-        if (replaced == NULL || !kmip_state_claims(buf_bytes(&replaced->list.buf), name)) {
-            TRY(kmip_claim(c, name, o, o));
-        }
-    }
-    return ERR_OK;
-}
-
-void kmip_release(struct kmip_call *c, const struct kmip_object *before, struct bytes after)
-{
-    KMIP_OBJECT_SCOPED owner = { 0 };
-    struct bytes rest = buf_bytes(&before->list.buf);
-    for (char name[KMIP_STATE_CLAIM]; kmip_state_next_claim(&rest, name);) {
-        struct ringkeep_record claim = name_record(name, is_public_key(before));
-        if (kmip_state_claims(after, name)) {
-            continue;
-        }
-        const enum err e = load_owner(c, &claim, 0, &owner); /* this sees no staged write */
-        const bool is_own = e == ERR_OK && kmip_is_staging(c) && id_equal(owner.id, before->id);
-        if (is_own || (e == ERR_NOTFOUND && claim.revision != 0)) {
-            (void)ringkeep_record_delete(c->client, c->keyring, &claim);
-        }
-    }
-}
+/* -- revocation and destruction ------------------------------------------------------------ */
 
 bool kmip_mark_revocation(struct kmip_call *c, const struct kmip_object *o)
 {

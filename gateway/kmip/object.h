@@ -11,8 +11,7 @@
  *         recomputed when it is read. `y-ringkeep-owner` is the owner, and `y-ringkeep-id` an
  *         imported identifier
  *   Record in `kmip-name`, or `kmip-public-name` for a public key
- *       Name: The Name, or an imported identifier followed by `/id@1`
- *       Value: The object id, 16 bytes
+ *       A claim to a Name or an imported identifier (names.h)
  *   Data object with the application `kmip`
  *       Value: The TTLV fields of an object that is not a key of the core
  *
@@ -130,10 +129,12 @@ enum err kmip_load_listed(struct kmip_call *c,
                           uint64_t revision,
                           unsigned flags,
                           struct kmip_object *o) MUST_USE;
-enum err kmip_by_uid(struct kmip_call *c,
-                     const char *uid,
-                     unsigned flags,
-                     struct kmip_object *o) MUST_USE;
+/* Finds the version of a named key, or the other key, that has this label. */
+enum err kmip_by_label(struct kmip_call *c,
+                       const char *name,
+                       bool is_public,
+                       unsigned flags,
+                       struct kmip_object *o) MUST_USE;
 /* The first instance of ATTR_OWNER names the owner. A certificate or public key can have more, for
  * clients that may use it but not change it. Returns whether any instance is `subject`. */
 bool kmip_is_user(const struct kmip_object *o, const char *subject);
@@ -150,6 +151,8 @@ enum err kmip_target(struct kmip_call *c, unsigned flags, struct kmip_object *o)
  * command is ERR_TOO_LARGE, and stores nothing. */
 enum err kmip_transact(struct kmip_call *c, struct transaction t) MUST_USE;
 bool kmip_is_staging(const struct kmip_call *c);
+/* After a conflict, a single write is repeated by itself, and a staged one with its transaction. */
+unsigned kmip_attempts(const struct kmip_call *c);
 /* Writes the object's record. Returns ERR_CONFLICT if it has changed since it was loaded. */
 enum err kmip_save(struct kmip_call *c, struct kmip_object *o) MUST_USE;
 /* Edits and saves a loaded object. After a conflict, it loads the object and edits it again. */
@@ -162,31 +165,5 @@ bool kmip_mark_revocation(struct kmip_call *c, const struct kmip_object *o);
 enum err kmip_destroy_object(struct kmip_call *c, const struct kmip_object *o) MUST_USE;
 /* Removes, in single writes, an object that a refused import or creation has already stored. */
 enum err kmip_erase(struct kmip_call *c, const struct kmip_object *o) MUST_USE;
-
-/* Finds an object by name. Public keys have a separate namespace, so a pair can share a name. */
-enum err kmip_by_name(struct kmip_call *c,
-                      const char *name,
-                      bool is_public,
-                      unsigned flags,
-                      struct kmip_object *o) MUST_USE;
-/* Returns ERR_REFUSED if the name is reserved, or belongs to another object than `o`. */
-enum err kmip_check_name(struct kmip_call *c,
-                         const char *name,
-                         const struct kmip_object *o) MUST_USE;
-/* Atomically gives an object a name that its saved attributes have. The name must be free, or
- * belong to `o` or `from`. Fails like kmip_check_name. */
-enum err kmip_claim(struct kmip_call *c,
-                    const char *name,
-                    const struct kmip_object *o,
-                    const struct kmip_object *from) MUST_USE;
-/* Takes the next Name from a list of attributes, and skips one that is repeated later. */
-bool kmip_next_name(struct bytes *rest, char name[RINGKEEP_NAME_MAX + 1]);
-/* Claims the object's imported identifier and its names, except those that the optional `replaced`
- * has. */
-enum err kmip_claim_all(struct kmip_call *c,
-                        const struct kmip_object *o,
-                        const struct kmip_object *replaced) MUST_USE;
-/* Deletes the claims that an object had before, and that its attributes `after` no longer have. */
-void kmip_release(struct kmip_call *c, const struct kmip_object *before, struct bytes after);
 
 #endif

@@ -9,6 +9,7 @@
 #include "client/link/virtual.h"
 #include "client/named/discard.h"
 #include "gateway/kmip/guards.h"
+#include "gateway/kmip/names.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/restriction.h"
 #include "proto/key/template.h"

@@ -19,11 +19,10 @@
 
 #include "base/crypt/x509.h"
 #include "gateway/gateway.h"
+#include "proto/stored/kmip_state.h"
 
 #define KMIP_APPLICATION_SPACE "gateway/cert"
 #define KMIP_REGISTRY_PREFIX "kmip/"
-/* Precedes an application's name as the owner of an object. No certificate's subject begins so. */
-#define KMIP_OWNER_PREFIX "app:"
 
 struct kmip_application {
     char name[GATEWAY_NAME];

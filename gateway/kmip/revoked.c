@@ -11,6 +11,7 @@
 #include "client/named/restrict.h"
 #include "client/include/ringkeep_ha.h"
 #include "gateway/kmip/index.h"
+#include "gateway/kmip/names.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
@@ -62,7 +63,7 @@ static enum err limit_public_keys(struct kmip_call *c, const struct kmip_object 
         if (a.kind != ATTR_LINK || !kmip_text(ttlv_find(a.value, TAG_LINKED_ID).value, uid)) {
             continue;
         }
-        const enum err e = kmip_by_uid(c, uid, 0, &other);
+        const enum err e = kmip_by_uid(c, uid, kmip_value(&o->list, ATTR_OWNER).value, 0, &other);
         REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
         if (e == ERR_OK && other.class == CKO_PUBLIC_KEY &&
             named_is_pair(buf_bytes(&o->native), buf_bytes(&other.native))) {

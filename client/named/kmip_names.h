@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the claims to KMIP names (gateway/kmip/names.h) for a caller that is none of their owners.
+ * `flags` are those of ringkeep_record_get. A login that cannot read records finds nothing. */
+#ifndef RINGKEEP_CLIENT_NAMED_KMIP_NAMES_H
+#define RINGKEEP_CLIENT_NAMED_KMIP_NAMES_H
+
+#include "client/named/record.h"
+#include "proto/stored/kmip_state.h"
+
+#define NAMED_KMIP_HOLDERS 256u /* further ones are left out */
+#define NAMED_KMIP_OWNER 72u    /* holds an application's name; a subject may be cut */
+
+struct named_kmip_holder {
+    uint8_t id[ID_SIZE];
+    char owner[NAMED_KMIP_OWNER];
+};
+struct named_kmip_holders {
+    size_t count;
+    struct named_kmip_holder at[NAMED_KMIP_HOLDERS];
+};
+
+/* The state of a revoked key can outlast it, so *exists tells whether the object does. */
+enum err named_kmip_state(const struct record_store *store,
+                          const uint8_t id[ID_SIZE],
+                          unsigned flags,
+                          struct buf *out,
+                          bool *exists) MUST_USE;
+/* Adds the objects that hold the name. Only for a shared name does it list the keyring's claims. */
+enum err named_kmip_holders(const struct record_store *store,
+                            enum stored_kind kind,
+                            const char *name,
+                            unsigned flags,
+                            struct named_kmip_holders *out) MUST_USE;
+/* Appends a string with the ids and their owners. */
+enum err named_kmip_describe(const struct named_kmip_holders *h, struct buf *out) MUST_USE;
+/* Marks an existing common claim as shared. */
+enum err named_kmip_share(const struct record_store *store,
+                          enum stored_kind kind,
+                          const char *name) MUST_USE;
+
+#endif
