@@ -89,12 +89,79 @@ bool kmip_state_next_claim(struct bytes *attributes, char name[KMIP_STATE_CLAIM]
     return false;
 }
 
+#define OWN_SUFFIX "@1" /* no client can choose a name that ends like a version */
+#define HEX_SIZE ((size_t)2 * ID_SIZE)
+#define TYPE_PUBLIC_KEY 3u
+
+void kmip_state_own_claim(enum stored_kind kind,
+                          const char *name,
+                          struct bytes owner,
+                          char out[KMIP_STATE_CLAIM])
+{
+    uint8_t id[ID_SIZE];
+    stored_record_id(bytes_of_text(stored_row(kind)->space), bytes_of_text(name), id);
+    (void)hex_from(bytes_of(id, ID_SIZE), out);
+    out[HEX_SIZE] = '/';
+    stored_record_id(bytes_of_text(KMIP_STATE_OWNER), owner, id);
+    (void)hex_from(bytes_of(id, ID_SIZE), out + HEX_SIZE + 1);
+    memcpy(out + 2 * HEX_SIZE + 1, OWN_SUFFIX, sizeof OWN_SUFFIX);
+}
+
+bool kmip_state_common_claim(const char *own, uint8_t out[ID_SIZE])
+{
+    char hex[HEX_SIZE + 1] = "";
+    if (strlen(own) != 2 * HEX_SIZE + sizeof OWN_SUFFIX || own[HEX_SIZE] != '/' ||
+        strcmp(own + 2 * HEX_SIZE + 1, OWN_SUFFIX) != 0) {
+        return false;
+    }
+    memcpy(hex, own, HEX_SIZE);
+    return hex_to(hex, out, ID_SIZE) == ERR_OK;
+}
+
+bool kmip_state_is_own_claim(const char *name, const uint8_t common[ID_SIZE])
+{
+    uint8_t id[ID_SIZE];
+    return kmip_state_common_claim(name, id) && id_equal(id, common);
+}
+
+static bool is_identifier(const char *name)
+{
+    const char *slash = strrchr(name, '/');
+    return slash != NULL && strcmp(slash, KMIP_STATE_ID_SUFFIX) == 0;
+}
+
+bool kmip_claims_next(struct kmip_claims *i)
+{
+    if (i->kind != STORED_KMIP_NAME && i->kind != STORED_KMIP_PUBLIC_NAME) { /* the first call */
+        i->owner = kmip_state_value(i->attributes, KMIP_STATE_OWNER).value;
+        i->is_public =
+            ttlv_number(kmip_state_value(i->attributes, "Object Type")) == TYPE_PUBLIC_KEY;
+    }
+    if (i->own_follows) {
+        i->own_follows = false;
+        kmip_state_own_claim(i->kind, i->name, i->owner, i->name);
+        return true;
+    }
+    i->own_follows = kmip_state_next_claim(&i->attributes, i->name);
+    i->kind = i->is_public && !is_identifier(i->name) ? STORED_KMIP_PUBLIC_NAME : STORED_KMIP_NAME;
+    return i->own_follows;
+}
+
+struct bytes kmip_claim_holder(struct bytes value)
+{
+    const bool valid = value.size == ID_SIZE || value.size == KMIP_SHARED_CLAIM;
+    return bytes_of(value.data, valid ? ID_SIZE : 0);
+}
+
 bool kmip_state_claims(struct bytes attributes, const char *name)
 {
-    for (char own[KMIP_STATE_CLAIM]; kmip_state_next_claim(&attributes, own);) {
-        if (strcmp(own, name) == 0) {
+    uint8_t common[ID_SIZE];
+    const bool is_own = kmip_state_common_claim(name, common);
+    for (struct kmip_claims i = { .attributes = attributes }; kmip_claims_next(&i);) {
+        if (strcmp(i.name, name) == 0) {
             return true;
         }
+        i.own_follows = i.own_follows && is_own; /* saves two hashes */
     }
     return false;
 }

@@ -92,6 +92,11 @@ static void stored(struct bytes data)
               "KMIP records have an order");
     fuzz_must(kmip_state_may_follow(data, data), "a protected KMIP record cannot be saved again");
     (void)kmip_state_may_follow(first, second);
+    for (struct kmip_claims i = { .attributes = attributes }; kmip_claims_next(&i);) {
+        uint8_t common[ID_SIZE];
+        fuzz_must(kmip_state_common_claim(i.name, common) || i.own_follows,
+                  "an own claim leads to its common one");
+    }
     for (char name[KMIP_STATE_CLAIM]; kmip_state_next_claim(&attributes, name);) {
         fuzz_must(strlen(name) < data.size, "a name is part of its record");
     }

@@ -56,8 +56,9 @@ static enum err answer_object(const struct kmip_record *k, struct answer *a)
 {
     uint8_t id[ID_SIZE];
     if (k->kind != STORED_KMIP_STATE) {
-        REQUIRE(k->value.size == ID_SIZE, ERR_NOTFOUND);
-        return answer_copy(a, buf_bytes(&k->value));
+        const struct bytes holder = kmip_claim_holder(buf_bytes(&k->value));
+        REQUIRE(holder.size == ID_SIZE, ERR_NOTFOUND);
+        return answer_copy(a, holder);
     }
     REQUIRE(hex_to(k->name, id, ID_SIZE) == ERR_OK, ERR_NOTFOUND);
     return answer_copy(a, bytes_of(id, ID_SIZE));
@@ -94,7 +95,7 @@ static enum err check_name(struct worker *w, const struct kmip_record *before, s
         return ERR_OK;
     }
     TRY(read_successor(w, before, &after));
-    REQUIRE(after.value.size == ID_SIZE, ERR_KEY_PROTECTED);
+    REQUIRE(kmip_claim_holder(buf_bytes(&after.value)).size == ID_SIZE, ERR_KEY_PROTECTED);
     return answer_object(&after, a);
 }
 
