@@ -60,6 +60,8 @@ uint64_t restore_select_object(const char *names,
                                struct bytes attributes);
 /* Extends each name's selection to all objects that belong to the selected key or version. */
 void restore_select_keys(const struct restore_plan *p);
+/* Words the refusal of a name that several KMIP applications have. */
+bool restore_select_ambiguous(const struct restore_plan *p, char *out, size_t size);
 /* Finds the first name that selects nothing to restore. */
 bool restore_select_unmatched(const struct restore_plan *p, struct bytes *name);
 

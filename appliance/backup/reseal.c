@@ -208,6 +208,8 @@ static void on_changed(void *arg)
         if (e != ERR_OK) {
             restore_end(x, e, NULL);
         }
+    } else if (restore_select_ambiguous(&x->plan, x->text, sizeof x->text)) {
+        restore_end(x, ERR_USAGE, NULL);
     } else if (restore_select_unmatched(&x->plan, &name)) {
         (void)snprintf(x->text, sizeof x->text,
                        "the backup has no destroyed object with the label or id '%.*s' in "

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Resolves the names of `backup restore --key` to the objects of a backup. */
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 
 #include "appliance/backup/plan.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -100,10 +102,23 @@ static void select_members(const struct plan_side *side, const struct inventory_
     }
 }
 
+/* A KMIP name that was shared selects the objects with their own claims to it. */
+static void select_own_claims(const struct plan_side *side)
+{
+    for (size_t i = 0; i < side->inventory.count; i++) {
+        const struct inventory_item *own = &side->inventory.item[i];
+        const struct inventory_item *common = inventory_common_claim(&side->inventory, own);
+        if (common != NULL && inventory_is_shared_claim(common)) {
+            plan_object_of(side, own)->names |= plan_object_of(side, common)->names;
+        }
+    }
+}
+
 void restore_select_keys(const struct restore_plan *p)
 {
     const struct inventory *v = &p->backup.inventory;
     select_versions(p);
+    select_own_claims(&p->backup);
     select_subjects(&p->backup);
     for (size_t i = 0; i < v->count; i++) {
         if (v->item[i].head == &v->item[i]) {
@@ -111,6 +126,46 @@ void restore_select_keys(const struct restore_plan *p)
         }
     }
     select_subjects(&p->backup);
+}
+
+static bool list_holders(const struct inventory *v,
+                         const struct inventory_item *common,
+                         char *out,
+                         size_t size)
+{
+    char hex[2 * ID_SIZE + 1];
+    unsigned count = 0;
+    size_t used = (size_t)snprintf(out, size,
+                                   "several KMIP applications have the name '%.64s', so nothing "
+                                   "was changed; select an object by its id:",
+                                   common->name);
+    for (const struct inventory_item *i = v->item; i < v->item + v->count; i++) {
+        const bool holds = i == common || (inventory_common_claim(v, i) == common &&
+                                           !id_equal(i->value.data, common->value.data));
+        if (holds && inventory_find(v, i->value.data) != NULL) {
+            used = MIN(used, size - 1);
+            used += (size_t)snprintf(out + used, size - used, " %s",
+                                     hex_from(bytes_of(i->value.data, ID_SIZE), hex));
+            count++;
+        }
+    }
+    if (count < 2) {
+        out[0] = '\0';
+    }
+    return count > 1;
+}
+
+bool restore_select_ambiguous(const struct restore_plan *p, char *out, size_t size)
+{
+    const struct inventory *v = &p->backup.inventory;
+    for (size_t i = 0; i < v->count && p->names != NULL; i++) {
+        const struct inventory_item *item = &v->item[i];
+        if (inventory_is_shared_claim(item) && plan_object_of(&p->backup, item)->names != 0 &&
+            list_holders(v, item, out, size)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool restore_select_unmatched(const struct restore_plan *p, struct bytes *name)

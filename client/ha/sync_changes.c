@@ -134,10 +134,9 @@ static enum err follow_state(struct missed_change *x,
 {
     BUF_SCOPED attributes = { 0 };
     struct stored_name subject;
-    struct bytes names = kmip_state_attributes(value), links = names;
-    for (char name[KMIP_STATE_CLAIM]; kmip_state_next_claim(&names, name);) {
-        TRY(visit_name(x, STORED_KMIP_NAME, name));
-        TRY(visit_name(x, STORED_KMIP_PUBLIC_NAME, name));
+    struct bytes links = kmip_state_attributes(value);
+    for (struct kmip_claims i = { .attributes = links }; kmip_claims_next(&i);) {
+        TRY(visit_name(x, i.kind, i.name));
     }
     for (struct ttlv t; ttlv_next(&links, &t);) {
         TRY(visit_identifier(x, ttlv_find(ttlv_find(t, TAG_ATTRIBUTE_VALUE), TAG_LINKED_ID).value));

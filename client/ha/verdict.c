@@ -213,8 +213,8 @@ static enum err has_released(struct ha_group *g,
     judge_record(g, &x, &state);
     struct bytes rest = kmip_state_attributes(copy_of(&x, x.holders & ~(unsigned)state.behind));
     *out = rest.size > 0;
-    for (char text[KMIP_STATE_CLAIM]; *out && kmip_state_next_claim(&rest, text);) {
-        stored_record_id(bytes_of_text(stored_row(name->kind)->space), bytes_of_text(text), id);
+    for (struct kmip_claims i = { .attributes = rest }; *out && kmip_claims_next(&i);) {
+        stored_record_id(bytes_of_text(stored_row(name->kind)->space), bytes_of_text(i.name), id);
         *out = !id_equal(id, name->id);
     }
     return ERR_OK;
@@ -226,15 +226,18 @@ static enum err judge_name(struct ha_group *g,
                            const struct ha_copies *x,
                            struct ha_difference *r)
 {
-    unsigned claiming = 0;
+    unsigned claiming = 0, sharing = 0;
     HA_EACH_OF (g, x->holders, m) {
         bool released = false;
+        sharing |= copy_of(x, m->bit).size == KMIP_SHARED_CLAIM ? m->bit : 0;
         TRY(has_released(g, present, copy_of(x, m->bit), r, &released));
         if (!released) {
             claiming |= m->bit;
         }
     }
-    if (claiming != 0 && holders_of(g, x, copy_of(x, claiming)) == claiming) {
+    if (sharing != 0) { /* a name that is shared stays so */
+        set_outdated(r, x->holders & ~sharing, HA_DIFFERS);
+    } else if (claiming != 0 && holders_of(g, x, copy_of(x, claiming)) == claiming) {
         set_outdated(r, x->holders & ~claiming, HA_DIFFERS);
     } else {
         judge_record(g, x, r);

@@ -54,6 +54,8 @@ enum err named_copy_filter(struct named_copy *x, struct inventory *v)
     for (size_t i = 0; i < v->count; i++) {
         if (!copy_includes(&v->item[i])) {
             v->item[i].tag |= NAMED_IGNORED;
+        } else if (inventory_is_shared_claim(&v->item[i])) {
+            v->item[i].tag &= ~(unsigned)NAMED_IGNORED;
         }
     }
     return ERR_OK;

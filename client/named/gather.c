@@ -139,11 +139,9 @@ static enum err fetch_kmip(struct gathering *g, const uint8_t *id)
 {
     char hex[2 * ID_SIZE + 1];
     TRY(fetch_record(g, STORED_KMIP_STATE, bytes_of_text(hex_from(bytes_of(id, ID_SIZE), hex))));
-    struct bytes attributes = kmip_state_attributes(buf_bytes(&last_item(g)->value));
-    for (char text[KMIP_STATE_CLAIM]; kmip_state_next_claim(&attributes, text);) {
-        const struct bytes name = bytes_of_text(text);
-        TRY(unless_absent(fetch_claim(g, STORED_KMIP_NAME, name, id)));
-        TRY(unless_absent(fetch_claim(g, STORED_KMIP_PUBLIC_NAME, name, id)));
+    struct kmip_claims i = { .attributes = kmip_state_attributes(buf_bytes(&last_item(g)->value)) };
+    while (kmip_claims_next(&i)) {
+        TRY(unless_absent(fetch_claim(g, i.kind, bytes_of_text(i.name), id)));
     }
     return ERR_OK;
 }

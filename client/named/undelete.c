@@ -11,6 +11,7 @@
 #include "client/search.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
+#include "proto/stored/kmip_state.h"
 
 void undeletion_drop(struct undeletion *u)
 {
@@ -125,6 +126,16 @@ static enum err select_named(struct undeletion *u, const char *name)
 
 /* -- conflicts with live objects -- */
 
+static bool has_own_claim(const struct inventory_item *common)
+{
+    for (const struct inventory_item *i = common->head; i != NULL; i = i->next) {
+        if (kmip_state_is_own_claim(i->name, common->id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Deselects an object that is back already. A live record is newer than a deleted one. */
 static enum err check_id(const struct undeletion *u, const struct inventory_item *item)
 {
@@ -150,7 +161,8 @@ static enum err check_id(const struct undeletion *u, const struct inventory_item
     o->is_back = true;
     o->has_newer_state =
         restriction_is_behind(restriction_of(buf_bytes(&attributes)), item->restriction);
-    if (item->kind == STORED_KMIP_NAME || item->kind == STORED_KMIP_PUBLIC_NAME) {
+    if ((item->kind == STORED_KMIP_NAME || item->kind == STORED_KMIP_PUBLIC_NAME) &&
+        !has_own_claim(item)) {
         u->warn(u->arg,
                 "a KMIP name of this key was taken meanwhile: use the key's Unique Identifier");
     }

@@ -4,6 +4,7 @@
 
 #include "client/base/text.h"
 #include "client/named/arrival.h"
+#include "client/named/kmip_names.h"
 #include "client/named/target.h"
 #include "client/named/undelete.h"
 #include "client/transaction.h"
@@ -172,6 +173,17 @@ static enum err return_selected(struct undeletion *u)
     return return_item(u, u->head);
 }
 
+/* Another owner has taken the KMIP name, while the key's own claim to it returns. */
+static enum err share_name(const struct undeletion *u, const struct inventory_item *common)
+{
+    for (const struct inventory_item *i = common->head; i != NULL; i = i->next) {
+        if (is_selected(u, i) && kmip_state_is_own_claim(i->name, common->id)) {
+            return named_kmip_share(&u->store, common->kind, common->name);
+        }
+    }
+    return ERR_OK;
+}
+
 static enum err build(void *arg)
 {
     struct undeletion *u = arg;
@@ -185,6 +197,7 @@ static enum err build(void *arg)
         const struct deleted_object *o = deleted_of(&u->set, item);
         if (o->is_back) {
             TRY(transaction_require(&u->store, item->id, true));
+            TRY(share_name(u, item));
         }
         if (o->has_newer_state) {
             TRY(arrival_ensure_state(&u->store, item->id, item->restriction));

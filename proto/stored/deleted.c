@@ -10,6 +10,7 @@
 #include "proto/key/container.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
+#include "proto/stored/kmip_state.h"
 
 void deleted_set_drop(struct deleted_set *d)
 {
@@ -359,6 +360,17 @@ static enum match match_of(const struct inventory_item *item,
     return MATCH_NONE;
 }
 
+/* Only the first application to use a KMIP name gets it as a label. */
+static bool claims_name(const struct inventory_item *item, const char *name)
+{
+    uint8_t common[ID_SIZE];
+    if (item->kind != STORED_KMIP_NAME || item->head == item) {
+        return false;
+    }
+    stored_record_id(bytes_of_text(stored_row(item->kind)->space), bytes_of_text(name), common);
+    return kmip_state_is_own_claim(item->name, common);
+}
+
 static bool is_key_head(const struct inventory_item *item)
 {
     return inventory_is_key(item->head) || item->head->kind == STORED_KEY_STATE;
@@ -374,8 +386,9 @@ enum err deleted_set_find(const struct deleted_set *d,
     *out = *rival = NULL;
     TRY(make_pattern(name, &pattern));
     for (size_t i = d->v.count; i-- > 0;) {
-        struct inventory_item *item = &d->v.item[i];
-        const enum match match = match_of(item, name, pattern.item);
+        const bool claims = claims_name(&d->v.item[i], name);
+        struct inventory_item *item = claims ? d->v.item[i].head : &d->v.item[i];
+        const enum match match = claims ? MATCH_HEAD : match_of(item, name, pattern.item);
         if (match > best) {
             best = match;
             *out = item;

@@ -10,6 +10,7 @@
 #include "base/string_copy.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
+#include "proto/stored/kmip_state.h"
 
 /* A row of a sorted index. */
 struct entry {
@@ -201,6 +202,23 @@ bool inventory_subject(const struct inventory_item *item, uint8_t out[ID_SIZE])
     }
     memcpy(out, item->value.data, ID_SIZE);
     return true;
+}
+
+bool inventory_is_shared_claim(const struct inventory_item *item)
+{
+    return (item->kind == STORED_KMIP_NAME || item->kind == STORED_KMIP_PUBLIC_NAME) &&
+           item->value.size == KMIP_SHARED_CLAIM;
+}
+
+struct inventory_item *inventory_common_claim(const struct inventory *v,
+                                              const struct inventory_item *item)
+{
+    uint8_t id[ID_SIZE];
+    if (item->kind == STORED_KMIP_STATE || !inventory_subject(item, id) ||
+        !kmip_state_common_claim(item->name, id)) {
+        return NULL;
+    }
+    return inventory_find(v, id);
 }
 
 static void attach(struct inventory_item *item, const struct inventory_item *to)

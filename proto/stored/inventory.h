@@ -76,5 +76,10 @@ struct inventory_item *inventory_find_named(const struct inventory *v,
                                             uint32_t *version);
 /* Gets the id of the object that a KMIP record refers to. Returns false for any other item. */
 bool inventory_subject(const struct inventory_item *item, uint8_t out[ID_SIZE]);
+/* Whether it is the claim of a KMIP name that several owners use. It has no subject. */
+bool inventory_is_shared_claim(const struct inventory_item *item);
+/* If the item is an owner's own claim, the common claim of that name, or else NULL. */
+struct inventory_item *inventory_common_claim(const struct inventory *v,
+                                              const struct inventory_item *item);
 
 #endif

@@ -49,9 +49,25 @@ static void filter_kinds(struct copy_plan *p)
     }
 }
 
+/* A shared claim goes with every object that has its name (gateway/kmip/names.h). */
+static void select_shared_claims(const struct inventory *v)
+{
+    for (struct inventory_item *item = v->item; item < v->item + v->count; item++) {
+        const bool is_shared = inventory_is_shared_claim(item);
+        struct inventory_item *common =
+            is_shared ? inventory_find(v, item->id) : inventory_common_claim(v, item);
+        const struct inventory_item *user = is_shared ? inventory_find(v, item->value.data) : item;
+        if (common != NULL && inventory_is_shared_claim(common) && user != NULL &&
+            copy_includes(user)) {
+            common->marks &= ~(unsigned)INVENTORY_UNSELECTED;
+        }
+    }
+}
+
 enum err copy_plan_filter(struct copy_plan *p)
 {
     planner_reset(p);
+    select_shared_claims(p->source);
     filter_kinds(p);
     return p->error;
 }
@@ -221,7 +237,7 @@ static bool is_orphan(struct copy_plan *p, const struct inventory_item *item)
 {
     uint8_t subject[ID_SIZE];
     if (!inventory_subject(item, subject)) {
-        return is_kmip_name(item);
+        return is_kmip_name(item) && !inventory_is_shared_claim(item);
     }
     if (item->kind == STORED_KMIP_STATE && inventory_find(p->source, subject) == NULL) {
         return kmip_revocation_of(planner_value(p, item)) == REVOKED_NEVER;
@@ -267,6 +283,46 @@ static bool returns_revoked(struct copy_plan *p,
            planner_own(p, subject) == NULL;
 }
 
+/* Whether the name's incoming holder brings its own claim, which the target's holder lacks. */
+static bool brings_own_claim(struct copy_plan *p,
+                             const struct inventory_item *name,
+                             const uint8_t holder[ID_SIZE])
+{
+    char own[KMIP_STATE_CLAIM];
+    uint8_t id[ID_SIZE];
+    kmip_state_id(name->value.data, id);
+    if (!is_copied(p, id)) {
+        return false;
+    }
+    const struct bytes state =
+        kmip_state_attributes(planner_value(p, inventory_find(p->source, id)));
+    kmip_state_own_claim(name->kind, name->name, kmip_state_value(state, KMIP_STATE_OWNER).value,
+                         own);
+    stored_record_id(bytes_of_text(stored_row(name->kind)->space), bytes_of_text(own), id);
+    return is_copied(p, id) && has_given_up(p, holder, own);
+}
+
+/* A name that has a holder keeps it. One that either side shares, or that another owner's object
+ * brings, is shared from then on (gateway/kmip/names.h). */
+static void merge_name(struct copy_plan *p, struct copy_step s, struct bytes own)
+{
+    uint8_t value[KMIP_SHARED_CLAIM] = { [ID_SIZE] = 1 }, id[ID_SIZE];
+    const uint8_t *incoming = s.item->value.data;
+    const bool is_free = is_free_name(p, s.item, kmip_claim_holder(own));
+    bool shared = own.size == KMIP_SHARED_CLAIM || inventory_is_shared_claim(s.item);
+    memcpy(value, is_free ? incoming : own.data, ID_SIZE);
+    if (!id_equal(value, incoming) && is_copied(p, incoming)) {
+        const struct inventory_item *common =
+            kmip_state_common_claim(s.item->name, id) ? planner_own_record(p, id) : NULL;
+        if (brings_own_claim(p, s.item, value)) {
+            shared = true;
+        } else if (common == NULL || !bytes_equal(buf_bytes(&common->value), own)) {
+            report_kept(p, s.item); /* once for both claims */
+        }
+    }
+    planner_add_record(p, s, bytes_of(value, shared ? KMIP_SHARED_CLAIM : ID_SIZE));
+}
+
 static void merge_record(struct copy_plan *p, struct inventory_item *item)
 {
     const struct copy_step s = { .item = item, .own = planner_own_record(p, item->id) };
@@ -274,8 +330,9 @@ static void merge_record(struct copy_plan *p, struct inventory_item *item)
     if (bytes_equal(incoming, own)) {
         return;
     }
-    if ((item->kind == STORED_KMIP_STATE && planner_takes_state(p, incoming, own)) ||
-        (is_kmip_name(item) && is_free_name(p, item, own))) {
+    if (is_kmip_name(item)) {
+        merge_name(p, s, own);
+    } else if (item->kind == STORED_KMIP_STATE && planner_takes_state(p, incoming, own)) {
         planner_add_record(p, s, incoming);
     } else if (returns_revoked(p, item, own)) {
         planner_note(p, COPY_STAYS_REVOKED, item, kmip_revocation_of(own));
