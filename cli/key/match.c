@@ -450,6 +450,7 @@ static enum err key_match_find(struct cli *s,
         m->name = s->argument[1];
     }
     const uint64_t wanted = m->class[0];
+    TRY(key_kmip_check_unique(s, &(struct record_store){ c, id }, m->name));
     enum err e = look_up(&l);
     if (e == ERR_OK && m->count == 0 && (m->or_public || m->or_certificate)) {
         m->class[0] = m->or_public ? CKO_PUBLIC_KEY : CKO_CERTIFICATE;

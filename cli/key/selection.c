@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "cli/key/kmip_name.h"
 #include "cli/key/owner.h"
 #include "client/named/destroy.h"
 #include "client/named/shared.h"
@@ -48,7 +49,8 @@ enum err key_select(struct cli *s,
         memcpy(name, label.name.data, label.name.size);
         const enum err e = named_gather_key(store, name, label.version, v);
         if (e != ERR_NOTFOUND && e != ERR_KEY_VERSION && e != ERR_BAD_CONTENT) {
-            return cli_checked(s, e);
+            TRY(cli_checked(s, e));
+            return key_kmip_check_unique(s, store, name);
         }
         inventory_drop(v);
     }

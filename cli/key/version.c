@@ -7,6 +7,7 @@
 
 #include "base/parse.h"
 #include "base/shell_word.h"
+#include "cli/key/kmip_name.h"
 #include "client/base/text.h"
 #include "client/named/key.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -29,6 +30,7 @@ enum err key_named_find(struct cli *s,
         return ERR_OK; /* no record is readable (as KRSO, or with this name); try ordinary keys */
     }
     if (e == ERR_OK) {
+        TRY(key_kmip_check_unique(s, &(struct record_store){ c, id }, name));
         e = (enum err)ringkeep_named_get(c, id, name, RECORD_CONFIRM, out);
     }
     if (e == ERR_OK || e == ERR_NOTFOUND) {
