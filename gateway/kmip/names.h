@@ -11,7 +11,7 @@
  *
  * An application's object gets both, so that it has its name wherever and whenever it returns. If
  * a neighbor holds the common claim, it gets only the own one, and the common claim becomes shared:
- * the byte 1 follows the id. A shared claim is never changed or deleted, and goes with a copy of
+ * the byte 1 follows the id. No gateway changes or deletes such a claim. It goes with a copy of
  * any object that has its name. It keeps the name of a first holder that has no own claim, and
  * tells commands to look for several holders. Release 1.0.0 knows only common claims, and fails at
  * a shared one, where it would otherwise tell a database that its key is missing. */
