@@ -86,7 +86,8 @@ class Application:
             assert self.kmip.get(uid).value.hex() == value
 
     def ambiguous(self, name):
-        assert "owners have this name" in str(failure(lambda: self.locate(name)))
+        for call in lambda: self.locate(name), lambda: self.kmip.create(AES, 256, name=name):
+            assert "owners have this name" in str(failure(call))
 
     def races(self, name, neighbor):
         """Two applications create one name at two gateways each. Each application gets it once."""

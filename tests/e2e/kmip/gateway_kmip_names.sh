@@ -48,14 +48,14 @@ t "a backup is taken" backup first
 exported() { ringkeep-export list first --share shares/share-1.txt --keyring one --pin-file "$(pin demo)" "$@"; }
 t "ringkeep-export refuses a name of several" lists_both 2 principal exported --key principal
 t "it refuses such an identifier" refused_text 2 'app:sales.*app:staff' exported --key 1
-t "it gives the second key a label of its own" refused_text 0 "disk\.$(id_of staff.disk)" exported --key "$(id_of staff.disk)"
+t "it gives the second key a label of its own" refused_text 0 "principal\.$(id_of staff.principal)" exported --key "$(id_of staff.principal)"
 
 t "a name outlasts its first holder" eval 'erase sales.disk && names staff:finds:disk sales:lacks:disk'
 t "a command takes the name of one application" refused_text 0 "$(id_of staff.disk)" key show disk
 t "undeletion refuses the name of two deleted keys" eval 'erase staff.disk && lists_both 2 disk key undelete disk'
 t "both return with it" eval 'key undelete "$(id_of staff.disk)" && key undelete disk && names {sales,staff}:finds:disk'
 t "a neighbor takes a deleted key's name" eval 'erase staff.alone && names sales:register:alone'
-t "the key returns beside the neighbor's" eval 'key undelete "$(id_of staff.alone)" && names {sales,staff}:finds:alone'
+t "the key returns beside the neighbor's" eval 'key undelete "$(id_of staff.alone)" --label returned && names {sales,staff}:finds:alone'
 t "commands know that" lists_both 2 alone key show alone
 
 t "a restore refuses a name of several" lists_both 2 disk restore first --key disk
@@ -92,7 +92,7 @@ t "a gateway serves the group" serve_group
 t "the applications have their names there" names {sales,staff}:finds:{principal,old} {sales,staff}:{register,rekey,finds}:grouped
 KEYRING=three t "each keyring has them" lists_both 2 grouped key show grouped
 t "a section without isolation serves the keyring" section one no
-t "it picks none of several keys, and adds none" eval 'names sales:ambiguous:principal && refused_text 1 "owners have" names sales:taken:principal'
+t "it picks none of several keys, and adds none" names sales:ambiguous:principal
 t "it serves a name that only one object has by now" eval 'erase sales.late && names staff:finds:late staff:taken:late'
 t "an isolated client gets an application's names" eval 'section one yes && assign app:staff staff && names staff:{finds,rekey,finds}:principal staff:finds:old'
 e2e_finish

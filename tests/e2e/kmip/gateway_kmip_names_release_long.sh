@@ -40,7 +40,7 @@ t "it still fails once it has destroyed the first key" eval 'at_old sales:destro
 t "it does after a ReKey of each" eval 'at_new {sales,staff}:{rekey,finds}:principal && at_old {sales,staff}:fails:principal'
 undelete_beside() {
     local id
-    id=$(id_of staff.back) && key destroy "$id" --confirm "$id" && at_old sales:register:back && key undelete "$id"
+    id=$(id_of staff.back) && key destroy "$id" --confirm "$id" && at_old sales:register:back && key undelete "$id" --label returned
 }
 t "a key returns after the release has given its name away" eval 'at_new staff:register:back && undelete_beside && at_new {sales,staff}:finds:back'
 t "the release does not call it missing" at_old staff:fails:back
