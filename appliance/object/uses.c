@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #include "appliance/object/ref.h"
+#include "appliance/object/watched.h"
 #include "appliance/limits.h"
 #include "keyring/store/deleted_space.h"
 #include "keyring/store/last_use.h"
@@ -324,6 +325,10 @@ static void take_note(struct request *r, unsigned kind, struct bytes object_id)
 void op_uses(struct request *r)
 {
     const Ringkeep__Uses *m = r->message;
+    if (m->gateway || m->has_schedule) {
+        op_watch(r);
+        return;
+    }
     if (m->has_used) {
         take_note(r, LAST_USE_SERVED, wire_bytes(m->used));
         return;

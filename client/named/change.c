@@ -9,6 +9,7 @@
 #include "base/random.h"
 #include "client/base/limits.h"
 #include "client/base/text.h"
+#include "client/named/watch.h"
 #include "client/transaction.h"
 
 uint64_t named_now_s(void)
@@ -200,5 +201,6 @@ enum err named_change_run(struct named_change *x,
     client_grant_end(&x->grant);
     inventory_drop(&x->selected);
     TRY(e);
+    (void)watch_rotation(&x->store, &k);
     return named_move_to_heap(&k, out);
 }

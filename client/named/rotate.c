@@ -13,6 +13,7 @@
 #include "client/named/import.h"
 #include "client/named/restrict.h"
 #include "client/named/revocation.h"
+#include "client/named/watch.h"
 #include "client/transaction.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -273,6 +274,7 @@ int ringkeep_named_rotate(struct ringkeep_client *c,
 struct schedule {
     struct record_store store;
     unsigned rotated;
+    bool unheard; /* so that an outage delays the pass only once */
     enum err error;
     char text[TEXT_SIZE];
 };
@@ -286,6 +288,9 @@ static bool rotate_if_due(void *arg, const struct ringkeep_record *record)
     enum err e = named_load(&s->store, record->name, 0, &k);
     if (e == ERR_OK && is_due(&k)) {
         e = named_change_run(&x, try_rotation, NULL);
+    }
+    if (!r.rotated && !s->unheard) {
+        s->unheard = !watch_rotation(&s->store, &k);
     }
     if (r.rotated) {
         s->rotated++;

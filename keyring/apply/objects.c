@@ -259,6 +259,7 @@ static enum err replace_object(struct apply *a,
     apply_rollover_forget(a, keyring, wire_bytes(old->blob));
     memcpy(a->out->object_ids[0], object->object_id.data, ID_SIZE);
     TRY(store_txn_delete(a->t, STORE_HANDLES, rows_key_bytes(&handle_key)));
+    TRY(apply_row_forget(a, STORE_ROTATIONS, rows_key_bytes(&handle_key)));
     TRY(tags_remove(a->t, create->keyring_id.data, old->handle));
     TRY(apply_uses_forget(a, wire_bytes(create->keyring_id), old->handle));
     TRY(note_change(a, create->keyring_id, object->object_id, old->handle, 0, was_private));
@@ -540,6 +541,7 @@ enum err apply_object_destroy(struct apply *a, const struct Ringkeep__Command *c
     TRY(apply_deleted_dispose(a, keyring, destroy, old));
     TRY(store_txn_delete(a->t, STORE_OBJECTS, rows_key_bytes(&key)));
     TRY(store_txn_delete(a->t, STORE_HANDLES, rows_key_bytes(&handle_key)));
+    TRY(apply_row_forget(a, STORE_ROTATIONS, rows_key_bytes(&handle_key)));
     TRY(tags_remove(a->t, destroy->keyring_id.data, old->handle));
     TRY(apply_tombstone_destroy(a, destroy, old, number));
     if (destroy->has_destroyer) {

@@ -100,6 +100,8 @@ void sample_keyring_end(struct buf *out, struct sample *s, unsigned keyring, boo
 void sample_client_put(struct buf *out, struct sample *s, unsigned client, const char *name);
 void sample_client_revoke(struct buf *out, struct sample *s, unsigned client);
 void sample_assign(struct buf *out, struct sample *s, unsigned keyring, unsigned client);
+void sample_gateway_put(struct buf *out, struct sample *s, unsigned client);
+void sample_rotation_put(struct buf *out, struct sample *s, unsigned keyring, uint64_t handle);
 void sample_unassign(struct buf *out, struct sample *s, unsigned keyring, unsigned client);
 /* Creates the token objects first .. first + count - 1. `count` is 1 or 2. */
 void sample_objects_create(

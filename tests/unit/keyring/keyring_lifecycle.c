@@ -97,6 +97,15 @@ static void fill(void)
     cr_assert_eq(rows_put(source.txn, STORE_DROPS, DROPS_OF_CLUSTER,
                           &(Ringkeep__DropsRow)RINGKEEP__DROPS_ROW__INIT),
                  ERR_OK);
+    uint8_t watched[ID_SIZE];
+    sample_id(watched, 'K', 1);
+    const struct rows_key rotation = rows_key_number(bytes_of(watched, ID_SIZE), 1);
+    cr_assert_eq(
+        store_txn_put(source.txn, STORE_ROTATIONS, rows_key_bytes(&rotation), bytes_of(watched, 8)),
+        ERR_OK);
+    cr_assert_eq(store_txn_put(source.txn, STORE_GATEWAYS, bytes_of_text("gateway"),
+                               bytes_of_text("the hash of a client's key: 32 B")),
+                 ERR_OK);
     DO(findings_mark, "mtk", false, "alice");
     sample_request(&source.sample, 1, 1, source.index);
     DO(affinity_put, "north");

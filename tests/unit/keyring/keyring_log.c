@@ -649,6 +649,8 @@ ENTRY(space_keyring, RECOVERED(EDIT(edit_small, sample_keyring_put(o, s, 110, "s
 ENTRY(space_job, RECOVERED(EDIT(edit_large, sample_objects_create(o, s, 110, 1, 1))))
 ENTRY(space_job_done, RECOVERED(EDIT(edit_tied, sample_object_destroy(o, s, 110, 1))))
 ENTRY(drops_audited, RECOVERED(sample_drops_audited(o, s)))
+ENTRY(gateway_put, RECOVERED(sample_gateway_put(o, s, 3)))
+ENTRY(rotation_put, RECOVERED(sample_rotation_put(o, s, 110, 1)))
 
 static void (*const more[])(struct buf *, struct sample *) = {
 #include "tests/unit/keyring/keyring_log.def"
