@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Periodic tasks: checking each mount's login, reporting refused attempts, scheduled rotation,
- * removing expired credentials, updating KMIP's index and applications, and warning of unreadable
- * KMIP keys. Every gateway runs them; the cluster's conditional writes make that safe. */
+/* Periodic tasks: checking each mount's login, announcing the gateway, reporting refused attempts,
+ * scheduled rotation, removing expired credentials, updating KMIP's index and applications, and
+ * warning of unreadable KMIP keys. Every gateway runs them; the cluster's conditional writes make
+ * that safe. */
 #include <stdlib.h>
 
 #include "base/log.h"
+#include "client/named/watch.h"
 #include "client/use_notes.h"
 #include "gateway/auth/auth.h"
 #include "gateway/kmip/admin.h"
@@ -12,6 +14,8 @@
 #include "gateway/kmip/unreadable.h"
 #include "gateway/limits.h"
 #include "gateway/services.h"
+
+#define ANNOUNCE_RETRY_MS 10000u
 
 struct task {
     uv_timer_t timer;
@@ -26,7 +30,7 @@ struct task {
 };
 
 struct upkeep {
-    struct task tasks[2 * LIMIT_GATEWAY_MOUNTS + 3];
+    struct task tasks[3 * LIMIT_GATEWAY_MOUNTS + 3];
     size_t count;
 };
 
@@ -36,6 +40,24 @@ static void check_login(void *arg)
     if (gateway_mount_check(t->mount) == ERR_OK) {
         use_notes_flush(t->mount->client);
     }
+}
+
+/* It repeats, because an upgraded or restored cluster does not know its gateways yet. */
+static void announce(void *arg)
+{
+    struct task *t = arg;
+    const struct gateway_mount *m = t->mount;
+    t->pause_ms = LIMIT_GATEWAY_CHECK_MS;
+    if (!m->healthy) {
+        return;
+    }
+    const enum err e = watch_gateway(&(struct record_store){ m->client, m->keyring_id });
+    if (e == ERR_FULL) {
+        log_warn("mount %s: 'ringkeep status' cannot watch another gateway: revoke the clients of "
+                 "retired ones",
+                 m->config->name);
+    }
+    t->pause_ms = e == ERR_OK || e == ERR_FULL ? LIMIT_GATEWAY_UPKEEP_MS : ANNOUNCE_RETRY_MS;
 }
 
 static void maintain(void *arg)
@@ -158,6 +180,8 @@ static enum err open_upkeep(struct gateway *g, void **out)
     for (struct gateway_mount *m = g->mounts; m < g->mounts + g->mount_count; m++) {
         start(&u->tasks[u->count++],
               (struct task){ .gateway = g, .mount = m, .pool = g->lookups, .work = check_login });
+        start(&u->tasks[u->count++],
+              (struct task){ .gateway = g, .mount = m, .pool = g->work, .work = announce });
         if (strcmp(m->config->name, g->config->kmip.mount) == 0) {
             start(&u->tasks[u->count++],
                   (struct task){

@@ -510,6 +510,7 @@ void status_put_next(struct admin_request *r, const struct status_tally *t)
     }
     admin_audit_put_next(r);
     checklist_put_next(r);
+    checklist_put_next_watched(r);
     if (r->who->by_console) {
         admin_text(r, "advice", "follows");
     }

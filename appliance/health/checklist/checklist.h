@@ -6,7 +6,8 @@
  * concern all members. facts.c builds this member's facts with the examine_*.c files, and survey.c
  * keeps each member's last answer. The judge_*.c files turn the answers and the store into one
  * verdict for each check. report.c shows the verdicts for `status --production`, accept.c records
- * those that the PO accepts, and lapses.c tells plain `status` of a protection that has gone. */
+ * those that the PO accepts, and lapses.c tells plain `status` of a protection that has gone,
+ * as watch.c does of a gateway that has gone and of an overdue rotation. */
 #ifndef RINGKEEP_APPLIANCE_HEALTH_CHECKLIST_CHECKLIST_H
 #define RINGKEEP_APPLIANCE_HEALTH_CHECKLIST_CHECKLIST_H
 
@@ -27,6 +28,10 @@ unsigned checklist_lapses(const struct appliance *a);
 /* Adds a field `next` for each of them. */
 struct admin_request;
 void checklist_put_next(struct admin_request *r);
+/* Adds a step for the gateways that have gone, and one for overdue rotations. */
+void checklist_put_next_watched(struct admin_request *r);
+/* Returns "connected", "gone" or "unknown". */
+const char *checklist_gateway_presence(const struct appliance *a, const char *name);
 /* Adds a notice that names the members whose automatic unsealing needs the new password. */
 void checklist_put_new_co_password(struct admin_request *r, bool is_reset);
 

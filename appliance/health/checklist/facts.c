@@ -190,10 +190,10 @@ enum err facts_encode(struct checklist *c, enum facts_query query, struct buf *o
         m.problem = problem;
         const uint64_t probe_age_ms = examine_backups_again(a);
         m.age_ms = MAX(m.age_ms, probe_age_ms);
-        gateways_list_connected(a, &gateways);
-        m.has_gateways = gateways.complete;
-        m.gateways = wire_array(gateways.id[0], gateways.count * sizeof gateways.id[0]);
     }
+    gateways_list_connected(c, &gateways);
+    m.has_gateways = gateways.complete;
+    m.gateways = wire_array(gateways.id[0], gateways.count * sizeof gateways.id[0]);
     return message_pack(out, &m, LIMIT_FRAME_ADMIN);
 }
 
@@ -216,6 +216,7 @@ enum err facts_decode(struct bytes answer, struct surveyed *s)
     REQUIRE(m->age_ms < s->asked_ms && m->wall_s < INT64_MAX / 2, ERR_MALFORMED);
     TRY(policy_change_decode_set(wire_bytes(m->policies), &f->policies));
     take_remarks(m, f);
+    take_gateways(m, &f->gateways);
     (void)snprintf(f->scrape_target, sizeof f->scrape_target, "%s",
                    m->scrape_target == NULL ? "" : m->scrape_target);
     f->classes = m->audit_classes;
@@ -226,7 +227,6 @@ enum err facts_decode(struct bytes answer, struct surveyed *s)
     s->facts_ms = s->asked_ms - m->age_ms;
     if (m->problem != NULL) {
         (void)snprintf(f->problem, sizeof f->problem, "%s", m->problem);
-        take_gateways(m, &f->gateways);
         s->health_ms = s->facts_ms;
         s->tried_ms = s->asked_ms;
     }

@@ -6,7 +6,7 @@
 
 #include "appliance/health/checklist/checklist.h"
 #include "appliance/task/task.h"
-#include "keyring/store/query.h"
+#include "keyring/store/watched.h"
 #include "proto/policy.h"
 
 #define CHECKLIST_ROUND_MS 2000u /* between two queries to a member */
@@ -55,8 +55,8 @@ struct facts {
     uint32_t mtk_location, backup_location; /* enum location; unknown unless it is volatile */
     int64_t ahead_min_s, ahead_max_s;       /* its clock minus ours lies between these */
     char scrape_target[LIMIT_ADDRESS];
-    char problem[STATUS_LINE];          /* from the last answer that included its health */
-    struct connected_gateways gateways; /* likewise */
+    char problem[STATUS_LINE]; /* from the last answer that included its health */
+    struct connected_gateways gateways;
 };
 
 /* A query for health also has the member try its log server and its backup directory. */
@@ -72,7 +72,23 @@ struct surveyed {
     struct facts facts;
 };
 
+struct watch { /* see watch.c */
+    struct watched_gateways known;
+    struct sighting {
+        bool connected;
+        uint64_t missed_ms; /* since when no member has had a connection from it, or 0 */
+    } seen[WATCHED_GATEWAYS];
+    struct rows_key next; /* of STORE_ROTATIONS */
+    struct overdue {
+        unsigned keys, keyrings;
+        uint64_t due_s;              /* the earliest, which is in the keyring `label` */
+        uint8_t keyring_id[ID_SIZE]; /* of the last one found */
+        char label[LIMIT_LABEL + 1];
+    } found, overdue; /* by the current pass, and by the last complete one */
+};
+
 struct checklist {
+    struct watch watch;
     struct task task;
     checklist_health health;
     uv_timer_t timer;
@@ -143,7 +159,8 @@ struct gateway_scan {
     bool overflowed;
 };
 bool gateway_is_name(const char *client);
-void gateways_list_connected(const struct appliance *a, struct connected_gateways *out);
+void gateways_list_connected(const struct checklist *c, struct connected_gateways *out);
+bool gateways_include(const struct connected_gateways *list, const uint8_t id[DIGEST_SIZE]);
 /* Notes a gateway, or one of its assignments. */
 void gateway_scan_client(struct gateway_scan *s,
                          const uint8_t id[DIGEST_SIZE],
@@ -152,6 +169,10 @@ void gateway_scan_client(struct gateway_scan *s,
 void gateway_scan_keyring(struct gateway_scan *s,
                           const uint8_t client[DIGEST_SIZE],
                           const uint8_t keyring_id[ID_SIZE]);
+
+/* -- watch.c -- */
+
+void watch_round(struct checklist *c);
 
 /* -- judge_clients.c -- */
 

@@ -22,7 +22,7 @@ bool gateway_is_name(const char *client)
 
 /* -- a member's connections -- */
 
-static bool is_listed(const struct connected_gateways *list, const uint8_t id[DIGEST_SIZE])
+bool gateways_include(const struct connected_gateways *list, const uint8_t id[DIGEST_SIZE])
 {
     for (unsigned i = 0; i < list->count; i++) {
         if (memcmp(list->id[i], id, DIGEST_SIZE) == 0) {
@@ -32,10 +32,22 @@ static bool is_listed(const struct connected_gateways *list, const uint8_t id[DI
     return false;
 }
 
+struct listing {
+    const struct watched_gateways *known;
+    struct connected_gateways *list;
+};
+
 static void note_connection(void *arg, const struct client *c)
 {
-    struct connected_gateways *list = arg;
-    if (!gateway_is_name(c->name) || is_listed(list, c->spki_hash)) {
+    const struct listing *l = arg;
+    struct connected_gateways *list = l->list;
+    bool wanted = gateway_is_name(c->name);
+    for (unsigned i = 0; i < l->known->count && !wanted; i++) {
+        const struct watched_gateway *g = &l->known->gateway[i];
+        wanted = memcmp(g->id, c->spki_hash, DIGEST_SIZE) == 0 ||
+                 memcmp(g->previous, c->spki_hash, DIGEST_SIZE) == 0;
+    }
+    if (!wanted || gateways_include(list, c->spki_hash)) {
         return;
     }
     if (list->count == CHECKLIST_GATEWAYS) {
@@ -45,11 +57,13 @@ static void note_connection(void *arg, const struct client *c)
     }
 }
 
-void gateways_list_connected(const struct appliance *a, struct connected_gateways *out)
+void gateways_list_connected(const struct checklist *c, struct connected_gateways *out)
 {
+    const struct appliance *a = c->task.a;
     *out = (struct connected_gateways){ .complete = true };
     if (a->clients != NULL) {
-        client_listener_each(a->clients, note_connection, out);
+        client_listener_each(a->clients, note_connection,
+                             &(struct listing){ &c->watch.known, out });
     }
 }
 
@@ -107,7 +121,8 @@ static enum presence presence_of(const struct evidence *e, const struct gateway 
             result = result == ABSENT ? UNANSWERED : result;
         } else if (!f->gateways.complete) {
             result = UNLISTED;
-        } else if (is_listed(&f->gateways, g->id) || is_listed(&f->gateways, g->previous)) {
+        } else if (gateways_include(&f->gateways, g->id) ||
+                   gateways_include(&f->gateways, g->previous)) {
             return PRESENT;
         }
     }

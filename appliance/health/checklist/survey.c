@@ -141,6 +141,7 @@ static void on_timer(uv_timer_t *timer)
     if (!cluster_is_member(c->task.a->cluster)) {
         return;
     }
+    watch_round(c);
     const unsigned count = list_members(c, members);
     for (unsigned i = 0; i < count; i++) {
         struct surveyed *s = slot_for(c, &members[i]);
