@@ -171,11 +171,13 @@ class Form {
    * The controls that a failure concerns.
    * @param {import("./api.js").Failure} failure
    */
-  blamed({ field: name, error }) {
+  blamed({ field: name, error, refused }) {
     const controls = [...this.inputs, ...this.secrets];
     const named = controls.filter(({ field }) => field.name === name);
     if (named.length > 0) return named;
     const declared = controls.filter(({ field }) => (field.errors || []).includes(error));
+    const wrong = declared.filter(({ field }) => field.name === refused); // every password declares the same errors
+    if (wrong.length > 0) return wrong;
     return declared.length === 0 && ["USAGE", "EXISTS", "NOTFOUND"].includes(error)
       ? this.inputs.filter(({ field, value }) => value && !field.choices && field.type !== "checkbox") : declared;
   }
