@@ -9,13 +9,14 @@
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "appliance/console/identity.h"
+#include "appliance/health/checklist/checklist.h"
 #include "appliance/keyring/keyring.h"
 #include "base/clock.h"
 #include "base/crypt/x509.h"
 #include "base/parse.h"
 #include "base/utc.h"
 #include "keyring/store/deleted_space.h"
-#include "keyring/store/query.h"
+#include "keyring/store/watched.h"
 
 #include <command.pb-c.h>
 
@@ -28,6 +29,7 @@
 struct walk {
     uint8_t next[X509_SPKI_HASH]; /* SPKI hash at which the scan resumes */
     bool of_keyring, applications;
+    bool only_gateways, no_gateways;
     uint8_t keyring_id[ID_SIZE];
     int64_t within_s; /* only certificates that expire within this time; 0 for all */
 };
@@ -164,7 +166,10 @@ static enum err take_application(struct admin_request *r,
 {
     struct summary keyrings = { .view = view };
     bool stop = false;
-    if (is_own_console(r->a, view, key, row->name)) {
+    const struct walk *w = r->state;
+    const bool is_gateway = watched_is_gateway(view, key.data, row) == ERR_OK;
+    if ((is_gateway ? w->no_gateways : w->only_gateways) ||
+        is_own_console(r->a, view, key, row->name)) {
         return ERR_OK;
     }
     TRY(query_each_assignment(view, key, summarize, &keyrings));
@@ -177,6 +182,9 @@ static enum err take_application(struct admin_request *r,
     admin_text(r, "keyrings", keyrings.text);
     put_expiry(r, remaining_s(r, row));
     admin_hex(r, "client", key);
+    if (is_gateway) {
+        admin_text(r, "presence", checklist_gateway_presence(r->a, row->name));
+    }
     admin_row_end(r);
     return ERR_OK;
 }
@@ -257,11 +265,23 @@ void admin_client_list(struct admin_request *r)
 
 void admin_app_list(struct admin_request *r)
 {
-    struct walk *w = admin_state(r, sizeof *w, NULL);
-    if (w != NULL) {
-        w->applications = true;
-        admin_read_barrier(r, begin_walk);
+    const char *kind = admin_argument(r, "kind");
+    if (kind != NULL && strcmp(kind, "kmip") == 0) {
+        admin_expiry_prepare(r, admin_expiry_list_kmip);
+        return;
     }
+    struct walk *w = admin_state(r, sizeof *w, NULL);
+    if (w == NULL) {
+        return;
+    }
+    w->applications = true;
+    w->only_gateways = kind != NULL && strcmp(kind, "gateway") == 0;
+    w->no_gateways = kind != NULL && strcmp(kind, "client") == 0;
+    if (kind != NULL && !w->only_gateways && !w->no_gateways) {
+        admin_fail(r, ERR_USAGE, "kind must be client, gateway or kmip");
+        return;
+    }
+    admin_read_barrier(r, begin_walk);
 }
 
 static void list_of_keyring(struct admin_request *r)

@@ -13,6 +13,7 @@
 #include "base/crypt/x509_facts.h"
 #include "base/parse.h"
 #include "base/utc.h"
+#include "proto/stored/kmip_state.h"
 
 #include <command.pb-c.h>
 
@@ -115,6 +116,47 @@ void admin_expiry_put(struct admin_request *r, const uint8_t keyring_id[ID_SIZE]
         admin_text(r, "subject", first->subject);
         admin_text(r, "names", first->names);
     }
+}
+
+/* -- for app list -- */
+
+/* An application has two certificates during a rotation. */
+static bool is_superseded(const struct stored_keyring *k, size_t at)
+{
+    const struct stored_cert *c = stored_list(k)[at];
+    for (size_t i = at + 1; i < stored_count(k); i++) {
+        if (strcmp(stored_list(k)[i]->label, c->label) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void admin_expiry_list_kmip(struct admin_request *r)
+{
+    const struct report *x = r->state;
+    char date[X509_DATE];
+    bool stop = false;
+    if (!x->is_current) {
+        admin_fail(r, ERR_BUSY, "the member is sealed, or still reading the stored certificates");
+        return;
+    }
+    for (const struct stored_keyring *k = x->keyring; k != NULL && !stop; k = k->next) {
+        for (size_t i = 0; i < stored_count(k) && !stop; i++) {
+            const struct stored_cert *c = stored_list(k)[i];
+            const struct rows_key key = rows_key_number(bytes_of(k->id, ID_SIZE), c->handle);
+            if (bytes_start_with(bytes_of_text(c->label), KMIP_CLIENT_LABEL) &&
+                admin_find_page(r, rows_key_bytes(&key), &stop) && !is_superseded(k, i)) {
+                admin_row_begin(r);
+                admin_text(r, "name", c->label + strlen(KMIP_CLIENT_LABEL));
+                admin_text(r, "keyrings", k->label);
+                admin_text(r, "certificate_ends", date_of(c->ends_s, date));
+                admin_hex(r, "client", rows_key_bytes(&key)); /* only a position, for `after` */
+                admin_row_end(r);
+            }
+        }
+    }
+    admin_done(r);
 }
 
 /* -- the report -- */

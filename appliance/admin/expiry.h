@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The stored certificates in the reply of `app show`. Loop thread. */
+/* The stored certificates in the replies of `app show` and `app list`. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_ADMIN_EXPIRY_H
 #define RINGKEEP_APPLIANCE_ADMIN_EXPIRY_H
 
@@ -12,5 +12,8 @@ void admin_expiry_prepare(struct admin_request *r, admin_cb next);
 void admin_expiry_put(struct admin_request *r, const uint8_t keyring_id[ID_SIZE]);
 /* Whether the reply has no space for another certificate. If so, it now says `more`. */
 bool admin_expiry_is_full(struct admin_request *r);
+/* Replies with the KMIP applications, whose certificates are public. Follows admin_expiry_prepare.
+ */
+void admin_expiry_list_kmip(struct admin_request *r);
 
 #endif

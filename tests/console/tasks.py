@@ -194,6 +194,41 @@ def transit_applications(page):
     same("the command removes the application, and the page remembers the keyring", cells("th"), ["billing"])
 
 
+def gateways(page):
+    def cells(table, selector="tr"):
+        return page.texts(f"[aria-label='{table}'] tbody {selector}")
+
+    sh("""kmip_setup gateway2 2 --pin-file "$(pin demo)" --kmip-pin-file "$(pin demo)" >/dev/null 2>&1 && gateway_start gateway2 &&
+          AT=gateway2 app add orders-db --fetch-keys && AT=gateway2 app rotate orders-db""")
+    wait("the gateway", lambda: page.go("applications") or "connected" in "".join(cells("Gateways")))
+    same("a gateway is not an application", ("gateway-gateway2" in cells("Gateways", "th"), cells("Applications", "th")), (True, ["web"]))
+    running, = (row for row in cells("Gateways") if "gateway-gateway2" in row)
+    check("a running gateway has no button", "Retire" not in running and "Remove" not in running, running)
+    same("a KMIP application with two certificates is listed once", (cells("KMIP applications", "th"), cells("KMIP applications", "td")[0]), (["orders-db"], "kmip"))
+    page.inspect("full-gateways")
+    page.form("Commands for orders-db")
+    has("its command shows it", sh(f'PATH=$BUILD:$PATH; {page.texts("pre")[0]} --gateway gateway2/gateway.conf'), "CN=orders-db")
+    page.inspect("form-kmip")
+    page.dismiss()
+    sh("gateway_stop gateway2")
+    wait("the finding", lambda: page.go("overview") or "gateway-gateway2" in page.text())
+    page.inspect("failing-gateway")
+    page.press("Show the gateways")
+    page.act("Retire gateway-gateway2", {**confirm("gateway-gateway2"), **PO})
+    check("a gateway that has gone is retired", "gateway-gateway2" not in cells("Gateways", "th"), page.text())
+
+
+def key_table(page):
+    sh('"$BUILD/ringkeep" app add tenants --derived --transit --gateway gateway/gateway.conf')
+    page.go("keys/demo")
+    types = dict(zip(page.texts("tbody th"), page.texts("[data-title=Type]")))
+    same("a type has one spelling", [types[name] for name in (NAME, "tenants", "hmac:256")], ["AES 256secret key", "AES 256derived key", "HMAC 256secret key"])
+    same("no date is wrapped", set(page.value("probe.all('tbody .date').map((date) => date.getClientRects().length)")), {1})
+    page.inspect("full-key-table")
+    page.press("tenants")
+    has("the key's page spells it alike", page.texts("dd"), "AES 256 derived key")
+
+
 def deleted_keys(page):
     sh("krso --policy key_grace_days --value 7 && make_key mistake && make_key obsolete")
     for name in ("mistake", "obsolete"):
@@ -285,5 +320,5 @@ def encrypted_audit(page):
     has("its command line reads them with the Auditor's key", sh('ringkeep() { admin m1 "$@"; }; ' + page.texts("pre")[0]), "after encryption")
 
 
-run(applications, application_changes, secret_key, signing_keys, audit, certificate, transit_applications, deleted_keys,
-    failing_schedule, advice, backups, unseal, encrypted_audit)
+run(applications, application_changes, secret_key, signing_keys, audit, certificate, transit_applications, gateways, key_table,
+    deleted_keys, failing_schedule, advice, backups, unseal, encrypted_audit)

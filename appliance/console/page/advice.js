@@ -27,6 +27,7 @@ const LINKS = [
   { command: "smk rollover end", text: "End the rollover", view: "rollover" },
   { command: "smk rollover status", text: "Show the rollover", view: "rollover", id: "reseal-keyrings" },
   { command: "keyring list", text: "Show the keyrings", view: "keyrings" },
+  { command: "app list", text: "Show the gateways", view: "applications", id: "start-gateways" },
   { command: "client list", text: "Show the clients", view: "clients" },
   { command: "account define-role", text: "Show the roles", view: "accounts" },
 ];

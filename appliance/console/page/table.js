@@ -3,7 +3,7 @@
 import { debounced, fill, h } from "./dom.js";
 import { count, sentence } from "./format.js";
 import { live, reload } from "./live.js";
-import { button, notice } from "./widgets.js";
+import { button, notice, wholeDates } from "./widgets.js";
 
 const PAGE_ROWS = 25;
 
@@ -11,7 +11,7 @@ const PAGE_ROWS = 25;
 function cell(column, row, first) {
   const value = column.cell ? column.cell(row) : row[column.field || ""];
   return h(first ? "th" : "td", { scope: first && "row", class: column.numeric && "numeric", "data-title": column.title },
-    h("bdi", {}, typeof value === "number" ? count(value) : value || "–"));
+    h("bdi", {}, typeof value === "number" ? count(value) : wholeDates(value || "–")));
 }
 
 /** @param {Column} column @param {Content} content @param {string | false} order */

@@ -58,7 +58,7 @@ export const badge = (tone, text) => h("span", { class: `badge ${tone}` }, text)
 export const notice = (tone, ...content) => h("div", { class: `notice ${tone}` }, content);
 
 /** @param {Content} text a second line of a table cell */
-export const below = (text) => text && h("span", { class: "hint below" }, text);
+export const below = (text) => text && h("span", { class: "hint below" }, wholeDates(text));
 
 /** @param {string} id */
 export const shortId = (id) => h("code", { title: id }, id.slice(0, 16));
@@ -87,4 +87,13 @@ export function copyable(label, text) {
     fill(copy, await navigator.clipboard.writeText(text).then(() => "Copied", () => "Press Ctrl+C"));
   }, { class: "quiet", "aria-live": "polite" });
   return h("div", { class: "copyable", role: "group", "aria-label": label }, h("div", {}, h("span", {}, label), copy), code);
+}
+
+/**
+ * Keeps each date of a text on one line, since browsers break after a hyphen.
+ * @param {Content} content @returns {Content}
+ */
+export function wholeDates(content) {
+  if (Array.isArray(content)) return content.map(wholeDates);
+  return typeof content === "string" ? content.split(/(\d{4}-\d\d-\d\d)/).map((part, i) => (i % 2 ? h("span", { class: "date" }, part) : part)) : content;
 }

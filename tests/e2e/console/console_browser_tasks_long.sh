@@ -5,8 +5,9 @@
 . "$(dirname "$0")/../../lib/e2e.sh"
 # shellcheck source=tests/lib/browser.sh
 . "$here/tests/lib/browser.sh"
-# shellcheck source=tests/lib/gateway.sh
-. "$here/tests/lib/gateway.sh"
+# shellcheck source=tests/lib/kmip_apps.sh
+. "$here/tests/lib/kmip_apps.sh"
+export KMIP_PORT
 
 MEMBERS=1 t "a cluster with a console starts" up
 in_browser tasks || e2e_failed=1

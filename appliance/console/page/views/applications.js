@@ -8,6 +8,7 @@ import { list } from "../table.js";
 import { address, below, button, heading, link, notice, properties, section, shortId } from "../widgets.js";
 import { addApplication, shareKeyring } from "./application_add.js";
 import { endOldPassword, replaceApplication, rotateApplication } from "./application_change.js";
+import { gateways, kmipApplications } from "./applications_gateways.js";
 import { transitApplications } from "./applications_transit.js";
 import { revoked } from "./clients.js";
 
@@ -15,12 +16,12 @@ import { revoked } from "./clients.js";
 const remove = (name) => ({ title: `Remove ${name}`, label: "Remove", command: "app remove", args: { client: name }, confirm: name, result: revoked });
 
 export const applicationsView = () => [
-  heading("Applications", "An application uses keys through its own client, or through the transit API.",
+  heading("Applications", "An application uses keys through its own client, or through a gateway.",
     may("app add") && button("Add to existing keyring", shareKeyring),
     may("app add") && may("keyring create") && button("Add application", addApplication, { class: "primary" })),
   list({
     name: "Applications",
-    load: rowsOf("app list"),
+    load: rowsOf("app list", { kind: "client" }),
     empty: "There are no applications yet.",
     columns: [
       { title: "Name", field: "name", cell: ({ name }) => link("application", name) },
@@ -29,6 +30,8 @@ export const applicationsView = () => [
     ],
     actions: ({ name }) => rowButton(remove(name)),
   }),
+  gateways(),
+  kmipApplications(),
   may("console login") && may("console keys") && transitApplications(),
 ];
 

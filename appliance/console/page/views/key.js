@@ -84,7 +84,7 @@ function changeState(keys, key) {
 
 /** @param {Json} key */
 const attributes = (key) => properties({
-  Type: `${typeOf({ type: key.algorithm, bits: key.bits })} ${key.class}`,
+  Type: `${typeOf({ type: key.derived || key.type === "hmac" ? key.type : key.algorithm, bits: key.bits })} ${key.derived ? "derived key" : key.class}`,
   State: key.versions_differ ? `${key.state}; some versions differ` : key.state,
   Usage: key.usage.join(", "),
   Extractable: key.class !== "public key" && (key.extractable ? "yes" : "no"),

@@ -6,7 +6,7 @@ import { download, fill, h } from "../dom.js";
 import { fileName, plural, time } from "../format.js";
 import { keyLine, withLogin } from "../keyring_login.js";
 import { list } from "../table.js";
-import { address, badge, below, button, copyable, section, shortId } from "../widgets.js";
+import { address, badge, below, button, copyable, section, shortId, wholeDates } from "../widgets.js";
 import { keyringHeading } from "./keyring.js";
 import { deletedKeys } from "./keys_deleted.js";
 
@@ -23,8 +23,15 @@ export function typeChoices(signingOnly) {
   return Object.fromEntries(types.filter(({ signs }) => signs || !signingOnly).map(({ type, title }) => [type, title]));
 }
 
+/** @type {Record<string, string>} Derived and HMAC keys come with transit's name of their type, and other keys with these. */
+const SPELLING = { "aes128-gcm96": "AES 128", "aes192-gcm96": "AES 192", "aes256-gcm96": "AES 256", "chacha20-poly1305": "ChaCha20",
+  ed25519: "Ed25519", hmac: "HMAC" };
+
 /** @param {Json} row */
-export const typeOf = ({ type, bits }) => (bits && !/\d/.test(type) ? `${type} ${bits}` : type);
+export function typeOf({ type, bits }) {
+  const name = SPELLING[type] || type;
+  return bits && !/\d/.test(name) ? `${name} ${bits}` : name;
+}
 
 /** @param {number | null} seconds */
 const day = (seconds) => (seconds ? time(seconds).slice(0, 10) : "");
@@ -47,7 +54,7 @@ function keyLink(keyring, row) {
 /** @param {string} keyring @returns {Column[]} */
 const keyColumns = (keyring) => [
   { title: "Label", field: "label", cell: (row) => [keyLink(keyring, row), below(row.certificates > 0 && plural(row.certificates, "certificate"))] },
-  { title: "Type", field: "type", cell: (row) => [typeOf(row), below(row.class)] },
+  { title: "Type", field: "type", cell: (row) => [typeOf(row), below(SPELLING[row.type] && row.type !== "hmac" ? "derived key" : row.class)] },
   { title: "Versions", field: "latest_version", cell: ({ oldest_version: oldest, latest_version: latest, problem }) =>
     [oldest === latest ? String(latest || "–") : `${oldest}–${latest}`, problem && h("div", {}, badge("warning", problem))] },
   { title: "Created", field: "created", cell: (row) => [day(row.created) || "–", below(row.end_date && `expires ${row.end_date}`)] },
@@ -65,7 +72,7 @@ const OBJECT_COLUMNS = [
 ];
 
 /** @param {string | undefined} ends @param {string} state */
-export const expiry = (ends, state) => h("span", {}, ends && ends.slice(0, 10), " ", state !== "valid" && badge("warning", state));
+export const expiry = (ends, state) => h("span", {}, wholeDates(ends && ends.slice(0, 10)), " ", state !== "valid" && badge("warning", state));
 
 /** @param {Keys} keys */
 const certificateList = (keys) => list({
