@@ -666,6 +666,7 @@ static const struct refusal {
       "ending must be a number of days, such as 30",
       "client list",
       { "ending", "soon" } },
+    { ERR_USAGE, "kind must be client, gateway or kmip", "app list", { "kind", "other" } },
 };
 
 Test(accounts, each_refusal_explains_how_to_fix_the_command, .timeout = 60)
