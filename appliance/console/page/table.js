@@ -42,7 +42,7 @@ function pager(offset, total, show) {
 /** @param {List} spec */
 export function list(spec) {
   const query = { search: "", sort: spec.sort || spec.columns[0].field, order: spec.descending ? "desc" : "asc", offset: 0, limit: PAGE_ROWS };
-  const label = `Search ${spec.name.toLowerCase()}`;
+  const label = `Search ${spec.name.replace(/^[A-Z][a-z]/, (start) => start.toLowerCase())}`;
   const search = h("input", { type: "search", "aria-label": label, placeholder: label, maxlength: 64 });
   const range = h("span", { role: "status", class: "hint" });
   const toolbar = h("div", { class: "toolbar", hidden: true }, !spec.fixed && search, range);

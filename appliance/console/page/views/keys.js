@@ -25,7 +25,7 @@ export function typeChoices(signingOnly) {
 
 /** @type {Record<string, string>} Derived and HMAC keys come with transit's name of their type, and other keys with these. */
 const SPELLING = { "aes128-gcm96": "AES 128", "aes192-gcm96": "AES 192", "aes256-gcm96": "AES 256", "chacha20-poly1305": "ChaCha20",
-  ed25519: "Ed25519", hmac: "HMAC" };
+  ed25519: "ED25519", hmac: "HMAC" };
 
 /** @param {Json} row */
 export function typeOf({ type, bits }) {
