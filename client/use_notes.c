@@ -12,6 +12,7 @@
 #include "client/base/text.h"
 #include "client/link/call.h"
 #include "client/link/virtual.h"
+#include "proto/version.h"
 #include "proto/wire.h"
 
 #define NOTED_KEYS 1024u
@@ -122,4 +123,73 @@ void use_notes_flush(struct ringkeep_client *c)
             return;
         }
     }
+}
+
+/* -- callers -- */
+
+struct caller_notes {
+    struct bytes rows;
+    uint8_t *recorded;
+};
+
+/* This error moves the call to the next member, and does not count against this one. */
+static enum err require_release(struct client_call *call, void *arg)
+{
+    (void)arg;
+    return call->first.conn->minor >= MINOR_OF_STATEMENTS ? ERR_OK : ERR_ALGORITHM;
+}
+
+static enum err run_if_known(struct ringkeep_client *c, struct client_request *r)
+{
+    r->prepare = require_release;
+    r->timeout_ms = LIMIT_REQUEST_MS;
+    r->request_ms = LIMIT_READ_BARRIER_MS;
+    const enum err e = client_call_run(c, r);
+    return e == ERR_ALGORITHM ? ERR_RELEASE : e;
+}
+
+static enum err state_to(void *arg, const struct keyring_visit *k)
+{
+    const struct caller_notes *n = arg;
+    Ringkeep__AuditNote m = RINGKEEP__AUDIT_NOTE__INIT;
+    struct client_request r = { CLIENT_REQUEST(k->id, AUDIT_NOTE, m) };
+    m.has_statements = 1;
+    m.statements = wire_data(n->rows);
+    enum err e = run_if_known(k->client, &r);
+    if (e == ERR_OK) {
+        e = wire_copy(r.reply->data, n->recorded, n->rows.size / sizeof(struct statement));
+    }
+    message_drop(&r.arena);
+    return e;
+}
+
+enum err use_notes_state(struct ringkeep_client *c,
+                         const uint8_t keyring_id[ID_SIZE],
+                         const struct statement *statements,
+                         size_t count,
+                         uint8_t recorded[STATEMENTS])
+{
+    struct caller_notes n = { bytes_of(statements, count * sizeof *statements), recorded };
+    return client_each_keyring(c, keyring_id, KEYRINGS_FIRST, state_to, &n);
+}
+
+static enum err name_to(void *arg, const struct keyring_visit *k)
+{
+    Ringkeep__Uses m = RINGKEEP__USES__INIT;
+    struct client_request r = { CLIENT_REQUEST(k->id, USES, m) };
+    m.has_callers = 1;
+    m.callers = wire_data(*(const struct bytes *)arg);
+    const enum err e = run_if_known(k->client, &r);
+    const bool is_full = e == ERR_OK && r.reply->has_after;
+    message_drop(&r.arena);
+    return is_full ? ERR_BUSY : e;
+}
+
+enum err use_notes_name_callers(struct ringkeep_client *c,
+                                const uint8_t keyring_id[ID_SIZE],
+                                const struct caller_use *uses,
+                                size_t count)
+{
+    struct bytes rows = bytes_of(uses, count * sizeof *uses);
+    return client_each_keyring(c, keyring_id, KEYRINGS_FIRST, name_to, &rows);
 }

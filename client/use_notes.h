@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "client/include/ringkeep.h"
+#include "proto/audit/statement.h"
 
 enum use_note {
     USE_NOTE_USED,    /* it has used the key's public part */
@@ -20,5 +21,18 @@ void use_notes_send(struct ringkeep_client *c,
 void use_notes_defer(const uint8_t keyring_id[ID_SIZE], const uint8_t object_id[ID_SIZE]);
 /* Sends the deferred refusals of the keyrings to which this client is logged in. */
 void use_notes_flush(struct ringkeep_client *c);
+
+/* A gateway's notes about its callers. These two send each note that they are given, to a member
+ * whose release knows it, and fail with ERR_RELEASE if there is none. */
+enum err use_notes_state(struct ringkeep_client *c,
+                         const uint8_t keyring_id[ID_SIZE],
+                         const struct statement *statements,
+                         size_t count,
+                         uint8_t recorded[STATEMENTS]) MUST_USE;
+/* ERR_BUSY: the member has no space for now. */
+enum err use_notes_name_callers(struct ringkeep_client *c,
+                                const uint8_t keyring_id[ID_SIZE],
+                                const struct caller_use *uses,
+                                size_t count) MUST_USE;
 
 #endif

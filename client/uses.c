@@ -42,6 +42,11 @@ void client_use_merge(struct client_use *into, const struct client_use *other)
         into->refused_s = other->refused_s;
         memcpy(into->refused_client, other->refused_client, sizeof into->refused_client);
     }
+    if (other->caller_s > into->caller_s) {
+        into->caller_s = other->caller_s;
+        memcpy(into->caller, other->caller, sizeof into->caller);
+        memcpy(into->caller_client, other->caller_client, sizeof into->caller_client);
+    }
     into->count += other->count;
     raise_to(&into->fetched_s, other->fetched_s);
     raise_to(&into->created_s, other->created_s);
@@ -130,6 +135,11 @@ static enum err add_row(struct client_uses *u, const Ringkeep__UsesRow *row)
     }
     if (row->refused_client != NULL) {
         (void)snprintf(use.refused_client, sizeof use.refused_client, "%s", row->refused_client);
+    }
+    if (row->caller != NULL && row->caller_client != NULL) {
+        use.caller_s = row->caller_s;
+        (void)snprintf(use.caller, sizeof use.caller, "%s", row->caller);
+        (void)snprintf(use.caller_client, sizeof use.caller_client, "%s", row->caller_client);
     }
     if (u->count == u->capacity) {
         const size_t capacity = 2 * u->capacity + 16;

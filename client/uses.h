@@ -7,6 +7,7 @@
 #include "base/bytes.h"
 #include "base/limits.h"
 #include "client/include/ringkeep.h"
+#include "proto/audit/statement.h"
 #include "proto/use_gaps.h"
 
 #define CLIENT_USES_NOT_KEPT UINT64_MAX
@@ -20,6 +21,8 @@ struct client_use {
     uint64_t refused_s; /* the last attempt that its state refused, as exact as last_s */
     uint64_t fetched_s; /* when a KMIP client last got or gave its value, if that was noted */
     char client[LIMIT_NAME + 1], refused_client[LIMIT_NAME + 1];
+    uint64_t caller_s; /* when a gateway last named a caller, which it does once in each hour */
+    char caller[STATEMENT_CALLER], caller_client[LIMIT_NAME + 1];
 };
 struct client_uses {
     struct client_use *row; /* sorted by object id */

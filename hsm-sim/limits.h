@@ -72,6 +72,12 @@
 #define LIMIT_AUDIT_FIRSTS_EACH 32u       /* of one client, once half of those are written */
 #define LIMIT_AUDIT_FIRSTS_CLIENTS 128u   /* clients that are counted separately */
 #define LIMIT_AUDIT_FIRSTS_SHARE 8u /* first uses are recorded while the log is under 1/8 full */
+#define LIMIT_AUDIT_CALLERS 16384u  /* likewise for statements of uses and refusals */
+#define LIMIT_AUDIT_CALLERS_EACH 4096u
+#define LIMIT_AUDIT_CALLERS_SHARE 10u /* so they cannot crowd out first uses */
+#define LIMIT_AUDIT_CHANGES 65536u    /* and for statements of changes */
+#define LIMIT_AUDIT_CHANGES_EACH 4096u
+#define LIMIT_AUDIT_CHANGES_SHARE 2u
 #define LIMIT_AUDIT_SYNC_WAITERS LIMIT_WORKERS /* reports that share one sync */
 #define LIMIT_AUDIT_MS 1000u /* key uses are buffered, so a crash may lose this much */
 

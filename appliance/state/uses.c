@@ -41,6 +41,8 @@ struct uses {
     struct bucket bucket[1u << BUCKET_BITS];
     struct row row[LIMIT_USES];
     struct use_clients clients[LIMIT_USES]; /* apart, so that only shared rows touch them */
+    unsigned first_caller, caller_count;
+    struct use_caller caller[USE_CALLERS];
 };
 
 _Static_assert(sizeof(struct uses) <= 38u << 20, "the manual states this limit");
@@ -366,4 +368,27 @@ void uses_dequeue(struct uses *u, unsigned count)
     for (unsigned i = 0; i < count; i++) {
         move_to_end(u, TAILQ_FIRST(&u->list[QUEUED]));
     }
+}
+
+/* -- callers -- */
+
+unsigned uses_callers_queued(const struct uses *u)
+{
+    return u->caller_count;
+}
+
+struct use_caller *uses_caller(struct uses *u, unsigned at)
+{
+    return &u->caller[(u->first_caller + at) % USE_CALLERS];
+}
+
+struct use_caller *uses_callers_append(struct uses *u)
+{
+    return uses_caller(u, u->caller_count++);
+}
+
+void uses_callers_dequeue(struct uses *u, unsigned count)
+{
+    u->first_caller = (u->first_caller + count) % USE_CALLERS;
+    u->caller_count -= count;
 }

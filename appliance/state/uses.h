@@ -10,6 +10,7 @@
 #include "base/crypt/digest.h"
 #include "base/limits.h"
 #include "base/random.h"
+#include "proto/audit/statement.h"
 #include "proto/use_clients.h"
 
 /* A key has a row for each enum last_use_kind, which is in the top bits of the row's handle. */
@@ -73,5 +74,18 @@ typedef void uses_visit_cb(void *arg, const struct use *use, const struct use_cl
 unsigned uses_peek(struct uses *u, unsigned limit, uses_visit_cb *visit, void *arg);
 /* Removes the rows of the last uses_peek, except for those that need another report by now. */
 void uses_dequeue(struct uses *u, unsigned count);
+
+/* The callers that gateways have named wait in a queue of their own, which a stop discards. */
+#define USE_CALLERS 2048u
+struct use_caller {
+    struct use use;
+    char name[STATEMENT_CALLER];
+};
+unsigned uses_callers_queued(const struct uses *u);
+/* Returns the entry at this position of the queue. */
+struct use_caller *uses_caller(struct uses *u, unsigned at);
+/* Appends an entry for the caller to fill. The queue must have space. */
+struct use_caller *uses_callers_append(struct uses *u);
+void uses_callers_dequeue(struct uses *u, unsigned count);
 
 #endif

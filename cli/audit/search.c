@@ -6,14 +6,17 @@
 #include <strings.h>
 #include <sys/stat.h>
 
+#include "base/clock.h"
 #include "base/shell_word.h"
 #include "cli/internal.h"
+#include "cli/format.h"
 #include "cli/audit/heads.h"
 #include "cli/audit/names.h"
 #include "cli/audit/signatures.h"
 #include "cli/audit/source.h"
 #include "cli/audit/uses.h"
 #include "client/base/limits.h"
+#include "proto/audit/statement.h"
 
 #define HEX_DIGITS "0123456789abcdefABCDEF"
 #define ID_DIGITS 32u /* length of an id; a shorter hex string, such as "ca", may be a name */
@@ -25,21 +28,24 @@ enum term_kind {
     TERM_NAME,
     TERM_KEY,
     TERM_MEMBER,
-    TERM_AFTER,
-    TERM_BEFORE
+    TERM_AFTER, /* from here on, they select a period */
+    TERM_BEFORE,
+    TERM_DAY
 };
 static const struct {
     const char *name;
     enum term_kind kind;
 } fields[] = {
-    { "after", TERM_AFTER },     { "before", TERM_BEFORE },  { "member", TERM_MEMBER },
-    { "keyring", TERM_NAME },    { "client", TERM_NAME },    { "account", TERM_TEXT },
-    { "role", TERM_TEXT },       { "class", TERM_TEXT },     { "what", TERM_TEXT },
-    { "result", TERM_TEXT },     { "from", TERM_TEXT },      { "object", TERM_TEXT },
-    { "op", TERM_TEXT },         { "mechanism", TERM_TEXT }, { "note", TERM_TEXT },
-    { "time", TERM_TEXT },       { "n", TERM_NUMBER },       { "times", TERM_NUMBER },
-    { "key", TERM_KEY },         { "digest", TERM_TEXT },    { "signature", TERM_TEXT },
-    { "public_key", TERM_TEXT },
+    { "after", TERM_AFTER },      { "before", TERM_BEFORE },  { "member", TERM_MEMBER },
+    { "keyring", TERM_NAME },     { "client", TERM_NAME },    { "account", TERM_TEXT },
+    { "role", TERM_TEXT },        { "class", TERM_TEXT },     { "what", TERM_TEXT },
+    { "result", TERM_TEXT },      { "from", TERM_TEXT },      { "object", TERM_TEXT },
+    { "op", TERM_TEXT },          { "mechanism", TERM_TEXT }, { "note", TERM_TEXT },
+    { "time", TERM_TEXT },        { "n", TERM_NUMBER },       { "times", TERM_NUMBER },
+    { "key", TERM_KEY },          { "digest", TERM_TEXT },    { "signature", TERM_TEXT },
+    { "public_key", TERM_TEXT },  { "day", TERM_DAY },        { "caller", TERM_TEXT },
+    { "caller_role", TERM_TEXT }, { "accessor", TERM_TEXT },  { "request_id", TERM_TEXT },
+    { "operation", TERM_TEXT },
 };
 #define FIELDS (sizeof fields / sizeof fields[0])
 
@@ -48,7 +54,8 @@ struct term {
     const char *field, *value;
     char time[24];
     struct audit_name name;
-    json_t *ids; /* of a key's objects; owned */
+    json_t *ids;      /* of a key's objects; owned */
+    bool may_be_name; /* a key that looks like an id */
 };
 
 /* A matching record that waits for its seal, because only the seal identifies the member. */
@@ -72,6 +79,8 @@ struct searching {
     uint64_t unread, damaged;     /* encrypted records without a key, and those that it fails on */
     char missing[AUDIT_KEY_TEXT]; /* the id of the last key that was needed but not given */
     bool printed;
+    bool of_callers;   /* a term matches only what gateways have stated */
+    uint64_t left_out; /* statements that the searched period lacks */
     struct audit_coverage coverage;
 };
 
@@ -84,13 +93,25 @@ static bool consists_of(const char *text, const char *letters)
 
 static enum err refuse_field(struct cli *s, const char *text)
 {
-    char known[256];
+    char known[512];
     size_t used = 0;
     for (size_t i = 0; i < FIELDS; i++) {
         used += (size_t)snprintf(known + used, sizeof known - used, " %s", fields[i].name);
     }
     return cli_error(s, ERR_USAGE, "audit search: records have no field '%.*s'; the fields are%s",
                      (int)strcspn(text, "="), text, known);
+}
+
+#define DAY_TEXT 10u /* 2026-12-01 */
+
+static bool read_day(const char *text, char out[24])
+{
+    const bool yesterday = strcmp(text, "yesterday") == 0;
+    if (yesterday || strcmp(text, "today") == 0) {
+        audit_time_text(clock_wall_s(clock_system()) - (yesterday ? DAY_S : 0), out);
+        return true;
+    }
+    return strlen(text) == DAY_TEXT && audit_time_read(text, out) == ERR_OK;
 }
 
 /* Parses a term: FIELD=VALUE, or a word that may occur anywhere in the line. */
@@ -115,6 +136,7 @@ static enum err read_term(struct cli *s, const char *text, struct term *t)
     if (t->kind == TERM_KEY && is_hex && (t->value[0] == '\0' || strlen(t->value) == ID_DIGITS)) {
         t->kind = TERM_TEXT;
         t->field = "object";
+        t->may_be_name = true;
     } else if (strcmp(t->field, "object") == 0 && !is_hex) {
         t->kind = TERM_KEY;
     }
@@ -123,6 +145,12 @@ static enum err read_term(struct cli *s, const char *text, struct term *t)
         return cli_error(s, ERR_USAGE,
                          "audit search: cannot read the date in '%s': write it as "
                          "2026-12-01, 2026-12-01T10:15 (UTC) or 2026-12-01T10:15:00+01:00",
+                         text);
+    }
+    if (t->kind == TERM_DAY && !read_day(t->value, t->time)) {
+        return cli_error(s, ERR_USAGE,
+                         "audit search: cannot read the day in '%s': write it as 2026-12-01, today "
+                         "or yesterday (UTC)",
                          text);
     }
     if (t->kind == TERM_NUMBER && !consists_of(t->value, "0123456789")) {
@@ -137,6 +165,13 @@ static bool matches(const struct term *t, const json_t *record, struct bytes lin
 {
     if (t->kind == TERM_WORD) {
         return memmem(line.data, line.size, t->value, strlen(t->value)) != NULL;
+    }
+    if (t->kind == TERM_DAY) { /* a statement may reach the log after midnight */
+        const char *field = json_object_get(record, "at") != NULL ? "at" : "time";
+        return strncmp(format_field(record, field), t->time, DAY_TEXT) == 0;
+    }
+    if (t->may_be_name && t->value[0] != '\0' && format_is(record, "key_name", t->value)) {
+        return true;
     }
     const bool is_time = t->kind == TERM_AFTER || t->kind == TERM_BEFORE;
     const json_t *value = json_object_get(record, is_time ? "time" : t->field);
@@ -178,7 +213,8 @@ static bool may_match(const struct searching *x, struct bytes line)
         const struct term *t = &x->term[i];
         const bool in_clear = t->kind == TERM_AFTER || t->kind == TERM_BEFORE ||
                               (t->kind == TERM_NUMBER && strcmp(t->field, "n") == 0);
-        if (in_clear && !matches(t, record, line)) {
+        if ((in_clear && !matches(t, record, line)) ||
+            (t->kind == TERM_DAY && strncmp(format_field(record, "time"), t->time, DAY_TEXT) < 0)) {
             return false;
         }
     }
@@ -334,7 +370,7 @@ static enum err resolve_keys(struct searching *x)
     const struct term *keyring = term_of(x, "keyring");
     const char *label = keyring == NULL ? NULL : keyring->value;
     for (struct term *t = x->term; t < x->term + x->terms; t++) {
-        if (t->kind == TERM_KEY) {
+        if (t->kind == TERM_KEY && !x->of_callers) { /* statements have the key's name */
             TRY(audit_uses_find_key(x->s, label, t->value, &t->ids));
         }
     }
@@ -442,6 +478,20 @@ static enum err found(struct searching *x, struct bytes line, struct bytes store
     return ERR_OK;
 }
 
+static void count_left_out(struct searching *x, const json_t *record, struct bytes line)
+{
+    if (strstr(format_field(record, "what"), AUDIT_CALLERS_LEFT_OUT) == NULL) {
+        return;
+    }
+    for (const struct term *t = x->term; t < x->term + x->terms; t++) {
+        if (t->kind >= TERM_AFTER && !matches(t, record, line)) {
+            return;
+        }
+    }
+    const json_int_t times = json_integer_value(json_object_get(record, "times"));
+    x->left_out += times > 1 ? (uint64_t)times : 1;
+}
+
 static enum err search_line(void *arg, struct bytes line, bool relayed)
 {
     struct searching *x = arg;
@@ -459,6 +509,7 @@ static enum err search_line(void *arg, struct bytes line, bool relayed)
     }
     if (record != NULL) {
         audit_coverage_add(&x->coverage, record);
+        count_left_out(x, record, line);
     }
     json_decref(record);
     if (!all) {
@@ -493,10 +544,27 @@ static bool has_unknown_key(const struct searching *x)
     return false;
 }
 
+static void report_missing_callers(const struct searching *x)
+{
+    if (x->left_out > 0) {
+        cli_warning(x->s,
+                    "%llu statements about callers were left out in this period: see the "
+                    "gateways' access logs",
+                    (unsigned long long)x->left_out);
+    } else if (!x->printed) {
+        cli_remark(x->s, "no caller matches; their uses are recorded under the audit class first, "
+                         "and not by gateways of 1.0.0");
+    }
+}
+
 /* Keeps a result without uses from being taken as proof that a key is unused. */
 static enum err report_missing_uses(const struct searching *x)
 {
     const struct term *after = term_of(x, "after");
+    if (x->of_callers) {
+        report_missing_callers(x);
+        return ERR_OK;
+    }
     if (!x->printed && term_of(x, "digest") != NULL) {
         (void)fputs(CLI_REMARK "no record matches; add --check to search all members' logs, and to "
                                "learn whether records are missing\n",
@@ -585,6 +653,11 @@ static enum err search(struct searching *x)
     REQUIRE(
         !s->options.check,
         cli_error(s, ERR_USAGE, "--check has nothing to check; name a signature with digest=HEX"));
+    x->of_callers = term_of(x, "caller") != NULL || term_of(x, "caller_role") != NULL ||
+                    term_of(x, "accessor") != NULL || term_of(x, "request_id") != NULL;
+    if (x->of_callers && x->from->in == NULL && term_of(x, "member") == NULL) {
+        s->options.all_members = true; /* a gateway tells any one of them */
+    }
     TRY(resolve_member(x));
     TRY(resolve_names(x));
     TRY(resolve_keys(x));

@@ -112,6 +112,7 @@ bool audit_uses_is_of_key(const json_t *record, const char *name, const json_t *
     static const char field[] = " name=";
     const char *named = strstr(format_field(record, "note"), field);
     return json_object_get(ids, format_field(record, "object")) != NULL ||
+           format_is(record, "key_name", name) ||
            (named != NULL && strcmp(named + strlen(field), name) == 0 &&
             format_is(record, "class", "keymanage"));
 }
@@ -123,7 +124,8 @@ enum err audit_uses_require_key(struct cli *s, const char *name, const json_t *i
             s, ERR_LOGIN_REQUIRED,
             "audit search: the uses, state changes and copies of '%s', and all records of an "
             "ordinary key, were not searched, because only a keyring login can look up its ids: "
-            "add keyring=NAME and --pin-file, or give object=ID from ringkeep key show",
+            "add keyring=NAME and --pin-file, or give object=ID from ringkeep key show; "
+            "to search only for the callers behind gateways, add caller=",
             name);
     }
     if (json_object_size(ids) == 0) {

@@ -160,6 +160,19 @@ static void put_client(json_t *row, const char *field, char *name)
     }
 }
 
+/* A caller of an earlier hour did not make the last use, and one of another client may not have. */
+static void put_caller(json_t *row, const struct client_use *use)
+{
+    const uint64_t hour_s = 3600;
+    char text[sizeof use->caller + sizeof " via " + LIMIT_NAME] = "";
+    if (use->last_s != 0 && use->caller_s / hour_s >= use->last_s / hour_s) {
+        const bool same = strcmp(use->caller_client, use->client) == 0;
+        (void)snprintf(text, sizeof text, "%s%s%s", use->caller, same ? "" : " via ",
+                       same ? "" : use->caller_client);
+    }
+    put_client(row, "last_caller", text);
+}
+
 void key_usage_put_holder(const struct key_usage *k, json_t *row)
 {
     (void)json_object_set_new(row, "held_by", json_pack("s?", k->held ? "kmip" : NULL));
@@ -171,6 +184,7 @@ void key_usage_put(const struct key_usage *k, json_t *row)
     (void)json_object_set_new(row, "use_state", json_string(key_usage_state(k)));
     format_put_nonzero(row, "last_used", use.last_s);
     put_client(row, "last_client", use.client);
+    put_caller(row, &use);
     format_put_nonzero(row, "uses_known_since", key_usage_since(k));
     format_put_nonzero(row, "last_refused", use.refused_s);
     put_client(row, "last_refused_client", use.refused_client);
@@ -302,6 +316,9 @@ enum err key_uses_describe(struct cli *s,
     output_section(s, warn_of_uses, &all);
     key_usage_text(fields, text);
     (void)json_object_set_new(wording, "use_state", json_null());
+    if (json_is_null(json_object_get(fields, "last_caller"))) {
+        (void)json_object_set_new(wording, "last_caller", json_null());
+    }
     (void)json_object_set_new(wording, "last_used", json_string(text));
     reword_refusals(&k, wording);
     return ERR_OK;

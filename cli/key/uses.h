@@ -53,8 +53,8 @@ void key_idle_explain(struct cli *s, const struct client_uses *u, enum key_idle 
 /* Returns the gaps that reach into the period as a new array. With `s`, it also prints them on
  * standard error. */
 json_t *key_uses_gaps(struct cli *s, const struct client_uses *u, uint64_t period_s);
-/* Adds the fields use_state, last_used, last_client, uses_known_since, last_refused,
- * last_refused_client and refusals_known_since. */
+/* Adds the fields use_state, last_used, last_client, last_caller, uses_known_since,
+ * last_refused, last_refused_client and refusals_known_since. */
 void key_usage_put(const struct key_usage *k, json_t *row);
 /* Adds the field held_by. */
 void key_usage_put_holder(const struct key_usage *k, json_t *row);

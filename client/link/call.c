@@ -24,6 +24,7 @@ static _Thread_local struct {
     const struct ringkeep_client *client; /* only compared, because it may have been closed */
     enum err error;
 } last_failure;
+static _Thread_local enum client_written written;
 
 uint64_t client_set_group_timeout(uint64_t ms)
 {
@@ -598,7 +599,21 @@ enum err client_call_run(struct ringkeep_client *c, struct client_request *r)
         last_failure.client = c;
         last_failure.error = e;
     }
+    if (r->write != NULL && (r->staging == NULL || r->type == FRAME_TRANSACTION)) {
+        if (e == ERR_OK) {
+            written = CLIENT_WROTE;
+        } else if (e == ERR_UNKNOWN_OUTCOME && written == CLIENT_WROTE_NOTHING) {
+            written = CLIENT_MAY_HAVE_WRITTEN;
+        }
+    }
     return client_staging_note(r, e);
+}
+
+enum client_written client_call_take_written(void)
+{
+    const enum client_written before = written;
+    written = CLIENT_WROTE_NOTHING;
+    return before;
 }
 
 bool client_call_failed_last(const struct ringkeep_client *c, enum err e)

@@ -132,6 +132,9 @@ struct client_call {
 enum err client_call_run(struct ringkeep_client *c, struct client_request *r) MUST_USE;
 /* Whether the last request of this thread that failed went to c, and failed with e. */
 bool client_call_failed_last(const struct ringkeep_client *c, enum err e);
+/* Returns what this thread has written to any keyring since it last asked. */
+enum client_written { CLIENT_WROTE_NOTHING, CLIENT_MAY_HAVE_WRITTEN, CLIENT_WROTE };
+enum client_written client_call_take_written(void);
 /* Like client_call_run, but drops the reply and returns only the error. */
 enum err client_call_run_discard(struct ringkeep_client *c, struct client_request *r) MUST_USE;
 /* Sends another request to the current attempt's member, from an attempt or prepare callback. */

@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "client/base/text.h"
+#include "client/link/call.h"
 #include "client/named/transit_name.h"
 #include "gateway/api/json_values.h"
 #include "base/log.h"
@@ -275,13 +276,35 @@ enum err call_charge(struct call *c, size_t size)
     return ERR_OK;
 }
 
+/* What is written before the policies have decided is the token's counter, and no key. */
+static void run_job(void *arg)
+{
+    struct call *c = arg;
+    (void)client_call_take_written();
+    c->work(c->arg);
+    const enum client_written written = client_call_take_written();
+    if (c->capabilities != 0) {
+        c->changed = c->changed || written == CLIENT_WROTE;
+        c->may_have_changed = c->may_have_changed || written == CLIENT_MAY_HAVE_WRITTEN;
+    }
+}
+
+static void on_job(void *arg)
+{
+    const struct call *c = arg;
+    c->done(c->arg);
+}
+
 enum err call_post(struct call *c,
                    struct gateway_pool *pool,
                    executor_work_cb work,
                    executor_done_cb done,
                    void *arg)
 {
-    const enum err e = gateway_pool_post(pool, c->waiter.share, work, done, arg);
+    c->work = work;
+    c->done = done;
+    c->arg = arg;
+    const enum err e = gateway_pool_post(pool, c->waiter.share, run_job, on_job, c);
     if (e == ERR_BUSY) {
         return call_fail(c, 429, "%s", gateway_limit_text(GATEWAY_WAITING));
     }
@@ -316,15 +339,61 @@ static void log_warnings(struct call *c)
     (void)snprintf(c->headers, sizeof(c->headers), "X-Ringkeep-Warning: %.36s\r\n", c->id);
 }
 
-static void on_wrapped(void *arg)
+/* Below a mount, the first name that a path must have is a key's. */
+static bool names_key(const struct call *c)
+{
+    return c->argument[0][0] != '\0' && strchr(c->route->pattern, '+') != NULL;
+}
+
+static void report_caller(struct call *c)
+{
+    const struct token *t = c->token;
+    const struct caller who = { c->mount, t->accessor, t->name, t->role, t->share, true };
+    struct caller_event event = { .key_name = c->argument[0],
+                                  .operation = c->route->operation,
+                                  .request_id = c->id };
+    if (c->changed || c->may_have_changed) {
+        event.kind = c->changed ? STATEMENT_CHANGED : STATEMENT_MAY_HAVE_CHANGED;
+        caller_report(&who, &event, &c->receipt);
+    }
+    const bool fails = !c->enveloped && (c->status == 400 || c->status == 403);
+    if (c->key_refused || (fails && !c->key_missing && names_key(c))) {
+        event.kind = STATEMENT_REFUSED;
+        event.status = fails ? c->status : 400;
+        caller_report(&who, &event, &c->receipt);
+    }
+    if (c->key_used || ((c->route->flags & ROUTE_USES_KEY) != 0 && c->status == 200)) {
+        event.kind = STATEMENT_USED;
+        event.status = 0;
+        event.object = c->key_used ? c->key_id : NULL;
+        caller_report(&who, &event, &c->receipt);
+    }
+}
+
+static void await_statement(void *arg)
+{
+    const struct call *c = arg;
+    caller_await(c->mount, c->receipt);
+}
+
+static void finish_again(void *arg)
 {
     call_finish(arg);
 }
 
 void call_finish(struct call *c)
 {
+    if (!c->reported && c->mount != NULL && c->token != NULL && c->route != NULL) {
+        c->reported = true;
+        report_caller(c);
+        if (c->receipt.serial != 0 &&
+            gateway_pool_post(c->api->gateway->stating, c->token->share, await_statement,
+                              finish_again, c) == ERR_OK) {
+            return;
+        }
+    }
     if (call_must_wrap(c)) {
-        if (gateway_pool_post(c->api->gateway->work, c->waiter.share, c->api->wrap, on_wrapped,
+        if (gateway_pool_post(c->api->gateway->work, c->waiter.share, c->api->wrap, finish_again,
                               c) == ERR_OK) {
             return;
         }

@@ -10,6 +10,7 @@
 #include "gateway/api/cache.h"
 #include "gateway/api/fields.h"
 #include "gateway/limits.h"
+#include "gateway/common/caller.h"
 #include "gateway/common/writer.h"
 #include "http/http.h"
 
@@ -46,7 +47,8 @@ enum route_flag {
     ROUTE_CHANGES = 32,  /* invalidates the cached key, or cached tokens outside a mount */
     ROUTE_PROBE = 64,    /* a health probe: always answered, never logged */
     ROUTE_SUDO = 128,    /* needs the capability `sudo` as well */
-    ROUTE_UNWRAPS = 256  /* the handler accepts a wrapping token in place of a valid token */
+    ROUTE_UNWRAPS = 256, /* the handler accepts a wrapping token in place of a valid token */
+    ROUTE_USES_KEY = 512 /* a success is a use of the key, although the route has no batch */
 };
 
 struct call;
@@ -100,6 +102,14 @@ struct call {
     unsigned status;    /* HTTP status; 0 becomes 204 */
     char headers[64];
     struct writer out;
+    /* For the audit log. Any write of a mount's route is a change, without the handler's help. */
+    executor_work_cb work; /* the job of call_post */
+    executor_done_cb done;
+    void *arg;
+    bool changed, may_have_changed, reported;
+    bool key_used, key_refused, key_missing; /* as a batch has found */
+    uint8_t key_id[ID_SIZE];                 /* of the version that it has used */
+    struct caller_receipt receipt;
 };
 
 bool route_is_allowed(const struct route *route, unsigned capabilities);

@@ -26,6 +26,8 @@
  * 1024. */
 _Static_assert(6 * (LIMIT_AUDIT_TEXT + LIMIT_ACCOUNT) + 1024 <= AUDIT_PLAIN,
                "every record can be encrypted");
+_Static_assert(2 * (sizeof(struct statement) + LIMIT_NAME) + 1024 <= AUDIT_PLAIN,
+               "so can a statement");
 
 struct audit_log {
     struct secret memory; /* the allocation that holds this struct */
@@ -390,9 +392,9 @@ bool audit_log_takes_signatures(const struct audit_log *l, size_t count)
     return has_space(l, share) && needed < ordinary && has_space(l, ordinary - needed);
 }
 
-bool audit_log_takes_first_uses(const struct audit_log *l)
+bool audit_log_is_below(const struct audit_log *l, unsigned share)
 {
-    return used_bytes(l) < l->size / LIMIT_AUDIT_FIRSTS_SHARE;
+    return used_bytes(l) < l->size / share;
 }
 
 bool audit_log_is_full(const struct audit_log *l)

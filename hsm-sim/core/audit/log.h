@@ -59,7 +59,8 @@ bool audit_log_has_space(const struct audit_log *l, enum audit_priority priority
 /* Whether the log accepts a report of that many signatures. The answer is the same for every count
  * up to LIMIT_AUDIT_BATCH. */
 bool audit_log_takes_signatures(const struct audit_log *l, size_t count);
-bool audit_log_takes_first_uses(const struct audit_log *l);
+/* Whether less than 1/share of the log is used. */
+bool audit_log_is_below(const struct audit_log *l, unsigned share);
 /* Sets the total number of records, each with its own seal, for which space is reserved. */
 void audit_log_reserve(struct audit_log *l, unsigned records);
 /* True if the remaining space is reserved for logins and the log's own records. */

@@ -162,6 +162,30 @@ static void put_signing(struct line *l, const struct audit_signing *s)
     }
 }
 
+static void put_text(struct line *l, const char *name, const char *text)
+{
+    if (text[0] != '\0') {
+        put_escaped(l, name, bytes_of_text(text));
+    }
+}
+
+static void put_statement(struct line *l, const char *client_name, const struct statement *s)
+{
+    char at[24];
+    audit_time_text(get_u64(s->at_s), at);
+    put_text(l, "client_name", client_name);
+    put_text(l, "caller", s->caller);
+    put_text(l, "caller_role", s->role);
+    put_text(l, "accessor", s->accessor);
+    put_text(l, "key_name", s->key_name);
+    put_text(l, "operation", s->operation);
+    put_text(l, "request_id", s->request_id);
+    put_text(l, "at", at);
+    if (get_u32(s->status) != 0) {
+        put(l, ",\"status\":%u", get_u32(s->status));
+    }
+}
+
 size_t audit_record_line(const struct audit_record *r, uint64_t number, char out[LIMIT_AUDIT_LINE])
 {
     struct line l = { out, 0 };
@@ -178,6 +202,9 @@ size_t audit_record_line(const struct audit_record *r, uint64_t number, char out
     }
     if (r->signing != NULL) {
         put_signing(&l, r->signing);
+    }
+    if (r->statement != NULL) {
+        put_statement(&l, r->client_name, r->statement);
     }
     if (r->times > 1) {
         put(&l, ",\"times\":%u", r->times);

@@ -6,6 +6,7 @@
 
 #include "proto/audit/audit.h"
 #include "proto/audit/signature.h"
+#include "proto/audit/statement.h"
 #include "proto/core.h"
 
 enum audit_when {
@@ -58,6 +59,8 @@ struct audit_record {
     uint64_t time_s, operation, mechanism;
     uint8_t address[16], account[LIMIT_ACCOUNT], client[32], keyring[ID_SIZE], object[ID_SIZE];
     const struct audit_signing *signing; /* borrowed; if set, it determines the class */
+    const struct statement *statement;   /* borrowed and cleaned; such a record has no note */
+    const char *client_name;             /* with a statement, and likewise */
     size_t note_size;
     uint8_t note[LIMIT_AUDIT_TEXT]; /* free text from a user */
 };

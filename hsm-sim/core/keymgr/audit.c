@@ -10,6 +10,7 @@
 #include "hsm-sim/core/state/audit_encryption.h"
 #include "hsm-sim/core/state/memory.h"
 #include "hsm-sim/core/state/seen.h"
+#include "hsm-sim/core/state/statements.h"
 #include "hsm-sim/core/state/time.h"
 #include "proto/audit/cipher.h"
 
@@ -174,14 +175,30 @@ enum err keymgr_audit_encryption(struct keymgr_call *call, struct keymgr_out *ou
     return keymgr_cluster_record_reply(call->k, &edited, out);
 }
 
+static enum err take_statements(struct keymgr_call *call, struct keymgr_out *out)
+{
+    const struct bytes *section = call->request->section;
+    const struct bytes statements = section[CORE_IN(AUDIT_NOTE, statements)];
+    uint8_t recorded[STATEMENTS];
+    REQUIRE(call->request->handle != 0 && call->act->record.role != ROLE_PUBLIC,
+            ERR_LOGIN_REQUIRED);
+    TRY(keymgr_statements_add(call->k, &call->act->record,
+                              section[CORE_IN(AUDIT_NOTE, client_name)], statements, recorded));
+    call->act->silent = true;
+    keymgr_out_put(out, recorded, statements.size / sizeof(struct statement));
+    return ERR_OK;
+}
+
 /* Application messages are rate-limited per client, and refused once the log is half full. */
 enum err keymgr_audit_note(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
     struct audit_log *log = NULL;
     struct audit_status s;
-    (void)out;
     TRY(log_of(k, &log));
+    if (call->request->section[CORE_IN(AUDIT_NOTE, statements)].size > 0) {
+        return take_statements(call, out);
+    }
     if (call->request->section[CORE_IN(AUDIT_NOTE, text)].size == 0) {
         return ERR_DATA_LENGTH;
     }

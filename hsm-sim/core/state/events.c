@@ -58,7 +58,9 @@ enum err keymgr_events_open(struct keymgr *k, int fd, size_t size)
     const size_t own = (size_t)k->state.policy.value[POLICY_HSM_AUDIT_SIZE] << 20;
     const uint64_t log_size = size != 0 ? size : own;
     TRY(audit_known_open(&k->acts.firsts.known));
-    k->acts.firsts.until_ms = clock_boot_ms(k->clock) + LIMIT_AUDIT_FIRSTS_MS;
+    for (unsigned i = 0; i < QUOTAS; i++) {
+        k->acts.firsts.quota[i].until_ms = clock_boot_ms(k->clock) + LIMIT_AUDIT_FIRSTS_MS;
+    }
     TRY(audit_log_open(fd, log_size, k->slots.mtk, &k->acts.log));
     unsigned repairs = audit_log_was_damaged(k->acts.log) ? CORE_REPAIR_AUDIT : 0;
     if (!audit_log_is_begun(k->acts.log) && keymgr_state_has_log(&k->state)) {

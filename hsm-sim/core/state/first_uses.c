@@ -7,7 +7,19 @@
 #include "hsm-sim/core/state/memory.h"
 #include "hsm-sim/core/state/time.h"
 
-static struct keymgr_first_user *user_of(struct keymgr_first_uses *f, const uint8_t client[32])
+static const struct bounds {
+    unsigned records, each, share;
+    const char *left_out;
+} bounds[QUOTAS] = {
+    [QUOTA_FIRSTS] = { LIMIT_AUDIT_FIRSTS, LIMIT_AUDIT_FIRSTS_EACH, LIMIT_AUDIT_FIRSTS_SHARE,
+                       "first uses left out" },
+    [QUOTA_CALLERS] = { LIMIT_AUDIT_CALLERS, LIMIT_AUDIT_CALLERS_EACH, LIMIT_AUDIT_CALLERS_SHARE,
+                        AUDIT_CALLERS_LEFT_OUT },
+    [QUOTA_CHANGES] = { LIMIT_AUDIT_CHANGES, LIMIT_AUDIT_CHANGES_EACH, LIMIT_AUDIT_CHANGES_SHARE,
+                        AUDIT_CALLERS_LEFT_OUT " of changes" },
+};
+
+static struct keymgr_first_user *user_of(struct keymgr_quota *f, const uint8_t client[32])
 {
     unsigned at = 0;
     while (at < f->clients && !memory_equal(f->user[at].client, client, sizeof f->user->client)) {
@@ -21,13 +33,23 @@ static struct keymgr_first_user *user_of(struct keymgr_first_uses *f, const uint
 
 /* Half of the period's records are kept for clients that have had few, so that a client with many
  * keys cannot hide another's uses. */
-static bool admits(const struct keymgr *k, const struct keymgr_first_user *user)
+bool keymgr_quota_take(struct keymgr *k,
+                       enum keymgr_quota_kind kind,
+                       const uint8_t client[32],
+                       uint32_t times)
 {
-    const struct keymgr_first_uses *f = &k->acts.firsts;
-    const bool had_few =
-        user->recorded < LIMIT_AUDIT_FIRSTS_EACH || user == &f->user[LIMIT_AUDIT_FIRSTS_CLIENTS];
-    return f->recorded < (had_few ? LIMIT_AUDIT_FIRSTS : LIMIT_AUDIT_FIRSTS / 2) &&
-           audit_log_takes_first_uses(k->acts.log);
+    const struct bounds *b = &bounds[kind];
+    struct keymgr_quota *f = &k->acts.firsts.quota[kind];
+    struct keymgr_first_user *user = user_of(f, client);
+    const bool had_few = user->recorded < b->each || user == &f->user[LIMIT_AUDIT_FIRSTS_CLIENTS];
+    if (f->recorded >= (had_few ? b->records : b->records / 2) ||
+        !audit_log_is_below(k->acts.log, b->share)) {
+        user->left_out += times;
+        return false;
+    }
+    f->recorded++;
+    user->recorded++;
+    return true;
 }
 
 enum err keymgr_first_uses_add(struct keymgr *k, const struct audit_use *use)
@@ -38,22 +60,21 @@ enum err keymgr_first_uses_add(struct keymgr *k, const struct audit_use *use)
     if ((named && audit_known_has(f->known, use)) || !audit_use_record(use, keymgr_now_s(k), &r)) {
         return ERR_OK;
     }
-    struct keymgr_first_user *user = user_of(f, use->client);
-    if (!named || !admits(k, user)) {
-        user->left_out += use->times;
+    if (!named) {
+        user_of(&f->quota[QUOTA_FIRSTS], use->client)->left_out += use->times;
+    }
+    if (!named || !keymgr_quota_take(k, QUOTA_FIRSTS, use->client, use->times)) {
         return ERR_OK;
     }
-    f->recorded++;
-    user->recorded++;
     audit_known_add(f->known, use);
     return keymgr_events_add(k, &r);
 }
 
-static enum err report(struct keymgr *k, struct keymgr_first_user *user)
+static enum err report(struct keymgr *k, const char *what, struct keymgr_first_user *user)
 {
     struct audit_record r = {
         .class = AUDIT_FIRST,
-        .what = "first uses left out",
+        .what = what,
         .time_s = keymgr_now_s(k),
         .times = user->left_out > UINT32_MAX ? UINT32_MAX : (uint32_t)user->left_out,
     };
@@ -64,20 +85,22 @@ static enum err report(struct keymgr *k, struct keymgr_first_user *user)
 }
 
 /* A client's first omission is reported at once, and the others when the period ends. It ends only
- * while the log takes first uses, so the counts cannot fill the log either. */
+ * while the log takes such records, so the counts cannot fill the log either. */
 enum err keymgr_first_uses_report(struct keymgr *k, bool closing)
 {
-    struct keymgr_first_uses *f = &k->acts.firsts;
     const uint64_t now_ms = clock_boot_ms(k->clock);
-    const bool ends = closing || (now_ms >= f->until_ms && audit_log_takes_first_uses(k->acts.log));
-    for (unsigned i = 0; i <= LIMIT_AUDIT_FIRSTS_CLIENTS; i++) {
-        if (f->user[i].left_out > 0 && (ends || !f->user[i].reported)) {
-            TRY(report(k, &f->user[i]));
+    for (unsigned kind = 0; kind < QUOTAS; kind++) {
+        struct keymgr_quota *f = &k->acts.firsts.quota[kind];
+        const bool ends = closing || (now_ms >= f->until_ms &&
+                                      audit_log_is_below(k->acts.log, bounds[kind].share));
+        for (unsigned i = 0; i <= LIMIT_AUDIT_FIRSTS_CLIENTS; i++) {
+            if (f->user[i].left_out > 0 && (ends || !f->user[i].reported)) {
+                TRY(report(k, bounds[kind].left_out, &f->user[i]));
+            }
         }
-    }
-    if (ends) {
-        *f = (struct keymgr_first_uses){ .known = f->known,
-                                         .until_ms = now_ms + LIMIT_AUDIT_FIRSTS_MS };
+        if (ends) {
+            *f = (struct keymgr_quota){ .until_ms = now_ms + LIMIT_AUDIT_FIRSTS_MS };
+        }
     }
     return ERR_OK;
 }

@@ -264,6 +264,44 @@ Test(keymgr_uses, a_client_with_many_keys_does_not_hide_the_first_uses_of_anothe
     close_world();
 }
 
+/* Returns how many of a full request's statements were recorded. */
+static unsigned state(struct statement s, enum err expected)
+{
+    static struct statement all[STATEMENTS];
+    static struct fixture_reply r;
+    const struct bytes sections[] = { { 0 }, bytes_of(all, sizeof all), bytes_of_text("gateway") };
+    const unsigned before = count("stated: ");
+    for (unsigned i = 0; i < STATEMENTS; i++) {
+        all[i] = s;
+    }
+    fixture_ask(&w.c, CORE_AUDIT_NOTE, w.handle, 0, sections, 3, &r);
+    cr_assert_eq(r.error, expected);
+    return count("stated: ") - before;
+}
+
+Test(keymgr_uses, the_longest_statements_stop_at_their_share_and_leave_space_for_the_rest)
+{
+    struct statement s;
+    open_world(AUDIT_FIRST | AUDIT_KEYMANAGE | AUDIT_SUCCESS);
+    memset(&s, '"', sizeof s);
+    cr_expect_eq(state(s, ERR_MALFORMED), 0);
+    put_u64(s.at_s, 1);
+    s.kind = STATEMENT_REFUSED;
+    cr_expect_eq(state(s, ERR_OK), 0, "failures are not selected");
+    s.kind = STATEMENT_USED;
+    cr_expect_gt(state(s, ERR_OK), 0);
+    for (unsigned i = 0; state(s, ERR_OK) > 0; i++) {
+        cr_assert_lt(i, LIMIT_AUDIT_CALLERS / STATEMENTS);
+    }
+    sign(0, 0, 1);
+    wait_a_second();
+    cr_expect_eq(count("callers left out"), 1);
+    cr_expect_eq(count("\"what\":\"signed\""), 1);
+    s.kind = STATEMENT_CHANGED;
+    cr_expect_eq(state(s, ERR_OK), STATEMENTS);
+    close_world();
+}
+
 static bool records_firsts_at(unsigned version)
 {
     struct fixture_reply r;
