@@ -362,8 +362,12 @@ void op_approval_grant(struct request *r)
 void op_audit_note(struct request *r)
 {
     const Ringkeep__AuditNote *m = r->message;
-    const struct core_request q = { .command = CORE_AUDIT_NOTE,
-                                    .handle = r->session.handle,
-                                    .section = { wire_bytes(m->text) } };
-    request_core(r, &q, request_reply_empty);
+    struct core_request q = { .command = CORE_AUDIT_NOTE,
+                              .handle = r->session.handle,
+                              .section = { wire_bytes(m->text) } };
+    if (m->has_statements) {
+        q.section[CORE_IN(AUDIT_NOTE, statements)] = wire_bytes(m->statements);
+        q.section[CORE_IN(AUDIT_NOTE, client_name)] = bytes_of_text(r->client->name);
+    }
+    request_core(r, &q, m->has_statements ? request_reply_data : request_reply_empty);
 }

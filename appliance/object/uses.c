@@ -11,6 +11,7 @@
 #include "keyring/store/deleted_space.h"
 #include "keyring/store/last_use.h"
 #include "proto/policy.h"
+#include "proto/version.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>
@@ -35,6 +36,7 @@ struct uses_op {
         Ringkeep__UsesRow row;
         uint8_t object_id[ID_SIZE];
         char client[LIMIT_NAME + 1], refused_client[LIMIT_NAME + 1];
+        char caller[STATEMENT_CALLER], caller_client[LIMIT_NAME + 1];
     } listed[ROWS];
     Ringkeep__UsesRow *pointer[ROWS];
     uint8_t named[DIGEST_SIZE]; /* the client that was looked up last, and its name */
@@ -119,6 +121,14 @@ static enum err add_stored(struct uses_op *op, const uint8_t object_id[ID_SIZE],
         put_event(op, l, LAST_USE_SERVED, stored->last_s, wire_bytes(stored->client));
         put_event(op, l, LAST_USE_REFUSED, stored->refused_s, wire_bytes(stored->refused_client));
         put_event(op, l, LAST_USE_FETCHED, stored->fetched_s, bytes_of(NULL, 0));
+        if (stored->caller != NULL) {
+            (void)snprintf(l->caller, sizeof l->caller, "%s", stored->caller);
+            l->row.caller = l->caller;
+            l->row.has_caller_s = 1;
+            l->row.caller_s = stored->caller_s;
+            l->row.caller_client =
+                name_client(op, wire_bytes(stored->caller_client), l->caller_client);
+        }
         REQUIRE(use_clients_decode(wire_bytes(stored->clients), &clients), ERR_CORRUPT);
         add_clients(op, object_id, &clients);
     }
@@ -321,9 +331,46 @@ static void take_note(struct request *r, unsigned kind, struct bytes object_id)
     request_reply_empty(r, op_ref_stored(r, object_id, &key), NULL);
 }
 
+static void queue_caller(struct request *r, const struct caller_use *named)
+{
+    ROW_SCOPED Ringkeep__ObjectRow *object = NULL;
+    if (query_object(r->view, r->session.keyring_id, named->object, &object) != ERR_OK) {
+        return;
+    }
+    struct use_caller *c = uses_callers_append(r->a->uses);
+    c->use = (struct use){ .handle = object->handle,
+                           .last_s = MIN(get_u64(named->at_s), clock_wall_s(r->a->clock)) };
+    memcpy(c->use.keyring_id, r->session.keyring_id, ID_SIZE);
+    memcpy(c->use.client, r->client->spki_hash, DIGEST_SIZE);
+    memcpy(c->name, named->caller, sizeof c->name);
+    statement_clean_text(c->name, sizeof c->name);
+}
+
+/* A full queue is no error, because clients avoid a member that fails. */
+static void take_callers(struct request *r, struct bytes list)
+{
+    Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
+    const struct caller_use *named = (const void *)list.data;
+    const size_t count = list.size / sizeof *named;
+    if (!request_require(r, list.size % sizeof *named == 0 ? ERR_OK : ERR_MALFORMED)) {
+        return;
+    }
+    if (r->a->uses != NULL && cluster_version(r->a->cluster) >= COMMAND_WITH_USE_CALLERS) {
+        reply.has_after = uses_callers_queued(r->a->uses) + count > USE_CALLERS;
+        for (size_t i = 0; i < count && !reply.has_after; i++) {
+            queue_caller(r, &named[i]);
+        }
+    }
+    request_reply(r, &reply);
+}
+
 void op_uses(struct request *r)
 {
     const Ringkeep__Uses *m = r->message;
+    if (m->has_callers) {
+        take_callers(r, wire_bytes(m->callers));
+        return;
+    }
     if (m->has_used) {
         take_note(r, LAST_USE_SERVED, wire_bytes(m->used));
         return;

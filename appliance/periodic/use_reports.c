@@ -31,6 +31,7 @@ struct use_reports {
     char path[SETTINGS_PATH + 64];
     bool sending, failed, rolled_back;
     unsigned count;      /* of the uses in the current report */
+    unsigned callers;    /* of the callers that follow them */
     uint64_t since_s;    /* the loss that it reports, or 0 */
     uint64_t reported_s; /* see use_reports_reported */
     uint64_t covered_s;  /* what that becomes with the current report */
@@ -67,7 +68,8 @@ static void on_visible(void *arg, enum err e, uint64_t index)
         log_debug("cannot report key uses: %s", err_text(e));
         return;
     }
-    uses_dequeue(p->a->uses, p->count);
+    uses_dequeue(p->a->uses, p->count - p->callers);
+    uses_callers_dequeue(p->a->uses, p->callers);
     uses_loss_stored(p->a->uses, p->since_s);
     p->reported_s = p->covered_s;
 }
@@ -101,6 +103,17 @@ static void add_use(void *arg, const struct use *use, const struct use_clients *
     p->pointer[p->count++] = out;
 }
 
+static void add_callers(struct use_reports *p)
+{
+    _Static_assert(STATEMENT_CALLER <= USE_CLIENTS_SIZE, "USE_SIZE covers a caller");
+    p->callers = MIN(uses_callers_queued(p->a->uses), LIMIT_USES_REPORTED - p->count);
+    for (unsigned i = 0; i < p->callers; i++) {
+        struct use_caller *caller = uses_caller(p->a->uses, i);
+        add_use(p, &caller->use, NULL);
+        p->use[p->count - 1].caller = caller->name;
+    }
+}
+
 static void send_report(struct use_reports *p)
 {
     Ringkeep__UsesReport m = RINGKEEP__USES_REPORT__INIT;
@@ -111,6 +124,8 @@ static void send_report(struct use_reports *p)
     m.uses = p->pointer;
     m.lost = p->since_s != 0;
     p->covered_s = m.n_uses == uses_queued(p->a->uses) ? clock_wall_s(p->a->clock) : p->reported_s;
+    add_callers(p);
+    m.n_uses = p->count;
     cluster_member_id(p->a->cluster, p->member_id);
     m.has_member_id = m.has_reported_s = 1;
     m.member_id = wire_array(p->member_id, ID_SIZE);
@@ -151,7 +166,7 @@ static void on_round(uv_timer_t *timer)
     if (appliance_state(a) != CORE_AUTHORIZED || !has_leader(p)) {
         return;
     }
-    const unsigned queued = uses_queued(a->uses);
+    const unsigned queued = uses_queued(a->uses) + uses_callers_queued(a->uses);
     if (queued == 0 && uses_since(a->uses, NULL) == 0) {
         p->reported_s = clock_wall_s(a->clock);
         return;
@@ -192,7 +207,7 @@ bool use_reports_flush(struct use_reports *p)
     if (waited_ms >= LIMIT_USES_STOP_MS || !start_queue(p) || !has_leader(p)) {
         return true;
     }
-    if (!p->sending && uses_queued(p->a->uses) > 0) {
+    if (!p->sending && uses_queued(p->a->uses) + uses_callers_queued(p->a->uses) > 0) {
         send_report(p);
     }
     return !p->sending;

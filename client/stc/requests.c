@@ -368,6 +368,11 @@ static void plan_audit_note(struct stc_plan *p, void *message)
 {
     Ringkeep__AuditNote *m = message;
     stc_hide(p, CORE_IN(AUDIT_NOTE, text), &m->text);
+    if (m->has_statements) {
+        stc_hide(p, CORE_IN(AUDIT_NOTE, statements), &m->statements);
+        stc_from_daemon(p, CORE_IN(AUDIT_NOTE, client_name));
+        STC_RETURNS(p, CORE_OUT(AUDIT_NOTE, recorded), data);
+    }
 }
 
 static void plan_guards(struct stc_plan *p, void *message)

@@ -3,12 +3,14 @@
  * so clients' caches remain valid. */
 #include "keyring/store/last_use.h"
 
+#include <string.h>
 #include <sys/param.h>
 
 #include "command.pb-c.h"
 #include "keyring/apply/internal.h"
 #include "keyring/limits.h"
 #include "keyring/store/query.h"
+#include "proto/audit/statement.h"
 #include "proto/use_clients.h"
 #include "proto/version.h"
 
@@ -260,6 +262,16 @@ static enum err note_use(struct apply *a, const Ringkeep__ReportedUse *use)
     }
     /* The member's clock may be in the next hour already, but a wrong one must not last. */
     const uint64_t limit_s = a->stamp + LAST_USE_STEP_S;
+    if (use->caller != NULL) {
+        if (use->last_s < row.caller_s || a->cluster->cluster_version < COMMAND_WITH_USE_CALLERS) {
+            return ERR_OK;
+        }
+        row.caller = use->caller;
+        row.has_caller_s = row.has_caller_client = 1;
+        row.caller_s = MIN(use->last_s, limit_s);
+        row.caller_client = use->client;
+        return put_row(a, keyring_id, use->handle, &row);
+    }
     if (use->kind == LAST_USE_SERVED && a->cluster->cluster_version >= COMMAND_WITH_USE_CLIENTS) {
         TRY(join_clients(&row, use, limit_s, &clients));
     }
@@ -284,6 +296,7 @@ enum err apply_uses_report(struct apply *a, const struct Ringkeep__Command *c)
         REQUIRE(apply_sized(m->uses[i]->keyring_id, ID_SIZE) &&
                     apply_sized(m->uses[i]->client, APPLY_SPKI) &&
                     m->uses[i]->kind < LAST_USE_KINDS &&
+                    (m->uses[i]->caller == NULL || strlen(m->uses[i]->caller) < STATEMENT_CALLER) &&
                     use_clients_decode(wire_bytes(m->uses[i]->clients), &clients),
                 ERR_MALFORMED);
     }
