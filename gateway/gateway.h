@@ -32,6 +32,7 @@ struct gateway {
      * callers cannot delay one another. */
     struct gateway_pool *work, *bulk, *lookups, *logins;
     struct gateway_pool *issuers;    /* for logins that may wait for another server */
+    struct gateway_pool *stating;    /* for responses that wait for the audit log */
     struct gateway_pool *kms, *kmip; /* NULL unless the protocol is configured */
     struct access_log *log;
     struct gateway_endpoint transit_endpoint, kmip_endpoint;

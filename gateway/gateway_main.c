@@ -20,6 +20,7 @@
 #include "gateway/kmip/unreadable.h"
 #include "gateway/kms/kms.h"
 #include "gateway/limits.h"
+#include "gateway/common/caller.h"
 #include "gateway/services.h"
 #include "gateway/setup/application.h"
 #include "gateway/setup/finding.h"
@@ -175,11 +176,18 @@ static enum err serve(struct process *p)
         p->signals[i].data = p;
         (void)uv_signal_start(&p->signals[i], on_signal, signals[i]);
     }
+    TRY(gateway_pool_open(g->loop, &g->stating));
+    for (size_t i = 0; i < g->mount_count; i++) {
+        TRY(callers_open(&g->mounts[i]));
+    }
     for (size_t i = 0; i < SERVICES; i++) {
         TRY(services[i]->open(g, &p->running[i]));
     }
     (void)uv_run(g->loop, UV_RUN_DEFAULT);
     access_log_flush(g->log);
+    for (size_t i = 0; i < g->mount_count; i++) {
+        callers_close(&g->mounts[i]);
+    }
     return ERR_OK;
 }
 

@@ -50,6 +50,16 @@
 #define LIMIT_GATEWAY_TOKEN_S 3600u        /* default lease of a login */
 #define LIMIT_GATEWAY_TOKEN_MAX_S 2764800u /* default maximum lifetime: 32 days */
 
+/* Statements about callers, for each mount (docs/operations/audit.md) */
+#define LIMIT_CALLERS_SEEN 262144u    /* pairs of caller and key that are remembered */
+#define LIMIT_CALLERS_HOURLY 8192u    /* statements of uses and refusals */
+#define LIMIT_CALLERS_EACH 8u         /* of one caller, once half of those are made */
+#define LIMIT_CALLERS_QUEUED 8192u    /* statements that wait for a member */
+#define LIMIT_CALLERS_RATE 640u       /* statements in a second */
+#define LIMIT_CALLERS_WAIT_MS 1000u   /* a response waits for its statement */
+#define LIMIT_CALLERS_COUNT_MS 60000u /* between counts of what was left out */
+#define LIMIT_CALLERS_STOP_MS 3000u   /* for the last statements before a stop */
+
 /* Policies and response wrapping */
 #define LIMIT_POLICY_PARAMETERS 256u  /* fields of a request that a rule constrains */
 #define LIMIT_WRAPPED_RESPONSE 28672u /* fits into a record as base64 */

@@ -284,7 +284,8 @@ struct token {
     struct cached cached; /* must be the first member */
     uint8_t hash[DIGEST_SIZE];
     char accessor[ACCESSOR_TEXT], name[TOKEN_NAME];
-    uint64_t expires_s; /* earliest expiry of the token and its ancestors, or 0 for never */
+    char role[TOKEN_NAME]; /* PATH/ROLE of the login that it comes from, or empty */
+    uint64_t expires_s;    /* earliest expiry of the token and its ancestors, or 0 for never */
     uint64_t share;
     bool root;
     bool counted;     /* each request must call token_spend */

@@ -89,6 +89,9 @@ enum err token_load(struct gateway_mount *m, const char *accessor, struct cached
     TRY(hex_to(text_of(record, "hash"), t->hash, DIGEST_SIZE));
     (void)snprintf(t->accessor, sizeof(t->accessor), "%s", accessor);
     (void)snprintf(t->name, sizeof(t->name), "%s", text_of(record, "display_name"));
+    if (strchr(text_of(record, "owner"), '/') != NULL) {
+        (void)snprintf(t->role, sizeof(t->role), "%s", text_of(record, "owner"));
+    }
     t->counted = number_of(record, "num_uses") != 0;
     t->networks = json_incref(json_object_get(record, "bound_cidrs"));
     t->share = credential_share(text_of(record, "owner"));

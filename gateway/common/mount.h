@@ -18,6 +18,7 @@ struct gateway_mount {
     atomic_bool opened;             /* keyring_id and queue are set, and never change again */
     uint8_t keyring_id[ID_SIZE];
     struct ringkeep_queue *queue;  /* belongs to the transit scheduler */
+    struct callers *callers;       /* caller.h; NULL unless the gateway serves */
     atomic_bool healthy;           /* the last check succeeded */
     atomic_bool checked;           /* the first check has ended */
     _Atomic int64_t certificate_s; /* when the client's certificate expires; 0 if unknown */

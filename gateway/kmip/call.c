@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "client/base/text.h"
+#include "gateway/kmip/callers.h"
 #include "gateway/kmip/object.h"
 #include "gateway/kmip/owners.h"
 #include "gateway/limits.h"
@@ -287,6 +288,7 @@ static bool answer_item(struct kmip_call *c,
     const uint64_t max_size = ttlv_number_in(header, TAG_MAXIMUM_RESPONSE);
     c->current = &c->outcomes[c->count++];
     c->out = (struct ttlv_writer){ 0 };
+    kmip_callers_begin(c);
     enum err e = run_item(c, header, item);
     const size_t size = RESPONSE_HEAD + w->buf.size + ITEM_HEAD + c->out.buf.size +
                         (id.tag == 0 ? 0 : TTLV_HEAD + (id.value.size + 7) / 8 * 8);
@@ -297,6 +299,7 @@ static bool answer_item(struct kmip_call *c,
     if (e == ERR_OK) {
         c->current->reason = KMIP_SUCCESS;
     }
+    kmip_callers_end(c);
     kmip_reserve(w, e == ERR_OK ? c->out.buf.size : 0);
     const size_t begin = ttlv_begin(w, TAG_BATCH_ITEM);
     ttlv_copy(w, ttlv_find(item, TAG_OPERATION));

@@ -6,6 +6,7 @@
 #include "base/crypt/key_der.h"
 #include "client/include/ringkeep.h"
 #include "proto/kmip/ttlv.h"
+#include "gateway/common/caller.h"
 #include "gateway/common/config.h"
 
 #define KMIP_UID (LIMIT_KMIP_ID + 1) /* an object id in hex, or an imported identifier */
@@ -31,6 +32,7 @@ enum kmip_reason {
 struct kmip_outcome {
     const char *operation;
     char uid[KMIP_UID];
+    char request_id[2 * ID_SIZE + 1];
     enum kmip_reason reason;
 };
 
@@ -54,6 +56,15 @@ struct kmip_call {
     char text[400];
     struct kmip_outcome outcomes[LIMIT_KMIP_BATCH], *current;
     size_t count;
+
+    /* For callers.h */
+    struct caller caller;
+    struct caller_receipt receipt;
+    struct kmip_noted_key {
+        uint8_t id[ID_SIZE];
+        char name[RINGKEEP_NAME_MAX + 1];
+    } keys[2]; /* of the current item: a pair, or a key and its replacement */
+    size_t key_count;
 };
 
 /* Always writes a response. Returns false if the request was not valid TTLV. */

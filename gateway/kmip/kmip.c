@@ -105,7 +105,16 @@ static void work(void *arg)
     }
     j->call.congested = j->kmip->unsent >= LIMIT_KMIP_UNSENT;
     j->call.now_s = clock_wall_s(clock_system());
+    const char *name = j->application.name[0] != '\0' ? j->application.name : j->call.owner;
+    j->call.caller = (struct caller){ .mount = j->kmip->mount,
+                                      .accessor = j->accessor,
+                                      .name = name[0] != '\0' ? name : j->accessor,
+                                      .role = "kmip",
+                                      .share = get_u64(j->key) };
     j->valid = kmip_respond(&j->call, buf_bytes(&j->request), &j->response);
+    if (j->call.receipt.serial != 0) {
+        caller_await(j->kmip->mount, j->call.receipt);
+    }
 }
 
 static void count_unsent(struct net_stream *stream, size_t size)
@@ -129,6 +138,7 @@ static void done(void *arg)
         const struct kmip_outcome *o = &j->call.outcomes[i];
         const struct access_entry entry = { .protocol = "kmip",
                                             .operation = o->operation,
+                                            .request_id = o->request_id,
                                             .peer = j->peer,
                                             .accessor = j->accessor,
                                             .name = j->application.name[0] != '\0'

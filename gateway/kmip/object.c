@@ -13,6 +13,7 @@
 #include "client/named/key.h"
 #include "client/named/revocation.h"
 #include "client/search.h"
+#include "gateway/kmip/callers.h"
 #include "gateway/kmip/state.h"
 #include "proto/key/curve.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -425,6 +426,9 @@ enum err kmip_target(struct kmip_call *c, unsigned flags, struct kmip_object *o)
             TRY(kmip_check_majority(c));
             e = kmip_by_uid(c, text, RINGKEEP_LINEARIZABLE, o);
         }
+    }
+    if (e == ERR_OK) {
+        kmip_callers_note(c, o);
     }
     if (e == ERR_OK && c->config->isolate_clients && !kmip_is_user(o, c->owner)) {
         TRY(kmip_check_owner(c, o));

@@ -8,6 +8,7 @@
 #include "client/base/text.h"
 #include "client/link/virtual.h"
 #include "client/named/discard.h"
+#include "gateway/kmip/callers.h"
 #include "gateway/kmip/guards.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/restriction.h"
@@ -340,6 +341,9 @@ enum err kmip_publish(struct kmip_call *c, struct kmip_draft *d, struct kmip_dra
     }
     const enum err e = publish(&p);
     memcpy(c->current->uid, d->made.uid, KMIP_UID);
+    for (size_t i = 0; i < p.count && (e == ERR_OK || e == ERR_UNKNOWN_OUTCOME); i++) {
+        kmip_callers_note(c, p.made[i]);
+    }
     return e;
 }
 
@@ -351,5 +355,7 @@ enum err kmip_publish_replacement(struct kmip_call *c,
         .call = c, .draft = { d }, .made = { &d->made }, .count = 1, .replaced = old
     };
     p.stored = p.resumed = d->made.revision != 0;
-    return publish(&p);
+    TRY(publish(&p));
+    kmip_callers_note(c, &d->made);
+    return ERR_OK;
 }

@@ -29,9 +29,26 @@ static bool drop_items(struct batch *b)
     return gone;
 }
 
+/* The status does not tell what a batch has done, because its caller can choose it. */
+static void note_outcome(const struct batch *b)
+{
+    struct call *c = b->call;
+    c->key_used = c->key_refused = false;
+    for (size_t i = 0; c->enveloped && i < b->count; i++) {
+        if (b->items[i].error != ERR_OK) {
+            c->key_refused = true;
+        } else if (!c->key_used) {
+            c->key_used = true;
+            memcpy(c->key_id, b->items[i].version.key_id, ID_SIZE);
+        }
+    }
+    c->key_missing = b->key == NULL;
+}
+
 void batch_finish(struct batch *b)
 {
     struct call *c = b->call;
+    note_outcome(b);
     const bool gone = drop_items(b);
     if (gone || b->fresh.named != NULL) {
         cache_invalidate(&c->served->keys, c->argument[0]);

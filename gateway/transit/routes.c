@@ -229,7 +229,7 @@ const struct route transit_routes[] = {
       .fields = import_fields },
     { "keys/+/import_version", "import-version", transit_import_version, ACL_UPDATE, ROUTE_CHANGES,
       0, .fields = import_version_fields },
-    { "keys/+/csr", "csr", transit_csr, ACL_UPDATE, 0, 0, .fields = csr_fields },
+    { "keys/+/csr", "csr", transit_csr, ACL_UPDATE, ROUTE_USES_KEY, 0, .fields = csr_fields },
     { "keys/+/set-certificate", "set-certificate", transit_set_certificate, ACL_UPDATE,
       ROUTE_CHANGES, 0, .fields = set_certificate_fields },
     { "wrapping_key", "wrapping-key", transit_wrapping_key, ACL_READ, ROUTE_CHANGES, 0, NO_FIELDS },
