@@ -36,6 +36,7 @@ static const struct column {
     { "LAST USE", "last_used", USE, COLUMN, false },
     { "UNKNOWN", "unknown_reason", PLAIN, NOTE, true },
     { "CLIENT", "last_client", PLAIN, COLUMN, true },
+    { "CALLER", "last_caller", PLAIN, COLUMN, true },
     { "LAST REFUSED", "last_refused", MINUTE, NOTE, true },
     { "REFUSED CLIENT", "last_refused_client", PLAIN, NOTE, true },
     { "HELD BY", "held_by", PLAIN, NOTE, true },

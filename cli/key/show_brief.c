@@ -194,9 +194,9 @@ static void add_deletion(struct lines *l)
 
 static void add_others(struct lines *l)
 {
-    static const char *const if_set[] = { "trusted",         "authorization_data",  "held_by",
-                                          "last_client",     "last_refused_client", "last_refused",
-                                          "uses_known_since" };
+    static const char *const if_set[] = { "trusted",          "authorization_data",  "held_by",
+                                          "last_client",      "last_refused_client", "last_refused",
+                                          "uses_known_since", "last_caller" };
     static const char *const renamed[][2] = { { "object", "object id" },
                                               { "id", "CKA_ID" },
                                               { "tries_left", "attempts left" },
