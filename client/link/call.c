@@ -600,7 +600,7 @@ enum err client_call_run(struct ringkeep_client *c, struct client_request *r)
         last_failure.error = e;
     }
     if (r->write != NULL && (r->staging == NULL || r->type == FRAME_TRANSACTION)) {
-        if (e == ERR_OK) {
+        if (e == ERR_OK && (r->type != FRAME_TRANSACTION || r->reply->has_committed)) {
             written = CLIENT_WROTE;
         } else if (e == ERR_UNKNOWN_OUTCOME && written == CLIENT_WROTE_NOTHING) {
             written = CLIENT_MAY_HAVE_WRITTEN;
