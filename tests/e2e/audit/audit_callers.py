@@ -172,7 +172,8 @@ def stopped():
     check("each refusal of the flood is recorded or counted", len(result.stdout.splitlines()) + int(left_out[1]), FLOOD_KEYS * FLOOD_TOKENS)
     ends = {(r["client_name"], r["what"].split()[-1]) for r in search("what=stated: statements")}
     check("only the gateway that was stopped has stated an end", ends,
-          {("gateway-gateway", "begin"), ("gateway-gateway", "end"), ("gateway-gateway2", "begin")})
+          {("gateway-gateway", "begin"), ("gateway-gateway", "end"), ("gateway-gateway-kmip", "begin"), ("gateway-gateway-kmip", "end"),
+           ("gateway-gateway2", "begin")})
 
 
 for step in sys.argv[1:]:
