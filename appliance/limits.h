@@ -124,6 +124,8 @@
 #define LIMIT_BACKUPS 1024u          /* files read from a member's backup directory */
 #define LIMIT_BACKUPS_ROTATED 4096u  /* scheduled backups that one round of retention compares */
 #define LIMIT_BACKUP_OLD_KEYS 32u    /* replaced recovery keys of which retention keeps a backup */
+#define LIMIT_HOLDERS_NAMED 16u      /* backups with a purged key that a member names */
+#define LIMIT_HOLDERS_WAIT_MS 2000u  /* for that answer */
 #define LIMIT_BACKUP_JOBS 64u        /* finished jobs whose result a member remembers */
 #define LIMIT_BACKUP_SKEW_S 300u     /* larger differences are clock jumps or future dates */
 #define LIMIT_BACKUP_RETRY_S 600u    /* delay before a scheduled backup is retried */

@@ -44,6 +44,7 @@ struct checklist;
 
 #define APPLIANCE_RUN 8u
 struct Ringkeep__AuditQuery;
+struct Ringkeep__PurgeSpan;
 struct appliance {
     uv_loop_t *loop;
     const struct clock *clock;
@@ -68,6 +69,10 @@ struct appliance {
     struct capacity capacity;
     struct client_listener *clients; /* NULL until opened */
     struct admin_listener *admins;
+    /* Packs a BackupHolder for a PurgeSpan (appliance/backup/holders.c). NULL without backups. */
+    enum err (*serve_holders)(struct appliance *a,
+                              const struct Ringkeep__PurgeSpan *q,
+                              struct buf *out);
     /* relayed_serve while that listener is open, or NULL. */
     enum err (*serve_relayed)(struct appliance *a,
                               const struct Ringkeep__AuditQuery *q,

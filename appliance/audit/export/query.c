@@ -122,6 +122,10 @@ enum err audit_query_serve(void *appliance, struct bytes query, struct buf *answ
     if (q->load) {
         return load_encode(((const struct appliance *)appliance)->counts, answer);
     }
+    if (q->purge != NULL) {
+        struct appliance *a = appliance;
+        return a->serve_holders == NULL ? ERR_BUSY : a->serve_holders(a, q->purge, answer);
+    }
     if (q->relayed != NULL) {
         struct appliance *a = appliance;
         return a->serve_relayed == NULL ? ERR_BUSY : a->serve_relayed(a, q, answer);
