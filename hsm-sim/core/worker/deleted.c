@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "hsm-sim/core/worker/approval.h"
+#include "hsm-sim/core/worker/events.h"
 #include "hsm-sim/core/worker/policy.h"
 #include "hsm-sim/core/worker/reseal.h"
 #include "hsm-sim/core/worker/restrict.h"
@@ -196,5 +197,6 @@ enum err worker_purge_check(struct worker *w, const struct core_request *r, stru
         return ERR_OK; /* it is damaged */
     }
     TRY(e);
+    worker_event_purged(&use);
     return check_policies(w, &use);
 }

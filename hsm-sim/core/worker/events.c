@@ -37,6 +37,14 @@ void worker_event_destroyed(const struct key_use *u)
     u->worker->audit.noted = replaces; /* IMPORT has recorded the change */
 }
 
+void worker_event_purged(const struct key_use *u)
+{
+    struct audit_subject s;
+    if (u->worker->request->number != 0 && subject_of(u, &s)) {
+        describe(u->worker, &s, AUDIT_CHANGE_NONE);
+    }
+}
+
 /* The daemon supplies the replaced blob, so it can mislabel the change but cannot hide it. */
 void worker_event_imported(struct worker *w, const struct object *o, struct bytes value)
 {

@@ -9,6 +9,8 @@
  * sections open. */
 void worker_event_read(const struct key_use *u);
 void worker_event_destroyed(const struct key_use *u);
+/* Names the key, unless the request only removes the old record of an undeleted one. */
+void worker_event_purged(const struct key_use *u);
 void worker_event_imported(struct worker *w, const struct object *o, struct bytes value);
 
 /* Sets the object, given by id or blob, that the audit record names if the request is refused. */
